@@ -49,7 +49,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		if !s.Out.Color {
 			text = print.Uncolored(text)
 		}
-		editor.Above(text)
+		editor.Above(print.Paragraphs(text).Draw(s.Out.Width()))
 		p.refresh() // what runs in the background may show something else in the prompt, too
 	}
 	s.Env.Confirm = func(question string) bool {

@@ -100,7 +100,7 @@ func find(host *command.Host, word string) (*lesson, error) {
 type page string
 
 // Draw implements print.Drawer.
-func (p page) Draw(int) string { return string(p) }
+func (p page) Draw(width int) string { return print.Paragraphs(p).Draw(width) }
 
 // margin is the width of the column for labels.
 const margin = 5
@@ -112,7 +112,7 @@ func block(label, text string) string {
 
 // opening introduces a lesson.
 func (l *lesson) opening() string {
-	return "\n" + color.New(color.Bold).Sprint(l.title) + "\n" + l.goal + "\n" +
+	return "\n" + color.New(color.Bold).Sprint(l.title) + "\n\n" + l.goal + "\n" +
 		print.Dim("`learn hint` helps, `learn skip` does the step, `learn stop` ends the lesson.") + "\n"
 }
 

@@ -54,12 +54,33 @@ type Prose string
 func (p Prose) Draw(width int) string {
 	lines := strings.Split(string(p), "\n")
 	for i, line := range lines {
-		text := strings.TrimLeft(line, " ")
-		indent := len(line) - len(text)
-		if gap := strings.LastIndex(text, "  "); gap > 0 {
-			indent += Width(text[:gap]) + 2
-		}
-		lines[i] = Wrap(line, width, min(indent, width/2))
+		lines[i] = Wrap(line, width, min(indentOf(line), width/2))
 	}
 	return strings.Join(lines, "\n")
+}
+
+// indentOf returns the column after the last gap of a line.
+func indentOf(line string) int {
+	if gap := strings.LastIndex(line, "  "); gap >= 0 {
+		return Width(line[:gap]) + 2
+	}
+	return 0
+}
+
+// Paragraphs is Prose that was wrapped by hand. A line that is too long and ends within a sentence is joined with
+// the next one before it is wrapped again.
+type Paragraphs string
+
+// Draw implements Drawer.
+func (p Paragraphs) Draw(width int) string {
+	var lines []string
+	continues := false
+	for line := range strings.SplitSeq(string(p), "\n") {
+		if last := len(lines) - 1; continues && line != "" && indentOf(line) == indentOf(lines[last]) {
+			lines, line = lines[:last], lines[last]+" "+strings.TrimLeft(line, " ")
+		}
+		lines = append(lines, line)
+		continues = width > 0 && Width(line) > width && !strings.HasSuffix(Uncolored(line), ".")
+	}
+	return Prose(strings.Join(lines, "\n")).Draw(width)
 }

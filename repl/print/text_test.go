@@ -23,3 +23,16 @@ func TestWrap(t *testing.T) {
 		}
 	}
 }
+
+func TestParagraphs(t *testing.T) {
+	const text = "1/4  All changes go through the\n     leader.\n     put a 1\n"
+	for width, want := range map[int]string{
+		0:  text,
+		40: text,
+		28: "1/4  All changes go through\n     the leader.\n     put a 1\n",
+	} {
+		if got := Paragraphs(text).Draw(width); got != want {
+			t.Errorf("in %d columns:\n%s", width, got)
+		}
+	}
+}

@@ -19,15 +19,17 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client/internal/route"
+	"kv/proto/pki"
 )
 
 // Client talks to one cluster. Its methods are safe for concurrent use. A call ends when its
 // context does or, if that has no deadline, after the timeout of WithTimeout. The errors of the
 // cluster are those of this package, for errors.Is.
 type Client struct {
-	cfg      config
-	router   *route.Router
-	versions versions
+	cfg         config
+	router      *route.Router
+	versions    versions
+	credentials *credentialsFile // nil for none
 }
 
 // Dial returns a client of the cluster to which the members at addresses belong. Each address is
@@ -35,9 +37,9 @@ type Client struct {
 // members are down. If the addresses turn out to belong to different clusters, all calls fail with
 // ErrClusterMismatch.
 //
-// Dial does no I/O. It returns ErrInvalid for an address that is malformed.
+// Dial does not connect yet. It returns ErrInvalid for a malformed address or credentials file.
 func Dial(addresses []string, opts ...Option) (*Client, error) {
-	cfg := config{Timeout: defaultTimeout, Logger: slog.New(slog.DiscardHandler)}
+	cfg := config{Config: route.Config{Timeout: defaultTimeout, Logger: slog.New(slog.DiscardHandler)}}
 	for _, o := range opts {
 		o(&cfg)
 	}
@@ -51,7 +53,23 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 		}
 		cfg.Addresses = append(cfg.Addresses, a)
 	}
-	return &Client{cfg: cfg, router: route.New(cfg)}, nil
+	var credentials *credentialsFile
+	if cfg.credentialsFile != "" {
+		credentials = &credentialsFile{path: cfg.credentialsFile}
+		if _, err := credentials.read(); err != nil {
+			return nil, ErrInvalid.Withf("read credentials: %v", err)
+		}
+		cfg.TLS = pki.ClientTLS(credentials.get, credentials.verifyServer)
+	}
+	return newClient(cfg, route.New(cfg.Config), credentials), nil
+}
+
+func newClient(cfg config, router *route.Router, credentials *credentialsFile) *Client {
+	c := &Client{cfg: cfg, router: router, credentials: credentials}
+	if credentials != nil {
+		router.Go(c.keepRenewing)
+	}
+	return c
 }
 
 // Clone returns another client of the same cluster, with connections of its own. It has the options
@@ -62,7 +80,7 @@ func (c *Client) Clone(opts ...Option) *Client {
 	for _, o := range opts {
 		o(&cfg)
 	}
-	return &Client{cfg: cfg, router: c.router.Clone(cfg)}
+	return newClient(cfg, c.router.Clone(cfg.Config), c.credentials)
 }
 
 // Close ends all calls; the outcome of a write in progress is unknown. A second Close does nothing.

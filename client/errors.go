@@ -48,6 +48,15 @@ var (
 	ErrTimeout         = kverr.ErrTimeout
 	ErrCanceled        = kverr.ErrCanceled
 	ErrInternal        = kverr.ErrInternal
+
+	ErrUnauthenticated  = kverr.ErrUnauthenticated
+	ErrUntrusted        = kverr.ErrUntrusted
+	ErrPermissionDenied = kverr.ErrPermissionDenied
+	ErrInvalidToken     = kverr.ErrInvalidToken
+	ErrUserNotFound     = kverr.ErrUserNotFound
+	ErrUserExists       = kverr.ErrUserExists
+	ErrNotSecured       = kverr.ErrNotSecured
+	ErrExternalCA       = kverr.ErrExternalCA
 )
 
 // ErrClosed is the cause of the ErrCanceled that a call after Close returns.

@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials"
 
 	"kv/client/internal/route"
 )
 
 const defaultTimeout = 5 * time.Second
 
-type config = route.Config
+type config struct {
+	route.Config
+	credentialsFile string
+}
 
 // Option changes how a Client works.
 type Option func(*config)
@@ -43,15 +45,9 @@ func WithDialOptions(opts ...grpc.DialOption) Option {
 	return func(c *config) { c.DialOptions = append(c.DialOptions, opts...) }
 }
 
-// WithTLS encrypts every connection; cfg must not change afterwards. A kv node has no TLS of its own, so
-// this is for members behind proxies. The members must advertise the addresses of the proxies, because
-// the client uses the address that a member gives for the leader.
-func WithTLS(cfg *tls.Config) Option {
-	return func(c *config) {
-		c.TLS = true
-		c.DialOptions = append(c.DialOptions, grpc.WithTransportCredentials(route.Credentials{TransportCredentials: credentials.NewTLS(cfg)}))
-	}
-}
+// WithTLS encrypts every connection with cfg, which must not change afterwards. It is for proxies and for keys
+// that are not in a file; otherwise see WithCredentials.
+func WithTLS(cfg *tls.Config) Option { return func(c *config) { c.TLS = cfg } }
 
 // WithLogger logs failed attempts at level debug. By default the client logs nothing.
 func WithLogger(l *slog.Logger) Option { return func(c *config) { c.Logger = l } }

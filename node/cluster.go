@@ -61,7 +61,7 @@ func (s *clusterService) AddMember(ctx context.Context, req *kvv1.AddMemberReque
 		}
 		return &kvv1.AddMemberResponse{Header: m.header(m.machine.Revision()), Member: moved}, nil
 	}
-	conn, err := dialKV(req.GetAddress())
+	conn, err := dialKV(req.GetAddress(), m.memberTLS())
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +69,9 @@ func (s *clusterService) AddMember(ctx context.Context, req *kvv1.AddMemberReque
 	clusterID, name := m.machine.Cluster()
 	invite := &kvv1.InviteRequest{ClusterId: clusterID, ClusterName: name, Addresses: []string{m.self.GetKvAddress()}}
 	resp, err := kvv1.NewClusterClient(conn).Invite(ctx, invite)
+	if err != nil && m.guard != nil && errors.Is(conn.explain(err), kverr.ErrUntrusted) {
+		return nil, kverr.ErrInvalid.Withf("a node joins a secured cluster by itself: run `token`, and start the node with -join and -token")
+	}
 	if err != nil {
 		return nil, conn.explain(err)
 	}

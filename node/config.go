@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -16,6 +17,7 @@ import (
 	"kv/node/fsm"
 	"kv/node/server"
 	"kv/node/storage"
+	"kv/proto/pki"
 )
 
 // Version is the version of the program.
@@ -34,11 +36,11 @@ const (
 // the ports and the addresses are those of the last start with the same data directory, if there was one.
 type Config struct {
 	// Name is the member's unique name, NODE_ID. Letters, digits and ._- only.
-	// Default: node-<RAFT_PORT>.
+	// Default: node-<RAFT_PORT>, and node-<RAFT_PORT>-<HOST> for a node that joins from another host with a token.
 	Name string
 	// DataDir is the data directory. Only one process can use it at a time.
 	DataDir string
-	// Host is the address on which both ports listen. Default: 127.0.0.1, since there is no TLS.
+	// Host is the address on which both ports listen. Default: 127.0.0.1.
 	Host string
 	// Advertise is where clients connect, and AdvertiseRaft where other nodes do, if that is not where this node listens,
 	// as behind port mapping: HOST:PORT, HOST or :PORT. Default: Host, unless that means "all interfaces", with KVPort and
@@ -54,6 +56,18 @@ type Config struct {
 	Bootstrap bool
 	// ClusterName is the name of a cluster that Bootstrap creates. Default: kv.
 	ClusterName string
+
+	// Secure makes Bootstrap create a secured cluster on loopback, too. Beyond loopback that is the default.
+	Secure bool
+	// Token lets the node join a secured cluster.
+	Token string
+	// TLS replaces the cluster's own CA by an external one. The files are read again when they change. Default: those
+	// of the last start.
+	TLS TLSFiles
+	// AllowAnyone lets a node of an open cluster listen beyond loopback.
+	AllowAnyone bool
+	// CertificateLifetime is that of the certificates that the node issues. Default: 90 days.
+	CertificateLifetime time.Duration
 
 	// Limits bounds single requests, Bounds all requests in flight.
 	Limits server.Limits
@@ -94,7 +108,7 @@ type Config struct {
 	// Events records what happens at the node. Default: a new record. A caller that restarts a node can keep the
 	// record by passing it again.
 	Events *diag.Events
-	// Now is the clock for the expiry of leases and the age of history. Default: time.Now. For tests.
+	// Now is the clock for the expiry of leases, certificates and tokens, and for the age of history. Default: time.Now. For tests.
 	Now func() time.Time
 	// Clock measures how long the member waits for others, including the election timer. While it is paused, no
 	// election starts and no leader steps down. Default: the ordinary time. For a playground that delivers
@@ -110,6 +124,9 @@ type Config struct {
 	// interceptors among them see every message. For fault injection.
 	DialOptions []grpc.DialOption
 }
+
+// TLSFiles are the files of an external CA.
+type TLSFiles = storage.TLSFiles
 
 // maxLimits are the largest limits that a node may have. Each member accepts entries up to maxLimits whatever its
 // own limits are: otherwise an entry from a leader with larger limits could never be replicated.
@@ -127,8 +144,12 @@ func (c Config) withDefaults(id storage.Identity) Config {
 	c.Advertise = completeAddress(firstOf(c.Advertise, id.Advertise), advertisable(c.Host), c.KVPort)
 	host, _, _ := net.SplitHostPort(c.Advertise)
 	c.AdvertiseRaft = completeAddress(firstOf(c.AdvertiseRaft, id.AdvertiseRaft), host, c.RaftPort)
-	c.Name = firstOf(c.Name, id.Name, fmt.Sprintf("node-%d", c.RaftPort))
+	c.Name = firstOf(c.Name, id.Name, c.defaultName(host))
 	c.ClusterName = firstOf(c.ClusterName, DefaultCluster)
+	if id.ClusterID != "" {
+		c.TLS = TLSFiles{CA: firstOf(c.TLS.CA, id.TLS.CA), Cert: firstOf(c.TLS.Cert, id.TLS.Cert), Key: firstOf(c.TLS.Key, id.TLS.Key)}
+	}
+	c.CertificateLifetime = firstOf(c.CertificateLifetime, 90*24*time.Hour)
 	c.Limits, c.Bounds = c.Limits.WithDefaults(), c.Bounds.WithDefaults()
 	c.HistoryRevisions = firstOf(c.HistoryRevisions, 100_000)
 	c.HistoryAge = firstOf(c.HistoryAge, time.Hour)
@@ -149,6 +170,16 @@ func (c Config) withDefaults(id storage.Identity) Config {
 		c.Now = time.Now
 	}
 	return c
+}
+
+// defaultName returns the name of a node that advertises a host. A node that joins from another machine has the
+// same ports as the first member, so its name has the host, too.
+func (c Config) defaultName(host string) string {
+	name := fmt.Sprintf("node-%d", c.RaftPort)
+	if c.Token == "" || host == DefaultHost {
+		return name
+	}
+	return fmt.Sprintf("%s-%.50s", name, strings.ReplaceAll(host, ":", "_"))
 }
 
 // maxHost is the longest host name in bytes (RFC 1035).
@@ -182,6 +213,9 @@ func (c Config) validate() error {
 	if n := c.Limits.MaxTxnBytes; n > maxLimits.MaxTxnBytes {
 		return fmt.Errorf("the limit for transactions is %d bytes, but must not exceed %d", n, maxLimits.MaxTxnBytes)
 	}
+	if f := c.TLS; f != (TLSFiles{}) && (f.CA == "" || f.Cert == "" || f.Key == "") {
+		return errors.New("an external CA needs all of -tls-ca, -tls-cert and -tls-key")
+	}
 	if c.KVPort == c.RaftPort && c.KVListener == nil {
 		return fmt.Errorf("KV_PORT and RAFT_PORT must differ, but both are %d", c.KVPort)
 	}
@@ -189,14 +223,8 @@ func (c Config) validate() error {
 }
 
 func validName(name string) error {
-	if name == "" || len(name) > 64 {
-		return fmt.Errorf("invalid NODE_ID %q: it must have 1 to 64 characters", name)
-	}
-	for _, r := range name {
-		ok := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r)
-		if !ok {
-			return fmt.Errorf("invalid NODE_ID %q: only letters, digits and . _ - are allowed", name)
-		}
+	if err := pki.CheckName(name); err != nil {
+		return fmt.Errorf("invalid NODE_ID %q: %w", name, err)
 	}
 	return nil
 }

@@ -2,25 +2,25 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/node/storage"
 	"kv/node/transport"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
 // Join makes a waiting node a member of the cluster at one of the client addresses, and returns when the node
 // has received the log entry that added it. Without a leader it retries until ctx ends. Errors: those of membership.join,
-// ErrNotKV, ErrNodeUnreachable, ErrNoLeader.
+// ErrNotKV, ErrNodeUnreachable, ErrNoLeader, ErrInvalidToken, ErrUntrusted.
 //
 // For a node that belongs to a cluster, Join returns at once. If the node has no leader, it looks for members
 // at the addresses: they may have moved.
@@ -39,17 +39,20 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 		m.wg.Go(func() { m.search(addrs) })
 		return nil
 	}
-	resp, seeds, err := askToJoin(ctx, n.cfg, n.self, addrs)
+	cluster, err := n.askToJoin(ctx, addrs)
 	if err != nil {
 		return err
 	}
 	id := n.identity()
-	id.ClusterID, id.ClusterName, id.SeedPeers = resp.GetClusterId(), resp.GetClusterName(), seeds
+	id.ClusterID, id.ClusterName = cluster.id, cluster.name
+	for _, m := range cluster.members {
+		id.SeedPeers = append(id.SeedPeers, storage.Peer{ID: memberID(m), Address: m.GetRaftAddress()})
+	}
 	if err := n.becomeMember(id); err != nil {
 		n.fail(err)
 		return err
 	}
-	n.cfg.Logger.Info("joined cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID, "leader", resp.GetLeader())
+	n.cfg.Logger.Info("joined cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID)
 	m := n.member.Load()
 	select {
 	case <-m.registration.registered:
@@ -69,15 +72,20 @@ func (n *Node) AwaitVoter(ctx context.Context) error {
 	return m.consensus.Await(ctx, func() bool { return slices.Contains(n.Voters(), n.cfg.Name) })
 }
 
+// joined is the cluster that has added a node.
+type joined struct {
+	id, name string
+	members  []*kvv1.Member
+}
+
 // askToJoin tries the client addresses in turn until a leader has added the node.
-func askToJoin(ctx context.Context, cfg Config, self *kvv1.Member, addrs []string) (_ *kvv1.JoinResponse, seeds []storage.Peer, _ error) {
+func (n *Node) askToJoin(ctx context.Context, addrs []string) (joined, error) {
 	var last error
-	attempt := func() (*kvv1.JoinResponse, error) {
+	attempt := func() (joined, error) {
 		again := false
 		for _, addr := range addrs {
-			resp, members, err := askOneToJoin(ctx, cfg, self, addr)
+			resp, err := n.askOneToJoin(ctx, addr)
 			if err == nil {
-				seeds = members
 				return resp, nil
 			}
 			if last == nil || ctx.Err() == nil { // the error of an ended ctx says nothing about the node
@@ -87,24 +95,24 @@ func askToJoin(ctx context.Context, cfg Config, self *kvv1.Member, addrs []strin
 			case temporary(e):
 				again = true
 			case !e.Is(kverr.ErrWaiting): // a waiting node may become a member soon
-				return nil, backoff.Permanent(err)
+				return joined{}, backoff.Permanent(err)
 			}
 		}
 		if !again {
-			return nil, backoff.Permanent(last)
+			return joined{}, backoff.Permanent(last)
 		}
-		return nil, last
+		return joined{}, last
 	}
 	schedule := backoff.NewExponentialBackOff()
 	schedule.InitialInterval, schedule.MaxInterval = 100*time.Millisecond, 2*time.Second
 	resp, err := backoff.Retry(ctx, attempt, backoff.WithBackOff(schedule), backoff.WithMaxElapsedTime(0),
 		backoff.WithNotify(func(err error, wait time.Duration) {
-			cfg.Logger.Warn("cannot join yet, retrying", "error", err, "retry-in", wait.Round(time.Millisecond))
+			n.cfg.Logger.Warn("cannot join yet, retrying", "error", err, "retry-in", wait.Round(time.Millisecond))
 		}))
 	if err != nil && last != nil {
 		err = last
 	}
-	return resp, seeds, err
+	return resp, err
 }
 
 // temporary reports whether a join may succeed when it is retried.
@@ -115,35 +123,34 @@ func temporary(e *kverr.Error) bool {
 
 // askOneToJoin asks the member at a client address for the leader, and the leader to add this node. A join may
 // be repeated, so an unknown outcome does no harm.
-func askOneToJoin(ctx context.Context, cfg Config, self *kvv1.Member, addr string) (*kvv1.JoinResponse, []storage.Peer, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*cfg.ElectionTimeout)
+func (n *Node) askOneToJoin(ctx context.Context, addr string) (joined, error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*n.cfg.ElectionTimeout)
 	defer cancel()
-	members, err := membersAt(ctx, addr)
+	if n.guard != nil {
+		return n.enroll(ctx, addr)
+	}
+	members, err := membersAt(ctx, addr, nil)
 	if err != nil {
-		return nil, nil, err
+		return joined{}, err
 	}
-	leader := members.GetHeader().GetLeader().GetName()
-	var seeds []storage.Peer
+	var rows []*kvv1.Member
 	for _, s := range members.GetMembers() {
-		seeds = append(seeds, storage.Peer{ID: memberID(s.GetMember()), Address: s.GetMember().GetRaftAddress()})
+		rows = append(rows, s.GetMember())
 	}
-	for _, s := range members.GetMembers() {
-		if s.GetMember().GetName() != leader {
-			continue
-		}
-		req := &kvv1.JoinRequest{Member: self}
-		resp, err := transport.Join(ctx, s.GetMember().GetRaftAddress(), req, cfg.DialOptions...)
-		if err != nil {
-			return nil, nil, kverr.FromStatus(err)
-		}
-		return resp, seeds, nil
+	leader := slices.IndexFunc(rows, func(m *kvv1.Member) bool { return m.GetName() == members.GetHeader().GetLeader().GetName() })
+	if leader < 0 {
+		return joined{}, kverr.ErrNoLeader.Withf("the cluster of %s has no leader", addr)
 	}
-	return nil, nil, kverr.ErrNoLeader.Withf("the cluster of %s has no leader", addr)
+	resp, err := transport.Join(ctx, rows[leader].GetRaftAddress(), &kvv1.JoinRequest{Member: n.self}, n.cfg.DialOptions...)
+	if err != nil {
+		return joined{}, kverr.FromStatus(err)
+	}
+	return joined{resp.GetClusterId(), resp.GetClusterName(), rows}, nil
 }
 
 // membersAt asks the member at a client address for the members of its cluster.
-func membersAt(ctx context.Context, addr string) (*kvv1.MembersResponse, error) {
-	conn, err := dialKV(addr)
+func membersAt(ctx context.Context, addr string, security *tls.Config) (*kvv1.MembersResponse, error) {
+	conn, err := dialKV(addr, security)
 	if err != nil {
 		return nil, err
 	}
@@ -159,32 +166,21 @@ func membersAt(ctx context.Context, addr string) (*kvv1.MembersResponse, error) 
 type kvConn struct {
 	*grpc.ClientConn
 	address string
-	refused atomic.Pointer[net.OpError] // of the last dial that failed
+	dialer  dial.Dialer
 }
 
-func dialKV(address string) (*kvConn, error) {
+// dialKV uses plain text if security is nil.
+func dialKV(address string, security *tls.Config) (*kvConn, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, kverr.ErrInvalid.Withf("invalid address %q: expected HOST:PORT, such as localhost:8080", address)
 	}
-	c := &kvConn{address: address}
+	c := &kvConn{address: address, dialer: dial.Dialer{TLS: security}}
 	var err error
-	c.ClientConn, err = grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(c.dial))
+	c.ClientConn, err = grpc.NewClient("passthrough:///"+address, c.dialer.Options()...)
 	if err != nil {
 		return nil, kverr.ErrInvalid.Withf("invalid address %q: %v", address, err)
 	}
 	return c, nil
-}
-
-// dial stores its error: gRPC returns only a text.
-func (c *kvConn) dial(ctx context.Context, address string) (net.Conn, error) {
-	var d net.Dialer
-	conn, err := d.DialContext(ctx, "tcp", address)
-	var refused *net.OpError
-	if errors.As(err, &refused) {
-		c.refused.Store(refused)
-	}
-	return conn, err
 }
 
 // explain returns the error of a call as one about the node at the address.
@@ -194,10 +190,16 @@ func (c *kvConn) explain(err error) error {
 		return kverr.ErrWaiting.Withf("the node at %s does not belong to a cluster yet: start one node with -bootstrap first", c.address)
 	case e.Is(kverr.ErrLostConnection):
 		unreachable := kverr.ErrNodeUnreachable.Withf("cannot reach the client port of a kv node at %s", c.address)
-		if refused := c.refused.Load(); refused != nil {
-			return unreachable.WithCause(refused.Err)
+		switch problem := c.dialer.Problem(); {
+		case problem == nil:
+			return unreachable
+		case problem.Is(kverr.ErrUntrusted):
+			return problem
+		case problem.Is(kverr.ErrUnauthenticated):
+			return kverr.ErrInvalidToken.Withf("the cluster at %s is secured, so a node needs -token to join it", c.address)
+		default:
+			return unreachable.WithCause(errors.New(problem.Text))
 		}
-		return unreachable
 	case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrClusterMismatch), e.Is(kverr.ErrWrongReceiver):
 		return kverr.ErrNotKV.Withf("%s is not the client port (KV_PORT) of a kv node", c.address)
 	default:

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/node/auth"
 	"kv/node/compactor"
 	"kv/node/consensus"
 	"kv/node/diag"
@@ -24,9 +25,10 @@ import (
 
 // member is the part of a node that belongs to a cluster. A node that waits has none.
 type member struct {
-	cfg  Config
-	id   storage.Identity // when it was opened
-	self *kvv1.Member
+	cfg   Config
+	id    storage.Identity // when it was opened
+	self  *kvv1.Member
+	guard *auth.Guard // nil in an open cluster
 
 	log          *storage.Log
 	machine      *fsm.Machine
@@ -61,6 +63,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		cfg:      cfg,
 		id:       id,
 		self:     n.self,
+		guard:    n.guard,
 		log:      stores.Log,
 		machine:  fsm.New(fsm.Options{OnFatal: n.fail}),
 		recorder: diag.NewRecorder(cfg.Events, cfg.Name, cfg.HeartbeatTimeout),
@@ -75,12 +78,13 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 			ClusterID:     id.ClusterID,
 			Advertise:     m.self.GetRaftAddress(),
 			Listener:      n.raftListener,
+			Guard:         n.guard,
 			Register:      n.server.RegisterForwarded,
 			MaxEntryBytes: maxEntryBytes(),
 			DialOptions:   append(slices.Clip(cfg.DialOptions), grpc.WithStatsHandler(kverr.SentHandler{})),
 		},
 		Join: func(ctx context.Context, req *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
-			return m.membership.join(ctx, req)
+			return m.membership.join(ctx, req, func() error { return nil })
 		},
 		Removed: func(_ context.Context, req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
 			return m.registration.handleRemoved(req)
@@ -111,6 +115,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		self:       m.self,
 		id:         id,
 		cfg:        cfg,
+		peers:      m.peers,
 		removed:    func() { n.fail(removedError(cfg.Name, n.dir.Path())) },
 		registered: make(chan struct{}),
 	}

@@ -33,9 +33,10 @@ func setMember(row *kvv1.Member) *kvv1.Command {
 }
 
 // join adds the sender as a learner or, if it is a member already, updates its addresses. It may be repeated.
+// admit is the last check before the membership changes.
 // Errors: ErrNotLeader, ErrNoLeader, ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrRemoved, and those of a
 // write.
-func (m *membership) join(ctx context.Context, req *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
+func (m *membership) join(ctx context.Context, req *kvv1.JoinRequest, admit func() error) (*kvv1.JoinResponse, error) {
 	if !m.consensus.IsLeader() {
 		return nil, m.consensus.NotLeader()
 	}
@@ -54,6 +55,9 @@ func (m *membership) join(ctx context.Context, req *kvv1.JoinRequest) (*kvv1.Joi
 		return nil, kverr.ErrNoLeader.Withf("the cluster is still being created")
 	}
 	if err := m.checkJoin(row, req.GetClusterId() != ""); err != nil {
+		return nil, err
+	}
+	if err := admit(); err != nil {
 		return nil, err
 	}
 	isNew := !slices.ContainsFunc(m.consensus.Servers(), func(s consensus.Server) bool { return s.ID == memberID(row) })

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/diag"
 	"kv/node/latency"
@@ -38,6 +39,8 @@ type Node struct {
 	self         *kvv1.Member // this node's row in the member table
 	started      time.Time
 	dir          *storage.Dir
+	guard        *auth.Guard // nil in an open cluster
+	created      bool        // see Created
 	interceptor  *server.Interceptor
 	server       *server.Server
 	cluster      *clusterService
@@ -99,6 +102,9 @@ func Open(cfg Config) (_ *Node, err error) {
 		}
 	})
 	n.loops.Go(n.watchHealth)
+	if n.guard != nil {
+		n.loops.Go(func() { n.guard.Run(n.ctx) })
+	}
 	if err := n.start(); err != nil {
 		n.end(&kvv1.Event{Failure: diag.Failure(err)}, func(m *member) { m.close() })
 		return nil, err
@@ -114,7 +120,7 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if n.id.Recovering {
 		return nil, fmt.Errorf("the recovery of %s was interrupted: run kv recover again", cfg.DataDir)
 	}
-	if cfg.Name != "" && n.id.Name != "" && cfg.Name != n.id.Name {
+	if cfg.Name != "" && n.id.ClusterID != "" && cfg.Name != n.id.Name {
 		return nil, fmt.Errorf("data directory %s belongs to node %q, not %q: choose another with -data-dir or DATA_DIR", cfg.DataDir, n.id.Name, cfg.Name)
 	}
 	cfg = portsOf(cfg)
@@ -133,17 +139,39 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if wrap := n.cfg.WrapListener; wrap != nil {
 		kv, n.raftListener = wrap(kv), wrap(n.raftListener)
 	}
-	id := n.id
-	id.Name, id.Incarnation = n.cfg.Name, firstOf(id.Incarnation, randomID())
-	// Not the defaults: an advertised address that follows from -host must change with it.
-	id.Host = firstOf(chosen.Host, id.Host)
-	id.Advertise, id.AdvertiseRaft = firstOf(chosen.Advertise, id.Advertise), firstOf(chosen.AdvertiseRaft, id.AdvertiseRaft)
-	id.KVPort, id.RaftPort = firstOf(chosen.KVPort, id.KVPort), firstOf(chosen.RaftPort, id.RaftPort)
-	if err := n.saveIdentity(id); err != nil {
+	if err := n.identify(chosen, exposed(kv) || exposed(n.raftListener)); err != nil {
 		kv.Close()
 		n.raftListener.Close()
 		return nil, err
 	}
+	if n.guard != nil {
+		kv, n.raftListener = n.guard.ClientPort(kv), n.guard.RaftPort(n.raftListener)
+	}
+	return kv, nil
+}
+
+// identify completes and saves the node's identity. chosen is the configuration without defaults.
+func (n *Node) identify(chosen Config, exposed bool) (err error) {
+	id := n.id
+	id.Name, id.Incarnation = n.cfg.Name, firstOf(id.Incarnation, randomID())
+	if id.Secured, err = n.cfg.secured(id, exposed); err != nil {
+		return err
+	}
+	if id.Secured {
+		if err := n.openGuard(); err != nil {
+			return err
+		}
+		id.TLS, id.Incarnation = n.cfg.TLS, n.guard.Keyring.Incarnation()
+		if id.ClusterID != "" && id.Incarnation != n.id.Incarnation {
+			return fmt.Errorf("%s in %s is not the key of this member; %s", auth.KeyFile, n.cfg.DataDir, storage.ReplaceMember)
+		}
+	} else if exposed {
+		n.cfg.Logger.Warn("the cluster is open: anyone who reaches its ports can read, change and destroy all data", "host", n.cfg.Host)
+	}
+	// Not the defaults: an advertised address that follows from -host must change with it.
+	id.Host = firstOf(chosen.Host, id.Host)
+	id.Advertise, id.AdvertiseRaft = firstOf(chosen.Advertise, id.Advertise), firstOf(chosen.AdvertiseRaft, id.AdvertiseRaft)
+	id.KVPort, id.RaftPort = firstOf(chosen.KVPort, id.KVPort), firstOf(chosen.RaftPort, id.RaftPort)
 	n.self = &kvv1.Member{
 		Name:        id.Name,
 		Incarnation: id.Incarnation,
@@ -151,7 +179,7 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 		KvAddress:   n.cfg.Advertise,
 		Version:     Version,
 	}
-	return kv, nil
+	return n.saveIdentity(id)
 }
 
 // portsOf returns cfg with the ports of listeners that are bound already.
@@ -195,6 +223,10 @@ func (n *Node) start() error {
 		return n.becomeMember(id)
 	case n.cfg.Bootstrap:
 		id.ClusterID, id.ClusterName, id.Founding = randomID(), n.cfg.ClusterName, true
+		if err := n.createCA(); err != nil {
+			return err
+		}
+		n.created = true
 		return n.becomeMember(id)
 	default:
 		return nil
@@ -389,6 +421,9 @@ func (n *Node) Cluster() (id, name string) {
 	identity := n.identity()
 	return identity.ClusterID, identity.ClusterName
 }
+
+// Created reports whether Open has created the cluster.
+func (n *Node) Created() bool { return n.created }
 
 // Leads returns the node's term, and whether it leads as far as it knows: it may have been deposed.
 func (n *Node) Leads() (term uint64, leads bool) {

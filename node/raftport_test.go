@@ -185,7 +185,7 @@ func TestVoteForInvalidCandidate(t *testing.T) {
 			_, err := kvv1.NewRaftClient(conn).RequestVote(to, &kvv1.RequestVoteRequest{Caller: caller, Term: 100, LastLogIndex: 1 << 40, LastLogTerm: 100, LeadershipTransfer: true})
 			fails(t, "the vote", kverr.FromStatus(err), kverr.ErrInvalid)
 			put(ctx, t, n, "k", "v")
-			events, err := kvv1.NewClusterClient(conn).Events(to, &kvv1.EventsRequest{})
+			events, err := api(t, n).Events(ctx, &kvv1.EventsRequest{})
 			if err == nil {
 				_, err = events.Recv()
 			}

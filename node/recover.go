@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/storage"
 )
@@ -85,6 +87,8 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 		}
 		r.id.Name, r.id.Incarnation, _ = strings.Cut(servers[0].ID, "@")
 		r.id.ClusterID, r.id.ClusterName = r.survivor.State.Cluster()
+		_, err := r.dir.ReadFile(auth.KeyFile)
+		r.id.Secured = err == nil
 	}
 	r.Name, r.ClusterName, r.ClusterID = r.id.Name, r.id.ClusterName, r.id.ClusterID
 	r.LastIndex, r.LastTerm, r.LastTime = r.survivor.LastIndex, r.survivor.LastTerm, r.survivor.LastTime
@@ -110,6 +114,14 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 // probe returns an error if a member of the cluster other than self runs: there may be a majority,
 // or newer data.
 func (r *Recovery) probe(ctx context.Context, self string) error {
+	var security *tls.Config
+	if r.id.Secured {
+		keyring, err := auth.OpenKeyring(Config{}.withDefaults(r.id).keyring(r.dir))
+		if err != nil {
+			return err
+		}
+		security = keyring.ClientTLS(func(auth.Peer) bool { return true })
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
 	var probes sync.WaitGroup
@@ -119,7 +131,7 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 			continue
 		}
 		probes.Go(func() {
-			if members, err := membersAt(ctx, m.GetKvAddress()); err == nil && members.GetHeader().GetClusterId() == r.ClusterID {
+			if members, err := membersAt(ctx, m.GetKvAddress(), security); err == nil && members.GetHeader().GetClusterId() == r.ClusterID {
 				running <- fmt.Errorf("member %q of this cluster runs at %s: if the two are a majority, start this one with kv node; "+
 					"otherwise stop it, and recover the one with the newer log", m.GetName(), m.GetKvAddress())
 			}

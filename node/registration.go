@@ -23,7 +23,8 @@ type registration struct {
 	self      *kvv1.Member
 	id        storage.Identity
 	cfg       Config
-	removed   func() // stops the node, without waiting for that
+	peers     func() []consensus.Server // member.peers
+	removed   func()                    // stops the node, without waiting for that
 
 	once       sync.Once     // closes registered
 	registered chan struct{} // closed when the member table has this member
@@ -84,17 +85,8 @@ func (r *registration) isCurrent() bool {
 
 // register sends this member's row to the other members in turn, until one of them leads and accepts it.
 func (r *registration) register(ctx context.Context) error {
-	others := r.consensus.Servers()
-	if len(others) == 0 { // the log has not arrived yet
-		for _, p := range r.id.SeedPeers {
-			others = append(others, consensus.Server{ID: string(p.ID), Address: string(p.Address)})
-		}
-	}
-	var last error = errors.New("no other member is known")
-	for _, s := range others {
-		if s.ID == memberID(r.self) {
-			continue
-		}
+	last := errors.New("no other member is known")
+	for _, s := range r.peers() {
 		ctx, cancel := r.cfg.Clock.WithTimeout(ctx, r.cfg.ElectionTimeout)
 		last = r.consensus.AskToRegister(ctx, s, &kvv1.JoinRequest{Member: r.self, ClusterId: r.id.ClusterID})
 		switch {

@@ -33,6 +33,7 @@ func (n *Node) newServer() {
 			term, _ := n.Leads()
 			n.cfg.Events.AddFailedWrites(err, term, 1)
 		},
+		Guard:     n.guard,
 		Limits:    n.cfg.Limits,
 		Admission: server.NewAdmission(n.cfg.Bounds, func(err error) { n.cfg.Events.AddFailedWrites(err, 0, 1) }),
 		Counts:    counts,
@@ -52,6 +53,7 @@ func (n *Node) newServer() {
 		{Desc: &kvv1.KV_ServiceDesc, Implementation: ofMember(func(m *member) any { return m.kv })},
 		{Desc: &kvv1.Leases_ServiceDesc, Implementation: ofMember(func(m *member) any { return leaseService{m.kv, m.lessor} })},
 		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: func() (any, error) { return n.cluster, nil }},
+		{Desc: &kvv1.Auth_ServiceDesc, Implementation: n.authService},
 	}, connlimit.Limits{})
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"kv/node/latency"
 	kvv1 "kv/proto/kv/v1"
@@ -22,6 +23,8 @@ type Stats struct {
 	Failures map[string]uint64
 	// Connections is the number of connections to the client port.
 	Connections int
+	// CertificateExpiry is when the member's certificate expires; zero if it has none.
+	CertificateExpiry time.Time
 }
 
 // Stats returns what the node measures. It sends nothing to other members.
@@ -38,6 +41,9 @@ func (n *Node) Stats() Stats {
 	m := n.member.Load()
 	if m == nil {
 		return s
+	}
+	if n.guard != nil {
+		s.CertificateExpiry = n.guard.Keyring.Credentials().Leaf().NotAfter
 	}
 	s.LeaderChanges = m.recorder.LeaderChanges()
 	for _, server := range m.consensus.Servers() {

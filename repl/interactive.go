@@ -36,8 +36,11 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	}
 	defer editor.Close()
 	defer context.AfterFunc(ctx, func() { editor.Close() })()
-	p, health := watchHealth(ctx, s, editor.SetPrompt)
+	p, health, err := watchHealth(ctx, s, editor.SetPrompt)
 	defer p.close()
+	if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) { // waiting does not help
+		return err
+	}
 
 	var running atomic.Pointer[context.CancelFunc] // what Ctrl-C calls; nil for nothing
 	defer handleInterrupts(&running)()

@@ -33,12 +33,12 @@ type prompt struct {
 }
 
 // watchHealth shows the first prompt, and keeps it up to date until close. It also returns the state of the cluster.
-func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*prompt, client.Health) {
+func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*prompt, client.Health, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	p := &prompt{session: s, show: show, wake: make(chan struct{}, 1), cancel: cancel, done: make(chan struct{})}
-	h := p.update(ctx)
+	h, err := p.update(ctx)
 	go p.run(ctx, h)
-	return p, h
+	return p, h, err
 }
 
 func (p *prompt) close() {
@@ -56,7 +56,7 @@ func (p *prompt) refresh() {
 
 func (p *prompt) run(ctx context.Context, h client.Health) {
 	defer close(p.done)
-	for retry := firstRetry; ctx.Err() == nil; h = p.update(ctx) {
+	for retry := firstRetry; ctx.Err() == nil; h, _ = p.update(ctx) {
 		if h.Reachable > 0 {
 			retry = firstRetry
 			p.awaitChange(ctx)
@@ -98,10 +98,10 @@ func (p *prompt) pause(ctx context.Context, d time.Duration) {
 }
 
 // update shows the state of the cluster, and returns it.
-func (p *prompt) update(ctx context.Context) client.Health {
+func (p *prompt) update(ctx context.Context) (client.Health, error) {
 	waiting, cancel := context.WithTimeout(ctx, healthWait)
 	defer cancel()
-	h, _ := p.session.Env.Client.Health(waiting) // after an error it says that no member answers
+	h, err := p.session.Env.Client.Health(waiting) // after an error it says that no member answers
 	if ctx.Err() == nil {
 		text := promptText(h, p.session.Env.State.Status())
 		if !p.session.Out.Color {
@@ -109,7 +109,7 @@ func (p *prompt) update(ctx context.Context) client.Health {
 		}
 		p.show(text)
 	}
-	return h
+	return h, err
 }
 
 // promptText is the prompt for a state of the cluster. running is what goes on in the background.

@@ -22,12 +22,14 @@ import (
 	"kv/repl/print"
 	"kv/repl/script"
 	"kv/repl/trace"
+	"kv/repl/users"
 )
 
 // Commands are the commands of the shell, except those of package script.
 var Commands = command.Table{
 	{Title: "Keys", Commands: keys.Commands},
 	{Title: "Cluster", Commands: cluster.Commands},
+	{Title: "Users", Commands: users.Commands},
 	{Title: "Understanding", Commands: slices.Concat(trace.Commands, page.Commands)},
 	{Title: "Playground", Commands: labcommands.Commands},
 	{Title: "Checking", Commands: chaos.Commands},

@@ -24,6 +24,7 @@ import (
 type benchFlags struct {
 	streams
 	cfg         load.Config
+	target      target
 	playground  bool
 	connections int
 	unary       bool
@@ -35,6 +36,7 @@ func (b *benchFlags) define(f *flag.FlagSet) {
 	*c = load.Config{Mix: load.Mix{load.Put: 60, load.Get: 30, load.Txn: 10}, Clients: 64, Keys: 10_000, KeyBytes: 16, ValueBytes: 256,
 		Prefix: "bench/", Warmup: time.Second, Duration: 10 * time.Second, Seed: 1}
 	b.connections, b.timeout = 1, 5*time.Second
+	b.target.define(f)
 	f.BoolVar(&b.playground, "playground", false, "start three nodes in this process, and measure them")
 	command.Value(f, &c.Mix, "mix", "weigh the `KINDS` of operations: put, get, cas, txn, delete, list (default put=60,get=30,txn=10)", load.ParseMix)
 	command.Value(f, &c.Clients, "clients", "run `N` clients (default 64)", count)
@@ -69,7 +71,8 @@ func (s streams) bench() *command.Command {
 				if b.playground && len(args) > 0 {
 					return nil, command.Misuse("-playground starts its own nodes; leave out %s", strings.Join(args, " "))
 				}
-				report, err := b.run(ctx, addressesOf(args...))
+				b.target.addr = strings.Join(args, ",")
+				report, err := b.run(ctx)
 				if errors.Is(err, load.ErrConfig) {
 					return nil, command.Misuse("%v", err)
 				}
@@ -83,11 +86,12 @@ func (s streams) bench() *command.Command {
 }
 
 // run connects to the cluster, or starts one, and measures it.
-func (b *benchFlags) run(ctx context.Context, addresses []string) (load.Report, error) {
+func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the results
-	note := ""
+	var addresses []string
+	var credentials, note string
 	if b.playground {
 		cluster, err := playground.Open(ctx, playground.Config{FreePorts: true})
 		if err != nil {
@@ -97,11 +101,11 @@ func (b *benchFlags) run(ctx context.Context, addresses []string) (load.Report, 
 		addresses = cluster.Addresses()
 		note = fmt.Sprintf("clients and %d nodes shared this process and its %d processors; the data was in %s",
 			len(addresses), runtime.GOMAXPROCS(0), os.TempDir())
-	} else if os.Getenv("GOGC") == "" {
+	} else if addresses, credentials = b.target.resolve(); os.Getenv("GOGC") == "" {
 		// Clients produce little garbage; collecting it rarely leaves more of the machine to the members.
 		defer debug.SetGCPercent(debug.SetGCPercent(mostPercent))
 	}
-	var options []client.Option
+	options := []client.Option{client.WithCredentials(credentials)}
 	if b.unary {
 		options = append(options, client.WithUnaryCalls())
 	}

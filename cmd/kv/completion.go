@@ -43,15 +43,7 @@ func (s streams) completion() *command.Command {
 // complete returns what may follow the words after kv.
 func (s streams) complete(ctx context.Context, words []string, part string) []string {
 	words = flagsLast(words)
-	var addr string
-	for i, word := range words {
-		if name, value, joined := strings.Cut(strings.TrimLeft(word, "-"), "="); name == "addr" && word != name {
-			if addr = value; !joined && i+1 < len(words) {
-				addr = words[i+1]
-			}
-		}
-	}
-	c, err := dial(addressesOf(addr), 0)
+	c, err := target{flagValue(words, "addr"), flagValue(words, "credentials")}.dial(0)
 	if err != nil {
 		return nil
 	}
@@ -61,4 +53,16 @@ func (s streams) complete(ctx context.Context, words []string, part string) []st
 	session.Env.Client = c
 	found := session.Complete(ctx, words, part)
 	return slices.DeleteFunc(found, func(w string) bool { return strings.ContainsAny(w, "\n\t") }) // no shell can take these
+}
+
+// flagValue returns the last value of a flag among words that may be incomplete.
+func flagValue(words []string, flag string) (value string) {
+	for i, word := range words {
+		if name, rest, joined := strings.Cut(strings.TrimLeft(word, "-"), "="); name == flag && word != name {
+			if value = rest; !joined && i+1 < len(words) {
+				value = words[i+1]
+			}
+		}
+	}
+	return value
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"flag"
 	"os"
@@ -8,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/proto/pki"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/script"
@@ -28,51 +31,79 @@ func (o *options) define(f *flag.FlagSet) {
 	command.Choice(f, &o.color, "color", "use colors: `auto|always|never`")
 }
 
-// connection is the cluster that a single command talks to: -addr, else KV_ADDR, else
-// localhost:8080.
+// connection is the cluster that a single command talks to.
 type connection struct {
 	options
 	session *script.Session
-	addr    string
+	target  target
 	client  *client.Client
-	dialed  string // the addresses that client was made for
+	dialed  target // that client was made for
 }
 
 // flags defines the flags that all single commands share; see script.Session.Global.
 func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
-	f.StringVar(&c.addr, "addr", c.addr, "talk to the members at `HOST:PORT,…` (default: $KV_ADDR, or localhost:8080)")
+	f.StringVar(&c.target.addr, "addr", c.target.addr, "talk to the members at `HOST:PORT,…` (default: $KV_ADDR, the latest login, or localhost:8080)")
+	c.target.define(f)
 	c.define(f)
 	return func(env *command.Env) error {
 		if c.color != "" {
 			c.session.Out.Color, c.session.Err.Color = repl.Color(c.color, c.session.Out.Out), repl.Color(c.color, c.session.Err.Out)
 		}
-		addresses := addressesOf(c.addr)
-		if wanted := strings.Join(addresses, ","); wanted != c.dialed {
+		if c.client == nil || c.target != c.dialed {
 			var err error
-			if c.client, err = dial(addresses, c.timeout); err != nil {
+			if c.client, err = c.target.dial(c.timeout); err != nil {
 				return err
 			}
-			c.dialed = wanted
+			c.dialed = c.target
 		}
 		env.Client = c.client
 		return nil
 	}
 }
 
-// addressesOf splits the addresses that were given, or returns the default ones for "".
-func addressesOf(given ...string) []string {
-	text := strings.Join(given, ",")
-	if strings.Trim(text, ", ") == "" {
-		text = os.Getenv("KV_ADDR")
+// target is a cluster as the command line names it. Both fields may be empty.
+type target struct{ addr, credentials string }
+
+func (t *target) define(f *flag.FlagSet) {
+	f.StringVar(&t.credentials, "credentials", t.credentials, "use the credentials in this `FILE` (default: $KV_CREDENTIALS, or those of a login)")
+}
+
+// resolve returns the addresses, and the credentials file or "". Flags come first, then the environment, and then
+// the logins.
+func (t target) resolve() (addresses []string, credentials string) {
+	var logins []savedLogin
+	var known []string // the addresses that the credentials name
+	if credentials = cmp.Or(t.credentials, os.Getenv("KV_CREDENTIALS")); credentials != "" {
+		if c, err := pki.ReadCredentials(credentials); err == nil { // client.Dial reports the error
+			known = c.Addresses
+		}
+	} else if logins = savedLogins(); len(logins) > 0 {
+		known = logins[0].Addresses
 	}
-	addresses := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })
-	if len(addresses) == 0 {
-		return []string{"localhost:8080"}
+	for _, addresses = range [][]string{splitAddresses(t.addr), splitAddresses(os.Getenv("KV_ADDR")), known, {"localhost:8080"}} {
+		if len(addresses) > 0 {
+			break
+		}
 	}
-	return addresses
+	return addresses, cmp.Or(credentials, loginFor(logins, addresses))
+}
+
+func splitAddresses(lists ...string) []string {
+	return strings.FieldsFunc(strings.Join(lists, ","), func(r rune) bool { return r == ',' || r == ' ' })
 }
 
 // dial returns a client for a person or a script. A timeout of 0 is the client's own.
+func (t target) dial(timeout time.Duration, options ...client.Option) (*client.Client, error) {
+	addresses, credentials := t.resolve()
+	c, err := dial(addresses, timeout, append(options, client.WithCredentials(credentials))...)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		_ = c.Renew(ctx) // the next command tries again
+	}
+	return c, err
+}
+
 func dial(addresses []string, timeout time.Duration, options ...client.Option) (*client.Client, error) {
 	if timeout > 0 {
 		options = append(options, client.WithTimeout(timeout))

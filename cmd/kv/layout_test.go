@@ -27,9 +27,11 @@ var allowed = map[string][]string{
 
 	"kv/repl/trace": {"kv/client", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/repl/command", "kv/repl/print", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
 
-	"kv/repl": {"kv/client", "kv/node/playground", "kv/repl/chaos", "kv/repl/check", "kv/repl/cluster", "kv/repl/command", "kv/repl/keys", "kv/repl/lessons", "kv/repl/line", "kv/repl/page", "kv/repl/playground", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "kv/repl/trace", "github.com/fatih/color"},
+	"kv/repl/users": {"kv/client", "kv/proto/pki", "kv/repl/command", "kv/repl/print"},
 
-	"kv/cmd/kv": {"kv/client", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax"},
+	"kv/repl": {"kv/repl/users", "kv/client", "kv/node/playground", "kv/repl/chaos", "kv/repl/check", "kv/repl/cluster", "kv/repl/command", "kv/repl/keys", "kv/repl/lessons", "kv/repl/line", "kv/repl/page", "kv/repl/playground", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "kv/repl/trace", "github.com/fatih/color"},
+
+	"kv/cmd/kv": {"kv/proto/pki", "kv/client", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax"},
 
 	"kv/repl/playground": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/repl/cluster", "kv/repl/command", "kv/repl/print", "kv/proto/fault"},
 
@@ -44,6 +46,12 @@ var allowed = map[string][]string{
 	"kv/proto/kv/v1": {grpcLib, "github.com/planetscale/vtprotobuf"},
 
 	"kv/proto/kverr": {"kv/proto/kv/v1", grpcLib},
+
+	"kv/proto/pki": {"kv/proto/kverr"},
+
+	"kv/proto/dial": {"kv/proto/kverr", grpcLib},
+
+	"kv/node/auth": {"kv/node/fsm", "kv/node/storage", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/pki", grpcLib},
 
 	"kv/proto/fault": {"kv/proto/kv/v1"},
 
@@ -65,17 +73,17 @@ var allowed = map[string][]string{
 
 	"kv/node/connlimit": {"kv/proto/kverr", grpcLib},
 
-	"kv/node/transport": {"kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
+	"kv/node/transport": {"kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
 
 	"kv/node/consensus": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
 
-	"kv/node/server": {"kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
+	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client": {"kv/client/internal/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client": {"kv/proto/pki", "kv/client/internal/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
 
 	"kv/client/internal/mux": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client/internal/route": {"kv/client/internal/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client/internal/route": {"kv/proto/dial", "kv/client/internal/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
 
 	"kv/client/concurrency": {"kv/client", "kv/proto/kverr", backoffLib},
 
@@ -83,7 +91,11 @@ var allowed = map[string][]string{
 
 	"kv/repl/check": {"kv/client", "kv/proto/kverr", "github.com/anishathalye/porcupine"},
 
-	"kv/node": {"kv/node/connlimit",
+	"kv/node": {
+		"kv/node/auth",
+		"kv/proto/dial",
+		"kv/proto/pki",
+		"kv/node/connlimit",
 		"kv/node/clock",
 		"kv/node/compactor",
 		"kv/node/consensus",
@@ -138,7 +150,7 @@ var allowed = map[string][]string{
 
 	"kv/node/watch": {"kv/node/fsm", "kv/proto/kv/v1", "kv/proto/kverr"},
 
-	"kv/node/lease": {"github.com/tidwall/btree", "kv/node/fsm", "kv/proto/kv/v1", "kv/proto/kverr"},
+	"kv/node/lease": {"kv/node/auth", "github.com/tidwall/btree", "kv/node/fsm", "kv/proto/kv/v1", "kv/proto/kverr"},
 }
 
 const (
@@ -204,7 +216,7 @@ func within(path string, packages []string) bool {
 // the client only, so that an environment without a Host is safe.
 func TestCommandsUseTheHost(t *testing.T) {
 	t.Parallel()
-	commands := []string{"kv/repl/keys", "kv/repl/cluster", "kv/repl/trace", "kv/repl/playground", "kv/repl/chaos", "kv/repl/lessons"}
+	commands := []string{"kv/repl/keys", "kv/repl/users", "kv/repl/cluster", "kv/repl/trace", "kv/repl/playground", "kv/repl/chaos", "kv/repl/lessons"}
 	for _, p := range packages(t) {
 		for _, path := range p.Imports {
 			if slices.Contains(commands, p.ImportPath) && slices.Contains([]string{"os", "os/exec", "net", "net/http"}, path) {

@@ -38,9 +38,14 @@ func TestMain(m *testing.M) {
 		}
 		main()
 	}
-	for _, name := range []string{"KV_PORT", "RAFT_PORT", "DATA_DIR", "NODE_ID", "KV_ADDR", "NO_COLOR", "XDG_STATE_HOME"} {
+	for _, name := range []string{"KV_PORT", "RAFT_PORT", "DATA_DIR", "NODE_ID", "KV_ADDR", "NO_COLOR", "XDG_STATE_HOME",
+		"KV_TOKEN", "KV_CREDENTIALS"} {
 		os.Unsetenv(name) // of the developer's shell
 	}
+	if file, err := exec.Command("go", "env", "GOENV").Output(); err == nil { // which is found by XDG_CONFIG_HOME
+		os.Setenv("GOENV", strings.TrimSpace(string(file)))
+	}
+	os.Setenv("XDG_CONFIG_HOME", os.DevNull) // the developer's logins are not for tests
 	flag.Parse()
 	if err := flag.Set("test.parallel", "8"); err != nil { // clusters mostly wait
 		panic(err)

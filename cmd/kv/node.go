@@ -30,14 +30,15 @@ type nodeFlags struct {
 }
 
 // environment is the variables that flags of `kv node` default to.
-var environment = map[string]string{"kv-port": "KV_PORT", "raft-port": "RAFT_PORT", "data-dir": "DATA_DIR", "node-id": "NODE_ID"}
+var environment = map[string]string{"kv-port": "KV_PORT", "raft-port": "RAFT_PORT", "data-dir": "DATA_DIR", "node-id": "NODE_ID", "token": "KV_TOKEN"}
 
 func (s streams) node() *command.Command {
 	return &command.Command{
 		Name: "node", Help: "Run a member of a cluster.",
 		More: "Start the first node with -bootstrap, and each further one with -join and the client address of\n" +
 			"any member. A node that is started again needs neither: its data directory remembers. Without\n" +
-			"either, a new node waits for `join ADDRESS` in the shell of a member.",
+			"either, a new node waits for `join ADDRESS` in the shell of a member.\n" +
+			"With a -host beyond loopback the cluster is secured, and a node needs a -token to join it.",
 		Example: "kv node -join localhost:8080",
 		New: func(f *flag.FlagSet) command.Run {
 			n := &nodeFlags{streams: s}
@@ -59,6 +60,7 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	c := &n.cfg
 	f.BoolVar(&c.Bootstrap, "bootstrap", false, "create a new cluster with this node as its first member")
 	f.StringVar(&n.join, "join", "", "join the cluster of the members at `HOST:PORT,…`")
+	securityFlags(f, c)
 	f.StringVar(&c.ClusterName, "cluster", "", "`NAME` of the cluster that -bootstrap creates (default kv)")
 	command.Value(f, &c.KVPort, "kv-port", "listen for clients on this `PORT`; $KV_PORT (default 8080)", port)
 	command.Value(f, &c.RaftPort, "raft-port", "listen for other nodes on this `PORT`; $RAFT_PORT (default 9090)", port)
@@ -148,12 +150,17 @@ func (n *nodeFlags) run(ctx context.Context) error {
 		defer cancel()
 		member.Stop(ctx)
 	}()
-	if host := n.cfg.Host; host != "" && host != node.DefaultHost && host != "localhost" {
-		log.Warn("listening beyond this machine without TLS: anyone who reaches the ports can read and write", "host", host)
+	if cluster, _ := member.Cluster(); cluster == "" && n.cfg.Token != "" && n.join == "" {
+		return command.Misuse("-token needs -join and the client address of a member")
 	}
 	if n.join != "" {
 		if err := n.joinCluster(ctx, member); err != nil {
 			return err
+		}
+	}
+	if member.Created() && member.CredentialsFile() != "" {
+		if err := n.welcome(ctx, member); err != nil {
+			log.Warn("cannot create the first token and user: run kv token and kv user add with -credentials", "credentials", member.CredentialsFile(), "error", err)
 		}
 	}
 	n.announce(member)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"kv/repl"
@@ -48,12 +49,15 @@ func (s streams) repl() *command.Command {
 	return &command.Command{
 		Name: "repl", Args: "[HOST:PORT…]", Help: "Open a shell on a running cluster.",
 		More: "One address is enough: the shell finds the other members and follows the leader. Several are\n" +
-			"better while members are down. Without an address it takes $KV_ADDR, or localhost:8080.\n" +
+			"better while members are down. Without an address it takes $KV_ADDR, the latest login, or\n" +
+			"localhost:8080.\n" +
 			"Commands may also come from a pipe, -c or -f; the exit code is then that of the first that failed.",
 		Example: "kv repl localhost:8080",
 		New: func(f *flag.FlagSet) command.Run {
 			sf := &shellFlags{streams: s}
 			sf.define(f)
+			var t target
+			t.define(f)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 				if err := sf.check(); err != nil {
 					return nil, err
@@ -62,7 +66,8 @@ func (s streams) repl() *command.Command {
 				if sf.file != "" && len(args) > 1 {
 					args, scriptArgs = args[:1], args[1:]
 				}
-				c, err := dial(addressesOf(args...), sf.timeout)
+				t.addr = strings.Join(args, ",")
+				c, err := t.dial(sf.timeout)
 				if err != nil {
 					return nil, err
 				}

@@ -148,6 +148,16 @@ func describe(c *kvv1.Command) (kind, text string) {
 		return "member", "register member " + shownKey([]byte(op.SetMember.GetMember().GetName()))
 	case *kvv1.Command_RemoveMember:
 		return "removed member", "remove member " + shownKey([]byte(op.RemoveMember.GetName()))
+	case *kvv1.Command_AddUser:
+		return "new user", "add user " + shownKey([]byte(op.AddUser.GetName()))
+	case *kvv1.Command_SetGrants:
+		return "changed user", "set the grants of user " + shownKey([]byte(op.SetGrants.GetName()))
+	case *kvv1.Command_RemoveUser:
+		return "removed user", "remove user " + shownKey([]byte(op.RemoveUser.GetName()))
+	case *kvv1.Command_AddToken:
+		return "new token", "create a token"
+	case *kvv1.Command_RedeemToken:
+		return "used token", "use a token"
 	case *kvv1.Command_SetCluster:
 		return "cluster name", "name the cluster " + shownKey([]byte(op.SetCluster.GetName()))
 	case *kvv1.Command_TermMarker:

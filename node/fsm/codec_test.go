@@ -56,6 +56,8 @@ func anyField(t *rapid.T, f protoreflect.FieldDescriptor, empty protoreflect.Val
 	case protoreflect.EnumKind:
 		n := rapid.IntRange(0, f.Enum().Values().Len()-1).Draw(t, "enum")
 		return protoreflect.ValueOfEnum(f.Enum().Values().Get(n).Number())
+	case protoreflect.Int64Kind:
+		return protoreflect.ValueOfInt64(int64(number.Draw(t, "number")))
 	case protoreflect.Uint32Kind:
 		return protoreflect.ValueOfUint32(uint32(number.Draw(t, "number")))
 	default:

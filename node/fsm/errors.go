@@ -38,13 +38,22 @@ var (
 	// ErrSequence: the session has used the sequence number for another request, has acknowledged
 	// its result, or has as many results as are kept.
 	ErrSequence = errors.New("the sequence number is not valid in its session")
+	// ErrNotOwner: see Command.own_leases_only.
+	ErrNotOwner = errors.New("the lease belongs to another user")
+
+	ErrUserExists   = errors.New("the user already exists")
+	ErrUserNotFound = errors.New("the user does not exist")
+	ErrTooManyUsers = errors.New("the cluster has reached its limit of users or tokens")
+	ErrTokenUnknown = errors.New("the token is unknown or has expired")
+	ErrTokenUsed    = errors.New("the token was already used")
+	ErrTokenExpired = errors.New("the token has expired")
 )
 
 // resultErrors are the errors of a kept Result, which a snapshot holds as an index of this
 // list.
 var resultErrors = []error{
 	nil, ErrInvalid, ErrTooLarge, ErrConflict, ErrQuota, ErrResultTooLarge, ErrCompacted, ErrFutureRevision,
-	ErrLeaseNotFound, ErrTooManyLeases,
+	ErrLeaseNotFound, ErrTooManyLeases, ErrNotOwner,
 }
 
 // Why a whole entry was not applied. They come in place of its []Result.

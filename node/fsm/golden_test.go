@@ -106,6 +106,8 @@ func goldenCommands() []*kvv1.Command {
 		{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: key("brief"), Lease: 4}}},
 		revokeCommand(4),
 		putCommand("last", "one"),
+		addUser("alice", 7), addUser("bob", 8), makeAdmin("bob"), removeUser("bob"), addToken("t", "alice", 1), redeem("t", "key", 2),
+		by(7, grantCommand(1000)),
 	}
 }
 

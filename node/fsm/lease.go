@@ -19,11 +19,14 @@ type Lease struct {
 	TTL time.Duration
 	// Keys is the number of keys attached to the lease.
 	Keys int
+	// Owner is the ID of the user who granted it; 0 for none.
+	Owner uint64
 }
 
 // lease is an entry of the lease table. Snapshots share it, and read all but keys.
 type lease struct {
 	id, ttl uint64 // ttl in milliseconds
+	owner   uint64
 	// ephemeral: a put made the lease, and it ends when no key is attached any more.
 	ephemeral bool
 	keys      int // attached to it
@@ -32,7 +35,7 @@ type lease struct {
 // public returns the lease as callers see it.
 func (l *lease) public() Lease {
 	const maxTTL = uint64(1<<63-1) / uint64(time.Millisecond)
-	return Lease{ID: l.id, TTL: time.Duration(min(l.ttl, maxTTL)) * time.Millisecond, Keys: l.keys}
+	return Lease{ID: l.id, TTL: time.Duration(min(l.ttl, maxTTL)) * time.Millisecond, Keys: l.keys, Owner: l.owner}
 }
 
 // leaseTable holds the leases by ID, and the keys that are attached to them.
@@ -101,7 +104,7 @@ func (t *leaseTable) keys(id uint64, max int) []string {
 }
 
 // grant makes a lease and returns its ID.
-func (s *state) grant(ttl uint64, ephemeral bool) (uint64, error) {
+func (s *state) grant(ttl, owner uint64, ephemeral bool) (uint64, error) {
 	switch {
 	case ttl == 0:
 		return 0, ErrInvalid
@@ -115,7 +118,7 @@ func (s *state) grant(ttl uint64, ephemeral bool) (uint64, error) {
 		s.liveBytes += Overhead
 	}
 	s.leases.last++
-	s.leases.byID.Set(&lease{id: s.leases.last, ttl: ttl, ephemeral: ephemeral})
+	s.leases.byID.Set(&lease{id: s.leases.last, ttl: ttl, owner: owner, ephemeral: ephemeral})
 	return s.leases.last, nil
 }
 

@@ -158,7 +158,7 @@ func TestErrorsSurviveASnapshot(t *testing.T) {
 	t.Parallel()
 	m := New(Options{})
 	results(t, m, join(
-		encoded(t, setCluster("id", "name")), encoded(t, setMember("n1", "i1", "a:1", "b:1")), put("k", "v"), encoded(t, setQuota(100))))
+		encoded(t, setCluster("id", "name")), encoded(t, setMember("n1", "i1", "a:1", "b:1")), put("k", "v"), must(grantCommand(1000)), encoded(t, setQuota(100))))
 	big := putCommand("k", string(make([]byte, MaxItemBytes)))
 	lost, late := putCommand("k", ""), putCommand("k", "")
 	lost.GetPut().Lease, late.GetPut().IfModRevision = 9, proto.Uint64(7)
@@ -175,6 +175,7 @@ func TestErrorsSurviveASnapshot(t *testing.T) {
 		{compactCommand(5), ErrFutureRevision},
 		{revokeCommand(9), ErrLeaseNotFound},
 		{lost, ErrLeaseNotFound},
+		{by(7, revokeCommand(1)), ErrNotOwner},
 		{putCommand("k", "w"), nil},
 	}
 	for round := range 2 {

@@ -1,5 +1,5 @@
 // Package fsm is the replicated state machine: keys with revisions and history, leases,
-// client sessions, the member table and the name of the cluster. It is pure: it reads no
+// client sessions, members, users and the name of the cluster. It is pure: it reads no
 // clock, starts no goroutine, logs nothing and uses no random numbers, so members that have
 // applied the same log have the same state, which Machine.Hash proves.
 //

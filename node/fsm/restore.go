@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"io"
+	"math"
 
 	"google.golang.org/protobuf/proto"
 
@@ -16,6 +17,8 @@ const (
 	sectionStart section = iota
 	sectionState
 	sectionMembers
+	sectionUsers
+	sectionTokens
 	sectionLeases
 	sectionSessions
 	sectionItems
@@ -69,6 +72,10 @@ func (l *loader) record(b []byte) error {
 		return l.head(r.State)
 	case *kvv1.SnapshotRecord_Member:
 		return l.member(r.Member)
+	case *kvv1.SnapshotRecord_User:
+		return l.user(r.User)
+	case *kvv1.SnapshotRecord_Token:
+		return l.token(r.Token)
 	case *kvv1.SnapshotRecord_Lease:
 		return l.lease(r.Lease)
 	case *kvv1.SnapshotRecord_Session:
@@ -118,6 +125,22 @@ func (l *loader) member(m *kvv1.Member) error {
 	return nil
 }
 
+func (l *loader) user(u *kvv1.User) error {
+	users := &l.state.users
+	if i, _ := users.findUser(u.GetName()); i < len(users.users) || users.add(u) != nil {
+		return l.in.corrupt("user %q is invalid or out of order", u.GetName())
+	}
+	return l.enter(sectionUsers)
+}
+
+func (l *loader) token(t *kvv1.Token) error {
+	users := &l.state.users
+	if i, _ := users.findToken(t.GetHash()); i < len(users.tokens) || users.addToken(t, math.MinInt64) != nil {
+		return l.in.corrupt("a token is invalid or out of order")
+	}
+	return l.enter(sectionTokens)
+}
+
 func (l *loader) lease(m *kvv1.SnapshotLease) error {
 	if err := l.enter(sectionLeases); err != nil {
 		return err
@@ -127,7 +150,7 @@ func (l *loader) lease(m *kvv1.SnapshotLease) error {
 	if m.GetLease() == 0 || last != nil && m.GetLease() <= last.id || m.GetLease() > t.last || m.GetTtlMs() == 0 {
 		return l.in.corrupt("invalid lease %d of %d ms", m.GetLease(), m.GetTtlMs())
 	}
-	t.byID.Load(&lease{id: m.GetLease(), ttl: m.GetTtlMs(), ephemeral: m.GetEphemeral()})
+	t.byID.Load(&lease{id: m.GetLease(), ttl: m.GetTtlMs(), owner: m.GetOwner(), ephemeral: m.GetEphemeral()})
 	if !m.GetEphemeral() {
 		l.state.liveBytes += Overhead
 	}
@@ -139,7 +162,7 @@ func (l *loader) session(m *kvv1.SnapshotSession) error {
 		return err
 	}
 	ss, ok := sessionOf(m)
-	if _, known := l.state.sessions.byID[ss.id]; !ok || known || ss.used > l.index {
+	if _, known := l.state.sessions.byID[ss.sessionKey]; !ok || known || ss.used > l.index {
 		return l.in.corrupt("invalid session %x", ss.id)
 	}
 	l.state.sessions.add(ss)

@@ -25,12 +25,15 @@ var defaultSessionLimits = sessionLimits{sessions: 10_000, results: 4096, bytes:
 // session holds the results of a client's commands that the client may not have received
 // yet (section 6.3 of Ongaro's thesis).
 type session struct {
-	id           uint64
+	sessionKey
 	acknowledged uint64       // the client has received all results below this sequence
 	used         uint64       // index of the entry that used the session last
 	results      []keptResult // by sequence
 	bytes        uint64       // size of results
 }
+
+// sessionKey includes the user, so that a request ID cannot reveal or spoil the result of another user.
+type sessionKey struct{ user, id uint64 }
 
 // keptResult is the result of the request with a sequence number.
 type keptResult struct {
@@ -42,23 +45,23 @@ type keptResult struct {
 // sessionTable holds the sessions that are remembered.
 type sessionTable struct {
 	limits sessionLimits
-	byID   map[uint64]*list.Element // of *session
-	recent *list.List               // of *session, the least recently used first
-	bytes  uint64                   // size of all results
+	byID   map[sessionKey]*list.Element // of *session
+	recent *list.List                   // of *session, the least recently used first
+	bytes  uint64                       // size of all results
 	// forgotten is the highest index at which a forgotten session was used.
 	forgotten uint64
 	buf       []byte // reused to hash requests
 }
 
 func newSessionTable() sessionTable {
-	return sessionTable{limits: defaultSessionLimits, byID: make(map[uint64]*list.Element), recent: list.New()}
+	return sessionTable{limits: defaultSessionLimits, byID: make(map[sessionKey]*list.Element), recent: list.New()}
 }
 
 // applyOnce applies a client's request, unless its session has a result for its sequence
 // number: then it returns that result, or ErrSequence if it is the result of another request.
 func (s *state) applyOnce(c *kvv1.Command, id *kvv1.RequestID, index uint64) Result {
 	t := &s.sessions
-	ss := t.use(id, index)
+	ss := t.use(sessionKey{c.GetUser(), id.GetSession()}, id.GetOpened(), index)
 	if ss == nil {
 		return Result{Revision: s.revision, Err: ErrSessionUnknown}
 	}
@@ -81,12 +84,12 @@ func (s *state) applyOnce(c *kvv1.Command, id *kvv1.RequestID, index uint64) Res
 
 // hash returns a hash of a request, the same for each attempt at it.
 func (t *sessionTable) hash(c *kvv1.Command, id *kvv1.RequestID) uint32 {
-	acknowledged, opened := id.GetAcknowledged(), id.GetOpened() // may differ between attempts
-	id.Acknowledged, id.Opened = 0, 0
+	acknowledged, opened, own := id.GetAcknowledged(), id.GetOpened(), c.GetOwnLeasesOnly() // may differ between attempts
+	id.Acknowledged, id.Opened, c.OwnLeasesOnly = 0, 0, false
 	size := c.SizeVT()
 	t.buf = slices.Grow(t.buf[:0], size)[:size]
 	_, _ = c.MarshalToSizedBufferVT(t.buf) // cannot fail: the decoder has checked the command
-	id.Acknowledged, id.Opened = acknowledged, opened
+	id.Acknowledged, id.Opened, c.OwnLeasesOnly = acknowledged, opened, own
 	hash := crc32.Checksum(t.buf, castagnoli)
 	if size > maxKeptBuffer {
 		t.buf = nil
@@ -101,24 +104,24 @@ const maxKeptBuffer = 1 << 20
 // is not in the table is new if it was opened after the last use of every forgotten one.
 // Otherwise it may be a forgotten one, whose commands may have been applied before, and
 // use returns nil.
-func (t *sessionTable) use(id *kvv1.RequestID, index uint64) *session {
-	if e, ok := t.byID[id.GetSession()]; ok {
+func (t *sessionTable) use(key sessionKey, opened, index uint64) *session {
+	if e, ok := t.byID[key]; ok {
 		t.recent.MoveToBack(e)
 		ss := e.Value.(*session)
 		ss.used = index
 		return ss
 	}
-	if id.GetOpened() < t.forgotten {
+	if opened < t.forgotten {
 		return nil
 	}
-	ss := &session{id: id.GetSession(), used: index}
+	ss := &session{sessionKey: key, used: index}
 	t.add(ss)
 	t.forget()
 	return ss
 }
 
 func (t *sessionTable) add(ss *session) {
-	t.byID[ss.id] = t.recent.PushBack(ss)
+	t.byID[ss.sessionKey] = t.recent.PushBack(ss)
 	t.bytes += ss.bytes
 }
 
@@ -152,7 +155,7 @@ func (t *sessionTable) resize(ss *session, bytes int64) {
 func (t *sessionTable) forget() {
 	for t.recent.Len() > t.limits.sessions || t.bytes > t.limits.bytes {
 		ss := t.recent.Remove(t.recent.Front()).(*session)
-		delete(t.byID, ss.id)
+		delete(t.byID, ss.sessionKey)
 		t.bytes -= ss.bytes
 		t.forgotten = max(t.forgotten, ss.used)
 	}
@@ -194,7 +197,7 @@ func (k *keptResult) size() uint64 {
 
 // message returns the session as a snapshot holds it.
 func (ss *session) message() *kvv1.SnapshotSession {
-	out := &kvv1.SnapshotSession{Session: ss.id, Acknowledged: ss.acknowledged, UsedIndex: ss.used}
+	out := &kvv1.SnapshotSession{User: ss.user, Session: ss.id, Acknowledged: ss.acknowledged, UsedIndex: ss.used}
 	for _, r := range ss.results {
 		m := &kvv1.SessionResult{Sequence: r.sequence, RequestHash: r.request, Revision: r.Revision, Error: uint32(slices.Index(resultErrors, r.Err))}
 		if r.Response != nil {
@@ -221,7 +224,7 @@ var sessionResponses = new(kvv1.SessionResult).ProtoReflect().Descriptor().Oneof
 // sessionOf is the inverse of message. It returns false if the state machine cannot have
 // written the message.
 func sessionOf(m *kvv1.SnapshotSession) (*session, bool) {
-	ss := &session{id: m.GetSession(), acknowledged: m.GetAcknowledged(), used: m.GetUsedIndex()}
+	ss := &session{sessionKey: sessionKey{m.GetUser(), m.GetSession()}, acknowledged: m.GetAcknowledged(), used: m.GetUsedIndex()}
 	if ss.id == 0 || len(m.GetResults()) > defaultSessionLimits.results {
 		return ss, false
 	}

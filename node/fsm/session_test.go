@@ -194,7 +194,7 @@ func TestAcknowledgedResultsAreFreed(t *testing.T) {
 		for i := range uint64(results) {
 			write(1+i, 0)
 		}
-		first := weak.Make(m.state.sessions.byID[1].Value.(*session).results[1].Response.(*kvv1.PutResponse))
+		first := weak.Make(m.state.sessions.byID[sessionKey{id: 1}].Value.(*session).results[1].Response.(*kvv1.PutResponse))
 		m.View().Release()
 		write(results+1, results+1-left)
 		deadline := time.Now().Add(10 * time.Second)

@@ -18,7 +18,7 @@ import (
 )
 
 // SnapshotFormat is the only format of snapshots that is written and read.
-const SnapshotFormat = 4
+const SnapshotFormat = 5
 
 // Snapshot is the whole state after one log entry, as Raft writes it to disk: a View with
 // the leases and sessions. It must be released.
@@ -90,9 +90,15 @@ func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 	for _, m := range s.members {
 		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Member{Member: m}})
 	}
+	for _, u := range s.users.users {
+		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_User{User: u}})
+	}
+	for _, t := range s.users.tokens {
+		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Token{Token: t}})
+	}
 	s.leases.Scan(func(l *lease) bool {
 		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Lease{
-			Lease: &kvv1.SnapshotLease{Lease: l.id, TtlMs: l.ttl, Ephemeral: l.ephemeral},
+			Lease: &kvv1.SnapshotLease{Lease: l.id, TtlMs: l.ttl, Ephemeral: l.ephemeral, Owner: l.owner},
 		}})
 		return out.err == nil
 	})

@@ -47,6 +47,7 @@ type summary struct {
 	// none.
 	liveBytes, quota uint64
 	members          members
+	users            Users
 	cluster          cluster
 }
 
@@ -104,7 +105,7 @@ func (s *state) applyCommand(c *kvv1.Command) (r Result) {
 
 // execute executes a command. The decoder refuses unknown ones.
 func (s *state) execute(c *kvv1.Command) (response proto.Message, err error) {
-	t := s.begin()
+	t := s.begin(c)
 	switch op := c.GetOp().(type) {
 	case *kvv1.Command_Put:
 		response, err = t.put(op.Put)
@@ -131,19 +132,37 @@ func (s *state) administer(c *kvv1.Command) (response proto.Message, err error) 
 	case *kvv1.Command_Compact:
 		return &kvv1.CompactResponse{}, s.compact(op.Compact.GetRevision())
 	case *kvv1.Command_GrantLease:
-		lease, err := s.grant(op.GrantLease.GetTtlMs(), false)
+		lease, err := s.grant(op.GrantLease.GetTtlMs(), c.GetUser(), false)
 		return &kvv1.GrantLeaseResponse{Lease: lease}, err
 	case *kvv1.Command_SetQuota:
 		s.quota = op.SetQuota.GetBytes()
 	case *kvv1.Command_SetMember:
 		s.members, err = s.members.with(op.SetMember.GetMember())
 	case *kvv1.Command_RemoveMember:
-		s.members, err = s.members.without(op.RemoveMember.GetName(), op.RemoveMember.GetIncarnation())
+		err = s.removeMember(op.RemoveMember)
+	case *kvv1.Command_AddUser:
+		err = s.users.add(op.AddUser)
+	case *kvv1.Command_SetGrants:
+		err = s.users.setGrants(op.SetGrants)
+	case *kvv1.Command_RemoveUser:
+		err = s.users.remove(op.RemoveUser.GetName())
+	case *kvv1.Command_AddToken:
+		err = s.users.addToken(op.AddToken.GetToken(), op.AddToken.GetNowMs())
+	case *kvv1.Command_RedeemToken:
+		err = s.users.redeem(op.RedeemToken)
 	case *kvv1.Command_SetCluster:
 		err = s.cluster.set(op.SetCluster.GetId(), op.SetCluster.GetName())
 	case *kvv1.Command_TermMarker:
 	}
 	return nil, err
+}
+
+// removeMember removes a member and its token, with which it could otherwise join again.
+func (s *state) removeMember(c *kvv1.RemoveMemberCommand) (err error) {
+	if s.members, err = s.members.without(c.GetName(), c.GetIncarnation()); err == nil {
+		s.users.dropTokens(func(t *kvv1.Token) bool { return t.GetUsedBy() == c.GetIncarnation() })
+	}
+	return err
 }
 
 // get returns the current item of a key, nil if the key does not exist.

@@ -18,7 +18,8 @@ const keyValueOverhead = 32
 // txn executes puts, deletes and reads as one change: those of a transaction, or one by itself.
 // The writes are committed to the state when all operations have succeeded.
 type txn struct {
-	state    *state // nil if it only reads
+	state    *state        // nil if it only reads
+	command  *kvv1.Command // nil if it only reads
 	keys     overlay
 	revision uint64 // of the writes
 
@@ -29,9 +30,9 @@ type txn struct {
 }
 
 // begin returns the state's transaction, ready for the next command.
-func (s *state) begin() *txn {
+func (s *state) begin(c *kvv1.Command) *txn {
 	clear(s.txn.writes)
-	s.txn = txn{state: s, keys: overlay{base: currentKeys{s}}, revision: s.revision + 1, writes: s.txn.writes[:0]}
+	s.txn = txn{state: s, command: c, keys: overlay{base: currentKeys{s}}, revision: s.revision + 1, writes: s.txn.writes[:0]}
 	return &s.txn
 }
 
@@ -44,7 +45,7 @@ func (t *txn) commit() error {
 		t.state.revision = t.revision
 	}
 	for _, ttl := range t.grants {
-		_, _ = t.state.grant(ttl, true) // cannot fail: lease has checked
+		_, _ = t.state.grant(ttl, t.command.GetUser(), true) // cannot fail: lease has checked
 	}
 	for _, it := range t.writes {
 		t.state.insert(it)
@@ -132,15 +133,28 @@ func (t *txn) lease(id, ttl uint64) (uint64, error) {
 	switch {
 	case id != 0 && ttl != 0:
 		return 0, ErrInvalid
-	case id != 0 && t.state.leases.get(id) == nil:
-		return 0, ErrLeaseNotFound
+	case id != 0:
+		_, err := t.usableLease(id)
+		return id, err
 	case ttl == 0:
-		return id, nil
+		return 0, nil
 	case t.state.leases.byID.Len()+len(t.grants) >= maxLeases:
 		return 0, ErrTooManyLeases
 	}
 	t.grants = append(t.grants, ttl)
 	return t.state.leases.last + uint64(len(t.grants)), nil
+}
+
+// usableLease returns a lease that the command may use. Errors: ErrLeaseNotFound, ErrNotOwner.
+func (t *txn) usableLease(id uint64) (*lease, error) {
+	l := t.state.leases.get(id)
+	switch {
+	case l == nil:
+		return nil, ErrLeaseNotFound
+	case t.command.GetOwnLeasesOnly() && l.owner != t.command.GetUser():
+		return nil, ErrNotOwner
+	}
+	return l, nil
 }
 
 func (t *txn) delete(req *kvv1.DeleteRequest) (*kvv1.DeleteResponse, error) {
@@ -190,9 +204,9 @@ func (t *txn) revert(req *kvv1.RevertRequest) (*kvv1.RevertResponse, error) {
 
 // revoke ends a lease and deletes its keys.
 func (t *txn) revoke(req *kvv1.RevokeLeaseRequest) (*kvv1.RevokeLeaseResponse, error) {
-	l := t.state.leases.get(req.GetLease())
-	if l == nil {
-		return nil, ErrLeaseNotFound
+	l, err := t.usableLease(req.GetLease())
+	if err != nil {
+		return nil, err
 	}
 	for _, key := range t.state.leases.keys(l.id, l.keys) {
 		t.remove(t.state.items[key])

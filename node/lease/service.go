@@ -2,8 +2,10 @@ package lease
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"kv/node/auth"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -16,17 +18,25 @@ const (
 	maxListedKeyBytes = 1 << 20
 )
 
-// KeepAliveLease gives a lease its whole TTL again. The package comment says why it works in this
-// order. Errors: ErrLeaseNotFound, ErrNoLeader and those of Config.Confirm.
+var errNotOwner = kverr.ErrPermissionDenied.Withf("%v", fsm.ErrNotOwner)
+
+// KeepAliveLease renews a lease. The package comment says why it works in this
+// order. Errors: ErrLeaseNotFound, ErrPermissionDenied, ErrNoLeader and those of Config.Confirm.
 func (l *Lessor) KeepAliveLease(ctx context.Context, req *kvv1.KeepAliveLeaseRequest) (*kvv1.KeepAliveLeaseResponse, error) {
 	id, received := req.GetLease(), l.cfg.Now()
 	var ttl time.Duration
-	var alive bool
+	var alive, foreign bool
 	if err := l.withDeadlines(func(d *deadlines) {
-		l.add(d, id)
-		ttl, alive = d.renew(id, received)
+		lease, exists := l.cfg.Machine.Lease(id)
+		if foreign = exists && !auth.CallerOf(ctx).MayUse(lease); exists && !foreign {
+			l.add(d, id)
+			ttl, alive = d.renew(id, received)
+		}
 	}); err != nil {
 		return nil, err
+	}
+	if foreign {
+		return nil, errNotOwner
 	}
 	if err := l.cfg.Confirm(ctx); err != nil {
 		return nil, err
@@ -54,7 +64,7 @@ func (l *Lessor) add(d *deadlines, id uint64) {
 	}
 }
 
-// ListLeases lists all leases, or one with its keys. Errors: as of KeepAliveLease.
+// ListLeases lists the leases that the caller may use, or one with its keys. Errors: as of KeepAliveLease.
 func (l *Lessor) ListLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*kvv1.ListLeasesResponse, error) {
 	if err := l.cfg.Confirm(ctx); err != nil {
 		return nil, err
@@ -62,14 +72,16 @@ func (l *Lessor) ListLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*
 	var leases []fsm.Lease
 	resp := &kvv1.ListLeasesResponse{Header: l.cfg.Header(l.cfg.Machine.Revision())}
 	if id := req.GetLease(); id == 0 {
-		leases = l.cfg.Machine.Leases(req.GetAfter(), maxListedLeases+1)
+		leases = l.usable(auth.CallerOf(ctx), req.GetAfter(), maxListedLeases+1)
 		if len(leases) > maxListedLeases {
 			leases, resp.More = leases[:maxListedLeases], true
 		}
-	} else if lease, ok := l.cfg.Machine.Lease(id); ok {
-		leases = []fsm.Lease{lease}
-	} else {
+	} else if lease, ok := l.cfg.Machine.Lease(id); !ok {
 		return nil, kverr.ErrLeaseNotFound
+	} else if !auth.CallerOf(ctx).MayUse(lease) {
+		return nil, errNotOwner
+	} else {
+		leases = []fsm.Lease{lease}
 	}
 	err := l.withDeadlines(func(d *deadlines) {
 		now := l.cfg.Now()
@@ -87,6 +99,19 @@ func (l *Lessor) ListLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*
 		resp.Leases[0].Keys = l.keys(req.GetLease())
 	}
 	return resp, err
+}
+
+// usable returns the first leases after an ID that a caller may use: at least n if there are so many.
+func (l *Lessor) usable(caller *auth.Caller, after uint64, n int) (leases []fsm.Lease) {
+	for len(leases) < n {
+		page := l.cfg.Machine.Leases(after, n)
+		if len(page) == 0 {
+			break
+		}
+		after = page[len(page)-1].ID
+		leases = append(leases, slices.DeleteFunc(page, func(lease fsm.Lease) bool { return !caller.MayUse(lease) })...)
+	}
+	return leases
 }
 
 // keys returns the keys of a lease, up to the limits of a response.

@@ -53,6 +53,7 @@ var (
 	info = describe("member_info", "Always 1. The labels name the member, its cluster and its version.", "member", "cluster", "version")
 	// reachable is missing on members that do not lead: they do not know.
 	reachable = describe("raft_reachable_voters", "Voters that answer the leader, with itself. Only the leader has it.")
+	expiry    = describe("certificate_expiration_timestamp_seconds", "When the member's certificate expires. Only a secured member has it.")
 	requests  = describe("requests_total", "Requests from clients.", "method")
 	failures  = describe("request_failures_total", "Requests from clients that failed or were refused.", "reason")
 	syncs     = describe("disk_sync_duration_seconds", "Time of an fsync of Raft's log or vote.")
@@ -64,7 +65,7 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 	for _, n := range numbers {
 		to <- n.desc
 	}
-	for _, d := range []*prometheus.Desc{info, reachable, requests, failures, syncs, writes} {
+	for _, d := range []*prometheus.Desc{info, reachable, expiry, requests, failures, syncs, writes} {
 		to <- d
 	}
 }
@@ -81,6 +82,9 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	send(info, prometheus.GaugeValue, 1, c.node.Name(), s.Status.GetClusterName(), node.Version)
 	if leads(&s) {
 		send(reachable, prometheus.GaugeValue, float64(s.ReachableVoters))
+	}
+	if !s.CertificateExpiry.IsZero() {
+		send(expiry, prometheus.GaugeValue, float64(s.CertificateExpiry.Unix()))
 	}
 	r := s.Status.GetRequests()
 	for method, n := range map[string]uint64{"get": r.GetGets(), "list": r.GetLists(), "put": r.GetPuts(), "delete": r.GetDeletes(), "txn": r.GetTxns()} {

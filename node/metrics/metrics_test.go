@@ -26,7 +26,12 @@ import (
 
 func openNode(t *testing.T, bootstrap bool, hook storage.DiskHook) *node.Node {
 	t.Helper()
-	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: bootstrap, HeartbeatTimeout: 100 * time.Millisecond, DiskHook: hook}
+	return open(t, node.Config{Bootstrap: bootstrap, DiskHook: hook})
+}
+
+func open(t *testing.T, cfg node.Config) *node.Node {
+	t.Helper()
+	cfg.Name, cfg.DataDir, cfg.HeartbeatTimeout = "n1", t.TempDir(), 100*time.Millisecond
 	for _, l := range []*net.Listener{&cfg.KVListener, &cfg.RaftListener} {
 		var err error
 		if *l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
@@ -191,7 +196,7 @@ func TestHungDisk(t *testing.T) {
 // names returns the metrics of a leader as queries name them.
 func names(t *testing.T) map[string]bool {
 	t.Helper()
-	n := openNode(t, true, nil)
+	n := open(t, node.Config{Bootstrap: true, Secure: true})
 	awaitReady(t, n)
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(collector{n})

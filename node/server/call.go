@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/auth"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"
@@ -21,8 +22,9 @@ type Call struct {
 	Revision, AppliedIndex uint64
 	Err                    error
 
-	size  int           // of the request, in bytes
-	state atomic.Uint32 // of a write
+	caller *auth.Caller
+	size   int           // of the request, in bytes
+	state  atomic.Uint32 // of a write
 
 	// What follows is for calls on a stream.
 	id       uint64

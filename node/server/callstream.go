@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/node/auth"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -23,6 +24,7 @@ type callStream struct {
 	ctx    context.Context // ends with the stream
 	end    context.CancelFunc
 	conn   net.Addr
+	caller *auth.Caller
 	wake   chan struct{}  // of run; buffered by one
 	spawns sync.WaitGroup // the goroutines of reads and forwarded calls
 
@@ -37,7 +39,7 @@ type callStream struct {
 
 func newCallStream(kv *KV, stream grpc.BidiStreamingServer[kvv1.StreamRequest, kvv1.StreamResponse]) *callStream {
 	s := &callStream{
-		Interceptor: kv.interceptor, kv: kv, stream: stream, conn: connection(stream.Context()),
+		Interceptor: kv.interceptor, kv: kv, stream: stream, conn: connection(stream.Context()), caller: auth.CallerOf(stream.Context()),
 		wake: make(chan struct{}, 1), calls: make(map[uint64]*Call), deadline: time.NewTimer(time.Hour),
 	}
 	s.deadline.Stop()
@@ -46,12 +48,14 @@ func newCallStream(kv *KV, stream grpc.BidiStreamingServer[kvv1.StreamRequest, k
 }
 
 // run sends answers until the stream breaks, or the client has closed its side and has all answers. When
-// the server begins to shut down, it answers the calls in flight and returns ErrStopping.
+// the server begins to shut down or the caller's rights change, it answers the calls in flight and returns why.
 func (s *callStream) run() error {
 	defer s.close()
 	received := make(chan error, 1)
 	go func() { received <- s.receive() }()
-	stopping := s.Stopping.Done()
+	rights, stop := s.caller.Watch(context.Background())
+	defer stop()
+	stopping, revoked := s.Stopping.Done(), rights.Done()
 	var end error
 	for {
 		select {
@@ -66,6 +70,9 @@ func (s *callStream) run() error {
 		case <-stopping:
 			s.refuse()
 			stopping, end = nil, kverr.ErrStopping
+		case <-revoked:
+			s.refuse()
+			revoked, end = nil, context.Cause(rights)
 		case <-s.ctx.Done():
 			return s.ctx.Err()
 		}
@@ -195,7 +202,10 @@ func (s *callStream) flush() error {
 	for len(calls) > 0 {
 		m := &kvv1.StreamResponse{Header: s.kv.Header(0)}
 		for size := 0; len(calls) > 0 && size < maxAnswerBytes; calls = calls[1:] {
-			s.Counts.fail(calls[0].Err)
+			if err := calls[0].Err; err != nil {
+				s.Counts.fail(err)
+				s.Guard.Audit(s.ctx, nil, err)
+			}
 			a := calls[0].answer()
 			size += a.SizeVT()
 			m.Answers = append(m.Answers, a)

@@ -19,6 +19,13 @@ var stateErrors = map[error]*kverr.Error{
 	fsm.ErrLeaseNotFound:  kverr.ErrLeaseNotFound,
 	fsm.ErrTooManyLeases:  kverr.ErrTooManyLeases,
 	fsm.ErrSequence:       kverr.ErrSequence,
+	fsm.ErrNotOwner:       kverr.ErrPermissionDenied.Withf("%v", fsm.ErrNotOwner),
+	fsm.ErrUserExists:     kverr.ErrUserExists,
+	fsm.ErrUserNotFound:   kverr.ErrUserNotFound,
+	fsm.ErrTooManyUsers:   kverr.ErrInvalid.Withf("%v", fsm.ErrTooManyUsers),
+	fsm.ErrTokenUnknown:   kverr.ErrInvalidToken,
+	fsm.ErrTokenUsed:      kverr.ErrInvalidToken.Withf("%v", fsm.ErrTokenUsed),
+	fsm.ErrTokenExpired:   kverr.ErrInvalidToken.Withf("%v", fsm.ErrTokenExpired),
 }
 
 // StateError translates an error of the state machine; nil is none. What it adds is from the state as it is

@@ -15,12 +15,13 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"kv/node/auth"
 	"kv/proto/kverr"
 )
 
 // Interceptor does what all calls of the client API share, on both ports of a node: it recovers from
-// panics, checks the cluster ID, validates and admits the request, and forwards it if only the leader
-// can answer it. Errors become statuses.
+// panics, authenticates the caller, checks the cluster ID, validates, authorizes and admits the request, and
+// forwards it if only the leader can answer it. Errors become statuses.
 type Interceptor struct {
 	// ClusterID returns the ID of the node's cluster, "" while it has none.
 	ClusterID func() string
@@ -32,6 +33,7 @@ type Interceptor struct {
 	// WriteFailed is called with the error of a write. It must not block.
 	WriteFailed func(error)
 
+	Guard     *auth.Guard // nil in an open cluster
 	Limits    Limits
 	Admission *Admission
 	Counts    *Counts // nil counts nothing
@@ -39,6 +41,8 @@ type Interceptor struct {
 	// Stopping ends when the server begins to shut down, and with it the unary calls that wait for
 	// something to happen.
 	Stopping context.Context
+
+	raftPort bool // the callers are members
 }
 
 // Register adds a service whose calls pass the interceptor. Each call goes to the implementation of that
@@ -49,6 +53,12 @@ func (i *Interceptor) Register(r grpc.ServiceRegistrar, service Service) {
 	for n := range d.Methods {
 		handle := d.Methods[n].Handler
 		d.Methods[n].Handler = func(_ any, ctx context.Context, decode func(any) error, outer grpc.UnaryServerInterceptor) (any, error) {
+			if !i.raftPort { // before the request is read: a stranger's is not worth decoding
+				var err error
+				if ctx, err = i.authenticate(ctx); err != nil {
+					return nil, i.end(ctx, nil, err)
+				}
+			}
 			current, missing := service.Implementation()
 			return handle(current, ctx, decode, chain(outer, i.unary(missing)))
 		}
@@ -64,6 +74,24 @@ func (i *Interceptor) Register(r grpc.ServiceRegistrar, service Service) {
 	r.RegisterService(&d, nil)
 }
 
+// authenticate adds the caller to the context of a call.
+func (i *Interceptor) authenticate(ctx context.Context) (context.Context, error) {
+	if i.Guard == nil {
+		return ctx, nil
+	}
+	caller, err := i.Guard.Authenticate(ctx)
+	return caller.Context(ctx), err
+}
+
+// end counts and audits a call that has ended, and returns its error as a status.
+func (i *Interceptor) end(ctx context.Context, req any, err error) error {
+	i.Counts.fail(err)
+	if !i.raftPort {
+		i.Guard.Audit(ctx, req, err)
+	}
+	return kverr.ToStatus(err)
+}
+
 func chain(outer, inner grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	if outer == nil {
 		return inner
@@ -77,11 +105,13 @@ func chain(outer, inner grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor
 // implementation.
 func (i *Interceptor) unary(missing error) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
-		defer func() {
-			i.Counts.fail(err)
-			err = kverr.ToStatus(err)
-		}()
+		defer func() { err = i.end(ctx, req, err) }()
 		defer i.recovered(&err)
+		if i.raftPort { // after the transport has checked the member
+			if ctx, err = i.authenticate(ctx); err != nil {
+				return nil, err
+			}
+		}
 		if err := cmp.Or(i.sameCluster(ctx), missing); err != nil {
 			return nil, err
 		}
@@ -128,10 +158,13 @@ func responseOf(method string) proto.Message {
 	return kind.New().Interface()
 }
 
-// admit validates and counts a request, until release is called.
+// admit validates, authorizes and counts a request, until release is called.
 func (i *Interceptor) admit(ctx context.Context, req any) (r rule, release func(), err error) {
 	r, err = i.Limits.rule(req)
 	i.Counts.add(r.count)
+	if caller := auth.CallerOf(ctx); err == nil {
+		err = cmp.Or(caller.Err(), caller.Authorize(req))
+	}
 	if err != nil {
 		return r, nil, err
 	}
@@ -141,31 +174,53 @@ func (i *Interceptor) admit(ctx context.Context, req any) (r rule, release func(
 
 // stream serves a call with streams. The messages of a client's stream are for its service to check.
 func (i *Interceptor) stream(to grpc.ServerStream, missing error, clientStreams bool, handle func(grpc.ServerStream) error) (err error) {
-	defer func() {
-		i.Counts.fail(err)
-		err = kverr.ToStatus(err)
-	}()
+	defer func() { err = i.end(to.Context(), nil, err) }()
 	defer i.recovered(&err)
-	if err := cmp.Or(i.sameCluster(to.Context()), missing); err != nil {
+	ctx, err := i.authenticate(to.Context())
+	if err := cmp.Or(err, i.sameCluster(ctx), missing); err != nil {
 		return err
 	}
 	if clientStreams {
-		return handle(to)
+		return handle(withContext{to, ctx})
 	}
-	s := &serverStream{ServerStream: to, interceptor: i}
+	caller := auth.CallerOf(ctx)
+	ctx, stop := caller.Watch(ctx)
+	defer stop()
+	s := &serverStream{ServerStream: withContext{to, ctx}, interceptor: i, caller: caller}
 	defer func() {
 		if s.release != nil {
 			s.release()
 		}
 	}()
-	return handle(s)
+	if err := handle(s); err != nil || ctx.Err() != nil {
+		return cmp.Or(caller.Err(), err)
+	}
+	return nil
 }
+
+// withContext is a stream with another context.
+type withContext struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+// Context implements grpc.ServerStream.
+func (s withContext) Context() context.Context { return s.ctx }
 
 // serverStream admits the request when the service receives it. It counts until the call ends.
 type serverStream struct {
 	grpc.ServerStream
 	interceptor *Interceptor
+	caller      *auth.Caller
 	release     func()
+}
+
+// SendMsg implements grpc.ServerStream.
+func (s *serverStream) SendMsg(m any) error {
+	if err := s.caller.Err(); err != nil {
+		return err
+	}
+	return s.ServerStream.SendMsg(m)
 }
 
 // RecvMsg implements grpc.ServerStream.
@@ -219,7 +274,7 @@ func Forwarded(ctx context.Context) bool {
 	return len(metadata.ValueFromIncomingContext(ctx, forwardedKey)) > 0
 }
 
-// WithForwarded marks the calls of a context as forwarded.
+// WithForwarded marks the calls of a context as forwarded, and names their caller.
 func WithForwarded(ctx context.Context) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, forwardedKey, "1")
+	return metadata.AppendToOutgoingContext(auth.Forward(ctx), forwardedKey, "1")
 }

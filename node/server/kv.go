@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
@@ -100,7 +101,7 @@ func (s *KV) Stream(to grpc.BidiStreamingServer[kvv1.StreamRequest, kvv1.StreamR
 
 // unary executes a unary call, as a batch of one, and fills in resp.
 func unary[Resp proto.Message](ctx context.Context, s *KV, req wire.Message, resp Resp) (Resp, error) {
-	c := &Call{Request: req, size: req.SizeVT()}
+	c := &Call{Request: req, caller: auth.CallerOf(ctx), size: req.SizeVT()}
 	if isRead(req) {
 		s.read(ctx, []*Call{c})
 	} else if err := s.await(ctx, c); err != nil {

@@ -20,14 +20,12 @@ func isRead(req proto.Message) bool {
 	return false
 }
 
-// read executes reads of the same consistency together.
+// read executes reads of the same caller and consistency together.
 func (s *KV) read(ctx context.Context, calls []*Call) {
 	first, _ := calls[0].Request.(*kvv1.GetRequest) // a Txn is linearizable, as the zero value is
 	freshness, err := s.awaitReadable(ctx, first.GetConsistency())
 	if err != nil {
-		for _, c := range calls {
-			c.Err = err
-		}
+		failAll(calls, err)
 		return
 	}
 	keys := make([][]byte, len(calls))
@@ -45,6 +43,15 @@ func (s *KV) read(ctx context.Context, calls []*Call) {
 		}
 		c.Response = &kvv1.GetResponse{Kv: items[i].Message(false), Freshness: freshness}
 		c.Revision, c.AppliedIndex = revision, applied
+	}
+	if err := calls[0].caller.Err(); err != nil { // this member may have applied a removal while the reads waited
+		failAll(calls, err)
+	}
+}
+
+func failAll(calls []*Call, err error) {
+	for _, c := range calls {
+		c.Err = err
 	}
 }
 

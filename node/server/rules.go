@@ -3,6 +3,8 @@ package server
 import (
 	"cmp"
 
+	"google.golang.org/protobuf/proto"
+
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -55,6 +57,13 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 		return rule{class: priority, leader: true}, checkLease(r.GetLease())
 	case *kvv1.ListLeasesRequest:
 		return rule{class: normal, leader: true}, nil
+
+	case *kvv1.AddUserRequest, *kvv1.SetGrantsRequest, *kvv1.RemoveUserRequest, *kvv1.CreateTokenRequest:
+		return rule{class: priority, leader: true, write: true}, nil // an overload must not keep its cause from being removed
+	case *kvv1.LoginRequest, *kvv1.EnrollRequest:
+		return rule{class: normal, leader: true}, checkAnonymous(r.(proto.Message))
+	case *kvv1.ListUsersRequest, *kvv1.RenewRequest:
+		return rule{class: normal}, nil
 
 	case *kvv1.StatusRequest:
 		if r.GetWaitMs() > 0 {

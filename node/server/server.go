@@ -74,18 +74,22 @@ func New(i *Interceptor, services []Service, limits connlimit.Limits) *Server {
 		i.Register(s.grpc, service)
 	}
 	healthpb.RegisterHealthServer(s.grpc, s.health)
-	reflection.Register(s.grpc)
+	if i.Guard == nil { // it would answer without a certificate
+		reflection.Register(s.grpc)
+	}
 	s.SetServing(false)
 	return s
 }
 
-// RegisterForwarded adds the services to the Raft port, where forwarded calls arrive. The member that
-// received them from a client has counted them.
+// RegisterForwarded adds the unary methods to the Raft port, where forwarded calls arrive. The member that
+// received them from a client has counted and audited them.
 func (s *Server) RegisterForwarded(r grpc.ServiceRegistrar) {
 	i := *s.interceptor
-	i.Counts, i.Stopping = nil, context.Background()
+	i.Counts, i.Stopping, i.raftPort = nil, context.Background(), true
 	for _, service := range s.services {
-		i.Register(r, service)
+		unary := *service.Desc
+		unary.Streams = nil
+		i.Register(r, Service{&unary, service.Implementation})
 	}
 }
 

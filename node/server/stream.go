@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -49,7 +50,7 @@ func (s *callStream) parse(m *kvv1.StreamRequest) []*Call {
 			s.cancel(m.GetCalls()[i].GetId())
 			continue
 		}
-		c.id, c.deadline = r.GetId(), now.Add(timeoutOf(r))
+		c.id, c.caller, c.deadline = r.GetId(), s.caller, now.Add(timeoutOf(r))
 		calls = append(calls, c)
 	}
 	return calls
@@ -67,15 +68,15 @@ func timeoutOf(c *kvv1.Call) time.Duration {
 
 // admitCalls checks, counts and admits calls, as the interceptor does for unary ones.
 func (s *callStream) admitCalls(cluster string, calls []*Call) (failed, admitted []*Call) {
-	var wrongCluster error
-	if cluster != "" {
-		wrongCluster = s.checkCluster(cluster)
+	refusal := s.caller.Err()
+	if cluster != "" && refusal == nil {
+		refusal = s.checkCluster(cluster)
 	}
 	for _, c := range calls {
 		c.rule, c.Err = s.Limits.rule(c.Request)
 		s.Counts.add(c.rule.count)
-		if wrongCluster != nil {
-			c.Err = wrongCluster
+		if c.Err = cmp.Or(refusal, c.Err); c.Err == nil {
+			c.Err = s.caller.Authorize(c.Request)
 		}
 		if c.Err != nil {
 			failed = append(failed, c)

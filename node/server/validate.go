@@ -248,3 +248,12 @@ func checkRequestID(id *kvv1.RequestID) error {
 		return nil
 	}
 }
+
+// checkAnonymous bounds a request that anyone may send.
+func checkAnonymous(req proto.Message) error {
+	const maxBytes = 4 << 10
+	if size := proto.Size(req); size > maxBytes {
+		return kverr.ErrInvalid.Withf("the request has %d bytes, but the maximum is %d", size, maxBytes)
+	}
+	return nil
+}

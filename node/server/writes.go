@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
@@ -12,7 +13,7 @@ import (
 )
 
 // commandRoom is how much larger a request is in the log, at most.
-const commandRoom = 16
+const commandRoom = 32
 
 // write proposes writes in their order. It calls done with those that have ended, possibly several times and on
 // other goroutines. A call that was abandoned before it was proposed is not executed, and not passed to done.
@@ -28,7 +29,7 @@ func (s *KV) write(calls []*Call, done func([]*Call)) {
 		for len(calls) > 0 && len(b.Data) < consensus.MaxEntryBytes {
 			c := calls[0]
 			calls = calls[1:]
-			data, err := appendRequest(b.Data, c.Request)
+			data, err := appendRequest(b.Data, c.Request, c.caller)
 			if err != nil {
 				c.Err = err
 				failed = append(failed, c)
@@ -85,8 +86,8 @@ func (s *KV) finish(c *Call, r *fsm.Result, applied uint64) {
 }
 
 // appendRequest appends a client's request to the data of a log entry. Errors: ErrInvalid.
-func appendRequest(data []byte, req proto.Message) ([]byte, error) {
-	c := new(kvv1.Command)
+func appendRequest(data []byte, req proto.Message, caller *auth.Caller) ([]byte, error) {
+	c := &kvv1.Command{User: caller.ID(), OwnLeasesOnly: !caller.Admin()}
 	switch req := req.(type) {
 	case *kvv1.PutRequest:
 		c.Op = &kvv1.Command_Put{Put: req}

@@ -19,7 +19,7 @@ const (
 	lockFile   = "LOCK"
 	// dataFormat counts up when anything in the directory changes in a way that an older or a newer
 	// program would misread: the identity, the log, the snapshots, or what is in them.
-	dataFormat = 4
+	dataFormat = 5
 )
 
 // Dir is the data directory of a member, held by this process alone.
@@ -153,6 +153,12 @@ func formatText(format int) string { return fmt.Sprintf("kv data format %d\n", f
 
 // Path returns the directory as given to OpenDir, but cleaned.
 func (d *Dir) Path() string { return d.disk.root.Name() }
+
+// ReadFile returns the contents of a file of the directory. Errors include fs.ErrNotExist.
+func (d *Dir) ReadFile(name string) ([]byte, error) { return d.disk.readFile(name) }
+
+// WriteFile replaces a file of the directory durably and atomically. Only its owner can read it.
+func (d *Dir) WriteFile(name string, data []byte) error { return d.disk.replace(name, data) }
 
 // Close unlocks the directory. It is idempotent and safe for concurrent use.
 func (d *Dir) Close() error {

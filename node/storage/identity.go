@@ -17,6 +17,8 @@ type Identity struct {
 	// ClusterID is empty while the node waits to join a cluster.
 	ClusterID   string `json:"cluster_id,omitempty"`
 	ClusterName string `json:"cluster_name,omitempty"`
+	// Secured is true if the cluster requires certificates.
+	Secured bool `json:"secured,omitempty"`
 	// Founding is true from the decision to create a cluster until its first configuration is in
 	// the log.
 	Founding bool `json:"founding,omitempty"`
@@ -30,11 +32,19 @@ type Identity struct {
 	SeedPeers []Peer `json:"seed_peers,omitempty"`
 
 	// Only explicit settings, not values that were derived from them. Zero values mean the default.
-	Host          string `json:"host,omitempty"`
-	Advertise     string `json:"advertise,omitempty"`
-	AdvertiseRaft string `json:"advertise_raft,omitempty"`
-	KVPort        int    `json:"kv_port,omitempty"`
-	RaftPort      int    `json:"raft_port,omitempty"`
+	Host          string   `json:"host,omitempty"`
+	Advertise     string   `json:"advertise,omitempty"`
+	AdvertiseRaft string   `json:"advertise_raft,omitempty"`
+	KVPort        int      `json:"kv_port,omitempty"`
+	RaftPort      int      `json:"raft_port,omitempty"`
+	TLS           TLSFiles `json:"tls,omitzero"`
+}
+
+// TLSFiles are the paths of PEM files from an external CA: its certificates, and the node's certificate and key.
+type TLSFiles struct {
+	CA   string `json:"ca"`
+	Cert string `json:"cert"`
+	Key  string `json:"key"`
 }
 
 // Peer is another member of the cluster and its address for Raft.

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
+	"kv/node/auth"
 	"kv/node/clock"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -27,6 +28,8 @@ type Config struct {
 	Advertise string
 	// Listener is closed by the transport, unless Open fails. Required.
 	Listener net.Listener
+	// Guard checks the certificates of other nodes; Listener must be from its RaftPort. Nil in an open cluster.
+	Guard *auth.Guard
 	// Handler answers the calls that are not Raft's own. Required.
 	Handler Handler
 	// Register adds services to the port. Their calls pass the same checks of cluster and receiver. Optional.

@@ -27,15 +27,21 @@ func incoming(ctx context.Context, key string) string {
 	return ""
 }
 
-// admit refuses calls from another cluster, from a second process of a member, and for another node. Only Join may name
-// neither cluster nor receiver, because a new node knows neither.
+// admit refuses calls from another cluster, from a second process of a member, and for another node. In an open cluster Join may
+// name neither cluster nor receiver, because a new node knows neither.
 func (t *Transport) admit(ctx context.Context, method string) error {
 	cluster, from, to := incoming(ctx, keyCluster), incoming(ctx, keyFrom), incoming(ctx, keyTo)
-	if method == kvv1.Raft_Join_FullMethodName && cluster == "" && to == "" {
-		return nil
-	}
 	var err error
 	switch {
+	case method != kvv1.Raft_Join_FullMethodName:
+		err = t.checkMember(ctx, from)
+	case t.cfg.Guard != nil: // a removed member learns of its removal by Join
+		err = t.cfg.Guard.CheckSender(ctx, from)
+	case cluster == "" && to == "":
+		return nil
+	}
+	switch {
+	case err != nil:
 	case cluster != t.cfg.ClusterID:
 		t.noteOtherCluster(cluster, to)
 		err = kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, but the request is for cluster %s", t.cfg.ClusterID, cluster)
@@ -50,6 +56,29 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 		t.cfg.Logger.Debug("rejected a call", "method", method, "from", from, "error", err)
 	}
 	return kverr.ToStatus(err)
+}
+
+// checkMember returns an error unless a call has the certificate of the server ID that it names, and that is a member
+// now. An open cluster checks nothing.
+func (t *Transport) checkMember(ctx context.Context, id string) error {
+	if t.cfg.Guard == nil {
+		return nil
+	}
+	if err := t.cfg.Guard.CheckSender(ctx, id); err != nil {
+		return err
+	}
+	return t.cfg.Guard.CheckMember(ctx)
+}
+
+// checkJoin lets the members of a secured cluster register only themselves. New nodes join with a token.
+func (t *Transport) checkJoin(ctx context.Context, req *kvv1.JoinRequest) error {
+	switch {
+	case t.cfg.Guard == nil:
+		return nil
+	case req.GetClusterId() == "":
+		return kverr.ErrUnauthenticated.Withf("a new member needs a token")
+	}
+	return t.cfg.Guard.CheckSender(ctx, req.GetMember().GetName()+"@"+req.GetMember().GetIncarnation())
 }
 
 func (t *Transport) admitUnary(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {

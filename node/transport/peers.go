@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
@@ -103,7 +105,7 @@ func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, e
 	p.appends.clock, p.confirms.clock = ps.cfg.Clock, ps.cfg.Clock
 	for _, conn := range []**peerConn{&p.pooled, &p.control, &p.bulk} {
 		var err error
-		if *conn, err = ps.dial(id, address, grpc.WithContextDialer(p.dial)); err != nil {
+		if *conn, err = ps.dial(id, p); err != nil {
 			return nil, err // the first one: the others have the same address and options
 		}
 	}
@@ -111,8 +113,15 @@ func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, e
 }
 
 // dial returns a connection for calls to a peer.
-func (ps *peers) dial(id raft.ServerID, address raft.ServerAddress, opts ...grpc.DialOption) (*peerConn, error) {
-	conn, err := dial(string(address), ps.cfg.maxMessageBytes(), append(opts, ps.cfg.DialOptions...))
+func (ps *peers) dial(id raft.ServerID, p *peer) (*peerConn, error) {
+	opts := []grpc.DialOption{grpc.WithContextDialer(p.dial)}
+	if ps.cfg.Guard != nil {
+		cfg := ps.cfg.Guard.DialTLS(string(id))
+		verify := cfg.VerifyConnection
+		cfg.VerifyConnection = func(s tls.ConnectionState) error { return p.note(verify(s)) }
+		opts = append(opts, grpc.WithTransportCredentials(credentials.NewTLS(cfg)))
+	}
+	conn, err := dial(string(p.address), ps.cfg.maxMessageBytes(), append(opts, ps.cfg.DialOptions...))
 	if err != nil {
 		return nil, err
 	}
@@ -121,19 +130,23 @@ func (ps *peers) dial(id raft.ServerID, address raft.ServerAddress, opts ...grpc
 	}}, nil
 }
 
-// dial connects to the peer, and keeps the reason of a failure.
 func (p *peer) dial(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	return conn, p.note(err)
+}
+
+// note keeps the result of an attempt to connect, and returns it.
+func (p *peer) note(err error) error {
 	if err == nil {
 		p.failure.Store(nil)
-		return conn, nil
+		return nil
 	}
 	reason := err
 	for cause := err; cause != nil; cause = errors.Unwrap(cause) {
 		reason = cause // the last one is without the address
 	}
 	p.failure.Store(&dialFailure{at: time.Now(), reason: reason.Error()})
-	return nil, err
+	return err
 }
 
 // Unreachable returns the members that this node has tried to connect to lately and could not.

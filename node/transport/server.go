@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -56,7 +57,7 @@ func (s *service) AppendEntries(stream grpc.BidiStreamingServer[kvv1.AppendEntri
 }
 
 func (s *service) appendEntries(ctx context.Context, in *kvv1.AppendEntriesRequest) (*kvv1.AppendEntriesResponse, error) {
-	if err := s.t.checkAppend(in); err != nil {
+	if err := cmp.Or(s.checkSender(ctx, in.GetCaller()), s.t.checkAppend(in)); err != nil {
 		return nil, err
 	}
 	req := appendRequestFromProto(in)
@@ -84,7 +85,7 @@ func (s *service) appendEntries(ctx context.Context, in *kvv1.AppendEntriesReque
 
 // RequestVote implements kvv1.RaftServer.
 func (s *service) RequestVote(ctx context.Context, in *kvv1.RequestVoteRequest) (*kvv1.RequestVoteResponse, error) {
-	if err := s.checkVote(in.GetCaller(), in.GetTerm()); err != nil {
+	if err := s.checkVote(ctx, in.GetCaller(), in.GetTerm()); err != nil {
 		return nil, err
 	}
 	req := voteRequestFromProto(in)
@@ -100,7 +101,7 @@ func (s *service) RequestVote(ctx context.Context, in *kvv1.RequestVoteRequest) 
 
 // RequestPreVote implements kvv1.RaftServer.
 func (s *service) RequestPreVote(ctx context.Context, in *kvv1.RequestPreVoteRequest) (*kvv1.RequestPreVoteResponse, error) {
-	if err := s.checkVote(in.GetCaller(), in.GetTerm()); err != nil {
+	if err := s.checkVote(ctx, in.GetCaller(), in.GetTerm()); err != nil {
 		return nil, err
 	}
 	req := preVoteRequestFromProto(in)
@@ -114,8 +115,13 @@ func (s *service) RequestPreVote(ctx context.Context, in *kvv1.RequestPreVoteReq
 	return preVoteResponseToProto(resp), nil
 }
 
-func (s *service) checkVote(candidate *kvv1.Caller, term uint64) error {
-	if err := checkCaller(candidate); err != nil {
+// checkSender checks the sender that a message names. On a stream, it may have been removed since the call began.
+func (s *service) checkSender(ctx context.Context, c *kvv1.Caller) error {
+	return s.t.checkMember(ctx, string(c.GetId()))
+}
+
+func (s *service) checkVote(ctx context.Context, candidate *kvv1.Caller, term uint64) error {
+	if err := cmp.Or(s.checkSender(ctx, candidate), checkCaller(candidate)); err != nil {
 		return kverr.ToStatus(err)
 	}
 	return kverr.ToStatus(s.t.checkTerm(term))
@@ -123,7 +129,7 @@ func (s *service) checkVote(candidate *kvv1.Caller, term uint64) error {
 
 // TimeoutNow implements kvv1.RaftServer.
 func (s *service) TimeoutNow(ctx context.Context, in *kvv1.TimeoutNowRequest) (*kvv1.TimeoutNowResponse, error) {
-	if err := checkCaller(in.GetCaller()); err != nil {
+	if err := cmp.Or(s.checkSender(ctx, in.GetCaller()), checkCaller(in.GetCaller())); err != nil {
 		return nil, kverr.ToStatus(err)
 	}
 	req := &raft.TimeoutNowRequest{RPCHeader: callerFromProto(in.GetCaller())}
@@ -148,6 +154,9 @@ func (s *service) ReadIndex(ctx context.Context, in *kvv1.ReadIndexRequest) (*kv
 
 // Join implements kvv1.RaftServer.
 func (s *service) Join(ctx context.Context, in *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
+	if err := s.t.checkJoin(ctx, in); err != nil {
+		return nil, kverr.ToStatus(err)
+	}
 	resp, err := s.t.cfg.Handler.Join(ctx, in)
 	return resp, kverr.ToStatus(err)
 }

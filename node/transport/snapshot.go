@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,7 +107,7 @@ func (s *service) InstallSnapshot(stream grpc.ClientStreamingServer[kvv1.Install
 	if err != nil {
 		return err
 	}
-	if err := s.t.checkSnapshot(first.GetHeader()); err != nil {
+	if err := cmp.Or(s.checkSender(stream.Context(), first.GetHeader().GetCaller()), s.t.checkSnapshot(first.GetHeader())); err != nil {
 		return kverr.ToStatus(err)
 	}
 	req := snapshotHeaderFromProto(first.GetHeader())

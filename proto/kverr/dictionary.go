@@ -59,6 +59,31 @@ var (
 		"the node already belongs to a cluster")
 )
 
+// The caller is unknown, or may not make the request.
+var (
+	// ErrUnauthenticated: the certificate is missing, invalid, expired, or that of a removed user.
+	ErrUnauthenticated = entry("UNAUTHENTICATED", codes.Unauthenticated, NotDone,
+		"the cluster is secured and requires credentials")
+	// ErrUntrusted: the client has refused the certificate of the server.
+	ErrUntrusted = entry("UNTRUSTED", codes.Unauthenticated, NotDone,
+		"cannot trust the server")
+	ErrPermissionDenied = entry("PERMISSION_DENIED", codes.PermissionDenied, NotDone,
+		"permission denied")
+	// ErrGrantsChanged ends the reads and streams of a user, which may be started again.
+	ErrGrantsChanged = entry("GRANTS_CHANGED", codes.Unavailable, NotDone,
+		"the grants of the user have changed")
+	ErrInvalidToken = entry("INVALID_TOKEN", codes.Unauthenticated, NotDone,
+		"the token is unknown or has expired")
+	ErrUserNotFound = entry("USER_NOT_FOUND", codes.NotFound, NotDone,
+		"the user does not exist")
+	ErrUserExists = entry("USER_EXISTS", codes.AlreadyExists, NotDone,
+		"the user already exists")
+	ErrNotSecured = entry("NOT_SECURED", codes.FailedPrecondition, NotDone,
+		"the cluster is open, so it has no users or tokens")
+	ErrExternalCA = entry("EXTERNAL_CA", codes.FailedPrecondition, NotDone,
+		"the cluster uses an external CA, so it issues no certificates")
+)
+
 // The request is invalid, or cannot be executed in the current state.
 var (
 	ErrEmptyKey = entry("EMPTY_KEY", codes.InvalidArgument, NotDone,

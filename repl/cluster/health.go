@@ -22,12 +22,14 @@ var health = &command.Command{
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		took, failed := commit(ctx, env)
 		v, err := look(ctx, env)
-		if err != nil {
+		if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) {
+			return nil, err // says nothing about the cluster
+		} else if err != nil {
 			return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
 		}
 		findings := judge(v, took, failed)
 		switch {
-		case failed != nil:
+		case failed != nil && !(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority()):
 			err = &command.VerdictError{Text: "The cluster does not accept writes.", Kind: command.Unavailable}
 		case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
@@ -99,6 +101,8 @@ func judgeCommit(took time.Duration, failed error) finding {
 		return finding{bad, "writes", "refused, since there is no leader", ""}
 	case errors.Is(failed, client.ErrNoQuorum):
 		return finding{bad, "writes", "refused, since the leader has no majority", ""}
+	case errors.Is(failed, client.ErrPermissionDenied):
+		return finding{warning, "writes", "not tested", "The test needs the grants -read health -write health."}
 	case failed != nil:
 		return finding{bad, "writes", print.Describe(failed).Error, ""}
 	case took > slowCommit:

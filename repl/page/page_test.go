@@ -143,18 +143,20 @@ func TestProtection(t *testing.T) {
 
 // reaching are lines that would reach a file or a program, by command. FILE is a file that exists, NEW one that does not.
 var reaching = map[string][]string{
-	"backup":  {"backup NEW", "backup -force FILE"},
-	"chaos":   {"chaos -duration 1s -html NEW"},
-	"check":   {"check -html NEW"},
-	"edit":    {"edit k"},
-	"every":   {"every -n 1 1s source FILE", "every -n 1 1s get k > NEW"},
-	"expect":  {"expect source FILE succeeds"},
-	"get":     {"get k > NEW", "get k >> FILE", "get k | tee NEW"},
-	"learn":   {"learn FILE"},
-	"put":     {"put k -file FILE"},
-	"restore": {"restore FILE"},
-	"set":     {"set x = source FILE", "set x = get k | tee NEW"},
-	"source":  {"source FILE"},
+	"backup":   {"backup NEW", "backup -force FILE"},
+	"chaos":    {"chaos -duration 1s -html NEW"},
+	"check":    {"check -html NEW"},
+	"edit":     {"edit k"},
+	"every":    {"every -n 1 1s source FILE", "every -n 1 1s get k > NEW"},
+	"expect":   {"expect source FILE succeeds"},
+	"get":      {"get k > NEW", "get k >> FILE", "get k | tee NEW"},
+	"learn":    {"learn FILE"},
+	"put":      {"put k -file FILE"},
+	"restore":  {"restore FILE"},
+	"set":      {"set x = source FILE", "set x = get k | tee NEW"},
+	"source":   {"source FILE"},
+	"token":    {"token alice -out NEW"},
+	"user add": {"user add alice -out NEW"},
 }
 
 // TestNoFiles: commands of the page reach neither files nor programs. The shell's own do.

@@ -103,7 +103,7 @@ func describe(e *kverr.Error, write bool) Failure {
 		f.Outcome, f.ExitCode = "unknown", ExitUnknown
 		f.Advice = "The write may or may not have happened. Check before you try again."
 		return f
-	case errors.Is(e, kverr.ErrMemberNotFound), errors.Is(e, kverr.ErrLeaseNotFound):
+	case errors.Is(e, kverr.ErrMemberNotFound), errors.Is(e, kverr.ErrLeaseNotFound), errors.Is(e, kverr.ErrUserNotFound):
 		f.ExitCode = ExitNotFound
 	case errors.Is(e, kverr.ErrNoLeader), errors.Is(e, kverr.ErrNoQuorum):
 		f.ExitCode = ExitNoQuorum
@@ -137,6 +137,15 @@ var advice = map[string]string{
 	kverr.ErrUnsafeRemoval.Reason:   "Restart the other voters first, or add new members.",
 	kverr.ErrKeyTooLarge.Reason:     "`kv node -max-key-bytes` sets the limit.",
 	kverr.ErrValueTooLarge.Reason:   "`kv node -max-value-bytes` sets the limit.",
+
+	kverr.ErrUnauthenticated.Reason:  "Ask an admin for a token (`kv token USER`) and run `kv login`, or name a file with -credentials.",
+	kverr.ErrUntrusted.Reason:        "Check the address, the clock, and which cluster the credentials or the token are for.",
+	kverr.ErrPermissionDenied.Reason: "`user list` shows your grants. An admin can change them with `user set`.",
+	kverr.ErrInvalidToken.Reason:     "An admin can create a new one with `kv token` for a node, or `kv token USER` for a login.",
+	kverr.ErrUserNotFound.Reason:     "`user list` lists the users.",
+	kverr.ErrUserExists.Reason:       "`user set` changes the grants, and `token USER` gives the user another login.",
+	kverr.ErrNotSecured.Reason:       "`kv node -bootstrap -secure` creates a secured cluster.",
+	kverr.ErrExternalCA.Reason:       "Get a certificate with the URI kv:user/NAME from that CA.",
 }
 
 // reasonName is the name of a cluster error, such as "no-quorum".

@@ -39,7 +39,11 @@ var explain = &command.Command{
 				return recordingOf(t, asked, time.Now()), err
 			})
 		}
-		trace(longestTrace)
+		for _, a := range trace(longestTrace) {
+			if errors.Is(a.Err, client.ErrPermissionDenied) {
+				return nil, a.Err
+			}
+		}
 		defer trace(time.Millisecond) // stops the recording
 		w.began = time.Now()
 		result, err := env.Client.Put(ctx, args[0], []byte(args[1]))

@@ -136,7 +136,7 @@ func (a *attempts) gaveUp(err error) *kverr.Error {
 	case len(a.failures) == 0 && err == ErrClosed:
 		return errClosed()
 	case len(a.failures) == 0:
-		return neverSent(kverr.From(err), problem{})
+		return neverSent(kverr.From(err), nil)
 	case errors.Is(err, context.DeadlineExceeded):
 		return a.sum()
 	default:

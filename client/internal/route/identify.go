@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -37,7 +38,7 @@ type identification struct {
 // request that may go to any member begins with it. While no seed answers, it asks them again as
 // often as a request would.
 func (r *Router) identify(ctx context.Context, q *request) *kverr.Error {
-	if r.members.identified.Load() {
+	if r.members.identified.Load() || r.cfg.Anonymous {
 		return nil
 	}
 	var a attempts
@@ -57,6 +58,9 @@ func (r *Router) identify(ctx context.Context, q *request) *kverr.Error {
 			return r.members.mismatchError()
 		}
 		for _, f := range i.failures {
+			if errors.Is(f.err, kverr.ErrUnauthenticated) { // members that are down would say the same
+				return f.err
+			}
 			a.fail(f.address, f.err, decide(Read, f.err))
 		}
 		if e := r.endRound(ctx, q, &a); e != nil {
@@ -82,7 +86,7 @@ func (r *Router) identification() *identification {
 		}
 	}
 	i := &identification{began: time.Now(), done: make(chan struct{})}
-	if !r.start(func(ctx context.Context) { r.askSeeds(ctx, i) }) {
+	if !r.Go(func(ctx context.Context) { r.askSeeds(ctx, i) }) {
 		return nil
 	}
 	m.identification = i
@@ -100,7 +104,7 @@ func (r *Router) askSeeds(ctx context.Context, i *identification) {
 	seeds := r.members.seeds
 	answers := make(chan answer, len(seeds))
 	for _, a := range seeds {
-		r.start(func(ctx context.Context) {
+		r.Go(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 			defer cancel()
 			h, err := r.headerOf(ctx, a)
@@ -141,7 +145,7 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 	ctx, mark := kverr.WithSentMark(ctx)
 	h, err := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))(ctx, c)
 	if err != nil {
-		return nil, judge(err, true, mark.Sent(), c.dialer.last())
+		return nil, judge(err, true, mark.Sent(), c.dialer.Problem())
 	}
 	return h, nil
 }

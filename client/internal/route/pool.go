@@ -2,16 +2,17 @@ package route
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/connectivity"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 
 	"kv/client/internal/mux"
+	"kv/proto/dial"
 	"kv/proto/kverr"
 	"kv/proto/wire"
 )
@@ -43,7 +44,7 @@ type conn struct {
 	address string
 	grpc    *grpc.ClientConn
 	mux     *mux.Conn
-	dialer  *dialer
+	dialer  *dial.Dialer
 }
 
 // get returns the connection to an address.
@@ -77,10 +78,8 @@ func (p *pool) close() {
 }
 
 func newConn(address string, cfg *Config) (*conn, error) {
-	d := &dialer{tls: cfg.TLS}
-	options := append([]grpc.DialOption{
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(d.dial),
+	d := &dial.Dialer{TLS: cfg.TLS}
+	options := slices.Concat(d.Options(), []grpc.DialOption{
 		grpc.WithStatsHandler(kverr.SentHandler{}),
 		grpc.WithNoProxy(),              // proxies are for the web
 		grpc.WithDisableServiceConfig(), // no retry rules from DNS
@@ -93,7 +92,7 @@ func newConn(address string, cfg *Config) (*conn, error) {
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: time.Second,
 		}),
-	}, cfg.DialOptions...)
+	}, cfg.DialOptions)
 	// passthrough: the dialer resolves the name, and tries IPv6 and IPv4.
 	cc, err := grpc.NewClient("passthrough:///"+address, options...)
 	if err != nil {

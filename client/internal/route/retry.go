@@ -40,7 +40,8 @@ const (
 )
 
 // wrongAddress are the errors of a node that does not serve this cluster.
-var wrongAddress = []error{kverr.ErrNotKV, kverr.ErrWaiting, kverr.ErrRemoved, kverr.ErrClusterMismatch, kverr.ErrWrongReceiver}
+var wrongAddress = []error{kverr.ErrNotKV, kverr.ErrWaiting, kverr.ErrRemoved, kverr.ErrClusterMismatch, kverr.ErrWrongReceiver,
+	kverr.ErrUntrusted}
 
 // decide is the retry rule. It is pure.
 func decide(k Kind, e *kverr.Error) action {
@@ -77,13 +78,13 @@ func isCutShort(e *kverr.Error) bool {
 
 // judge turns the error of an attempt into one of package kverr. Errors of gRPC do not say whether
 // the request was sent, and the outcome depends on it.
-func judge(err error, read, sent bool, p problem) *kverr.Error {
+func judge(err error, read, sent bool, problem *kverr.Error) *kverr.Error {
 	e := kverr.FromStatus(err)
 	switch {
 	case e.Outcome == kverr.NotDone:
 		return e
 	case !sent:
-		return neverSent(e, p)
+		return neverSent(e, problem)
 	case read:
 		return readLost(e)
 	default:
@@ -92,7 +93,7 @@ func judge(err error, read, sent bool, p problem) *kverr.Error {
 }
 
 // neverSent is the error of a request that no member has received.
-func neverSent(e *kverr.Error, p problem) *kverr.Error {
+func neverSent(e *kverr.Error, problem *kverr.Error) *kverr.Error {
 	switch {
 	case errors.Is(e, kverr.ErrTimeout):
 		e = e.Withf("the deadline passed before the request was sent")
@@ -102,10 +103,8 @@ func neverSent(e *kverr.Error, p problem) *kverr.Error {
 		e = kverr.ErrMessageTooLarge.Withf("the request is too large: %s", innermost(e))
 	case errors.Is(e, kverr.ErrInternal):
 		e = kverr.ErrInvalid.Withf("cannot encode the request: %s", innermost(e))
-	case p.foreign:
-		e = kverr.ErrNotKV.Withf("%s", p.text)
-	case p.text != "":
-		e = kverr.ErrUnreachable.Withf("%s", p.text)
+	case problem != nil:
+		e = problem
 	default:
 		e = kverr.ErrUnreachable.Withf("%s", innermost(e))
 	}

@@ -59,7 +59,7 @@ func FuzzAnUnknownOutcomeIsNotSentAgain(f *testing.F) {
 	f.Add("OVERLOADED", uint32(codes.ResourceExhausted), uint8(1), "", false)
 	f.Fuzz(func(t *testing.T, reason string, code uint32, outcome uint8, address string, sent bool) {
 		e := &kverr.Error{Reason: reason, Code: codes.Code(code), Outcome: kverr.Outcome(outcome), Leader: &kverr.Leader{Name: "n", Address: address}}
-		got := judge(e, false, sent, problem{})
+		got := judge(e, false, sent, nil)
 		if sent && e.Outcome != kverr.NotDone && (got.Outcome == kverr.NotDone || decide(Once, got) != giveUp) {
 			t.Errorf("%+v would be sent again", got)
 		}
@@ -162,21 +162,5 @@ func TestAdvertisedAddressReplacesFailedOne(t *testing.T) {
 	m.noteLeader(kverr.Leader{Name: "a", Address: "a:1", Term: 1})
 	if got := m.order(); !slices.Equal(got, []string{"a:1", "given:1"}) {
 		t.Errorf("after a failure: %v", got)
-	}
-}
-
-func TestRecognize(t *testing.T) {
-	t.Parallel()
-	for in, foreign := range map[string]bool{
-		"HTTP/1.1 400 Bad Request": true,
-		"\x15\x03\x01\x00\x02":     true,
-		"SSH-2.0-OpenSSH":          true,
-		"\x00\x00\x06\x04\x00\x00": false,
-		"":                         false,
-		"\x00":                     false,
-	} {
-		if got := recognize([]byte(in), false); got.foreign != foreign {
-			t.Errorf("%q: %+v", in, got)
-		}
 	}
 }

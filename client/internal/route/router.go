@@ -5,6 +5,7 @@ package route
 
 import (
 	"context"
+	"crypto/tls"
 	"log/slog"
 	"sync"
 	"time"
@@ -26,10 +27,13 @@ type Config struct {
 	ConnectTimeout time.Duration
 	// UnaryCalls sends each Put, Get, Delete and Txn as a unary gRPC call.
 	UnaryCalls bool
-	// DialOptions are added to those of every connection. TLS says that they have TLS credentials.
+	// DialOptions are added to those of every connection.
 	DialOptions []grpc.DialOption
-	TLS         bool
-	Logger      *slog.Logger
+	// TLS is nil for plain text.
+	TLS *tls.Config
+	// Anonymous: the client has no certificate, so it must not ask for the status or the members.
+	Anonymous bool
+	Logger    *slog.Logger
 }
 
 // Router sends requests to the members of one cluster. Its methods are safe for concurrent use.
@@ -80,9 +84,9 @@ func (r *Router) Close() {
 // Done is closed when the Router is.
 func (r *Router) Done() <-chan struct{} { return r.ctx.Done() }
 
-// start runs a function on a goroutine that Close waits for. It reports false once the Router is
+// Go runs a function on a goroutine that Close waits for. It reports false once the Router is
 // closed.
-func (r *Router) start(run func(ctx context.Context)) bool {
+func (r *Router) Go(run func(ctx context.Context)) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed {
@@ -96,8 +100,8 @@ func (r *Router) start(run func(ctx context.Context)) bool {
 // the members, so that one address is enough to find all of them.
 func (r *Router) answered(address string, h *kvv1.Header) error {
 	newLeader, err := r.members.answered(address, h)
-	if newLeader {
-		r.start(func(ctx context.Context) {
+	if newLeader && !r.cfg.Anonymous {
+		r.Go(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, learnTimeout)
 			defer cancel()
 			m := new(kvv1.MembersResponse)

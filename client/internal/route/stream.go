@@ -97,7 +97,7 @@ func (s *Stream[M]) Recv(timeout time.Duration) (*M, error) {
 	case late:
 		return nil, kverr.ErrTimeout.Withf("no message from %s in time", s.Address).WithOutcome(kverr.NotDone)
 	default:
-		return nil, judge(err, true, true, problem{})
+		return nil, judge(err, true, true, nil)
 	}
 }
 

@@ -89,7 +89,17 @@ type Command struct {
 	//	*Command_RemoveMember
 	//	*Command_SetCluster
 	//	*Command_TermMarker
-	Op            isCommand_Op `protobuf_oneof:"op"`
+	//	*Command_AddUser
+	//	*Command_SetGrants
+	//	*Command_RemoveUser
+	//	*Command_AddToken
+	//	*Command_RedeemToken
+	Op isCommand_Op `protobuf_oneof:"op"`
+	// ID of the user who sent the request; 0 for a member, and in an open cluster. Each user has
+	// separate sessions, and owns the leases that the user grants.
+	User uint64 `protobuf:"fixed64,13,opt,name=user,proto3" json:"user,omitempty"`
+	// The request may use only leases that the user owns.
+	OwnLeasesOnly bool `protobuf:"varint,14,opt,name=own_leases_only,json=ownLeasesOnly,proto3" json:"own_leases_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -239,6 +249,65 @@ func (x *Command) GetTermMarker() *TermMarkerCommand {
 	return nil
 }
 
+func (x *Command) GetAddUser() *User {
+	if x != nil {
+		if x, ok := x.Op.(*Command_AddUser); ok {
+			return x.AddUser
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSetGrants() *SetGrantsCommand {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SetGrants); ok {
+			return x.SetGrants
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRemoveUser() *RemoveUserCommand {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RemoveUser); ok {
+			return x.RemoveUser
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAddToken() *AddTokenCommand {
+	if x != nil {
+		if x, ok := x.Op.(*Command_AddToken); ok {
+			return x.AddToken
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRedeemToken() *RedeemTokenCommand {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RedeemToken); ok {
+			return x.RedeemToken
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUser() uint64 {
+	if x != nil {
+		return x.User
+	}
+	return 0
+}
+
+func (x *Command) GetOwnLeasesOnly() bool {
+	if x != nil {
+		return x.OwnLeasesOnly
+	}
+	return false
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -293,6 +362,26 @@ type Command_TermMarker struct {
 	TermMarker *TermMarkerCommand `protobuf:"bytes,12,opt,name=term_marker,json=termMarker,proto3,oneof"`
 }
 
+type Command_AddUser struct {
+	AddUser *User `protobuf:"bytes,16,opt,name=add_user,json=addUser,proto3,oneof"`
+}
+
+type Command_SetGrants struct {
+	SetGrants *SetGrantsCommand `protobuf:"bytes,17,opt,name=set_grants,json=setGrants,proto3,oneof"`
+}
+
+type Command_RemoveUser struct {
+	RemoveUser *RemoveUserCommand `protobuf:"bytes,18,opt,name=remove_user,json=removeUser,proto3,oneof"`
+}
+
+type Command_AddToken struct {
+	AddToken *AddTokenCommand `protobuf:"bytes,19,opt,name=add_token,json=addToken,proto3,oneof"`
+}
+
+type Command_RedeemToken struct {
+	RedeemToken *RedeemTokenCommand `protobuf:"bytes,20,opt,name=redeem_token,json=redeemToken,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Op() {}
 
 func (*Command_Delete) isCommand_Op() {}
@@ -316,6 +405,16 @@ func (*Command_RemoveMember) isCommand_Op() {}
 func (*Command_SetCluster) isCommand_Op() {}
 
 func (*Command_TermMarker) isCommand_Op() {}
+
+func (*Command_AddUser) isCommand_Op() {}
+
+func (*Command_SetGrants) isCommand_Op() {}
+
+func (*Command_RemoveUser) isCommand_Op() {}
+
+func (*Command_AddToken) isCommand_Op() {}
+
+func (*Command_RedeemToken) isCommand_Op() {}
 
 // SetQuotaCommand sets the maximum size of all keys and values. It is in the log because
 // members with different limits would come to different states.
@@ -556,8 +655,8 @@ type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Unique name, NODE_ID.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Random id of the member's data folder, 16 hex digits. A wiped node comes
-	// back with another one and is therefore another member.
+	// Random ID of the member's data directory, 16 hex digits; in a secured cluster, the fingerprint
+	// of its key. A wiped node comes back with another one and is therefore another member.
 	Incarnation string `protobuf:"bytes,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	// HOST:PORT where nodes reach it.
 	RaftAddress string `protobuf:"bytes,3,opt,name=raft_address,json=raftAddress,proto3" json:"raft_address,omitempty"`
@@ -634,13 +733,449 @@ func (x *Member) GetVersion() string {
 	return ""
 }
 
+// User is one row of the replicated user table.
+type User struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Random, not 0. A user who is removed and added again gets another one.
+	Id     uint64  `protobuf:"fixed64,2,opt,name=id,proto3" json:"id,omitempty"`
+	Grants *Grants `protobuf:"bytes,3,opt,name=grants,proto3" json:"grants,omitempty"`
+	// Number of changes of the grants.
+	Version uint64 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"`
+	// Fingerprints of the keys with which the user has logged in, the oldest first.
+	Keys          []string `protobuf:"bytes,5,rep,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *User) Reset() {
+	*x = User{}
+	mi := &file_kv_v1_log_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *User) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*User) ProtoMessage() {}
+
+func (x *User) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use User.ProtoReflect.Descriptor instead.
+func (*User) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *User) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *User) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *User) GetGrants() *Grants {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+func (x *User) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *User) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+// Grants are what a user may do.
+type Grants struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Prefixes of the keys that the user may read, and write. The empty prefix is all keys.
+	Read  [][]byte `protobuf:"bytes,1,rep,name=read,proto3" json:"read,omitempty"`
+	Write [][]byte `protobuf:"bytes,2,rep,name=write,proto3" json:"write,omitempty"`
+	// The user may do everything.
+	Admin         bool `protobuf:"varint,3,opt,name=admin,proto3" json:"admin,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Grants) Reset() {
+	*x = Grants{}
+	mi := &file_kv_v1_log_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Grants) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Grants) ProtoMessage() {}
+
+func (x *Grants) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Grants.ProtoReflect.Descriptor instead.
+func (*Grants) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Grants) GetRead() [][]byte {
+	if x != nil {
+		return x.Read
+	}
+	return nil
+}
+
+func (x *Grants) GetWrite() [][]byte {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
+func (x *Grants) GetAdmin() bool {
+	if x != nil {
+		return x.Admin
+	}
+	return false
+}
+
+// Token is what the cluster keeps of a token until it expires.
+type Token struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// SHA-256 of the secret.
+	Hash []byte `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	// The user who may log in with it; empty for a new member.
+	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	// Unix time.
+	ExpiresMs int64 `protobuf:"varint,3,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
+	// If not 0, the user's certificate is valid for this long and cannot be renewed.
+	ValidMs uint64 `protobuf:"varint,4,opt,name=valid_ms,json=validMs,proto3" json:"valid_ms,omitempty"`
+	// Fingerprint of the key that has redeemed it; empty before.
+	UsedBy        string `protobuf:"bytes,5,opt,name=used_by,json=usedBy,proto3" json:"used_by,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Token) Reset() {
+	*x = Token{}
+	mi := &file_kv_v1_log_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Token) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Token) ProtoMessage() {}
+
+func (x *Token) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Token.ProtoReflect.Descriptor instead.
+func (*Token) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Token) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *Token) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Token) GetExpiresMs() int64 {
+	if x != nil {
+		return x.ExpiresMs
+	}
+	return 0
+}
+
+func (x *Token) GetValidMs() uint64 {
+	if x != nil {
+		return x.ValidMs
+	}
+	return 0
+}
+
+func (x *Token) GetUsedBy() string {
+	if x != nil {
+		return x.UsedBy
+	}
+	return ""
+}
+
+type SetGrantsCommand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Grants        *Grants                `protobuf:"bytes,2,opt,name=grants,proto3" json:"grants,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetGrantsCommand) Reset() {
+	*x = SetGrantsCommand{}
+	mi := &file_kv_v1_log_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetGrantsCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetGrantsCommand) ProtoMessage() {}
+
+func (x *SetGrantsCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetGrantsCommand.ProtoReflect.Descriptor instead.
+func (*SetGrantsCommand) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *SetGrantsCommand) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SetGrantsCommand) GetGrants() *Grants {
+	if x != nil {
+		return x.Grants
+	}
+	return nil
+}
+
+type RemoveUserCommand struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemoveUserCommand) Reset() {
+	*x = RemoveUserCommand{}
+	mi := &file_kv_v1_log_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemoveUserCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemoveUserCommand) ProtoMessage() {}
+
+func (x *RemoveUserCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemoveUserCommand.ProtoReflect.Descriptor instead.
+func (*RemoveUserCommand) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *RemoveUserCommand) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type AddTokenCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Token *Token                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	// Unix time by the leader's clock.
+	NowMs         int64 `protobuf:"varint,2,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AddTokenCommand) Reset() {
+	*x = AddTokenCommand{}
+	mi := &file_kv_v1_log_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddTokenCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddTokenCommand) ProtoMessage() {}
+
+func (x *AddTokenCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddTokenCommand.ProtoReflect.Descriptor instead.
+func (*AddTokenCommand) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *AddTokenCommand) GetToken() *Token {
+	if x != nil {
+		return x.Token
+	}
+	return nil
+}
+
+func (x *AddTokenCommand) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
+type RedeemTokenCommand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Hash  []byte                 `protobuf:"bytes,1,opt,name=hash,proto3" json:"hash,omitempty"`
+	// Fingerprint of the holder's key.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Unix time by the leader's clock.
+	NowMs         int64 `protobuf:"varint,3,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RedeemTokenCommand) Reset() {
+	*x = RedeemTokenCommand{}
+	mi := &file_kv_v1_log_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RedeemTokenCommand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RedeemTokenCommand) ProtoMessage() {}
+
+func (x *RedeemTokenCommand) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_log_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RedeemTokenCommand.ProtoReflect.Descriptor instead.
+func (*RedeemTokenCommand) Descriptor() ([]byte, []int) {
+	return file_kv_v1_log_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *RedeemTokenCommand) GetHash() []byte {
+	if x != nil {
+		return x.Hash
+	}
+	return nil
+}
+
+func (x *RedeemTokenCommand) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RedeemTokenCommand) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
 var File_kv_v1_log_proto protoreflect.FileDescriptor
 
 const file_kv_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"\x0fkv/v1/log.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"3\n" +
 	"\x05Batch\x12*\n" +
-	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\x9b\x05\n" +
+	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\xef\a\n" +
 	"\aCommand\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.kv.v1.PutRequestH\x00R\x03put\x12.\n" +
 	"\x06delete\x18\x02 \x01(\v2\x14.kv.v1.DeleteRequestH\x00R\x06delete\x12%\n" +
@@ -658,7 +1193,16 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\vset_cluster\x18\v \x01(\v2\x18.kv.v1.SetClusterCommandH\x00R\n" +
 	"setCluster\x12;\n" +
 	"\vterm_marker\x18\f \x01(\v2\x18.kv.v1.TermMarkerCommandH\x00R\n" +
-	"termMarkerB\x04\n" +
+	"termMarker\x12(\n" +
+	"\badd_user\x18\x10 \x01(\v2\v.kv.v1.UserH\x00R\aaddUser\x128\n" +
+	"\n" +
+	"set_grants\x18\x11 \x01(\v2\x17.kv.v1.SetGrantsCommandH\x00R\tsetGrants\x12;\n" +
+	"\vremove_user\x18\x12 \x01(\v2\x18.kv.v1.RemoveUserCommandH\x00R\n" +
+	"removeUser\x125\n" +
+	"\tadd_token\x18\x13 \x01(\v2\x16.kv.v1.AddTokenCommandH\x00R\baddToken\x12>\n" +
+	"\fredeem_token\x18\x14 \x01(\v2\x19.kv.v1.RedeemTokenCommandH\x00R\vredeemToken\x12\x12\n" +
+	"\x04user\x18\r \x01(\x06R\x04user\x12&\n" +
+	"\x0fown_leases_only\x18\x0e \x01(\bR\rownLeasesOnlyB\x04\n" +
 	"\x02op\"'\n" +
 	"\x0fSetQuotaCommand\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\"9\n" +
@@ -677,7 +1221,36 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\fraft_address\x18\x03 \x01(\tR\vraftAddress\x12\x1d\n" +
 	"\n" +
 	"kv_address\x18\x04 \x01(\tR\tkvAddress\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\tR\aversionB\x15Z\x13kv/proto/kv/v1;kvv1b\x06proto3"
+	"\aversion\x18\x05 \x01(\tR\aversion\"\x7f\n" +
+	"\x04User\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\x06R\x02id\x12%\n" +
+	"\x06grants\x18\x03 \x01(\v2\r.kv.v1.GrantsR\x06grants\x12\x18\n" +
+	"\aversion\x18\x04 \x01(\x04R\aversion\x12\x12\n" +
+	"\x04keys\x18\x05 \x03(\tR\x04keys\"H\n" +
+	"\x06Grants\x12\x12\n" +
+	"\x04read\x18\x01 \x03(\fR\x04read\x12\x14\n" +
+	"\x05write\x18\x02 \x03(\fR\x05write\x12\x14\n" +
+	"\x05admin\x18\x03 \x01(\bR\x05admin\"\x82\x01\n" +
+	"\x05Token\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12\x1d\n" +
+	"\n" +
+	"expires_ms\x18\x03 \x01(\x03R\texpiresMs\x12\x19\n" +
+	"\bvalid_ms\x18\x04 \x01(\x04R\avalidMs\x12\x17\n" +
+	"\aused_by\x18\x05 \x01(\tR\x06usedBy\"M\n" +
+	"\x10SetGrantsCommand\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12%\n" +
+	"\x06grants\x18\x02 \x01(\v2\r.kv.v1.GrantsR\x06grants\"'\n" +
+	"\x11RemoveUserCommand\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"L\n" +
+	"\x0fAddTokenCommand\x12\"\n" +
+	"\x05token\x18\x01 \x01(\v2\f.kv.v1.TokenR\x05token\x12\x15\n" +
+	"\x06now_ms\x18\x02 \x01(\x03R\x05nowMs\"Q\n" +
+	"\x12RedeemTokenCommand\x12\x12\n" +
+	"\x04hash\x18\x01 \x01(\fR\x04hash\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x15\n" +
+	"\x06now_ms\x18\x03 \x01(\x03R\x05nowMsB\x15Z\x13kv/proto/kv/v1;kvv1b\x06proto3"
 
 var (
 	file_kv_v1_log_proto_rawDescOnce sync.Once
@@ -691,7 +1264,7 @@ func file_kv_v1_log_proto_rawDescGZIP() []byte {
 	return file_kv_v1_log_proto_rawDescData
 }
 
-var file_kv_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_kv_v1_log_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_kv_v1_log_proto_goTypes = []any{
 	(*Batch)(nil),               // 0: kv.v1.Batch
 	(*Command)(nil),             // 1: kv.v1.Command
@@ -701,34 +1274,49 @@ var file_kv_v1_log_proto_goTypes = []any{
 	(*SetClusterCommand)(nil),   // 5: kv.v1.SetClusterCommand
 	(*TermMarkerCommand)(nil),   // 6: kv.v1.TermMarkerCommand
 	(*Member)(nil),              // 7: kv.v1.Member
-	(*PutRequest)(nil),          // 8: kv.v1.PutRequest
-	(*DeleteRequest)(nil),       // 9: kv.v1.DeleteRequest
-	(*TxnRequest)(nil),          // 10: kv.v1.TxnRequest
-	(*RevertRequest)(nil),       // 11: kv.v1.RevertRequest
-	(*CompactRequest)(nil),      // 12: kv.v1.CompactRequest
-	(*GrantLeaseRequest)(nil),   // 13: kv.v1.GrantLeaseRequest
-	(*RevokeLeaseRequest)(nil),  // 14: kv.v1.RevokeLeaseRequest
+	(*User)(nil),                // 8: kv.v1.User
+	(*Grants)(nil),              // 9: kv.v1.Grants
+	(*Token)(nil),               // 10: kv.v1.Token
+	(*SetGrantsCommand)(nil),    // 11: kv.v1.SetGrantsCommand
+	(*RemoveUserCommand)(nil),   // 12: kv.v1.RemoveUserCommand
+	(*AddTokenCommand)(nil),     // 13: kv.v1.AddTokenCommand
+	(*RedeemTokenCommand)(nil),  // 14: kv.v1.RedeemTokenCommand
+	(*PutRequest)(nil),          // 15: kv.v1.PutRequest
+	(*DeleteRequest)(nil),       // 16: kv.v1.DeleteRequest
+	(*TxnRequest)(nil),          // 17: kv.v1.TxnRequest
+	(*RevertRequest)(nil),       // 18: kv.v1.RevertRequest
+	(*CompactRequest)(nil),      // 19: kv.v1.CompactRequest
+	(*GrantLeaseRequest)(nil),   // 20: kv.v1.GrantLeaseRequest
+	(*RevokeLeaseRequest)(nil),  // 21: kv.v1.RevokeLeaseRequest
 }
 var file_kv_v1_log_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.Batch.commands:type_name -> kv.v1.Command
-	8,  // 1: kv.v1.Command.put:type_name -> kv.v1.PutRequest
-	9,  // 2: kv.v1.Command.delete:type_name -> kv.v1.DeleteRequest
-	10, // 3: kv.v1.Command.txn:type_name -> kv.v1.TxnRequest
-	11, // 4: kv.v1.Command.revert:type_name -> kv.v1.RevertRequest
-	12, // 5: kv.v1.Command.compact:type_name -> kv.v1.CompactRequest
-	13, // 6: kv.v1.Command.grant_lease:type_name -> kv.v1.GrantLeaseRequest
-	14, // 7: kv.v1.Command.revoke_lease:type_name -> kv.v1.RevokeLeaseRequest
+	15, // 1: kv.v1.Command.put:type_name -> kv.v1.PutRequest
+	16, // 2: kv.v1.Command.delete:type_name -> kv.v1.DeleteRequest
+	17, // 3: kv.v1.Command.txn:type_name -> kv.v1.TxnRequest
+	18, // 4: kv.v1.Command.revert:type_name -> kv.v1.RevertRequest
+	19, // 5: kv.v1.Command.compact:type_name -> kv.v1.CompactRequest
+	20, // 6: kv.v1.Command.grant_lease:type_name -> kv.v1.GrantLeaseRequest
+	21, // 7: kv.v1.Command.revoke_lease:type_name -> kv.v1.RevokeLeaseRequest
 	2,  // 8: kv.v1.Command.set_quota:type_name -> kv.v1.SetQuotaCommand
 	3,  // 9: kv.v1.Command.set_member:type_name -> kv.v1.SetMemberCommand
 	4,  // 10: kv.v1.Command.remove_member:type_name -> kv.v1.RemoveMemberCommand
 	5,  // 11: kv.v1.Command.set_cluster:type_name -> kv.v1.SetClusterCommand
 	6,  // 12: kv.v1.Command.term_marker:type_name -> kv.v1.TermMarkerCommand
-	7,  // 13: kv.v1.SetMemberCommand.member:type_name -> kv.v1.Member
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	8,  // 13: kv.v1.Command.add_user:type_name -> kv.v1.User
+	11, // 14: kv.v1.Command.set_grants:type_name -> kv.v1.SetGrantsCommand
+	12, // 15: kv.v1.Command.remove_user:type_name -> kv.v1.RemoveUserCommand
+	13, // 16: kv.v1.Command.add_token:type_name -> kv.v1.AddTokenCommand
+	14, // 17: kv.v1.Command.redeem_token:type_name -> kv.v1.RedeemTokenCommand
+	7,  // 18: kv.v1.SetMemberCommand.member:type_name -> kv.v1.Member
+	9,  // 19: kv.v1.User.grants:type_name -> kv.v1.Grants
+	9,  // 20: kv.v1.SetGrantsCommand.grants:type_name -> kv.v1.Grants
+	10, // 21: kv.v1.AddTokenCommand.token:type_name -> kv.v1.Token
+	22, // [22:22] is the sub-list for method output_type
+	22, // [22:22] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_log_proto_init() }
@@ -750,6 +1338,11 @@ func file_kv_v1_log_proto_init() {
 		(*Command_RemoveMember)(nil),
 		(*Command_SetCluster)(nil),
 		(*Command_TermMarker)(nil),
+		(*Command_AddUser)(nil),
+		(*Command_SetGrants)(nil),
+		(*Command_RemoveUser)(nil),
+		(*Command_AddToken)(nil),
+		(*Command_RedeemToken)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -757,7 +1350,7 @@ func file_kv_v1_log_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_log_proto_rawDesc), len(file_kv_v1_log_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

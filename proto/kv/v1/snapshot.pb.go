@@ -24,6 +24,7 @@ const (
 )
 
 // SnapshotRecord is one record of a snapshot. They are in this order: the state; members by name;
+// users by name; tokens by hash;
 // leases by ID; sessions, the least recently used first; the keys as they were right before the
 // oldest revision, in their order; the versions that changes since then have made, in the order of
 // the changes; the trailer.
@@ -37,6 +38,8 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Lease
 	//	*SnapshotRecord_Session
 	//	*SnapshotRecord_Trailer
+	//	*SnapshotRecord_User
+	//	*SnapshotRecord_Token
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -133,6 +136,24 @@ func (x *SnapshotRecord) GetTrailer() *SnapshotTrailer {
 	return nil
 }
 
+func (x *SnapshotRecord) GetUser() *User {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_User); ok {
+			return x.User
+		}
+	}
+	return nil
+}
+
+func (x *SnapshotRecord) GetToken() *Token {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Token); ok {
+			return x.Token
+		}
+	}
+	return nil
+}
+
 type isSnapshotRecord_Record interface {
 	isSnapshotRecord_Record()
 }
@@ -162,6 +183,14 @@ type SnapshotRecord_Trailer struct {
 	Trailer *SnapshotTrailer `protobuf:"bytes,6,opt,name=trailer,proto3,oneof"`
 }
 
+type SnapshotRecord_User struct {
+	User *User `protobuf:"bytes,7,opt,name=user,proto3,oneof"`
+}
+
+type SnapshotRecord_Token struct {
+	Token *Token `protobuf:"bytes,8,opt,name=token,proto3,oneof"`
+}
+
 func (*SnapshotRecord_State) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Member) isSnapshotRecord_Record() {}
@@ -173,6 +202,10 @@ func (*SnapshotRecord_Lease) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_Session) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Trailer) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_User) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Token) isSnapshotRecord_Record() {}
 
 // SnapshotState is the part of the state that is not a list.
 type SnapshotState struct {
@@ -298,7 +331,9 @@ type SnapshotLease struct {
 	Lease uint64                 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	TtlMs uint64                 `protobuf:"varint,2,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	// The lease was granted by a put, and ends with its key.
-	Ephemeral     bool `protobuf:"varint,3,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
+	Ephemeral bool `protobuf:"varint,3,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
+	// As Command.user.
+	Owner         uint64 `protobuf:"fixed64,4,opt,name=owner,proto3" json:"owner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -354,6 +389,13 @@ func (x *SnapshotLease) GetEphemeral() bool {
 	return false
 }
 
+func (x *SnapshotLease) GetOwner() uint64 {
+	if x != nil {
+		return x.Owner
+	}
+	return 0
+}
+
 type SnapshotSession struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
 	Session      uint64                 `protobuf:"fixed64,1,opt,name=session,proto3" json:"session,omitempty"`
@@ -361,7 +403,9 @@ type SnapshotSession struct {
 	// Index of the last entry that used it.
 	UsedIndex uint64 `protobuf:"varint,3,opt,name=used_index,json=usedIndex,proto3" json:"used_index,omitempty"`
 	// By sequence.
-	Results       []*SessionResult `protobuf:"bytes,4,rep,name=results,proto3" json:"results,omitempty"`
+	Results []*SessionResult `protobuf:"bytes,4,rep,name=results,proto3" json:"results,omitempty"`
+	// As Command.user.
+	User          uint64 `protobuf:"fixed64,5,opt,name=user,proto3" json:"user,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -422,6 +466,13 @@ func (x *SnapshotSession) GetResults() []*SessionResult {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *SnapshotSession) GetUser() uint64 {
+	if x != nil {
+		return x.User
+	}
+	return 0
 }
 
 // SessionResult is the result of a write, kept for a repeated request.
@@ -673,14 +724,16 @@ var File_kv_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xae\x02\n" +
+	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xf7\x02\n" +
 	"\x0eSnapshotRecord\x12,\n" +
 	"\x05state\x18\x01 \x01(\v2\x14.kv.v1.SnapshotStateH\x00R\x05state\x12'\n" +
 	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberH\x00R\x06member\x12%\n" +
 	"\x04item\x18\x03 \x01(\v2\x0f.kv.v1.KeyValueH\x00R\x04item\x12,\n" +
 	"\x05lease\x18\x04 \x01(\v2\x14.kv.v1.SnapshotLeaseH\x00R\x05lease\x122\n" +
 	"\asession\x18\x05 \x01(\v2\x16.kv.v1.SnapshotSessionH\x00R\asession\x122\n" +
-	"\atrailer\x18\x06 \x01(\v2\x16.kv.v1.SnapshotTrailerH\x00R\atrailerB\b\n" +
+	"\atrailer\x18\x06 \x01(\v2\x16.kv.v1.SnapshotTrailerH\x00R\atrailer\x12!\n" +
+	"\x04user\x18\a \x01(\v2\v.kv.v1.UserH\x00R\x04user\x12$\n" +
+	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05tokenB\b\n" +
 	"\x06record\"\xdf\x02\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
@@ -696,17 +749,19 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\vquota_bytes\x18\t \x01(\x04R\n" +
 	"quotaBytes\x12'\n" +
 	"\x0fforgotten_index\x18\n" +
-	" \x01(\x04R\x0eforgottenIndex\"Z\n" +
+	" \x01(\x04R\x0eforgottenIndex\"p\n" +
 	"\rSnapshotLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +
-	"\tephemeral\x18\x03 \x01(\bR\tephemeral\"\x9e\x01\n" +
+	"\tephemeral\x18\x03 \x01(\bR\tephemeral\x12\x14\n" +
+	"\x05owner\x18\x04 \x01(\x06R\x05owner\"\xb2\x01\n" +
 	"\x0fSnapshotSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\"\n" +
 	"\facknowledged\x18\x02 \x01(\x04R\facknowledged\x12\x1d\n" +
 	"\n" +
 	"used_index\x18\x03 \x01(\x04R\tusedIndex\x12.\n" +
-	"\aresults\x18\x04 \x03(\v2\x14.kv.v1.SessionResultR\aresults\"\xf1\x03\n" +
+	"\aresults\x18\x04 \x03(\v2\x14.kv.v1.SessionResultR\aresults\x12\x12\n" +
+	"\x04user\x18\x05 \x01(\x06R\x04user\"\xf1\x03\n" +
 	"\rSessionResult\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12!\n" +
 	"\frequest_hash\x18\x02 \x01(\aR\vrequestHash\x12\x1a\n" +
@@ -748,13 +803,15 @@ var file_kv_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotTrailer)(nil),     // 5: kv.v1.SnapshotTrailer
 	(*Member)(nil),              // 6: kv.v1.Member
 	(*KeyValue)(nil),            // 7: kv.v1.KeyValue
-	(*PutResponse)(nil),         // 8: kv.v1.PutResponse
-	(*DeleteResponse)(nil),      // 9: kv.v1.DeleteResponse
-	(*TxnResponse)(nil),         // 10: kv.v1.TxnResponse
-	(*RevertResponse)(nil),      // 11: kv.v1.RevertResponse
-	(*CompactResponse)(nil),     // 12: kv.v1.CompactResponse
-	(*GrantLeaseResponse)(nil),  // 13: kv.v1.GrantLeaseResponse
-	(*RevokeLeaseResponse)(nil), // 14: kv.v1.RevokeLeaseResponse
+	(*User)(nil),                // 8: kv.v1.User
+	(*Token)(nil),               // 9: kv.v1.Token
+	(*PutResponse)(nil),         // 10: kv.v1.PutResponse
+	(*DeleteResponse)(nil),      // 11: kv.v1.DeleteResponse
+	(*TxnResponse)(nil),         // 12: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 13: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 14: kv.v1.CompactResponse
+	(*GrantLeaseResponse)(nil),  // 15: kv.v1.GrantLeaseResponse
+	(*RevokeLeaseResponse)(nil), // 16: kv.v1.RevokeLeaseResponse
 }
 var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.SnapshotRecord.state:type_name -> kv.v1.SnapshotState
@@ -763,19 +820,21 @@ var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	2,  // 3: kv.v1.SnapshotRecord.lease:type_name -> kv.v1.SnapshotLease
 	3,  // 4: kv.v1.SnapshotRecord.session:type_name -> kv.v1.SnapshotSession
 	5,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
-	4,  // 6: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
-	8,  // 7: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
-	9,  // 8: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
-	10, // 9: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
-	11, // 10: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
-	12, // 11: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
-	13, // 12: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
-	14, // 13: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
-	14, // [14:14] is the sub-list for method output_type
-	14, // [14:14] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	8,  // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
+	9,  // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
+	4,  // 8: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
+	10, // 9: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
+	11, // 10: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
+	12, // 11: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
+	13, // 12: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
+	14, // 13: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
+	15, // 14: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
+	16, // 15: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
+	16, // [16:16] is the sub-list for method output_type
+	16, // [16:16] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_snapshot_proto_init() }
@@ -792,6 +851,8 @@ func file_kv_v1_snapshot_proto_init() {
 		(*SnapshotRecord_Lease)(nil),
 		(*SnapshotRecord_Session)(nil),
 		(*SnapshotRecord_Trailer)(nil),
+		(*SnapshotRecord_User)(nil),
+		(*SnapshotRecord_Token)(nil),
 	}
 	file_kv_v1_snapshot_proto_msgTypes[4].OneofWrappers = []any{
 		(*SessionResult_Put)(nil),

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"path/filepath"
+
+	"kv/client"
+	"kv/node"
+	"kv/repl/command"
+)
+
+func securityFlags(f *flag.FlagSet, c *node.Config) {
+	f.StringVar(&c.Token, "token", "", "join a secured cluster with this `TOKEN`; $KV_TOKEN")
+	f.BoolVar(&c.Secure, "secure", false, "let -bootstrap create a secured cluster on loopback, too")
+	f.BoolVar(&c.AllowAnyone, "insecure-allow-anyone", false, "run an open cluster beyond loopback: anyone who reaches it owns it")
+	command.Value(f, &c.TLS.CA, "tls-ca", "trust the external CA in this `FILE` instead of creating one", filepath.Abs)
+	command.Value(f, &c.TLS.Cert, "tls-cert", "use the certificate in this `FILE`, with the URI kv:member/NODE_ID", filepath.Abs)
+	command.Value(f, &c.TLS.Key, "tls-key", "use the private key in this `FILE`", filepath.Abs)
+}
+
+// firstAdmin is the user who is added with a secured cluster.
+const firstAdmin = "admin"
+
+// welcome logs the founder of a secured cluster in, and prints the command for the next member.
+func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
+	addresses := []string{member.KVAddress()}
+	c, err := client.Dial(addresses, client.WithCredentials(member.CredentialsFile()))
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	token, err := c.CreateToken(ctx, client.TokenRequest{})
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(n.out, "The cluster is secured. Start the next member within an hour, and get more tokens with `kv token`:\n"+
+		"  kv node -host HOST -join %s -token %s\n", member.KVAddress(), token)
+	dir, err := makeLoginDir()
+	if err != nil || n.cfg.TLS.CA != "" { // a service has no home directory
+		fmt.Fprintf(n.out, "To act as an admin, pass -credentials %s\n", member.CredentialsFile())
+		return nil
+	}
+	if err := c.AddUser(ctx, firstAdmin, client.Grants{Admin: true}); err != nil {
+		return err
+	}
+	if token, err = c.CreateToken(ctx, client.TokenRequest{User: firstAdmin}); err != nil {
+		return err
+	}
+	if _, err := logIn(ctx, dir, addresses, token); err != nil {
+		return err
+	}
+	fmt.Fprintf(n.out, "You are logged in as %s. Commands without an address now use this cluster.\n", firstAdmin)
+	return nil
+}

@@ -1,0 +1,122 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// auditMessage is the message of every audit record in the node's log.
+const auditMessage = "audit"
+
+// Audit logs the end of a call if it was refused, or if it changes users, members or the history. req is nil if
+// the request was not read. It logs no keys, values or secrets. A nil Guard logs nothing.
+func (g *Guard) Audit(ctx context.Context, req any, err error) {
+	if g == nil {
+		return
+	}
+	action := actionOf(req)
+	switch {
+	case errors.Is(err, kverr.ErrPermissionDenied): // its text may quote a key
+		g.refusals.log(append(origin(ctx), "reason", kverr.ErrPermissionDenied.Text)...)
+	case errors.Is(err, kverr.ErrUnauthenticated), errors.Is(err, kverr.ErrInvalidToken):
+		g.refusals.log(append(origin(ctx), "reason", err.Error())...)
+	case action != nil && err != nil:
+		g.audit(ctx, append(action, "error", kverr.From(err).Reason)...)
+	case action != nil:
+		g.audit(ctx, action...)
+	}
+}
+
+func (g *Guard) audit(ctx context.Context, attributes ...any) {
+	g.Keyring.cfg.Logger.Info(auditMessage, append(attributes, origin(ctx)...)...)
+}
+
+// actionOf describes a request that is audited. Service audits logins and joins: it knows whom a token is for.
+func actionOf(req any) []any {
+	switch r := req.(type) {
+	case *kvv1.AddUserRequest:
+		return []any{"action", "add user", "user", r.GetName(), "grants", describe(r.GetGrants())}
+	case *kvv1.SetGrantsRequest:
+		return []any{"action", "set grants", "user", r.GetName(), "grants", describe(r.GetGrants())}
+	case *kvv1.RemoveUserRequest:
+		return []any{"action", "remove user", "user", r.GetName()}
+	case *kvv1.CreateTokenRequest:
+		if r.GetUser() == "" {
+			return []any{"action", "create join token"}
+		}
+		return []any{"action", "create login token", "user", r.GetUser()}
+	case *kvv1.AddMemberRequest:
+		return []any{"action", "add member", "address", r.GetAddress()}
+	case *kvv1.RemoveMemberRequest:
+		return []any{"action", "remove member", "member", r.GetName()}
+	case *kvv1.TransferLeadershipRequest:
+		return []any{"action", "transfer leadership", "member", r.GetName()}
+	case *kvv1.CompactRequest:
+		return []any{"action", "compact", "revision", r.GetRevision()}
+	case *kvv1.SnapshotRequest:
+		return []any{"action", "snapshot"}
+	default:
+		return nil
+	}
+}
+
+func describe(g *kvv1.Grants) string {
+	if g.GetAdmin() {
+		return "admin"
+	}
+	return fmt.Sprintf("read %q, write %q", g.GetRead(), g.GetWrite())
+}
+
+// origin returns who has made a call, from where, and its method.
+func origin(ctx context.Context) (attributes []any) {
+	switch c, client := connOf(ctx), metadata.ValueFromIncomingContext(ctx, clientKey); {
+	case c == nil:
+	case c.listener.membersOnly && len(client) > 0:
+		attributes = []any{"from", client[0], "via", c.peer.Name}
+	case c.err == nil:
+		attributes = []any{"caller", c.peer.String(), "from", c.RemoteAddr().String()}
+	default:
+		attributes = []any{"from", c.RemoteAddr().String()}
+	}
+	method, _ := grpc.Method(ctx)
+	return append(attributes, "method", method)
+}
+
+// maxRefusals is how many refusals are logged in a second: anyone can cause them.
+const maxRefusals = 10
+
+// refusalLog logs refusals, and how many it has left out before each.
+type refusalLog struct {
+	logger *slog.Logger
+
+	mu              sync.Mutex // guards what follows
+	since           time.Time
+	logged, omitted int
+}
+
+func (l *refusalLog) log(attributes ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.since) > time.Second {
+		l.since, l.logged = time.Now(), 0
+	}
+	if l.logged == maxRefusals {
+		l.omitted++
+		return
+	}
+	if l.omitted > 0 {
+		attributes = append(attributes, "omitted-before", l.omitted)
+	}
+	l.logged, l.omitted = l.logged+1, 0
+	l.logger.Warn(auditMessage, append([]any{"action", "refuse"}, attributes...)...)
+}

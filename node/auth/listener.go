@@ -1,0 +1,166 @@
+package auth
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/peer"
+
+	"kv/proto/kverr"
+	"kv/proto/pki"
+)
+
+// anonymousTimeout is how long a connection without a valid certificate stays open: long enough to log in.
+const anonymousTimeout = 30 * time.Second
+
+// ClientPort adds TLS to the listener of the client port. The handshake accepts any certificate or none, and
+// Authenticate refuses the calls: a TLS alert could not say what is wrong.
+func (g *Guard) ClientPort(l net.Listener) net.Listener { return &listener{l, g, false} }
+
+// RaftPort adds TLS to the listener of the Raft port. The handshake requires the certificate of a member.
+func (g *Guard) RaftPort(l net.Listener) net.Listener { return &listener{l, g, true} }
+
+// listener is used in place of gRPC's credentials, so that package connlimit reads plain text.
+type listener struct {
+	net.Listener
+	guard       *Guard
+	membersOnly bool
+}
+
+// Accept implements net.Listener. The handshake is part of the first read or write.
+func (l *listener) Accept() (net.Conn, error) {
+	raw, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	c := &conn{Conn: raw, listener: l, err: kverr.ErrUnauthenticated}
+	c.expiry = time.AfterFunc(anonymousTimeout, func() { _ = raw.Close() })
+	c.handshake = sync.OnceValue(c.shakeHands)
+	c.tls = tls.Server(raw, &tls.Config{
+		MinVersion:             tls.VersionTLS13,
+		NextProtos:             []string{"h2"},
+		ClientAuth:             tls.RequestClientCert,
+		SessionTicketsDisabled: true,
+		GetCertificate:         l.certificate,
+	})
+	return c, nil
+}
+
+func (l *listener) certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if c := l.guard.Keyring.Credentials(); c != nil {
+		return c.TLS(), nil
+	}
+	return nil, errors.New("this node has not joined its cluster yet")
+}
+
+// conn is a TLS connection that knows its peer.
+type conn struct {
+	net.Conn
+	listener  *listener
+	tls       *tls.Conn
+	handshake func() error
+	expiry    *time.Timer // closes the connection
+
+	// Set by the handshake.
+	peer Peer
+	err  error // why there is no peer
+}
+
+func (c *conn) shakeHands() error {
+	err := c.tls.Handshake()
+	if plain := new(tls.RecordHeaderError); errors.As(err, plain) && plain.Conn != nil {
+		refusePlainText(c.Conn)
+	}
+	if err == nil {
+		err = c.identify(c.tls.ConnectionState().PeerCertificates)
+	}
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) { // not a probe of the port
+		c.listener.guard.refusals.log("from", c.RemoteAddr().String(), "port", c.Conn.LocalAddr().String(), "reason", err.Error())
+	}
+	return err
+}
+
+// identify verifies the peer's certificates. It returns an error if the connection must not be used.
+func (c *conn) identify(chain []*x509.Certificate) error {
+	k := c.listener.guard.Keyring
+	now := k.cfg.Now()
+	id, err := pki.Verify(chain, k.Credentials().CAs, x509.ExtKeyUsageClientAuth, now, k.cfg.Name)
+	switch members := c.listener.membersOnly; {
+	case members && err != nil:
+		return err
+	case members && id.Kind != pki.Member:
+		return fmt.Errorf("%s is not a member", id)
+	case members:
+		c.expiry.Stop() // each message is checked against the membership
+	case err != nil:
+		c.err = kverr.ErrUnauthenticated.Withf("%v", err)
+		return nil
+	default:
+		c.expiry.Reset(chain[0].NotAfter.Sub(now)) // the client connects again, with its renewed certificate
+	}
+	c.peer, c.err = k.peer(id, chain[0]), nil
+	return nil
+}
+
+// refusePlainText sends the alert unexpected_message (RFC 8446, 6), by which a client recognizes TLS.
+func refusePlainText(c net.Conn) {
+	_ = c.SetDeadline(time.Now().Add(100 * time.Millisecond))
+	_, _ = c.Write([]byte{21, 3, 3, 0, 2, 2, 10})
+	_, _ = io.CopyN(io.Discard, c, 4<<10) // closing with unread data resets the connection, and may drop the alert
+}
+
+// Read implements net.Conn.
+func (c *conn) Read(b []byte) (int, error) {
+	if err := c.handshake(); err != nil {
+		return 0, err
+	}
+	return c.tls.Read(b)
+}
+
+// Write implements net.Conn.
+func (c *conn) Write(b []byte) (int, error) {
+	if err := c.handshake(); err != nil {
+		return 0, err
+	}
+	return c.tls.Write(b)
+}
+
+// Close implements net.Conn. It sends no close_notify, which can block for seconds. HTTP/2 notices truncation.
+func (c *conn) Close() error {
+	c.expiry.Stop()
+	return c.Conn.Close()
+}
+
+// address is the local address of a connection, by which a call finds its connection.
+type address struct {
+	net.Addr
+	conn *conn
+}
+
+// LocalAddr implements net.Conn.
+func (c *conn) LocalAddr() net.Addr { return &address{c.Conn.LocalAddr(), c} }
+
+// connOf returns the connection of a call, nil if it is not one of a listener.
+func connOf(ctx context.Context) *conn {
+	if p, ok := peer.FromContext(ctx); ok {
+		if a, ok := p.LocalAddr.(*address); ok {
+			return a.conn
+		}
+	}
+	return nil
+}
+
+// peerOf returns who has made a call. Errors: ErrUnauthenticated.
+func peerOf(ctx context.Context) (Peer, error) {
+	if c := connOf(ctx); c != nil {
+		return c.peer, c.err
+	}
+	return Peer{}, kverr.ErrUnauthenticated
+}

@@ -1,0 +1,143 @@
+// Package dial connects gRPC to the client port of a node, and keeps the reason of a failure. gRPC reports it only
+// as text.
+package dial
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"kv/proto/kverr"
+)
+
+// Dialer dials one address. It is safe for concurrent use.
+type Dialer struct {
+	// TLS is nil for plain text.
+	TLS *tls.Config
+
+	problem atomic.Pointer[kverr.Error]
+}
+
+// Options returns the options with which a connection uses the Dialer.
+func (d *Dialer) Options() []grpc.DialOption {
+	security := insecure.NewCredentials()
+	if d.TLS != nil {
+		security = observedTLS{credentials.NewTLS(d.TLS), d}
+	}
+	return []grpc.DialOption{grpc.WithContextDialer(d.dial), grpc.WithTransportCredentials(security)}
+}
+
+// Problem returns why the last connection cannot be used, or nil: ErrUnreachable, ErrNotKV, ErrUntrusted, or
+// ErrUnauthenticated if only the server uses TLS.
+func (d *Dialer) Problem() *kverr.Error { return d.problem.Load() }
+
+func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		d.problem.Store(unreachable(err))
+		return nil, err
+	}
+	return &observedConn{Conn: c, dialer: d}, nil
+}
+
+// unreachable has the innermost reason of a failure, such as "connection refused".
+func unreachable(err error) *kverr.Error {
+	var number syscall.Errno
+	var dns *net.DNSError
+	switch {
+	case errors.As(err, &number):
+		return kverr.ErrUnreachable.Withf("%v", number)
+	case errors.As(err, &dns):
+		return kverr.ErrUnreachable.Withf("%s", dns.Err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return kverr.ErrUnreachable.Withf("connection timed out")
+	default:
+		return kverr.ErrUnreachable.Withf("%v", err)
+	}
+}
+
+// observedConn shows the first bytes from the server to the dialer.
+type observedConn struct {
+	net.Conn
+	dialer  *Dialer
+	first   sync.Once
+	suspect atomic.Bool // the first bytes have shown a problem
+}
+
+// Read implements net.Conn.
+func (c *observedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 || err != nil {
+		c.first.Do(func() {
+			overTLS := c.dialer.TLS != nil
+			p := recognize(b[:n], overTLS)
+			if n == 0 && !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
+				p = kverr.ErrUnreachable.Withf("the server accepts connections but does not respond")
+			}
+			if c.suspect.Store(p != nil); p != nil || !overTLS { // otherwise the handshake decides
+				c.dialer.problem.Store(p)
+			}
+		})
+	}
+	return n, err
+}
+
+// recognize returns the problem of a server whose first bytes are b; b is empty if it closed the connection.
+func recognize(b []byte, overTLS bool) *kverr.Error {
+	const settings = 4                                                  // a gRPC server begins with a SETTINGS frame: length (3 bytes), type (RFC 9113, 3.4)
+	isTLS := len(b) >= 2 && (b[0] == 0x15 || b[0] == 0x16) && b[1] == 3 // an alert or a handshake
+	switch {
+	case len(b) == 0 && overTLS:
+		return kverr.ErrUnreachable.Withf("the server closed the connection: it may not use TLS, or may require a client certificate")
+	case len(b) == 0: // many TLS servers close such a connection without an alert
+		return kverr.ErrUnreachable.Withf("the server closed the connection: it may require TLS, or may not be a kv node")
+	case overTLS && !isTLS:
+		return kverr.ErrUntrusted.Withf("the server does not use TLS")
+	case overTLS:
+		return nil
+	case isTLS:
+		return kverr.ErrUnauthenticated.Withf("the server requires TLS and credentials")
+	case bytes.HasPrefix(b, []byte("HTTP/")):
+		return kverr.ErrNotKV.Withf("the server speaks HTTP/1, so it is not a kv node")
+	case len(b) >= 4 && b[3] != settings:
+		return kverr.ErrNotKV.Withf("the server does not speak gRPC, so it is not a kv node")
+	default:
+		return nil
+	}
+}
+
+// observedTLS reports the results of handshakes to the dialer.
+type observedTLS struct {
+	credentials.TransportCredentials
+	dialer *Dialer
+}
+
+// ClientHandshake implements credentials.TransportCredentials.
+func (t observedTLS) ClientHandshake(ctx context.Context, authority string, plain net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	secure, info, err := t.TransportCredentials.ClientHandshake(ctx, authority, plain)
+	switch c, _ := plain.(*observedConn); {
+	case c != nil && c.suspect.Load():
+	case err == nil:
+		t.dialer.problem.Store(nil)
+	case errors.Is(err, kverr.ErrUntrusted):
+		t.dialer.problem.Store(kverr.From(err))
+	case ctx.Err() == nil:
+		t.dialer.problem.Store(unreachable(err))
+	}
+	return secure, info, err
+}
+
+// Clone implements credentials.TransportCredentials.
+func (t observedTLS) Clone() credentials.TransportCredentials {
+	return observedTLS{t.TransportCredentials.Clone(), t.dialer}
+}

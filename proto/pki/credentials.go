@@ -1,0 +1,132 @@
+package pki
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Credentials are all that a user or a member needs to connect. They are not modified after they were made.
+//
+// Their file is PEM: the certificate with any intermediates, the private key, and then the CAs. Before them
+// there may be a line with the addresses, which other programs ignore.
+type Credentials struct {
+	// Chain begins with the owner's certificate.
+	Chain []*x509.Certificate
+	Key   crypto.Signer
+	// CAs are the trusted CAs; there is at least one.
+	CAs []*x509.Certificate
+	// Addresses are client addresses of members; may be empty.
+	Addresses []string
+}
+
+const addressesPrefix = "# addresses: "
+
+// ReadCredentials reads a credentials file.
+func ReadCredentials(file string) (*Credentials, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("read credentials: %w", err)
+	}
+	c, err := ParseCredentials(data)
+	if err != nil {
+		return nil, fmt.Errorf("read credentials: %s: %w", file, err)
+	}
+	return c, nil
+}
+
+// ParseCredentials reads the contents of a credentials file. It does not verify the certificate.
+func ParseCredentials(data []byte) (*Credentials, error) {
+	c := new(Credentials)
+	if line, _, _ := bytes.Cut(data, []byte("\n")); bytes.HasPrefix(line, []byte(addressesPrefix)) {
+		c.Addresses = strings.Fields(string(line[len(addressesPrefix):]))
+	}
+	list := &c.Chain
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type != "CERTIFICATE" {
+			list = &c.CAs
+			continue
+		}
+		certificate, err := x509.ParseCertificate(block.Bytes)
+		if err != nil {
+			return nil, err
+		}
+		*list = append(*list, certificate)
+	}
+	if len(c.Chain) == 0 || len(c.CAs) == 0 {
+		return nil, errors.New("expected a certificate, its private key and the certificate of the CA, in this order, as PEM")
+	}
+	pair, err := tls.X509KeyPair(data, data)
+	if err != nil {
+		return nil, err
+	}
+	c.Key = pair.PrivateKey.(crypto.Signer) // X509KeyPair returns no other keys
+	if _, err := IdentityOf(c.Leaf()); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// Leaf returns the owner's certificate.
+func (c *Credentials) Leaf() *x509.Certificate { return c.Chain[0] }
+
+// Identity returns the owner.
+func (c *Credentials) Identity() Identity {
+	id, _ := IdentityOf(c.Leaf()) // ParseCredentials has checked it
+	return id
+}
+
+// TLS returns what the owner presents in a handshake. It includes the CAs, for holders of tokens.
+func (c *Credentials) TLS() *tls.Certificate {
+	out := &tls.Certificate{PrivateKey: c.Key, Leaf: c.Leaf()}
+	for _, certificate := range slices.Concat(c.Chain, c.CAs) {
+		out.Certificate = append(out.Certificate, certificate.Raw)
+	}
+	return out
+}
+
+// Encode returns the contents of the credentials file.
+func (c *Credentials) Encode() []byte {
+	addresses := addressesPrefix + strings.Join(c.Addresses, " ") + "\n"
+	return slices.Concat([]byte(addresses), EncodeCertificates(c.Chain...), EncodeKey(c.Key), EncodeCertificates(c.CAs...))
+}
+
+// Write replaces a file atomically by the credentials, readable for its owner only and with a modification time.
+func (c *Credentials) Write(file string, modified time.Time) error {
+	f, err := os.CreateTemp(filepath.Dir(file), ".kv-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	_, err = f.Write(c.Encode())
+	if err := errors.Join(err, f.Sync(), f.Close(), os.Chtimes(f.Name(), modified, modified)); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), file)
+}
+
+// EncodeCertificates returns certificates as PEM.
+func EncodeCertificates(certificates ...*x509.Certificate) (data []byte) {
+	for _, c := range certificates {
+		data = append(data, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+	}
+	return data
+}
+
+// EncodeKey returns a key from NewKey or from a file as PEM (PKCS #8).
+func EncodeKey(key crypto.Signer) []byte {
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		panic(err) // it encodes every type of key that package x509 parses
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
+}

@@ -1,0 +1,177 @@
+// Package pki is what clients and members of a secured cluster agree on: the names in certificates,
+// tokens, credentials files, and how a server is verified. Package auth of the node has the threat model.
+package pki
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"kv/proto/kverr"
+)
+
+// Kind says whether a certificate or a token is for a member or for a user.
+type Kind string
+
+// The kinds.
+const (
+	Member Kind = "member"
+	User   Kind = "user"
+)
+
+// Identity is the owner of a certificate. The certificate has it as a URI among its subject alternative
+// names: kv:user/alice or kv:member/n1.
+type Identity struct {
+	Kind Kind
+	Name string
+}
+
+const scheme = "kv"
+
+// String returns KIND/NAME.
+func (id Identity) String() string { return string(id.Kind) + "/" + id.Name }
+
+// URI returns the identity as a certificate has it.
+func (id Identity) URI() *url.URL { return &url.URL{Scheme: scheme, Opaque: id.String()} }
+
+// IdentityOf returns the owner of a certificate. It does not verify the certificate.
+func IdentityOf(c *x509.Certificate) (Identity, error) {
+	for _, uri := range c.URIs {
+		kind, name, _ := strings.Cut(uri.Opaque, "/")
+		if id := (Identity{Kind(kind), name}); uri.Scheme == scheme && (id.Kind == Member || id.Kind == User) && CheckName(name) == nil {
+			return id, nil
+		}
+	}
+	return Identity{}, errors.New("the certificate has no URI kv:user/NAME or kv:member/NAME among its subject alternative names")
+}
+
+// CheckName returns why a text cannot be the name of a member or a user.
+func CheckName(name string) error {
+	if name == "" || len(name) > 64 {
+		return errors.New("it must have 1 to 64 characters")
+	}
+	for _, r := range name {
+		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r)) {
+			return errors.New("only letters, digits and . _ - are allowed")
+		}
+	}
+	return nil
+}
+
+// NewKey returns a private key (ECDSA P-256).
+func NewKey() crypto.Signer {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		panic(err) // rand.Reader never fails since Go 1.24
+	}
+	return key
+}
+
+// NewCSR returns a certificate signing request, which proves that its sender has the key.
+func NewCSR(key crypto.Signer) ([]byte, error) {
+	return x509.CreateCertificateRequest(rand.Reader, new(x509.CertificateRequest), key)
+}
+
+// fingerprintBytes is enough, because an attacker must match a given key: a collision is of no use.
+const fingerprintBytes = 16
+
+// Fingerprint returns the first 32 hex digits of the SHA-256 of a public key; "" for an unknown type of key.
+func Fingerprint(key crypto.PublicKey) string {
+	der, err := x509.MarshalPKIXPublicKey(key)
+	if err != nil {
+		return ""
+	}
+	sum := sha256.Sum256(der)
+	return hex.EncodeToString(sum[:fingerprintBytes])
+}
+
+// ClockSkew is how long a certificate is valid before it was issued, for clocks that are behind.
+const ClockSkew = time.Hour
+
+// Renewable is the organizational unit of certificates that the cluster renews.
+const Renewable = "kv renewable"
+
+// IsRenewable reports whether the cluster renews a certificate.
+func IsRenewable(c *x509.Certificate) bool {
+	return slices.Contains(c.Subject.OrganizationalUnit, Renewable)
+}
+
+// RenewAt returns when a third of a certificate's lifetime is over. That is early, because a person's
+// certificate is renewed only when they use it.
+func RenewAt(c *x509.Certificate) time.Time {
+	issued := c.NotBefore.Add(ClockSkew)
+	return issued.Add(c.NotAfter.Sub(issued) / 3)
+}
+
+// Verify returns the owner of the first certificate of a chain if one of the CAs has signed it for the usage
+// and it is valid at the time. verifier names the owner of the clock in errors.
+func Verify(chain, cas []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time, verifier string) (Identity, error) {
+	if len(chain) == 0 {
+		return Identity{}, errors.New("no certificate was presented")
+	}
+	leaf := chain[0]
+	switch {
+	case now.After(leaf.NotAfter):
+		return Identity{}, fmt.Errorf("the certificate expired on %s; the clock of %s says %s", date(leaf.NotAfter), verifier, date(now))
+	case now.Before(leaf.NotBefore):
+		return Identity{}, fmt.Errorf("the certificate is not valid before %s; the clock of %s says %s", date(leaf.NotBefore), verifier, date(now))
+	}
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: pool(cas), Intermediates: pool(chain[1:]), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return Identity{}, errors.New("the certificate is from the CA of another cluster")
+	} else if err != nil {
+		return Identity{}, err
+	}
+	return IdentityOf(leaf)
+}
+
+func date(t time.Time) string { return t.UTC().Format("2 Jan 2006 15:04:05 UTC") }
+
+func pool(certificates []*x509.Certificate) *x509.CertPool {
+	p := x509.NewCertPool()
+	for _, c := range certificates {
+		p.AddCert(c)
+	}
+	return p
+}
+
+// VerifyServer is Verify for the certificate of a server, which must be a member. Host names do not count, so
+// NAT and proxies do not matter.
+func VerifyServer(chain, cas []*x509.Certificate, now time.Time) (Identity, error) {
+	id, err := Verify(chain, cas, x509.ExtKeyUsageServerAuth, now, "this machine")
+	if err == nil && id.Kind != Member {
+		err = fmt.Errorf("the certificate is for %s, not for a member", id)
+	}
+	return id, err
+}
+
+// ClientTLS returns the configuration of a client that lets verify decide about the server's certificates.
+// own returns the client's credentials for each handshake; nil presents none. If verify returns an error,
+// the handshake fails with ErrUntrusted.
+func ClientTLS(own func() *Credentials, verify func(chain []*x509.Certificate) error) *tls.Config {
+	cfg := &tls.Config{
+		MinVersion:         tls.VersionTLS13,
+		InsecureSkipVerify: true, // VerifyConnection replaces the standard check, which needs a host name
+		VerifyConnection: func(s tls.ConnectionState) error {
+			if err := verify(s.PeerCertificates); err != nil {
+				return kverr.ErrUntrusted.Withf("cannot trust the server: %v", err)
+			}
+			return nil
+		},
+	}
+	if own != nil {
+		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own().TLS(), nil }
+	}
+	return cfg
+}

@@ -1,0 +1,98 @@
+package users
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"time"
+
+	"kv/client"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+var token = &command.Command{
+	Name: "token", Args: "[USER]", Help: "Create a token for a new member, or for a user's login.", Writes: true, Words: names,
+	More:    "A token works once. Keep it secret: a member has all data and all rights.",
+	Example: "token alice -ttl 24h",
+	New: func(f *flag.FlagSet) command.Run {
+		t := tokenFlags(f)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			// An empty variable in a script must not make a token for a member.
+			if t.User = command.First(args); t.User == "" && (len(args) > 0 || t.out != "" || t.Valid != 0) {
+				return nil, command.Misuse("USER is missing")
+			}
+			return t.issue(ctx, env, func() error { return nil })
+		}
+	},
+}
+
+// tokenOptions say which token to create, and whether to exchange it for a credentials file.
+type tokenOptions struct {
+	client.TokenRequest
+	out string
+}
+
+func tokenFlags(f *flag.FlagSet) *tokenOptions {
+	t := new(tokenOptions)
+	command.Value(f, &t.TTL, "ttl", "let the token expire after this `TIME` (default 1h)", command.Duration)
+	command.Value(f, &t.Valid, "valid", "make the certificate valid for this `TIME`, without renewal", command.Duration)
+	f.StringVar(&t.out, "out", "", "write credentials to a new `FILE` instead of printing a token")
+	return t
+}
+
+// issue creates the token or the file. It calls prepare first, but only once it is clear that the file can be written.
+func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func() error) (any, error) {
+	var answer any
+	create := func(file io.Writer) error {
+		if err := prepare(); err != nil {
+			return err
+		}
+		text, err := env.Client.CreateToken(ctx, t.TokenRequest)
+		if err != nil {
+			return err
+		}
+		if file == nil {
+			answer = created{text, t.User, env.Client.Addresses()[0], print.Duration(cmp.Or(t.TTL, time.Hour))}
+			return nil
+		}
+		c, err := client.Login(ctx, env.Client.Addresses(), text)
+		if err != nil {
+			return err
+		}
+		answer = fmt.Sprintf("OK  %s has the credentials of %s. Use it with -credentials or $KV_CREDENTIALS.", t.out, t.User)
+		_, err = file.Write(c.Encode())
+		return err
+	}
+	var err error
+	if t.out == "" {
+		err = create(nil)
+	} else {
+		err = env.Host.WriteFile(t.out, false, create)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return answer, nil
+}
+
+// created is a new token.
+type created struct {
+	Token   string         `json:"token"`
+	User    string         `json:"user,omitempty"`
+	Address string         `json:"address"`
+	TTL     print.Duration `json:"ttl_ms"`
+}
+
+// Draw implements print.Drawer. The command stays on one line, so that it can be copied.
+func (c created) Draw(int) string {
+	if c.User == "" {
+		return fmt.Sprintf("OK  One node can join within %s:\nkv node -host HOST -join %s -token %s", c.TTL, c.Address, c.Token)
+	}
+	return fmt.Sprintf("OK  %s can log in once, within %s:\nkv login %s -token %s", c.User, c.TTL, c.Address, c.Token)
+}
+
+// Plain implements print.Plainer.
+func (c created) Plain() string { return c.Token }

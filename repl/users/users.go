@@ -1,0 +1,154 @@
+// Package users has the commands about the users, tokens and certificates of a secured cluster.
+package users
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"strings"
+
+	"kv/client"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+// Commands are the commands of this package.
+var Commands = []*command.Command{add, set, remove, list, token, whoami}
+
+const aboutGrants = "-read and -write may be repeated, and '' is all keys. -write does not include -read, which conditions\n" +
+	"and previous values need."
+
+func grantFlags(f *flag.FlagSet) *client.Grants {
+	g := new(client.Grants)
+	command.Value(f, &g.Read, "read", "allow reading the keys with this `PREFIX`", func(p string) ([]string, error) { return append(g.Read, p), nil })
+	command.Value(f, &g.Write, "write", "allow writing the keys with this `PREFIX`", func(p string) ([]string, error) { return append(g.Write, p), nil })
+	f.BoolVar(&g.Admin, "admin", false, "allow everything, including changes of users and members")
+	return g
+}
+
+var add = &command.Command{
+	Name: "user add", Args: "NAME", Help: "Add a user to a secured cluster.", Writes: true,
+	More:    "A person gets a token for `kv login`. A program gets a credentials file, with -out.\n" + aboutGrants,
+	Example: "user add alice -read app/ -write app/",
+	New: func(f *flag.FlagSet) command.Run {
+		grants, t := grantFlags(f), tokenFlags(f)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			t.User = args[0]
+			added := false
+			answer, err := t.issue(ctx, env, func() error {
+				err := env.Client.AddUser(ctx, t.User, *grants)
+				added = err == nil
+				return err
+			})
+			switch {
+			case errors.Is(err, client.ErrExternalCA) && t.out == "":
+				return fmt.Sprintf("OK  %s needs a certificate with the URI kv:user/%[1]s from your CA", t.User), nil
+			case err != nil && added:
+				return nil, &command.PartialError{Err: err, Done: "The user was added, but has no credentials yet: see `help token`."}
+			}
+			return answer, err
+		}
+	},
+}
+
+var set = &command.Command{
+	Name: "user set", Args: "USER", Help: "Replace the grants of a user.", Writes: true, Words: names,
+	More:    aboutGrants,
+	Example: "user set alice -read app/",
+	New: func(f *flag.FlagSet) command.Run {
+		grants := grantFlags(f)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if err := env.Client.SetGrants(ctx, args[0], *grants); err != nil {
+				return nil, err
+			}
+			return fmt.Sprintf("OK  %s: %s", args[0], grantsOf(*grants)), nil
+		}
+	},
+}
+
+var remove = &command.Command{
+	Name: "user remove", Args: "USER", Help: "Remove a user and revoke their certificates.", Writes: true, Words: names,
+	More:    "The user's watches end at once. The keys stay, and the leases expire as usual.",
+	Example: "user remove alice",
+	New: func(f *flag.FlagSet) command.Run {
+		yes := f.Bool("y", false, "do not ask")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if !*yes && !env.Confirm("Remove "+args[0]+" and revoke their certificates?") {
+				return command.Unchanged, nil
+			}
+			if err := env.Client.RemoveUser(ctx, args[0]); err != nil {
+				return nil, err
+			}
+			return "OK  " + args[0] + " is no longer a user", nil
+		}
+	},
+}
+
+var list = &command.Command{
+	Name: "user list", Help: "List the users and their grants.", Example: "user list",
+	More: "Only an admin sees the other users.",
+	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
+		users, err := env.Client.Users(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all := make([]user, len(users))
+		for i, u := range users {
+			all[i] = user{u.Name, u.Logins, grantsOf(u.Grants)}
+		}
+		return all, nil
+	},
+}
+
+// user is a user in the list.
+type user struct {
+	Name   string `json:"name"`
+	Logins int    `json:"logins"`
+	Grants grants `json:"grants"`
+}
+
+type grants []grant
+
+type grant struct {
+	Allows string      `json:"allows"`
+	Prefix print.Bytes `json:"prefix"`
+}
+
+func grantsOf(g client.Grants) grants {
+	all := grants{}
+	if g.Admin {
+		return grants{{Allows: "admin"}}
+	}
+	for _, p := range g.Read {
+		all = append(all, grant{"read", print.Bytes(p)})
+	}
+	for _, p := range g.Write {
+		all = append(all, grant{"write", print.Bytes(p)})
+	}
+	return all
+}
+
+func (all grants) String() string {
+	var texts []string
+	for _, g := range all {
+		if g.Prefix == nil {
+			return g.Allows
+		}
+		texts = append(texts, fmt.Sprintf("%s %q", g.Allows, []byte(g.Prefix)))
+	}
+	return cmp.Or(strings.Join(texts, ", "), "no grants")
+}
+
+// names completes the argument USER.
+func names(ctx context.Context, env *command.Env, argument string) (found []string) {
+	if argument != "USER" || env.Client == nil {
+		return nil
+	}
+	users, _ := env.Client.Users(ctx) // without an answer there is nothing to offer
+	for _, u := range users {
+		found = append(found, u.Name)
+	}
+	return found
+}

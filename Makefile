@@ -2,10 +2,20 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build test race fuzz chaos bench versus lint gen picture check
+.PHONY: build release test race fuzz chaos bench versus lint vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
+
+# Builds static, stripped programs and their checksums in dist; PLATFORMS=linux-amd64 for one.
+PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
+SHA256 = $(if $(shell command -v sha256sum),sha256sum,shasum -a 256)
+release:
+	rm -rf dist
+	for p in $(PLATFORMS); do \
+		CGO_ENABLED=0 GOOS=$${p%-*} GOARCH=$${p#*-} $(GO) build -trimpath -ldflags '-s -w' -o dist/kv-$$p ./cmd/kv || exit 1; \
+	done
+	cd dist && $(SHA256) kv-* > SHA256SUMS
 
 test:
 	$(GO) test ./...
@@ -43,6 +53,15 @@ lint:
 	GOOS=darwin $(GO) vet ./...
 	cd examples/versus && $(GO) vet ./... && $(TOOL) staticcheck ./...
 	$(TOOL) staticcheck ./...
+
+# Looks for known vulnerabilities. curl tries the database first, because govulncheck has no
+# exit code for a network failure. curl's are 5 and 6 (DNS), 7 (connect) and 28 (timeout).
+VULNDB ?= https://vuln.go.dev
+vuln:
+	@curl -sS -m 5 -o /dev/null $(VULNDB)/index/db.json; case $$? in \
+		5|6|7|28) echo "govulncheck is skipped: cannot reach $(VULNDB)" ;; \
+		*) $(TOOL) govulncheck -db $(VULNDB) ./... ;; \
+	esac
 
 # Writes the code in proto/kv/v1 anew.
 gen:

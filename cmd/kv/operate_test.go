@@ -1,0 +1,78 @@
+package main
+
+import (
+	"flag"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// The deployment files, with the instructions in their comments, use only commands, flags and
+// variables that kv has.
+func TestDeploymentFiles(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		file, pattern string
+		check         func(t *testing.T, words []string)
+	}{
+		{"kv.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
+		{"kv.service", `^#   kv (.*)`, checkCommandLine},
+		{"kv.service", `FIRST_START=(.*)'`, checkNodeFlags},
+		{"kv.service", `^Environment=(.*)`, checkVariables},
+		{"kv.service", `'(KV_\w+)=`, checkVariables},
+		{"Dockerfile", `^ENV (.*)`, checkVariables},
+		{"compose.yaml", `command: (.*)`, checkCommandLine},
+		{"compose.yaml", `test: \[CMD, kv, (.*)\]`, checkCommandLine},
+		{"compose.yaml", `compose exec .*? kv ([^)\n]*)`, checkCommandLine},
+		{"compose.yaml", `FIRST_START=(\S+)`, checkNodeFlags},
+		{"compose.yaml", `^ +([A-Z_]+):`, checkVariables},
+	} {
+		t.Run(c.file, func(t *testing.T) {
+			text, err := os.ReadFile("../../examples/operate/" + c.file)
+			must(t, err)
+			matches := regexp.MustCompile("(?m)"+c.pattern).FindAllStringSubmatch(string(text), -1)
+			if len(matches) == 0 {
+				t.Fatalf("no line matches %s", c.pattern)
+			}
+			for _, match := range matches {
+				line := os.Expand(match[1], func(variable string) string {
+					if variable == "HOST" {
+						return "10.0.0.1"
+					}
+					_, fallback, _ := strings.Cut(variable, ":-")
+					return fallback
+				})
+				c.check(t, strings.Fields(strings.ReplaceAll(line, ", ", " ")))
+			}
+		})
+	}
+}
+
+// checkCommandLine appends -help, so that kv parses all flags before it but runs nothing.
+func checkCommandLine(t *testing.T, words []string) {
+	if r := call(t, "", append(words, "-help")...); r.code != 0 {
+		t.Errorf("kv %s: %s", strings.Join(words, " "), r.err)
+	}
+}
+
+func checkNodeFlags(t *testing.T, words []string) {
+	checkCommandLine(t, append([]string{"node"}, words...))
+}
+
+// checkVariables checks that the help of a flag of a node or a client names each variable.
+func checkVariables(t *testing.T, assignments []string) {
+	var help string
+	var nodeSet, clientSet flag.FlagSet
+	streams{}.node().New(&nodeSet)
+	new(connection).flags(&clientSet)
+	collect := func(f *flag.Flag) { help += f.Usage + "\n" }
+	nodeSet.VisitAll(collect)
+	clientSet.VisitAll(collect)
+	for _, assignment := range assignments {
+		name, _, _ := strings.Cut(assignment, "=")
+		if !regexp.MustCompile(`\$` + name + `\b`).MatchString(help) {
+			t.Errorf("no flag's help names $%s", name)
+		}
+	}
+}

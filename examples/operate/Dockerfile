@@ -1,0 +1,22 @@
+# An image that contains only kv. compose.yaml shows how to run it. To build it alone, type in
+# the root of the repository:
+#   docker build -f examples/operate/Dockerfile -t kv .
+#
+# A test checks kv's flags and variables in this file. No test builds or runs the image.
+
+FROM golang:1.26 AS build
+WORKDIR /src
+COPY go.mod go.sum ./
+RUN go mod download
+COPY . .
+RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /kv ./cmd/kv && mkdir /data
+
+FROM scratch
+COPY --from=build /kv /bin/kv
+# A new volume inherits the owner of this directory. For a bind mount, set the owner yourself.
+COPY --from=build --chown=65532:65532 /data /data
+USER 65532:65532
+ENV DATA_DIR=/data KV_CREDENTIALS=/data/member.pem
+VOLUME /data
+EXPOSE 8080 9090
+ENTRYPOINT ["/bin/kv"]

@@ -1,0 +1,50 @@
+# Runs a secured cluster of three members. Create it once, in this directory:
+#   FIRST_START=-bootstrap docker compose up --wait kv1
+#   KV_TOKEN=$(docker compose exec -T kv1 kv token) docker compose up --wait kv2
+#   KV_TOKEN=$(docker compose exec -T kv1 kv token) docker compose up --wait kv3
+#   docker compose up --wait
+#
+# Do not skip the last line, which is also the command for every later start. It replaces the
+# containers. That deletes kv1's log, which contains a join token, and drops -bootstrap, which
+# would create a second cluster after the loss of the volume.
+#
+# Clients on the same network connect to kv1:8080, kv2:8080 and kv3:8080. Administer it like this:
+#   docker compose exec kv1 kv members
+#   docker compose exec kv1 kv user add alice -write app/
+#
+# A test checks kv's flags and variables in this file. No test starts the containers.
+
+name: kv
+
+x-member: &member
+  build: {context: ../.., dockerfile: examples/operate/Dockerfile}
+  environment:
+    KV_TOKEN: ${KV_TOKEN:-}
+  healthcheck: # fails on every member while the cluster accepts no writes
+    test: [CMD, kv, health, -timeout, 3s]
+    interval: 5s
+    start_period: 30s
+  restart: unless-stopped
+  logging: {driver: local}
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+services:
+  kv1:
+    <<: *member
+    command: node -node-id kv1 -host 0.0.0.0 -advertise kv1 ${FIRST_START:--join kv2:8080,kv3:8080}
+    volumes: ["kv1:/data"]
+  kv2:
+    <<: *member
+    command: node -node-id kv2 -host 0.0.0.0 -advertise kv2 -join kv1:8080,kv3:8080
+    volumes: ["kv2:/data"]
+  kv3:
+    <<: *member
+    command: node -node-id kv3 -host 0.0.0.0 -advertise kv3 -join kv1:8080,kv2:8080
+    volumes: ["kv3:/data"]
+
+volumes:
+  kv1:
+  kv2:
+  kv3:

@@ -153,6 +153,9 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	if cluster, _ := member.Cluster(); cluster == "" && n.cfg.Token != "" && n.join == "" {
 		return command.Misuse("-token needs -join and the client address of a member")
 	}
+	if net.ParseIP(n.cfg.Host).IsUnspecified() && n.cfg.Advertise == "" && isLoopback(member.KVAddress()) {
+		log.Warn("other machines cannot reach the advertised address: pass -advertise with this machine's name or address", "advertised", member.KVAddress())
+	}
 	if n.join != "" {
 		if err := n.joinCluster(ctx, member); err != nil {
 			return err

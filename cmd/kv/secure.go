@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
+	"net"
 	"path/filepath"
+	"strconv"
 
 	"kv/client"
 	"kv/node"
@@ -23,9 +26,22 @@ func securityFlags(f *flag.FlagSet, c *node.Config) {
 // firstAdmin is the user who is added with a secured cluster.
 const firstAdmin = "admin"
 
+// localAddress returns where a new node listens for clients. Behind port mapping, the node's own machine may not
+// reach the advertised address.
+func (n *nodeFlags) localAddress() string {
+	host := n.cfg.Host
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = node.DefaultHost
+	}
+	return net.JoinHostPort(host, strconv.Itoa(cmp.Or(n.cfg.KVPort, node.DefaultKVPort)))
+}
+
 // welcome logs the founder of a secured cluster in, and prints the command for the next member.
 func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 	addresses := []string{member.KVAddress()}
+	if n.cfg.Advertise != "" {
+		addresses[0] = n.localAddress()
+	}
 	c, err := client.Dial(addresses, client.WithCredentials(member.CredentialsFile()))
 	if err != nil {
 		return err
@@ -39,7 +55,7 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 		"  kv node -host HOST -join %s -token %s\n", member.KVAddress(), token)
 	dir, err := makeLoginDir()
 	if err != nil || n.cfg.TLS.CA != "" { // a service has no home directory
-		fmt.Fprintf(n.out, "To act as an admin, pass -credentials %s\n", member.CredentialsFile())
+		fmt.Fprintf(n.out, "To act as an admin, pass -addr %s -credentials %s\n", addresses[0], member.CredentialsFile())
 		return nil
 	}
 	if err := c.AddUser(ctx, firstAdmin, client.Grants{Admin: true}); err != nil {

@@ -55,7 +55,7 @@ func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func
 			return err
 		}
 		if file == nil {
-			answer = created{text, t.User, env.Client.Addresses()[0], print.Duration(cmp.Or(t.TTL, time.Hour))}
+			answer = created{text, t.User, publicAddress(ctx, env.Client), print.Duration(cmp.Or(t.TTL, time.Hour))}
 			return nil
 		}
 		c, err := client.Login(ctx, env.Client.Addresses(), text)
@@ -76,6 +76,12 @@ func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func
 		return nil, err
 	}
 	return answer, nil
+}
+
+// publicAddress returns an address of the cluster for another machine. The client's own may be on loopback.
+func publicAddress(ctx context.Context, c *client.Client) string {
+	leader, _ := c.Leader(ctx)
+	return cmp.Or(leader.Address, c.Addresses()[0])
 }
 
 // created is a new token.

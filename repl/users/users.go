@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/proto/pki"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -55,7 +56,7 @@ var add = &command.Command{
 
 var set = &command.Command{
 	Name: "user set", Args: "USER", Help: "Replace the grants of a user.", Writes: true, Words: names,
-	More:    aboutGrants,
+	More:    "The user loses every grant that you do not repeat.\n" + aboutGrants,
 	Example: "user set alice -read app/",
 	New: func(f *flag.FlagSet) command.Run {
 		grants := grantFlags(f)
@@ -75,7 +76,11 @@ var remove = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			if !*yes && !env.Confirm("Remove "+args[0]+" and revoke their certificates?") {
+			question := "Remove " + args[0] + " and revoke their certificates?"
+			if c := env.Client.Credentials(); c != nil && c.Identity() == (pki.Identity{Kind: pki.User, Name: args[0]}) {
+				question = "You are " + args[0] + ". Remove yourself and lose your access?"
+			}
+			if !*yes && !env.Confirm(question) {
 				return command.Unchanged, nil
 			}
 			if err := env.Client.RemoveUser(ctx, args[0]); err != nil {

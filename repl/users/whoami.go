@@ -2,6 +2,7 @@ package users
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"time"
@@ -16,13 +17,17 @@ var whoami = &command.Command{
 	Name: "whoami", Help: "Show which credentials are in use.", Example: "whoami",
 	New: func(f *flag.FlagSet) command.Run {
 		ca := f.Bool("ca", false, "print the certificate of the CA, for other programs")
-		return func(_ context.Context, env *command.Env, _ []string) (any, error) {
+		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 			c := env.Client.Credentials()
 			switch {
 			case c == nil:
 				return nil, client.ErrUnauthenticated.Withf("no credentials are in use")
 			case *ca:
 				return print.Raw(pki.EncodeCertificates(c.CAs...)), nil
+			}
+			// The file does not show a revocation. Other errors are ignored, so that this works while the cluster is down.
+			if _, err := env.Client.Members(ctx); errors.Is(err, client.ErrUnauthenticated) {
+				return nil, err
 			}
 			id := c.Identity()
 			return identity{string(id.Kind), id.Name, env.Client.Addresses()[0], c.Leaf().NotAfter, pki.IsRenewable(c.Leaf())}, nil

@@ -1,0 +1,152 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"kv/repl/print"
+)
+
+// account is the environment of a person, with a configuration directory for logins.
+type account []string
+
+func newAccount(t *testing.T) account { return account{"XDG_CONFIG_HOME=" + t.TempDir()} }
+
+func (a account) with(variable string) account { return append(account{variable}, a...) }
+
+// kv runs a process with the words of line, and more arguments that may have spaces.
+func (a account) kv(t *testing.T, line string, more ...string) result {
+	t.Helper()
+	return kv(t, a, append(strings.Fields(line), more...)...)
+}
+
+// prints fails the test unless a command succeeds with exactly this output.
+func (a account) prints(t *testing.T, want, line string, more ...string) {
+	t.Helper()
+	if r := a.kv(t, line, more...); r.code != 0 || strings.TrimSpace(r.out) != want {
+		t.Errorf("kv %s %q = %+v, want %q", line, more, r, want)
+	}
+}
+
+// bootstrap creates a secured cluster.
+func (a account) bootstrap(t *testing.T, flags ...string) *member {
+	t.Helper()
+	m := newMember(t, "n1")
+	m.start(t, append(m.environment(), a...), append(flags, "-bootstrap", "-secure")...)
+	m.ready(t)
+	return m
+}
+
+// suggested returns the arguments of the command with a token that a text suggests.
+func suggested(t *testing.T, text string) string {
+	t.Helper()
+	match := regexp.MustCompile(`(?m)^ *kv (.* -token \S+)$`).FindStringSubmatch(text)
+	if match == nil {
+		t.Fatalf("no command with a token in %q", text)
+	}
+	return match[1]
+}
+
+// TestSecuredCluster runs the five lines of the README on loopback, and copies the lines that kv prints.
+func TestSecuredCluster(t *testing.T) {
+	t.Parallel()
+	admin, alice, program := newAccount(t), newAccount(t), newAccount(t)
+	n1, n2 := admin.bootstrap(t), newMember(t, "n2")
+	join := strings.Replace(suggested(t, n1.text()), "-host HOST", "-host 127.0.0.1", 1)
+	n2.start(t, n2.environment(), strings.Fields(join)[1:]...)
+	n2.waitWritten(t, "n2 is a member")
+	login := suggested(t, admin.kv(t, "user add alice -read shared/ -write app/ -o table").out)
+	alice.kv(t, login).expect(t, 0, "logged in as alice")
+	file := filepath.Join(t.TempDir(), "billing.pem")
+	admin.kv(t, "user add billing -write billing/ -out", file).expect(t, 0)
+
+	info, err := os.Stat(file)
+	must(t, err)
+	if info.Mode().Perm() != 0o600 {
+		t.Errorf("the credentials have the mode %s", info.Mode())
+	}
+	alice.kv(t, "put app/a 1 -addr", n2.address()).expect(t, 0)
+	alice.kv(t, "get app/a").expect(t, 1, "may not read")
+	alice.kv(t, "token").expect(t, 1, "admin")
+	program.kv(t, "put billing/a 1 -credentials", file).expect(t, 0)
+	program.kv(t, "get app/a -addr", n1.address()).expect(t, 1, "kv login")
+
+	// A token works once.
+	program.kv(t, login).expect(t, 1, "token")
+	program.kv(t, join, newMember(t, "n3").flags()...).expect(t, 1, "token")
+}
+
+func TestUserCommands(t *testing.T) {
+	t.Parallel()
+	admin := newAccount(t)
+	n1 := admin.bootstrap(t)
+	file := filepath.Join(t.TempDir(), "bob.pem")
+	bob := admin.with("KV_CREDENTIALS=" + file)
+	admin.kv(t, "user add bob -write old/").expect(t, 0, "kvu1.")
+	admin.kv(t, "user add bob").expect(t, 1, "already exists")
+	admin.kv(t, "token bob -out", file).expect(t, 0)
+	admin.kv(t, "user add eve -out", file).expect(t, 1, "exists")
+	admin.kv(t, "token eve").expect(t, print.ExitNotFound)
+	admin.kv(t, "token", "").expect(t, 2, "USER is missing")
+	admin.kv(t, "token").expect(t, 0, "kvm1.")
+	admin.prints(t, "bob", "completion words user set b")
+
+	admin.kv(t, "user set bob -read bench/ -write bench/").expect(t, 0)
+	admin.kv(t, "user list").expect(t, 0, "admin", "bob", "bench/")
+	bob.kv(t, "put old/a 1").expect(t, 1, "may not write")
+	bob.prints(t, "n1", "whoami -credentials", filepath.Join(n1.dir, "member.pem"))
+	admin.prints(t, "bob", "repl -c whoami -credentials", file)
+	newAccount(t).kv(t, "bench -clients 1 -keys 2 -preload -warmup 1ms -duration 50ms -credentials", file).expect(t, 0)
+	admin.prints(t, "2", "repl -c", "list bench/ -count")
+
+	admin.kv(t, "user remove bob -y").expect(t, 0)
+	bob.kv(t, "whoami").expect(t, 1, "removed")
+}
+
+func TestSeveralLogins(t *testing.T) {
+	t.Parallel()
+	me := newAccount(t)
+	first := me.bootstrap(t)
+	me.kv(t, "put cluster first").expect(t, 0)
+	second := me.bootstrap(t)
+	me.kv(t, "put cluster second").expect(t, 0)
+	me.prints(t, "first", "get cluster -addr", first.address())
+	me.with("KV_ADDR="+first.address()).prints(t, "first", "get cluster")
+	me.kv(t, "put logins/open 1 -addr", sharedCluster(t)).expect(t, 0)
+
+	token := strings.TrimSpace(me.kv(t, "user add ann -addr", first.address()).out)
+	me.with("KV_TOKEN="+token).kv(t, "login", first.address()).expect(t, 0)
+	me.prints(t, "ann", "whoami")
+	me.prints(t, "admin", "whoami -addr", second.address())
+
+	me.kv(t, "logout").expect(t, 0, "You are now admin at "+second.address())
+	me.prints(t, "second", "get cluster")
+	me.kv(t, "logout").expect(t, 0)
+	me.kv(t, "get cluster -addr", second.address()).expect(t, 1, "kv login")
+	me.kv(t, "logout").expect(t, 0)
+	me.kv(t, "logout").expect(t, 1, "not logged in")
+}
+
+// TestBootstrapBehindPortMapping advertises an address that the node's own machine cannot reach.
+func TestBootstrapBehindPortMapping(t *testing.T) {
+	t.Parallel()
+	admin, outside := newAccount(t), fmt.Sprint("127.0.0.1:", freePort(t))
+	admin.bootstrap(t, "-advertise", outside).waitWritten(t, "-join "+outside)
+	admin.kv(t, "token -o table").expect(t, 0, "-join "+outside)
+}
+
+func TestOpenNodeStaysOnLoopback(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, "n1")
+	kv(t, m.environment(), "node", "-host", "0.0.0.0").expect(t, 1, "-token")
+	m.start(t, m.environment(), "-bootstrap")
+	m.ready(t)
+	m.kill(t)
+	kv(t, m.environment(), "node", "-host", "0.0.0.0").expect(t, 1, "only on loopback")
+}

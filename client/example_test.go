@@ -25,6 +25,19 @@ func ExampleDial() {
 	// Output: n1
 }
 
+// The file comes from `kv user add billing -write billing/ -out billing.pem`.
+func ExampleWithCredentials() {
+	c, err := client.Dial([]string{"10.0.0.1:8080"}, client.WithCredentials("billing.pem"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	_, err = c.Put(context.Background(), "payroll/ann", []byte("1"))
+	if errors.Is(err, client.ErrPermissionDenied) {
+		fmt.Println("billing may write only keys that begin with billing/")
+	}
+}
+
 func ExampleClient_Put() {
 	c, ctx, done := exampleClient()
 	defer done()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,8 +20,8 @@ import (
 type Credentials = pki.Credentials
 
 // WithCredentials connects to a secured cluster with a file from `kv user add -out`; "" is none. The client
-// renews the certificate and writes it to the file. It also notices when another program replaces the file.
-// Clone ignores this option.
+// renews the certificate and writes it to the file, with the addresses of new members. It also notices when
+// another program replaces the file. Clone ignores this option.
 func WithCredentials(file string) Option { return func(c *config) { c.credentialsFile = file } }
 
 // Login exchanges a user's token for credentials with a new key. It sends the token only to members of the
@@ -127,15 +128,38 @@ func (f *credentialsFile) read() (*Credentials, error) {
 	return c, nil
 }
 
-// renew replaces the certificate. The file keeps its modification time, by which the shell finds the latest login.
+// renew replaces the certificate, unless the file has another key than when the connection was opened.
 func (f *credentialsFile) renew(leaf *x509.Certificate) error {
-	next := *f.get()
-	if pki.Fingerprint(leaf.PublicKey) != pki.Fingerprint(next.Key.Public()) {
-		return nil // the file was replaced after the connection was opened
+	return f.update(func(c *Credentials) bool {
+		c.Chain = []*x509.Certificate{leaf}
+		return pki.Fingerprint(leaf.PublicKey) == pki.Fingerprint(c.Key.Public())
+	})
+}
+
+// learn saves the addresses of the members if there are new ones. The address of the login stays: it may be the
+// only one that this machine reaches.
+func (f *credentialsFile) learn(members *kvv1.MembersResponse) {
+	var addresses []string
+	for _, m := range members.GetMembers() {
+		addresses = append(addresses, strings.Fields(m.GetMember().GetKvAddress())...) // none while it moves
 	}
-	next.Chain = []*x509.Certificate{leaf}
+	_ = f.update(func(c *Credentials) bool { // the file may be read-only
+		old, login := c.Addresses, c.Addresses[:min(1, len(c.Addresses))]
+		c.Addresses = slices.Concat(login, missing(addresses, login))
+		return pki.IsRenewable(c.Leaf()) && len(missing(addresses, old)) > 0
+	})
+}
+
+// update changes a copy of the credentials, and keeps it if change returns true. The file keeps its modification
+// time, by which the shell finds the latest login.
+func (f *credentialsFile) update(change func(*Credentials) bool) error {
+	f.get()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	next := *f.current
+	if !change(&next) {
+		return nil
+	}
 	f.current = &next
 	info, err := os.Stat(f.path)
 	if err != nil {

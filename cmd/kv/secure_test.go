@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/proto/pki"
 	"kv/repl/print"
 )
 
@@ -76,6 +77,13 @@ func TestSecuredCluster(t *testing.T) {
 	alice.kv(t, "token").expect(t, 1, "admin")
 	program.kv(t, "put billing/a 1 -credentials", file).expect(t, 0)
 	program.kv(t, "get app/a -addr", n1.address()).expect(t, 1, "kv login")
+
+	// The founder's login learns the address of n2.
+	admin.kv(t, "members").expect(t, 0)
+	logins, _ := filepath.Glob(filepath.Join(strings.TrimPrefix(admin[0], "XDG_CONFIG_HOME="), "kv", "credentials", "*.pem"))
+	if c, err := pki.ReadCredentials(logins[0]); err != nil || len(c.Addresses) != 2 {
+		t.Errorf("the login does not have two addresses: %v", err)
+	}
 
 	// A token works once.
 	program.kv(t, login).expect(t, 1, "token")

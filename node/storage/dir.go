@@ -144,7 +144,7 @@ func (d *Dir) checkFormat() error {
 	}
 	var format int
 	if n, _ := fmt.Sscanf(string(data), "kv data format %d", &format); n == 1 && string(data) == formatText(format) {
-		return fmt.Errorf("%s has data format %d, but this version of kv reads only format %d", d.Path(), format, dataFormat)
+		return fmt.Errorf("%s has data format %d, but this version of kv reads only format %d: make a backup with the version that wrote it, and restore that into a new cluster", d.Path(), format, dataFormat)
 	}
 	return corrupt(d.disk.path(formatFile), 0, "found %q, expected %q", data, formatText(dataFormat))
 }

@@ -155,7 +155,7 @@ func (v view) judgeMajority() finding {
 	case q.Reachable < q.Voters:
 		return finding{warning, "majority", text + "; the next failure stops the cluster", "Bring back the other voters."}
 	default:
-		return finding{warning, "majority", text + "; no failure is tolerated", "Add members until there are three: kv node -join ADDRESS"}
+		return finding{warning, "majority", text + "; no failure is tolerated", "Add members until there are three: see `kv help node`."}
 	}
 }
 

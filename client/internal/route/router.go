@@ -33,7 +33,9 @@ type Config struct {
 	TLS *tls.Config
 	// Anonymous: the client has no certificate, so it must not ask for the status or the members.
 	Anonymous bool
-	Logger    *slog.Logger
+	// Learned, if not nil, is called with each list of members from a leader.
+	Learned func(*kvv1.MembersResponse)
+	Logger  *slog.Logger
 }
 
 // Router sends requests to the members of one cluster. Its methods are safe for concurrent use.
@@ -109,7 +111,7 @@ func (r *Router) answered(address string, h *kvv1.Header) error {
 				r.cfg.Logger.Debug("learn members", "address", address, "error", err)
 				return
 			}
-			r.members.learn(m)
+			r.Learn(m)
 		})
 	}
 	return err
@@ -132,7 +134,12 @@ func Unreachable(addresses []string, errs []error) error {
 func (r *Router) Addresses() []string { return r.members.order() }
 
 // Learn takes over the members of an answer.
-func (r *Router) Learn(m *kvv1.MembersResponse) { r.members.learn(m) }
+func (r *Router) Learn(m *kvv1.MembersResponse) {
+	r.members.learn(m)
+	if r.cfg.Learned != nil && m.GetFromLeader() {
+		r.cfg.Learned(m)
+	}
+}
 
 // Members asks for the members.
 func (r *Router) Members(ctx context.Context) (*kvv1.MembersResponse, error) {
@@ -140,7 +147,7 @@ func (r *Router) Members(ctx context.Context) (*kvv1.MembersResponse, error) {
 	if err := r.Invoke(ctx, Options{Local: true}, kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest), m); err != nil {
 		return nil, err
 	}
-	r.members.learn(m)
+	r.Learn(m)
 	return m, nil
 }
 

@@ -124,7 +124,8 @@ func (m *member) peers() []consensus.Server {
 	return slices.DeleteFunc(servers, isSelf)
 }
 
-// askMembers returns the server IDs of the members according to the leader or, without one, to any other member.
+// askMembers returns the server IDs of the voters according to a leader that is not behind this member. Other answers may
+// name a removed member, and are not needed: Raft refuses its vote to a candidate that it does not know.
 func (n *Node) askMembers() (ids []string, _ error) {
 	m, err := n.currentMember()
 	if err != nil || m.consensus.IsLeader() {
@@ -134,6 +135,7 @@ func (n *Node) askMembers() (ids []string, _ error) {
 	defer calls.Wait()
 	ctx, cancel := context.WithTimeout(m.ctx, m.cfg.ElectionTimeout/2)
 	defer cancel()
+	applied, _ := m.machine.Applied()
 	peers := m.peers()
 	answers := make(chan *kvv1.MembersResponse, len(peers))
 	for _, s := range peers {
@@ -143,15 +145,18 @@ func (n *Node) askMembers() (ids []string, _ error) {
 		})
 	}
 	for range peers {
-		resp, before := <-answers, len(ids)
+		resp := <-answers
+		if !resp.GetFromLeader() || resp.GetHeader().GetAppliedIndex() < applied {
+			continue
+		}
 		for _, s := range resp.GetMembers() {
-			ids = append(ids, memberID(s.GetMember()))
+			if s.GetVoter() { // from the Raft configuration: the member table of a new leader may be old
+				ids = append(ids, memberID(s.GetMember()))
+			}
 		}
-		if resp.GetFromLeader() {
-			return ids[before:], nil
-		}
+		return ids, nil
 	}
-	return ids, nil
+	return nil, nil
 }
 
 // memberTLS returns the configuration for the client port of another member; nil in an open cluster.

@@ -28,7 +28,7 @@ type Config struct {
 	CatchUp func(context.Context) error
 	// Members returns the server IDs of the members that this one knows, with its own.
 	Members func() []string
-	// AskMembers returns the server IDs of the members that the others know. It blocks for a short time, and
+	// AskMembers returns the server IDs of the voters that the leader knows. It blocks for a short time, and
 	// fails while this member starts or stops.
 	AskMembers func() ([]string, error)
 }

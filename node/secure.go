@@ -74,9 +74,19 @@ func (n *Node) openGuard() error {
 			}
 			return ids
 		},
-		AskMembers: n.askMembers,
+		AskMembers:    n.askMembers,
+		AppliedInTerm: n.appliedInTerm,
 	})
 	return nil
+}
+
+func (n *Node) appliedInTerm() bool {
+	m := n.member.Load()
+	if m == nil {
+		return false
+	}
+	_, term := m.machine.Applied()
+	return term == m.consensus.Term()
 }
 
 func (c Config) keyring(dir *storage.Dir) auth.KeyringConfig {

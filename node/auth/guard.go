@@ -26,6 +26,8 @@ type Config struct {
 	Users func() fsm.Users
 	// CatchUp returns when this member has applied all that is committed.
 	CatchUp func(context.Context) error
+	// AppliedInTerm reports whether this member has applied an entry of its current term.
+	AppliedInTerm func() bool
 	// Members returns the server IDs of the members that this one knows, with its own.
 	Members func() []string
 	// AskMembers returns the server IDs of the voters that the leader knows. It blocks for a short time, and
@@ -203,6 +205,15 @@ func (c *Caller) Err() error {
 		return notMember(c.peer.Name)
 	}
 	return nil
+}
+
+// ErrAtLeader is Err for a request that this member executes as the leader. It returns ErrNoLeader until the entries
+// of earlier terms are applied, because they may remove the user.
+func (c *Caller) ErrAtLeader() error {
+	if c.ID() != 0 && !c.guard.AppliedInTerm() {
+		return kverr.ErrNoLeader.Withf("leader %q was just elected and is not ready yet", c.guard.Keyring.cfg.Name)
+	}
+	return c.Err()
 }
 
 // ID returns the ID of a user, and 0 for other callers.

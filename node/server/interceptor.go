@@ -132,11 +132,16 @@ func (i *Interceptor) unary(missing error) grpc.UnaryServerInterceptor {
 
 // serve lets the service answer a request, or the leader.
 func (i *Interceptor) serve(ctx context.Context, r rule, method string, req any, handle grpc.UnaryHandler) (resp any, err error) {
-	if r.leader && !i.Leads() {
+	switch {
+	case !r.leader:
+		resp, err = handle(ctx, req)
+	case !i.Leads():
 		answer := responseOf(method)
 		resp, err = answer, i.Forward(ctx, method, req.(proto.Message), answer)
-	} else {
-		resp, err = handle(ctx, req)
+	default:
+		if err = auth.CallerOf(ctx).ErrAtLeader(); err == nil {
+			resp, err = handle(ctx, req)
+		}
 	}
 	if r.write && err != nil {
 		i.WriteFailed(err)

@@ -136,7 +136,12 @@ func (s *callStream) start(calls []*Call) {
 		s.spawn(linearizable, func(ctx context.Context) { s.kv.read(ctx, linearizable) })
 	}
 	if len(writes) > 0 {
-		s.kv.write(writes, s.done)
+		if err := s.caller.ErrAtLeader(); err != nil {
+			failAll(writes, err)
+			s.done(writes)
+		} else {
+			s.kv.write(writes, s.done)
+		}
 	}
 	if len(stale) > 0 {
 		s.kv.read(s.ctx, stale)

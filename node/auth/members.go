@@ -3,6 +3,7 @@ package auth
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -26,13 +27,17 @@ func (g *Guard) CheckSender(ctx context.Context, serverID string) error {
 	return err
 }
 
-// CheckMember returns ErrUnauthenticated unless a call on the Raft port is from a current member.
+// CheckMember returns ErrUntrusted unless a call on the Raft port is from a current member. If the call was forwarded,
+// that error makes its client try another member.
 func (g *Guard) CheckMember(ctx context.Context) error {
 	p, err := peerOf(ctx)
 	if err == nil && !g.knows(p) {
 		err = g.newcomers.check(g.Config, p)
 	}
-	g.Audit(ctx, nil, err)
+	if errors.Is(err, kverr.ErrUnauthenticated) {
+		g.Audit(ctx, nil, err)
+		return kverr.ErrUntrusted.Withf("%v", err)
+	}
 	return err
 }
 

@@ -43,7 +43,9 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	switch {
 	case err != nil:
 	case cluster != t.cfg.ClusterID:
-		t.noteOtherCluster(cluster, to)
+		if t.cfg.Guard == nil || method != kvv1.Raft_Join_FullMethodName { // a removed member must not cause the warning
+			t.noteOtherCluster(cluster, to)
+		}
 		err = kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, but the request is for cluster %s", t.cfg.ClusterID, cluster)
 	case method == kvv1.Raft_Identify_FullMethodName:
 	case to != string(t.cfg.LocalID):

@@ -29,7 +29,9 @@ func (g *Guard) Audit(ctx context.Context, req any, err error) {
 	case errors.Is(err, kverr.ErrPermissionDenied): // its text may quote a key
 		g.refusals.log(append(origin(ctx), "reason", kverr.ErrPermissionDenied.Text)...)
 	case errors.Is(err, kverr.ErrUnauthenticated), errors.Is(err, kverr.ErrInvalidToken):
-		g.refusals.log(append(origin(ctx), "reason", err.Error())...)
+		g.refusals.log(append(origin(ctx), "reason", reasonOf(err))...)
+	case action != nil && err != nil && !CallerOf(ctx).Admin(): // it failed before it was authorized
+		g.refusals.log(append(origin(ctx), "reason", kverr.From(err).Reason)...)
 	case action != nil && err != nil:
 		g.audit(ctx, append(action, "error", kverr.From(err).Reason)...)
 	case action != nil:
@@ -91,6 +93,9 @@ func origin(ctx context.Context) (attributes []any) {
 	method, _ := grpc.Method(ctx)
 	return append(attributes, "method", method)
 }
+
+// reasonOf bounds the text of an error. Those of TLS and X.509 quote what the peer has sent.
+func reasonOf(err error) string { return fmt.Sprintf("%.200s", err) }
 
 // maxRefusals is how many refusals are logged in a second: anyone can cause them.
 const maxRefusals = 10

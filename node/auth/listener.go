@@ -82,7 +82,7 @@ func (c *conn) shakeHands() error {
 		err = c.identify(c.tls.ConnectionState().PeerCertificates)
 	}
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) { // not a probe of the port
-		c.listener.guard.refusals.log("from", c.RemoteAddr().String(), "port", c.Conn.LocalAddr().String(), "reason", err.Error())
+		c.listener.guard.refusals.log("from", c.RemoteAddr().String(), "port", c.Conn.LocalAddr().String(), "reason", reasonOf(err))
 	}
 	return err
 }

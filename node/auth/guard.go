@@ -5,7 +5,6 @@ package auth
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -98,7 +97,7 @@ func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 		c := &Caller{guard: g, peer: p}
 		return c, c.Err()
 	}
-	return g.user(ctx, p, func(u *kvv1.User) bool { return p.key == "" || slices.Contains(u.GetKeys(), p.key) })
+	return g.user(ctx, p, p.isUser)
 }
 
 // The metadata of a forwarded call. It counts only on the Raft port.
@@ -147,6 +146,7 @@ func (g *Guard) user(ctx context.Context, p Peer, matches func(*kvv1.User) bool)
 	case !matches(u):
 		return nil, kverr.ErrUnauthenticated.Withf("this certificate of user %q was revoked", p.Name)
 	}
+	markAuthenticated(ctx)
 	return &Caller{guard: g, peer: p, user: u}, nil
 }
 

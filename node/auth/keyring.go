@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -204,6 +205,11 @@ func (k *Keyring) peer(id pki.Identity, certificate *x509.Certificate) Peer {
 func (p Peer) Is(serverID string) bool {
 	name, incarnation, _ := strings.Cut(serverID, "@")
 	return p.Kind == pki.Member && p.Name == name && (p.key == "" || p.key == incarnation)
+}
+
+// isUser reports whether the peer is a user, who may be nil.
+func (p Peer) isUser(u *kvv1.User) bool {
+	return p.Kind == pki.User && p.Name == u.GetName() && (p.key == "" || slices.Contains(u.GetKeys(), p.key))
 }
 
 // ClientTLS returns the configuration for connections to the members that trusted accepts.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/peer"
@@ -22,16 +23,19 @@ const anonymousTimeout = 30 * time.Second
 
 // ClientPort adds TLS to the listener of the client port. The handshake accepts any certificate or none, and
 // Authenticate refuses the calls: a TLS alert could not say what is wrong.
-func (g *Guard) ClientPort(l net.Listener) net.Listener { return &listener{l, g, false} }
+func (g *Guard) ClientPort(l net.Listener) net.Listener { return &listener{Listener: l, guard: g} }
 
 // RaftPort adds TLS to the listener of the Raft port. The handshake requires the certificate of a member.
-func (g *Guard) RaftPort(l net.Listener) net.Listener { return &listener{l, g, true} }
+func (g *Guard) RaftPort(l net.Listener) net.Listener {
+	return &listener{Listener: l, guard: g, membersOnly: true}
+}
 
 // listener is used in place of gRPC's credentials, so that package connlimit reads plain text.
 type listener struct {
 	net.Listener
 	guard       *Guard
 	membersOnly bool
+	anonymous   anonymousConns
 }
 
 // Accept implements net.Listener. The handshake is part of the first read or write.
@@ -67,6 +71,7 @@ type conn struct {
 	tls       *tls.Conn
 	handshake func() error
 	expiry    *time.Timer // closes the connection
+	anonymous atomic.Bool // it was added to listener.anonymous
 
 	// Set by the handshake.
 	peer Peer
@@ -80,6 +85,9 @@ func (c *conn) shakeHands() error {
 	}
 	if err == nil {
 		err = c.identify(c.tls.ConnectionState().PeerCertificates)
+	}
+	if g := c.listener.guard; err == nil && !c.peer.isUser(g.Users().User(c.peer.Name)) && !g.knows(c.peer) {
+		c.listener.anonymous.add(c)
 	}
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) { // not a probe of the port
 		c.listener.guard.refusals.log("from", c.RemoteAddr().String(), "port", c.Conn.LocalAddr().String(), "reason", reasonOf(err))
@@ -135,6 +143,7 @@ func (c *conn) Write(b []byte) (int, error) {
 // Close implements net.Conn. It sends no close_notify, which can block for seconds. HTTP/2 notices truncation.
 func (c *conn) Close() error {
 	c.expiry.Stop()
+	c.listener.anonymous.remove(c)
 	return c.Conn.Close()
 }
 

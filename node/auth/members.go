@@ -34,7 +34,9 @@ func (g *Guard) CheckMember(ctx context.Context) error {
 	if err == nil && !g.knows(p) {
 		err = g.newcomers.check(g.Config, p)
 	}
-	if errors.Is(err, kverr.ErrUnauthenticated) {
+	if err == nil {
+		markAuthenticated(ctx)
+	} else if errors.Is(err, kverr.ErrUnauthenticated) {
 		g.Audit(ctx, nil, err)
 		return kverr.ErrUntrusted.Withf("%v", err)
 	}

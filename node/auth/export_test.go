@@ -1,0 +1,6 @@
+package auth
+
+const (
+	MaxAnonymous = maxAnonymous
+	MaxRefusals  = maxRefusals
+)

@@ -5,6 +5,7 @@ package node_test
 import (
 	"bufio"
 	"bytes"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ type attacker struct {
 	closed   bool // by the node; further frames are not sent
 }
 
-func attack(t *testing.T, address string) *attacker {
+func attack(t *testing.T, address string, security *tls.Config) *attacker {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
@@ -53,6 +54,9 @@ func attack(t *testing.T, address string) *attacker {
 	t.Cleanup(func() { conn.Close() })
 	if err := conn.SetDeadline(time.Now().Add(time.Minute)); err != nil {
 		t.Fatal(err)
+	}
+	if security != nil {
+		conn = tls.Client(conn, security)
 	}
 	a := &attacker{t: t, conn: conn, frames: http2.NewFramer(conn, conn)}
 	a.headers = hpack.NewEncoder(&a.block)
@@ -116,9 +120,11 @@ func heap() int64 {
 	return int64(m.HeapAlloc + m.StackInuse)
 }
 
-// onBothPorts runs a test against each port of a node.
+func secured(c *node.Config) { c.Secure = true }
+
+// onBothPorts runs a test against each port of a secured node. The attacker has a valid certificate.
 func onBothPorts(t *testing.T, do func(t *testing.T, n *node.Node, address string)) {
-	n := openNode(testContext(t), t, nil)
+	n := openNode(testContext(t), t, secured)
 	t.Run("clients", func(t *testing.T) { do(t, n, n.KVAddress()) })
 	t.Run("members", func(t *testing.T) { do(t, n, n.RaftAddress()) })
 }
@@ -134,9 +140,9 @@ func skipInShort(t *testing.T) {
 // HPACK refers to a header of 4 KB by a single byte.
 func TestMemoryOfCompressedHeaders(t *testing.T) {
 	skipInShort(t)
-	onBothPorts(t, func(t *testing.T, _ *node.Node, address string) {
+	onBothPorts(t, func(t *testing.T, n *node.Node, address string) {
 		before := heap()
-		a := attack(t, address)
+		a := attack(t, address, tlsOf(t, n))
 		large := hpack.HeaderField{Name: "x-bin", Value: strings.Repeat("A", 4000)}
 		bomb := make([]hpack.HeaderField, 4000)
 		for i := range bomb {
@@ -169,9 +175,9 @@ const limit = 600 << 20
 // A request counts from its first byte.
 func TestMemoryOfUnfinishedRequests(t *testing.T) {
 	skipInShort(t)
-	onBothPorts(t, func(t *testing.T, _ *node.Node, address string) {
+	onBothPorts(t, func(t *testing.T, n *node.Node, address string) {
 		before, highest := heap(), int64(0)
-		a := attack(t, address)
+		a := attack(t, address, tlsOf(t, n))
 		part := make([]byte, 16<<10)
 		for i := 0; i < 1500 && !a.closed; i++ {
 			put := a.call(kvv1.KV_Put_FullMethodName)
@@ -196,13 +202,13 @@ func TestMemoryOfUnfinishedRequests(t *testing.T) {
 func TestMemoryOfUnreadWatches(t *testing.T) {
 	skipInShort(t)
 	ctx := testContext(t)
-	n := openNode(ctx, t, nil)
+	n := openNode(ctx, t, secured)
 	for i := range 250 {
 		put(ctx, t, n, fmt.Sprint("k", i), strings.Repeat("x", 100<<10))
 	}
 	before := heap()
 	for range 3 {
-		a := attack(t, n.KVAddress())
+		a := attack(t, n.KVAddress(), tlsOf(t, n))
 		for range 3000 {
 			a.request(a.call(kvv1.KV_Watch_FullMethodName), &kvv1.WatchRequest{StartRevision: 1})
 		}
@@ -307,7 +313,7 @@ func TestIdleConnectionsLeaveFileDescriptors(t *testing.T) {
 	for i := range 50 { // several segments
 		put(ctx, t, n, fmt.Sprint("k", i), strings.Repeat("x", 500<<10))
 	}
-	a := attack(t, n.KVAddress())
+	a := attack(t, n.KVAddress(), tlsOf(t, n))
 	if a.settle(); a.closed {
 		t.Error("the node refuses a new client")
 	}
@@ -320,7 +326,7 @@ func TestOpenConnections(t *testing.T) {
 	}
 	for addresses := bufio.NewScanner(os.Stdin); addresses.Scan(); {
 		for range 1500 {
-			attack(t, addresses.Text())
+			attack(t, addresses.Text(), nil)
 		}
 		fmt.Println("open")
 	}

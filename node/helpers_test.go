@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -10,13 +11,14 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/node"
 	"kv/node/playground"
+	"kv/proto/dial"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/pki"
 )
 
 // bind opens the two listeners of a configuration on free ports.
@@ -122,7 +124,7 @@ func api(t *testing.T, n *node.Node) apiClient {
 	if c, ok := clients.Load(n); ok {
 		return c.(apiClient)
 	}
-	conn, err := grpc.NewClient("passthrough:///"+n.KVAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: tlsOf(t, n)}).Options()...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,6 +135,19 @@ func api(t *testing.T, n *node.Node) apiClient {
 		conn.Close()
 	})
 	return c
+}
+
+// tlsOf returns the configuration of a client with a node's own credentials; nil if the node is open.
+func tlsOf(t *testing.T, n *node.Node) *tls.Config {
+	t.Helper()
+	if n.CredentialsFile() == "" {
+		return nil
+	}
+	c, err := pki.ReadCredentials(n.CredentialsFile())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &tls.Config{Certificates: []tls.Certificate{*c.TLS()}, InsecureSkipVerify: true}
 }
 
 // each calls do with each message of a stream, and returns the error that ends it.

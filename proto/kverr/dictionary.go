@@ -107,6 +107,17 @@ var (
 		"the revision does not exist yet")
 	ErrLeaseNotFound = entry("LEASE_NOT_FOUND", codes.NotFound, NotDone,
 		"the lease does not exist: it expired, was revoked, or was never granted")
+	ErrLeaseExists = entry("LEASE_EXISTS", codes.AlreadyExists, NotDone,
+		"a lease with this ID already exists")
+	// ErrKeyNotFound: a put cannot keep the value or the lease of a key that does not exist.
+	ErrKeyNotFound = entry("KEY_NOT_FOUND", codes.NotFound, NotDone,
+		"the key does not exist")
+	ErrDuplicateKey = entry("DUPLICATE_KEY", codes.InvalidArgument, NotDone,
+		"the transaction writes a key twice")
+	ErrTooManyOps = entry("TOO_MANY_OPS", codes.InvalidArgument, NotDone,
+		"the transaction has too many conditions or operations")
+	ErrTxnTooLarge = entry("TXN_TOO_LARGE", codes.InvalidArgument, NotDone,
+		"the transaction is too large")
 	ErrTooManyLeases = entry("TOO_MANY_LEASES", codes.ResourceExhausted, NotDone,
 		"the store has reached its limit of leases")
 	// ErrSessionUnknown: the store may have forgotten the session in the request ID, and with it that the

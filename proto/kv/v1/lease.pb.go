@@ -125,7 +125,9 @@ type ListLeasesRequest struct {
 	// If not 0, return only this lease, with its keys.
 	Lease uint64 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
 	// Return only leases with higher IDs than this one, for the next page.
-	After         uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	After uint64 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"`
+	// With lease: return only the keys after this one, for the next page.
+	AfterKey      []byte `protobuf:"bytes,3,opt,name=after_key,json=afterKey,proto3" json:"after_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -174,12 +176,19 @@ func (x *ListLeasesRequest) GetAfter() uint64 {
 	return 0
 }
 
+func (x *ListLeasesRequest) GetAfterKey() []byte {
+	if x != nil {
+		return x.AfterKey
+	}
+	return nil
+}
+
 type ListLeasesResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Header *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	// By ID.
 	Leases []*LeaseStatus `protobuf:"bytes,2,rep,name=leases,proto3" json:"leases,omitempty"`
-	// There are more leases than fit into the response.
+	// There are more leases, or more keys of the one lease, than fit into the response.
 	More          bool `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -324,10 +333,11 @@ const file_kv_v1_lease_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\"V\n" +
 	"\x16KeepAliveLeaseResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x15\n" +
-	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\"?\n" +
+	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\"\\\n" +
 	"\x11ListLeasesRequest\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x14\n" +
-	"\x05after\x18\x02 \x01(\x04R\x05after\"{\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x1b\n" +
+	"\tafter_key\x18\x03 \x01(\fR\bafterKey\"{\n" +
 	"\x12ListLeasesResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12*\n" +
 	"\x06leases\x18\x02 \x03(\v2\x12.kv.v1.LeaseStatusR\x06leases\x12\x12\n" +

@@ -88,6 +88,7 @@ const (
 	SortBy_SORT_BY_CREATE_REVISION SortBy = 2
 	SortBy_SORT_BY_MOD_REVISION    SortBy = 3
 	SortBy_SORT_BY_VERSION         SortBy = 4
+	SortBy_SORT_BY_VALUE           SortBy = 5
 )
 
 // Enum value maps for SortBy.
@@ -98,6 +99,7 @@ var (
 		2: "SORT_BY_CREATE_REVISION",
 		3: "SORT_BY_MOD_REVISION",
 		4: "SORT_BY_VERSION",
+		5: "SORT_BY_VALUE",
 	}
 	SortBy_value = map[string]int32{
 		"SORT_BY_UNSPECIFIED":     0,
@@ -105,6 +107,7 @@ var (
 		"SORT_BY_CREATE_REVISION": 2,
 		"SORT_BY_MOD_REVISION":    3,
 		"SORT_BY_VERSION":         4,
+		"SORT_BY_VALUE":           5,
 	}
 )
 
@@ -761,7 +764,10 @@ type PutRequest struct {
 	// the key is deleted or put again. Not together with lease.
 	TtlMs uint64 `protobuf:"varint,6,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	// Not in a transaction, which has its own.
-	RequestId     *RequestID `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	RequestId *RequestID `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Keep the value, or the lease, that the key has. Fails with KEY_NOT_FOUND if it does not exist.
+	KeepValue     bool `protobuf:"varint,8,opt,name=keep_value,json=keepValue,proto3" json:"keep_value,omitempty"`
+	KeepLease     bool `protobuf:"varint,9,opt,name=keep_lease,json=keepLease,proto3" json:"keep_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -843,6 +849,20 @@ func (x *PutRequest) GetRequestId() *RequestID {
 		return x.RequestId
 	}
 	return nil
+}
+
+func (x *PutRequest) GetKeepValue() bool {
+	if x != nil {
+		return x.KeepValue
+	}
+	return false
+}
+
+func (x *PutRequest) GetKeepLease() bool {
+	if x != nil {
+		return x.KeepLease
+	}
+	return false
 }
 
 type PutResponse struct {
@@ -1040,7 +1060,7 @@ type DeleteRequest struct {
 	Range *Range `protobuf:"bytes,2,opt,name=range,proto3" json:"range,omitempty"`
 	// As in PutRequest. Only for a key.
 	IfModRevision *uint64 `protobuf:"varint,3,opt,name=if_mod_revision,json=ifModRevision,proto3,oneof" json:"if_mod_revision,omitempty"`
-	// Return the key as it was before. Only for a key.
+	// Return the keys as they were before.
 	Prev bool `protobuf:"varint,4,opt,name=prev,proto3" json:"prev,omitempty"`
 	// Not in a transaction, which has its own.
 	RequestId     *RequestID `protobuf:"bytes,5,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -1119,7 +1139,9 @@ type DeleteResponse struct {
 	// Number of deleted keys. With 0 the store's revision has not changed.
 	Deleted uint64 `protobuf:"varint,2,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// Set if it was asked for and the key existed.
-	Prev          *KeyValue `protobuf:"bytes,3,opt,name=prev,proto3" json:"prev,omitempty"`
+	Prev *KeyValue `protobuf:"bytes,3,opt,name=prev,proto3" json:"prev,omitempty"`
+	// In place of prev for a range: the deleted keys, in their order.
+	Prevs         []*KeyValue `protobuf:"bytes,4,rep,name=prevs,proto3" json:"prevs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1175,6 +1197,13 @@ func (x *DeleteResponse) GetPrev() *KeyValue {
 	return nil
 }
 
+func (x *DeleteResponse) GetPrevs() []*KeyValue {
+	if x != nil {
+		return x.Prevs
+	}
+	return nil
+}
+
 type ListRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Absent for all keys.
@@ -1186,14 +1215,21 @@ type ListRequest struct {
 	// Return the number of keys and no keys. The limit does not apply.
 	CountOnly bool `protobuf:"varint,4,opt,name=count_only,json=countOnly,proto3" json:"count_only,omitempty"`
 	// List in descending order.
-	Reverse bool `protobuf:"varint,5,opt,name=reverse,proto3" json:"reverse,omitempty"`
-	// Not in a transaction.
-	SortBy SortBy `protobuf:"varint,6,opt,name=sort_by,json=sortBy,proto3,enum=kv.v1.SortBy" json:"sort_by,omitempty"`
+	Reverse bool   `protobuf:"varint,5,opt,name=reverse,proto3" json:"reverse,omitempty"`
+	SortBy  SortBy `protobuf:"varint,6,opt,name=sort_by,json=sortBy,proto3,enum=kv.v1.SortBy" json:"sort_by,omitempty"`
 	// As in GetRequest. Not in a transaction.
-	Consistency   Consistency `protobuf:"varint,7,opt,name=consistency,proto3,enum=kv.v1.Consistency" json:"consistency,omitempty"`
-	Revision      uint64      `protobuf:"varint,8,opt,name=revision,proto3" json:"revision,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Consistency Consistency `protobuf:"varint,7,opt,name=consistency,proto3,enum=kv.v1.Consistency" json:"consistency,omitempty"`
+	// As in GetRequest, but also in a transaction.
+	Revision uint64 `protobuf:"varint,8,opt,name=revision,proto3" json:"revision,omitempty"`
+	// Return the number of keys in the range, too. Neither the limit nor the filters apply to it.
+	Count bool `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
+	// Filters, which apply before the limit. The bounds are inclusive; 0 for none.
+	MinModRevision    uint64 `protobuf:"varint,10,opt,name=min_mod_revision,json=minModRevision,proto3" json:"min_mod_revision,omitempty"`
+	MaxModRevision    uint64 `protobuf:"varint,11,opt,name=max_mod_revision,json=maxModRevision,proto3" json:"max_mod_revision,omitempty"`
+	MinCreateRevision uint64 `protobuf:"varint,12,opt,name=min_create_revision,json=minCreateRevision,proto3" json:"min_create_revision,omitempty"`
+	MaxCreateRevision uint64 `protobuf:"varint,13,opt,name=max_create_revision,json=maxCreateRevision,proto3" json:"max_create_revision,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ListRequest) Reset() {
@@ -1282,13 +1318,48 @@ func (x *ListRequest) GetRevision() uint64 {
 	return 0
 }
 
+func (x *ListRequest) GetCount() bool {
+	if x != nil {
+		return x.Count
+	}
+	return false
+}
+
+func (x *ListRequest) GetMinModRevision() uint64 {
+	if x != nil {
+		return x.MinModRevision
+	}
+	return 0
+}
+
+func (x *ListRequest) GetMaxModRevision() uint64 {
+	if x != nil {
+		return x.MaxModRevision
+	}
+	return 0
+}
+
+func (x *ListRequest) GetMinCreateRevision() uint64 {
+	if x != nil {
+		return x.MinCreateRevision
+	}
+	return 0
+}
+
+func (x *ListRequest) GetMaxCreateRevision() uint64 {
+	if x != nil {
+		return x.MaxCreateRevision
+	}
+	return 0
+}
+
 type ListResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Header *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	Kvs    []*KeyValue            `protobuf:"bytes,2,rep,name=kvs,proto3" json:"kvs,omitempty"`
 	// There are more keys than the limit. Set on the last page.
 	More bool `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
-	// Number of keys, for count_only.
+	// Number of keys, for count and count_only. Set on the first page.
 	Count uint64 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
 	// Set for stale reads, on the first page.
 	Freshness     *Freshness `protobuf:"bytes,5,opt,name=freshness,proto3" json:"freshness,omitempty"`
@@ -1371,7 +1442,10 @@ type Compare struct {
 	// The operand for FIELD_VALUE.
 	Value []byte `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
 	// The operand for all other fields.
-	Number        uint64 `protobuf:"varint,5,opt,name=number,proto3" json:"number,omitempty"`
+	Number uint64 `protobuf:"varint,5,opt,name=number,proto3" json:"number,omitempty"`
+	// In place of key: the condition must hold for every key of the range. If there is none, it is
+	// checked as for a key that does not exist.
+	Range         *Range `protobuf:"bytes,6,opt,name=range,proto3" json:"range,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1439,6 +1513,13 @@ func (x *Compare) GetNumber() uint64 {
 		return x.Number
 	}
 	return 0
+}
+
+func (x *Compare) GetRange() *Range {
+	if x != nil {
+		return x.Range
+	}
+	return nil
 }
 
 type TxnRequest struct {
@@ -1582,6 +1663,7 @@ type RequestOp struct {
 	//	*RequestOp_Delete
 	//	*RequestOp_Get
 	//	*RequestOp_List
+	//	*RequestOp_Txn
 	Request       isRequestOp_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1660,6 +1742,15 @@ func (x *RequestOp) GetList() *ListRequest {
 	return nil
 }
 
+func (x *RequestOp) GetTxn() *TxnRequest {
+	if x != nil {
+		if x, ok := x.Request.(*RequestOp_Txn); ok {
+			return x.Txn
+		}
+	}
+	return nil
+}
+
 type isRequestOp_Request interface {
 	isRequestOp_Request()
 }
@@ -1680,6 +1771,11 @@ type RequestOp_List struct {
 	List *ListRequest `protobuf:"bytes,4,opt,name=list,proto3,oneof"`
 }
 
+type RequestOp_Txn struct {
+	// Its conditions are checked first, with those of the outermost transaction.
+	Txn *TxnRequest `protobuf:"bytes,5,opt,name=txn,proto3,oneof"`
+}
+
 func (*RequestOp_Put) isRequestOp_Request() {}
 
 func (*RequestOp_Delete) isRequestOp_Request() {}
@@ -1687,6 +1783,8 @@ func (*RequestOp_Delete) isRequestOp_Request() {}
 func (*RequestOp_Get) isRequestOp_Request() {}
 
 func (*RequestOp_List) isRequestOp_Request() {}
+
+func (*RequestOp_Txn) isRequestOp_Request() {}
 
 type ResponseOp struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1696,6 +1794,7 @@ type ResponseOp struct {
 	//	*ResponseOp_Delete
 	//	*ResponseOp_Get
 	//	*ResponseOp_List
+	//	*ResponseOp_Txn
 	Response      isResponseOp_Response `protobuf_oneof:"response"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1774,6 +1873,15 @@ func (x *ResponseOp) GetList() *ListResponse {
 	return nil
 }
 
+func (x *ResponseOp) GetTxn() *TxnResponse {
+	if x != nil {
+		if x, ok := x.Response.(*ResponseOp_Txn); ok {
+			return x.Txn
+		}
+	}
+	return nil
+}
+
 type isResponseOp_Response interface {
 	isResponseOp_Response()
 }
@@ -1794,6 +1902,10 @@ type ResponseOp_List struct {
 	List *ListResponse `protobuf:"bytes,4,opt,name=list,proto3,oneof"`
 }
 
+type ResponseOp_Txn struct {
+	Txn *TxnResponse `protobuf:"bytes,5,opt,name=txn,proto3,oneof"`
+}
+
 func (*ResponseOp_Put) isResponseOp_Response() {}
 
 func (*ResponseOp_Delete) isResponseOp_Response() {}
@@ -1801,6 +1913,8 @@ func (*ResponseOp_Delete) isResponseOp_Response() {}
 func (*ResponseOp_Get) isResponseOp_Response() {}
 
 func (*ResponseOp_List) isResponseOp_Response() {}
+
+func (*ResponseOp_Txn) isResponseOp_Response() {}
 
 type RevertRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2018,8 +2132,10 @@ func (x *CompactResponse) GetHeader() *Header {
 type GrantLeaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How long the lease lasts without being kept alive: 100 ms to 10 years.
-	TtlMs         uint64     `protobuf:"varint,1,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
-	RequestId     *RequestID `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	TtlMs     uint64     `protobuf:"varint,1,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
+	RequestId *RequestID `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// The ID of the lease; 0 lets the store choose. Fails with LEASE_EXISTS if it is in use.
+	Lease         uint64 `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2066,6 +2182,13 @@ func (x *GrantLeaseRequest) GetRequestId() *RequestID {
 		return x.RequestId
 	}
 	return nil
+}
+
+func (x *GrantLeaseRequest) GetLease() uint64 {
+	if x != nil {
+		return x.Lease
+	}
+	return 0
 }
 
 type GrantLeaseResponse struct {
@@ -2832,7 +2955,7 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\tFreshness\x12&\n" +
 	"\x0flast_contact_ms\x18\x01 \x01(\x04R\rlastContactMs\x12'\n" +
 	"\x0fnever_contacted\x18\x02 \x01(\bR\x0eneverContacted\x12!\n" +
-	"\fcommit_index\x18\x03 \x01(\x04R\vcommitIndex\"\xe7\x01\n" +
+	"\fcommit_index\x18\x03 \x01(\x04R\vcommitIndex\"\xa5\x02\n" +
 	"\n" +
 	"PutRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
@@ -2842,7 +2965,11 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\x05lease\x18\x05 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x06 \x01(\x04R\x05ttlMs\x12/\n" +
 	"\n" +
-	"request_id\x18\a \x01(\v2\x10.kv.v1.RequestIDR\trequestIdB\x12\n" +
+	"request_id\x18\a \x01(\v2\x10.kv.v1.RequestIDR\trequestId\x12\x1d\n" +
+	"\n" +
+	"keep_value\x18\b \x01(\bR\tkeepValue\x12\x1d\n" +
+	"\n" +
+	"keep_lease\x18\t \x01(\bR\tkeepLeaseB\x12\n" +
 	"\x10_if_mod_revision\"o\n" +
 	"\vPutResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12#\n" +
@@ -2864,11 +2991,12 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\x04prev\x18\x04 \x01(\bR\x04prev\x12/\n" +
 	"\n" +
 	"request_id\x18\x05 \x01(\v2\x10.kv.v1.RequestIDR\trequestIdB\x12\n" +
-	"\x10_if_mod_revision\"v\n" +
+	"\x10_if_mod_revision\"\x9d\x01\n" +
 	"\x0eDeleteResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x18\n" +
 	"\adeleted\x18\x02 \x01(\x04R\adeleted\x12#\n" +
-	"\x04prev\x18\x03 \x01(\v2\x0f.kv.v1.KeyValueR\x04prev\"\x97\x02\n" +
+	"\x04prev\x18\x03 \x01(\v2\x0f.kv.v1.KeyValueR\x04prev\x12%\n" +
+	"\x05prevs\x18\x04 \x03(\v2\x0f.kv.v1.KeyValueR\x05prevs\"\xe1\x03\n" +
 	"\vListRequest\x12\"\n" +
 	"\x05range\x18\x01 \x01(\v2\f.kv.v1.RangeR\x05range\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\x04R\x05limit\x12\x1b\n" +
@@ -2878,19 +3006,26 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\areverse\x18\x05 \x01(\bR\areverse\x12&\n" +
 	"\asort_by\x18\x06 \x01(\x0e2\r.kv.v1.SortByR\x06sortBy\x124\n" +
 	"\vconsistency\x18\a \x01(\x0e2\x12.kv.v1.ConsistencyR\vconsistency\x12\x1a\n" +
-	"\brevision\x18\b \x01(\x04R\brevision\"\xb2\x01\n" +
+	"\brevision\x18\b \x01(\x04R\brevision\x12\x14\n" +
+	"\x05count\x18\t \x01(\bR\x05count\x12(\n" +
+	"\x10min_mod_revision\x18\n" +
+	" \x01(\x04R\x0eminModRevision\x12(\n" +
+	"\x10max_mod_revision\x18\v \x01(\x04R\x0emaxModRevision\x12.\n" +
+	"\x13min_create_revision\x18\f \x01(\x04R\x11minCreateRevision\x12.\n" +
+	"\x13max_create_revision\x18\r \x01(\x04R\x11maxCreateRevision\"\xb2\x01\n" +
 	"\fListResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x03kvs\x18\x02 \x03(\v2\x0f.kv.v1.KeyValueR\x03kvs\x12\x12\n" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x14\n" +
 	"\x05count\x18\x04 \x01(\x04R\x05count\x12.\n" +
-	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"\xea\x03\n" +
+	"\tfreshness\x18\x05 \x01(\v2\x10.kv.v1.FreshnessR\tfreshness\"\x8e\x04\n" +
 	"\aCompare\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12*\n" +
 	"\x05field\x18\x02 \x01(\x0e2\x14.kv.v1.Compare.FieldR\x05field\x123\n" +
 	"\brelation\x18\x03 \x01(\x0e2\x17.kv.v1.Compare.RelationR\brelation\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\fR\x05value\x12\x16\n" +
-	"\x06number\x18\x05 \x01(\x04R\x06number\"\x86\x01\n" +
+	"\x06number\x18\x05 \x01(\x04R\x06number\x12\"\n" +
+	"\x05range\x18\x06 \x01(\v2\f.kv.v1.RangeR\x05range\"\x86\x01\n" +
 	"\x05Field\x12\x15\n" +
 	"\x11FIELD_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vFIELD_VALUE\x10\x01\x12\x11\n" +
@@ -2916,19 +3051,21 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\vTxnResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x1c\n" +
 	"\tsucceeded\x18\x02 \x01(\bR\tsucceeded\x12/\n" +
-	"\tresponses\x18\x03 \x03(\v2\x11.kv.v1.ResponseOpR\tresponses\"\xbe\x01\n" +
+	"\tresponses\x18\x03 \x03(\v2\x11.kv.v1.ResponseOpR\tresponses\"\xe5\x01\n" +
 	"\tRequestOp\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.kv.v1.PutRequestH\x00R\x03put\x12.\n" +
 	"\x06delete\x18\x02 \x01(\v2\x14.kv.v1.DeleteRequestH\x00R\x06delete\x12%\n" +
 	"\x03get\x18\x03 \x01(\v2\x11.kv.v1.GetRequestH\x00R\x03get\x12(\n" +
-	"\x04list\x18\x04 \x01(\v2\x12.kv.v1.ListRequestH\x00R\x04listB\t\n" +
-	"\arequest\"\xc4\x01\n" +
+	"\x04list\x18\x04 \x01(\v2\x12.kv.v1.ListRequestH\x00R\x04list\x12%\n" +
+	"\x03txn\x18\x05 \x01(\v2\x11.kv.v1.TxnRequestH\x00R\x03txnB\t\n" +
+	"\arequest\"\xec\x01\n" +
 	"\n" +
 	"ResponseOp\x12&\n" +
 	"\x03put\x18\x01 \x01(\v2\x12.kv.v1.PutResponseH\x00R\x03put\x12/\n" +
 	"\x06delete\x18\x02 \x01(\v2\x15.kv.v1.DeleteResponseH\x00R\x06delete\x12&\n" +
 	"\x03get\x18\x03 \x01(\v2\x12.kv.v1.GetResponseH\x00R\x03get\x12)\n" +
-	"\x04list\x18\x04 \x01(\v2\x13.kv.v1.ListResponseH\x00R\x04listB\n" +
+	"\x04list\x18\x04 \x01(\v2\x13.kv.v1.ListResponseH\x00R\x04list\x12&\n" +
+	"\x03txn\x18\x05 \x01(\v2\x12.kv.v1.TxnResponseH\x00R\x03txnB\n" +
 	"\n" +
 	"\bresponse\"n\n" +
 	"\rRevertRequest\x12\x10\n" +
@@ -2944,11 +3081,12 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x02 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\"8\n" +
 	"\x0fCompactResponse\x12%\n" +
-	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\"[\n" +
+	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\"q\n" +
 	"\x11GrantLeaseRequest\x12\x15\n" +
 	"\x06ttl_ms\x18\x01 \x01(\x04R\x05ttlMs\x12/\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\"Q\n" +
+	"request_id\x18\x02 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\x12\x14\n" +
+	"\x05lease\x18\x03 \x01(\x04R\x05lease\"Q\n" +
 	"\x12GrantLeaseResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x14\n" +
 	"\x05lease\x18\x02 \x01(\x04R\x05lease\"[\n" +
@@ -3000,13 +3138,14 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18CONSISTENCY_LINEARIZABLE\x10\x01\x12\x15\n" +
-	"\x11CONSISTENCY_STALE\x10\x02*~\n" +
+	"\x11CONSISTENCY_STALE\x10\x02*\x91\x01\n" +
 	"\x06SortBy\x12\x17\n" +
 	"\x13SORT_BY_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vSORT_BY_KEY\x10\x01\x12\x1b\n" +
 	"\x17SORT_BY_CREATE_REVISION\x10\x02\x12\x18\n" +
 	"\x14SORT_BY_MOD_REVISION\x10\x03\x12\x13\n" +
-	"\x0fSORT_BY_VERSION\x10\x04*M\n" +
+	"\x0fSORT_BY_VERSION\x10\x04\x12\x11\n" +
+	"\rSORT_BY_VALUE\x10\x05*M\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10OUTCOME_NOT_DONE\x10\x01\x12\x13\n" +
@@ -3079,57 +3218,61 @@ var file_kv_v1_operation_proto_depIdxs = []int32{
 	9,  // 9: kv.v1.DeleteRequest.request_id:type_name -> kv.v1.RequestID
 	5,  // 10: kv.v1.DeleteResponse.header:type_name -> kv.v1.Header
 	7,  // 11: kv.v1.DeleteResponse.prev:type_name -> kv.v1.KeyValue
-	8,  // 12: kv.v1.ListRequest.range:type_name -> kv.v1.Range
-	1,  // 13: kv.v1.ListRequest.sort_by:type_name -> kv.v1.SortBy
-	0,  // 14: kv.v1.ListRequest.consistency:type_name -> kv.v1.Consistency
-	5,  // 15: kv.v1.ListResponse.header:type_name -> kv.v1.Header
-	7,  // 16: kv.v1.ListResponse.kvs:type_name -> kv.v1.KeyValue
-	10, // 17: kv.v1.ListResponse.freshness:type_name -> kv.v1.Freshness
-	3,  // 18: kv.v1.Compare.field:type_name -> kv.v1.Compare.Field
-	4,  // 19: kv.v1.Compare.relation:type_name -> kv.v1.Compare.Relation
-	19, // 20: kv.v1.TxnRequest.compare:type_name -> kv.v1.Compare
-	22, // 21: kv.v1.TxnRequest.success:type_name -> kv.v1.RequestOp
-	22, // 22: kv.v1.TxnRequest.failure:type_name -> kv.v1.RequestOp
-	9,  // 23: kv.v1.TxnRequest.request_id:type_name -> kv.v1.RequestID
-	5,  // 24: kv.v1.TxnResponse.header:type_name -> kv.v1.Header
-	23, // 25: kv.v1.TxnResponse.responses:type_name -> kv.v1.ResponseOp
-	11, // 26: kv.v1.RequestOp.put:type_name -> kv.v1.PutRequest
-	15, // 27: kv.v1.RequestOp.delete:type_name -> kv.v1.DeleteRequest
-	13, // 28: kv.v1.RequestOp.get:type_name -> kv.v1.GetRequest
-	17, // 29: kv.v1.RequestOp.list:type_name -> kv.v1.ListRequest
-	12, // 30: kv.v1.ResponseOp.put:type_name -> kv.v1.PutResponse
-	16, // 31: kv.v1.ResponseOp.delete:type_name -> kv.v1.DeleteResponse
-	14, // 32: kv.v1.ResponseOp.get:type_name -> kv.v1.GetResponse
-	18, // 33: kv.v1.ResponseOp.list:type_name -> kv.v1.ListResponse
-	9,  // 34: kv.v1.RevertRequest.request_id:type_name -> kv.v1.RequestID
-	5,  // 35: kv.v1.RevertResponse.header:type_name -> kv.v1.Header
-	7,  // 36: kv.v1.RevertResponse.kv:type_name -> kv.v1.KeyValue
-	9,  // 37: kv.v1.CompactRequest.request_id:type_name -> kv.v1.RequestID
-	5,  // 38: kv.v1.CompactResponse.header:type_name -> kv.v1.Header
-	9,  // 39: kv.v1.GrantLeaseRequest.request_id:type_name -> kv.v1.RequestID
-	5,  // 40: kv.v1.GrantLeaseResponse.header:type_name -> kv.v1.Header
-	9,  // 41: kv.v1.RevokeLeaseRequest.request_id:type_name -> kv.v1.RequestID
-	5,  // 42: kv.v1.RevokeLeaseResponse.header:type_name -> kv.v1.Header
-	33, // 43: kv.v1.StreamRequest.calls:type_name -> kv.v1.Call
-	11, // 44: kv.v1.Call.put:type_name -> kv.v1.PutRequest
-	13, // 45: kv.v1.Call.get:type_name -> kv.v1.GetRequest
-	15, // 46: kv.v1.Call.delete:type_name -> kv.v1.DeleteRequest
-	20, // 47: kv.v1.Call.txn:type_name -> kv.v1.TxnRequest
-	5,  // 48: kv.v1.StreamResponse.header:type_name -> kv.v1.Header
-	35, // 49: kv.v1.StreamResponse.answers:type_name -> kv.v1.Answer
-	12, // 50: kv.v1.Answer.put:type_name -> kv.v1.PutResponse
-	14, // 51: kv.v1.Answer.get:type_name -> kv.v1.GetResponse
-	16, // 52: kv.v1.Answer.delete:type_name -> kv.v1.DeleteResponse
-	21, // 53: kv.v1.Answer.txn:type_name -> kv.v1.TxnResponse
-	36, // 54: kv.v1.Answer.failure:type_name -> kv.v1.Failure
-	37, // 55: kv.v1.Failure.detail:type_name -> kv.v1.ErrorDetail
-	2,  // 56: kv.v1.ErrorDetail.outcome:type_name -> kv.v1.Outcome
-	6,  // 57: kv.v1.ErrorDetail.leader:type_name -> kv.v1.Leader
-	58, // [58:58] is the sub-list for method output_type
-	58, // [58:58] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	7,  // 12: kv.v1.DeleteResponse.prevs:type_name -> kv.v1.KeyValue
+	8,  // 13: kv.v1.ListRequest.range:type_name -> kv.v1.Range
+	1,  // 14: kv.v1.ListRequest.sort_by:type_name -> kv.v1.SortBy
+	0,  // 15: kv.v1.ListRequest.consistency:type_name -> kv.v1.Consistency
+	5,  // 16: kv.v1.ListResponse.header:type_name -> kv.v1.Header
+	7,  // 17: kv.v1.ListResponse.kvs:type_name -> kv.v1.KeyValue
+	10, // 18: kv.v1.ListResponse.freshness:type_name -> kv.v1.Freshness
+	3,  // 19: kv.v1.Compare.field:type_name -> kv.v1.Compare.Field
+	4,  // 20: kv.v1.Compare.relation:type_name -> kv.v1.Compare.Relation
+	8,  // 21: kv.v1.Compare.range:type_name -> kv.v1.Range
+	19, // 22: kv.v1.TxnRequest.compare:type_name -> kv.v1.Compare
+	22, // 23: kv.v1.TxnRequest.success:type_name -> kv.v1.RequestOp
+	22, // 24: kv.v1.TxnRequest.failure:type_name -> kv.v1.RequestOp
+	9,  // 25: kv.v1.TxnRequest.request_id:type_name -> kv.v1.RequestID
+	5,  // 26: kv.v1.TxnResponse.header:type_name -> kv.v1.Header
+	23, // 27: kv.v1.TxnResponse.responses:type_name -> kv.v1.ResponseOp
+	11, // 28: kv.v1.RequestOp.put:type_name -> kv.v1.PutRequest
+	15, // 29: kv.v1.RequestOp.delete:type_name -> kv.v1.DeleteRequest
+	13, // 30: kv.v1.RequestOp.get:type_name -> kv.v1.GetRequest
+	17, // 31: kv.v1.RequestOp.list:type_name -> kv.v1.ListRequest
+	20, // 32: kv.v1.RequestOp.txn:type_name -> kv.v1.TxnRequest
+	12, // 33: kv.v1.ResponseOp.put:type_name -> kv.v1.PutResponse
+	16, // 34: kv.v1.ResponseOp.delete:type_name -> kv.v1.DeleteResponse
+	14, // 35: kv.v1.ResponseOp.get:type_name -> kv.v1.GetResponse
+	18, // 36: kv.v1.ResponseOp.list:type_name -> kv.v1.ListResponse
+	21, // 37: kv.v1.ResponseOp.txn:type_name -> kv.v1.TxnResponse
+	9,  // 38: kv.v1.RevertRequest.request_id:type_name -> kv.v1.RequestID
+	5,  // 39: kv.v1.RevertResponse.header:type_name -> kv.v1.Header
+	7,  // 40: kv.v1.RevertResponse.kv:type_name -> kv.v1.KeyValue
+	9,  // 41: kv.v1.CompactRequest.request_id:type_name -> kv.v1.RequestID
+	5,  // 42: kv.v1.CompactResponse.header:type_name -> kv.v1.Header
+	9,  // 43: kv.v1.GrantLeaseRequest.request_id:type_name -> kv.v1.RequestID
+	5,  // 44: kv.v1.GrantLeaseResponse.header:type_name -> kv.v1.Header
+	9,  // 45: kv.v1.RevokeLeaseRequest.request_id:type_name -> kv.v1.RequestID
+	5,  // 46: kv.v1.RevokeLeaseResponse.header:type_name -> kv.v1.Header
+	33, // 47: kv.v1.StreamRequest.calls:type_name -> kv.v1.Call
+	11, // 48: kv.v1.Call.put:type_name -> kv.v1.PutRequest
+	13, // 49: kv.v1.Call.get:type_name -> kv.v1.GetRequest
+	15, // 50: kv.v1.Call.delete:type_name -> kv.v1.DeleteRequest
+	20, // 51: kv.v1.Call.txn:type_name -> kv.v1.TxnRequest
+	5,  // 52: kv.v1.StreamResponse.header:type_name -> kv.v1.Header
+	35, // 53: kv.v1.StreamResponse.answers:type_name -> kv.v1.Answer
+	12, // 54: kv.v1.Answer.put:type_name -> kv.v1.PutResponse
+	14, // 55: kv.v1.Answer.get:type_name -> kv.v1.GetResponse
+	16, // 56: kv.v1.Answer.delete:type_name -> kv.v1.DeleteResponse
+	21, // 57: kv.v1.Answer.txn:type_name -> kv.v1.TxnResponse
+	36, // 58: kv.v1.Answer.failure:type_name -> kv.v1.Failure
+	37, // 59: kv.v1.Failure.detail:type_name -> kv.v1.ErrorDetail
+	2,  // 60: kv.v1.ErrorDetail.outcome:type_name -> kv.v1.Outcome
+	6,  // 61: kv.v1.ErrorDetail.leader:type_name -> kv.v1.Leader
+	62, // [62:62] is the sub-list for method output_type
+	62, // [62:62] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_operation_proto_init() }
@@ -3144,12 +3287,14 @@ func file_kv_v1_operation_proto_init() {
 		(*RequestOp_Delete)(nil),
 		(*RequestOp_Get)(nil),
 		(*RequestOp_List)(nil),
+		(*RequestOp_Txn)(nil),
 	}
 	file_kv_v1_operation_proto_msgTypes[18].OneofWrappers = []any{
 		(*ResponseOp_Put)(nil),
 		(*ResponseOp_Delete)(nil),
 		(*ResponseOp_Get)(nil),
 		(*ResponseOp_List)(nil),
+		(*ResponseOp_Txn)(nil),
 	}
 	file_kv_v1_operation_proto_msgTypes[28].OneofWrappers = []any{
 		(*Call_Put)(nil),

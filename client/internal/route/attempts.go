@@ -11,6 +11,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 
 	"kv/proto/kverr"
+	"kv/proto/session"
 )
 
 // attempts is what the failed attempts at one request have shown. A round asks each address once,
@@ -144,15 +145,10 @@ func (a *attempts) gaveUp(err error) *kverr.Error {
 	}
 }
 
-// settled are the errors that the store keeps as the result of a write: they hold whatever became
-// of earlier attempts. ErrQuota is not among them, because a leader can return it without a
-// proposal.
-var settled = []error{kverr.ErrConflict, kverr.ErrLeaseNotFound, kverr.ErrTooManyLeases, kverr.ErrResultTooLarge, kverr.ErrCompacted, kverr.ErrFutureRevision}
-
 // outcome returns the last error e as that of the request. If an earlier attempt may have been
 // successful, it proves nothing that the last one was not.
 func (a *attempts) outcome(e *kverr.Error) *kverr.Error {
-	if !a.unknown || e.Outcome != kverr.NotDone || isOneOf(e, settled) {
+	if !a.unknown || e.Outcome != kverr.NotDone || session.IsResult(e) {
 		return e
 	}
 	return e.Withf("an earlier attempt may have succeeded; the last one failed: %s", e.Text).WithOutcome(kverr.Unknown)

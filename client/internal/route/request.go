@@ -10,6 +10,7 @@ import (
 	"kv/client/internal/mux"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/session"
 )
 
 // Options say where a request may go, and how often.
@@ -43,7 +44,7 @@ type request struct {
 
 	address string // of the member At
 	end     time.Time
-	id      requestID
+	id      session.ID
 }
 
 // Do sends a Put, Get, Delete or Txn.
@@ -88,10 +89,10 @@ func (r *Router) run(ctx context.Context, q *request) error {
 		return err
 	}
 	if q.Kind == Write {
-		if err := r.sessions.begin(ctx, q.end, r.Done(), r.members.applied.Load(), &q.id); err != nil {
+		if err := r.sessions.Begin(ctx, q.end, r.members.applied.Load(), &q.id); err != nil {
 			return err
 		}
-		defer r.sessions.end(&q.id)
+		defer r.sessions.End(&q.id)
 	}
 	var a attempts
 	e := r.try(ctx, q, &a)
@@ -174,7 +175,7 @@ func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error 
 			if a.unknown { // with another request ID, the write could be executed twice
 				return e
 			}
-			r.sessions.renew(&q.id, e.AppliedIndex)
+			r.sessions.Renew(&q.id, e.AppliedIndex)
 			if err := r.backOff(ctx, q, a, e); err != nil {
 				return err
 			}
@@ -274,7 +275,7 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, timeou
 // send reports whether the member may have received the request.
 func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Duration) (h *kvv1.Header, sent bool, err error) {
 	if q.Kind == Write {
-		q.id.fill(q.ID)
+		q.id.Fill(q.ID)
 	}
 	cluster := r.members.clusterID()
 	if q.call != nil {

@@ -14,6 +14,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/session"
 )
 
 // Config says how a Router works.
@@ -43,7 +44,7 @@ type Router struct {
 	cfg      Config
 	members  members
 	pool     pool
-	sessions *sessions
+	sessions *session.Table
 	waiters  waiters
 
 	ctx    context.Context // ends with Close
@@ -56,7 +57,7 @@ type Router struct {
 
 // New returns a Router. It does no I/O.
 func New(cfg Config) *Router {
-	r := &Router{cfg: cfg, sessions: newSessions()}
+	r := &Router{cfg: cfg, sessions: session.NewTable()}
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)
 	r.pool = pool{cfg: &r.cfg, conns: make(map[string]*conn)}

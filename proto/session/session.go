@@ -1,8 +1,11 @@
-package route
+// Package session numbers writes, so that the store executes each once, however often it is sent.
+package session
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,9 +17,9 @@ import (
 // the newest write of a session. A store keeps 4096 results of a session.
 const maxWrites = 2048
 
-// sessions gives each write a request ID, by which the store executes it once, however often it is
+// Table gives each write a request ID, by which the store executes it once, however often it is
 // sent. It is safe for concurrent use.
-type sessions struct {
+type Table struct {
 	slots chan struct{} // has an element for each write in flight
 
 	mu      sync.Mutex // guards what follows
@@ -24,7 +27,7 @@ type sessions struct {
 	random  func() uint64
 }
 
-// session is a client session as in section 6.3 of Ongaro's thesis. sessions.mu guards it.
+// session is a client session as in section 6.3 of Ongaro's thesis. Table.mu guards it.
 type session struct {
 	id     uint64
 	opened uint64          // an applied index that was known when it began
@@ -33,20 +36,21 @@ type session struct {
 	ended  [maxWrites]bool // which writes from low on have ended, by sequence
 }
 
-// requestID identifies a write.
-type requestID struct {
+// ID identifies a write.
+type ID struct {
 	session      *session
 	sequence     uint64
 	acknowledged uint64 // session.low when the write began
 }
 
-func newSessions() *sessions {
-	return &sessions{slots: make(chan struct{}, maxWrites), random: rand.Uint64}
+// NewTable returns a Table without a session.
+func NewTable() *Table {
+	return &Table{slots: make(chan struct{}, maxWrites), random: rand.Uint64}
 }
 
-// begin sets the ID of a new write, which the caller ends. If maxWrites are in flight, it waits
-// until end, ctx or closed ends. applied is an applied index of the store.
-func (s *sessions) begin(ctx context.Context, end time.Time, closed <-chan struct{}, applied uint64, id *requestID) error {
+// Begin sets the ID of a new write, which the caller ends. If maxWrites are in flight, it waits
+// until end, or until ctx ends. applied is an applied index of the store.
+func (s *Table) Begin(ctx context.Context, end time.Time, applied uint64, id *ID) error {
 	select {
 	case s.slots <- struct{}{}:
 	default:
@@ -54,8 +58,6 @@ func (s *sessions) begin(ctx context.Context, end time.Time, closed <-chan struc
 		defer cancel()
 		select {
 		case s.slots <- struct{}{}:
-		case <-closed:
-			return errClosed()
 		case <-ctx.Done():
 			return kverr.From(ctx.Err()).Withf("not sent: %d writes of this client are already in flight", maxWrites).WithOutcome(kverr.NotDone)
 		}
@@ -68,17 +70,17 @@ func (s *sessions) begin(ctx context.Context, end time.Time, closed <-chan struc
 
 // number sets the next ID. If an old write that hangs holds the session back, it begins another.
 // s.mu is held.
-func (s *sessions) number(id *requestID, applied uint64) {
+func (s *Table) number(id *ID, applied uint64) {
 	if s.current == nil || s.current.next-s.current.low >= maxWrites {
 		s.open(applied)
 	}
 	c := s.current
-	*id = requestID{c, c.next, c.low}
+	*id = ID{c, c.next, c.low}
 	c.next++
 }
 
 // open begins a session. s.mu is held.
-func (s *sessions) open(applied uint64) {
+func (s *Table) open(applied uint64) {
 	id := s.random()
 	for id == 0 {
 		id = s.random()
@@ -86,9 +88,9 @@ func (s *sessions) open(applied uint64) {
 	s.current = &session{id: id, opened: applied, next: 1, low: 1}
 }
 
-// renew gives a write an ID in another session, because the store does not know its own. No attempt
+// Renew gives a write an ID in another session, because the store does not know its own. No attempt
 // at it may have been successful.
-func (s *sessions) renew(id *requestID, applied uint64) {
+func (s *Table) Renew(id *ID, applied uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	id.end()
@@ -98,16 +100,16 @@ func (s *sessions) renew(id *requestID, applied uint64) {
 	s.number(id, applied)
 }
 
-// end notes that a write is not sent again, whatever its outcome. The store may forget its result,
+// End notes that a write is not sent again, whatever its outcome. The store may forget its result,
 // and refuses a request that is still on the way.
-func (s *sessions) end(id *requestID) {
+func (s *Table) End(id *ID) {
 	s.mu.Lock()
 	id.end()
 	s.mu.Unlock()
 	<-s.slots
 }
 
-func (id *requestID) end() {
+func (id *ID) end() {
 	s := id.session
 	s.ended[id.sequence%maxWrites] = true
 	for s.low < s.next && s.ended[s.low%maxWrites] {
@@ -116,7 +118,19 @@ func (id *requestID) end() {
 	}
 }
 
-// fill copies the ID into a message.
-func (id *requestID) fill(m *kvv1.RequestID) {
+// Fill copies the ID into a message.
+func (id *ID) Fill(m *kvv1.RequestID) {
 	m.Session, m.Sequence, m.Acknowledged, m.Opened = id.session.id, id.sequence, id.acknowledged, id.session.opened
+}
+
+// results are the errors that the store keeps as the result of a write. ErrQuota is not among them, because a leader
+// can return it without a proposal.
+var results = []error{
+	kverr.ErrConflict, kverr.ErrKeyNotFound, kverr.ErrResultTooLarge, kverr.ErrCompacted, kverr.ErrFutureRevision,
+	kverr.ErrLeaseNotFound, kverr.ErrLeaseExists, kverr.ErrTooManyLeases,
+}
+
+// IsResult reports whether an error proves that a write was not done, also if the outcome of an earlier attempt is unknown.
+func IsResult(err error) bool {
+	return slices.ContainsFunc(results, func(result error) bool { return errors.Is(err, result) })
 }

@@ -1,4 +1,4 @@
-package route
+package session
 
 import (
 	"context"
@@ -13,24 +13,24 @@ import (
 )
 
 // countedSessions have the ids 1, 2, 3…
-func countedSessions() *sessions {
-	s, n := newSessions(), uint64(0)
+func countedSessions() *Table {
+	s, n := NewTable(), uint64(0)
 	s.random = func() uint64 { n++; return n - 1 } // 0, which is no id, comes first
 	return s
 }
 
 // write begins a write that has to wait for no other.
-func (s *sessions) write(applied uint64) *requestID {
-	id := new(requestID)
-	if err := s.begin(context.Background(), time.Time{}, nil, applied, id); err != nil {
+func (s *Table) write(applied uint64) *ID {
+	id := new(ID)
+	if err := s.Begin(context.Background(), time.Time{}, applied, id); err != nil {
 		panic(err)
 	}
 	return id
 }
 
-func (id *requestID) message() *kvv1.RequestID {
+func (id *ID) message() *kvv1.RequestID {
 	m := new(kvv1.RequestID)
-	id.fill(m)
+	id.Fill(m)
 	return m
 }
 
@@ -38,17 +38,17 @@ func TestRequestIDsCountUpAndAcknowledge(t *testing.T) {
 	t.Parallel()
 	s := countedSessions()
 	a, b, c := s.write(7), s.write(8), s.write(9)
-	s.end(b)
+	s.End(b)
 	if got := c.message(); got.Session != 1 || got.Sequence != 3 || got.Acknowledged != 1 || got.Opened != 7 {
 		t.Errorf("%v", got)
 	}
-	s.end(a)
+	s.End(a)
 	d := s.write(9)
 	if got := d.message(); got.Sequence != 4 || got.Acknowledged != 3 {
 		t.Errorf("%v", got)
 	}
-	s.end(c)
-	s.end(d)
+	s.End(c)
+	s.End(d)
 	if got := s.write(9).message(); got.Sequence != 5 || got.Acknowledged != 5 {
 		t.Errorf("%v", got)
 	}
@@ -58,8 +58,8 @@ func TestRenewMovesEachWriteOnce(t *testing.T) {
 	t.Parallel()
 	s := countedSessions()
 	a, b := s.write(0), s.write(0)
-	s.renew(a, 50)
-	s.renew(b, 60)
+	s.Renew(a, 50)
+	s.Renew(b, 60)
 	if got := a.message(); got.Session != 2 || got.Sequence != 1 || got.Opened != 50 {
 		t.Errorf("%v", got)
 	}
@@ -80,12 +80,12 @@ func TestHangingWriteDoesNotBlockOthers(t *testing.T) {
 		if got := next.message(); got.Sequence-got.Acknowledged >= maxWrites {
 			t.Fatalf("%v is too far ahead", got)
 		}
-		s.end(next)
+		s.End(next)
 	}
 	if got := s.write(5).message(); got.Session == stuck.message().Session || got.Opened != 5 {
 		t.Errorf("%v", got)
 	}
-	s.end(stuck)
+	s.End(stuck)
 }
 
 // No two writes have the same ID, and none is acknowledged before it has ended.
@@ -95,8 +95,8 @@ func TestRequestIDsAreUnique(t *testing.T) {
 		s := countedSessions()
 		type number struct{ session, sequence uint64 }
 		used := map[number]bool{}
-		var open []*requestID
-		use := func(id *requestID) {
+		var open []*ID
+		use := func(id *ID) {
 			n := number{id.session.id, id.sequence}
 			if used[n] {
 				t.Fatalf("%v was used twice", n)
@@ -114,12 +114,12 @@ func TestRequestIDsAreUnique(t *testing.T) {
 				use(open[len(open)-1])
 			case 2:
 				if len(open) > 0 {
-					s.end(open[i])
+					s.End(open[i])
 					open = append(open[:i], open[i+1:]...)
 				}
 			case 3:
 				if len(open) > 0 {
-					s.renew(open[i], 0)
+					s.Renew(open[i], 0)
 					use(open[i])
 				}
 			}
@@ -134,23 +134,18 @@ func TestRequestIDsAreUnique(t *testing.T) {
 
 func TestWritesBeyondTheBoundWait(t *testing.T) {
 	t.Parallel()
-	s, end := newSessions(), time.Now().Add(time.Minute)
-	open := make([]*requestID, maxWrites)
+	s, end := NewTable(), time.Now().Add(time.Minute)
+	open := make([]*ID, maxWrites)
 	for i := range open {
 		open[i] = s.write(0)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var e *kverr.Error
-	if err := s.begin(ctx, end, nil, 0, new(requestID)); !errors.As(err, &e) || !errors.Is(err, kverr.ErrCanceled) || e.Outcome != kverr.NotDone {
+	if err := s.Begin(ctx, end, 0, new(ID)); !errors.As(err, &e) || !errors.Is(err, kverr.ErrCanceled) || e.Outcome != kverr.NotDone {
 		t.Errorf("one more, canceled: %v", err)
 	}
-	closed := make(chan struct{})
-	close(closed)
-	if err := s.begin(t.Context(), end, closed, 0, new(requestID)); !errors.Is(err, ErrClosed) {
-		t.Errorf("one more, closed: %v", err)
-	}
-	s.end(open[0])
+	s.End(open[0])
 	if got := s.write(0).message(); got.Sequence != maxWrites+1 || got.Acknowledged != 2 {
 		t.Errorf("after one has ended: %v", got)
 	}

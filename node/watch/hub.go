@@ -143,7 +143,7 @@ func (h *Hub) skip(from, oldest uint64) {
 
 // add starts a watch at a revision; 0 is the next one. It returns the last revision before
 // that. Errors: ErrCompacted.
-func (h *Hub) add(f filter, from uint64) (w *watcher, before uint64, err error) {
+func (h *Hub) add(f filter, from uint64, wake chan struct{}) (w *watcher, before uint64, err error) {
 	h.watches.Add(1)
 	v := h.cfg.Machine.View() // later changes are published: the watch counts already
 	defer v.Release()
@@ -154,7 +154,7 @@ func (h *Hub) add(f filter, from uint64) (w *watcher, before uint64, err error) 
 		h.watches.Add(-1)
 		return nil, 0, compacted(from, v.Oldest())
 	}
-	w = &watcher{filter: f, wake: make(chan struct{}, 1), next: from}
+	w = &watcher{filter: f, wake: wake, next: from}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.byKey)+len(h.byRange.watchers) == 0 {
@@ -194,11 +194,16 @@ func (h *Hub) remove(w *watcher) {
 func (h *Hub) takeBuffered(w *watcher) (changes []fsm.Change, complete uint64, lag position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	return w.take(h.offered)
+}
+
+// take is takeBuffered while the hub's mu is held.
+func (w *watcher) take(offered uint64) (changes []fsm.Change, complete uint64, lag position) {
 	changes, w.buffer, w.bytes = w.buffer, nil, 0
 	if w.lag != (position{}) {
 		return changes, w.lag.revision - 1, w.lag
 	}
-	return changes, max(h.offered, w.next-1), position{}
+	return changes, max(offered, w.next-1), position{}
 }
 
 // resume notes that a watcher has read the history up to a position. Once it has caught

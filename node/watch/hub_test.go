@@ -212,7 +212,7 @@ func watchOne(t *testing.T, rng *rand.Rand, s *store, key func() string) *reader
 	if rng.IntN(2) == 0 { // in the past or in the future
 		from = s.Stats().Oldest + rng.Uint64N(s.Revision()-s.Stats().Oldest+5)
 	}
-	w, before, err := s.hub.add(f, from)
+	w, before, err := s.hub.add(f, from, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -229,7 +229,7 @@ func watchOne(t *testing.T, rng *rand.Rand, s *store, key func() string) *reader
 func TestSlowWatcher(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)
-	slow, _, err := s.hub.add(filter{}, 0)
+	slow, _, err := s.hub.add(filter{}, 0, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -254,7 +254,7 @@ func TestSlowWatcher(t *testing.T) {
 func TestCompactionRightAfterAChange(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)
-	w, _, err := s.hub.add(filter{}, 0)
+	w, _, err := s.hub.add(filter{}, 0, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -277,11 +277,11 @@ func TestSnapshotSkipsRevisions(t *testing.T) {
 	t.Parallel()
 	s := newStore(t)
 	s.put(1, "k")
-	now, _, err := s.hub.add(filter{}, 0)
+	now, _, err := s.hub.add(filter{}, 0, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	later, _, err := s.hub.add(filter{}, 9)
+	later, _, err := s.hub.add(filter{}, 9, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -302,7 +302,7 @@ func TestSnapshotSkipsRevisions(t *testing.T) {
 	if r.err != nil || len(r.got) != 3 {
 		t.Errorf("got %s, error %v", show(r.got), r.err)
 	}
-	if _, _, err := s.hub.add(filter{}, 7); !errors.Is(err, kverr.ErrCompacted) {
+	if _, _, err := s.hub.add(filter{}, 7, nil); !errors.Is(err, kverr.ErrCompacted) {
 		t.Errorf("a watch from revision 7 of a history from 8 on: %v", err)
 	}
 }
@@ -381,7 +381,7 @@ func BenchmarkOffer(b *testing.B) {
 	s := newStore(b)
 	for i := range 5000 {
 		from := fmt.Sprintf("user/%d/", i)
-		if _, _, err := s.hub.add(filter{within: fsm.Range{From: from, To: from + "\xff"}}, 0); err != nil {
+		if _, _, err := s.hub.add(filter{within: fsm.Range{From: from, To: from + "\xff"}}, 0, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -16,15 +16,34 @@ const messageBytes = 1 << 20
 // Serve sends the changes that a request asks for, until ctx ends or send fails, whose
 // error it returns. Other errors: ErrCompacted, and ErrStopping after the end of Run.
 func (h *Hub) Serve(ctx context.Context, req *kvv1.WatchRequest, send func(*kvv1.WatchResponse) error) error {
-	w, before, err := h.add(newFilter(req), req.GetStartRevision())
+	interval := progressInterval(req.GetProgressMs())
+	idle := time.NewTimer(interval)
+	defer idle.Stop()
+	g := h.NewGroup()
+	w, before, err := g.Add(req, func(resp *kvv1.WatchResponse) error {
+		idle.Reset(interval)
+		return send(resp)
+	})
 	if err != nil {
 		return err
 	}
-	defer h.remove(w)
-	s := &stream{hub: h, watcher: w, send: send, interval: progressInterval(req.GetProgressMs())}
-	s.idle = time.NewTimer(s.interval)
-	defer s.idle.Stop()
-	return s.run(ctx, before)
+	defer g.Remove(w)
+	for err = w.respond(nil, before, false); err == nil; {
+		progress := false
+		select {
+		case <-g.wake:
+		case <-idle.C:
+			progress = h.cfg.Fresh()
+			idle.Reset(interval)
+		case <-h.done:
+			return kverr.ErrStopping
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		changes, complete, lag := h.takeBuffered(w.watcher)
+		err = w.deliver(changes, complete, lag, progress)
+	}
+	return err
 }
 
 // progressInterval returns practically forever for 0, which means no progress.
@@ -36,68 +55,62 @@ func progressInterval(ms uint64) time.Duration {
 	return time.Duration(min(ms, longest)) * time.Millisecond
 }
 
-// stream is a watch on its request's goroutine.
-type stream struct {
-	hub      *Hub
-	watcher  *watcher
-	send     func(*kvv1.WatchResponse) error
-	interval time.Duration // between responses, at most
-	idle     *time.Timer   // expires when nothing was sent for an interval
+// Watch is the client's side of a watch. Only the goroutine of its Group uses it.
+type Watch struct {
+	hub     *Hub
+	watcher *watcher
+	send    func(*kvv1.WatchResponse) error
 }
 
-func (s *stream) run(ctx context.Context, before uint64) error {
-	if err := s.respond(nil, before, false); err != nil {
-		return err
+// Progress returns the revision up to which all changes were sent, or 0 as Group.Flush does.
+func (w *Watch) Progress() uint64 {
+	if !w.hub.cfg.Fresh() {
+		return 0
 	}
-	for {
-		progress := false
-		select {
-		case <-s.watcher.wake:
-		case <-s.idle.C:
-			progress = s.hub.cfg.Fresh()
-			s.idle.Reset(s.interval)
-		case <-s.hub.done:
-			return kverr.ErrStopping
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		changes, complete, lag := s.hub.takeBuffered(s.watcher)
-		if len(changes) > 0 || progress && lag.offset == 0 { // inside a revision nothing is complete
-			if err := s.respond(changes, complete, false); err != nil {
-				return err
-			}
-		}
-		if lag != (position{}) {
-			if err := s.readHistory(lag); err != nil {
-				return err
-			}
+	w.hub.mu.Lock()
+	defer w.hub.mu.Unlock()
+	if len(w.watcher.buffer) > 0 || w.watcher.lag != (position{}) || w.watcher.next-1 > w.hub.offered {
+		return 0
+	}
+	return w.hub.offered
+}
+
+// deliver sends what was taken from the buffer, and a page of the history if the watch is behind. With progress, it also
+// sends a response without changes.
+func (w *Watch) deliver(changes []fsm.Change, complete uint64, lag position, progress bool) error {
+	if len(changes) > 0 || progress && lag.offset == 0 { // inside a revision nothing is complete
+		if err := w.respond(changes, complete, false); err != nil {
+			return err
 		}
 	}
+	if lag != (position{}) {
+		return w.readHistory(lag)
+	}
+	return nil
 }
 
 // readHistory reads one response from the history and sends it. The view is released
 // first, so that a slow receiver does not keep old versions in memory.
-func (s *stream) readHistory(at position) error {
-	view := s.hub.cfg.Machine.View()
-	p, err := readPage(view, &s.watcher.filter, at, messageBytes)
+func (w *Watch) readHistory(at position) error {
+	view := w.hub.cfg.Machine.View()
+	p, err := readPage(view, &w.watcher.filter, at, messageBytes)
 	view.Release()
 	if err != nil {
 		return err
 	}
 	if len(p.changes) > 0 {
-		if err := s.respond(p.changes, p.complete, p.next.offset > 0); err != nil {
+		if err := w.respond(p.changes, p.complete, p.next.offset > 0); err != nil {
 			return err
 		}
 	}
-	s.hub.resume(s.watcher, p.next)
+	w.hub.resume(w.watcher, p.next)
 	return nil
 }
 
-func (s *stream) respond(changes []fsm.Change, complete uint64, more bool) error {
-	resp := &kvv1.WatchResponse{Header: s.hub.cfg.Header(complete), More: more}
+func (w *Watch) respond(changes []fsm.Change, complete uint64, more bool) error {
+	resp := &kvv1.WatchResponse{Header: w.hub.cfg.Header(complete), More: more}
 	for _, c := range changes {
-		resp.Changes = append(resp.Changes, s.watcher.filter.message(c))
+		resp.Changes = append(resp.Changes, w.watcher.filter.message(c))
 	}
-	s.idle.Reset(s.interval)
-	return s.send(resp)
+	return w.send(resp)
 }

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/connlimit"
+	"kv/node/etcd"
 	"kv/node/lease"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
@@ -55,6 +56,21 @@ func (n *Node) newServer() {
 		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: func() (any, error) { return n.cluster, nil }},
 		{Desc: &kvv1.Auth_ServiceDesc, Implementation: n.authService},
 	}, connlimit.Limits{})
+	etcd.Register(etcd.Config{
+		Server: n.server,
+		Member: func() (etcd.Member, error) {
+			m, err := n.currentMember()
+			if err != nil {
+				return etcd.Member{}, err
+			}
+			return etcd.Member{KVConfig: &m.kv.KVConfig, Watches: m.watches}, nil
+		},
+		Self:            n.self,
+		Secured:         n.guard != nil,
+		MaxRequestBytes: n.cfg.Limits.MessageBytes(),
+		ElectionTimeout: n.cfg.ElectionTimeout,
+		Logger:          n.cfg.Logger,
+	})
 }
 
 // currentMember returns the member, or the reason why there is none: the node has stopped, is still

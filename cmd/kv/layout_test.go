@@ -49,6 +49,10 @@ var allowed = map[string][]string{
 
 	"kv/proto/pki": {"kv/proto/kverr"},
 
+	"kv/proto/session": {"kv/proto/kv/v1", "kv/proto/kverr"},
+
+	"kv/node/etcd": {"kv/node/auth", "kv/node/fsm", "kv/node/server", "kv/node/watch", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/session", grpcLib, "go.etcd.io/etcd/api/v3", "google.golang.org/genproto/googleapis/api"},
+
 	"kv/proto/dial": {"kv/proto/kverr", grpcLib},
 
 	"kv/node/auth": {"kv/node/fsm", "kv/node/storage", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/pki", grpcLib},
@@ -83,7 +87,7 @@ var allowed = map[string][]string{
 
 	"kv/client/internal/mux": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client/internal/route": {"kv/proto/dial", "kv/client/internal/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client/internal/route": {"kv/proto/session", "kv/proto/dial", "kv/client/internal/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
 
 	"kv/client/concurrency": {"kv/client", "kv/proto/kverr", backoffLib},
 
@@ -100,6 +104,7 @@ var allowed = map[string][]string{
 		"kv/node/compactor",
 		"kv/node/consensus",
 		"kv/node/diag", "kv/node/fsm",
+		"kv/node/etcd",
 		"kv/node/latency",
 		"kv/node/lease",
 		"kv/node/server",

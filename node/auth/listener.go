@@ -49,7 +49,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	c.handshake = sync.OnceValue(c.shakeHands)
 	c.tls = tls.Server(raw, &tls.Config{
 		MinVersion:             tls.VersionTLS13,
-		NextProtos:             []string{"h2"},
+		NextProtos:             []string{"http/1.1", "h2"}, // gRPC offers only h2; all others get HTTP/1
 		ClientAuth:             tls.RequestClientCert,
 		SessionTicketsDisabled: true,
 		GetCertificate:         l.certificate,

@@ -186,12 +186,12 @@ func (i *Interceptor) stream(to grpc.ServerStream, missing error, clientStreams 
 		return err
 	}
 	if clientStreams {
-		return handle(withContext{to, ctx})
+		return handle(withContext(ctx, to))
 	}
 	caller := auth.CallerOf(ctx)
 	ctx, stop := caller.Watch(ctx)
 	defer stop()
-	s := &serverStream{ServerStream: withContext{to, ctx}, interceptor: i, caller: caller}
+	s := &serverStream{ServerStream: withContext(ctx, to), interceptor: i, caller: caller}
 	defer func() {
 		if s.release != nil {
 			s.release()
@@ -203,14 +203,9 @@ func (i *Interceptor) stream(to grpc.ServerStream, missing error, clientStreams 
 	return nil
 }
 
-// withContext is a stream with another context.
-type withContext struct {
-	grpc.ServerStream
-	ctx context.Context
+func withContext(ctx context.Context, s grpc.ServerStream) grpc.ServerStream {
+	return LocalStream{ServerStream: s, Ctx: ctx, Send: s.SendMsg, Receive: s.RecvMsg}
 }
-
-// Context implements grpc.ServerStream.
-func (s withContext) Context() context.Context { return s.ctx }
 
 // serverStream admits the request when the service receives it. It counts until the call ends.
 type serverStream struct {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -46,6 +47,8 @@ type Service struct {
 // Server is the client port: its services, health and reflection. Its methods are safe for concurrent use.
 type Server struct {
 	grpc        *connlimit.Server
+	http        *httpPort
+	handlers    handlers
 	health      *health.Server
 	interceptor *Interceptor
 	services    []Service
@@ -55,8 +58,12 @@ type Server struct {
 // New returns a Server that does not serve yet; its health is NOT_SERVING. It sets i.Stopping. limits
 // may be zero.
 func New(i *Interceptor, services []Service, limits connlimit.Limits) *Server {
+	http := newHTTPPort(i.Logger)
 	s := &Server{
+		http:     http,
+		handlers: handlers{make(map[string]grpc.MethodHandler), make(map[string]grpc.StreamHandler)},
 		grpc: connlimit.NewServer(limits, wire.ServerCodec{}, i.Limits.MessageBytes(),
+			grpc.Creds(http),
 			grpc.NumStreamWorkers(workers),
 			grpc.ConnectionTimeout(connectionTimeout),
 			grpc.StaticStreamWindowSize(window),
@@ -72,6 +79,7 @@ func New(i *Interceptor, services []Service, limits connlimit.Limits) *Server {
 	i.Stopping, s.stop = context.WithCancel(context.Background())
 	for _, service := range services {
 		i.Register(s.grpc, service)
+		i.Register(s.handlers, service)
 	}
 	healthpb.RegisterHealthServer(s.grpc, s.health)
 	if i.Guard == nil { // it would answer without a certificate
@@ -95,6 +103,10 @@ func (s *Server) RegisterForwarded(r grpc.ServiceRegistrar) {
 
 // Serve accepts connections until Shutdown, and then returns nil. It owns l.
 func (s *Server) Serve(l net.Listener) error {
+	var http sync.WaitGroup
+	defer http.Wait()
+	defer s.http.Close()
+	http.Go(func() { _ = s.http.server.Serve(s.http) }) // fails when it is closed
 	if err := s.grpc.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return fmt.Errorf("serve clients on %s: %w", l.Addr(), err)
 	}
@@ -125,6 +137,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	done := make(chan struct{})
 	go func() {
 		s.grpc.GracefulStop()
+		_ = s.http.server.Shutdown(ctx)
+		_ = s.http.server.Close()
 		close(done)
 	}()
 	select {

@@ -1,0 +1,203 @@
+// Package etcd serves etcd's v3 API on the client port, over gRPC and as JSON over HTTP. It only translates: each call
+// becomes a call of kv's own API, with the same checks. DESIGN.md has the reasons.
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"kv/node/auth"
+	"kv/node/server"
+	"kv/node/watch"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+	"kv/proto/session"
+)
+
+// apiVersion is the version of etcd whose API this is. Kubernetes and Patroni choose their features by it.
+const apiVersion = "3.7.0"
+
+// Config connects the API to its node. All fields are required.
+type Config struct {
+	Server *server.Server
+	// Member returns the node's member, or why it has none.
+	Member  func() (Member, error)
+	Self    *kvv1.Member
+	Secured bool
+	// MaxRequestBytes bounds the body of a request over HTTP.
+	MaxRequestBytes int
+	ElectionTimeout time.Duration
+	Logger          *slog.Logger
+}
+
+// Member is what the API needs beside calls.
+type Member struct {
+	*server.KVConfig
+	Watches *watch.Hub
+}
+
+// api implements all services.
+type api struct {
+	pb.UnimplementedKVServer
+	pb.UnimplementedWatchServer
+	pb.UnimplementedLeaseServer
+	pb.UnimplementedClusterServer
+	pb.UnimplementedMaintenanceServer
+	pb.UnimplementedAuthServer
+
+	Config
+	sessions *session.Table
+	written  atomic.Uint64 // log index of the last write through this member; see awaitOwnWrites
+}
+
+// Register adds the API to the server of the client port.
+func Register(cfg Config) {
+	a := &api{Config: cfg, sessions: session.NewTable()}
+	gateway := newGateway(a)
+	for _, d := range []grpc.ServiceDesc{
+		pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc, pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc,
+	} {
+		d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
+		for i, m := range d.Methods {
+			d.Methods[i].Handler = a.unary(m)
+		}
+		for i, s := range d.Streams {
+			d.Streams[i].Handler = a.stream(s)
+		}
+		cfg.Server.RegisterService(&d, nil)
+		gateway.register(&d)
+	}
+	cfg.Server.HandleHTTP(gateway)
+}
+
+// unary adds what all unary calls share to a method.
+func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
+	refusal := unsupported(m.MethodName)
+	return func(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (resp any, err error) {
+		defer a.finish(&err)
+		ctx, cancel := context.WithTimeout(ctx, a.timeout())
+		defer cancel()
+		ctx, err = a.authenticate(ctx)
+		if err := cmp.Or(err, refusal); err != nil {
+			return nil, err
+		}
+		return m.Handler(a, ctx, decode, nil)
+	}
+}
+
+// stream adds what all streams share to a method. Their context ends with a cause when the server stops, when the
+// caller's rights change, and when the client requires a leader and there is none.
+func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
+	refusal := unsupported(s.StreamName)
+	return func(_ any, to grpc.ServerStream) (err error) {
+		defer a.finish(&err)
+		ctx, err := a.authenticate(to.Context())
+		if err := cmp.Or(err, refusal); err != nil {
+			return err
+		}
+		caller := auth.CallerOf(ctx)
+		ctx, stop := caller.Watch(ctx)
+		defer stop()
+		ctx, cancel := context.WithCancelCause(ctx)
+		defer cancel(nil)
+		defer context.AfterFunc(a.Server.Stopping(), func() { cancel(kverr.ErrStopping) })()
+		if slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader) {
+			go a.requireLeader(ctx, cancel)
+		}
+		err = s.Handler(a, server.LocalStream{Ctx: ctx, Receive: to.RecvMsg, Send: func(m any) error {
+			if err := caller.Err(); err != nil {
+				return err
+			}
+			return to.SendMsg(m)
+		}})
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		return nil
+	}
+}
+
+// authenticate waits until the node is a member that knows the caller.
+func (a *api) authenticate(ctx context.Context) (withCaller context.Context, err error) {
+	err = a.retry(ctx, func() (err error) {
+		if withCaller, err = a.Server.Authenticate(ctx); err == nil {
+			_, err = a.Member()
+		}
+		return err
+	})
+	return withCaller, err
+}
+
+// finish is deferred. It translates the error of a call, and makes a panic one: a request must not end the member.
+func (a *api) finish(err *error) {
+	if p := recover(); p != nil {
+		a.Logger.Error("panic while serving a request", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+		*err = kverr.ErrInternal
+	}
+	*err = toEtcd(*err)
+}
+
+// requireLeader cancels a stream after three election timeouts without a leader, as etcd does.
+func (a *api) requireLeader(ctx context.Context, cancel context.CancelCauseFunc) {
+	for leaderless := 0; sleep(ctx, a.ElectionTimeout); {
+		if m, err := a.Member(); err == nil && m.Header(0).GetLeader() != nil {
+			leaderless = 0
+		} else if leaderless++; leaderless == 3 {
+			cancel(kverr.ErrNoLeader)
+		}
+	}
+}
+
+// receive returns the requests of a stream, and then the error that ends them. Recv itself ignores the stream's context.
+func receive[Req, Resp any](stream grpc.BidiStreamingServer[Req, Resp]) (<-chan *Req, <-chan error) {
+	requests, end := make(chan *Req), make(chan error, 1)
+	go func() {
+		for {
+			req, err := stream.Recv()
+			if err != nil {
+				end <- err
+				return
+			}
+			select {
+			case requests <- req:
+			case <-stream.Context().Done():
+				return
+			}
+		}
+	}()
+	return requests, end
+}
+
+// header translates a header. It names this member, also if the leader has answered.
+func (a *api) header(h *kvv1.Header) *pb.ResponseHeader {
+	return &pb.ResponseHeader{ClusterId: number(h.GetClusterId()), MemberId: memberID(a.Self), Revision: int64(h.GetRevision()), RaftTerm: h.GetTerm()}
+}
+
+// currentHeader returns the header of a response from this member's state.
+func (a *api) currentHeader() *pb.ResponseHeader {
+	m, err := a.Member()
+	if err != nil {
+		return a.header(nil)
+	}
+	return a.header(m.Header(m.Machine.Revision()))
+}
+
+func memberID(m *kvv1.Member) uint64 { return number(m.GetIncarnation()) }
+
+// number returns the first 64 bits of a hexadecimal ID, 0 for none.
+func number(id string) uint64 {
+	n, _ := strconv.ParseUint(id[:min(len(id), 16)], 16, 64)
+	return n
+}

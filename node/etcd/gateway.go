@@ -1,0 +1,229 @@
+package etcd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/semaphore"
+	"google.golang.org/genproto/googleapis/api/annotations"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"kv/node/server"
+)
+
+const (
+	// maxHeldBytes bounds the bodies of all requests together, and likewise the responses that are being sent.
+	maxHeldBytes = 128 << 20
+	// transferTimeout is how long a client may take to send a body, or to read a response.
+	transferTimeout = 30 * time.Second
+)
+
+// gateway serves the API as JSON over HTTP/1, in the format of grpc-gateway.
+type gateway struct {
+	*api
+	mux                 *http.ServeMux
+	requests, responses *semaphore.Weighted
+}
+
+func newGateway(a *api) *gateway {
+	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes), semaphore.NewWeighted(maxHeldBytes)}
+	g.mux.HandleFunc("GET /health", g.health)
+	g.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, apiVersion)
+	})
+	return g
+}
+
+// register adds the methods of a service, at the paths that etcd's proto file names.
+func (g *gateway) register(d *grpc.ServiceDesc) {
+	methods := new(pb.RangeRequest).ProtoReflect().Descriptor().ParentFile().Services().ByName(protoreflect.FullName(d.ServiceName).Name()).Methods()
+	add := func(name string, streams bool, handle grpc.StreamHandler) {
+		rule := proto.GetExtension(methods.ByName(protoreflect.Name(name)).Options(), annotations.E_Http).(*annotations.HttpRule)
+		for _, rule := range append([]*annotations.HttpRule{rule}, rule.GetAdditionalBindings()...) {
+			if path := rule.GetPost(); path != "" {
+				g.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
+					(&exchange{gateway: g, w: w, r: r, streams: streams}).serve(handle)
+				})
+			}
+		}
+	}
+	for _, m := range d.Methods {
+		add(m.MethodName, false, func(_ any, s grpc.ServerStream) error {
+			resp, err := m.Handler(nil, s.Context(), s.RecvMsg, nil)
+			if err != nil {
+				return err
+			}
+			return s.SendMsg(resp)
+		})
+	}
+	for _, s := range d.Streams {
+		add(s.StreamName, true, s.Handler)
+	}
+}
+
+// ServeHTTP implements http.Handler.
+func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTimeout))
+	err := g.refuseBrowsers(r)
+	if err == nil {
+		_, err = g.authenticate(r.Context())
+	}
+	if err != nil {
+		(&exchange{w: w}).fail(toEtcd(err))
+		return
+	}
+	g.mux.ServeHTTP(w, r)
+}
+
+// refuseBrowsers keeps web pages away from a cluster on loopback. Browsers send an Origin with each POST. A page whose
+// name was rebound to this address has that name as the Host.
+func (g *gateway) refuseBrowsers(r *http.Request) error {
+	if site := r.Header.Get("Sec-Fetch-Site"); r.Header["Origin"] != nil || site != "" && site != "none" {
+		return status.Error(codes.PermissionDenied, "kv does not answer requests from web pages")
+	}
+	host, advertised := (&url.URL{Host: r.Host}).Hostname(), (&url.URL{Host: g.Self.GetKvAddress()}).Hostname()
+	if !g.Secured && net.ParseIP(host) == nil && host != "localhost" && !strings.EqualFold(host, advertised) {
+		return status.Error(codes.PermissionDenied, "an open cluster answers only at IP addresses, localhost and the host of -advertise")
+	}
+	return nil
+}
+
+// health reports whether the member can make a linearizable read, or with ?serializable=true whether it runs.
+func (g *gateway) health(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), g.ElectionTimeout)
+	defer cancel()
+	if r.URL.Query().Get("serializable") != "true" && g.awaitReadIndex(ctx) != nil {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		io.WriteString(w, `{"health":"false","reason":"RAFT NO LEADER"}`)
+		return
+	}
+	io.WriteString(w, `{"health":"true","reason":""}`)
+}
+
+// exchange is one call over HTTP. The body has all its requests, and each response is a line.
+type exchange struct {
+	*gateway
+	w       http.ResponseWriter
+	r       *http.Request
+	streams bool
+	body    *json.Decoder
+	held    int64 // of gateway.requests
+	began   bool  // the status is sent
+}
+
+func (x *exchange) serve(handle grpc.StreamHandler) {
+	defer func() { x.requests.Release(x.held) }()
+	err := x.readBody()
+	if err == nil {
+		key := rpctypes.MetadataRequireLeaderKey
+		ctx := metadata.NewIncomingContext(x.r.Context(), metadata.Pairs(key, x.r.Header.Get("Grpc-Metadata-"+key)))
+		err = handle(nil, server.LocalStream{Ctx: ctx, Send: x.send, Receive: x.receive})
+	}
+	if err != nil {
+		x.fail(err)
+	}
+}
+
+func (x *exchange) readBody() error {
+	control := http.NewResponseController(x.w)
+	_ = control.SetReadDeadline(time.Now().Add(transferTimeout))
+	var body bytes.Buffer
+	for {
+		n, err := io.CopyN(&body, x.r.Body, 32<<10)
+		if !x.requests.TryAcquire(n) {
+			return rpctypes.ErrGRPCRequestTooManyRequests
+		}
+		switch x.held += n; {
+		case body.Len() > x.MaxRequestBytes:
+			return rpctypes.ErrGRPCRequestTooLarge
+		case err == io.EOF:
+			if body.Len() == 0 {
+				body.WriteString("{}")
+			}
+			x.body = json.NewDecoder(&body)
+			return control.SetReadDeadline(time.Time{})
+		case err != nil:
+			return status.Errorf(codes.InvalidArgument, "read the request: %v", err)
+		}
+	}
+}
+
+func (x *exchange) receive(m any) error {
+	var text json.RawMessage
+	err := x.body.Decode(&text)
+	if err == nil {
+		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(text, m.(proto.Message))
+	}
+	if err == nil || err == io.EOF && x.streams {
+		return err
+	}
+	return status.Error(codes.InvalidArgument, err.Error())
+}
+
+func (x *exchange) send(m any) error {
+	size := min(2*int64(proto.Size(m.(proto.Message))), maxHeldBytes) // about that of the JSON
+	if size > 32<<10 {                                                // a small response must not wait for large ones
+		if err := x.responses.Acquire(x.r.Context(), size); err != nil {
+			return err
+		}
+		defer x.responses.Release(size)
+	}
+	text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(m.(proto.Message))
+	if err != nil {
+		return err
+	}
+	return x.write("result", json.RawMessage(text))
+}
+
+// write writes a line of JSON. On a stream, the value is a field of an object.
+func (x *exchange) write(field string, value any) error {
+	x.began = true
+	control := http.NewResponseController(x.w)
+	_ = control.SetWriteDeadline(time.Now().Add(transferTimeout))
+	if !x.streams {
+		return json.NewEncoder(x.w).Encode(value)
+	}
+	return cmp.Or(json.NewEncoder(x.w).Encode(map[string]any{field: value}), control.Flush())
+}
+
+// httpStatus is the mapping in google/rpc/code.proto.
+var httpStatus = map[codes.Code]int{
+	codes.InvalidArgument:    http.StatusBadRequest,
+	codes.FailedPrecondition: http.StatusBadRequest,
+	codes.OutOfRange:         http.StatusBadRequest,
+	codes.Unauthenticated:    http.StatusUnauthorized,
+	codes.PermissionDenied:   http.StatusForbidden,
+	codes.NotFound:           http.StatusNotFound,
+	codes.ResourceExhausted:  http.StatusTooManyRequests,
+	codes.Unimplemented:      http.StatusNotImplemented,
+	codes.Unavailable:        http.StatusServiceUnavailable,
+	codes.DeadlineExceeded:   http.StatusGatewayTimeout,
+}
+
+func (x *exchange) fail(err error) {
+	s := status.Convert(err)
+	if !x.began {
+		x.w.WriteHeader(cmp.Or(httpStatus[s.Code()], http.StatusInternalServerError))
+	}
+	_ = x.write("error", map[string]any{"code": uint32(s.Code()), "message": s.Message(), "error": s.Message()}) // older clients read "error"
+}

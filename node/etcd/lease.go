@@ -1,0 +1,112 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"math/rand/v2"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// etcd's bounds of a TTL, in seconds. It raises a shorter one.
+const minTTL, maxTTL = 2, 9_000_000_000
+
+// LeaseGrant implements pb.LeaseServer.
+func (a *api) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
+	if r.GetTTL() > maxTTL {
+		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
+	}
+	// Not kv's small IDs: CoreDNS uses the ID of a lease as the TTL of a record.
+	id, ttl := cmp.Or(r.GetID(), 1+rand.Int64N(math.MaxInt64)), max(r.GetTTL(), minTTL)
+	req := &kvv1.GrantLeaseRequest{Lease: uint64(id), TtlMs: uint64(ttl) * 1000}
+	resp, err := write[kvv1.GrantLeaseResponse](ctx, a, kvv1.Leases_GrantLease_FullMethodName, req, &req.RequestId)
+	return &pb.LeaseGrantResponse{Header: a.header(resp.GetHeader()), ID: id, TTL: ttl}, err
+}
+
+// LeaseRevoke implements pb.LeaseServer.
+func (a *api) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	if r.GetID() == 0 {
+		return nil, rpctypes.ErrGRPCLeaseNotFound
+	}
+	req := &kvv1.RevokeLeaseRequest{Lease: uint64(r.GetID())}
+	resp, err := write[kvv1.RevokeLeaseResponse](ctx, a, kvv1.Leases_RevokeLease_FullMethodName, req, &req.RequestId)
+	return &pb.LeaseRevokeResponse{Header: a.header(resp.GetHeader())}, err
+}
+
+// LeaseKeepAlive implements pb.LeaseServer.
+func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
+	for requests, end := receive(to); ; {
+		select {
+		case r := <-requests:
+			resp, err := a.keepAlive(to.Context(), r.GetID())
+			if err == nil {
+				err = to.Send(resp)
+			}
+			if err != nil {
+				return err
+			}
+		case err := <-end:
+			if errors.Is(err, io.EOF) {
+				return nil
+			}
+			return err
+		case <-to.Context().Done():
+			return to.Context().Err()
+		}
+	}
+}
+
+// keepAlive renews a lease. The TTL of an unknown one is 0.
+func (a *api) keepAlive(ctx context.Context, id int64) (*pb.LeaseKeepAliveResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout())
+	defer cancel()
+	resp, err := call[kvv1.KeepAliveLeaseResponse](ctx, a, kvv1.Leases_KeepAliveLease_FullMethodName, &kvv1.KeepAliveLeaseRequest{Lease: uint64(id)})
+	if id == 0 || errors.Is(err, kverr.ErrLeaseNotFound) {
+		return &pb.LeaseKeepAliveResponse{Header: a.currentHeader(), ID: id}, nil
+	}
+	return &pb.LeaseKeepAliveResponse{Header: a.header(resp.GetHeader()), ID: id, TTL: seconds(resp.GetTtlMs())}, err
+}
+
+// LeaseTimeToLive implements pb.LeaseServer. The TTL of an unknown lease is -1.
+func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
+	out := &pb.LeaseTimeToLiveResponse{ID: r.GetID()}
+	for req := (&kvv1.ListLeasesRequest{Lease: uint64(r.GetID())}); ; req.AfterKey = out.Keys[len(out.Keys)-1] {
+		resp, err := call[kvv1.ListLeasesResponse](ctx, a, kvv1.Leases_ListLeases_FullMethodName, req)
+		if r.GetID() == 0 || errors.Is(err, kverr.ErrLeaseNotFound) {
+			return &pb.LeaseTimeToLiveResponse{Header: a.currentHeader(), ID: r.GetID(), TTL: -1}, nil
+		} else if err != nil {
+			return nil, err
+		}
+		lease := resp.GetLeases()[0]
+		out.Header, out.GrantedTTL, out.TTL = a.header(resp.GetHeader()), seconds(lease.GetTtlMs()), seconds(lease.GetRemainingMs())
+		if !r.GetKeys() {
+			return out, nil
+		}
+		if out.Keys = append(out.Keys, lease.GetKeys()...); !resp.GetMore() {
+			return out, nil
+		}
+	}
+}
+
+// LeaseLeases implements pb.LeaseServer.
+func (a *api) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	out := new(pb.LeaseLeasesResponse)
+	for req := new(kvv1.ListLeasesRequest); ; {
+		resp, err := call[kvv1.ListLeasesResponse](ctx, a, kvv1.Leases_ListLeases_FullMethodName, req)
+		for _, lease := range resp.GetLeases() {
+			out.Leases, req.After = append(out.Leases, &pb.LeaseStatus{ID: int64(lease.GetLease())}), lease.GetLease()
+		}
+		if out.Header = a.header(resp.GetHeader()); err != nil || !resp.GetMore() {
+			return out, err
+		}
+	}
+}
+
+func seconds(ms uint64) int64 { return int64(ms / 1000) }

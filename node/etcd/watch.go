@@ -1,0 +1,262 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
+
+	"kv/node/watch"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+const (
+	// noWatch is the ID in a response for all watches of a stream, or for one that was refused.
+	noWatch = -1
+	// progressInterval is short, unlike etcd's default of 10 minutes: kv compacts by itself, and a quiet watch
+	// resumes at its last notification.
+	progressInterval = time.Second
+	// fragmentBytes bounds the events of a fragment. A single event may be larger.
+	fragmentBytes = 1 << 20
+)
+
+// watchStream is the watches of one stream. One goroutine serves it, which orders events and progress.
+type watchStream struct {
+	*api
+	member  Member
+	to      pb.Watch_WatchServer
+	group   *watch.Group
+	watches map[int64]*watcher
+	nextID  int64
+	// wanted is the revision at the time of a progress request that is not answered yet; 0 for none.
+	wanted      uint64
+	wantedUntil time.Time
+}
+
+type watcher struct {
+	*watch.Watch
+	id               int64
+	notify, fragment bool // as requested
+	release          func()
+	events           []*mvccpb.Event // of a revision that is not complete yet
+	active           bool            // it has sent events in this progress interval
+}
+
+// Watch implements pb.WatchServer.
+func (a *api) Watch(to pb.Watch_WatchServer) error {
+	m, err := a.Member()
+	if err != nil {
+		return err
+	}
+	s := &watchStream{api: a, member: m, to: to, group: m.Watches.NewGroup(), watches: make(map[int64]*watcher)}
+	defer func() {
+		for _, w := range s.watches {
+			s.remove(w)
+		}
+	}()
+	requests, end := receive(to)
+	for interval := time.Tick(progressInterval); err == nil; {
+		var again <-chan time.Time
+		if s.wanted != 0 { // changes of other keys do not wake the group
+			again = time.After(5 * time.Millisecond)
+		}
+		select {
+		case req := <-requests:
+			err = s.handle(req)
+		case <-s.group.Wake():
+			err = s.flush()
+		case <-again:
+			err = s.flush()
+		case <-interval:
+			err = s.notifyQuiet()
+		case err = <-end:
+			if errors.Is(err, io.EOF) { // the watches go on
+				err = nil
+			}
+		case <-to.Context().Done():
+			err = to.Context().Err()
+		}
+	}
+	return err
+}
+
+func (s *watchStream) handle(req *pb.WatchRequest) error {
+	switch r := req.GetRequestUnion().(type) {
+	case *pb.WatchRequest_CreateRequest:
+		return s.create(s.to.Context(), r.CreateRequest)
+	case *pb.WatchRequest_CancelRequest:
+		if w := s.watches[r.CancelRequest.GetWatchId()]; w != nil {
+			s.remove(w)
+			return s.to.Send(&pb.WatchResponse{Header: s.currentHeader(), WatchId: w.id, Canceled: true})
+		}
+	case *pb.WatchRequest_ProgressRequest:
+		if len(s.watches) > 0 {
+			s.awaitOwnWrites(s.to.Context())
+			s.wanted, s.wantedUntil = s.member.Machine.Revision(), time.Now().Add(progressInterval)
+			return s.flush()
+		}
+	}
+	return nil
+}
+
+func (s *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
+	req, err := watchRequest(r)
+	w := &watcher{id: r.GetWatchId(), notify: r.GetProgressNotify(), fragment: r.GetFragment()}
+	if err == nil && w.id != 0 && s.watches[w.id] != nil {
+		err = errors.New("mvcc: duplicate watch ID provided on the WatchStream")
+	}
+	if err == nil {
+		w.release, err = s.Server.Admit(ctx, req)
+		err = toEtcd(err)
+	}
+	if err != nil {
+		return s.to.Send(&pb.WatchResponse{Header: s.currentHeader(), WatchId: noWatch, Created: true, Canceled: true, CancelReason: err.Error()})
+	}
+	if w.id == 0 {
+		w.id = s.freeID()
+	}
+	// A follower of kv learns of a commit later than one of etcd, and would send changes from before the request.
+	if req.GetStartRevision() != 0 || s.member.AwaitReadIndex(ctx) != nil {
+		s.awaitOwnWrites(ctx)
+	}
+	created := &pb.WatchResponse{Header: s.currentHeader(), WatchId: w.id, Created: true}
+	var before uint64
+	w.Watch, before, err = s.group.Add(req, func(resp *kvv1.WatchResponse) error { return s.send(w, resp) })
+	if err != nil {
+		w.release()
+		return cmp.Or(s.to.Send(created), s.sendCompacted(w, err))
+	}
+	if req.GetStartRevision() == 0 { // a client resumes there
+		created.Header.Revision = int64(before)
+	}
+	s.watches[w.id] = w
+	return s.to.Send(created)
+}
+
+func watchRequest(r *pb.WatchCreateRequest) (*kvv1.WatchRequest, error) {
+	key := r.GetKey()
+	if len(key) == 0 {
+		key = []byte{0}
+	}
+	key, within := keyOrRange(key, r.GetRangeEnd())
+	switch {
+	case r.GetStartRevision() < 0:
+		return nil, rpctypes.ErrCompacted
+	case within != nil && slices.Equal(within.GetFrom(), within.GetTo()):
+		return nil, errors.New("mvcc: watcher range is empty")
+	}
+	return &kvv1.WatchRequest{
+		Key: key, Range: within, StartRevision: uint64(r.GetStartRevision()), Prev: r.GetPrevKv(),
+		NoPuts:    slices.Contains(r.GetFilters(), pb.WatchCreateRequest_NOPUT),
+		NoDeletes: slices.Contains(r.GetFilters(), pb.WatchCreateRequest_NODELETE),
+	}, nil
+}
+
+func (s *watchStream) freeID() int64 {
+	for s.watches[s.nextID] != nil {
+		s.nextID++
+	}
+	s.nextID++
+	return s.nextID - 1
+}
+
+func (s *watchStream) remove(w *watcher) {
+	s.group.Remove(w.Watch)
+	w.release()
+	delete(s.watches, w.id)
+}
+
+// flush sends the events that are ready, and answers a progress request if all watches have caught up.
+func (s *watchStream) flush() error {
+	progress, err := s.group.Flush(s.compacted)
+	switch {
+	case err != nil || s.wanted == 0:
+		return err
+	case progress >= s.wanted:
+		s.wanted = 0
+		return s.sendProgress(noWatch, progress)
+	case time.Now().After(s.wantedUntil): // etcd drops it at once
+		s.wanted = 0
+	}
+	return nil
+}
+
+// notifyQuiet sends progress to the watches that ask for it and had no events in the last interval.
+func (s *watchStream) notifyQuiet() error {
+	for _, w := range s.watches {
+		if w.notify && !w.active {
+			if revision := w.Progress(); revision != 0 {
+				if err := s.sendProgress(w.id, revision); err != nil {
+					return err
+				}
+			}
+		}
+		w.active = false
+	}
+	return nil
+}
+
+func (s *watchStream) sendProgress(id int64, revision uint64) error {
+	return s.to.Send(&pb.WatchResponse{Header: s.header(s.member.Header(revision)), WatchId: id})
+}
+
+// compacted ends a watch that needs history which is gone.
+func (s *watchStream) compacted(ended *watch.Watch, err error) error {
+	for _, w := range s.watches {
+		if w.Watch == ended {
+			s.remove(w)
+			return s.sendCompacted(w, err)
+		}
+	}
+	return err
+}
+
+func (s *watchStream) sendCompacted(w *watcher, err error) error {
+	return s.to.Send(&pb.WatchResponse{Header: s.header(s.member.Header(0)), WatchId: w.id, Canceled: true, CompactRevision: int64(kverr.From(err).Revision)})
+}
+
+// send sends whole revisions. Even fragments wait for that: etcd's client accepts no other response between two.
+func (s *watchStream) send(w *watcher, resp *kvv1.WatchResponse) error {
+	for _, c := range resp.GetChanges() {
+		event := &mvccpb.Event{Kv: keyValue(c.GetKv()), PrevKv: keyValue(c.GetPrev())}
+		if c.GetKind() == kvv1.Change_KIND_DELETE {
+			event.Type = mvccpb.Event_DELETE
+		}
+		w.events = append(w.events, event)
+	}
+	if resp.GetMore() {
+		return nil
+	}
+	events := w.events
+	w.events, w.active = nil, true
+	for len(events) > 0 {
+		n := len(events)
+		if w.fragment {
+			n = fragmentLength(events)
+		}
+		if err := s.to.Send(&pb.WatchResponse{Header: s.header(resp.GetHeader()), WatchId: w.id, Events: events[:n], Fragment: n < len(events)}); err != nil {
+			return err
+		}
+		events = events[n:]
+	}
+	return nil
+}
+
+// fragmentLength returns how many events fit into a fragment, at least one.
+func fragmentLength(events []*mvccpb.Event) int {
+	size := 0
+	for i, event := range events {
+		if size += proto.Size(event); size > fragmentBytes && i > 0 {
+			return i
+		}
+	}
+	return len(events)
+}

@@ -1,0 +1,154 @@
+package etcd_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+// Clients of a follower notice neither lost responses of the leader nor its death, and each write happens once.
+func TestWritesSurviveTheLeader(t *testing.T) {
+	var forwarded atomic.Int64
+	loseResponses := func(ctx context.Context, method string, req, resp any, c *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		err := invoke(ctx, method, req, resp, c, opts...)
+		if method == kvv1.KV_Put_FullMethodName && forwarded.Add(1)%5 == 0 {
+			return status.Error(codes.Unavailable, "lost")
+		}
+		return err
+	}
+	cluster := newCluster(t, 3, grpc.WithChainUnaryInterceptor(loseResponses))
+	const clients, writes = 8, 30
+	var running sync.WaitGroup
+	for i := range clients {
+		c, key := connect(t, cluster.Node(fmt.Sprint("n", 2+i%2)), nil), fmt.Sprint("k", i)
+		running.Go(func() {
+			for n := range writes {
+				if c.put(key, "v"); i == 0 && n == writes/2 {
+					must(0, cluster.Kill(c.ctx, "n1"))
+				}
+			}
+			expect(t, "version", must(c.Range(c.ctx, &pb.RangeRequest{Key: []byte(key)})).GetKvs()[0].GetVersion(), writes)
+		})
+	}
+	running.Wait()
+	if forwarded.Load() < 5 {
+		t.Error("no response was lost")
+	}
+}
+
+func TestWithoutLeader(t *testing.T) {
+	cluster := newCluster(t, 3)
+	c := connect(t, cluster.Node("n3"), nil)
+	c.put("k", "v")
+	must(c.Range(c.ctx, &pb.RangeRequest{Key: []byte("k")}))
+	c.ctx = metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
+	watch := c.watch().create(&pb.WatchCreateRequest{Key: []byte("k")})
+	watch.next()
+	must(0, cluster.Kill(c.ctx, "n1"))
+	must(0, cluster.Kill(c.ctx, "n2"))
+
+	expect(t, "a watch that requires a leader", errOf(watch.Recv()), rpctypes.ErrGRPCNoLeader)
+	expect(t, "a serializable read", must(c.Range(c.ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})).GetCount(), 1)
+	expect(t, "the status", must(c.Status(c.ctx, new(pb.StatusRequest))).GetErrors(), "[etcdserver: no leader]")
+	web{t: t, base: "http://" + cluster.Node("n3").KVAddress()}.expect("GET /health", "", 503, `"health":"false"`)
+}
+
+func TestMembers(t *testing.T) {
+	cluster := newCluster(t, 3)
+	c := connect(t, cluster.Node("n2"), nil)
+	ids := make(map[string]uint64)
+	for _, m := range must(c.MemberList(c.ctx, &pb.MemberListRequest{Linearizable: true})).GetMembers() {
+		ids[m.GetName()] = m.GetID()
+		expect(t, "the URLs", m.GetClientURLs(), []string{"http://" + cluster.Node(m.GetName()).KVAddress()})
+	}
+	expect(t, "the member that answers", must(c.Status(c.ctx, new(pb.StatusRequest))).GetHeader().GetMemberId(), ids["n2"])
+	expect(t, "an unknown member", errOf(c.MemberRemove(c.ctx, &pb.MemberRemoveRequest{ID: 1})), rpctypes.ErrGRPCMemberNotFound)
+	expect(t, "an unknown leader", errOf(c.MoveLeader(c.ctx, &pb.MoveLeaderRequest{TargetID: 1})), rpctypes.ErrGRPCBadLeaderTransferee)
+}
+
+// More keys than a page of kv has.
+func TestManyKeys(t *testing.T) {
+	c := single(t)
+	lease := must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 3600})).GetID()
+	for i := range 25 {
+		txn := new(pb.TxnRequest)
+		for j := range 100 {
+			put := &pb.PutRequest{Key: fmt.Append(nil, "k", i*100+j), Lease: lease}
+			txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+		}
+		must(c.Txn(c.ctx, txn))
+	}
+	describe := func(r *pb.RangeResponse) string {
+		return fmt.Sprint(len(r.GetKvs()), r.GetCount(), r.GetMore(), r.GetHeader().GetRevision())
+	}
+	req := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 2400}
+	expect(t, "a range", describe(must(c.Range(c.ctx, req))), "2400 2500 true 26")
+	stream := must(c.RangeStream(c.ctx, req))
+	for _, want := range []string{"1000 0 false 0", "1000 0 false 0", "400 2500 true 26"} {
+		expect(t, "a chunk", describe(must(stream.Recv()).GetRangeResponse()), want)
+	}
+	expect(t, "the end", errOf(stream.Recv()), io.EOF)
+	expect(t, "the keys of the lease", len(must(c.LeaseTimeToLive(c.ctx, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true})).GetKeys()), 2500)
+}
+
+func TestInvalidRequests(t *testing.T) {
+	c, key := single(t), []byte("k")
+	deep := new(pb.TxnRequest)
+	for range 2000 {
+		deep = &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: deep}}}}
+	}
+	for want, got := range map[error]error{
+		rpctypes.ErrGRPCEmptyKey:          errOf(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{RangeEnd: []byte{0}})),
+		rpctypes.ErrGRPCInvalidSortOption: errOf(c.Range(c.ctx, &pb.RangeRequest{Key: key, SortOrder: 9})),
+		rpctypes.ErrGRPCValueProvided:     errOf(c.Put(c.ctx, &pb.PutRequest{Key: key, Value: key, IgnoreValue: true})),
+		rpctypes.ErrGRPCLeaseProvided:     errOf(c.Put(c.ctx, &pb.PutRequest{Key: key, Lease: 1, IgnoreLease: true})),
+		rpctypes.ErrGRPCRequestTooLarge:   errOf(c.Put(c.ctx, &pb.PutRequest{Key: key, Value: make([]byte, 2<<20)})),
+		rpctypes.ErrGRPCTooManyOps:        errOf(c.Txn(c.ctx, deep)),
+		rpctypes.ErrGRPCKeyNotFound:       errOf(c.Txn(c.ctx, &pb.TxnRequest{Success: []*pb.RequestOp{{}}})),
+		rpctypes.ErrGRPCLeaseTTLTooLarge:  errOf(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: 1 << 40})),
+	} {
+		expect(t, "the error", got, want)
+	}
+}
+
+// Each method works or names a command of kv.
+func TestEveryMethod(t *testing.T) {
+	c := single(t)
+	for _, method := range methods() {
+		s := status.Convert(c.call(method))
+		if s.Code() == codes.Internal || s.Code() == codes.Unimplemented && !strings.Contains(s.Message(), "`kv ") {
+			t.Errorf("%s: %v", method, s)
+		}
+	}
+}
+
+func methods() (all []string) {
+	services := new(pb.RangeRequest).ProtoReflect().Descriptor().ParentFile().Services()
+	for i := range services.Len() {
+		for j := range services.Get(i).Methods().Len() {
+			all = append(all, fmt.Sprintf("/%s/%s", services.Get(i).FullName(), services.Get(i).Methods().Get(j).Name()))
+		}
+	}
+	return all
+}
+
+// call calls a method with an empty request.
+func (c etcdClient) call(method string) error {
+	if method == pb.Watch_Watch_FullMethodName {
+		return errOf(c.watch().create(new(pb.WatchCreateRequest)).Recv())
+	}
+	return c.conn.Invoke(c.ctx, method, new(pb.StatusRequest), new(pb.StatusRequest))
+}

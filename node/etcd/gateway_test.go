@@ -1,0 +1,61 @@
+package etcd_test
+
+import (
+	"bufio"
+	"crypto/tls"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// web is a client of the gateway.
+type web struct {
+	t        *testing.T
+	base     string
+	security *tls.Config
+	header   http.Header
+}
+
+// expect checks the status and the first line of a response, and returns the other lines.
+func (w web) expect(request, body string, status int, contains string) *bufio.Reader {
+	w.t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	req := must(http.NewRequestWithContext(testContext(w.t), method, w.base+path, strings.NewReader(body)))
+	req.Header, req.Host = w.header, w.header.Get("Host")
+	c := http.Client{Transport: &http.Transport{TLSClientConfig: w.security.Clone(), ForceAttemptHTTP2: true, DisableKeepAlives: true}}
+	resp := must(c.Do(req))
+	w.t.Cleanup(func() { resp.Body.Close() })
+	lines := bufio.NewReader(resp.Body)
+	if line, _ := lines.ReadString('\n'); resp.StatusCode != status || !strings.Contains(line, contains) {
+		w.t.Errorf("%s %v: %d %s, want %d with %s", request, w.header, resp.StatusCode, line, status, contains)
+	}
+	return lines
+}
+
+func TestGateway(t *testing.T) {
+	cluster := newCluster(t, 1)
+	w := web{t: t, base: "http://" + cluster.Addresses()[0]}
+	w.expect("GET /version", "", 200, `"etcdserver":"3.`)
+	events := w.expect("POST /v3/watch", `{"create_request":{"key":"aw=="}}`, 200, `"created":true`)
+	w.expect("POST /v3/lease/grant", `{"TTL":3600,"ID":7}`, 200, `"ID":"7","TTL":"3600"`)
+	w.expect("POST /v3/kv/put", `{"key":"aw==","value":"dg==","lease":"7"}`, 200, `"revision":"2"`)
+	w.expect("POST /v3/kv/range", `{"key":"aw=="}`, 200, `"mod_revision":"2","version":"1","value":"dg=="`)
+	w.expect("POST /v3/kv/txn", `{"compare":[{"key":"aw==","target":"MOD","mod_revision":2}]}`, 200, `"succeeded":true`)
+	w.expect("POST /v3/lease/keepalive", `{"ID":7}`, 200, `"TTL":"3600"`)
+	w.expect("POST /v3/lease/timetolive", `{"ID":8}`, 200, `"TTL":"-1"`)
+	w.expect("POST /v3/lease/leases", "", 200, `[{"ID":"7"}]`)
+	w.expect("POST /v3/kv/lease/revoke", `{"ID":8}`, 404, `"message":"etcdserver: requested lease not found"`)
+	w.expect("POST /v3/kv/put", `{"key":`, 400, `"code":3`)
+	w.expect("GET /v3/kv/put", "", 405, "")
+	w.expect("GET /health?serializable=true", "", 200, `"health":"true"`)
+
+	for name, value := range map[string]string{"Origin": w.base, "Sec-Fetch-Site": "cross-site", "Host": "rebound.example"} {
+		web{t: t, base: w.base, header: http.Header{name: {value}}}.expect("POST /v3/kv/put", `{"key":"aw=="}`, 403, "")
+	}
+
+	expect(t, "an event", strings.Contains(must(events.ReadString('\n')), `"events":[{"kv":{"key":"aw=="`), true)
+	must(0, cluster.Stop(testContext(t), "n1"))
+	if line, _ := events.ReadString('\n'); strings.Contains(line, "events") {
+		t.Errorf("a web page has written: %s", line)
+	}
+}

@@ -1,0 +1,101 @@
+package etcd_test
+
+import (
+	"context"
+	"crypto/tls"
+	"flag"
+	"fmt"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.uber.org/goleak"
+	"google.golang.org/grpc"
+
+	"kv/node"
+	"kv/node/memdir"
+	"kv/node/playground"
+	"kv/proto/dial"
+)
+
+// These tests cover what others cannot: TestSameAnswers in examples/versus compares answers with those of etcd, and
+// examples/etcd runs the tests of etcd and Kubernetes.
+
+func TestMain(m *testing.M) {
+	memdir.Use()
+	must(0, flag.Set("test.parallel", "8")) // clusters mostly wait
+	goleak.VerifyTestMain(m)
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func errOf[T any](_ T, err error) error { return err }
+
+// expect compares two values as they are printed.
+func expect(t *testing.T, what string, got, want any) {
+	t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("%s: %.500s, want %v", what, fmt.Sprint(got), want)
+	}
+}
+
+func testContext(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func newCluster(t *testing.T, nodes int, options ...grpc.DialOption) *playground.Cluster {
+	t.Parallel()
+	c := must(playground.Open(testContext(t), playground.Config{Nodes: nodes, Dir: t.TempDir(), FreePorts: true, Tune: func(c *node.Config) {
+		c.HeartbeatTimeout, c.StallTimeout = 400*time.Millisecond, time.Minute
+		c.DialOptions = append(c.DialOptions, options...)
+	}}))
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// etcdClient has etcd's services, without the retries of etcd's client.
+type etcdClient struct {
+	pb.KVClient
+	pb.WatchClient
+	pb.LeaseClient
+	pb.ClusterClient
+	pb.MaintenanceClient
+	conn *grpc.ClientConn
+	ctx  context.Context
+}
+
+func connect(t *testing.T, n *node.Node, security *tls.Config) etcdClient {
+	c := must(grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: security}).Options()...))
+	t.Cleanup(func() { c.Close() })
+	return etcdClient{pb.NewKVClient(c), pb.NewWatchClient(c), pb.NewLeaseClient(c), pb.NewClusterClient(c), pb.NewMaintenanceClient(c), c, testContext(t)}
+}
+
+// single returns a client of a cluster of one.
+func single(t *testing.T) etcdClient { return connect(t, newCluster(t, 1).Node("n1"), nil) }
+
+// put returns the revision.
+func (c etcdClient) put(key, value string) int64 {
+	return must(c.Put(c.ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)})).GetHeader().GetRevision()
+}
+
+type watchStream struct{ pb.Watch_WatchClient }
+
+func (c etcdClient) watch() watchStream { return watchStream{must(c.Watch(c.ctx))} }
+
+func (s watchStream) create(r *pb.WatchCreateRequest) watchStream {
+	_ = s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r}}) // Recv has the error
+	return s
+}
+
+func (s watchStream) requestProgress() {
+	_ = s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: new(pb.WatchProgressRequest)}})
+}
+
+func (s watchStream) next() *pb.WatchResponse { return must(s.Recv()) }

@@ -1,0 +1,69 @@
+package etcd_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"kv/client"
+	"kv/node"
+)
+
+// The clients verify the server in the standard way, by its address.
+func TestSecuredCluster(t *testing.T) {
+	t.Parallel()
+	ctx := testContext(t)
+	listen := func() net.Listener { return must(net.Listen("tcp", "127.0.0.1:0")) }
+	n := must(node.Open(node.Config{Bootstrap: true, Secure: true, DataDir: t.TempDir(), KVListener: listen(), RaftListener: listen()}))
+	defer n.Kill()
+	admin := must(client.Dial([]string{n.KVAddress()}, client.WithCredentials(n.CredentialsFile())))
+	defer admin.Close()
+	must(0, admin.AddUser(ctx, "app", client.Grants{Read: []string{"app/"}, Write: []string{"app/"}}))
+	credentials := must(client.Login(ctx, admin.Addresses(), must(admin.CreateToken(ctx, client.TokenRequest{User: "app"}))))
+	roots := x509.NewCertPool()
+	roots.AddCert(credentials.CAs[0])
+	anonymous, user := &tls.Config{RootCAs: roots}, &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{*credentials.TLS()}}
+
+	stranger := connect(t, n, anonymous)
+	for _, method := range methods() {
+		expect(t, method, status.Code(stranger.call(method)), codes.Unauthenticated)
+	}
+	web{t: t, base: "https://" + n.KVAddress(), security: anonymous}.expect("GET /health", "", 401, "certificate")
+	w := web{t: t, base: "https://" + n.KVAddress(), security: user}
+	w.expect("POST /v3/kv/put", `{"key":"YXBwL2E="}`, 200, "revision")
+	w.expect("POST /v3/kv/put", `{"key":"aw=="}`, 403, "etcdserver: permission denied")
+
+	c, own, open := connect(t, n, user), []byte("app/"), []byte{0}
+	lease := int64(must(admin.Grant(ctx, time.Hour)).ID)
+	nested := &pb.TxnRequest{Compare: []*pb.Compare{{Key: own, RangeEnd: open}}}
+	self := must(c.Status(ctx, new(pb.StatusRequest))).GetHeader().GetMemberId()
+	for what, err := range map[string]error{
+		"an open range":   errOf(c.Range(ctx, &pb.RangeRequest{Key: own, RangeEnd: open, CountOnly: true})),
+		"its stream":      errOf(must(c.RangeStream(ctx, &pb.RangeRequest{Key: own, RangeEnd: open})).Recv()),
+		"its deletion":    errOf(c.DeleteRange(ctx, &pb.DeleteRangeRequest{Key: own, RangeEnd: open})),
+		"a nested one":    errOf(c.Txn(ctx, &pb.TxnRequest{Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: nested}}}})),
+		"a foreign lease": errOf(c.Put(ctx, &pb.PutRequest{Key: own, Lease: lease})),
+		"its keys":        errOf(c.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true})),
+		"a compaction":    errOf(c.Compact(ctx, &pb.CompactionRequest{Revision: 2})),
+		"a hash":          errOf(c.HashKV(ctx, new(pb.HashKVRequest))),
+		"a removal":       errOf(c.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: self})),
+	} {
+		expect(t, what, err, rpctypes.ErrGRPCPermissionDenied)
+	}
+
+	s := c.watch()
+	expect(t, "an open watch", s.create(&pb.WatchCreateRequest{Key: own, RangeEnd: open}).next().GetCancelReason(), rpctypes.ErrGRPCPermissionDenied)
+	s.create(&pb.WatchCreateRequest{Key: own, RangeEnd: []byte("app0")}).next()
+	c.put("app/a", "1")
+	expect(t, "events", len(s.next().GetEvents()), 1)
+	must(0, admin.RemoveUser(ctx, "app"))
+	must(admin.Put(ctx, "app/a", nil))
+	expect(t, "the watch of a removed user", status.Code(errOf(s.Recv())), codes.Unauthenticated)
+}

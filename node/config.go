@@ -76,7 +76,7 @@ type Config struct {
 	// HistoryRevisions, HistoryBytes and HistoryAge limit the history: the number of changes,
 	// the size of the versions that they replaced, with fsm.Overhead for each, and the age of
 	// the changes. Older changes are compacted, with a slack of about a tenth. The size is at
-	// most QuotaBytes. The settings of the leader apply. Default: 100,000 changes, 64 MiB, 1 h.
+	// most QuotaBytes. The settings of the leader apply. Default: 100,000 changes, 256 MiB, 1 h.
 	HistoryRevisions int
 	HistoryBytes     uint64
 	HistoryAge       time.Duration
@@ -154,7 +154,7 @@ func (c Config) withDefaults(id storage.Identity) Config {
 	c.HistoryRevisions = firstOf(c.HistoryRevisions, 100_000)
 	c.HistoryAge = firstOf(c.HistoryAge, time.Hour)
 	c.QuotaBytes = firstOf(c.QuotaBytes, 2<<30)
-	c.HistoryBytes = min(firstOf(c.HistoryBytes, 64<<20), c.QuotaBytes)
+	c.HistoryBytes = min(firstOf(c.HistoryBytes, 256<<20), c.QuotaBytes)
 	c.HeartbeatTimeout = firstOf(c.HeartbeatTimeout, time.Second)
 	c.ElectionTimeout = firstOf(c.ElectionTimeout, c.HeartbeatTimeout)
 	c.StallTimeout = firstOf(c.StallTimeout, 5*c.HeartbeatTimeout)

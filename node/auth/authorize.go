@@ -25,7 +25,7 @@ func (c *Caller) Authorize(req any) error {
 	case *kvv1.WatchRequest:
 		return c.read(keys{r.GetKey(), r.GetRange()})
 	case *kvv1.PutRequest:
-		return c.write(keys{key: r.GetKey()}, r.GetPrev() || r.IfModRevision != nil)
+		return c.write(keys{key: r.GetKey()}, r.GetPrev() || r.GetKeepValue() || r.GetKeepLease() || r.IfModRevision != nil)
 	case *kvv1.DeleteRequest:
 		return c.write(keys{r.GetKey(), r.GetRange()}, r.GetPrev() || r.IfModRevision != nil)
 	case *kvv1.RevertRequest:
@@ -55,7 +55,7 @@ func (c *Caller) Authorize(req any) error {
 // txn checks both branches: which one runs is known only when the transaction is applied.
 func (c *Caller) txn(r *kvv1.TxnRequest) error {
 	for _, compare := range r.GetCompare() {
-		if err := c.read(keys{key: compare.GetKey()}); err != nil {
+		if err := c.read(keys{compare.GetKey(), compare.GetRange()}); err != nil {
 			return err
 		}
 	}
@@ -77,6 +77,8 @@ func requestOf(op *kvv1.RequestOp) any {
 		return op.Get
 	case *kvv1.RequestOp_List:
 		return op.List
+	case *kvv1.RequestOp_Txn:
+		return op.Txn
 	default:
 		return op
 	}

@@ -100,20 +100,27 @@ func ops(req proto.Message) []*kvv1.RequestOp {
 		op.Request = &kvv1.RequestOp_Delete{Delete: r}
 	case *kvv1.ListRequest:
 		op.Request = &kvv1.RequestOp_List{List: r}
+	case *kvv1.TxnRequest:
+		op.Request = &kvv1.RequestOp_Txn{Txn: r}
 	}
 	return []*kvv1.RequestOp{op}
 }
 
-// inBranches returns each request alone, in a branch that runs, and in one that does not.
+// inBranches returns each request alone, in a branch that runs, in one that does not, and in a nested one.
 func inBranches(requests ...proto.Message) (all []proto.Message) {
 	for _, req := range requests {
-		all = append(all, req, &kvv1.TxnRequest{Success: ops(req)}, &kvv1.TxnRequest{Failure: ops(req)})
+		all = append(all, req, &kvv1.TxnRequest{Success: ops(req)}, &kvv1.TxnRequest{Failure: ops(req)},
+			&kvv1.TxnRequest{Success: ops(&kvv1.TxnRequest{Failure: ops(req)})})
 	}
 	return all
 }
 
+func comparing(key []byte, r *kvv1.Range) *kvv1.TxnRequest {
+	return &kvv1.TxnRequest{Compare: []*kvv1.Compare{{Key: key, Range: r, Field: kvv1.Compare_FIELD_VALUE, Relation: kvv1.Compare_RELATION_EQUAL}}}
+}
+
 func onRange(r *kvv1.Range) []proto.Message {
-	return append(inBranches(&kvv1.ListRequest{Range: r}, &kvv1.ListRequest{Range: r, CountOnly: true}, &kvv1.DeleteRequest{Range: r}),
+	return append(inBranches(&kvv1.ListRequest{Range: r}, &kvv1.ListRequest{Range: r, CountOnly: true}, &kvv1.DeleteRequest{Range: r}, comparing(nil, r)),
 		&kvv1.WatchRequest{Range: r})
 }
 
@@ -124,10 +131,10 @@ func writing(key string) []proto.Message {
 // revealing returns the requests that show something about a key.
 func revealing(key string) []proto.Message {
 	k := []byte(key)
-	return append(inBranches(get(key), &kvv1.PutRequest{Key: k, Prev: true}, &kvv1.DeleteRequest{Key: k, Prev: true}),
+	return append(inBranches(get(key), comparing(k, nil), &kvv1.PutRequest{Key: k, Prev: true},
+		&kvv1.PutRequest{Key: k, KeepValue: true}, &kvv1.PutRequest{Key: k, KeepLease: true}, &kvv1.DeleteRequest{Key: k, Prev: true}),
 		&kvv1.HistoryRequest{Key: k}, &kvv1.WatchRequest{Key: k}, &kvv1.RevertRequest{Key: k, Revision: 1},
-		&kvv1.DeleteRequest{Key: k, IfModRevision: new(uint64)},
-		&kvv1.TxnRequest{Compare: []*kvv1.Compare{{Key: k, Field: kvv1.Compare_FIELD_VALUE, Relation: kvv1.Compare_RELATION_EQUAL}}})
+		&kvv1.DeleteRequest{Key: k, IfModRevision: new(uint64)})
 }
 
 func TestGrants(t *testing.T) {
@@ -162,8 +169,12 @@ func TestGrants(t *testing.T) {
 		for _, r := range [][2]string{{"app/", ""}, {"app0", "app1"}, {"ap", "aq"}, {"", ""}, {"", "app0"}, {"app/k", "app0\x00"}, {"app/", "read0"}} {
 			denied(t, onRange(between(r[0], r[1]))...)
 		}
+		send(t, alice, nil, onRange(between("app/k", "app/k"))...)
+		writeOnly := between("write/", "write0")
+		send(t, alice, nil, &kvv1.DeleteRequest{Range: writeOnly})
+		denied(t, inBranches(&kvv1.DeleteRequest{Range: writeOnly, Prev: true}, comparing(nil, writeOnly))...)
 		key, own := []byte("other"), between("app/", "app0")
-		send(t, alice, kverr.ErrInvalid, append(inBranches(&kvv1.DeleteRequest{Key: key, Range: own}), &kvv1.WatchRequest{Key: key, Range: own})...)
+		send(t, alice, kverr.ErrInvalid, append(inBranches(&kvv1.DeleteRequest{Key: key, Range: own}, comparing(key, own)), &kvv1.WatchRequest{Key: key, Range: own})...)
 	})
 	t.Run("keys and transactions", func(t *testing.T) {
 		send(t, alice, nil, slices.Concat(revealing("app/k"), writing("write/k"), inBranches(get("read/k")))...)

@@ -14,13 +14,17 @@ func AppendCommand(data []byte, c *kvv1.Command) ([]byte, error) {
 	if err := checkCommand(c); err != nil {
 		return data, err
 	}
-	return wire.AppendField(data, 1, c), nil // Batch.commands
+	longer := wire.AppendField(data, 1, c) // Batch.commands
+	if err := wire.CheckDepth(longer[len(data):], (*kvv1.Batch)(nil)); err != nil {
+		return data, fmt.Errorf("%w: %w", ErrMalformed, err)
+	}
+	return longer, nil
 }
 
 // decodeBatch returns the commands of a log entry. They share its memory.
 func decodeBatch(data []byte) ([]*kvv1.Command, error) {
 	batch := new(kvv1.Batch)
-	if err := batch.UnmarshalVTUnsafe(data); err != nil {
+	if err := wire.Unmarshal(data, batch); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	if len(batch.ProtoReflect().GetUnknown()) > 0 {

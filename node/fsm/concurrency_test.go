@@ -132,7 +132,7 @@ func TestReadHistoryDuringWrites(t *testing.T) {
 		}
 	})
 	read(func(*rand.Rand) {
-		keys := m.LeaseKeys(1, 1000)
+		keys := m.LeaseKeys(1, "", 1000)
 		if l, ok := m.Lease(1); !ok || len(keys) > bankAccounts || l.Keys > bankAccounts || m.Stats().Sessions > 3 || len(m.Leases(0, 9)) != 1 {
 			t.Errorf("lease %+v with %d keys, %d sessions", l, len(keys), m.Stats().Sessions)
 		}

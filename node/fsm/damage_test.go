@@ -179,7 +179,7 @@ func tryRestore(t *testing.T, file []byte) bool {
 		t.Fatal("a restored state does not survive its own snapshot")
 	}
 	const far = math.MaxUint64 / 2 // no store reaches such numbers, and they would overflow
-	if m.index > far || m.Revision() > far || m.state.leases.last > far {
+	if m.index > far || m.Revision() > far || m.state.leases.last > far || m.state.leases.lastGrant > far {
 		return true
 	}
 	for _, data := range [][]byte{goldenEntry2(t), deleteEverything(t)} {

@@ -21,7 +21,7 @@ var (
 	ErrConflict = errors.New("the key has another mod revision")
 	// ErrQuota: the store would grow beyond its quota.
 	ErrQuota = errors.New("the store is full")
-	// ErrResultTooLarge: a transaction reads more than an answer may hold.
+	// ErrResultTooLarge: a transaction or a deletion reads more than an answer may hold.
 	ErrResultTooLarge = errors.New("the results of the transaction do not fit into one answer")
 	// ErrCompacted: the revision is before the history that is kept or, for a
 	// compaction, is compacted already.
@@ -30,6 +30,10 @@ var (
 	ErrFutureRevision = errors.New("the revision does not exist yet")
 	// ErrLeaseNotFound: no lease has that id.
 	ErrLeaseNotFound = errors.New("the lease does not exist")
+	// ErrLeaseExists: a grant asks for an ID that is in use.
+	ErrLeaseExists = errors.New("a lease with this ID already exists")
+	// ErrKeyNotFound: a put keeps the value or the lease of a key that does not exist.
+	ErrKeyNotFound = errors.New("the key does not exist")
 	// ErrTooManyLeases: the store holds as many leases as it can.
 	ErrTooManyLeases = errors.New("the store has reached its limit of leases")
 	// ErrSessionUnknown: the session of a request is not remembered, and may be one that was
@@ -53,7 +57,7 @@ var (
 // list.
 var resultErrors = []error{
 	nil, ErrInvalid, ErrTooLarge, ErrConflict, ErrQuota, ErrResultTooLarge, ErrCompacted, ErrFutureRevision,
-	ErrLeaseNotFound, ErrTooManyLeases, ErrNotOwner,
+	ErrLeaseNotFound, ErrTooManyLeases, ErrNotOwner, ErrLeaseExists, ErrKeyNotFound,
 }
 
 // Why a whole entry was not applied. They come in place of its []Result.

@@ -108,6 +108,23 @@ func goldenCommands() []*kvv1.Command {
 		putCommand("last", "one"),
 		addUser("alice", 7), addUser("bob", 8), makeAdmin("bob"), removeUser("bob"), addToken("t", "alice", 1), redeem("t", "key", 2),
 		by(7, grantCommand(1000)),
+		{Op: &kvv1.Command_GrantLease{GrantLease: &kvv1.GrantLeaseRequest{TtlMs: 1000, Lease: 1 << 63}}},
+		{Op: revokeCommand(5).Op, ExpiredGrant: 5},
+		by(7, grantCommand(1000)),
+		inSession(txnCommand(&kvv1.TxnRequest{Success: []*kvv1.RequestOp{txnOp(goldenNested())}}), 7),
+	}
+}
+
+func goldenNested() *kvv1.TxnRequest {
+	r := &kvv1.Range{From: []byte("last"), To: []byte("lb")}
+	return &kvv1.TxnRequest{
+		Compare: []*kvv1.Compare{{Range: r, Field: kvv1.Compare_FIELD_VERSION, Relation: kvv1.Compare_RELATION_GREATER}},
+		Success: []*kvv1.RequestOp{
+			{Request: &kvv1.RequestOp_Put{Put: &kvv1.PutRequest{Key: []byte("leased"), KeepValue: true, KeepLease: true}}},
+			{Request: &kvv1.RequestOp_Delete{Delete: &kvv1.DeleteRequest{Range: r, Prev: true}}},
+			{Request: &kvv1.RequestOp_List{List: &kvv1.ListRequest{SortBy: kvv1.SortBy_SORT_BY_VALUE, Revision: 11, Count: true,
+				MinModRevision: 2, MaxModRevision: 10, MinCreateRevision: 3, MaxCreateRevision: 9}}},
+		},
 	}
 }
 

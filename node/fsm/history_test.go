@@ -123,7 +123,7 @@ func TestViewsKeepOldVersions(t *testing.T) {
 	}
 	v.Release()
 	v.Release() // not the one of w
-	if it := (keysAt{w, w.revision}).Get([]byte("k")); string(it.Value) != "0" || !slices.Equal(keys(w, ""), []string{"gone", "k"}) {
+	if it := w.at(w.revision).Get([]byte("k")); string(it.Value) != "0" || !slices.Equal(keys(w, ""), []string{"gone", "k"}) {
 		t.Errorf("the view shows %s, and the keys %q", show([]*Item{it}), keys(w, ""))
 	}
 	n := 0

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"sort"
 
 	"github.com/tidwall/btree"
 )
@@ -15,8 +16,6 @@ func (r Range) Contains(key string) bool { return key >= r.From && r.below(key) 
 
 func (r Range) below(key string) bool { return r.To == "" || key < r.To }
 
-func (r Range) empty() bool { return r.To != "" && r.To <= r.From }
-
 // Keys gives access to the keys of the store at one revision.
 type Keys interface {
 	// Get returns the item of key, nil if the key does not exist.
@@ -24,6 +23,8 @@ type Keys interface {
 	// Scan calls fn with each item of the range, in ascending or descending order of the
 	// keys, until fn returns false.
 	Scan(r Range, reverse bool, fn func(*Item) bool)
+	// Count returns the number of keys in the range, without visiting them.
+	Count(r Range) int
 }
 
 // degree of the ordered indexes: their nodes hold up to 2*degree-1 keys.
@@ -60,6 +61,16 @@ func (k currentKeys) Get(key []byte) *Item { return k.get(key) }
 // Scan implements Keys.
 func (k currentKeys) Scan(r Range, reverse bool, fn func(*Item) bool) {
 	scanKeys(k.live, r, reverse, func(key string) bool { return fn(k.items[key]) })
+}
+
+// Count implements Keys.
+func (k currentKeys) Count(r Range) int {
+	key := func(i int) string {
+		key, _ := k.live.GetAt(i)
+		return key
+	}
+	first := sort.Search(k.live.Len(), func(i int) bool { return key(i) >= r.From })
+	return sort.Search(k.live.Len()-first, func(i int) bool { return !r.below(key(first + i)) })
 }
 
 // overlay is Keys with the writes of an unfinished transaction on top.
@@ -106,4 +117,19 @@ func (o *overlay) Scan(r Range, reverse bool, fn func(*Item) bool) {
 		return more
 	})
 	visit(func(string) bool { return true })
+}
+
+// Count implements Keys.
+func (o *overlay) Count(r Range) int {
+	n := o.base.Count(r)
+	for key, it := range o.written {
+		switch {
+		case !r.Contains(key):
+		case it == nil:
+			n--
+		case it.Version == 1:
+			n++
+		}
+	}
+	return n
 }

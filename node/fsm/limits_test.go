@@ -93,6 +93,12 @@ func TestResultTooLarge(t *testing.T) {
 			t.Errorf("%s: it failed and has changed something", what)
 		}
 	}
+	do(t, m, put("one more", ""))
+	everything := deleteRange("", "")
+	everything.GetDelete().Prev = true
+	if r := do(t, m, must(everything)); !errors.Is(r.Err, ErrResultTooLarge) || m.Stats().Keys != n+1 {
+		t.Errorf("deleting a range with prev: %v, %d keys left", r.Err, m.Stats().Keys)
+	}
 }
 
 func TestInvalidTxns(t *testing.T) {
@@ -118,21 +124,21 @@ func TestInvalidTxns(t *testing.T) {
 		"a key twice":           {ops(putOp("a", ""), putOp("a", "")), false},
 		"put and delete":        {ops(putOp("a", ""), del("a")), false},
 		"delete and put":        {ops(del("a"), putOp("a", "")), false},
-		"delete twice":          {ops(del("a"), del("a")), false},
+		"delete twice":          {ops(del("a"), del("a")), true},
 		"in a range":            {ops(putOp("b", ""), delRange("a", "c")), false},
 		"at a range's end":      {ops(putOp("c", ""), delRange("a", "c")), true},
 		"at a range's begin":    {ops(putOp("a", ""), delRange("a", "c")), false},
 		"before a range":        {ops(putOp("a", ""), delRange("a\x00", "c")), true},
 		"the empty key":         {ops(putOp("", ""), delRange("", "a")), false},
 		"ranges side by side":   {ops(delRange("a", "b"), delRange("b", "")), true},
-		"ranges over another":   {ops(delRange("a", "c"), delRange("b", "")), false},
+		"ranges over another":   {ops(delRange("a", "c"), delRange("b", "")), true},
 		"everything":            {ops(delRange("", ""), putOp("\xff\xff", "")), false},
 		"an empty range":        {ops(delRange("b", "b"), putOp("b", "")), true},
 		"a range backwards":     {ops(delRange("c", "a"), putOp("b", "")), true},
 		"key and range":         {ops(both), false},
 		"an operation of none":  {ops(&kvv1.RequestOp{}), false},
 		"in both lists":         {&kvv1.TxnRequest{Success: []*kvv1.RequestOp{putOp("a", "")}, Failure: []*kvv1.RequestOp{putOp("a", "")}}, true},
-		"in the idle list":      {&kvv1.TxnRequest{Failure: []*kvv1.RequestOp{del("a"), del("a")}}, false},
+		"in the idle list":      {&kvv1.TxnRequest{Failure: []*kvv1.RequestOp{del("a"), putOp("a", "")}}, false},
 		"reads of what is read": {ops(getOp("a"), getOp("a"), putOp("a", ""), getOp("a")), true},
 		"no field":              {condition(kvv1.Compare_FIELD_UNSPECIFIED, kvv1.Compare_RELATION_EQUAL), false},
 		"no relation":           {condition(kvv1.Compare_FIELD_LEASE, kvv1.Compare_RELATION_UNSPECIFIED), false},
@@ -174,6 +180,8 @@ func TestErrorsSurviveASnapshot(t *testing.T) {
 		{compactCommand(1), ErrCompacted},
 		{compactCommand(5), ErrFutureRevision},
 		{revokeCommand(9), ErrLeaseNotFound},
+		{&kvv1.Command{Op: &kvv1.Command_GrantLease{GrantLease: &kvv1.GrantLeaseRequest{Lease: 1, TtlMs: 1}}}, ErrLeaseExists},
+		{&kvv1.Command{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{KeepLease: true}}}, ErrKeyNotFound},
 		{lost, ErrLeaseNotFound},
 		{by(7, revokeCommand(1)), ErrNotOwner},
 		{putCommand("k", "w"), nil},

@@ -211,8 +211,8 @@ type Stats struct {
 	Revision, Oldest uint64
 	// Keys and Leases are the numbers of keys and leases.
 	Keys, Leases int
-	// LastLease is the highest ID of a lease so far.
-	LastLease uint64
+	// LastGrant is the highest Lease.Grant so far.
+	LastGrant uint64
 	// LiveBytes is the size of all keys, values and leases, in bytes, with Overhead for each key
 	// and lease, and Quota its limit, 0 for none.
 	LiveBytes, Quota uint64
@@ -230,7 +230,7 @@ func (m *Machine) Stats() Stats {
 	defer m.mu.RUnlock()
 	s := m.state
 	return Stats{
-		Revision: s.revision, Oldest: s.oldest, Keys: s.live.Len(), Leases: s.leases.byID.Len(), LastLease: s.leases.last,
+		Revision: s.revision, Oldest: s.oldest, Keys: s.live.Len(), Leases: s.leases.byID.Len(), LastGrant: s.leases.lastGrant,
 		LiveBytes: s.liveBytes, Quota: s.quota, HistoryChanges: len(s.history.kept()), HistoryBytes: s.history.bytes(),
 		Sessions: s.sessions.recent.Len(),
 	}
@@ -249,21 +249,17 @@ func (m *Machine) Lease(id uint64) (Lease, bool) {
 
 // Leases returns up to max leases with IDs above after, by ID.
 func (m *Machine) Leases(after uint64, max int) []Lease {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	var out []Lease
-	m.state.leases.byID.Ascend(&lease{id: after}, func(l *lease) bool {
-		if l.id > after && len(out) < max {
-			out = append(out, l.public())
-		}
-		return len(out) < max
-	})
-	return out
+	return read(m, func(s *state) []Lease { return leasesAfter(s.leases.byID, &lease{id: after}, max) })
 }
 
-// LeaseKeys returns up to max of the keys that are attached to a lease, in order.
-func (m *Machine) LeaseKeys(id uint64, max int) []string {
-	return read(m, func(s *state) []string { return s.leases.keys(id, max) })
+// LeasesByGrant returns up to max leases whose Grant is above after, in that order.
+func (m *Machine) LeasesByGrant(after uint64, max int) []Lease {
+	return read(m, func(s *state) []Lease { return leasesAfter(s.leases.byGrant, &lease{grant: after}, max) })
+}
+
+// LeaseKeys returns up to max of the keys that are attached to a lease, in order, from a key on.
+func (m *Machine) LeaseKeys(id uint64, from string, max int) []string {
+	return read(m, func(s *state) []string { return s.leases.keys(id, from, max) })
 }
 
 // Members returns copies of the member table, sorted by name.

@@ -177,7 +177,7 @@ func restored(t testing.TB, b []byte) *Machine {
 }
 
 // scan calls fn with the items of a view in ascending order.
-func scan(v *View, r Range, fn func(*Item) bool) { keysAt{v, v.revision}.Scan(r, false, fn) }
+func scan(v *View, r Range, fn func(*Item) bool) { v.at(v.revision).Scan(r, false, fn) }
 
 // keys lists the keys with a prefix.
 func keys(v *View, prefix string) []string {

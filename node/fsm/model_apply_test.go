@@ -51,10 +51,10 @@ func (m *model) do(c *kvv1.Command) (response proto.Message, err error) {
 	case *kvv1.Command_Compact:
 		return &kvv1.CompactResponse{}, m.compact(op.Compact.GetRevision())
 	case *kvv1.Command_GrantLease:
-		lease, err := m.grant(op.GrantLease.GetTtlMs(), false)
+		lease, err := m.grant(op.GrantLease.GetLease(), op.GrantLease.GetTtlMs(), false)
 		return &kvv1.GrantLeaseResponse{Lease: lease}, err
 	case *kvv1.Command_RevokeLease:
-		deleted, err := m.revoke(op.RevokeLease.GetLease())
+		deleted, err := m.revoke(op.RevokeLease.GetLease(), c.GetExpiredGrant())
 		return &kvv1.RevokeLeaseResponse{Deleted: deleted}, err
 	case *kvv1.Command_SetQuota:
 		m.quota = op.SetQuota.GetBytes()
@@ -73,6 +73,10 @@ func (m *model) conflict(key []byte, demanded *uint64) bool {
 
 func (m *model) put(p *kvv1.PutRequest) (*kvv1.PutResponse, error) {
 	key, lease, response := string(p.GetKey()), p.GetLease(), new(kvv1.PutResponse)
+	value, ttl := p.GetValue(), p.GetTtlMs()
+	if ttl > 0 && lease > 0 || p.GetKeepLease() && ttl|lease > 0 || p.GetKeepValue() && len(value) > 0 {
+		return nil, ErrInvalid
+	}
 	if m.conflict(p.GetKey(), p.IfModRevision) {
 		return &kvv1.PutResponse{Prev: keyValueOf(m.live[key], true)}, ErrConflict
 	}
@@ -80,15 +84,22 @@ func (m *model) put(p *kvv1.PutRequest) (*kvv1.PutResponse, error) {
 		response.Prev = keyValueOf(m.live[key], false)
 	}
 	switch {
-	case p.GetTtlMs() > 0 && lease > 0:
-		return nil, ErrInvalid
 	case p.GetTtlMs() > 0:
-		lease, _ = m.grant(p.GetTtlMs(), true)
+		lease, _ = m.grant(0, p.GetTtlMs(), true)
 		response.Lease = lease
 	case lease > 0 && !m.usable(lease):
 		return nil, ErrLeaseNotFound
 	}
-	m.set(key, p.GetValue(), lease)
+	if m.live[key] == nil && (p.GetKeepValue() || p.GetKeepLease()) {
+		return nil, ErrKeyNotFound
+	}
+	if p.GetKeepValue() {
+		value = m.live[key].Value
+	}
+	if p.GetKeepLease() {
+		lease = m.live[key].Lease
+	}
+	m.set(key, value, lease)
 	return response, nil
 }
 
@@ -100,7 +111,13 @@ func (m *model) usable(lease uint64) bool {
 
 func (m *model) delete(d *kvv1.DeleteRequest) (*kvv1.DeleteResponse, error) {
 	if d.GetRange() != nil {
-		return &kvv1.DeleteResponse{Deleted: m.removeAll(rangeOf(d.GetRange()))}, nil
+		var prevs []*kvv1.KeyValue
+		for _, it := range sorted(m.live, rangeOf(d.GetRange()), false) {
+			if d.GetPrev() {
+				prevs = append(prevs, keyValueOf(it, false))
+			}
+		}
+		return &kvv1.DeleteResponse{Prevs: prevs, Deleted: m.removeAll(rangeOf(d.GetRange()))}, nil
 	}
 	key, response := string(d.GetKey()), new(kvv1.DeleteResponse)
 	if m.conflict(d.GetKey(), d.IfModRevision) {
@@ -140,18 +157,25 @@ func (m *model) compact(revision uint64) error {
 	return nil
 }
 
-func (m *model) grant(ttl uint64, ephemeral bool) (uint64, error) {
+func (m *model) grant(id, ttl uint64, ephemeral bool) (uint64, error) {
 	if ttl == 0 {
 		return 0, ErrInvalid
 	}
-	m.lastLease++
-	m.leases[m.lastLease] = modelLease{ttl: ttl, ephemeral: ephemeral, fresh: true}
-	return m.lastLease, nil
+	if m.leases[id].ttl > 0 {
+		return 0, ErrLeaseExists
+	}
+	for id == 0 || m.leases[id].ttl > 0 {
+		m.lastLease++
+		id = m.lastLease
+	}
+	m.lastGrant++
+	m.leases[id] = modelLease{ttl: ttl, grant: m.lastGrant, ephemeral: ephemeral, fresh: true}
+	return id, nil
 }
 
 // revoke ends a lease and deletes its keys.
-func (m *model) revoke(id uint64) (uint64, error) {
-	if _, ok := m.leases[id]; !ok {
+func (m *model) revoke(id, grant uint64) (uint64, error) {
+	if l, ok := m.leases[id]; !ok || grant > 0 && grant != l.grant {
 		return 0, ErrLeaseNotFound
 	}
 	deleted := m.keysOf(id)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -39,7 +40,7 @@ func (m *model) checkView(t *rapid.T, v *View) {
 		m.checkKeys(t, v, m.anyRevision(t))
 	}
 	m.checkChanges(t, v)
-	c := &kvv1.TxnRequest{Success: []*kvv1.RequestOp{{Request: &kvv1.RequestOp_List{List: anyList(t)}}, {Request: &kvv1.RequestOp_Get{Get: &kvv1.GetRequest{Key: anyKey(t)}}}}}
+	c := &kvv1.TxnRequest{Success: []*kvv1.RequestOp{{Request: &kvv1.RequestOp_List{List: m.anyList(t)}}, {Request: &kvv1.RequestOp_Get{Get: &kvv1.GetRequest{Key: anyKey(t)}}}}}
 	want, wantErr := m.clone().txn(c)
 	if got, err := v.Txn(c); !errors.Is(err, wantErr) || !proto.Equal(got, want) {
 		t.Fatalf("reading transaction %v: %v, error %v, want %v, error %v", c, got, err, want, wantErr)
@@ -69,6 +70,9 @@ func (m *model) checkKeys(t *rapid.T, v *View, revision uint64) {
 			all := sorted(want, r, reverse)
 			if !slices.EqualFunc(got, all, sameItem) {
 				t.Fatalf("range %q, reverse %t, at %d has %s, want %s", r, reverse, revision, show(got), show(all))
+			}
+			if n := keys.Count(r); n != len(all) {
+				t.Fatalf("range %q at %d counts %d keys, want %d", r, revision, n, len(all))
 			}
 			n := 0
 			keys.Scan(r, reverse, func(*Item) bool { n++; return n < 2 })
@@ -101,7 +105,7 @@ func (m *model) checkMachine(t *rapid.T, machine *Machine) {
 		t.Fatalf("applied %d, want %d", index, m.index)
 	}
 	want := Stats{
-		Revision: m.revision, Oldest: m.oldest, Keys: len(m.live), Leases: len(m.leases), LastLease: m.lastLease,
+		Revision: m.revision, Oldest: m.oldest, Keys: len(m.live), Leases: len(m.leases), LastGrant: m.lastGrant,
 		LiveBytes: m.bytes(), Quota: m.quota, HistoryChanges: len(m.changes(0)), Sessions: len(m.sessions),
 	}
 	for _, c := range m.changes(0) {
@@ -123,7 +127,7 @@ func (m *model) checkMachine(t *rapid.T, machine *Machine) {
 func (m *model) checkLeases(t *rapid.T, machine *Machine) {
 	var want []Lease
 	for _, id := range m.leaseIDs() {
-		want = append(want, Lease{ID: id, TTL: (&lease{ttl: m.leases[id].ttl}).public().TTL, Keys: len(m.keysOf(id))})
+		want = append(want, Lease{ID: id, Grant: m.leases[id].grant, TTL: (&lease{ttl: m.leases[id].ttl}).public().TTL, Keys: len(m.keysOf(id))})
 	}
 	if got := machine.Leases(0, 1000); !slices.Equal(got, want) {
 		t.Fatalf("leases %+v, want %+v", got, want)
@@ -136,14 +140,18 @@ func (m *model) checkLeases(t *rapid.T, machine *Machine) {
 	}
 	for _, l := range want {
 		keys := m.keysOf(l.ID)
-		if got, ok := machine.Lease(l.ID); !ok || got != l || !slices.Equal(machine.LeaseKeys(l.ID, 1000), keys) {
-			t.Fatalf("lease %+v, %t, with %q, want %+v with %q", got, ok, machine.LeaseKeys(l.ID, 1000), l, keys)
+		if got, ok := machine.Lease(l.ID); !ok || got != l || !slices.Equal(machine.LeaseKeys(l.ID, "", 1000), keys) {
+			t.Fatalf("lease %+v, %t, with %q, want %+v with %q", got, ok, machine.LeaseKeys(l.ID, "", 1000), l, keys)
 		}
-		if got := machine.LeaseKeys(l.ID, 1); !slices.Equal(got, keys[:min(1, len(keys))]) {
+		if got := machine.LeaseKeys(l.ID, "", 1); !slices.Equal(got, keys[:min(1, len(keys))]) {
 			t.Fatalf("first key of lease %d: %q", l.ID, got)
 		}
 	}
-	if _, ok := machine.Lease(m.lastLease + 1); ok {
+	slices.SortFunc(want, func(a, b Lease) int { return cmp.Compare(a.Grant, b.Grant) })
+	if got := machine.LeasesByGrant(0, 1000); !slices.Equal(got, want) {
+		t.Fatalf("leases by grant %+v, want %+v", got, want)
+	}
+	if _, ok := machine.Lease(m.lastLease + 3); ok {
 		t.Fatal("a lease exists before it is granted")
 	}
 }

@@ -71,6 +71,15 @@ func (m *model) anyPut(t *rapid.T) *kvv1.PutRequest {
 			p.Lease, p.TtlMs = m.anyLease(t), anyTTL(t)
 		}
 	}
+	if seldom(t, 5, "keep") {
+		p.KeepValue, p.KeepLease = rapid.Bool().Draw(t, "keep value"), rapid.Bool().Draw(t, "keep lease")
+		if p.KeepValue && !seldom(t, 8, "value too") {
+			p.Value = nil
+		}
+		if p.KeepLease && !seldom(t, 8, "lease too") {
+			p.Lease, p.TtlMs = 0, 0
+		}
+	}
 	return p
 }
 
@@ -89,12 +98,12 @@ func (m *model) anyCondition(t *rapid.T, key []byte) *uint64 {
 
 func anyDelete(t *rapid.T) *kvv1.DeleteRequest {
 	if seldom(t, 4, "range") {
-		return &kvv1.DeleteRequest{Range: anyRange(t)}
+		return &kvv1.DeleteRequest{Range: anyRange(t), Prev: rapid.Bool().Draw(t, "prev")}
 	}
 	return &kvv1.DeleteRequest{Key: anyKey(t), Prev: rapid.Bool().Draw(t, "prev")}
 }
 
-func anyList(t *rapid.T) *kvv1.ListRequest {
+func (m *model) anyList(t *rapid.T) *kvv1.ListRequest {
 	l := &kvv1.ListRequest{Range: anyRange(t), Reverse: rapid.Bool().Draw(t, "reverse"), Limit: rapid.Uint64Range(0, 3).Draw(t, "limit")}
 	switch rapid.IntRange(0, 3).Draw(t, "what") {
 	case 0:
@@ -102,10 +111,19 @@ func anyList(t *rapid.T) *kvv1.ListRequest {
 	case 1:
 		l.CountOnly = true
 	}
+	l.Count, l.SortBy = rapid.Bool().Draw(t, "count"), kvv1.SortBy(rapid.IntRange(0, 5).Draw(t, "sort"))
+	for _, field := range []*uint64{&l.Revision, &l.MinModRevision, &l.MaxModRevision, &l.MinCreateRevision, &l.MaxCreateRevision} {
+		if seldom(t, 5, "set") {
+			*field = m.anyRevision(t)
+		}
+	}
 	return l
 }
 
-func (m *model) anyOp(t *rapid.T) *kvv1.RequestOp {
+func (m *model) anyOp(t *rapid.T, depth int) *kvv1.RequestOp {
+	if depth > 0 && seldom(t, 6, "nested") {
+		return txnOp(m.anyTxn(t, depth-1))
+	}
 	switch rapid.IntRange(0, 6).Draw(t, "op") {
 	case 0, 1, 2:
 		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Put{Put: m.anyPut(t)}}
@@ -114,14 +132,14 @@ func (m *model) anyOp(t *rapid.T) *kvv1.RequestOp {
 	case 5:
 		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Get{Get: &kvv1.GetRequest{Key: anyKey(t)}}}
 	}
-	return &kvv1.RequestOp{Request: &kvv1.RequestOp_List{List: anyList(t)}}
+	return &kvv1.RequestOp{Request: &kvv1.RequestOp_List{List: m.anyList(t)}}
 }
 
 // anyOps is a branch; one that writes a key twice only now and then.
-func (m *model) anyOps(t *rapid.T) (ops []*kvv1.RequestOp) {
+func (m *model) anyOps(t *rapid.T, depth int) (ops []*kvv1.RequestOp) {
 	bad := seldom(t, 20, "invalid branch")
 	for range rapid.IntRange(0, 6).Draw(t, "ops") {
-		next := append(ops, m.anyOp(t))
+		next := append(ops, m.anyOp(t, depth))
 		if bad || validBranch(next) {
 			ops = next
 		}
@@ -147,11 +165,14 @@ func (m *model) anyCompare(t *rapid.T) *kvv1.Compare {
 	if c.GetField() == kvv1.Compare_FIELD_VALUE {
 		c.Value = it.Value
 	}
+	if seldom(t, 3, "range") {
+		c.Key, c.Range = nil, anyRange(t)
+	}
 	return c
 }
 
-func (m *model) anyTxn(t *rapid.T) *kvv1.TxnRequest {
-	c := &kvv1.TxnRequest{Success: m.anyOps(t), Failure: m.anyOps(t)}
+func (m *model) anyTxn(t *rapid.T, depth int) *kvv1.TxnRequest {
+	c := &kvv1.TxnRequest{Success: m.anyOps(t, depth), Failure: m.anyOps(t, depth)}
 	for range rapid.IntRange(0, 2).Draw(t, "comparisons") {
 		c.Compare = append(c.Compare, m.anyCompare(t))
 	}
@@ -213,15 +234,19 @@ func (m *model) anyOperation(t *rapid.T) *kvv1.Command {
 		}
 		return &kvv1.Command{Op: &kvv1.Command_Delete{Delete: d}}
 	case 12, 13, 14, 15, 16, 17, 18:
-		return &kvv1.Command{Op: &kvv1.Command_Txn{Txn: m.anyTxn(t)}}
+		return &kvv1.Command{Op: &kvv1.Command_Txn{Txn: m.anyTxn(t, 2)}}
 	case 19, 20:
 		return revertCommand(string(anyKey(t)), m.anyRevision(t))
 	case 21, 22:
 		return compactCommand(m.anyRevision(t))
 	case 23, 24:
-		return grantCommand(anyTTL(t))
+		c := grantCommand(anyTTL(t))
+		c.GetGrantLease().Lease = rapid.SampledFrom([]uint64{0, m.anyLease(t), m.lastLease + 1, m.lastLease + 2, math.MaxUint64}).Draw(t, "id")
+		return c
 	case 25, 26:
-		return revokeCommand(m.anyLease(t))
+		c := revokeCommand(m.anyLease(t))
+		c.ExpiredGrant = rapid.SampledFrom([]uint64{0, m.leases[c.GetRevokeLease().GetLease()].grant, 1}).Draw(t, "grant")
+		return c
 	case 27:
 		quota := rapid.SampledFrom([]uint64{0, 0, m.bytes(), m.bytes() + 10, m.bytes() + 250, m.bytes() + 700, 1}).Draw(t, "quota")
 		return setQuota(quota)

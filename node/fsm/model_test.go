@@ -12,20 +12,21 @@ import (
 // model is the store in its simplest form: a list of all changes. Compacted changes stay in the
 // list, but no read returns them.
 type model struct {
-	index            uint64 // of the entry that is being applied
-	revision, oldest uint64
-	live             map[string]*Item
-	log              []Change // ascending; never cut
-	leases           map[uint64]modelLease
-	lastLease        uint64
-	quota            uint64
-	members          map[string]string // incarnation by name
-	sessions         []*modelSession   // the least recently used first
-	forgotten        uint64
+	index                uint64 // of the entry that is being applied
+	revision, oldest     uint64
+	live                 map[string]*Item
+	log                  []Change // ascending; never cut
+	leases               map[uint64]modelLease
+	lastLease, lastGrant uint64
+	quota                uint64
+	members              map[string]string // incarnation by name
+	sessions             []*modelSession   // the least recently used first
+	forgotten            uint64
 }
 
 type modelLease struct {
 	ttl       uint64 // milliseconds
+	grant     uint64
 	ephemeral bool
 	fresh     bool // granted by the current command
 }

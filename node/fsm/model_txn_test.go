@@ -3,6 +3,8 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"fmt"
+	"slices"
 
 	kvv1 "kv/proto/kv/v1"
 )
@@ -14,8 +16,17 @@ func (m *model) txn(c *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 		return nil, ErrInvalid
 	}
 	out := &kvv1.TxnResponse{Succeeded: true}
+	before, _ := m.at(m.revision)
 	for _, cond := range c.GetCompare() {
-		out.Succeeded = out.Succeeded && m.holds(cond)
+		items := []*Item{before[string(cond.GetKey())]}
+		if cond.GetRange() != nil {
+			if items = sorted(before, rangeOf(cond.GetRange()), false); items == nil {
+				items = []*Item{nil}
+			}
+		}
+		for _, it := range items {
+			out.Succeeded = out.Succeeded && m.holds(cond, it)
+		}
 	}
 	branch := c.GetFailure()
 	if out.Succeeded {
@@ -46,23 +57,44 @@ func written(op *kvv1.RequestOp) (r Range, ok bool) {
 	return Range{string(key), string(key) + "\x00"}, true
 }
 
-// validBranch reports whether a branch writes no key twice.
+// flat returns an operation and all that are nested in it.
+func flat(op *kvv1.RequestOp) []*kvv1.RequestOp {
+	all := []*kvv1.RequestOp{op}
+	for _, nested := range slices.Concat(op.GetTxn().GetSuccess(), op.GetTxn().GetFailure()) {
+		all = append(all, flat(nested)...)
+	}
+	return all
+}
+
+// overwrites reports whether b may write a key that a may put.
+func overwrites(a, b *kvv1.RequestOp) bool {
+	for _, put := range flat(a) {
+		for _, other := range flat(b) {
+			if r, ok := written(other); ok && put.GetPut() != nil && within(r, string(put.GetPut().GetKey())) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// validBranch reports whether a branch cannot write a key twice.
 func validBranch(ops []*kvv1.RequestOp) bool {
 	for i, op := range ops {
-		a, ok := written(op)
-		for _, other := range ops[:i] {
-			b, also := written(other)
-			if ok && also && (b.To == "" || a.From < b.To) && (a.To == "" || b.From < a.To) {
+		for j, other := range ops {
+			if i != j && overwrites(op, other) {
 				return false
 			}
+		}
+		if !validBranch(op.GetTxn().GetSuccess()) || !validBranch(op.GetTxn().GetFailure()) {
+			return false
 		}
 	}
 	return true
 }
 
 // holds reports whether a condition is met.
-func (m *model) holds(c *kvv1.Compare) bool {
-	it := m.live[string(c.GetKey())]
+func (m *model) holds(c *kvv1.Compare, it *Item) bool {
 	if c.GetField() == kvv1.Compare_FIELD_VALUE && it == nil {
 		return false
 	}
@@ -112,17 +144,38 @@ func (m *model) op(op *kvv1.RequestOp) (*kvv1.ResponseOp, error) {
 		it := m.live[string(o.Get.GetKey())]
 		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_Get{Get: &kvv1.GetResponse{Kv: keyValueOf(it, false)}}}, nil
 	case *kvv1.RequestOp_List:
-		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_List{List: m.list(o.List)}}, nil
+		r, err := m.list(o.List)
+		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_List{List: r}}, err
+	case *kvv1.RequestOp_Txn:
+		r, err := m.txn(o.Txn)
+		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_Txn{Txn: r}}, err
 	}
 	return nil, ErrInvalid
 }
 
-func (m *model) list(l *kvv1.ListRequest) *kvv1.ListResponse {
-	all := sorted(m.live, rangeOf(l.GetRange()), l.GetReverse())
-	if l.GetCountOnly() {
-		return &kvv1.ListResponse{Count: uint64(len(all))}
+func (m *model) list(l *kvv1.ListRequest) (*kvv1.ListResponse, error) {
+	items, err := m.at(l.GetRevision())
+	if l.GetRevision() == 0 {
+		items = m.live
 	}
-	out := &kvv1.ListResponse{}
+	all, out := sorted(items, rangeOf(l.GetRange()), false), new(kvv1.ListResponse)
+	if l.GetCount() || l.GetCountOnly() {
+		out.Count = uint64(len(all))
+	}
+	all = slices.DeleteFunc(all, func(it *Item) bool {
+		return l.GetCountOnly() || it.ModRevision < l.GetMinModRevision() || it.CreateRevision < l.GetMinCreateRevision() ||
+			it.ModRevision > cmp.Or(l.GetMaxModRevision(), 1<<60) || it.CreateRevision > cmp.Or(l.GetMaxCreateRevision(), 1<<60)
+	})
+	rank := func(it *Item) string {
+		digits := func(n uint64) string { return fmt.Sprintf("%020d", n) }
+		return []string{it.Key, it.Key, digits(it.CreateRevision), digits(it.ModRevision), digits(it.Version), string(it.Value)}[l.GetSortBy()]
+	}
+	slices.SortStableFunc(all, func(a, b *Item) int {
+		if l.GetReverse() {
+			a, b = b, a
+		}
+		return cmp.Compare(rank(a), rank(b))
+	})
 	for i, it := range all {
 		if l.GetLimit() > 0 && uint64(i) == l.GetLimit() {
 			out.More = true
@@ -130,5 +183,5 @@ func (m *model) list(l *kvv1.ListRequest) *kvv1.ListResponse {
 		}
 		out.Kvs = append(out.Kvs, keyValueOf(it, l.GetKeysOnly()))
 	}
-	return out
+	return out, err
 }

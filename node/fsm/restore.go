@@ -102,7 +102,7 @@ func (l *loader) head(h *kvv1.SnapshotState) error {
 	l.index, l.term = h.GetAppliedIndex(), h.GetAppliedTerm()
 	s.revision, s.oldest, s.quota = h.GetRevision(), h.GetOldestRevision(), h.GetQuotaBytes()
 	s.cluster = cluster{h.GetClusterId(), h.GetClusterName()}
-	s.leases.last, s.sessions.forgotten = h.GetLastLease(), h.GetForgottenIndex()
+	s.leases.last, s.leases.lastGrant, s.sessions.forgotten = h.GetLastLease(), h.GetLastGrant(), h.GetForgottenIndex()
 	if s.revision == 0 || s.oldest == 0 || s.oldest > s.revision+1 {
 		return l.in.corrupt("the oldest revision is %d, but the store is at revision %d", s.oldest, s.revision)
 	}
@@ -147,10 +147,12 @@ func (l *loader) lease(m *kvv1.SnapshotLease) error {
 	}
 	t := &l.state.leases
 	last, _ := t.byID.Max()
-	if m.GetLease() == 0 || last != nil && m.GetLease() <= last.id || m.GetLease() > t.last || m.GetTtlMs() == 0 {
+	next := &lease{id: m.GetLease(), grant: m.GetGrant(), ttl: m.GetTtlMs(), owner: m.GetOwner(), ephemeral: m.GetEphemeral()}
+	_, taken := t.byGrant.Set(next)
+	if next.id == 0 || last != nil && next.id <= last.id || taken || next.grant == 0 || next.grant > t.lastGrant || next.ttl == 0 {
 		return l.in.corrupt("invalid lease %d of %d ms", m.GetLease(), m.GetTtlMs())
 	}
-	t.byID.Load(&lease{id: m.GetLease(), ttl: m.GetTtlMs(), owner: m.GetOwner(), ephemeral: m.GetEphemeral()})
+	t.byID.Load(next)
 	if !m.GetEphemeral() {
 		l.state.liveBytes += Overhead
 	}

@@ -24,9 +24,9 @@ const SnapshotFormat = 5
 // the leases and sessions. It must be released.
 type Snapshot struct {
 	*View
-	leases               *btree.BTreeG[*lease]
-	lastLease, forgotten uint64
-	sessions             []session
+	leases                          *btree.BTreeG[*lease]
+	lastLease, lastGrant, forgotten uint64
+	sessions                        []session
 }
 
 var _ raft.FSMSnapshot = (*Snapshot)(nil)
@@ -38,7 +38,7 @@ func (m *Machine) TakeSnapshot() *Snapshot {
 	defer m.mu.Unlock()
 	s := m.state
 	return &Snapshot{
-		View: m.view(), leases: s.leases.byID.Copy(), lastLease: s.leases.last,
+		View: m.view(), leases: s.leases.byID.Copy(), lastLease: s.leases.last, lastGrant: s.leases.lastGrant,
 		sessions: s.sessions.copied(), forgotten: s.sessions.forgotten,
 	}
 }
@@ -84,6 +84,7 @@ func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 		Revision:       s.revision,
 		OldestRevision: s.oldest,
 		LastLease:      s.lastLease,
+		LastGrant:      s.lastGrant,
 		QuotaBytes:     s.quota,
 		ForgottenIndex: s.forgotten,
 	}}})
@@ -98,7 +99,7 @@ func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 	}
 	s.leases.Scan(func(l *lease) bool {
 		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Lease{
-			Lease: &kvv1.SnapshotLease{Lease: l.id, TtlMs: l.ttl, Ephemeral: l.ephemeral, Owner: l.owner},
+			Lease: &kvv1.SnapshotLease{Lease: l.id, Grant: l.grant, TtlMs: l.ttl, Ephemeral: l.ephemeral, Owner: l.owner},
 		}})
 		return out.err == nil
 	})
@@ -109,7 +110,7 @@ func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 	for i := range sessions {
 		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Session{Session: sessions[i].message()}})
 	}
-	keysAt{s.View, s.oldest - 1}.Scan(Range{}, false, func(it *Item) bool {
+	s.at(s.oldest-1).Scan(Range{}, false, func(it *Item) bool {
 		out.item(it)
 		return out.err == nil
 	})

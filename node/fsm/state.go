@@ -132,7 +132,7 @@ func (s *state) administer(c *kvv1.Command) (response proto.Message, err error) 
 	case *kvv1.Command_Compact:
 		return &kvv1.CompactResponse{}, s.compact(op.Compact.GetRevision())
 	case *kvv1.Command_GrantLease:
-		lease, err := s.grant(op.GrantLease.GetTtlMs(), c.GetUser(), false)
+		lease, err := s.grant(op.GrantLease.GetLease(), op.GrantLease.GetTtlMs(), c.GetUser())
 		return &kvv1.GrantLeaseResponse{Lease: lease}, err
 	case *kvv1.Command_SetQuota:
 		s.quota = op.SetQuota.GetBytes()

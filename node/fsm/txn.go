@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"sync"
 
 	"kv/node/planted"
 	kvv1 "kv/proto/kv/v1"
@@ -20,11 +21,12 @@ const keyValueOverhead = 32
 type txn struct {
 	state    *state        // nil if it only reads
 	command  *kvv1.Command // nil if it only reads
+	view     *View         // nil unless it only reads
 	keys     overlay
 	revision uint64 // of the writes
 
 	writes []*Item
-	grants []uint64 // TTLs of the leases to grant, in the order of their IDs
+	grants []*lease // of puts with a TTL
 	growth int64    // of the store, in bytes
 	read   int      // bytes of the response
 }
@@ -44,8 +46,9 @@ func (t *txn) commit() error {
 	if len(t.writes) > 0 {
 		t.state.revision = t.revision
 	}
-	for _, ttl := range t.grants {
-		_, _ = t.state.grant(ttl, t.command.GetUser(), true) // cannot fail: lease has checked
+	for _, l := range t.grants {
+		t.state.leases.last = l.id
+		t.state.leases.grant(l)
 	}
 	for _, it := range t.writes {
 		t.state.insert(it)
@@ -53,18 +56,23 @@ func (t *txn) commit() error {
 	return nil
 }
 
-// run executes one of the two lists of a transaction.
+// run checks and executes a transaction.
 func (t *txn) run(req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 	if err := CheckTxn(req); err != nil {
 		return nil, ErrInvalid
 	}
 	t.keys.written = make(map[string]*Item)
+	return t.branch(req)
+}
+
+// branch executes one of the two lists of a transaction. Its conditions do not see the writes so far.
+func (t *txn) branch(req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 	response, ops := &kvv1.TxnResponse{Succeeded: true}, req.GetSuccess()
 	for i, condition := range req.GetCompare() {
 		if planted.OneCondition && i > 0 {
 			break
 		}
-		if !holds(condition, t.keys.Get(condition.GetKey())) {
+		if !holdsForAll(condition, t.keys.base) {
 			response.Succeeded, ops = false, req.GetFailure()
 			break
 		}
@@ -93,8 +101,12 @@ func (t *txn) execute(op *kvv1.RequestOp) (*kvv1.ResponseOp, error) {
 	case *kvv1.RequestOp_Get:
 		r := &kvv1.GetResponse{Kv: t.message(t.keys.Get(op.Get.GetKey()), false)}
 		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_Get{Get: r}}, nil
+	case *kvv1.RequestOp_List:
+		r, err := t.list(op.List)
+		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_List{List: r}}, err
 	default:
-		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_List{List: t.list(op.(*kvv1.RequestOp_List).List)}}, nil
+		r, err := t.branch(op.(*kvv1.RequestOp_Txn).Txn)
+		return &kvv1.ResponseOp{Response: &kvv1.ResponseOp_Txn{Txn: r}}, err
 	}
 }
 
@@ -105,6 +117,9 @@ func (t *txn) put(req *kvv1.PutRequest) (*kvv1.PutResponse, error) {
 	if len(req.GetKey())+len(req.GetValue()) > MaxItemBytes {
 		return nil, ErrTooLarge
 	}
+	if CheckPut(req) != nil {
+		return nil, ErrInvalid
+	}
 	old := t.keys.Get(req.GetKey())
 	if req.IfModRevision != nil && modRevision(old) != req.GetIfModRevision() {
 		return &kvv1.PutResponse{Prev: old.Message(true)}, ErrConflict
@@ -113,7 +128,17 @@ func (t *txn) put(req *kvv1.PutRequest) (*kvv1.PutResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.write(newItem(req.GetKey(), req.GetValue(), t.revision, old, lease), old)
+	if old == nil && (req.GetKeepValue() || req.GetKeepLease()) {
+		return nil, ErrKeyNotFound
+	}
+	it := newItem(req.GetKey(), req.GetValue(), t.revision, old, lease)
+	if req.GetKeepValue() {
+		it.Value = old.Value
+	}
+	if req.GetKeepLease() {
+		it.Lease = old.Lease
+	}
+	t.write(it, old)
 	if !req.GetPrev() && req.GetTtlMs() == 0 {
 		return emptyPut, nil
 	}
@@ -131,8 +156,6 @@ func (t *txn) put(req *kvv1.PutRequest) (*kvv1.PutResponse, error) {
 // the transaction commits.
 func (t *txn) lease(id, ttl uint64) (uint64, error) {
 	switch {
-	case id != 0 && ttl != 0:
-		return 0, ErrInvalid
 	case id != 0:
 		_, err := t.usableLease(id)
 		return id, err
@@ -141,8 +164,13 @@ func (t *txn) lease(id, ttl uint64) (uint64, error) {
 	case t.state.leases.byID.Len()+len(t.grants) >= maxLeases:
 		return 0, ErrTooManyLeases
 	}
-	t.grants = append(t.grants, ttl)
-	return t.state.leases.last + uint64(len(t.grants)), nil
+	last := t.state.leases.last
+	if n := len(t.grants); n > 0 {
+		last = t.grants[n-1].id
+	}
+	id = t.state.leases.freeID(last)
+	t.grants = append(t.grants, &lease{id: id, ttl: ttl, owner: t.command.GetUser(), ephemeral: true})
+	return id, nil
 }
 
 // usableLease returns a lease that the command may use. Errors: ErrLeaseNotFound, ErrNotOwner.
@@ -163,8 +191,14 @@ func (t *txn) delete(req *kvv1.DeleteRequest) (*kvv1.DeleteResponse, error) {
 	if req.GetRange() != nil {
 		t.keys.Scan(rangeOf(req.GetRange()), false, func(it *Item) bool {
 			deleted = append(deleted, it)
-			return true
+			if req.GetPrev() {
+				response.Prevs = append(response.Prevs, t.message(it, false))
+			}
+			return t.read <= maxResponseBytes
 		})
+		if t.read > maxResponseBytes {
+			return nil, ErrResultTooLarge
+		}
 	} else {
 		old := t.keys.Get(req.GetKey())
 		if req.IfModRevision != nil && modRevision(old) != req.GetIfModRevision() {
@@ -208,7 +242,10 @@ func (t *txn) revoke(req *kvv1.RevokeLeaseRequest) (*kvv1.RevokeLeaseResponse, e
 	if err != nil {
 		return nil, err
 	}
-	for _, key := range t.state.leases.keys(l.id, l.keys) {
+	if expired := t.command.GetExpiredGrant(); expired != 0 && expired != l.grant {
+		return nil, ErrLeaseNotFound
+	}
+	for _, key := range t.state.leases.keys(l.id, "", l.keys) {
 		t.remove(t.state.items[key])
 	}
 	t.state.leases.unused = append(t.state.leases.unused, l)
@@ -233,20 +270,31 @@ func (t *txn) write(it, old *Item) {
 	}
 }
 
-func (t *txn) list(req *kvv1.ListRequest) *kvv1.ListResponse {
-	response := new(kvv1.ListResponse)
-	t.keys.Scan(rangeOf(req.GetRange()), req.GetReverse(), func(it *Item) bool {
-		switch {
-		case req.GetCountOnly():
-			response.Count++
-		case req.GetLimit() > 0 && uint64(len(response.Kvs)) == req.GetLimit():
-			response.More = true
-		default:
-			response.Kvs = append(response.Kvs, t.message(it, req.GetKeysOnly()))
+func (t *txn) list(req *kvv1.ListRequest) (*kvv1.ListResponse, error) {
+	keys, err := t.keysAt(req.GetRevision())
+	if err != nil {
+		return nil, err
+	}
+	items, more, count := List(keys, req)
+	response := &kvv1.ListResponse{More: more, Count: count}
+	for _, it := range items {
+		if response.Kvs = append(response.Kvs, t.message(it, req.GetKeysOnly())); t.read > maxResponseBytes {
+			return nil, ErrResultTooLarge
 		}
-		return !response.More && t.read <= maxResponseBytes
-	})
-	return response
+	}
+	return response, nil
+}
+
+// keysAt returns the keys at a revision before the transaction or, for 0, with its writes so far.
+func (t *txn) keysAt(revision uint64) (Keys, error) {
+	switch {
+	case revision == 0:
+		return &t.keys, nil
+	case t.view != nil:
+		return t.view.Keys(revision)
+	}
+	_, err := t.state.readable(revision)
+	return keysAt{t.state, new(sync.RWMutex), revision}, err // a command already holds the machine's lock
 }
 
 // message returns an item as a part of the response, nil for nil.
@@ -265,6 +313,19 @@ func modRevision(it *Item) uint64 {
 		return 0
 	}
 	return it.ModRevision
+}
+
+// holdsForAll reports whether the key of a condition, or every key of its range, meets it.
+func holdsForAll(c *kvv1.Compare, keys Keys) bool {
+	if c.GetRange() == nil {
+		return holds(c, keys.Get(c.GetKey()))
+	}
+	ok := holds(c, nil) // if the range has no key
+	keys.Scan(rangeOf(c.GetRange()), false, func(it *Item) bool {
+		ok = holds(c, it)
+		return ok
+	})
+	return ok
 }
 
 // holds reports whether an item, nil if the key does not exist, meets a condition.

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -11,7 +12,7 @@ import (
 func ReadOnly(req *kvv1.TxnRequest) bool {
 	for _, ops := range [][]*kvv1.RequestOp{req.GetSuccess(), req.GetFailure()} {
 		for _, op := range ops {
-			if op.GetPut() != nil || op.GetDelete() != nil {
+			if op.GetPut() != nil || op.GetDelete() != nil || op.GetTxn() != nil && !ReadOnly(op.GetTxn()) {
 				return false
 			}
 		}
@@ -20,33 +21,45 @@ func ReadOnly(req *kvv1.TxnRequest) bool {
 }
 
 // Txn executes a transaction that only reads; see ReadOnly. Errors: ErrInvalid,
-// ErrResultTooLarge.
+// ErrResultTooLarge, ErrCompacted, ErrFutureRevision.
 func (v *View) Txn(req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 	if !ReadOnly(req) {
 		return nil, ErrInvalid
 	}
-	t := &txn{keys: overlay{base: keysAt{v, v.revision}}}
+	t := &txn{view: v, keys: overlay{base: v.at(v.revision)}}
 	return t.run(req)
 }
 
 // CheckTxn returns why a transaction is invalid, or nil. The machine refuses an invalid one with
 // ErrInvalid.
 func CheckTxn(req *kvv1.TxnRequest) error {
+	_, err := checkTxn(req, nil)
+	return err
+}
+
+// ErrDuplicateKey is an error of CheckTxn: two versions of a key at one revision could not be told apart.
+var ErrDuplicateKey = errors.New("an earlier operation writes the same key")
+
+// checkTxn appends the puts and deletions of both lists to writes. Only one list runs, so they may share keys.
+func checkTxn(req *kvv1.TxnRequest, writes []*kvv1.RequestOp) (_ []*kvv1.RequestOp, err error) {
 	for i, condition := range req.GetCompare() {
 		if err := checkCompare(condition); err != nil {
-			return fmt.Errorf("condition %d: %w", i+1, err)
+			return nil, fmt.Errorf("condition %d: %w", i+1, err)
 		}
 	}
-	if err := checkOps(req.GetSuccess()); err != nil {
-		return fmt.Errorf("then: %w", err)
+	if writes, err = checkOps(req.GetSuccess(), writes); err != nil {
+		return nil, fmt.Errorf("then: %w", err)
 	}
-	if err := checkOps(req.GetFailure()); err != nil {
-		return fmt.Errorf("else: %w", err)
+	if writes, err = checkOps(req.GetFailure(), writes); err != nil {
+		return nil, fmt.Errorf("else: %w", err)
 	}
-	return nil
+	return writes, nil
 }
 
 func checkCompare(c *kvv1.Compare) error {
+	if len(c.GetKey()) > 0 && c.GetRange() != nil {
+		return errKeyAndRange
+	}
 	if _, known := kvv1.Compare_Field_name[int32(c.GetField())]; !known || c.GetField() == kvv1.Compare_FIELD_UNSPECIFIED {
 		return errors.New("the field is missing")
 	}
@@ -56,66 +69,91 @@ func checkCompare(c *kvv1.Compare) error {
 	return nil
 }
 
-// checkOps checks a list of operations. Each key may be written only once: two versions of a key
-// at one revision could not be told apart.
-func checkOps(ops []*kvv1.RequestOp) error {
-	var written []Range
+// checkOps checks a list of operations, and appends its puts and deletions to writes.
+func checkOps(ops, writes []*kvv1.RequestOp) (_ []*kvv1.RequestOp, err error) {
+	first := len(writes)
 	for i, op := range ops {
-		r, writes, err := checkOp(op)
+		own := len(writes)
+		if writes, err = checkOp(op, writes); err == nil {
+			err = checkDuplicates(writes[first:own], writes[own:])
+		}
 		if err != nil {
-			return fmt.Errorf("operation %d: %w", i+1, err)
+			return nil, fmt.Errorf("operation %d: %w", i+1, err)
 		}
-		if !writes {
-			continue
+	}
+	return writes, nil
+}
+
+// checkOp checks an operation for fields that apply only to a request by itself, and appends its puts and
+// deletions to writes.
+func checkOp(op *kvv1.RequestOp, writes []*kvv1.RequestOp) (_ []*kvv1.RequestOp, err error) {
+	var alone bool
+	switch r := op.GetRequest().(type) {
+	case *kvv1.RequestOp_Put:
+		alone = r.Put.IfModRevision != nil || r.Put.GetRequestId() != nil
+		writes = append(writes, op)
+	case *kvv1.RequestOp_Delete:
+		if len(r.Delete.GetKey()) > 0 && r.Delete.GetRange() != nil {
+			return nil, errKeyAndRange
 		}
-		for _, other := range written {
-			if overlap(r, other) {
-				return fmt.Errorf("operation %d writes a key that an earlier one writes", i+1)
+		alone = r.Delete.IfModRevision != nil || r.Delete.GetRequestId() != nil
+		writes = append(writes, op)
+	case *kvv1.RequestOp_Get:
+		alone = r.Get.GetConsistency() != 0 || r.Get.GetRevision() != 0
+	case *kvv1.RequestOp_List:
+		alone = r.List.GetConsistency() != 0
+	case *kvv1.RequestOp_Txn:
+		alone = r.Txn.GetRequestId() != nil
+		writes, err = checkTxn(r.Txn, writes)
+	default:
+		return nil, errors.New("the kind is missing")
+	}
+	if alone {
+		return nil, errAlone
+	}
+	return writes, err
+}
+
+var (
+	errAlone       = errors.New("expected revisions, request IDs, consistency levels and the revision of a get do not apply in a transaction")
+	errKeyAndRange = errors.New("a key and a range exclude each other")
+)
+
+// checkDuplicates refuses a key that one side puts and the other puts or deletes. Deletions may overlap.
+func checkDuplicates(earlier, later []*kvv1.RequestOp) error {
+	for _, a := range earlier {
+		for _, b := range later {
+			if collides(a.GetPut(), b) || collides(b.GetPut(), a) {
+				return ErrDuplicateKey
 			}
 		}
-		written = append(written, r)
 	}
 	return nil
 }
 
-// checkOp checks an operation for fields that apply only to a request by itself, and returns the
-// keys that it may write.
-func checkOp(op *kvv1.RequestOp) (r Range, writes bool, err error) {
-	switch op := op.GetRequest().(type) {
-	case *kvv1.RequestOp_Put:
-		if op.Put.IfModRevision != nil || op.Put.GetRequestId() != nil {
-			return r, true, errAlone
-		}
-		return only(op.Put.GetKey()), true, nil
-	case *kvv1.RequestOp_Delete:
-		switch {
-		case op.Delete.IfModRevision != nil || op.Delete.GetRequestId() != nil:
-			return r, true, errAlone
-		case op.Delete.GetRange() == nil:
-			return only(op.Delete.GetKey()), true, nil
-		case len(op.Delete.GetKey()) > 0:
-			return r, true, errors.New("a key and a range exclude each other")
-		}
-		return rangeOf(op.Delete.GetRange()), true, nil
-	case *kvv1.RequestOp_Get:
-		if op.Get.GetConsistency() != 0 || op.Get.GetRevision() != 0 {
-			return r, false, errAlone
-		}
-		return r, false, nil
-	case *kvv1.RequestOp_List:
-		if op.List.GetConsistency() != 0 || op.List.GetRevision() != 0 || op.List.GetSortBy() != 0 {
-			return r, false, errAlone
-		}
-		return r, false, nil
+// collides reports whether a put, which may be nil, has a key that another operation writes.
+func collides(put *kvv1.PutRequest, op *kvv1.RequestOp) bool {
+	switch key, r := put.GetKey(), op.GetDelete().GetRange(); {
+	case put == nil:
+		return false
+	case op.GetPut() != nil:
+		return bytes.Equal(key, op.GetPut().GetKey())
+	case r == nil:
+		return bytes.Equal(key, op.GetDelete().GetKey())
+	default:
+		return bytes.Compare(key, r.GetFrom()) >= 0 && (len(r.GetTo()) == 0 || bytes.Compare(key, r.GetTo()) < 0)
 	}
-	return r, false, errors.New("the kind is missing")
 }
 
-var errAlone = errors.New("conditions, request IDs, consistency levels, revisions and sort orders do not apply to an operation of a transaction")
-
-// only is the range of one key: the next string is the key with a zero behind it.
-func only(key []byte) Range { return Range{string(key), string(key) + "\x00"} }
-
-func overlap(a, b Range) bool {
-	return a.below(b.From) && b.below(a.From) && !a.empty() && !b.empty()
+// CheckPut returns why a put is invalid, or nil. The machine refuses an invalid one with ErrInvalid.
+func CheckPut(req *kvv1.PutRequest) error {
+	switch {
+	case req.GetLease() != 0 && req.GetTtlMs() != 0:
+		return errors.New("a lease and a time to live exclude each other")
+	case req.GetKeepLease() && (req.GetLease() != 0 || req.GetTtlMs() != 0):
+		return errors.New("a put that keeps the lease cannot have a lease or a time to live")
+	case req.GetKeepValue() && len(req.GetValue()) > 0:
+		return errors.New("a put that keeps the value cannot have a value")
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/tidwall/btree"
@@ -69,8 +70,10 @@ func (v *View) Keys(revision uint64) (Keys, error) {
 	if err != nil {
 		return nil, err
 	}
-	return keysAt{v, revision}, nil
+	return v.at(revision), nil
 }
+
+func (v *View) at(revision uint64) keysAt { return keysAt{v.state, &v.machine.mu, revision} }
 
 // Changes calls fn with the changes from a revision on, in order, until fn returns false.
 // Changes before Oldest are skipped.
@@ -86,7 +89,7 @@ func (v *View) Changes(revision uint64, fn func(Change) bool) {
 // last item may be older than Oldest: it is the version that the first kept change has
 // replaced, or the current one if no change is kept.
 func (v *View) History(key []byte, fn func(Change) bool) {
-	for it := v.newest(key); it != nil; it = it.older {
+	for it := v.at(v.revision).newest(key); it != nil; it = it.older {
 		if it.ModRevision < v.oldest { // it.older may be gone
 			if !it.Deleted() {
 				fn(Change{Item: it})
@@ -99,23 +102,41 @@ func (v *View) History(key []byte, fn func(Change) bool) {
 	}
 }
 
-// newest returns the newest version of a key, which may be newer than the view.
-func (v *View) newest(key []byte) *Item {
-	v.machine.mu.RLock()
-	defer v.machine.mu.RUnlock()
-	return v.state.items[string(key)]
-}
-
 // keysAt are the keys of a view at a revision. The lock is only needed to find the newest
 // versions. From there on Item.at needs none: it reads the field older of versions after
 // the revision only, and those fields are not cleared while the view is in use.
 type keysAt struct {
-	view     *View
+	state    *state
+	mu       *sync.RWMutex // guards state
 	revision uint64
 }
 
+// newest returns the newest version of a key, which may be newer than the revision.
+func (k keysAt) newest(key []byte) *Item {
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	return k.state.items[string(key)]
+}
+
 // Get implements Keys.
-func (k keysAt) Get(key []byte) *Item { return k.view.newest(key).at(k.revision) }
+func (k keysAt) Get(key []byte) *Item { return k.newest(key).at(k.revision) }
+
+// Count implements Keys. It counts the current keys, and undoes the changes since the revision.
+func (k keysAt) Count(r Range) int {
+	k.mu.RLock()
+	n, later := currentKeys{k.state}.Count(r), from(k.state.history.changes, k.revision+1)
+	k.mu.RUnlock()
+	for _, c := range later {
+		switch {
+		case c.item.Version > 1 || !r.Contains(c.item.Key):
+		case c.item.Deleted():
+			n++
+		default:
+			n--
+		}
+	}
+	return n
+}
 
 // A scan finds a page of keys at a time, so that it holds the lock for at most about 100 µs.
 // The first page is small, since often no more is read.
@@ -151,9 +172,9 @@ func (k keysAt) Scan(r Range, reverse bool, fn func(*Item) bool) {
 // page returns the first keys of a range, at most limit, and the item of each at the revision,
 // nil if it did not exist.
 func (k keysAt) page(r Range, reverse bool, limit int) ([]string, []*Item) {
-	k.view.machine.mu.RLock()
-	defer k.view.machine.mu.RUnlock()
-	s := k.view.state
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	s := k.state
 	keys := firstKeys(s.live, r, reverse, limit)
 	if k.revision < s.revision {
 		// Keys that are deleted now may have existed at the revision.

@@ -31,7 +31,7 @@ func TestScanByPrefix(t *testing.T) {
 	if n != 3 {
 		t.Errorf("a scan that should stop at item 3 reached item %d", n)
 	}
-	if all := (keysAt{v, v.revision}); all.Get([]byte("a/1")) == nil || all.Get([]byte("a/3")) != nil {
+	if all := v.at(v.revision); all.Get([]byte("a/1")) == nil || all.Get([]byte("a/3")) != nil {
 		t.Error("get by key disagrees with the scan")
 	}
 }

@@ -63,7 +63,7 @@ type Lessor struct {
 	cfg     Config
 	granted chan struct{} // buffered by one: there are new leases
 
-	seen      atomic.Uint64 // the newest lease that has a deadline
+	seen      atomic.Uint64 // the newest grant that has a deadline
 	mu        sync.Mutex
 	deadlines *deadlines // guarded by mu; nil unless Run runs
 }
@@ -75,7 +75,7 @@ func New(cfg Config) *Lessor {
 
 // Notify notifies the Lessor of a changed state. It does not block.
 func (l *Lessor) Notify() {
-	if l.cfg.Machine.Stats().LastLease > l.seen.Load() {
+	if l.cfg.Machine.Stats().LastGrant > l.seen.Load() {
 		select {
 		case l.granted <- struct{}{}:
 		default:
@@ -130,8 +130,8 @@ func (l *Lessor) revokeExpired(ctx context.Context) (pause time.Duration) {
 		expired = d.expire(l.cfg.Now(), revokeAtOnce)
 	})
 	var revoking sync.WaitGroup
-	for _, id := range expired {
-		revoking.Go(func() { l.revoke(ctx, id) })
+	for _, grant := range expired {
+		revoking.Go(func() { l.revoke(ctx, grant) })
 	}
 	revoking.Wait()
 	l.withDeadlines(func(d *deadlines) { pause = d.untilNext(l.cfg.Now()) })
@@ -139,37 +139,47 @@ func (l *Lessor) revokeExpired(ctx context.Context) (pause time.Duration) {
 }
 
 // revoke ends an expired lease. If that fails, the next check tries again.
-func (l *Lessor) revoke(ctx context.Context, id uint64) {
-	revoke := &kvv1.Command_RevokeLease{RevokeLease: &kvv1.RevokeLeaseRequest{Lease: id}}
-	err := l.cfg.WriteOwn(ctx, &kvv1.Command{Op: revoke})
-	if err != nil && !errors.Is(err, kverr.ErrLeaseNotFound) {
-		l.cfg.Logger.Debug("cannot revoke an expired lease", "lease", id, "error", err)
-		return
+func (l *Lessor) revoke(ctx context.Context, grant uint64) {
+	if lease, ok := l.byGrant(grant); ok {
+		revoke := &kvv1.Command_RevokeLease{RevokeLease: &kvv1.RevokeLeaseRequest{Lease: lease.ID}}
+		err := l.cfg.WriteOwn(ctx, &kvv1.Command{Op: revoke, ExpiredGrant: grant})
+		if err != nil && !errors.Is(err, kverr.ErrLeaseNotFound) {
+			l.cfg.Logger.Debug("cannot revoke an expired lease", "lease", lease.ID, "error", err)
+			return
+		}
 	}
-	l.withDeadlines(func(d *deadlines) { d.remove(id) })
+	l.withDeadlines(func(d *deadlines) { d.remove(grant) })
 }
 
 // addNew gives the leases that were granted since the last call their deadlines.
 func (l *Lessor) addNew(d *deadlines) {
 	for more := true; more; {
-		leases := l.cfg.Machine.Leases(l.seen.Load(), readAtOnce)
+		leases := l.cfg.Machine.LeasesByGrant(l.seen.Load(), readAtOnce)
 		for _, lease := range leases {
 			d.add(lease, l.cfg.Now())
-			l.seen.Store(lease.ID)
+			l.seen.Store(lease.Grant)
 		}
 		more = len(leases) == readAtOnce
 	}
 	// Leases that were revoked, or ended with their key, are still here.
-	if len(d.byID) > 2*l.cfg.Machine.Stats().Leases+readAtOnce {
-		for id := range d.byID {
-			if !l.exists(id) {
-				d.remove(id)
+	if len(d.byGrant) > 2*l.cfg.Machine.Stats().Leases+readAtOnce {
+		for grant := range d.byGrant {
+			if !l.exists(grant) {
+				d.remove(grant)
 			}
 		}
 	}
 }
 
-func (l *Lessor) exists(id uint64) bool {
-	_, ok := l.cfg.Machine.Lease(id)
+func (l *Lessor) exists(grant uint64) bool {
+	_, ok := l.byGrant(grant)
 	return ok
+}
+
+// byGrant returns the lease of a grant, unless it has ended.
+func (l *Lessor) byGrant(grant uint64) (fsm.Lease, bool) {
+	if next := l.cfg.Machine.LeasesByGrant(grant-1, 1); len(next) == 1 && next[0].Grant == grant {
+		return next[0], true
+	}
+	return fsm.Lease{}, false
 }

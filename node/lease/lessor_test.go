@@ -20,7 +20,7 @@ import (
 func at(ms int) time.Time { return time.UnixMilli(int64(ms)) }
 
 func aLease(id uint64, ttl int) fsm.Lease {
-	return fsm.Lease{ID: id, TTL: time.Duration(ttl) * time.Millisecond}
+	return fsm.Lease{Grant: id, TTL: time.Duration(ttl) * time.Millisecond}
 }
 
 func expired(d *deadlines, ms int) []uint64 {
@@ -147,8 +147,8 @@ func TestLeasesThatEndedAreForgotten(t *testing.T) {
 		m.Revoke(id + 1)
 	}
 	l.addNew(d)
-	if len(d.byID) != 40 {
-		t.Errorf("%d leases have deadlines, want 40", len(d.byID))
+	if len(d.byGrant) != 40 {
+		t.Errorf("%d leases have deadlines, want 40", len(d.byGrant))
 	}
 }
 

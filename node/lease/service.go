@@ -24,13 +24,15 @@ var errNotOwner = kverr.ErrPermissionDenied.Withf("%v", fsm.ErrNotOwner)
 // order. Errors: ErrLeaseNotFound, ErrPermissionDenied, ErrNoLeader and those of Config.Confirm.
 func (l *Lessor) KeepAliveLease(ctx context.Context, req *kvv1.KeepAliveLeaseRequest) (*kvv1.KeepAliveLeaseResponse, error) {
 	id, received := req.GetLease(), l.cfg.Now()
+	var grant uint64
 	var ttl time.Duration
 	var alive, foreign bool
 	if err := l.withDeadlines(func(d *deadlines) {
 		lease, exists := l.cfg.Machine.Lease(id)
 		if foreign = exists && !auth.CallerOf(ctx).MayUse(lease); exists && !foreign {
-			l.add(d, id)
-			ttl, alive = d.renew(id, received)
+			grant = lease.Grant
+			l.add(d, grant)
+			ttl, alive = d.renew(grant, received)
 		}
 	}); err != nil {
 		return nil, err
@@ -44,13 +46,13 @@ func (l *Lessor) KeepAliveLease(ctx context.Context, req *kvv1.KeepAliveLeaseReq
 	// This member may have lost the leadership and won it again meanwhile. Then the
 	// deadlines are new, and the lease may have expired by them.
 	if err := l.withDeadlines(func(d *deadlines) {
-		l.add(d, id)
-		_, known := d.byID[id]
+		l.add(d, grant)
+		_, known := d.byGrant[grant]
 		alive = alive && known
 	}); err != nil {
 		return nil, err
 	}
-	if !alive || !l.exists(id) {
+	if !alive || !l.exists(grant) {
 		return nil, kverr.ErrLeaseNotFound
 	}
 	return &kvv1.KeepAliveLeaseResponse{Header: l.cfg.Header(l.cfg.Machine.Revision()), TtlMs: uint64(ttl.Milliseconds())}, nil
@@ -58,8 +60,8 @@ func (l *Lessor) KeepAliveLease(ctx context.Context, req *kvv1.KeepAliveLeaseReq
 
 // add gives a lease a deadline if Run has not seen it yet. It starts now, not when a request
 // arrived: another leader may have kept the lease alive since.
-func (l *Lessor) add(d *deadlines, id uint64) {
-	if lease, ok := l.cfg.Machine.Lease(id); ok {
+func (l *Lessor) add(d *deadlines, grant uint64) {
+	if lease, ok := l.byGrant(grant); ok {
 		d.add(lease, l.cfg.Now())
 	}
 }
@@ -90,13 +92,16 @@ func (l *Lessor) ListLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*
 			resp.Leases = append(resp.Leases, &kvv1.LeaseStatus{
 				Lease:       lease.ID,
 				TtlMs:       uint64(lease.TTL.Milliseconds()),
-				RemainingMs: uint64(d.remaining(lease.ID, now).Milliseconds()),
+				RemainingMs: uint64(d.remaining(lease.Grant, now).Milliseconds()),
 				KeyCount:    uint64(lease.Keys),
 			})
 		}
 	})
 	if err == nil && req.GetLease() != 0 {
-		resp.Leases[0].Keys = l.keys(req.GetLease())
+		resp.Leases[0].Keys, resp.More = l.keys(req.GetLease(), req.GetAfterKey())
+		if !l.exists(leases[0].Grant) { // the keys may be those of another user's lease with the same ID
+			return nil, kverr.ErrLeaseNotFound
+		}
 	}
 	return resp, err
 }
@@ -114,14 +119,14 @@ func (l *Lessor) usable(caller *auth.Caller, after uint64, n int) (leases []fsm.
 	return leases
 }
 
-// keys returns the keys of a lease, up to the limits of a response.
-func (l *Lessor) keys(id uint64) (keys [][]byte) {
+// keys returns the keys of a lease after a key, up to the limits of a response.
+func (l *Lessor) keys(id uint64, after []byte) (keys [][]byte, more bool) {
 	bytes := 0
-	for _, key := range l.cfg.Machine.LeaseKeys(id, maxListedKeys) {
-		if bytes += len(key); bytes > maxListedKeyBytes {
-			break
+	for _, key := range l.cfg.Machine.LeaseKeys(id, string(after)+"\x00", maxListedKeys+1) {
+		if len(keys) == maxListedKeys || bytes >= maxListedKeyBytes {
+			return keys, true
 		}
-		keys = append(keys, []byte(key))
+		keys, bytes = append(keys, []byte(key)), bytes+len(key)
 	}
-	return keys
+	return keys, false
 }

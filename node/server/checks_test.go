@@ -23,11 +23,15 @@ func between(from, to string) *kvv1.Range { return &kvv1.Range{From: []byte(from
 
 func txn(ops ...*kvv1.RequestOp) *kvv1.TxnRequest { return &kvv1.TxnRequest{Failure: ops} }
 
+func nested(ops ...*kvv1.RequestOp) *kvv1.RequestOp {
+	return &kvv1.RequestOp{Request: &kvv1.RequestOp_Txn{Txn: &kvv1.TxnRequest{Success: ops, Failure: ops}}}
+}
+
 func compare(field kvv1.Compare_Field, relation kvv1.Compare_Relation) *kvv1.TxnRequest {
 	return &kvv1.TxnRequest{Compare: []*kvv1.Compare{{Key: []byte("k"), Field: field, Relation: relation}}}
 }
 
-const tenYearsMs = 10 * 365 * 24 * 3600 * 1000
+const maxTTLMs = 9e12
 
 // Invalid requests are refused before they reach the service. A nil want means a valid request.
 func TestChecks(t *testing.T) {
@@ -45,8 +49,8 @@ func TestChecks(t *testing.T) {
 	}{
 		"put with lease and ttl":              {"KV/Put", &kvv1.PutRequest{Key: key, Lease: 1, TtlMs: 1000}, invalid},
 		"put with a short ttl":                {"KV/Put", &kvv1.PutRequest{Key: key, TtlMs: 99}, invalid},
-		"put with a long ttl":                 {"KV/Put", &kvv1.PutRequest{Key: key, TtlMs: tenYearsMs + 1}, invalid},
-		"put for ten years":                   {"KV/Put", &kvv1.PutRequest{Key: key, TtlMs: tenYearsMs}, nil},
+		"put with a long ttl":                 {"KV/Put", &kvv1.PutRequest{Key: key, TtlMs: maxTTLMs + 1}, invalid},
+		"put with the longest ttl":            {"KV/Put", &kvv1.PutRequest{Key: key, TtlMs: maxTTLMs}, nil},
 		"request ID without session":          {"KV/Put", &kvv1.PutRequest{Key: key, RequestId: requestID(0, 1, 0)}, invalid},
 		"request ID without sequence":         {"KV/Put", &kvv1.PutRequest{Key: key, RequestId: requestID(1, 0, 0)}, invalid},
 		"request ID below those acknowledged": {"KV/Put", &kvv1.PutRequest{Key: key, RequestId: requestID(1, 2, 3)}, invalid},
@@ -58,9 +62,9 @@ func TestChecks(t *testing.T) {
 		"delete of nothing":            {"KV/Delete", &kvv1.DeleteRequest{}, kverr.ErrEmptyKey},
 		"delete of key and range":      {"KV/Delete", &kvv1.DeleteRequest{Key: key, Range: between("", "")}, invalid},
 		"delete of a range if":         {"KV/Delete", &kvv1.DeleteRequest{Range: between("", ""), IfModRevision: proto.Uint64(0)}, invalid},
-		"delete of a range with prev":  {"KV/Delete", &kvv1.DeleteRequest{Range: between("", ""), Prev: true}, invalid},
+		"delete of a range with prev":  {"KV/Delete", &kvv1.DeleteRequest{Range: between("", ""), Prev: true}, nil},
 		"delete of everything":         {"KV/Delete", &kvv1.DeleteRequest{Range: between("", "")}, nil},
-		"delete of an empty range":     {"KV/Delete", &kvv1.DeleteRequest{Range: between("b", "b")}, invalid},
+		"delete of an empty range":     {"KV/Delete", &kvv1.DeleteRequest{Range: between("b", "b")}, nil},
 		"delete of a reversed range":   {"KV/Delete", &kvv1.DeleteRequest{Range: between("b", "a")}, invalid},
 		"delete with a bad request ID": {"KV/Delete", &kvv1.DeleteRequest{Key: key, RequestId: requestID(1, 0, 0)}, invalid},
 		"delete behind the longest":    {"KV/Delete", &kvv1.DeleteRequest{Range: between(long, "")}, nil},
@@ -72,8 +76,8 @@ func TestChecks(t *testing.T) {
 		"list of all by version": {"KV/List", &kvv1.ListRequest{SortBy: kvv1.SortBy_SORT_BY_VERSION}, nil},
 
 		"txn of nothing":            {"KV/Txn", txn(), nil},
-		"txn of too many":           {"KV/Txn", txn(putOp("a", 0), putOp("b", 0), putOp("c", 0), putOp("d", 0)), invalid},
-		"txn of too many bytes":     {"KV/Txn", txn(putOp("a", 16), putOp("b", 16), putOp("c", 16)), invalid},
+		"txn of too many":           {"KV/Txn", txn(putOp("a", 0), putOp("b", 0), putOp("c", 0), putOp("d", 0)), kverr.ErrTooManyOps},
+		"txn of too many bytes":     {"KV/Txn", txn(putOp("a", 16), putOp("b", 16), putOp("c", 16)), kverr.ErrTxnTooLarge},
 		"txn with a long value":     {"KV/Txn", txn(putOp("a", 17)), valueSize},
 		"txn with a long key":       {"KV/Txn", txn(putOp(long, 0)), keySize},
 		"txn with no key":           {"KV/Txn", txn(putOp("", 0)), kverr.ErrEmptyKey},
@@ -89,6 +93,14 @@ func TestChecks(t *testing.T) {
 		"txn getting nothing":       {"KV/Txn", txn(&kvv1.RequestOp{Request: &kvv1.RequestOp_Get{Get: &kvv1.GetRequest{}}}), kverr.ErrEmptyKey},
 		"txn with a bad request ID": {"KV/Txn", &kvv1.TxnRequest{RequestId: requestID(0, 1, 0)}, invalid},
 
+		"txn of two full lists":  {"KV/Txn", nested(putOp("a", 0), putOp("b", 0), putOp("c", 0)).GetTxn(), nil},
+		"nested txn of the rest": {"KV/Txn", txn(nested(putOp("a", 0), putOp("b", 0))), nil},
+		"nested txn of too many": {"KV/Txn", txn(putOp("c", 0), nested(putOp("a", 0), putOp("b", 0))), kverr.ErrTooManyOps},
+		"nested txn with no key": {"KV/Txn", txn(nested(putOp("", 0))), kverr.ErrEmptyKey},
+		"nested duplicate":       {"KV/Txn", txn(nested(putOp("a", 0)), putOp("a", 0)), kverr.ErrDuplicateKey},
+		"keep and set the value": {"KV/Put", &kvv1.PutRequest{Key: key, Value: key, KeepValue: true}, invalid},
+		"keep and set the lease": {"KV/Put", &kvv1.PutRequest{Key: key, TtlMs: 100, KeepLease: true}, invalid},
+
 		"history of nothing":            {"KV/History", &kvv1.HistoryRequest{}, kverr.ErrEmptyKey},
 		"history at an odd level":       {"KV/History", &kvv1.HistoryRequest{Key: key, Consistency: 9}, invalid},
 		"revert to no revision":         {"KV/Revert", &kvv1.RevertRequest{Key: key}, invalid},
@@ -97,7 +109,7 @@ func TestChecks(t *testing.T) {
 		"compact with a bad request ID": {"KV/Compact", &kvv1.CompactRequest{Revision: 1, RequestId: requestID(1, 0, 0)}, invalid},
 
 		"watch of key and range":  {"KV/Watch", &kvv1.WatchRequest{Key: key, Range: between("", "")}, invalid},
-		"watch of an empty range": {"KV/Watch", &kvv1.WatchRequest{Range: between("a", "a")}, invalid},
+		"watch of an empty range": {"KV/Watch", &kvv1.WatchRequest{Range: between("a", "a")}, nil},
 		"watch of a long key":     {"KV/Watch", &kvv1.WatchRequest{Key: []byte(long)}, keySize},
 		"watch with haste":        {"KV/Watch", &kvv1.WatchRequest{ProgressMs: 99}, invalid},
 		"watch at an odd level":   {"KV/Watch", &kvv1.WatchRequest{Consistency: 9}, invalid},
@@ -119,5 +131,17 @@ func TestChecks(t *testing.T) {
 		case tt.want != nil && (reached || !errors.Is(e, tt.want) || e.Outcome != kverr.NotDone):
 			t.Errorf("%s: %v, %s; want %s", name, e, e.Reason, tt.want.Reason)
 		}
+	}
+}
+
+func TestNestedOperationsAreBounded(t *testing.T) {
+	t.Parallel()
+	_, cc := newServer(t, config{Backend: echo{}})
+	op := putOp("a", 0)
+	for range 13 {
+		op = nested(op)
+	}
+	if err := send(newContext(t), cc, kvv1.KV_Txn_FullMethodName, txn(op)); !errors.Is(err, kverr.ErrTooManyOps) {
+		t.Error(err)
 	}
 }

@@ -18,6 +18,8 @@ var stateErrors = map[error]*kverr.Error{
 	fsm.ErrResultTooLarge: kverr.ErrResultTooLarge,
 	fsm.ErrLeaseNotFound:  kverr.ErrLeaseNotFound,
 	fsm.ErrTooManyLeases:  kverr.ErrTooManyLeases,
+	fsm.ErrLeaseExists:    kverr.ErrLeaseExists,
+	fsm.ErrKeyNotFound:    kverr.ErrKeyNotFound,
 	fsm.ErrSequence:       kverr.ErrSequence,
 	fsm.ErrNotOwner:       kverr.ErrPermissionDenied.Withf("%v", fsm.ErrNotOwner),
 	fsm.ErrUserExists:     kverr.ErrUserExists,

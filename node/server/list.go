@@ -3,8 +3,6 @@ package server
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 
 	"google.golang.org/grpc"
 
@@ -25,7 +23,7 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 	if err != nil {
 		return err
 	}
-	items, page, err := s.list(to.Context(), req)
+	items, more, page, err := s.list(to.Context(), req)
 	if err != nil {
 		return err
 	}
@@ -33,10 +31,6 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 	header, size := page.Header, 0
 	for i, item := range items {
 		items[i] = nil // a sent item need not stay in memory
-		if uint64(i) == req.GetLimit() && req.GetLimit() > 0 {
-			page.More = true
-			break
-		}
 		if len(page.Kvs) == pageKeys || size >= pageBytes {
 			if err := to.Send(page); err != nil {
 				return err
@@ -47,54 +41,32 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 		page.Kvs = append(page.Kvs, kv)
 		size += len(kv.Key) + len(kv.Value)
 	}
+	page.More = more
 	return to.Send(page)
 }
 
-// list returns the items to send in their order, and one more if there are more than the limit. page is
-// for the first of them, and has their number if only that was asked for.
-func (s *KV) list(ctx context.Context, req *kvv1.ListRequest) (items []*fsm.Item, page *kvv1.ListResponse, err error) {
+// list returns the items to send, whether the limit left some out, and the first page without its items.
+func (s *KV) list(ctx context.Context, req *kvv1.ListRequest) (items []*fsm.Item, more bool, page *kvv1.ListResponse, err error) {
 	view := s.Machine.View()
 	defer view.Release()
 	keys, err := view.Keys(req.GetRevision())
 	if err != nil {
-		return nil, nil, StateError(s.Machine, err)
+		return nil, false, nil, StateError(s.Machine, err)
 	}
 	page = &kvv1.ListResponse{Header: s.viewHeader(view, req.GetRevision())}
-	byKey := req.GetSortBy() <= kvv1.SortBy_SORT_BY_KEY
-	within := fsm.Range{From: string(req.GetRange().GetFrom()), To: string(req.GetRange().GetTo())}
-	read := 0
-	keys.Scan(within, byKey && req.GetReverse(), func(item *fsm.Item) bool {
-		if read++; read%1024 == 0 {
-			err = ctx.Err()
-		}
-		if req.GetCountOnly() {
-			page.Count++
-			return err == nil
-		}
-		items = append(items, item)
-		enough := byKey && req.GetLimit() > 0 && uint64(len(items)) > req.GetLimit()
-		return !enough && err == nil
-	})
-	if !byKey {
-		slices.SortFunc(items, func(a, b *fsm.Item) int {
-			return cmp.Or(cmp.Compare(sortKey(a, req.GetSortBy()), sortKey(b, req.GetSortBy())), strings.Compare(a.Key, b.Key))
-		})
-		if req.GetReverse() {
-			slices.Reverse(items)
-		}
-	}
-	return items, page, err
+	items, more, page.Count = fsm.List(cancelableKeys{keys, ctx}, req)
+	return items, more, page, ctx.Err()
 }
 
-func sortKey(it *fsm.Item, by kvv1.SortBy) uint64 {
-	switch by {
-	case kvv1.SortBy_SORT_BY_CREATE_REVISION:
-		return it.CreateRevision
-	case kvv1.SortBy_SORT_BY_MOD_REVISION:
-		return it.ModRevision
-	default:
-		return it.Version
-	}
+// cancelableKeys ends a scan when a context ends.
+type cancelableKeys struct {
+	fsm.Keys
+	ctx context.Context
+}
+
+// Scan implements fsm.Keys.
+func (k cancelableKeys) Scan(r fsm.Range, reverse bool, fn func(*fsm.Item) bool) {
+	k.Keys.Scan(r, reverse, func(it *fsm.Item) bool { return k.ctx.Err() == nil && fn(it) })
 }
 
 // History implements kvv1.KVServer, in the way of List.

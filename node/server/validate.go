@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"math"
 	"time"
 
@@ -17,10 +18,10 @@ import (
 type Limits struct {
 	// MaxKeyBytes is the longest key in bytes. Default: 32 KiB.
 	MaxKeyBytes int
-	// MaxValueBytes is the longest value in bytes. Default: 1 MiB.
+	// MaxValueBytes is the longest value in bytes. Default: 1.5 MiB.
 	MaxValueBytes int
-	// MaxTxnOps is how many comparisons and operations a transaction may have, with both lists of
-	// operations. Default: 128.
+	// MaxTxnOps bounds the conditions of a transaction, and each of its lists of operations. A nested
+	// transaction gets what the longest of the three leaves. Default: 128.
 	MaxTxnOps int
 	// MaxTxnBytes is the largest transaction, in bytes as encoded. Default: 4 MiB. One put with one
 	// condition may be as large as a PutRequest.
@@ -28,7 +29,7 @@ type Limits struct {
 }
 
 // DefaultLimits are the limits of a node whose configuration has none.
-var DefaultLimits = Limits{MaxKeyBytes: 32 << 10, MaxValueBytes: 1 << 20, MaxTxnOps: 128, MaxTxnBytes: 4 << 20}
+var DefaultLimits = Limits{MaxKeyBytes: 32 << 10, MaxValueBytes: 1536 << 10, MaxTxnOps: 128, MaxTxnBytes: 4 << 20}
 
 // WithDefaults returns l with its zero fields filled in.
 func (l Limits) WithDefaults() Limits {
@@ -66,10 +67,10 @@ func (l Limits) MessageBytes() int {
 }
 
 func (l Limits) checkPut(r *kvv1.PutRequest) error {
+	if err := fsm.CheckPut(r); err != nil {
+		return kverr.ErrInvalid.Withf("%v", err)
+	}
 	if r.GetTtlMs() != 0 {
-		if r.GetLease() != 0 {
-			return kverr.ErrInvalid.Withf("a lease and a time to live exclude each other")
-		}
 		if err := checkTTL(r.GetTtlMs()); err != nil {
 			return err
 		}
@@ -85,8 +86,6 @@ func (l Limits) checkDelete(r *kvv1.DeleteRequest) error {
 		return errKeyAndRange
 	case r.IfModRevision != nil:
 		return kverr.ErrInvalid.Withf("an expected revision applies to a single key, not to a range")
-	case r.GetPrev():
-		return kverr.ErrInvalid.Withf("the previous value is returned for a single key, not for a range")
 	default:
 		return l.checkRange(r.GetRange())
 	}
@@ -99,35 +98,69 @@ func (l Limits) checkList(r *kvv1.ListRequest) error {
 	return l.checkRange(r.GetRange())
 }
 
-// checkTxn checks the size of a transaction, what the state machine would refuse, and each of the parts.
+// nestedFactor times MaxTxnOps bounds all parts of a transaction together. Nesting would otherwise allow
+// hundreds of thousands, and the time to check and apply them grows with the square of their number.
+const nestedFactor = 64
+
+// checkTxn checks each part of a transaction, its size, and what the state machine would refuse.
 func (l Limits) checkTxn(r *kvv1.TxnRequest) error {
-	parts := len(r.GetCompare()) + len(r.GetSuccess()) + len(r.GetFailure())
-	if parts > l.MaxTxnOps {
-		return kverr.ErrInvalid.Withf("the transaction has %d comparisons and operations, but the maximum is %d", parts, l.MaxTxnOps)
+	parts, err := l.checkParts(r, l.MaxTxnOps)
+	if err != nil {
+		return err
+	}
+	if (parts-1)/nestedFactor >= l.MaxTxnOps {
+		return kverr.ErrTooManyOps.Withf("the nested transactions have %d conditions and operations, but the maximum is %d", parts, nestedFactor*l.MaxTxnOps)
 	}
 	maxBytes := l.MaxTxnBytes
 	if len(r.GetCompare()) <= 1 && len(r.GetSuccess()) <= 1 && len(r.GetFailure()) <= 1 {
 		maxBytes = max(maxBytes, l.pairBytes()) // it may be a put with a condition
 	}
 	if size := proto.Size(r); size > maxBytes {
-		return kverr.ErrInvalid.Withf("the transaction has %d bytes, but the maximum is %d", size, maxBytes)
+		return kverr.ErrTxnTooLarge.Withf("the transaction has %d bytes, but the maximum is %d", size, maxBytes)
 	}
-	if err := fsm.CheckTxn(r); err != nil {
+	switch err := fsm.CheckTxn(r); {
+	case err == nil:
+		return nil
+	case errors.Is(err, fsm.ErrDuplicateKey):
+		return kverr.ErrDuplicateKey.Withf("%v", err)
+	default:
 		return kverr.ErrInvalid.Withf("%v", err)
 	}
+}
+
+// checkParts checks the conditions and operations of a transaction, also the nested ones, and counts them.
+func (l Limits) checkParts(r *kvv1.TxnRequest, maxOps int) (parts int, err error) {
+	longest := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
+	if longest > maxOps {
+		return 0, kverr.ErrTooManyOps.Withf("the transaction has a list of %d conditions or operations, but the maximum is %d", longest, maxOps)
+	}
 	for _, c := range r.GetCompare() {
-		if err := l.checkPair(c.GetKey(), c.GetValue()); err != nil {
-			return err
+		if err := l.checkCompare(c); err != nil {
+			return 0, err
 		}
 	}
 	for _, ops := range [][]*kvv1.RequestOp{r.GetSuccess(), r.GetFailure()} {
 		for _, op := range ops {
-			if err := l.checkOp(op); err != nil {
-				return err
+			nested := 0
+			if op.GetTxn() != nil {
+				nested, err = l.checkParts(op.GetTxn(), maxOps-longest)
+			} else {
+				err = l.checkOp(op)
 			}
+			if err != nil {
+				return 0, err
+			}
+			parts += 1 + nested
 		}
 	}
-	return nil
+	return parts + len(r.GetCompare()), nil
+}
+
+func (l Limits) checkCompare(c *kvv1.Compare) error {
+	if c.GetRange() == nil {
+		return l.checkPair(c.GetKey(), c.GetValue())
+	}
+	return cmp.Or(l.checkRange(c.GetRange()), l.checkValue(c.GetValue()))
 }
 
 func (l Limits) checkOp(op *kvv1.RequestOp) error {
@@ -161,9 +194,10 @@ func (l Limits) checkWatch(r *kvv1.WatchRequest) error {
 var errKeyAndRange = kverr.ErrInvalid.Withf("a key and a range exclude each other")
 
 func (l Limits) checkPair(key, value []byte) error {
-	if err := l.checkKey(key); err != nil {
-		return err
-	}
+	return cmp.Or(l.checkKey(key), l.checkValue(value))
+}
+
+func (l Limits) checkValue(value []byte) error {
 	if len(value) > l.MaxValueBytes {
 		return kverr.ErrValueTooLarge.Withf("the value has %d bytes, but the maximum is %d", len(value), l.MaxValueBytes)
 	}
@@ -192,8 +226,8 @@ func (l Limits) checkRange(r *kvv1.Range) error {
 			return l.checkKeySize(bound)
 		}
 	}
-	if to := r.GetTo(); len(to) > 0 && bytes.Compare(r.GetFrom(), to) >= 0 {
-		return kverr.ErrInvalid.Withf("the range is empty: its end is not after its start")
+	if to := r.GetTo(); len(to) > 0 && bytes.Compare(r.GetFrom(), to) > 0 {
+		return kverr.ErrInvalid.Withf("the range ends before its start")
 	}
 	return nil
 }
@@ -213,9 +247,9 @@ func checkLease(id uint64) error {
 }
 
 func checkTTL(ms uint64) error {
-	const tenYears = 10 * 365 * 24 * time.Hour
-	if ms < 100 || ms > uint64(tenYears.Milliseconds()) {
-		return kverr.ErrInvalid.Withf("the time to live is %dms, but must be between 100ms and 10 years", ms)
+	const maxMs = 9e12 // as in etcd; it fits into a time.Duration
+	if ms < 100 || ms > maxMs {
+		return kverr.ErrInvalid.Withf("the time to live is %dms, but must be between 100ms and 285 years", ms)
 	}
 	return nil
 }

@@ -59,7 +59,7 @@ type ServerCodec struct{ Codec }
 func (c ServerCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	if m, ok := v.(Message); ok {
 		proto.Reset(m)
-		return m.UnmarshalVTUnsafe(data.Materialize())
+		return Unmarshal(data.Materialize(), m)
 	}
 	return c.Codec.Unmarshal(data, v)
 }

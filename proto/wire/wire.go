@@ -3,10 +3,12 @@
 package wire
 
 import (
+	"errors"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // Message is a message with generated code of its own for encoding and decoding, which takes
@@ -27,4 +29,47 @@ func AppendField(b []byte, num protowire.Number, m Message) []byte {
 	b = slices.Grow(b, size)[:len(b)+size]
 	_, _ = m.MarshalToSizedBufferVT(b[len(b)-size:]) // no generated code returns an error of its own
 	return b
+}
+
+// maxDepth is how deep messages may be nested. The generated code has no limit: a few megabytes of nested
+// transactions would overflow its stack, which ends the process.
+const maxDepth = 1000
+
+// ErrTooDeep is the error for messages that are nested too deeply.
+var ErrTooDeep = errors.New("the message is nested too deeply")
+
+// Unmarshal decodes untrusted data into m, which then shares its memory.
+func Unmarshal(data []byte, m Message) error {
+	if err := CheckDepth(data, m); err != nil {
+		return err
+	}
+	return m.UnmarshalVTUnsafe(data)
+}
+
+// CheckDepth returns an error unless data can safely be decoded into a message of m's type.
+func CheckDepth(data []byte, m Message) error {
+	return checkDepth(data, m.ProtoReflect().Descriptor(), maxDepth)
+}
+
+func checkDepth(data []byte, message protoreflect.MessageDescriptor, left int) error {
+	if left < 0 {
+		return ErrTooDeep
+	}
+	for len(data) > 2*left { // a level takes at least two bytes
+		num, typ, n := protowire.ConsumeField(data)
+		if n < 0 {
+			return protowire.ParseError(n)
+		}
+		if typ == protowire.BytesType && n > 2*left {
+			if field := message.Fields().ByNumber(num); field != nil && field.Message() != nil {
+				_, _, tag := protowire.ConsumeTag(data)
+				body, _ := protowire.ConsumeBytes(data[tag:])
+				if err := checkDepth(body, field.Message(), left-1); err != nil {
+					return err
+				}
+			}
+		}
+		data = data[n:]
+	}
+	return nil
 }

@@ -100,6 +100,9 @@ type Command struct {
 	User uint64 `protobuf:"fixed64,13,opt,name=user,proto3" json:"user,omitempty"`
 	// The request may use only leases that the user owns.
 	OwnLeasesOnly bool `protobuf:"varint,14,opt,name=own_leases_only,json=ownLeasesOnly,proto3" json:"own_leases_only,omitempty"`
+	// With revoke_lease, if not 0: the number of the grant that has expired. A later lease with the
+	// same ID is not revoked.
+	ExpiredGrant  uint64 `protobuf:"varint,15,opt,name=expired_grant,json=expiredGrant,proto3" json:"expired_grant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -306,6 +309,13 @@ func (x *Command) GetOwnLeasesOnly() bool {
 		return x.OwnLeasesOnly
 	}
 	return false
+}
+
+func (x *Command) GetExpiredGrant() uint64 {
+	if x != nil {
+		return x.ExpiredGrant
+	}
+	return 0
 }
 
 type isCommand_Op interface {
@@ -1175,7 +1185,7 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"\x0fkv/v1/log.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"3\n" +
 	"\x05Batch\x12*\n" +
-	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\xef\a\n" +
+	"\bcommands\x18\x01 \x03(\v2\x0e.kv.v1.CommandR\bcommands\"\x94\b\n" +
 	"\aCommand\x12%\n" +
 	"\x03put\x18\x01 \x01(\v2\x11.kv.v1.PutRequestH\x00R\x03put\x12.\n" +
 	"\x06delete\x18\x02 \x01(\v2\x14.kv.v1.DeleteRequestH\x00R\x06delete\x12%\n" +
@@ -1202,7 +1212,8 @@ const file_kv_v1_log_proto_rawDesc = "" +
 	"\tadd_token\x18\x13 \x01(\v2\x16.kv.v1.AddTokenCommandH\x00R\baddToken\x12>\n" +
 	"\fredeem_token\x18\x14 \x01(\v2\x19.kv.v1.RedeemTokenCommandH\x00R\vredeemToken\x12\x12\n" +
 	"\x04user\x18\r \x01(\x06R\x04user\x12&\n" +
-	"\x0fown_leases_only\x18\x0e \x01(\bR\rownLeasesOnlyB\x04\n" +
+	"\x0fown_leases_only\x18\x0e \x01(\bR\rownLeasesOnly\x12#\n" +
+	"\rexpired_grant\x18\x0f \x01(\x04R\fexpiredGrantB\x04\n" +
 	"\x02op\"'\n" +
 	"\x0fSetQuotaCommand\x12\x14\n" +
 	"\x05bytes\x18\x01 \x01(\x04R\x05bytes\"9\n" +

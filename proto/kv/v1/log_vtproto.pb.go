@@ -104,6 +104,11 @@ func (m *Command) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		}
 		i -= size
 	}
+	if m.ExpiredGrant != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ExpiredGrant))
+		i--
+		dAtA[i] = 0x78
+	}
 	if m.OwnLeasesOnly {
 		i--
 		if m.OwnLeasesOnly {
@@ -1225,6 +1230,9 @@ func (m *Command) SizeVT() (n int) {
 	}
 	if m.OwnLeasesOnly {
 		n += 2
+	}
+	if m.ExpiredGrant != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ExpiredGrant))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2360,6 +2368,25 @@ func (m *Command) UnmarshalVTUnsafe(dAtA []byte) error {
 				}
 			}
 			m.OwnLeasesOnly = bool(v != 0)
+		case 15:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field ExpiredGrant", wireType)
+			}
+			m.ExpiredGrant = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.ExpiredGrant |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		case 16:
 			if wireType != 2 {
 				return fmt.Errorf("proto: wrong wireType = %d for field AddUser", wireType)

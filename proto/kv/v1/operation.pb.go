@@ -1525,8 +1525,8 @@ func (x *Compare) GetRange() *Range {
 type TxnRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// If all of them are true, the operations in success are executed, otherwise those in
-	// failure. An operation sees the writes of those before it. Each list may write a key only
-	// once. All writes have the same revision.
+	// failure. An operation sees the writes of those before it. A key that is put must not be put or
+	// deleted by another operation of the list, or of a nested transaction. All writes have the same revision.
 	Compare       []*Compare   `protobuf:"bytes,1,rep,name=compare,proto3" json:"compare,omitempty"`
 	Success       []*RequestOp `protobuf:"bytes,2,rep,name=success,proto3" json:"success,omitempty"`
 	Failure       []*RequestOp `protobuf:"bytes,3,rep,name=failure,proto3" json:"failure,omitempty"`
@@ -2131,7 +2131,7 @@ func (x *CompactResponse) GetHeader() *Header {
 
 type GrantLeaseRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long the lease lasts without being kept alive: 100 ms to 10 years.
+	// How long the lease lasts without being kept alive: 100 ms to 9e9 s (285 years).
 	TtlMs     uint64     `protobuf:"varint,1,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	RequestId *RequestID `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The ID of the lease; 0 lets the store choose. Fails with LEASE_EXISTS if it is in use.
@@ -2194,7 +2194,7 @@ func (x *GrantLeaseRequest) GetLease() uint64 {
 type GrantLeaseResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Header *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
-	// Counts up from 1; never used again.
+	// IDs that the store chooses count up from 1, and skip those in use.
 	Lease         uint64 `protobuf:"varint,2,opt,name=lease,proto3" json:"lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

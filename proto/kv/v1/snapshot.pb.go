@@ -218,12 +218,15 @@ type SnapshotState struct {
 	Revision     uint64                 `protobuf:"varint,6,opt,name=revision,proto3" json:"revision,omitempty"`
 	// The oldest revision whose changes are kept.
 	OldestRevision uint64 `protobuf:"varint,7,opt,name=oldest_revision,json=oldestRevision,proto3" json:"oldest_revision,omitempty"`
-	LastLease      uint64 `protobuf:"varint,8,opt,name=last_lease,json=lastLease,proto3" json:"last_lease,omitempty"`
-	QuotaBytes     uint64 `protobuf:"varint,9,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
+	// The last lease ID that the store chose.
+	LastLease  uint64 `protobuf:"varint,8,opt,name=last_lease,json=lastLease,proto3" json:"last_lease,omitempty"`
+	QuotaBytes uint64 `protobuf:"varint,9,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
 	// Highest index of an entry that used a session which is forgotten now.
 	ForgottenIndex uint64 `protobuf:"varint,10,opt,name=forgotten_index,json=forgottenIndex,proto3" json:"forgotten_index,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Number of leases that were ever granted.
+	LastGrant     uint64 `protobuf:"varint,11,opt,name=last_grant,json=lastGrant,proto3" json:"last_grant,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotState) Reset() {
@@ -326,6 +329,13 @@ func (x *SnapshotState) GetForgottenIndex() uint64 {
 	return 0
 }
 
+func (x *SnapshotState) GetLastGrant() uint64 {
+	if x != nil {
+		return x.LastGrant
+	}
+	return 0
+}
+
 type SnapshotLease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lease uint64                 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -333,7 +343,9 @@ type SnapshotLease struct {
 	// The lease was granted by a put, and ends with its key.
 	Ephemeral bool `protobuf:"varint,3,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`
 	// As Command.user.
-	Owner         uint64 `protobuf:"fixed64,4,opt,name=owner,proto3" json:"owner,omitempty"`
+	Owner uint64 `protobuf:"fixed64,4,opt,name=owner,proto3" json:"owner,omitempty"`
+	// Number of its grant, from 1.
+	Grant         uint64 `protobuf:"varint,5,opt,name=grant,proto3" json:"grant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -392,6 +404,13 @@ func (x *SnapshotLease) GetEphemeral() bool {
 func (x *SnapshotLease) GetOwner() uint64 {
 	if x != nil {
 		return x.Owner
+	}
+	return 0
+}
+
+func (x *SnapshotLease) GetGrant() uint64 {
+	if x != nil {
+		return x.Grant
 	}
 	return 0
 }
@@ -734,7 +753,7 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\atrailer\x18\x06 \x01(\v2\x16.kv.v1.SnapshotTrailerH\x00R\atrailer\x12!\n" +
 	"\x04user\x18\a \x01(\v2\v.kv.v1.UserH\x00R\x04user\x12$\n" +
 	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05tokenB\b\n" +
-	"\x06record\"\xdf\x02\n" +
+	"\x06record\"\xfe\x02\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -749,12 +768,15 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\vquota_bytes\x18\t \x01(\x04R\n" +
 	"quotaBytes\x12'\n" +
 	"\x0fforgotten_index\x18\n" +
-	" \x01(\x04R\x0eforgottenIndex\"p\n" +
+	" \x01(\x04R\x0eforgottenIndex\x12\x1d\n" +
+	"\n" +
+	"last_grant\x18\v \x01(\x04R\tlastGrant\"\x86\x01\n" +
 	"\rSnapshotLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +
 	"\tephemeral\x18\x03 \x01(\bR\tephemeral\x12\x14\n" +
-	"\x05owner\x18\x04 \x01(\x06R\x05owner\"\xb2\x01\n" +
+	"\x05owner\x18\x04 \x01(\x06R\x05owner\x12\x14\n" +
+	"\x05grant\x18\x05 \x01(\x04R\x05grant\"\xb2\x01\n" +
 	"\x0fSnapshotSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\"\n" +
 	"\facknowledged\x18\x02 \x01(\x04R\facknowledged\x12\x1d\n" +

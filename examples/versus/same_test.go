@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"testing"
 	"time"
 
@@ -20,6 +22,9 @@ var (
 	seed     = flag.Uint64("seed", 1, "seed of the requests of TestSameAnswers")
 	requests = flag.Int("requests", 3000, "number of requests of TestSameAnswers")
 )
+
+// leaseWithoutValue finds the leases in a response to keys_only. kv and etcd 3.6 have them, etcd 3.7 mostly not.
+var leaseWithoutValue = regexp.MustCompile(`(version:\d+) +lease:-?\d+`)
 
 // TestSameAnswers sends the same random requests to etcd and to kv. Responses, errors and events must be equal.
 func TestSameAnswers(t *testing.T) {
@@ -50,7 +55,7 @@ func TestSameAnswers(t *testing.T) {
 			if h.GetRevision() > before {
 				events = must(watches[i].Recv()).GetEvents()
 			}
-			answers[i] = fmt.Sprint(resp, events)
+			answers[i] = leaseWithoutValue.ReplaceAllString(fmt.Sprint(resp, events), "$1")
 		}
 		if answers[0] != answers[1] {
 			t.Fatalf("%s %v\netcd: %s\nkv:   %s", method, req, answers[0], answers[1])
@@ -88,7 +93,7 @@ func startBoth(ctx context.Context, t *testing.T) (conns []*grpc.ClientConn) {
 // generator makes requests about few keys and leases, so that they meet often.
 type generator struct {
 	*rand.Rand
-	revision int64 // of the store
+	revision, compacted int64 // of the store
 }
 
 type response interface {
@@ -107,7 +112,11 @@ func (g *generator) request() (string, proto.Message, response) {
 	case n < 36:
 		return pb.KV_Txn_FullMethodName, g.txn(2), new(pb.TxnResponse)
 	case n < 37:
-		return pb.KV_Compact_FullMethodName, &pb.CompactionRequest{Revision: max(g.recent(), 2)}, new(pb.CompactionResponse)
+		revision := max(g.recent(), 2)
+		if revision <= g.revision {
+			g.compacted = max(g.compacted, revision)
+		}
+		return pb.KV_Compact_FullMethodName, &pb.CompactionRequest{Revision: revision}, new(pb.CompactionResponse)
 	case n < 39:
 		return pb.Lease_LeaseGrant_FullMethodName, &pb.LeaseGrantRequest{ID: g.lease(), TTL: 3600}, new(pb.LeaseGrantResponse)
 	default:
@@ -177,18 +186,26 @@ func (g *generator) txn(depth int) *pb.TxnRequest {
 	return r
 }
 
+// operations avoids what kv answers differently on purpose; see examples/etcd/README.md.
 func (g *generator) operations(depth int) (ops []*pb.RequestOp) {
 	for range g.IntN(4) {
 		op := new(pb.RequestOp)
 		switch n := g.IntN(8); {
 		case n == 0 && depth > 0:
 			op.Request = &pb.RequestOp_RequestTxn{RequestTxn: g.txn(depth - 1)}
+			depth = 0 // etcd misses some duplicate keys between two nested transactions
 		case n == 1:
-			op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: g.delete()}
+			r := g.delete()
+			r.RangeEnd = bytes.ReplaceAll(r.RangeEnd, []byte{0}, []byte("z")) // and those in a range without an end
+			op.Request = &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r}
 		case n < 5:
 			op.Request = &pb.RequestOp_RequestPut{RequestPut: g.put()}
 		default:
-			op.Request = &pb.RequestOp_RequestRange{RequestRange: g.get()}
+			r := g.get()
+			if r.Revision == g.compacted-1 {
+				r.Revision = 0
+			}
+			op.Request = &pb.RequestOp_RequestRange{RequestRange: r}
 		}
 		ops = append(ops, op)
 	}

@@ -48,6 +48,9 @@ func newGateway(a *api) *gateway {
 	g.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, apiVersion)
 	})
+	g.mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "kv serves its metrics at the address of `kv node -metrics-addr`", http.StatusNotFound)
+	})
 	return g
 }
 

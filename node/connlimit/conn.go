@@ -105,6 +105,7 @@ type conn struct {
 	receiving int   // calls of which a part of a request may be here
 	arrived   int64 // bytes of requests that are not complete
 	unsent    int64 // bytes of answers
+	extra     int64 // bytes of Hold
 	held      int64 // what Server.held counts of the connection
 	closed    bool
 }
@@ -165,7 +166,7 @@ func (c *conn) forget() { c.hold(func() { c.closed = true }) }
 func (c *conn) hold(change func()) {
 	c.mu.Lock()
 	change()
-	now := int64(c.calls)*callBytes + c.arrived + c.unsent
+	now := int64(c.calls)*callBytes + c.arrived + c.unsent + c.extra
 	if c.closed {
 		now = 0
 	}
@@ -174,6 +175,22 @@ func (c *conn) hold(change func()) {
 	c.mu.Unlock()
 	if total := c.server.held.Add(grown); grown > 0 && total > c.server.limits.Bytes {
 		c.server.closeHeaviest()
+	}
+}
+
+// Hold counts memory of a call towards Limits.Bytes, until ctx ends or release is called.
+func Hold(ctx context.Context, bytes int) (release func()) {
+	if bytes < smallBytes { // covered by callBytes
+		return func() {}
+	}
+	c := connOf(ctx)
+	c.hold(func() { c.extra += int64(bytes) })
+	undo := func() { c.hold(func() { c.extra -= int64(bytes) }) }
+	stop := context.AfterFunc(ctx, undo)
+	return func() {
+		if stop() {
+			undo()
+		}
 	}
 }
 

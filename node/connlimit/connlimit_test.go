@@ -16,6 +16,7 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/peer"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -226,4 +227,26 @@ func TestDataIsCounted(t *testing.T) {
 	if got != want {
 		t.Errorf("counted %d bytes, want %d", got, want)
 	}
+}
+
+// pipeCall returns the context of a call on a new connection.
+func pipeCall(t *testing.T, s *Server) context.Context {
+	pipe, _ := net.Pipe()
+	return peer.NewContext(t.Context(), &peer.Peer{Addr: s.add(pipe).RemoteAddr()})
+}
+
+func TestHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := NewServer(Limits{Bytes: 3 << 20}, wire.Codec{}, 1<<20)
+		light, cancel := context.WithCancel(pipeCall(t, s))
+		heavy := pipeCall(t, s)
+		Hold(light, 3<<20)()
+		Hold(light, 1<<20)
+		Hold(heavy, 3<<20)
+		cancel()
+		synctest.Wait()
+		if connOf(light).closed || !connOf(heavy).closed || s.held.Load() != 0 {
+			t.Errorf("closed: light %v, heavy %v; %d bytes held", connOf(light).closed, connOf(heavy).closed, s.held.Load())
+		}
+	})
 }

@@ -17,8 +17,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
 
 	"kv/node/auth"
+	"kv/node/connlimit"
 	"kv/node/server"
 	"kv/node/watch"
 	kvv1 "kv/proto/kv/v1"
@@ -82,18 +84,33 @@ func Register(cfg Config) {
 	cfg.Server.HandleHTTP(gateway)
 }
 
+// callKey is the key of a unary call's original context, which lasts while the response waits to be sent.
+type callKey struct{}
+
 // unary adds what all unary calls share to a method.
 func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
 	refusal := unsupported(m.MethodName)
-	return func(_ any, ctx context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (resp any, err error) {
+	return func(_ any, call context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (resp any, err error) {
 		defer a.finish(&err)
-		ctx, cancel := context.WithTimeout(ctx, a.timeout())
+		ctx, cancel := context.WithTimeout(context.WithValue(call, callKey{}, call), a.timeout())
 		defer cancel()
 		ctx, err = a.authenticate(ctx)
 		if err := cmp.Or(err, refusal); err != nil {
 			return nil, err
 		}
-		return m.Handler(a, ctx, decode, nil)
+		return m.Handler(a, ctx, counted(ctx, decode), nil)
+	}
+}
+
+// counted makes the latest request of a call count as memory of its connection. Admission control does not see a
+// request that waits, for example between two attempts.
+func counted(ctx context.Context, decode func(any) error) func(any) error {
+	release := func() {}
+	return func(m any) error {
+		err := decode(m)
+		release()
+		release = connlimit.Hold(ctx, proto.Size(m.(proto.Message)))
+		return err
 	}
 }
 
@@ -116,7 +133,7 @@ func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 		if slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader) {
 			go a.requireLeader(ctx, cancel)
 		}
-		err = s.Handler(a, server.LocalStream{Ctx: ctx, Receive: to.RecvMsg, Send: func(m any) error {
+		err = s.Handler(a, server.LocalStream{Ctx: ctx, Receive: counted(ctx, to.RecvMsg), Send: func(m any) error {
 			if err := caller.Err(); err != nil {
 				return err
 			}

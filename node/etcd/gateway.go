@@ -25,11 +25,12 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"kv/node/connlimit"
 	"kv/node/server"
 )
 
 const (
-	// maxHeldBytes bounds the bodies of all requests together, and likewise the responses that are being sent.
+	// maxHeldBytes bounds the total size of the responses that are being sent.
 	maxHeldBytes = 128 << 20
 	// transferTimeout is how long a client may take to send a body, or to read a response.
 	transferTimeout = 30 * time.Second
@@ -38,12 +39,12 @@ const (
 // gateway serves the API as JSON over HTTP/1, in the format of grpc-gateway.
 type gateway struct {
 	*api
-	mux                 *http.ServeMux
-	requests, responses *semaphore.Weighted
+	mux       *http.ServeMux
+	responses *semaphore.Weighted
 }
 
 func newGateway(a *api) *gateway {
-	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes), semaphore.NewWeighted(maxHeldBytes)}
+	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes)}
 	g.mux.HandleFunc("GET /health", g.health)
 	g.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, apiVersion)
@@ -130,12 +131,10 @@ type exchange struct {
 	r       *http.Request
 	streams bool
 	body    *json.Decoder
-	held    int64 // of gateway.requests
-	began   bool  // the status is sent
+	began   bool // the status is sent
 }
 
 func (x *exchange) serve(handle grpc.StreamHandler) {
-	defer func() { x.requests.Release(x.held) }()
 	err := x.readBody()
 	if err == nil {
 		key := rpctypes.MetadataRequireLeaderKey
@@ -153,10 +152,8 @@ func (x *exchange) readBody() error {
 	var body bytes.Buffer
 	for {
 		n, err := io.CopyN(&body, x.r.Body, 32<<10)
-		if !x.requests.TryAcquire(n) {
-			return rpctypes.ErrGRPCRequestTooManyRequests
-		}
-		switch x.held += n; {
+		connlimit.Hold(x.r.Context(), int(n))
+		switch {
 		case body.Len() > x.MaxRequestBytes:
 			return rpctypes.ErrGRPCRequestTooLarge
 		case err == io.EOF:

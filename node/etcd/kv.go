@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"kv/node/connlimit"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -21,14 +22,26 @@ func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 		return getResponse(resp, a.header(resp.GetHeader())), err
 	}
 	var kvs []*mvccpb.KeyValue
-	last, err := a.list(ctx, r, func(page []*mvccpb.KeyValue) error {
+	collect := func(page []*mvccpb.KeyValue) error {
+		connlimit.Hold(ctx.Value(callKey{}).(context.Context), memoryOf(page))
 		kvs = append(kvs, page...)
-		return nil
-	})
+		return ctx.Err()
+	}
+	last, err := a.list(ctx, r, collect)
 	if err == nil {
-		last.Kvs = append(kvs, last.Kvs...)
+		err = collect(last.Kvs)
+		last.Kvs = kvs
 	}
 	return last, err
+}
+
+// memoryOf estimates the bytes that a page takes. Its keys are copies, but its values point into the store.
+func memoryOf(page []*mvccpb.KeyValue) (bytes int) {
+	const overhead = 136 // a KeyValue and the pointer to it
+	for _, kv := range page {
+		bytes += overhead + len(kv.GetKey())
+	}
+	return bytes
 }
 
 // RangeStream implements pb.KVServer.

@@ -194,6 +194,9 @@ func Hold(ctx context.Context, bytes int) (release func()) {
 	}
 }
 
+// Begin counts a call that gRPC does not serve, until end is called. ctx must have the peer of its connection.
+func Begin(ctx context.Context) (end func()) { return connOf(ctx).begin().end }
+
 // call is a call in progress.
 type call struct {
 	conn      *conn

@@ -11,10 +11,17 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
+
+	"kv/node/connlimit"
 )
 
 // HandleHTTP sets the handler of HTTP/1 requests to the client port, before Serve. Their contexts have a gRPC peer.
-func (s *Server) HandleHTTP(h http.Handler) { s.http.server.Handler = h }
+func (s *Server) HandleHTTP(h http.Handler) {
+	s.http.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer connlimit.Begin(r.Context())()
+		h.ServeHTTP(w, r)
+	})
+}
 
 // httpPort takes the connections that speak HTTP/1 from gRPC. To gRPC it is the handshake of a connection, and to
 // its http.Server a listener. So the limits of connections and TLS apply to both protocols.
@@ -53,7 +60,7 @@ func (p *httpPort) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, 
 		return p.TransportCredentials.ServerHandshake(c)
 	}
 	select {
-	case p.conns <- httpConn{c}:
+	case p.conns <- c:
 		return nil, nil, credentials.ErrConnDispatched
 	case <-p.open.Done():
 		return nil, nil, io.EOF
@@ -78,13 +85,6 @@ func (p *httpPort) Close() error {
 
 // Addr implements net.Listener.
 func (p *httpPort) Addr() net.Addr { return new(net.TCPAddr) }
-
-// httpConn ignores SetDeadline, which net/http does not use: gRPC calls it after the handshake, and would clear the
-// deadline for the headers.
-type httpConn struct{ net.Conn }
-
-// SetDeadline implements net.Conn.
-func (httpConn) SetDeadline(time.Time) error { return nil }
 
 // peekedConn is a connection whose first bytes were read.
 type peekedConn struct {

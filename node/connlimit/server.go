@@ -7,6 +7,7 @@ package connlimit
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -89,6 +90,16 @@ func (s *Server) Connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
+}
+
+// CloseConnections closes all connections. Stop alone waits for those that have not finished their handshake.
+func (s *Server) CloseConnections() {
+	s.mu.Lock()
+	conns := slices.Collect(maps.Keys(s.conns))
+	s.mu.Unlock()
+	for _, c := range conns {
+		_ = c.Close()
+	}
 }
 
 // RegisterService implements grpc.ServiceRegistrar.

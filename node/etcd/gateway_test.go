@@ -3,9 +3,11 @@ package etcd_test
 import (
 	"bufio"
 	"crypto/tls"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 )
 
 // web is a client of the gateway.
@@ -57,5 +59,17 @@ func TestGateway(t *testing.T) {
 	must(0, cluster.Stop(testContext(t), "n1"))
 	if line, _ := events.ReadString('\n'); strings.Contains(line, "events") {
 		t.Errorf("a web page has written: %s", line)
+	}
+}
+
+// HTTP clients open connections before they need them. The handshake would time out after 10 s.
+func TestSilentConnectionDoesNotDelayStop(t *testing.T) {
+	cluster := newCluster(t, 1)
+	defer must(net.Dial("tcp", cluster.Addresses()[0])).Close()
+	web{t: t, base: "http://" + cluster.Addresses()[0]}.expect("GET /version", "", 200, "") // both are accepted now
+	began := time.Now()
+	must(0, cluster.Stop(testContext(t), "n1"))
+	if took := time.Since(began); took > 8*time.Second {
+		t.Errorf("stopping took %v", took)
 	}
 }

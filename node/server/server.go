@@ -145,6 +145,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
+		s.grpc.CloseConnections()
 		s.grpc.Stop() // makes GracefulStop return
 		<-done
 		return fmt.Errorf("wait for calls in flight: %w", ctx.Err())

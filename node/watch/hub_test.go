@@ -391,3 +391,25 @@ func BenchmarkOffer(b *testing.B) {
 		s.hub.offerPublished()
 	}
 }
+
+func TestGroupDoesNotInterleaveRevisions(t *testing.T) {
+	s := newStore(t)
+	s.put(messageBytes/2, "a", "b")
+	g, order := s.hub.NewGroup(), ""
+	for _, name := range []string{"x", "y"} {
+		if _, _, err := g.Add(&kvv1.WatchRequest{StartRevision: s.Revision()}, func(*kvv1.WatchResponse) error {
+			order += name
+			return nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 2 {
+		if _, err := g.Flush(nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if order != "xxyy" {
+		t.Errorf("the pages went to %s, want xxyy", order)
+	}
+}

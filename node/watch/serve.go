@@ -75,10 +75,10 @@ func (w *Watch) Progress() uint64 {
 	return w.hub.offered
 }
 
-// deliver sends what was taken from the buffer, and a page of the history if the watch is behind. With progress, it also
+// deliver sends what was taken from the buffer, and part of the history if the watch is behind. With progress, it also
 // sends a response without changes.
 func (w *Watch) deliver(changes []fsm.Change, complete uint64, lag position, progress bool) error {
-	if len(changes) > 0 || progress && lag.offset == 0 { // inside a revision nothing is complete
+	if len(changes) > 0 || progress {
 		if err := w.respond(changes, complete, false); err != nil {
 			return err
 		}
@@ -89,22 +89,24 @@ func (w *Watch) deliver(changes []fsm.Change, complete uint64, lag position, pro
 	return nil
 }
 
-// readHistory reads one response from the history and sends it. The view is released
-// first, so that a slow receiver does not keep old versions in memory.
+// readHistory sends pages of the history until a revision is complete. A receiver that joins the pages of a revision
+// then holds one revision for a group, not one for each watch.
 func (w *Watch) readHistory(at position) error {
-	view := w.hub.cfg.Machine.View()
-	p, err := readPage(view, &w.watcher.filter, at, messageBytes)
-	view.Release()
-	if err != nil {
-		return err
-	}
-	if len(p.changes) > 0 {
-		if err := w.respond(p.changes, p.complete, p.next.offset > 0); err != nil {
+	for {
+		view := w.hub.cfg.Machine.View()
+		p, err := readPage(view, &w.watcher.filter, at, messageBytes)
+		view.Release() // a slow receiver must not keep old versions in memory
+		if err == nil && len(p.changes) > 0 {
+			err = w.respond(p.changes, p.complete, p.next.offset > 0)
+		}
+		if err != nil {
 			return err
 		}
+		if at = p.next; at.offset == 0 {
+			w.hub.resume(w.watcher, at)
+			return nil
+		}
 	}
-	w.hub.resume(w.watcher, p.next)
-	return nil
 }
 
 func (w *Watch) respond(changes []fsm.Change, complete uint64, more bool) error {

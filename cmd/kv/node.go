@@ -83,7 +83,7 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &c.Bounds.ConnBytes, "max-conn-request-bytes", "serve requests of at most this `SIZE` from one connection at the same time (default 64MiB)", size)
 	command.Value(f, &n.metricsAddr, "metrics-addr", "serve metrics and probes over HTTP at this `[HOST]:PORT` (default: off)", metricsAddress)
 	n.logLevel, n.logFormat, n.joinTimeout, n.stopTimeout = "info", "text", 30*time.Second, 5*time.Second
-	command.Choice(f, &n.logLevel, "log-level", "log what is at least this important: `debug|info|warn|error` (default info)")
+	command.Choice(f, &n.logLevel, "log-level", "log at this level and above: `debug|info|warn|error` (default info)")
 	command.Choice(f, &n.logFormat, "log-format", "write the log as `text|json` (default text)")
 	command.Value(f, &n.joinTimeout, "join-timeout", "give up joining after this `TIME` (default 30s)", command.Duration)
 	command.Value(f, &n.stopTimeout, "stop-timeout", "transfer leadership within this `TIME` when stopped (default 5s)", command.Duration)

@@ -49,7 +49,7 @@ func (s streams) repl() *command.Command {
 	return &command.Command{
 		Name: "repl", Args: "[HOST:PORT…]", Help: "Open a shell on a running cluster.",
 		More: "One address is enough: the shell finds the other members and follows the leader. Several are\n" +
-			"better while members are down. Without an address it takes $KV_ADDR, the latest login, or\n" +
+			"better while members are down. Without an address it uses $KV_ADDR, the latest login, or\n" +
 			"localhost:8080.\n" +
 			"Commands may also come from a pipe, -c or -f; the exit code is then that of the first that failed.",
 		Example: "kv repl localhost:8080",

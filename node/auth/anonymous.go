@@ -10,7 +10,7 @@ import (
 // call in favor of a new one, so they could otherwise lock out users and members.
 const maxAnonymous = 128
 
-// anonymousConns are the connections whose handshake has shown no current user or member.
+// anonymousConns are the connections whose handshake did not identify a current user or member.
 type anonymousConns struct {
 	mu    sync.Mutex
 	conns []*conn // guarded by mu; the oldest first

@@ -34,7 +34,7 @@ func (c *Caller) Authorize(req any) error {
 		return c.txn(r)
 
 	case *kvv1.GrantLeaseRequest: // counts towards the quota
-		return c.require(len(c.user.GetGrants().GetWrite()) > 0, "may not write any key, and so may not grant a lease")
+		return c.require(len(c.user.GetGrants().GetWrite()) > 0, "may not write any key, and so may not create a lease")
 	case *kvv1.RevokeLeaseRequest, *kvv1.KeepAliveLeaseRequest, *kvv1.ListLeasesRequest,
 		*kvv1.StatusRequest, *kvv1.MembersRequest, // clients find the leader by them
 		*kvv1.ListUsersRequest, *kvv1.RenewRequest:

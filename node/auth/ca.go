@@ -27,7 +27,7 @@ type CA struct {
 func NewCA(cluster string, now time.Time) (*CA, error) {
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: cluster, Organization: []string{"kv cluster"}},
-		NotBefore: time.Unix(0, 0), // the founder's clock may be ahead
+		NotBefore: time.Unix(0, 0), // the first member's clock may be ahead
 		NotAfter:  now.AddDate(caYears, 0, 0),
 		KeyUsage:  x509.KeyUsageCertSign,
 
@@ -38,7 +38,7 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 	return &CA{certificate, key}, err
 }
 
-// ParseCA reads what Encode has returned.
+// ParseCA parses the output of Encode.
 func ParseCA(data []byte) (*CA, error) {
 	pair, err := tls.X509KeyPair(data, data)
 	if err != nil {
@@ -62,7 +62,7 @@ type Subject struct {
 	Renewable bool
 }
 
-// Issue returns a certificate that is valid from now on. Only a member's can be that of a server.
+// Issue returns a certificate that is valid from now on. Only members get server certificates.
 func (ca *CA) Issue(s Subject, now time.Time) (*x509.Certificate, error) {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: s.Name},

@@ -100,7 +100,7 @@ func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 	return g.user(ctx, p, p.isUser)
 }
 
-// The metadata of a forwarded call. It counts only on the Raft port.
+// The metadata of a forwarded call. It is trusted only on the Raft port.
 const (
 	userKey   = "kv-user"   // NAME@ID
 	clientKey = "kv-client" // the address of a token's holder, for the audit log
@@ -155,7 +155,7 @@ func (g *Guard) user(ctx context.Context, p Peer, matches func(*kvv1.User) bool)
 type Caller struct {
 	guard *Guard
 	peer  Peer       // zero for the holder of a token
-	user  *kvv1.User // at the start of the call; nil for others than users
+	user  *kvv1.User // at the start of the call; nil unless the caller is a user
 }
 
 type callerKey struct{}

@@ -217,7 +217,7 @@ func (k *Keyring) ClientTLS(trusted func(Peer) bool) *tls.Config {
 	return pki.ClientTLS(k.Credentials, func(chain []*x509.Certificate) error {
 		id, err := pki.VerifyServer(chain, k.Credentials().CAs, k.cfg.Now())
 		if err == nil && !trusted(k.peer(id, chain[0])) {
-			return fmt.Errorf("%q is not a member, or has another key", id.Name)
+			return fmt.Errorf("%q is not a member, or has a different key", id.Name)
 		}
 		return err
 	})

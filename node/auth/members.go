@@ -46,7 +46,7 @@ func (g *Guard) CheckMember(ctx context.Context) error {
 func (g *Guard) knows(p Peer) bool { return slices.ContainsFunc(g.Members(), p.Is) }
 
 func notMember(name string) error {
-	return kverr.ErrUnauthenticated.Withf("%q is not a member of this cluster, or has another key", name)
+	return kverr.ErrUnauthenticated.Withf("%q is not a member of this cluster, or has a different key", name)
 }
 
 // newcomers are the members that the others know and this one does not. A member that was down must accept a leader
@@ -57,7 +57,7 @@ type newcomers struct {
 	asked time.Time
 }
 
-// newcomersTTL is how long the answer of the other members counts.
+// newcomersTTL is how long the answer of the other members is cached.
 const newcomersTTL = 500 * time.Millisecond
 
 // check returns nil if a peer is a newcomer.
@@ -65,7 +65,7 @@ func (n *newcomers) check(cfg Config, p Peer) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if time.Since(n.asked) > newcomersTTL {
-		known := cfg.Members() // left out, so that their removal counts at once
+		known := cfg.Members() // left out, so that their removal takes effect at once
 		ids, err := cfg.AskMembers()
 		if err != nil {
 			return err

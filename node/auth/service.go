@@ -33,7 +33,7 @@ type Service struct {
 	Machine *fsm.Machine
 	// Write replicates a command. Its errors are those of package kverr.
 	Write func(context.Context, *kvv1.Command) error
-	// Join adds a node as a learner. It calls admit when nothing else speaks against that, and while the membership
+	// Join adds a node as a learner. It calls admit after all other checks have passed, and while the membership
 	// cannot change.
 	Join   func(ctx context.Context, row *kvv1.Member, admit func() error) error
 	Header func() *kvv1.Header

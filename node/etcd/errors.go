@@ -11,7 +11,7 @@ import (
 	"kv/proto/kverr"
 )
 
-// etcdErrors are etcd's errors by the reasons of ours. etcd's clients compare the text.
+// etcdErrors maps our reasons to etcd's errors. etcd's clients compare the text.
 var etcdErrors = map[string]error{
 	kverr.ErrEmptyKey.Reason:         rpctypes.ErrGRPCEmptyKey,
 	kverr.ErrKeyNotFound.Reason:      rpctypes.ErrGRPCKeyNotFound,
@@ -57,7 +57,7 @@ func toEtcd(err error) error {
 	return status.Error(e.Code, "kv: "+e.Error())
 }
 
-// alternatives says what to use in place of the methods whose names have a prefix.
+// alternatives has advice for the unsupported methods, by the prefix of their names.
 var alternatives = map[string]string{
 	"Snapshot":      "use `kv backup FILE`",
 	"Downgrade":     "use `kv backup` and `kv restore`",

@@ -44,7 +44,7 @@ type Config struct {
 	Logger          *slog.Logger
 }
 
-// Member is what the API needs beside calls.
+// Member has the parts of a member that the API uses directly.
 type Member struct {
 	*server.KVConfig
 	Watches *watch.Hub
@@ -87,7 +87,7 @@ func Register(cfg Config) {
 // callKey is the key of a unary call's original context, which lasts while the response waits to be sent.
 type callKey struct{}
 
-// unary adds what all unary calls share to a method.
+// unary wraps a method with the timeout, authentication and error translation.
 func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
 	refusal := unsupported(m.MethodName)
 	return func(_ any, call context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (resp any, err error) {
@@ -114,7 +114,7 @@ func counted(ctx context.Context, decode func(any) error) func(any) error {
 	}
 }
 
-// stream adds what all streams share to a method. Their context ends with a cause when the server stops, when the
+// stream is like unary, without a timeout. A stream's context ends with a cause when the server stops, when the
 // caller's rights change, and when the client requires a leader and there is none.
 func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 	refusal := unsupported(s.StreamName)
@@ -157,7 +157,7 @@ func (a *api) authenticate(ctx context.Context) (withCaller context.Context, err
 	return withCaller, err
 }
 
-// finish is deferred. It translates the error of a call, and makes a panic one: a request must not end the member.
+// finish is deferred. It translates the error of a call, and recovers from a panic: a request must not crash the member.
 func (a *api) finish(err *error) {
 	if p := recover(); p != nil {
 		a.Logger.Error("panic while serving a request", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
@@ -197,7 +197,7 @@ func receive[Req, Resp any](stream grpc.BidiStreamingServer[Req, Resp]) (<-chan 
 	return requests, end
 }
 
-// header translates a header. It names this member, also if the leader has answered.
+// header translates a header. It names this member, even if the leader answered.
 func (a *api) header(h *kvv1.Header) *pb.ResponseHeader {
 	return &pb.ResponseHeader{ClusterId: number(h.GetClusterId()), MemberId: memberID(a.Self), Revision: int64(h.GetRevision()), RaftTerm: h.GetTerm()}
 }

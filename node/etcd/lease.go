@@ -15,7 +15,7 @@ import (
 	"kv/proto/kverr"
 )
 
-// etcd's bounds of a TTL, in seconds. It raises a shorter one.
+// etcd's bounds of a TTL, in seconds. A shorter TTL is raised to the minimum.
 const minTTL, maxTTL = 2, 9_000_000_000
 
 // LeaseGrant implements pb.LeaseServer.

@@ -18,7 +18,7 @@ import (
 func (a *api) timeout() time.Duration { return 5*time.Second + 2*a.ElectionTimeout }
 
 // retry repeats an attempt while it fails because the leader changes, until the timeout. Its errors are entries of
-// kverr: if the time is over, that of the last attempt.
+// kverr. After the timeout it returns the error of the last attempt.
 func (a *api) retry(ctx context.Context, attempt func() error) error {
 	for pause, waited := 2*time.Millisecond, time.Duration(0); ; pause = min(2*pause, 50*time.Millisecond) {
 		e := kverr.FromStatus(attempt())

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// Credentials are all that a user or a member needs to connect. They are not modified after they were made.
+// Credentials are all that a user or a member needs to connect. They are immutable.
 //
 // Their file is PEM: the certificate with any intermediates, the private key, and then the CAs. Before them
 // there may be a line with the addresses, which other programs ignore.
@@ -100,7 +100,7 @@ func (c *Credentials) Encode() []byte {
 	return slices.Concat([]byte(addresses), EncodeCertificates(c.Chain...), EncodeKey(c.Key), EncodeCertificates(c.CAs...))
 }
 
-// Write replaces a file atomically by the credentials, readable for its owner only and with a modification time.
+// Write saves the credentials atomically to a file that only its owner can read, and sets its modification time.
 func (c *Credentials) Write(file string, modified time.Time) error {
 	f, err := os.CreateTemp(filepath.Dir(file), ".kv-*")
 	if err != nil {

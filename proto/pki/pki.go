@@ -42,7 +42,7 @@ const scheme = "kv"
 // String returns KIND/NAME.
 func (id Identity) String() string { return string(id.Kind) + "/" + id.Name }
 
-// URI returns the identity as a certificate has it.
+// URI returns the identity as it appears in a certificate.
 func (id Identity) URI() *url.URL { return &url.URL{Scheme: scheme, Opaque: id.String()} }
 
 // IdentityOf returns the owner of a certificate. It does not verify the certificate.
@@ -56,7 +56,7 @@ func IdentityOf(c *x509.Certificate) (Identity, error) {
 	return Identity{}, errors.New("the certificate has no URI kv:user/NAME or kv:member/NAME among its subject alternative names")
 }
 
-// CheckName returns why a text cannot be the name of a member or a user.
+// CheckName returns an error unless a name is valid for a member or a user.
 func CheckName(name string) error {
 	if name == "" || len(name) > 64 {
 		return errors.New("it must have 1 to 64 characters")
@@ -96,7 +96,7 @@ func Fingerprint(key crypto.PublicKey) string {
 	return hex.EncodeToString(sum[:fingerprintBytes])
 }
 
-// ClockSkew is how long a certificate is valid before it was issued, for clocks that are behind.
+// ClockSkew is how far certificates are backdated, for clocks that are behind.
 const ClockSkew = time.Hour
 
 // Renewable is the organizational unit of certificates that the cluster renews.
@@ -146,7 +146,7 @@ func pool(certificates []*x509.Certificate) *x509.CertPool {
 	return p
 }
 
-// VerifyServer is Verify for the certificate of a server, which must be a member. Host names do not count, so
+// VerifyServer is Verify for the certificate of a server, which must be a member. Host names are ignored, so
 // NAT and proxies do not matter.
 func VerifyServer(chain, cas []*x509.Certificate, now time.Time) (Identity, error) {
 	id, err := Verify(chain, cas, x509.ExtKeyUsageServerAuth, now, "this machine")

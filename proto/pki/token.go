@@ -36,7 +36,7 @@ func ParseToken(text string, kind Kind) (Token, error) {
 	parts := tokenPattern.FindStringSubmatch(strings.TrimSpace(text))
 	switch {
 	case parts == nil:
-		return Token{}, kverr.ErrInvalidToken.Withf("the token is incomplete or misspelled")
+		return Token{}, kverr.ErrInvalidToken.Withf("the token is incomplete or mistyped")
 	case parts[1] == "u" && kind == Member:
 		return Token{}, kverr.ErrInvalidToken.Withf("the token is for kv login, not for a node")
 	case parts[1] == "m" && kind == User:

@@ -130,7 +130,7 @@ var results = []error{
 	kverr.ErrLeaseNotFound, kverr.ErrLeaseExists, kverr.ErrTooManyLeases,
 }
 
-// IsResult reports whether an error proves that a write was not done, also if the outcome of an earlier attempt is unknown.
+// IsResult reports whether an error proves that a write was not done, even if the outcome of an earlier attempt is unknown.
 func IsResult(err error) bool {
 	return slices.ContainsFunc(results, func(result error) bool { return errors.Is(err, result) })
 }

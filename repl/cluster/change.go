@@ -62,7 +62,7 @@ var remove = &command.Command{
 
 var snapshot = &command.Command{
 	Name: "snapshot", Args: "[MEMBER]", Help: "Take a snapshot and truncate the log.",
-	More: "Members do so by themselves when their log has grown enough; see `settings`. A member that lacks\n" +
+	More: "Members do this automatically when their log has grown enough; see `settings`. A member that lacks\n" +
 		"truncated entries gets the snapshot. To save keys in a file, use `backup`.",
 	Example: "snapshot n1 -keep 100",
 	New: func(f *flag.FlagSet) command.Run {

@@ -20,13 +20,13 @@ func (s *Session) commands() []*command.Command {
 	return []*command.Command{
 		{
 			Name: "set", Args: "[NAME] [VALUE|=COMMAND…]", Help: "Set a variable, or list the variables.",
-			More: "`set n 5` keeps a text, `set n = list -count` the answer of a command. $n or ${n} stands for\n" +
+			More: "`set n 5` stores text, `set n = list -count` the output of a command. $n or ${n} stands for\n" +
 				"the value, also in double quotes. $? is the exit code of the last command.",
 			Example: "set who = leader; kill $who", Run: s.set,
 		},
 		{
 			Name: "expect", Args: "COMMAND…", Help: "Fail unless a command answers as expected.",
-			More: "After the command stands what is expected: == != < <= > >= contains or matches (a regular\n" +
+			More: "The expectation follows the command: == != < <= > >= contains or matches (a regular\n" +
 				"expression) with a word, succeeds, fails, or fails with NAME, such as not-found. `within 5s`\n" +
 				"at the end looks again until it is so. Only unquoted words count as operators.",
 			Example: "expect get color == red within 5s", Run: s.runExpect,
@@ -204,5 +204,5 @@ func (o overview) Draw(width int) string {
 		}
 		fmt.Fprintf(&b, "  %-26s  %s\n", t.Usage, t.Help)
 	}
-	return print.Prose(b.String() + "`help COMMAND` tells more. Every command takes -o " + print.Formats + ".").Draw(width)
+	return print.Prose(b.String() + "`help COMMAND` has details. Every command takes -o " + print.Formats + ".").Draw(width)
 }

@@ -19,7 +19,7 @@ const (
 
 var showLog = &command.Command{
 	Name: "log", Args: "[MEMBER] [FROM] [TO]", Help: "Compare the members' logs, or show one.",
-	More: "Without arguments, the logs of all members are drawn below each other, a column for each index. The\n" +
+	More: "Without arguments, the logs of all members are drawn as rows, with a column for each index. The\n" +
 		"numbers are terms. With MEMBER, the newest entries of its log are listed, or those with an index\n" +
 		"between FROM and TO.",
 	Example: "log n2 40 60",

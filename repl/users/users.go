@@ -18,14 +18,14 @@ import (
 // Commands are the commands of this package.
 var Commands = []*command.Command{add, set, remove, list, token, whoami}
 
-const aboutGrants = "-read and -write may be repeated, and '' is all keys. -write does not include -read, which conditions\n" +
-	"and previous values need."
+const aboutGrants = "-read and -write may be repeated, and '' means all keys. -write does not include -read. Conditions\n" +
+	"and previous values need -read."
 
 func grantFlags(f *flag.FlagSet) *client.Grants {
 	g := new(client.Grants)
 	command.Value(f, &g.Read, "read", "allow reading the keys with this `PREFIX`", func(p string) ([]string, error) { return append(g.Read, p), nil })
 	command.Value(f, &g.Write, "write", "allow writing the keys with this `PREFIX`", func(p string) ([]string, error) { return append(g.Write, p), nil })
-	f.BoolVar(&g.Admin, "admin", false, "allow everything, including changes of users and members")
+	f.BoolVar(&g.Admin, "admin", false, "allow everything, including managing users and members")
 	return g
 }
 

@@ -185,3 +185,33 @@ func understood(b *kvv1.Batch) bool {
 		return c.GetOp() == nil
 	})
 }
+
+// CheckKnown has shortcuts, which must not miss any part of a command.
+func TestUnknownIsFoundEverywhere(t *testing.T) {
+	t.Parallel()
+	short := inSession(txnCommand(&kvv1.TxnRequest{
+		Compare: []*kvv1.Compare{{Field: 1, Relation: 1}}, Success: []*kvv1.RequestOp{putOp("k", "")}, Failure: []*kvv1.RequestOp{getOp("k")},
+	}), 1)
+	for _, c := range append(goldenCommands(), short) {
+		_ = protorange.Range(c.ProtoReflect(), func(p protopath.Values) error {
+			m, ok := p.Index(-1).Value.Interface().(protoreflect.Message)
+			if !ok {
+				return nil
+			}
+			if m.SetUnknown([]byte("\xf8\x07\x01")); checkCommand(c) == nil {
+				t.Errorf("an unknown field in %v is accepted", p.Path)
+			}
+			m.SetUnknown(nil)
+			for i := range m.Descriptor().Fields().Len() {
+				if f := m.Descriptor().Fields().Get(i); f.Enum() != nil {
+					old := m.Get(f)
+					if m.Set(f, protoreflect.ValueOfEnum(99)); checkCommand(c) == nil {
+						t.Errorf("an unknown %s is accepted", f.FullName())
+					}
+					m.Set(f, old)
+				}
+			}
+			return nil
+		})
+	}
+}

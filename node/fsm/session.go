@@ -6,10 +6,10 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/wire"
 )
 
 // sessionLimits bound what is kept of clients. They are part of the state machine: all
@@ -192,7 +192,7 @@ func (k *keptResult) size() uint64 {
 	if k.Response == nil || k.Response == emptyPut {
 		return resultOverhead
 	}
-	return resultOverhead + uint64(proto.Size(k.Response))
+	return resultOverhead + uint64(k.Response.(wire.Message).SizeVT())
 }
 
 // message returns the session as a snapshot holds it.

@@ -115,7 +115,7 @@ func (l Limits) checkTxn(r *kvv1.TxnRequest) error {
 	if len(r.GetCompare()) <= 1 && len(r.GetSuccess()) <= 1 && len(r.GetFailure()) <= 1 {
 		maxBytes = max(maxBytes, l.pairBytes()) // it may be a put with a condition
 	}
-	if size := proto.Size(r); size > maxBytes {
+	if size := r.SizeVT(); size > maxBytes {
 		return kverr.ErrTxnTooLarge.Withf("the transaction has %d bytes, but the maximum is %d", size, maxBytes)
 	}
 	switch err := fsm.CheckTxn(r); {

@@ -2,6 +2,7 @@ package kvv1
 
 import (
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/proto"
@@ -12,18 +13,37 @@ import (
 // that this program does not know, or a string that is not UTF-8. A newer program may have
 // meant anything by such a field, so a command that has one must not be executed without it.
 func CheckKnown(m proto.Message) error {
-	if c, ok := m.(*Command); ok && c.isKnownPut() {
+	if c, ok := m.(*Command); ok && len(c.unknownFields) == 0 && (c.GetPut().isKnown() || c.GetTxn().isKnown()) {
 		return nil
 	}
 	return checkKnown(m.ProtoReflect())
 }
 
-// isKnownPut reports whether a command is a put without unknown fields. Nearly all commands are,
-// and reflection would take longer than to apply them.
-func (c *Command) isKnownPut() bool {
-	put := c.GetPut()
-	return put != nil && len(c.unknownFields) == 0 && len(put.unknownFields) == 0 &&
-		(put.RequestId == nil || len(put.RequestId.unknownFields) == 0)
+// The methods isKnown recognize the most frequent commands; false leaves the answer to reflection.
+// Without them, BenchmarkKubernetesWrite in node/server takes more than twice as long.
+
+func (p *PutRequest) isKnown() bool {
+	return p != nil && len(p.unknownFields) == 0 && p.RequestId.isKnown()
+}
+
+func (id *RequestID) isKnown() bool { return id == nil || len(id.unknownFields) == 0 }
+
+func (t *TxnRequest) isKnown() bool {
+	return t != nil && len(t.unknownFields) == 0 && t.RequestId.isKnown() && allKnown(t.Compare) && allKnown(t.Success) && allKnown(t.Failure)
+}
+
+func (c *Compare) isKnown() bool {
+	return c != nil && len(c.unknownFields) == 0 && c.Range == nil &&
+		Compare_Field_name[int32(c.Field)] != "" && Compare_Relation_name[int32(c.Relation)] != ""
+}
+
+func (op *RequestOp) isKnown() bool {
+	get := op.GetGet()
+	return (op.GetPut().isKnown() || get != nil && len(get.unknownFields) == 0 && get.Consistency == 0) && len(op.unknownFields) == 0
+}
+
+func allKnown[M interface{ isKnown() bool }](list []M) bool {
+	return !slices.ContainsFunc(list, func(m M) bool { return !m.isKnown() })
 }
 
 func checkKnown(m protoreflect.Message) (err error) {

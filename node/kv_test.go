@@ -144,7 +144,7 @@ func TestTransactions(t *testing.T) {
 		t.Errorf("a read-only transaction was written to the log, which ends at %d after %d", after, before)
 	}
 	_, err = api(t, leader).Txn(ctx, &kvv1.TxnRequest{Success: []*kvv1.RequestOp{putOp, putOp}})
-	fails(t, "a transaction that writes a key twice", err, kverr.ErrInvalid)
+	fails(t, "a transaction that writes a key twice", err, kverr.ErrDuplicateKey)
 }
 
 func TestHistory(t *testing.T) {

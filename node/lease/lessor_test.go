@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -124,8 +125,7 @@ func newLessor(m *fsmtest.Machine) *Lessor {
 	return New(Config{
 		Machine: m.Machine,
 		WriteOwn: func(_ context.Context, c *kvv1.Command) error {
-			m.Revoke(c.GetRevokeLease().GetLease())
-			return nil
+			return m.Try(c).Err
 		},
 		Confirm: func(context.Context) error { return nil },
 		Header:  func(revision uint64) *kvv1.Header { return &kvv1.Header{Revision: revision} },
@@ -207,4 +207,56 @@ func TestRunRevokesAtTheDeadline(t *testing.T) {
 			t.Error("the long lease did not end")
 		}
 	})
+}
+
+func grantID(m *fsmtest.Machine, id, ttlMs uint64) {
+	m.Do(&kvv1.Command{Op: &kvv1.Command_GrantLease{GrantLease: &kvv1.GrantLeaseRequest{Lease: id, TtlMs: ttlMs}}})
+}
+
+// An ID that is granted again ends by its own deadline, even if the expiry of the earlier grant was already proposed.
+func TestReusedID(t *testing.T) {
+	t.Parallel()
+	for _, proposed := range []bool{false, true} {
+		m, now := fsmtest.New(t), 0
+		l := newLessor(m)
+		l.setDeadlines(newDeadlines())
+		grantAgain := sync.OnceFunc(func() { m.Revoke(7); grantID(m, 7, 5000) })
+		l.cfg.Now = func() time.Time { return at(now) }
+		l.cfg.WriteOwn = func(_ context.Context, c *kvv1.Command) error { grantAgain(); return m.Try(c).Err }
+		grantID(m, 1<<64-1, 9e12)
+		grantID(m, 7, 1000)
+		l.revokeExpired(t.Context())
+		if !proposed {
+			grantAgain()
+		}
+		for _, now = range []int{1000, 1000, 5999, 6000} {
+			l.revokeExpired(t.Context())
+			if _, exists := m.Lease(7); exists != (now < 6000) {
+				t.Errorf("proposed %t: at %d ms the lease exists: %t", proposed, now, exists)
+			}
+		}
+		if _, err := l.KeepAliveLease(t.Context(), &kvv1.KeepAliveLeaseRequest{Lease: 1<<64 - 1}); err != nil {
+			t.Errorf("the longest lease: %v", err)
+		}
+	}
+}
+
+func TestKeysInPages(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	l := newLessor(m)
+	l.setDeadlines(newDeadlines())
+	grantID(m, 7, 1000)
+	for i := range 2 * maxListedKeys {
+		m.Do(&kvv1.Command{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: fmt.Appendf(nil, "%04d", i), Lease: 7}}})
+	}
+	for after, first := range map[string]string{"": "0000", "0999": "1000"} {
+		resp, err := l.ListLeases(t.Context(), &kvv1.ListLeasesRequest{Lease: 7, AfterKey: []byte(after)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if keys := resp.Leases[0].Keys; len(keys) != maxListedKeys || string(keys[0]) != first || resp.More != (after == "") {
+			t.Errorf("after %q: %d keys from %q on, more %t", after, len(keys), keys[0], resp.More)
+		}
+	}
 }

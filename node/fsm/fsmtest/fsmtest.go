@@ -30,35 +30,46 @@ func (m *Machine) Put(value string, keys ...string) {
 	for _, key := range keys {
 		ops = append(ops, &kvv1.RequestOp{Request: &kvv1.RequestOp_Put{Put: &kvv1.PutRequest{Key: []byte(key), Value: []byte(value)}}})
 	}
-	m.apply(&kvv1.Command{Op: &kvv1.Command_Txn{Txn: &kvv1.TxnRequest{Success: ops}}})
+	m.Do(&kvv1.Command{Op: &kvv1.Command_Txn{Txn: &kvv1.TxnRequest{Success: ops}}})
 }
 
 // Delete removes a key.
 func (m *Machine) Delete(key string) {
 	m.t.Helper()
-	m.apply(&kvv1.Command{Op: &kvv1.Command_Delete{Delete: &kvv1.DeleteRequest{Key: []byte(key)}}})
+	m.Do(&kvv1.Command{Op: &kvv1.Command_Delete{Delete: &kvv1.DeleteRequest{Key: []byte(key)}}})
 }
 
 // Compact makes revision the oldest whose changes are kept.
 func (m *Machine) Compact(revision uint64) {
 	m.t.Helper()
-	m.apply(&kvv1.Command{Op: &kvv1.Command_Compact{Compact: &kvv1.CompactRequest{Revision: revision}}})
+	m.Do(&kvv1.Command{Op: &kvv1.Command_Compact{Compact: &kvv1.CompactRequest{Revision: revision}}})
 }
 
 // Grant returns the ID of a new lease.
 func (m *Machine) Grant(ttl time.Duration) uint64 {
 	m.t.Helper()
 	grant := &kvv1.GrantLeaseRequest{TtlMs: uint64(ttl.Milliseconds())}
-	return m.apply(&kvv1.Command{Op: &kvv1.Command_GrantLease{GrantLease: grant}}).Response.(*kvv1.GrantLeaseResponse).GetLease()
+	return m.Do(&kvv1.Command{Op: &kvv1.Command_GrantLease{GrantLease: grant}}).Response.(*kvv1.GrantLeaseResponse).GetLease()
 }
 
 // Revoke ends a lease.
 func (m *Machine) Revoke(lease uint64) {
 	m.t.Helper()
-	m.apply(&kvv1.Command{Op: &kvv1.Command_RevokeLease{RevokeLease: &kvv1.RevokeLeaseRequest{Lease: lease}}})
+	m.Do(&kvv1.Command{Op: &kvv1.Command_RevokeLease{RevokeLease: &kvv1.RevokeLeaseRequest{Lease: lease}}})
 }
 
-func (m *Machine) apply(c *kvv1.Command) fsm.Result {
+// Do applies a command that must succeed.
+func (m *Machine) Do(c *kvv1.Command) fsm.Result {
+	m.t.Helper()
+	r := m.Try(c)
+	if r.Err != nil {
+		m.t.Fatalf("apply %v: %v", c, r.Err)
+	}
+	return r
+}
+
+// Try applies a command that may fail.
+func (m *Machine) Try(c *kvv1.Command) fsm.Result {
 	m.t.Helper()
 	data, err := fsm.AppendCommand(nil, c)
 	if err != nil {
@@ -66,7 +77,7 @@ func (m *Machine) apply(c *kvv1.Command) fsm.Result {
 	}
 	m.index++
 	results, ok := m.Apply(&raft.Log{Index: m.index, Term: 1, Data: data}).([]fsm.Result)
-	if !ok || results[0].Err != nil {
+	if !ok {
 		m.t.Fatalf("apply %v: %v", c, results)
 	}
 	return results[0]

@@ -22,6 +22,11 @@ var (
 	ErrResultTooLarge  = kverr.ErrResultTooLarge
 	ErrLeaseNotFound   = kverr.ErrLeaseNotFound
 	ErrTooManyLeases   = kverr.ErrTooManyLeases
+	ErrLeaseExists     = kverr.ErrLeaseExists
+	ErrKeyNotFound     = kverr.ErrKeyNotFound
+	ErrDuplicateKey    = kverr.ErrDuplicateKey
+	ErrTooManyOps      = kverr.ErrTooManyOps
+	ErrTxnTooLarge     = kverr.ErrTxnTooLarge
 	ErrSessionUnknown  = kverr.ErrSessionUnknown
 	ErrUnreachable     = kverr.ErrUnreachable
 	ErrNodeUnreachable = kverr.ErrNodeUnreachable

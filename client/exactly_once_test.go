@@ -133,6 +133,8 @@ func TestOutcomeAfterLostAttempt(t *testing.T) {
 	for later, want := range map[*kverr.Error]client.Outcome{
 		kverr.ErrConflict.WithRevision(4):            client.NotDone,
 		kverr.ErrLeaseNotFound:                       client.NotDone,
+		kverr.ErrLeaseExists:                         client.NotDone,
+		kverr.ErrKeyNotFound:                         client.NotDone,
 		kverr.ErrTooManyLeases:                       client.NotDone,
 		kverr.ErrResultTooLarge:                      client.NotDone,
 		kverr.ErrCompacted:                           client.NotDone,

@@ -77,3 +77,28 @@ func ExampleClient_Leases() {
 	}
 	// Output: 1h0m0s 0
 }
+
+// A put can change the lease without the value, and the value without the lease.
+func ExampleKeepLease() {
+	c, ctx, done := exampleClient()
+	defer done()
+	lease, err := c.GrantID(ctx, 1<<63, time.Minute)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Revoke(ctx, lease.ID)
+	if _, err := c.Put(ctx, "keep/k", []byte("starting")); err != nil {
+		log.Fatal(err)
+	}
+	if _, err := c.Put(ctx, "keep/k", nil, client.KeepValue(), client.WithLease(lease.ID)); err != nil {
+		log.Fatal(err)
+	}
+	r, err := c.Txn(ctx, client.Txn{Then: []client.Op{
+		client.OpPut("keep/k", []byte("ready"), client.KeepLease(), client.Prev()), client.OpGet("keep/k"),
+	}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(string(r.Results[0].Prev.Value), r.Results[1].KV.Lease == lease.ID)
+	// Output: starting true
+}

@@ -418,3 +418,42 @@ func ExampleClient_AddMember() {
 		log.Fatal(err)
 	}
 }
+
+// The nested transaction deletes the jobs if all of them are done.
+func ExampleOpTxn() {
+	c, ctx, done := exampleClient()
+	defer done()
+	if _, err := c.Put(ctx, "jobs/1", []byte("done")); err != nil {
+		log.Fatal(err)
+	}
+	jobs := client.Prefix("jobs/")
+	cleanUp := client.Txn{
+		If:   []client.Compare{{Range: &jobs, Field: client.FieldValue, Relation: client.Equal, Value: []byte("done")}},
+		Then: []client.Op{client.OpDeleteRange(jobs, client.Prev())},
+	}
+	r, err := c.Txn(ctx, client.Txn{If: []client.Compare{client.Absent("paused")}, Then: []client.Op{client.OpTxn(cleanUp)}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("deleted", r.Results[0].Txn.Results[0].Prevs[0].Key)
+	// Output: deleted jobs/1
+}
+
+// A filter selects keys by their revisions. The count is that of the whole range.
+func ExampleModifiedBetween() {
+	c, ctx, done := exampleClient()
+	defer done()
+	old, err := c.Put(ctx, "since/old", nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	r, err := c.Txn(ctx, client.Txn{Then: []client.Op{
+		client.OpPut("since/new", nil),
+		client.OpList(client.Prefix("since/"), client.ModifiedBetween(old.Revision+1, 0), client.WithCount()),
+	}})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(len(r.Results[1].KVs), "of", r.Results[1].Count)
+	// Output: 1 of 2
+}

@@ -22,7 +22,7 @@ type PutResult struct {
 //
 // Errors: ErrEmptyKey, ErrKeyTooLarge, ErrValueTooLarge, ErrQuota, ErrConflict with IfRevision or
 // IfAbsent, ErrLeaseNotFound with WithLease, ErrTooManyLeases with WithTTL, ErrMemberNotFound with
-// Via, and those of an unavailable cluster.
+// Via, ErrKeyNotFound with KeepValue or KeepLease, and those of an unavailable cluster.
 func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...WriteOption) (PutResult, error) {
 	o := options[writeConfig](opts)
 	ttl, err := ttlMillis(o.ttl)
@@ -33,6 +33,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, opts ...Writ
 	defer call.Free()
 	req := call.Put()
 	req.Key, req.Value, req.IfModRevision, req.Prev = call.Key(key), value, o.ifRevision, o.prev
+	req.KeepValue, req.KeepLease = o.keepValue, o.keepLease
 	req.Lease, req.TtlMs, req.RequestId = uint64(o.lease), ttl, &call.RequestID
 	if err := c.write(ctx, call, o.via); err != nil {
 		return PutResult{}, err
@@ -79,34 +80,35 @@ type DeleteResult struct {
 	Deleted uint64
 	// Prev is the key as it was before, if the option Prev was given and the key existed.
 	Prev *KeyValue
+	// Prevs are the keys that DeleteRange has deleted, if the option Prev was given.
+	Prevs []KeyValue
 }
 
 // Delete deletes a key. A key that does not exist is not an error, and makes no new revision. The
-// options WithLease and WithTTL are not allowed. Errors: those of Put.
+// options are IfRevision, Prev and Via. Errors: those of Put.
 func (c *Client) Delete(ctx context.Context, key string, opts ...WriteOption) (DeleteResult, error) {
-	o := options[writeConfig](opts)
-	if o.lease != 0 || o.ttl != 0 {
-		return DeleteResult{}, ErrInvalid.Withf("a delete cannot have a lease or a time to live")
+	return c.delete(ctx, &kvv1.DeleteRequest{Key: []byte(key)}, options[writeConfig](opts))
+}
+
+// DeleteRange deletes all keys of a range at one revision. The zero Range is all keys. The options
+// are Prev and Via. Errors: ErrResultTooLarge if Prev would return more than 4 MiB, and those of Put.
+func (c *Client) DeleteRange(ctx context.Context, keys Range, opts ...WriteOption) (DeleteResult, error) {
+	return c.delete(ctx, &kvv1.DeleteRequest{Range: keys.proto()}, options[writeConfig](opts))
+}
+
+func (c *Client) delete(ctx context.Context, req *kvv1.DeleteRequest, o writeConfig) (DeleteResult, error) {
+	if o.lease != 0 || o.ttl != 0 || o.keepValue || o.keepLease {
+		return DeleteResult{}, ErrInvalid.Withf("a delete cannot set or keep a value, a lease or a time to live")
 	}
-	return c.delete(ctx, &kvv1.DeleteRequest{Key: []byte(key), IfModRevision: o.ifRevision, Prev: o.prev}, o.via)
-}
-
-// DeleteRange deletes all keys of a range at one revision. The zero Range is all keys. Errors:
-// those of Put.
-func (c *Client) DeleteRange(ctx context.Context, keys Range) (DeleteResult, error) {
-	return c.delete(ctx, &kvv1.DeleteRequest{Range: keys.proto()}, "")
-}
-
-func (c *Client) delete(ctx context.Context, req *kvv1.DeleteRequest, via string) (DeleteResult, error) {
 	call := mux.NewCall()
 	defer call.Free()
-	req.RequestId = &call.RequestID
+	req.IfModRevision, req.Prev, req.RequestId = o.ifRevision, o.prev, &call.RequestID
 	call.Delete(req)
-	if err := c.write(ctx, call, via); err != nil {
+	if err := c.write(ctx, call, o.via); err != nil {
 		return DeleteResult{}, err
 	}
 	resp := call.Response.(*kvv1.DeleteResponse)
-	return DeleteResult{headerOf(resp.GetHeader()), resp.GetDeleted(), maybeKeyValue(resp.GetPrev())}, nil
+	return DeleteResult{headerOf(resp.GetHeader()), resp.GetDeleted(), maybeKeyValue(resp.GetPrev()), keyValuesOf(resp.GetPrevs())}, nil
 }
 
 // write sends a call whose request has the RequestID of the call.

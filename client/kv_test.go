@@ -177,7 +177,7 @@ func TestTxn(t *testing.T) {
 		Success: []*kvv1.RequestOp{op(&kvv1.PutRequest{Key: []byte("p"), Value: []byte("v"), Prev: true, TtlMs: 1000}), op(&kvv1.DeleteRequest{Key: []byte("d")}),
 			op(&kvv1.DeleteRequest{Range: &kvv1.Range{From: []byte("x")}})},
 		Failure: []*kvv1.RequestOp{op(&kvv1.GetRequest{Key: []byte("g")}),
-			op(&kvv1.ListRequest{Range: client.Prefix("l").Proto(), Limit: 2, Reverse: true, KeysOnly: true, CountOnly: true})},
+			op(&kvv1.ListRequest{Range: client.Prefix("l").Proto(), SortBy: kvv1.SortBy_SORT_BY_KEY, Limit: 2, Reverse: true, KeysOnly: true, CountOnly: true})},
 	})
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -8,7 +9,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// LeaseID names a lease. IDs count up from 1 and are never used again.
+// LeaseID names a lease. IDs that the store chooses count up from 1.
 type LeaseID uint64
 
 // GrantResult is the result of Grant.
@@ -17,17 +18,23 @@ type GrantResult struct {
 	ID LeaseID
 }
 
-// Grant creates a lease that ends after ttl, 100 ms to 10 years, unless KeepAlive renews it. When
+// Grant creates a lease that ends after ttl, 100 ms to 285 years, unless KeepAlive renews it. When
 // it ends, the keys that are attached to it are deleted. Errors: ErrInvalid, ErrTooManyLeases, and
 // those of an unavailable cluster.
 func (c *Client) Grant(ctx context.Context, ttl time.Duration) (GrantResult, error) {
+	return c.GrantID(ctx, 0, ttl)
+}
+
+// GrantID is Grant with an ID that the caller chooses; 0 lets the store choose. The ID is free again when
+// the lease has ended. Errors: ErrLeaseExists, and those of Grant.
+func (c *Client) GrantID(ctx context.Context, lease LeaseID, ttl time.Duration) (GrantResult, error) {
 	ms, err := ttlMillis(ttl)
 	if err != nil {
 		return GrantResult{}, err
 	}
 	id := new(kvv1.RequestID)
 	resp, err := invoke[kvv1.GrantLeaseResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
-		kvv1.Leases_GrantLease_FullMethodName, &kvv1.GrantLeaseRequest{TtlMs: ms, RequestId: id})
+		kvv1.Leases_GrantLease_FullMethodName, &kvv1.GrantLeaseRequest{Lease: uint64(lease), TtlMs: ms, RequestId: id})
 	return GrantResult{headerOf(resp.GetHeader()), LeaseID(resp.GetLease())}, err
 }
 
@@ -71,7 +78,7 @@ type Lease struct {
 	Remaining time.Duration
 	// KeyCount is the number of keys that are attached to it.
 	KeyCount uint64
-	// Keys are the first 1000 of these keys. Only LeaseInfo sets them.
+	// Keys are these keys. Only LeaseInfo sets them. One that is attached during the call may be missing.
 	Keys []string
 }
 
@@ -100,14 +107,18 @@ func (c *Client) LeaseInfo(ctx context.Context, id LeaseID) (Lease, error) {
 	if id == 0 {
 		return Lease{}, ErrLeaseNotFound // the request would be for all leases
 	}
-	resp, err := c.listLeases(ctx, &kvv1.ListLeasesRequest{Lease: uint64(id)})
-	switch {
-	case err != nil:
-		return Lease{}, err
-	case len(resp.GetLeases()) == 0:
-		return Lease{}, ErrLeaseNotFound
+	var keys [][]byte
+	for after := []byte(nil); ; after = keys[len(keys)-1] {
+		resp, err := c.listLeases(ctx, &kvv1.ListLeasesRequest{Lease: uint64(id), AfterKey: after})
+		if len(resp.GetLeases()) == 0 || err != nil {
+			return Lease{}, cmp.Or[error](err, ErrLeaseNotFound)
+		}
+		page := resp.GetLeases()[0]
+		if keys = append(keys, page.GetKeys()...); !resp.GetMore() || len(page.GetKeys()) == 0 {
+			page.Keys = keys
+			return leaseOf(page), nil
+		}
 	}
-	return leaseOf(resp.GetLeases()[0]), nil
 }
 
 func (c *Client) listLeases(ctx context.Context, req *kvv1.ListLeasesRequest) (*kvv1.ListLeasesResponse, error) {

@@ -20,7 +20,7 @@ type Listing struct {
 	Header
 	// Freshness is set for stale reads only.
 	Freshness *Freshness
-	// Count is the number of keys, if the option CountOnly was given.
+	// Count is the number of keys, if the option WithCount or CountOnly was given.
 	Count uint64
 
 	pages *pages[kvv1.ListResponse]
@@ -35,10 +35,13 @@ type Listing struct {
 // ErrInvalid for Within together with a prefix.
 func (c *Client) List(ctx context.Context, prefix string, opts ...ReadOption) (*Listing, error) {
 	o := options[readConfig](opts)
-	req, err := o.listRequest(prefix)
-	if err != nil {
-		return nil, err
+	if o.within == nil {
+		o.within = new(Prefix(prefix))
+	} else if prefix != "" {
+		return nil, ErrInvalid.Withf("the prefix %q and a range exclude each other", prefix)
 	}
+	req := o.listRequest(o.within)
+	req.Consistency = consistency(o.stale)
 	p, err := openPages[kvv1.ListResponse](ctx, c, o, kvv1.KV_List_FullMethodName, req)
 	if err != nil {
 		return nil, err
@@ -48,24 +51,20 @@ func (c *Client) List(ctx context.Context, prefix string, opts ...ReadOption) (*
 }
 
 // listRequest relies on SortBy counting from one below the enum of the message; a test checks it.
-func (r readConfig) listRequest(prefix string) (*kvv1.ListRequest, error) {
-	within := Prefix(prefix)
-	if r.within != nil {
-		if prefix != "" {
-			return nil, ErrInvalid.Withf("the prefix %q and a range exclude each other", prefix)
-		}
-		within = *r.within
-	}
+func (r readConfig) listRequest(within *Range) *kvv1.ListRequest {
 	return &kvv1.ListRequest{
-		Range:       within.proto(),
-		Limit:       uint64(r.limit),
-		KeysOnly:    r.keysOnly,
-		Consistency: consistency(r.stale),
-		Reverse:     r.reverse,
-		CountOnly:   r.countOnly,
-		Revision:    r.revision,
-		SortBy:      kvv1.SortBy(r.sortBy + 1),
-	}, nil
+		Range:     within.proto(),
+		Limit:     uint64(r.limit),
+		KeysOnly:  r.keysOnly,
+		Reverse:   r.reverse,
+		CountOnly: r.countOnly,
+		Revision:  r.revision,
+		SortBy:    kvv1.SortBy(r.sortBy + 1),
+		Count:     r.count,
+
+		MinModRevision: r.minMod, MaxModRevision: r.maxMod,
+		MinCreateRevision: r.minCreate, MaxCreateRevision: r.maxCreate,
+	}
 }
 
 // All yields the keys in order. It can be used once. After an error, which comes last and with a

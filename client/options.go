@@ -54,13 +54,15 @@ func WithLogger(l *slog.Logger) Option { return func(c *config) { c.Logger = l }
 
 type writeConfig struct {
 	prev       bool
+	keepValue  bool
+	keepLease  bool
 	ifRevision *uint64
 	lease      LeaseID
 	ttl        time.Duration
 	via        string
 }
 
-// WriteOption changes what Put, OpPut and Delete write.
+// WriteOption changes what a put or a delete writes.
 type WriteOption func(*writeConfig)
 
 // IfRevision makes the write fail with ErrConflict unless the key's last change was at this
@@ -73,21 +75,29 @@ func IfRevision(revision uint64) WriteOption {
 // IfAbsent makes the write fail with ErrConflict if the key exists.
 func IfAbsent() WriteOption { return IfRevision(0) }
 
-// Prev returns the key as it was before.
+// Prev returns the key, or the keys of a deleted range, as they were before.
 func Prev() WriteOption { return func(w *writeConfig) { w.prev = true } }
 
 // WithLease attaches the key to a lease. The key is deleted when the lease ends.
 func WithLease(id LeaseID) WriteOption { return func(w *writeConfig) { w.lease = id } }
 
-// WithTTL deletes the key after d, 100 ms to 10 years, unless it is put again before. The key gets
+// WithTTL deletes the key after d, 100 ms to 285 years, unless it is put again before. The key gets
 // a lease of its own for that.
 func WithTTL(d time.Duration) WriteOption { return func(w *writeConfig) { w.ttl = d } }
+
+// KeepValue makes a put keep the key's value, and so change only its lease. The value of the put must be
+// empty. It fails with ErrKeyNotFound if the key does not exist.
+func KeepValue() WriteOption { return func(w *writeConfig) { w.keepValue = true } }
+
+// KeepLease makes a put leave the key attached to its lease. It fails with ErrKeyNotFound if the key does
+// not exist.
+func KeepLease() WriteOption { return func(w *writeConfig) { w.keepLease = true } }
 
 // Via sends the write to one member, by name or client address HOST:PORT, which forwards it to the
 // leader. If the member cannot be reached, the call fails at once. OpPut ignores it.
 func Via(member string) WriteOption { return func(w *writeConfig) { w.via = member } }
 
-// SortBy is the order of a List. Keys that are equal by it are in the order of their bytes.
+// SortBy is the order of a List. Keys that are equal by it are in ascending order, also with Reverse.
 type SortBy uint8
 
 // The orders of a List.
@@ -96,11 +106,13 @@ const (
 	SortByCreateRevision
 	SortByModRevision
 	SortByVersion
+	SortByValue
 )
 
 type readConfig struct {
 	stale     bool
 	keysOnly  bool
+	count     bool
 	countOnly bool
 	reverse   bool
 	limit     int
@@ -108,6 +120,8 @@ type readConfig struct {
 	sortBy    SortBy
 	within    *Range
 	at        string
+
+	minMod, maxMod, minCreate, maxCreate uint64
 }
 
 // ReadOption changes how Get, List, OpList and History read.
@@ -135,6 +149,20 @@ func KeysOnly() ReadOption { return func(r *readConfig) { r.keysOnly = true } }
 
 // CountOnly makes a List return the number of keys and no keys. The limit does not apply.
 func CountOnly() ReadOption { return func(r *readConfig) { r.countOnly = true } }
+
+// WithCount makes a List return the number of keys in its range, too. Limit, ModifiedBetween and
+// CreatedBetween do not apply to a count.
+func WithCount() ReadOption { return func(r *readConfig) { r.count = true } }
+
+// ModifiedBetween lists only keys with first <= ModRevision <= last. 0 is no bound.
+func ModifiedBetween(first, last uint64) ReadOption {
+	return func(r *readConfig) { r.minMod, r.maxMod = first, last }
+}
+
+// CreatedBetween lists only keys with first <= CreateRevision <= last. 0 is no bound.
+func CreatedBetween(first, last uint64) ReadOption {
+	return func(r *readConfig) { r.minCreate, r.maxCreate = first, last }
+}
 
 // Reverse makes a List descending.
 func Reverse() ReadOption { return func(r *readConfig) { r.reverse = true } }

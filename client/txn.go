@@ -38,7 +38,10 @@ const (
 
 // Compare is a condition of a Txn.
 type Compare struct {
-	Key      string
+	Key string
+	// Range, in place of Key, makes the condition one on every key of the range. A range without keys
+	// counts as a key that does not exist.
+	Range    *Range
 	Field    Field
 	Relation Relation
 	// Value is the operand for FieldValue, Number that for all other fields.
@@ -81,9 +84,10 @@ const (
 	KindDelete
 	KindGet
 	KindList
+	KindTxn
 )
 
-// Op is an operation of a Txn. OpPut, OpGet, OpDelete, OpDeleteRange and OpList return one. It sees
+// Op is an operation of a Txn. OpPut, OpGet, OpDelete, OpDeleteRange, OpList and OpTxn return one. It sees
 // the writes of the operations before it.
 type Op struct {
 	Kind OpKind
@@ -92,39 +96,45 @@ type Op struct {
 	// Range is the range of a list or a delete; nil for one key.
 	Range *Range
 	Value []byte
-	// Prev, Lease and TTL are those of WriteOption.
-	Prev  bool
-	Lease LeaseID
-	TTL   time.Duration
-	// Limit, KeysOnly, CountOnly and Reverse are those of ReadOption, for a list.
-	Limit                        int
-	KeysOnly, CountOnly, Reverse bool
+	// These are the options of a write.
+	Prev, KeepValue, KeepLease bool
+	Lease                      LeaseID
+	TTL                        time.Duration
+	// Options are those of a list.
+	Options []ReadOption
+	// Txn is a nested transaction.
+	Txn Txn
 }
 
-// OpPut sets a key. The options Prev, WithLease and WithTTL apply.
+// OpPut sets a key. The options Prev, KeepValue, KeepLease, WithLease and WithTTL apply.
 func OpPut(key string, value []byte, opts ...WriteOption) Op {
 	o := options[writeConfig](opts)
-	return Op{Kind: KindPut, Key: key, Value: value, Prev: o.prev, Lease: o.lease, TTL: o.ttl}
+	return Op{Kind: KindPut, Key: key, Value: value, Prev: o.prev, KeepValue: o.keepValue, KeepLease: o.keepLease, Lease: o.lease, TTL: o.ttl}
 }
 
-// OpDelete deletes a key.
-func OpDelete(key string) Op { return Op{Kind: KindDelete, Key: key} }
+// OpDelete deletes a key. The option Prev applies.
+func OpDelete(key string, opts ...WriteOption) Op {
+	return Op{Kind: KindDelete, Key: key, Prev: options[writeConfig](opts).prev}
+}
 
-// OpDeleteRange deletes the keys of a range; the zero Range is all keys.
-func OpDeleteRange(r Range) Op { return Op{Kind: KindDelete, Range: &r} }
+// OpDeleteRange deletes the keys of a range; the zero Range is all keys. The option Prev applies.
+func OpDeleteRange(r Range, opts ...WriteOption) Op {
+	return Op{Kind: KindDelete, Range: &r, Prev: options[writeConfig](opts).prev}
+}
 
 // OpGet reads a key.
 func OpGet(key string) Op { return Op{Kind: KindGet, Key: key} }
 
-// OpList reads a range. The options Limit, KeysOnly, CountOnly and Reverse apply.
-func OpList(r Range, opts ...ReadOption) Op {
-	o := options[readConfig](opts)
-	return Op{Kind: KindList, Range: &r, Limit: o.limit, KeysOnly: o.keysOnly, CountOnly: o.countOnly, Reverse: o.reverse}
-}
+// OpList reads a range. The options of List apply, except for Stale, At and Within.
+func OpList(r Range, opts ...ReadOption) Op { return Op{Kind: KindList, Range: &r, Options: opts} }
+
+// OpTxn nests a transaction. Its conditions see the state before the outermost transaction.
+func OpTxn(t Txn) Op { return Op{Kind: KindTxn, Txn: t} }
 
 // Txn is a transaction. If all conditions in If are true, the operations in Then are executed,
-// otherwise those in Else: all at one revision or, after an error, none. Each list may write a key
-// only once. By default the three lists may have 128 elements together.
+// otherwise those in Else: all at one revision or, after an error, none. A key that is put must not
+// be put or deleted again in the same list. By default each of the three lists may have 128 elements; a
+// nested transaction gets what the longest one leaves.
 type Txn struct {
 	If         []Compare
 	Then, Else []Op
@@ -146,20 +156,24 @@ type OpResult struct {
 	KV *KeyValue
 	// Prev is the key before a put or a delete, if the option Prev was given and the key existed.
 	Prev *KeyValue
+	// Prevs are the keys of a deleted range, if the option Prev was given.
+	Prevs []KeyValue
 	// Lease is the one that a put with a TTL has granted.
 	Lease LeaseID
 	// Deleted is the number of keys that a delete has deleted.
 	Deleted uint64
 	// KVs are the keys of a list. More says that there are more than the limit. Count is the number
-	// of keys for CountOnly.
+	// of keys for WithCount and CountOnly.
 	KVs   []KeyValue
 	More  bool
 	Count uint64
+	// Txn is the result of a nested transaction, without a Header.
+	Txn *TxnResult
 }
 
 // Txn executes a transaction. It is not an error if a condition is false. A transaction that
 // writes in neither list is a linearizable read. Errors: ErrInvalid, ErrResultTooLarge,
-// ErrLeaseNotFound, and those of Put except ErrConflict.
+// ErrDuplicateKey, ErrTooManyOps, ErrTxnTooLarge, those of List, and those of Put except ErrConflict.
 func (c *Client) Txn(ctx context.Context, t Txn) (TxnResult, error) {
 	req, err := t.proto()
 	if err != nil {
@@ -169,21 +183,28 @@ func (c *Client) Txn(ctx context.Context, t Txn) (TxnResult, error) {
 	defer call.Free()
 	call.Txn(req)
 	o := route.Options{}
-	if slices.ContainsFunc(t.Then, Op.writes) || slices.ContainsFunc(t.Else, Op.writes) {
+	if t.writes() {
 		o.Kind, o.ID, req.RequestId = route.Write, &call.RequestID, &call.RequestID
 	}
 	if err := c.router.Do(ctx, o, call); err != nil {
 		return TxnResult{}, err
 	}
-	resp := call.Response.(*kvv1.TxnResponse)
+	return txnResultOf(call.Response.(*kvv1.TxnResponse)), nil
+}
+
+func txnResultOf(resp *kvv1.TxnResponse) TxnResult {
 	out := TxnResult{Header: headerOf(resp.GetHeader()), Succeeded: resp.GetSucceeded()}
 	for _, r := range resp.GetResponses() {
 		out.Results = append(out.Results, opResultOf(r))
 	}
-	return out, nil
+	return out
 }
 
-func (o Op) writes() bool { return o.Kind != KindGet && o.Kind != KindList }
+func (t Txn) writes() bool {
+	return slices.ContainsFunc(t.Then, Op.writes) || slices.ContainsFunc(t.Else, Op.writes)
+}
+
+func (o Op) writes() bool { return o.Kind == KindPut || o.Kind == KindDelete || o.Txn.writes() }
 
 func (t Txn) proto() (*kvv1.TxnRequest, error) {
 	req := new(kvv1.TxnRequest)
@@ -202,7 +223,7 @@ func (t Txn) proto() (*kvv1.TxnRequest, error) {
 
 // proto relies on Field and Relation having the numbers of the message; a test checks it.
 func (c Compare) proto() *kvv1.Compare {
-	return &kvv1.Compare{Key: []byte(c.Key), Field: kvv1.Compare_Field(c.Field), Relation: kvv1.Compare_Relation(c.Relation),
+	return &kvv1.Compare{Key: []byte(c.Key), Range: c.Range.proto(), Field: kvv1.Compare_Field(c.Field), Relation: kvv1.Compare_Relation(c.Relation),
 		Value: c.Value, Number: c.Number}
 }
 
@@ -225,14 +246,17 @@ func (o Op) proto() (*kvv1.RequestOp, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Put{Put: &kvv1.PutRequest{Key: []byte(o.Key), Value: o.Value, Prev: o.Prev, Lease: uint64(o.Lease), TtlMs: ttl}}}, nil
+		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Put{Put: &kvv1.PutRequest{Key: []byte(o.Key), Value: o.Value, Prev: o.Prev,
+			KeepValue: o.KeepValue, KeepLease: o.KeepLease, Lease: uint64(o.Lease), TtlMs: ttl}}}, nil
 	case KindDelete:
 		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Delete{Delete: &kvv1.DeleteRequest{Key: []byte(o.Key), Range: o.Range.proto(), Prev: o.Prev}}}, nil
 	case KindGet:
 		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Get{Get: &kvv1.GetRequest{Key: []byte(o.Key)}}}, nil
 	case KindList:
-		return &kvv1.RequestOp{Request: &kvv1.RequestOp_List{List: &kvv1.ListRequest{Range: o.Range.proto(), Limit: uint64(max(o.Limit, 0)),
-			KeysOnly: o.KeysOnly, CountOnly: o.CountOnly, Reverse: o.Reverse}}}, nil
+		return &kvv1.RequestOp{Request: &kvv1.RequestOp_List{List: options[readConfig](o.Options).listRequest(o.Range)}}, nil
+	case KindTxn:
+		txn, err := o.Txn.proto()
+		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Txn{Txn: txn}}, err
 	default:
 		return nil, ErrInvalid.Withf("the transaction has an operation without a kind: create operations with OpPut, OpGet, OpList or OpDelete")
 	}
@@ -243,15 +267,13 @@ func opResultOf(r *kvv1.ResponseOp) OpResult {
 	case *kvv1.ResponseOp_Put:
 		return OpResult{Kind: KindPut, Prev: maybeKeyValue(r.Put.GetPrev()), Lease: LeaseID(r.Put.GetLease())}
 	case *kvv1.ResponseOp_Delete:
-		return OpResult{Kind: KindDelete, Prev: maybeKeyValue(r.Delete.GetPrev()), Deleted: r.Delete.GetDeleted()}
+		return OpResult{Kind: KindDelete, Prev: maybeKeyValue(r.Delete.GetPrev()), Prevs: keyValuesOf(r.Delete.GetPrevs()), Deleted: r.Delete.GetDeleted()}
 	case *kvv1.ResponseOp_Get:
 		return OpResult{Kind: KindGet, KV: maybeKeyValue(r.Get.GetKv())}
 	case *kvv1.ResponseOp_List:
-		out := OpResult{Kind: KindList, More: r.List.GetMore(), Count: r.List.GetCount()}
-		for _, kv := range r.List.GetKvs() {
-			out.KVs = append(out.KVs, keyValueOf(string(kv.GetKey()), kv))
-		}
-		return out
+		return OpResult{Kind: KindList, KVs: keyValuesOf(r.List.GetKvs()), More: r.List.GetMore(), Count: r.List.GetCount()}
+	case *kvv1.ResponseOp_Txn:
+		return OpResult{Kind: KindTxn, Txn: new(txnResultOf(r.Txn))}
 	default:
 		return OpResult{}
 	}

@@ -68,6 +68,13 @@ func maybeKeyValue(kv *kvv1.KeyValue) *KeyValue {
 	return &out
 }
 
+func keyValuesOf(kvs []*kvv1.KeyValue) (out []KeyValue) {
+	for _, kv := range kvs {
+		out = append(out, keyValueOf(string(kv.GetKey()), kv))
+	}
+	return out
+}
+
 // Range is the keys k with From <= k and, unless To is empty, k < To, compared as bytes. The zero
 // Range is all keys.
 type Range struct{ From, To string }
@@ -117,7 +124,7 @@ func millis(ms uint64) time.Duration {
 // ttlMillis rounds up, because 0 means no time to live.
 func ttlMillis(d time.Duration) (uint64, error) {
 	if d < 0 {
-		return 0, ErrInvalid.Withf("the time to live is %v, but must be between 100ms and 10 years", d)
+		return 0, ErrInvalid.Withf("the time to live is %v, but must be between 100ms and 285 years", d)
 	}
 	return uint64((d + time.Millisecond - 1) / time.Millisecond), nil
 }

@@ -12,7 +12,7 @@ import (
 
 const (
 	// mostChanges bounds the changes in a transaction. Each is a condition and an operation;
-	// members allow 128 of them together by default.
+	// members allow 128 of each by default.
 	mostChanges = 64
 	// mostBytes bounds the keys and values in a transaction. A larger change has one of its own.
 	mostBytes = 1 << 20
@@ -110,7 +110,7 @@ func (a *apply) cut(all func(func(Difference, error) bool), send func([]Differen
 func (a *apply) execute(ctx context.Context, batch []Difference) {
 	r, err := a.store.Txn(ctx, txnOf(batch))
 	switch {
-	case errors.Is(err, client.ErrInvalid) && len(batch) > 1:
+	case (errors.Is(err, client.ErrTooManyOps) || errors.Is(err, client.ErrTxnTooLarge)) && len(batch) > 1:
 		a.shrink(len(batch) / 2)
 	case err != nil:
 		a.fail(batch, err)

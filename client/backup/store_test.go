@@ -102,7 +102,7 @@ func (m *memory) Txn(_ context.Context, t client.Txn) (client.TxnResult, error) 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if parts := len(t.If) + len(t.Then) + len(t.Else); m.mostParts > 0 && parts > m.mostParts {
-		return client.TxnResult{}, kverr.ErrInvalid
+		return client.TxnResult{}, kverr.ErrTooManyOps
 	}
 	r, ops := client.TxnResult{Succeeded: true}, t.Then
 	for _, c := range t.If {

@@ -147,7 +147,7 @@ func (q *queue) getToken() uint64 {
 // exit removes the holder's key.
 func (q *queue) exit(ctx context.Context) error {
 	token := q.getToken()
-	err := q.execute(ctx, client.OpDelete)
+	err := q.execute(ctx, func(key string) client.Op { return client.OpDelete(key) })
 	if err == nil {
 		q.forget(token)
 	}

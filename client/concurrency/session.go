@@ -40,7 +40,7 @@ type Session struct {
 	background sync.WaitGroup
 }
 
-// NewSession grants a lease of ttl, 100 ms to 10 years, and renews it every third of ttl. Close
+// NewSession grants a lease of ttl, 100 ms to 285 years, and renews it every third of ttl. Close
 // ends the session. Errors: those of client.Grant.
 func NewSession(ctx context.Context, c *client.Client, ttl time.Duration) (*Session, error) {
 	for {

@@ -104,7 +104,7 @@ func TestCompleter(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"lease grant": " TTL", "lease grant ": "TTL", "lease grant 'a": "", "lease grant >": "", "lease grant | cat ": "", "": "",
+		"lease grant": " TTL [-id N]", "lease grant ": "TTL [-id N]", "lease grant 'a": "", "lease grant >": "", "lease grant | cat ": "", "": "",
 	} {
 		if got := c.hint(text); got != want {
 			t.Errorf("the hint after %q is %q, want %q", text, got, want)

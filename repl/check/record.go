@@ -98,6 +98,9 @@ func partsOf(t client.Txn) ([]Operation, error) {
 		if e := t.Else[i]; op.Kind != client.KindPut && op.Kind != client.KindGet || e.Kind != client.KindGet || e.Key != op.Key {
 			return nil, fmt.Errorf("%w: operation %d is no put or get with a get of the same key in Else", ErrTxn, i+1)
 		}
+		if op.KeepValue {
+			return nil, fmt.Errorf("%w: operation %d puts an unknown value", ErrTxn, i+1)
+		}
 		ops[i], position[op.Key] = o, i
 	}
 	if len(position) < len(ops) {
@@ -105,7 +108,7 @@ func partsOf(t client.Txn) ([]Operation, error) {
 	}
 	for _, c := range t.If {
 		i, ok := position[c.Key]
-		if !ok || c.Field != client.FieldModRevision || c.Relation != client.Equal {
+		if !ok || c.Range != nil || c.Field != client.FieldModRevision || c.Relation != client.Equal {
 			return nil, fmt.Errorf("%w: it depends on more than revisions of its keys", ErrTxn)
 		}
 		o := &ops[i]

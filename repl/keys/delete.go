@@ -22,13 +22,13 @@ var deleteKeys = &command.Command{
 		yes := f.Bool("y", false, "do not ask before deleting several keys")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			if *prefix {
-				if w != (write{}) {
-					return nil, command.Misuse("-if-rev, -prev and -at do not work with -prefix")
+				if w.revision != nil {
+					return nil, command.Misuse("-if-rev does not work with -prefix")
 				}
-				return deletePrefix(ctx, env, args[0], *yes)
+				return w.deletePrefix(ctx, env, args[0], *yes)
 			}
 			r, err := w.delete(ctx, env, args[0])
-			answer := deleted{r.Deleted, writtenOf(r.Header)}
+			answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
 			answer.Previous = pairOf(r.Prev)
 			return answer, err
 		}
@@ -36,7 +36,7 @@ var deleteKeys = &command.Command{
 }
 
 // deletePrefix deletes the keys that begin with prefix. If there are several, it asks first.
-func deletePrefix(ctx context.Context, env *command.Env, prefix string, yes bool) (any, error) {
+func (w write) deletePrefix(ctx context.Context, env *command.Env, prefix string, yes bool) (any, error) {
 	if !yes {
 		found, err := countKeys(ctx, env, prefix, read{})
 		if err != nil {
@@ -47,6 +47,10 @@ func deletePrefix(ctx context.Context, env *command.Env, prefix string, yes bool
 		}
 	}
 	keys := client.Prefix(prefix)
-	r, err := unrecorded(env, keys).DeleteRange(ctx, keys)
-	return deleted{r.Deleted, writtenOf(r.Header)}, err
+	r, err := unrecorded(env, keys).DeleteRange(ctx, keys, w.options()...)
+	answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
+	for _, kv := range r.Prevs {
+		answer.Keys = append(answer.Keys, pairOf(&kv))
+	}
+	return answer, err
 }

@@ -92,10 +92,17 @@ func (w written) Plain() string { return fmt.Sprint(w.Revision) }
 type deleted struct {
 	Deleted uint64 `json:"deleted"`
 	written
+	Keys []*pair `json:"keys,omitempty"` // as they were, for -prefix with -prev
 }
 
 // Text implements print.Texter.
-func (d deleted) Text() string { return d.text("OK  " + print.Count(d.Deleted, "key") + " deleted") }
+func (d deleted) Text() string {
+	var was strings.Builder
+	for _, p := range d.Keys {
+		fmt.Fprintf(&was, "%s was %s\n", syntax.Quote(string(p.Key)), print.Visible(string(p.Value)))
+	}
+	return was.String() + d.text("OK  "+print.Count(d.Deleted, "key")+" deleted")
+}
 
 // Plain implements print.Plainer.
 func (d deleted) Plain() string { return fmt.Sprint(d.Deleted) }

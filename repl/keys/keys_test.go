@@ -75,7 +75,7 @@ func TestPutStandardInput(t *testing.T) {
 		}
 	}
 	before := value(t, s, "k")
-	for _, size := range []int{1<<20 + 1, 16<<20 + 1, 1 << 40} {
+	for _, size := range []int{1536<<10 + 1, 16<<20 + 1, 1 << 40} {
 		s.Env.In = io.LimitReader(zeros{}, int64(size))
 		code, text := run(t, s, "put k -")
 		if code != print.ExitFailed || !strings.Contains(text, "the maximum is") && !strings.Contains(text, "larger than") {
@@ -343,6 +343,8 @@ func TestHistory(t *testing.T) {
 		{"edit a; get a", 3},
 		{"backup " + file + "; put a 6; restore " + file + "; expect get a fails", 2},
 		{"put a 7; delete a -prefix; expect get a fails", 2},
+		{"put a 8; get a; put a -keep-value; get a", 3},
+		{"put a 8; put a 9 -keep-lease; get a; delete a -prefix -prev; expect get a fails", 4},
 		{"put a 7 -lease 1; lease revoke 1; expect get a fails", 2},
 	} {
 		must(t, s, "delete a")
@@ -487,5 +489,25 @@ func TestThreeMembers(t *testing.T) {
 	defer time.AfterFunc(20*time.Second, giveUp).Stop()
 	if code, _ := s.Run(waiting, "watch"); code == print.ExitOK || waiting.Err() != nil {
 		t.Errorf("a watch without a leader: exit code %d, %v", code, waiting.Err())
+	}
+}
+
+func TestMoreKeysThanAPage(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, table, 1)
+	must(t, s, "lease grant 1h -id 7")
+	for i := range 11 {
+		var puts []client.Op
+		for j := range 100 {
+			puts = append(puts, client.OpPut(fmt.Sprint("key/", i, "/", j), []byte{byte('z' - i)}, client.WithLease(7)))
+		}
+		if _, err := s.Env.Client.Txn(t.Context(), client.Txn{Then: puts}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, line := range []string{"list -sort value -limit 0", "lease list 7"} {
+		if n := strings.Count(must(t, s, line), "key/"); n != 1100 {
+			t.Errorf("%s: %d keys, want 1100", line, n)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"flag"
 	"fmt"
 
 	"kv/client"
@@ -33,13 +34,17 @@ var leaseGrant = &command.Command{
 	Name: "lease grant", Args: "TTL", Help: "Create a lease.", Writes: true,
 	More:    "A lease ends after TTL unless it is renewed. Keys that were put with -lease ID are deleted with it.",
 	Example: "lease grant 30s",
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		ttl, err := argument("TTL", args[0], command.Duration)
-		if err != nil {
-			return nil, err
+	New: func(f *flag.FlagSet) command.Run {
+		var id client.LeaseID
+		command.Value(f, &id, "id", "give the lease the ID `N`", nonzero(command.Uint[client.LeaseID]))
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			ttl, err := argument("TTL", args[0], command.Duration)
+			if err != nil {
+				return nil, err
+			}
+			r, err := env.Client.GrantID(ctx, id, ttl)
+			return renewed{r.ID, print.Duration(ttl)}, err
 		}
-		r, err := env.Client.Grant(ctx, ttl)
-		return renewed{r.ID, print.Duration(ttl)}, err
 	},
 }
 
@@ -55,7 +60,7 @@ var leaseRevoke = &command.Command{
 	Name: "lease revoke", Args: "ID", Help: "End a lease and delete its keys.", Writes: true, Example: "lease revoke 1", Words: leaseIDs,
 	Run: withID(func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error) {
 		r, err := env.Client.Revoke(ctx, id)
-		return deleted{r.Deleted, writtenOf(r.Header)}, err
+		return deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}, err
 	}),
 }
 
@@ -90,9 +95,6 @@ func leaseKeys(ctx context.Context, env *command.Env, id client.LeaseID) (any, e
 	all := []leaseKey{}
 	for _, key := range l.Keys {
 		all = append(all, leaseKey{print.Bytes(key)})
-	}
-	if rest := l.KeyCount - uint64(len(l.Keys)); rest > 0 {
-		env.Note("The lease has %s more than these.", print.Count(rest, "key"))
 	}
 	return all, nil
 }

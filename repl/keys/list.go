@@ -3,6 +3,7 @@ package keys
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"iter"
 	"math"
@@ -27,6 +28,8 @@ var list = &command.Command{
 		var r read
 		r.define(f)
 		limit := limitFlag(f)
+		var order client.SortBy
+		command.Value(f, &order, "sort", "sort by `FIELD`: key, value, create, mod or version", parseOrder)
 		reverse := f.Bool("reverse", false, "start with the last key")
 		onlyCount := f.Bool("count", false, "only count the keys")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -37,10 +40,22 @@ var list = &command.Command{
 				}
 				return found.Count, nil
 			}
-			l := &listing{read: r, rest: client.Prefix(command.First(args)), reverse: *reverse}
+			l := &listing{read: r, rest: client.Prefix(command.First(args)), reverse: *reverse, order: order}
 			return l.all(ctx, env, limit(env)), nil
 		}
 	},
+}
+
+var orders = map[string]client.SortBy{
+	"key": client.SortByKey, "value": client.SortByValue, "version": client.SortByVersion,
+	"create": client.SortByCreateRevision, "mod": client.SortByModRevision,
+}
+
+func parseOrder(text string) (client.SortBy, error) {
+	if order, ok := orders[text]; ok {
+		return order, nil
+	}
+	return 0, errors.New("not one of key, value, create, mod, version")
 }
 
 // limitFlag defines the flag -limit. The function returns its value; 0 means no limit.
@@ -64,6 +79,7 @@ type listing struct {
 	read
 	rest    client.Range // the keys that have not been read yet
 	reverse bool
+	order   client.SortBy
 }
 
 // all yields the keys, at most limit unless that is 0. No call is open while a key is printed: a
@@ -74,7 +90,7 @@ func (l *listing) all(ctx context.Context, env *command.Env, limit int) iter.Seq
 		for more && left > 0 {
 			var page []client.KeyValue
 			var err error
-			if page, more, err = l.page(ctx, env, min(left, pageKeys)); err != nil {
+			if page, more, err = l.page(ctx, env, left); err != nil {
 				yield(pair{}, err)
 				return
 			}
@@ -100,7 +116,11 @@ func noteMore(env *command.Env, elements string) {
 
 // page reads the next keys, at most limit, and reports whether there are more.
 func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page []client.KeyValue, more bool, err error) {
-	options := l.options(client.Within(l.rest), client.Limit(limit))
+	paged := l.order == client.SortByKey // in another order, the rest is not a range
+	if paged {
+		limit = min(limit, pageKeys)
+	}
+	options := l.options(client.Sorted(l.order), client.Within(l.rest), client.Limit(limit))
 	if l.reverse {
 		options = append(options, client.Reverse())
 	}
@@ -120,7 +140,7 @@ func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page [
 		if err != nil {
 			return nil, false, err
 		}
-		if size >= pageBytes {
+		if paged && size >= pageBytes {
 			return page, true, nil
 		}
 		size += len(kv.Key) + len(kv.Value)

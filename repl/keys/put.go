@@ -24,6 +24,7 @@ var put = &command.Command{
 		var w write
 		w.define(f)
 		w.defineLease(f)
+		f.BoolVar(&w.keepValue, "keep-value", false, "keep the value, and change only the lease")
 		absent := f.Bool("if-absent", false, "write only if the key does not exist")
 		file := f.String("file", "", "read the value from `FILE`, byte for byte")
 		f.BoolFunc("", "read the value from standard input; for a dash, write -- -", func(string) error {
@@ -37,7 +38,7 @@ var put = &command.Command{
 				}
 				w.revision = new(uint64)
 			}
-			value, err := valueOf(ctx, env, args[1:], *file)
+			value, err := w.valueOf(ctx, env, args[1:], *file)
 			if err != nil {
 				return nil, err
 			}
@@ -56,6 +57,8 @@ type write struct {
 	ttl      time.Duration
 	prev     bool
 	at       string // a member, "" for any
+
+	keepValue, keepLease bool
 }
 
 // define defines the flags that put and delete share.
@@ -73,6 +76,7 @@ func (w *write) define(f *flag.FlagSet) {
 func (w *write) defineLease(f *flag.FlagSet) {
 	command.Value(f, &w.lease, "lease", "delete the key when lease `ID` ends", nonzero(command.Uint[client.LeaseID]))
 	command.Value(f, &w.ttl, "ttl", "delete the key after `TIME`", nonzero(command.Duration))
+	f.BoolVar(&w.keepLease, "keep-lease", false, "keep the key attached to its lease")
 }
 
 // nonzero rejects 0, with which the client would store the key for good.
@@ -94,12 +98,22 @@ func (w write) options() []client.WriteOption {
 	if w.prev {
 		options = append(options, client.Prev())
 	}
+	if w.keepValue {
+		options = append(options, client.KeepValue())
+	}
+	if w.keepLease {
+		options = append(options, client.KeepLease())
+	}
 	return options
 }
 
 // valueOf returns the value that a put was given as an argument or in a file.
-func valueOf(ctx context.Context, env *command.Env, args []string, file string) ([]byte, error) {
+func (w write) valueOf(ctx context.Context, env *command.Env, args []string, file string) ([]byte, error) {
 	switch {
+	case w.keepValue && len(args) == 0 && file == "":
+		return nil, nil
+	case w.keepValue:
+		return nil, command.Misuse("-keep-value does not take a value")
 	case len(args) == 1 && file == "":
 		return []byte(args[0]), nil
 	case len(args) == 1:

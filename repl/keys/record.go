@@ -14,11 +14,14 @@ import (
 
 // put sets a key.
 func (w write) put(ctx context.Context, env *command.Env, key string, value []byte) (client.PutResult, error) {
+	if w.keepValue { // the value is not known here
+		return unrecorded(env, only(key)).Put(ctx, key, value, w.options()...)
+	}
 	op := check.Operation{Kind: check.Put, Key: key, Value: string(value)}
 	if w.revision != nil {
 		op.Kind, op.Expect = check.CAS, *w.revision
 	}
-	if w.lease != 0 || w.ttl != 0 { // its end deletes the key
+	if w.lease != 0 || w.ttl != 0 || w.keepLease { // its end deletes the key
 		unrecorded(env, only(key))
 	}
 	pending := env.History.Begin(op)

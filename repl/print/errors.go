@@ -103,7 +103,7 @@ func describe(e *kverr.Error, write bool) Failure {
 		f.Outcome, f.ExitCode = "unknown", ExitUnknown
 		f.Advice = "The write may or may not have happened. Check before you try again."
 		return f
-	case errors.Is(e, kverr.ErrMemberNotFound), errors.Is(e, kverr.ErrLeaseNotFound), errors.Is(e, kverr.ErrUserNotFound):
+	case errors.Is(e, kverr.ErrKeyNotFound), errors.Is(e, kverr.ErrMemberNotFound), errors.Is(e, kverr.ErrLeaseNotFound), errors.Is(e, kverr.ErrUserNotFound):
 		f.ExitCode = ExitNotFound
 	case errors.Is(e, kverr.ErrNoLeader), errors.Is(e, kverr.ErrNoQuorum):
 		f.ExitCode = ExitNoQuorum
@@ -135,6 +135,7 @@ var advice = map[string]string{
 	kverr.ErrAlreadyMember.Reason:   "To move it to this cluster, empty its data directory and restart it.",
 	kverr.ErrNotVoter.Reason:        "Wait until `members` shows it as a voter.",
 	kverr.ErrUnsafeRemoval.Reason:   "Restart the other voters first, or add new members.",
+	kverr.ErrTooManyOps.Reason:      "`kv node -max-txn-ops` sets the limit.",
 	kverr.ErrKeyTooLarge.Reason:     "`kv node -max-key-bytes` sets the limit.",
 	kverr.ErrValueTooLarge.Reason:   "`kv node -max-value-bytes` sets the limit.",
 

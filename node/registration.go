@@ -69,7 +69,13 @@ func (r *registration) run(ctx context.Context) {
 		if r.consensus.IsLeader() || r.isCurrent() && leaderless < 3 {
 			continue
 		}
-		if err := r.register(ctx); err != nil {
+		others := r.peers()
+		for _, s := range r.consensus.Servers() { // peers ignores a configuration that has removed this member
+			if leaderless >= 3 && s.ID != memberID(r.self) && !slices.Contains(others, s) {
+				others = append(others, s)
+			}
+		}
+		if err := r.register(ctx, others); err != nil {
 			r.cfg.Logger.Debug("cannot register with the cluster", "error", err)
 		}
 	}
@@ -84,9 +90,9 @@ func (r *registration) isCurrent() bool {
 }
 
 // register sends this member's row to the other members in turn, until one of them leads and accepts it.
-func (r *registration) register(ctx context.Context) error {
+func (r *registration) register(ctx context.Context, others []consensus.Server) error {
 	last := errors.New("no other member is known")
-	for _, s := range r.peers() {
+	for _, s := range others {
 		ctx, cancel := r.cfg.Clock.WithTimeout(ctx, r.cfg.ElectionTimeout)
 		last = r.consensus.AskToRegister(ctx, s, &kvv1.JoinRequest{Member: r.self, ClusterId: r.id.ClusterID})
 		switch {

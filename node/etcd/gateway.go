@@ -27,6 +27,7 @@ import (
 
 	"kv/node/connlimit"
 	"kv/node/server"
+	"kv/proto/wire"
 )
 
 const (
@@ -156,6 +157,8 @@ func (x *exchange) readBody() error {
 		switch {
 		case body.Len() > x.MaxRequestBytes:
 			return rpctypes.ErrGRPCRequestTooLarge
+		case err == io.EOF && bytes.Count(body.Bytes(), []byte("{")) > wire.MaxElements:
+			return rpctypes.ErrGRPCTooManyOps
 		case err == io.EOF:
 			if body.Len() == 0 {
 				body.WriteString("{}")

@@ -57,9 +57,19 @@ type ServerCodec struct{ Codec }
 
 // Unmarshal implements encoding.CodecV2.
 func (c ServerCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	if m, ok := v.(Message); ok {
-		proto.Reset(m)
-		return Unmarshal(data.Materialize(), m)
+	m, ok := v.(proto.Message)
+	if !ok {
+		return c.Codec.Unmarshal(data, v)
 	}
-	return c.Codec.Unmarshal(data, v)
+	received := data.Materialize()
+	if len(received) > 2*MaxElements { // an element takes at least two bytes
+		if err := countElements(received, m.ProtoReflect().Descriptor(), 0, new(MaxElements)); err != nil {
+			return err
+		}
+	}
+	if fast, ok := m.(Message); ok {
+		proto.Reset(m)
+		return Unmarshal(received, fast)
+	}
+	return proto.Unmarshal(received, m)
 }

@@ -167,3 +167,12 @@ func FuzzAppendAnswers(f *testing.F) {
 		}
 	})
 }
+
+func TestElementsAreBounded(t *testing.T) {
+	for n, want := range map[int]error{MaxElements: nil, MaxElements + 1: ErrTooManyElements} {
+		comparisons := bytes.Repeat([]byte("\x0a\x03\x0a\x01k"), n)
+		if err := (ServerCodec{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(comparisons)}, new(kvv1.TxnRequest)); err != want {
+			t.Errorf("%d comparisons: %v, want %v", n, err, want)
+		}
+	}
+}

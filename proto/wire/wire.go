@@ -62,9 +62,7 @@ func checkDepth(data []byte, message protoreflect.MessageDescriptor, left int) e
 		}
 		if typ == protowire.BytesType && n > 2*left {
 			if field := message.Fields().ByNumber(num); field != nil && field.Message() != nil {
-				_, _, tag := protowire.ConsumeTag(data)
-				body, _ := protowire.ConsumeBytes(data[tag:])
-				if err := checkDepth(body, field.Message(), left-1); err != nil {
+				if err := checkDepth(bodyOf(data), field.Message(), left-1); err != nil {
 					return err
 				}
 			}
@@ -72,4 +70,52 @@ func checkDepth(data []byte, message protoreflect.MessageDescriptor, left int) e
 		data = data[n:]
 	}
 	return nil
+}
+
+// MaxElements bounds the messages and list elements in a request. Two bytes can be decoded into hundreds, so the size of
+// a request does not bound its memory.
+const MaxElements = 1 << 17
+
+// ErrTooManyElements is the error for a request above MaxElements.
+var ErrTooManyElements = errors.New("the request has too many elements")
+
+// countElements subtracts the elements in data from left.
+func countElements(data []byte, message protoreflect.MessageDescriptor, depth int, left *int) error {
+	if depth > maxDepth {
+		return ErrTooDeep
+	}
+	for len(data) > 0 {
+		num, typ, n := protowire.ConsumeField(data)
+		if n < 0 {
+			return protowire.ParseError(n)
+		}
+		if typ == protowire.BytesType {
+			if err := countField(data, message.Fields().ByNumber(num), depth, left); err != nil {
+				return err
+			}
+		}
+		data = data[n:]
+	}
+	return nil
+}
+
+// countField counts the field at the start of data; field is nil for an unknown one.
+func countField(data []byte, field protoreflect.FieldDescriptor, depth int, left *int) error {
+	if field == nil || field.Message() == nil && !field.IsList() {
+		return nil
+	}
+	if *left--; *left < 0 {
+		return ErrTooManyElements
+	}
+	if field.Message() == nil {
+		return nil
+	}
+	return countElements(bodyOf(data), field.Message(), depth+1, left)
+}
+
+// bodyOf returns the bytes of the valid length-delimited field at the start of data.
+func bodyOf(data []byte) []byte {
+	_, _, tag := protowire.ConsumeTag(data)
+	body, _ := protowire.ConsumeBytes(data[tag:])
+	return body
 }

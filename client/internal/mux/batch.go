@@ -19,9 +19,10 @@ const maxBatchBytes = 1 << 20
 // batch is the calls of one StreamRequest. The goroutine of a call encodes it, so the caller
 // may change the request after Do has returned.
 type batch struct {
-	cluster string
-	data    []byte  // the calls as fields of the message
-	calls   []*Call // those in data, in order; nil once the batch was sent
+	cluster  string
+	data     []byte  // the calls as fields of the message
+	calls    []*Call // those in data, in order; nil once the batch was sent
+	elements int     // at least as many as data has; see wire.MaxElements
 
 	sent     time.Time
 	answered bool // one of its calls
@@ -36,7 +37,14 @@ func (b *batch) add(c *Call, timeout time.Duration) {
 	c.batch, c.offset = b, len(b.data)
 	b.data, b.calls = wire.AppendField(b.data, callsField, &c.message), append(b.calls, c)
 	c.size = len(b.data) - c.offset
+	b.elements += 4 // the call, its request, its ID and a range
+	if c.message.GetTxn() != nil {
+		b.elements += c.size / 2
+	}
 }
+
+// full reports whether the next call needs another batch.
+func (b *batch) full() bool { return len(b.data) >= maxBatchBytes || b.elements >= wire.MaxElements/2 }
 
 // remove removes a call.
 func (b *batch) remove(c *Call) {

@@ -60,7 +60,7 @@ func (s *stream) add(c *Call, timeout time.Duration) bool {
 
 // last returns the batch that is being filled for a cluster. s.mu is held.
 func (s *stream) last(cluster string) *batch {
-	if n := len(s.queue); n > 0 && len(s.queue[n-1].data) < maxBatchBytes && s.queue[n-1].cluster == cluster {
+	if n := len(s.queue); n > 0 && !s.queue[n-1].full() && s.queue[n-1].cluster == cluster {
 		return s.queue[n-1]
 	}
 	b := &batch{cluster: cluster, data: *buffers.Get(0)}

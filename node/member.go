@@ -80,6 +80,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 			Listener:      n.raftListener,
 			Guard:         n.guard,
 			Register:      n.server.RegisterForwarded,
+			Watched:       func() bool { return m.watches.Watches() > 0 },
 			MaxEntryBytes: maxEntryBytes(),
 			DialOptions:   append(slices.Clip(cfg.DialOptions), grpc.WithStatsHandler(kverr.SentHandler{})),
 		},

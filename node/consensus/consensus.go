@@ -35,7 +35,7 @@ type Config struct {
 	// Stores are closed by Close.
 	Stores  *storage.Stores
 	Machine *fsm.Machine
-	// Transport needs ClusterID, Advertise, Listener, Guard, Register, MaxEntryBytes and DialOptions;
+	// Transport needs ClusterID, Advertise, Listener, Guard, Register, Watched, MaxEntryBytes and DialOptions;
 	// Open sets the rest.
 	Transport transport.Config
 	// Join and Removed answer other members; see transport.Handler. They may block.

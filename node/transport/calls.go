@@ -67,6 +67,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		return err
 	}
 	if len(args.Entries) == 0 && !isHeartbeat(args) {
+		defer t.wakeCommits() // sendCommit sends nothing meanwhile
 		p.idle.Lock()
 		defer p.idle.Unlock()
 	}

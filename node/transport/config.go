@@ -52,6 +52,8 @@ type Config struct {
 	Received func(*raft.AppendEntriesRequest)
 	// Applied returns the last index that this node has applied. Optional.
 	Applied func() uint64
+	// Watched reports whether clients watch at this node. Optional.
+	Watched func() bool
 	// HeartbeatTimeout and ElectionTimeout are Raft's; deadlines of calls derive from them. Default: 1 s.
 	HeartbeatTimeout, ElectionTimeout time.Duration
 	// Clock measures deadlines. Nil is the ordinary time.

@@ -33,10 +33,28 @@ type answers struct {
 	matchTerm uint64    // term of the entry Match
 	commit    uint64    // commit index that the follower knows
 	appended  time.Time // when it last confirmed entries
+	watched   bool      // clients watch there
+	readIndex uint64    // that reads wait for there
 }
 
 // lacksCommit reports whether the follower has entries that are committed and does not know it.
 func (a answers) lacksCommit(committed uint64) bool { return a.commit < min(committed, a.Match) }
+
+// awaited reports whether clients of the follower wait for its commit index.
+func (a answers) awaited() bool { return a.watched || a.commit < a.readIndex }
+
+// reads records that reads at a follower wait for an index, and reports whether it lacks that commit index.
+func (fs *followers) reads(id raft.ServerID, index uint64) bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	f, known := fs.byID[id]
+	if !known || index <= f.commit {
+		return false
+	}
+	f.readIndex = index
+	fs.byID[id] = f
+	return true
+}
 
 // answered records an answer to an AppendEntries of this node.
 func (t *Transport) answered(id raft.ServerID, in *kvv1.AppendEntriesRequest, out *kvv1.AppendEntriesResponse) {
@@ -65,6 +83,9 @@ func (fs *followers) answered(id raft.ServerID, in *kvv1.AppendEntriesRequest, o
 		f.Match, f.matchTerm = last, lastTerm
 		f.commit = max(f.commit, min(in.GetLeaderCommitIndex(), last))
 	}
+	if f.watched = out.GetWatched(); !out.GetSuccess() { // a refused commit index must not be repeated at once
+		f.watched, f.readIndex = false, 0
+	}
 	if fs.byID == nil {
 		fs.byID = make(map[raft.ServerID]answers)
 	}
@@ -87,7 +108,7 @@ func (fs *followers) all(term uint64) map[raft.ServerID]answers {
 }
 
 // commitDelay is how long the leader waits for another append that tells a follower the commit index, before it sends one
-// for that alone.
+// for that alone. It does not wait if clients of the follower do.
 const commitDelay = 10 * time.Millisecond
 
 // Committed tells the followers, if this node leads, that all entries up to index are committed. Raft would do that only
@@ -110,14 +131,13 @@ func (t *Transport) wakeCommits() {
 
 // sendCommits sends the commit index to followers until the transport closes.
 func (t *Transport) sendCommits() {
+	var delay <-chan time.Time // nil unless it runs
 	for {
+		due := false
 		select {
 		case <-t.commits:
-		case <-t.closed:
-			return
-		}
-		select {
-		case <-time.After(commitDelay):
+		case <-delay:
+			delay, due = nil, true
 		case <-t.closed:
 			return
 		}
@@ -127,8 +147,12 @@ func (t *Transport) sendCommits() {
 		}
 		committed := t.committed.Load()
 		for id, f := range t.followers.all(term) {
-			if f.lacksCommit(committed) && time.Since(f.appended) >= commitDelay {
+			switch {
+			case !f.lacksCommit(committed):
+			case f.awaited() || due && time.Since(f.appended) >= commitDelay:
 				t.sendCommit(id, f, committed)
+			case delay == nil:
+				delay = time.After(commitDelay)
 			}
 		}
 	}
@@ -142,13 +166,13 @@ func (t *Transport) sendCommit(id raft.ServerID, f answers, committed uint64) {
 		return
 	}
 	t.wg.Go(func() {
-		defer p.idle.Unlock()
 		in := &kvv1.AppendEntriesRequest{
 			Caller: callerToProto(t.header()), Term: f.term,
 			PrevLogIndex: f.Match, PrevLogTerm: f.matchTerm, LeaderCommitIndex: min(committed, f.Match),
 		}
 		c := call{name: "commit index", id: id, target: p.address, timeout: t.cfg.HeartbeatTimeout / 2}
 		out, err := p.appends.call(context.Background(), t.calls.context(), p.pooled, c, in)
+		p.idle.Unlock() // before answered asks for the next
 		if err == nil {
 			t.answered(id, in, out)
 		}

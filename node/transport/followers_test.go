@@ -89,3 +89,21 @@ func TestOnlyTheLeaderSendsCommits(t *testing.T) {
 		})
 	}
 }
+
+func TestCommitIndexIsAwaited(t *testing.T) {
+	t.Parallel()
+	var fs followers
+	answer := func(commit uint64, out *kvv1.AppendEntriesResponse) bool {
+		return fs.answered("b", &kvv1.AppendEntriesRequest{Term: 1, PrevLogIndex: 5, LeaderCommitIndex: commit}, out).awaited()
+	}
+	plain := &kvv1.AppendEntriesResponse{Success: true}
+	if answer(4, plain) || fs.reads("b", 4) {
+		t.Error("awaited without a client that waits")
+	}
+	if !fs.reads("b", 5) || !answer(4, plain) || answer(5, plain) {
+		t.Error("a read must count until the follower has its index")
+	}
+	if !answer(5, &kvv1.AppendEntriesResponse{Success: true, Watched: true}) || answer(5, &kvv1.AppendEntriesResponse{Watched: true}) {
+		t.Error("a watch must count unless the follower refuses the message")
+	}
+}

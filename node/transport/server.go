@@ -80,6 +80,7 @@ func (s *service) appendEntries(ctx context.Context, in *kvv1.AppendEntriesReque
 	}
 	out := appendResponseToProto(resp)
 	out.AppliedIndex = s.t.cfg.Applied()
+	out.Watched = s.t.cfg.Watched != nil && s.t.cfg.Watched()
 	return out, nil
 }
 
@@ -149,6 +150,9 @@ func (s *service) Confirm(stream grpc.BidiStreamingServer[kvv1.ConfirmRequest, k
 // ReadIndex implements kvv1.RaftServer.
 func (s *service) ReadIndex(ctx context.Context, in *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
 	resp, err := s.t.cfg.Handler.ReadIndex(ctx, in)
+	if s.t.followers.reads(raft.ServerID(incoming(ctx, keyFrom)), resp.GetIndex()) {
+		s.t.wakeCommits()
+	}
 	return resp, kverr.ToStatus(err)
 }
 

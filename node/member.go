@@ -30,6 +30,8 @@ type member struct {
 	self  *kvv1.Member
 	guard *auth.Guard // nil in an open cluster
 
+	lastIndexAtStart uint64 // of the log
+
 	log          *storage.Log
 	machine      *fsm.Machine
 	consensus    *consensus.Consensus
@@ -68,6 +70,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		machine:  fsm.New(fsm.Options{OnFatal: n.fail}),
 		recorder: diag.NewRecorder(cfg.Events, cfg.Name, cfg.HeartbeatTimeout),
 	}
+	m.lastIndexAtStart, _ = stores.Log.LastIndex() // Start reports a broken log
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.consensus = consensus.New(consensus.Config{
 		ID:      memberID(m.self),

@@ -63,7 +63,7 @@ func (n *Node) newServer() {
 			if err != nil {
 				return etcd.Member{}, err
 			}
-			return etcd.Member{KVConfig: &m.kv.KVConfig, Watches: m.watches}, nil
+			return etcd.Member{KVConfig: &m.kv.KVConfig, Watches: m.watches, LastIndexAtStart: m.lastIndexAtStart}, nil
 		},
 		Self:            n.self,
 		Secured:         n.guard != nil,

@@ -48,6 +48,8 @@ type Config struct {
 type Member struct {
 	*server.KVConfig
 	Watches *watch.Hub
+	// LastIndexAtStart is where the log ended when the member started.
+	LastIndexAtStart uint64
 }
 
 // api implements all services.
@@ -62,6 +64,7 @@ type api struct {
 	Config
 	sessions *session.Table
 	written  atomic.Uint64 // log index of the last write through this member; see awaitOwnWrites
+	caughtUp atomic.Bool   // see awaitCatchUp
 }
 
 // Register adds the API to the server of the client port.
@@ -98,6 +101,9 @@ func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
 		if err := cmp.Or(err, refusal); err != nil {
 			return nil, err
 		}
+		if err := a.awaitCatchUp(ctx); err != nil {
+			return nil, err
+		}
 		return m.Handler(a, ctx, counted(ctx, decode), nil)
 	}
 }
@@ -122,6 +128,9 @@ func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 		defer a.finish(&err)
 		ctx, err := a.authenticate(to.Context())
 		if err := cmp.Or(err, refusal); err != nil {
+			return err
+		}
+		if err := a.awaitCatchUp(ctx); err != nil {
 			return err
 		}
 		caller := auth.CallerOf(ctx)

@@ -66,6 +66,18 @@ func TestWithoutLeader(t *testing.T) {
 	web{t: t, base: "http://" + cluster.Node("n3").KVAddress()}.expect("GET /health", "", 503, `"health":"false"`)
 }
 
+func TestRevisionSurvivesRestart(t *testing.T) {
+	cluster := newCluster(t, 2)
+	c := connect(t, cluster.Node("n1"), nil)
+	revision := c.put("k", "v")
+	for _, do := range []func(context.Context, string) error{cluster.Kill, cluster.Start} {
+		must(0, do(c.ctx, "n1"))
+		must(0, do(c.ctx, "n2"))
+	}
+	c = connect(t, cluster.Node("n1"), nil)
+	expect(t, "the revision", must(c.Status(c.ctx, new(pb.StatusRequest))).GetHeader().GetRevision(), revision)
+}
+
 func TestMembers(t *testing.T) {
 	cluster := newCluster(t, 3)
 	c := connect(t, cluster.Node("n2"), nil)

@@ -87,6 +87,26 @@ func write[Resp any](ctx context.Context, a *api, method string, req proto.Messa
 	return resp.(*Resp), nil
 }
 
+// awaitCatchUp holds calls back while a member replays the log after it has started or joined. Otherwise clients
+// would see its revision go back.
+func (a *api) awaitCatchUp(ctx context.Context) error {
+	if a.caughtUp.Load() {
+		return nil
+	}
+	m, err := a.Member()
+	if err != nil {
+		return err
+	}
+	applied, _ := m.Machine.Applied()
+	if row, _ := m.Machine.Member(a.Self.GetName()); applied < m.LastIndexAtStart || memberID(row) != memberID(a.Self) {
+		if err := a.retry(ctx, func() error { return m.AwaitReadIndex(ctx) }); err != nil {
+			return err
+		}
+	}
+	a.caughtUp.Store(true)
+	return nil
+}
+
 // awaitOwnWrites precedes reads of this member's state. A member of etcd answers a write when it has applied it, and
 // clients rely on that; ours answers when the leader has. If the log does not arrive, it gives up.
 func (a *api) awaitOwnWrites(ctx context.Context) {

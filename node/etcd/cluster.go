@@ -3,6 +3,7 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"hash/crc32"
 	"slices"
 
@@ -59,6 +60,9 @@ func (a *api) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.
 		return nil, cmp.Or(err, rpctypes.ErrGRPCMemberNotFound)
 	}
 	_, err = a.Server.Call(ctx, kvv1.Cluster_RemoveMember_FullMethodName, &kvv1.RemoveMemberRequest{Name: list.Members[i].GetName()})
+	if len(list.Members) == 1 && errors.Is(toEtcd(err), rpctypes.ErrGRPCUnhealthy) {
+		return nil, rpctypes.ErrGRPCMemberNotEnoughStarted
+	}
 	return &pb.MemberRemoveResponse{Header: list.GetHeader(), Members: slices.Delete(list.Members, i, i+1)}, err
 }
 

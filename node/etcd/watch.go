@@ -46,6 +46,7 @@ type watcher struct {
 	id               int64
 	notify, fragment bool // as requested
 	release          func()
+	oldest           uint64          // revision in the history when it was created
 	events           []*mvccpb.Event // of a revision that is not complete yet
 	active           bool            // it has sent events in this progress interval
 }
@@ -128,6 +129,7 @@ func (s *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		s.awaitOwnWrites(ctx)
 	}
 	created := &pb.WatchResponse{Header: s.currentHeader(), WatchId: w.id, Created: true}
+	w.oldest = s.member.Machine.Stats().Oldest
 	var before uint64
 	w.Watch, before, err = s.group.Add(req, func(resp *kvv1.WatchResponse) error { return s.send(w, resp) })
 	if err != nil {
@@ -229,6 +231,9 @@ func (s *watchStream) send(w *watcher, resp *kvv1.WatchResponse) error {
 		event := &mvccpb.Event{Kv: keyValue(c.GetKv()), PrevKv: keyValue(c.GetPrev())}
 		if c.GetKind() == kvv1.Change_KIND_DELETE {
 			event.Type = mvccpb.Event_DELETE
+		}
+		if c.GetKv().GetModRevision() == w.oldest { // etcd has compacted the previous version, and Kubernetes tests that
+			event.PrevKv = nil
 		}
 		w.events = append(w.events, event)
 	}

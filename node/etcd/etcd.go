@@ -5,6 +5,7 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
@@ -125,6 +126,12 @@ func counted(ctx context.Context, decode func(any) error) func(any) error {
 func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 	refusal := unsupported(s.StreamName)
 	return func(_ any, to grpc.ServerStream) (err error) {
+		needsLeader := slices.Contains(metadata.ValueFromIncomingContext(to.Context(), rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader)
+		defer func() {
+			if !needsLeader && errors.Is(err, rpctypes.ErrGRPCNoLeader) { // etcd's client would end its watches, not resume them
+				err = rpctypes.ErrGRPCTimeout
+			}
+		}()
 		defer a.finish(&err)
 		ctx, err := a.authenticate(to.Context())
 		if err := cmp.Or(err, refusal); err != nil {
@@ -139,7 +146,7 @@ func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		defer context.AfterFunc(a.Server.Stopping(), func() { cancel(kverr.ErrStopping) })()
-		if slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader) {
+		if needsLeader {
 			go a.requireLeader(ctx, cancel)
 		}
 		err = s.Handler(a, server.LocalStream{Ctx: ctx, Receive: counted(ctx, to.RecvMsg), Send: func(m any) error {

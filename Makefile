@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test race fuzz chaos bench versus lint vuln gen picture check
+.PHONY: build release test race fuzz chaos bench versus etcd lint vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -47,11 +47,16 @@ FLAGS ?=
 versus:
 	cd examples/versus && $(GO) run . $(FLAGS)
 
+# Runs tests of Kubernetes and etcd against kv. FLAGS are those of go test, such as '-run TestWatch'.
+etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness
+etcd-%:
+	GO="$(GO)" bash examples/etcd/run $* $(FLAGS)
+
 lint:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
-	cd examples/versus && $(GO) vet ./... && $(TOOL) staticcheck ./...
+	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
 
 # Looks for known vulnerabilities. curl tries the database first, because govulncheck has no

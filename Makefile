@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test race fuzz chaos bench versus etcd lint vuln gen picture check
+.PHONY: build release test long race fuzz chaos bench versus etcd lint vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -20,8 +20,12 @@ release:
 test:
 	$(GO) test ./...
 
+# The tests that would take `make test` beyond two minutes.
+long:
+	KV_LONG=1 $(GO) test -run '^Test(EveryFlippedBit|Page)$$' ./node/storage ./repl/page
+
 race:
-	$(GO) test -race -short ./...
+	KV_LONG=1 $(GO) test -race -short ./...
 
 # Each fuzz target for a short while; FUZZTIME=10m for a long one.
 FUZZTIME ?= 10s

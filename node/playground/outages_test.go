@@ -245,9 +245,12 @@ func TestWriteOutcomes(t *testing.T) {
 		t.Errorf("a write that a leader accepted and could not commit: %v (%v), want an unknown outcome", err, client.OutcomeOf(err))
 	}
 	waitFor(t, c, "the old leader to step down", func() bool { _, leads := c.Node(leader).Leads(); return !leads })
-	ctx, cancel := context.WithTimeout(testContext(t), 300*time.Millisecond)
-	defer cancel()
-	_, err = alone.Put(ctx, "k", []byte("v"), client.Via(kvAddress(c, leader)))
+	waitFor(t, c, "a deadline that passes between two attempts", func() bool { // during one, the outcome is unknown
+		ctx, cancel := context.WithTimeout(testContext(t), 300*time.Millisecond)
+		defer cancel()
+		_, err = alone.Put(ctx, "k", []byte("v"), client.Via(kvAddress(c, leader)))
+		return !errors.Is(err, kverr.ErrTimeout)
+	})
 	if err == nil || client.OutcomeOf(err) != kverr.NotDone {
 		t.Errorf("a write without a leader: %v (%v), want not done", err, client.OutcomeOf(err))
 	}

@@ -40,10 +40,11 @@ func TestEveryFlippedBit(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "log")
 	put(t, dir, image)
 	refused := map[string]int{}
+	sample := testing.Short() || os.Getenv("KV_LONG") == "" // `make long` flips all
 	for name, data := range image {
 		used := len(bytes.TrimRight(data, "\x00"))
 		for bit := range len(data) * 8 {
-			if bit >= used*8 && bit%251 > 0 || testing.Short() && bit%13 > 0 {
+			if bit >= used*8 && bit%251 > 0 || sample && bit%13 > 0 {
 				continue // zeros behind the frames are all alike
 			}
 			if flipLog(t, dir, name, bit, image, want) {

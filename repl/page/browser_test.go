@@ -83,6 +83,9 @@ func (w window) cutOff(name string) {
 }
 
 func TestPage(t *testing.T) {
+	if os.Getenv("KV_LONG") == "" {
+		t.Skip("`make long` runs it")
+	}
 	w := open(t, 3)
 	first := w.leader(w.names, 2)
 	w.says(first)

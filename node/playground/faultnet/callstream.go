@@ -18,6 +18,8 @@ type callStream struct {
 	open func(context.Context) (grpc.ClientStream, error)
 	// request is sent by RecvMsg; nil if SendMsg has sent it.
 	request any
+	// heartbeat is the request of the current call if that is a heartbeat.
+	heartbeat *kvv1.AppendEntriesRequest
 }
 
 func (s *callStream) begin(ctx context.Context) (grpc.ClientStream, error) {
@@ -32,6 +34,10 @@ func (s *callStream) begin(ctx context.Context) (grpc.ClientStream, error) {
 // SendMsg sends a request. If it has to pass a link, RecvMsg sends it: callers expect SendMsg to
 // wait for flow control only.
 func (s *callStream) SendMsg(msg any) error {
+	s.heartbeat = nil
+	if req, ok := msg.(*kvv1.AppendEntriesRequest); ok && isHeartbeat(req) {
+		s.heartbeat = req
+	}
 	if s.n.active.Load() && s.to != "" {
 		s.request = msg
 		return nil
@@ -45,12 +51,16 @@ func (s *callStream) RecvMsg(reply any) error {
 	request := s.request
 	s.request = nil
 	c.invoke = func(_ context.Context, reply any) error { return exchange(s.ClientStream, request, reply) }
-	if heartbeat, ok := request.(*kvv1.AppendEntriesRequest); ok && isHeartbeat(heartbeat) && c.intercepted(false) {
-		// It may last longer than this call, and the next call needs the stream.
-		c.invoke = s.onNewStream(heartbeat)
-		return c.heartbeat(s.Context(), heartbeat, reply.(*kvv1.AppendEntriesResponse))
+	switch {
+	case s.heartbeat == nil:
+		return c.run(s.Context(), request, reply)
+	case request == nil || !c.intercepted(false):
+		// A hold that begins now must not catch the response: the leader would send no more heartbeats, and step down.
+		return c.invoke(s.Context(), reply)
+	default:
+		c.invoke = s.onNewStream(s.heartbeat) // it may last longer than this call, and the next call needs the stream
+		return c.heartbeat(s.Context(), s.heartbeat, reply.(*kvv1.AppendEntriesResponse))
 	}
-	return c.run(s.Context(), request, reply)
 }
 
 // exchange sends a request, unless it is nil, and receives the response.

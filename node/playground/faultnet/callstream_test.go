@@ -1,0 +1,42 @@
+package faultnet
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"kv/proto/fault"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// answeringStream answers each request at once.
+type answeringStream struct {
+	grpc.ClientStream
+	ctx context.Context
+}
+
+func (s answeringStream) Context() context.Context { return s.ctx }
+func (answeringStream) SendMsg(any) error          { return nil }
+func (answeringStream) RecvMsg(any) error          { return nil }
+
+// If a hold begins during a call, the response is held, except that to a heartbeat: the leader would step down.
+func TestHoldBeginsDuringCall(t *testing.T) {
+	t.Parallel()
+	for held, request := range map[bool]*kvv1.AppendEntriesRequest{false: {Term: 1}, true: {Term: 1, LeaderCommitIndex: 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+			defer cancel()
+			s := &callStream{ClientStream: answeringStream{ctx: ctx}, n: three(t, 0), from: "n1", to: "n2"}
+			if err := s.SendMsg(request); err != nil {
+				t.Fatal(err)
+			}
+			s.n.Break(fault.Fault{Kind: fault.Hold})
+			if err := s.RecvMsg(new(kvv1.AppendEntriesResponse)); (err != nil) != held {
+				t.Errorf("%v: error %v, want the response held: %t", request, err, held)
+			}
+		})
+	}
+}

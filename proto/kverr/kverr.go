@@ -4,6 +4,7 @@
 package kverr
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -70,8 +71,11 @@ func (e *Error) Error() string {
 	return e.Text
 }
 
-// Is reports whether target has the same reason.
+// Is reports whether target has the same reason. ErrCanceled and ErrTimeout also match the errors of a context.
 func (e *Error) Is(target error) bool {
+	if target == context.Canceled || target == context.DeadlineExceeded {
+		target = From(target)
+	}
 	t, ok := target.(*Error)
 	return ok && t.Reason == e.Reason
 }

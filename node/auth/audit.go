@@ -79,6 +79,13 @@ func describe(g *kvv1.Grants) string {
 	return fmt.Sprintf("read %q, write %q", g.GetRead(), g.GetWrite())
 }
 
+type methodKey struct{}
+
+// WithMethod names the method of a call over HTTP, for Audit.
+func WithMethod(ctx context.Context, method string) context.Context {
+	return context.WithValue(ctx, methodKey{}, method)
+}
+
 // origin returns who has made a call, from where, and its method.
 func origin(ctx context.Context) (attributes []any) {
 	switch c, client := connOf(ctx), metadata.ValueFromIncomingContext(ctx, clientKey); {
@@ -90,7 +97,10 @@ func origin(ctx context.Context) (attributes []any) {
 	default:
 		attributes = []any{"from", c.RemoteAddr().String()}
 	}
-	method, _ := grpc.Method(ctx)
+	method, ok := grpc.Method(ctx)
+	if !ok {
+		method, _ = ctx.Value(methodKey{}).(string)
+	}
 	return append(attributes, "method", method)
 }
 

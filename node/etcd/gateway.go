@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"kv/node/auth"
 	"kv/node/connlimit"
 	"kv/node/server"
 	"kv/proto/wire"
@@ -89,6 +90,8 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTimeout))
+	_, pattern := g.mux.Handler(r) // unlike the path, it has no text of the caller
+	r = r.WithContext(auth.WithMethod(r.Context(), pattern))
 	err := g.refuseBrowsers(r)
 	if err == nil {
 		_, err = g.authenticate(r.Context())

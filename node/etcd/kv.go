@@ -23,7 +23,7 @@ func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 	}
 	var kvs []*mvccpb.KeyValue
 	collect := func(page []*mvccpb.KeyValue) error {
-		connlimit.Hold(ctx.Value(callKey{}).(context.Context), memoryOf(page))
+		connlimit.Hold(ctx.Value(callKey{}).(context.Context), memoryOf(page...))
 		kvs = append(kvs, page...)
 		return ctx.Err()
 	}
@@ -35,10 +35,10 @@ func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 	return last, err
 }
 
-// memoryOf estimates the bytes that a page takes. Its keys are copies, but its values point into the store.
-func memoryOf(page []*mvccpb.KeyValue) (bytes int) {
+// memoryOf estimates the bytes that key-value pairs take. Their keys are copies, but their values point into the store.
+func memoryOf(kvs ...*mvccpb.KeyValue) (bytes int) {
 	const overhead = 136 // a KeyValue and the pointer to it
-	for _, kv := range page {
+	for _, kv := range kvs {
 		bytes += overhead + len(kv.GetKey())
 	}
 	return bytes

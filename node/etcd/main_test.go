@@ -53,7 +53,7 @@ func testContext(t *testing.T) context.Context {
 func newCluster(t *testing.T, nodes int, options ...grpc.DialOption) *playground.Cluster {
 	t.Parallel()
 	c := must(playground.Open(testContext(t), playground.Config{Nodes: nodes, Dir: t.TempDir(), FreePorts: true, Tune: func(c *node.Config) {
-		c.HeartbeatTimeout, c.StallTimeout = 400*time.Millisecond, time.Minute
+		c.StallTimeout = time.Minute
 		c.DialOptions = append(c.DialOptions, options...)
 	}}))
 	t.Cleanup(func() { c.Close() })

@@ -3,7 +3,11 @@ package etcd_test
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,7 +25,12 @@ func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
 	listen := func() net.Listener { return must(net.Listen("tcp", "127.0.0.1:0")) }
-	n := must(node.Open(node.Config{Bootstrap: true, Secure: true, DataDir: t.TempDir(), KVListener: listen(), RaftListener: listen()}))
+	log := must(os.Create(filepath.Join(t.TempDir(), "log")))
+	defer log.Close()
+	n := must(node.Open(node.Config{
+		Bootstrap: true, Secure: true, DataDir: t.TempDir(), KVListener: listen(), RaftListener: listen(),
+		Logger: slog.New(slog.NewTextHandler(log, nil)),
+	}))
 	defer n.Kill()
 	admin := must(client.Dial([]string{n.KVAddress()}, client.WithCredentials(n.CredentialsFile())))
 	defer admin.Close()
@@ -31,11 +40,14 @@ func TestSecuredCluster(t *testing.T) {
 	roots.AddCert(credentials.CAs[0])
 	anonymous, user := &tls.Config{RootCAs: roots}, &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{*credentials.TLS()}}
 
+	web{t: t, base: "https://" + n.KVAddress(), security: anonymous}.expect("GET /health", "", 401, "certificate")
+	if text := string(must(os.ReadFile(log.Name()))); !strings.Contains(text, `method="GET /health"`) {
+		t.Errorf("the refusal is not in the log:\n%s", text)
+	}
 	stranger := connect(t, n, anonymous)
 	for _, method := range methods() {
 		expect(t, method, status.Code(stranger.call(method)), codes.Unauthenticated)
 	}
-	web{t: t, base: "https://" + n.KVAddress(), security: anonymous}.expect("GET /health", "", 401, "certificate")
 	w := web{t: t, base: "https://" + n.KVAddress(), security: user}
 	w.expect("POST /v3/kv/put", `{"key":"YXBwL2E="}`, 200, "revision")
 	w.expect("POST /v3/kv/put", `{"key":"aw=="}`, 403, "etcdserver: permission denied")

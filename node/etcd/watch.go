@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/connlimit"
 	"kv/node/watch"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -48,6 +49,7 @@ type watcher struct {
 	release          func()
 	oldest           uint64          // revision in the history when it was created
 	events           []*mvccpb.Event // of a revision that is not complete yet
+	held             []func()        // release the memory that events count as
 	active           bool            // it has sent events in this progress interval
 }
 
@@ -173,7 +175,15 @@ func (s *watchStream) freeID() int64 {
 func (s *watchStream) remove(w *watcher) {
 	s.group.Remove(w.Watch)
 	w.release()
+	w.releaseEvents()
 	delete(s.watches, w.id)
+}
+
+func (w *watcher) releaseEvents() {
+	for _, release := range w.held {
+		release()
+	}
+	w.held = nil
 }
 
 // flush sends the events that are ready, and answers a progress request if all watches have caught up.
@@ -227,6 +237,7 @@ func (s *watchStream) sendCompacted(w *watcher, err error) error {
 
 // send sends whole revisions. Even fragments wait for that: etcd's client accepts no other response between two.
 func (s *watchStream) send(w *watcher, resp *kvv1.WatchResponse) error {
+	bytes := 0
 	for _, c := range resp.GetChanges() {
 		event := &mvccpb.Event{Kv: keyValue(c.GetKv()), PrevKv: keyValue(c.GetPrev())}
 		if c.GetKind() == kvv1.Change_KIND_DELETE {
@@ -236,10 +247,13 @@ func (s *watchStream) send(w *watcher, resp *kvv1.WatchResponse) error {
 			event.PrevKv = nil
 		}
 		w.events = append(w.events, event)
+		bytes += memoryOf(event.Kv, event.PrevKv)
 	}
-	if resp.GetMore() {
-		return nil
+	if resp.GetMore() { // a revision may delete millions of keys
+		w.held = append(w.held, connlimit.Hold(s.to.Context(), bytes))
+		return s.to.Context().Err()
 	}
+	defer w.releaseEvents()
 	events := w.events
 	w.events, w.active = nil, true
 	for len(events) > 0 {

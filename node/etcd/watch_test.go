@@ -2,12 +2,14 @@ package etcd_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/connectivity"
 )
 
 func TestWatchIDs(t *testing.T) {
@@ -103,6 +105,38 @@ func TestLargeRevision(t *testing.T) {
 		for _, want := range responses {
 			r := s.next()
 			expect(t, "events, and whether more follow", fmt.Sprint(len(r.GetEvents()), r.GetFragment()), want)
+		}
+	}
+}
+
+// Each watch collects a whole revision before it sends it. A client that reads none of them loses its connection.
+func TestMemoryOfLargeRevision(t *testing.T) {
+	if os.Getenv("KV_LONG") == "" || testing.Short() {
+		t.Skip("`make long` runs it")
+	}
+	n := newCluster(t, 1).Node("n1")
+	c, attacker := connect(t, n, nil), connect(t, n, nil)
+	const keys = 8000
+	for i := range keys {
+		c.put(fmt.Sprintf("%01000d", i), "")
+	}
+	all := &pb.WatchCreateRequest{Key: []byte("0"), RangeEnd: []byte("1"), PrevKv: true, Fragment: true}
+	all.StartRevision = must(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd})).GetHeader().GetRevision()
+	var streams [64]watchStream
+	for i := range streams {
+		streams[i] = attacker.watch()
+	}
+	for _, s := range streams {
+		s.create(all)
+	}
+	if !attacker.conn.WaitForStateChange(c.ctx, connectivity.Ready) {
+		t.Fatal("the member keeps a gigabyte for one connection")
+	}
+	s := c.watch()
+	for range streams { // a client that reads may have as many
+		s.create(all)
+		for events := 0; events < keys; {
+			events += len(s.next().GetEvents())
 		}
 	}
 }

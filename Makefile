@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race fuzz chaos bench versus etcd lint vuln gen picture check
+.PHONY: build release test long race stall fuzz chaos bench versus etcd lint vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -21,11 +21,16 @@ test:
 	$(GO) test ./...
 
 # The tests that would take `make test` beyond two minutes.
+LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page
 long:
-	KV_LONG=1 $(GO) test -run '^Test(EveryFlippedBit|Page)$$' ./node/storage ./repl/page
+	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page
 
 race:
 	KV_LONG=1 $(GO) test -race -short ./...
+
+# The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
+stall:
+	KV_LONG=1 $(GO) test -exec 'bash $(CURDIR)/.ci/stall' $(FLAGS) ./...
 
 # Each fuzz target for a short while; FUZZTIME=10m for a long one.
 FUZZTIME ?= 10s
@@ -39,7 +44,7 @@ fuzz:
 # The bugs of node/planted are found, and then none in a build without them. CHAOS_SEEDS=200
 # for many seeds; .ci/chaos has the other settings.
 chaos:
-	$(GO) test -tags planted -count 1 -v -run '^TestChaosFinds' ./repl/chaos
+	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
 	GO="$(GO)" bash .ci/chaos
 
 bench:

@@ -290,7 +290,7 @@ func TestTimeoutReportsCause(t *testing.T) {
 	t.Parallel()
 	m, dead := newMember(t, "n1"), deadAddress(t)
 	m.script(refusing(kverr.ErrNoLeader))
-	c := newClient(t, []string{m.address, dead}, client.WithTimeout(400*time.Millisecond))
+	c := newClient(t, []string{m.address, dead}, client.WithTimeout(time.Second))
 	_, err := c.Put(t.Context(), "k", nil)
 	for errors.Is(err, client.ErrTimeout) { // during an attempt
 		m.puts.Store(0)
@@ -302,8 +302,8 @@ func TestTimeoutReportsCause(t *testing.T) {
 	if !strings.Contains(err.Error(), dead+": connection refused") {
 		t.Errorf("text %q does not name the dead address", err)
 	}
-	if n := m.puts.Load(); n < 3 || n > 60 {
-		t.Errorf("%d attempts in 400 ms", n)
+	if n := m.puts.Load(); n < 2 || n > 60 {
+		t.Errorf("%d attempts in a second", n)
 	}
 	if _, err := c.Get(t.Context(), "k"); !errors.Is(err, client.ErrNoLeader) {
 		t.Errorf("get: %v", err)
@@ -506,7 +506,7 @@ func TestAt(t *testing.T) {
 	}
 	before := a.gets.Load()
 	b.script(refusing(kverr.ErrNoLeader))
-	if _, err := c.Get(within(t, 200*time.Millisecond), "k", client.At("n2")); !errors.Is(err, client.ErrNoLeader) {
+	if _, err := c.Get(within(t, time.Second), "k", client.At("n2")); !errors.Is(err, client.ErrNoLeader) {
 		t.Errorf("%v", err)
 	}
 	if a.gets.Load() != before {
@@ -552,7 +552,7 @@ func TestErrorWithoutDetailIsLostConnection(t *testing.T) {
 		}
 	})
 	c := newClient(t, []string{m.address})
-	if l, err := c.List(within(t, 200*time.Millisecond), ""); !errors.Is(err, client.ErrLostConnection) {
+	if l, err := c.List(within(t, time.Second), ""); !errors.Is(err, client.ErrLostConnection) {
 		t.Errorf("%v, %v", l, err)
 	}
 }

@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"flag"
 	"log"
 	"sync"
 	"sync/atomic"
@@ -14,7 +15,10 @@ import (
 	"kv/node/playground"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(closing{m}) }
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "8") // tests mostly wait
+	goleak.VerifyTestMain(closing{m})
+}
 
 // closing ends the examples' cluster before leaks are looked for.
 type closing struct{ *testing.M }

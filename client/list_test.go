@@ -87,7 +87,7 @@ func TestListingStopsAndTimesOut(t *testing.T) {
 			return err
 		}
 	})
-	c := newClient(t, []string{m.address}, client.WithTimeout(200*time.Millisecond))
+	c := newClient(t, []string{m.address}, client.WithTimeout(time.Second))
 	l, err := c.List(t.Context(), "")
 	if err != nil {
 		t.Fatal(err)

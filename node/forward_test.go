@@ -52,7 +52,7 @@ func TestOutcomeOfFailedForward(t *testing.T) {
 	defer cancel()
 	c := newCluster(ctx, t, nil)
 	put := func(name string) kverr.Outcome {
-		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
 		err := c.Node(name).ForwardPut(ctx, &kvv1.PutRequest{Key: []byte("k"), Value: []byte("v")})
 		if err == nil {

@@ -50,7 +50,7 @@ func await(ctx context.Context, t *testing.T, what string, cond func() bool) {
 // openNode bootstraps a cluster of one node, and returns the node once it is ready.
 func openNode(ctx context.Context, t *testing.T, tune func(*node.Config)) *node.Node {
 	t.Helper()
-	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 100 * time.Millisecond}
+	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 100 * time.Millisecond, StallTimeout: time.Minute}
 	bind(t, &cfg)
 	if tune != nil {
 		tune(&cfg)
@@ -64,18 +64,10 @@ func openNode(ctx context.Context, t *testing.T, tune func(*node.Config)) *node.
 	return n
 }
 
-// newCluster starts three nodes that elect quickly.
+// newCluster starts three nodes.
 func newCluster(ctx context.Context, t *testing.T, tune func(*node.Config)) *playground.Cluster {
 	t.Helper()
-	c, err := playground.Open(ctx, playground.Config{
-		Nodes: 3, Dir: t.TempDir(), FreePorts: true,
-		Tune: func(c *node.Config) {
-			c.HeartbeatTimeout = 400 * time.Millisecond
-			if tune != nil {
-				tune(c)
-			}
-		},
-	})
+	c, err := playground.Open(ctx, playground.Config{Nodes: 3, Dir: t.TempDir(), FreePorts: true, Tune: tune})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -213,7 +213,6 @@ func TestDeposedLeaderWithHungDisk(t *testing.T) {
 	c := newCluster(ctx, t, func(cfg *node.Config) {
 		d.tune(cfg)
 		cfg.StallTimeout = 2 * time.Second // it steps down after this time, and stops after four times as long
-		cfg.HeartbeatTimeout = 200 * time.Millisecond
 	})
 	leader := c.Leader()
 	awaitApplied(ctx, t, c)

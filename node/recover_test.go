@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -24,7 +23,7 @@ func survivorDir(t *testing.T) string {
 	t.Helper()
 	ctx := testContext(t)
 	dir := t.TempDir()
-	c, err := playground.Open(ctx, playground.Config{Nodes: 3, Dir: dir, FreePorts: true, Tune: func(c *node.Config) { c.HeartbeatTimeout = 400 * time.Millisecond }})
+	c, err := playground.Open(ctx, playground.Config{Nodes: 3, Dir: dir, FreePorts: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,9 +39,7 @@ func survivorDir(t *testing.T) string {
 			inject(t, c, fault.Fault{Kind: fault.Cut, From: leader, To: name})
 		}
 	}
-	short, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-	defer cancel()
-	if _, err := api(t, c.Node(leader)).Put(short, &kvv1.PutRequest{Key: []byte("not committed"), Value: []byte("3")}); err == nil {
+	if _, err := api(t, c.Node(leader)).Put(ctx, &kvv1.PutRequest{Key: []byte("not committed"), Value: []byte("3")}); err == nil {
 		t.Fatal("a write without a majority succeeds")
 	}
 	return filepath.Join(dir, leader)
@@ -103,7 +100,7 @@ func TestRecovery(t *testing.T) {
 				t.Fatal(err)
 			}
 			prepare(t, dir)
-			cfg := node.Config{DataDir: dir, HeartbeatTimeout: 100 * time.Millisecond}
+			cfg := node.Config{DataDir: dir, HeartbeatTimeout: 100 * time.Millisecond, StallTimeout: time.Minute}
 			bind(t, &cfg)
 			if name != "at once" {
 				if _, err := node.Open(cfg); err == nil || !strings.Contains(err.Error(), "kv recover") {

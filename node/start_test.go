@@ -28,7 +28,7 @@ func TestCrashDuringBootstrap(t *testing.T) {
 	defer cancel()
 	dir := t.TempDir()
 	var voted, cut atomic.Bool
-	cfg := node.Config{Name: "n1", DataDir: dir, Bootstrap: true, HeartbeatTimeout: 50 * time.Millisecond}
+	cfg := node.Config{Name: "n1", DataDir: dir, Bootstrap: true, HeartbeatTimeout: 50 * time.Millisecond, StallTimeout: time.Minute}
 	cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
 		switch {
 		case op.Kind == storage.Write && op.Path == filepath.Join(dir, "vote") && op.Data[16] == 1: // the term
@@ -63,7 +63,7 @@ func TestDiskFailsAtStart(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 50 * time.Millisecond}
+	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 50 * time.Millisecond, StallTimeout: time.Minute}
 	bind(t, &cfg)
 	n, err := node.Open(cfg)
 	if err != nil {
@@ -93,7 +93,7 @@ func TestCallsBeforeRaftRuns(t *testing.T) {
 	t.Parallel()
 	var asked sync.Once
 	early := make(chan error, 1)
-	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 50 * time.Millisecond}
+	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 50 * time.Millisecond, StallTimeout: time.Minute}
 	bind(t, &cfg)
 	address := cfg.RaftListener.Addr().String()
 	ask := func() error {

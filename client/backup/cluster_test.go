@@ -15,10 +15,14 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/node/memdir"
 	"kv/node/playground"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	memdir.Use()
+	goleak.VerifyTestMain(m)
+}
 
 // cluster returns three real nodes and their client.
 func cluster(t *testing.T) (*playground.Cluster, *client.Client) {
@@ -232,7 +236,7 @@ func TestBackupFromOneSurvivor(t *testing.T) {
 // shortTimeoutClient returns a client with a short timeout.
 func shortTimeoutClient(t *testing.T, addresses []string) *client.Client {
 	t.Helper()
-	c, err := client.Dial(addresses, client.WithTimeout(500*time.Millisecond))
+	c, err := client.Dial(addresses, client.WithTimeout(time.Second))
 	if err != nil {
 		t.Fatal(err)
 	}

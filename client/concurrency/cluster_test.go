@@ -150,7 +150,7 @@ func (f *failing) client(t *testing.T) *client.Client {
 func TestSessionOnACluster(t *testing.T) {
 	t.Parallel()
 	c, ctx := dial(t), within(t, time.Minute)
-	s, err := concurrency.NewSession(ctx, c, 600*time.Millisecond)
+	s, err := concurrency.NewSession(ctx, c, 3*time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -360,7 +360,7 @@ func TestLostSessionEndsWaitAndLock(t *testing.T) {
 	c, ctx := dial(t), within(t, time.Minute)
 	var sessions [2]*concurrency.Session
 	for i := range sessions {
-		s, err := concurrency.NewSession(ctx, c, 900*time.Millisecond)
+		s, err := concurrency.NewSession(ctx, c, 3*time.Second)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"flag"
 	"log/slog"
 	"net"
 	"os"
@@ -29,6 +30,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	_ = flag.Set("test.parallel", "4") // tests mostly wait
 	m.Run()
 }
 
@@ -93,7 +95,7 @@ func newCluster(t *testing.T, tune func(*node.Config)) *cluster {
 func (c *cluster) open(name, token string) *member {
 	m := &member{cfg: node.Config{
 		Name: name, DataDir: c.t.TempDir(), Secure: true, Bootstrap: token == "", Token: token,
-		HeartbeatTimeout: 300 * time.Millisecond, StallTimeout: timeout, SegmentBytes: 1 << 20,
+		StallTimeout: timeout, SegmentBytes: 1 << 20,
 		Logger: slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Now:    func() time.Time { return time.Now().Add(time.Duration(c.skew.Load())) },
 	}}

@@ -340,7 +340,7 @@ func TestAcknowledged(t *testing.T) {
 			voters = append(voters, Server{ID: s})
 		}
 		var asking sync.WaitGroup
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		spawn := func(do func(context.Context)) { asking.Go(func() { do(ctx) }) }
 		got := acknowledged(ctx, cancel, spawn, voters, tc.needed, func(s Server) bool {
 			if s.ID == "silent" {

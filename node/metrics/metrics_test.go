@@ -32,6 +32,9 @@ func openNode(t *testing.T, bootstrap bool, hook storage.DiskHook) *node.Node {
 func open(t *testing.T, cfg node.Config) *node.Node {
 	t.Helper()
 	cfg.Name, cfg.DataDir, cfg.HeartbeatTimeout = "n1", t.TempDir(), 100*time.Millisecond
+	if cfg.DiskHook == nil {
+		cfg.StallTimeout = time.Minute
+	}
 	for _, l := range []*net.Listener{&cfg.KVListener, &cfg.RaftListener} {
 		var err error
 		if *l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {

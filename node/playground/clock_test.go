@@ -37,7 +37,7 @@ func TestLeasesUseLeaderClock(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	must(t, c.Break(fault.Fault{Kind: fault.Clock, Node: others(c, leader)[0], Speed: FastestClock}))
 	lease := func() client.Lease {
 		t.Helper()

@@ -153,7 +153,7 @@ func TestTransferToContactedMember(t *testing.T) {
 // newNode opens a node outside the playground, as `kv node` does.
 func newNode(t *testing.T, name string, cfg node.Config) *node.Node {
 	t.Helper()
-	quick(nil)(&cfg)
+	small(nil)(&cfg)
 	cfg.Name = name
 	if cfg.DataDir == "" {
 		cfg.DataDir = t.TempDir()
@@ -223,7 +223,7 @@ func TestRemoveTheLeader(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	waitFor(t, c, "the removal of the leader", func() bool {
 		_, err := cl.RemoveMember(testContext(t), leader)
 		return err == nil || errors.Is(err, kverr.ErrMemberNotFound)
@@ -378,7 +378,7 @@ func TestJoinWrongAddress(t *testing.T) {
 func TestNumberOfNodes(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{1, 2, MaxNodes} {
-		c := newCluster(t, n, calm)
+		c := newCluster(t, n, nil)
 		if got := len(c.Names()); got != n {
 			t.Errorf("%d nodes, want %d", got, n)
 		}

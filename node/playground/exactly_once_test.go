@@ -23,7 +23,7 @@ func TestExactlyOnceWithLeaderKills(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	defer cancel()
 	var increments, puts atomic.Int64

@@ -15,7 +15,7 @@ import (
 // Faults that begin, change and end are recorded as events.
 func TestFaultEvents(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	slow := fault.Fault{Kind: fault.SlowDisk, Node: "n2", Delay: time.Millisecond}
 	step := func(did bool, err error, want ...string) {
 		t.Helper()

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"kv/node"
 	"kv/node/playground/faultnet"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
@@ -80,11 +79,11 @@ func (h holding) term(name string) uint64 { term, _ := h.c.Node(name).Leads(); r
 // out meanwhile.
 func TestManualElection(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
 	put(t, cl, "k", "v")
 	waitAgree(t, c)
-	old := c.Leader()
+	old := waitLeader(t, c, "")
 	rest := others(c, old)
 	a, b := rest[0], rest[1]
 	h := hold(t, c)
@@ -121,10 +120,10 @@ func TestManualElection(t *testing.T) {
 // expires decides.
 func TestManualSplitVote(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	put(t, dial(t, c), "k", "v")
 	waitAgree(t, c)
-	old := c.Leader()
+	old := waitLeader(t, c, "")
 	rest := others(c, old)
 	a, b := rest[0], rest[1]
 	h := hold(t, c)
@@ -175,7 +174,7 @@ func TestTimersAfterRelease(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	h := hold(t, c)
-	old := c.Leader()
+	old := waitLeader(t, c, "")
 	h.release()
 	waitAgree(t, c)
 	if err := c.ExpireElectionTimer(testContext(t), others(c, old)[0]); err == nil {
@@ -191,12 +190,11 @@ func TestTimersAfterRelease(t *testing.T) {
 // A leader whose messages are held stays the leader and records no lost peers.
 func TestHoldKeepsQuorum(t *testing.T) {
 	t.Parallel()
-	const timeout = time.Second
-	c := newCluster(t, 3, func(cfg *node.Config) { cfg.HeartbeatTimeout, cfg.ElectionTimeout = timeout, timeout })
+	c := newCluster(t, 3, nil)
 	waitAgree(t, c)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	h := hold(t, c)
-	time.Sleep(2 * timeout) // a peer counts as lost after one
+	time.Sleep(2 * time.Second) // a peer counts as lost after one
 	h.release()
 	waitAgree(t, c)
 	if now := c.Leader(); now != leader {

@@ -16,7 +16,7 @@ import (
 // All members have the same hash at a future index, also while clients write.
 func TestHashesUnderLoad(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
 	load, stop := context.WithCancel(testContext(t))
 	var wg sync.WaitGroup
@@ -119,7 +119,7 @@ func TestClientChanged(t *testing.T) {
 	}
 	whole := func(h client.Health) bool { return h.Leader.Name != "" && h.Reachable == 3 && h.Quorum }
 	expect("the whole cluster", whole)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	follower := others(c, leader)[0]
 	must(t, c.Kill(testContext(t), follower))
 	expect("two of three", func(h client.Health) bool { return h.Reachable == 2 && h.Quorum })

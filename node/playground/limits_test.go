@@ -16,7 +16,7 @@ func TestReplicateAboveOwnLimits(t *testing.T) {
 	}
 	t.Parallel()
 	c := newCluster(t, 3, func(cfg *node.Config) {
-		if calm(cfg); cfg.Name == "n1" {
+		if cfg.Name == "n1" {
 			cfg.Limits.MaxValueBytes = 15 << 20
 		}
 	})

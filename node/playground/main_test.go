@@ -16,15 +16,12 @@ import (
 	"kv/proto/fault"
 )
 
-// parallel is how many tests run at the same time, "" for the default.
-var parallel string
+// parallel is how many tests run at the same time.
+var parallel = "6"
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	flag.Parse()
-	if parallel != "" {
-		_ = flag.Set("test.parallel", parallel)
-	}
+	_ = flag.Set("test.parallel", parallel)
 	goleak.VerifyTestMain(m)
 }
 
@@ -47,10 +44,10 @@ func (w testWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// quick returns a Tune function with short timeouts; tune may change single nodes further.
-func quick(tune func(*node.Config)) func(*node.Config) {
+// small returns a Tune function with small log segments; tune may change single nodes further. Timeouts keep their
+// defaults: with shorter ones, a busy machine causes elections that no test expects.
+func small(tune func(*node.Config)) func(*node.Config) {
 	return func(c *node.Config) {
-		c.HeartbeatTimeout = 400 * time.Millisecond
 		c.SegmentBytes = 256 << 10
 		if tune != nil {
 			tune(c)
@@ -58,14 +55,10 @@ func quick(tune func(*node.Config)) func(*node.Config) {
 	}
 }
 
-// calm sets the default heartbeat timeout, for tests whose load would otherwise delay heartbeats too
-// long.
-func calm(c *node.Config) { c.HeartbeatTimeout = time.Second }
-
 // newCluster starts n nodes on free ports.
 func newCluster(t *testing.T, n int, tune func(*node.Config)) *Cluster {
 	t.Helper()
-	cfg := Config{Nodes: n, Dir: t.TempDir(), FreePorts: true, Tune: quick(tune)}
+	cfg := Config{Nodes: n, Dir: t.TempDir(), FreePorts: true, Tune: small(tune)}
 	if testing.Verbose() {
 		cfg.Logger = func(name string) *slog.Logger {
 			return slog.New(slog.NewTextHandler(testWriter{t}, nil)).With("node", name)

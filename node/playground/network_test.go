@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node"
 	"kv/node/playground/faultnet"
 	"kv/proto/fault"
 )
@@ -37,7 +36,7 @@ func TestPartitionWithRestart(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	put(t, dial(t, c), "k", "old")
 	waitAgree(t, c)
-	minority := c.Leader()
+	minority := waitLeader(t, c, "")
 	must(t, c.Break(fault.Fault{Kind: fault.Partition, Groups: [][]string{{minority}}}))
 	waitLeader(t, c, minority)
 	majority := dial(t, c, others(c, minority)...)
@@ -64,7 +63,7 @@ func TestOneWayCut(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	follower := others(c, leader)[0]
 	term, _ := c.Node(leader).Leads()
 	w := c.Network().Watch(4096)
@@ -101,7 +100,7 @@ func await(t *testing.T, w *faultnet.Watch, is func(faultnet.Message) bool) faul
 
 func TestDelayedMessages(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
 	const mean, jitter = 30 * time.Millisecond, 10 * time.Millisecond
 	must(t, c.Break(fault.Fault{Kind: fault.Delay, Delay: mean, Jitter: jitter}))
@@ -125,7 +124,7 @@ func isDelivered(m faultnet.Message) bool { return m.State == faultnet.Delivered
 // Writes succeed while a tenth of all messages are lost.
 func TestLostMessages(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
 	must(t, c.Break(fault.Fault{Kind: fault.Drop, Percent: 10}))
 	w := c.Network().Watch(1 << 16)
@@ -141,8 +140,8 @@ func TestLostMessages(t *testing.T) {
 // A leader repeats an append that was lost.
 func TestLostAppendIsRepeated(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
-	leader := c.Leader()
+	c := newCluster(t, 3, nil)
+	leader := waitLeader(t, c, "")
 	other := others(c, leader)[0]
 	h := hold(t, c)
 	lost := h.until(leader, other, "append")
@@ -162,9 +161,9 @@ func TestLostAppendIsRepeated(t *testing.T) {
 // A snapshot is sent again if one of its chunks was lost.
 func TestSnapshotWithLostChunk(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, func(cfg *node.Config) { calm(cfg); snapshotting(cfg) })
+	c := newCluster(t, 3, snapshotting)
 	cl := dial(t, c)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	stopped := others(c, leader)[0]
 	must(t, c.Kill(testContext(t), stopped))
 	value := strings.Repeat("x", 4<<10)

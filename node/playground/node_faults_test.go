@@ -32,7 +32,7 @@ func TestPausedLeader(t *testing.T) {
 	cl := dial(t, c)
 	put(t, cl, "k", "old")
 	waitAgree(t, c)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	old := c.Node(leader)
 	pause := fault.Fault{Kind: fault.Pause, Node: leader}
 	must(t, c.Break(pause))
@@ -89,7 +89,7 @@ func TestFailingDisk(t *testing.T) {
 			cl := dial(t, c)
 			put(t, cl, "before", "x")
 			ctx := testContext(t)
-			leader := c.Leader()
+			leader := waitLeader(t, c, "")
 			n := c.Node(leader)
 			broken := fault.Fault{Kind: fault.FailDisk, Node: leader, Full: full}
 			must(t, c.Break(broken))
@@ -124,7 +124,7 @@ func TestElectionsWithFailingDisks(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
 	put(t, cl, "k", "v")
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	for _, name := range others(c, leader) {
 		must(t, c.Break(fault.Fault{Kind: fault.FailDisk, Node: name}))
 	}
@@ -146,11 +146,11 @@ func TestElectionsWithFailingDisks(t *testing.T) {
 // A leader whose disk is too slow steps down. A restart does not end the fault.
 func TestSlowDisk(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, func(cfg *node.Config) { cfg.StallTimeout = 300 * time.Millisecond })
+	c := newCluster(t, 3, func(cfg *node.Config) { cfg.StallTimeout = 1500 * time.Millisecond })
 	cl := dial(t, c)
 	put(t, cl, "k", "v")
-	leader := c.Leader()
-	slow := fault.Fault{Kind: fault.SlowDisk, Node: leader, Delay: time.Second}
+	leader := waitLeader(t, c, "")
+	slow := fault.Fault{Kind: fault.SlowDisk, Node: leader, Delay: 4 * time.Second} // long enough to step down, too short to stop
 	must(t, c.Break(slow))
 	waitFor(t, c, "another leader", func() bool {
 		put(t, cl, "k", "v")
@@ -258,7 +258,7 @@ func TestReopenPlayground(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func() *Cluster {
-		c, err := Open(testContext(t), Config{Dir: dir, FreePorts: true, Tune: quick(nil)})
+		c, err := Open(testContext(t), Config{Dir: dir, FreePorts: true, Tune: small(nil)})
 		must(t, err)
 		t.Cleanup(func() { c.Close() })
 		return c

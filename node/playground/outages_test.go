@@ -21,7 +21,7 @@ func TestMinorityReads(t *testing.T) {
 	cl := dial(t, c)
 	put(t, cl, "k", "old")
 	waitAgree(t, c)
-	minority := c.Leader()
+	minority := waitLeader(t, c, "")
 	alone, err := client.Dial([]string{kvAddress(c, minority)}, client.WithTimeout(2*time.Second))
 	must(t, err)
 	defer alone.Close()
@@ -150,7 +150,7 @@ func TestLeaderWithHungDisk(t *testing.T) {
 	t.Cleanup(unblock)
 	cl := dial(t, c)
 	put(t, cl, "before", "x")
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	hung.Store(&leader)
 	ctx, cancel := context.WithTimeout(testContext(t), time.Second)
 	cl.Put(ctx, "during", []byte("x")) // it may fail
@@ -172,7 +172,7 @@ func TestLeaderWithHungDisk(t *testing.T) {
 // A burst of writes commits, and the members agree afterwards.
 func TestBurstOfWrites(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newCluster(t, 3, nil)
 	cl := dial(t, c)
 	var writers sync.WaitGroup
 	errs := make(chan error, 3000)
@@ -232,8 +232,8 @@ func waitSnapshot(t *testing.T, c *Cluster, name string, index uint64) {
 
 func TestWriteOutcomes(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm) // the write has to arrive before the leader steps down
-	leader := c.Leader()
+	c := newCluster(t, 3, nil)
+	leader := waitLeader(t, c, "")
 	// The first attempt may still be committed, so its outcome is unknown. Later attempts fail,
 	// but do not change that.
 	alone, err := client.Dial([]string{kvAddress(c, leader)}, client.WithTimeout(4*time.Second))

@@ -94,7 +94,7 @@ func TestRemoveUnreachableLearner(t *testing.T) {
 func TestRemoveSelf(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 5, nil)
-	leader := c.Leader()
+	leader := waitLeader(t, c, "")
 	for _, name := range []string{others(c, leader)[0], leader} {
 		cl := dial(t, c, name)
 		put(t, cl, "k", "v")

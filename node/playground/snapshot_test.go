@@ -19,6 +19,8 @@ func TestInstallRequestedSnapshot(t *testing.T) {
 	cl := dial(t, c)
 	put(t, cl, "before", "1")
 	must(t, c.Stop(testContext(t), stopped))
+	// By then an append waits for the member. If it began later, it would bring all entries.
+	waitEvent(t, c, leader, "the lost member", isKind(kvv1.Event_KIND_PEER_LOST, stopped))
 	putMany(t, cl, "k", 20)
 
 	s, err := cl.Snapshot(testContext(t), leader, 1)

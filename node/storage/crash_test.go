@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -148,7 +149,7 @@ func span(logs []*raft.Log) string {
 func TestPowerFailureAnywhere(t *testing.T) {
 	t.Parallel()
 	histories := 3
-	if testing.Short() {
+	if testing.Short() || os.Getenv("KV_LONG") == "" {
 		histories = 1
 	}
 	for range histories {

@@ -66,7 +66,7 @@ func newCluster(t *testing.T, commitTimeout time.Duration, change func(*Config))
 	var conf raft.Configuration
 	for _, m := range c {
 		m.trans = mustOpen(t, m.id, func(cfg *Config) {
-			cfg.Leader = m.leader
+			cfg.Leader, cfg.HeartbeatTimeout, cfg.ElectionTimeout = m.leader, time.Second, time.Second
 			cfg.DialOptions = c.links(m)
 			if change != nil {
 				change(cfg)

@@ -128,7 +128,7 @@ func TestSoleProcessIsAdmitted(t *testing.T) {
 			servers := make(map[raft.ServerID]raft.ServerAddress)
 			change := func(c *Config) {
 				configuration(servers)(c)
-				c.ElectionTimeout = 100 * time.Millisecond
+				c.ElectionTimeout = time.Second
 				c.Duplicate = func(err error) { t.Errorf("stopped: %v", err) }
 			}
 			peer, first := mustOpen(t, "n1", change), mustOpen(t, "n2", change)

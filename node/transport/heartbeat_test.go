@@ -18,9 +18,7 @@ func TestHeartbeatsAreAnsweredForABusyRaft(t *testing.T) {
 		leader raft.ServerID
 	}
 	var peek atomic.Value
-	a := mustOpen(t, "n1", func(c *Config) { c.HeartbeatTimeout = 400 * time.Millisecond })
 	b := mustOpen(t, "n2", func(c *Config) {
-		c.HeartbeatTimeout = 400 * time.Millisecond
 		c.Leader = func() (uint64, raft.ServerID) { now := peek.Load().(belief); return now.term, now.leader }
 	})
 	for _, tc := range []struct {
@@ -36,6 +34,11 @@ func TestHeartbeatsAreAnsweredForABusyRaft(t *testing.T) {
 		{"no leader", belief{7, ""}, heartbeat(7, "n1"), false},
 	} {
 		peek.Store(tc.now)
+		a := mustOpen(t, "n1", func(c *Config) {
+			if !tc.answered {
+				c.HeartbeatTimeout = 400 * time.Millisecond
+			}
+		})
 		resp := raft.AppendEntriesResponse{NoRetryBackoff: true}
 		err := a.AppendEntries("n2", b.LocalAddr(), tc.req, &resp)
 		if !tc.answered {

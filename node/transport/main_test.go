@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"net"
 	"strings"
@@ -16,7 +17,10 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "4") // tests mostly wait
+	goleak.VerifyTestMain(m)
+}
 
 const testCluster = "cluster-under-test"
 
@@ -75,6 +79,8 @@ func mustOpen(t testing.TB, id raft.ServerID, change func(*Config)) *Transport {
 		Advertise: lis.Addr().String(),
 		Listener:  lis,
 		Handler:   &fakeHandler{},
+		// A test that expects a timeout sets a short one.
+		HeartbeatTimeout: limit, ElectionTimeout: limit,
 	}
 	if change != nil {
 		change(&cfg)

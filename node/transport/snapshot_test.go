@@ -91,10 +91,10 @@ func TestLargeSnapshot(t *testing.T) {
 func TestSlowReceiver(t *testing.T) {
 	t.Parallel()
 	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-	a.limits.snapshotIdle, b.limits.snapshotIdle = 400*time.Millisecond, 400*time.Millisecond
+	a.limits.snapshotIdle, b.limits.snapshotIdle = time.Second, time.Second
 	const size = 16 * chunkBytes
 	began := time.Now()
-	tick := time.NewTicker(60 * time.Millisecond)
+	tick := time.NewTicker(150 * time.Millisecond)
 	defer tick.Stop()
 	gotCh := restore(t, b, func(r io.Reader) io.Reader {
 		moved := 0

@@ -15,7 +15,7 @@ import (
 	"kv/repl/internal/transcript"
 )
 
-// plantedBugs are bugs, each with a run of chaos that finds it with about every second seed.
+// plantedBugs are bugs, each with a run of chaos that finds it with every second or third seed.
 var plantedBugs = map[string]string{
 	planted.NameUnconfirmedReads:     "-for 4s -faults isolate,partition,moving-partition",
 	planted.NameEarlyAcknowledgement: "-for 4s -faults kill-all",
@@ -26,7 +26,8 @@ var plantedBugs = map[string]string{
 	planted.NameOneCondition: "-for 3s -faults transfer -mix txn=60,put=40",
 }
 
-const mostSeeds = 40
+// With seed 1 a forgotten vote tends to stop the cluster, and chaos waits 30 s for it.
+const firstSeed, lastSeed = 2, 40
 
 // A check that never fails proves nothing: chaos finds each bug, and with the same seed it finds
 // nothing if the bug is not planted.
@@ -34,7 +35,7 @@ func TestChaosFindsPlantedBugs(t *testing.T) {
 	for bug, flags := range plantedBugs {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
-			for seed := range mostSeeds {
+			for seed := firstSeed; seed <= lastSeed; seed++ {
 				line := fmt.Sprintf("chaos -seed %d %s", seed, flags)
 				out := runPlanted(t, bug, line)
 				if !strings.Contains(out, "FAIL  ") {
@@ -46,7 +47,7 @@ func TestChaosFindsPlantedBugs(t *testing.T) {
 				}
 				return
 			}
-			t.Errorf("no seed up to %d finds it", mostSeeds)
+			t.Errorf("no seed up to %d finds it", lastSeed)
 		})
 	}
 }

@@ -74,7 +74,7 @@ func TestDeadlineWithLostAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	lose.Store(true)
-	brief, end := context.WithTimeout(ctx, 50*time.Millisecond)
+	brief, end := context.WithTimeout(ctx, time.Second)
 	defer end()
 	if _, err := cl.Put(brief, "k", nil); client.OutcomeOf(err) != client.Unknown {
 		t.Errorf("%v", err)

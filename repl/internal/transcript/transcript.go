@@ -129,8 +129,7 @@ func agree(t *testing.T, p *playground.Cluster) {
 	for ctx.Err() == nil {
 		applied := make(map[uint64]bool)
 		for _, name := range p.Names() {
-			if p.Node(name) != nil {
-				_, index := p.Hash(name)
+			if hash, index := p.Hash(name); hash != "" {
 				applied[index] = true
 			}
 		}

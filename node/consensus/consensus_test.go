@@ -431,3 +431,17 @@ func TestRefusedConnection(t *testing.T) {
 		}
 	}
 }
+
+// A waiting append may reach the library as soon as it starts.
+func TestLeaderBeforeObserver(t *testing.T) {
+	t.Parallel()
+	p := newPeers()
+	r := startLibrary(t, time.Hour, unblocked(), raft.NewInmemStore(), p, "n1", "n2")
+	defer func() { _ = r.Shutdown().Error() }()
+	p.request(t, &raft.AppendEntriesRequest{RPCHeader: p.header(), Term: 2}, nil)
+	m := newMember(t, "n1")
+	m.library.observe(r)
+	if seen := m.events.all; len(seen) != 1 || seen[0] != (LeaderChanged{Leader: "n2", Term: 2}) {
+		t.Errorf("observed %+v", seen)
+	}
+}

@@ -76,7 +76,7 @@ func (l *library) start() error {
 	if err := l.newRaft(i); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
-	i.raft.RegisterObserver(l.roleObserver())
+	l.observe(i.raft)
 	l.instance.Store(i)
 	go l.watchLeadership(i)
 	return nil

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -165,20 +166,31 @@ func (SnapshotTaken) event()      {}
 func (SnapshotMoved) event()      {}
 func (EntriesOverwritten) event() {}
 
-// roleObserver reports changes of the role and the leader to Config.Observer. The library calls the
+// observe reports changes of the role and the leader to Config.Observer. The library calls the
 // filter on its main goroutine: later the term may be another one.
-func (l *library) roleObserver() *raft.Observer {
-	return raft.NewObserver(nil, false, func(ob *raft.Observation) bool {
+func (l *library) observe(r *raft.Raft) {
+	var mu sync.Mutex
+	var reported raft.ServerID // guarded by mu
+	reportLeader := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		if _, leader := r.LeaderWithID(); leader != reported {
+			reported = leader
+			l.cfg.Observer.Observe(LeaderChanged{Leader: Name(string(leader)), Term: r.CurrentTerm()})
+			l.epoch.next(leader)
+		}
+	}
+	r.RegisterObserver(raft.NewObserver(nil, false, func(ob *raft.Observation) bool {
 		switch data := ob.Data.(type) {
 		case raft.LeaderObservation:
-			l.cfg.Observer.Observe(LeaderChanged{Leader: Name(string(data.LeaderID)), Term: ob.Raft.CurrentTerm()})
-			l.epoch.next(data.LeaderID)
+			reportLeader()
 		case raft.RaftState:
-			l.roleChanged(data, ob.Raft)
+			l.roleChanged(data, r)
 		}
 		l.changed.notify()
 		return false
-	})
+	}))
+	reportLeader() // the library serves requests before it can have an observer
 }
 
 func (l *library) roleChanged(state raft.RaftState, r *raft.Raft) {

@@ -77,6 +77,8 @@ func TestCausesOfRoles(t *testing.T) {
 			"higher term":   {append(leads, consensus.HigherTerm{Peer: "n3", Term: 3}, steppedDown), elected + " follower:higher_term:n3"},
 			"no majority": {append(leads, steppedDown, consensus.LeaderChanged{}, consensus.RoleChanged{Role: candidate, Term: 3, LastContact: now}, consensus.LeaderChanged{Leader: "n2", Term: 4}),
 				elected + " quorum_lost:quorum_timeout follower:quorum_timeout candidate:no_new_leader leader:n2 quorum_regained:new_leader:n2"},
+			"late check": {append(leads, steppedDown, consensus.QuorumSeen{Answering: 3, Voters: 3}),
+				elected + " quorum_lost:quorum_timeout follower:quorum_timeout"},
 			"failed disk": {append(leads, consensus.RoleChanged{Role: follower, Term: 2, DiskErr: errors.New("no space left")}), elected + " follower:disk_failed"},
 			"silent voters": {append(leads, consensus.QuorumSeen{Answering: 1, Voters: 3}, consensus.QuorumSeen{Answering: 1, Lost: 2, Voters: 3},
 				consensus.QuorumSeen{Answering: 1, Lost: 2, Voters: 3}, consensus.QuorumSeen{Answering: 2, Lost: 1, Voters: 3}),

@@ -167,8 +167,9 @@ func TestInterrupt(t *testing.T) {
 		{"watch", `^Watching. Press Ctrl-C to stop.$`, `to stop.\n.*>$`},
 		{"every 10ms echo tick", `^tick$`, `echo tick\ntick\n.*>$`}, // each in the place of the last
 		{"every 10ms echo tock | cat", `^tock$`, `cat\ntock\n.*>$`},
-		{"source " + file, `^begun$`, `slow.kv:2: .*canceled.*\n(.*\n)*.*>$`},
-		{"pause n1 -y; get a", `get a\nOK`, `get a\nOK.*\n.*canceled.*\n(.*\n)*.*>$`},
+		// Between two commands, Ctrl-C causes no error.
+		{"source " + file, `^begun$`, `^begun\n(.*slow.kv:2: .*canceled.*\n(.*\n)*)?.*>$`},
+		{"pause n1 -y; get a", `get a\nOK`, `get a\nOK.*\n(.*canceled.*\n(.*\n)*)?.*>$`},
 	} {
 		x.Press(c.line + "\r")
 		x.Wait(c.shown)

@@ -30,14 +30,21 @@ func waitEvent(t *testing.T, c *Cluster, name, what string, is func(client.Event
 	t.Helper()
 	var found client.Event
 	cl := dial(t, c, name)
-	waitFor(t, c, name+" to record "+what, func() bool {
-		all := eventsOf(t, c, cl, name)
+	var all []client.Event
+	err := c.await(testContext(t), name+" to record "+what, func() bool {
+		all = eventsOf(t, c, cl, name)
 		i := slices.IndexFunc(all, is)
 		if i >= 0 {
 			found = all[i]
 		}
 		return i >= 0
 	})
+	if err != nil {
+		for _, e := range all {
+			t.Log(e.Time.Format(time.StampMicro), e.Kind, e.Role, e.Cause, e.Peer, e.Term)
+		}
+		t.Fatal(err)
+	}
 	return found
 }
 

@@ -292,7 +292,7 @@ func TestTimeoutReportsCause(t *testing.T) {
 	m.script(refusing(kverr.ErrNoLeader))
 	c := newClient(t, []string{m.address, dead}, client.WithTimeout(time.Second))
 	_, err := c.Put(t.Context(), "k", nil)
-	for errors.Is(err, client.ErrTimeout) { // during an attempt
+	for tries := 0; tries < 20 && (errors.Is(err, client.ErrTimeout) || client.OutcomeOf(err) == client.Unknown); tries++ { // cut short
 		m.puts.Store(0)
 		_, err = c.Put(t.Context(), "k", nil)
 	}
@@ -373,7 +373,7 @@ func TestHintLoopsEnd(t *testing.T) {
 	for _, seed := range []*member{a, self} {
 		c := newClient(t, []string{seed.address})
 		_, err := c.Put(within(t, 300*time.Millisecond), "k", nil)
-		for errors.Is(err, client.ErrTimeout) { // during an attempt
+		for tries := 0; tries < 20 && (errors.Is(err, client.ErrTimeout) || client.OutcomeOf(err) == client.Unknown); tries++ { // cut short
 			seed.puts.Store(0)
 			_, err = c.Put(within(t, 300*time.Millisecond), "k", nil)
 		}

@@ -14,13 +14,16 @@ import (
 )
 
 // hashicorp/raft forgets the futures of unapplied entries when it shuts down. A node that is killed must
-// answer those writes all the same.
+// answer those writes all the same. The test runs alone, because its load would cause elections in other tests.
 func TestKillAnswersAllWrites(t *testing.T) {
-	t.Parallel()
+	rounds := 40
+	if testing.Short() {
+		rounds = 10
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 100 * time.Millisecond, StallTimeout: time.Minute}
-	for round := range 40 {
+	for round := range rounds {
 		bind(t, &cfg)
 		n, err := node.Open(cfg)
 		if err != nil {

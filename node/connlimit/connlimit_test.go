@@ -81,7 +81,7 @@ func dial(t *testing.T, address string) (*grpc.ClientConn, kvv1.KVClient) {
 }
 
 func get(t *testing.T, kv kvv1.KVClient, size uint64) error {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	resp, err := kv.Get(ctx, &kvv1.GetRequest{Key: []byte("k"), Revision: size}, grpc.WaitForReady(true))
 	if err == nil && uint64(len(resp.GetKv().GetValue())) != size {

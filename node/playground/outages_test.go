@@ -249,7 +249,7 @@ func TestWriteOutcomes(t *testing.T) {
 		ctx, cancel := context.WithTimeout(testContext(t), 300*time.Millisecond)
 		defer cancel()
 		_, err = alone.Put(ctx, "k", []byte("v"), client.Via(kvAddress(c, leader)))
-		return !errors.Is(err, kverr.ErrTimeout)
+		return client.OutcomeOf(err) != kverr.Unknown
 	})
 	if err == nil || client.OutcomeOf(err) != kverr.NotDone {
 		t.Errorf("a write without a leader: %v (%v), want not done", err, client.OutcomeOf(err))

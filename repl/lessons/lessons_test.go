@@ -85,6 +85,9 @@ func TestLessons(t *testing.T) {
 					t.Errorf("step %d is done before its commands have run: %s", i+1, step.task)
 				}
 				for _, st := range step.commands {
+					if strings.HasPrefix(st.Text, "expect explain ") { // on a busy machine the slow node may be the first
+						st.Text += " within 30s"
+					}
 					s.types(st.Text)
 				}
 			}

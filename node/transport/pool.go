@@ -110,6 +110,9 @@ func (s *pooledStream[Req, Resp]) close() {
 
 // call makes one call. The end of ctx ends the stream, too.
 func (s *pooledStream[Req, Resp]) call(ctx context.Context, open openStream[Req, Resp], conn grpc.ClientConnInterface, c call, req *Req) (*Resp, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	if ctx.Done() != nil {
 		defer context.AfterFunc(ctx, func() { s.cancel(context.Cause(ctx)) })()
 	}

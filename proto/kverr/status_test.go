@@ -246,7 +246,7 @@ func TestCauseDoesNotReplaceEntry(t *testing.T) {
 func TestErrorsOfContextsMatch(t *testing.T) {
 	t.Parallel()
 	for want, other := range map[error]error{context.Canceled: context.DeadlineExceeded, context.DeadlineExceeded: context.Canceled} {
-		if err := kverr.FromStatus(kverr.ToStatus(want)); !errors.Is(err, want) || errors.Is(err, other) || errors.Is(kverr.ErrNoLeader, want) {
+		if err := kverr.FromStatus(kverr.ToStatus(want)); !errors.Is(err, want) || errors.Is(err, other) || kverr.ErrNoLeader.Is(want) {
 			t.Errorf("%q and no other error should match %q", err, want)
 		}
 	}

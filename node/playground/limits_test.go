@@ -14,7 +14,7 @@ func TestReplicateAboveOwnLimits(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the race detector takes long for 15 MB")
 	}
-	t.Parallel()
+	// Not parallel: such large values can delay the heartbeats of other tests.
 	c := newCluster(t, 3, func(cfg *node.Config) {
 		if cfg.Name == "n1" {
 			cfg.Limits.MaxValueBytes = 15 << 20
@@ -40,7 +40,7 @@ func TestRestoreLargeValue(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the race detector takes long for 15 MB")
 	}
-	t.Parallel()
+	// Not parallel: such large values can delay the heartbeats of other tests.
 	c := newCluster(t, 1, func(cfg *node.Config) { cfg.Limits.MaxKeyBytes, cfg.Limits.MaxValueBytes = 8, 15<<20 })
 	cl, ctx := dial(t, c), testContext(t)
 	_, err := cl.Put(ctx, "largekey", make([]byte, 15<<20))

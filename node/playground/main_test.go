@@ -17,7 +17,7 @@ import (
 )
 
 // parallel is how many tests run at the same time.
-var parallel = "6"
+var parallel = "4"
 
 func TestMain(m *testing.M) {
 	memdir.Use()

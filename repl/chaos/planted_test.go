@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,8 +28,7 @@ var plantedBugs = map[string]string{
 	planted.NameOneCondition: "-for 3s -faults transfer -mix txn=60,put=40",
 }
 
-// With seed 1 a forgotten vote tends to stop the cluster, and chaos waits 30 s for it.
-const firstSeed, lastSeed = 2, 40
+const firstSeed, lastSeed = 2, 41
 
 // A check that never fails proves nothing: chaos finds each bug, and with the same seed it finds
 // nothing if the bug is not planted.
@@ -35,14 +36,23 @@ func TestChaosFindsPlantedBugs(t *testing.T) {
 	for bug, flags := range plantedBugs {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
-			for seed := firstSeed; seed <= lastSeed; seed++ {
-				line := fmt.Sprintf("chaos -seed %d %s", seed, flags)
-				out := runPlanted(t, bug, line)
-				if !strings.Contains(out, "FAIL  ") {
+			outs := make([]string, 1)
+			if bug == planted.NameForgottenVote { // it often stops the cluster, and chaos waits 30 s for that
+				outs = make([]string, 5)
+			}
+			line := func(seed int) string { return fmt.Sprintf("chaos -seed %d %s", seed, flags) }
+			for seed := firstSeed; seed <= lastSeed; seed += len(outs) {
+				var runs sync.WaitGroup
+				for i := range outs {
+					runs.Go(func() { outs[i] = runPlanted(t, bug, line(seed+i)) })
+				}
+				runs.Wait()
+				i := slices.IndexFunc(outs, func(out string) bool { return strings.Contains(out, "FAIL  ") })
+				if i < 0 {
 					continue
 				}
-				t.Log(out)
-				if out := runPlanted(t, "", line); !strings.Contains(out, "PASS  ") {
+				t.Log(outs[i])
+				if out := runPlanted(t, "", line(seed+i)); !strings.Contains(out, "PASS  ") {
 					t.Errorf("without the bug:\n%s", out)
 				}
 				return
@@ -59,7 +69,7 @@ func runPlanted(t *testing.T, bug, line string) string {
 	cmd.Env = append(os.Environ(), "KV_PLANTED="+bug, "KV_CHAOS_LINE="+line)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s: %v\n%s", line, err, out)
+		t.Errorf("%s: %v\n%s", line, err, out)
 	}
 	return string(out)
 }

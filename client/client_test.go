@@ -302,7 +302,7 @@ func TestTimeoutReportsCause(t *testing.T) {
 	if !strings.Contains(err.Error(), dead+": connection refused") {
 		t.Errorf("text %q does not name the dead address", err)
 	}
-	if n := m.puts.Load(); n < 2 || n > 60 {
+	if n := m.puts.Load(); n < 3 || n > 60 {
 		t.Errorf("%d attempts in a second", n)
 	}
 	if _, err := c.Get(t.Context(), "k"); !errors.Is(err, client.ErrNoLeader) {

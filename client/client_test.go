@@ -286,13 +286,18 @@ func TestRefusedWriteIsNotRetried(t *testing.T) {
 	}
 }
 
+// attemptTimedOut reports whether the deadline of a write passed during an attempt, not between two.
+func attemptTimedOut(err error) bool {
+	return errors.Is(err, client.ErrTimeout) || client.OutcomeOf(err) == client.Unknown
+}
+
 func TestTimeoutReportsCause(t *testing.T) {
 	t.Parallel()
 	m, dead := newMember(t, "n1"), deadAddress(t)
 	m.script(refusing(kverr.ErrNoLeader))
 	c := newClient(t, []string{m.address, dead}, client.WithTimeout(time.Second))
 	_, err := c.Put(t.Context(), "k", nil)
-	for tries := 0; tries < 20 && (errors.Is(err, client.ErrTimeout) || client.OutcomeOf(err) == client.Unknown); tries++ { // cut short
+	for tries := 0; tries < 20 && attemptTimedOut(err); tries++ {
 		m.puts.Store(0)
 		_, err = c.Put(t.Context(), "k", nil)
 	}
@@ -373,7 +378,7 @@ func TestHintLoopsEnd(t *testing.T) {
 	for _, seed := range []*member{a, self} {
 		c := newClient(t, []string{seed.address})
 		_, err := c.Put(within(t, 300*time.Millisecond), "k", nil)
-		for tries := 0; tries < 20 && (errors.Is(err, client.ErrTimeout) || client.OutcomeOf(err) == client.Unknown); tries++ { // cut short
+		for tries := 0; tries < 20 && attemptTimedOut(err); tries++ {
 			seed.puts.Store(0)
 			_, err = c.Put(within(t, 300*time.Millisecond), "k", nil)
 		}

@@ -202,7 +202,7 @@ func (c *Consensus) commitMarker(ctx context.Context) error {
 // what was proposed. When ctx ends it stops waiting. Close must follow.
 func (c *Consensus) Stop(ctx context.Context) {
 	if c.info.IsLeader() && len(c.info.otherVoters()) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, c.cfg.ElectionTimeout) // no leader follows if the others stop, too
+		ctx, cancel := context.WithTimeout(ctx, c.cfg.ElectionTimeout) // the others may be stopping, too
 		defer cancel()
 		if err := c.Transfer(ctx, ""); err != nil {
 			c.cfg.Logger.Warn("cannot transfer leadership before stopping", "error", err)

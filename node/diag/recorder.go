@@ -170,7 +170,7 @@ func (r *Recorder) leaderChanged(e consensus.LeaderChanged) {
 func (r *Recorder) quorumSeen(e consensus.QuorumSeen) {
 	ev := &kvv1.Event{Cause: kvv1.Event_CAUSE_VOTERS_ANSWERING, Count: uint64(e.Answering), Voters: uint32(e.Voters)}
 	switch majority := e.Voters/2 + 1; {
-	case r.role != kvv1.Role_ROLE_LEADER: // it has stepped down during the check
+	case r.role != kvv1.Role_ROLE_LEADER: // the member stepped down during the check
 	case e.Voters-e.Lost < majority:
 		r.loseQuorum(ev)
 	case e.Answering >= majority:

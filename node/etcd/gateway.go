@@ -90,7 +90,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cross-Origin-Resource-Policy", "same-origin")
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTimeout))
-	_, pattern := g.mux.Handler(r) // unlike the path, it has no text of the caller
+	_, pattern := g.mux.Handler(r) // not the path, which may contain a secret
 	r = r.WithContext(auth.WithMethod(r.Context(), pattern))
 	err := g.refuseBrowsers(r)
 	if err == nil {

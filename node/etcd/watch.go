@@ -49,7 +49,7 @@ type watcher struct {
 	release          func()
 	oldest           uint64          // revision in the history when it was created
 	events           []*mvccpb.Event // of a revision that is not complete yet
-	held             []func()        // release the memory that events count as
+	held             []func()        // release functions of connlimit.Hold, for events
 	active           bool            // it has sent events in this progress interval
 }
 

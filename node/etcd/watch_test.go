@@ -133,7 +133,7 @@ func TestMemoryOfLargeRevision(t *testing.T) {
 		t.Fatal("the member keeps a gigabyte for one connection")
 	}
 	s := c.watch()
-	for range streams { // a client that reads may have as many
+	for range streams { // a client that reads its watches keeps its connection
 		s.create(all)
 		for events := 0; events < keys; {
 			events += len(s.next().GetEvents())

@@ -32,7 +32,7 @@ func openNode(t *testing.T, bootstrap bool, hook storage.DiskHook) *node.Node {
 func open(t *testing.T, cfg node.Config) *node.Node {
 	t.Helper()
 	cfg.Name, cfg.DataDir, cfg.HeartbeatTimeout = "n1", t.TempDir(), 100*time.Millisecond
-	if cfg.DiskHook == nil {
+	if cfg.DiskHook == nil { // only TestHungDisk expects a stall
 		cfg.StallTimeout = time.Minute
 	}
 	for _, l := range []*net.Listener{&cfg.KVListener, &cfg.RaftListener} {

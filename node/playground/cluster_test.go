@@ -153,7 +153,7 @@ func TestTransferToContactedMember(t *testing.T) {
 // newNode opens a node outside the playground, as `kv node` does.
 func newNode(t *testing.T, name string, cfg node.Config) *node.Node {
 	t.Helper()
-	small(nil)(&cfg)
+	withSmallSegments(nil)(&cfg)
 	cfg.Name = name
 	if cfg.DataDir == "" {
 		cfg.DataDir = t.TempDir()

@@ -44,9 +44,9 @@ func (w testWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// small returns a Tune function with small log segments; tune may change single nodes further. Timeouts keep their
+// withSmallSegments returns a Tune function; tune may change single nodes further. Timeouts keep their
 // defaults: with shorter ones, a busy machine causes elections that no test expects.
-func small(tune func(*node.Config)) func(*node.Config) {
+func withSmallSegments(tune func(*node.Config)) func(*node.Config) {
 	return func(c *node.Config) {
 		c.SegmentBytes = 256 << 10
 		if tune != nil {
@@ -58,7 +58,7 @@ func small(tune func(*node.Config)) func(*node.Config) {
 // newCluster starts n nodes on free ports.
 func newCluster(t *testing.T, n int, tune func(*node.Config)) *Cluster {
 	t.Helper()
-	cfg := Config{Nodes: n, Dir: t.TempDir(), FreePorts: true, Tune: small(tune)}
+	cfg := Config{Nodes: n, Dir: t.TempDir(), FreePorts: true, Tune: withSmallSegments(tune)}
 	if testing.Verbose() {
 		cfg.Logger = func(name string) *slog.Logger {
 			return slog.New(slog.NewTextHandler(testWriter{t}, nil)).With("node", name)

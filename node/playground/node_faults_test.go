@@ -258,7 +258,7 @@ func TestReopenPlayground(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func() *Cluster {
-		c, err := Open(testContext(t), Config{Dir: dir, FreePorts: true, Tune: small(nil)})
+		c, err := Open(testContext(t), Config{Dir: dir, FreePorts: true, Tune: withSmallSegments(nil)})
 		must(t, err)
 		t.Cleanup(func() { c.Close() })
 		return c

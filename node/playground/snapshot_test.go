@@ -19,7 +19,7 @@ func TestInstallRequestedSnapshot(t *testing.T) {
 	cl := dial(t, c)
 	put(t, cl, "before", "1")
 	must(t, c.Stop(testContext(t), stopped))
-	// By then an append waits for the member. If it began later, it would bring all entries.
+	// An append waits 5 s for a connection. It must begin before the puts, or it would deliver them without a snapshot.
 	waitEvent(t, c, leader, "the lost member", isKind(kvv1.Event_KIND_PEER_LOST, stopped))
 	putMany(t, cl, "k", 20)
 

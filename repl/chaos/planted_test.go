@@ -18,14 +18,18 @@ import (
 )
 
 // plantedBugs are bugs, each with a run of chaos that finds it with every second or third seed.
-var plantedBugs = map[string]string{
-	planted.NameUnconfirmedReads:     "-for 4s -faults isolate,partition,moving-partition",
-	planted.NameEarlyAcknowledgement: "-for 4s -faults kill-all",
+var plantedBugs = map[string]struct {
+	flags    string
+	parallel int // seeds that run at once
+}{
+	planted.NameUnconfirmedReads:     {"-for 4s -faults isolate,partition,moving-partition", 1},
+	planted.NameEarlyAcknowledgement: {"-for 4s -faults kill-all", 1},
 	// All nodes forget in which term they voted, and one returns with entries of an old term.
-	planted.NameForgottenVote: "-for 8s -faults kill-all,moving-partition",
+	// The bug often stops the cluster, and then a run takes 30 s longer.
+	planted.NameForgottenVote: {"-for 8s -faults kill-all,moving-partition", 5},
 	// A node restarts from a snapshot between a write and its repetition.
-	planted.NameLostSessions: "-for 4s -faults lose-responses,snapshot,restart",
-	planted.NameOneCondition: "-for 3s -faults transfer -mix txn=60,put=40",
+	planted.NameLostSessions: {"-for 4s -faults lose-responses,snapshot,restart", 1},
+	planted.NameOneCondition: {"-for 3s -faults transfer -mix txn=60,put=40", 1},
 }
 
 const firstSeed, lastSeed = 2, 41
@@ -33,14 +37,11 @@ const firstSeed, lastSeed = 2, 41
 // A check that never fails proves nothing: chaos finds each bug, and with the same seed it finds
 // nothing if the bug is not planted.
 func TestChaosFindsPlantedBugs(t *testing.T) {
-	for bug, flags := range plantedBugs {
+	for bug, search := range plantedBugs {
 		t.Run(bug, func(t *testing.T) {
 			t.Parallel()
-			outs := make([]string, 1)
-			if bug == planted.NameForgottenVote { // it often stops the cluster, and chaos waits 30 s for that
-				outs = make([]string, 5)
-			}
-			line := func(seed int) string { return fmt.Sprintf("chaos -seed %d %s", seed, flags) }
+			outs := make([]string, search.parallel)
+			line := func(seed int) string { return fmt.Sprintf("chaos -seed %d %s", seed, search.flags) }
 			for seed := firstSeed; seed <= lastSeed; seed += len(outs) {
 				var runs sync.WaitGroup
 				for i := range outs {

@@ -69,7 +69,7 @@ func (s *state) applyOnce(c *kvv1.Command, id *kvv1.RequestID, index uint64) Res
 	request := t.hash(c, id)
 	i, found := ss.find(id.GetSequence())
 	switch {
-	case found && ss.results[i].request == request:
+	case found && ss.results[i].request == request && ss.results[i].answers(c):
 		return ss.results[i].Result
 	case found || id.GetSequence() < ss.acknowledged || len(ss.results) >= t.limits.results:
 		return Result{Revision: s.revision, Err: ErrSequence}
@@ -80,6 +80,28 @@ func (s *state) applyOnce(c *kvv1.Command, id *kvv1.RequestID, index uint64) Res
 	t.resize(ss, int64(kept.size()))
 	t.forget()
 	return r
+}
+
+// answers reports whether the result has the type of response that a command needs. An equal hash
+// does not prove that: it is a CRC, and a client can give any two requests the same.
+func (k *keptResult) answers(c *kvv1.Command) bool {
+	switch k.Response.(type) {
+	case *kvv1.PutResponse:
+		return c.GetPut() != nil
+	case *kvv1.DeleteResponse:
+		return c.GetDelete() != nil
+	case *kvv1.TxnResponse:
+		return c.GetTxn() != nil
+	case *kvv1.RevertResponse:
+		return c.GetRevert() != nil
+	case *kvv1.CompactResponse:
+		return c.GetCompact() != nil
+	case *kvv1.GrantLeaseResponse:
+		return c.GetGrantLease() != nil
+	case *kvv1.RevokeLeaseResponse:
+		return c.GetRevokeLease() != nil
+	}
+	return true // an error without a response
 }
 
 // hash returns a hash of a request, the same for each attempt at it.

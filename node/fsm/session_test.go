@@ -206,3 +206,24 @@ func TestAcknowledgedResultsAreFreed(t *testing.T) {
 		runtime.KeepAlive(m)
 	}
 }
+
+func TestRequestsOfTwoKindsWithOneHash(t *testing.T) {
+	id := func() *kvv1.RequestID { return &kvv1.RequestID{Session: 7, Sequence: 1} }
+	expected := uint64(99)
+	put := &kvv1.Command{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{
+		Key: []byte("a"), Value: []byte{0x1e, 0xab, 0x2b, 0x72}, IfModRevision: &expected, RequestId: id(),
+	}}}
+	grant := &kvv1.Command{Op: &kvv1.Command_GrantLease{GrantLease: &kvv1.GrantLeaseRequest{TtlMs: 1000, RequestId: id()}}}
+	s := newState()
+	if a, b := s.sessions.hash(put, requestID(put)), s.sessions.hash(grant, requestID(grant)); a != b {
+		t.Fatalf("the hashes %x and %x do not collide", a, b)
+	}
+	for i, step := range []struct {
+		command *kvv1.Command
+		want    error
+	}{{put, ErrConflict}, {grant, ErrSequence}, {put, ErrConflict}} {
+		if got := s.apply(step.command, uint64(i+1)); got.Err != step.want {
+			t.Errorf("request %d: got %+v, want %v", i+1, got, step.want)
+		}
+	}
+}

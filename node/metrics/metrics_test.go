@@ -224,7 +224,7 @@ func names(t *testing.T) map[string]bool {
 	return names
 }
 
-// TestNames checks the names against Prometheus' conventions, and that the alert rules, the dashboard and the README
+// TestNames checks the names against Prometheus' conventions, and that the alert rules, the dashboard and the manual
 // use no others.
 func TestNames(t *testing.T) {
 	t.Parallel()
@@ -267,7 +267,7 @@ func TestNames(t *testing.T) {
 			}
 		}
 	}
-	readme, err := os.ReadFile("../README.md")
+	readme, err := os.ReadFile("../../docs/operations.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -277,12 +277,12 @@ func TestNames(t *testing.T) {
 			continue
 		}
 		if !strings.Contains(string(readme), "`"+name+"`") {
-			t.Errorf("the README does not explain %s", name)
+			t.Errorf("the manual does not explain %s", name)
 		}
 	}
 	for _, match := range regexp.MustCompile("`(KV[A-Z]\\w+)`").FindAllStringSubmatch(string(readme), -1) {
 		if queries[match[1]] == "" {
-			t.Errorf("the README names the alert %s, which does not exist", match[1])
+			t.Errorf("the manual names the alert %s, which does not exist", match[1])
 		}
 	}
 }

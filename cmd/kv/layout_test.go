@@ -13,7 +13,7 @@ import (
 var allowed = map[string][]string{
 	// The shell: the frame, the commands, and what puts them together. The blank lines keep gofmt
 	// from moving all rows when one changes.
-	"kv/repl/command": {"kv/client", "kv/node/playground", "kv/repl/check"},
+	"kv/repl/command": {"kv/client", "kv/node/playground", "kv/repl/check", "kv/repl/syntax"},
 
 	"kv/repl/print": {"kv/proto/kverr", "kv/repl/command", "kv/repl/syntax", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
 

@@ -16,6 +16,8 @@ import (
 type Command struct {
 	// Name is one word, or two if the command belongs to a family: "put", "lease grant".
 	Name string
+	// Aliases are other names, which the manual page mentions: "del".
+	Aliases []string
 	// Args are the arguments as the usage shows them. [X] is optional, X… takes one or more words. The names tell the
 	// Tab key what to offer: KEY, PREFIX, MEMBER, NODE, FILE, COMMAND, or a choice such as on|off. The command runs a
 	// last argument COMMAND…, so Run gets the rest of the line as it was written.
@@ -38,6 +40,12 @@ type Command struct {
 	// Words returns what Tab offers for an argument name that only this command knows; may
 	// be nil.
 	Words func(ctx context.Context, env *Env, name string) []string
+	// Hidden keeps the command out of help and completion.
+	Hidden bool
+	// Translate accepts other forms of the command than its usage shows; may be nil.
+	Translate Translation
+
+	member string // see On
 }
 
 // Run carries out a command and returns its answer, which package print shows: a struct, a
@@ -94,7 +102,7 @@ func (c *Command) Usage() string {
 func (c *Command) synopsis(args []string, includes func(flag string) bool) string {
 	var flags []string
 	all, _ := c.flags(nil)
-	all.VisitAll(func(f *flag.Flag) {
+	visible(all, func(f *flag.Flag) {
 		if includes(f.Name) {
 			flags = append(flags, "["+flagUsage(f)+"]")
 		}
@@ -111,13 +119,16 @@ func (c *Command) Manual() string {
 	fmt.Fprintf(&b, "%s\n\n  %s\n", c.Help, c.Usage())
 	f, _ := c.flags(nil)
 	width := 0
-	f.VisitAll(func(f *flag.Flag) { width = max(width, len(flagUsage(f))) })
-	f.VisitAll(func(f *flag.Flag) {
+	visible(f, func(f *flag.Flag) { width = max(width, len(flagUsage(f))) })
+	visible(f, func(f *flag.Flag) {
 		_, help := flag.UnquoteUsage(f)
 		fmt.Fprintf(&b, "    %-*s  %s\n", width, flagUsage(f), help)
 	})
 	if c.More != "" {
 		fmt.Fprintf(&b, "\n%s\n", strings.TrimSpace(c.More))
+	}
+	if len(c.Aliases) > 0 {
+		fmt.Fprintf(&b, "\nAlias: %s\n", strings.Join(c.Aliases, ", "))
 	}
 	if c.Example != "" {
 		fmt.Fprintf(&b, "\nExample: %s\n", c.Example)

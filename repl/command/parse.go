@@ -13,15 +13,23 @@ import (
 // *UsageError, or flag.ErrHelp after -help.
 func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, args []string, err error) {
 	f, run := c.flags(common)
-	args, err = SetFlags(f, words, c.Wraps())
+	translate := c.translator(f)
+	call := &Call{Run: run, Words: words}
+	call.Args, err = SetFlags(f, words, c.Wraps())
 	if err == nil {
-		err = c.checkCount(args)
+		err = translate(call)
+	}
+	if err == nil {
+		err = c.address(f, call)
+	}
+	if err == nil {
+		err = c.checkCount(call.Args)
 	}
 	var usage *UsageError
 	if errors.As(err, &usage) {
 		usage.Command = c
 	}
-	return run, args, err
+	return call.Run, call.Args, err
 }
 
 // checkCount returns an error if the command does not take so many arguments.
@@ -73,7 +81,7 @@ func setFlag(f *flag.FlagSet, words []string) (int, error) {
 	if name == "help" || name == "h" {
 		return 0, flag.ErrHelp
 	}
-	known := f.Lookup(name)
+	known := lookup(f, name)
 	taken := 1
 	switch {
 	case known == nil:
@@ -87,7 +95,7 @@ func setFlag(f *flag.FlagSet, words []string) (int, error) {
 	default:
 		value, taken = words[1], 2
 	}
-	if err := f.Set(name, value); err != nil {
+	if err := f.Set(known.Name, value); err != nil {
 		return 0, Misuse("invalid value %q for -%s: %v", value, name, err)
 	}
 	return taken, nil
@@ -104,7 +112,7 @@ func isSwitch(f *flag.Flag) bool {
 
 func unknownFlag(word, name string, f *flag.FlagSet) error {
 	var names []string
-	f.VisitAll(func(f *flag.Flag) { names = append(names, f.Name) })
+	visible(f, func(f *flag.Flag) { names = append(names, f.Name) })
 	if near := Nearest(name, names); near != "" {
 		return Misuse("unknown flag %s; did you mean -%s?", word, near)
 	}

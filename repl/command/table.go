@@ -18,10 +18,19 @@ type Table []Group
 type Group struct {
 	Title    string
 	Commands []*Command
+	// Hints answer lines that are no commands, such as those of other tools. A key is such a line, in which words in
+	// upper case stand for any word. Its value is the advice, in which they are replaced by what was typed:
+	//
+	//	"setnx KEY VALUE": "write `put KEY VALUE -if-absent`"
+	Hints map[string]string
 }
 
-// All returns the commands of all groups.
+// All returns the commands of all groups, except the hidden ones.
 func (t Table) All() []*Command {
+	return slices.DeleteFunc(t.withHidden(), func(c *Command) bool { return c.Hidden })
+}
+
+func (t Table) withHidden() []*Command {
 	var all []*Command
 	for _, g := range t {
 		all = append(all, g.Commands...)
@@ -29,22 +38,39 @@ func (t Table) All() []*Command {
 	return all
 }
 
-// Find returns the command that words begin with, and how many words its name has.
+// Find returns the command that words begin with, and how many words its name has. The name may be an alias, and in
+// any letter case unless there is a hint for the line.
 func (t Table) Find(words []string) (c *Command, n int, err error) {
-	all := t.All()
-	for n := min(2, len(words)); n > 0; n-- {
-		name := strings.Join(words[:n], " ")
-		if i := slices.IndexFunc(all, func(c *Command) bool { return c.Name == name }); i >= 0 {
-			return all[i], n, nil
-		}
+	if c, n := t.named(words, func(a, b string) bool { return a == b }); c != nil {
+		return c, n, nil
 	}
+	if name, advice := t.hint(words, false); advice != "" {
+		return nil, 0, &UnknownCommandError{name, advice}
+	}
+	if c, n := t.named(words, strings.EqualFold); c != nil {
+		return c, n, nil
+	}
+	first := strings.ToLower(words[0])
 	unknown := &UnknownCommandError{strings.Join(words[:min(2, len(words))], " "), "see `help`"}
-	if family := t.family(words[0]); len(family) > 0 {
-		unknown.Hint = fmt.Sprintf("%s goes with %s", words[0], strings.Join(family, ", "))
-	} else if unknown.Name = words[0]; Nearest(words[0], t.names()) != "" {
-		unknown.Hint = "did you mean " + Nearest(words[0], t.names()) + "?"
+	if family := t.family(first); len(family) > 0 {
+		unknown.Hint = fmt.Sprintf("%s goes with %s", first, strings.Join(family, ", "))
+	} else if unknown.Name = words[0]; Nearest(first, t.names()) != "" {
+		unknown.Hint = "did you mean " + Nearest(first, t.names()) + "?"
 	}
 	return nil, 0, unknown
+}
+
+// named returns the command with the longest name that words begin with, nil if there is none.
+func (t Table) named(words []string, equal func(a, b string) bool) (*Command, int) {
+	all := t.withHidden()
+	for n := min(2, len(words)); n > 0; n-- {
+		typed := strings.Join(words[:n], " ")
+		is := func(name string) bool { return equal(name, typed) }
+		if i := slices.IndexFunc(all, func(c *Command) bool { return is(c.Name) || slices.ContainsFunc(c.Aliases, is) }); i >= 0 {
+			return all[i], n
+		}
+	}
+	return nil, 0
 }
 
 // names returns the first words of all commands.
@@ -95,7 +121,7 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 		case isFlag(p.flags, word):
 			name, _, joined := strings.Cut(flagName(word), "=")
 			p.given = append(p.given, name)
-			if f := p.flags.Lookup(name); f == nil || isSwitch(f) || joined {
+			if f := lookup(p.flags, name); f == nil || isSwitch(f) || joined {
 				continue
 			} else if words = words[1:]; len(words) == 0 {
 				p.value, _ = flag.UnquoteUsage(f)
@@ -123,6 +149,16 @@ func (t Table) Hint(words []string, common func(*flag.FlagSet)) string {
 	return p.command.synopsis(p.args, func(flag string) bool { return p.flags.Lookup(flag) != nil && !slices.Contains(p.given, flag) })
 }
 
+// Expects returns the name of the argument, or of the value of a flag, that follows words, such as KEY; "" if none
+// does. common defines the flags that all commands share; it may be nil.
+func (t Table) Expects(words []string, common func(*flag.FlagSet)) string {
+	p := t.place(words, common)
+	if p.value == "" && len(p.args) > 0 {
+		return strings.Trim(p.args[0], "[]…")
+	}
+	return p.value
+}
+
 const (
 	completeWait = 100 * time.Millisecond // the longest that the Tab key takes
 	mostWords    = 100                    // candidates that are shown
@@ -135,7 +171,7 @@ func (t Table) Complete(ctx context.Context, env *Env, words []string, part stri
 	switch p := t.place(words, common); {
 	case p.value == "" && strings.HasPrefix(part, "-"):
 		dashes := part[:len(part)-len(flagName(part))]
-		p.flags.VisitAll(func(f *flag.Flag) { found = append(found, dashes+f.Name) })
+		visible(p.flags, func(f *flag.Flag) { found = append(found, dashes+f.Name) })
 	case p.value == "" && len(p.args) > 0:
 		p.value = strings.Trim(p.args[0], "[]…")
 		fallthrough

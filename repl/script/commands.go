@@ -187,7 +187,7 @@ func (s *Session) overview() overview {
 	var all overview
 	for _, g := range s.table {
 		for _, c := range g.Commands {
-			if !c.Playground || s.Env.Playground != nil {
+			if !c.Hidden && (!c.Playground || s.Env.Playground != nil) {
 				all = append(all, topic{g.Title, strings.TrimSpace(c.Name + " " + c.Args), c.Help})
 			}
 		}

@@ -1,0 +1,113 @@
+package command
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// formsTable has commands with other forms. They answer with their name, the flags that were set and their arguments.
+func formsTable() Table {
+	echo := func(name string, define func(*flag.FlagSet)) func(*flag.FlagSet) Run {
+		return func(f *flag.FlagSet) Run {
+			define(f)
+			return func(_ context.Context, _ *Env, args []string) (any, error) {
+				words := []string{name}
+				f.Visit(func(f *flag.Flag) { words = append(words, fmt.Sprintf("-%s=%s", f.Name, f.Value)) })
+				return strings.Join(append(words, args...), " "), nil
+			}
+		}
+	}
+	reads := func(f *flag.FlagSet) {
+		f.String("at", "", "ask `MEMBER`")
+		f.Bool("stale", false, "allow old data")
+		f.Bool("all", false, "ask all")
+		f.Bool("keys", false, Hidden)
+	}
+	none := func(*flag.FlagSet) {}
+	renew := &Command{Name: "lease renew", Args: "ID", New: echo("renew", none)}
+	return Table{{Commands: []*Command{
+		{Name: "get", Args: "KEY", New: echo("get", reads)},
+		{Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", New: echo("list", reads)},
+		{Name: "settings", Args: "[MEMBER]", New: echo("settings", none)},
+		{Name: "put", Args: "KEY VALUE", New: echo("put", none), Translate: func(f *flag.FlagSet) func(*Call) error {
+			empty := f.Bool("empty", false, Hidden)
+			return func(c *Call) error {
+				if *empty {
+					c.Args = append(c.Args, "nothing")
+				}
+				return nil
+			}
+		}},
+		renew, renew.Formerly("lease keep-alive"),
+	}, Hints: map[string]string{
+		"set KEY VALUE":         "write `put KEY VALUE`",
+		"set KEY VALUE ex TIME": "write `put KEY VALUE -ttl TIME`",
+		"member list":           "write `members`",
+	}}}
+}
+
+func TestForms(t *testing.T) {
+	t.Parallel()
+	table := formsTable()
+	common := func(f *flag.FlagSet) { f.String("o", "", "") }
+	for line, want := range map[string]string{
+		"ls a":                     "list a",
+		"GET A":                    "get A",
+		"Lease Renew 1":            "renew 1",
+		"lease keep-alive 1":       "renew 1",
+		"lease":                    `unknown command "lease"; lease goes with renew`,
+		"put k -empty":             "put -empty=true k nothing",
+		"list --keys-only -w json": "list -keys=true -o=json",
+		"list -kees":               "list: unknown flag -kees; to pass it as text, put -- before it",
+		"get k @all":               "get -all=true k",
+		"get k @n2":                "get -at=n2 -stale=true k",
+		"get k @n2 -at n1":         "get: give -at or @n2, not both",
+		"get @all":                 "get @all",
+		"put k @all":               "put k @all",
+		"list @n2":                 "list @n2",
+		"list -keys @n2":           "list -at=n2 -keys=true -stale=true",
+		"settings @n2":             "settings n2",
+		"settings @all":            "settings: @all does not work here; name one member, as in @n1",
+		"SET a VALUE -o json":      "unknown command \"SET\"; write `put a VALUE`",
+		"SET it's 1 EX 10":         "unknown command \"SET\"; write `put \"it's\" 1 -ttl 10`",
+		"SET a":                    "unknown command \"SET\"; write `put KEY VALUE`",
+		"member list":              "unknown command \"member list\"; write `members`",
+		"-stale -o get ls get":     "list -o=get -stale=true get",
+		"lease -w json renew 1":    "renew -o=json 1",
+	} {
+		words := strings.Fields(line)
+		if order := table.NameFirst(words, common); order != nil {
+			typed := strings.Fields(line)
+			for i, at := range order {
+				words[i] = typed[at]
+			}
+		}
+		var got any
+		c, n, err := table.Find(words)
+		if err == nil {
+			var run Run
+			if run, words, err = c.Parse(words[n:], common); err == nil {
+				got, err = run(t.Context(), new(Env), words)
+			}
+		}
+		if err != nil {
+			got = err.Error()
+		}
+		if got != want {
+			t.Errorf("%s\n got %s\nwant %s", line, got, want)
+		}
+	}
+}
+
+func TestHiddenFormsAreNotOffered(t *testing.T) {
+	t.Parallel()
+	table := formsTable()
+	list, _, _ := table.Find([]string{"list"})
+	offered := list.Manual() + fmt.Sprint(table.Complete(t.Context(), nil, []string{"list"}, "-", nil), table.Complete(t.Context(), nil, []string{"lease"}, "", nil))
+	if strings.Contains(offered, "-keys") || strings.Contains(offered, "keep-alive") || !strings.Contains(offered, "Alias: ls") {
+		t.Errorf("help and completion offer\n%s", offered)
+	}
+}

@@ -47,6 +47,8 @@ var allowed = map[string][]string{
 
 	"kv/proto/kverr": {"kv/proto/kv/v1", grpcLib},
 
+	"kv/proto/textfile": {},
+
 	"kv/proto/pki": {"kv/proto/kverr"},
 
 	"kv/proto/session": {"kv/proto/kv/v1", "kv/proto/kverr"},
@@ -165,7 +167,7 @@ const (
 )
 
 // everywhere may be imported by all.
-var everywhere = []string{"google.golang.org/protobuf", "golang.org/x"}
+var everywhere = []string{"google.golang.org/protobuf", "golang.org/x", "kv/proto/textfile"}
 
 type goPackage struct {
 	ImportPath, Doc string

@@ -15,6 +15,7 @@ import (
 
 	"kv/node"
 	"kv/node/playground"
+	"kv/proto/textfile"
 	"kv/repl"
 	"kv/repl/command"
 )
@@ -113,7 +114,7 @@ func withScriptFlags(args []string) []string {
 		return args
 	}
 	defer file.Close()
-	first, _ := bufio.NewReader(io.LimitReader(file, 4<<10)).ReadString('\n')
+	first, _ := bufio.NewReader(io.LimitReader(textfile.NewReader(file), 4<<10)).ReadString('\n')
 	words := strings.Fields(first)
 	at := slices.Index(words, "playground")
 	if !strings.HasPrefix(first, "#!") || at < 0 || len(words) < at+2 {

@@ -21,6 +21,7 @@ import (
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"
+	"kv/proto/textfile"
 )
 
 // Files in the data directory of a secured member.
@@ -156,9 +157,9 @@ func (k *Keyring) renewed(old *pki.Credentials) (*pki.Credentials, error) {
 // reloaded returns the credentials in the files of the external CA, or nil if they are the old ones.
 func (k *Keyring) reloaded(old *pki.Credentials) (*pki.Credentials, error) {
 	files := k.cfg.External
-	cert, certErr := os.ReadFile(files.Cert)
-	key, keyErr := os.ReadFile(files.Key)
-	cas, caErr := os.ReadFile(files.CA)
+	cert, certErr := readText(files.Cert)
+	key, keyErr := readText(files.Key)
+	cas, caErr := readText(files.CA)
 	c, invalid := pki.ParseCredentials(bytes.Join([][]byte{cert, key, cas}, []byte("\n")))
 	if err := cmp.Or(certErr, keyErr, caErr, invalid); err != nil {
 		return nil, fmt.Errorf("read -tls-cert, -tls-key and -tls-ca: %w", err)
@@ -175,6 +176,18 @@ func (k *Keyring) reloaded(old *pki.Credentials) (*pki.Credentials, error) {
 		}
 	}
 	return c, nil
+}
+
+// readText reads a text file.
+func readText(file string) ([]byte, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	if data, err = textfile.Decode(data); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return data, nil
 }
 
 func (k *Keyring) identity() pki.Identity { return pki.Identity{Kind: pki.Member, Name: k.cfg.Name} }

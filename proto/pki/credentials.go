@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"kv/proto/textfile"
 )
 
 // Credentials are all that a user or a member needs to connect. They are immutable.
@@ -46,9 +48,15 @@ func ReadCredentials(file string) (*Credentials, error) {
 
 // ParseCredentials reads the contents of a credentials file. It does not verify the certificate.
 func ParseCredentials(data []byte) (*Credentials, error) {
+	data, err := textfile.Decode(data)
+	if err != nil {
+		return nil, err
+	}
+	data = bytes.ReplaceAll(data, []byte("\ufeff"), nil) // each of several joined files may have had the mark
 	c := new(Credentials)
-	if line, _, _ := bytes.Cut(data, []byte("\n")); bytes.HasPrefix(line, []byte(addressesPrefix)) {
-		c.Addresses = strings.Fields(string(line[len(addressesPrefix):]))
+	if _, rest, found := bytes.Cut(data, []byte(addressesPrefix)); found {
+		line, _, _ := bytes.Cut(rest, []byte("\n"))
+		c.Addresses = strings.Fields(string(line))
 	}
 	list := &c.Chain
 	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {

@@ -13,6 +13,14 @@ import (
 	"kv/proto/pki"
 )
 
+// printable drops what is not a visible ASCII character.
+func printable(r rune) rune {
+	if r <= ' ' || r > '~' {
+		return -1
+	}
+	return r
+}
+
 func FuzzParseToken(f *testing.F) {
 	ca := &x509.Certificate{PublicKey: pki.NewKey().Public()}
 	f.Add(pki.NewToken(pki.User, ca).Text() + "\n")
@@ -21,7 +29,7 @@ func FuzzParseToken(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, kind := range []pki.Kind{pki.User, pki.Member} {
 			token, err := pki.ParseToken(text, kind)
-			if err == nil && token.Text() != strings.TrimSpace(text) {
+			if err == nil && token.Text() != strings.Map(printable, text) {
 				t.Errorf("got %q", token.Text())
 			}
 			if err != nil && (!errors.Is(err, kverr.ErrInvalidToken) || strings.Contains(err.Error(), "1.")) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kv/proto/kverr"
+	"kv/proto/textfile"
 )
 
 // Token lets one node join, or one user log in. Its text is kvm1.CA.SECRET for a member and kvu1.CA.SECRET
@@ -33,9 +34,11 @@ var tokenPattern = regexp.MustCompile(`^kv([mu])1\.([0-9a-f]{32})\.([A-Z2-7]{26,
 
 // ParseToken reads the text of a token of a kind. Errors: ErrInvalidToken, which never quotes the text.
 func ParseToken(text string, kind Kind) (Token, error) {
-	parts := tokenPattern.FindStringSubmatch(strings.TrimSpace(text))
+	// The text often comes from a file. Of one in UTF-16, $(cat FILE) drops the zero bytes but leaves the mark.
+	decoded, err := textfile.Decode([]byte(strings.ToValidUTF8(text, "")))
+	parts := tokenPattern.FindStringSubmatch(strings.TrimSpace(string(decoded)))
 	switch {
-	case parts == nil:
+	case err != nil || parts == nil:
 		return Token{}, kverr.ErrInvalidToken.Withf("the token is incomplete or mistyped")
 	case parts[1] == "u" && kind == Member:
 		return Token{}, kverr.ErrInvalidToken.Withf("the token is for kv login, not for a node")

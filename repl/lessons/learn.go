@@ -18,12 +18,15 @@ package lessons
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/fatih/color"
 
+	"kv/proto/textfile"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -57,7 +60,7 @@ var learn = &command.Command{
 		case "stop":
 			return c.stop(ctx)
 		default:
-			l, err := find(env.Host, word)
+			l, err := find(env, word)
 			if err != nil {
 				return nil, err
 			}
@@ -81,11 +84,17 @@ func list() []summary {
 }
 
 // find returns a lesson by its name, or reads it from a file.
-func find(host *command.Host, word string) (*lesson, error) {
+func find(env *command.Env, word string) (*lesson, error) {
 	if filepath.Ext(word) == ".kv" {
-		text, err := host.ReadFile(word)
+		text, err := env.Host.ReadFile(word)
 		if err != nil {
 			return nil, err
+		}
+		if text, err = textfile.Decode(text); err != nil {
+			return nil, fmt.Errorf("%s: %w", word, err)
+		}
+		if !utf8.Valid(text) {
+			env.Note("%s is not UTF-8, so its bytes are used as they are; save it as UTF-8.", word)
 		}
 		return parse(word, string(text))
 	}

@@ -10,9 +10,11 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/fatih/color"
 
+	"kv/proto/textfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -64,16 +66,15 @@ func (s *Session) Play(ctx context.Context, r io.Reader, name string, args []str
 // play also reports whether the session shall end.
 func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int, exit bool) {
 	s = s.inner(of)
-	lines := bufio.NewScanner(r)
+	lines := bufio.NewScanner(textfile.NewReader(r))
 	lines.Buffer(nil, longest)
 	var lexer syntax.Lexer
-	for number := 1; lexer.Err() == nil && scan(ctx, lines); number++ {
+	warned := false
+	for number := 1; lexer.Err() == nil && scan(ctx, lines) && lines.Err() == nil; number++ {
 		line := lines.Text()
-		if number == 1 {
-			line = strings.TrimPrefix(line, "\ufeff") // the byte order mark
-			if strings.HasPrefix(line, "\xff\xfe") || strings.HasPrefix(line, "\xfe\xff") {
-				return s.conclude(errors.New("the script is in UTF-16; save it as UTF-8"), 0, ""), false
-			}
+		if warning := suspicious(line, lexer.Open()); warning != "" && !warned {
+			warned = true
+			_ = s.Err.Line(of.place(number) + "warning: " + warning) // standard error is the last place to report it
 		}
 		if s.Echo && of.outer == nil {
 			s.echo(line)
@@ -98,6 +99,19 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 		first = cmp.Or(first, s.conclude(err, 0, ""))
 	}
 	return first, false
+}
+
+// suspicious says why a line may not mean what its author saw, or returns "". continued is true if the line
+// continues a command.
+func suspicious(line string, continued bool) string {
+	comment := !continued && strings.HasPrefix(strings.TrimSpace(line), "#")
+	switch {
+	case !comment && !utf8.ValidString(line):
+		return "the line is not UTF-8, so its bytes are used as they are; save the script as UTF-8"
+	case strings.Contains(strings.TrimSpace(line), "\r") && (comment || !continued && !strings.ContainsAny(line, `'"`)):
+		return "a carriage return does not end this line; save the script with one kind of line end"
+	}
+	return ""
 }
 
 // scan reads the next line. It does not wait for one after ctx has ended.

@@ -65,7 +65,6 @@ func TestScripts(t *testing.T) {
 		"exit in a sourced file":                 {files: map[string]string{"main.kv": "source a.kv; echo b", "a.kv": "fail; exit; echo a"}, keepGoing: true, code: print.ExitFailed, errs: "a.kv:1: error: it broke\n"},
 		"an open quote":                          {files: map[string]string{"main.kv": "echo a\necho 'b"}, code: print.ExitUsage, out: "a\n", errs: "main.kv:2: error: this quote is not closed\n"},
 		"a byte order mark and lines of Windows": {files: map[string]string{"main.kv": "\ufeffecho a \\\r\n  b\r\necho 'c\r\nd'\r\n"}, out: "a b\nc\nd\n"},
-		"UTF-16":                                 {files: map[string]string{"main.kv": "\xff\xfee\x00"}, code: print.ExitFailed, errs: "main.kv: error: the script is in UTF-16; save it as UTF-8\n"},
 		"expectations":                           {files: map[string]string{"main.kv": "expect count == 3 within 5s\nexpect lines a a == a\nexpect lines \"a\\nb\" \"a\\nb\" == \"a\\nb\"\nexpect fail fails\nexpect lines 10 > 9\nexpect echo 300ms < 2s\nexpect echo 'a == b' == 'a == b'\nexpect echo abc matches '^a.c$'\nexpect foo fails with usage"}},
 		"an expectation that is not met":         {files: map[string]string{"main.kv": "set w b; expect echo a == $w"}, code: print.ExitFailed, errs: "main.kv:1: expected echo a == $w\nmain.kv:1: found    a\n"},
 		"again and again":                        {files: map[string]string{"main.kv": "every -n 2 1ms count; every -n 2 1ms fail"}, code: print.ExitFailed, out: "1\n2\nerror: it broke\n", errs: "main.kv:1: error: it broke\n"},

@@ -24,6 +24,7 @@ type shellFlags struct {
 	echo      string
 	keepGoing bool
 	format    print.Format
+	hex       bool
 }
 
 func (sf *shellFlags) define(f *flag.FlagSet) {
@@ -34,7 +35,8 @@ func (sf *shellFlags) define(f *flag.FlagSet) {
 	f.StringVar(&sf.file, "f", "", "run the commands of this `FILE`; more arguments are its $1, $2 …")
 	f.BoolVar(&sf.keepGoing, "k", false, "go on after a command that failed")
 	command.Choice(f, &sf.echo, "echo", "show the lines of a file before they run: `auto|always|never`")
-	command.Choice(f, &sf.format, "o", "print answers as `"+print.Formats+"`")
+	command.Choice(f, &sf.format, "o", "print answers as `"+print.AllFormats()+"`")
+	f.BoolVar(&sf.hex, "hex", false, command.Hidden)
 	sf.options.define(f)
 }
 
@@ -83,7 +85,7 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	cfg.In, cfg.Out, cfg.Err, cfg.Format, cfg.Color = sf.in, sf.out, sf.err, sf.format, sf.color
 	session := repl.New(cfg)
 	defer session.Close()
-	session.KeepGoing = sf.keepGoing
+	session.KeepGoing, session.Out.Hex = sf.keepGoing, sf.hex
 	if sf.file == "" && sf.lines == "" {
 		session.Env.In = nil // standard input has the commands
 	}

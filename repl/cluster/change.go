@@ -55,7 +55,7 @@ var remove = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			return "OK  " + m.Name + " is no longer a member", nil
+			return oldRemoved{"OK  " + m.Name + " is no longer a member", m.Name}, nil
 		}
 	},
 }

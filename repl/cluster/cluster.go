@@ -10,7 +10,7 @@ import (
 )
 
 // Commands are the commands of this package.
-var Commands = []*command.Command{leader, members, status, health, diff, join, transfer, remove, snapshot, settings}
+var Commands = []*command.Command{leader, members, status, health, ping, diff, join, transfer, remove, snapshot, settings, stat}
 
 // view is the cluster as its members describe it.
 type view struct {

@@ -31,7 +31,7 @@ var diff = &command.Command{
 		case err != nil:
 			return nil, err
 		}
-		return groups[0], nil
+		return oldSameOf(ctx, env, groups[0], command.First(args)), nil
 	},
 }
 

@@ -34,7 +34,7 @@ var health = &command.Command{
 		case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
 		}
-		return findings, err
+		return oldFindings(findings, v, took, failed), err
 	},
 }
 

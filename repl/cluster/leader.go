@@ -29,7 +29,7 @@ var leader = &command.Command{
 		if !h.Quorum {
 			env.Note("%s has no contact with a majority: %s.", h.Leader.Name, Quorum{h.Voters, h.Reachable})
 		}
-		return leaderOf(h.Leader), nil
+		return oldLeader{leaderOf(h.Leader), h}, nil
 	},
 }
 

@@ -44,11 +44,13 @@ type summary struct {
 	Revision uint64      `json:"revision"`
 	Keys     uint64      `json:"keys"`
 	Size     print.Size  `json:"live_bytes"`
+
+	status client.Status
 }
 
 func summaryOf(s client.Status) summary {
 	return summary{s.Self.Name, roleState(s.Role), s.Leader.Name, s.Term, s.LastLogIndex, s.CommitIndex, s.AppliedIndex, s.LastSnapshotIndex,
-		s.Revision, s.Keys, print.Size(s.LiveBytes)}
+		s.Revision, s.Keys, print.Size(s.LiveBytes), s}
 }
 
 // details are all that a member says about itself.

@@ -30,8 +30,9 @@ var backupCommand = &command.Command{
 		force := f.Bool("force", false, "replace an existing file")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			var saved backup.Summary
+			var size byteCount
 			write := func(w io.Writer) (err error) {
-				saved, err = backup.Write(ctx, backup.Of(env.Client), w, backup.Options{
+				saved, err = backup.Write(ctx, backup.Of(env.Client), io.MultiWriter(w, &size), backup.Options{
 					Keys: client.Prefix(command.First(args[1:])), Read: backup.Read{Revision: r.revision, Stale: r.stale, At: r.at},
 				})
 				if err == nil && saved.StaleAt != "" {
@@ -50,7 +51,7 @@ var backupCommand = &command.Command{
 			if errors.Is(err, fs.ErrExist) {
 				err = fmt.Errorf("%w; -force replaces it", err)
 			}
-			return savedKeys{args[0], saved.Count, saved.Leased, saved.Revision}, err
+			return oldBackup{savedKeys{args[0], saved.Count, saved.Leased, saved.Revision}, size, saved.StaleAt}, err
 		}
 	},
 }
@@ -137,6 +138,8 @@ type difference struct {
 	Change print.State `json:"change"`
 	Key    print.Bytes `json:"key"`
 	Value  print.Bytes `json:"value,omitzero"`
+
+	revision uint64 // of the key in the cluster
 }
 
 // differences yields what a plan changes, and closes it.
@@ -144,7 +147,7 @@ func differences(p *backup.Plan) iter.Seq2[difference, error] {
 	return func(yield func(difference, error) bool) {
 		defer p.Close()
 		for d, err := range p.All() {
-			next := difference{typePut, print.Bytes(d.Key), d.Value}
+			next := difference{typePut, print.Bytes(d.Key), d.Value, d.ModRevision}
 			if d.Kind == backup.Delete {
 				next.Change, next.Value = typeDelete, nil
 			}

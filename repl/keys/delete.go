@@ -28,7 +28,7 @@ var deleteKeys = &command.Command{
 				return w.deletePrefix(ctx, env, args[0], *yes)
 			}
 			r, err := w.delete(ctx, env, args[0])
-			answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
+			answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header), prev: w.prev}
 			answer.Previous = pairOf(r.Prev)
 			return answer, err
 		}

@@ -61,7 +61,7 @@ var get = &command.Command{
 			case *raw:
 				return print.Raw(result.KV.Value), nil
 			}
-			return value{*pairOf(result.KV), result.Member}, nil
+			return oldValue{value{*pairOf(result.KV), result.Member}, result}, nil
 		}
 	},
 }
@@ -81,6 +81,9 @@ func (v value) Text() string {
 
 // Plain implements print.Plainer.
 func (v value) Plain() string { return string(v.Value) }
+
+// Raw is the answer in the format print.Unquoted.
+func (v value) Raw() print.Raw { return print.Raw(v.Value) }
 
 // noteAge remarks how old the answer to a stale read may be; f is nil for other reads.
 func noteAge(env *command.Env, h client.Header, f *client.Freshness) {
@@ -107,6 +110,9 @@ type replica struct {
 	Revision uint64      `json:"revision,omitempty" head:",omitempty"`
 	Applied  uint64      `json:"applied_index,omitempty" head:",omitempty"`
 	Error    string      `json:"error,omitempty" head:",omitempty"`
+
+	answered bool
+	version  uint64 // 0 if the member does not have the key
 }
 
 // Plain implements print.Plainer: `expect get KEY -all == VALUE` holds if all members agree.
@@ -128,7 +134,7 @@ func getAll(ctx context.Context, env *command.Env, key string, r read) (any, err
 	})
 	replicas, found := make([]replica, len(answers)), false
 	for i, a := range answers {
-		replicas[i] = replica{Member: a.Member, Applied: a.Value.AppliedIndex}
+		replicas[i] = replica{Member: a.Member, Applied: a.Value.AppliedIndex, answered: a.Err == nil}
 		switch kv := a.Value.KV; {
 		case a.Err != nil:
 			replicas[i].Error = print.Describe(a.Err).Error
@@ -137,7 +143,8 @@ func getAll(ctx context.Context, env *command.Env, key string, r read) (any, err
 			replicas[i].Error = errKeyNotFound.Error()
 			err = errKeyNotFound // says more than that others are unreachable
 		default:
-			replicas[i].Value, replicas[i].Revision, found = pairOf(kv).Value, kv.ModRevision, true
+			replicas[i].Value, replicas[i].Revision, replicas[i].version = pairOf(kv).Value, kv.ModRevision, kv.Version
+			found = true
 		}
 	}
 	if found {

@@ -8,6 +8,7 @@ import (
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/print"
+	"kv/repl/syntax"
 )
 
 // change is what one revision did to a key.
@@ -32,8 +33,13 @@ func changeOf(c client.Change) change {
 }
 
 // Plain implements print.Plainer.
-func (c change) Plain() string {
-	return fmt.Sprintf("%s\t%d\t%s", c.Type.Word, c.Revision, c.pair.Plain())
+func (c change) Plain() string { return c.line(syntax.Quote) }
+
+// Raw is the answer in the format print.Unquoted.
+func (c change) Raw() print.Raw { return print.Raw(c.line(unquoted) + "\n") }
+
+func (c change) line(quote func(string) string) string {
+	return fmt.Sprintf("%s\t%d\t%s", c.Type.Word, c.Revision, c.pair.line(quote))
 }
 
 var history = &command.Command{
@@ -80,7 +86,7 @@ var revert = &command.Command{
 		if err == nil && r.KV == nil {
 			env.Note("The key did not exist at revision %d, so it does not exist now.", revision)
 		}
-		return writtenOf(r.Header), err
+		return oldRevert{writtenOf(r.Header), r.KV}, err
 	},
 }
 
@@ -100,7 +106,7 @@ var compact = &command.Command{
 				return command.Unchanged, nil
 			}
 			h, err := env.Client.Compact(ctx, revision)
-			return writtenOf(h), err
+			return oldCompact{writtenOf(h), revision}, err
 		}
 	},
 }

@@ -27,6 +27,8 @@ type pair struct {
 	Revision uint64         `json:"revision"`
 	Version  uint64         `json:"version,omitempty" head:",omitempty"`
 	Lease    client.LeaseID `json:"lease,omitempty" head:",omitempty"`
+
+	created uint64 // the revision
 }
 
 // pairOf converts a key; nil if it does not exist.
@@ -38,7 +40,7 @@ func pairOf(kv *client.KeyValue) *pair {
 	if value == nil {
 		value = print.Bytes{}
 	}
-	return &pair{print.Bytes(kv.Key), value, kv.ModRevision, kv.Version, kv.Lease}
+	return &pair{print.Bytes(kv.Key), value, kv.ModRevision, kv.Version, kv.Lease, kv.CreateRevision}
 }
 
 // facts describes a key without its value.
@@ -51,13 +53,20 @@ func (p *pair) facts() string {
 }
 
 // Plain implements print.Plainer.
-func (p pair) Plain() string {
-	text := syntax.Quote(string(p.Key))
+func (p pair) Plain() string { return p.line(syntax.Quote) }
+
+// Raw is the answer in the format print.Unquoted.
+func (p pair) Raw() print.Raw { return print.Raw(p.line(unquoted) + "\n") }
+
+func (p pair) line(quote func(string) string) string {
+	text := quote(string(p.Key))
 	if p.Value != nil {
-		text += "\t" + syntax.Quote(string(p.Value))
+		text += "\t" + quote(string(p.Value))
 	}
 	return text
 }
+
+func unquoted(text string) string { return text }
 
 // written is the answer to a write.
 type written struct {
@@ -93,6 +102,8 @@ type deleted struct {
 	Deleted uint64 `json:"deleted"`
 	written
 	Keys []*pair `json:"keys,omitempty"` // as they were, for -prefix with -prev
+
+	prev bool // Previous was asked for
 }
 
 // Text implements print.Texter.

@@ -43,7 +43,7 @@ var leaseGrant = &command.Command{
 				return nil, err
 			}
 			r, err := env.Client.GrantID(ctx, id, ttl)
-			return renewed{r.ID, print.Duration(ttl)}, err
+			return oldRenewed{renewed{r.ID, print.Duration(ttl)}, r.Leader.Name}, err
 		}
 	},
 }
@@ -52,7 +52,7 @@ var leaseRenew = &command.Command{
 	Name: "lease renew", Args: "ID", Help: "Renew a lease.", Writes: true, Example: "lease renew 1", Words: leaseIDs,
 	Run: withID(func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error) {
 		r, err := env.Client.KeepAlive(ctx, id)
-		return renewed{id, print.Duration(r.TTL)}, err
+		return oldRenewed{renewed{id, print.Duration(r.TTL)}, r.Leader.Name}, err
 	}),
 }
 

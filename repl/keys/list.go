@@ -38,7 +38,7 @@ var list = &command.Command{
 				if err != nil {
 					return nil, err
 				}
-				return found.Count, nil
+				return oldCount{found.Count, found.Revision}, nil
 			}
 			l := &listing{read: r, rest: client.Prefix(command.First(args)), reverse: *reverse, order: order}
 			return l.all(ctx, env, limit(env)), nil

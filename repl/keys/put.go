@@ -45,7 +45,7 @@ var put = &command.Command{
 			r, err := w.put(ctx, env, args[0], value)
 			answer := writtenOf(r.Header)
 			answer.Lease, answer.Previous = r.Lease, pairOf(r.Prev)
-			return answer, err
+			return oldPut{answer, args[0], w.prev}, err
 		}
 	},
 }

@@ -65,16 +65,19 @@ type result struct {
 	Deleted   *uint64        `json:"deleted,omitempty"`
 	Lease     client.LeaseID `json:"lease,omitempty"`
 	Previous  *pair          `json:"previous,omitempty"`
+
+	old oldResult
 }
 
 func outcomeOf(b *block, r client.TxnResult) outcome {
 	o := outcome{Succeeded: r.Succeeded, Results: []result{}, written: writtenOf(r.Header)}
-	texts := b.thenText
+	ops, texts := b.Then, b.thenText
 	if !r.Succeeded {
-		texts = b.elseText
+		ops, texts = b.Else, b.elseText
 	}
 	for i, answer := range r.Results {
 		o.Results = append(o.Results, resultOf(texts[i], answer))
+		o.Results[i].old = oldResult{ops[i], answer}
 	}
 	return o
 }
@@ -136,11 +139,16 @@ func (r result) remark() string {
 }
 
 // Plain implements print.Plainer.
-func (o outcome) Plain() string {
+func (o outcome) Plain() string { return o.lines(syntax.Quote) }
+
+// Raw is the answer in the format print.Unquoted.
+func (o outcome) Raw() print.Raw { return print.Raw(o.lines(unquoted) + "\n") }
+
+func (o outcome) lines(quote func(string) string) string {
 	lines := []string{strconv.FormatBool(o.Succeeded)}
 	for _, r := range o.Results {
 		for _, p := range r.Found {
-			lines = append(lines, p.Plain())
+			lines = append(lines, p.line(quote))
 		}
 	}
 	return strings.Join(lines, "\n")

@@ -43,6 +43,9 @@ type Failure struct {
 var exitNames = map[int]string{ExitFailed: "failed", ExitUsage: "usage", ExitNotFound: "not-found", ExitUnknown: "unknown",
 	ExitNoQuorum: "no-quorum", ExitViolated: "violated", ExitNoAnswer: "undecided"}
 
+// partlyDone is the outcome of a command that stopped between two writes.
+const partlyDone = "partly done"
+
 // longUsage is the length of a usage that would hide the error before it.
 const longUsage = 160
 
@@ -62,7 +65,7 @@ func Describe(err error) Failure {
 		return Failure{Error: script.Error(), ExitCode: script.ExitCode}
 	case errors.As(err, &partial):
 		f := Describe(&command.WriteError{Err: partial.Err})
-		f.Outcome, f.Advice = "partly done", partial.Done
+		f.Outcome, f.Advice = partlyDone, partial.Done
 		if f.ExitCode == ExitFailed { // which promises that nothing was written
 			f.ExitCode = ExitUnknown
 		}
@@ -181,8 +184,8 @@ func (p *Printer) Error(err error, place string) int {
 	if script := new(command.ScriptError); errors.As(err, &script) && script.Text == "" {
 		return f.ExitCode
 	}
-	if p.Format == JSON {
-		_ = p.object(f, "\n") // standard error is the last place that could report it
+	if p.Format == JSON || p.Format == JSONLines {
+		_ = p.object(placedFailure{f, place}, encoder{}, "\n") // standard error is the last place that could report it
 		return f.ExitCode
 	}
 	lines := []string{color.RedString("error: ") + Visible(f.Error)}

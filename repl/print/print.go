@@ -1,10 +1,9 @@
 // Package print shows the answers of commands: tables for people, plain lines for scripts, JSON
-// for programs. An answer is a struct, a slice or a sequence of structs, or a text. The package
-// also turns errors into words and exit codes; nothing else in the shell does.
+// and CSV for programs. An answer is a struct, a slice or a sequence of structs, or a text. The
+// package also turns errors into words and exit codes; nothing else in the shell does.
 package print
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -14,8 +13,6 @@ import (
 	"time"
 
 	"github.com/fatih/color"
-
-	"kv/repl/command"
 )
 
 // Format is a way to print answers.
@@ -26,10 +23,14 @@ const (
 	Table Format = "table" // for people
 	Plain Format = "plain" // for scripts: values as they are, fields with tabs between them
 	JSON  Format = "json"  // for programs: an object or an array; an object a line if there is no end
+
+	JSONLines Format = "jsonl" // an object a line
+	CSV       Format = "csv"   // a header, and a line for each element
+	Unquoted  Format = "raw"   // as Plain, but with keys and values byte for byte
 )
 
-// Formats lists the formats as the value of a flag.
-const Formats = "table|plain|json"
+// AllFormats returns the formats as the value of a flag.
+func AllFormats() string { return "table|plain|json|jsonl|csv|raw" }
 
 func init() {
 	color.NoColor = false // each Printer decides for itself
@@ -41,6 +42,9 @@ type Texter interface{ Text() string }
 // Plainer is an answer that means something else to a script than its fields, such as the value
 // of a key. `expect` and `set` see it, too.
 type Plainer interface{ Plain() string }
+
+// rawer is a Plainer whose text differs in the format Unquoted. Raw includes the last newline, if there is one.
+type rawer interface{ Raw() Raw }
 
 // Drawer is an answer that is a picture, at most width columns wide; 0 sets no limit.
 type Drawer interface{ Draw(width int) string }
@@ -74,6 +78,8 @@ type Printer struct {
 	// Size returns the columns and rows of the terminal, 0 where there is no limit; nil sets
 	// none.
 	Size func() (columns, rows int)
+	// Hex shows keys and values in hexadecimal, for the old flag -hex.
+	Hex bool
 }
 
 var colors = regexp.MustCompile("\x1b\\[[0-9;]*m")
@@ -105,14 +111,12 @@ func (p *Printer) Width() int {
 	return columns
 }
 
-// Value prints an answer, and what it took if that is not 0 and the answer is a sentence for a
-// person. A nil answer prints nothing.
+// Value prints an answer. took is the time that its command took, 0 if that is not known; it follows
+// a sentence for a person. A nil answer prints nothing.
 func (p *Printer) Value(v any, took time.Duration) error {
 	switch v := v.(type) {
 	case nil:
 		return nil
-	case Raw:
-		return p.raw(v)
 	case Stream:
 		if p.Terminal {
 			return v(visibleWriter{p})
@@ -121,18 +125,30 @@ func (p *Printer) Value(v any, took time.Duration) error {
 	case Frames:
 		return p.frames(v)
 	}
-	switch p.Format {
-	case JSON:
-		return p.json(v)
-	case Plain:
-		switch v.(type) {
-		case Plainer, Drawer: // also of a list
-			return p.plain(v)
-		}
-		return each(reflect.ValueOf(v), func(v reflect.Value) error { return p.plain(v.Interface()) })
-	default:
+	_, isRaw := v.(Raw)
+	switch e := (encoder{p.Hex, took}); {
+	case isRaw: // in any format
+	case p.Format == JSON:
+		return p.json(v, e)
+	case p.Format == JSONLines:
+		return p.jsonLines(v, e)
+	case p.Format == CSV:
+		return p.csv(v, e)
+	}
+	if p.Hex {
+		v = inHex(reflect.ValueOf(v)).Interface()
+	}
+	switch {
+	case isRaw:
+		return p.raw(v.(Raw))
+	case p.Format != Plain && p.Format != Unquoted:
 		return p.table(v, took)
 	}
+	switch v.(type) {
+	case Plainer, Drawer: // also of a list
+		return p.plain(v)
+	}
+	return each(reflect.ValueOf(v), func(v reflect.Value) error { return p.plain(v.Interface()) })
 }
 
 // raw prints bytes as they are or, to a person, with control characters escaped.
@@ -151,51 +167,16 @@ type visibleWriter struct{ *Printer }
 func (w visibleWriter) Write(b []byte) (int, error) { return len(b), w.write(Visible(string(b))) }
 
 func (p *Printer) plain(v any) error {
-	text := plainText(v)
-	if p.Terminal {
-		text = Visible(text)
-	}
-	_, err := io.WriteString(p.Out, text+"\n")
-	return err
-}
-
-func (p *Printer) json(v any) error {
-	rv := reflect.ValueOf(v)
-	if !isList(rv) {
-		return p.object(v, "\n")
-	}
-	if IsEndless(v) {
-		return each(rv, func(v reflect.Value) error { return p.object(v.Interface(), "\n") })
-	}
-	before := "[\n"
-	err := each(rv, func(v reflect.Value) error { // one element at a time: a list may be large
-		if _, err := io.WriteString(p.Out, before); err != nil {
-			return err
-		}
-		before = ",\n"
-		return p.object(v.Interface(), "")
-	})
-	var verdict *command.VerdictError
-	if err != nil && !errors.As(err, &verdict) {
-		return err // without the closing bracket, so that a part is not taken for the whole
-	}
-	end := "\n]\n"
-	if before == "[\n" {
-		end = "[]\n"
-	}
-	_, failed := io.WriteString(p.Out, end)
-	return errors.Join(err, failed)
-}
-
-func (p *Printer) object(v any, end string) error {
-	text, err := marshal(v)
-	if err != nil {
-		return err
+	var text string
+	if r, ok := v.(rawer); ok && p.Format == Unquoted {
+		text = string(r.Raw())
+	} else {
+		text = plainText(v, p.Format == Unquoted) + "\n"
 	}
 	if p.Terminal {
-		text = escapeJSON(text)
+		text = Visible(strings.TrimSuffix(text, "\n")) + "\n"
 	}
-	_, err = fmt.Fprintf(p.Out, "%s%s", text, end)
+	_, err := io.WriteString(p.Out, text)
 	return err
 }
 
@@ -206,6 +187,14 @@ func isList(v reflect.Value) bool {
 
 // IsList reports whether an answer is a slice or a sequence.
 func IsList(v any) bool { return v != nil && isList(reflect.ValueOf(v)) }
+
+// elementOf returns the type of the elements of a list.
+func elementOf(list reflect.Value) reflect.Type {
+	if list.Kind() == reflect.Slice {
+		return list.Type().Elem()
+	}
+	return list.Type().In(0).In(0)
+}
 
 // each calls f for each element of a list, or for a value alone.
 func each(v reflect.Value, f func(reflect.Value) error) error {
@@ -248,8 +237,8 @@ func Render(v any, format Format) (string, error) {
 	return strings.TrimSuffix(b.String(), "\n"), err
 }
 
-// plainText returns one thing as a script sees it.
-func plainText(v any) string {
+// plainText returns one thing as a script sees it, with keys and values unquoted or not.
+func plainText(v any, unquoted bool) string {
 	switch v := v.(type) {
 	case Plainer:
 		return v.Plain()
@@ -264,7 +253,7 @@ func plainText(v any) string {
 	}
 	var cells []string
 	for _, c := range columns(rv.Type()) {
-		cells = append(cells, plainCell(rv.FieldByIndex(c.index)))
+		cells = append(cells, plainCell(rv.FieldByIndex(c.index), unquoted))
 	}
 	return strings.Join(cells, "\t")
 }

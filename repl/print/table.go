@@ -103,12 +103,7 @@ func (p *Printer) fields(columns []column, cells []string) error {
 
 // rows prints a list as a table, or line by line if its elements are texts.
 func (p *Printer) rows(v reflect.Value) error {
-	element := v.Type()
-	if v.Kind() == reflect.Slice {
-		element = element.Elem()
-	} else {
-		element = element.In(0).In(0)
-	}
+	element := elementOf(v)
 	if element.Kind() != reflect.Struct || element.Implements(reflect.TypeFor[Texter]()) || element.Implements(reflect.TypeFor[Drawer]()) {
 		return each(v, func(v reflect.Value) error { return p.table(v.Interface(), 0) })
 	}

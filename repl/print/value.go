@@ -158,13 +158,17 @@ func cell(v reflect.Value) string {
 	return fmt.Sprint(v.Interface())
 }
 
-// plainCell is a field as a script sees it: one word, quoted where the shell needs it.
-func plainCell(v reflect.Value) string {
+// plainCell is a field as a script sees it: one word, quoted where the shell needs it. A key or value
+// may stay unquoted.
+func plainCell(v reflect.Value, unquoted bool) string {
 	if v.Kind() == reflect.Pointer && !v.IsNil() {
-		return plainCell(v.Elem())
+		return plainCell(v.Elem(), unquoted)
 	}
 	switch x := v.Interface().(type) {
 	case Bytes:
+		if unquoted {
+			return string(x)
+		}
 		return syntax.Quote(string(x))
 	case time.Time:
 		return x.Format(time.RFC3339Nano)

@@ -49,6 +49,7 @@ func (s *Session) commands() []*command.Command {
 		{
 			Name: "help", Args: "[COMMAND [NAME]]", Help: "List the commands, or explain one.", Example: "help put", Run: s.help,
 		},
+		s.formatCommand(),
 		{
 			Name: "exit", Help: "Leave the shell; Ctrl-D does, too.",
 			Run: func(context.Context, *command.Env, []string) (any, error) {
@@ -204,5 +205,5 @@ func (o overview) Draw(width int) string {
 		}
 		fmt.Fprintf(&b, "  %-26s  %s\n", t.Usage, t.Help)
 	}
-	return print.Prose(b.String() + "`help COMMAND` has details. Every command takes -o " + print.Formats + ".").Draw(width)
+	return print.Prose(b.String() + "`help COMMAND` has details. Every command takes -o " + print.AllFormats() + ".").Draw(width)
 }

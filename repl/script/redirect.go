@@ -1,7 +1,6 @@
 package script
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -27,7 +26,7 @@ func (s *Session) redirect(ctx context.Context, c *call, exited func()) (show fu
 	cmd.Stdout, cmd.Stderr = s.Out.Out, s.Err.Out
 	return func(answer any) error {
 		r := &reader{cmd: cmd, exited: make(chan struct{}), onExit: exited}
-		err := r.wait((&print.Printer{Out: r, Format: cmp.Or(c.format, print.Plain)}).Value(answer, 0))
+		err := r.wait(c.print(print.Printer{Out: r, Format: s.pipeFormat(c), Hex: s.Out.Hex}, answer))
 		if r.err != nil && ctx.Err() != nil { // Ctrl-C ends the program, too
 			return ctx.Err()
 		}

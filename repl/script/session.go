@@ -137,8 +137,8 @@ func (s *Session) do(ctx context.Context, st syntax.Statement) (code int, exit b
 	if err == nil {
 		err = s.run(ctx, &env, c, func(answer any) error {
 			p, took := *s.Out, time.Duration(0)
-			p.Format = cmp.Or(c.format, p.Format)
-			if s.Env.Person() {
+			p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex
+			if s.Env.Person() || p.Format != print.Table {
 				took = time.Since(began)
 			}
 			return p.Value(answer, took)
@@ -192,8 +192,8 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 		return nil, err
 	}
 	err = inner.run(ctx, env, c, func(v any) (err error) {
-		if answer = v; c.format != "" {
-			answer, err = print.Render(v, c.format)
+		if answer = v; c.format != "" || c.hex {
+			answer, err = c.render(v)
 		}
 		return err
 	})
@@ -217,7 +217,6 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 			return err
 		}
 	}
-	began := time.Now()
 	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
 	answer, err := c.run(running, env, c.args)
 	if err == nil || print.IsList(answer) { // what a check found is printed beside its verdict
@@ -236,7 +235,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 	case errors.As(err, &usage):
 		usage.Command = cmp.Or(usage.Command, c.Command)
 	case err != nil && c.Writes:
-		env.State.FailedWrite.Store(&command.FailedWrite{Line: c.text, Err: err, Began: began, Ended: time.Now()})
+		env.State.FailedWrite.Store(&command.FailedWrite{Line: c.text, Err: err, Began: c.began, Ended: time.Now()})
 		err = &command.WriteError{Err: err}
 	}
 	return err
@@ -249,16 +248,38 @@ type call struct {
 	run     command.Run
 	args    []string
 	format  print.Format // "" if none was given
-	reader  string       // what stands behind the command: `| PROGRAM`, `> FILE` or nothing
+	hex     bool
+	began   time.Time
+	reader  string // what stands behind the command: `| PROGRAM`, `> FILE` or nothing
 	prepare func(env *command.Env) error
+}
+
+// print prints an answer for a program.
+func (c *call) print(p print.Printer, answer any) error {
+	p.Hex = p.Hex || c.hex
+	if p.Format == print.Table {
+		return p.Value(answer, 0)
+	}
+	return p.Value(answer, time.Since(c.began))
+}
+
+// render returns an answer in the format of the call, without the newline that the format ends it with.
+func (c *call) render(answer any) (string, error) {
+	var b strings.Builder
+	err := c.print(print.Printer{Out: &b, Format: cmp.Or(c.format, print.Plain)}, answer)
+	if _, isRaw := answer.(print.Raw); isRaw {
+		return b.String(), err
+	}
+	return strings.TrimSuffix(b.String(), "\n"), err
 }
 
 // flags defines the flags that all commands take.
 func (s *Session) flags(c *call) func(*flag.FlagSet) {
 	return func(f *flag.FlagSet) {
 		if f.Lookup("o") == nil { // `kv repl` has its own, for all answers of the shell
-			command.Choice(f, &c.format, "o", "print the answer as `"+print.Formats+"`")
+			command.Choice(f, &c.format, "o", "print the answer as `"+print.AllFormats()+"`")
 		}
+		hexFlag(f, &c.hex)
 		if s.Global != nil {
 			c.prepare = s.Global(f)
 		}
@@ -268,7 +289,7 @@ func (s *Session) flags(c *call) func(*flag.FlagSet) {
 // parse finds the command of a statement and reads its arguments. With an error, the call has what was read.
 func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 	found, n, err := s.table.Find(syntax.Texts(st.Words))
-	c, words := &call{Command: found, text: st.Text}, st.Words[n:]
+	c, words := &call{Command: found, text: st.Text, began: time.Now()}, st.Words[n:]
 	if err != nil {
 		return c, err
 	}

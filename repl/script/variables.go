@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"kv/repl/command"
 	"kv/repl/syntax"
@@ -17,6 +18,8 @@ type memory struct {
 	variables map[string]string
 	exitCode  int // of the last command
 	met       int // how many expectations were met
+
+	formatted atomic.Bool // `format` has set the format
 }
 
 // Set gives a variable a value.

@@ -80,12 +80,14 @@ type event struct {
 	Error    string         `json:"error,omitempty"`
 	Text     string         `json:"text"`
 
-	kind kvv1.Event_Kind
+	kind   kvv1.Event_Kind
+	reason string
 }
 
 func eventOf(e client.Event) event {
 	shown := event{Time: e.Time, Member: e.Member, Kind: enumName(e.Kind), Cause: enumName(e.Cause), Term: e.Term, Role: e.Role, Peer: e.Peer, Index: e.Index,
-		Count: e.Count, PreVote: e.PreVote, Votes: e.Votes, Duration: print.Duration(e.Duration), Action: enumName(e.Action), Fault: e.Fault, Text: sentence(e), kind: e.Kind}
+		Count: e.Count, PreVote: e.PreVote, Votes: e.Votes, Duration: print.Duration(e.Duration), Action: enumName(e.Action), Fault: e.Fault, Text: sentence(e),
+		kind: e.Kind, reason: oldReason(e)}
 	if isPlayground(e) {
 		shown.Member = ""
 	}

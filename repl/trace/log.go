@@ -102,6 +102,8 @@ type memberLog struct {
 	Entries  []entry     `json:"entries" head:"-"`
 	// Overwritten are the events in which the member replaced entries by those of a leader.
 	Overwritten []event `json:"overwritten,omitempty" head:"-"`
+
+	progress []*kvv1.Progress // of the followers, if the member leads
 }
 
 // compareLogs reads the ends of all logs.
@@ -133,5 +135,6 @@ func compareLogs(ctx context.Context, c *client.Client) (any, error) {
 
 func logOf(member string, l *kvv1.LogEntriesResponse) memberLog {
 	return memberLog{Member: member, Answered: true, Role: client.RoleOf(l.GetRole()), Term: l.GetHeader().GetTerm(), First: l.GetFirstIndex(),
-		Last: max(l.GetLastIndex(), l.GetSnapshotIndex()), Commit: l.GetCommitIndex(), Applied: l.GetAppliedIndex(), Snapshot: l.GetSnapshotIndex(), Entries: entriesOf(l)}
+		Last: max(l.GetLastIndex(), l.GetSnapshotIndex()), Commit: l.GetCommitIndex(), Applied: l.GetAppliedIndex(), Snapshot: l.GetSnapshotIndex(), Entries: entriesOf(l),
+		progress: l.GetProgress()}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"kv/client"
 	"kv/repl/command"
 )
 
@@ -42,11 +43,13 @@ type timeline struct {
 	Leaders []span    `json:"leaders"` // those with contact to a majority
 	Gaps    []span    `json:"gaps"`    // the times without a leader
 	Marks   []event   `json:"marks"`   // what was done to a playground
+
+	events []client.Event // all that were recorded
 }
 
 // timelineOf draws the last part of a record, or all of it if it is shorter.
 func timelineOf(r record, since time.Duration) timeline {
-	t := timeline{From: r.now.Add(-since), To: r.now, Members: r.members, Marks: []event{}}
+	t := timeline{From: r.now.Add(-since), To: r.now, Members: r.members, Marks: []event{}, events: r.events}
 	if len(r.events) > 0 && r.dropped == 0 && r.events[0].Time.After(t.From) {
 		t.From = r.events[0].Time
 	}

@@ -52,7 +52,8 @@ type explanation struct {
 	Events  []event  `json:"events"`
 	Silent  []string `json:"silent,omitempty"` // members that did not answer
 
-	at time.Time // when the last leader was elected or lost
+	at  time.Time // when the last leader was elected or lost
+	old oldSubject
 }
 
 // say adds a sentence to the summary.
@@ -100,7 +101,7 @@ func (h *history) lastLeaders() (previous, now span) {
 // whyElection explains how the present leader was elected, or why there is none.
 func whyElection(r record) explanation {
 	previous, now := historyOf(r).lastLeaders()
-	x := explanation{About: "election", Silent: r.silent, at: latest(now.From, previous.To)}
+	x := explanation{About: "election", Silent: r.silent, at: latest(now.From, previous.To), old: oldSubject{previous: previous, now: now}}
 	if now.Term == 0 {
 		now.From = r.now
 	}

@@ -18,7 +18,7 @@ var aboutCluster = []*kverr.Error{kverr.ErrNoLeader, kverr.ErrNotLeader, kverr.E
 // whyWrite explains why a write failed. Its times are by the clock of this process, those of the
 // record by the members'.
 func whyWrite(r record, w *command.FailedWrite) explanation {
-	x := explanation{About: "write", Silent: r.silent, Events: []event{}}
+	x := explanation{About: "write", Silent: r.silent, Events: []event{}, old: oldSubject{write: w}}
 	reason := print.Describe(w.Err).Error
 	known := slices.IndexFunc(aboutCluster, func(e *kverr.Error) bool { return errors.Is(w.Err, e) })
 	if known >= 0 {

@@ -1,0 +1,101 @@
+package print
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/csv"
+	"encoding/hex"
+	"encoding/json"
+	"reflect"
+	"regexp"
+	"slices"
+	"unicode/utf8"
+)
+
+// csv prints a header, and a line for each element of an answer. If elements differ in their fields, each kind
+// begins with its own header.
+func (p *Printer) csv(v any, e encoder) error {
+	out := p.Out
+	if p.Terminal {
+		out = visibleWriter{p}
+	}
+	w := csv.NewWriter(out)
+	rv := reflect.ValueOf(v)
+	var header []string
+	err := each(rv, func(v reflect.Value) error {
+		names, cells, err := e.cells(e.row(v.Interface()))
+		if err != nil {
+			return err
+		}
+		if slices.Equal(names, header) {
+			return w.WriteAll([][]string{cells})
+		}
+		header = names
+		return w.WriteAll([][]string{names, cells})
+	})
+	if err != nil || header != nil || !isList(rv) {
+		return err
+	}
+	if header, _, err = e.cells(e.row(reflect.Zero(elementOf(rv)).Interface())); err != nil {
+		return err
+	}
+	return w.WriteAll([][]string{header})
+}
+
+// cells returns the columns of a row. A key or value has two, since the header is printed before the data is seen:
+// NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
+func (e encoder) cells(row []field) (names, cells []string, err error) {
+	for _, f := range inDeprecatedOrder(row) {
+		data, isBytes := f.bytes()
+		switch {
+		case isBytes && e.hex:
+			names, cells = append(names, f.name+hexSuffix), append(cells, hex.EncodeToString(data))
+		case isBytes:
+			text, exact := bytesCells(data)
+			names, cells = append(names, f.name, f.name+"_base64"), append(cells, text, exact)
+		default:
+			text, err := e.cell(f)
+			if err != nil {
+				return nil, nil, err
+			}
+			names, cells = append(names, f.name), append(cells, inert(text))
+		}
+	}
+	return names, cells, nil
+}
+
+func bytesCells(data Bytes) (text, exact string) {
+	if utf8.Valid(data) && !bytes.ContainsAny(data, "\r\x00") { // readers of CSV drop or refuse these two
+		text = inert(string(data))
+	}
+	if text != string(data) {
+		exact = inert(base64.StdEncoding.EncodeToString(data))
+	}
+	return text, exact
+}
+
+// cell returns a field as JSON, but a string without quotes, and nothing for null.
+func (e encoder) cell(f field) (text string, err error) {
+	if f.absent {
+		return "", nil
+	}
+	encoded, err := e.append(nil, f.value)
+	if err != nil || encoded[0] != '"' && string(encoded) != "null" {
+		return string(encoded), err
+	}
+	err = json.Unmarshal(encoded, &text)
+	return text, err
+}
+
+var (
+	formula  = regexp.MustCompile(`^([\t\r]|[\s\pZ\x{feff}]*[-+=@－＋＝＠])`)
+	negative = regexp.MustCompile(`^-\d+(\.\d+)?$`)
+)
+
+// inert puts an apostrophe before a cell that a spreadsheet would run as a formula.
+func inert(cell string) string {
+	if formula.MatchString(cell) && !negative.MatchString(cell) {
+		return "'" + cell
+	}
+	return cell
+}

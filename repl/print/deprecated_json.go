@@ -1,0 +1,86 @@
+package print
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// deprecated is an answer that has the fields of release e01555d besides its own, in JSON and CSV.
+type deprecated interface {
+	// DeprecatedFields returns the fields of that release in their order, separated by spaces:
+	//
+	//	NAME        the answer's own field, else the entry of values, else null
+	//	NAME?       the same, but an entry of values that is zero is null
+	//	NAME=OTHER  the answer's field OTHER
+	//
+	// took_ms is the time that the command took. The method must work on a zero answer. An answer that contains
+	// others with the method needs it, too.
+	DeprecatedFields() (names string, values map[string]any)
+}
+
+// hasDeprecated reports whether values of a type, or its elements, have deprecated fields.
+func hasDeprecated(t reflect.Type) bool {
+	if t.Kind() == reflect.Slice {
+		t = t.Elem()
+	}
+	return t.Implements(reflect.TypeFor[deprecated]())
+}
+
+// withDeprecated adds the deprecated fields of an answer after its own.
+func (e encoder) withDeprecated(answer any, fields []field) []field {
+	d, ok := answer.(deprecated)
+	if !ok {
+		return fields
+	}
+	names, values := d.DeprecatedFields()
+	find := func(name string) int { return slices.IndexFunc(fields, func(f field) bool { return f.name == name }) }
+	column := 0
+	for word := range strings.FieldsSeq(names) {
+		word, nullable := strings.CutSuffix(word, "?")
+		name, other, _ := strings.Cut(word, "=")
+		value, given := values[name]
+		f := field{value: value, absent: value == nil || nullable && reflect.ValueOf(value).IsZero()}
+		if i := find(cmp.Or(other, name)); i >= 0 && !(fields[i].absent && given) {
+			f = fields[i]
+		} else if name == "took_ms" && !given {
+			f = field{value: Duration(e.took), absent: e.took == 0}
+		}
+		column++
+		f.name, f.column = name, column
+		if i := find(name); i >= 0 {
+			fields[i] = f
+		} else {
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
+// inDeprecatedOrder sorts fields so that the columns of CSV keep their places, and newer ones follow them.
+func inDeprecatedOrder(fields []field) []field {
+	slices.SortStableFunc(fields, func(a, b field) int {
+		return cmp.Compare(cmp.Or(a.column, len(fields)+1), cmp.Or(b.column, len(fields)+1))
+	})
+	return fields
+}
+
+// placedFailure is a failure with the place in a script, "FILE:LINE: " or "".
+type placedFailure struct {
+	Failure
+	place string
+}
+
+func (f placedFailure) DeprecatedFields() (names string, _ map[string]any) {
+	if f.place != "" {
+		names = "at "
+	}
+	switch {
+	case f.Outcome == partlyDone:
+		names += "note=advice"
+	case f.Advice != "":
+		names += "next=advice"
+	}
+	return names, map[string]any{"at": strings.TrimSuffix(f.place, ": ")}
+}

@@ -1,0 +1,133 @@
+package print
+
+import (
+	"encoding/hex"
+	"errors"
+	"io"
+	"reflect"
+	"strconv"
+	"time"
+
+	"kv/repl/command"
+)
+
+// json prints an answer as one JSON text or, if it has no end, as one for each element.
+func (p *Printer) json(v any, e encoder) error {
+	rv := reflect.ValueOf(v)
+	if !isList(rv) || IsEndless(v) {
+		return each(rv, func(v reflect.Value) error { return p.object(v.Interface(), e, "\n") })
+	}
+	before := "[\n"
+	err := each(rv, func(v reflect.Value) error { // one element at a time: a list may be large
+		if _, err := io.WriteString(p.Out, before); err != nil {
+			return err
+		}
+		before = ",\n"
+		return p.object(v.Interface(), e, "")
+	})
+	var verdict *command.VerdictError
+	if err != nil && !errors.As(err, &verdict) {
+		return err // without the closing bracket, so that a part is not taken for the whole
+	}
+	end := "\n]\n"
+	if before == "[\n" {
+		end = "[]\n"
+	}
+	_, failed := io.WriteString(p.Out, end)
+	return errors.Join(err, failed)
+}
+
+// jsonLines prints an object for each element of an answer.
+func (p *Printer) jsonLines(v any, e encoder) error {
+	return each(reflect.ValueOf(v), func(v reflect.Value) error { return p.object(e.row(v.Interface()), e, "\n") })
+}
+
+func (p *Printer) object(v any, e encoder, end string) error {
+	text, err := e.append(nil, v)
+	if err != nil {
+		return err
+	}
+	if p.Terminal {
+		text = escapeJSON(text)
+	}
+	_, err = p.Out.Write(append(text, end...))
+	return err
+}
+
+// encoder writes the answer of one command as JSON.
+type encoder struct {
+	hex  bool          // see Printer.Hex
+	took time.Duration // of the command; 0 if it is not known
+}
+
+// row returns an element of an answer as fields. One that is no record has a single field.
+func (e encoder) row(v any) []field {
+	if _, ok := v.(deprecated); ok || isRecord(v) {
+		return e.withDeprecated(v, fieldsOf(v))
+	}
+	if v != nil && reflect.TypeOf(v).Kind() == reflect.String {
+		return []field{{name: "text", value: Bytes(reflect.ValueOf(v).String())}}
+	}
+	return []field{{name: "value", value: v}}
+}
+
+// append appends a value as JSON. Package json does that, except where fields are added or renamed.
+func (e encoder) append(b []byte, v any) ([]byte, error) {
+	switch v := v.(type) {
+	case []field:
+		return e.appendObject(b, v)
+	case uint64:
+		return strconv.AppendUint(b, v, 10), nil
+	case Bytes:
+		if e.hex {
+			return append(hex.AppendEncode(append(b, '"'), v), '"'), nil
+		}
+		text, err := v.MarshalJSON()
+		return append(b, text...), err
+	}
+	switch rv := reflect.ValueOf(v); {
+	case v == nil || !e.hex && !hasDeprecated(rv.Type()):
+	case rv.Kind() == reflect.Pointer && !rv.IsNil():
+		return e.append(b, rv.Elem().Interface())
+	case isRecord(v):
+		return e.appendObject(b, e.row(v))
+	case rv.Kind() == reflect.Slice && isList(rv) && !rv.IsNil() && !encodesItself(v):
+		return e.appendArray(b, rv)
+	}
+	text, err := marshal(v)
+	return append(b, text...), err
+}
+
+func (e encoder) appendObject(b []byte, fields []field) (_ []byte, err error) {
+	b = append(b, '{')
+	separator := ""
+	for _, f := range fields {
+		if f.absent && f.column == 0 {
+			continue
+		}
+		if _, isBytes := f.bytes(); isBytes && e.hex {
+			f.name += hexSuffix
+		}
+		b = append(strconv.AppendQuote(append(b, separator...), f.name), ':')
+		separator = ","
+		if f.absent {
+			b = append(b, "null"...)
+		} else if b, err = e.append(b, f.value); err != nil {
+			return nil, err
+		}
+	}
+	return append(b, '}'), nil
+}
+
+func (e encoder) appendArray(b []byte, elements reflect.Value) (_ []byte, err error) {
+	b = append(b, '[')
+	for i := range elements.Len() {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		if b, err = e.append(b, elements.Index(i).Interface()); err != nil {
+			return nil, err
+		}
+	}
+	return append(b, ']'), nil
+}

@@ -45,6 +45,7 @@ var chaosCommand = &command.Command{
 		command.Value(f, &r.kinds, "faults", "inject only the faults in `LIST`, such as kill,cut", parseKinds)
 		command.Value(f, &r.load.rate, "rate", "run `RATE` operations a second (default 200)", upTo(maxRate))
 		command.Value(f, &r.length, "for", "inject faults for `TIME` (default 1m)", command.Duration)
+		command.Value(f, &r.pace, "pace", command.Hidden, parsePace)
 		page := pageFlag(f)
 		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 			if r.length < time.Second || r.length > 24*time.Hour {
@@ -60,6 +61,9 @@ func (r *run) String() string {
 	text := fmt.Sprintf("chaos -seed %d -for %s -rate %d -clients %d -keys %d -mix %s", r.seed, r.length, r.load.rate, r.load.clients, r.load.keys, r.load.mix)
 	if len(r.kinds) < len(kinds) {
 		text += " -faults " + strings.Join(namesOf(r.kinds), ",")
+	}
+	if r.pace > 0 {
+		text += " -pace " + r.pace.String()
 	}
 	return text
 }
@@ -99,7 +103,7 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 	defer r.clients.stop()
 	r.emit(started{r.String()})
 	r.cluster.Reseed(r.seed)
-	r.began, r.steps = time.Now(), plan(r.seed, r.kinds, r.cluster.Names(), r.length)
+	r.began, r.steps = time.Now(), plan(r.seed, r.kinds, r.cluster.Names(), r.length, r.pace)
 	failed := errors.Join(r.carryOut(ctx), r.heal(context.WithoutCancel(ctx)), r.awaitService(ctx))
 	results := r.clients.stop()
 	same := r.retry(ctx, r.compare)

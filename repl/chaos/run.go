@@ -33,6 +33,7 @@ type run struct {
 	seed   uint64
 	length time.Duration
 	kinds  []kind
+	pace   time.Duration // see plan
 
 	cluster *playground.Cluster
 	client  *client.Client

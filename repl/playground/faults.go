@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"slices"
 	"strconv"
 	"strings"
 
+	"kv/node/playground"
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
@@ -35,14 +37,18 @@ func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.Fla
 			yes = yesFlag(flags)
 		}
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			args, err := byRole(env, args)
+			if err != nil {
+				return nil, err
+			}
 			if err := read(args); err != nil {
 				return nil, err
 			}
 			inject := func() error { return env.Playground.Break(*f) }
 			if on == nil {
-				return done{}, inject()
+				return done{what: describe(*f)}, inject()
 			}
-			return change(ctx, env, on(env, f), *yes, inject)
+			return change(ctx, env, on(env, f), *yes, describe(*f), inject)
 		}
 	}
 	return &c
@@ -130,11 +136,6 @@ var hold = breaks(fault.Hold, nil, command.Command{
 	More: "Without nodes it holds all messages. No node starts an election by itself meanwhile: use `elect`.",
 }, between)
 
-var pause = breaks(fault.Pause, stops, command.Command{
-	Args: "NODE", Help: "Freeze a node.", Example: "pause n1",
-	More: "The node neither answers nor writes, but its connections stay open, as after SIGSTOP.",
-}, ofNode)
-
 var slowDisk = breaks(fault.SlowDisk, nil, command.Command{
 	Args: "NODE TIME", Help: "Slow down the disk of a node.", More: "Each sync takes that much longer.", Example: "slow-disk n1 100ms",
 }, func(flags *flag.FlagSet, f *fault.Fault) reader {
@@ -158,15 +159,33 @@ var heal = &command.Command{
 	Name: "heal", Args: "[NODE] [NODE]", Playground: true, Help: "Repair all faults, those of one node, or one connection.",
 	More: "A paused node resumes. A stopped node stays stopped: `start` it.", Example: "heal",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		healed, err := env.Playground.Heal(args...)
-		switch {
-		case err != nil:
+		args, err := byRole(env, args)
+		if err != nil {
 			return nil, err
-		case !healed:
-			return "There was nothing to heal.", nil
 		}
-		return done{Quorum: cluster.QuorumNow(ctx, env)}, nil
+		healed, err := env.Playground.Heal(args...)
+		if err != nil {
+			return nil, err
+		}
+		return afterHealing(ctx, env, healed), nil
 	},
+}
+
+// afterHealing returns the answer to a repair, and tells a person which nodes still do not run.
+func afterHealing(ctx context.Context, env *command.Env, healed bool) any {
+	for _, n := range env.Playground.Nodes() {
+		if env.Screen && slices.Contains(down, n.State) {
+			state := n.State
+			if state == playground.Failed {
+				state = "down"
+			}
+			env.Note("%s is still %s: `start %[1]s`.", n.Name, state)
+		}
+	}
+	if !healed {
+		return "There was nothing to heal."
+	}
+	return done{Quorum: cluster.QuorumNow(ctx, env)}
 }
 
 // broken is a fault in the list of `faults`.

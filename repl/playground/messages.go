@@ -41,6 +41,10 @@ var messages = &command.Command{
 var release = &command.Command{
 	Name: "release", Args: "[NODE] [NODE]", Playground: true, Help: "Stop holding messages, and deliver them.", Example: "release",
 	Run: func(_ context.Context, env *command.Env, args []string) (any, error) {
+		args, err := byRole(env, args)
+		if err != nil {
+			return nil, err
+		}
 		released, err := env.Playground.Release(args...)
 		if err == nil && !released {
 			err = errors.New("no message is held")
@@ -122,9 +126,13 @@ var elect = &command.Command{
 	More:    "Messages must be held, and the node must have no contact with a leader. Deliver its vote requests by hand.",
 	Example: "hold; elect n2; messages",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		args, err := byRole(env, args)
+		if err != nil {
+			return nil, err
+		}
 		waiting, cancel := context.WithTimeout(ctx, electWait)
 		defer cancel()
-		err := env.Playground.ExpireElectionTimer(waiting, args[0])
+		err = env.Playground.ExpireElectionTimer(waiting, args[0])
 		if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			err = fmt.Errorf("%s is in contact with a leader, so it starts no election: hold or cut that connection, too", args[0])
 		}

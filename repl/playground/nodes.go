@@ -39,29 +39,6 @@ var nodes = &command.Command{
 	},
 }
 
-// onNode returns a command that starts a node or, if ends is set, ends it.
-func onNode(name, help, more string, ends bool, do func(c *playground.Cluster, ctx context.Context, node string) error) *command.Command {
-	return &command.Command{
-		Name: name, Args: "NODE", Playground: true, Help: help, More: more, Example: name + " n1",
-		New: func(f *flag.FlagSet) command.Run {
-			yes := new(true)
-			if ends {
-				yes = yesFlag(f)
-			}
-			return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-				return change(ctx, env, cluster.Down(args[0]), *yes, func() error { return do(env.Playground, ctx, args[0]) })
-			}
-		},
-	}
-}
-
-var (
-	stop   = onNode("stop", "Shut a node down cleanly.", "A leader hands over leadership first.", true, (*playground.Cluster).Stop)
-	kill   = onNode("kill", "Stop a node at once, as a power cut does.", "Data that is not synced to disk is lost.", true, (*playground.Cluster).Kill)
-	start  = onNode("start", "Start a stopped node.", "", false, (*playground.Cluster).Start)
-	resume = onNode("resume", "Resume a paused node.", "", false, (*playground.Cluster).Resume)
-)
-
 var wipe = &command.Command{
 	Name: "wipe", Args: "NODE", Playground: true, Help: "Delete the data of a stopped node.",
 	More:    "The node is a new one afterwards: `remove` the old one, then `add` it again.",
@@ -89,6 +66,6 @@ var add = &command.Command{
 		if !votes {
 			env.Note("%s gets its vote once it has caught up.", name)
 		}
-		return done{name, cluster.QuorumNow(ctx, env)}, nil
+		return done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}, nil
 	},
 }

@@ -13,7 +13,7 @@ import (
 
 // Commands are the commands of this package. All of them need a playground.
 var Commands = []*command.Command{
-	nodes, add, stop, kill, start, pause, resume, wipe,
+	nodes, add, stop, kill, start, restart, pause, resume, wipe,
 	partition, isolate, cut, delay, drop, slowDisk, failDisk, clock, heal, faults,
 	hold, release, messages, deliver, discard, elect,
 }
@@ -22,6 +22,7 @@ var Commands = []*command.Command{
 type done struct {
 	Node   string         `json:"node,omitempty"` // that was added
 	Quorum cluster.Quorum `json:"quorum,omitzero"`
+	what   string         // tells a person what happened; may be empty
 }
 
 // Text implements print.Texter.
@@ -29,6 +30,9 @@ func (d done) Text() string {
 	text := "OK"
 	if d.Node != "" {
 		text += "  " + d.Node
+	}
+	if d.what != "" {
+		text += "  " + d.what + "."
 	}
 	if d.Quorum.Voters > 0 {
 		text += "  " + d.Quorum.String() + "."
@@ -44,14 +48,14 @@ func yesFlag(f *flag.FlagSet) *bool {
 	return f.Bool("y", false, "do not ask if the majority would be lost")
 }
 
-// change makes a change with do and returns how many voters can work together then. It first asks
+// change makes a change with do, and returns what happened and how many voters can work together then. It first asks
 // if the cluster would lose its majority, unless yes is set.
-func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, do func() error) (any, error) {
+func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, what string, do func() error) (any, error) {
 	if !yes && !cluster.Confirm(ctx, env, c) {
 		return command.Unchanged, nil
 	}
 	if err := do(); err != nil {
 		return nil, err
 	}
-	return done{Quorum: cluster.QuorumNow(ctx, env)}, nil
+	return done{Quorum: cluster.QuorumNow(ctx, env), what: what}, nil
 }

@@ -1,0 +1,161 @@
+package playground
+
+import (
+	"context"
+	"flag"
+	"slices"
+	"strings"
+
+	"kv/node/playground"
+	"kv/proto/fault"
+	"kv/repl/cluster"
+	"kv/repl/command"
+)
+
+// The states of a node that is up, and of one that can be started.
+var (
+	up   = []playground.State{playground.Running}
+	down = []playground.State{playground.Stopped, playground.Killed, playground.Failed}
+)
+
+// action is something that starts or ends nodes.
+type action struct {
+	done string             // as in "n1 was killed"
+	from []playground.State // of the nodes that it applies to
+	ends bool               // the nodes no longer count for the majority
+	do   func(c *playground.Cluster, ctx context.Context, node string) error
+}
+
+var (
+	stop = onNodes("stop", "Shut nodes down cleanly.", "A leader hands over leadership first.",
+		action{"stopped", up, true, (*playground.Cluster).Stop})
+	kill = onNodes("kill", "Stop nodes at once, as a power cut does.", "Data that is not synced to disk is lost.",
+		action{"killed", append(slices.Clip(up), playground.Paused), true, (*playground.Cluster).Kill})
+	start = onNodes("start", "Start stopped nodes.", "",
+		action{"started", down, false, (*playground.Cluster).Start})
+	restart = onNodes("restart", "Shut nodes down cleanly and start them again.", "A node that does not run is only started.",
+		action{"restarted", slices.Concat(up, down), false, restartNode})
+	pause = onNodes("pause", "Freeze nodes.", "A node neither answers nor writes, but its connections stay open, as after SIGSTOP.",
+		action{"paused", up, true, pauseNode})
+	resume = onNodes("resume", "Resume paused nodes.", "",
+		action{"resumed", []playground.State{playground.Paused}, false, (*playground.Cluster).Resume})
+)
+
+func restartNode(c *playground.Cluster, ctx context.Context, node string) error {
+	if info, _ := c.Describe(node); !slices.Contains(down, info.State) {
+		if err := c.Stop(ctx, node); err != nil {
+			return err
+		}
+	}
+	return c.Start(ctx, node)
+}
+
+func pauseNode(c *playground.Cluster, _ context.Context, node string) error {
+	return c.Break(fault.Fault{Kind: fault.Pause, Node: node})
+}
+
+// onNodes returns the command for an action.
+func onNodes(name, help, more string, a action) *command.Command {
+	return &command.Command{
+		Name: name, Args: "NODE…", Playground: true, Help: help, Example: name + " n1",
+		More: more + "\nNODE is a name, `leader`, `follower` or `all`.",
+		New: func(f *flag.FlagSet) command.Run {
+			yes := new(true)
+			if a.ends {
+				yes = yesFlag(f)
+			}
+			return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+				names, err := a.nodes(env, args)
+				if err != nil {
+					return nil, err
+				}
+				return change(ctx, env, forEach(names, cluster.Down), *yes, a.sentence(names), func() error {
+					for _, name := range names {
+						if err := a.do(env.Playground, ctx, name); err != nil {
+							return err
+						}
+					}
+					return nil
+				})
+			}
+		},
+	}
+}
+
+// forEach returns the change that consists of one change for each node.
+func forEach[C ~func(T), T any](names []string, change func(name string) C) C {
+	return func(t T) {
+		for _, name := range names {
+			change(name)(t)
+		}
+	}
+}
+
+// nodes returns the nodes that arguments name, each once. A node in the wrong state comes first, so that the action
+// fails before it has changed another one.
+func (a action) nodes(env *command.Env, args []string) ([]string, error) {
+	args, err := byRole(env, args)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.Index(args, "all"); i >= 0 {
+		args = slices.Delete(args, i, i+1)
+		for _, n := range env.Playground.Nodes() {
+			if slices.Contains(a.from, n.State) {
+				args = append(args, n.Name)
+			}
+		}
+		if len(args) == 0 {
+			return nil, command.NotFound("no node can be %s; `nodes` shows their states", a.done)
+		}
+	}
+	var names []string
+	for _, name := range args {
+		switch info, err := env.Playground.Describe(name); {
+		case err != nil:
+			return nil, err
+		case slices.Contains(names, name):
+		case slices.Contains(a.from, info.State):
+			names = append(names, name)
+		default:
+			names = slices.Insert(names, 0, name)
+		}
+	}
+	return names, nil
+}
+
+// sentence says that the action was done to nodes.
+func (a action) sentence(names []string) string {
+	last := len(names) - 1
+	if last == 0 {
+		return names[0] + " was " + a.done
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last] + " were " + a.done
+}
+
+// byRole returns the arguments with the names of nodes in the place of `leader` and `follower`. Each `follower` is
+// another running node that is not named otherwise.
+func byRole(env *command.Env, args []string) ([]string, error) {
+	args = slices.Clone(args)
+	leader := env.Playground.Leader()
+	for i, word := range args {
+		if word != "leader" && word != "follower" {
+			continue
+		}
+		if leader == "" {
+			return nil, &command.VerdictError{Kind: command.Unavailable, Text: "There is no leader now. Name a node; `nodes` lists them."}
+		}
+		nodes := env.Playground.Nodes()
+		at := slices.IndexFunc(nodes, func(n playground.NodeInfo) bool {
+			if word == "leader" {
+				return n.Name == leader
+			}
+			return n.Name != leader && n.State == playground.Running && !slices.Contains(args, n.Name)
+		})
+		if at < 0 {
+			return nil, command.NotFound("no further follower is running")
+		}
+		args[i] = nodes[at].Name
+	}
+	return args, nil
+}

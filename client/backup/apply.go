@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"context"
-	"errors"
 	"sync"
 
 	"kv/client"
@@ -11,10 +10,14 @@ import (
 )
 
 const (
-	// mostChanges bounds the changes in a transaction. Each is a condition and an operation;
-	// members allow 128 of each by default.
+	// mostOps and mostTxnBytes are what members allow in a transaction by default: so many conditions,
+	// so many operations, and 4 MiB, of which each change needs a few bytes for its encoding.
+	mostOps      = 128
+	mostTxnBytes = 4<<20 - 32*mostOps
+	// mostChanges bounds the changes in a transaction of a restore. Each is a condition and an operation.
 	mostChanges = 64
-	// mostBytes bounds the keys and values in a transaction. A larger change has one of its own.
+	// mostBytes bounds the keys and values in one of several transactions. A larger change has one of
+	// its own.
 	mostBytes = 1 << 20
 	// inFlight is the number of concurrent transactions.
 	inFlight = 8
@@ -41,39 +44,46 @@ type Result struct {
 // Done returns the number of keys that need no more work.
 func (r Result) Done() uint64 { return r.Put + r.Delete + r.Changed }
 
-// Apply executes the plan. It leaves out keys that have changed since the comparison. Up to 64
-// changes and 1 MiB are one transaction; more changes are several, so that other clients may see
-// some of them before the rest. progress is called from time to time; it may be nil.
+// Apply executes the plan. It leaves out keys that have changed since the comparison; an atomic
+// import then fails with ErrConflict and changes nothing. A plan that is not Atomic is several
+// transactions, so that other clients may see some changes before the rest. Changes that free space
+// come first. progress is called from time to time; it may be nil.
+//
+// With the Store of a client, Apply changes nothing if the result would exceed the quota or another
+// limit, and it waits for a slow cluster as long as that has a leader.
 //
 // It stops after the first error. The result then has the changes that were made, and a new plan
 // for the same backup has the rest.
 func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Result, error) {
-	a := &apply{store: st, most: mostChanges, progress: progress, result: Result{Header: p.Present}}
-	var running sync.WaitGroup
-	slots := make(chan struct{}, inFlight)
-	send := func(batch []Difference) bool {
-		slots <- struct{}{}
-		if err := ctx.Err(); err != nil {
-			a.fail(nil, kverr.From(err).WithOutcome(client.NotDone))
-		}
-		if a.failed() {
-			return false
-		}
-		running.Go(func() {
-			defer func() { <-slots }()
-			a.execute(ctx, batch)
-		})
-		return true
+	a := &apply{store: newPatient(st), allOrNothing: p.isImport && p.Atomic(), progress: progress,
+		slots: make(chan struct{}, inFlight), result: Result{Header: p.Present}}
+	a.most, a.mostBytes = p.limits()
+	if err := p.check(ctx, a.store); err != nil {
+		return a.result, err
 	}
-	a.cut(p.All(), send)
-	running.Wait()
+	a.add(ctx, p.spool, 0)
+	if !p.Atomic() { // the other changes may need the space
+		a.send(ctx)
+		a.running.Wait()
+	}
+	a.add(ctx, p.spool, grows)
+	a.send(ctx)
+	a.running.Wait()
 	return a.result, a.err
 }
 
 // apply is a plan that is being executed.
 type apply struct {
-	store    Store
-	progress func(Result)
+	store        *patient
+	allOrNothing bool
+	mostBytes    int // in a transaction
+	progress     func(Result)
+	slots        chan struct{} // has an element for each running transaction
+	running      sync.WaitGroup
+
+	// The next transaction and its bytes; only the goroutine of Apply uses them.
+	batch []Difference
+	size  int
 
 	mu     sync.Mutex // guards what follows, and progress
 	most   int        // changes in a transaction
@@ -81,60 +91,98 @@ type apply struct {
 	err    error // see fail
 }
 
-// cut divides differences into transactions until send returns false.
-func (a *apply) cut(all func(func(Difference, error) bool), send func([]Difference) bool) {
-	var batch []Difference
-	size := 0
-	for d, err := range all {
+// add sends the changes that grow, or those that do not, except for the last batch.
+func (a *apply) add(ctx context.Context, changes *spool, growing byte) {
+	for e, err := range changes.all() {
 		if err != nil {
 			a.fail(nil, err)
-			return
 		}
-		if len(batch) > 0 && (len(batch) >= a.limit() || size+d.size() > mostBytes) {
-			if !send(batch) {
-				return
-			}
-			batch, size = nil, 0
-		}
-		batch = append(batch, d)
-		size += d.size()
-	}
-	if len(batch) > 0 {
-		send(batch)
-	}
-}
-
-// execute executes a batch as one transaction. If a key in it has changed since the comparison, or
-// the transaction is too large for the cluster, it divides the batch in two, until only the changed
-// keys are left out.
-func (a *apply) execute(ctx context.Context, batch []Difference) {
-	r, err := a.store.Txn(ctx, txnOf(batch))
-	switch {
-	case (errors.Is(err, client.ErrTooManyOps) || errors.Is(err, client.ErrTxnTooLarge)) && len(batch) > 1:
-		a.shrink(len(batch) / 2)
-	case err != nil:
-		a.fail(batch, err)
-		return
-	case r.Succeeded:
-		a.done(r.Header, batch)
-		return
-	case len(batch) == 1:
-		a.changed(r, batch[0])
-		return
-	}
-	for _, half := range [][]Difference{batch[:len(batch)/2], batch[len(batch)/2:]} {
 		if a.failed() {
 			return
 		}
-		a.execute(ctx, half)
+		if e.tag&grows != growing {
+			continue
+		}
+		d := e.difference()
+		if len(a.batch) >= a.limit() || a.size+d.size() > a.mostBytes {
+			a.send(ctx)
+		}
+		a.batch = append(a.batch, d)
+		a.size += d.size()
 	}
+}
+
+// send begins to execute the batch, if there is one.
+func (a *apply) send(ctx context.Context) {
+	batch := a.batch
+	if a.batch, a.size = nil, 0; len(batch) == 0 {
+		return
+	}
+	a.slots <- struct{}{}
+	a.running.Go(func() {
+		defer func() { <-a.slots }()
+		a.execute(ctx, batch)
+	})
+}
+
+// execute executes a batch as one transaction, without the keys that have changed since the
+// comparison. If that is too large for the cluster, it executes the halves in their order.
+func (a *apply) execute(ctx context.Context, batch []Difference) {
+	for len(batch) > 0 && !a.failed() {
+		r, unsure, err := a.store.txn(ctx, txnOf(batch))
+		switch {
+		case isOneOf(err, tooLarge) && len(batch) > 1 && !unsure:
+			a.shrink(len(batch) / 2)
+			a.execute(ctx, batch[:len(batch)/2])
+			a.execute(ctx, batch[len(batch)/2:])
+			return
+		case err == nil && r.Succeeded:
+			a.record(r.Header, batch, nil)
+			return
+		case err == nil:
+			batch, err = a.settle(ctx, batch)
+		}
+		if err != nil && unsure {
+			err = kverr.From(err).WithOutcome(client.Unknown)
+		}
+		if err != nil {
+			a.fail(batch, err)
+		}
+	}
+}
+
+// settle finds out why the conditions of a batch were false, and returns the changes that are still
+// to do. A key that has changed may be as in the plan now, perhaps by an earlier attempt.
+func (a *apply) settle(ctx context.Context, batch []Difference) ([]Difference, error) {
+	keys := make([]string, len(batch))
+	for i, d := range batch {
+		keys[i] = d.Key
+	}
+	var todo, done, changed []Difference
+	h, err := a.store.lookUp(ctx, keys, func(now *client.KeyValue) {
+		switch d := batch[len(todo)+len(done)+len(changed)]; {
+		case now == nil && d.Kind == Delete, now != nil && d.Kind == Put && now.Lease == 0 && bytes.Equal(now.Value, d.Value):
+			done = append(done, d)
+		case now == nil && d.ModRevision == 0, now != nil && now.ModRevision == d.ModRevision:
+			todo = append(todo, d)
+		default:
+			changed = append(changed, d)
+		}
+	})
+	if err == nil && a.allOrNothing && len(changed) > 0 {
+		err = client.ErrConflict.Withf("another client changed %q during the import", changed[0].Key)
+	}
+	if err != nil {
+		return batch, err
+	}
+	a.record(h, done, changed)
+	return todo, nil
 }
 
 // size returns the bytes of a difference in a transaction, which has the key twice.
 func (d Difference) size() int { return 2*len(d.Key) + len(d.Value) }
 
-// txnOf returns the transaction for a batch. If the only key in it has changed, the transaction
-// reads it.
+// txnOf returns the transaction for a batch.
 func txnOf(batch []Difference) client.Txn {
 	var t client.Txn
 	for _, d := range batch {
@@ -144,9 +192,6 @@ func txnOf(batch []Difference) client.Txn {
 		} else {
 			t.Then = append(t.Then, client.OpPut(d.Key, d.Value))
 		}
-	}
-	if len(batch) == 1 {
-		t.Else = []client.Op{client.OpGet(batch[0].Key)}
 	}
 	return t
 }
@@ -184,42 +229,23 @@ func (a *apply) fail(batch []Difference, err error) {
 	}
 }
 
-func (a *apply) done(h client.Header, batch []Difference) {
-	a.update(h, func() {
-		for _, d := range batch {
-			a.count(d)
+// record counts keys that are as in the plan and keys that another client has changed, and reports
+// the progress.
+func (a *apply) record(h client.Header, done, changed []Difference) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, d := range done {
+		if d.Kind == Delete {
+			a.result.Delete++
+		} else {
+			a.result.Put++
 		}
-	})
-}
-
-// changed counts a key that another client has changed. It may have the value of the backup now.
-func (a *apply) changed(r client.TxnResult, d Difference) {
-	now := r.Results[0].KV
-	a.update(r.Header, func() {
-		if now == nil && d.Kind == Delete || now != nil && d.Kind == Put && now.Lease == 0 && bytes.Equal(now.Value, d.Value) {
-			a.count(d)
-			return
-		}
+	}
+	for _, d := range changed {
 		if a.result.Changed++; len(a.result.Named) < mostNamed {
 			a.result.Named = append(a.result.Named, d.Key)
 		}
-	})
-}
-
-// count counts a key that is as in the backup. a.mu is held.
-func (a *apply) count(d Difference) {
-	if d.Kind == Delete {
-		a.result.Delete++
-	} else {
-		a.result.Put++
 	}
-}
-
-// update changes the result and reports the progress.
-func (a *apply) update(h client.Header, change func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	change()
 	if h.Revision >= a.result.Revision {
 		a.result.Header = h
 	}

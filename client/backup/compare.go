@@ -37,6 +37,28 @@ type Difference struct {
 // either comes last.
 func Compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[Difference, error] {
 	return func(yield func(Difference, error) bool) {
+		for c, err := range compare(backup, store) {
+			if !yield(c.Difference, err) {
+				return
+			}
+		}
+	}
+}
+
+// change is a Difference with its effect on the size of the store.
+type change struct {
+	Difference
+	wanted bool  // the key is in the backup
+	growth int64 // in bytes, as the quota counts them; negative if the store shrinks
+}
+
+// keyOverhead is what a key counts towards the quota beside its bytes; see client.Status.LiveBytes.
+const keyOverhead = 200
+
+func quotaBytes(kv client.KeyValue) int64 { return int64(len(kv.Key) + len(kv.Value) + keyOverhead) }
+
+func compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[change, error] {
+	return func(yield func(change, error) bool) {
 		nextWanted, stop := iter.Pull2(backup)
 		defer stop()
 		nextFound, stop2 := iter.Pull2(store)
@@ -45,12 +67,19 @@ func Compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[Differen
 		found, ferr, more2 := nextFound()
 		for more || more2 {
 			if err := cmp.Or(werr, ferr); err != nil {
-				yield(Difference{}, err)
+				yield(change{}, err)
 				return
 			}
 			useWanted := more && (!more2 || wanted.Key <= found.Key)
 			useFound := more2 && (!more || found.Key <= wanted.Key)
-			if !yield(differenceOf(wanted, found, useWanted, useFound), nil) {
+			c := change{Difference: differenceOf(wanted, found, useWanted, useFound), wanted: useWanted}
+			if useWanted {
+				c.growth += quotaBytes(wanted)
+			}
+			if useFound {
+				c.growth -= quotaBytes(found)
+			}
+			if !yield(c, nil) {
 				return
 			}
 			if useWanted {

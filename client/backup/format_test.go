@@ -14,6 +14,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/proto/textfile"
 )
 
 func TestFormat(t *testing.T) {
@@ -86,6 +87,40 @@ func FuzzWriteAndRead(f *testing.F) {
 	})
 }
 
+// asWritten returns a file without blank lines and without spaces around its lines.
+func asWritten(file []byte) (clean []byte) {
+	text, _ := textfile.Decode(file)
+	for line := range bytes.Lines(text) {
+		if line = bytes.Trim(line, " \t\r\n"); len(line) > 0 {
+			clean = append(append(clean, line...), '\n')
+		}
+	}
+	return clean
+}
+
+// A backup is intact however it was saved, and altered content is detected in each of these forms.
+func TestSavedBackup(t *testing.T) {
+	t.Parallel()
+	m := newMemory()
+	m.set("a", "blue \r\n", 0)
+	file := string(written(t, m, client.Range{}))
+	for how, save := range map[string]func(string) string{
+		"a byte order mark": func(s string) string { return "\ufeff" + s },
+		"CRLF":              strings.NewReplacer("\n", "\r\n").Replace,
+		"CR":                strings.NewReplacer("\n", "\r").Replace,
+		"no last newline":   strings.TrimSpace,
+		"blank lines":       func(s string) string { return "\n" + strings.ReplaceAll(s, "\n", " \n\t\n") },
+		"UTF-16":            func(s string) string { return "\xff\xfe" + strings.Join(strings.Split(s, ""), "\x00") + "\x00" },
+	} {
+		if _, all, err := keysOf([]byte(save(file))); err != nil || len(all) != 1 || string(all[0].Value) != "blue \r\n" {
+			t.Errorf("%s: %+v, %v", how, all, err)
+		}
+		if _, _, err := keysOf([]byte(save(strings.Replace(file, "blue ", "blue", 1)))); !errors.Is(err, backup.ErrDamaged) {
+			t.Errorf("%s, with another value: %v", how, err)
+		}
+	}
+}
+
 // No file makes the reader panic, and what it takes for whole has a checksum.
 func FuzzReader(f *testing.F) {
 	m := newMemory()
@@ -99,6 +134,7 @@ func FuzzReader(f *testing.F) {
 	f.Add([]byte(`{"kv_backup":-1}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _, err := keysOf(data)
+		data = asWritten(data)
 		if body := bytes.LastIndexByte(bytes.TrimSuffix(data, []byte("\n")), '\n') + 1; err == nil && !bytes.Contains(data[body:], fmt.Appendf(nil, "%x", sha256.Sum256(data[:body]))) {
 			t.Errorf("%q is taken", data)
 		}
@@ -120,7 +156,7 @@ func TestDamagedBackupIsRejected(t *testing.T) {
 	m.set("more", "1", 0)
 	m.set("key/0", "changed", 0)
 	before := m.values()
-	for at := range file {
+	for at := range file[:len(file)-1] { // the last newline is optional
 		flipped := bytes.Clone(file)
 		flipped[at] ^= 1
 		for what, bad := range map[string][]byte{"cut off": file[:at], "flipped": flipped, "without a byte": append(bytes.Clone(file[:at]), file[at+1:]...)} {
@@ -129,7 +165,7 @@ func TestDamagedBackupIsRejected(t *testing.T) {
 			}
 		}
 	}
-	for what, bad := range map[string][]byte{"twice": append(bytes.Clone(file), file...), "a newline more": append(bytes.Clone(file), '\n'),
+	for what, bad := range map[string][]byte{"twice": append(bytes.Clone(file), file...), "a byte more": append(bytes.Clone(file), 'x'),
 		"another file": []byte("color,value\n"), "nothing": nil, "no newline for long": bytes.Repeat([]byte{'x'}, 3<<20)} {
 		if _, err := restore(t, m, bad); err == nil {
 			t.Errorf("%s: it is taken", what)

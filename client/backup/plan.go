@@ -2,93 +2,148 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"iter"
 
 	"kv/client"
 )
 
-// Plan is the changes that give a cluster the keys of a backup. It is for one goroutine. Close it
-// at the end.
+// Plan is the changes that give a cluster the keys of a backup or an import. It is for one
+// goroutine. Close it at the end.
 type Plan struct {
-	// Backup describes the backup.
+	// Backup describes the backup. For an import it has only the number of keys and their range.
 	Backup Summary
 	// Present has the revision of the cluster with which the backup was compared.
 	Present client.Header
 	// Put, Delete, Same and Leased are the numbers of keys of each Kind.
 	Put, Delete, Same, Leased uint64
+	// Added is how many of the keys to put are not in the cluster.
+	Added uint64
 
-	spool *spool
-	size  int // of all differences in a transaction
+	isImport bool
+	spool    *spool // the changes; the tag is a Kind, plus grows, and the number a ModRevision
+	size     int    // of all changes in a transaction
+	growth   int64  // of all changes
+	// longestKey and longestValue are the puts that a cluster is most likely to refuse.
+	longestKey, longestValue *Difference
 }
 
+// grows marks a change in the spool that makes the store larger.
+const grows = 0x80
+
 // NewPlan compares a backup with the keys of the cluster in the same range, and keeps the
-// differences in a temporary file. It changes nothing. progress is called from time to time with
-// the number of compared keys; it may be nil. Errors: those of Reader and client.List, and those of
-// the temporary file.
-func NewPlan(ctx context.Context, st Store, r io.Reader, progress func(keys uint64)) (_ *Plan, err error) {
+// differences in a temporary file or, if it cannot write one, in memory. It changes nothing.
+// progress is called from time to time with the number of compared keys; it may be nil. Errors:
+// those of Reader and client.List.
+func NewPlan(ctx context.Context, st Store, r io.Reader, progress func(keys uint64)) (*Plan, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rd, err := NewReader(r)
 	if err != nil {
 		return nil, err
 	}
-	present, found, err := scan(ctx, st, rd.Head().Keys, Read{})
+	if h := rd.Head(); h.StaleAt != "" && h.ClusterID == "" { // a member learns the ID from its first entry
+		return nil, fmt.Errorf("%w: %s had not loaded its keys when the backup was made", ErrDamaged, h.StaleAt)
+	}
+	present, found, err := newPatient(st).scan(ctx, rd.Head().Keys, Read{}, false)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Present: present}
-	if p.spool, err = newSpool(); err != nil {
+	p := &Plan{Present: present, spool: new(spool)}
+	if err := p.addAll(compare(rd.All(), found), progress); err != nil {
 		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			_ = p.Close() // the first error says why
-		}
-	}()
-	for d, err := range Compare(rd.All(), found) {
-		if err == nil {
-			err = p.add(d)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if n := p.Put + p.Delete + p.Same + p.Leased; progress != nil && n%progressEvery == 0 {
-			progress(n)
-		}
 	}
 	p.Backup = rd.Summary()
 	return p, nil
 }
 
-func (p *Plan) add(d Difference) error {
-	switch d.Kind {
+// addAll adds changes to the plan, and closes it after an error.
+func (p *Plan) addAll(changes iter.Seq2[change, error], progress func(keys uint64)) error {
+	for c, err := range changes {
+		if err != nil {
+			_ = p.Close() // the first error says why
+			return err
+		}
+		p.add(c)
+		if n := p.Put + p.Delete + p.Same + p.Leased; progress != nil && n%progressEvery == 0 {
+			progress(n)
+		}
+	}
+	return nil
+}
+
+func (p *Plan) add(c change) {
+	switch c.Kind {
 	case Put:
-		p.Put++
+		p.addPut(c.Difference)
 	case Delete:
 		p.Delete++
 	case Leased:
 		p.Leased++
-		return nil
+		return
 	default:
 		p.Same++
-		return nil
+		return
 	}
-	p.size += d.size()
-	return p.spool.add(d)
+	p.size += c.size()
+	p.growth += c.growth
+	e := entry{key: c.Key, value: c.Value, tag: byte(c.Kind), number: c.ModRevision}
+	if c.growth > 0 {
+		e.tag |= grows
+	}
+	p.spool.add(e)
+}
+
+func (p *Plan) addPut(d Difference) {
+	if p.Put++; d.ModRevision == 0 {
+		p.Added++
+	}
+	if p.longestKey == nil || len(d.Key) > len(p.longestKey.Key) {
+		p.longestKey = &Difference{Kind: Put, Key: d.Key}
+	}
+	if p.longestValue == nil || len(d.Value) > len(p.longestValue.Value) {
+		p.longestValue = new(d)
+	}
 }
 
 // Changes returns the number of keys to change.
 func (p *Plan) Changes() uint64 { return p.Put + p.Delete }
 
 // Atomic reports whether Apply needs only one transaction, so that no client sees half of the
-// changes.
+// changes. It assumes the default limits of a cluster.
 func (p *Plan) Atomic() bool {
-	return p.Changes() <= 1 || p.Changes() <= mostChanges && p.size <= mostBytes
+	changes, bytes := p.limits()
+	return p.Changes() <= 1 || p.Changes() <= uint64(changes) && p.size <= bytes
+}
+
+// limits returns the most changes and bytes in a transaction.
+func (p *Plan) limits() (changes, bytes int) {
+	switch {
+	case !p.isImport:
+		return mostChanges, mostBytes
+	case p.Changes() <= mostOps && p.size <= mostTxnBytes:
+		return mostOps, mostTxnBytes
+	default:
+		return mostOps, mostBytes
+	}
 }
 
 // All yields the keys to change, in order.
-func (p *Plan) All() iter.Seq2[Difference, error] { return p.spool.all() }
+func (p *Plan) All() iter.Seq2[Difference, error] {
+	return func(yield func(Difference, error) bool) {
+		for e, err := range p.spool.all() {
+			if !yield(e.difference(), err) {
+				return
+			}
+		}
+	}
+}
+
+// difference returns an entry of Plan.spool.
+func (e entry) difference() Difference {
+	return Difference{Kind: Kind(e.tag &^ grows), Key: e.key, Value: e.value, ModRevision: e.number}
+}
 
 // Close deletes the temporary file.
 func (p *Plan) Close() error { return p.spool.close() }

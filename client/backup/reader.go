@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/proto/textfile"
 )
 
 // The errors of a Reader wrap one of these, or are those of the file.
@@ -27,22 +29,96 @@ var (
 
 // Reader reads a backup line by line. The checksum at the end confirms all keys, so do not rely on
 // any before All has ended.
+//
+// It undoes what editors and transfers do to a text: another encoding, other line ends, blank lines,
+// and spaces around a line. The checksum is that of the lines as they were written.
 type Reader struct {
-	in      *bufio.Reader
-	sum     hash.Hash
-	n       int // lines read
-	last    string
-	summary Summary
-	ended   bool
+	in       *bufio.Scanner
+	searched int  // bytes of the next line that are known to have no newline
+	unended  bool // the last line that was read has no newline
+	begun    bool // the first line is that of a backup
+	sum      hash.Hash
+	n        int // lines read
+	last     string
+	summary  Summary
+	ended    bool
 }
 
-// maxHead bounds the first line, because the file may be any file.
-const maxHead = 1 << 20
+const (
+	// magic begins a backup.
+	magic = `{"kv_backup":`
+	// maxHead bounds the first line, because the file may be any file.
+	maxHead = 1 << 20
+	// maxLine bounds the other lines: a key and its value have at most 16 MiB, and an escape has six bytes.
+	maxLine = 100 << 20
+)
 
 // NewReader begins to read a backup. Errors: ErrNoBackup, ErrNewer, ErrDamaged.
 func NewReader(r io.Reader) (*Reader, error) {
-	rd := &Reader{in: bufio.NewReaderSize(r, maxHead), sum: sha256.New()}
+	rd := &Reader{in: bufio.NewScanner(textfile.NewReader(r)), sum: sha256.New()}
+	rd.in.Buffer(make([]byte, 64<<10), maxLine)
+	rd.in.Split(rd.split)
 	return rd, rd.readHead()
+}
+
+// split is the bufio.SplitFunc of the file.
+func (r *Reader) split(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	if end := bytes.IndexByte(data[r.searched:], '\n'); end >= 0 {
+		end, r.searched = r.searched+end, 0
+		return end + 1, data[:end], nil
+	}
+	switch r.searched = len(data); {
+	case !r.begun && len(data) > maxHead:
+		return 0, nil, ErrNoBackup
+	case atEOF && len(data) > 0:
+		r.unended, r.searched = true, 0
+		return len(data), data, nil
+	}
+	return 0, nil, nil
+}
+
+// line returns the next line that is not blank, without the spaces around it, or io.EOF.
+func (r *Reader) line() ([]byte, error) {
+	for r.in.Scan() && r.in.Err() == nil {
+		r.n++
+		if text := bytes.Trim(r.in.Bytes(), " \t\r"); len(text) > 0 {
+			return text, nil
+		}
+	}
+	r.n++
+	switch err := r.in.Err(); {
+	case errors.Is(err, bufio.ErrTooLong):
+		return nil, r.damaged("is too long")
+	case errors.Is(err, textfile.ErrNotText) && r.begun:
+		return nil, fmt.Errorf("%w: %w", ErrDamaged, err)
+	case errors.Is(err, textfile.ErrNotText):
+		return nil, fmt.Errorf("%w: %w", ErrNoBackup, err)
+	default:
+		return nil, cmp.Or(err, io.EOF)
+	}
+}
+
+// needLine is line where the file must not end.
+func (r *Reader) needLine() ([]byte, error) {
+	text, err := r.line()
+	if errors.Is(err, io.EOF) {
+		return nil, r.damaged("is missing: the file is truncated")
+	}
+	return text, err
+}
+
+// confirm adds a line to the checksum.
+func (r *Reader) confirm(line []byte) {
+	r.sum.Write(line) // never fails
+	r.sum.Write([]byte{'\n'})
+}
+
+// invalid returns the error of a line that is not what it should be. The reason may be that the file ends in it.
+func (r *Reader) invalid(what string) error {
+	if r.unended {
+		what = "is incomplete: the file is truncated"
+	}
+	return r.damaged("%s", what)
 }
 
 // Head returns the header.
@@ -84,21 +160,16 @@ type headLine struct {
 }
 
 func (r *Reader) readHead() error {
-	line, err := r.in.ReadSlice('\n')
+	line, err := r.line()
 	switch {
-	case !bytes.HasPrefix(line, []byte(`{"kv_backup":`)):
-		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, bufio.ErrBufferFull) {
-			return err
-		}
-		return ErrNoBackup
-	case err == nil:
-	case errors.Is(err, io.EOF), errors.Is(err, bufio.ErrBufferFull):
-		r.n = 1
-		return r.damaged("is truncated")
-	default:
+	case err != nil && !errors.Is(err, io.EOF):
 		return err
+	case !bytes.HasPrefix(line, []byte(magic)):
+		return ErrNoBackup
+	case r.unended:
+		return r.damaged("is truncated")
 	}
-	r.n = 1
+	r.begun = true
 	var number struct {
 		Format uint64 `json:"kv_backup"`
 	}
@@ -112,7 +183,7 @@ func (r *Reader) readHead() error {
 	if err := json.Unmarshal(line, &h); err != nil {
 		return r.damaged("is not a valid header")
 	}
-	r.sum.Write(line) // never fails
+	r.confirm(line)
 	r.summary.Head = Head{Cluster: h.Cluster, ClusterID: h.ClusterID, Revision: h.Revision, Time: h.Time, StaleAt: h.StaleAt,
 		Keys: client.Range{From: either(h.From, h.FromBase64), To: either(h.To, h.ToBase64)}}
 	return nil
@@ -141,34 +212,20 @@ type bodyLine struct {
 
 // next reads a key. After the last one it checks the end of the backup and sets r.ended.
 func (r *Reader) next() (client.KeyValue, error) {
-	text, err := r.line()
+	text, err := r.needLine()
 	if err != nil {
 		return client.KeyValue{}, err
 	}
 	var l bodyLine
 	if err := json.Unmarshal(text, &l); err != nil {
-		return client.KeyValue{}, r.damaged("is not valid")
+		return client.KeyValue{}, r.invalid("is not valid")
 	}
-	r.sum.Write(text) // never fails
+	r.confirm(text)
 	if l.Keys == nil {
 		return r.keyOf(&l)
 	}
 	r.ended = true
 	return client.KeyValue{}, r.readFoot(&l)
-}
-
-// line reads a line, including its newline.
-func (r *Reader) line() ([]byte, error) {
-	text, err := r.in.ReadBytes('\n')
-	r.n++
-	switch {
-	case errors.Is(err, io.EOF) && len(text) == 0:
-		return nil, r.damaged("is missing: the file is truncated")
-	case errors.Is(err, io.EOF):
-		return nil, r.damaged("is incomplete: the file is truncated")
-	default:
-		return text, err
-	}
 }
 
 func (r *Reader) keyOf(l *bodyLine) (client.KeyValue, error) {
@@ -200,15 +257,21 @@ func (r *Reader) readFoot(l *bodyLine) error {
 	r.summary.Leased = l.Leased
 	var want bytes.Buffer
 	(&writer{w: &want, sum: r.sum}).checksum()
-	text, err := r.line()
+	text, err := r.needLine()
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(text, want.Bytes()) {
+	switch whole := bytes.TrimSuffix(want.Bytes(), []byte("\n")); {
+	case len(text) < len(whole):
+		return r.invalid("has the wrong checksum")
+	case !bytes.Equal(text, whole):
 		return r.damaged("has the wrong checksum")
 	}
-	if _, err := r.in.ReadByte(); !errors.Is(err, io.EOF) {
-		return r.damaged("is followed by more data")
+	switch _, err := r.line(); {
+	case err == nil:
+		return r.damaged("is more data after the checksum")
+	case !errors.Is(err, io.EOF):
+		return err
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -10,27 +11,61 @@ import (
 	"os"
 )
 
-// spool keeps differences in a temporary file, because a plan may be larger than memory. On Unix
-// the file has no name, so that it is deleted when the process ends.
+// spoolBuffer is how many bytes a spool writes to its file, or reads from it, at a time.
+const spoolBuffer = 64 << 10
+
+// entry is a key in a spool. The user of the spool gives tag and number their meaning.
+type entry struct {
+	key    string
+	value  []byte
+	tag    byte
+	number uint64
+}
+
+// spool is a list of entries that may be larger than memory. It keeps them in a temporary file, and in memory if
+// there is no temporary directory or no space left in it. On Unix the file has no name, so that it is deleted when
+// the process ends. The zero value is an empty spool.
 type spool struct {
-	file *os.File
-	out  *bufio.Writer
+	file     *os.File // nil until the entries fill the buffer
+	stored   int64    // bytes in the file
+	tail     []byte   // what follows them
+	inMemory bool     // the file takes no more
 }
 
-func newSpool() (*spool, error) {
-	file, err := os.CreateTemp("", "kv-restore-*") // mode 0600
-	if err != nil {
-		return nil, spoolError(err)
+// size returns the position of the next entry.
+func (s *spool) size() int64 { return s.stored + int64(len(s.tail)) }
+
+// add appends an entry: tag, number, key and value, both with their lengths.
+func (s *spool) add(e entry) {
+	b := binary.AppendUvarint(append(s.tail, e.tag), e.number)
+	b = append(binary.AppendUvarint(b, uint64(len(e.key))), e.key...)
+	s.tail = append(binary.AppendUvarint(b, uint64(len(e.value))), e.value...)
+	if len(s.tail) >= spoolBuffer && !s.inMemory {
+		s.inMemory = s.flush() != nil
 	}
-	_ = os.Remove(file.Name()) // if that is not possible yet, close does it
-	return &spool{file, bufio.NewWriterSize(file, 64<<10)}, nil
 }
 
-func spoolError(err error) error {
-	return fmt.Errorf("cannot write a temporary file (TMPDIR sets its directory): %w", err)
+// flush moves the tail to the file. After an error the spool is as it was.
+func (s *spool) flush() error {
+	if s.file == nil {
+		file, err := os.CreateTemp("", "kv-keys-*") // mode 0600
+		if err != nil {
+			return err
+		}
+		_ = os.Remove(file.Name()) // if that is not possible yet, close does it
+		s.file = file
+	}
+	if _, err := s.file.Write(s.tail); err != nil {
+		return err
+	}
+	s.stored, s.tail = s.size(), s.tail[:0]
+	return nil
 }
 
 func (s *spool) close() error {
+	if s.file == nil {
+		return nil
+	}
 	err := s.file.Close()
 	if removed := os.Remove(s.file.Name()); removed != nil && !errors.Is(removed, os.ErrNotExist) {
 		return errors.Join(err, removed)
@@ -38,64 +73,45 @@ func (s *spool) close() error {
 	return err
 }
 
-// add writes a difference: kind, revision, key and value, both with their lengths.
-func (s *spool) add(d Difference) error {
-	b := binary.AppendUvarint([]byte{byte(d.Kind)}, d.ModRevision)
-	b = append(binary.AppendUvarint(b, uint64(len(d.Key))), d.Key...)
-	b = append(binary.AppendUvarint(b, uint64(len(d.Value))), d.Value...)
-	if _, err := s.out.Write(b); err != nil {
-		return spoolError(err)
-	}
-	return nil
-}
-
-// all yields the differences from the first one on.
-func (s *spool) all() iter.Seq2[Difference, error] {
-	return func(yield func(Difference, error) bool) {
-		if err := s.out.Flush(); err != nil {
-			yield(Difference{}, spoolError(err))
-			return
-		}
-		if _, err := s.file.Seek(0, io.SeekStart); err != nil {
-			yield(Difference{}, spoolError(err))
-			return
-		}
-		in := bufio.NewReaderSize(s.file, 64<<10)
-		for {
-			d, err := readDifference(in)
-			if errors.Is(err, io.EOF) {
-				return
-			}
-			if err != nil {
-				yield(Difference{}, spoolError(err))
-				return
-			}
-			if !yield(d, nil) {
+// all yields the entries from the first one on.
+func (s *spool) all() iter.Seq2[entry, error] {
+	return func(yield func(entry, error) bool) {
+		for in := s.section(0, s.size()); ; {
+			e, err := readEntry(in)
+			if errors.Is(err, io.EOF) || !yield(e, err) || err != nil {
 				return
 			}
 		}
 	}
 }
 
-func readDifference(in *bufio.Reader) (d Difference, err error) {
-	kind, err := in.ReadByte()
-	if err != nil {
-		return d, err // io.EOF after the last difference
+// section returns the bytes between two positions, for readEntry.
+func (s *spool) section(from, to int64) *bufio.Reader {
+	inFile := io.NewSectionReader(s.file, from, max(0, min(to, s.stored)-from))
+	inTail := bytes.NewReader(s.tail[max(0, from-s.stored):max(0, to-s.stored)])
+	return bufio.NewReaderSize(io.MultiReader(inFile, inTail), spoolBuffer)
+}
+
+// readEntry returns io.EOF after the last entry.
+func readEntry(in *bufio.Reader) (e entry, err error) {
+	if e.tag, err = in.ReadByte(); errors.Is(err, io.EOF) {
+		return e, err
 	}
-	d.Kind = Kind(kind)
 	var key []byte
-	d.ModRevision, err = binary.ReadUvarint(in)
+	if err == nil {
+		e.number, err = binary.ReadUvarint(in)
+	}
 	if err == nil {
 		key, err = readBytes(in)
 	}
 	if err == nil {
-		d.Key = string(key)
-		d.Value, err = readBytes(in)
+		e.key = string(key)
+		e.value, err = readBytes(in)
 	}
-	if errors.Is(err, io.EOF) {
-		err = io.ErrUnexpectedEOF
+	if err != nil {
+		return e, fmt.Errorf("cannot read a temporary file (TMPDIR sets its directory): %v", err) // not io.EOF
 	}
-	return d, err
+	return e, nil
 }
 
 func readBytes(in *bufio.Reader) ([]byte, error) {

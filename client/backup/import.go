@@ -1,0 +1,108 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"iter"
+
+	"kv/client"
+)
+
+// Record is a key with its value in a file that is not a backup.
+type Record struct {
+	Key   string
+	Value []byte
+	// Line is its place in the file, for errors; 0 in a Copy.
+	Line int
+}
+
+// fewKeys is the most keys of an import that are read one by one. For more, the range from the first to the last is
+// read, which may have many other keys and needs a grant for all of them.
+const fewKeys = 1024
+
+// NewImportPlan is NewPlan for records in any order. The plan deletes nothing. It reads all records before it asks
+// the cluster, and keeps their values. Errors: those of records and client.List, and one that names the lines of a
+// key that is empty or occurs twice.
+func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, error], progress func(keys uint64)) (*Plan, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var sorted sorter
+	defer sorted.spool.close() // an error concerns a temporary file that was deleted already
+	p := &Plan{isImport: true, spool: new(spool)}
+	keys := &p.Backup.Keys
+	for r, err := range records {
+		switch {
+		case err != nil:
+			return nil, err
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case r.Key == "":
+			return nil, fmt.Errorf("line %d: the key is empty", r.Line)
+		}
+		if keys.From == "" || r.Key < keys.From {
+			keys.From = r.Key
+		}
+		if r.Key >= keys.To {
+			keys.To = r.Key + "\x00"
+		}
+		p.Backup.Count++
+		sorted.add(entry{key: r.Key, value: r.Value, number: uint64(r.Line)})
+	}
+	wanted := unique(sorted.all())
+	found, err := p.present(ctx, newPatient(st), wanted)
+	if err != nil {
+		return nil, err
+	}
+	err = p.addAll(func(yield func(change, error) bool) {
+		for c, err := range compare(wanted, found) {
+			if ctx.Err() != nil {
+				err = ctx.Err()
+			}
+			if (c.wanted || err != nil) && !yield(c, err) {
+				return
+			}
+		}
+	}, progress)
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// unique yields sorted entries as keys, and an error for one that occurs twice.
+func unique(sorted iter.Seq2[entry, error]) iter.Seq2[client.KeyValue, error] {
+	return func(yield func(client.KeyValue, error) bool) {
+		var last entry
+		for e, err := range sorted {
+			if err == nil && e.key == last.key {
+				err = fmt.Errorf("line %d: duplicate key %.100q, which is also in line %d", e.number, e.key, last.number)
+			}
+			if !yield(client.KeyValue{Key: e.key, Value: e.value}, err) || err != nil {
+				return
+			}
+			last = e
+		}
+	}
+}
+
+// present returns keys of the cluster in order, among them all wanted ones that exist. It sets p.Present.
+func (p *Plan) present(ctx context.Context, st *patient, wanted iter.Seq2[client.KeyValue, error]) (found iter.Seq2[client.KeyValue, error], err error) {
+	if p.Backup.Count > fewKeys {
+		p.Present, found, err = st.scan(ctx, p.Backup.Keys, Read{}, false)
+		return found, err
+	}
+	var keys []string
+	for kv, err := range wanted {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, kv.Key)
+	}
+	return func(yield func(client.KeyValue, error) bool) {
+		more := true
+		p.Present, err = st.lookUp(ctx, keys, func(kv *client.KeyValue) { more = more && (kv == nil || yield(*kv, nil)) })
+		if err != nil && more {
+			yield(client.KeyValue{}, err)
+		}
+	}, nil
+}

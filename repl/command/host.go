@@ -70,7 +70,14 @@ func (h *Host) WriteFile(name string, replace bool, write func(io.Writer) error)
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return plain(os.Rename(f.Name(), name))
+	if err := os.Rename(f.Name(), name); err != nil {
+		return plain(err)
+	}
+	if dir, err := os.Open(filepath.Dir(name)); err == nil { // a crash must not undo the rename
+		_ = dir.Sync() // some file systems cannot, and the file is complete
+		dir.Close()
+	}
+	return nil
 }
 
 // Shell returns a call of the operating system's shell, which the caller runs. args are the $1, $2 … of line.

@@ -49,7 +49,9 @@ var allowed = map[string][]string{
 
 	"kv/proto/textfile": {},
 
-	"kv/proto/pki": {"kv/proto/kverr"},
+	"kv/proto/pki": {"kv/proto/kverr", "kv/proto/owner"},
+
+	"kv/proto/owner": {},
 
 	"kv/proto/session": {"kv/proto/kv/v1", "kv/proto/kverr"},
 
@@ -67,7 +69,7 @@ var allowed = map[string][]string{
 
 	"kv/node/planted": {},
 
-	"kv/node/storage": {"kv/node/latency", "kv/node/planted", raftLib, "github.com/gofrs/flock"},
+	"kv/node/storage": {"kv/proto/owner", "kv/node/latency", "kv/node/planted", raftLib, "github.com/gofrs/flock"},
 
 	"kv/node/latency": {},
 

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -77,11 +78,16 @@ func NewKeyring(cfg KeyringConfig) (*Keyring, error) {
 // OpenKeyring returns the keyring of a member.
 func OpenKeyring(cfg KeyringConfig) (_ *Keyring, err error) {
 	k := &Keyring{cfg: cfg}
-	if k.key, err = readKey(cfg.Dir); err != nil {
+	if k.key, err = readKey(cfg.Dir); errors.Is(err, fs.ErrNotExist) || errors.Is(err, storage.ErrCorrupt) {
 		return nil, fmt.Errorf("%w; %s", err, storage.ReplaceMember)
+	} else if err != nil {
+		return nil, err
 	}
 	if !k.External() {
 		data, err := cfg.Dir.ReadFile(CAFile)
+		if errors.Is(err, fs.ErrPermission) {
+			return nil, fmt.Errorf("read the CA: %w", err)
+		}
 		ca, invalid := ParseCA(data)
 		if err := cmp.Or(err, invalid); err != nil {
 			return nil, fmt.Errorf("%w; copy %s from another member to %s", err, CAFile, cfg.Dir.Path())
@@ -174,6 +180,10 @@ func (k *Keyring) reloaded(old *pki.Credentials) (*pki.Credentials, error) {
 		if _, err := pki.Verify(c.Chain, c.CAs, usage, k.cfg.Now(), "this machine"); err != nil {
 			return nil, fmt.Errorf("cannot use %s as a server and as a client: %w", files.Cert, err)
 		}
+	}
+	if host, _, _ := net.SplitHostPort(k.cfg.Address); c.Leaf().VerifyHostname(host) != nil {
+		k.cfg.Logger.Warn("the certificate lacks the advertised host among its subject alternative names, so etcdctl and curl will reject it",
+			"file", files.Cert, "host", host)
 	}
 	return c, nil
 }

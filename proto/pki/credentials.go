@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/proto/owner"
 	"kv/proto/textfile"
 )
 
@@ -108,14 +109,21 @@ func (c *Credentials) Encode() []byte {
 	return slices.Concat([]byte(addresses), EncodeCertificates(c.Chain...), EncodeKey(c.Key), EncodeCertificates(c.CAs...))
 }
 
-// Write saves the credentials atomically to a file that only its owner can read, and sets its modification time.
+// Write saves the credentials atomically to a file, and sets its modification time. Only the owner can read a new file.
+// An existing one keeps its owner, its permissions and the symbolic links to it, or is not replaced.
 func (c *Credentials) Write(file string, modified time.Time) error {
+	if target, err := filepath.EvalSymlinks(file); err == nil {
+		file = target
+	}
 	f, err := os.CreateTemp(filepath.Dir(file), ".kv-*")
 	if err != nil {
 		return err
 	}
 	defer os.Remove(f.Name())
 	_, err = f.Write(c.Encode())
+	if old, openErr := os.Open(file); openErr == nil {
+		err = errors.Join(err, owner.Copy(f, old), old.Close())
+	}
 	if err := errors.Join(err, f.Sync(), f.Close(), os.Chtimes(f.Name(), modified, modified)); err != nil {
 		return err
 	}

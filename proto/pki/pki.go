@@ -31,7 +31,8 @@ const (
 )
 
 // Identity is the owner of a certificate. The certificate has it as a URI among its subject alternative
-// names: kv:user/alice or kv:member/n1.
+// names: kv:user/alice or kv:member/n1. A CA with name constraints needs a host in it, which may be any:
+// kv://example.com/user/alice.
 type Identity struct {
 	Kind Kind
 	Name string
@@ -48,7 +49,11 @@ func (id Identity) URI() *url.URL { return &url.URL{Scheme: scheme, Opaque: id.S
 // IdentityOf returns the owner of a certificate. It does not verify the certificate.
 func IdentityOf(c *x509.Certificate) (Identity, error) {
 	for _, uri := range c.URIs {
-		kind, name, _ := strings.Cut(uri.Opaque, "/")
+		path := uri.Opaque
+		if uri.Host != "" {
+			path = strings.TrimPrefix(uri.Path, "/")
+		}
+		kind, name, _ := strings.Cut(path, "/")
 		if id := (Identity{Kind(kind), name}); uri.Scheme == scheme && (id.Kind == Member || id.Kind == User) && CheckName(name) == nil {
 			return id, nil
 		}
@@ -127,13 +132,38 @@ func Verify(chain, cas []*x509.Certificate, usage x509.ExtKeyUsage, now time.Tim
 	case now.Before(leaf.NotBefore):
 		return Identity{}, fmt.Errorf("the certificate is not valid before %s; the clock of %s says %s", date(leaf.NotBefore), verifier, date(now))
 	}
-	_, err := leaf.Verify(x509.VerifyOptions{Roots: pool(cas), Intermediates: pool(chain[1:]), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
+	// Package x509 refuses a URI without a host under any name constraints, also those for other kinds of names.
+	checked := *leaf
+	checked.URIs = slices.DeleteFunc(slices.Clone(leaf.URIs), func(u *url.URL) bool { return u.Scheme == scheme && u.Host == "" })
+	paths, err := checked.Verify(x509.VerifyOptions{Roots: pool(cas), Intermediates: pool(chain[1:]), CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{usage}})
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
-		return Identity{}, errors.New("the certificate is from the CA of another cluster")
+		return Identity{}, unknownIssuer(chain, cas)
 	} else if err != nil {
 		return Identity{}, err
 	}
-	return IdentityOf(leaf)
+	id, err := IdentityOf(leaf)
+	if err == nil && len(checked.URIs) < len(leaf.URIs) && !slices.ContainsFunc(paths, permitsAnyURI) {
+		return Identity{}, fmt.Errorf("the CA constrains URIs, so the certificate needs %s://DOMAIN/%s with a permitted domain", scheme, id)
+	}
+	return id, err
+}
+
+func permitsAnyURI(path []*x509.Certificate) bool {
+	return !slices.ContainsFunc(path, func(c *x509.Certificate) bool { return len(c.PermittedURIDomains)+len(c.ExcludedURIDomains) > 0 })
+}
+
+// clusterCA is the organization of the CA that a cluster creates for itself.
+const clusterCA = "kv cluster"
+
+// unknownIssuer explains why a chain does not lead to one of the CAs.
+func unknownIssuer(chain, cas []*x509.Certificate) error {
+	issuer := chain[0].Issuer
+	isOwnCA := func(c *x509.Certificate) bool { return slices.Contains(c.Subject.Organization, clusterCA) }
+	if slices.Contains(issuer.Organization, clusterCA) || slices.ContainsFunc(cas, isOwnCA) {
+		return errors.New("the certificate is from the CA of another cluster")
+	}
+	return fmt.Errorf("the certificate is from %.200q, which does not lead to a trusted CA: "+
+		"an intermediate certificate is missing after it in its file, or it is from another CA", issuer.String())
 }
 
 func date(t time.Time) string { return t.UTC().Format("2 Jan 2006 15:04:05 UTC") }

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -92,6 +93,7 @@ type Consensus struct {
 
 	proposing     context.Context // of the batcher
 	stopProposing context.CancelFunc
+	resigned      atomic.Uint64 // the last term in which Resign has tried a transfer
 }
 
 // New returns a member that has not started. Close must be called in any case.
@@ -201,13 +203,7 @@ func (c *Consensus) commitMarker(ctx context.Context) error {
 // Stop ends the member in good order: it transfers leadership, stops proposing, and waits for
 // what was proposed. When ctx ends it stops waiting. Close must follow.
 func (c *Consensus) Stop(ctx context.Context) {
-	if c.info.IsLeader() && len(c.info.otherVoters()) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, c.cfg.ElectionTimeout) // the others may be stopping, too
-		defer cancel()
-		if err := c.Transfer(ctx, ""); err != nil {
-			c.cfg.Logger.Warn("cannot transfer leadership before stopping", "error", err)
-		}
-	}
+	c.Resign(ctx)
 	c.stopProposing()
 	select {
 	case <-c.batcher.idle:

@@ -231,7 +231,7 @@ func (m *membership) Conn(s Server) grpc.ClientConnInterface {
 	return m.library.transport.Conn(raft.ServerID(s.ID), raft.ServerAddress(s.Address))
 }
 
-// Transfer transfers leadership to the voter called name, or to the one with the longest log
+// Transfer transfers leadership to the voter called name, or to the successor
 // if name is "", and returns once another member leads. Errors: ErrNotLeader, ErrNoLeader,
 // ErrInvalid if there is no other voter, ErrMemberNotFound, ErrNotVoter, ErrNodeUnreachable,
 // ErrTransferring if it failed, and those of ctx.
@@ -241,12 +241,6 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	for _, s := range c.info.Servers() {
 		if s.Name() == name {
 			target = s
-		}
-	}
-	request := (*raft.Raft).LeadershipTransfer
-	if name != "" {
-		request = func(r *raft.Raft) raft.Future {
-			return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
 		}
 	}
 	switch {
@@ -261,8 +255,14 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	case name != "" && !target.Voter:
 		return kverr.ErrNotVoter.Withf("member %q is a learner and cannot lead yet", name)
 	}
+	if name == "" {
+		target = c.successor(ctx)
+	}
+	request := func(r *raft.Raft) raft.Future {
+		return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
+	}
 	if err := c.library.ask(request); err != nil {
-		c.cfg.Logger.Info("leadership transfer failed", "to", name, "error", err)
+		c.cfg.Logger.Info("leadership transfer failed", "to", target.Name(), "error", err)
 		c.tasks.spawn(func(ctx context.Context) { _ = c.commitMarker(ctx) }) // the library may reject entries for good
 		if name != "" && !c.membership.Follower(target.ID).Answers {
 			return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", name)

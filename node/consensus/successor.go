@@ -1,0 +1,55 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// Resign transfers leadership if this member leads and is not the only voter. It tries once in a term, and logs a
+// failure: the others may be stopping, too.
+func (c *Consensus) Resign(ctx context.Context) {
+	term := c.info.Term()
+	if !c.info.IsLeader() || len(c.info.otherVoters()) == 0 || c.resigned.Swap(term) == term {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*c.cfg.ElectionTimeout)
+	defer cancel()
+	if err := c.Transfer(ctx, ""); err != nil {
+		c.cfg.Logger.Warn("cannot transfer leadership before stopping", "error", err)
+	}
+}
+
+// successor returns the voter with the longest log among those that answer now, or among all if none does. The library
+// looks only at the logs, and in an idle cluster a dead member's is as long as any.
+func (c *Consensus) successor(ctx context.Context) Server {
+	voters, match := c.info.otherVoters(), make(map[string]uint64)
+	if len(voters) == 0 {
+		return Server{}
+	}
+	for _, s := range voters {
+		match[s.ID] = c.membership.Follower(s.ID).Match
+	}
+	slices.SortStableFunc(voters, func(a, b Server) int { return cmp.Compare(match[b.ID], match[a.ID]) })
+	if len(voters) == 1 || c.cfg.Clock.Paused() { // no choice, or no answers
+		return voters[0]
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.ElectionTimeout/2)
+	defer cancel()
+	answers := make([]chan error, len(voters))
+	for i, s := range voters {
+		answers[i] = make(chan error, 1)
+		go func() {
+			_, err := c.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), c.info.Term())
+			answers[i] <- err
+		}()
+	}
+	for i, s := range voters {
+		if <-answers[i] == nil {
+			return s
+		}
+	}
+	return voters[0]
+}

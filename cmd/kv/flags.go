@@ -46,7 +46,7 @@ func port(text string) (int, error) {
 func metricsAddress(text string) (string, error) {
 	host, number, err := net.SplitHostPort(text)
 	if err != nil {
-		return "", errors.New("not an address such as :9100 or 0.0.0.0:9100")
+		return "", errors.New("not an address such as :8180 or 0.0.0.0:8180")
 	}
 	if _, err := port(number); err != nil {
 		return "", err

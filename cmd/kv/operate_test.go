@@ -49,6 +49,19 @@ func TestDeploymentFiles(t *testing.T) {
 	}
 }
 
+// The examples use no port that a node, Prometheus (9090) or its exporters (9100 to 9999) have by default, and no name
+// that changes with the host's.
+func TestDeploymentDefaults(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{"kv.service": "-metrics-addr :8180", "prometheus.yml": "--web.listen-address="} {
+		text, err := os.ReadFile("../../examples/operate/" + file)
+		must(t, err)
+		if taken := regexp.MustCompile(`:9\d\d\d\b|%[lH]`).Find(text); taken != nil || !strings.Contains(string(text), want) {
+			t.Errorf("%s has %q, or lacks %q", file, taken, want)
+		}
+	}
+}
+
 // checkCommandLine appends -help, so that kv parses all flags before it but runs nothing.
 func checkCommandLine(t *testing.T, words []string) {
 	if r := call(t, "", append(words, "-help")...); r.code != 0 {

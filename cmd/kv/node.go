@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -27,10 +28,14 @@ type nodeFlags struct {
 	logLevel, logFormat      string
 	metricsAddr              string
 	joinTimeout, stopTimeout time.Duration
+	links                    []string // variables that are ignored; see serviceLink
 }
 
 // environment is the variables that flags of `kv node` default to.
 var environment = map[string]string{"kv-port": "KV_PORT", "raft-port": "RAFT_PORT", "data-dir": "DATA_DIR", "node-id": "NODE_ID", "token": "KV_TOKEN"}
+
+// serviceLink matches what Kubernetes and Docker put into NAME_PORT for a Service or a link called NAME.
+var serviceLink = regexp.MustCompile(`^(tcp|udp|sctp)://`)
 
 func (s streams) node() *command.Command {
 	return &command.Command{
@@ -44,7 +49,7 @@ func (s streams) node() *command.Command {
 			n := &nodeFlags{streams: s}
 			n.define(f)
 			return func(ctx context.Context, _ *command.Env, _ []string) (any, error) {
-				if err := readEnvironment(f); err != nil {
+				if err := n.readEnvironment(f); err != nil {
 					return nil, err
 				}
 				if n.cfg.Bootstrap && n.join != "" {
@@ -90,12 +95,16 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 }
 
 // readEnvironment sets the flags that were not given from their variables.
-func readEnvironment(f *flag.FlagSet) error {
+func (n *nodeFlags) readEnvironment(f *flag.FlagSet) error {
 	given := make(map[string]bool)
 	f.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	for name, variable := range environment {
 		value := os.Getenv(variable)
 		if given[name] || value == "" {
+			continue
+		}
+		if strings.HasSuffix(variable, "_PORT") && serviceLink.MatchString(value) {
+			n.links = append(n.links, variable)
 			continue
 		}
 		if err := f.Set(name, value); err != nil {
@@ -121,8 +130,17 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the transfer of leadership
+	ignoreTerminal()
+	out, errs := newOutput(n.out), newOutput(n.err)
+	defer errs.flush()
+	defer out.flush()
+	n.out, n.err = out, errs
 	log := n.logger()
 	n.cfg.Logger = log
+	errs.report = func(lines int) { log.Warn("dropped log lines, because standard error was not read", "lines", lines) }
+	for _, variable := range n.links {
+		log.Info("ignoring $"+variable+": it is the address of a Kubernetes Service, not a port", "value", os.Getenv(variable))
+	}
 	var monitoring net.Listener
 	if n.metricsAddr != "" {
 		var err error
@@ -190,7 +208,7 @@ func advised(err error) error {
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
 	joining, cancel := context.WithTimeout(ctx, n.joinTimeout)
 	defer cancel()
-	if err := member.Join(joining, strings.Split(n.join, ",")); err != nil && ctx.Err() == nil {
+	if err := member.Join(joining, splitAddresses(n.join)); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("join %s: %w", n.join, err)
 	}
 	if err := member.AwaitVoter(joining); err != nil && ctx.Err() == nil {

@@ -48,9 +48,17 @@ var addressRace = regexp.MustCompile(`(?s)WARNING: DATA RACE\n[^=]*raft\.\(\*Raf
 // start starts `kv node ARGS`. The end of the test kills it, and shows what it wrote if the test failed.
 func start(t testing.TB, env []string, args ...string) *process {
 	t.Helper()
-	args = append([]string{"node"}, args...)
-	p := &process{cmd: kvCommand(t, append(env, lifeline+"=1"), args...), exited: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = p, p
+	return startCommand(t, kvCommand(t, env, append([]string{"node"}, args...)...))
+}
+
+// startCommand is start for a command that the test has prepared, possibly with an output of its own.
+func startCommand(t testing.TB, cmd *exec.Cmd) *process {
+	t.Helper()
+	p, args := &process{cmd: cmd, exited: make(chan struct{})}, cmd.Args[1:]
+	cmd.Env = append(cmd.Env, lifeline+"=1")
+	if cmd.Stdout == nil {
+		cmd.Stdout, cmd.Stderr = p, p
+	}
 	_, err := p.cmd.StdinPipe() // the lifeline: Wait closes it
 	must(t, err)
 	must(t, p.cmd.Start())

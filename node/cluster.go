@@ -28,8 +28,11 @@ func (s *clusterService) Invite(ctx context.Context, req *kvv1.InviteRequest) (*
 	}
 	if id := s.node.identity(); id.ClusterID != "" {
 		m := s.node.member.Load()
-		if m == nil || id.ClusterID != req.GetClusterId() || m.consensus.Leader().ID != "" {
-			return nil, kverr.ErrAlreadyMember.Withf("node %q already belongs to cluster %q (%s)", id.Name, id.ClusterName, id.ClusterID)
+		if id.ClusterID != req.GetClusterId() {
+			return nil, kverr.ErrAlreadyMember.Withf("node %q already belongs to cluster %q (%s), which is not this one", id.Name, id.ClusterName, id.ClusterID)
+		}
+		if m == nil || m.consensus.Leader().ID != "" {
+			return nil, kverr.ErrAlreadyMember.Withf("node %q is already a member of this cluster", id.Name)
 		}
 		if _, err := m.connect(ctx, req.GetAddresses()[0]); err != nil {
 			return nil, err
@@ -66,6 +69,12 @@ func (s *clusterService) AddMember(ctx context.Context, req *kvv1.AddMemberReque
 		return nil, err
 	}
 	defer conn.Close()
+	// The outcome of an invitation without an answer is unknown, so none is sent to what does not answer.
+	probe, cancel := context.WithTimeout(ctx, 3*m.cfg.ElectionTimeout)
+	defer cancel()
+	if _, err := kvv1.NewClusterClient(conn).Status(probe, new(kvv1.StatusRequest)); err != nil && errors.Is(kverr.FromStatus(err), kverr.ErrTimeout) {
+		return nil, kverr.ErrNodeUnreachable.Withf("%s does not answer as the client port of a kv node", req.GetAddress())
+	}
 	clusterID, name := m.machine.Cluster()
 	invite := &kvv1.InviteRequest{ClusterId: clusterID, ClusterName: name, Addresses: []string{m.self.GetKvAddress()}}
 	resp, err := kvv1.NewClusterClient(conn).Invite(ctx, invite)

@@ -40,7 +40,7 @@ func (r *registration) handleRemoved(req *kvv1.RemovedRequest) (*kvv1.RemovedRes
 }
 
 func removedError(name, dir string) error {
-	return kverr.ErrRemoved.Withf("node %q was removed from its cluster: to use it again, empty its data directory %s and join", name, dir)
+	return kverr.ErrRemoved.Withf("node %q was removed from its cluster: to use it again, join with a new data directory instead of %s", name, dir)
 }
 
 // update is called when the member table may have changed. A member that was in the table and is not any more

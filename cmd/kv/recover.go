@@ -21,7 +21,7 @@ func (s streams) recover() *command.Command {
 		Name: "recover", Help: "Create a new cluster from the last member.",
 		More: "For a cluster that has lost the majority of its voters for good. Stop the node first. The new cluster\n" +
 			"has this member only, with every entry of its log. Start it with `kv node` and the same directory. Then\n" +
-			"empty the data directories of the others, and start them with -join. If several voters are left, recover\n" +
+			"start the others with -join and new data directories. If several voters are left, recover\n" +
 			"the one with the newest last entry: -dry-run shows it.",
 		Example: "kv recover -data-dir ./data/node1",
 		New: func(f *flag.FlagSet) command.Run {

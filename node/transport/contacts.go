@@ -75,7 +75,7 @@ func (t *Transport) admitProcess(id raft.ServerID, caller process) error {
 		}
 		address := t.contacts.address(id, configured)
 		if found, other, err := t.identify(id, address); err == nil && found == id && other != caller {
-			return nil, kverr.ErrDuplicate.Withf("%s already runs at %s: one of the two data directories is a copy; remove the copy", id, address)
+			return nil, kverr.ErrDuplicate.Withf("%s already runs at %s: one of the two data directories is a copy of the other; run only the one with the newer data", id, address)
 		}
 		t.contacts.set(id, contact{caller, configured})
 		return nil, nil

@@ -25,7 +25,7 @@ func (t *Transport) noteOtherCluster(cluster, to string) {
 	t.otherCluster.Store(&otherCluster{cluster, time.Now()})
 	if !known {
 		t.cfg.Logger.Error("members of another cluster take this node for one of theirs: if it lost its data and was started with -bootstrap, "+
-			"stop it, remove it from the other cluster, empty its data directory, and start it with -join",
+			"stop it, remove it from the other cluster, and start it with -join and a new data directory",
 			"name", name, "cluster", t.cfg.ClusterID, "other-cluster", cluster)
 	}
 }

@@ -6,7 +6,7 @@
 // outcome is unknown only if the call's time is over before a member can say what became of the
 // write.
 //
-// Package concurrency has locks and elections, and package backup has files of keys.
+// Session, Mutex and Election are also in package concurrency. Package backup has files of keys.
 package client
 
 import (

@@ -48,10 +48,16 @@ type Event struct {
 	// Action was done to a node of a playground, and Fault was injected into a playground.
 	Action kvv1.Event_Action
 	Fault  *fault.Fault
+
+	// Reason is the cause, the error, the version, the action or the fault as text.
+	//
+	// Deprecated: Use those fields.
+	Reason string
 }
 
 // EventPage is a part of a recording.
 type EventPage struct {
+	Header
 	// Recording is the ID of the recording. A member begins a new one when it starts.
 	Recording uint64
 	// Events are in their order; there may be none.
@@ -60,6 +66,8 @@ type EventPage struct {
 	Dropped uint64
 	// Now is the member's clock when it sent the page.
 	Now time.Time
+	// Current: the member had no newer events.
+	Current bool
 }
 
 // EventsRequest selects events. The zero value is all that a member has.
@@ -96,7 +104,8 @@ func (c *Client) Events(ctx context.Context, member string, r EventsRequest) (it
 }
 
 func eventPageOf(m *kvv1.EventsResponse) EventPage {
-	page := EventPage{Recording: m.GetRecording(), Dropped: m.GetDropped(), Now: time.Unix(0, m.GetWallNs())}
+	page := EventPage{Header: headerOf(m.GetHeader()), Recording: m.GetRecording(), Dropped: m.GetDropped(),
+		Now: time.Unix(0, m.GetWallNs()), Current: m.GetCurrent()}
 	for _, e := range m.GetEvents() {
 		page.Events = append(page.Events, eventOf(e))
 	}
@@ -121,5 +130,6 @@ func eventOf(e *kvv1.Event) Event {
 		f := fault.Of(e.GetFault())
 		out.Fault = &f
 	}
+	out.Reason = reasonOf(out)
 	return out
 }

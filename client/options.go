@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"crypto/tls"
 	"log/slog"
 	"time"
@@ -50,7 +51,7 @@ func WithDialOptions(opts ...grpc.DialOption) Option {
 func WithTLS(cfg *tls.Config) Option { return func(c *config) { c.TLS = cfg } }
 
 // WithLogger logs failed attempts at level debug. By default the client logs nothing.
-func WithLogger(l *slog.Logger) Option { return func(c *config) { c.Logger = l } }
+func WithLogger(l *slog.Logger) Option { return func(c *config) { c.Logger = cmp.Or(l, c.Logger) } }
 
 type writeConfig struct {
 	prev       bool
@@ -179,6 +180,7 @@ type watchConfig struct {
 	keysOnly  bool
 	noPuts    bool
 	noDeletes bool
+	stale     bool
 	progress  time.Duration
 	at        string
 }
@@ -207,6 +209,10 @@ func WithoutDeletes() WatchOption { return func(w *watchConfig) { w.noDeletes = 
 // Progress delivers empty Changes after about d without a change, so that the receiver knows how
 // far the watch has come. d is at least 100 ms.
 func Progress(d time.Duration) WatchOption { return func(w *watchConfig) { w.progress = d } }
+
+// WatchStale begins after the changes that the member has applied, without a round to the others. It works
+// without a leader. With FromRevision it has no effect.
+func WatchStale() WatchOption { return func(w *watchConfig) { w.stale = true } }
 
 // WatchAt watches at one member, by name or client address HOST:PORT. If it cannot be reached at
 // first, the call fails at once; later, the watch waits for it. "" is any member.

@@ -90,7 +90,7 @@ func (c *Client) watch(ctx context.Context, req *kvv1.WatchRequest, opts []Watch
 		pulse = min(pulse, o.progress)
 	}
 	req.Prev, req.KeysOnly, req.NoPuts, req.NoDeletes = o.prev, o.keysOnly, o.noPuts, o.noDeletes
-	req.ProgressMs, req.Consistency = uint64(pulse.Milliseconds()), kvv1.Consistency_CONSISTENCY_LINEARIZABLE
+	req.ProgressMs, req.Consistency = uint64(pulse.Milliseconds()), consistency(o.stale)
 	w := &Watch{client: c, user: ctx, req: req, at: o.at, progress: o.progress, silence: max(4*pulse, minSilence), yielded: time.Now(),
 		waits: &backoff.ExponentialBackOff{InitialInterval: 20 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: time.Second}}
 	if o.from > 0 {
@@ -108,7 +108,8 @@ func (c *Client) watch(ctx context.Context, req *kvv1.WatchRequest, opts []Watch
 // open begins to watch at some member, after the last delivered revision.
 func (w *Watch) open() error {
 	w.req.StartRevision = w.assembly.start()
-	o := route.Options{At: w.at, Local: w.req.StartRevision != 0, Attempt: min(firstMessageTimeout, w.client.cfg.Timeout)}
+	local := w.req.StartRevision != 0 || w.req.Consistency == kvv1.Consistency_CONSISTENCY_STALE
+	o := route.Options{At: w.at, Local: local, Attempt: min(firstMessageTimeout, w.client.cfg.Timeout)}
 	s, err := route.Open[kvv1.WatchResponse](w.ctx, w.client.router, o, kvv1.KV_Watch_FullMethodName, w.req)
 	if err != nil {
 		return err

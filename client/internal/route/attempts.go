@@ -20,6 +20,7 @@ type attempts struct {
 	tried  []string // in this round
 	useful bool     // an address of this round may serve the request soon
 
+	count    int          // of failed attempts
 	failures []failure    // one for each address, in the order of the first attempts
 	best     *kverr.Error // the last error that came from a member
 	unknown  bool         // an attempt may have been successful
@@ -62,6 +63,7 @@ func (a *attempts) pause() time.Duration {
 // fail notes the error of an address.
 func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	a.tried = append(a.tried, address)
+	a.count++
 	if i := slices.IndexFunc(a.failures, func(f failure) bool { return f.address == address }); i >= 0 {
 		a.failures[i].err = e
 	} else {

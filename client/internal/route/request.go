@@ -162,6 +162,9 @@ func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error 
 		next := decide(q.Kind, e)
 		r.cfg.Logger.Debug("attempt", "address", address, "error", e)
 		a.fail(address, e, next)
+		if r.exhausted(q, a) {
+			return e
+		}
 		switch next {
 		case giveUp:
 			return e
@@ -181,6 +184,11 @@ func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error 
 			}
 		}
 	}
+}
+
+// exhausted reports whether a request has had all its attempts.
+func (r *Router) exhausted(q *request, a *attempts) bool {
+	return q.Attempt == 0 && r.cfg.MaxAttempts > 0 && a.count >= r.cfg.MaxAttempts
 }
 
 // backOff waits after an attempt that has failed with e, and begins another round.
@@ -227,7 +235,7 @@ func (q *request) over(ctx context.Context) error {
 // endRound waits for the next round after one in which no address served the request. It returns an
 // error if there is to be none.
 func (r *Router) endRound(ctx context.Context, q *request, a *attempts) *kverr.Error {
-	if !a.useful || q.At != "" && a.best == nil || q.Attempt == 0 && a.unreachableFor(r.cfg.ConnectTimeout) {
+	if !a.useful || r.exhausted(q, a) || q.At != "" && a.best == nil || q.Attempt == 0 && a.unreachableFor(r.cfg.ConnectTimeout) {
 		return a.sum()
 	}
 	if err := r.waitWithOthers(ctx, q.end, a.pause()); err != nil {

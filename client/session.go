@@ -1,5 +1,4 @@
-// Package concurrency has locks and elections for programs that use the same kv cluster.
-package concurrency
+package client
 
 import (
 	"context"
@@ -8,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"kv/client"
 )
 
 // Session.Err wraps one of these.
@@ -28,9 +25,11 @@ var (
 // monotonic clock. From then on other sessions may hold its locks. A program that was paused
 // notices that late; see Mutex.Held for the protection against it.
 type Session struct {
-	client *client.Client
-	lease  client.LeaseID
+	client *Client
+	lease  LeaseID
 	keys   atomic.Uint64 // the number of keys that it has put into queues
+	// takenOver is the revision at which the session took over an existing lease; 0 for a new lease.
+	takenOver uint64
 
 	ctx     context.Context // ends with the session; the cause is Err
 	end     context.CancelCauseFunc
@@ -40,24 +39,40 @@ type Session struct {
 	background sync.WaitGroup
 }
 
+// SessionOption changes how a Session begins.
+type SessionOption func(*sessionConfig)
+
+type sessionConfig struct{ lease LeaseID }
+
+// WithExistingLease takes over a lease, such as that of an earlier run of the program, with its own time to
+// live. The earlier run loses a lock or an election when this session asks for it.
+func WithExistingLease(id LeaseID) SessionOption { return func(s *sessionConfig) { s.lease = id } }
+
 // NewSession grants a lease of ttl, 100 ms to 285 years, and renews it every third of ttl. Close
-// ends the session. Errors: those of client.Grant.
-func NewSession(ctx context.Context, c *client.Client, ttl time.Duration) (*Session, error) {
+// ends the session. Errors: those of Grant, and with WithExistingLease those of KeepAlive.
+func (c *Client) NewSession(ctx context.Context, ttl time.Duration, opts ...SessionOption) (*Session, error) {
+	existing := options[sessionConfig](opts).lease
 	for {
-		r, err := c.Grant(ctx, ttl)
-		if err != nil {
-			return nil, err
+		s := &Session{client: c, lease: existing}
+		if existing == 0 {
+			r, err := c.Grant(ctx, ttl)
+			if err != nil {
+				return nil, err
+			}
+			s.lease = r.ID
 		}
 		// Grant may have taken longer than the lease lasts, as in a failover. Only a renewal shows
 		// that it still exists.
 		renewed := time.Now()
-		k, err := c.KeepAlive(ctx, r.ID)
+		k, err := c.KeepAlive(ctx, s.lease)
 		switch {
-		case errors.Is(err, client.ErrLeaseNotFound):
+		case errors.Is(err, ErrLeaseNotFound) && existing == 0:
 		case err != nil:
 			return nil, err
 		case time.Since(renewed) < k.TTL:
-			s := &Session{client: c, lease: r.ID}
+			if existing != 0 {
+				s.takenOver = k.Revision
+			}
 			s.start(renewed, k.TTL, func(ctx context.Context) (time.Duration, error) {
 				k, err := c.KeepAlive(ctx, s.lease)
 				return k.TTL, err
@@ -92,7 +107,7 @@ func (s *Session) keepAlive(renewed time.Time, ttl time.Duration, renew func(con
 			renewed, ttl = now, newTTL
 			next = renewed.Add(ttl / 3)
 			expiry.Reset(time.Until(renewed.Add(ttl)))
-		case errors.Is(err, client.ErrLeaseNotFound), errors.Is(err, client.ErrClosed):
+		case errors.Is(err, ErrLeaseNotFound), errors.Is(err, ErrClosed):
 			s.end(fmt.Errorf("%w: %w", ErrSessionLost, err))
 			return
 		default:
@@ -115,7 +130,7 @@ func (s *Session) sleep(d time.Duration) bool {
 
 // Lease returns the lease of the session. A key that is attached to it lives as long as the
 // session.
-func (s *Session) Lease() client.LeaseID { return s.lease }
+func (s *Session) Lease() LeaseID { return s.lease }
 
 // Done is closed when the session ends.
 func (s *Session) Done() <-chan struct{} { return s.ctx.Done() }
@@ -137,7 +152,7 @@ func (s *Session) Close(ctx context.Context) (err error) {
 		s.end(ErrSessionClosed)
 		s.mu.Unlock()
 		s.background.Wait()
-		if _, err = s.client.Revoke(ctx, s.lease); errors.Is(err, client.ErrLeaseNotFound) {
+		if _, err = s.client.Revoke(ctx, s.lease); errors.Is(err, ErrLeaseNotFound) {
 			err = nil
 		}
 	})
@@ -153,7 +168,7 @@ func (s *Session) bind(ctx context.Context) (context.Context, context.CancelFunc
 
 // reason returns err or, if the session has ended, why. An error about the lease ends it.
 func (s *Session) reason(err error) error {
-	if errors.Is(err, client.ErrLeaseNotFound) {
+	if errors.Is(err, ErrLeaseNotFound) {
 		s.end(fmt.Errorf("%w: %w", ErrSessionLost, err))
 	}
 	if s.ctx.Err() != nil {

@@ -1,10 +1,9 @@
-package concurrency
+package client
 
 import (
 	"context"
 	"iter"
 
-	"kv/client"
 	"kv/proto/kverr"
 )
 
@@ -22,7 +21,7 @@ func NewElection(s *Session, name string) *Election {
 }
 
 // Campaign waits until this is the leader. Leader and Observe show the value to others, such as an
-// address. Errors: those of Mutex.Lock, and of client.Put about the value.
+// address. Errors: those of Mutex.Lock, and of Put about the value.
 func (e *Election) Campaign(ctx context.Context, value []byte) error {
 	return e.queue.enter(ctx, value, true)
 }
@@ -30,8 +29,8 @@ func (e *Election) Campaign(ctx context.Context, value []byte) error {
 // Proclaim changes the value of the leader. Errors: ErrNotElected, that of the session if it has
 // ended, and those of Txn.
 func (e *Election) Proclaim(ctx context.Context, value []byte) error {
-	return e.queue.execute(ctx, func(key string) client.Op {
-		return client.OpPut(key, value, client.WithLease(e.queue.session.lease))
+	return e.queue.execute(ctx, func(key string) Op {
+		return OpPut(key, value, WithLease(e.queue.session.lease))
 	})
 }
 
@@ -43,11 +42,11 @@ func (e *Election) Resign(ctx context.Context) error { return e.queue.exit(ctx) 
 func (e *Election) Token() uint64 { return e.queue.getToken() }
 
 // Held is the condition of a transaction that this is the leader; see Mutex.Held.
-func (e *Election) Held() client.Compare { return e.queue.held() }
+func (e *Election) Held() Compare { return e.queue.held() }
 
 // Leader returns the key of the leader, which may be that of another session. Its CreateRevision is
 // the fencing token. Errors: ErrNotElected if there is no leader, and those of List.
-func (e *Election) Leader(ctx context.Context) (client.KeyValue, error) {
+func (e *Election) Leader(ctx context.Context) (KeyValue, error) {
 	leader, _, err := e.leader(ctx)
 	if err == nil && leader.Key == "" {
 		err = ErrNotElected
@@ -56,10 +55,10 @@ func (e *Election) Leader(ctx context.Context) (client.KeyValue, error) {
 }
 
 // leader returns a zero KeyValue if there is no leader, and the revision at which that was so.
-func (e *Election) leader(ctx context.Context) (client.KeyValue, uint64, error) {
-	keys, revision, err := list(ctx, e.queue.session.client, e.queue.name)
+func (e *Election) leader(ctx context.Context) (KeyValue, uint64, error) {
+	keys, revision, err := listQueue(ctx, e.queue.session.client, e.queue.name)
 	if err != nil || len(keys) == 0 {
-		return client.KeyValue{}, revision, err
+		return KeyValue{}, revision, err
 	}
 	return keys[0], revision, nil
 }
@@ -67,9 +66,9 @@ func (e *Election) leader(ctx context.Context) (client.KeyValue, uint64, error) 
 // Observe yields the key of the leader, and again after each change of the leader or of its value;
 // a zero KeyValue if there is no leader any more. Of changes in quick succession it may yield only
 // the last. It ends with an error when ctx ends, or with one of List or Watch.
-func (e *Election) Observe(ctx context.Context) iter.Seq2[client.KeyValue, error] {
-	return func(yield func(client.KeyValue, error) bool) {
-		var shown client.KeyValue
+func (e *Election) Observe(ctx context.Context) iter.Seq2[KeyValue, error] {
+	return func(yield func(KeyValue, error) bool) {
+		var shown KeyValue
 		for {
 			leader, revision, err := e.leader(ctx)
 			if err == nil && (leader.Key != shown.Key || leader.ModRevision != shown.ModRevision) {
@@ -79,10 +78,10 @@ func (e *Election) Observe(ctx context.Context) iter.Seq2[client.KeyValue, error
 				shown = leader
 			}
 			if err == nil {
-				err = awaitChange(ctx, e.queue.session.client, client.Prefix(e.queue.name+"/"), revision+1)
+				err = awaitKeyChange(ctx, e.queue.session.client, Prefix(e.queue.name+"/"), revision+1)
 			}
 			if err != nil {
-				yield(client.KeyValue{}, err)
+				yield(KeyValue{}, err)
 				return
 			}
 		}

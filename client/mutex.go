@@ -1,9 +1,8 @@
-package concurrency
+package client
 
 import (
 	"context"
 
-	"kv/client"
 	"kv/proto/kverr"
 )
 
@@ -46,4 +45,4 @@ func (m *Mutex) Unlock(ctx context.Context) error { return m.queue.exit(ctx) }
 func (m *Mutex) Token() uint64 { return m.queue.getToken() }
 
 // Held is the condition of a transaction that the lock is held.
-func (m *Mutex) Held() client.Compare { return m.queue.held() }
+func (m *Mutex) Held() Compare { return m.queue.held() }

@@ -1,4 +1,4 @@
-package concurrency
+package client
 
 import (
 	"context"
@@ -12,7 +12,6 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 
-	"kv/client"
 	"kv/proto/kverr"
 )
 
@@ -54,19 +53,22 @@ func (q *queue) enter(ctx context.Context, value []byte, wait bool) error {
 // await returns the creation revision of the key once it is the first.
 func (q *queue) await(ctx context.Context, key string, value []byte, wait bool) (token uint64, err error) {
 	c := q.session.client
+	if err := q.removeInherited(ctx); err != nil {
+		return 0, err
+	}
 	for {
 		if token == 0 {
-			put, err := c.Put(ctx, key, value, client.WithLease(q.session.lease))
+			put, err := c.Put(ctx, key, value, WithLease(q.session.lease))
 			if err != nil {
 				return 0, err
 			}
 			token = put.Revision
 		}
-		keys, revision, err := list(ctx, c, q.name, client.KeysOnly())
+		keys, revision, err := listQueue(ctx, c, q.name, KeysOnly())
 		if err != nil {
 			return 0, err
 		}
-		switch i := slices.IndexFunc(keys, func(kv client.KeyValue) bool { return kv.Key == key }); {
+		switch i := slices.IndexFunc(keys, func(kv KeyValue) bool { return kv.Key == key }); {
 		case i < 0:
 			token = 0 // another client has deleted the key
 		case i == 0:
@@ -75,7 +77,7 @@ func (q *queue) await(ctx context.Context, key string, value []byte, wait bool) 
 			return 0, ErrLocked
 		default:
 			ahead := keys[i-1].Key
-			err := awaitChange(ctx, c, client.Range{From: ahead, To: ahead + "\x00"}, revision+1, client.WithoutPuts())
+			err := awaitKeyChange(ctx, c, Range{From: ahead, To: ahead + "\x00"}, revision+1, WithoutPuts())
 			if ctx.Err() != nil {
 				return 0, kverr.From(ctx.Err()).Withf("still waiting for %q, which is ahead in the queue", ahead).WithOutcome(kverr.NotDone).WithCause(ctx.Err())
 			} else if err != nil {
@@ -85,10 +87,26 @@ func (q *queue) await(ctx context.Context, key string, value []byte, wait bool) 
 	}
 }
 
-// awaitChange waits until a key of a range changes at a revision or later. It also returns nil if
+// removeInherited removes the keys that an earlier owner of the session's lease has left in the queue. They
+// would block it as long as the session lives.
+func (q *queue) removeInherited(ctx context.Context) error {
+	s := q.session
+	if s.takenOver == 0 {
+		return nil
+	}
+	keys, _, err := listQueue(ctx, s.client, q.name, KeysOnly(), CreatedBetween(0, s.takenOver))
+	for _, kv := range keys {
+		if err == nil && kv.Lease == s.lease {
+			_, err = s.client.Txn(ctx, Txn{If: []Compare{CreateRevisionIs(kv.Key, kv.CreateRevision)}, Then: []Op{OpDelete(kv.Key)}})
+		}
+	}
+	return err
+}
+
+// awaitKeyChange waits until a key of a range changes at a revision or later. It also returns nil if
 // the history no longer reaches back to the revision.
-func awaitChange(ctx context.Context, c *client.Client, keys client.Range, revision uint64, opts ...client.WatchOption) error {
-	w, err := c.Watch(ctx, keys, append(opts, client.FromRevision(revision), client.WatchKeysOnly())...)
+func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64, opts ...WatchOption) error {
+	w, err := c.Watch(ctx, keys, append(opts, FromRevision(revision), WatchKeysOnly())...)
 	if err == nil {
 		for changes, failed := range w.All() {
 			if err = failed; err != nil || len(changes.Changes) > 0 {
@@ -96,46 +114,46 @@ func awaitChange(ctx context.Context, c *client.Client, keys client.Range, revis
 			}
 		}
 	}
-	if errors.Is(err, client.ErrCompacted) {
+	if errors.Is(err, ErrCompacted) {
 		return nil
 	}
 	return err
 }
 
-// list returns the keys of a queue, the holder's first, and the revision at which they were read.
-func list(ctx context.Context, c *client.Client, name string, opts ...client.ReadOption) ([]client.KeyValue, uint64, error) {
-	l, err := c.List(ctx, name+"/", append(opts, client.Sorted(client.SortByCreateRevision))...)
+// listQueue returns the keys of a queue, the holder's first, and the revision at which they were read.
+func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) ([]KeyValue, uint64, error) {
+	l, err := c.List(ctx, name+"/", append(opts, Sorted(SortByCreateRevision))...)
 	if err != nil {
 		return nil, 0, err
 	}
-	var keys []client.KeyValue
+	var keys []KeyValue
 	for kv, err := range l.All() {
 		if err != nil {
 			return nil, 0, err
 		}
-		if isMember(name, kv.Key) {
+		if isInQueue(name, kv.Key) {
 			keys = append(keys, kv)
 		}
 	}
 	return keys, l.Revision, nil
 }
 
-// isMember distinguishes the keys of a queue from those of queues whose names begin with its own.
-func isMember(name, key string) bool {
+// isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own.
+func isInQueue(name, key string) bool {
 	rest, ok := strings.CutPrefix(key, name+"/")
-	return ok && memberKey.MatchString(rest)
+	return ok && queueKey.MatchString(rest)
 }
 
-var memberKey = regexp.MustCompile(`^\d+-\d+$`)
+var queueKey = regexp.MustCompile(`^\d+-\d+$`)
 
 // held is the condition that this is the holder.
-func (q *queue) held() client.Compare {
+func (q *queue) held() Compare {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.token == 0 {
-		return client.Compare{Key: q.name + "/", Field: client.FieldVersion, Relation: client.Less} // never true
+		return Compare{Key: q.name + "/", Field: FieldVersion, Relation: Less} // never true
 	}
-	return client.CreateRevisionIs(q.key, q.token)
+	return CreateRevisionIs(q.key, q.token)
 }
 
 func (q *queue) getToken() uint64 {
@@ -147,7 +165,7 @@ func (q *queue) getToken() uint64 {
 // exit removes the holder's key.
 func (q *queue) exit(ctx context.Context) error {
 	token := q.getToken()
-	err := q.execute(ctx, func(key string) client.Op { return client.OpDelete(key) })
+	err := q.execute(ctx, func(key string) Op { return OpDelete(key) })
 	if err == nil {
 		q.forget(token)
 	}
@@ -156,7 +174,7 @@ func (q *queue) exit(ctx context.Context) error {
 
 // execute executes an operation on the holder's key. It returns notHeld if that is not the first
 // any more.
-func (q *queue) execute(ctx context.Context, op func(key string) client.Op) error {
+func (q *queue) execute(ctx context.Context, op func(key string) Op) error {
 	q.mu.Lock()
 	key, token := q.key, q.token
 	q.mu.Unlock()
@@ -165,7 +183,7 @@ func (q *queue) execute(ctx context.Context, op func(key string) client.Op) erro
 	}
 	ctx, cancel := q.session.bind(ctx)
 	defer cancel()
-	r, err := q.session.client.Txn(ctx, client.Txn{If: []client.Compare{client.CreateRevisionIs(key, token)}, Then: []client.Op{op(key)}})
+	r, err := q.session.client.Txn(ctx, Txn{If: []Compare{CreateRevisionIs(key, token)}, Then: []Op{op(key)}})
 	err = q.session.reason(err)
 	if err == nil && !r.Succeeded {
 		err = q.notHeld

@@ -1,4 +1,4 @@
-package concurrency
+package client
 
 import (
 	"context"
@@ -6,12 +6,10 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"kv/client"
 )
 
-// begin starts a session whose lease was renewed now and lasts for 9 s.
-func begin(renew func(context.Context) (time.Duration, error)) *Session {
+// beginSession starts a session whose lease was renewed now and lasts for 9 s.
+func beginSession(renew func(context.Context) (time.Duration, error)) *Session {
 	s := new(Session)
 	s.start(time.Now(), 9*time.Second, renew)
 	return s
@@ -22,7 +20,7 @@ func TestSessionIsRenewedEveryThird(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		var at []time.Duration
-		s := begin(func(context.Context) (time.Duration, error) {
+		s := beginSession(func(context.Context) (time.Duration, error) {
 			at = append(at, time.Since(began))
 			return 9 * time.Second, nil
 		})
@@ -42,7 +40,7 @@ func TestSessionEndsWhenItsLeaseMayHave(t *testing.T) {
 	t.Parallel()
 	for name, renew := range map[string]func(context.Context) error{
 		"renewals hang": func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
-		"renewals fail": func(context.Context) error { return client.ErrNoLeader },
+		"renewals fail": func(context.Context) error { return ErrNoLeader },
 		"an answer comes too late": func(context.Context) error {
 			time.Sleep(time.Minute)
 			return nil
@@ -50,7 +48,7 @@ func TestSessionEndsWhenItsLeaseMayHave(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began, n := time.Now(), 0
-			s := begin(func(ctx context.Context) (time.Duration, error) {
+			s := beginSession(func(ctx context.Context) (time.Duration, error) {
 				if n++; n == 1 { // slow, but in time: it counts from 3 s on
 					time.Sleep(2 * time.Second)
 					return 9 * time.Second, nil
@@ -70,10 +68,10 @@ func TestSessionTakesTheNewTTL(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began, n := time.Now(), 0
-		s := begin(func(ctx context.Context) (time.Duration, error) {
+		s := beginSession(func(ctx context.Context) (time.Duration, error) {
 			switch n++; {
 			case n < 4:
-				return 0, client.ErrUnreachable
+				return 0, ErrUnreachable
 			case n == 4:
 				return 30 * time.Second, nil
 			}

@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"kv/node/connlimit"
-	"kv/proto/wire"
 )
 
 const (
@@ -62,7 +61,7 @@ func New(i *Interceptor, services []Service, limits connlimit.Limits) *Server {
 	s := &Server{
 		http:     http,
 		handlers: handlers{make(map[string]grpc.MethodHandler), make(map[string]grpc.StreamHandler)},
-		grpc: connlimit.NewServer(limits, wire.ServerCodec{}, i.Limits.MessageBytes(),
+		grpc: connlimit.NewServer(limits, oldCodec{}, i.Limits.MessageBytes(),
 			grpc.Creds(http),
 			grpc.NumStreamWorkers(workers),
 			grpc.ConnectionTimeout(connectionTimeout),
@@ -78,7 +77,7 @@ func New(i *Interceptor, services []Service, limits connlimit.Limits) *Server {
 	}
 	i.Stopping, s.stop = context.WithCancel(context.Background())
 	for _, service := range services {
-		i.Register(s.grpc, service)
+		i.Register(oldRegistrar{s.grpc}, service)
 		i.Register(s.handlers, service)
 	}
 	healthpb.RegisterHealthServer(s.grpc, s.health)

@@ -164,17 +164,17 @@ func (l Limits) checkCompare(c *kvv1.Compare) error {
 }
 
 func (l Limits) checkOp(op *kvv1.RequestOp) error {
-	switch op := op.GetRequest().(type) {
+	switch r := op.GetRequest().(type) {
 	case *kvv1.RequestOp_Put:
-		return l.checkPut(op.Put)
+		return l.checkPut(r.Put)
 	case *kvv1.RequestOp_Delete:
-		return l.checkDelete(op.Delete)
+		return l.checkDelete(r.Delete)
 	case *kvv1.RequestOp_Get:
-		return l.checkKey(op.Get.GetKey())
+		return l.checkKey(r.Get.GetKey())
 	case *kvv1.RequestOp_List:
-		return l.checkList(op.List)
+		return l.checkList(r.List)
 	default: // fsm.CheckTxn refuses it
-		return nil
+		return checkOldOp(op)
 	}
 }
 

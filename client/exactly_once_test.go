@@ -139,7 +139,7 @@ func TestOutcomeAfterLostAttempt(t *testing.T) {
 		kverr.ErrResultTooLarge:                      client.NotDone,
 		kverr.ErrCompacted:                           client.NotDone,
 		kverr.ErrFutureRevision:                      client.NotDone,
-		kverr.ErrQuota:                               client.Unknown,
+		kverr.ErrQuota:                               client.NotDone,
 		kverr.ErrValueTooLarge:                       client.Unknown,
 		kverr.ErrSequence:                            client.Unknown,
 		kverr.ErrSessionUnknown:                      client.Unknown,

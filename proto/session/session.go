@@ -123,11 +123,10 @@ func (id *ID) Fill(m *kvv1.RequestID) {
 	m.Session, m.Sequence, m.Acknowledged, m.Opened = id.session.id, id.sequence, id.acknowledged, id.session.opened
 }
 
-// results are the errors that the store keeps as the result of a write. ErrQuota is not among them, because a leader
-// can return it without a proposal.
+// results are the errors that the store keeps as the result of a write. A member returns them in no other case.
 var results = []error{
 	kverr.ErrConflict, kverr.ErrKeyNotFound, kverr.ErrResultTooLarge, kverr.ErrCompacted, kverr.ErrFutureRevision,
-	kverr.ErrLeaseNotFound, kverr.ErrLeaseExists, kverr.ErrTooManyLeases,
+	kverr.ErrLeaseNotFound, kverr.ErrLeaseExists, kverr.ErrTooManyLeases, kverr.ErrQuota,
 }
 
 // IsResult reports whether an error proves that a write was not done, even if the outcome of an earlier attempt is unknown.

@@ -97,7 +97,7 @@ func serveBackend(b *testing.B, keys []string) (address string) {
 		b.Fatal(err)
 	}
 	back := &backend{address: l.Addr().String()}
-	i := &server.Interceptor{
+	i := &server.Gate{
 		ClusterID: func() string { return benchCluster }, Leads: func() bool { return true }, WriteFailed: func(error) {},
 		Limits: server.DefaultLimits, Admission: server.NewAdmission(server.Bounds{}, nil), Logger: slog.Default(),
 	}

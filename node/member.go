@@ -149,7 +149,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		Watch:          m.watches.Serve,
 		Header:         m.header,
 		Freshness:      m.freshness,
-	}, n.interceptor)
+	}, n.server.Gate())
 	if err := m.consensus.Start(); err != nil {
 		m.close()
 		return nil, err

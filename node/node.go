@@ -41,7 +41,6 @@ type Node struct {
 	dir          *storage.Dir
 	guard        *auth.Guard // nil in an open cluster
 	created      bool        // see Created
-	interceptor  *server.Interceptor
 	server       *server.Server
 	cluster      *clusterService
 	raftListener net.Listener

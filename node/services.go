@@ -17,7 +17,7 @@ import (
 // for the member.
 func (n *Node) newServer() {
 	counts := server.NewCounts()
-	n.interceptor = &server.Interceptor{
+	gate := &server.Gate{
 		ClusterID: func() string { return n.identity().ClusterID },
 		Leads: func() bool {
 			m := n.member.Load()
@@ -36,7 +36,7 @@ func (n *Node) newServer() {
 		},
 		Guard:     n.guard,
 		Limits:    n.cfg.Limits,
-		Admission: server.NewAdmission(n.cfg.Bounds, func(err error) { n.cfg.Events.AddFailedWrites(err, 0, 1) }),
+		Admission: server.NewAdmission(n.cfg.Bounds, nil),
 		Counts:    counts,
 		Logger:    n.cfg.Logger,
 	}
@@ -50,7 +50,7 @@ func (n *Node) newServer() {
 		}
 	}
 	n.cluster = &clusterService{node: n, counts: counts, hashing: make(chan struct{}, 1)}
-	n.server = server.New(n.interceptor, []server.Service{
+	n.server = server.New(gate, []server.Service{
 		{Desc: &kvv1.KV_ServiceDesc, Implementation: ofMember(func(m *member) any { return m.kv })},
 		{Desc: &kvv1.Leases_ServiceDesc, Implementation: ofMember(func(m *member) any { return leaseService{m.kv, m.lessor} })},
 		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: func() (any, error) { return n.cluster, nil }},
@@ -69,7 +69,6 @@ func (n *Node) newServer() {
 		Secured:         n.guard != nil,
 		MaxRequestBytes: n.cfg.Limits.MessageBytes(),
 		ElectionTimeout: n.cfg.ElectionTimeout,
-		Logger:          n.cfg.Logger,
 	})
 }
 

@@ -30,7 +30,7 @@ type Stats struct {
 // Stats returns what the node measures. It sends nothing to other members.
 func (n *Node) Stats() Stats {
 	status, _ := n.cluster.Status(context.Background(), &kvv1.StatusRequest{}) // never fails
-	counts := n.interceptor.Counts
+	counts := n.server.Gate().Counts
 	s := Stats{
 		Status:      status,
 		Syncs:       &n.syncs,

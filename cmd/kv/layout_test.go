@@ -55,7 +55,7 @@ var allowed = map[string][]string{
 
 	"kv/proto/session": {"kv/proto/kv/v1", "kv/proto/kverr"},
 
-	"kv/node/etcd": {"kv/node/auth", "kv/node/connlimit", "kv/node/fsm", "kv/node/server", "kv/node/watch", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/session", "kv/proto/wire", grpcLib, "go.etcd.io/etcd/api/v3", "google.golang.org/genproto/googleapis/api"},
+	"kv/node/etcd": {"kv/node/auth", "kv/node/connlimit", "kv/node/fsm", "kv/node/server", "kv/node/watch", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/session", "kv/proto/wire", backoffLib, grpcLib, "go.etcd.io/etcd/api/v3", "google.golang.org/genproto/googleapis/api"},
 
 	"kv/proto/dial": {"kv/proto/kverr", grpcLib},
 

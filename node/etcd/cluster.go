@@ -14,7 +14,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protodelim"
 
+	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // MemberList implements pb.ClusterServer.
@@ -24,7 +26,7 @@ func (a *api) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.Memb
 			return nil, err
 		}
 	}
-	resp, err := call[kvv1.MembersResponse](ctx, a, kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest))
+	resp, err := call(ctx, a, kvv1.ClusterServer.Members, new(kvv1.MembersRequest))
 	out := &pb.MemberListResponse{Header: a.header(resp.GetHeader())}
 	for _, s := range resp.GetMembers() {
 		m := s.GetMember()
@@ -38,7 +40,7 @@ func (a *api) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.Memb
 
 // awaitReadIndex makes a linearizable read that needs no grant.
 func (a *api) awaitReadIndex(ctx context.Context) error {
-	_, err := call[kvv1.TxnResponse](ctx, a, kvv1.KV_Txn_FullMethodName, new(kvv1.TxnRequest))
+	_, err := call(ctx, a, kvv1.KVServer.Txn, new(kvv1.TxnRequest))
 	return err
 }
 
@@ -59,8 +61,8 @@ func (a *api) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (*pb.
 	if i < 0 {
 		return nil, cmp.Or(err, rpctypes.ErrGRPCMemberNotFound)
 	}
-	_, err = a.Server.Call(ctx, kvv1.Cluster_RemoveMember_FullMethodName, &kvv1.RemoveMemberRequest{Name: list.Members[i].GetName()})
-	if len(list.Members) == 1 && errors.Is(toEtcd(err), rpctypes.ErrGRPCUnhealthy) {
+	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.RemoveMember, &kvv1.RemoveMemberRequest{Name: list.Members[i].GetName()})
+	if len(list.Members) == 1 && errors.Is(err, kverr.ErrUnsafeRemoval) {
 		return nil, rpctypes.ErrGRPCMemberNotEnoughStarted
 	}
 	return &pb.MemberRemoveResponse{Header: list.GetHeader(), Members: slices.Delete(list.Members, i, i+1)}, err
@@ -72,7 +74,7 @@ func (a *api) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (*pb.Move
 	if i < 0 {
 		return nil, cmp.Or(err, rpctypes.ErrGRPCBadLeaderTransferee)
 	}
-	_, err = a.Server.Call(ctx, kvv1.Cluster_TransferLeadership_FullMethodName, &kvv1.TransferLeadershipRequest{Name: list.Members[i].GetName()})
+	_, err = server.Do(ctx, a.Server, kvv1.ClusterServer.TransferLeadership, &kvv1.TransferLeadershipRequest{Name: list.Members[i].GetName()})
 	return &pb.MoveLeaderResponse{Header: a.currentHeader()}, err
 }
 
@@ -86,7 +88,7 @@ func (a *api) findMember(ctx context.Context, id uint64) (*pb.MemberListResponse
 func (a *api) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	a.awaitOwnWrites(ctx)
 	m, memberErr := a.Member()
-	s, err := call[kvv1.StatusResponse](ctx, a, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
+	s, err := call(ctx, a, kvv1.ClusterServer.Status, new(kvv1.StatusRequest))
 	if err := cmp.Or(memberErr, err); err != nil {
 		return nil, err
 	}

@@ -47,10 +47,10 @@ var etcdErrors = map[string]error{
 
 // toEtcd returns an error as a status. One that etcd does not have keeps its own code and text.
 func toEtcd(err error) error {
-	if s, ok := status.FromError(err); err == nil || ok && len(s.Details()) == 0 && !errors.As(err, new(*kverr.Error)) {
-		return err // from rpctypes or gRPC
+	if _, isStatus := status.FromError(err); isStatus && !errors.As(err, new(*kverr.Error)) {
+		return err // nil, or from rpctypes or gRPC
 	}
-	e := kverr.FromStatus(err)
+	e := kverr.From(err)
 	if known := etcdErrors[e.Reason]; known != nil {
 		return known
 	}

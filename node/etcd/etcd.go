@@ -1,14 +1,13 @@
-// Package etcd serves etcd's v3 API on the client port, over gRPC and as JSON over HTTP. It only translates: each call
-// becomes a call of kv's own API, with the same checks. DESIGN.md has the reasons.
+// Package etcd serves etcd's v3 API on the client port, over gRPC and as JSON over HTTP. Each request becomes one of
+// kv's own API and passes the same gate. The package also waits and retries where etcd's clients expect the server
+// to. DESIGN.md has the reasons.
 package etcd
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"sync/atomic"
@@ -42,7 +41,8 @@ type Config struct {
 	// MaxRequestBytes bounds the body of a request over HTTP.
 	MaxRequestBytes int
 	ElectionTimeout time.Duration
-	Logger          *slog.Logger
+	// Deprecated: It is not used. Panics go to the logger of the server.
+	Logger *slog.Logger
 }
 
 // Member has the parts of a member that the API uses directly.
@@ -63,6 +63,7 @@ type api struct {
 	pb.UnimplementedAuthServer
 
 	Config
+	gate     *server.Gate
 	sessions *session.Table
 	written  atomic.Uint64 // log index of the last write through this member; see awaitOwnWrites
 	caughtUp atomic.Bool   // see awaitCatchUp
@@ -70,7 +71,7 @@ type api struct {
 
 // Register adds the API to the server of the client port.
 func Register(cfg Config) {
-	a := &api{Config: cfg, sessions: session.NewTable()}
+	a := &api{Config: cfg, gate: cfg.Server.Gate(), sessions: session.NewTable()}
 	gateway := newGateway(a)
 	for _, d := range []grpc.ServiceDesc{
 		pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc, pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc,
@@ -95,14 +96,11 @@ type callKey struct{}
 func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
 	refusal := unsupported(m.MethodName)
 	return func(_ any, call context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (resp any, err error) {
-		defer a.finish(&err)
+		defer func() { err = toEtcd(err) }()
+		defer a.gate.Recover(&err)
 		ctx, cancel := context.WithTimeout(context.WithValue(call, callKey{}, call), a.timeout())
 		defer cancel()
-		ctx, err = a.authenticate(ctx)
-		if err := cmp.Or(err, refusal); err != nil {
-			return nil, err
-		}
-		if err := a.awaitCatchUp(ctx); err != nil {
+		if ctx, err = a.enter(ctx, refusal); err != nil {
 			return nil, err
 		}
 		return m.Handler(a, ctx, counted(ctx, decode), nil)
@@ -128,16 +126,14 @@ func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 	return func(_ any, to grpc.ServerStream) (err error) {
 		needsLeader := slices.Contains(metadata.ValueFromIncomingContext(to.Context(), rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader)
 		defer func() {
+			err = toEtcd(err)
 			if !needsLeader && errors.Is(err, rpctypes.ErrGRPCNoLeader) { // etcd's client would end its watches, not resume them
 				err = rpctypes.ErrGRPCTimeout
 			}
 		}()
-		defer a.finish(&err)
-		ctx, err := a.authenticate(to.Context())
-		if err := cmp.Or(err, refusal); err != nil {
-			return err
-		}
-		if err := a.awaitCatchUp(ctx); err != nil {
+		defer a.gate.Recover(&err)
+		ctx, err := a.enter(to.Context(), refusal)
+		if err != nil {
 			return err
 		}
 		caller := auth.CallerOf(ctx)
@@ -162,24 +158,25 @@ func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 	}
 }
 
-// authenticate waits until the node is a member that knows the caller.
-func (a *api) authenticate(ctx context.Context) (withCaller context.Context, err error) {
-	err = a.retry(ctx, func() (err error) {
-		if withCaller, err = a.Server.Authenticate(ctx); err == nil {
-			_, err = a.Member()
-		}
-		return err
-	})
-	return withCaller, err
+// enter returns when a call may begin, with the caller in its context. refusal is the error of an unsupported method.
+func (a *api) enter(ctx context.Context, refusal error) (context.Context, error) {
+	ctx, err := a.authenticate(ctx)
+	if err := cmp.Or(err, refusal); err != nil {
+		return nil, err
+	}
+	return ctx, a.awaitCatchUp(ctx)
 }
 
-// finish is deferred. It translates the error of a call, and recovers from a panic: a request must not crash the member.
-func (a *api) finish(err *error) {
-	if p := recover(); p != nil {
-		a.Logger.Error("panic while serving a request", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
-		*err = kverr.ErrInternal
-	}
-	*err = toEtcd(*err)
+// authenticate waits until the node is a member that knows the caller.
+func (a *api) authenticate(ctx context.Context) (context.Context, error) {
+	return retry(ctx, a, func() (context.Context, error) {
+		withCaller, err := a.gate.Authenticate(ctx)
+		if err != nil {
+			return nil, err
+		}
+		_, err = a.Member()
+		return withCaller, err
+	})
 }
 
 // requireLeader cancels a stream after three election timeouts without a leader, as etcd does.
@@ -194,22 +191,23 @@ func (a *api) requireLeader(ctx context.Context, cancel context.CancelCauseFunc)
 }
 
 // receive returns the requests of a stream, and then the error that ends them. Recv itself ignores the stream's context.
-func receive[Req, Resp any](stream grpc.BidiStreamingServer[Req, Resp]) (<-chan *Req, <-chan error) {
+func receive[Req, Resp any](a *api, stream grpc.BidiStreamingServer[Req, Resp]) (<-chan *Req, <-chan error) {
 	requests, end := make(chan *Req), make(chan error, 1)
-	go func() {
+	pass := func() (err error) {
+		defer a.gate.Recover(&err)
 		for {
 			req, err := stream.Recv()
 			if err != nil {
-				end <- err
-				return
+				return err
 			}
 			select {
 			case requests <- req:
 			case <-stream.Context().Done():
-				return
+				return stream.Context().Err()
 			}
 		}
-	}()
+	}
+	go func() { end <- pass() }()
 	return requests, end
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/cenkalti/backoff/v5"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/codes"
@@ -11,6 +12,7 @@ import (
 
 	"kv/node/connlimit"
 	"kv/node/fsm"
+	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -18,7 +20,7 @@ import (
 // Range implements pb.KVServer.
 func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	if isGet(r) {
-		resp, err := call[kvv1.GetResponse](ctx, a, kvv1.KV_Get_FullMethodName, &kvv1.GetRequest{Key: r.GetKey(), Consistency: a.consistency(ctx, r)})
+		resp, err := call(ctx, a, kvv1.KVServer.Get, &kvv1.GetRequest{Key: r.GetKey(), Consistency: a.consistency(ctx, r)})
 		return getResponse(resp, a.header(resp.GetHeader())), err
 	}
 	var kvs []*mvccpb.KeyValue
@@ -62,14 +64,14 @@ func (a *api) RangeStream(r *pb.RangeRequest, to pb.KV_RangeStreamServer) error 
 }
 
 // list passes all pages of a range but the last to send. It returns the last one, with the header and the count.
-func (a *api) list(ctx context.Context, r *pb.RangeRequest, send func([]*mvccpb.KeyValue) error) (last *pb.RangeResponse, _ error) {
+func (a *api) list(ctx context.Context, r *pb.RangeRequest, send func([]*mvccpb.KeyValue) error) (*pb.RangeResponse, error) {
 	req, err := listRequest(r)
 	if err != nil {
 		return nil, err
 	}
 	req.Consistency = a.consistency(ctx, r)
-	receive := func(m any) error {
-		page := m.(*kvv1.ListResponse)
+	var last *pb.RangeResponse
+	receive := func(page *kvv1.ListResponse) error {
 		if last == nil {
 			last = listResponse(page, a.header(page.GetHeader()))
 			return a.checkPast(req.GetRevision(), last.Header)
@@ -78,13 +80,13 @@ func (a *api) list(ctx context.Context, r *pb.RangeRequest, send func([]*mvccpb.
 		last.Kvs, last.More = keyValues(page.GetKvs()), page.GetMore()
 		return send(previous)
 	}
-	_ = a.retry(ctx, func() error {
-		if err = a.Server.CallStream(ctx, kvv1.KV_List_FullMethodName, req, receive); last != nil {
-			return nil // pages cannot be taken back
+	return retry(ctx, a, func() (*pb.RangeResponse, error) {
+		err := server.DoStream(ctx, a.Server, kvv1.KVServer.List, req, receive)
+		if err != nil && last != nil { // pages cannot be taken back
+			return nil, backoff.Permanent(err)
 		}
-		return err
+		return last, err
 	})
-	return last, err
 }
 
 func (a *api) consistency(ctx context.Context, r *pb.RangeRequest) kvv1.Consistency {
@@ -119,14 +121,14 @@ func (a *api) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error
 	if err != nil {
 		return nil, err
 	}
-	resp, err := write[kvv1.PutResponse](ctx, a, kvv1.KV_Put_FullMethodName, req, &req.RequestId)
+	resp, err := write(ctx, a, kvv1.KVServer.Put, req, &req.RequestId)
 	return putResponse(resp, a.header(resp.GetHeader())), err
 }
 
 // DeleteRange implements pb.KVServer.
 func (a *api) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	req := deleteRequest(r)
-	resp, err := write[kvv1.DeleteResponse](ctx, a, kvv1.KV_Delete_FullMethodName, req, &req.RequestId)
+	resp, err := write(ctx, a, kvv1.KVServer.Delete, req, &req.RequestId)
 	return deleteResponse(resp, a.header(resp.GetHeader())), err
 }
 
@@ -138,9 +140,9 @@ func (a *api) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error
 	}
 	var resp *kvv1.TxnResponse
 	if fsm.ReadOnly(req) {
-		resp, err = call[kvv1.TxnResponse](ctx, a, kvv1.KV_Txn_FullMethodName, req)
+		resp, err = call(ctx, a, kvv1.KVServer.Txn, req)
 	} else {
-		resp, err = write[kvv1.TxnResponse](ctx, a, kvv1.KV_Txn_FullMethodName, req, &req.RequestId)
+		resp, err = write(ctx, a, kvv1.KVServer.Txn, req, &req.RequestId)
 	}
 	return txnResponse(resp, a.header(resp.GetHeader())), err
 }
@@ -148,7 +150,7 @@ func (a *api) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error
 // Compact implements pb.KVServer.
 func (a *api) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 	req := &kvv1.CompactRequest{Revision: uint64(max(r.GetRevision(), 1))}
-	resp, err := write[kvv1.CompactResponse](ctx, a, kvv1.KV_Compact_FullMethodName, req, &req.RequestId)
+	resp, err := write(ctx, a, kvv1.KVServer.Compact, req, &req.RequestId)
 	if errors.Is(err, kverr.ErrCompacted) && kverr.From(err).Revision == 1 && r.GetRevision() >= 0 { // nothing is compacted yet
 		return &pb.CompactionResponse{Header: a.currentHeader()}, nil
 	}

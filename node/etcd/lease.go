@@ -26,7 +26,7 @@ func (a *api) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.Leas
 	// Not kv's small IDs: CoreDNS uses the ID of a lease as the TTL of a record.
 	id, ttl := cmp.Or(r.GetID(), 1+rand.Int64N(math.MaxInt64)), max(r.GetTTL(), minTTL)
 	req := &kvv1.GrantLeaseRequest{Lease: uint64(id), TtlMs: uint64(ttl) * 1000}
-	resp, err := write[kvv1.GrantLeaseResponse](ctx, a, kvv1.Leases_GrantLease_FullMethodName, req, &req.RequestId)
+	resp, err := write(ctx, a, kvv1.LeasesServer.GrantLease, req, &req.RequestId)
 	return &pb.LeaseGrantResponse{Header: a.header(resp.GetHeader()), ID: id, TTL: ttl}, err
 }
 
@@ -36,13 +36,13 @@ func (a *api) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.Le
 		return nil, rpctypes.ErrGRPCLeaseNotFound
 	}
 	req := &kvv1.RevokeLeaseRequest{Lease: uint64(r.GetID())}
-	resp, err := write[kvv1.RevokeLeaseResponse](ctx, a, kvv1.Leases_RevokeLease_FullMethodName, req, &req.RequestId)
+	resp, err := write(ctx, a, kvv1.LeasesServer.RevokeLease, req, &req.RequestId)
 	return &pb.LeaseRevokeResponse{Header: a.header(resp.GetHeader())}, err
 }
 
 // LeaseKeepAlive implements pb.LeaseServer.
 func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
-	for requests, end := receive(to); ; {
+	for requests, end := receive(a, to); ; {
 		select {
 		case r := <-requests:
 			resp, err := a.keepAlive(to.Context(), r.GetID())
@@ -67,7 +67,7 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 func (a *api) keepAlive(ctx context.Context, id int64) (*pb.LeaseKeepAliveResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout())
 	defer cancel()
-	resp, err := call[kvv1.KeepAliveLeaseResponse](ctx, a, kvv1.Leases_KeepAliveLease_FullMethodName, &kvv1.KeepAliveLeaseRequest{Lease: uint64(id)})
+	resp, err := call(ctx, a, kvv1.LeasesServer.KeepAliveLease, &kvv1.KeepAliveLeaseRequest{Lease: uint64(id)})
 	if id == 0 || errors.Is(err, kverr.ErrLeaseNotFound) {
 		return &pb.LeaseKeepAliveResponse{Header: a.currentHeader(), ID: id}, nil
 	}
@@ -78,7 +78,7 @@ func (a *api) keepAlive(ctx context.Context, id int64) (*pb.LeaseKeepAliveRespon
 func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	out := &pb.LeaseTimeToLiveResponse{ID: r.GetID()}
 	for req := (&kvv1.ListLeasesRequest{Lease: uint64(r.GetID())}); ; req.AfterKey = out.Keys[len(out.Keys)-1] {
-		resp, err := call[kvv1.ListLeasesResponse](ctx, a, kvv1.Leases_ListLeases_FullMethodName, req)
+		resp, err := call(ctx, a, kvv1.LeasesServer.ListLeases, req)
 		if r.GetID() == 0 || errors.Is(err, kverr.ErrLeaseNotFound) {
 			return &pb.LeaseTimeToLiveResponse{Header: a.currentHeader(), ID: r.GetID(), TTL: -1}, nil
 		} else if err != nil {
@@ -99,7 +99,7 @@ func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest)
 func (a *api) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
 	out := new(pb.LeaseLeasesResponse)
 	for req := new(kvv1.ListLeasesRequest); ; {
-		resp, err := call[kvv1.ListLeasesResponse](ctx, a, kvv1.Leases_ListLeases_FullMethodName, req)
+		resp, err := call(ctx, a, kvv1.LeasesServer.ListLeases, req)
 		for _, lease := range resp.GetLeases() {
 			out.Leases, req.After = append(out.Leases, &pb.LeaseStatus{ID: int64(lease.GetLease())}), lease.GetLease()
 		}

@@ -2,11 +2,14 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/session"
@@ -17,117 +20,83 @@ import (
 // timeout bounds a request. It is etcd's: 5 s for the disk, and time for two elections.
 func (a *api) timeout() time.Duration { return 5*time.Second + 2*a.ElectionTimeout }
 
-// retry repeats an attempt while it fails because the leader changes, until the timeout. Its errors are entries of
-// kverr. After the timeout it returns the error of the last attempt.
-func (a *api) retry(ctx context.Context, attempt func() error) error {
-	for pause, waited := 2*time.Millisecond, time.Duration(0); ; pause = min(2*pause, 50*time.Millisecond) {
-		e := kverr.FromStatus(attempt())
-		if e == nil {
-			return nil
+// retry repeats an attempt while it fails because the leader changes. When the timeout has passed, ctx ends or the
+// server stops, it returns the error of the last attempt.
+func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, error) {
+	var last error
+	pauses := &backoff.ExponentialBackOff{InitialInterval: 2 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: 50 * time.Millisecond}
+	result, err := backoff.Retry(ctx, func() (T, error) {
+		result, err := attempt()
+		last = err
+		if err != nil && (!temporary(err) || a.Server.Stopping().Err() != nil) {
+			return result, backoff.Permanent(err)
 		}
-		if waited += pause; !temporary(e) || waited > a.timeout() || a.Server.Stopping().Err() != nil || !sleep(ctx, pause) {
-			return e
-		}
+		return result, err
+	}, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(a.timeout()))
+	if err != nil && ctx.Err() != nil { // err says only that the time is over
+		return result, last
 	}
+	return result, err
 }
 
-func temporary(e *kverr.Error) bool {
-	return e.Code == codes.Unavailable || e.Code == codes.Unknown || e.Code == codes.Canceled
+func temporary(err error) bool {
+	code := kverr.From(err).Code
+	return code == codes.Unavailable || code == codes.Unknown || code == codes.Canceled
 }
 
-// call makes a call that may be repeated, and returns its response, which is a Resp.
-func call[Resp any](ctx context.Context, a *api, method string, req proto.Message) (resp *Resp, err error) {
-	err = a.retry(ctx, func() error {
-		answer, err := a.Server.Call(ctx, method, req)
-		resp, _ = answer.(*Resp)
-		return err
-	})
-	return resp, err
+// response is a response of kv's API.
+type response interface {
+	proto.Message
+	GetHeader() *kvv1.Header
+}
+
+// call makes a call that may be repeated. method is a method of a service, such as kvv1.KVServer.Get.
+func call[S any, Req proto.Message, Resp response](ctx context.Context, a *api, method func(S, context.Context, Req) (Resp, error), req Req) (Resp, error) {
+	return retry(ctx, a, func() (Resp, error) { return server.Do(ctx, a.Server, method, req) })
 }
 
 // write makes a write exactly once. It sets the field of req by which the store recognizes a repetition.
-func write[Resp any](ctx context.Context, a *api, method string, req proto.Message, field **kvv1.RequestID) (*Resp, error) {
-	m, err := a.Member()
-	if err != nil {
-		return nil, err
-	}
+func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api, method func(S, context.Context, Req) (Resp, error), req Req, field **kvv1.RequestID) (Resp, error) {
+	var none Resp
 	var id session.ID
-	applied, _ := m.Machine.Applied()
-	deadline, _ := ctx.Deadline()
-	if err := a.sessions.Begin(ctx, deadline, applied, &id); err != nil {
-		return nil, err
+	if err := a.beginWrite(ctx, &id); err != nil {
+		return none, err
 	}
 	defer a.sessions.End(&id)
 	*field = new(kvv1.RequestID)
-	var resp any
+
 	unknown := false // an attempt may have succeeded
-	err = a.retry(ctx, func() (err error) {
+	resp, err := retry(ctx, a, func() (Resp, error) {
 		for {
 			id.Fill(*field)
-			if resp, err = a.Server.Call(ctx, method, req); err == nil {
-				return nil
+			resp, err := server.Do(ctx, a.Server, method, req)
+			if err != nil && kverr.From(err).Outcome == kverr.Unknown {
+				unknown = true
 			}
-			e := kverr.FromStatus(err)
-			if unknown = unknown || e.Outcome == kverr.Unknown; unknown || !e.Is(kverr.ErrSessionUnknown) {
-				return e
+			if unknown || !errors.Is(err, kverr.ErrSessionUnknown) {
+				return resp, err
 			}
-			a.sessions.Renew(&id, e.AppliedIndex)
+			a.sessions.Renew(&id, kverr.From(err).AppliedIndex)
 		}
 	})
 	switch {
-	case err != nil && unknown && !session.IsResult(err):
-		return nil, kverr.ErrTimeout // etcd's word for an unknown outcome
-	case err != nil:
-		return nil, err
+	case err == nil:
+		a.noteWrite(resp.GetHeader().GetAppliedIndex())
+		return resp, nil
+	case unknown && !session.IsResult(err):
+		return none, kverr.ErrTimeout // etcd's word for an unknown outcome
+	default:
+		return none, err
 	}
-	index := resp.(interface{ GetHeader() *kvv1.Header }).GetHeader().GetAppliedIndex()
-	for old := a.written.Load(); old < index && !a.written.CompareAndSwap(old, index); {
-		old = a.written.Load()
-	}
-	return resp.(*Resp), nil
 }
 
-// awaitCatchUp holds calls back while a member replays the log after it has started or joined. Otherwise clients
-// would see its revision go back.
-func (a *api) awaitCatchUp(ctx context.Context) error {
-	if a.caughtUp.Load() {
-		return nil
-	}
+// beginWrite sets the ID of a new write in this member's own session.
+func (a *api) beginWrite(ctx context.Context, id *session.ID) error {
 	m, err := a.Member()
 	if err != nil {
 		return err
 	}
 	applied, _ := m.Machine.Applied()
-	if row, _ := m.Machine.Member(a.Self.GetName()); applied < m.LastIndexAtStart || memberID(row) != memberID(a.Self) {
-		if err := a.retry(ctx, func() error { return m.AwaitReadIndex(ctx) }); err != nil {
-			return err
-		}
-	}
-	a.caughtUp.Store(true)
-	return nil
-}
-
-// awaitOwnWrites precedes reads of this member's state. A member of etcd answers a write when it has applied it, and
-// clients rely on that; ours answers when the leader has. If the log does not arrive, it gives up.
-func (a *api) awaitOwnWrites(ctx context.Context) {
-	m, err := a.Member()
-	for index, began := a.written.Load(), time.Now(); err == nil; {
-		if applied, _ := m.Machine.Applied(); applied >= index || !sleep(ctx, time.Millisecond) {
-			return
-		}
-		if time.Since(began) > a.ElectionTimeout {
-			a.written.CompareAndSwap(index, 0)
-			return
-		}
-	}
-}
-
-// sleep reports false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	deadline, _ := ctx.Deadline()
+	return a.sessions.Begin(ctx, deadline, applied, id)
 }

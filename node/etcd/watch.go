@@ -65,7 +65,7 @@ func (a *api) Watch(to pb.Watch_WatchServer) error {
 			s.remove(w)
 		}
 	}()
-	requests, end := receive(to)
+	requests, end := receive(a, to)
 	for interval := time.Tick(progressInterval); err == nil; {
 		var again <-chan time.Time
 		if s.wanted != 0 { // changes of other keys do not wake the group
@@ -117,7 +117,7 @@ func (s *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		err = errors.New("mvcc: duplicate watch ID provided on the WatchStream")
 	}
 	if err == nil {
-		w.release, err = s.Server.Admit(ctx, req)
+		w.release, err = s.gate.Admit(ctx, req)
 		err = toEtcd(err)
 	}
 	if err != nil {

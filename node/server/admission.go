@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"sync"
 
 	"google.golang.org/grpc/peer"
@@ -88,47 +89,15 @@ func NewAdmission(b Bounds, refused func(error)) *Admission {
 	return &Admission{bounds: b.WithDefaults(), refused: refused, conns: make(map[net.Addr]*load)}
 }
 
-// admit counts a request until release is called once.
-func (a *Admission) admit(ctx context.Context, c class, bytes int) (release func(), err error) {
-	if c == exempt {
-		return func() {}, nil
-	}
-	conn := connection(ctx)
+// admit counts the calls of a connection that have no error, until release. It sets the error of those that do not fit.
+func (a *Admission) admit(conn net.Addr, calls []*call) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if err := a.count(conn, c, bytes); err != nil {
-		return nil, err
-	}
-	return func() { a.release(conn, c, 1, bytes) }, nil
-}
-
-// admitCalls counts the calls of a message on a stream until releaseCalls. Those that it refuses fail.
-func (a *Admission) admitCalls(conn net.Addr, calls []*Call) (refused, admitted []*Call) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	admitted = calls[:0]
 	for _, c := range calls {
-		if c.Err = a.count(conn, normal, c.size); c.Err != nil {
-			refused = append(refused, c)
-			continue
+		if c.err == nil && c.rule.class != exempt {
+			c.err = a.count(conn, c.rule.class, c.size)
+			c.admitted = c.err == nil
 		}
-		c.admitted = true
-		admitted = append(admitted, c)
-	}
-	return refused, admitted
-}
-
-// releaseCalls ends those of the calls that are counted.
-func (a *Admission) releaseCalls(conn net.Addr, calls []*Call) {
-	requests, bytes := 0, 0
-	for _, c := range calls {
-		if c.admitted {
-			requests++
-			bytes += c.size
-		}
-	}
-	if requests > 0 {
-		a.release(conn, normal, requests, bytes)
 	}
 }
 
@@ -155,13 +124,20 @@ func (a *Admission) count(conn net.Addr, c class, bytes int) error {
 	return err
 }
 
-// release ends requests of a connection that have so many bytes together.
-func (a *Admission) release(conn net.Addr, c class, requests, bytes int) {
+// release ends those calls of a connection that were admitted.
+func (a *Admission) release(conn net.Addr, calls []*call) {
+	if !slices.ContainsFunc(calls, func(c *call) bool { return c.admitted }) {
+		return
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	own := a.conns[conn]
-	own.add(c, -requests, -bytes)
-	a.node.add(c, -requests, -bytes)
+	for _, c := range calls {
+		if c.admitted {
+			own.add(c.rule.class, -1, -c.size)
+			a.node.add(c.rule.class, -1, -c.size)
+		}
+	}
 	if *own == (load{}) {
 		delete(a.conns, conn)
 	}

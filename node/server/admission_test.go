@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"errors"
+	"net"
 	"testing"
 	"time"
 
@@ -49,8 +50,12 @@ func (c *blocking) KeepAliveLease(ctx context.Context, _ *kvv1.KeepAliveLeaseReq
 
 // another opens a second connection to the same server.
 func another(t *testing.T, cc *grpc.ClientConn) *grpc.ClientConn {
+	return connect(t, cc.Target())
+}
+
+func connect(t *testing.T, target string) *grpc.ClientConn {
 	t.Helper()
-	other, err := grpc.NewClient(cc.Target(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	other, err := grpc.NewClient(target, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,15 +165,32 @@ func TestWatchesAndKeepAlivesUnderLoad(t *testing.T) {
 	}
 }
 
+// raftPort serves the calls that other members forward to a server.
+func raftPort(t *testing.T, s *server.Server) *grpc.ClientConn {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	port := grpc.NewServer()
+	s.RegisterForwarded(port)
+	go port.Serve(l)
+	t.Cleanup(port.Stop)
+	return connect(t, "passthrough:///"+l.Addr().String())
+}
+
 func TestPortsShareLimits(t *testing.T) {
 	t.Parallel()
 	b := newBlocking()
-	admission := server.NewAdmission(server.Bounds{Requests: 1}, nil)
-	_, clients := newServer(t, config{Backend: b, Admission: admission})
-	_, members := newServer(t, config{Backend: b, Admission: admission})
-	b.hold(t, clients, 1)
+	s, clients := newServer(t, config{Backend: b, Admission: server.NewAdmission(server.Bounds{Requests: 2}, nil)})
+	members := raftPort(t, s)
+	ended := []chan error{b.hold(t, clients, 1), b.hold(t, members, 1)}
+	refused(t, clients, 1)
 	refused(t, members, 1)
 	close(b.release)
+	if err := errors.Join(<-ended[0], <-ended[1]); err != nil {
+		t.Error(err)
+	}
 }
 
 // The bytes of watches do not count either: a watch may be open for days, and a request above the limit

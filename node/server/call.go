@@ -12,26 +12,44 @@ import (
 	"kv/proto/wire"
 )
 
-// Call is a call of the service KV in flight: a unary one, or one of many on a stream.
-type Call struct {
-	// Request is valid and must not be modified.
-	Request wire.Message
-	// When the call has ended, either Err or the other results are set. The response has a header only if it is
-	// from another member.
-	Response               proto.Message
-	Revision, AppliedIndex uint64
-	Err                    error
+// call is a request on its way through the gate: a unary call, or one of many on a stream.
+type call struct {
+	request proto.Message // must not be modified
 
-	caller *auth.Caller
-	size   int           // of the request, in bytes
-	state  atomic.Uint32 // of a write
+	// Set by Gate.admit.
+	caller   *auth.Caller
+	rule     rule
+	size     int  // of the request as encoded, in bytes
+	admitted bool // Admission counts it
+	forward  bool // the leader must execute it, and this member does not lead
+
+	// When the call has ended, either err or the other results are set. On a stream, the response has a header only
+	// if it is from another member.
+	response          proto.Message
+	revision, applied uint64
+	err               error
+
+	state atomic.Uint32 // of a write
 
 	// What follows is for calls on a stream.
 	id       uint64
 	deadline time.Time
-	rule     rule
-	admitted bool   // and counted by Admission
-	cancel   func() // of a forwarded call; guarded by callStream.mu
+	// Guarded by callStream.mu.
+	cancel  func() // ends the goroutine that executes this call alone; may be nil
+	dropped bool   // the client has canceled it or is gone
+}
+
+// sizeOf returns the size of a message as encoded.
+func sizeOf(m proto.Message) int {
+	if fast, ok := m.(wire.Message); ok {
+		return fast.SizeVT()
+	}
+	return proto.Size(m)
+}
+
+// standIn returns a copy that ends the call with err, while another goroutine may still set the call's own results.
+func (c *call) standIn(err error) *call {
+	return &call{id: c.id, rule: c.rule, size: c.size, admitted: c.admitted, err: err}
 }
 
 // States of a write. It is claimed when it is proposed, or abandoned when its caller no longer waits, whichever
@@ -43,12 +61,12 @@ const (
 )
 
 // claim reports whether a write may be proposed: its caller has not abandoned it.
-func (c *Call) claim() bool { return c.state.CompareAndSwap(callPending, callClaimed) }
+func (c *call) claim() bool { return c.state.CompareAndSwap(callPending, callClaimed) }
 
-func (c *Call) claimed() bool { return c.state.Load() == callClaimed }
+func (c *call) claimed() bool { return c.state.Load() == callClaimed }
 
 // abandon ends the call for its caller, and reports whether it is definitely not done.
-func (c *Call) abandon() bool {
+func (c *call) abandon() bool {
 	if c.cancel != nil {
 		c.cancel()
 	}
@@ -56,7 +74,7 @@ func (c *Call) abandon() bool {
 }
 
 // timeout abandons the call and returns its error.
-func (c *Call) timeout() error {
+func (c *call) timeout() error {
 	if c.abandon() {
 		return notStarted(kverr.ErrTimeout)
 	}
@@ -69,12 +87,12 @@ func notStarted(err *kverr.Error) error {
 }
 
 // answer returns the result of the call as a message of the stream.
-func (c *Call) answer() *kvv1.Answer {
-	if c.Err != nil {
-		return &kvv1.Answer{Id: c.id, Result: &kvv1.Answer_Failure{Failure: kverr.ToFailure(c.Err)}}
+func (c *call) answer() *kvv1.Answer {
+	if c.err != nil {
+		return &kvv1.Answer{Id: c.id, Result: &kvv1.Answer_Failure{Failure: kverr.ToFailure(c.err)}}
 	}
-	a := &kvv1.Answer{Id: c.id, Revision: c.Revision, AppliedIndex: c.AppliedIndex}
-	switch r := c.Response.(type) {
+	a := &kvv1.Answer{Id: c.id, Revision: c.revision, AppliedIndex: c.applied}
+	switch r := c.response.(type) {
 	case *kvv1.PutResponse:
 		a.Result = &kvv1.Answer_Put{Put: r}
 	case *kvv1.GetResponse:

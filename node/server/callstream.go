@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"sync"
 	"time"
 
@@ -18,19 +17,17 @@ import (
 // callStream is an open stream of KV.Stream. The handler's goroutine sends (run) and another one receives
 // (receive). Calls end on goroutines of their own, or of consensus.
 type callStream struct {
-	*Interceptor
+	gate   *Gate
 	kv     *KV
 	stream grpc.BidiStreamingServer[kvv1.StreamRequest, kvv1.StreamResponse]
 	ctx    context.Context // ends with the stream
 	end    context.CancelFunc
-	conn   net.Addr
-	caller *auth.Caller
 	wake   chan struct{}  // of run; buffered by one
 	spawns sync.WaitGroup // the goroutines of reads and forwarded calls
 
 	mu       sync.Mutex       // guards what follows
-	calls    map[uint64]*Call // in flight, by ID
-	answered []*Call          // to be sent
+	calls    map[uint64]*call // in flight, by ID
+	answered []*call          // to be sent
 	deadline *time.Timer      // fires soon after the first deadline of calls
 	next     time.Time        // when deadline fires; zero if it does not
 	// refusing: no further call is started. closed: no further answer is sent.
@@ -39,8 +36,8 @@ type callStream struct {
 
 func newCallStream(kv *KV, stream grpc.BidiStreamingServer[kvv1.StreamRequest, kvv1.StreamResponse]) *callStream {
 	s := &callStream{
-		Interceptor: kv.interceptor, kv: kv, stream: stream, conn: connection(stream.Context()), caller: auth.CallerOf(stream.Context()),
-		wake: make(chan struct{}, 1), calls: make(map[uint64]*Call), deadline: time.NewTimer(time.Hour),
+		gate: kv.gate, kv: kv, stream: stream,
+		wake: make(chan struct{}, 1), calls: make(map[uint64]*call), deadline: time.NewTimer(time.Hour),
 	}
 	s.deadline.Stop()
 	s.ctx, s.end = context.WithCancel(stream.Context())
@@ -53,9 +50,9 @@ func (s *callStream) run() error {
 	defer s.close()
 	received := make(chan error, 1)
 	go func() { received <- s.receive() }()
-	rights, stop := s.caller.Watch(context.Background())
+	rights, stop := auth.CallerOf(s.ctx).Watch(context.Background())
 	defer stop()
-	stopping, revoked := s.Stopping.Done(), rights.Done()
+	stopping, revoked := s.gate.Stopping.Done(), rights.Done()
 	var end error
 	for {
 		select {
@@ -113,53 +110,60 @@ func (s *callStream) close() {
 	s.closed, s.refusing = true, true
 	left := s.answered
 	for _, c := range s.calls {
-		c.abandon()
-		left = append(left, c)
+		left = append(left, s.drop(c))
 	}
-	clear(s.calls)
 	s.answered = nil
 	s.deadline.Stop()
 	s.mu.Unlock()
-	s.Admission.releaseCalls(s.conn, left)
+	s.gate.finish(s.ctx, left...)
 	s.end()
 	s.spawns.Wait()
 }
 
-// done queues the answers of calls that have ended, for run to send. It ignores calls that were abandoned.
-func (s *callStream) done(calls []*Call) {
+// done queues the answers of calls that have ended, for run to send. Those that were aborted or dropped get none.
+func (s *callStream) done(calls []*call) {
+	var late []*call
 	s.mu.Lock()
 	for _, c := range calls {
-		if s.calls[c.id] == c {
+		switch {
+		case s.calls[c.id] == c:
 			delete(s.calls, c.id)
 			s.answered = append(s.answered, c)
+		case c.dropped && c.rule.write && c.err != nil:
+			late = append(late, c)
 		}
 	}
 	s.mu.Unlock()
 	s.notify()
-	for _, c := range calls {
-		if c.Err != nil && c.rule.write {
-			s.WriteFailed(c.Err)
-		}
+	for _, c := range late { // they were finished before their result was known
+		s.gate.WriteFailed(c.err)
 	}
 }
 
 // abort ends a call with an error although it may still be executed. s.mu is held.
-func (s *callStream) abort(c *Call, err error) {
+func (s *callStream) abort(c *call, err error) {
 	delete(s.calls, c.id)
-	s.answered = append(s.answered, &Call{id: c.id, size: c.size, admitted: c.admitted, Err: err})
+	s.answered = append(s.answered, c.standIn(err))
 }
 
-// cancel abandons a call without an answer.
+// drop abandons a call without an answer, and returns what is to be finished in its place. s.mu is held.
+func (s *callStream) drop(c *call) *call {
+	delete(s.calls, c.id)
+	c.dropped = true
+	c.abandon()
+	return c.standIn(nil)
+}
+
+// cancel drops a call that its client has canceled.
 func (s *callStream) cancel(id uint64) {
 	s.mu.Lock()
 	c := s.calls[id]
-	delete(s.calls, id)
 	if c != nil {
-		c.abandon()
+		c = s.drop(c)
 	}
 	s.mu.Unlock()
 	if c != nil {
-		s.Admission.releaseCalls(s.conn, []*Call{c})
+		s.gate.finish(s.ctx, c)
 		s.notify() // it may have been the last one
 	}
 }
@@ -198,14 +202,10 @@ func (s *callStream) flush() error {
 	calls := s.answered
 	s.answered = nil
 	s.mu.Unlock()
-	defer s.Admission.releaseCalls(s.conn, calls)
+	defer s.gate.finish(s.ctx, calls...)
 	for len(calls) > 0 {
 		m := &kvv1.StreamResponse{Header: s.kv.Header(0)}
 		for size := 0; len(calls) > 0 && size < maxAnswerBytes; calls = calls[1:] {
-			if err := calls[0].Err; err != nil {
-				s.Counts.fail(err)
-				s.Guard.Audit(s.ctx, nil, err)
-			}
 			a := calls[0].answer()
 			size += a.SizeVT()
 			m.Answers = append(m.Answers, a)

@@ -2,67 +2,77 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
+
+	"kv/proto/kverr"
 )
 
-// Another API on the client port translates its calls, and makes them through the methods of this file. They take the
-// same path as calls from the network. Their context must be that of the client's call, and their errors are statuses.
+// Another API on the client port translates its requests, and passes them to the gate with the functions of this file.
+// Their context must be that of the client's call.
 
-// handlers are the methods of the services, with the interceptor, by their full names.
-type handlers struct {
-	unary   map[string]grpc.MethodHandler
-	streams map[string]grpc.StreamHandler
-}
-
-// RegisterService implements grpc.ServiceRegistrar.
-func (h handlers) RegisterService(d *grpc.ServiceDesc, _ any) {
-	for _, m := range d.Methods {
-		h.unary["/"+d.ServiceName+"/"+m.MethodName] = m.Handler
-	}
-	for _, s := range d.Streams {
-		h.streams["/"+d.ServiceName+"/"+s.StreamName] = s.Handler
-	}
-}
-
-// RegisterService adds a service of another API, before Serve. Its calls must use Authenticate.
+// RegisterService adds a service of another API, before Serve. Its calls must use Gate.Authenticate and Gate.Recover.
 func (s *Server) RegisterService(d *grpc.ServiceDesc, implementation any) {
 	s.grpc.RegisterService(d, implementation)
 }
 
-// Authenticate adds the caller to the context of a call.
-func (s *Server) Authenticate(ctx context.Context) (context.Context, error) {
-	ctx, err := s.interceptor.authenticate(ctx)
-	return ctx, s.interceptor.end(ctx, nil, err)
-}
+// Gate returns the gate of the client port.
+func (s *Server) Gate() *Gate { return s.gate }
 
-// Admit validates, authorizes and counts a request that the other API executes itself, until release is called.
-func (s *Server) Admit(ctx context.Context, req proto.Message) (release func(), err error) {
-	if ctx, err = s.interceptor.authenticate(ctx); err == nil {
-		_, release, err = s.interceptor.admit(ctx, req)
+// Stopping returns a context that ends when the server begins to shut down.
+func (s *Server) Stopping() context.Context { return s.gate.Stopping }
+
+// Do passes a request through the gate to a unary method, such as kvv1.KVServer.Put. The response must not be
+// modified. Errors are those of package kverr.
+func Do[S any, Req, Resp proto.Message](ctx context.Context, s *Server, method func(S, context.Context, Req) (Resp, error), req Req) (Resp, error) {
+	service, missing := s.implementation(req)
+	resp, err := s.gate.unary(ctx, req, missing, func(ctx context.Context) (proto.Message, error) {
+		return method(service.(S), ctx, req)
+	})
+	if err != nil {
+		var none Resp
+		return none, kverr.From(err)
 	}
-	return release, s.interceptor.end(ctx, nil, err)
+	return resp.(Resp), nil
 }
 
-// Call makes a unary call. The response must not be modified.
-func (s *Server) Call(ctx context.Context, method string, req proto.Message) (any, error) {
-	skipDecoding := func(any) error { return nil }
-	return s.handlers.unary[method](nil, ctx, skipDecoding, func(ctx context.Context, _ any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-		return handle(ctx, req)
+// DoStream is Do for a method with many responses, such as kvv1.KVServer.List. It passes them to send, and returns
+// the error of send as it is.
+func DoStream[S any, Req proto.Message, Resp any](ctx context.Context, s *Server, method func(S, Req, grpc.ServerStreamingServer[Resp]) error, req Req, send func(*Resp) error) error {
+	service, missing := s.implementation(req)
+	to := LocalStream{Ctx: ctx, Send: func(m any) error { return send(m.(*Resp)) }}
+	return s.gate.stream(to, missing, func(to *responseStream) error {
+		if err := to.admit(req); err != nil {
+			return err
+		}
+		return method(service.(S), req, &grpc.GenericServerStream[Req, Resp]{ServerStream: to})
 	})
 }
 
-// CallStream makes a call that has one request, and passes its responses to send.
-func (s *Server) CallStream(ctx context.Context, method string, req proto.Message, send func(any) error) error {
-	return s.handlers.streams[method](nil, LocalStream{Ctx: ctx, Send: send, Receive: func(m any) error {
-		proto.Merge(m.(proto.Message), req)
-		return nil
-	}})
+// implementation returns the service that takes a request.
+func (s *Server) implementation(req proto.Message) (any, error) {
+	name := methodOf(req).service
+	i := slices.IndexFunc(s.services, func(s Service) bool { return s.Desc.ServiceName == name })
+	if i < 0 {
+		return nil, errUnknownRequest(req)
+	}
+	return s.services[i].Implementation()
 }
 
-// Stopping returns a context that ends when the server begins to shut down.
-func (s *Server) Stopping() context.Context { return s.interceptor.Stopping }
+// Admit passes a request through the gate that the other API executes itself. It is in flight until finish is called.
+func (g *Gate) Admit(ctx context.Context, req proto.Message) (finish func(), err error) {
+	if ctx, err = g.Authenticate(ctx); err != nil {
+		return nil, err
+	}
+	c := &call{request: req}
+	if g.admit(ctx, wantedCluster(ctx), c); c.err != nil {
+		g.finish(ctx, c)
+		return nil, c.err
+	}
+	return func() { g.finish(ctx, c) }, nil
+}
 
 // LocalStream is a grpc.ServerStream of functions. ServerStream is needed only for headers and trailers.
 type LocalStream struct {

@@ -37,7 +37,7 @@ func Exchange(cfg *KVConfig, m *kvv1.StreamRequest) ([]*kvv1.Answer, error) {
 	e := &exchange{ctx: context.Background(), in: make(chan *kvv1.StreamRequest, 1)}
 	e.in <- m
 	close(e.in)
-	i := &Interceptor{ClusterID: func() string { return "" }, Leads: func() bool { return true }, WriteFailed: func(error) {}, Limits: DefaultLimits, Admission: NewAdmission(Bounds{}, nil), Logger: slog.Default(), Stopping: context.Background()}
+	i := &Gate{ClusterID: func() string { return "" }, Leads: func() bool { return true }, WriteFailed: func(error) {}, Limits: DefaultLimits, Admission: NewAdmission(Bounds{}, nil), Logger: slog.Default(), Stopping: context.Background()}
 	err := newCallStream(NewKV(*cfg, i), e).run()
 	if err == nil && len(i.Admission.conns) > 0 {
 		panic("calls are still counted")

@@ -6,23 +6,25 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
-	"slices"
-	"strings"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"kv/node/auth"
 	"kv/proto/kverr"
 )
 
-// Interceptor does what all calls of the client API share, on both ports of a node: it recovers from
-// panics, authenticates the caller, checks the cluster ID, validates, authorizes and admits the request, and
-// forwards it if only the leader can answer it. Errors become statuses.
-type Interceptor struct {
+// Gate is the one way into a node for the requests of clients, whatever their API and port. Each passes these steps:
+//
+//	enter   authenticates the caller and checks the cluster ID, once for a gRPC call
+//	admit   validates, authorizes, counts and admits requests, and decides which member executes them
+//	        (the service executes a request, or forward sends it to the leader)
+//	finish  counts and audits the results, and frees what admit has taken
+//
+// A panic in between becomes the error of its request. All errors are those of package kverr: an adapter converts
+// them for its API. The adapters are grpc.go, stream.go and direct.go.
+type Gate struct {
 	// ClusterID returns the ID of the node's cluster, "" while it has none.
 	ClusterID func() string
 	// Leads reports whether this member leads.
@@ -30,7 +32,7 @@ type Interceptor struct {
 	// Forward sends a call to the leader and waits for the response. Errors: the leader's, ErrNoLeader,
 	// ErrNotLeader if the call was forwarded before, and those of a broken connection.
 	Forward func(ctx context.Context, method string, req, resp proto.Message) error
-	// WriteFailed is called with the error of a write. It must not block.
+	// WriteFailed is called once for each write of a client that fails. It must not block.
 	WriteFailed func(error)
 
 	Guard     *auth.Guard // nil in an open cluster
@@ -42,224 +44,189 @@ type Interceptor struct {
 	// something to happen.
 	Stopping context.Context
 
-	raftPort bool // the callers are members
+	// raftPort: the callers are members. The member that received a request from a client counts and audits it.
+	raftPort bool
 }
 
-// Register adds a service whose calls pass the interceptor. Each call goes to the implementation of that
-// moment: a node serves before it is a member.
-func (i *Interceptor) Register(r grpc.ServiceRegistrar, service Service) {
-	d := *service.Desc
-	d.Methods = slices.Clone(d.Methods)
-	for n := range d.Methods {
-		handle := d.Methods[n].Handler
-		d.Methods[n].Handler = func(_ any, ctx context.Context, decode func(any) error, outer grpc.UnaryServerInterceptor) (any, error) {
-			if !i.raftPort { // before the request is read: a stranger's is not worth decoding
-				var err error
-				if ctx, err = i.authenticate(ctx); err != nil {
-					return nil, i.end(ctx, nil, err)
-				}
-			}
-			current, missing := service.Implementation()
-			return handle(current, ctx, decode, chain(outer, i.unary(missing)))
-		}
+// enter runs serve for an authenticated caller, and finishes c with its error. missing is the error of a service
+// without an implementation.
+func (g *Gate) enter(ctx context.Context, c *call, missing error, serve func(context.Context) error) (err error) {
+	if ctx, err = g.Authenticate(ctx); err != nil {
+		return err
 	}
-	d.Streams = slices.Clone(d.Streams)
-	for n := range d.Streams {
-		handle, clientStreams := d.Streams[n].Handler, d.Streams[n].ClientStreams
-		d.Streams[n].Handler = func(_ any, to grpc.ServerStream) error {
-			current, missing := service.Implementation()
-			return i.stream(to, missing, clientStreams, func(to grpc.ServerStream) error { return handle(current, to) })
-		}
+	defer func() {
+		c.err = err
+		g.finish(ctx, c)
+	}()
+	defer g.Recover(&err)
+	if err := cmp.Or(g.checkCluster(wantedCluster(ctx)), missing); err != nil {
+		return err
 	}
-	r.RegisterService(&d, nil)
+	return serve(ctx)
 }
 
-// authenticate adds the caller to the context of a call.
-func (i *Interceptor) authenticate(ctx context.Context) (context.Context, error) {
-	if i.Guard == nil {
+// Authenticate adds the caller to the context of a call. It counts and audits a refusal.
+func (g *Gate) Authenticate(ctx context.Context) (_ context.Context, err error) {
+	if g.Guard == nil {
 		return ctx, nil
 	}
-	caller, err := i.Guard.Authenticate(ctx)
+	defer func() {
+		if err != nil {
+			g.finish(ctx, &call{err: err})
+		}
+	}()
+	defer g.Recover(&err)
+	caller, err := g.Guard.Authenticate(ctx)
 	return caller.Context(ctx), err
 }
 
-// end counts and audits a call that has ended, and returns its error as a status.
-func (i *Interceptor) end(ctx context.Context, req any, err error) error {
-	i.Counts.fail(err)
-	if !i.raftPort {
-		i.Guard.Audit(ctx, req, err)
+// admit decides on calls that arrived together, for a cluster or for "". It sets the error of those that it refuses.
+// All of them must be finished.
+func (g *Gate) admit(ctx context.Context, cluster string, calls ...*call) {
+	caller, leads := auth.CallerOf(ctx), g.Leads()
+	refusal, atLeader := cmp.Or(caller.Err(), g.checkCluster(cluster)), caller.ErrAtLeader()
+	for _, c := range calls {
+		c.caller = caller
+		c.err = cmp.Or(refusal, g.check(c))
+		g.Counts.add(c.rule.count)
+		c.forward = c.rule.leader && !leads
+		if c.rule.leader && leads {
+			c.err = cmp.Or(c.err, atLeader)
+		}
 	}
-	return kverr.ToStatus(err)
+	g.Admission.admit(connection(ctx), calls)
 }
 
-func chain(outer, inner grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
-	if outer == nil {
-		return inner
+// check validates and authorizes a call, and sets its rule and size.
+func (g *Gate) check(c *call) (err error) {
+	defer g.Recover(&err)
+	if c.rule, err = g.Limits.rule(c.request); err != nil {
+		return err
 	}
-	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-		return outer(ctx, req, info, func(ctx context.Context, req any) (any, error) { return inner(ctx, req, info, handle) })
+	c.size = sizeOf(c.request)
+	return c.caller.Authorize(c.request)
+}
+
+// forward lets the leader execute an admitted call.
+func (g *Gate) forward(ctx context.Context, c *call) {
+	m := methodOf(c.request)
+	c.response = m.response.New().Interface()
+	c.err = g.Forward(ctx, m.name, c.request, c.response)
+}
+
+// finish ends calls of one caller, each once.
+func (g *Gate) finish(ctx context.Context, calls ...*call) {
+	g.Admission.release(connection(ctx), calls)
+	if g.raftPort {
+		return
+	}
+	for _, c := range calls {
+		g.Counts.fail(c.err)
+		g.Guard.Audit(ctx, c.request, c.err)
+		if c.rule.write && c.err != nil {
+			g.WriteFailed(c.err)
+		}
 	}
 }
 
-// unary returns the interceptor of unary calls. missing is the error of a service without an
-// implementation.
-func (i *Interceptor) unary(missing error) grpc.UnaryServerInterceptor {
-	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (resp any, err error) {
-		defer func() { err = i.end(ctx, req, err) }()
-		defer i.recovered(&err)
-		if i.raftPort { // after the transport has checked the member
-			if ctx, err = i.authenticate(ctx); err != nil {
-				return nil, err
-			}
+// unary passes a request that has one response through the gate. execute is the method of its service.
+func (g *Gate) unary(ctx context.Context, req proto.Message, missing error, execute func(context.Context) (proto.Message, error)) (proto.Message, error) {
+	c := &call{request: req}
+	err := g.enter(ctx, c, missing, func(ctx context.Context) error {
+		if g.admit(ctx, "", c); c.err != nil {
+			return c.err
 		}
-		if err := cmp.Or(i.sameCluster(ctx), missing); err != nil {
-			return nil, err
-		}
-		r, release, err := i.admit(ctx, req)
-		if err != nil {
-			return nil, err
-		}
-		defer release()
-		if r.waits {
+		if c.rule.waits {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithCancel(ctx)
 			defer cancel()
-			defer context.AfterFunc(i.Stopping, cancel)()
+			defer context.AfterFunc(g.Stopping, cancel)()
 		}
-		return i.serve(ctx, r, info.FullMethod, req, handle)
-	}
-}
-
-// serve lets the service answer a request, or the leader.
-func (i *Interceptor) serve(ctx context.Context, r rule, method string, req any, handle grpc.UnaryHandler) (resp any, err error) {
-	switch {
-	case !r.leader:
-		resp, err = handle(ctx, req)
-	case !i.Leads():
-		answer := responseOf(method)
-		resp, err = answer, i.Forward(ctx, method, req.(proto.Message), answer)
-	default:
-		if err = auth.CallerOf(ctx).ErrAtLeader(); err == nil {
-			resp, err = handle(ctx, req)
+		if c.forward {
+			g.forward(ctx, c)
+		} else {
+			c.response, c.err = execute(ctx)
 		}
-	}
-	if r.write && err != nil {
-		i.WriteFailed(err)
-	}
-	return resp, err
+		return c.err
+	})
+	return c.response, err
 }
 
-// responseOf returns an empty response of a method, which is given as "/SERVICE/METHOD".
-func responseOf(method string) proto.Message {
-	name := protoreflect.FullName(strings.ReplaceAll(method[1:], "/", "."))
-	d, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
-	if err != nil {
-		panic(err) // it was called
-	}
-	kind, err := protoregistry.GlobalTypes.FindMessageByName(d.(protoreflect.MethodDescriptor).Output().FullName())
-	if err != nil {
-		panic(err)
-	}
-	return kind.New().Interface()
+// stream passes a request that has many responses through the gate. execute must admit the request before it
+// executes it. The call ends when the caller's rights change.
+func (g *Gate) stream(to grpc.ServerStream, missing error, execute func(*responseStream) error) error {
+	c := new(call)
+	return g.enter(to.Context(), c, missing, func(ctx context.Context) error {
+		caller := auth.CallerOf(ctx)
+		ctx, stop := caller.Watch(ctx)
+		defer stop()
+		if err := execute(&responseStream{to, ctx, g, c}); err != nil || ctx.Err() != nil {
+			return cmp.Or(caller.Err(), err)
+		}
+		return nil
+	})
 }
 
-// admit validates, authorizes and counts a request, until release is called.
-func (i *Interceptor) admit(ctx context.Context, req any) (r rule, release func(), err error) {
-	r, err = i.Limits.rule(req)
-	i.Counts.add(r.count)
-	if caller := auth.CallerOf(ctx); err == nil {
-		err = cmp.Or(caller.Err(), caller.Authorize(req))
-	}
-	if err != nil {
-		return r, nil, err
-	}
-	release, err = i.Admission.admit(ctx, r.class, proto.Size(req.(proto.Message)))
-	return r, release, err
+// responseStream is the stream of a call with one request.
+type responseStream struct {
+	grpc.ServerStream
+	ctx  context.Context
+	gate *Gate
+	call *call
 }
 
-// stream serves a call with streams. The messages of a client's stream are for its service to check.
-func (i *Interceptor) stream(to grpc.ServerStream, missing error, clientStreams bool, handle func(grpc.ServerStream) error) (err error) {
-	defer func() { err = i.end(to.Context(), nil, err) }()
-	defer i.recovered(&err)
-	ctx, err := i.authenticate(to.Context())
-	if err := cmp.Or(err, i.sameCluster(ctx), missing); err != nil {
+func (s *responseStream) admit(req proto.Message) error {
+	s.call.request = req
+	s.gate.admit(s.ctx, "", s.call)
+	return s.call.err
+}
+
+// Context implements grpc.ServerStream.
+func (s *responseStream) Context() context.Context { return s.ctx }
+
+// RecvMsg implements grpc.ServerStream. It admits the request.
+func (s *responseStream) RecvMsg(req any) error {
+	if err := s.ServerStream.RecvMsg(req); err != nil {
 		return err
 	}
-	if clientStreams {
-		return handle(withContext(ctx, to))
-	}
-	caller := auth.CallerOf(ctx)
-	ctx, stop := caller.Watch(ctx)
-	defer stop()
-	s := &serverStream{ServerStream: withContext(ctx, to), interceptor: i, caller: caller}
-	defer func() {
-		if s.release != nil {
-			s.release()
-		}
-	}()
-	if err := handle(s); err != nil || ctx.Err() != nil {
-		return cmp.Or(caller.Err(), err)
-	}
-	return nil
+	return s.admit(req.(proto.Message))
 }
 
-func withContext(ctx context.Context, s grpc.ServerStream) grpc.ServerStream {
-	return LocalStream{ServerStream: s, Ctx: ctx, Send: s.SendMsg, Receive: s.RecvMsg}
-}
-
-// serverStream admits the request when the service receives it. It counts until the call ends.
-type serverStream struct {
-	grpc.ServerStream
-	interceptor *Interceptor
-	caller      *auth.Caller
-	release     func()
-}
-
-// SendMsg implements grpc.ServerStream.
-func (s *serverStream) SendMsg(m any) error {
-	if err := s.caller.Err(); err != nil {
+// SendMsg implements grpc.ServerStream. It sends nothing to a caller whose rights have changed.
+func (s *responseStream) SendMsg(m any) error {
+	if err := s.call.caller.Err(); err != nil {
 		return err
 	}
 	return s.ServerStream.SendMsg(m)
 }
 
-// RecvMsg implements grpc.ServerStream.
-func (s *serverStream) RecvMsg(req any) error {
-	err := s.ServerStream.RecvMsg(req)
-	if err == nil {
-		_, s.release, err = s.interceptor.admit(s.Context(), req)
-	}
-	return err
-}
-
-// recovered makes a panic an error. It is to be deferred. A request must not end the member.
-func (i *Interceptor) recovered(err *error) {
+// Recover logs a panic and makes it an error: a request must not end the member. Each goroutine that works for a
+// request defers it.
+func (g *Gate) Recover(err *error) {
 	if p := recover(); p != nil {
-		*err = i.panicked(p)
+		g.Logger.Error("panic while serving a request", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+		*err = kverr.ErrInternal.Withf("internal error: see the log of the member")
 	}
-}
-
-// panicked logs a panic and returns the error for its request.
-func (i *Interceptor) panicked(p any) error {
-	i.Logger.Error("panic while serving a request", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
-	return kverr.ErrInternal.Withf("internal error: see the log of the member")
 }
 
 // clusterKey is the metadata that names the cluster a request is for. A client that does not know it
 // yet leaves it out.
 const clusterKey = "kv-cluster"
 
-// sameCluster refuses a request for another cluster: the client may have learned the address when that
-// cluster had a member there.
-func (i *Interceptor) sameCluster(ctx context.Context) error {
+func wantedCluster(ctx context.Context) string {
 	if wanted := metadata.ValueFromIncomingContext(ctx, clusterKey); len(wanted) > 0 {
-		return i.checkCluster(wanted[0])
+		return wanted[0]
 	}
-	return nil
+	return ""
 }
 
-func (i *Interceptor) checkCluster(wanted string) error {
-	if own := i.ClusterID(); own != "" && own != wanted {
+// checkCluster refuses a request for another cluster: the client may have learned the address when that
+// cluster had a member there.
+func (g *Gate) checkCluster(wanted string) error {
+	if wanted == "" {
+		return nil
+	}
+	if own := g.ClusterID(); own != "" && own != wanted {
 		return kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, but the request is for cluster %s", own, wanted)
 	}
 	return nil

@@ -35,14 +35,13 @@ type KVConfig struct {
 type KV struct {
 	kvv1.UnimplementedKVServer
 	KVConfig
-	interceptor *Interceptor
+	gate *Gate
 }
 
 var _ kvv1.KVServer = (*KV)(nil)
 
-// NewKV returns the service KV. The interceptor i gives it the rules for the calls on its streams: gRPC
-// passes only the stream as a whole to an interceptor.
-func NewKV(cfg KVConfig, i *Interceptor) *KV { return &KV{KVConfig: cfg, interceptor: i} }
+// NewKV returns the service KV. The calls on its streams pass g one by one.
+func NewKV(cfg KVConfig, g *Gate) *KV { return &KV{KVConfig: cfg, gate: g} }
 
 // Put implements kvv1.KVServer.
 func (s *KV) Put(ctx context.Context, req *kvv1.PutRequest) (*kvv1.PutResponse, error) {
@@ -101,26 +100,26 @@ func (s *KV) Stream(to grpc.BidiStreamingServer[kvv1.StreamRequest, kvv1.StreamR
 
 // unary executes a unary call, as a batch of one, and fills in resp.
 func unary[Resp proto.Message](ctx context.Context, s *KV, req wire.Message, resp Resp) (Resp, error) {
-	c := &Call{Request: req, caller: auth.CallerOf(ctx), size: req.SizeVT()}
+	c := &call{request: req, caller: auth.CallerOf(ctx), size: req.SizeVT()}
 	if isRead(req) {
-		s.read(ctx, []*Call{c})
+		s.read(ctx, []*call{c})
 	} else if err := s.await(ctx, c); err != nil {
 		return resp, err
 	}
-	if c.Err != nil {
-		return resp, c.Err
+	if c.err != nil {
+		return resp, c.err
 	}
-	header := s.Header(c.Revision)
-	header.AppliedIndex = c.AppliedIndex
-	respond(resp, c.Response, header)
+	header := s.Header(c.revision)
+	header.AppliedIndex = c.applied
+	respond(resp, c.response, header)
 	return resp, nil
 }
 
 // await executes a write and waits for its end. An error is that of ctx, and says whether the write may
 // still be done.
-func (s *KV) await(ctx context.Context, c *Call) error {
+func (s *KV) await(ctx context.Context, c *call) error {
 	done := make(chan struct{})
-	s.write([]*Call{c}, func([]*Call) { close(done) })
+	s.write([]*call{c}, func([]*call) { close(done) })
 	select {
 	case <-done:
 		return nil

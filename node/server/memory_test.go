@@ -35,7 +35,7 @@ func TestMemoryOfSlowReceivers(t *testing.T) {
 	t.Parallel()
 	ctx := newContext(t)
 	m := newMember()
-	kv := server.NewKV(*m.config(), new(server.Interceptor))
+	kv := server.NewKV(*m.config(), new(server.Gate))
 	const pages = 3
 	for i := range pages { // each as large as a page
 		put(ctx, t, kv, fmt.Sprint("large", i), strings.Repeat("x", 1<<20))
@@ -75,7 +75,7 @@ func TestListFreesWhatItHasSent(t *testing.T) {
 	t.Parallel()
 	ctx := newContext(t)
 	m := newMember()
-	kv := server.NewKV(*m.config(), new(server.Interceptor))
+	kv := server.NewKV(*m.config(), new(server.Gate))
 	for i := range 3 { // each as large as a page
 		put(ctx, t, kv, fmt.Sprint("k", i), strings.Repeat("x", 1<<20))
 	}

@@ -21,8 +21,8 @@ func isRead(req proto.Message) bool {
 }
 
 // read executes reads of the same caller and consistency together.
-func (s *KV) read(ctx context.Context, calls []*Call) {
-	first, _ := calls[0].Request.(*kvv1.GetRequest) // a Txn is linearizable, as the zero value is
+func (s *KV) read(ctx context.Context, calls []*call) {
+	first, _ := calls[0].request.(*kvv1.GetRequest) // a Txn is linearizable, as the zero value is
 	freshness, err := s.awaitReadable(ctx, first.GetConsistency())
 	if err != nil {
 		failAll(calls, err)
@@ -30,28 +30,28 @@ func (s *KV) read(ctx context.Context, calls []*Call) {
 	}
 	keys := make([][]byte, len(calls))
 	for i, c := range calls {
-		if get, ok := c.Request.(*kvv1.GetRequest); ok {
+		if get, ok := c.request.(*kvv1.GetRequest); ok {
 			keys[i] = get.GetKey()
 		}
 	}
 	items, revision, applied := s.Machine.GetMany(keys)
 	for i, c := range calls {
-		get, ok := c.Request.(*kvv1.GetRequest)
+		get, ok := c.request.(*kvv1.GetRequest)
 		if !ok || get.GetRevision() != 0 {
 			s.readView(c, freshness)
 			continue
 		}
-		c.Response = &kvv1.GetResponse{Kv: items[i].Message(false), Freshness: freshness}
-		c.Revision, c.AppliedIndex = revision, applied
+		c.response = &kvv1.GetResponse{Kv: items[i].Message(false), Freshness: freshness}
+		c.revision, c.applied = revision, applied
 	}
 	if err := calls[0].caller.Err(); err != nil { // this member may have applied a removal while the reads waited
 		failAll(calls, err)
 	}
 }
 
-func failAll(calls []*Call, err error) {
+func failAll(calls []*call, err error) {
 	for _, c := range calls {
-		c.Err = err
+		c.err = err
 	}
 }
 
@@ -65,23 +65,23 @@ func (s *KV) awaitReadable(ctx context.Context, level kvv1.Consistency) (*kvv1.F
 }
 
 // readView reads a key at a revision, or executes a transaction.
-func (s *KV) readView(c *Call, freshness *kvv1.Freshness) {
+func (s *KV) readView(c *call, freshness *kvv1.Freshness) {
 	view := s.Machine.View()
 	defer view.Release()
 	var err error
-	c.Revision = view.Revision()
-	c.AppliedIndex, _ = view.Applied()
-	switch req := c.Request.(type) {
+	c.revision = view.Revision()
+	c.applied, _ = view.Applied()
+	switch req := c.request.(type) {
 	case *kvv1.TxnRequest:
-		c.Response, err = view.Txn(req)
+		c.response, err = view.Txn(req)
 	case *kvv1.GetRequest:
 		var keys fsm.Keys
 		if keys, err = view.Keys(req.GetRevision()); err == nil {
-			c.Revision = req.GetRevision()
-			c.Response = &kvv1.GetResponse{Kv: keys.Get(req.GetKey()).Message(false), Freshness: freshness}
+			c.revision = req.GetRevision()
+			c.response = &kvv1.GetResponse{Kv: keys.Get(req.GetKey()).Message(false), Freshness: freshness}
 		}
 	}
 	if err != nil {
-		c.Err = StateError(s.Machine, err)
+		c.err = StateError(s.Machine, err)
 	}
 }

@@ -73,6 +73,7 @@ type config struct {
 	Limits      server.Limits
 	Admission   *server.Admission
 	SendTimeout time.Duration
+	WriteFailed func(error)
 	Logger      *slog.Logger
 }
 
@@ -82,13 +83,16 @@ func newServer(t *testing.T, cfg config) (*server.Server, *grpc.ClientConn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	i := &server.Interceptor{
+	i := &server.Gate{
 		ClusterID: func() string { return cfg.ClusterID }, Leads: func() bool { return cfg.Forward == nil }, Forward: cfg.Forward,
-		WriteFailed: func(error) {},
-		Limits:      cfg.Limits.WithDefaults(), Admission: cfg.Admission, Logger: cfg.Logger,
+		WriteFailed: cfg.WriteFailed, Counts: server.NewCounts(),
+		Limits: cfg.Limits.WithDefaults(), Admission: cfg.Admission, Logger: cfg.Logger,
 	}
 	if i.Admission == nil {
 		i.Admission = server.NewAdmission(server.Bounds{}, nil)
+	}
+	if i.WriteFailed == nil {
+		i.WriteFailed = func(error) {}
 	}
 	if i.Logger == nil {
 		i.Logger = slog.Default()

@@ -9,7 +9,7 @@ import (
 	"kv/proto/kverr"
 )
 
-// rule says how the interceptor treats a request.
+// rule says how the gate treats a request.
 type rule struct {
 	class class
 	// leader: only the leader can answer.
@@ -81,6 +81,8 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 		*kvv1.InviteRequest, *kvv1.LogEntriesRequest, *kvv1.SettingsRequest, *kvv1.TraceRequest:
 		return rule{}, nil
 	default:
-		return rule{}, kverr.ErrInvalid.Withf("unknown request %T", req)
+		return rule{}, errUnknownRequest(req)
 	}
 }
+
+func errUnknownRequest(req any) error { return kverr.ErrInvalid.Withf("unknown request %T", req) }

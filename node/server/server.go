@@ -1,5 +1,5 @@
-// Package server serves the client API over gRPC. Its Interceptor does what all calls share, on both
-// ports of a node.
+// Package server serves the client API over gRPC. Every request passes its Gate, on both ports of a node and
+// from any API. DESIGN.md has the reasons.
 package server
 
 import (
@@ -45,58 +45,54 @@ type Service struct {
 
 // Server is the client port: its services, health and reflection. Its methods are safe for concurrent use.
 type Server struct {
-	grpc        *connlimit.Server
-	http        *httpPort
-	handlers    handlers
-	health      *health.Server
-	interceptor *Interceptor
-	services    []Service
-	stop        context.CancelFunc // ends Interceptor.Stopping
+	grpc     *connlimit.Server
+	http     *httpPort
+	health   *health.Server
+	gate     *Gate
+	services []Service
+	stop     context.CancelFunc // ends Gate.Stopping
 }
 
-// New returns a Server that does not serve yet; its health is NOT_SERVING. It sets i.Stopping. limits
+// New returns a Server that does not serve yet; its health is NOT_SERVING. It sets g.Stopping. limits
 // may be zero.
-func New(i *Interceptor, services []Service, limits connlimit.Limits) *Server {
-	http := newHTTPPort(i.Logger)
+func New(g *Gate, services []Service, limits connlimit.Limits) *Server {
+	http := newHTTPPort(g.Logger)
 	s := &Server{
-		http:     http,
-		handlers: handlers{make(map[string]grpc.MethodHandler), make(map[string]grpc.StreamHandler)},
-		grpc: connlimit.NewServer(limits, oldCodec{}, i.Limits.MessageBytes(),
+		http: http,
+		grpc: connlimit.NewServer(limits, oldCodec{}, g.Limits.MessageBytes(),
 			grpc.Creds(http),
 			grpc.NumStreamWorkers(workers),
 			grpc.ConnectionTimeout(connectionTimeout),
 			grpc.StaticStreamWindowSize(window),
 			grpc.StaticConnWindowSize(window),
-			grpc.MaxConcurrentStreams(uint32(2*i.Admission.bounds.ConnRequests+spareStreams)),
+			grpc.MaxConcurrentStreams(uint32(2*g.Admission.bounds.ConnRequests+spareStreams)),
 			grpc.KeepaliveParams(keepalive.ServerParameters{Time: pingAfter, Timeout: pingTimeout}),
 			grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPing, PermitWithoutStream: true}),
 		),
-		health:      health.NewServer(),
-		interceptor: i,
-		services:    services,
+		health:   health.NewServer(),
+		gate:     g,
+		services: services,
 	}
-	i.Stopping, s.stop = context.WithCancel(context.Background())
+	g.Stopping, s.stop = context.WithCancel(context.Background())
 	for _, service := range services {
-		i.Register(oldRegistrar{s.grpc}, service)
-		i.Register(s.handlers, service)
+		g.Register(oldRegistrar{s.grpc}, service)
 	}
 	healthpb.RegisterHealthServer(s.grpc, s.health)
-	if i.Guard == nil { // it would answer without a certificate
+	if g.Guard == nil { // it would answer without a certificate
 		reflection.Register(s.grpc)
 	}
 	s.SetServing(false)
 	return s
 }
 
-// RegisterForwarded adds the unary methods to the Raft port, where forwarded calls arrive. The member that
-// received them from a client has counted and audited them.
+// RegisterForwarded adds the unary methods to the Raft port, where forwarded calls arrive.
 func (s *Server) RegisterForwarded(r grpc.ServiceRegistrar) {
-	i := *s.interceptor
-	i.Counts, i.Stopping, i.raftPort = nil, context.Background(), true
+	g := *s.gate
+	g.Counts, g.Stopping, g.raftPort = nil, context.Background(), true
 	for _, service := range s.services {
 		unary := *service.Desc
 		unary.Streams = nil
-		i.Register(r, Service{&unary, service.Implementation})
+		g.Register(r, Service{&unary, service.Implementation})
 	}
 }
 

@@ -364,7 +364,11 @@ func TestStreamSplitsLargeAnswers(t *testing.T) {
 		calls = append(calls, getCall(i+1, "k", 0))
 	}
 	sendCalls(t, stream, calls...)
-	answers(t, stream, 10) // the client refuses messages of more than 4 MiB
+	for id, a := range answers(t, stream, 10) { // the client refuses messages of more than 4 MiB
+		if len(a.GetGet().GetKv().GetValue()) != 700<<10 {
+			t.Errorf("call %d: %.200v", id, a)
+		}
+	}
 }
 
 // FuzzStreamMessage sends random messages. The member answers each call in them once, or ends the stream.

@@ -17,21 +17,21 @@ const commandRoom = 32
 
 // write proposes writes in their order. It calls done with those that have ended, possibly several times and on
 // other goroutines. A call that was abandoned before it was proposed is not executed, and not passed to done.
-func (s *KV) write(calls []*Call, done func([]*Call)) {
+func (s *KV) write(calls []*call, done func([]*call)) {
 	size := 0
 	for _, c := range calls {
 		size += c.size + commandRoom
 	}
-	var failed []*Call
+	var failed []*call
 	for len(calls) > 0 {
-		batch := make([]*Call, 0, len(calls))
+		batch := make([]*call, 0, len(calls))
 		b := &consensus.Batch{Data: make([]byte, 0, min(size, consensus.MaxEntryBytes)), Ends: make([]int, 0, len(calls))}
 		for len(calls) > 0 && len(b.Data) < consensus.MaxEntryBytes {
 			c := calls[0]
 			calls = calls[1:]
-			data, err := appendRequest(b.Data, c.Request, c.caller)
+			data, err := appendRequest(b.Data, c.request, c.caller)
 			if err != nil {
-				c.Err = err
+				c.err = err
 				failed = append(failed, c)
 				continue
 			}
@@ -47,7 +47,7 @@ func (s *KV) write(calls []*Call, done func([]*Call)) {
 }
 
 // propose proposes the commands of calls, which become one log entry with whatever else waits.
-func (s *KV) propose(b *consensus.Batch, calls []*Call, done func([]*Call)) {
+func (s *KV) propose(b *consensus.Batch, calls []*call, done func([]*call)) {
 	began := time.Now()
 	b.Claim = func(i int) bool { return calls[i].claim() }
 	b.Done = func(results []fsm.Result, err error) {
@@ -57,13 +57,14 @@ func (s *KV) propose(b *consensus.Batch, calls []*Call, done func([]*Call)) {
 			if !c.claimed() {
 				continue
 			}
-			if c.Err = err; err == nil {
-				s.finish(c, &results[i], applied)
+			c.err = err
+			if err == nil {
+				s.setResult(c, &results[i], applied)
 			}
 			ended = append(ended, c)
 		}
 		if len(ended) > 0 {
-			if counts := s.interceptor.Counts; err == nil && counts != nil {
+			if counts := s.gate.Counts; err == nil && counts != nil {
 				counts.writes.Add(time.Since(began), len(ended))
 			}
 			done(ended)
@@ -72,16 +73,17 @@ func (s *KV) propose(b *consensus.Batch, calls []*Call, done func([]*Call)) {
 	s.Propose(b)
 }
 
-// finish ends a write with the result of the state machine.
-func (s *KV) finish(c *Call, r *fsm.Result, applied uint64) {
+// setResult ends a write with the result of the state machine. It runs on a goroutine of consensus.
+func (s *KV) setResult(c *call, r *fsm.Result, applied uint64) {
+	defer s.gate.Recover(&c.err)
 	switch r.Err {
 	case nil:
-		c.Response, c.Revision, c.AppliedIndex = r.Response, r.Revision, applied
+		c.response, c.revision, c.applied = r.Response, r.Revision, applied
 	case fsm.ErrConflict:
 		key := r.Response.(interface{ GetPrev() *kvv1.KeyValue }).GetPrev()
-		c.Err = conflict(key.GetModRevision(), c.Request.(interface{ GetIfModRevision() uint64 }).GetIfModRevision())
+		c.err = conflict(key.GetModRevision(), c.request.(interface{ GetIfModRevision() uint64 }).GetIfModRevision())
 	default:
-		c.Err = StateError(s.Machine, r.Err)
+		c.err = StateError(s.Machine, r.Err)
 	}
 }
 

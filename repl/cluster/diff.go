@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,19 +20,23 @@ var diff = &command.Command{
 		"lists the first 20 keys that do, or only those with PREFIX. The exit code is 6 then, and 7 if a\n" +
 		"member cannot be compared.",
 	Example: "expect diff succeeds",
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		answers, err := hashes(ctx, env)
-		if err != nil {
-			return nil, err
+	New: func(f *flag.FlagSet) command.Run {
+		most := uint64(mostDifferences)
+		command.Value(f, &most, "limit", command.Hidden, command.Uint)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			answers, err := hashes(ctx, env)
+			if err != nil {
+				return nil, err
+			}
+			groups, err := judgeHashes(answers)
+			switch {
+			case len(groups) > 1:
+				return differences(ctx, env, groups, command.First(args), most), err
+			case err != nil:
+				return nil, err
+			}
+			return oldSameOf(ctx, env, groups[0], command.First(args)), nil
 		}
-		groups, err := judgeHashes(answers)
-		switch {
-		case len(groups) > 1:
-			return differences(ctx, env, groups, command.First(args)), err
-		case err != nil:
-			return nil, err
-		}
-		return oldSameOf(ctx, env, groups[0], command.First(args)), nil
 	},
 }
 

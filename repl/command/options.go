@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"flag"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,3 +55,13 @@ func First(args []string) string {
 	}
 	return args[0]
 }
+
+// Seconds is Duration for a time span whose unit may be left out, such as a TTL: 60 is a minute.
+func Seconds(text string) (time.Duration, error) {
+	if d, err := Duration(text + "s"); err == nil && bareNumber.MatchString(text) {
+		return d, nil
+	}
+	return Duration(text)
+}
+
+var bareNumber = regexp.MustCompile(`^\d+(\.\d+)?$`)

@@ -10,7 +10,6 @@ import (
 	"iter"
 	"time"
 
-	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -28,12 +27,17 @@ var backupCommand = &command.Command{
 		var r read
 		r.define(f)
 		force := f.Bool("force", false, "replace an existing file")
+		rangeOf := rangeFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			keys, err := rangeOf(command.First(args[1:]))
+			if err != nil {
+				return nil, err
+			}
 			var saved backup.Summary
 			var size byteCount
 			write := func(w io.Writer) (err error) {
 				saved, err = backup.Write(ctx, backup.Of(env.Client), io.MultiWriter(w, &size), backup.Options{
-					Keys: client.Prefix(command.First(args[1:])), Read: backup.Read{Revision: r.revision, Stale: r.stale, At: r.at},
+					Keys: keys, Read: backup.Read{Revision: r.revision, Stale: r.stale, At: r.at},
 				})
 				if err == nil && saved.StaleAt != "" {
 					env.Note("%s answered from its own state, which may be old.", saved.StaleAt)
@@ -47,7 +51,7 @@ var backupCommand = &command.Command{
 			if args[0] == "-" {
 				return print.Stream(write), nil
 			}
-			err := env.Host.WriteFile(args[0], *force, write)
+			err = env.Host.WriteFile(args[0], *force, write)
 			if errors.Is(err, fs.ErrExist) {
 				err = fmt.Errorf("%w; -force replaces it", err)
 			}

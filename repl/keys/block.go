@@ -15,11 +15,12 @@ import (
 type block struct {
 	client.Txn
 	thenText, elseText []string
-	inElse             bool // the line `else` has been read
+	inElse             bool              // the line `else` has been read
+	lists              map[string]listOp // by their text
 }
 
 // blockLines are the lines of a transaction. They are parsed like commands. Their answer is a
-// client.Compare, a client.Op or, for `else`, nil.
+// client.Compare, a client.Op, a listOp or, for `else`, nil.
 var blockLines = command.Table{{Commands: []*command.Command{
 	{Name: "if", Args: "FIELD KEY [RELATION] [VALUE]", Run: condition},
 	{Name: "put", Args: "KEY VALUE", New: func(f *flag.FlagSet) command.Run {
@@ -29,18 +30,21 @@ var blockLines = command.Table{{Commands: []*command.Command{
 		return operation(func(args []string) client.Op { return client.OpPut(args[0], []byte(args[1]), w.options()...) })
 	}},
 	{Name: "get", Args: "KEY", Run: operation(func(args []string) client.Op { return client.OpGet(args[0]) })},
-	{Name: "delete", Args: "KEY", New: func(f *flag.FlagSet) command.Run {
+	{Name: "delete", Aliases: []string{"del"}, Args: "KEY", Translate: oldDelete, New: func(f *flag.FlagSet) command.Run {
 		prefix := f.Bool("prefix", false, "delete all keys that begin with KEY")
-		return operation(func(args []string) client.Op {
-			if *prefix {
-				return client.OpDeleteRange(client.Prefix(args[0]))
+		prev, rangeOf := f.Bool("prev", false, command.Hidden), rangeFlags(f)
+		return func(_ context.Context, _ *command.Env, args []string) (any, error) {
+			switch keys, err := rangeOf(args[0]); {
+			case !*prefix:
+				return client.OpDelete(args[0], write{prev: *prev}.options()...), nil
+			case *prev:
+				return nil, command.Misuse("-prev does not work with several keys")
+			default:
+				return client.OpDeleteRange(keys), err
 			}
-			return client.OpDelete(args[0])
-		})
+		}
 	}},
-	{Name: "list", Args: "[PREFIX]", Run: operation(func(args []string) client.Op {
-		return client.OpList(client.Prefix(command.First(args)))
-	})},
+	{Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", New: listLine},
 	{Name: "else", Run: func(context.Context, *command.Env, []string) (any, error) { return nil, nil }},
 }}}
 
@@ -90,7 +94,7 @@ func parseBlock(text string, value func(name string) (string, error)) (*block, e
 	if len(statements) == 0 {
 		return nil, command.Misuse("the transaction is empty")
 	}
-	b := new(block)
+	b := &block{lists: make(map[string]listOp)}
 	for _, st := range statements {
 		line, err := parseLine(st.Words, value)
 		if err == nil {
@@ -114,6 +118,9 @@ func (b *block) add(line any, text string) error {
 			return command.Misuse("write all conditions before the first operation")
 		}
 		b.If = append(b.If, line)
+	case listOp:
+		b.lists[text] = line
+		return b.add(line.Op, text)
 	case client.Op:
 		ops, texts := &b.Then, &b.thenText
 		if b.inElse {

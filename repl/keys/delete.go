@@ -11,7 +11,7 @@ import (
 )
 
 var deleteKeys = &command.Command{
-	Name: "delete", Args: "KEY", Help: "Delete a key, or all keys with a prefix.", Writes: true,
+	Name: "delete", Aliases: []string{"del"}, Args: "KEY", Help: "Delete a key, or all keys with a prefix.", Writes: true,
 	More: "With -prefix, all keys are deleted at one revision. Deleting a key that does not exist is not an\n" +
 		"error. `revert` restores a deleted key until the history is compacted.",
 	Example: "delete user/ -prefix",
@@ -20,12 +20,17 @@ var deleteKeys = &command.Command{
 		w.define(f)
 		prefix := f.Bool("prefix", false, "delete all keys that begin with KEY")
 		yes := f.Bool("y", false, "do not ask before deleting several keys")
+		rangeOf := rangeFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			if *prefix {
 				if w.revision != nil {
 					return nil, command.Misuse("-if-rev does not work with -prefix")
 				}
-				return w.deletePrefix(ctx, env, args[0], *yes)
+				keys, err := rangeOf(args[0])
+				if err != nil {
+					return nil, err
+				}
+				return w.deleteRange(ctx, env, keys, *yes)
 			}
 			r, err := w.delete(ctx, env, args[0])
 			answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header), prev: w.prev}
@@ -35,18 +40,21 @@ var deleteKeys = &command.Command{
 	},
 }
 
-// deletePrefix deletes the keys that begin with prefix. If there are several, it asks first.
-func (w write) deletePrefix(ctx context.Context, env *command.Env, prefix string, yes bool) (any, error) {
+// deleteRange deletes the keys of a range. If there are several, it asks first.
+func (w write) deleteRange(ctx context.Context, env *command.Env, keys client.Range, yes bool) (any, error) {
 	if !yes {
-		found, err := countKeys(ctx, env, prefix, read{})
+		found, err := countKeys(ctx, env, keys, read{})
 		if err != nil {
 			return nil, err
 		}
-		if found.Count > 1 && !env.Confirm(fmt.Sprintf("Delete the %d keys that begin with %s?", found.Count, syntax.Quote(prefix))) {
+		which := "that begin with " + syntax.Quote(keys.From)
+		if keys != client.Prefix(keys.From) {
+			which = "in this range"
+		}
+		if found.Count > 1 && !env.Confirm(fmt.Sprintf("Delete the %d keys %s?", found.Count, which)) {
 			return command.Unchanged, nil
 		}
 	}
-	keys := client.Prefix(prefix)
 	r, err := unrecorded(env, keys).DeleteRange(ctx, keys, w.options()...)
 	answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
 	for _, kv := range r.Prevs {

@@ -39,6 +39,9 @@ func (c change) Plain() string { return c.line(syntax.Quote) }
 func (c change) Raw() print.Raw { return print.Raw(c.line(unquoted) + "\n") }
 
 func (c change) line(quote func(string) string) string {
+	if c.Key == nil { // progress
+		return fmt.Sprintf("%s\t%d", c.Type.Word, c.Revision)
+	}
 	return fmt.Sprintf("%s\t%d\t%s", c.Type.Word, c.Revision, c.pair.line(quote))
 }
 
@@ -48,12 +51,13 @@ var history = &command.Command{
 		"delete REV KEY, separated by tabs.",
 	Example: "history greeting -limit 10",
 	New: func(f *flag.FlagSet) command.Run {
-		limit := limitFlag(f)
+		limit, r := limitFlag(f), staleFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			h, err := env.Client.History(ctx, args[0], client.Limit(limit(env)))
+			h, err := env.Client.History(ctx, args[0], r.options(client.Limit(limit(env)))...)
 			if err != nil {
 				return nil, err
 			}
+			noteAge(env, h.Header, h.Freshness)
 			var all []change // a history is bounded, and a member does not wait for a slow reader
 			for c, err := range h.All() {
 				if err != nil {

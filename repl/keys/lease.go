@@ -32,13 +32,14 @@ func (r renewed) Plain() string { return fmt.Sprint(r.Lease) }
 
 var leaseGrant = &command.Command{
 	Name: "lease grant", Args: "TTL", Help: "Create a lease.", Writes: true,
-	More:    "A lease ends after TTL unless it is renewed. Keys that were put with -lease ID are deleted with it.",
+	More: "A lease ends after TTL unless it is renewed. Keys that were put with -lease ID are deleted with it.\n" +
+		"A TTL without a unit is in seconds.",
 	Example: "lease grant 30s",
 	New: func(f *flag.FlagSet) command.Run {
 		var id client.LeaseID
 		command.Value(f, &id, "id", "give the lease the ID `N`", nonzero(command.Uint[client.LeaseID]))
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			ttl, err := argument("TTL", args[0], command.Duration)
+			ttl, err := argument("TTL", args[0], command.Seconds)
 			if err != nil {
 				return nil, err
 			}

@@ -20,7 +20,7 @@ const (
 )
 
 var list = &command.Command{
-	Name: "list", Args: "[PREFIX]", Help: "List keys and their values.",
+	Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", Help: "List keys and their values.",
 	More: "All keys are read at one revision. In a script, each line is a key and its value, separated by a\n" +
 		"tab and quoted where the shell needs it.",
 	Example: "list user/ -limit 10",
@@ -32,15 +32,25 @@ var list = &command.Command{
 		command.Value(f, &order, "sort", "sort by `FIELD`: key, value, create, mod or version", parseOrder)
 		reverse := f.Bool("reverse", false, "start with the last key")
 		onlyCount := f.Bool("count", false, "only count the keys")
+		keysOnly, rangeOf := f.Bool("keys", false, command.Hidden), rangeFlags(f)
+		all := f.Bool("all", false, command.Hidden)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			if *onlyCount {
-				found, err := countKeys(ctx, env, command.First(args), r)
+			keys, err := rangeOf(command.First(args))
+			switch {
+			case err != nil:
+				return nil, err
+			case *all && *onlyCount:
+				return countEach(ctx, env, keys, r)
+			case *all:
+				return nil, command.Misuse("@all works only with -count; `diff` compares the keys of all members")
+			case *onlyCount:
+				found, err := countKeys(ctx, env, keys, r)
 				if err != nil {
 					return nil, err
 				}
 				return oldCount{found.Count, found.Revision}, nil
 			}
-			l := &listing{read: r, rest: client.Prefix(command.First(args)), reverse: *reverse, order: order}
+			l := &listing{read: r, rest: keys, reverse: *reverse, order: order, keysOnly: *keysOnly}
 			return l.all(ctx, env, limit(env)), nil
 		}
 	},
@@ -77,9 +87,10 @@ func limitFlag(f *flag.FlagSet) func(env *command.Env) int {
 // listing reads the keys of a range as they are at one revision.
 type listing struct {
 	read
-	rest    client.Range // the keys that have not been read yet
-	reverse bool
-	order   client.SortBy
+	rest     client.Range // the keys that have not been read yet
+	reverse  bool
+	order    client.SortBy
+	keysOnly bool
 }
 
 // all yields the keys, at most limit unless that is 0. No call is open while a key is printed: a
@@ -96,7 +107,11 @@ func (l *listing) all(ctx context.Context, env *command.Env, limit int) iter.Seq
 			}
 			left -= len(page)
 			for i := range page {
-				if !yield(*pairOf(&page[i]), nil) {
+				p := *pairOf(&page[i])
+				if l.keysOnly {
+					p.Value = nil
+				}
+				if !yield(p, nil) {
 					return
 				}
 			}
@@ -123,6 +138,9 @@ func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page [
 	options := l.options(client.Sorted(l.order), client.Within(l.rest), client.Limit(limit))
 	if l.reverse {
 		options = append(options, client.Reverse())
+	}
+	if l.keysOnly {
+		options = append(options, client.KeysOnly())
 	}
 	answer, err := env.Client.List(ctx, "", options...)
 	if err != nil {
@@ -154,9 +172,9 @@ func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page [
 	return page, answer.More(), nil
 }
 
-// countKeys counts the keys that begin with prefix; see Count of the result.
-func countKeys(ctx context.Context, env *command.Env, prefix string, r read) (*client.Listing, error) {
-	l, err := env.Client.List(ctx, prefix, r.options(client.CountOnly())...)
+// countKeys counts the keys of a range; see Count of the result.
+func countKeys(ctx context.Context, env *command.Env, keys client.Range, r read) (*client.Listing, error) {
+	l, err := env.Client.List(ctx, "", r.options(client.Within(keys), client.CountOnly())...)
 	if err != nil {
 		return nil, err
 	}

@@ -62,6 +62,7 @@ type outcome struct {
 type result struct {
 	Operation string         `json:"operation"` // as it was written
 	Found     []pair         `json:"found,omitzero"`
+	Count     *uint64        `json:"-"` // of `list -count`
 	Deleted   *uint64        `json:"deleted,omitempty"`
 	Lease     client.LeaseID `json:"lease,omitempty"`
 	Previous  *pair          `json:"previous,omitempty"`
@@ -77,6 +78,7 @@ func outcomeOf(b *block, r client.TxnResult) outcome {
 	}
 	for i, answer := range r.Results {
 		o.Results = append(o.Results, resultOf(texts[i], answer))
+		b.lists[texts[i]].trim(&o.Results[i], answer)
 		o.Results[i].old = oldResult{ops[i], answer}
 	}
 	return o
@@ -111,7 +113,11 @@ func (o outcome) Text() string {
 	lines := []string{o.text(done)}
 	for _, r := range o.Results {
 		for _, p := range r.Found {
-			lines = append(lines, fmt.Sprintf("  %s  %s  %s", syntax.Quote(string(p.Key)), brief(syntax.Quote(string(p.Value)), longValue), print.Dim(p.facts())))
+			text := "  " + syntax.Quote(string(p.Key))
+			if p.Value != nil {
+				text += "  " + brief(syntax.Quote(string(p.Value)), longValue)
+			}
+			lines = append(lines, text+"  "+print.Dim(p.facts()))
 		}
 		if text := r.remark(); text != "" {
 			lines = append(lines, "  "+print.Visible(brief(r.Operation, 40))+":"+text)
@@ -125,6 +131,9 @@ func (r result) remark() string {
 	text := ""
 	if r.Found != nil && len(r.Found) == 0 {
 		text = "  not found"
+	}
+	if r.Count != nil {
+		text = "  " + print.Count(*r.Count, "key")
 	}
 	if r.Deleted != nil {
 		text = "  " + print.Count(*r.Deleted, "key") + " deleted"
@@ -149,6 +158,9 @@ func (o outcome) lines(quote func(string) string) string {
 	for _, r := range o.Results {
 		for _, p := range r.Found {
 			lines = append(lines, p.line(quote))
+		}
+		if r.Count != nil {
+			lines = append(lines, fmt.Sprint(*r.Count))
 		}
 	}
 	return strings.Join(lines, "\n")

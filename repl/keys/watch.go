@@ -23,18 +23,22 @@ var watch = &command.Command{
 		command.Value(f, &count, "count", "stop after `N` changes", command.Uint)
 		previous := f.Bool("prev", false, "also show the previous values")
 		at := f.String("at", "", "watch at `MEMBER`")
+		old := defineOldWatch(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			prefix := command.First(args)
-			// A watch waits for a leader without a limit; this call fails if there is none.
-			now, err := countKeys(ctx, env, prefix, read{at: *at})
+			keys, err := old.keys(command.First(args))
 			if err != nil {
 				return nil, err
 			}
-			options := []client.WatchOption{client.FromRevision(cmp.Or(from, now.Revision+1)), client.WatchAt(*at)}
+			// A watch waits for a leader without a limit; this call fails if there is none.
+			now, err := countKeys(ctx, env, keys, read{at: *at, stale: old.stale})
+			if err != nil {
+				return nil, err
+			}
+			options := append(old.options(), client.FromRevision(cmp.Or(from, now.Revision+1)), client.WatchAt(*at))
 			if *previous {
 				options = append(options, client.WatchPrev())
 			}
-			w, err := env.Client.Watch(ctx, client.Prefix(prefix), options...)
+			w, err := env.Client.Watch(ctx, keys, options...)
 			if err != nil {
 				return nil, err
 			}
@@ -48,8 +52,11 @@ var watch = &command.Command{
 						yield(event{}, err)
 						return
 					}
+					if len(changes.Changes) == 0 && old.progress > 0 && !yield(progressUpTo(changes.Revision), nil) {
+						return
+					}
 					for _, c := range changes.Changes {
-						if shown++; !yield(event{changeOf(c)}, nil) || shown == count {
+						if shown++; !yield(old.trim(event{changeOf(c)}), nil) || shown == count {
 							return
 						}
 					}
@@ -64,7 +71,10 @@ type event struct{ change }
 
 // Text implements print.Texter.
 func (e event) Text() string {
-	text := e.Type.String() + "  " + syntax.Quote(string(e.Key))
+	text := e.Type.String()
+	if e.Key != nil {
+		text += "  " + syntax.Quote(string(e.Key))
+	}
 	if e.Value != nil {
 		text += "  " + brief(syntax.Quote(string(e.Value)), longValue)
 	}

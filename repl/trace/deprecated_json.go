@@ -102,7 +102,7 @@ func (x explanation) DeprecatedFields() (string, map[string]any) {
 }
 
 func (all writeSteps) DeprecatedFields() (string, map[string]any) {
-	return "title leader steps notes=summary", map[string]any{"title": "put " + print.Visible(string(all.Key))}
+	return "title leader steps notes=summary", map[string]any{"title": all.title}
 }
 
 func (s step) DeprecatedFields() (string, map[string]any) {

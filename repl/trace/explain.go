@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,46 +23,70 @@ const (
 )
 
 var explain = &command.Command{
-	Name: "explain", Args: "KEY VALUE", Help: "Write a key and show each step of the write.", Writes: true,
+	Name: "explain", Args: "KEY [VALUE]", Help: "Write a key and show each step of the write.", Writes: true,
 	More: "Each column is a participant, an arrow is a message, and time runs down. It counts from the moment\n" +
 		"the client sent the request.",
 	Example: "explain color blue",
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		members, err := env.Client.Members(ctx)
-		if err != nil {
-			return nil, err
-		}
-		w := write{key: args[0], voters: members.Voters()}
-		trace := func(record time.Duration) []command.Answer[recording] {
-			return command.AskMembers(context.WithoutCancel(ctx), members.Names(), func(ctx context.Context, member string) (recording, error) {
-				asked := time.Now()
-				t, err := env.Client.Trace(ctx, member, record)
-				return recordingOf(t, asked, time.Now()), err
-			})
-		}
-		for _, a := range trace(longestTrace) {
-			if errors.Is(a.Err, client.ErrPermissionDenied) {
-				return nil, a.Err
+	New: func(f *flag.FlagSet) command.Run {
+		deletes := f.Bool("delete", false, "delete the key")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			switch {
+			case *deletes && len(args) > 1:
+				return nil, command.Misuse("-delete does not take a value")
+			case !*deletes && len(args) == 1:
+				return nil, command.Misuse("VALUE is missing")
 			}
+			return explainWrite(ctx, env, args)
 		}
-		defer trace(time.Millisecond) // stops the recording
-		w.began = time.Now()
-		result, err := env.Client.Put(ctx, args[0], []byte(args[1]))
-		w.ended, w.revision, w.err = time.Now(), result.Revision, err
-		for w.traces = trace(0); err == nil && !w.applied() && ctx.Err() == nil && time.Since(w.ended) < applyWait; w.traces = trace(0) {
-			time.Sleep(applyPause)
-		}
-		steps, ok := w.steps()
-		switch {
-		case !ok && err == nil:
-			return nil, errors.New("the write was done, but no member recorded its steps")
-		case !ok:
-			return nil, err
-		case err != nil:
-			return nil, errors.Join(env.Print(steps), err)
-		}
-		return steps, nil
 	},
+}
+
+// explainWrite sends a write while the members record their steps. args are those of send.
+func explainWrite(ctx context.Context, env *command.Env, args []string) (any, error) {
+	members, err := env.Client.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	w := write{key: args[0], deletes: len(args) == 1, voters: members.Voters()}
+	trace := func(record time.Duration) []command.Answer[recording] {
+		return command.AskMembers(context.WithoutCancel(ctx), members.Names(), func(ctx context.Context, member string) (recording, error) {
+			asked := time.Now()
+			t, err := env.Client.Trace(ctx, member, record)
+			return recordingOf(t, asked, time.Now()), err
+		})
+	}
+	for _, a := range trace(longestTrace) {
+		if errors.Is(a.Err, client.ErrPermissionDenied) {
+			return nil, a.Err
+		}
+	}
+	defer trace(time.Millisecond) // stops the recording
+	w.began = time.Now()
+	w.revision, err = send(ctx, env.Client, args)
+	w.ended, w.err = time.Now(), err
+	for w.traces = trace(0); err == nil && !w.applied() && ctx.Err() == nil && time.Since(w.ended) < applyWait; w.traces = trace(0) {
+		time.Sleep(applyPause)
+	}
+	steps, ok := w.steps()
+	switch {
+	case !ok && err == nil:
+		return nil, errors.New("the write was done, but no member recorded its steps")
+	case !ok:
+		return nil, err
+	case err != nil:
+		return nil, errors.Join(env.Print(steps), err)
+	}
+	return steps, nil
+}
+
+// send puts a key and a value, or deletes a key without one, and returns the revision of the change.
+func send(ctx context.Context, c *client.Client, args []string) (revision uint64, err error) {
+	if len(args) == 2 {
+		r, err := c.Put(ctx, args[0], []byte(args[1]))
+		return r.Revision, err
+	}
+	r, err := c.Delete(ctx, args[0])
+	return r.Revision, err
 }
 
 // recording is what a member recorded of its log entries.
@@ -88,6 +113,7 @@ func (r recording) at(s *kvv1.TraceStep) time.Time { return time.Unix(0, s.WallN
 // write is a write and what the members recorded of it.
 type write struct {
 	key          string
+	deletes      bool
 	began, ended time.Time
 	err          error
 	revision     uint64 // that it made; 0 if it failed
@@ -141,6 +167,7 @@ type writeSteps struct {
 	Steps   []step      `json:"steps"`
 	Summary []string    `json:"summary"`
 
+	title    string // the request
 	began    time.Time
 	voters   []string
 	stored   []string       // the voters that had the entry on disk, as the leader learned of it
@@ -163,7 +190,11 @@ func (w *write) steps() (writeSteps, bool) {
 		return writeSteps{}, false
 	}
 	all := writeSteps{Key: print.Bytes(w.key), Index: index, Leader: leader, began: w.began, voters: w.voters}
-	all.add(w.began, clientName, leader, "put "+print.Visible(w.key), false)
+	all.title = "put " + print.Visible(w.key)
+	if w.deletes {
+		all.title = "delete " + print.Visible(w.key)
+	}
+	all.add(w.began, clientName, leader, all.title, false)
 	for _, t := range w.traces {
 		all.Members = append(all.Members, t.Member)
 		steps := slices.Clone(t.Value.steps)

@@ -25,7 +25,7 @@ var showLog = &command.Command{
 	Example: "log n2 40 60",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		if len(args) == 0 {
-			return compareLogs(ctx, env.Client)
+			return compareLogs(ctx, env.Client, 0)
 		}
 		r := &kvv1.LogEntriesRequest{Limit: newestEntries}
 		for i, bound := range []*uint64{&r.From, &r.To} {
@@ -104,21 +104,22 @@ type memberLog struct {
 	Overwritten []event `json:"overwritten,omitempty" head:"-"`
 
 	progress []*kvv1.Progress // of the followers, if the member leads
+	until    uint64           // the index after which Entries are left out; 0 for none
 }
 
-// compareLogs reads the ends of all logs.
-func compareLogs(ctx context.Context, c *client.Client) (any, error) {
+// compareLogs reads the ends of all logs, or their entries up to an index if until is not 0.
+func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, error) {
 	members, err := c.Members(ctx)
 	if err != nil {
 		return nil, err
 	}
 	answers := command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (*kvv1.LogEntriesResponse, error) {
-		return c.Log(ctx, member, &kvv1.LogEntriesRequest{Limit: compared})
+		return c.Log(ctx, member, &kvv1.LogEntriesRequest{To: until, Limit: compared})
 	})
 	logs := make(logs, len(answers))
 	for i, a := range answers {
 		logs[i] = logOf(a.Member, a.Value)
-		logs[i].Answered, err = a.Err == nil, a.Err
+		logs[i].Answered, logs[i].until, err = a.Err == nil, until, a.Err
 	}
 	if logs.leader() == nil {
 		return nil, err

@@ -98,7 +98,7 @@ func (l logs) grid(leader *memberLog, width int) *logGrid {
 	g := &logGrid{leader: leader, legend: []string{"Each number is the term of an entry"}}
 	last, highest := uint64(0), uint64(0)
 	for _, m := range l {
-		last = max(last, m.Last)
+		last = max(last, min(m.Last, cmp.Or(m.until, m.Last)))
 		for _, e := range m.Entries {
 			highest = max(highest, uint64(e.Term))
 		}

@@ -1,0 +1,93 @@
+package keys
+
+import (
+	"context"
+	"flag"
+	"iter"
+	"regexp"
+	"strings"
+
+	"kv/client"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+// This file has what users of etcdctl, consul and redis-cli type to list keys.
+
+func init() { Commands = append(Commands, keysCommand) }
+
+// getPrefix runs `get -prefix u` as `list u`.
+func getPrefix(f *flag.FlagSet) func(*command.Call) error {
+	prefix := f.Bool("prefix", false, command.Hidden)
+	f.Bool("print-value-only", false, command.Hidden) // which is what a script gets anyway
+	f.Bool("keys", false, command.Hidden)
+	f.Bool("count", false, command.Hidden)
+	f.String("limit", "", command.Hidden)
+	return func(c *command.Call) (err error) {
+		if !*prefix && command.Given(f, "keys", "count", "limit") {
+			return command.Misuse("-keys, -count and -limit are about several keys; write `list PREFIX`")
+		}
+		if !*prefix {
+			return nil
+		}
+		c.Run, c.Args, err = list.Parse(c.Words, func(to *flag.FlagSet) {
+			for _, name := range commonFlags(f) { // their values are set once more
+				known := f.Lookup(name)
+				to.Var(known.Value, name, known.Usage)
+			}
+		})
+		if len(c.Args) == 0 {
+			c.Args = []string{""}
+		}
+		return err
+	}
+}
+
+// commonFlags returns the names of those flags of a line of `get` that all commands take.
+func commonFlags(f *flag.FlagSet) (names []string) {
+	own := new(flag.FlagSet)
+	get.New(own)
+	getPrefix(own)
+	f.VisitAll(func(f *flag.Flag) {
+		if own.Lookup(f.Name) == nil {
+			names = append(names, f.Name)
+		}
+	})
+	return names
+}
+
+// globs turns a pattern that regexp.QuoteMeta has quoted into the regular expression with the same meaning.
+var globs = strings.NewReplacer(`\\\*`, `\*`, `\\\?`, `\?`, `\\\[`, `\[`, `\\\\`, `\\`, `\*`, `.*`, `\?`, `.`, `\[\^`, `[^`, `\[`, `[`, `\]`, `]`)
+
+// matched is a key that matches a pattern.
+type matched struct {
+	Key print.Bytes `json:"key"`
+}
+
+var keysCommand = &command.Command{
+	Name: "keys", Args: "[PATTERN]", Hidden: true, Help: "List the keys that match a pattern with *, ? and [a-z].",
+	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		glob := command.First(append(args, "*"))
+		pattern, err := regexp.Compile("^(?s:" + globs.Replace(regexp.QuoteMeta(glob)) + ")$")
+		if err != nil {
+			return nil, command.Misuse("%q is not a pattern such as user:*", glob)
+		}
+		prefix := glob[:strings.IndexAny(glob+"*", `*?[\`)]
+		l := &listing{rest: client.Prefix(prefix), order: client.SortByKey, keysOnly: true}
+		return iter.Seq2[matched, error](func(yield func(matched, error) bool) {
+			shown := 0
+			for p, err := range l.all(ctx, env, 0) {
+				if err == nil && !pattern.Match(p.Key) {
+					continue
+				}
+				if shown++; env.Screen && shown > screenful {
+					env.Note("There are more keys. `list -limit 0` shows all.")
+					return
+				}
+				if !yield(matched{p.Key}, err) {
+					return
+				}
+			}
+		}), nil
+	},
+}

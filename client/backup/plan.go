@@ -107,6 +107,9 @@ func (p *Plan) addPut(d Difference) {
 	}
 }
 
+// IsImport reports whether the plan is from NewImportPlan.
+func (p *Plan) IsImport() bool { return p.isImport }
+
 // Changes returns the number of keys to change.
 func (p *Plan) Changes() uint64 { return p.Put + p.Delete }
 

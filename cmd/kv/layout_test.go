@@ -41,7 +41,9 @@ var allowed = map[string][]string{
 
 	"kv/repl/lessons": {"kv/client", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/fatih/color"},
 
-	"kv/repl/keys": {"kv/client", "kv/client/backup", "kv/repl/check", "kv/repl/command", "kv/repl/print", "kv/repl/syntax"},
+	"kv/repl/internal/keyfile": {"kv/client/backup", "github.com/go-json-experiment/json", "go.yaml.in/yaml/v3"},
+
+	"kv/repl/keys": {"kv/repl/internal/keyfile", "kv/client", "kv/client/backup", "kv/repl/check", "kv/repl/command", "kv/repl/print", "kv/repl/syntax"},
 
 	"kv/proto/kv/v1": {grpcLib, "github.com/planetscale/vtprotobuf"},
 

@@ -41,6 +41,9 @@ type Env struct {
 	Confirm func(question string) bool
 	// Note prints a remark beside the answer: to the person or to standard error.
 	Note func(format string, args ...any)
+	// Progress shows how far a long command has come, and "" removes that before the command prints or asks anything.
+	// Calls must not overlap. It is nil where nothing is printed.
+	Progress func(text string)
 	// Above prints text above the line that is being typed, from any goroutine; nil unless
 	// a person types at a prompt.
 	Above func(text string)

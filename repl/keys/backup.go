@@ -6,12 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"iter"
 	"time"
 
 	"kv/client/backup"
 	"kv/repl/command"
+	"kv/repl/internal/keyfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -35,41 +35,27 @@ var backupCommand = &command.Command{
 			}
 			var saved backup.Summary
 			var size byteCount
-			write := func(w io.Writer) (err error) {
-				saved, err = backup.Write(ctx, backup.Of(env.Client), io.MultiWriter(w, &size), backup.Options{
-					Keys: keys, Read: backup.Read{Revision: r.revision, Stale: r.stale, At: r.at},
-				})
-				if err == nil && saved.StaleAt != "" {
-					env.Note("%s answered from its own state, which may be old.", saved.StaleAt)
-					err = applied(ctx, env, saved.StaleAt)
+			write := func(w io.Writer) error {
+				o, err := r.saving(ctx, env, keys)
+				if err != nil {
+					return err
 				}
-				if err == nil && saved.Leased > 0 {
-					env.Note("Skipped %s with a lease.", print.Count(saved.Leased, "key"))
+				if env.Screen && args[0] != "-" { // a scheduled backup that succeeds prints no remarks
+					o.Progress = progress(env, "saved")
+					defer endProgress(env)
+				}
+				if saved, err = backup.Write(ctx, backup.Of(env.Client), io.MultiWriter(w, &size), o); err == nil {
+					noteSaved(env, saved)
 				}
 				return err
 			}
 			if args[0] == "-" {
 				return print.Stream(write), nil
 			}
-			err = env.Host.WriteFile(args[0], *force, write)
-			if errors.Is(err, fs.ErrExist) {
-				err = fmt.Errorf("%w; -force replaces it", err)
-			}
+			err = writeFile(env, args[0], *force, write)
 			return oldBackup{savedKeys{args[0], saved.Count, saved.Leased, saved.Revision}, size, saved.StaleAt}, err
 		}
 	},
-}
-
-// applied returns an error if a member may lack confirmed writes that are in its own log: after a
-// restart it applies only its newest snapshot until there is a leader.
-func applied(ctx context.Context, env *command.Env, member string) error {
-	s, err := env.Client.Status(ctx, member)
-	if err == nil && s.Leader.Name == "" && s.AppliedIndex < s.LastLogIndex {
-		return fmt.Errorf("%s has no leader and has not applied the last %d entries of its log, so the backup would lack keys; start more members, "+
-			"or, if the others are lost for good, stop this one and run `kv recover` on its data directory",
-			member, s.LastLogIndex-s.AppliedIndex)
-	}
-	return err
 }
 
 // savedKeys is the answer to a backup.
@@ -111,8 +97,8 @@ var restore = &command.Command{
 			if plan.Changes() > 0 && !*yes && !env.Confirm(summary(plan)+" Restore?") {
 				return command.Unchanged, nil
 			}
-			r, err := plan.Apply(ctx, backup.Of(unrecorded(env, plan.Backup.Keys)), nil)
-			return restored{r.Put, r.Delete, plan.Same, plan.Leased, writtenOf(r.Header)}, incomplete(plan, r, err)
+			r, err := apply(ctx, env, plan)
+			return restored{r.Put, r.Delete, plan.Same, plan.Leased, writtenOf(r.Header)}, err
 		}
 	},
 }
@@ -124,7 +110,23 @@ func planOf(ctx context.Context, env *command.Env, name string) (*backup.Plan, e
 		return nil, err
 	}
 	defer in.Close()
-	return backup.NewPlan(ctx, backup.Of(env.Client), in, nil)
+	defer endProgress(env)
+	var head firstBytes
+	plan, err := backup.NewPlan(ctx, backup.Of(env.Client), io.TeeReader(in, &head), progress(env, "compared"))
+	if errors.Is(err, backup.ErrNoBackup) && keyfile.Recognizes(name, head) {
+		err = fmt.Errorf("%w; `import %s` puts its keys", err, syntax.Quote(name))
+	}
+	return plan, err
+}
+
+// firstBytes keeps the beginning of what is written to it.
+type firstBytes []byte
+
+// Write implements io.Writer.
+func (f *firstBytes) Write(p []byte) (int, error) {
+	const most = 4 << 10
+	*f = append(*f, p[:min(len(p), most-len(*f))]...)
+	return len(p), nil
 }
 
 // summary says what a restore changes.
@@ -160,21 +162,6 @@ func differences(p *backup.Plan) iter.Seq2[difference, error] {
 			}
 		}
 	}
-}
-
-// incomplete returns the error of a restore that did not change everything.
-func incomplete(p *backup.Plan, r backup.Result, err error) error {
-	if err == nil && r.Changed > 0 {
-		err = fmt.Errorf("other clients changed %s during the restore, such as %s", print.Count(r.Changed, "key"), syntax.Quote(r.Named[0]))
-	}
-	if err == nil || r.Done() == 0 && r.Unknown == 0 {
-		return err
-	}
-	done := fmt.Sprintf("%d of %s restored", r.Put+r.Delete, print.Count(p.Changes(), "key"))
-	if r.Unknown > 0 {
-		done += fmt.Sprintf(", %d unknown", r.Unknown)
-	}
-	return &command.PartialError{Err: err, Done: done + ". Run the command again to restore the others."}
 }
 
 // restored is the answer to a restore.

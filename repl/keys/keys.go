@@ -17,6 +17,7 @@ import (
 // Commands are the commands of this package.
 var Commands = []*command.Command{
 	put, get, deleteKeys, list, history, watch, txn, edit, revert, compact, backupCommand, restore,
+	importCommand, exportCommand,
 	leaseGrant, leaseRenew, leaseRevoke, leaseList,
 }
 

@@ -135,6 +135,9 @@ func (s *Session) do(ctx context.Context, st syntax.Statement) (code int, exit b
 	env.Screen = s.Out.Format == print.Table
 	c, err := s.parse(&env, st)
 	if err == nil {
+		remarks := *s.Err
+		remarks.Format = cmp.Or(c.format, remarks.Format)
+		env.Progress = remarks.Progress()
 		err = s.run(ctx, &env, c, func(answer any) error {
 			p, took := *s.Out, time.Duration(0)
 			p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex

@@ -1,0 +1,153 @@
+package keyfile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kv/client/backup"
+)
+
+// The libraries for .env expand $x, and report neither lines nor duplicates. So this file has a parser of its own,
+// for what they and the shell have in common:
+//
+//	export NAME = text up to a comment  # the comment
+//	NAME='text as it is, '\''in'\'' several lines'
+//	NAME="text with \n \r \t \" \\ \$ and \`"
+
+// envReader reads assignments.
+type envReader struct {
+	in    *bufio.Reader
+	lines *lines
+	read  int64  // bytes
+	line  int    // the number of the current one
+	rest  string // of the current line, with its newline
+}
+
+// assignment matches a line up to the equals sign.
+var assignment = regexp.MustCompile(`^[ \t]*(?:export[ \t]+)?([\pL\pN_./-]+)[ \t]*=`)
+
+func readEnv(s *source) error {
+	l := newLines(s.in, 1)
+	e := &envReader{in: bufio.NewReader(l), lines: l}
+	for {
+		e.lines.at(e.read)
+		if err := e.nextLine(); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if isBlankOrComment(e.rest) {
+			continue
+		}
+		line, match := e.line, assignment.FindStringSubmatch(e.rest)
+		if match == nil {
+			return errorAt(line, "expected NAME=value, but found %.40q", strings.TrimSpace(e.rest))
+		}
+		e.rest = e.rest[len(match[0]):]
+		value, err := e.value()
+		if err == nil {
+			err = s.emit(line, match[1], value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func isBlankOrComment(text string) bool {
+	text = strings.TrimSpace(text)
+	return text == "" || text[0] == '#'
+}
+
+func (e *envReader) nextLine() (err error) {
+	e.rest, err = e.in.ReadString('\n')
+	e.line, e.read = e.line+1, e.read+int64(len(e.rest))
+	if errors.Is(err, io.EOF) && e.rest != "" {
+		return nil
+	}
+	return err
+}
+
+var comment = regexp.MustCompile(`[ \t]#`)
+
+// value reads what follows an equals sign.
+func (e *envReader) value() (value []byte, err error) {
+	text := strings.TrimLeft(e.rest, " \t")
+	if !strings.HasPrefix(text, `'`) && !strings.HasPrefix(text, `"`) {
+		if strings.Contains(strings.TrimSpace(text), "\r") {
+			return nil, errorAt(e.line, "a carriage return does not end this line; save the file with one kind of line end")
+		}
+		return []byte(strings.Trim(comment.Split(e.rest, 2)[0], " \t\r\n")), nil
+	}
+	for e.rest = text; err == nil; {
+		switch {
+		case strings.HasPrefix(e.rest, `\'`):
+			value, e.rest = append(value, '\''), e.rest[2:]
+		case strings.HasPrefix(e.rest, `'`), strings.HasPrefix(e.rest, `"`):
+			value, err = e.quoted(value)
+		case isBlankOrComment(e.rest):
+			return value, nil
+		default:
+			err = errorAt(e.line, "%.40q follows the closing quote; put the whole value in quotes", strings.TrimSpace(e.rest))
+		}
+	}
+	return nil, err
+}
+
+var envEscapes = map[byte]byte{'n': '\n', 'r': '\r', 't': '\t', '"': '"', '\\': '\\', '$': '$', '`': '`'}
+
+// quoted appends the text in the quotes that begin e.rest.
+func (e *envReader) quoted(value []byte) ([]byte, error) {
+	quote, first := e.rest[0], e.line
+	for e.rest = e.rest[1:]; ; {
+		if e.rest == "" {
+			if err := e.nextLine(); errors.Is(err, io.EOF) {
+				return nil, errorAt(first, "the quote is not closed")
+			} else if err != nil {
+				return nil, err
+			}
+		}
+		c := e.rest[0]
+		e.rest = e.rest[1:]
+		if c == quote {
+			return value, nil
+		}
+		if c == '\\' && quote == '"' && e.rest != "" && envEscapes[e.rest[0]] != 0 {
+			c, e.rest = envEscapes[e.rest[0]], e.rest[1:]
+		}
+		value = append(value, c)
+	}
+}
+
+var (
+	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	// Bash evaluates what is assigned to its integer variables, and runs the values of the others later. A command
+	// in them would run, whatever the quotes.
+	integerVariables = []string{"BASHPID", "EUID", "HISTCMD", "MAILCHECK", "OPTIND", "PPID", "RANDOM", "SECONDS", "SRANDOM", "UID"}
+	commandVariables = []string{"BASH_ENV", "MAILPATH", "PROMPT_COMMAND", "PS0", "PS1", "PS2", "PS4"}
+)
+
+func refuseEnv(r backup.Record) string {
+	switch {
+	case !variableName.MatchString(r.Key):
+		return "the name of a variable has only letters, digits and _, and does not begin with a digit"
+	case slices.Contains(commandVariables, r.Key), slices.Contains(integerVariables, r.Key) && len(bytes.Trim(r.Value, "0123456789")) > 0:
+		return "a shell would evaluate its value"
+	case bytes.ContainsAny(r.Value, "\x00\r"):
+		return "its value has a zero byte or a carriage return"
+	}
+	return refuseBinary(r)
+}
+
+// writeEnv puts each value in single quotes, in which a shell expands nothing.
+func writeEnv(w io.Writer, records Records) error {
+	return writeEach(w, records, func(b []byte, r backup.Record) []byte {
+		b = append(append(b, r.Key...), `='`...)
+		return append(append(b, bytes.ReplaceAll(r.Value, []byte(`'`), []byte(`'\''`))...), "'\n"...)
+	})
+}

@@ -1,0 +1,260 @@
+package keyfile
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v3"
+
+	"kv/client/backup"
+)
+
+// The limits of YAML, which is parsed as a whole.
+const (
+	// maxYAML bounds the file. Its tree takes up to a hundred times as much memory.
+	maxYAML = 4 << 20
+	// maxAliased and maxAliasedBytes bound what aliases add to it: nodes, and bytes of their keys and values.
+	maxAliased      = 100_000
+	maxAliasedBytes = 64 << 20
+)
+
+var errLargeYAML = fmt.Errorf("YAML is limited to %d MiB; JSON, JSON Lines and CSV have no limit", maxYAML>>20)
+
+// yamlReader walks the tree of a document. It takes the text of scalars, so `no` and `1.10` are not converted.
+type yamlReader struct {
+	*source
+	aliased, aliasedBytes int
+}
+
+func readYAML(s *source) error {
+	text, err := io.ReadAll(io.LimitReader(newLines(s.in, 1), maxYAML+1))
+	if err != nil {
+		return err
+	}
+	if len(text) > maxYAML {
+		return errLargeYAML
+	}
+	var root *yaml.Node
+	for dec := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var document yaml.Node
+		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return explainYAML(err, text)
+		}
+		switch n := document.Content[0]; {
+		case n.Kind == yaml.ScalarNode && n.Value == "": // the document is empty
+		case root != nil:
+			return errorAt(n.Line, "a second document begins; import one at a time")
+		case n.Kind != yaml.MappingNode:
+			return errorAt(n.Line, "expected a mapping, such as `name: value`")
+		default:
+			root = n
+		}
+	}
+	if root == nil {
+		return nil
+	}
+	return (&yamlReader{source: s}).nested(root, place{})
+}
+
+var tabIndent = regexp.MustCompile(`(?m)^ *\t+ *[^\s#]`)
+
+// explainYAML puts an error of the parser, which names the line, in the form of the others.
+func explainYAML(err error, text []byte) error {
+	what := strings.TrimPrefix(err.Error(), "yaml: ")
+	if at := tabIndent.FindIndex(text); at != nil {
+		what += fmt.Sprintf("; line %d is indented with a tab, which YAML does not allow", 1+bytes.Count(text[:at[0]], []byte("\n")))
+	}
+	return errors.New(what)
+}
+
+// place is where a node is used.
+type place struct {
+	path  string // of its parent
+	depth int
+	alias int // the line of the alias that led to it; 0 for none
+}
+
+// pair is an element of a mapping or a sequence.
+type pair struct {
+	name  string
+	line  int
+	value *yaml.Node
+	alias int // as in place
+}
+
+// follow returns the node that n stands for, and counts it if an alias led to it.
+func (y *yamlReader) follow(n *yaml.Node, at *place) (*yaml.Node, error) {
+	if n.Kind == yaml.AliasNode {
+		if at.alias == 0 {
+			at.alias = n.Line
+		}
+		n = n.Alias
+	}
+	if at.alias != 0 {
+		y.aliased++
+		y.aliasedBytes += len(at.path) + len(n.Value)
+	}
+	switch {
+	case y.aliased > maxAliased || y.aliasedBytes > maxAliasedBytes:
+		return nil, errorAt(at.alias, "the aliases expand to more than %d nodes or %d MiB", maxAliased, maxAliasedBytes>>20)
+	case n.Style&yaml.TaggedStyle != 0 && !strings.HasPrefix(n.ShortTag(), "!!"):
+		return nil, errorAt(n.Line, "the meaning of the tag %s is not known; put the value in quotes to import it as text", n.Tag)
+	}
+	return n, nil
+}
+
+// nested reads a mapping or a sequence.
+func (y *yamlReader) nested(n *yaml.Node, at place) error {
+	pairs, err := y.pairs(n, at)
+	if err != nil {
+		return err
+	}
+	if len(pairs) == 0 && at.depth > 0 {
+		return y.emit(n.Line, strings.TrimSuffix(at.path, "/"), emptyText(n.Kind == yaml.SequenceNode))
+	}
+	for _, p := range pairs {
+		inner := place{at.path + p.name + "/", at.depth + 1, p.alias}
+		value, err := y.follow(p.value, &inner)
+		if err != nil {
+			return err
+		}
+		var text string
+		if value.Kind != yaml.ScalarNode {
+			err = y.nested(value, inner)
+		} else if text, err = scalarText(value); err == nil {
+			err = y.emit(p.line, at.path+p.name, []byte(text))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pairs returns the elements of a sequence, numbered from 0, or those of a mapping with what it merges (<<).
+func (y *yamlReader) pairs(n *yaml.Node, at place) (pairs []pair, err error) {
+	if err := checkParent(n.Line, at.depth+1, at.path); err != nil {
+		return nil, err
+	}
+	if n.Kind == yaml.SequenceNode {
+		for i, element := range n.Content {
+			pairs = append(pairs, pair{strconv.Itoa(i), element.Line, element, at.alias})
+		}
+		return pairs, nil
+	}
+	lines := map[string]int{} // by name
+	var merged []*yaml.Node
+	for i := 0; i < len(n.Content); i += 2 {
+		key, value := n.Content[i], n.Content[i+1]
+		if key.Tag == "!!merge" && value.Kind == yaml.SequenceNode {
+			merged = append(merged, value.Content...)
+			continue
+		}
+		if key.Tag == "!!merge" {
+			merged = append(merged, value)
+			continue
+		}
+		name, err := y.name(key, at)
+		if err != nil {
+			return nil, err
+		}
+		if first, twice := lines[name]; twice {
+			return nil, errorAt(key.Line, "duplicate key %.100q, which is also in line %d", at.path+name, first)
+		}
+		lines[name] = key.Line
+		pairs = append(pairs, pair{name, key.Line, value, at.alias})
+	}
+	for _, m := range merged { // a mapping's own names win, then the earlier merged ones
+		more, err := y.merge(m, place{at.path, at.depth + 1, at.alias})
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range more {
+			if _, taken := lines[p.name]; !taken {
+				lines[p.name], pairs = p.line, append(pairs, p)
+			}
+		}
+	}
+	return pairs, nil
+}
+
+func (y *yamlReader) merge(n *yaml.Node, at place) ([]pair, error) {
+	m, err := y.follow(n, &at)
+	if err != nil {
+		return nil, err
+	}
+	if m.Kind != yaml.MappingNode {
+		return nil, errorAt(n.Line, "<< merges only mappings")
+	}
+	return y.pairs(m, at)
+}
+
+func (y *yamlReader) name(key *yaml.Node, at place) (string, error) {
+	n, err := y.follow(key, &at)
+	if err != nil {
+		return "", err
+	}
+	if n.Kind != yaml.ScalarNode {
+		return "", errorAt(key.Line, "a list or a mapping cannot be a key; put a value that begins with {{ in quotes")
+	}
+	return scalarText(n)
+}
+
+// scalarText returns a scalar as it is written, or the bytes of one with the tag !!binary.
+func scalarText(n *yaml.Node) (string, error) {
+	switch {
+	case n.ShortTag() == "!!binary":
+		data, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(n.Value), ""))
+		if err != nil {
+			return "", errorAt(n.Line, "the !!binary value is not base64")
+		}
+		return string(data), nil
+	case n.Style == 0 && strings.Contains(n.Value, ":\u00a0"):
+		return "", errorAt(n.Line, "a colon is followed by a no-break space; replace it with a space, or put the value in quotes")
+	}
+	return n.Value, nil
+}
+
+// writeYAML writes one mapping. All scalars are quoted, so that every parser takes them for text.
+func writeYAML(w io.Writer, records Records) error {
+	var text bytes.Buffer
+	for r, err := range records {
+		if err != nil {
+			return err
+		}
+		if text.Write(appendYAML(text.AvailableBuffer(), r)); text.Len() > maxYAML {
+			return errLargeYAML
+		}
+	}
+	if text.Len() == 0 {
+		text.WriteString("{}\n")
+	}
+	_, err := text.WriteTo(w)
+	return err
+}
+
+func appendYAML(b []byte, r backup.Record) []byte {
+	const longestImplicitKey = 1024 // by the specification
+	key := yamlScalar(r.Key)
+	if len(key) >= longestImplicitKey {
+		key = "? " + key + "\n"
+	}
+	return fmt.Appendf(b, "%s: %s\n", key, yamlScalar(string(r.Value)))
+}
+
+// yamlScalar relies on Go's escapes for valid UTF-8 having the same meaning in YAML.
+func yamlScalar(data string) string {
+	if !utf8.ValidString(data) {
+		return `!!binary "` + base64.StdEncoding.EncodeToString([]byte(data)) + `"`
+	}
+	return strconv.Quote(data)
+}

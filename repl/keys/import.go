@@ -1,0 +1,159 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"iter"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/htmlindex"
+
+	"kv/client/backup"
+	"kv/repl/command"
+	"kv/repl/internal/keyfile"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+var importCommand = &command.Command{
+	Name: "import", Args: "FILE [PREFIX]", Help: "Put the keys of a JSON, YAML, CSV or .env file.", Writes: true,
+	More: "Also reads JSON Lines, and the output of `list -o json`, `consul kv export` and `etcdctl get -w json`.\n" +
+		"PREFIX is put before each key, and nested names are joined with /. Values are stored as they are\n" +
+		"written. CSV needs a header with the columns key and value. Nothing is deleted, and nothing is\n" +
+		"written if the file has an error. Up to 128 changes and 4 MiB are one transaction. If FILE is -, the\n" +
+		"keys come from standard input.",
+	Example: "import config.yaml app/ -dry-run",
+	New: func(f *flag.FlagSet) command.Run {
+		var file importFile
+		command.Choice(f, &file.format, "format", "read the file as `"+keyfile.Formats+"`, whatever its name and content")
+		command.Value(f, &file.encoding, "encoding", "`NAME` of an encoding other than UTF-8 or UTF-16, such as windows-1252", parseEncoding)
+		dryRun := f.Bool("dry-run", false, "only show what would be added and changed")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			file.name, file.prefix = args[0], command.First(args[1:])
+			plan, err := file.plan(ctx, env)
+			if err != nil {
+				return nil, err
+			}
+			if *dryRun {
+				env.Note("%s to add, %d to change, %d unchanged, %d skipped because of a lease.",
+					print.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same, plan.Leased)
+				return additions(plan), nil
+			}
+			defer plan.Close() // an error concerns a temporary file that was deleted already
+			if plan.Leased > 0 {
+				env.Note("Skipped %s with a lease.", print.Count(plan.Leased, "key"))
+			}
+			r, err := apply(ctx, env, plan)
+			return imported{plan.Added, plan.Put - plan.Added, plan.Same, plan.Leased, r.Revision, r.Leader.Name}, err
+		}
+	},
+}
+
+func parseEncoding(name string) (encoding.Encoding, error) {
+	e, err := htmlindex.Get(name)
+	if err != nil {
+		return nil, errors.New("not the name of an encoding, such as windows-1252, macintosh or shift_jis")
+	}
+	if canonical, _ := htmlindex.Name(e); strings.HasPrefix(canonical, "utf-") {
+		return nil, nil // they are recognized, by a reader that does not replace damaged characters
+	}
+	return e, nil
+}
+
+// importFile is a file to import.
+type importFile struct {
+	name, prefix string
+	format       keyfile.Format    // "" if none was given
+	encoding     encoding.Encoding // nil for Unicode
+}
+
+// plan compares the file with the keys of the cluster.
+func (f importFile) plan(ctx context.Context, env *command.Env) (*backup.Plan, error) {
+	in, err := open(ctx, env, f.name)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	defer endProgress(env)
+	plan, err := backup.NewImportPlan(ctx, backup.Of(env.Client), f.records(env, in), progress(env, "compared"))
+	if err == nil && plan.Backup.Count == 0 {
+		env.Note("The file has no keys.")
+	}
+	return plan, err
+}
+
+// records yields the keys of the file, each with the prefix.
+func (f importFile) records(env *command.Env, in io.Reader) keyfile.Records {
+	if f.encoding != nil {
+		in = f.encoding.NewDecoder().Reader(in)
+	}
+	format := cmp.Or(f.format, keyfile.FormatOf(f.name))
+	return func(yield func(backup.Record, error) bool) {
+		read, n := progress(env, "read"), uint64(0)
+		for r, err := range keyfile.Read(in, format, func(text string) { env.Note("%s", text) }) {
+			if n++; n == 1 && err == nil && runTogether(f.prefix, r.Key) {
+				env.Note("PREFIX does not end with /, so the first key is %s.", syntax.Quote(brief(f.prefix+r.Key, longValue)))
+			}
+			if n%1000 == 0 {
+				read(n)
+			}
+			if r.Key = f.prefix + r.Key; !yield(r, err) {
+				return
+			}
+		}
+	}
+}
+
+// runTogether reports whether no separator stands between a prefix and a key.
+func runTogether(prefix, key string) bool {
+	isWord := func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+	return strings.TrimRightFunc(prefix, isWord) != prefix && strings.TrimLeftFunc(key, isWord) != key
+}
+
+// addition is a key that an import adds or changes.
+type addition struct {
+	Change print.State `json:"change"`
+	Key    print.Bytes `json:"key"`
+	Value  print.Bytes `json:"value"`
+}
+
+// additions yields what the plan of an import changes, and closes it.
+func additions(p *backup.Plan) iter.Seq2[addition, error] {
+	return func(yield func(addition, error) bool) {
+		defer p.Close()
+		for d, err := range p.All() {
+			next := addition{print.State{Word: "change", Mood: print.Warning}, print.Bytes(d.Key), d.Value}
+			if d.ModRevision == 0 {
+				next.Change = print.State{Word: "add", Mood: print.Good}
+			}
+			if !yield(next, err) {
+				return
+			}
+		}
+	}
+}
+
+// imported is the answer to an import.
+type imported struct {
+	Added     uint64 `json:"added"`
+	Changed   uint64 `json:"changed"`
+	Unchanged uint64 `json:"unchanged"`
+	Skipped   uint64 `json:"skipped"` // keys with a lease
+	Revision  uint64 `json:"revision"`
+	Leader    string `json:"leader"`
+}
+
+// Text implements print.Texter.
+func (i imported) Text() string {
+	return written{Revision: i.Revision, Leader: i.Leader}.text(
+		fmt.Sprintf("OK  %s added  %d changed  %d unchanged", print.Count(i.Added, "key"), i.Changed, i.Unchanged))
+}
+
+// Plain implements print.Plainer.
+func (i imported) Plain() string { return fmt.Sprint(i.Revision) }

@@ -1,0 +1,4 @@
+db/host: a
+db:
+  port: 1
+  host: b

@@ -123,6 +123,15 @@ type Config struct {
 	// DialOptions are added to every connection to another node; the
 	// interceptors among them see every message. For fault injection.
 	DialOptions []grpc.DialOption
+
+	// Deprecated: Use Advertise.
+	AdvertiseHost string
+	// Deprecated: It has no effect: the leader tells its followers of each commit.
+	CommitTimeout time.Duration
+	// Deprecated: Use DiskHook.
+	DiskGuard storage.DiskHook
+	// Deprecated: Use Clock.
+	Patience *clock.Clock
 }
 
 // TLSFiles are the files of an external CA.

@@ -66,6 +66,7 @@ type Node struct {
 // again. If not, the node creates a cluster if cfg.Bootstrap is set, and otherwise waits for Join. Errors: a
 // port or the directory is in use, the directory is damaged or has another format, the member was removed.
 func Open(cfg Config) (_ *Node, err error) {
+	cfg = cfg.withoutDeprecated()
 	n := &Node{
 		started: time.Now(),
 		joined:  make(chan struct{}),

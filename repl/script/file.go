@@ -105,11 +105,14 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 // continues a command.
 func suspicious(line string, continued bool) string {
 	comment := !continued && strings.HasPrefix(strings.TrimSpace(line), "#")
+	unquoted := !continued && !strings.ContainsAny(line, `'"`)
 	switch {
 	case !comment && !utf8.ValidString(line):
 		return "the line is not UTF-8, so its bytes are used as they are; save the script as UTF-8"
-	case strings.Contains(strings.TrimSpace(line), "\r") && (comment || !continued && !strings.ContainsAny(line, `'"`)):
+	case strings.Contains(strings.TrimSpace(line), "\r") && (comment || unquoted):
 		return "a carriage return does not end this line; save the script with one kind of line end"
+	case strings.Contains(line, "\u00a0") && !comment && unquoted:
+		return "a no-break space does not separate words; replace it with a space, or put it in quotes"
 	}
 	return ""
 }

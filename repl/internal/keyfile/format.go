@@ -62,13 +62,15 @@ func FormatOf(name string) Format {
 	return ""
 }
 
-// Recognizes reports whether a file looks like one that Read reads, by its name or its first bytes.
+// Recognizes reports whether a file looks like one that Read reads, by its name or its first bytes. An altered
+// backup does not.
 func Recognizes(name string, head []byte) bool {
 	text, err := textfile.Decode(head)
-	if err == nil && FormatOf(name) == "" {
-		_, err = sniff(text)
+	if err != nil || len(text) == 0 || bytes.Contains(text, []byte(`"kv_backup"`)) {
+		return false
 	}
-	return err == nil
+	_, err = sniff(text)
+	return err == nil || FormatOf(name) != ""
 }
 
 // How the first line of a file begins, if it is not a comment.

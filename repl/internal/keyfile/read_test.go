@@ -54,6 +54,7 @@ func TestJSON(t *testing.T) {
 		`{"header":{"cluster_id":1,"member_id":2,"revision":1,"raft_term":2}}`:            "",
 		`{"header":{"revision":2},"kvs":[{"key":"YQ=="},{"key":"Yg=="}]}`:                 "error: line 1: no key has a value…",
 		`[{"key":"a","flags":0,"value":"not base64"}]`:                                    "error: line 1: the record has \"flags\"…",
+		`[{"key":"a","flags":"0","value":"MQ=="}]`:                                        "error: line 1: \"flags\" is not a number…",
 		`{"key":"a","value":"b"}`:                                                         "error: line 1: the object may be one key…",
 		"{\"a\":{\"x\":1},\n\"a\":{\"y\":2}}":                                             `error: line 2: duplicate name "a"`,
 		"{\n\"a\":1,\n}":                                                                  "error: line 2: JSON allows no comma after the last item",
@@ -106,7 +107,9 @@ func TestYAML(t *testing.T) {
 		"a: 1\n---\nb: 2":                                                                                         "error: line 3: a second document begins…",
 		"- a":                                                                                                     "error: line 1: expected a mapping…",
 		"a:\n\tb: 1":                                                                                              "error: line 2: found character that cannot start any token; line 2 is indented with a tab…",
-		"a:\n  b:\u00a01":                                                                                         "error: line 2: a colon is followed by a no-break space…",
+		"a:\n  b:\u00a01":                                                                                         "error: line 2: a no-break space is neither…",
+		"a:\n\u00a0\u00a0b: 1":                                                                                    "error: line 2: a no-break space is neither…",
+		"a:\n  b:\u00a01\n  c: 2":                                                                                 "error: line 3: mapping values are not allowed in this context; line 2 has a no-break space…",
 		"a: 1\nb: !Ref x":                                                                                         "error: line 2: the meaning of the tag !Ref is not known…",
 		"a: {{ x }}":                                                                                              "error: line 1: a list or a mapping cannot be a key…",
 		"a: 1\nb: Z\xfcrich":                                                                                      "error: line 2: byte 0xfc is not UTF-8…",
@@ -161,6 +164,21 @@ func TestEnv(t *testing.T) {
 		"A=1\nB=2\rC=3\n":    "error: line 2: a carriage return…",
 		"A=1\nB=Z\xfcrich\n": "error: line 2: byte 0xfc is not UTF-8…",
 	})
+}
+
+func TestRecognizes(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name, head string
+		want       bool
+	}{
+		{"a.csv", "a,1", true}, {"-", "\ufeffa: 1", true}, {"-", "put a 1", false},
+		{"a.jsonl", "", false}, {"a.jsonl", `{"cluster":"kv","kv_backup":1}`, false}, {"a.json", "\x1f\x8b", false},
+	} {
+		if got := keyfile.Recognizes(c.name, []byte(c.head)); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
 }
 
 func TestUnknownFormat(t *testing.T) {

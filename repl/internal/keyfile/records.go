@@ -142,7 +142,10 @@ func (j *jsonReader) member(r *record) error {
 			to.data, err = decoders[encoding](string(to.data))
 		}
 	case name == "flags":
-		if r.ofConsul = raw.Kind() == '0'; string(raw) != "0" {
+		if raw.Kind() != '0' {
+			return errorAt(r.line, `"flags" is not a number as in Consul, so the value may be base64 or text`)
+		}
+		if r.ofConsul = true; string(raw) != "0" {
 			j.note("Flags, as in line %d, are left out.", r.line)
 		}
 	case name == "lease":

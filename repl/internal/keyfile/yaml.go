@@ -65,13 +65,22 @@ func readYAML(s *source) error {
 	return (&yamlReader{source: s}).nested(root, place{})
 }
 
-var tabIndent = regexp.MustCompile(`(?m)^ *\t+ *[^\s#]`)
+// invisible are mistakes that one does not see in a file, and that the parser does not name.
+var invisible = []struct {
+	pattern *regexp.Regexp
+	what    string
+}{
+	{regexp.MustCompile(`(?m)^ *\t+ *[^\s#]`), "is indented with a tab, which YAML does not allow"},
+	{regexp.MustCompile("(?m)(^ *|:)\u00a0"), "has a no-break space in place of a space"},
+}
 
 // explainYAML puts an error of the parser, which names the line, in the form of the others.
 func explainYAML(err error, text []byte) error {
 	what := strings.TrimPrefix(err.Error(), "yaml: ")
-	if at := tabIndent.FindIndex(text); at != nil {
-		what += fmt.Sprintf("; line %d is indented with a tab, which YAML does not allow", 1+bytes.Count(text[:at[0]], []byte("\n")))
+	for _, mistake := range invisible {
+		if at := mistake.pattern.FindIndex(text); at != nil {
+			what += fmt.Sprintf("; line %d %s", 1+bytes.Count(text[:at[0]], []byte("\n")), mistake.what)
+		}
 	}
 	return errors.New(what)
 }
@@ -218,8 +227,8 @@ func scalarText(n *yaml.Node) (string, error) {
 			return "", errorAt(n.Line, "the !!binary value is not base64")
 		}
 		return string(data), nil
-	case n.Style == 0 && strings.Contains(n.Value, ":\u00a0"):
-		return "", errorAt(n.Line, "a colon is followed by a no-break space; replace it with a space, or put the value in quotes")
+	case n.Style == 0 && (strings.HasPrefix(n.Value, "\u00a0") || strings.Contains(n.Value, ":\u00a0")):
+		return "", errorAt(n.Line, "a no-break space is neither indentation nor a separator; replace it with a space, or put the text in quotes")
 	}
 	return n.Value, nil
 }

@@ -55,6 +55,12 @@ var (
 		"another node answers at this address")
 	ErrNotKV = entry("NOT_KV", codes.FailedPrecondition, NotDone,
 		"the server at this address is not the client port of a kv node")
+	// ErrVersion: the two sides run versions of kv that cannot work together.
+	ErrVersion = entry("VERSION", codes.FailedPrecondition, NotDone,
+		"the node runs an incompatible version of kv")
+	// ErrUpgrading: the request needs a higher cluster version. The text names the members to upgrade.
+	ErrUpgrading = entry("UPGRADING", codes.FailedPrecondition, NotDone,
+		"the request needs a newer version of kv on all members")
 	ErrAlreadyMember = entry("ALREADY_MEMBER", codes.AlreadyExists, NotDone,
 		"the node already belongs to a cluster")
 )

@@ -250,9 +250,12 @@ type StatusResponse struct {
 	Unreachable []*UnreachableMember `protobuf:"bytes,22,rep,name=unreachable,proto3" json:"unreachable,omitempty"`
 	// ID of another cluster whose members take this node for one of theirs; "" for none. The node
 	// had lost its data and was started with -bootstrap.
-	WantedBy      string `protobuf:"bytes,23,opt,name=wanted_by,json=wantedBy,proto3" json:"wanted_by,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	WantedBy string `protobuf:"bytes,23,opt,name=wanted_by,json=wantedBy,proto3" json:"wanted_by,omitempty"`
+	// Protocol version of the program, and the cluster version that this member has applied; 0 before kv 0.3.0.
+	ProtocolVersion uint32 `protobuf:"varint,24,opt,name=protocol_version,json=protocolVersion,proto3" json:"protocol_version,omitempty"`
+	ClusterVersion  uint32 `protobuf:"varint,25,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -444,6 +447,20 @@ func (x *StatusResponse) GetWantedBy() string {
 		return x.WantedBy
 	}
 	return ""
+}
+
+func (x *StatusResponse) GetProtocolVersion() uint32 {
+	if x != nil {
+		return x.ProtocolVersion
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
+	}
+	return 0
 }
 
 type UnreachableMember struct {
@@ -646,8 +663,10 @@ type MemberStatus struct {
 	NeverContacted bool   `protobuf:"varint,6,opt,name=never_contacted,json=neverContacted,proto3" json:"never_contacted,omitempty"`
 	AppliedIndex   uint64 `protobuf:"varint,7,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	LastLogIndex   uint64 `protobuf:"varint,8,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The highest cluster version that it supports and its operator allows; 0 if that is not known.
+	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
@@ -736,15 +755,24 @@ func (x *MemberStatus) GetLastLogIndex() uint64 {
 	return 0
 }
 
+func (x *MemberStatus) GetMaxClusterVersion() uint32 {
+	if x != nil {
+		return x.MaxClusterVersion
+	}
+	return 0
+}
+
 type MembersResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Header      *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
 	ClusterName string                 `protobuf:"bytes,2,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
 	Members     []*MemberStatus        `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`
 	// The leader has answered. Otherwise roles and contacts are unknown.
-	FromLeader    bool `protobuf:"varint,4,opt,name=from_leader,json=fromLeader,proto3" json:"from_leader,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	FromLeader bool `protobuf:"varint,4,opt,name=from_leader,json=fromLeader,proto3" json:"from_leader,omitempty"`
+	// 0 before kv 0.3.0, which means 2.
+	ClusterVersion uint32 `protobuf:"varint,5,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *MembersResponse) Reset() {
@@ -803,6 +831,13 @@ func (x *MembersResponse) GetFromLeader() bool {
 		return x.FromLeader
 	}
 	return false
+}
+
+func (x *MembersResponse) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
+	}
+	return 0
 }
 
 type AddMemberRequest struct {
@@ -2133,7 +2168,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x13kv/v1/cluster.proto\x12\x05kv.v1\x1a\x11kv/v1/event.proto\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"K\n" +
 	"\rStatusRequest\x12\x17\n" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
-	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xcc\x06\n" +
+	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xa0\a\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2161,7 +2196,9 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"stalled_ms\x18\x14 \x01(\x04R\tstalledMs\x120\n" +
 	"\brequests\x18\x15 \x01(\v2\x14.kv.v1.RequestCountsR\brequests\x12:\n" +
 	"\vunreachable\x18\x16 \x03(\v2\x18.kv.v1.UnreachableMemberR\vunreachable\x12\x1b\n" +
-	"\twanted_by\x18\x17 \x01(\tR\bwantedBy\"Y\n" +
+	"\twanted_by\x18\x17 \x01(\tR\bwantedBy\x12)\n" +
+	"\x10protocol_version\x18\x18 \x01(\rR\x0fprotocolVersion\x12'\n" +
+	"\x0fcluster_version\x18\x19 \x01(\rR\x0eclusterVersion\"Y\n" +
 	"\x11UnreachableMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -2174,7 +2211,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04txns\x18\x05 \x01(\x04R\x04txns\x12\x1f\n" +
 	"\vwrite_times\x18\x06 \x03(\x04R\n" +
 	"writeTimes\"\x10\n" +
-	"\x0eMembersRequest\"\xa6\x02\n" +
+	"\x0eMembersRequest\"\xd6\x02\n" +
 	"\fMemberStatus\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\x04role\x18\x02 \x01(\x0e2\v.kv.v1.RoleR\x04role\x12\x14\n" +
@@ -2183,13 +2220,15 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0flast_contact_ms\x18\x05 \x01(\x04R\rlastContactMs\x12'\n" +
 	"\x0fnever_contacted\x18\x06 \x01(\bR\x0eneverContacted\x12#\n" +
 	"\rapplied_index\x18\a \x01(\x04R\fappliedIndex\x12$\n" +
-	"\x0elast_log_index\x18\b \x01(\x04R\flastLogIndex\"\xab\x01\n" +
+	"\x0elast_log_index\x18\b \x01(\x04R\flastLogIndex\x12.\n" +
+	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\"\xd4\x01\n" +
 	"\x0fMembersResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\fcluster_name\x18\x02 \x01(\tR\vclusterName\x12-\n" +
 	"\amembers\x18\x03 \x03(\v2\x13.kv.v1.MemberStatusR\amembers\x12\x1f\n" +
 	"\vfrom_leader\x18\x04 \x01(\bR\n" +
-	"fromLeader\",\n" +
+	"fromLeader\x12'\n" +
+	"\x0fcluster_version\x18\x05 \x01(\rR\x0eclusterVersion\",\n" +
 	"\x10AddMemberRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"a\n" +
 	"\x11AddMemberResponse\x12%\n" +

@@ -2035,8 +2035,12 @@ type CompactRequest struct {
 	// The oldest revision whose changes are kept from now on. The state right before it can
 	// still be read. Fails with COMPACTED if it is compacted already, and with FUTURE_REVISION
 	// if the store has not reached it.
-	Revision      uint64     `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	RequestId     *RequestID `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	Revision  uint64     `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	RequestId *RequestID `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Prepares a restore: revision is the last one of the cluster that the data comes from. A store
+	// that never had a key continues 10^12 above it, with all earlier revisions compacted. Any other
+	// store stays as it is. Fails with UPGRADING below cluster version 3.
+	Advance       bool `protobuf:"varint,3,opt,name=advance,proto3" json:"advance,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2083,6 +2087,13 @@ func (x *CompactRequest) GetRequestId() *RequestID {
 		return x.RequestId
 	}
 	return nil
+}
+
+func (x *CompactRequest) GetAdvance() bool {
+	if x != nil {
+		return x.Advance
+	}
+	return false
 }
 
 type CompactResponse struct {
@@ -3075,11 +3086,12 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"request_id\x18\x03 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\"X\n" +
 	"\x0eRevertResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x1f\n" +
-	"\x02kv\x18\x02 \x01(\v2\x0f.kv.v1.KeyValueR\x02kv\"]\n" +
+	"\x02kv\x18\x02 \x01(\v2\x0f.kv.v1.KeyValueR\x02kv\"w\n" +
 	"\x0eCompactRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12/\n" +
 	"\n" +
-	"request_id\x18\x02 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\"8\n" +
+	"request_id\x18\x02 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\x12\x18\n" +
+	"\aadvance\x18\x03 \x01(\bR\aadvance\"8\n" +
 	"\x0fCompactResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\"q\n" +
 	"\x11GrantLeaseRequest\x12\x15\n" +

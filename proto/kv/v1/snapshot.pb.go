@@ -224,9 +224,12 @@ type SnapshotState struct {
 	// Highest index of an entry that used a session which is forgotten now.
 	ForgottenIndex uint64 `protobuf:"varint,10,opt,name=forgotten_index,json=forgottenIndex,proto3" json:"forgotten_index,omitempty"`
 	// Number of leases that were ever granted.
-	LastGrant     uint64 `protobuf:"varint,11,opt,name=last_grant,json=lastGrant,proto3" json:"last_grant,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LastGrant uint64 `protobuf:"varint,11,opt,name=last_grant,json=lastGrant,proto3" json:"last_grant,omitempty"`
+	// From format 6. A snapshot of format 5 has cluster version 2.
+	ClusterVersion uint32         `protobuf:"varint,12,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
+	HistoryLimits  *HistoryLimits `protobuf:"bytes,13,opt,name=history_limits,json=historyLimits,proto3" json:"history_limits,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SnapshotState) Reset() {
@@ -336,6 +339,20 @@ func (x *SnapshotState) GetLastGrant() uint64 {
 	return 0
 }
 
+func (x *SnapshotState) GetClusterVersion() uint32 {
+	if x != nil {
+		return x.ClusterVersion
+	}
+	return 0
+}
+
+func (x *SnapshotState) GetHistoryLimits() *HistoryLimits {
+	if x != nil {
+		return x.HistoryLimits
+	}
+	return nil
+}
+
 type SnapshotLease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lease uint64                 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -345,9 +362,12 @@ type SnapshotLease struct {
 	// As Command.user.
 	Owner uint64 `protobuf:"fixed64,4,opt,name=owner,proto3" json:"owner,omitempty"`
 	// Number of its grant, from 1.
-	Grant         uint64 `protobuf:"varint,5,opt,name=grant,proto3" json:"grant,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Grant uint64 `protobuf:"varint,5,opt,name=grant,proto3" json:"grant,omitempty"`
+	// Index of the entry with its checkpoint, 0 for none, and the time that it had left then. From format 6.
+	CheckpointIndex uint64 `protobuf:"varint,6,opt,name=checkpoint_index,json=checkpointIndex,proto3" json:"checkpoint_index,omitempty"`
+	RemainingMs     uint64 `protobuf:"varint,7,opt,name=remaining_ms,json=remainingMs,proto3" json:"remaining_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *SnapshotLease) Reset() {
@@ -411,6 +431,20 @@ func (x *SnapshotLease) GetOwner() uint64 {
 func (x *SnapshotLease) GetGrant() uint64 {
 	if x != nil {
 		return x.Grant
+	}
+	return 0
+}
+
+func (x *SnapshotLease) GetCheckpointIndex() uint64 {
+	if x != nil {
+		return x.CheckpointIndex
+	}
+	return 0
+}
+
+func (x *SnapshotLease) GetRemainingMs() uint64 {
+	if x != nil {
+		return x.RemainingMs
 	}
 	return 0
 }
@@ -753,7 +787,7 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\atrailer\x18\x06 \x01(\v2\x16.kv.v1.SnapshotTrailerH\x00R\atrailer\x12!\n" +
 	"\x04user\x18\a \x01(\v2\v.kv.v1.UserH\x00R\x04user\x12$\n" +
 	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05tokenB\b\n" +
-	"\x06record\"\xfe\x02\n" +
+	"\x06record\"\xe4\x03\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -770,13 +804,17 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\x0fforgotten_index\x18\n" +
 	" \x01(\x04R\x0eforgottenIndex\x12\x1d\n" +
 	"\n" +
-	"last_grant\x18\v \x01(\x04R\tlastGrant\"\x86\x01\n" +
+	"last_grant\x18\v \x01(\x04R\tlastGrant\x12'\n" +
+	"\x0fcluster_version\x18\f \x01(\rR\x0eclusterVersion\x12;\n" +
+	"\x0ehistory_limits\x18\r \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\"\xd4\x01\n" +
 	"\rSnapshotLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +
 	"\tephemeral\x18\x03 \x01(\bR\tephemeral\x12\x14\n" +
 	"\x05owner\x18\x04 \x01(\x06R\x05owner\x12\x14\n" +
-	"\x05grant\x18\x05 \x01(\x04R\x05grant\"\xb2\x01\n" +
+	"\x05grant\x18\x05 \x01(\x04R\x05grant\x12)\n" +
+	"\x10checkpoint_index\x18\x06 \x01(\x04R\x0fcheckpointIndex\x12!\n" +
+	"\fremaining_ms\x18\a \x01(\x04R\vremainingMs\"\xb2\x01\n" +
 	"\x0fSnapshotSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\"\n" +
 	"\facknowledged\x18\x02 \x01(\x04R\facknowledged\x12\x1d\n" +
@@ -827,13 +865,14 @@ var file_kv_v1_snapshot_proto_goTypes = []any{
 	(*KeyValue)(nil),            // 7: kv.v1.KeyValue
 	(*User)(nil),                // 8: kv.v1.User
 	(*Token)(nil),               // 9: kv.v1.Token
-	(*PutResponse)(nil),         // 10: kv.v1.PutResponse
-	(*DeleteResponse)(nil),      // 11: kv.v1.DeleteResponse
-	(*TxnResponse)(nil),         // 12: kv.v1.TxnResponse
-	(*RevertResponse)(nil),      // 13: kv.v1.RevertResponse
-	(*CompactResponse)(nil),     // 14: kv.v1.CompactResponse
-	(*GrantLeaseResponse)(nil),  // 15: kv.v1.GrantLeaseResponse
-	(*RevokeLeaseResponse)(nil), // 16: kv.v1.RevokeLeaseResponse
+	(*HistoryLimits)(nil),       // 10: kv.v1.HistoryLimits
+	(*PutResponse)(nil),         // 11: kv.v1.PutResponse
+	(*DeleteResponse)(nil),      // 12: kv.v1.DeleteResponse
+	(*TxnResponse)(nil),         // 13: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 14: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 15: kv.v1.CompactResponse
+	(*GrantLeaseResponse)(nil),  // 16: kv.v1.GrantLeaseResponse
+	(*RevokeLeaseResponse)(nil), // 17: kv.v1.RevokeLeaseResponse
 }
 var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.SnapshotRecord.state:type_name -> kv.v1.SnapshotState
@@ -844,19 +883,20 @@ var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	5,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
 	8,  // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
 	9,  // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
-	4,  // 8: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
-	10, // 9: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
-	11, // 10: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
-	12, // 11: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
-	13, // 12: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
-	14, // 13: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
-	15, // 14: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
-	16, // 15: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
-	16, // [16:16] is the sub-list for method output_type
-	16, // [16:16] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	10, // 8: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
+	4,  // 9: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
+	11, // 10: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
+	12, // 11: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
+	13, // 12: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
+	14, // 13: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
+	15, // 14: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
+	16, // 15: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
+	17, // 16: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
+	17, // [17:17] is the sub-list for method output_type
+	17, // [17:17] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_snapshot_proto_init() }

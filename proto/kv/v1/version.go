@@ -1,0 +1,38 @@
+package kvv1
+
+// One number is both the protocol version of a program and the version of a cluster, which decides what its
+// log may hold and how its state machine behaves. docs/compatibility.md has a table.
+const (
+	// Version1 is that of release e01555d. Its messages have other field numbers, so nothing is exchanged
+	// with it.
+	Version1 = 1
+	// Version2 is that of release b749f9c.
+	Version2 = 2
+	// Version3 is that of kv 0.3.0, the first release that sends its version.
+	Version3 = 3
+
+	// ProtocolVersion is the version of this program.
+	ProtocolVersion = Version3
+)
+
+// ProtocolKey is the key of the metadata in which clients and members send their protocol version.
+const ProtocolKey = "kv-protocol"
+
+// Protocol returns the protocol version of the node that has answered. Of the releases that send none,
+// e01555d has a string in the field of state_version, which is never 0 since b749f9c.
+func (s *StatusResponse) Protocol() uint32 {
+	switch {
+	case s.GetProtocolVersion() != 0:
+		return s.GetProtocolVersion()
+	case s.GetStateVersion() == 0 && s.GetSelf().Unversioned():
+		return Version1
+	default:
+		return Version2
+	}
+}
+
+// Unversioned reports whether a member runs a release that sends no protocol version.
+func (m *Member) Unversioned() bool { return m.GetVersion() == "0.1.0" || m.GetVersion() == "0.2.0" }
+
+// Version returns the cluster version. A node that does not send it has version 2.
+func (m *MembersResponse) Version() uint32 { return max(m.GetClusterVersion(), Version2) }

@@ -1,0 +1,54 @@
+package kverr
+
+import (
+	"fmt"
+	"strings"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+// OldRelease returns ErrVersion for a node that runs release e01555d. who names it, as in "the node at HOST:PORT".
+func OldRelease(who string) *Error {
+	return ErrVersion.Withf("%s runs release e01555d of kv, which this version cannot talk to: "+
+		"stop all members of its cluster, and start them with this version", who)
+}
+
+// TooOld returns ErrVersion for a node that does not support the version of its cluster.
+func TooOld(who string, clusterVersion uint32) *Error {
+	return ErrVersion.Withf("%s runs a version of kv that is too old for cluster version %d: start it with the version of the other members",
+		who, clusterVersion)
+}
+
+// Upgrading returns ErrUpgrading for a request that needs a higher version than a cluster has.
+func Upgrading(needed uint32, cluster *kvv1.MembersResponse) *Error {
+	return ErrUpgrading.Withf("this needs cluster version %d, but the cluster has version %d: %s",
+		needed, cluster.Version(), UpgradeSteps(needed, cluster))
+}
+
+// UpgradeSteps says what must happen before a cluster can have a version, and names the members.
+func UpgradeSteps(version uint32, cluster *kvv1.MembersResponse) string {
+	var old, holding, down []string
+	for _, m := range cluster.GetMembers() {
+		switch name := m.GetMember().GetName(); {
+		case m.GetMember().Unversioned():
+			old = append(old, name)
+		case m.GetMaxClusterVersion() != 0 && m.GetMaxClusterVersion() < version:
+			holding = append(holding, name)
+		case cluster.GetFromLeader() && !m.GetReachable():
+			down = append(down, name)
+		}
+	}
+	var steps []string
+	step := func(format string, names []string) {
+		if len(names) > 0 {
+			steps = append(steps, fmt.Sprintf(format, strings.Join(names, ", ")))
+		}
+	}
+	step("upgrade %s", old)
+	step("restart %s without -max-cluster-version", holding)
+	step("start or remove %s", down)
+	if len(steps) == 0 {
+		return "wait until the leader has raised it"
+	}
+	return strings.Join(steps, "; ")
+}

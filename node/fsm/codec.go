@@ -42,6 +42,9 @@ func checkCommand(c *kvv1.Command) error {
 	if c.GetOp() == nil {
 		return fmt.Errorf("%w: unknown operation", ErrUnknownCommand)
 	}
+	if version := c.GetSetCluster().GetVersion(); version > kvv1.ProtocolVersion {
+		return fmt.Errorf("%w: cluster version %d", ErrUnknownCommand, version)
+	}
 	if err := kvv1.CheckKnown(c); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnknownCommand, err)
 	}

@@ -68,6 +68,9 @@ func anyField(t *rapid.T, f protoreflect.FieldDescriptor, empty protoreflect.Val
 func anyCommand(t *rapid.T) *kvv1.Command {
 	c := new(kvv1.Command)
 	fill(t, c.ProtoReflect())
+	if set := c.GetSetCluster(); set != nil {
+		set.Version %= kvv1.ProtocolVersion + 1
+	}
 	return c
 }
 

@@ -156,8 +156,8 @@ func FuzzRestore(f *testing.F) {
 	f.Add(golden(f, "snapshot.hex"))
 	f.Add(persisted(f, small(f)))
 	f.Add(persisted(f, New(Options{})))
-	f.Add(framed(f, stateRecord(SnapshotFormat, 9)))
-	f.Add(framed(f, stateRecord(SnapshotFormat, 9), itemRecord("a", 2, 3, 2), trailerRecord(1, 0)))
+	f.Add(framed(f, stateRecord(5, 9)))
+	f.Add(framed(f, stateRecord(5, 9), itemRecord("a", 2, 3, 2), trailerRecord(1, 0)))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		tryRestore(t, data)
 	})
@@ -234,8 +234,8 @@ func FuzzRecords(f *testing.F) {
 		}
 		return out
 	}
-	add(encode(stateRecord(SnapshotFormat, 9), memberRecord("n1"), memberRecord("n2"), itemRecord("a", 2, 3, 2), itemRecord("b", 3, 3, 1), trailerRecord(2, 2))...)
-	add(encode(stateRecord(SnapshotFormat, 1), trailerRecord(0, 0))...)
+	add(encode(stateRecord(5, 9), memberRecord("n1"), memberRecord("n2"), itemRecord("a", 2, 3, 2), itemRecord("b", 3, 3, 1), trailerRecord(2, 2))...)
+	add(encode(stateRecord(5, 1), trailerRecord(0, 0))...)
 	m := New(Options{})
 	for i, c := range goldenCommands() {
 		do(f, m, encoded(f, c))

@@ -23,6 +23,8 @@ var (
 	ErrQuota = errors.New("the store is full")
 	// ErrResultTooLarge: a transaction or a deletion reads more than an answer may hold.
 	ErrResultTooLarge = errors.New("the results of the transaction do not fit into one answer")
+	// ErrTooMuchWork: a transaction visits more keys than MaxTxnWork.
+	ErrTooMuchWork = errors.New("the transaction visits too many keys")
 	// ErrCompacted: the revision is before the history that is kept or, for a
 	// compaction, is compacted already.
 	ErrCompacted = errors.New("the revision was compacted")
@@ -58,6 +60,7 @@ var (
 var resultErrors = []error{
 	nil, ErrInvalid, ErrTooLarge, ErrConflict, ErrQuota, ErrResultTooLarge, ErrCompacted, ErrFutureRevision,
 	ErrLeaseNotFound, ErrTooManyLeases, ErrNotOwner, ErrLeaseExists, ErrKeyNotFound,
+	ErrTooMuchWork, // from cluster version 3
 }
 
 // Why a whole entry was not applied. They come in place of its []Result.
@@ -79,6 +82,6 @@ var (
 var (
 	// ErrCorruptSnapshot: the bytes are not those that were written.
 	ErrCorruptSnapshot = errors.New("the snapshot is damaged")
-	// ErrSnapshotFormat: the snapshot has another format than SnapshotFormat.
+	// ErrSnapshotFormat: the snapshot has a format that no release up to this one has written.
 	ErrSnapshotFormat = errors.New("the snapshot was written by another version of kv")
 )

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"sort"
+	"time"
 
 	kvv1 "kv/proto/kv/v1"
 )
@@ -87,12 +88,41 @@ func (s *state) compact(revision uint64) error {
 	case revision > s.revision:
 		return ErrFutureRevision
 	}
+	s.dropHistory(revision)
+	return nil
+}
+
+// dropHistory drops the changes before a revision.
+func (s *state) dropHistory(revision uint64) {
 	s.oldest = revision
 	h := &s.history
 	if begin := len(h.changes) - len(from(h.kept(), revision)); begin > h.begin {
 		h.begin, h.compacted = begin, h.changes[begin-1].replaced
 	}
-	return nil
+}
+
+// HistoryLimits are the limits that an operator has set for the history; 0 is the default. The
+// machine only keeps them: the leader compacts.
+type HistoryLimits struct {
+	Changes, Bytes uint64
+	Age            time.Duration
+}
+
+// HistoryLimits returns the limits of the history.
+func (m *Machine) HistoryLimits() HistoryLimits {
+	return read(m, func(s *state) HistoryLimits { return s.historyLimits })
+}
+
+// Message returns the limits as a message, nil if none is set.
+func (l HistoryLimits) Message() *kvv1.HistoryLimits {
+	if l == (HistoryLimits{}) {
+		return nil
+	}
+	return &kvv1.HistoryLimits{Changes: l.Changes, Bytes: l.Bytes, AgeMs: uint64(l.Age.Milliseconds())}
+}
+
+func historyLimitsOf(m *kvv1.HistoryLimits) HistoryLimits {
+	return HistoryLimits{Changes: m.GetChanges(), Bytes: m.GetBytes(), Age: milliseconds(m.GetAgeMs())}
 }
 
 // purgeStep is the number of compacted changes that are freed at once, in about 30 µs.

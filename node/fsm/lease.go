@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/tidwall/btree"
+
+	kvv1 "kv/proto/kv/v1"
 )
 
 // maxLeases is how many leases a store holds. It is part of the state machine: all members
@@ -23,6 +25,10 @@ type Lease struct {
 	Keys int
 	// Owner is the ID of the user who granted it; 0 for none.
 	Owner uint64
+	// Checkpoint, unless it is 0, is the index of a log entry after which the lease was not renewed,
+	// and Remaining the most time that it had left then.
+	Checkpoint uint64
+	Remaining  time.Duration
 }
 
 // lease is an entry of the lease table. Snapshots share it, and read all but keys.
@@ -30,6 +36,8 @@ type lease struct {
 	id, ttl uint64 // ttl in milliseconds
 	grant   uint64
 	owner   uint64
+	// checkpoint and remaining, in milliseconds, are those of Lease.
+	checkpoint, remaining uint64
 	// ephemeral: a put made the lease, and it ends when no key is attached any more.
 	ephemeral bool
 	keys      int // attached to it
@@ -37,8 +45,16 @@ type lease struct {
 
 // public returns the lease as callers see it.
 func (l *lease) public() Lease {
-	const maxTTL = uint64(1<<63-1) / uint64(time.Millisecond)
-	return Lease{ID: l.id, Grant: l.grant, TTL: time.Duration(min(l.ttl, maxTTL)) * time.Millisecond, Keys: l.keys, Owner: l.owner}
+	return Lease{
+		ID: l.id, Grant: l.grant, TTL: milliseconds(l.ttl), Keys: l.keys, Owner: l.owner,
+		Checkpoint: l.checkpoint, Remaining: milliseconds(l.remaining),
+	}
+}
+
+// milliseconds returns a duration, without an overflow.
+func milliseconds(ms uint64) time.Duration {
+	const most = uint64(1<<63-1) / uint64(time.Millisecond)
+	return time.Duration(min(ms, most)) * time.Millisecond
 }
 
 // leaseTable holds the leases by ID and by grant, and the keys that are attached to them.
@@ -84,12 +100,35 @@ func (t *leaseTable) freeID(after uint64) uint64 {
 	return id
 }
 
-// grant numbers a new lease and adds it.
-func (t *leaseTable) grant(l *lease) {
-	t.lastGrant++
-	l.grant = t.lastGrant
+// addLease numbers a new lease and adds it.
+func (s *state) addLease(l *lease) {
+	s.leases.lastGrant++
+	l.grant = s.leases.lastGrant
+	if s.version >= kvv1.Version3 {
+		l.checkpoint, l.remaining = s.index, l.ttl
+	}
+	s.leases.set(l)
+}
+
+func (t *leaseTable) set(l *lease) {
 	t.byID.Set(l)
 	t.byGrant.Set(l)
+}
+
+// checkpoint sets or removes the checkpoints of those leases that still exist.
+func (t *leaseTable) checkpoint(checkpoints []*kvv1.LeaseCheckpoint, index uint64) {
+	for _, c := range checkpoints {
+		old, exists := t.byGrant.Get(&lease{grant: c.GetGrant()})
+		if !exists {
+			continue
+		}
+		l := *old // a snapshot may read old
+		l.checkpoint, l.remaining = index, c.GetRemainingMs()
+		if l.remaining == 0 {
+			l.checkpoint = 0
+		}
+		t.set(&l)
+	}
 }
 
 // leasesAfter returns up to max leases that follow another in an index.
@@ -154,7 +193,7 @@ func (s *state) grant(id, ttl, owner uint64) (uint64, error) {
 		id = s.leases.freeID(s.leases.last)
 		s.leases.last = id
 	}
-	s.leases.grant(&lease{id: id, ttl: ttl, owner: owner})
+	s.addLease(&lease{id: id, ttl: ttl, owner: owner})
 	return id, nil
 }
 

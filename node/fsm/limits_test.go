@@ -205,7 +205,7 @@ func TestErrorsSurviveASnapshot(t *testing.T) {
 		}) bool {
 			return errors.Is(err, c.want)
 		})
-		if !tested && !errors.Is(err, ErrResultTooLarge) && !errors.Is(err, ErrTooManyLeases) {
+		if !tested && !errors.Is(err, ErrResultTooLarge) && !errors.Is(err, ErrTooManyLeases) && !errors.Is(err, ErrTooMuchWork) {
 			t.Errorf("no command here fails with %v", err)
 		}
 	}

@@ -26,6 +26,9 @@ type Options struct {
 	// apply, with an error that wraps ErrStopped. The call comes from Raft's goroutine
 	// without a lock; it must not wait for Raft.
 	OnFatal func(error)
+	// Migrated says that release e01555d created the cluster, so that its log begins at cluster
+	// version 1.
+	Migrated bool
 }
 
 // Machine is the state machine as Raft sees it: a state, a lock, and the position in the
@@ -51,7 +54,11 @@ func New(o Options) *Machine {
 	if o.OnFatal == nil {
 		o.OnFatal = func(error) {}
 	}
-	return &Machine{onFatal: o.OnFatal, state: newState()}
+	m := &Machine{onFatal: o.OnFatal, state: newState()}
+	if o.Migrated {
+		m.state.beginFormat1()
+	}
+	return m
 }
 
 // Apply applies one entry; see ApplyBatch.
@@ -77,7 +84,11 @@ func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 func (m *Machine) applyEntry(l *raft.Log) any {
 	var commands []*kvv1.Command
 	var err error
-	if l.Type == raft.LogCommand {
+	switch {
+	case l.Type != raft.LogCommand:
+	case m.state.isFormat1(l.Data): // no lock: only this goroutine changes the state
+		commands, err = decodeFormat1(l.Data)
+	default:
 		commands, err = decodeBatch(l.Data)
 	}
 	response, stopped := m.applyCommands(l, commands, err)
@@ -105,9 +116,15 @@ func (m *Machine) applyCommands(l *raft.Log, commands []*kvv1.Command, invalid e
 	if l.Type != raft.LogCommand {
 		return nil, false
 	}
+	apply := m.state.apply
+	if m.state.isFormat1(l.Data) {
+		apply = m.state.applyFormat1
+	} else if m.state.format1 != nil {
+		m.state.endFormat1(l.Index)
+	}
 	results := make([]Result, len(commands))
 	for i, c := range commands {
-		results[i] = m.state.apply(c, l.Index)
+		results[i] = apply(c, l.Index)
 	}
 	m.unpurged = m.state.purge()
 	return results, false
@@ -133,6 +150,9 @@ func (m *Machine) purge() {
 func (m *Machine) Snapshot() (raft.FSMSnapshot, error) {
 	if err := m.Err(); err != nil {
 		return nil, fmt.Errorf("take snapshot: %w", err)
+	}
+	if m.Version() == kvv1.Version1 { // its sessions cannot be written
+		return nil, raft.ErrNothingNewToSnapshot
 	}
 	return m.TakeSnapshot(), nil
 }

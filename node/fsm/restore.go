@@ -61,8 +61,12 @@ func (l *loader) record(b []byte) error {
 		return l.in.corrupt("%v", err)
 	}
 	// A snapshot of another format may have unknown fields.
-	if state := rec.GetState(); state != nil && state.GetFormat() != SnapshotFormat {
-		return fmt.Errorf("%w: it has format %d, but this version reads only format %d", ErrSnapshotFormat, state.GetFormat(), SnapshotFormat)
+	switch format := rec.GetState().GetFormat(); {
+	case rec.GetState() == nil, format == 5, format == SnapshotFormat:
+	case format == 1, format == 2:
+		return l.loadFormat1(rec.GetState())
+	default:
+		return fmt.Errorf("%w: it has format %d, but this version reads formats 1, 2, 5 and %d", ErrSnapshotFormat, format, SnapshotFormat)
 	}
 	if err := kvv1.CheckKnown(rec); err != nil {
 		return l.in.corrupt("%v", err)
@@ -103,6 +107,12 @@ func (l *loader) head(h *kvv1.SnapshotState) error {
 	s.revision, s.oldest, s.quota = h.GetRevision(), h.GetOldestRevision(), h.GetQuotaBytes()
 	s.cluster = cluster{h.GetClusterId(), h.GetClusterName()}
 	s.leases.last, s.leases.lastGrant, s.sessions.forgotten = h.GetLastLease(), h.GetLastGrant(), h.GetForgottenIndex()
+	s.historyLimits = historyLimitsOf(h.GetHistoryLimits())
+	if h.GetFormat() == SnapshotFormat {
+		if s.version = h.GetClusterVersion(); s.version < kvv1.Version3 || s.version > kvv1.ProtocolVersion {
+			return fmt.Errorf("%w: it has cluster version %d", ErrSnapshotFormat, s.version)
+		}
+	}
 	if s.revision == 0 || s.oldest == 0 || s.oldest > s.revision+1 {
 		return l.in.corrupt("the oldest revision is %d, but the store is at revision %d", s.oldest, s.revision)
 	}
@@ -147,7 +157,10 @@ func (l *loader) lease(m *kvv1.SnapshotLease) error {
 	}
 	t := &l.state.leases
 	last, _ := t.byID.Max()
-	next := &lease{id: m.GetLease(), grant: m.GetGrant(), ttl: m.GetTtlMs(), owner: m.GetOwner(), ephemeral: m.GetEphemeral()}
+	next := &lease{
+		id: m.GetLease(), grant: m.GetGrant(), ttl: m.GetTtlMs(), owner: m.GetOwner(), ephemeral: m.GetEphemeral(),
+		checkpoint: m.GetCheckpointIndex(), remaining: m.GetRemainingMs(),
+	}
 	_, taken := t.byGrant.Set(next)
 	if next.id == 0 || last != nil && next.id <= last.id || taken || next.grant == 0 || next.grant > t.lastGrant || next.ttl == 0 {
 		return l.in.corrupt("invalid lease %d of %d ms", m.GetLease(), m.GetTtlMs())
@@ -159,11 +172,12 @@ func (l *loader) lease(m *kvv1.SnapshotLease) error {
 	return nil
 }
 
-func (l *loader) session(m *kvv1.SnapshotSession) error {
+func (l *loader) session(m *kvv1.SnapshotSession) error { return l.addSession(sessionOf(m)) }
+
+func (l *loader) addSession(ss *session, ok bool) error {
 	if err := l.enter(sectionSessions); err != nil {
 		return err
 	}
-	ss, ok := sessionOf(m)
 	if _, known := l.state.sessions.byID[ss.sessionKey]; !ok || known || ss.used > l.index {
 		return l.in.corrupt("invalid session %x", ss.id)
 	}
@@ -183,7 +197,7 @@ func (l *loader) item(it *Item) error {
 	if len(s.items) > 0 && l.lastKey >= it.Key {
 		return l.in.corrupt("key %q is out of order, after %q", it.Key, l.lastKey)
 	}
-	if !it.possible() {
+	if !it.possible() || it.CreateRevision == 1 && s.version == kvv1.Version2 { // only e01555d wrote at revision 1
 		return l.in.corrupt("invalid version %d of key %q, revisions %d to %d", it.Version, it.Key, it.CreateRevision, it.ModRevision)
 	}
 	l.lastKey = it.Key
@@ -198,7 +212,7 @@ func (l *loader) item(it *Item) error {
 
 // possible reports whether an existing key can have this version.
 func (it *Item) possible() bool {
-	return it.CreateRevision > 1 && it.CreateRevision <= it.ModRevision &&
+	return it.CreateRevision > 0 && it.CreateRevision <= it.ModRevision &&
 		it.Version >= 1 && it.Version-1 <= it.ModRevision-it.CreateRevision && len(it.Key)+len(it.Value) <= MaxItemBytes
 }
 
@@ -208,7 +222,7 @@ func (l *loader) change(it *Item) error {
 	}
 	s := l.state
 	last := l.lastRevision()
-	if it.ModRevision > s.revision || it.ModRevision != last+1 && (it.ModRevision != last || len(s.history.changes) == 0) || !follows(it, s.items[it.Key]) {
+	if it.ModRevision > s.revision || !l.isNext(it.ModRevision) || !follows(it, s.items[it.Key]) {
 		return l.in.corrupt("invalid change of key %q at revision %d, after revision %d", it.Key, it.ModRevision, last)
 	}
 	if old := s.items[it.Key]; old != nil {
@@ -219,6 +233,19 @@ func (l *loader) change(it *Item) error {
 		l.leased = append(l.leased, it)
 	}
 	return nil
+}
+
+// isNext reports whether the next change may have a revision. Revisions have no gaps.
+func (l *loader) isNext(revision uint64) bool {
+	s, last := l.state, l.lastRevision()
+	switch {
+	case len(s.history.changes) > 0:
+		return revision == last || revision == last+1
+	case s.version == kvv1.Version2:
+		return revision == last+1
+	default: // revision 1 has changes if e01555d made it, and the revision of a jump has none
+		return revision == s.oldest || revision == s.oldest+1
+	}
 }
 
 // lastRevision is the revision of the state before the next change. Revision 1 has no
@@ -252,8 +279,15 @@ func (l *loader) trailer(t *kvv1.SnapshotTrailer) error {
 	if n := l.in.records - 1; n != t.GetRecords() {
 		return l.in.corrupt("the file has %d records, but the trailer counts %d", n, t.GetRecords())
 	}
-	if last := l.lastRevision(); last != l.state.revision {
-		return l.in.corrupt("the changes end with revision %d of %d", last, l.state.revision)
+	return l.complete()
+}
+
+// complete checks what only the whole state shows.
+func (l *loader) complete() error {
+	s := l.state
+	jumped := s.version >= kvv1.Version3 && s.oldest == s.revision
+	if last := l.lastRevision(); last != max(s.revision, 1) && !jumped {
+		return l.in.corrupt("the changes end with revision %d of %d", last, s.revision)
 	}
 	return l.attachLeases()
 }

@@ -39,6 +39,7 @@ type sessionKey struct{ user, id uint64 }
 type keptResult struct {
 	sequence uint64
 	request  uint32 // hash of the request
+	size     uint32 // see resultSize
 	Result
 }
 
@@ -75,9 +76,12 @@ func (s *state) applyOnce(c *kvv1.Command, id *kvv1.RequestID, index uint64) Res
 		return Result{Revision: s.revision, Err: ErrSequence}
 	}
 	r := s.applyCommand(c)
-	kept := keptResult{id.GetSequence(), request, r}
+	kept := keptResult{id.GetSequence(), request, resultSize(r), r}
+	if s.format1 != nil {
+		kept.size = format1ResultSize(r)
+	}
 	ss.results = slices.Insert(ss.results, i, kept)
-	t.resize(ss, int64(kept.size()))
+	t.resize(ss, int64(kept.size))
 	t.forget()
 	return r
 }
@@ -155,7 +159,7 @@ func (t *sessionTable) acknowledge(ss *session, below uint64) {
 	ss.acknowledged = below
 	n := 0
 	for ; n < len(ss.results) && ss.results[n].sequence < below; n++ {
-		t.resize(ss, -int64(ss.results[n].size()))
+		t.resize(ss, -int64(ss.results[n].size))
 	}
 	clear(ss.results[:n])
 	if n == len(ss.results) {
@@ -209,12 +213,12 @@ func (ss *session) find(sequence uint64) (int, bool) {
 // resultOverhead is what a kept result counts beside its response, in bytes.
 const resultOverhead = 128
 
-// size is what the result counts towards the limit of all results, in bytes.
-func (k *keptResult) size() uint64 {
-	if k.Response == nil || k.Response == emptyPut {
+// resultSize is what a result counts towards the limit of all results, in bytes.
+func resultSize(r Result) uint32 {
+	if r.Response == nil || r.Response == emptyPut {
 		return resultOverhead
 	}
-	return resultOverhead + uint64(k.Response.(wire.Message).SizeVT())
+	return resultOverhead + uint32(r.Response.(wire.Message).SizeVT())
 }
 
 // message returns the session as a snapshot holds it.
@@ -256,12 +260,13 @@ func sessionOf(m *kvv1.SnapshotSession) (*session, bool) {
 			return ss, false
 		}
 		next = r.GetSequence() + 1
-		k := keptResult{r.GetSequence(), r.GetRequestHash(), Result{Revision: r.GetRevision(), Err: resultErrors[r.GetError()]}}
+		k := keptResult{sequence: r.GetSequence(), request: r.GetRequestHash(), Result: Result{Revision: r.GetRevision(), Err: resultErrors[r.GetError()]}}
 		if field := r.ProtoReflect().WhichOneof(sessionResponses); field != nil {
 			k.Response = r.ProtoReflect().Get(field).Message().Interface()
 		}
+		k.size = resultSize(k.Result)
 		ss.results = append(ss.results, k)
-		ss.bytes += k.size()
+		ss.bytes += uint64(k.size)
 	}
 	return ss, true
 }

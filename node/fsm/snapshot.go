@@ -17,8 +17,8 @@ import (
 	"kv/proto/wire"
 )
 
-// SnapshotFormat is the only format of snapshots that is written and read.
-const SnapshotFormat = 5
+// SnapshotFormat is the newest format of snapshots. Those of all earlier releases are read, too.
+const SnapshotFormat = 6
 
 // Snapshot is the whole state after one log entry, as Raft writes it to disk: a View with
 // the leases and sessions. It must be released.
@@ -75,8 +75,10 @@ func (s *Snapshot) Hash() (out Hash) {
 
 func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 	out := &recordWriter{w: w}
+	format, version := s.snapshotFormat()
 	out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_State{State: &kvv1.SnapshotState{
-		Format:         SnapshotFormat,
+		Format:         format,
+		ClusterVersion: version,
 		ClusterId:      s.cluster.id,
 		ClusterName:    s.cluster.name,
 		AppliedIndex:   index,
@@ -87,6 +89,7 @@ func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 		LastGrant:      s.lastGrant,
 		QuotaBytes:     s.quota,
 		ForgottenIndex: s.forgotten,
+		HistoryLimits:  s.historyLimits.Message(),
 	}}})
 	for _, m := range s.members {
 		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Member{Member: m}})
@@ -99,7 +102,10 @@ func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 	}
 	s.leases.Scan(func(l *lease) bool {
 		out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_Lease{
-			Lease: &kvv1.SnapshotLease{Lease: l.id, Grant: l.grant, TtlMs: l.ttl, Ephemeral: l.ephemeral, Owner: l.owner},
+			Lease: &kvv1.SnapshotLease{
+				Lease: l.id, Grant: l.grant, TtlMs: l.ttl, Ephemeral: l.ephemeral, Owner: l.owner,
+				CheckpointIndex: l.checkpoint, RemainingMs: l.remaining,
+			},
 		}})
 		return out.err == nil
 	})

@@ -106,7 +106,7 @@ func TestItemsAgreeWithProtobuf(t *testing.T) {
 // Restore refuses valid records that do not form a valid state.
 func TestInvalidSnapshots(t *testing.T) {
 	t.Parallel()
-	state, end := stateRecord(SnapshotFormat, 9), trailerRecord
+	state, end := stateRecord(5, 9), trailerRecord
 	unknown := memberRecord("n1")
 	unknown.GetMember().ProtoReflect().SetUnknown([]byte("\x30\x01"))
 	newer := stateRecord(SnapshotFormat+1, 9)

@@ -34,11 +34,15 @@ type state struct {
 	views    map[uint64]int
 	leases   leaseTable
 	sessions sessionTable
-	txn      txn // of the current command
+	txn      txn      // of the current command
+	index    uint64   // of the entry with the current command
+	format1  *format1 // nil unless the cluster version is 1
 }
 
 // summary is the part of the state that views copy.
 type summary struct {
+	// version is the cluster version; see version.go.
+	version uint32
 	// revision is 1 in an empty store, as in etcd; each command that changes keys adds 1.
 	revision uint64
 	// oldest is the first revision whose changes are kept.
@@ -46,6 +50,7 @@ type summary struct {
 	// liveBytes is the size of all items and leases, in bytes, and quota its limit, 0 for
 	// none.
 	liveBytes, quota uint64
+	historyLimits    HistoryLimits
 	members          members
 	users            Users
 	cluster          cluster
@@ -53,7 +58,7 @@ type summary struct {
 
 func newState() *state {
 	return &state{
-		summary:  summary{revision: 1, oldest: 1},
+		summary:  summary{version: kvv1.Version2, revision: 1, oldest: 1},
 		items:    make(map[string]*Item),
 		live:     newKeyIndex(),
 		deleted:  newKeyIndex(),
@@ -66,6 +71,7 @@ func newState() *state {
 // apply applies one command of the log entry at index. Its result depends on nothing but
 // the state, the command and the index.
 func (s *state) apply(c *kvv1.Command, index uint64) Result {
+	s.index = index
 	if id := requestID(c); id.GetSession() != 0 {
 		return s.applyOnce(c, id, index)
 	}
@@ -130,12 +136,19 @@ func (s *state) execute(c *kvv1.Command) (response proto.Message, err error) {
 func (s *state) administer(c *kvv1.Command) (response proto.Message, err error) {
 	switch op := c.GetOp().(type) {
 	case *kvv1.Command_Compact:
+		if op.Compact.GetAdvance() {
+			return &kvv1.CompactResponse{}, s.advance(op.Compact.GetRevision())
+		}
 		return &kvv1.CompactResponse{}, s.compact(op.Compact.GetRevision())
 	case *kvv1.Command_GrantLease:
 		lease, err := s.grant(op.GrantLease.GetLease(), op.GrantLease.GetTtlMs(), c.GetUser())
 		return &kvv1.GrantLeaseResponse{Lease: lease}, err
 	case *kvv1.Command_SetQuota:
 		s.quota = op.SetQuota.GetBytes()
+	case *kvv1.Command_SetHistoryLimits:
+		s.historyLimits = historyLimitsOf(op.SetHistoryLimits)
+	case *kvv1.Command_CheckpointLeases:
+		s.leases.checkpoint(op.CheckpointLeases.GetCheckpoints(), s.index)
 	case *kvv1.Command_SetMember:
 		s.members, err = s.members.with(op.SetMember.GetMember())
 	case *kvv1.Command_RemoveMember:
@@ -151,7 +164,7 @@ func (s *state) administer(c *kvv1.Command) (response proto.Message, err error) 
 	case *kvv1.Command_RedeemToken:
 		err = s.users.redeem(op.RedeemToken)
 	case *kvv1.Command_SetCluster:
-		err = s.cluster.set(op.SetCluster.GetId(), op.SetCluster.GetName())
+		err = s.setCluster(op.SetCluster)
 	case *kvv1.Command_TermMarker:
 	}
 	return nil, err
@@ -201,9 +214,9 @@ func (s *state) replace(it *Item) (old *Item) {
 }
 
 // fits returns ErrQuota if the store must not grow by so many bytes. A write that does not
-// make the store grow is always allowed.
+// make the store grow is always allowed. Cluster version 1 has format1.admit instead.
 func (s *state) fits(growth int64) error {
-	if s.quota != 0 && growth > 0 && s.liveBytes+uint64(growth) > s.quota {
+	if s.format1 == nil && s.quota != 0 && growth > 0 && s.liveBytes+uint64(growth) > s.quota {
 		return ErrQuota
 	}
 	return nil

@@ -29,6 +29,7 @@ type txn struct {
 	grants []*lease // of puts with a TTL
 	growth int64    // of the store, in bytes
 	read   int      // bytes of the response
+	work   int      // see MaxTxnWork
 }
 
 // begin returns the state's transaction, ready for the next command.
@@ -43,12 +44,17 @@ func (t *txn) commit() error {
 	if err := t.state.fits(t.growth); err != nil {
 		return err
 	}
+	if f := t.state.format1; f != nil {
+		if err := f.admit(t.state, t.writes); err != nil {
+			return err
+		}
+	}
 	if len(t.writes) > 0 {
 		t.state.revision = t.revision
 	}
 	for _, l := range t.grants {
 		t.state.leases.last = l.id
-		t.state.leases.grant(l)
+		t.state.addLease(l)
 	}
 	for _, it := range t.writes {
 		t.state.insert(it)
@@ -72,7 +78,11 @@ func (t *txn) branch(req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 		if planted.OneCondition && i > 0 {
 			break
 		}
-		if !holdsForAll(condition, t.keys.base) {
+		holds := holdsForAll(condition, metered{t.keys.base, t, condition.GetField() == kvv1.Compare_FIELD_VALUE})
+		if t.exhausted() {
+			return nil, ErrTooMuchWork
+		}
+		if !holds {
 			response.Succeeded, ops = false, req.GetFailure()
 			break
 		}
@@ -84,6 +94,9 @@ func (t *txn) branch(req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 		}
 		if t.read > maxResponseBytes {
 			return nil, ErrResultTooLarge
+		}
+		if t.exhausted() {
+			return nil, ErrTooMuchWork
 		}
 		response.Responses = append(response.Responses, r)
 	}
@@ -189,6 +202,7 @@ func (t *txn) delete(req *kvv1.DeleteRequest) (*kvv1.DeleteResponse, error) {
 	response := new(kvv1.DeleteResponse)
 	var deleted []*Item
 	if req.GetRange() != nil {
+		t.countHidden(0)
 		t.keys.Scan(rangeOf(req.GetRange()), false, func(it *Item) bool {
 			deleted = append(deleted, it)
 			if req.GetPrev() {
@@ -275,7 +289,8 @@ func (t *txn) list(req *kvv1.ListRequest) (*kvv1.ListResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	items, more, count := List(keys, req)
+	t.countHidden(req.GetRevision())
+	items, more, count := List(metered{keys, t, req.GetSortBy() == kvv1.SortBy_SORT_BY_VALUE}, req)
 	response := &kvv1.ListResponse{More: more, Count: count}
 	for _, it := range items {
 		if response.Kvs = append(response.Kvs, t.message(it, req.GetKeysOnly())); t.read > maxResponseBytes {

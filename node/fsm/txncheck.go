@@ -21,7 +21,7 @@ func ReadOnly(req *kvv1.TxnRequest) bool {
 }
 
 // Txn executes a transaction that only reads; see ReadOnly. Errors: ErrInvalid,
-// ErrResultTooLarge, ErrCompacted, ErrFutureRevision.
+// ErrResultTooLarge, ErrTooMuchWork, ErrCompacted, ErrFutureRevision.
 func (v *View) Txn(req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 	if !ReadOnly(req) {
 		return nil, ErrInvalid

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 
@@ -83,6 +84,18 @@ func (v *View) Changes(revision uint64, fn func(Change) bool) {
 			return
 		}
 	}
+}
+
+// RevisionThatKeeps returns the newest revision from which the history still has a number of changes,
+// or has a size in bytes; Oldest if it has less of both.
+func (v *View) RevisionThatKeeps(changes int, bytes uint64) uint64 {
+	n := len(v.changes)
+	bySize := sort.Search(n, func(i int) bool { return v.changes[n-1].replaced-v.changes[i].replaced < bytes })
+	first := min(max(n-changes, bySize), n-1)
+	if first <= 0 || v.changes[first].item.ModRevision == v.changes[0].item.ModRevision {
+		return v.oldest
+	}
+	return v.changes[first].item.ModRevision
 }
 
 // History calls fn with the changes of a key, the newest first, until fn returns false. The

@@ -1,0 +1,31 @@
+package fsm
+
+// RevisionGap is how far the revision jumps when data continues in another cluster, after a
+// recovery or a restore. The old cluster may have made revisions that the new one does not know,
+// and clients may have seen them. At 100,000 writes a second it would take 115 days to make so many.
+const RevisionGap = 1_000_000_000_000
+
+// MaxJump is the highest revision from which the store jumps. Programs that read JSON hold integers
+// exactly only below 2^53, and the store needs room to count on.
+const MaxJump = 1<<53 - 2*RevisionGap
+
+// jump continues RevisionGap above a revision that clients may know, and compacts all before. So
+// a watcher that resumes is told that it has missed changes, and no expected revision of a lost write
+// ever matches. Lease IDs jump as well: the owner of a lost lease must not renew another one.
+func (s *state) jump(known uint64) error {
+	if known = max(known, s.revision); known > MaxJump {
+		return ErrInvalid
+	}
+	s.revision = known + RevisionGap
+	s.leases.last = max(s.leases.last, s.revision)
+	return s.compact(s.revision)
+}
+
+// advance jumps if the store never had a key. Compaction always keeps the changes of the newest
+// revision, so a store that has had a key has a key or a change.
+func (s *state) advance(known uint64) error {
+	if s.live.Len() > 0 || len(s.history.kept()) > 0 {
+		return nil
+	}
+	return s.jump(known)
+}

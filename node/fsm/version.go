@@ -1,0 +1,45 @@
+package fsm
+
+import kvv1 "kv/proto/kv/v1"
+
+// The cluster version is part of the state, so all members change their behavior at the same log
+// index, and an entry has the same result in every later release.
+//
+//	version  the log has                      the state machine
+//	1        entries of release e01555d       see format1.go
+//	2        what release b749f9c can apply   writes snapshots of format 5
+//	3        see NeededVersion                limits the work of a transaction (work.go), gives a new
+//	                                          lease a checkpoint, and writes snapshots of format 6
+
+// NeededVersion returns the lowest cluster version at which a command may be proposed. Below it
+// there may be members that would stop at the command.
+func NeededVersion(c *kvv1.Command) uint32 {
+	if c.GetCompact().GetAdvance() || c.GetCheckpointLeases() != nil || c.GetSetHistoryLimits() != nil {
+		return kvv1.Version3
+	}
+	return kvv1.Version2
+}
+
+// Version returns the cluster version.
+func (m *Machine) Version() uint32 { return read(m, func(s *state) uint32 { return s.version }) }
+
+// setCluster names the cluster and raises its version.
+func (s *state) setCluster(c *kvv1.SetClusterCommand) error {
+	if err := s.cluster.set(c.GetId(), c.GetName()); err != nil {
+		return err
+	}
+	s.version = max(s.version, c.GetVersion())
+	if c.GetRecovered() {
+		return s.jump(s.revision)
+	}
+	return nil
+}
+
+// snapshotFormat returns the format in which a state is written, and the cluster version that the
+// snapshot names.
+func (s *summary) snapshotFormat() (format, version uint32) {
+	if s.version == kvv1.Version2 {
+		return 5, 0
+	}
+	return SnapshotFormat, s.version
+}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 
 	"github.com/gofrs/flock"
 )
@@ -17,17 +18,15 @@ var ErrLocked = errors.New("in use by another process")
 const (
 	formatFile = "FORMAT"
 	lockFile   = "LOCK"
-	// dataFormat counts up when anything in the directory changes in a way that an older or a newer
-	// program would misread: the identity, the log, the snapshots, or what is in them.
-	dataFormat = 5
 )
 
 // Dir is the data directory of a member, held by this process alone.
 type Dir struct {
-	disk  disk
-	lock  *flock.Flock
-	close sync.Once
-	err   error // of close
+	disk   disk
+	lock   *flock.Flock
+	format atomic.Uint32 // see format.go
+	close  sync.Once
+	err    error // of close
 }
 
 // OpenDir creates or opens the data directory at path, for its owner only (0700), and locks it
@@ -62,8 +61,8 @@ func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 		return nil, fmt.Errorf("set permissions of the data directory: %w", err)
 	}
 	if isNew {
-		if err := d.disk.replace(formatFile, []byte(formatText(dataFormat))); err != nil {
-			return nil, fmt.Errorf("write format: %w", err)
+		if err := d.raiseFormat(format5); err != nil {
+			return nil, err
 		}
 	}
 	return d, nil
@@ -123,7 +122,7 @@ func (d *Dir) isNew() (bool, error) {
 		switch f.Name() {
 		case lockFile, formatFile + tmpSuffix, "lost+found":
 		case formatFile:
-			return false, d.checkFormat()
+			return false, d.readFormat()
 		default:
 			isNew = false
 		}
@@ -133,23 +132,6 @@ func (d *Dir) isNew() (bool, error) {
 	}
 	return true, nil
 }
-
-func (d *Dir) checkFormat() error {
-	data, err := d.disk.readFile(formatFile)
-	if err != nil {
-		return fmt.Errorf("read format: %w", err)
-	}
-	if string(data) == formatText(dataFormat) {
-		return nil
-	}
-	var format int
-	if n, _ := fmt.Sscanf(string(data), "kv data format %d", &format); n == 1 && string(data) == formatText(format) {
-		return fmt.Errorf("%s has data format %d, but this version of kv reads only format %d: make a backup with the version that wrote it, and restore that into a new cluster", d.Path(), format, dataFormat)
-	}
-	return corrupt(d.disk.path(formatFile), 0, "found %q, expected %q", data, formatText(dataFormat))
-}
-
-func formatText(format int) string { return fmt.Sprintf("kv data format %d\n", format) }
 
 // Path returns the directory as given to OpenDir, but cleaned.
 func (d *Dir) Path() string { return d.disk.root.Name() }

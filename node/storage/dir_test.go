@@ -34,8 +34,8 @@ func TestDirIsLocked(t *testing.T) {
 func TestOpenDirRefuses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ file, text, want string }{
-		"older":   {"FORMAT", formatText(dataFormat - 1), fmt.Sprintf("has data format %d, but this version of kv reads only format %d", dataFormat-1, dataFormat)},
-		"newer":   {"FORMAT", formatText(dataFormat + 1), fmt.Sprintf("has data format %d", dataFormat+1)},
+		"older":   {"FORMAT", formatText(4), "has data format 4, which no release"},
+		"newer":   {"FORMAT", formatText(DataFormat + 1), fmt.Sprintf("has data format %d", DataFormat+1)},
 		"foreign": {"letter.txt", "dear", "not a kv data directory"},
 		"damaged": {"FORMAT", "kv dat", "damaged"},
 		"empty":   {"FORMAT", "", "damaged"},
@@ -145,7 +145,7 @@ func TestSymbolicLinksOut(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := os.WriteFile(filepath.Join(dir, formatFile), []byte(formatText(dataFormat)), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, formatFile), []byte(formatText(DataFormat)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		os.Remove(filepath.Join(dir, name))

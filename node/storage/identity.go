@@ -27,6 +27,9 @@ type Identity struct {
 	Recovering bool `json:"recovering,omitempty"`
 	// Removed is true once the cluster has removed this member.
 	Removed bool `json:"removed,omitempty"`
+	// Migrated is true if release e01555d created the cluster, so that its log begins with entries of
+	// data format 1.
+	Migrated bool `json:"migrated,omitempty"`
 	// SeedPeers are the members of the cluster when this one joined. It asks them until its log
 	// names the members.
 	SeedPeers []Peer `json:"seed_peers,omitempty"`
@@ -68,7 +71,12 @@ func (d *Dir) Identity() (Identity, error) {
 		return Identity{}, fmt.Errorf("read identity: %w", err)
 	}
 	var id Identity
-	if err := unsealJSON(data, &id); err != nil {
+	if d.format.Load() == format1 {
+		id, err = decodeFormat1Identity(data)
+	} else {
+		err = unsealJSON(data, &id)
+	}
+	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %s: %w; %s", ErrCorrupt, d.disk.path(identityFile), err, restoreIdentity)
 	}
 	return id, nil
@@ -92,7 +100,7 @@ func (d *Dir) checkUnused() error {
 }
 
 // SaveIdentity replaces the identity of the directory, durably and at once: after a crash there is
-// the old one or the new.
+// the old one or the new. That is all that a directory of format 1 needs to get a newer format.
 func (d *Dir) SaveIdentity(id Identity) error {
 	data, err := sealJSON(id)
 	if err != nil {
@@ -101,5 +109,8 @@ func (d *Dir) SaveIdentity(id Identity) error {
 	if err := d.disk.replace(identityFile, data); err != nil {
 		return fmt.Errorf("write identity: %w", err)
 	}
-	return nil
+	if id.Migrated {
+		return d.UseNewestFormat()
+	}
+	return d.raiseFormat(format5)
 }

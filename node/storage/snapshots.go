@@ -126,7 +126,7 @@ func (s *SnapshotStore) readMeta(id string) (*snapshotMeta, error) {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	m := new(snapshotMeta)
-	if err := unsealJSON(data, m); err != nil {
+	if err := unsealJSON(data, m); err != nil && !m.decodeFormat1(data) {
 		return nil, fmt.Errorf("%w: %s: %w", ErrCorrupt, d.path(snapshotMetaFile), err)
 	}
 	if m.Version != 1 || m.ID != id {

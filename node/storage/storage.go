@@ -96,6 +96,8 @@ type Stores struct {
 	Log       *Log
 	Vote      *VoteStore
 	Snapshots *SnapshotStore
+	// Migrated is Identity.Migrated.
+	Migrated bool
 }
 
 // The names of the stores in the data directory.
@@ -138,6 +140,8 @@ func (d *Dir) OpenStores(o Options) (*Stores, error) {
 	if err := s.Reconcile(); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	id, _ := d.Identity() // kv recover opens the stores of a member whose identity is damaged
+	s.Migrated = id.Migrated
 	return s, nil
 }
 

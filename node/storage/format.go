@@ -1,0 +1,50 @@
+package storage
+
+import "fmt"
+
+// The formats of a data directory that a release has written. The number rises when anything in the
+// directory changes in a way that an older program would misread: the identity, the log, the snapshots,
+// or what is in them.
+const (
+	format1 = 1 // see format1.go
+	format5 = 5 // cluster version 2; a new directory has it, so that its member can go back to b749f9c
+	// DataFormat is the newest format, that of cluster version 3.
+	DataFormat = 6
+)
+
+func formatText(format uint32) string { return fmt.Sprintf("kv data format %d\n", format) }
+
+// readFormat reads the file FORMAT, and refuses a format that this program cannot open.
+func (d *Dir) readFormat() error {
+	data, err := d.disk.readFile(formatFile)
+	if err != nil {
+		return fmt.Errorf("read format: %w", err)
+	}
+	var format uint32
+	_, err = fmt.Sscanf(string(data), "kv data format %d", &format)
+	switch {
+	case err != nil || string(data) != formatText(format):
+		return corrupt(d.disk.path(formatFile), 0, "found %q, expected %q", data, formatText(DataFormat))
+	case format > DataFormat:
+		return fmt.Errorf("%s has data format %d, but this version of kv reads formats up to %d: start it with a newer version", d.Path(), format, DataFormat)
+	case format != format1 && format < format5:
+		return fmt.Errorf("%s has data format %d, which no release of kv has written: make a backup with the version that wrote it, and restore that into a new cluster", d.Path(), format)
+	}
+	d.format.Store(format)
+	return nil
+}
+
+// UseNewestFormat gives the directory the format DataFormat, so that older releases refuse it.
+func (d *Dir) UseNewestFormat() error { return d.raiseFormat(DataFormat) }
+
+// raiseFormat writes the file FORMAT, unless the directory has that format or a newer one.
+func (d *Dir) raiseFormat(format uint32) error {
+	if d.format.Load() >= format {
+		return nil
+	}
+	if err := d.disk.replace(formatFile, []byte(formatText(format))); err != nil {
+		return fmt.Errorf("write format: %w", err)
+	}
+	d.format.Store(format)
+	return nil
+}

@@ -11,7 +11,8 @@ import (
 )
 
 // Limits bounds the history. Compaction starts when a limit is exceeded by a tenth, so that
-// it happens now and then and not with every write. The newest revision always stays.
+// it happens now and then and not with every write. The newest revision always stays,
+// and so does one that lies across a limit: only whole revisions beyond it are compacted.
 type Limits struct {
 	Changes int
 	// Bytes of the keys and values that only the history holds.
@@ -25,10 +26,12 @@ const slack = 10
 // minPause is the shortest time between two checks.
 const minPause = 100 * time.Millisecond
 
-// Config connects a Compactor to its member. All fields are required.
+// Config connects a Compactor to its member. All fields are required, unless they say otherwise.
 type Config struct {
 	Machine *fsm.Machine
 	Limits  Limits
+	// Current, if set, returns the limits in place of Limits. It is called when Run begins.
+	Current func() Limits
 	// Now is the clock by which the history ages.
 	Now func() time.Time
 	// Compact replicates a compaction: revision is the oldest to keep.
@@ -58,6 +61,9 @@ func (c *Compactor) Notify() {
 // Run compacts the history until ctx ends. It sleeps while nothing changes and nothing
 // gets too old.
 func (c *Compactor) Run(ctx context.Context) {
+	if c.cfg.Current != nil {
+		c.cfg.Limits = c.cfg.Current()
+	}
 	times := &revisionTimes{age: c.cfg.Limits.Age}
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -96,36 +102,12 @@ func (c *Compactor) firstToKeep(times *revisionTimes) uint64 {
 	defer view.Release()
 	first := expired + 1
 	if full {
-		first = max(first, revisionAfter(view, changes-limits.Changes, int64(bytes-limits.Bytes)))
+		first = max(first, view.RevisionThatKeeps(limits.Changes, limits.Bytes))
 	}
 	if first = min(first, view.Revision()); first <= view.Oldest() {
 		return 0
 	}
 	return first
-}
-
-// revisionAfter returns the first revision after the oldest changes that are so many and
-// hold so many bytes. One revision may have any number of changes; if it is the only one,
-// they are not read.
-func revisionAfter(v *fsm.View, changes int, bytes int64) uint64 {
-	after, last := v.Revision(), uint64(0)
-	if v.Oldest() == after {
-		return after
-	}
-	v.Changes(v.Oldest(), func(c fsm.Change) bool {
-		revision := c.Item.ModRevision
-		if changes <= 0 && bytes <= 0 && revision != last {
-			after = revision
-			return false
-		}
-		last = revision
-		changes--
-		if c.Prev != nil {
-			bytes -= int64(c.Prev.Size())
-		}
-		return true
-	})
-	return after
 }
 
 // revisionTimes knows when revisions were the newest, since this leader was elected: the

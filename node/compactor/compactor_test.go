@@ -55,14 +55,15 @@ func TestFirstRevisionToKeep(t *testing.T) {
 	}{
 		{none, none, 0, 0},
 		{8, 6 * itemSize, 0, 0},
-		{7, none, 0, 3},
+		{7, none, 0, 0}, // revision 2 lies across the limit
 		{6, none, 0, 3},
-		{5, none, 0, 4},
+		{5, none, 0, 3},
+		{4, none, 0, 4},
 		{0, none, 0, 5}, // the newest stays
-		{none, 6 * itemSize * 9 / 10, 0, 4},
+		{none, 6 * itemSize * 9 / 10, 0, 3},
 		{none, 4 * itemSize, 0, 4},
-		{none, 4*itemSize - 1, 0, 5},
-		{7, 4*itemSize - 1, 0, 5},
+		{none, 4*itemSize - 1, 0, 4},
+		{7, 2 * itemSize, 0, 5},
 		{none, none, 2, 3},
 		{none, none, 4, 5},
 		{none, none, 5, 5},
@@ -112,6 +113,21 @@ func TestNewestRevisionStays(t *testing.T) {
 	m.Put("v", "a")
 	if got := c.firstToKeep(&revisionTimes{age: time.Hour}); got != 4 {
 		t.Errorf("after another write the history should start with %d", got)
+	}
+}
+
+// Watchers need time to receive a revision that is larger than the limits, and revert needs it, too.
+func TestLargeRevisionOutlastsTheNextWrite(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	c := New(Config{Machine: m.Machine, Limits: Limits{Changes: 3, Bytes: 1 << 20, Age: time.Hour}, Now: func() time.Time { return at(0) }})
+	m.Put("v", "a")
+	m.Put("v", "a", "b", "c", "d", "e")
+	for i, want := range []uint64{3, 3, 4} {
+		m.Put("v", "x")
+		if got := c.firstToKeep(&revisionTimes{age: time.Hour}); got != want {
+			t.Errorf("after %d more writes the history should start with %d, want %d", i+1, got, want)
+		}
 	}
 }
 

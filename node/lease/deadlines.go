@@ -14,40 +14,60 @@ import (
 type deadlines struct {
 	byGrant map[uint64]deadline
 	byTime  *btree.BTreeG[deadline]
+	byDue   *btree.BTreeG[deadline]
 	// expired leases are to be revoked. They are not kept alive again, since their end may
 	// be in the log already.
 	expired map[uint64]struct{}
+
+	term       uint64 // of the leader
+	arrivals   *arrivals
+	termsBegan []time.Time // the oldest first, and this term last
 }
 
 type deadline struct {
 	grant uint64
 	ttl   time.Duration
 	at    time.Time
+	due   time.Time // of its next checkpoint
+	// checkpointed: the lease may have a checkpoint, in the state or under way.
+	checkpointed bool
 }
 
 func newDeadlines() *deadlines {
 	earlier := func(a, b deadline) bool {
 		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.grant, b.grant)) < 0
 	}
+	dueEarlier := func(a, b deadline) bool {
+		return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.grant, b.grant)) < 0
+	}
 	return &deadlines{
+		byDue:   btree.NewBTreeGOptions(dueEarlier, btree.Options{NoLocks: true}),
 		byGrant: make(map[uint64]deadline),
 		byTime:  btree.NewBTreeGOptions(earlier, btree.Options{NoLocks: true}),
 		expired: make(map[uint64]struct{}),
 	}
 }
 
-// add gives a lease its TTL from now, unless it is known.
+// add gives a lease its TTL from now, or what its checkpoint leaves of that, unless it is known.
 func (d *deadlines) add(l fsm.Lease, now time.Time) {
 	_, known := d.byGrant[l.Grant]
 	if _, expired := d.expired[l.Grant]; known || expired {
 		return
 	}
-	d.set(deadline{l.Grant, l.TTL, now.Add(l.TTL)})
+	next := deadline{grant: l.Grant, ttl: l.TTL, at: now.Add(l.TTL), due: now}
+	if l.Checkpoint != 0 {
+		next.due, next.checkpointed = now.Add(refreshTime(l.TTL)), true
+		if at := d.continued(l, now); at.Before(next.at) {
+			next.at = at
+		}
+	}
+	d.set(next)
 }
 
 func (d *deadlines) set(next deadline) {
-	d.byTime.Delete(d.byGrant[next.grant])
+	d.remove(next.grant)
 	d.byTime.Set(next)
+	d.byDue.Set(next)
 	d.byGrant[next.grant] = next
 }
 
@@ -56,7 +76,7 @@ func (d *deadlines) set(next deadline) {
 func (d *deadlines) renew(grant uint64, from time.Time) (ttl time.Duration, ok bool) {
 	next, ok := d.byGrant[grant]
 	if at := from.Add(next.ttl); ok && at.After(next.at) {
-		next.at = at
+		next.at, next.due = at, from.Add(idleTime(next.ttl))
 		d.set(next)
 	}
 	return next.ttl, ok
@@ -70,8 +90,7 @@ func (d *deadlines) remaining(grant uint64, now time.Time) time.Duration {
 // expire returns up to limit of the leases that have expired and are not removed yet.
 func (d *deadlines) expire(now time.Time, limit int) (grants []uint64) {
 	for first, ok := d.byTime.Min(); ok && !first.at.After(now); first, ok = d.byTime.Min() {
-		d.byTime.Delete(first)
-		delete(d.byGrant, first.grant)
+		d.remove(first.grant)
 		d.expired[first.grant] = struct{}{}
 	}
 	for grant := range d.expired {
@@ -102,6 +121,7 @@ const never = 100 * 365 * 24 * time.Hour
 // remove forgets a lease that has ended.
 func (d *deadlines) remove(grant uint64) {
 	d.byTime.Delete(d.byGrant[grant])
+	d.byDue.Delete(d.byGrant[grant])
 	delete(d.byGrant, grant)
 	delete(d.expired, grant)
 }

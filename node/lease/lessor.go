@@ -8,7 +8,8 @@
 //     which is later. It does not propose the end before.
 //   - It answered after a majority had confirmed its term. So every other leader that could
 //     end the lease was elected after the request arrived. That one gives each lease its
-//     whole TTL from when it is ready, which is later still.
+//     whole TTL from when it is ready, which is later still, unless the lease has a checkpoint.
+//     checkpoint.go has the argument for those.
 //   - An end that an earlier leader has proposed is in the new leader's log, or never will
 //     be in any. It is applied before the new leader is ready, and before that no lease is
 //     kept alive.
@@ -63,6 +64,10 @@ type Lessor struct {
 	cfg     Config
 	granted chan struct{} // buffered by one: there are new leases
 
+	arrivals arrivals
+	// checkpointing is held while checkpoints are taken and written, and for reading while one is removed.
+	checkpointing sync.RWMutex
+
 	seen      atomic.Uint64 // the newest grant that has a deadline
 	mu        sync.Mutex
 	deadlines *deadlines // guarded by mu; nil unless Run runs
@@ -75,6 +80,8 @@ func New(cfg Config) *Lessor {
 
 // Notify notifies the Lessor of a changed state. It does not block.
 func (l *Lessor) Notify() {
+	index, term := l.cfg.Machine.Applied()
+	l.arrivals.note(index, term, l.cfg.Now())
 	if l.cfg.Machine.Stats().LastGrant > l.seen.Load() {
 		select {
 		case l.granted <- struct{}{}:
@@ -86,10 +93,13 @@ func (l *Lessor) Notify() {
 // Run revokes leases when they expire, until ctx ends. It is called when the leader has
 // applied all entries of earlier terms.
 func (l *Lessor) Run(ctx context.Context) {
-	l.setDeadlines(newDeadlines())
+	l.setDeadlines(l.newTerm())
 	defer l.setDeadlines(nil)
 	for {
 		pause := l.revokeExpired(ctx)
+		if l.writeCheckpoints(ctx) {
+			pause = minPause
+		}
 		select {
 		case <-time.After(minPause):
 		case <-ctx.Done():
@@ -104,6 +114,14 @@ func (l *Lessor) Run(ctx context.Context) {
 	}
 }
 
+// newTerm returns the deadlines of a leader that has just become ready.
+func (l *Lessor) newTerm() *deadlines {
+	d := newDeadlines()
+	_, d.term = l.cfg.Machine.Applied()
+	d.arrivals, d.termsBegan = &l.arrivals, append(l.arrivals.termsBegan(), l.cfg.Now())
+	return d
+}
+
 func (l *Lessor) setDeadlines(d *deadlines) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,12 +129,14 @@ func (l *Lessor) setDeadlines(d *deadlines) {
 	l.seen.Store(0)
 }
 
+var errNotReady = kverr.ErrNoLeader.Withf("the leader was just elected and is not ready yet")
+
 // withDeadlines calls fn with mu held. Errors: ErrNoLeader.
 func (l *Lessor) withDeadlines(fn func(*deadlines)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.deadlines == nil {
-		return kverr.ErrNoLeader.Withf("the leader was just elected and is not ready yet")
+		return errNotReady
 	}
 	fn(l.deadlines)
 	return nil

@@ -153,14 +153,18 @@ func TestLeasesThatEndedAreForgotten(t *testing.T) {
 }
 
 // A leader that is deposed and elected again, between the arrival of a keep-alive and its
-// answer, has new deadlines. The lease may not have one yet, but it lives.
+// answer, has new deadlines. They lack the renewal, so the client must repeat it.
 func TestKeepAliveAcrossElections(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)
 	l := newLessor(m)
 	id := m.Grant(time.Second)
-	l.cfg.Confirm = func(context.Context) error { l.setDeadlines(newDeadlines()); return nil }
-	l.setDeadlines(newDeadlines())
+	elect := sync.OnceFunc(func() { l.setDeadlines(l.newTerm()) })
+	l.cfg.Confirm = func(context.Context) error { elect(); return nil }
+	l.setDeadlines(l.newTerm())
+	if _, err := l.KeepAliveLease(t.Context(), &kvv1.KeepAliveLeaseRequest{Lease: id}); !errors.Is(err, kverr.ErrNoLeader) {
+		t.Errorf("across the election: %v", err)
+	}
 	resp, err := l.KeepAliveLease(t.Context(), &kvv1.KeepAliveLeaseRequest{Lease: id})
 	if err != nil || resp.GetTtlMs() != 1000 {
 		t.Errorf("%v, %v", resp, err)
@@ -180,6 +184,7 @@ func TestRunRevokesAtTheDeadline(t *testing.T) {
 		if err := keepAlive(1); !errors.Is(err, kverr.ErrNoLeader) {
 			t.Errorf("before the leader is ready: %v", err)
 		}
+		m.Put("v", "k") // a leader has applied an entry of its term
 		go l.Run(t.Context())
 		time.Sleep(time.Hour) // no leases: it sleeps
 		long, short := m.Grant(10*time.Second), m.Grant(time.Second)
@@ -219,7 +224,8 @@ func TestReusedID(t *testing.T) {
 	for _, proposed := range []bool{false, true} {
 		m, now := fsmtest.New(t), 0
 		l := newLessor(m)
-		l.setDeadlines(newDeadlines())
+		m.Put("v", "k")
+		l.setDeadlines(l.newTerm())
 		grantAgain := sync.OnceFunc(func() { m.Revoke(7); grantID(m, 7, 5000) })
 		l.cfg.Now = func() time.Time { return at(now) }
 		l.cfg.WriteOwn = func(_ context.Context, c *kvv1.Command) error { grantAgain(); return m.Try(c).Err }

@@ -26,13 +26,16 @@ func (l *Lessor) KeepAliveLease(ctx context.Context, req *kvv1.KeepAliveLeaseReq
 	id, received := req.GetLease(), l.cfg.Now()
 	var grant uint64
 	var ttl time.Duration
-	var alive, foreign bool
+	var alive, foreign, checkpointed bool
+	var renewed *deadlines
 	if err := l.withDeadlines(func(d *deadlines) {
+		renewed = d
 		lease, exists := l.cfg.Machine.Lease(id)
 		if foreign = exists && !auth.CallerOf(ctx).MayUse(lease); exists && !foreign {
 			grant = lease.Grant
 			l.add(d, grant)
 			ttl, alive = d.renew(grant, received)
+			checkpointed = d.byGrant[grant].checkpointed
 		}
 	}); err != nil {
 		return nil, err
@@ -43,14 +46,23 @@ func (l *Lessor) KeepAliveLease(ctx context.Context, req *kvv1.KeepAliveLeaseReq
 	if err := l.cfg.Confirm(ctx); err != nil {
 		return nil, err
 	}
-	// This member may have lost the leadership and won it again meanwhile. Then the
-	// deadlines are new, and the lease may have expired by them.
+	if alive && checkpointed {
+		if err := l.removeCheckpoint(ctx, renewed, grant); err != nil {
+			return nil, err
+		}
+	}
+	// This member may have lost the leadership and won it again meanwhile. Then the renewal
+	// is not in the deadlines that count.
+	_, term := l.cfg.Machine.Applied()
+	current := false
 	if err := l.withDeadlines(func(d *deadlines) {
-		l.add(d, grant)
 		_, known := d.byGrant[grant]
-		alive = alive && known
+		current, alive = d == renewed && d.term == term, alive && known
 	}); err != nil {
 		return nil, err
+	}
+	if !current {
+		return nil, errNotReady
 	}
 	if !alive || !l.exists(grant) {
 		return nil, kverr.ErrLeaseNotFound

@@ -1,0 +1,181 @@
+package lease
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"kv/node/fsm"
+	"kv/node/fsm/fsmtest"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// cluster has members that share a state machine, and take turns as the leader.
+type cluster struct {
+	t       *testing.T
+	machine *fsmtest.Machine
+	members [3]*Lessor
+	leader  *Lessor
+	depose  func()
+
+	mu          sync.Mutex // guards the log
+	index, term uint64
+	checkpoints int // entries with checkpoints
+}
+
+func newCluster(t *testing.T) *cluster {
+	c := &cluster{t: t, machine: fsmtest.New(t), depose: func() {}}
+	for i := range c.members {
+		c.members[i] = newLessor(c.machine)
+		c.members[i].cfg.WriteOwn = func(_ context.Context, command *kvv1.Command) error { return c.write(command).Err }
+	}
+	c.elect(0)
+	t.Cleanup(func() { c.depose() })
+	return c
+}
+
+func (c *cluster) write(command *kvv1.Command) fsm.Result {
+	data, err := fsm.AppendCommand(nil, command)
+	if err != nil {
+		c.t.Error(err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.index++; command.GetCheckpointLeases() != nil {
+		c.checkpoints++
+	}
+	result := c.machine.Apply(&raft.Log{Index: c.index, Term: c.term, Data: data}).([]fsm.Result)[0]
+	for _, m := range c.members {
+		m.Notify()
+	}
+	return result
+}
+
+// elect gives the cluster the next leader, after some time without one.
+func (c *cluster) elect(outage time.Duration) {
+	c.depose()
+	time.Sleep(outage)
+	c.term++
+	c.write(&kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: &kvv1.SetClusterCommand{Id: "id", Version: kvv1.Version3}}})
+	ctx, cancel := context.WithCancel(context.Background())
+	c.leader, c.depose = c.members[c.term%3], func() { cancel(); synctest.Wait() }
+	go c.leader.Run(ctx)
+	synctest.Wait()
+}
+
+func (c *cluster) grant(ttl time.Duration) uint64 {
+	grant := &kvv1.GrantLeaseRequest{TtlMs: uint64(ttl.Milliseconds())}
+	return c.write(&kvv1.Command{Op: &kvv1.Command_GrantLease{GrantLease: grant}}).Response.(*kvv1.GrantLeaseResponse).GetLease()
+}
+
+func (c *cluster) renew(id uint64) error {
+	_, err := c.leader.KeepAliveLease(context.Background(), &kvv1.KeepAliveLeaseRequest{Lease: id})
+	return err
+}
+
+func (c *cluster) exists(id uint64) bool {
+	synctest.Wait()
+	_, ok := c.machine.Lease(id)
+	return ok
+}
+
+func TestLeaseExpiresHoweverOftenTheLeaderChanges(t *testing.T) {
+	t.Parallel()
+	const ttl = 12 * time.Second
+	for _, every := range []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 7 * time.Second, 11 * time.Second} {
+		for _, renewed := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t)
+				id, began, latest := c.grant(ttl), time.Now(), ttl+grace+time.Second
+				if renewed {
+					if err := c.renew(id); err != nil {
+						t.Fatal(err)
+					}
+					latest += min(every, idleTime(ttl))
+				}
+				for step := time.Duration(1); c.exists(id) && time.Since(began) <= latest; step++ {
+					if time.Sleep(resolution); step*resolution%every == 0 {
+						c.elect(0)
+					}
+				}
+				if lasted := time.Since(began); lasted < ttl || lasted > latest {
+					t.Errorf("an election every %v, renewed %t: the lease lasted %v", every, renewed, lasted)
+				}
+			})
+		}
+	}
+}
+
+func TestLeaseNeverExpiresEarly(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(20) {
+		synctest.Test(t, func(t *testing.T) {
+			random, c := rand.New(rand.NewPCG(seed, 0)), newCluster(t)
+			ttl := time.Duration(1+random.IntN(40)) * time.Second
+			id, renewed := c.grant(ttl), time.Now()
+			for range 200 {
+				time.Sleep(time.Duration(random.Int64N(int64(ttl / 4))))
+				switch random.IntN(6) {
+				case 0:
+					if c.renew(id) == nil {
+						renewed = time.Now()
+					}
+				case 1:
+					c.elect(time.Duration(random.Int64N(int64(ttl / 2))))
+				}
+				if !c.exists(id) {
+					if time.Since(renewed) < ttl {
+						t.Fatalf("seed %d: a lease of %v ended after %v", seed, ttl, time.Since(renewed))
+					}
+					id, renewed = c.grant(ttl), time.Now()
+				}
+			}
+		})
+	}
+}
+
+func TestOwnerHasTimeAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		id := c.grant(10 * time.Second)
+		c.elect(time.Minute)
+		time.Sleep(grace - resolution)
+		if err := c.renew(id); err != nil {
+			t.Fatal(err)
+		}
+		for range 100 {
+			time.Sleep(10 * time.Second / 3)
+			if err := c.renew(id); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if c.checkpoints != 1 {
+			t.Errorf("punctual renewals caused %d log entries", c.checkpoints)
+		}
+	})
+}
+
+func TestArrivalsAreNeverEarly(t *testing.T) {
+	t.Parallel()
+	const entries, step = 20 * maxSamples, 70
+	var a arrivals
+	for i := range entries {
+		a.note(uint64(i+1), 1, at(i*step))
+	}
+	now := at(entries * step)
+	for i := range entries {
+		applied := at(i * step)
+		if late := a.of(uint64(i+1), now).Sub(applied); late < 0 || late > resolution+now.Sub(applied)/20 {
+			t.Fatalf("entry %d of %d is dated %v late", i+1, entries, late)
+		}
+	}
+	if len(a.samples) > maxSamples {
+		t.Errorf("%d samples", len(a.samples))
+	}
+}

@@ -17,11 +17,19 @@ import (
 	"kv/node/fsm"
 	"kv/node/server"
 	"kv/node/storage"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"
 )
 
 // Version is the version of the program.
-const Version = "0.2.0"
+const Version = "0.3.0"
+
+// The newest protocol and formats that the program knows.
+const (
+	ProtocolVersion = kvv1.ProtocolVersion
+	DataFormat      = storage.DataFormat
+	SnapshotFormat  = fsm.SnapshotFormat
+)
 
 // Defaults of Config.
 const (
@@ -56,6 +64,9 @@ type Config struct {
 	Bootstrap bool
 	// ClusterName is the name of a cluster that Bootstrap creates. Default: kv.
 	ClusterName string
+	// MaxClusterVersion keeps the cluster from rising above a version while this node is a member, so that
+	// members can go back to an older release. It cannot lower the version. Default: ProtocolVersion.
+	MaxClusterVersion uint32
 
 	// Secure makes Bootstrap create a secured cluster on loopback, too. Beyond loopback that is the default.
 	Secure bool
@@ -76,13 +87,14 @@ type Config struct {
 	// HistoryRevisions, HistoryBytes and HistoryAge limit the history: the number of changes,
 	// the size of the versions that they replaced, with fsm.Overhead for each, and the age of
 	// the changes. Older changes are compacted, with a slack of about a tenth. The size is at
-	// most QuotaBytes. The settings of the leader apply. Default: 100,000 changes, 256 MiB, 1 h.
+	// most QuotaBytes. Those that are set become the cluster's when the node leads. Default: the
+	// cluster's, or 100,000 changes, 256 MiB, 1 h.
 	HistoryRevisions int
 	HistoryBytes     uint64
 	HistoryAge       time.Duration
 	// QuotaBytes is the limit of the size of all keys, values and leases, with fsm.Overhead for
-	// each key and lease, so that it bounds the memory, too. The setting of the leader applies.
-	// Default: 2 GiB.
+	// each key and lease, so that it bounds the memory, too. If it is set, it becomes the
+	// cluster's when the node leads. Default: the cluster's, or 2 GiB.
 	QuotaBytes uint64
 
 	// A follower starts an election after 1 to 2 times HeartbeatTimeout without a message from the leader, and
@@ -163,7 +175,8 @@ func (c Config) withDefaults(id storage.Identity) Config {
 	c.HistoryRevisions = firstOf(c.HistoryRevisions, 100_000)
 	c.HistoryAge = firstOf(c.HistoryAge, time.Hour)
 	c.QuotaBytes = firstOf(c.QuotaBytes, 2<<30)
-	c.HistoryBytes = min(firstOf(c.HistoryBytes, 256<<20), c.QuotaBytes)
+	c.HistoryBytes = firstOf(c.HistoryBytes, 256<<20)
+	c.MaxClusterVersion = min(firstOf(c.MaxClusterVersion, ProtocolVersion), ProtocolVersion)
 	c.HeartbeatTimeout = firstOf(c.HeartbeatTimeout, time.Second)
 	c.ElectionTimeout = firstOf(c.ElectionTimeout, c.HeartbeatTimeout)
 	c.StallTimeout = firstOf(c.StallTimeout, 5*c.HeartbeatTimeout)
@@ -212,6 +225,9 @@ func (c Config) validate() error {
 		if port < 1 || port > 65535 {
 			return fmt.Errorf("%s is %d, but must be between 1 and 65535", what, port)
 		}
+	}
+	if c.MaxClusterVersion < kvv1.Version2 {
+		return fmt.Errorf("-max-cluster-version is %d, but this version of kv needs at least %d", c.MaxClusterVersion, kvv1.Version2)
 	}
 	if c.HistoryRevisions < 0 || c.HistoryAge < 0 {
 		return fmt.Errorf("the history limits must not be negative: %d changes, %s", c.HistoryRevisions, c.HistoryAge)

@@ -20,7 +20,7 @@ import (
 
 // Join makes a waiting node a member of the cluster at one of the client addresses, and returns when the node
 // has received the log entry that added it. Without a leader it retries until ctx ends. Errors: those of membership.join,
-// ErrNotKV, ErrNodeUnreachable, ErrNoLeader, ErrInvalidToken, ErrUntrusted.
+// ErrNotKV, ErrNodeUnreachable, ErrNoLeader, ErrInvalidToken, ErrUntrusted, ErrVersion.
 //
 // For a node that belongs to a cluster, Join returns at once. If the node has no leader, it looks for members
 // at the addresses: they may have moved.
@@ -45,6 +45,7 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 	}
 	id := n.identity()
 	id.ClusterID, id.ClusterName = cluster.id, cluster.name
+	id.Migrated = cluster.migrated
 	for _, m := range cluster.members {
 		id.SeedPeers = append(id.SeedPeers, storage.Peer{ID: memberID(m), Address: m.GetRaftAddress()})
 	}
@@ -76,6 +77,7 @@ func (n *Node) AwaitVoter(ctx context.Context) error {
 type joined struct {
 	id, name string
 	members  []*kvv1.Member
+	migrated bool // see storage.Identity
 }
 
 // askToJoin tries the client addresses in turn until a leader has added the node.
@@ -129,6 +131,9 @@ func (n *Node) askOneToJoin(ctx context.Context, addr string) (joined, error) {
 	if n.guard != nil {
 		return n.enroll(ctx, addr)
 	}
+	if _, err := statusAt(ctx, addr, nil); err != nil {
+		return joined{}, err
+	}
 	members, err := membersAt(ctx, addr, nil)
 	if err != nil {
 		return joined{}, err
@@ -145,7 +150,7 @@ func (n *Node) askOneToJoin(ctx context.Context, addr string) (joined, error) {
 	if err != nil {
 		return joined{}, kverr.FromStatus(err)
 	}
-	return joined{resp.GetClusterId(), resp.GetClusterName(), rows}, nil
+	return joined{resp.GetClusterId(), resp.GetClusterName(), rows, resp.GetMigrated()}, nil
 }
 
 // membersAt asks the member at a client address for the members of its cluster.
@@ -160,6 +165,29 @@ func membersAt(ctx context.Context, addr string, security *tls.Config) (*kvv1.Me
 		return resp, nil
 	}
 	return nil, conn.explain(err)
+}
+
+// statusAt asks the node at a client address for its status. Errors include ErrVersion.
+func statusAt(ctx context.Context, addr string, security *tls.Config) (*kvv1.StatusResponse, error) {
+	conn, err := dialKV(addr, security)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	status, err := conn.status(ctx)
+	if err != nil {
+		return nil, conn.explain(err)
+	}
+	return status, nil
+}
+
+// status asks for the node's status. It returns ErrVersion for a node of release e01555d.
+func (c *kvConn) status(ctx context.Context) (*kvv1.StatusResponse, error) {
+	status, err := kvv1.NewClusterClient(c).Status(ctx, new(kvv1.StatusRequest))
+	if err == nil && status.Protocol() == kvv1.Version1 {
+		return nil, kverr.OldRelease("the node at " + c.address)
+	}
+	return status, err
 }
 
 // kvConn is a connection to the client port of a node that may belong to no cluster, or to another one.

@@ -3,8 +3,6 @@ package node
 import (
 	"context"
 	"sync"
-
-	kvv1 "kv/proto/kv/v1"
 )
 
 // lead runs while this member leads, after it has applied all entries of earlier terms. ctx ends with its
@@ -22,30 +20,29 @@ func (m *member) lead(ctx context.Context) {
 	loops.Go(func() { m.compactor.Run(ctx) })
 	for {
 		m.membership.align(ctx)
+		if err := m.updateCluster(ctx); err != nil {
+			m.cfg.Logger.Debug("cannot update the version or the limits of the cluster", "error", err)
+		}
 		if !sleep(ctx, m.cfg.HeartbeatTimeout/4) {
 			return
 		}
 	}
 }
 
-// establish writes what the cluster must know from its leader: the cluster's ID and name, the leader's
-// addresses, and the quota.
+// establish writes what the cluster must know from its leader: the cluster's ID, name, version and limits, and the
+// leader's addresses.
 func (m *member) establish(ctx context.Context) error {
-	var commands []*kvv1.Command
-	if clusterID, _ := m.machine.Cluster(); clusterID == "" {
-		set := &kvv1.SetClusterCommand{Id: m.id.ClusterID, Name: m.id.ClusterName}
-		commands = append(commands, &kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: set}})
-	}
-	if m.machine.Stats().Quota != m.cfg.QuotaBytes {
-		set := &kvv1.SetQuotaCommand{Bytes: m.cfg.QuotaBytes}
-		commands = append(commands, &kvv1.Command{Op: &kvv1.Command_SetQuota{SetQuota: set}})
-	}
-	for _, c := range commands {
-		if err := m.write(ctx, c); err != nil {
-			return err
-		}
+	if err := m.updateCluster(ctx); err != nil {
+		return err
 	}
 	m.membership.changes.Lock()
 	defer m.membership.changes.Unlock()
 	return m.membership.update(ctx, m.self)
+}
+
+func (m *member) updateCluster(ctx context.Context) error {
+	if err := m.raiseVersion(ctx); err != nil {
+		return err
+	}
+	return m.storeLimits(ctx)
 }

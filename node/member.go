@@ -26,6 +26,7 @@ import (
 // member is the part of a node that belongs to a cluster. A node that waits has none.
 type member struct {
 	cfg   Config
+	given givenLimits
 	id    storage.Identity // when it was opened
 	self  *kvv1.Member
 	guard *auth.Guard // nil in an open cluster
@@ -63,11 +64,12 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	}
 	m := &member{
 		cfg:      cfg,
+		given:    n.given,
 		id:       id,
 		self:     n.self,
 		guard:    n.guard,
 		log:      stores.Log,
-		machine:  fsm.New(fsm.Options{OnFatal: n.fail}),
+		machine:  fsm.New(fsm.Options{OnFatal: n.fail, Migrated: id.Migrated}),
 		recorder: diag.NewRecorder(cfg.Events, cfg.Name, cfg.HeartbeatTimeout),
 	}
 	m.lastIndexAtStart, _ = stores.Log.LastIndex() // Start reports a broken log
@@ -78,14 +80,16 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		Stores:  stores,
 		Machine: m.machine,
 		Transport: transport.Config{
-			ClusterID:     id.ClusterID,
-			Advertise:     m.self.GetRaftAddress(),
-			Listener:      n.raftListener,
-			Guard:         n.guard,
-			Register:      n.server.RegisterForwarded,
-			Watched:       func() bool { return m.watches.Watches() > 0 },
-			MaxEntryBytes: maxEntryBytes(),
-			DialOptions:   append(slices.Clip(cfg.DialOptions), grpc.WithStatsHandler(kverr.SentHandler{})),
+			ClusterID:         id.ClusterID,
+			Advertise:         m.self.GetRaftAddress(),
+			Listener:          n.raftListener,
+			Guard:             n.guard,
+			Register:          n.server.RegisterForwarded,
+			Watched:           func() bool { return m.watches.Watches() > 0 },
+			ClusterVersion:    m.machine.Version,
+			MaxClusterVersion: cfg.MaxClusterVersion,
+			MaxEntryBytes:     maxEntryBytes(),
+			DialOptions:       append(slices.Clip(cfg.DialOptions), grpc.WithStatsHandler(kverr.SentHandler{})),
 		},
 		Join: func(ctx context.Context, req *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
 			return m.membership.join(ctx, req, func() error { return nil })
@@ -100,15 +104,20 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		TrailingEntries:  cfg.TrailingEntries,
 		Clock:            cfg.Clock,
 		Lead:             m.lead,
-		Applied:          m.applied,
-		Fatal:            n.fail,
-		Observer:         m.recorder,
-		Logger:           cfg.Logger,
+		Applied: func() {
+			n.followVersion(m.machine.Version())
+			m.applied()
+		},
+		Fatal:    n.fail,
+		Observer: m.recorder,
+		Logger:   cfg.Logger,
 	})
 	m.membership = &membership{
 		consensus: m.consensus,
 		machine:   m.machine,
 		self:      m.self,
+		id:        id,
+		cfg:       cfg,
 		write:     m.write,
 		record:    m.record,
 		logger:    cfg.Logger,
@@ -126,7 +135,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	m.watches = watch.NewHub(watch.Config{Machine: m.machine, Header: m.header, Fresh: m.fresh})
 	m.compactor = compactor.New(compactor.Config{
 		Machine: m.machine,
-		Limits:  compactor.Limits{Changes: cfg.HistoryRevisions, Bytes: cfg.HistoryBytes, Age: cfg.HistoryAge},
+		Current: m.historyLimits,
 		Now:     cfg.Now,
 		Compact: func(ctx context.Context, revision uint64) error {
 			compact := &kvv1.CompactRequest{Revision: revision}
@@ -145,6 +154,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	m.kv = server.NewKV(server.KVConfig{
 		Machine:        m.machine,
 		Propose:        m.consensus.ProposeBatch,
+		Allow:          m.allow,
 		AwaitReadIndex: m.consensus.AwaitReadIndex,
 		Watch:          m.watches.Serve,
 		Header:         m.header,
@@ -189,6 +199,9 @@ func (m *member) close() {
 // write replicates a command of this member's own. Unlike those of clients it is never refused for
 // overload.
 func (m *member) write(ctx context.Context, c *kvv1.Command) error {
+	if err := m.allow(c); err != nil {
+		return err
+	}
 	encoded, err := fsm.AppendCommand(nil, c)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"kv/node/consensus"
 	"kv/node/fsm"
+	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -21,6 +22,8 @@ type membership struct {
 	consensus *consensus.Consensus
 	machine   *fsm.Machine
 	self      *kvv1.Member
+	id        storage.Identity
+	cfg       Config
 	write     func(context.Context, *kvv1.Command) error // member.write
 	record    func(*kvv1.Event)                          // member.record
 	logger    *slog.Logger
@@ -34,8 +37,8 @@ func setMember(row *kvv1.Member) *kvv1.Command {
 
 // join adds the sender as a learner or, if it is a member already, updates its addresses. It may be repeated.
 // admit is the last check before the membership changes.
-// Errors: ErrNotLeader, ErrNoLeader, ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrRemoved, and those of a
-// write.
+// Errors: ErrNotLeader, ErrNoLeader, ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrRemoved, ErrVersion, and
+// those of a write.
 func (m *membership) join(ctx context.Context, req *kvv1.JoinRequest, admit func() error) (*kvv1.JoinResponse, error) {
 	if !m.consensus.IsLeader() {
 		return nil, m.consensus.NotLeader()
@@ -57,6 +60,9 @@ func (m *membership) join(ctx context.Context, req *kvv1.JoinRequest, admit func
 	if err := m.checkJoin(row, req.GetClusterId() != ""); err != nil {
 		return nil, err
 	}
+	if err := m.checkVersion(ctx, row, req.GetClusterId() == ""); err != nil {
+		return nil, err
+	}
 	if err := admit(); err != nil {
 		return nil, err
 	}
@@ -67,7 +73,7 @@ func (m *membership) join(ctx context.Context, req *kvv1.JoinRequest, admit func
 	if isNew {
 		m.record(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_JOINED, Peer: row.GetName()})
 	}
-	return &kvv1.JoinResponse{ClusterId: clusterID, ClusterName: clusterName, Leader: m.self.GetName()}, nil
+	return &kvv1.JoinResponse{ClusterId: clusterID, ClusterName: clusterName, Leader: m.self.GetName(), Migrated: m.id.Migrated}, nil
 }
 
 func validRow(row *kvv1.Member) error {

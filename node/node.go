@@ -36,6 +36,7 @@ const (
 // Node is one running node. Its methods are safe for concurrent use.
 type Node struct {
 	cfg          Config
+	given        givenLimits
 	self         *kvv1.Member // this node's row in the member table
 	started      time.Time
 	dir          *storage.Dir
@@ -125,7 +126,7 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	}
 	cfg = portsOf(cfg)
 	chosen := cfg
-	n.cfg = cfg.withDefaults(n.id)
+	n.cfg, n.given = cfg.withDefaults(n.id), limitsOf(cfg)
 	if err := n.cfg.validate(); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -33,7 +34,7 @@ func dialRaftPort(ctx context.Context, t *testing.T, n *node.Node) (context.Cont
 	t.Cleanup(func() { _ = conn.Close() })
 	id, _ := n.Cluster()
 	to := self.GetName() + "@" + self.GetIncarnation()
-	return metadata.AppendToOutgoingContext(ctx, "kv-cluster", id, "kv-from", "n9@1", "kv-to", to), conn
+	return metadata.AppendToOutgoingContext(ctx, "kv-cluster", id, "kv-from", "n9@1", "kv-to", to, "kv-process", "p@127.0.0.1:1", kvv1.ProtocolKey, fmt.Sprint(kvv1.ProtocolVersion)), conn
 }
 
 // The messages of a fuzzed sequence are encoded as kind, length and protobuf bytes.

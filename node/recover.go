@@ -13,6 +13,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/consensus"
+	"kv/node/fsm"
 	"kv/node/storage"
 )
 
@@ -143,8 +144,9 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 }
 
 // Run creates the new cluster, with another id than the old one, so that members of the two never
-// take each other for their own. After a crash in the middle the directory can only be recovered
-// again. Run may be called once.
+// take each other for their own. It has the newest cluster version, and Revision rises by
+// fsm.RevisionGap. After a crash in the middle the directory can only be recovered again.
+// Run may be called once.
 func (r *Recovery) Run() error {
 	if !r.id.Recovering {
 		r.id.ClusterID, r.id.Recovering, r.id.SeedPeers = randomID(), true, nil
@@ -152,10 +154,14 @@ func (r *Recovery) Run() error {
 			return err
 		}
 	}
+	if err := r.dir.UseNewestFormat(); err != nil {
+		return err
+	}
 	if err := r.survivor.Recover(consensus.ServerID(r.id.Name, r.id.Incarnation), r.id.ClusterID, r.id.ClusterName); err != nil {
 		return fmt.Errorf("recover cluster: %w", err)
 	}
 	r.ClusterID, r.id.Recovering = r.id.ClusterID, false
+	r.Revision = max(r.Revision, 1) + fsm.RevisionGap
 	return r.dir.SaveIdentity(r.id)
 }
 

@@ -35,7 +35,7 @@ func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error)
 		return nil, err
 	}
 	defer conn.Close()
-	status, err := kvv1.NewClusterClient(conn).Status(ctx, &kvv1.StatusRequest{})
+	status, err := conn.status(ctx)
 	if err != nil {
 		return nil, conn.explain(err)
 	}

@@ -30,7 +30,7 @@ func (c Config) secured(id storage.Identity, exposed bool) (bool, error) {
 		return true, nil
 	case member && (asked || exposed && !c.AllowAnyone):
 		return false, fmt.Errorf("the cluster in %s is open, so it runs only on loopback (-host 127.0.0.1) and without certificates: "+
-			"to secure it, restore a backup into a new cluster", c.DataDir)
+			"to secure it, restore a backup into a new cluster; to open it to the network, add -insecure-allow-anyone", c.DataDir)
 	case asked && c.AllowAnyone:
 		return false, errors.New("-insecure-allow-anyone excludes -secure, -token and -tls-ca")
 	case !asked && (!exposed || c.AllowAnyone):
@@ -82,9 +82,11 @@ func (n *Node) openGuard() error {
 
 func (n *Node) appliedInTerm() bool {
 	m := n.member.Load()
-	if m == nil {
-		return false
-	}
+	return m != nil && m.appliedInTerm()
+}
+
+// appliedInTerm reports whether this member has applied an entry of its current term, and so all earlier ones.
+func (m *member) appliedInTerm() bool {
 	_, term := m.machine.Applied()
 	return term == m.consensus.Term()
 }
@@ -212,7 +214,7 @@ func (n *Node) enroll(ctx context.Context, addr string) (joined, error) {
 			return joined{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
 		}
 	}
-	return joined{resp.GetHeader().GetClusterId(), resp.GetClusterName(), resp.GetMembers()}, nil
+	return joined{id: resp.GetHeader().GetClusterId(), name: resp.GetClusterName(), members: resp.GetMembers()}, nil
 }
 
 // authService returns the service Auth. Errors: ErrNotSecured, and those of currentMember.

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"time"
 
+	"kv/node/compactor"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -40,14 +41,15 @@ func electionSettings(c Config, add func(name, value, note string)) {
 }
 
 func storageSettings(c Config, m *member, add func(name, value, note string)) {
-	due := c.SnapshotBytes
+	due, quota := c.SnapshotBytes, c.QuotaBytes
+	history := compactor.Limits{Changes: c.HistoryRevisions, Bytes: min(c.HistoryBytes, quota), Age: c.HistoryAge}
 	if m != nil {
-		due = m.consensus.SnapshotDueBytes()
+		due, quota, history = m.consensus.SnapshotDueBytes(), m.quota(), m.historyLimits()
 	}
 	add("snapshot", "after "+size(due)+" of log", "the size of the last snapshot, but at least "+size(c.SnapshotBytes))
 	add("trailing", fmt.Sprintf("%d entries, %s", c.TrailingEntries, size(due/2)), "log kept after a snapshot, for members that were briefly unavailable")
-	add("history", fmt.Sprintf("%d changes, %s, %s", c.HistoryRevisions, size(int64(c.HistoryBytes)), c.HistoryAge.Round(time.Millisecond)), "older changes are compacted; the setting of the leader applies")
-	add("quota", size(int64(c.QuotaBytes)), "maximum size of all keys, values and leases; the setting of the leader applies")
+	add("history", fmt.Sprintf("%d changes, %s, %s", history.Changes, size(int64(history.Bytes)), history.Age.Round(time.Millisecond)), "older changes are compacted; the setting of the leader applies")
+	add("quota", size(int64(quota)), "maximum size of all keys, values and leases; the setting of the leader applies")
 }
 
 // size formats a number of bytes with a unit.

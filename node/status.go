@@ -55,11 +55,12 @@ func (s *clusterService) Status(ctx context.Context, req *kvv1.StatusRequest) (*
 	version := s.awaitChange(ctx, req) // read before the state, so that no change is missed
 	id := s.node.identity()
 	resp := &kvv1.StatusResponse{
-		StateVersion: version,
-		Self:         s.node.self,
-		ClusterName:  id.ClusterName,
-		UptimeMs:     uint64(time.Since(s.node.started).Milliseconds()),
-		Requests:     s.counts.Message(),
+		StateVersion:    version,
+		ProtocolVersion: ProtocolVersion,
+		Self:            s.node.self,
+		ClusterName:     id.ClusterName,
+		UptimeMs:        uint64(time.Since(s.node.started).Milliseconds()),
+		Requests:        s.counts.Message(),
 	}
 	m := s.node.member.Load()
 	if m == nil {
@@ -69,7 +70,7 @@ func (s *clusterService) Status(ctx context.Context, req *kvv1.StatusRequest) (*
 	}
 	resp.Header = m.header(m.machine.Revision())
 	status := m.consensus.Status()
-	resp.Role = status.Role
+	resp.Role, resp.ClusterVersion = status.Role, m.machine.Version()
 	if errors.Is(s.node.Err(), kverr.ErrRemoved) {
 		resp.Role = kvv1.Role_ROLE_REMOVED
 	}
@@ -108,7 +109,7 @@ func (s *clusterService) Members(ctx context.Context, req *kvv1.MembersRequest) 
 // members lists the members. Only a leader knows the roles of the others and whether they respond.
 func (m *member) members(leads bool) *kvv1.MembersResponse {
 	_, name := m.machine.Cluster()
-	resp := &kvv1.MembersResponse{Header: m.header(m.machine.Revision()), ClusterName: name, FromLeader: leads}
+	resp := &kvv1.MembersResponse{Header: m.header(m.machine.Revision()), ClusterName: name, FromLeader: leads, ClusterVersion: m.machine.Version()}
 	votes := make(map[string]bool)
 	for _, s := range m.consensus.Servers() {
 		votes[s.ID] = s.Voter
@@ -120,6 +121,7 @@ func (m *member) members(leads bool) *kvv1.MembersResponse {
 		case memberID(row) == memberID(m.self):
 			s.Role, s.Reachable, s.LastLogIndex = status.Role, true, status.LastIndex
 			s.AppliedIndex, _ = m.machine.Applied()
+			s.MaxClusterVersion = m.cfg.MaxClusterVersion
 		case leads:
 			m.fillFollower(s)
 		}
@@ -156,7 +158,7 @@ func (m *member) fillFollower(s *kvv1.MemberStatus) {
 		s.Role = kvv1.Role_ROLE_FOLLOWER
 	}
 	f := m.consensus.Follower(memberID(s.GetMember()))
-	s.AppliedIndex, s.LastLogIndex, s.Reachable = f.Applied, f.Match, f.Answers
+	s.AppliedIndex, s.LastLogIndex, s.Reachable, s.MaxClusterVersion = f.Applied, f.Match, f.Answers, f.MaxVersion
 	if s.NeverContacted = f.Contact.IsZero(); !s.NeverContacted {
 		s.LastContactMs = uint64(time.Since(f.Contact).Milliseconds())
 	}

@@ -76,7 +76,7 @@ func (m *member) admin(t *testing.T) conn { return m.as(t, m.credentials()) }
 // raft connects to the Raft port, with the metadata of a call from a server ID.
 func (m *member) raft(t *testing.T, own *pki.Credentials, from string) conn {
 	cluster, _ := m.Cluster()
-	return connect(t, m.RaftAddress(), own).with("kv-cluster", cluster, "kv-to", m.id(), "kv-from", from)
+	return connect(t, m.RaftAddress(), own).with("kv-cluster", cluster, "kv-to", m.id(), "kv-from", from, kvv1.ProtocolKey, fmt.Sprint(kvv1.ProtocolVersion))
 }
 
 // with adds metadata.

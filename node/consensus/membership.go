@@ -48,12 +48,15 @@ type Follower struct {
 	// Match is the last index up to which it has confirmed to have the leader's log, Applied
 	// the last one that it has applied.
 	Match, Applied uint64
+	// MaxVersion is the highest cluster version that it supported when it last answered.
+	MaxVersion uint32
 }
 
 // Follower returns what this member, as the leader, knows of another.
 func (m *membership) Follower(id string) Follower {
 	f := m.library.transport.Follower(raft.ServerID(id), m.info.Term())
-	return Follower{Contact: f.Contact, Answers: time.Since(f.Contact) <= m.cfg.ElectionTimeout, Match: f.Match, Applied: f.Applied}
+	answers := time.Since(f.Contact) <= m.cfg.ElectionTimeout
+	return Follower{Contact: f.Contact, Answers: answers, Match: f.Match, Applied: f.Applied, MaxVersion: f.MaxVersion}
 }
 
 // PromoteWithin is how many entries a learner may lack to become a voter. A voter that lacks

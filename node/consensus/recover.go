@@ -29,7 +29,7 @@ type Survivor struct {
 // ReadSurvivor reads the stores of a member that does not run. It fails if a part is damaged. The
 // stores must stay open until after Recover.
 func ReadSurvivor(stores *storage.Stores) (*Survivor, error) {
-	s := &Survivor{State: fsm.New(fsm.Options{}), stores: stores}
+	s := &Survivor{State: fsm.New(fsm.Options{Migrated: stores.Migrated}), stores: stores}
 	if err := stores.Snapshots.Restore(s.State.Restore); err != nil {
 		return nil, err
 	}
@@ -59,9 +59,10 @@ func (s *Survivor) apply(index uint64) error {
 }
 
 // Recover makes the member with an ID the only one of a new cluster. It appends a configuration
-// without the other members, and commands that name the cluster and remove the others. With the
-// next start the member elects itself, which commits the whole log. Recover may be repeated
-// after a crash.
+// without the other members, and commands that name the cluster, let its revision jump and
+// remove the others. The cluster gets the newest version, whose format the data directory must have.
+// With the next start the member elects itself, which commits the whole log. Recover may be
+// repeated after a crash.
 //
 // The library's RecoverCluster writes a snapshot and deletes the log instead. It ignores the
 // errors of the state machine. And after a crash between the two, or with a clock that went
@@ -72,7 +73,11 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 		return fmt.Errorf("%s is not a voter", id)
 	}
 	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(id), Address: raft.ServerAddress(s.Servers[i].Address)}}}
-	commands := []*kvv1.Command{{Op: &kvv1.Command_SetCluster{SetCluster: &kvv1.SetClusterCommand{Id: clusterID, Name: clusterName}}}}
+	set := &kvv1.SetClusterCommand{Id: clusterID, Name: clusterName, Version: kvv1.ProtocolVersion, Recovered: true}
+	commands := []*kvv1.Command{
+		{Op: &kvv1.Command_TermMarker{TermMarker: &kvv1.TermMarkerCommand{}}}, // ends the entries of e01555d
+		{Op: &kvv1.Command_SetCluster{SetCluster: set}},
+	}
 	for _, m := range s.State.Members() {
 		if m.GetName() != Name(id) {
 			remove := &kvv1.RemoveMemberCommand{Name: m.GetName(), Incarnation: m.GetIncarnation()}
@@ -85,6 +90,9 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 		if data, err = fsm.AppendCommand(data, c); err != nil {
 			return fmt.Errorf("encode command: %w", err)
 		}
+	}
+	if revision := s.State.Revision(); revision > fsm.MaxJump {
+		return fmt.Errorf("revision %d is too high to continue above it", revision)
 	}
 	current, _ := s.stores.Vote.GetUint64([]byte("CurrentTerm")) // SetUint64 would return its error
 	term := max(current, s.LastTerm) + 1                         // no entry of the old cluster has it

@@ -137,6 +137,9 @@ func describe(c *kvv1.Command) (kind, text string) {
 	case *kvv1.Command_Revert:
 		return "revert", fmt.Sprintf("revert %s to revision %d", shownKey(op.Revert.GetKey()), op.Revert.GetRevision())
 	case *kvv1.Command_Compact:
+		if op.Compact.GetAdvance() {
+			return "restore", fmt.Sprintf("continue far above revision %d if the store is new", op.Compact.GetRevision())
+		}
 		return "compaction", fmt.Sprintf("compact the history before revision %d", op.Compact.GetRevision())
 	case *kvv1.Command_GrantLease:
 		return "new lease", fmt.Sprintf("grant a lease of %s", time.Duration(op.GrantLease.GetTtlMs())*time.Millisecond)
@@ -144,6 +147,10 @@ func describe(c *kvv1.Command) (kind, text string) {
 		return "ended lease", fmt.Sprintf("end lease %d", op.RevokeLease.GetLease())
 	case *kvv1.Command_SetQuota:
 		return "quota", "set the quota"
+	case *kvv1.Command_SetHistoryLimits:
+		return "history limit", "set the limits of the history"
+	case *kvv1.Command_CheckpointLeases:
+		return "lease checkpoint", "record the time that leases have left"
 	case *kvv1.Command_SetMember:
 		return "member", "register member " + shownKey([]byte(op.SetMember.GetMember().GetName()))
 	case *kvv1.Command_RemoveMember:

@@ -27,9 +27,9 @@ func BenchmarkKubernetesWrite(b *testing.B) {
 		if _, err := DefaultLimits.rule(req); err != nil {
 			b.Fatal(err)
 		}
-		entry.Data, _ = appendRequest(entry.Data[:0], req, nil)
+		entry.Data, _ = new(KV).appendRequest(entry.Data[:0], req, nil)
 		if entry.Index%1000 == 0 {
-			entry.Data, _ = appendRequest(entry.Data, &kvv1.CompactRequest{Revision: entry.Index}, nil)
+			entry.Data, _ = new(KV).appendRequest(entry.Data, &kvv1.CompactRequest{Revision: entry.Index}, nil)
 		}
 		r := m.Apply(entry).([]fsm.Result)[0]
 		if r.Revision != entry.Index+1 {

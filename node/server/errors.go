@@ -16,6 +16,7 @@ var stateErrors = map[error]*kverr.Error{
 	fsm.ErrTooLarge:       kverr.ErrInvalid.Withf("the key and the value together are too large"),
 	fsm.ErrQuota:          kverr.ErrQuota,
 	fsm.ErrResultTooLarge: kverr.ErrResultTooLarge,
+	fsm.ErrTooMuchWork:    kverr.ErrTooManyOps.Withf("the conditions and lists of the transaction visit more than %d keys: use smaller ranges", fsm.MaxTxnWork),
 	fsm.ErrLeaseNotFound:  kverr.ErrLeaseNotFound,
 	fsm.ErrTooManyLeases:  kverr.ErrTooManyLeases,
 	fsm.ErrLeaseExists:    kverr.ErrLeaseExists,

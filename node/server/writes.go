@@ -29,7 +29,7 @@ func (s *KV) write(calls []*call, done func([]*call)) {
 		for len(calls) > 0 && len(b.Data) < consensus.MaxEntryBytes {
 			c := calls[0]
 			calls = calls[1:]
-			data, err := appendRequest(b.Data, c.request, c.caller)
+			data, err := s.appendRequest(b.Data, c.request, c.caller)
 			if err != nil {
 				c.err = err
 				failed = append(failed, c)
@@ -87,8 +87,8 @@ func (s *KV) setResult(c *call, r *fsm.Result, applied uint64) {
 	}
 }
 
-// appendRequest appends a client's request to the data of a log entry. Errors: ErrInvalid.
-func appendRequest(data []byte, req proto.Message, caller *auth.Caller) ([]byte, error) {
+// appendRequest appends a client's request to the data of a log entry. Errors: ErrInvalid, and those of Allow.
+func (s *KV) appendRequest(data []byte, req proto.Message, caller *auth.Caller) ([]byte, error) {
 	c := &kvv1.Command{User: caller.ID(), OwnLeasesOnly: !caller.Admin()}
 	switch req := req.(type) {
 	case *kvv1.PutRequest:
@@ -105,6 +105,11 @@ func appendRequest(data []byte, req proto.Message, caller *auth.Caller) ([]byte,
 		c.Op = &kvv1.Command_GrantLease{GrantLease: req}
 	case *kvv1.RevokeLeaseRequest:
 		c.Op = &kvv1.Command_RevokeLease{RevokeLease: req}
+	}
+	if s.Allow != nil {
+		if err := s.Allow(c); err != nil {
+			return data, err
+		}
 	}
 	data, err := fsm.AppendCommand(data, c)
 	if err != nil {

@@ -63,6 +63,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	in := appendRequestToProto(args)
 	in.LeaderCommitIndex = t.cfg.Durable(in.GetLeaderCommitIndex())
 	p, err := t.peers.get(id, target)
+	if err == nil {
+		err = t.checkReceiver(c, p)
+	}
 	if err != nil {
 		return err
 	}

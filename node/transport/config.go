@@ -52,6 +52,10 @@ type Config struct {
 	Received func(*raft.AppendEntriesRequest)
 	// Applied returns the last index that this node has applied. Optional.
 	Applied func() uint64
+	// ClusterVersion returns the version of the cluster. Calls of members that do not support it are refused. Optional.
+	ClusterVersion func() uint32
+	// MaxClusterVersion is the highest cluster version that this node supports, as it tells the leader. Optional.
+	MaxClusterVersion uint32
 	// Watched reports whether clients watch at this node. Optional.
 	Watched func() bool
 	// HeartbeatTimeout and ElectionTimeout are Raft's; deadlines of calls derive from them. Default: 1 s.
@@ -135,6 +139,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.Applied == nil {
 		c.Applied = func() uint64 { return 0 }
+	}
+	if c.ClusterVersion == nil {
+		c.ClusterVersion = func() uint32 { return kvv1.Version2 }
 	}
 	if c.Observer == nil {
 		c.Observer = noObserver{}

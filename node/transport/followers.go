@@ -19,6 +19,8 @@ type Follower struct {
 	Match uint64
 	// Applied is the last index that it has applied.
 	Applied uint64
+	// MaxVersion is the highest cluster version that it supported when it last answered.
+	MaxVersion uint32
 }
 
 // followers holds the newest answers of the followers.
@@ -74,6 +76,7 @@ func (fs *followers) answered(id raft.ServerID, in *kvv1.AppendEntriesRequest, o
 		f = answers{term: in.GetTerm()}
 	}
 	f.Contact, f.Applied = time.Now(), max(f.Applied, out.GetAppliedIndex())
+	f.MaxVersion = max(out.GetMaxClusterVersion(), kvv1.Version2)
 	last, lastTerm := in.GetPrevLogIndex(), in.GetPrevLogTerm() // zero in a heartbeat
 	if n := len(in.GetEntries()); n > 0 {
 		last, lastTerm = in.GetEntries()[n-1].GetIndex(), in.GetEntries()[n-1].GetTerm()

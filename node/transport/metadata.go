@@ -27,7 +27,8 @@ func incoming(ctx context.Context, key string) string {
 	return ""
 }
 
-// admit refuses calls from another cluster, from a second process of a member, and for another node. In an open cluster Join may
+// admit refuses calls from another cluster, from a member that is too old or a second process of one, and for
+// another node. In an open cluster Join may
 // name neither cluster nor receiver, because a new node knows neither.
 func (t *Transport) admit(ctx context.Context, method string) error {
 	cluster, from, to := incoming(ctx, keyCluster), incoming(ctx, keyFrom), incoming(ctx, keyTo)
@@ -51,7 +52,9 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	case to != string(t.cfg.LocalID):
 		err = kverr.ErrWrongReceiver.Withf("this is node %s, but the request is for node %s", t.cfg.LocalID, to)
 	default:
-		err = t.admitProcess(raft.ServerID(from), process(incoming(ctx, keyProcess)))
+		if err = t.admitVersion(ctx, from); err == nil {
+			err = t.admitProcess(raft.ServerID(from), process(incoming(ctx, keyProcess)))
+		}
 	}
 	if err != nil {
 		// The caller gets the error, and it may call many times a second.

@@ -39,12 +39,15 @@ type peer struct {
 	idle sync.Mutex // held during an AppendEntries that has a commit index and no entries
 
 	failure atomic.Pointer[dialFailure] // of the last attempt to connect; nil if it succeeded
+	checked atomic.Bool                 // see checkReceiver
 }
 
 type dialFailure struct {
 	at     time.Time
 	reason string
 }
+
+func newDialFailure(reason string) *dialFailure { return &dialFailure{at: time.Now(), reason: reason} }
 
 func (p *peer) close() {
 	p.appends.close()
@@ -127,6 +130,7 @@ func (ps *peers) dial(id raft.ServerID, p *peer) (*peerConn, error) {
 	}
 	return &peerConn{ClientConn: conn, metadata: []string{
 		keyCluster, ps.cfg.ClusterID, keyFrom, string(ps.cfg.LocalID), keyProcess, string(ps.process), keyTo, string(id),
+		kvv1.ProtocolKey, protocol,
 	}}, nil
 }
 
@@ -145,7 +149,7 @@ func (p *peer) note(err error) error {
 	for cause := err; cause != nil; cause = errors.Unwrap(cause) {
 		reason = cause // the last one is without the address
 	}
-	p.failure.Store(&dialFailure{at: time.Now(), reason: reason.Error()})
+	p.failure.Store(newDialFailure(reason.Error()))
 	return err
 }
 
@@ -155,8 +159,7 @@ func (t *Transport) Unreachable() (all []*kvv1.UnreachableMember) {
 	defer t.peers.mu.Unlock()
 	for id, p := range t.peers.byID {
 		if f := p.failure.Load(); f != nil && time.Since(f.at) < 5*t.cfg.ElectionTimeout {
-			name, _, _ := strings.Cut(string(id), "@")
-			all = append(all, &kvv1.UnreachableMember{Name: name, Address: string(p.address), Reason: f.reason})
+			all = append(all, &kvv1.UnreachableMember{Name: nameOf(id), Address: string(p.address), Reason: f.reason})
 		}
 	}
 	slices.SortFunc(all, func(a, b *kvv1.UnreachableMember) int { return strings.Compare(a.GetName(), b.GetName()) })

@@ -79,7 +79,7 @@ func (s *service) appendEntries(ctx context.Context, in *kvv1.AppendEntriesReque
 		return nil, err
 	}
 	out := appendResponseToProto(resp)
-	out.AppliedIndex = s.t.cfg.Applied()
+	out.AppliedIndex, out.MaxClusterVersion = s.t.cfg.Applied(), s.t.cfg.MaxClusterVersion
 	out.Watched = s.t.cfg.Watched != nil && s.t.cfg.Watched()
 	return out, nil
 }

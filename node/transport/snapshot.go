@@ -44,6 +44,9 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, data io.Reader) (*kvv1.InstallSnapshotResponse, error) {
 	c := call{name: "install snapshot", id: id, target: target}
 	p, err := t.peers.get(id, target)
+	if err == nil {
+		err = t.checkReceiver(c, p)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,7 @@ type Transport struct {
 	listener     *listener
 	contacts     contacts
 	otherCluster atomic.Pointer[otherCluster] // the last one; nil for none
+	oldMembers   sync.Map                     // raft.ServerID of each member of e01555d that was logged
 	peers        peers
 	followers    followers
 	committed    atomic.Uint64 // highest index passed to Committed

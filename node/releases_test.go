@@ -1,0 +1,402 @@
+package node_test
+
+import (
+	"archive/tar"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"kv/client"
+	"kv/client/backup"
+	"kv/node"
+	"kv/node/fsm"
+	"kv/node/storage"
+)
+
+// storedState is what a member stores, in the form of expected.json.
+type storedState struct {
+	Cluster      string
+	ClusterID    string `json:"cluster_id"`
+	Revision     uint64
+	Oldest       uint64 `json:"oldest_revision"`
+	Keys         []storedKey
+	KeysAtOldest []storedKey `json:"keys_at_oldest"`
+	History      []storedKey // version 0 is a deletion
+	Leases       []storedLease
+	Members      []storedMember
+}
+
+type storedKey struct {
+	Key, Value     string
+	Create         uint64 `json:"create_revision"`
+	Mod            uint64 `json:"mod_revision"`
+	Version, Lease uint64
+}
+
+type storedLease struct {
+	Lease uint64
+	TTL   int64 `json:"ttl_ms"`
+	Keys  []string
+}
+
+type storedMember struct {
+	Name, Incarnation, Address string
+	RaftAddress                string `json:"raft_address"`
+}
+
+// storedCluster is an unpacked archive of testdata/releases. Its members keep their addresses, but listen on free ports.
+type storedCluster struct {
+	t     *testing.T
+	dir   string
+	want  storedState
+	ports sync.Map // from the address that a member advertises to that of its listener
+}
+
+func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
+	t.Parallel()
+	archives, _ := filepath.Glob("testdata/releases/*.tar.gz")
+	if len(archives) < 2 {
+		t.Fatalf("the archives are %q", archives)
+	}
+	for _, archive := range archives {
+		release := strings.TrimSuffix(filepath.Base(archive), ".tar.gz")
+		t.Run(release, func(t *testing.T) { t.Parallel(); test(t, release) })
+	}
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func unpack(t *testing.T, release string) *storedCluster {
+	t.Helper()
+	c := &storedCluster{t: t, dir: t.TempDir()}
+	f := must(os.Open("testdata/releases/" + release + ".tar.gz"))
+	defer f.Close()
+	archive := tar.NewReader(must(gzip.NewReader(f)))
+	for h, err := archive.Next(); err != io.EOF; h, err = archive.Next() {
+		if path := filepath.Join(c.dir, must(h, err).Name); h.Typeflag == tar.TypeDir {
+			err = os.MkdirAll(path, 0o700)
+		} else {
+			err = os.WriteFile(path, must(io.ReadAll(archive)), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := json.Unmarshal(must(os.ReadFile(filepath.Join(c.dir, "expected.json"))), &c.want); err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func (c *storedCluster) dialer() grpc.DialOption {
+	return grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		listener, ok := c.ports.Load(address)
+		if !ok {
+			return nil, errors.New("the member has not started")
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", listener.(string))
+	})
+}
+
+func (c *storedCluster) member(name string) storedMember {
+	return c.want.Members[slices.IndexFunc(c.want.Members, func(m storedMember) bool { return m.Name == name })]
+}
+
+func (c *storedCluster) open(name string, tune func(*node.Config)) (*node.Node, error) {
+	m := c.member(name)
+	cfg := node.Config{
+		DataDir: filepath.Join(c.dir, name), Advertise: m.Address, AdvertiseRaft: m.RaftAddress, SegmentBytes: 1 << 20,
+		HeartbeatTimeout: 300 * time.Millisecond, StallTimeout: time.Minute, DialOptions: []grpc.DialOption{c.dialer()},
+	}
+	bind(c.t, &cfg)
+	if tune != nil {
+		tune(&cfg)
+	}
+	n, err := node.Open(cfg)
+	if err != nil {
+		return nil, errors.Join(err, cfg.KVListener.Close(), cfg.RaftListener.Close())
+	}
+	c.ports.Store(m.Address, cfg.KVListener.Addr().String())
+	c.ports.Store(m.RaftAddress, cfg.RaftListener.Addr().String())
+	c.t.Cleanup(func() { c.kill(n) })
+	return n, nil
+}
+
+func (c *storedCluster) kill(n *node.Node) {
+	c.ports.Delete(n.KVAddress()) // another test may get the port
+	c.ports.Delete(n.RaftAddress())
+	n.Kill()
+}
+
+func (c *storedCluster) client(names ...string) *client.Client {
+	var addresses []string
+	for _, name := range names {
+		addresses = append(addresses, c.member(name).Address)
+	}
+	cl := must(client.Dial(addresses, client.WithDialOptions(c.dialer()), client.WithTimeout(time.Minute)))
+	c.t.Cleanup(func() { cl.Close() })
+	return cl
+}
+
+// text escapes bytes as Go does. It replaces more than 64 bytes by their hash.
+func text(s string) string {
+	if len(s) > 64 {
+		return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(s)))
+	}
+	q := strconv.QuoteToASCII(s)
+	return q[1 : len(q)-1]
+}
+
+func storedKeyOf(kv client.KeyValue) storedKey {
+	return storedKey{text(kv.Key), text(string(kv.Value)), kv.CreateRevision, kv.ModRevision, kv.Version, uint64(kv.Lease)}
+}
+
+// dump returns what the member at an address stores.
+func dump(ctx context.Context, c *client.Client, at string) (s storedState) {
+	list := func(revision uint64) (keys []storedKey) {
+		for kv, err := range must(c.List(ctx, "", client.At(at), client.AtRevision(revision))).All() {
+			keys = append(keys, storedKeyOf(must(kv, err)))
+		}
+		return keys
+	}
+	s.Keys = list(0)
+	status := must(c.Status(ctx, at))
+	s.Cluster, s.ClusterID, s.Revision, s.Oldest = status.ClusterName, status.ClusterID, status.Revision, status.OldestRevision
+	s.KeysAtOldest = list(s.Oldest)
+	for changes, err := range must(c.Watch(ctx, client.Prefix(""), client.WatchAt(at), client.FromRevision(s.Oldest))).All() {
+		for _, change := range must(changes, err).Changes {
+			s.History = append(s.History, storedKeyOf(change.KV))
+		}
+		if changes.Revision >= s.Revision {
+			break
+		}
+	}
+	for _, l := range must(c.Leases(ctx)) {
+		s.Leases = append(s.Leases, storedLease{uint64(l.ID), l.TTL.Milliseconds(), must(c.LeaseInfo(ctx, l.ID)).Keys})
+	}
+	for _, m := range must(c.Members(ctx)).Members {
+		s.Members = append(s.Members, storedMember{m.Name, m.Incarnation, m.KVAddress, m.RaftAddress})
+	}
+	return s
+}
+
+// commitUndecided adds the write that only n1 has.
+func (s *storedState) commitUndecided() {
+	s.Revision++
+	key := storedKey{"undecided", "maybe", s.Revision, s.Revision, 1, 0}
+	s.History = append(s.History, key)
+	s.Keys = slices.Insert(s.Keys, slices.IndexFunc(append(s.Keys, storedKey{Key: "v"}), func(k storedKey) bool { return k.Key > key.Key }), key)
+}
+
+func (c *storedCluster) check(ctx context.Context, cl *client.Client, names ...string) {
+	c.t.Helper()
+	for _, name := range names {
+		if got := dump(ctx, cl, c.member(name).Address); !reflect.DeepEqual(got, c.want) {
+			c.t.Fatalf("%s has\n%+v, want\n%+v", name, got, c.want)
+		}
+	}
+}
+
+func format(dir string) string {
+	return strings.TrimSpace(string(must(os.ReadFile(filepath.Join(dir, "FORMAT")))))
+}
+
+func TestReleaseOpensWhole(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release string) {
+		for _, order := range [][]string{{"n2", "n3", "n1"}, {"n1", "n3", "n2"}} {
+			t.Run(order[0]+" leads", func(t *testing.T) {
+				t.Parallel()
+				ctx, c := testContext(t), unpack(t, release)
+				if order[0] == "n1" {
+					c.want.commitUndecided()
+				}
+				nodes := []*node.Node{must(c.open(order[0], nil)), must(c.open(order[1], nil))}
+				cl := c.client(order[:2]...)
+				must(cl.Delete(ctx, "a write that waits for the first leader"))
+				c.check(ctx, cl, order[:2]...)
+				nodes = append(nodes, must(c.open(order[2], nil)))
+				for _, n := range nodes {
+					await(ctx, t, "the newest format", func() bool { return format(filepath.Join(c.dir, n.Name())) == "kv data format 6" })
+				}
+				c.check(ctx, cl, order...)
+				if quota := must(cl.Status(ctx, order[0])).QuotaBytes; quota != 100_000 {
+					t.Errorf("the quota is %d", quota)
+				}
+				for _, n := range nodes {
+					must(cl.Snapshot(ctx, n.KVAddress(), 1))
+				}
+				for _, n := range nodes {
+					c.kill(n)
+				}
+				for _, name := range order {
+					must(c.open(name, nil))
+				}
+				c.check(ctx, c.client(order...), order...)
+			})
+		}
+	})
+}
+
+// A new member gets the old entries, or an old snapshot, from the leader.
+func TestReleaseAcceptsANewMember(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release string) {
+		ctx, c := testContext(t), unpack(t, release)
+		leader := must(c.open("n2", nil))
+		must(c.open("n3", nil))
+		cl := c.client("n2", "n3")
+		must(cl.Leader(ctx))
+		c.want.Members = append(c.want.Members, storedMember{Name: "n4", Address: "127.0.0.1:1", RaftAddress: "127.0.0.1:2"})
+		n := must(c.open("n4", func(cfg *node.Config) { cfg.Name = "n4" }))
+		address, _ := c.ports.Load(leader.KVAddress())
+		if err := cmp.Or(n.Join(ctx, []string{address.(string)}), n.AwaitVoter(ctx)); err != nil {
+			t.Fatal(err)
+		}
+		c.want.Members[3].Incarnation = must(cl.Status(ctx, n.KVAddress())).Self.Incarnation
+		c.check(ctx, cl, "n4")
+	})
+}
+
+// Both members fail at the same operation of their disks, and do none after it.
+func TestReleaseSurvivesAKillAtEachStep(t *testing.T) {
+	if os.Getenv("KV_LONG") == "" || testing.Short() {
+		t.Skip("set KV_LONG=1")
+	}
+	forEachRelease(t, func(t *testing.T, release string) {
+		for steps, killed := int64(0), true; killed; steps++ {
+			t.Run(fmt.Sprint(steps), func(t *testing.T) {
+				ctx, c := testContext(t), unpack(t, release)
+				var failed atomic.Bool
+				var nodes []*node.Node
+				for _, name := range []string{"n2", "n3"} {
+					var done atomic.Int64
+					n, err := c.open(name, func(cfg *node.Config) {
+						cfg.HeartbeatTimeout = 100 * time.Millisecond
+						cfg.DiskHook = cfg.DiskHook.Before(func(storage.DiskOp) error {
+							if done.Add(1) <= steps {
+								return nil
+							}
+							failed.Store(true)
+							return errors.New("killed")
+						})
+					})
+					if err == nil {
+						nodes = append(nodes, n)
+					}
+				}
+				await(ctx, t, "the kill or the upgrade", func() bool {
+					return failed.Load() || !slices.ContainsFunc(nodes, func(n *node.Node) bool { return n.Ready(ctx) != nil })
+				})
+				for _, n := range nodes {
+					c.kill(n)
+				}
+				killed = failed.Load()
+				must(c.open("n2", nil))
+				must(c.open("n3", nil))
+				c.check(ctx, c.client("n2", "n3"), "n2", "n3")
+			})
+			killed = killed && !t.Failed()
+		}
+	})
+}
+
+func TestReleaseIsRecovered(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release string) {
+		ctx, c := testContext(t), unpack(t, release)
+		dir := filepath.Join(c.dir, "n1")
+		// Nothing of the old cluster runs, and its ports may be those of others.
+		before := format(dir)
+		r := must(node.OpenRecovery(canceled(), dir))
+		if r.Close(); format(dir) != before {
+			t.Errorf("a dry run has changed the directory to %s", format(dir))
+		}
+		r = must(node.OpenRecovery(canceled(), dir))
+		if err := errors.Join(r.Run(), r.Close()); err != nil || format(dir) != "kv data format 6" {
+			t.Fatalf("%s: %v", format(dir), err)
+		}
+		must(c.open("n1", nil))
+		c.want.commitUndecided()
+		var keys []storedKey
+		list := must(c.client("n1").List(ctx, ""))
+		for kv, err := range list.All() {
+			keys = append(keys, storedKeyOf(must(kv, err)))
+		}
+		if !slices.Equal(keys, c.want.Keys) || list.Revision != c.want.Revision+fsm.RevisionGap {
+			t.Errorf("at revision %d the keys are\n%+v, want\n%+v", list.Revision, keys, c.want.Keys)
+		}
+	})
+}
+
+func canceled() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+func TestReleaseBackupsAreRead(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release string) {
+		c := unpack(t, release)
+		known := slices.Concat(c.want.Keys, c.want.History, c.want.KeysAtOldest)
+		files := make(map[string]int)
+		for _, path := range must(filepath.Glob(filepath.Join(c.dir, "backups", "*"))) {
+			for kv, err := range must(backup.NewReader(strings.NewReader(string(must(os.ReadFile(path)))))).All() {
+				if files[filepath.Base(path)]++; err != nil || !slices.Contains(known, storedKeyOf(kv)) {
+					t.Fatalf("%s has %+v: %v", path, storedKeyOf(kv), err)
+				}
+			}
+		}
+		permanent := slices.DeleteFunc(c.want.Keys, func(k storedKey) bool { return k.Lease != 0 })
+		if files["all.kv"] != len(permanent) || len(files) < 4 {
+			t.Errorf("the backups have %v keys, the cluster %d", files, len(permanent))
+		}
+	})
+}
+
+// contents returns the files of a directory.
+func contents(dir string) map[string]string {
+	files := make(map[string]string)
+	_ = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if !must(d, err).IsDir() {
+			files[path] = string(must(os.ReadFile(path)))
+		}
+		return nil
+	})
+	return files
+}
+
+func TestNewerDirectoryStaysUntouched(t *testing.T) {
+	t.Parallel()
+	c := unpack(t, "b749f9c")
+	dir := filepath.Join(c.dir, "n1")
+	if err := os.WriteFile(filepath.Join(dir, "FORMAT"), fmt.Appendf(nil, "kv data format %d\n", storage.DataFormat+1), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	before := contents(dir)
+	if _, err := c.open("n1", nil); err == nil || !strings.Contains(err.Error(), "start it with a newer version") || !maps.Equal(contents(dir), before) {
+		t.Errorf("got %v", err)
+	}
+}

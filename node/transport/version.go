@@ -1,0 +1,68 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// The messages of release e01555d have the same routes as ours, but other field numbers, so either side would misread
+// the other. Such a member sends no process, and does not know Identify. Once its data directory is migrated, it cannot
+// go back to that release, so each member needs to be checked only once.
+
+// protocol is the value of kvv1.ProtocolKey in this node's calls.
+var protocol = strconv.Itoa(kvv1.ProtocolVersion)
+
+// admitVersion returns kverr.ErrVersion if the sender of a call is too old for the cluster.
+func (t *Transport) admitVersion(ctx context.Context, from string) error {
+	if incoming(ctx, keyProcess) == "" {
+		return t.refuseOldRelease(raft.ServerID(from))
+	}
+	version, err := strconv.ParseUint(incoming(ctx, kvv1.ProtocolKey), 10, 32)
+	if err != nil {
+		version = kvv1.Version2
+	}
+	if needed := t.cfg.ClusterVersion(); uint32(version) < needed {
+		return kverr.TooOld(fmt.Sprintf("member %q", nameOf(raft.ServerID(from))), needed)
+	}
+	return nil
+}
+
+// checkReceiver returns an error unless a member is known to understand log entries and snapshots.
+func (t *Transport) checkReceiver(c call, p *peer) error {
+	if p.checked.Load() || t.contacts.get(c.id).process != "" {
+		return nil
+	}
+	c.timeout = max(c.timeout, t.cfg.HeartbeatTimeout/2)
+	_, err := invoke(t, c, kvv1.RaftClient.Identify, new(kvv1.IdentifyRequest))
+	if errors.Is(err, kverr.ErrNotKV) { // the route is unknown
+		err = t.refuseOldRelease(c.id)
+		p.failure.Store(newDialFailure("it runs release e01555d, or is not a kv node"))
+	}
+	p.checked.Store(err == nil)
+	return err
+}
+
+// refuseOldRelease returns the error for a member that runs e01555d, and logs the first one.
+func (t *Transport) refuseOldRelease(id raft.ServerID) error {
+	err := kverr.OldRelease(fmt.Sprintf("member %q", nameOf(id)))
+	if t.cfg.Address(id) == "" {
+		return err
+	}
+	if _, logged := t.oldMembers.LoadOrStore(id, true); !logged {
+		t.cfg.Logger.Warn("refusing a member", "error", err)
+	}
+	return err
+}
+
+func nameOf(id raft.ServerID) string {
+	name, _, _ := strings.Cut(string(id), "@")
+	return name
+}

@@ -9,6 +9,7 @@ import (
 
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // membershipTimeout is the least time for a change of the membership if its context has no
@@ -76,6 +77,11 @@ type Membership struct {
 	Members []MemberStatus
 	// FromLeader is false if there is no leader. Roles and contacts are unknown then.
 	FromLeader bool
+	// ClusterVersion decides which features the cluster has.
+	ClusterVersion uint32
+	// Upgrade says what must happen before the cluster has the version of this client, and names the
+	// members. It is "" if the cluster has that version.
+	Upgrade string
 }
 
 // Names returns the names of all members.
@@ -105,7 +111,10 @@ func (c *Client) Members(ctx context.Context) (Membership, error) {
 	if err != nil {
 		return Membership{}, err
 	}
-	out := Membership{Header: headerOf(resp.GetHeader()), ClusterName: resp.GetClusterName(), FromLeader: resp.GetFromLeader()}
+	out := Membership{Header: headerOf(resp.GetHeader()), ClusterName: resp.GetClusterName(), FromLeader: resp.GetFromLeader(), ClusterVersion: resp.Version()}
+	if out.ClusterVersion < kvv1.ProtocolVersion {
+		out.Upgrade = kverr.UpgradeSteps(kvv1.ProtocolVersion, resp)
+	}
 	for _, m := range resp.GetMembers() {
 		out.Members = append(out.Members, MemberStatus{
 			Member:         memberOf(m.GetMember()),
@@ -158,6 +167,8 @@ type Status struct {
 	// WantedBy is the ID of another cluster whose members take this node for one of theirs; "" for
 	// none. The node had lost its data and was started with -bootstrap.
 	WantedBy string
+	// ProtocolVersion is that of the member's program, and ClusterVersion the one that it has applied.
+	ProtocolVersion, ClusterVersion uint32
 }
 
 // UnreachableMember is a member that another one cannot connect to.
@@ -232,6 +243,11 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		Watches:           r.GetWatches(),
 		Stalled:           millis(r.GetStalledMs()),
 		WantedBy:          r.GetWantedBy(),
+		ProtocolVersion:   r.Protocol(),
+		ClusterVersion:    r.GetClusterVersion(),
+	}
+	if out.ProtocolVersion == kvv1.Version2 {
+		out.ClusterVersion = kvv1.Version2
 	}
 	for _, u := range r.GetUnreachable() {
 		out.Unreachable = append(out.Unreachable, UnreachableMember{u.GetName(), u.GetAddress(), u.GetReason()})

@@ -34,6 +34,8 @@ var (
 	ErrRemoved         = kverr.ErrRemoved
 	ErrClusterMismatch = kverr.ErrClusterMismatch
 	ErrWrongReceiver   = kverr.ErrWrongReceiver
+	ErrVersion         = kverr.ErrVersion
+	ErrUpgrading       = kverr.ErrUpgrading
 	ErrNotKV           = kverr.ErrNotKV
 	ErrAlreadyMember   = kverr.ErrAlreadyMember
 	ErrEmptyKey        = kverr.ErrEmptyKey

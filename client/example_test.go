@@ -280,6 +280,22 @@ func ExampleClient_Compact() {
 	// Output: true
 }
 
+// A store that has had a key keeps its revision, so a restore may always begin with this call.
+func ExampleClient_AdvanceRevision() {
+	c, ctx, done := exampleClient()
+	defer done()
+	put, err := c.Put(ctx, "advance/k", []byte("v"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	h, err := c.AdvanceRevision(ctx, 1_000_000)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(h.Revision == put.Revision)
+	// Output: true
+}
+
 // A watch receives future changes, or those from a revision on.
 func ExampleClient_Watch() {
 	c, ctx, done := exampleClient()

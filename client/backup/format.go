@@ -29,6 +29,9 @@ import (
 // formatNumber is the format that is written, and the newest one that can be read.
 const formatNumber = 1
 
+// Format is the newest format of backups.
+const Format = formatNumber
+
 // writer writes the lines of a backup. After an error it writes nothing more.
 type writer struct {
 	w    io.Writer

@@ -5,6 +5,7 @@ package mux
 
 import (
 	"context"
+	"strconv"
 	"sync"
 	"time"
 
@@ -106,10 +107,12 @@ func (c *Conn) invoke(ctx context.Context, timeout time.Duration, call *Call) (s
 }
 
 // ForCluster returns a context whose unary calls and streams are refused by members of other
-// clusters; the empty id is any.
+// clusters; the empty id is any. They also carry the client's protocol version.
 func ForCluster(ctx context.Context, id string) context.Context {
 	if id == "" {
-		return ctx
+		return metadata.AppendToOutgoingContext(ctx, kvv1.ProtocolKey, protocol)
 	}
-	return metadata.AppendToOutgoingContext(ctx, "kv-cluster", id)
+	return metadata.AppendToOutgoingContext(ctx, kvv1.ProtocolKey, protocol, "kv-cluster", id)
 }
+
+var protocol = strconv.Itoa(kvv1.ProtocolVersion)

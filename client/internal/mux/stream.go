@@ -117,7 +117,7 @@ func (s *stream) cancel(c *Call) bool {
 func (s *stream) run() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	ctx, mark := kverr.WithSentMark(ctx)
+	ctx, mark := kverr.WithSentMark(ForCluster(ctx, "")) // each call names its cluster
 	stream, err := s.conn.grpc.NewStream(ctx, &streamDesc, kvv1.KV_Stream_FullMethodName, grpc.ForceCodecV2(codec{}))
 	if err == nil {
 		broken := make(chan struct{})

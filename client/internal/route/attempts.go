@@ -20,12 +20,13 @@ type attempts struct {
 	tried  []string // in this round
 	useful bool     // an address of this round may serve the request soon
 
-	count    int          // of failed attempts
-	failures []failure    // one for each address, in the order of the first attempts
-	best     *kverr.Error // the last error that came from a member
-	unknown  bool         // an attempt may have been successful
-	since    time.Time    // when the first round ended in which no member was reached
-	waits    *backoff.ExponentialBackOff
+	count      int          // of failed attempts
+	failures   []failure    // one for each address, in the order of the first attempts
+	best       *kverr.Error // the last error that came from a member
+	unknown    bool         // an attempt may have been successful
+	since      time.Time    // when the first round ended in which no member was reached
+	otherSince time.Time    // see replaced
+	waits      *backoff.ExponentialBackOff
 }
 
 // failure is the last error of an address.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/client/internal/mux"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -142,7 +143,7 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 	if e != nil {
 		return nil, e
 	}
-	ctx, mark := kverr.WithSentMark(ctx)
+	ctx, mark := kverr.WithSentMark(mux.ForCluster(ctx, ""))
 	h, err := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))(ctx, c)
 	if err != nil {
 		return nil, judge(err, true, mark.Sent(), c.dialer.Problem())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -45,6 +46,7 @@ type conn struct {
 	grpc    *grpc.ClientConn
 	mux     *mux.Conn
 	dialer  *dial.Dialer
+	checked atomic.Bool // see version.go
 }
 
 // get returns the connection to an address.

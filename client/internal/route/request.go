@@ -42,6 +42,7 @@ type request struct {
 	call *mux.Call // on the stream of its member
 	send func(ctx context.Context, c *conn) (*kvv1.Header, error)
 
+	method  string // of send, if it is a unary call
 	address string // of the member At
 	end     time.Time
 	id      session.ID
@@ -54,12 +55,12 @@ func (r *Router) Do(ctx context.Context, o Options, call *mux.Call) error {
 
 // Invoke sends a unary request. method is its full name.
 func (r *Router) Invoke(ctx context.Context, o Options, method string, req proto.Message, resp Response) error {
-	return r.run(ctx, &request{Options: o, send: unary(method, req, resp)})
+	return r.run(ctx, &request{Options: o, method: method, send: unary(method, req, resp)})
 }
 
 // Ask sends a unary request to one address, once. The answer is from the member's own state.
 func (r *Router) Ask(ctx context.Context, address, method string, req proto.Message, resp Response) error {
-	q := request{Options: Options{At: address, Local: true}, send: unary(method, req, resp)}
+	q := request{Options: Options{At: address, Local: true}, method: method, send: unary(method, req, resp)}
 	timeout := r.cfg.Timeout
 	if end, ok := ctx.Deadline(); ok {
 		timeout = time.Until(end)
@@ -73,6 +74,9 @@ func (r *Router) Ask(ctx context.Context, address, method string, req proto.Mess
 func unary(method string, req proto.Message, resp Response) func(context.Context, *conn) (*kvv1.Header, error) {
 	return func(ctx context.Context, c *conn) (*kvv1.Header, error) {
 		err := c.grpc.Invoke(ctx, method, req, resp)
+		if status, ok := resp.(*kvv1.StatusResponse); ok && err == nil {
+			err = c.checkStatus(status)
+		}
 		return resp.GetHeader(), err
 	}
 }
@@ -235,6 +239,11 @@ func (q *request) over(ctx context.Context) error {
 // endRound waits for the next round after one in which no address served the request. It returns an
 // error if there is to be none.
 func (r *Router) endRound(ctx context.Context, q *request, a *attempts) *kverr.Error {
+	if q.Attempt > 0 {
+		if e := a.replaced(); e != nil {
+			return e
+		}
+	}
 	if !a.useful || r.exhausted(q, a) || q.At != "" && a.best == nil || q.Attempt == 0 && a.unreachableFor(r.cfg.ConnectTimeout) {
 		return a.sum()
 	}
@@ -282,6 +291,13 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, timeou
 
 // send reports whether the member may have received the request.
 func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Duration) (h *kvv1.Header, sent bool, err error) {
+	if !c.checked.Load() && !r.cfg.Anonymous && q.method != kvv1.Cluster_Status_FullMethodName {
+		began := time.Now()
+		if err := c.check(ctx, timeout); err != nil {
+			return nil, false, err
+		}
+		timeout = max(timeout-time.Since(began), 1)
+	}
 	if q.Kind == Write {
 		q.id.Fill(q.ID)
 	}

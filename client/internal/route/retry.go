@@ -41,7 +41,7 @@ const (
 
 // wrongAddress are the errors of a node that does not serve this cluster.
 var wrongAddress = []error{kverr.ErrNotKV, kverr.ErrWaiting, kverr.ErrRemoved, kverr.ErrClusterMismatch, kverr.ErrWrongReceiver,
-	kverr.ErrUntrusted}
+	kverr.ErrUntrusted, kverr.ErrVersion}
 
 // decide is the retry rule. It is pure.
 func decide(k Kind, e *kverr.Error) action {

@@ -158,7 +158,7 @@ func (r *Router) Members(ctx context.Context) (*kvv1.MembersResponse, error) {
 func (r *Router) Leader(ctx context.Context) (*kvv1.Leader, error) {
 	status := new(kvv1.StatusResponse)
 	ask := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), status)
-	err := r.run(ctx, &request{Options: Options{Local: true}, send: func(ctx context.Context, c *conn) (*kvv1.Header, error) {
+	err := r.run(ctx, &request{Options: Options{Local: true}, method: kvv1.Cluster_Status_FullMethodName, send: func(ctx context.Context, c *conn) (*kvv1.Header, error) {
 		h, err := ask(ctx, c)
 		if err == nil && h.GetLeader().GetName() == "" {
 			err = kverr.ErrNoLeader

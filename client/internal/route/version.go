@@ -1,0 +1,31 @@
+package route
+
+import (
+	"context"
+	"time"
+
+	"kv/client/internal/mux"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// A node of release e01555d has the same routes as ours but other field numbers: it would delete a key whatever its
+// expected revision is. So the first request to each address is for the status, which tells the releases apart. Once
+// is enough. A migrated node cannot go back, and one of another cluster refuses our requests.
+
+// checkStatus returns ErrVersion if a status is that of release e01555d.
+func (c *conn) checkStatus(status *kvv1.StatusResponse) error {
+	if status.Protocol() == kvv1.Version1 {
+		return kverr.OldRelease("the node at " + c.address)
+	}
+	c.checked.Store(true)
+	return nil
+}
+
+// check asks for the status in order to check it.
+func (c *conn) check(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(mux.ForCluster(ctx, ""), timeout)
+	defer cancel()
+	_, err := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))(ctx, c)
+	return err
+}

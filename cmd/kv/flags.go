@@ -66,6 +66,15 @@ func heartbeat(text string) (time.Duration, error) {
 	return d, err
 }
 
+// clusterVersion reads a version that a cluster with this node can have.
+func clusterVersion(text string) (uint32, error) {
+	n, err := strconv.ParseUint(text, 10, 32)
+	if err != nil || n < 2 {
+		return 0, fmt.Errorf("not a cluster version: that of release b749f9c is 2, and that of this one %d", node.ProtocolVersion)
+	}
+	return uint32(n), nil
+}
+
 // size reads a number of bytes with or without a unit, as in 65536 and 8MiB.
 func size[N int | int64 | uint64](text string) (N, error) {
 	number, shift := strings.ToLower(text), 0

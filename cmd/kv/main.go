@@ -46,7 +46,7 @@ func (s streams) programs() command.Group {
 func (s streams) session(subcommand string) *script.Session {
 	programs := s.programs()
 	session := repl.New(repl.Config{In: s.in, Out: s.out, Err: s.err, Programs: programs})
-	if !slices.ContainsFunc(programs.Commands, func(c *command.Command) bool { return c.Name == subcommand && c.New != nil }) {
+	if !slices.ContainsFunc(programs.Commands, func(c *command.Command) bool { return c.Name == subcommand && c.New != nil && c != version }) {
 		session.Global = (&connection{session: session}).flags
 	}
 	return session

@@ -1,13 +1,54 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"flag"
+	"runtime"
+	"runtime/debug"
 
+	"kv/client/backup"
 	"kv/node"
 	"kv/repl/command"
 )
 
 var version = &command.Command{
 	Name: "version", Help: "Print the version.",
-	Run: func(context.Context, *command.Env, []string) (any, error) { return "kv " + node.Version, nil },
+	Example: "kv version -v",
+	New: func(f *flag.FlagSet) command.Run {
+		verbose := f.Bool("v", false, "add the commit, the version of Go, and the newest protocol and formats")
+		return func(context.Context, *command.Env, []string) (any, error) {
+			if !*verbose {
+				return "kv " + node.Version, nil
+			}
+			return build{node.Version, commit(), runtime.Version(), node.ProtocolVersion, node.DataFormat, node.SnapshotFormat, backup.Format}, nil
+		}
+	},
+}
+
+// build describes this binary.
+type build struct {
+	Version  string `json:"version"`
+	Commit   string `json:"commit"`
+	Go       string `json:"go"`
+	Protocol int    `json:"protocol_version" head:"protocol version"`
+	Data     int    `json:"data_format" head:"data format"`
+	Snapshot int    `json:"snapshot_format" head:"snapshot format"`
+	Backup   int    `json:"backup_format" head:"backup format"`
+}
+
+// commit returns the commit that the go command has recorded. It records none for `go run`, or outside a repository.
+func commit() string {
+	var revision, modified string
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			switch {
+			case s.Key == "vcs.revision":
+				revision = s.Value
+			case s.Key == "vcs.modified" && s.Value == "true":
+				modified = "+modified"
+			}
+		}
+	}
+	return cmp.Or(revision, "unknown") + modified
 }

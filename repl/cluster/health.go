@@ -255,6 +255,10 @@ func (v view) judgeStore() (found []finding) {
 		}
 		found = append(found, finding{warning, "versions", strings.Join(parts, "; "), "Upgrade the older ones, one after the other."})
 	}
+	if v.Upgrade != "" {
+		detail := fmt.Sprintf("the cluster has version %d, so members can run an older release, and newer features are off", v.ClusterVersion)
+		found = append(found, finding{warning, "upgrade", detail, "To raise the version, " + v.Upgrade + "."})
+	}
 	return found
 }
 

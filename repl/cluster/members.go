@@ -55,6 +55,7 @@ func (v view) member(i int) member {
 	m := member{Name: seen.Name, Role: roleState(v.role(i)), Voter: seen.Voter, State: v.state(i),
 		Address: seen.KVAddress, RaftAddress: seen.RaftAddress, Version: seen.Version}
 	if own.Err == nil {
+		m.Version = own.Value.Self.Version // it may not have registered yet
 		m.Term, m.Applied = new(own.Value.Term), new(own.Value.AppliedIndex)
 	} else if v.FromLeader && !seen.NeverContacted {
 		m.Applied = new(seen.AppliedIndex)

@@ -56,23 +56,25 @@ func summaryOf(s client.Status) summary {
 // details are all that a member says about itself.
 type details struct {
 	summary
-	Quota       print.Size     `json:"quota_bytes"`
-	Oldest      uint64         `json:"oldest_revision" head:"oldest revision"`
-	Changes     uint64         `json:"history_changes" head:"history changes"`
-	History     print.Size     `json:"history_bytes" head:"history size"`
-	Leases      uint64         `json:"leases"`
-	Sessions    uint64         `json:"sessions" head:"client sessions"`
-	Watches     uint64         `json:"watches"`
-	Reads       uint64         `json:"reads"`
-	Writes      uint64         `json:"writes"`
-	Stalled     print.Duration `json:"disk_stalled_ms,omitempty" head:"disk stalled"`
-	Contact     print.Duration `json:"last_contact_ms,omitempty" head:"leader contact"`
-	Address     string         `json:"address"`
-	RaftAddress string         `json:"raft_address" head:"raft address"`
-	Cluster     string         `json:"cluster"`
-	ClusterID   string         `json:"cluster_id" head:"cluster id"`
-	Version     string         `json:"version"`
-	Uptime      print.Duration `json:"uptime_ms"`
+	Quota          print.Size     `json:"quota_bytes"`
+	Oldest         uint64         `json:"oldest_revision" head:"oldest revision"`
+	Changes        uint64         `json:"history_changes" head:"history changes"`
+	History        print.Size     `json:"history_bytes" head:"history size"`
+	Leases         uint64         `json:"leases"`
+	Sessions       uint64         `json:"sessions" head:"client sessions"`
+	Watches        uint64         `json:"watches"`
+	Reads          uint64         `json:"reads"`
+	Writes         uint64         `json:"writes"`
+	Stalled        print.Duration `json:"disk_stalled_ms,omitempty" head:"disk stalled"`
+	Contact        print.Duration `json:"last_contact_ms,omitempty" head:"leader contact"`
+	Address        string         `json:"address"`
+	RaftAddress    string         `json:"raft_address" head:"raft address"`
+	Cluster        string         `json:"cluster"`
+	ClusterID      string         `json:"cluster_id" head:"cluster id"`
+	Version        string         `json:"version"`
+	Protocol       uint32         `json:"protocol_version" head:"-"`
+	ClusterVersion uint32         `json:"cluster_version" head:"-"`
+	Uptime         print.Duration `json:"uptime_ms"`
 }
 
 func detailsOf(s client.Status) details {
@@ -80,7 +82,8 @@ func detailsOf(s client.Status) details {
 		History: print.Size(s.HistoryBytes), Leases: s.Leases, Sessions: s.Sessions, Watches: s.Watches, Stalled: print.Duration(s.Stalled),
 		Reads: s.Requests.Reads(), Writes: s.Requests.Writes(),
 		Contact: print.Duration(s.Freshness.LastContact), Address: s.Self.KVAddress, RaftAddress: s.Self.RaftAddress,
-		Cluster: s.ClusterName, ClusterID: s.ClusterID, Version: s.Self.Version, Uptime: print.Duration(s.Uptime)}
+		Cluster: s.ClusterName, ClusterID: s.ClusterID, Version: s.Self.Version, Uptime: print.Duration(s.Uptime),
+		Protocol: s.ProtocolVersion, ClusterVersion: s.ClusterVersion}
 }
 
 // statuses returns a row for each member that answers, and says which do not.

@@ -51,7 +51,7 @@ func LogEntries(log *storage.Log, req *kvv1.LogEntriesRequest) (*kvv1.LogEntries
 		case err != nil:
 			return nil, unreadable(err)
 		default:
-			resp.Entries = append(resp.Entries, describeEntry(&entry))
+			resp.Entries = append(resp.Entries, describeEntry(&entry, req.GetDetails()))
 		}
 	}
 	return resp, nil
@@ -61,12 +61,17 @@ func unreadable(err error) error {
 	return kverr.ErrStopping.Withf("cannot read the log").WithCause(err)
 }
 
-func describeEntry(l *raft.Log) *kvv1.LogEntry {
-	e := &kvv1.LogEntry{Index: l.Index, Term: l.Term, Size: uint64(len(l.Data))}
+func describeEntry(l *raft.Log, details bool) *kvv1.LogEntry {
+	e := &kvv1.LogEntry{Index: l.Index, Term: l.Term, Size: uint64(len(l.Data)), Housekeeping: true}
 	switch l.Type {
 	case raft.LogCommand:
 		e.Kind = kvv1.LogEntry_KIND_COMMAND
-		e.Commands, e.Summary = describeCommands(l.Data)
+		var commands []*kvv1.Command
+		commands, e.Summary = describeCommands(l.Data)
+		e.Commands, e.Housekeeping = uint32(len(commands)), isHousekeeping(commands)
+		if details {
+			e.Details = detailsOf(commands)
+		}
 	case raft.LogConfiguration:
 		e.Kind, e.Summary = kvv1.LogEntry_KIND_CONFIGURATION, describeConfiguration(l.Data)
 	case raft.LogBarrier:
@@ -91,18 +96,18 @@ func describeConfiguration(data []byte) string {
 	return "members " + strings.Join(names, ", ")
 }
 
-// describeCommands describes the one command of an entry, or counts the commands by kind.
-func describeCommands(data []byte) (commands uint32, summary string) {
+// describeCommands decodes the commands of an entry. It describes a single one, and counts several by kind.
+func describeCommands(data []byte) (commands []*kvv1.Command, summary string) {
 	if len(data) > maxDescribedBytes {
-		return 0, "more commands than can be shown"
+		return nil, "more commands than can be shown"
 	}
 	var batch kvv1.Batch
 	if err := proto.Unmarshal(data, &batch); err != nil || len(batch.GetCommands()) == 0 {
-		return 0, "unknown command"
+		return nil, "unknown command"
 	}
 	if len(batch.GetCommands()) == 1 {
 		_, text := describe(batch.GetCommands()[0])
-		return 1, text
+		return batch.GetCommands(), text
 	}
 	counts := make(map[string]int)
 	var kinds []string
@@ -118,7 +123,7 @@ func describeCommands(data []byte) (commands uint32, summary string) {
 			kinds[i] += "s"
 		}
 	}
-	return uint32(len(batch.GetCommands())), strings.Join(kinds, ", ")
+	return batch.GetCommands(), strings.Join(kinds, ", ")
 }
 
 // describe returns what kind of command it is, as a noun whose plural ends with s, and what

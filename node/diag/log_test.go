@@ -48,8 +48,8 @@ func TestDescribeCommands(t *testing.T) {
 		{[]byte("\xff"), 0, "unknown command"},
 		{make([]byte, maxDescribedBytes+1), 0, "more commands than can be shown"},
 	} {
-		if commands, summary := describeCommands(tt.data); commands != tt.commands || summary != tt.summary {
-			t.Errorf("got %d, %s; want %d, %s", commands, summary, tt.commands, tt.summary)
+		if commands, summary := describeCommands(tt.data); uint32(len(commands)) != tt.commands || summary != tt.summary {
+			t.Errorf("got %d, %s; want %d, %s", len(commands), summary, tt.commands, tt.summary)
 		}
 	}
 }

@@ -1482,7 +1482,9 @@ type LogEntriesRequest struct {
 	From uint64 `protobuf:"varint,1,opt,name=from,proto3" json:"from,omitempty"`
 	To   uint64 `protobuf:"varint,2,opt,name=to,proto3" json:"to,omitempty"`
 	// The maximum number of entries, which are the newest of the range. At most 1000; 0 means 100.
-	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Also return LogEntry.details.
+	Details       bool `protobuf:"varint,4,opt,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1538,6 +1540,13 @@ func (x *LogEntriesRequest) GetLimit() uint32 {
 	return 0
 }
 
+func (x *LogEntriesRequest) GetDetails() bool {
+	if x != nil {
+		return x.Details
+	}
+	return false
+}
+
 // LogEntry is an entry of a member's log.
 type LogEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1549,7 +1558,11 @@ type LogEntry struct {
 	// The number of its commands.
 	Commands uint32 `protobuf:"varint,5,opt,name=commands,proto3" json:"commands,omitempty"`
 	// What it does, such as "put color", "3 puts, 1 transaction" or "members n1, n2".
-	Summary       string `protobuf:"bytes,6,opt,name=summary,proto3" json:"summary,omitempty"`
+	Summary string `protobuf:"bytes,6,opt,name=summary,proto3" json:"summary,omitempty"`
+	// The cluster wrote it for itself: it has no client's write to keys or leases.
+	Housekeeping bool `protobuf:"varint,7,opt,name=housekeeping,proto3" json:"housekeeping,omitempty"`
+	// What its first commands do, with the beginnings of their values, such as "put color blue".
+	Details       []string `protobuf:"bytes,8,rep,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1624,6 +1637,20 @@ func (x *LogEntry) GetSummary() string {
 		return x.Summary
 	}
 	return ""
+}
+
+func (x *LogEntry) GetHousekeeping() bool {
+	if x != nil {
+		return x.Housekeeping
+	}
+	return false
+}
+
+func (x *LogEntry) GetDetails() []string {
+	if x != nil {
+		return x.Details
+	}
+	return nil
 }
 
 // Progress is the position of a follower in the log, as the leader knows it.
@@ -2267,18 +2294,21 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\vfirst_index\x18\x05 \x01(\x04R\n" +
 	"firstIndex\x12\x1d\n" +
 	"\n" +
-	"last_index\x18\x06 \x01(\x04R\tlastIndex\"M\n" +
+	"last_index\x18\x06 \x01(\x04R\tlastIndex\"g\n" +
 	"\x11LogEntriesRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"\x91\x02\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x18\n" +
+	"\adetails\x18\x04 \x01(\bR\adetails\"\xcf\x02\n" +
 	"\bLogEntry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12(\n" +
 	"\x04kind\x18\x03 \x01(\x0e2\x14.kv.v1.LogEntry.KindR\x04kind\x12\x12\n" +
 	"\x04size\x18\x04 \x01(\x04R\x04size\x12\x1a\n" +
 	"\bcommands\x18\x05 \x01(\rR\bcommands\x12\x18\n" +
-	"\asummary\x18\x06 \x01(\tR\asummary\"g\n" +
+	"\asummary\x18\x06 \x01(\tR\asummary\x12\"\n" +
+	"\fhousekeeping\x18\a \x01(\bR\fhousekeeping\x12\x18\n" +
+	"\adetails\x18\b \x03(\tR\adetails\"g\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_COMMAND\x10\x01\x12\x16\n" +

@@ -1,12 +1,14 @@
 package lessons
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/fatih/color"
@@ -22,29 +24,47 @@ const pause = 200 * time.Millisecond
 // course is the lesson that a session takes. While a person reads or types, a goroutine looks whether
 // the current step is done.
 type course struct {
-	env    *command.Env
-	cancel context.CancelFunc // ends the goroutine; nil if none was started
-	ended  chan struct{}      // closed by the goroutine
+	// acting is held by a command that begins, skips or stops: the shell and the page run commands at the same time.
+	acting  sync.Mutex
+	env     *command.Env       // guarded by acting; of the command that began the lesson
+	reached int                // guarded by acting; number of the last lesson that was begun
+	cancel  context.CancelFunc // guarded by acting; ends the goroutine; nil if none was started
+	ended   chan struct{}      // guarded by acting; closed by the goroutine
+
+	interrupt atomic.Pointer[context.CancelFunc] // cancels the command that holds acting
 
 	mu     sync.Mutex
 	lesson *lesson // guarded by mu; nil if none is taken
 	// finished is the lesson that was taken to its end last, until the next one begins or `learn stop`.
-	finished *lesson       // guarded by mu
-	at       int           // guarded by mu; index of the current step
-	typed    []command.Ran // guarded by mu; commands that were typed in this step
+	finished *lesson           // guarded by mu
+	left     []string          // guarded by mu; the nodes at the end of finished
+	at       int               // guarded by mu; index of the current step
+	typed    []command.Ran     // guarded by mu; commands that were typed in this step
+	values   *strings.Replacer // guarded by mu; see lesson.resolve
 }
 
 var (
 	errNoLesson = errors.New("no lesson is running; `learn` lists the lessons")
 	errNotDone  = errors.New("the commands of this step did not end as they should")
+	errBusy     = errors.New("another `learn` command is still running")
 )
+
+// act takes c.acting for a command until it calls done. The context ends with the session, too.
+func (c *course) act(ctx context.Context) (_ context.Context, done func(), _ error) {
+	if !c.acting.TryLock() {
+		return nil, nil, errBusy
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	c.interrupt.Store(&cancel)
+	return ctx, func() { cancel(); c.acting.Unlock() }, nil
+}
 
 // begin starts a lesson on a repaired cluster.
 func (c *course) begin(ctx context.Context, env *command.Env, l *lesson) error {
-	if err := confirmRemoval(env); err != nil {
+	if err := confirmRemoval(env, c.leftovers()); err != nil {
 		return err
 	}
-	c.Close()
+	c.end()
 	if err := repair(ctx, env); err != nil {
 		return err
 	}
@@ -54,11 +74,25 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson) error {
 			return fmt.Errorf("prepare the lesson: %s: %w", st.Text, err)
 		}
 	}
-	c.env = env
+	l, values, err := l.resolve(env.Value)
+	if err != nil {
+		return err
+	}
+	c.env, c.reached = env, cmp.Or(l.number, c.reached)
+	c.mu.Lock()
+	c.values = values
+	c.mu.Unlock()
 	c.enter(l, 0)
 	c.print(l.opening() + l.task(0))
 	c.watch(ctx)
 	return nil
+}
+
+// leftovers returns the nodes that the finished lesson has left.
+func (c *course) leftovers() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.left
 }
 
 // enter makes a step the current one. A nil lesson ends the course, as finished unless at is 0.
@@ -69,8 +103,8 @@ func (c *course) enter(l *lesson, at int) {
 	if l != nil && at > 0 { // a person may type ahead
 		_, ahead = l.steps[at-1].typed(c.typed)
 	}
-	if c.finished = nil; l == nil && at > 0 {
-		c.finished = c.lesson
+	if c.finished, c.left = nil, nil; l == nil && at > 0 {
+		c.finished, c.left = c.lesson, c.env.Playground.Names()
 	}
 	c.lesson, c.at, c.typed = l, at, ahead
 }
@@ -92,13 +126,10 @@ func (c *course) watch(ctx context.Context) {
 	go func() {
 		defer close(c.ended)
 		for l, at := c.current(); l != nil && ctx.Err() == nil; l, at = c.current() {
-			if c.check(ctx, l.steps[at]) != nil {
-				select {
-				case <-time.After(pause):
-				case <-ctx.Done():
-				}
-			} else if err := c.finish(ctx, l, at); err != nil && ctx.Err() == nil {
-				c.print(color.RedString("error: ") + print.Describe(err).Error)
+			if c.check(ctx, l.steps[at]) == nil {
+				c.finish(l, at)
+			} else {
+				sleep(ctx, pause)
 			}
 		}
 	}()
@@ -141,22 +172,17 @@ func (s step) typed(all []command.Ran) (done bool, after []command.Ran) {
 	return len(missing) == 0, after
 }
 
-// finish explains a step that is done, and starts the next one. After the last one it repairs the
-// cluster.
-func (c *course) finish(ctx context.Context, l *lesson, at int) error {
+// finish explains a step that is done, and starts the next one. After the last one the cluster stays as the
+// explanation describes it.
+func (c *course) finish(l *lesson, at int) {
 	done := "\n" + block(color.GreenString("✓"), l.steps[at].explanation)
 	if at++; at < len(l.steps) {
 		c.enter(l, at)
 		c.print(done + l.task(at))
-		return nil
+		return
 	}
 	c.enter(nil, at)
-	c.print(done)
-	if err := repair(ctx, c.env); err != nil {
-		return err
-	}
-	c.print("\n" + repaired + l.next())
-	return nil
+	c.print(done + l.closing())
 }
 
 // print prints a text above the line that the person types.
@@ -181,40 +207,82 @@ func (c *course) hint() (any, error) {
 	return page(text), nil
 }
 
-// skip types the commands of the current step.
-func (c *course) skip(ctx context.Context) error {
+// skip types the commands of the current step where env is, and waits between them as the lesson does.
+func (c *course) skip(ctx context.Context, env *command.Env) error {
+	c.unwatch()
 	l, at := c.current()
 	if l == nil {
 		return errNoLesson
 	}
-	c.unwatch()
 	defer c.watch(ctx)
-	for _, h := range l.steps[at].hint {
-		_ = c.env.Print(page(color.New(color.Bold).Sprint("> " + h.text)))
-		c.env.Run(ctx, h.text) // check judges how it ended
+	s := l.steps[at]
+	if len(s.checks) == 0 {
+		for _, h := range s.hint {
+			h.run(ctx, env)
+		}
+		if err := c.check(ctx, s); err != nil {
+			return err
+		}
+	} else {
+		for _, st := range s.commands {
+			if !slices.Contains(s.checks, st.Text) {
+				hint{text: st.Text}.run(ctx, env) // the expectations judge how it ended
+			} else if _, err := env.Ask(ctx, st.Text); err != nil {
+				return err
+			}
+		}
 	}
-	if err := c.check(ctx, l.steps[at]); err != nil {
-		return err
+	c.finish(l, at)
+	return nil
+}
+
+// run shows a command and runs it, once a second until it ends as it should or its time is over.
+func (h hint) run(ctx context.Context, env *command.Env) {
+	for end := time.Now().Add(h.within); ctx.Err() == nil; sleep(ctx, time.Second) {
+		_ = env.Print(page(color.New(color.Bold).Sprint("> " + h.text))) // the answer meets the same error
+		if failed := env.Run(ctx, h.text) != print.ExitOK; failed == h.fails || !time.Now().Before(end) {
+			return
+		}
 	}
-	return c.finish(ctx, l, at)
+}
+
+// sleep returns after d, or when ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
 }
 
 // stop ends the lesson and repairs the cluster.
-func (c *course) stop(ctx context.Context) (any, error) {
-	if p := c.progress(); p == nil {
+func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
+	p := c.progress()
+	if p == nil {
 		return nil, errNoLesson
-	} else if p.Done {
-		c.Close()
-		return nil, nil
 	}
-	c.Close()
-	return page(repaired), repair(ctx, c.env)
+	if p.Done { // the user may have added nodes since
+		if err := confirmRemoval(env, c.leftovers()); err != nil {
+			return nil, err
+		}
+	}
+	c.end()
+	return page(repaired), repair(ctx, env)
+}
+
+// end ends the lesson. c.acting is held.
+func (c *course) end() {
+	c.unwatch()
+	c.enter(nil, 0)
 }
 
 // Close ends the lesson. The session calls it at its end.
 func (c *course) Close() {
-	c.unwatch()
-	c.enter(nil, 0)
+	if cancel := c.interrupt.Load(); cancel != nil {
+		(*cancel)()
+	}
+	c.acting.Lock()
+	defer c.acting.Unlock()
+	c.end()
 }
 
 // Status shows the current step in the prompt.
@@ -231,6 +299,7 @@ func (c *course) Ran(r command.Ran) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lesson != nil {
+		r.Text = c.values.Replace(r.Text)
 		c.typed = append(c.typed, r)
 	}
 }
@@ -241,13 +310,14 @@ func includes(typed, wanted string) bool {
 	return !slices.ContainsFunc(commandWords(wanted), func(w string) bool { return !slices.Contains(words, w) })
 }
 
-// commandWords returns the words of a command, flags with one dash.
+// commandWords returns the words of a command, its name in lower case and flags with one dash.
 func commandWords(text string) []string {
 	statements, err := syntax.Parse(text)
 	if err != nil || len(statements) == 0 {
 		return nil
 	}
 	words := syntax.Texts(statements[0].Words)
+	words[0] = strings.ToLower(words[0])
 	for i, w := range words {
 		if strings.HasPrefix(w, "--") {
 			words[i] = w[1:]

@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -35,14 +36,15 @@ import (
 var Commands = []*command.Command{learn}
 
 var learn = &command.Command{
-	Name: "learn", Args: "[LESSON|hint|skip|stop]", Playground: true, Help: "Take a lesson, or list the lessons.",
-	More: "A lesson has a few steps. Each says what to do on the playground, waits until you have done it, and\n" +
-		"explains what happened. Any commands will do: `learn hint` shows some, `learn skip` runs them, and\n" +
-		"`learn stop` ends the lesson. A lesson needs the nodes n1, n2 and n3. It repairs them first and last.\n" +
-		"In a script, `learn skip` takes the steps. LESSON can also be a file: see repl/lessons.",
-	Example: "learn election",
+	Name: "learn", Args: "[LESSON|next|hint|skip|stop]", Playground: true, Help: "Take a lesson, or list the lessons.",
+	More: "LESSON is a number or a name from the list, or a file: see repl/lessons. `learn next` starts the lesson\n" +
+		"after the last one. A lesson first repairs the playground, so that n1, n2 and n3 run and n1 leads.\n" +
+		"Each step says what to do, waits until you have done it, and explains what happened. Any commands\n" +
+		"will do: `learn hint` shows some, and `learn skip` runs them, also in a script. `learn stop` ends\n" +
+		"the lesson and repairs the playground.",
+	Example: "learn 1",
 	Words: func(context.Context, *command.Env, string) []string {
-		words := []string{"hint", "skip", "stop"}
+		words := []string{"next", "hint", "skip", "stop"}
 		for _, l := range all() {
 			words = append(words, l.name)
 		}
@@ -50,40 +52,59 @@ var learn = &command.Command{
 	},
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		c := command.Of[course](env.State)
-		switch word := command.First(args); word {
+		word := command.First(args)
+		switch word {
 		case "":
+			if env.Person() && env.Screen {
+				env.Note("Start a lesson by its number or name, such as `learn 1`.")
+			}
 			return list(), nil
 		case "hint":
 			return c.hint()
-		case "skip":
-			return nil, c.skip(ctx)
-		case "stop":
-			return c.stop(ctx)
-		default:
-			l, err := find(env, word)
-			if err != nil {
-				return nil, err
-			}
-			return nil, c.begin(ctx, env, l)
 		}
+		ctx, done, err := c.act(ctx)
+		if err != nil {
+			return nil, err
+		}
+		defer done()
+		switch word {
+		case "skip":
+			return nil, c.skip(ctx, env)
+		case "stop":
+			return c.stop(ctx, env)
+		case "next":
+			if c.reached == len(all()) {
+				return nil, command.NotFound("lesson %d is the last one; `learn` lists the lessons", c.reached)
+			}
+			return nil, c.begin(ctx, env, all()[c.reached])
+		}
+		l, err := find(env, word)
+		if err != nil {
+			return nil, err
+		}
+		return nil, c.begin(ctx, env, l)
 	},
 }
 
 // summary is a lesson in the list.
 type summary struct {
+	Number int    `json:"number" head:"#"`
 	Lesson string `json:"lesson"`
 	Title  string `json:"title"`
 }
 
+// Plain implements print.Plainer. Scripts expect the name in the first field.
+func (s summary) Plain() string { return s.Lesson + "\t" + s.Title }
+
 func list() []summary {
 	var lessons []summary
 	for _, l := range all() {
-		lessons = append(lessons, summary{l.name, l.title})
+		lessons = append(lessons, summary{l.number, l.name, l.title})
 	}
 	return lessons
 }
 
-// find returns a lesson by its name, or reads it from a file.
+// find returns a lesson by its number or name, or reads it from a file.
 func find(env *command.Env, word string) (*lesson, error) {
 	if filepath.Ext(word) == ".kv" {
 		text, err := env.Host.ReadFile(word)
@@ -97,6 +118,12 @@ func find(env *command.Env, word string) (*lesson, error) {
 			env.Note("%s is not UTF-8, so its bytes are used as they are; save it as UTF-8.", word)
 		}
 		return parse(word, string(text))
+	}
+	if n, err := strconv.Atoi(word); err == nil {
+		if n < 1 || n > len(all()) {
+			return nil, command.NotFound("lesson %d does not exist; the lessons are 1 to %d", n, len(all()))
+		}
+		return all()[n-1], nil
 	}
 	i := slices.IndexFunc(all(), func(l *lesson) bool { return l.name == word })
 	if i < 0 {
@@ -121,7 +148,11 @@ func block(label, text string) string {
 
 // opening introduces a lesson.
 func (l *lesson) opening() string {
-	return "\n" + color.New(color.Bold).Sprint(l.title) + "\n\n" + l.goal + "\n" +
+	title := l.title
+	if l.number > 0 {
+		title = fmt.Sprintf("Lesson %d of %d: %s", l.number, len(all()), title)
+	}
+	return "\n" + color.New(color.Bold).Sprint(title) + "\n\n" + l.goal + "\n" +
 		print.Dim("`learn hint` helps, `learn skip` does the step, `learn stop` ends the lesson.") + "\n"
 }
 
@@ -130,10 +161,21 @@ func (l *lesson) task(at int) string {
 	return "\n" + block(color.CyanString("%d/%d", at+1, len(l.steps)), color.New(color.Bold).Sprint(l.steps[at].task))
 }
 
-// next names the lesson that follows.
-func (l *lesson) next() string {
-	if i := slices.Index(all(), l) + 1; i > 0 && i < len(all()) {
-		return " The next lesson is `learn " + all()[i].name + "`."
+// next returns the lesson that follows, nil if there is none.
+func (l *lesson) next() *lesson {
+	if l.number == 0 || l.number == len(all()) {
+		return nil
 	}
-	return ""
+	return all()[l.number]
+}
+
+// closing ends a lesson, and offers the next.
+func (l *lesson) closing() string {
+	text := "The lesson is done. The playground stays as it is; `learn stop` repairs it.\n"
+	if next := l.next(); next != nil {
+		text += color.New(color.Bold).Sprintf("`learn next` starts lesson %d: %s", next.number, next.title) + "\n"
+	} else if l.number > 0 {
+		text += "That was the last lesson. `chaos -for 20s` injects such faults at random.\n"
+	}
+	return "\n" + text
 }

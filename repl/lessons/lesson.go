@@ -7,14 +7,18 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"time"
 
+	"kv/repl/command"
 	"kv/repl/script"
 	"kv/repl/syntax"
 )
 
 // lesson is a script in steps. Its first comment holds the title, and the goal below it.
 type lesson struct {
+	number            int // from 1; 0 for a lesson from a file
 	name, title, goal string
+	text              string             // the script
 	prepare           []syntax.Statement // before the first step
 	steps             []step
 }
@@ -35,8 +39,9 @@ type step struct {
 
 // hint is a command of a step.
 type hint struct {
-	text  string
-	fails bool // as it should
+	text   string
+	fails  bool          // as it should
+	within time.Duration // how long it may take until it ends as it should
 }
 
 //go:embed *.kv
@@ -49,12 +54,13 @@ var all = sync.OnceValue(func() []*lesson {
 		panic(err) // the directory is part of the program
 	}
 	var lessons []*lesson
-	for _, e := range entries {
+	for i, e := range entries {
 		text, _ := files.ReadFile(e.Name())
 		l, err := parse(e.Name(), string(text))
 		if err != nil {
 			panic(err) // the tests play all of them
 		}
+		l.number = i + 1
 		lessons = append(lessons, l)
 	}
 	return lessons
@@ -70,7 +76,7 @@ func parse(file, text string) (*lesson, error) {
 		return nil, fmt.Errorf("%s has no steps: a line that begins with ## says what to do", file)
 	}
 	name := strings.TrimLeft(strings.TrimSuffix(path.Base(file), ".kv"), "0123456789-")
-	l := &lesson{name: name, prepare: steps[0].commands, steps: steps[1:]}
+	l := &lesson{name: name, text: text, prepare: steps[0].commands, steps: steps[1:]}
 	l.title, l.goal, _ = strings.Cut(steps[0].explanation, "\n")
 	for i := range l.steps {
 		if err := l.steps[i].sort(); err != nil {
@@ -123,7 +129,7 @@ func (s *step) sort() error {
 		if err != nil {
 			return err
 		}
-		s.checks, expected = append(s.checks, st.Text), append(expected, hint{command, fails})
+		s.checks, expected = append(s.checks, st.Text), append(expected, hint{command, fails, within(st.Words)})
 	}
 	if len(s.hint) == 0 { // the step is about the commands that are expected to answer so
 		s.hint, s.checks = expected, nil
@@ -132,4 +138,38 @@ func (s *step) sort() error {
 		return errors.New("the step has no command")
 	}
 	return nil
+}
+
+// within returns the time for which an expectation is tried again, 0 for none.
+func within(words []syntax.Word) time.Duration {
+	n := len(words)
+	if n < 2 || !words[n-2].Keyword("within") {
+		return 0
+	}
+	d, _ := command.Duration(words[n-1].Text) // script.Expected has checked it
+	return d
+}
+
+// resolve returns the lesson with the values of the variables that its preparation has set, and what puts them into
+// other texts. The shell and the page have separate variables, and a user may go on at either. A lesson from a file
+// stays as it is, because its values may need quotes.
+func (l *lesson) resolve(value func(name string) (string, error)) (*lesson, *strings.Replacer, error) {
+	var pairs []string
+	for _, st := range l.prepare {
+		if words := syntax.Texts(st.Words); l.number > 0 && words[0] == "set" {
+			v, err := value(words[1])
+			if err != nil {
+				return nil, nil, err
+			}
+			pairs = append(pairs, "$"+words[1], v)
+		}
+	}
+	values := strings.NewReplacer(pairs...)
+	parsed, err := parse(l.name, values.Replace(l.text))
+	if err != nil {
+		return nil, nil, err
+	}
+	resolved := *l
+	resolved.steps = parsed.steps
+	return &resolved, values, nil
 }

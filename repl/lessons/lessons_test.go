@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -137,11 +138,8 @@ func TestPerson(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newStudent(t)
 			s.atPrompt()
-			l, err := find(nil, name)
-			if err != nil {
-				t.Fatal(err)
-			}
 			s.types("learn " + name)
+			l, _ := command.Of[course](s.session.Env.State).current()
 			for i, step := range l.steps {
 				s.awaits(l.task(i))
 				s.types("members; learn hint") // neither does the step
@@ -150,7 +148,7 @@ func TestPerson(t *testing.T) {
 				}
 				s.follows(step)
 			}
-			s.awaits(repaired)
+			s.awaits(l.closing())
 		})
 	}
 }
@@ -163,11 +161,11 @@ func TestTypedAhead(t *testing.T) {
 	l, _ := find(nil, "race")
 	for i, step := range l.steps {
 		if i < len(l.steps)-1 {
-			s.awaits(l.task(i))
+			s.awaits(fmt.Sprintf("%d/%d", i+1, len(l.steps)))
 		}
 		s.follows(step)
 	}
-	s.awaits(repaired)
+	s.awaits(l.closing())
 }
 
 // TestStop ends a lesson in a script at its worst moment: there is no majority, a node has no data, and
@@ -177,6 +175,55 @@ func TestStop(t *testing.T) {
 	s.types("learn members; learn skip; learn skip; learn skip; learn skip; learn stop")
 	s.types("expect leader == n1; expect faults == ''; expect members matches '\\An1\\s.*\\nn2\\s.*\\nn3\\s.*\\z'")
 	s.types("expect learn hint fails; expect get nothing fails with not-found")
+}
+
+// TestNext: a lesson ends on the cluster that its last step describes, and the next one repairs it.
+func TestNext(t *testing.T) {
+	s := newStudent(t)
+	s.types("learn next; learn skip; learn skip; learn skip; learn skip; expect leader != n1 within 30s")
+	for _, want := range []string{"Lesson 1 of 18: The leader fails", "`learn next` starts lesson 2: Two of three"} {
+		if !strings.Contains(s.printed.String(), want) {
+			t.Errorf("not printed: %s\n%s", want, &s.printed)
+		}
+	}
+	for _, c := range [][2]string{{"next", "no-quorum"}, {"05", "split-brain"}, {"next", "power-cut"}, {"18", "snapshot"}} {
+		s.types("learn " + c[0] + "; expect leader == n1")
+		if p := ProgressOf(s.session.Env.State); p.Name != c[1] {
+			t.Errorf("learn %s starts %s, want %s", c[0], p.Name, c[1])
+		}
+	}
+	s.types("expect learn next fails with not-found; expect learn 0 fails with not-found; expect learn 19 fails with not-found")
+	s.types(`expect learn matches '\Aelection\tThe leader fails'`)
+}
+
+// TestGoOnElsewhere: a lesson that was begun in the shell can be continued on the page, which has other variables and
+// gets the answers.
+func TestGoOnElsewhere(t *testing.T) {
+	s := newStudent(t)
+	s.types("learn race")
+	var answers bytes.Buffer
+	guest := command.Guest{Out: &answers, Confirm: func(string) bool { return true }}
+	if code := s.session.Env.Serve(t.Context(), guest, "learn skip; learn skip"); code != print.ExitOK ||
+		!regexp.MustCompile(`^> put stock 9 -if-rev \d+\nOK`).Match(answers.Bytes()) {
+		t.Errorf("exit code %d\n%s", code, &answers)
+	}
+}
+
+// TestTasks: a step shows each command that it needs, and no verb in it is the name of the command for variables.
+func TestTasks(t *testing.T) {
+	code, set := regexp.MustCompile("`[^`]*`"), regexp.MustCompile(`(?i)\bset\b`)
+	for _, l := range all() {
+		for _, s := range l.steps {
+			for _, h := range s.hint {
+				if want := "`" + strings.TrimSuffix(h.text, " -y") + "`"; !strings.Contains(s.task, want) {
+					t.Errorf("%s:%d: the task lacks %s", l.name, s.line, want)
+				}
+			}
+			if set.MatchString(code.ReplaceAllString(s.task, "")) {
+				t.Errorf("%s:%d: the task suggests the command set", l.name, s.line)
+			}
+		}
+	}
 }
 
 func TestParse(t *testing.T) {
@@ -198,14 +245,14 @@ func TestParse(t *testing.T) {
 	for _, s := range l.steps {
 		got += fmt.Sprintf("|%s|%v|%v|%s", s.task, s.hint, s.checks, s.explanation)
 	}
-	if want := "x|Title|Goal|put a '\n# 1'|Do\nit.|[{get a -stale false}]|[expect get a fails]|Done.\n\nRemember|Look.|[{get a false}]|[]|"; got != want {
+	if want := "x|Title|Goal|put a '\n# 1'|Do\nit.|[{get a -stale false 0}]|[expect get a fails]|Done.\n\nRemember|Look.|[{get a false 3000000000}]|[]|"; got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
 
 func TestIncludes(t *testing.T) {
 	for typed, want := range map[string]bool{
-		"get a -stale -at n1": true, "get --at n1 'a' --stale -o json": true, "get a -stale": false, "put a 1 -stale -at n1": false, "'": false,
+		"GET a -stale -at n1": true, "get --at n1 'a' --stale -o json": true, "get a -stale": false, "put a 1 -stale -at n1": false, "'": false,
 	} {
 		if got := includes(typed, "get a -stale -at n1"); got != want {
 			t.Errorf("%s: %t", typed, got)

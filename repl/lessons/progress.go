@@ -1,6 +1,10 @@
 package lessons
 
-import "kv/repl/command"
+import (
+	"strings"
+
+	"kv/repl/command"
+)
 
 // Progress is how far a session is in its lesson.
 type Progress struct {
@@ -15,6 +19,12 @@ type Progress struct {
 	Text string `json:"text"`
 	// Done: all steps are.
 	Done bool `json:"done"`
+	// Number is that of the lesson in the list, 0 for one from a file.
+	Number int `json:"number"`
+	// Commands is a line that does the current step.
+	Commands string `json:"commands"`
+	// Next is the title of the lesson that follows, "" if there is none.
+	Next string `json:"next"`
 }
 
 // ProgressOf returns the progress of a session, nil if it takes no lesson.
@@ -30,12 +40,19 @@ func (c *course) progress() *Progress {
 		}
 		at = len(l.steps)
 	}
-	p := &Progress{Name: l.name, Title: l.title, Step: at + 1, Steps: len(l.steps), Explanation: l.goal}
+	p := &Progress{Name: l.name, Title: l.title, Step: at + 1, Steps: len(l.steps), Explanation: l.goal, Number: l.number}
+	if next := l.next(); next != nil {
+		p.Next = next.title
+	}
 	if at > 0 {
 		p.Explanation = l.steps[at-1].explanation
 	}
 	if p.Done = at == len(l.steps); !p.Done {
-		p.Text = l.steps[at].task
+		var commands []string
+		for _, h := range l.steps[at].hint {
+			commands = append(commands, h.text)
+		}
+		p.Text, p.Commands = l.steps[at].task, strings.Join(commands, "; ")
 	}
 	return p
 }

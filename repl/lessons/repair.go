@@ -23,11 +23,11 @@ var nodes = []string{"n1", "n2", "n3"}
 
 const repaired = "All nodes are running, and n1 is the leader."
 
-// confirmRemoval asks before a lesson removes nodes that it does not use.
-func confirmRemoval(env *command.Env) error {
+// confirmRemoval asks before a lesson removes nodes that it does not use, except the leftovers of another lesson.
+func confirmRemoval(env *command.Env, leftovers []string) error {
 	var more []string
 	for _, n := range env.Playground.Nodes() {
-		if !slices.Contains(nodes, n.Name) && n.State != playground.Removed && n.State != playground.Wiped {
+		if !slices.Contains(slices.Concat(nodes, leftovers), n.Name) && n.State != playground.Removed && n.State != playground.Wiped {
 			more = append(more, n.Name)
 		}
 	}

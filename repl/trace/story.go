@@ -43,6 +43,9 @@ type Line struct {
 	Fault bool
 
 	election, attempt bool // who became leader; who became a candidate
+	// failure is the sentence about one of the writes that failed, and failed their number.
+	failure string
+	failed  uint64
 }
 
 // Term is the time in which a member led.
@@ -105,7 +108,7 @@ func (s *Story) add(e client.Event) {
 	if e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleLeader {
 		s.elected = max(s.elected, e.Term)
 	}
-	if l, ok := lineOf(e); ok && !s.isExpected(e) {
+	if l, ok := lineOf(e); ok && !s.isExpected(e) && !s.addFailed(l, e) {
 		s.last++
 		l.ID = s.last
 		s.insert(l)
@@ -123,6 +126,23 @@ func (s *Story) isExpected(e client.Event) bool {
 		return e.Role == client.RoleCandidate && e.Term <= s.elected
 	case kvv1.Event_KIND_PEER_LOST, kvv1.Event_KIND_PEER_REGAINED:
 		return slices.ContainsFunc(s.record.events, isPlayground)
+	}
+	return false
+}
+
+// addFailed adds writes that failed to the line about the same failure, if there is one since the last important line.
+// A load without a majority would else displace the lines that explain it.
+func (s *Story) addFailed(l Line, e client.Event) (added bool) {
+	for i, earlier := range slices.Backward(s.lines) {
+		switch {
+		case earlier.Time.After(l.Time):
+		case earlier.Important || l.failure == "":
+			return false
+		case earlier.failure == l.failure:
+			e.Count = earlier.failed + l.failed
+			s.lines[i].Text, s.lines[i].failed = sentence(e)+".", e.Count
+			return true
+		}
 	}
 	return false
 }
@@ -171,9 +191,13 @@ func lineOf(e client.Event) (l Line, ok bool) {
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
 		l.Text, l.Fault = strings.ToUpper(l.Text[:1])+l.Text[1:], true
 		return l, true
+	case kvv1.Event_KIND_WRITE_FAILED:
+		l.failed, e.Count = max(e.Count, 1), 1
+		l.failure = sentence(e)
+		return l, true
 	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_PEER_LOST,
 		kvv1.Event_KIND_PEER_REGAINED, kvv1.Event_KIND_SNAPSHOT_TAKEN, kvv1.Event_KIND_SNAPSHOT_INSTALLED, kvv1.Event_KIND_MEMBER_JOINED,
-		kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_REMOVED, kvv1.Event_KIND_TRANSFER_REQUESTED, kvv1.Event_KIND_WRITE_FAILED,
+		kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_REMOVED, kvv1.Event_KIND_TRANSFER_REQUESTED,
 		kvv1.Event_KIND_OVERWRITTEN:
 		return l, true
 	}

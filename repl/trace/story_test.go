@@ -1,12 +1,14 @@
 package trace
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // TestStory: an event that arrives late explains the election after it, and candidates are mentioned only until one has
@@ -43,5 +45,25 @@ func TestStory(t *testing.T) {
 	expect("n1 became leader in term 2", "n1 exited", "There was no leader for 3.00 s")
 	if led := s.Leaders(); len(led) != 2 || !led[0].To.Equal(time.Unix(2, 0)) || led[1].Member != "n3" {
 		t.Errorf("leaders: %+v", led)
+	}
+}
+
+// TestStorySumsFailedWrites: rejections take one line until something important happens.
+func TestStorySumsFailedWrites(t *testing.T) {
+	t.Parallel()
+	s := new(Story)
+	for second := range int64(2 * storyLines) {
+		e := client.Event{Time: time.Unix(second, 0), Member: "n1", Kind: kvv1.Event_KIND_WRITE_FAILED, Count: 2, Err: kverr.ErrNoQuorum}
+		if second == 10 {
+			e.Kind, e.Err = kvv1.Event_KIND_QUORUM_LOST, nil
+		}
+		s.add(e)
+	}
+	var got []string
+	for _, l := range s.Lines() {
+		got = append(got, l.Text)
+	}
+	if want := []string{"n1 rejected 20 writes: no quorum.", "n1 lost contact with a majority.", "n1 rejected 98 writes: no quorum."}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

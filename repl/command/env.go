@@ -62,6 +62,9 @@ type Env struct {
 type Guest struct {
 	// Out gets answers and errors, as on a screen without colors.
 	Out io.Writer
+	// Columns, unless it is 0, makes Out a terminal of this width: answers fit it, control characters are escaped, and
+	// `every` erases its last answer.
+	Columns int
 	// Confirm and Above are those of Env.
 	Confirm func(question string) bool
 	Above   func(text string)

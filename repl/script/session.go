@@ -72,8 +72,8 @@ func (s *Session) serve(ctx context.Context, g command.Guest, text string) int {
 	env := inner.Env
 	env.Host, env.In, env.Edit = nil, nil, nil
 	env.Confirm, env.Above = g.Confirm, g.Above
-	inner.Out = &print.Printer{Out: g.Out, Format: print.Table}
-	inner.Err = inner.Out
+	inner.Out = &print.Printer{Out: g.Out, Format: print.Table, Terminal: g.Columns > 0, Size: func() (int, int) { return g.Columns, 0 }}
+	inner.Err = &print.Printer{Out: g.Out, Format: print.Table, Size: inner.Out.Size} // progress comes in lines
 	code, _ := inner.Run(ctx, text)
 	return code
 }

@@ -62,6 +62,16 @@ func (w window) enter(command string) {
 	browse.Eval[any](w.Page, fmt.Sprintf(`(() => { document.querySelector("#line").value = %q; document.querySelector("#shell").requestSubmit() })()`, command))
 }
 
+// shows waits until the text of the first element that a selector finds matches a regular expression.
+func (w window) shows(selector, pattern string) {
+	w.Wait(fmt.Sprintf(`new RegExp(%q, "s").test(document.querySelector(%q)?.textContent ?? "")`, pattern, selector))
+}
+
+// button is the JavaScript for the button in a part of the page whose text begins with some words.
+func button(part, words string) string {
+	return fmt.Sprintf(`[...document.querySelectorAll("%s button")].find(b => b.textContent.startsWith(%q))`, part, words)
+}
+
 // link is the JavaScript for the link between two members.
 func link(a, b string) string {
 	return fmt.Sprintf(`document.querySelector('[data-link="%s %s"], [data-link="%s %s"]')`, a, b, b, a)
@@ -82,11 +92,19 @@ func (w window) cutOff(name string) {
 	w.Drag(x[0]-dx, y[0]-dy, x[1]+dx, y[1]+dy)
 }
 
-func TestPage(t *testing.T) {
-	if os.Getenv("KV_LONG") == "" {
+// openLong opens the page of three nodes for a test that only `make long` runs.
+func openLong(t *testing.T) window {
+	t.Helper()
+	if os.Getenv("KV_LONG") == "" || testing.Short() {
 		t.Skip("`make long` runs it")
 	}
 	w := open(t, 3)
+	w.leader(w.names, 2)
+	return w
+}
+
+func TestPage(t *testing.T) {
+	w := openLong(t)
 	first := w.leader(w.names, 2)
 	w.says(first)
 
@@ -131,17 +149,81 @@ func TestPage(t *testing.T) {
 	w.enter("delete -prefix <b>")
 	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
 	w.Wait(`!document.querySelector("#keys li")`)
+}
 
-	t.Log("a lesson")
-	w.Click(`[...document.querySelectorAll("#tools button")].find(b => b.lastChild.textContent === "learn")`)
-	w.press("#menu", "learn election")
-	w.Wait(`/step 1 /.test(document.querySelector("#lesson").innerText)`)
+// TestPageLesson: a lesson shows the commands that it runs, and ends on the cluster that it describes.
+func TestPageLesson(t *testing.T) {
+	w := openLong(t)
+	w.Click(button("#tools", "Lessons"))
+	w.Click(button("#menu", "1. "))
+	w.shows("#lesson h2", "step 1 ")
 	w.enter("leader")
-	w.Wait(`/step 2 /.test(document.querySelector("#lesson").innerText)`)
+	w.shows("#lesson h2", "step 2 ")
 	w.press("#lesson", "learn skip")
-	w.Wait(`/step 3 /.test(document.querySelector("#lesson").innerText)`)
+	w.Wait(`document.querySelector("#line").value === "kill n1"`)
+	w.Wait(`/2 of 3 voters/.test(document.querySelector("#shell output").textContent + document.querySelector("#answer").textContent)`)
+	w.shows("#lesson h2", "step 3 ")
+	w.enter("why")
+	w.shows("#lesson h2", "step 4 ")
+
+	t.Log("a node that starts is not cut off")
+	w.leader(w.others("n1"), 1)
+	browse.Eval[any](w.Page, fmt.Sprintf(`(n1 => { window.words = ""; new MutationObserver(() => { words += n1.ariaLabel }).observe(n1, {attributes: true}) })(%s)`, member("n1")))
+	w.enter("start n1")
+	w.shows("#lesson .task", "^Next: Two of three")
+	w.leader(w.others("n1"), 2)
+	if words := browse.Eval[string](w.Page, "words"); !strings.Contains(words, "follower") || strings.Contains(words, "cut off") || strings.Contains(words, "leader,") {
+		t.Errorf("n1 was labelled %s", words)
+	}
+	w.press("#lesson", "learn next")
+	w.shows("#lesson h2", `^2\. .*step 1 `)
+	w.leader([]string{"n1"}, 2)
 	w.press("#lesson", "learn stop")
 	w.Wait(`document.querySelector("#lesson").hidden`)
+}
+
+// TestPageWithoutMajority: commands and numbers while nothing can be written.
+func TestPageWithoutMajority(t *testing.T) {
+	w := openLong(t)
+	w.enter("watch color")
+	w.shows("#answer", "Watching")
+	w.enter("put color red; load 200 -keys 50")
+	w.shows("#answer", "color  red")
+	w.Click(button("#answer", "Cancel"))
+	w.Wait("!" + button("#answer", "Cancel"))
+	w.shows("#keys ul", `^colorredload/…\d+ keys$`)
+	w.shows("#reads dd", "^[1-9]")
+
+	w.enter("kill n2; kill n3 -y")
+	w.shows("#story", "rejected [1-9][0-9]+ writes")
+	w.enter("put color blue")
+	w.shows("#answer", "Waiting")
+	w.Click(button("#answer", "Cancel"))
+	w.shows("#answer", "error: ")
+	w.shows("#numbers", `No majority.*Writes/s0\s*Reads/s0`)
+	w.Wait(`(lines => new Set(lines).size === lines.length)([...document.querySelectorAll("#story li")].map(e => e.textContent.replace(/\d+ writes?/, "")).filter(text => /rejected/.test(text)))`)
+	w.Wait(button("#tools", "Stop the load"))
+}
+
+// TestPageMechanism: heartbeats, each node's own value, and the entries of the logs.
+func TestPageMechanism(t *testing.T) {
+	w := openLong(t)
+	w.enter("put color <i>red")
+	w.Click(button("#keys", "color"))
+	w.shows("[data-member=n3] .own text", "^<i>red$")
+	w.Wait(`!document.querySelector(".silence.late")`)
+	w.enter("isolate n3; put color blue")
+	w.Wait(`document.querySelector("[data-member=n3] .silence").getAttribute("stroke-dasharray") === "1.00 1"`)
+	w.shows("[data-member=n3] .own text", `^<i>red \(old\)$`)
+	w.shows("[data-member=n2] .own text", "^blue$")
+	w.shows("[data-member=n3] .role", "cut off")
+
+	t.Log("a dead leader has the entry that it has just committed")
+	w.enter("heal; put color <b>green; kill n1")
+	const writes = `document.querySelectorAll(".log:first-child .applied:not(.housekeeping)")`
+	w.Wait(writes + `.length === 3 && document.querySelector(".log.down .housekeeping")`)
+	w.Click(writes + "[2]")
+	w.shows("#entry", "of n1, term 2, applied.*put color <b>green$")
 }
 
 // TestFiveNodes: the majority of a split network goes on.

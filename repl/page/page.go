@@ -3,7 +3,6 @@
 package page
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -58,6 +57,8 @@ type server struct {
 	token    string
 	typed    []typed
 	lastID   uint64
+	jobs     map[uint64]*job
+	lastJob  uint64
 	viewers  int
 	requests context.Context
 	cancel   context.CancelFunc
@@ -76,9 +77,6 @@ const (
 	mostTyped   = 30
 	mostViewers = 8
 	mostRequest = 64 << 10
-	mostOutput  = 256 << 10
-	// longestRun is for commands without an end, such as events -follow.
-	longestRun = time.Minute
 )
 
 func (s *server) open(env *command.Env) (string, error) {
@@ -90,6 +88,7 @@ func (s *server) open(env *command.Env) (string, error) {
 			return "", err
 		}
 		s.env, s.host, s.token, s.served = env, l.Addr().String(), rand.Text(), make(chan struct{})
+		s.jobs = make(map[uint64]*job)
 		s.requests, s.cancel = context.WithCancel(context.Background())
 		s.http = &http.Server{
 			Handler: s.protect(s.routes()), ReadHeaderTimeout: 5 * time.Second, MaxHeaderBytes: 16 << 10,
@@ -141,6 +140,8 @@ func (s *server) routes() http.Handler {
 	mux.Handle("GET /", http.FileServerFS(web))
 	mux.Handle("GET /live", s.authorized(s.live))
 	mux.Handle("POST /run", s.authorized(s.run))
+	mux.Handle("POST /run/{id}/{signal}", s.authorized(s.signal))
+	mux.Handle("POST /values", s.authorized(s.values))
 	mux.Handle("GET /lessons", s.authorized(s.lessons))
 	return mux
 }
@@ -176,45 +177,6 @@ func (s *server) authorized(next http.HandlerFunc) http.Handler {
 	})
 }
 
-// answer is the answer to a command.
-type answer struct {
-	Output string `json:"output"`
-	Code   int    `json:"code"`
-	// Question must be confirmed before the command runs.
-	Question string `json:"question"`
-}
-
-// run runs a command. One that has a question does nothing until it is sent again, confirmed.
-func (s *server) run(w http.ResponseWriter, r *http.Request) {
-	var req struct {
-		Line      string `json:"line"`
-		Confirmed bool   `json:"confirmed"`
-	}
-	if !read(w, r, &req) {
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), longestRun)
-	defer cancel()
-	var a answer
-	out := new(output)
-	g := command.Guest{Out: out, Above: s.above, Confirm: func(question string) bool {
-		if !req.Confirmed {
-			a.Question = question
-		}
-		return req.Confirmed
-	}}
-	a.Code = s.env.Serve(ctx, g, req.Line)
-	a.Output = out.String()
-	write(w, a)
-}
-
-// above prints what a command tells later above the prompt of the shell, if it has one.
-func (s *server) above(text string) {
-	if s.env.Above != nil {
-		s.env.Above(text)
-	}
-}
-
 // lessons lists the lessons, as the command learn does.
 func (s *server) lessons(w http.ResponseWriter, r *http.Request) {
 	lessons, err := s.env.Ask(r.Context(), "learn")
@@ -238,26 +200,12 @@ func write(w http.ResponseWriter, response any) {
 	_ = json.NewEncoder(w).Encode(response) // the browser may be gone
 }
 
-// output keeps the beginning of what a command prints. It is safe for concurrent use.
-type output struct {
-	mu   sync.Mutex
-	text bytes.Buffer // guarded by mu
-}
-
-var errTooLong = errors.New("the answer is too long for the page")
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
-// Write implements io.Writer.
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.text.Len()+len(p) > mostOutput {
-		return 0, errTooLong
+// stream returns a function that sends a value to the browser at once, as a line of JSON.
+func stream(w http.ResponseWriter) func(any) error {
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	to, control := json.NewEncoder(w), http.NewResponseController(w)
+	return func(v any) error {
+		_ = control.SetWriteDeadline(time.Now().Add(10 * time.Second)) // without one, the write waits for the browser
+		return errors.Join(to.Encode(v), control.Flush(), control.SetWriteDeadline(time.Time{}))
 	}
-	return o.text.Write(p)
 }

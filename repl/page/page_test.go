@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -60,20 +61,67 @@ func (v visitor) ask(ctx context.Context, method, path, body string, change func
 	return response
 }
 
-type answer struct {
+// reply is a part of the answer to a command.
+type reply struct {
+	ID, Erase        int
 	Output, Question string
-	Code             int
+	Code             *int
 }
 
-func (v visitor) run(line string) (a answer) {
+// job is a command that the visitor has started.
+type job struct {
+	visitor
+	id      int
+	replies *json.Decoder
+}
+
+func (v visitor) start(line string) job {
 	v.t.Helper()
-	body, _ := json.Marshal(map[string]string{"line": line})
-	response := v.ask(v.t.Context(), "POST", "run", string(body), nil)
-	defer response.Body.Close()
-	if err := json.NewDecoder(response.Body).Decode(&a); err != nil {
-		v.t.Fatal(err)
+	ctx, cancel := context.WithTimeout(v.t.Context(), 30*time.Second)
+	body, _ := json.Marshal(map[string]any{"line": line, "columns": 80})
+	response := v.ask(ctx, "POST", "run", string(body), nil)
+	v.t.Cleanup(func() { response.Body.Close(); cancel() })
+	j := job{visitor: v, replies: json.NewDecoder(response.Body)}
+	j.id = j.next().ID
+	return j
+}
+
+func (j job) next() (r reply) {
+	j.t.Helper()
+	if err := j.replies.Decode(&r); err != nil {
+		j.t.Fatal(err)
 	}
-	return a
+	return r
+}
+
+func (j job) signal(word string) {
+	j.t.Helper()
+	j.ask(j.t.Context(), "POST", fmt.Sprintf("run/%d/%s", j.id, word), "", nil).Body.Close()
+}
+
+type answer struct {
+	Output string
+	Code   int
+}
+
+// finish reads the rest of the answer, and declines questions.
+func (j job) finish() (a answer) {
+	j.t.Helper()
+	for {
+		r := j.next()
+		if a.Output += r.Output; r.Code != nil {
+			a.Code = *r.Code
+			return a
+		}
+		if r.Question != "" {
+			j.signal("no")
+		}
+	}
+}
+
+func (v visitor) run(line string) answer {
+	v.t.Helper()
+	return v.start(line).finish()
 }
 
 // frame is what the tests read of a frame.
@@ -127,10 +175,13 @@ func TestProtection(t *testing.T) {
 		{"a foreign origin", func(r *http.Request) { r.Header.Set("Origin", "http://example.com") }, http.StatusForbidden},
 		{"an opaque origin", func(r *http.Request) { r.Header.Set("Origin", "null") }, http.StatusForbidden},
 	} {
-		for path, method := range map[string]string{"run": "POST", "lessons": "GET", "live": "GET"} {
+		for path, method := range map[string]string{"run": "POST", "values": "POST", "lessons": "GET", "live": "GET"} {
 			response := v.ask(t.Context(), method, path, `{"line": "put hacked 1"}`, c.change)
 			if response.StatusCode != c.want {
 				t.Errorf("%s: %s gets status %d, want %d", c.name, path, response.StatusCode, c.want)
+			}
+			if path == "run" { // a command ends with its connection
+				_, _ = io.Copy(io.Discard, response.Body)
 			}
 			response.Body.Close()
 		}
@@ -138,6 +189,53 @@ func TestProtection(t *testing.T) {
 			t.Errorf("%s: the command was run: %t", c.name, found)
 		}
 		v.run("delete hacked")
+	}
+}
+
+// TestRunning: output comes while a command runs, a canceled command says how it ended, and a question repeats nothing.
+func TestRunning(t *testing.T) {
+	v := visit(t, transcript.Start(t, repl.Commands, 1))
+	watch := v.start("watch")
+	watch.next() // it has begun
+	v.run("put color red")
+	if r := watch.next(); !strings.Contains(r.Output, "color  red") {
+		t.Errorf("watch shows %+v", r)
+	}
+	v.ask(t.Context(), "POST", fmt.Sprintf("run/%d/cancel", watch.id), "", func(r *http.Request) { r.Header.Del("Authorization") }).Body.Close()
+	v.run("put color blue")
+	if r := watch.next(); !strings.Contains(r.Output, "color  blue") {
+		t.Errorf("a signal without the token ends the command: %+v", r)
+	}
+	watch.signal("cancel")
+	if a := watch.finish(); a.Code != print.ExitOK {
+		t.Errorf("watch ends with %+v", a)
+	}
+
+	every := v.start("every -n 2 1ms echo é")
+	if first, second := every.next(), every.next(); first.Erase != 0 || second.Erase != 1 || second.Output != "é\n" {
+		t.Errorf("every shows %+v, then %+v", first, second)
+	}
+
+	asking := v.start("put once 1; put color2 1; delete -prefix color")
+	for asking.next().Question == "" {
+	}
+	asking.signal("yes")
+	asking.finish()
+	if a := v.run("get once; get color"); !strings.Contains(a.Output, "version 1") || a.Code != print.ExitNotFound {
+		t.Errorf("after the question: %+v", a)
+	}
+}
+
+// TestClientTimeout: a command on the page waits as long as in the shell.
+func TestClientTimeout(t *testing.T) {
+	s := transcript.Start(t, repl.Commands, 1)
+	s.Env.Client = s.Env.Client.Clone(client.WithTimeout(50 * time.Millisecond))
+	t.Cleanup(func() { s.Env.Client.Close() })
+	if err := s.Env.Playground.Kill(t.Context(), "n1"); err != nil {
+		t.Fatal(err)
+	}
+	if a := visit(t, s).run("put color red"); a.Code == print.ExitOK {
+		t.Errorf("put ends with %+v", a)
 	}
 }
 

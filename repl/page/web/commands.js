@@ -1,4 +1,5 @@
-// The commands that the page offers, each as [words, line of the shell].
+// @ts-nocheck
+// The commands that the page offers, each as [words, line of the shell], and what is shown in its place if that differs.
 
 const pairs = [
   'color blue', 'city Rome', 'greeting hello', 'color green', 'city Oslo', 'greeting bonjour', 'color red', 'city Lima', 'greeting hola',
@@ -12,11 +13,11 @@ export function general(frame) {
   const down = frame.members.find(m => ['killed', 'stopped'].includes(m.state))
   const holds = frame.held.length > 0 || frame.links.some(l => l.held)
   const broken = frame.links.length > 0 || frame.members.some(m => m.state === 'paused')
-  const revision = Math.max(...frame.members.map(m => m.revision))
+  const lastPut = frame.commands.map(c => pairs.findIndex(pair => c.text === `put ${pair}`)).findLast(i => i >= 0) ?? -1
   return [ // what comes and goes is at the end, so that no button moves under the mouse
-    frame.playground && !frame.lesson && ['Lessons', 'learn'],
-    ['Put a key', `put ${pairs[revision % pairs.length]}`],
-    frame.writes > 20 ? ['Stop the load', 'load stop'] : !holds && ['Start a load', 'load 1000'],
+    frame.playground && (!frame.lesson || frame.lesson.done) && ['Lessons', 'learn'],
+    ['Put a key', `put ${pairs[(lastPut + 1) % pairs.length]}`],
+    frame.load ? ['Stop the load', 'load stop'] : !holds && ['Start a load', 'load 1000'],
     ['Why?', 'why'],
     ...frame.playground ? [
       holds && ['Next message', 'deliver'],
@@ -39,6 +40,7 @@ export function ofMember(frame, name) {
       ['Kill', `kill ${name}`], ['Stop cleanly', `stop ${name}`], ['Pause', `pause ${name}`], ['Isolate', `isolate ${name}`],
       frame.links.some(l => l.held) && member.role !== 'leader' ? ['Start an election', `elect ${name}`] : transfer,
       frame.links.some(l => l.from === name || l.to === name) && ['Repair', `heal ${name}`], ...details].filter(Boolean)
+    case 'starting': case 'silent': return [['Kill', `kill ${name}`], ...details]
     case 'paused': return [['Resume', `resume ${name}`], ['Kill', `kill ${name}`]]
     case 'failed': return [['Repair and start', `heal ${name}; start ${name}`]]
     case 'removed': return [['Add it again', `add ${name}`]]

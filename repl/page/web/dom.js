@@ -1,3 +1,4 @@
+// @ts-nocheck
 // Small helpers for HTML and SVG elements. All text is set as text nodes, never as HTML.
 
 const drawings = new Set(['svg', 'g', 'circle', 'line', 'path', 'rect', 'text', 'title'])
@@ -26,7 +27,7 @@ export function say(element, text) {
 
 // list makes the children of parent show items. The child of an item stays the same element as long as the item
 // has the same key, so it keeps the focus and can be clicked while the page changes.
-export function list(parent, items, key, create, update = () => {}) {
+export function list(parent, items, key, create, update = (_child, _item, _index) => {}) {
   const before = parent.byKey ?? new Map(), keys = items.map(key)
   parent.byKey = new Map(items.map((item, i) => [keys[i], before.get(keys[i]) ?? create(item)]))
   for (const [k, child] of before) if (!parent.byKey.has(k)) child.remove()

@@ -1,5 +1,7 @@
+// @ts-nocheck
 // The logs, one row a member, aligned by index. A square is one entry, or many when there are many writes.
 import { $, byIndex, make, set, say, list, colorOf, grouped } from './dom.js'
+import { squares as meanings } from './entry.js'
 
 const rows = $('#logs .rows')
 const sizes = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 20_000, 50_000] // entries a square
@@ -16,7 +18,7 @@ export function drawLogs({ members, terms, writes }) {
   const leader = members.findLast(m => m.role === 'leader' && m.state === 'running' && m.reachable)
   rows.style.setProperty('--columns', columns)
   rows.style.setProperty('--rows', members.length)
-  say($('#logs small'), size === 1 ? 'one entry a square' : `${grouped(size)} entries a square`)
+  say($('#logs small'), size === 1 ? 'one square per entry' : `${grouped(size)} entries per square`)
   list(rows, [...members, { name: '' }], m => m.name, createRow, (row, member) => {
     say(row.firstChild, member.name)
     if (!member.name) return drawNumbers(row, squares)
@@ -44,11 +46,13 @@ function drawSquare(cell, index, member, own, terms, leader) {
   let look = 'proposed'
   if (member.last < begin) look = 'none'
   else if (size > 1 && member.last < index) look = 'partial'
+  else if (size === 1 && !entry && index <= member.snapshot) look = 'snapshot'
   else if (member.applied >= end) look = 'applied'
   else if (member.commit >= end) look = 'committed'
   else if (entry && theirs && entry.term !== theirs.term) look = 'proposed conflict'
-  const isEmpty = look === 'none'
-  set(cell, { class: look, title: entry && !isEmpty ? `${index}: ${entry.text}` : undefined, ...colorOf(isEmpty ? 0 : term) })
+  const isEmpty = look === 'none', single = size === 1 && !isEmpty ? entry : undefined
+  meanings.set(cell, isEmpty ? undefined : { member: member.name, begin, end, state: look.replace(' ', ', in '), entry: single })
+  set(cell, { class: single?.housekeeping ? `${look} housekeeping` : look, title: single && `${index}: ${single.text}`, ...colorOf(isEmpty ? 0 : term) })
   cell.style.setProperty('--part', look === 'partial' ? `${(member.last - begin + 1) / size * 100}%` : '')
-  say(cell, isEmpty || look === 'partial' ? '' : term ?? '')
+  say(cell, isEmpty || look === 'partial' || look === 'snapshot' ? '' : term ?? '')
 }

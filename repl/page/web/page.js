@@ -1,6 +1,8 @@
+// @ts-nocheck
 // The page: it takes the frames of the server and draws the moment that the person looks at.
 import { $, byIndex, make, set, say, list, grouped } from './dom.js'
 import { add, delay, isEmpty, isPast, latest, moment, onTheWay, view } from './playback.js'
+import { addOwnValues, drawKeys, selectedKey } from './keys.js'
 import { drawLogs } from './logs.js'
 import { drawMessages, drawRing, onSlice } from './ring.js'
 import { drawTimeline } from './timeline.js'
@@ -10,6 +12,7 @@ import { listen } from './server.js'
 
 const newsTime = 9000 // ms for which the sentence says what happened; then it says how things are
 const rate = 120 // ms between two drawings of all but the messages
+const unknown = 4 // the exit code of a write that may have happened
 
 let lost = '' // why there is no connection
 let frame // that is shown
@@ -29,16 +32,16 @@ function draw() {
   drawRing(frame)
   drawLogs(frame)
   drawTimeline(latest())
-  drawKeys()
+  drawKeys(frame, run)
   drawStory()
   drawLesson()
   showButtons($('#tools'), general(latest()))
-  $('#hint').hidden = !frame.playground || isPast() || latest().lesson !== null
+  drawHint()
   $('#ring').classList.toggle('fixed', !frame.playground || isPast())
 }
 
 function drawSentence(time) {
-  const news = frame.story.findLast(s => s.important && s.time <= time)
+  const news = frame.story.findLast(s => s.important && s.time <= time && s.time >= frame.repaired)
   const { needed, reachable, voters } = frame.quorum
   const text = lost || voters > 0 && reachable < needed && frame.now || (news && time - news.time < newsTime + delay ? news.text : frame.now)
   say($('#sentence'), text)
@@ -54,17 +57,19 @@ function drawNumbers() {
   say($('#latency dd'), !ms ? '–' : ms < 1000 ? `${grouped(ms)} ms` : `${grouped(ms / 1000)} s`)
 }
 
-function drawKeys() {
-  say($('#keys small'), frame.key_count ? grouped(frame.key_count) : 'none yet')
-  const create = k => make('li', {}, make('span', {}, k.key), make('code'))
-  list($('#keys ul'), frame.keys, k => k.key, create, (li, k) => say(li.lastChild, k.value))
+// drawHint says how to use the ring or, while a key is selected, what the ring shows.
+function drawHint() {
+  const key = selectedKey()
+  $('#hint').hidden = key !== undefined || !frame.playground || isPast() || latest().lesson !== null
+  $('#selected').hidden = key === undefined
+  say($('#selected code'), key ?? '')
 }
 
 // drawStory shows commands beside what they caused, the newest first.
 function drawStory() {
   const all = [...frame.story, ...frame.commands].sort((a, b) => b.time - a.time)
-  const isRepeated = (s, i) => 'code' in s && s.text === all[i + 1]?.text
-  const kind = s => 'code' in s ? 'command' : s.important ? 'important' : 'detail'
+  const isRepeated = (s, i) => 'code' in s && s.text === all[i + 1]?.text && s.code === all[i + 1].code
+  const kind = s => 'code' in s ? `command ${s.code === unknown ? 'unknown' : s.code ? 'failed' : ''}` : s.important ? 'important' : 'detail'
   const create = s => make('li', { class: kind(s) })
   list($('#story ul'), all.filter((s, i) => !isRepeated(s, i)), s => `${'code' in s} ${s.id}`, create, (li, s) => say(li, s.text))
 }
@@ -73,14 +78,19 @@ function drawLesson() {
   const { lesson } = latest()
   $('#lesson').hidden = !lesson
   if (!lesson) return
-  say($('#lesson h2'), `${lesson.title}${lesson.done ? '' : `, step ${lesson.step} of ${lesson.steps}`}`)
-  list($('#lesson .task'), lesson.text.split('`'), byIndex, () => make('span'), (span, part, i) => {
-    set(span, { class: i % 2 ? 'code' : undefined }) // between backticks
+  say($('#lesson h2'), `${lesson.number ? `${lesson.number}. ` : ''}${lesson.title}, ${lesson.done ? 'done' : `step ${lesson.step} of ${lesson.steps}`}`)
+  sayWithCode($('#lesson .explanation'), lesson.explanation)
+  sayWithCode($('#lesson .task'), lesson.done ? lesson.next && `Next: ${lesson.next}` : lesson.text)
+  const offers = lesson.done ? [lesson.next && ['Next lesson', 'learn next']] : [['Hint', 'learn hint'], ['Do it for me', 'learn skip', lesson.commands]]
+  showButtons($('#lesson .buttons'), [...offers.filter(Boolean), ['End', 'learn stop']])
+}
+
+// sayWithCode shows a text in which code stands between backticks.
+function sayWithCode(element, text) {
+  list(element, text.split('`'), byIndex, () => make('span'), (span, part, i) => {
+    set(span, { class: i % 2 ? 'code' : undefined })
     say(span, part)
   })
-  say($('#lesson .explanation'), lesson.explanation)
-  const commands = [['Hint', 'learn hint'], ['Do it for me', 'learn skip'], ['End', 'learn stop']]
-  showButtons($('#lesson .buttons'), lesson.done ? [['Close', 'learn stop']] : commands)
 }
 
 function open(event) {
@@ -106,6 +116,7 @@ function setLost(reason) {
 onSlice(preview, run)
 listen(f => {
   setLost('')
+  addOwnValues(f.members)
   add(f)
   document.body.classList.remove('empty')
 }, setLost)

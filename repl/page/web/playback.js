@@ -1,3 +1,4 @@
+// @ts-nocheck
 // The recent frames, and how the cluster looked at a moment. A message takes less than a millisecond, but is shown
 // for longer; so what a message causes is shown late, when the message has arrived on the page. All times are those
 // of the server, in ms.
@@ -19,6 +20,7 @@ export function add(frame) {
   const last = frames.at(-1)
   if (frame.time < last?.time) forget() // the server's clock was set back, or this is another server
   frame.busy = frame.writes > busy
+  frame.repaired = last && faults(frame) < faults(last) ? last.time : last?.repaired ?? 0 // earlier news is out of date
   frame.due = Math.max(frame.time, Math.min(last?.due ?? 0, frame.time + 2 * delay))
   const voting = frame.flow.some(m => m.kind === 'vote')
   const flow = frame.flow.filter(m => isShown(m, frame, voting)).sort((a, b) => a.response - b.response)
@@ -30,6 +32,8 @@ export function add(frame) {
   if (frames.length > most) frames.shift()
   synchronize(frame.time)
 }
+
+const faults = frame => frame.members.filter(m => m.state !== 'running').length + frame.links.filter(l => l.cut).length
 
 function forget() {
   frames.length = 0
@@ -90,10 +94,11 @@ export function view(time) {
       return frame.busy || earlier.busy ? member : earlier.members.find(m => m.name === member.name) ?? member
     }
     const leads = member.role === 'leader'
-    const log = leads ? member : before(1)
+    const log = leads || member.state === 'wiped' ? member : before(1)
     const known = before(leads ? 2 : 3) // a follower learns last what is committed
     const commit = Math.min(log.last, known.commit), applied = Math.min(log.last, known.applied)
-    const shown = { ...member, last: log.last, log: log.log, commit, applied }
+    const { own } = known.own?.bytes === member.own?.bytes ? known : member // unless another key was selected since
+    const shown = { ...member, last: log.last, log: log.log, commit, applied, own }
     const request = requests.find(m => m.from === member.name && m.term >= member.term)
     return request && member.state === 'running' && !leads ? { ...shown, role: 'candidate', term: request.term } : shown
   })

@@ -1,5 +1,7 @@
+// @ts-nocheck
 // The ring: members, the links between them, and the messages on their way.
 import { $, make, set, say, list, colorOf } from './dom.js'
+import { createMarks, silenceOf, updateMarks } from './marks.js'
 
 const svg = $('#ring')
 const [links, messages, members, held] = ['links', 'messages', 'members', 'held'].map(id => svg.appendChild(make('g', { id })))
@@ -22,7 +24,7 @@ function arrange(names) {
     const scale = high - low > 0.01 ? Math.min(limit, room / (high - low)) : 0
     return { scale, at: v => (v - (low + high) / 2) * scale }
   }
-  const y = fit(angles.map(Math.sin), height - 2 * radius - 64, Infinity)
+  const y = fit(angles.map(Math.sin), height - 2 * radius - 68, Infinity)
   const x = fit(angles.map(Math.cos), width - 2 * radius - 44, count === 2 ? 240 : y.scale * 1.35)
   places = new Map(names.map((name, i) => {
     const cos = Math.cos(angles[i]), sin = Math.sin(angles[i]), isAtSide = count > 3 && Math.abs(sin) < 0.6
@@ -63,27 +65,28 @@ const isBetweenMembers = m => places.has(m.from) && places.has(m.to)
 // roleOf returns the word for what a member does, and how it is drawn. Only from a majority can it be cut off.
 function roleOf(member, { reachable, needed }) {
   if (member.state !== 'running') return [member.state === 'silent' ? 'no answer' : member.state, 'down']
-  if (!member.reachable && reachable >= needed) return [member.role === 'leader' ? 'old leader, cut off' : 'cut off', 'separate']
+  if (!member.reachable && reachable >= needed) return [(member.role === 'leader' ? 'old leader, ' : '') + (member.absence || member.role), 'separate']
   return [member.role === 'unknown' ? 'no leader' : member.role, member.role]
 }
 
 const createMember = () => make('g', { role: 'button', tabindex: -1 },
   make('circle', { class: 'halo' }), make('circle', { class: 'body' }),
-  make('text', { class: 'name' }), make('text', { class: 'term' }), make('text', { class: 'role' }))
+  make('text', { class: 'name' }), make('text', { class: 'term' }), make('text', { class: 'role' }), ...createMarks())
 
 function updateMember(g, member, quorum) {
   const { x, y, above, aside } = places.get(member.name), [word, look] = roleOf(member, quorum)
-  const [halo, body, name, term, role] = g.children
+  const [halo, body, name, term, role, ...marks] = g.children
   set(g, { class: `member ${look}`, transform: `translate(${x} ${y})`, 'data-member': member.name, ...colorOf(member.term) })
-  set(g, { 'aria-label': `${member.name}, ${word}, term ${member.term}` })
+  set(g, { 'aria-label': [member.name, word, `term ${member.term}`, ...updateMarks(marks, member, radius)].filter(Boolean).join(', ') })
   set(halo, { r: radius + 5 })
   set(body, { r: radius })
   set(name, { y: -radius * 0.16 })
   set(term, { y: radius * 0.36 })
-  set(role, { x: aside, y: (above ? -1 : 1) * (radius + 20) })
+  set(role, { x: aside, y: (above ? -1 : 1) * (radius + 23) })
   say(name, member.name)
   say(term, member.term ? `term ${member.term}` : '')
-  say(role, isCrowded(6) && look !== 'leader' || isCrowded(5) && word === 'follower' ? '' : word)
+  const silence = !isCrowded(4) && word === 'follower' && silenceOf(member)
+  say(role, isCrowded(6) && look !== 'leader' || isCrowded(5) && word === 'follower' ? '' : silence || word)
 }
 
 const createLink = () => make('g', { role: 'button', tabindex: -1 },

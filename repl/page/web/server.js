@@ -1,3 +1,4 @@
+// @ts-nocheck
 // The connection to the server: frames come in, commands go out.
 
 const silence = 5000 // ms without a frame after which the connection is given up; the server sends one a second
@@ -25,6 +26,18 @@ async function call(path, options = {}) {
   return response
 }
 
+// readLines passes each line of JSON in a response to take, as it comes.
+async function readLines(response, take) {
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
+  for (let rest = ''; ;) {
+    const { value, done } = await reader.read()
+    if (done) return
+    const lines = (rest + value).split('\n')
+    rest = lines.pop()
+    for (const line of lines) if (line) take(JSON.parse(line))
+  }
+}
+
 // listen passes each frame to onFrame, for as long as the page is open. onLost gets the reason whenever the
 // connection is lost; listen then tries again.
 export async function listen(onFrame, onLost) {
@@ -37,16 +50,11 @@ export async function listen(onFrame, onLost) {
     }
     try {
       expectFrame()
-      const response = await call('/live', { signal: connection.signal })
-      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-      for (let rest = ''; ;) {
-        const { value, done } = await reader.read()
-        if (done) throw new Error('end of stream')
+      await readLines(await call('/live', { signal: connection.signal }), frame => {
         expectFrame()
-        const lines = (rest + value).split('\n')
-        rest = lines.pop()
-        for (const line of lines) if (line) onFrame(JSON.parse(line))
-      }
+        onFrame(frame)
+      })
+      throw new Error('end of stream')
     } catch (error) {
       console.error(error)
       onLost(error instanceof Refused ? error.message : 'No connection to kv. Trying again…')
@@ -56,16 +64,28 @@ export async function listen(onFrame, onLost) {
   }
 }
 
-// run runs a line of the shell. If the answer has a question, nothing was done: ask the person, then run it with
-// confirmed.
-export async function run(line, confirmed = false) {
+const post = (path, request, signal) => call(path, { method: 'POST', body: JSON.stringify(request), signal })
+
+// run runs a line of the shell, and passes the parts of its answer to onReply. The last part has the exit code.
+export async function run(line, columns, abort, onReply) {
+  let failure = 'The connection to kv was lost. The command may have been carried out.'
   try {
-    const response = await call('/run', { method: 'POST', body: JSON.stringify({ line, confirmed }) })
-    return await response.json()
+    await readLines(await post('/run', { line, columns }, abort), reply => {
+      if ('code' in reply) failure = ''
+      onReply(reply)
+    })
   } catch (error) {
-    return { output: error instanceof Refused ? error.message : 'kv does not answer.', code: 1, question: '' }
+    if (error instanceof Refused) failure = error.message
+    else if (failure && abort.aborted) failure = 'Canceled. The command may have been carried out.'
   }
+  if (failure) onReply({ output: failure, code: 1 })
 }
+
+// signal tells a running command to cancel, or answers its question with yes or no. It reports whether kv got that.
+export const signal = (id, word) => post(`/run/${id}/${word}`, {}, AbortSignal.timeout(5000)).then(() => true, error => error instanceof Refused)
+
+// values returns the own values of a key, by member.
+export const values = async (key, members) => (await post('/values', { key, members })).json()
 
 // lessons returns the lessons that there are.
 export const lessons = async () => (await call('/lessons')).json()

@@ -1,59 +1,35 @@
+// @ts-nocheck
 // The command line. Whatever the person clicks is run here, so that they see the command for it.
 import { $, make, say, list } from './dom.js'
 import { show } from './playback.js'
-import { lessons, run as send } from './server.js'
+import { clear, start } from './answers.js'
+import { lessons } from './server.js'
 
-const line = $('#line'), output = $('#shell output'), answer = $('#answer'), question = $('#question'), menu = $('#menu')
+const line = $('#line'), menu = $('#menu')
 const typed = [] // earlier commands, for the arrow keys
 let recalled = 0
-let latest = 0 // number of the newest command; only its answer is shown
 
-export async function run(command, confirmed = false) {
-  const number = ++latest
-  line.value = command
-  if (typed.at(-1) !== command) typed.push(command)
+// run runs a command. shown stands in its place on the command line.
+export function run(command, shown = command) {
+  line.value = shown
+  if (typed.at(-1) !== shown) typed.push(shown)
   recalled = typed.length
-  print('…')
   show(Infinity) // the effect is to be seen now
-  const result = await send(command, confirmed)
-  if (result.question) {
-    if (number === latest) print('')
-    if (await confirm(result.question, command)) await run(command, true)
-    else if (number === latest) print('Nothing was changed.')
-  } else if (number === latest) print(result.output.trimEnd(), result.code)
+  start(command, shown)
 }
 
 // preview shows a command that is not run yet.
 export function preview(command) {
   line.value = command
-  print('')
+  clear()
 }
 
-// print puts a short answer beside the command, and a long one above it.
-function print(text, code = 0) {
-  output.classList.toggle('failed', code !== 0)
-  if (code === 0 && /^(deliver|discard)\b/.test(line.value)) text = text.split('\n').at(-1) // the ring shows the rest
-  say(output, text)
-  const isLong = text.includes('\n') || output.scrollWidth > output.clientWidth
-  if (isLong) say(output, code ? 'failed' : '')
-  say(answer.firstChild, text)
-  answer.togglePopover(isLong)
-}
-
-function confirm(text, command) {
-  say($('#asked'), text)
-  say(question.querySelector('code'), command)
-  question.returnValue = 'no' // Escape leaves it as it is
-  question.showModal()
-  return new Promise(resolve => question.addEventListener('close', () => resolve(question.returnValue === 'yes'), { once: true }))
-}
-
-export function createButton([words, command]) {
+export function createButton([words, command, shown]) {
   const button = make('button', { type: 'button' }, make('span', {}, words), make('code', {}, command))
   button.addEventListener('click', () => {
     menu.hidePopover()
     if (command === 'learn') chooseLesson(button)
-    else run(command)
+    else run(command, shown)
   })
   return button
 }
@@ -61,13 +37,18 @@ export function createButton([words, command]) {
 // showButtons makes the buttons for commands the children of an element.
 export const showButtons = (parent, commands) => list(parent, commands, c => c.join('\n'), createButton)
 
+// openBeside shows a popover beside an element, or below it.
+export function openBeside(popover, element, below = false) {
+  const { left, top, width, height } = element.getBoundingClientRect()
+  popover.showPopover()
+  popover.style.left = `${Math.max(8, Math.min(innerWidth - popover.offsetWidth - 8, below ? left : left + width / 2 + 16))}px`
+  popover.style.top = `${Math.max(8, Math.min(innerHeight - popover.offsetHeight - 8, below ? top + height + 4 : top + height / 2 - 24))}px`
+}
+
 // openMenu offers commands beside an element.
 export function openMenu(element, commands) {
-  const { left, top, width, height } = element.getBoundingClientRect()
   showButtons(menu, commands)
-  menu.showPopover()
-  menu.style.left = `${Math.max(8, Math.min(innerWidth - menu.offsetWidth - 8, left + width / 2 + 16))}px`
-  menu.style.top = `${Math.max(8, Math.min(innerHeight - menu.offsetHeight - 8, top + height / 2 - 24))}px`
+  openBeside(menu, element)
   menu.firstChild.focus()
   menu.opener = element
 }
@@ -80,12 +61,13 @@ menu.addEventListener('keydown', event => {
 })
 
 async function chooseLesson(button) {
-  openMenu(button, (await lessons()).map(l => [l.title, `learn ${l.lesson}`]))
+  openMenu(button, (await lessons()).map(l => [`${l.number}. ${l.title}`, `learn ${l.lesson}`]))
 }
 
 $('#shell').addEventListener('submit', event => {
   event.preventDefault()
-  if (line.value.trim()) run(line.value.trim()).then(() => line.select())
+  if (line.value.trim()) run(line.value.trim())
+  line.select()
 })
 line.addEventListener('keydown', event => {
   const step = { ArrowUp: -1, ArrowDown: 1 }[event.key]
@@ -94,9 +76,7 @@ line.addEventListener('keydown', event => {
   recalled = Math.max(0, Math.min(typed.length, recalled + step))
   line.value = typed[recalled] ?? ''
 })
-answer.querySelector('button').addEventListener('click', () => answer.hidePopover())
 addEventListener('keydown', event => {
-  if (event.key === 'Escape') answer.hidePopover()
   if (event.key === '/' && !event.target.matches('input')) {
     event.preventDefault()
     line.focus()

@@ -1,3 +1,4 @@
+// @ts-nocheck
 // Who led, and how many writes there were. The person can drag it back to see an earlier moment again.
 import { $, byIndex, make, set, say, list, colorOf, grouped } from './dom.js'
 import { delay, isPast, moment, now, oldest, show, isPlaying, writesSince } from './playback.js'

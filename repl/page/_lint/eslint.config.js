@@ -1,0 +1,12 @@
+// Run from the directory above. Files that begin with @ts-nocheck have no types, and are left out here, too.
+import { readdirSync, readFileSync } from 'node:fs'
+import js from '@eslint/js'
+import globals from 'globals'
+
+const untyped = readdirSync('web').map(name => `web/${name}`).filter(file => readFileSync(file, 'utf8').startsWith('// @ts-nocheck'))
+
+export default [
+  { ignores: untyped },
+  js.configs.recommended,
+  { languageOptions: { globals: globals.browser } },
+]

@@ -1,0 +1,378 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"kv/client"
+	"kv/node/playground"
+	kvv1 "kv/proto/kv/v1"
+	"kv/repl/cluster"
+	"kv/repl/command"
+	"kv/repl/lessons"
+	"kv/repl/trace"
+)
+
+// collector puts the frames of one browser together. Goroutines ask the members, so that one that does not answer
+// holds up nothing.
+type collector struct {
+	env    *command.Env
+	ctx    context.Context
+	cancel context.CancelFunc
+	asking sync.WaitGroup
+	story  *trace.Story
+	flow   *flow         // nil without a playground
+	known  chan struct{} // closed when a member has answered
+	answer func()        // closes known once
+
+	mu      sync.Mutex // guards all below
+	members map[string]*seen
+	cluster client.Membership
+	terms   map[uint64]uint64 // the first index that was seen of a term
+	keys    keyList
+	listed  uint64 // the revision of keys
+	load    bool
+	writes  rate
+}
+
+// seen is what a member has said about itself.
+type seen struct {
+	forget context.CancelFunc
+	silent bool
+	ended  bool                     // its node has been down since its last answer
+	log    *kvv1.LogEntriesResponse // nil before the first answer
+	// shared is what the logs of others have shown of its log since its last answer. It may have got more entries just
+	// before it went down.
+	shared  logState
+	status  client.Status
+	timeout time.Duration // its heartbeat timeout; 0 if it is not known
+	reads   rate
+	times   client.WriteTimes // at the last update of reads
+	writeMs float64
+}
+
+// rate turns a number that grows into one a second.
+type rate struct {
+	value  uint64
+	at     time.Time
+	second float64
+}
+
+// update reports whether a new second has begun.
+func (r *rate) update(value uint64) bool {
+	now := time.Now()
+	took := now.Sub(r.at)
+	switch {
+	case r.at.IsZero() || value < r.value:
+		*r = rate{value: value, at: now}
+	case took >= statusEvery-frameEvery/2:
+		*r = rate{value, now, float64(value-r.value) / took.Seconds()}
+	default:
+		return false
+	}
+	return true
+}
+
+func newCollector(ctx context.Context, env *command.Env) *collector {
+	c := &collector{env: env, story: trace.Follow(env.Client), members: make(map[string]*seen), terms: make(map[uint64]uint64)}
+	c.keys = keyList{Keys: []shownKey{}, Groups: []keyGroup{}}
+	c.ctx, c.cancel = context.WithCancel(ctx)
+	c.known = make(chan struct{})
+	c.answer = sync.OnceFunc(func() { close(c.known) })
+	if env.Playground != nil {
+		c.flow = newFlow(env.Playground.Network())
+	}
+	c.asking.Go(func() { c.every(c.ctx, statusEvery, c.askCluster) })
+	c.asking.Go(func() { c.every(c.ctx, 2*frameEvery, c.askKeys) })
+	c.asking.Go(func() { c.every(c.ctx, 2*frameEvery, c.askLoad) })
+	return c
+}
+
+func (c *collector) close() {
+	c.cancel()
+	c.asking.Wait()
+	c.story.Close()
+	if c.flow != nil {
+		c.flow.close()
+	}
+}
+
+// every calls do until ctx ends, with pauses.
+func (c *collector) every(ctx context.Context, pause time.Duration, do func(context.Context)) {
+	for ctx.Err() == nil {
+		asking, cancel := context.WithTimeout(ctx, askTimeout)
+		do(asking)
+		cancel()
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// askCluster learns who the members are.
+func (c *collector) askCluster(ctx context.Context) {
+	m, err := c.env.Client.Members(ctx)
+	if err != nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cluster = m
+	for name, s := range c.members {
+		if !slices.Contains(m.Names(), name) {
+			s.forget()
+			delete(c.members, name)
+		}
+	}
+	for _, name := range m.Names() {
+		if c.members[name] == nil {
+			ctx, cancel := context.WithCancel(c.ctx)
+			s := &seen{forget: cancel}
+			c.members[name] = s
+			c.asking.Go(func() { c.every(ctx, frameEvery, func(ctx context.Context) { c.askMember(ctx, name, s) }) })
+		}
+	}
+}
+
+// askMember asks a member for its log and its status. Only this goroutine changes s.silent and s.timeout.
+func (c *collector) askMember(ctx context.Context, name string, s *seen) {
+	timeout := s.timeout
+	status, err := c.env.Client.Status(ctx, name)
+	if err == nil && (timeout == 0 || s.silent) { // it may have restarted with other flags
+		timeout = heartbeatTimeout(ctx, c.env.Client, name)
+	}
+	var log *kvv1.LogEntriesResponse
+	if err == nil {
+		log, err = c.env.Client.Log(ctx, name, &kvv1.LogEntriesRequest{Limit: newest, Details: true})
+	}
+	leaders := c.story.Leaders()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s.silent = err != nil; s.silent {
+		s.reads, s.writeMs = rate{}, 0
+		return
+	}
+	s.log, s.shared, s.status, s.timeout, s.ended = log, logState{}, status, timeout, false
+	if times := status.Requests.WriteTimes; s.reads.update(status.Requests.Gets) {
+		s.times, s.writeMs = times, float64(times.Median(s.times).Microseconds())/1000
+	}
+	c.answer()
+	for _, e := range log.GetEntries() {
+		if first, ok := c.terms[e.GetTerm()]; !ok || e.GetIndex() < first {
+			c.terms[e.GetTerm()] = e.GetIndex()
+		}
+	}
+	for member, other := range c.members {
+		if shared := sharedWith(member, log, leaders); other != s && shared.Last >= other.shared.Last && len(shared.Log) > 0 {
+			other.shared = shared
+		}
+	}
+}
+
+// heartbeatTimeout returns that of a member, 0 if it does not tell.
+func heartbeatTimeout(ctx context.Context, c *client.Client, member string) time.Duration {
+	settings, _ := c.Settings(ctx, member) // the next frame asks again
+	for _, s := range settings.GetSettings() {
+		if timeout, err := time.ParseDuration(s.GetValue()); err == nil && s.GetName() == "heartbeat-timeout" {
+			return timeout
+		}
+	}
+	return 0
+}
+
+// askKeys lists the keys of the member that has applied most, if they may have changed.
+func (c *collector) askKeys(ctx context.Context) {
+	var ahead client.Status
+	c.mu.Lock()
+	for _, s := range c.members {
+		if !s.silent && s.status.Revision > ahead.Revision {
+			ahead = s.status
+		}
+	}
+	changed := ahead.Revision > 0 && ahead.Revision != c.listed
+	c.mu.Unlock()
+	if !changed {
+		return
+	}
+	if keys, err := listKeys(ctx, c.env.Client, ahead.Member, ahead.Keys); err == nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.keys, c.listed = keys, ahead.Revision
+	}
+}
+
+func (c *collector) askLoad(ctx context.Context) {
+	_, err := c.env.Ask(ctx, "load") // fails if none is running
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.load = err == nil
+}
+
+// frame returns the present frame, without the commands.
+func (c *collector) frame() frame {
+	f := frame{
+		Time: millisOf(time.Now()), Playground: c.env.Playground != nil, Terms: []termStart{}, Leaders: []leader{}, Links: []linkState{}, Flow: []message{},
+		Held: []message{}, Story: []line{}, Lesson: lessons.ProgressOf(c.env.State),
+	}
+	for _, l := range c.story.Leaders() {
+		f.Leaders = append(f.Leaders, leader{l.Member, l.Term, millisOf(l.From), millisOf(l.To)})
+	}
+	for _, l := range c.story.Lines() {
+		if l.Fault && f.Playground { // the command that injected it is listed
+			continue
+		}
+		f.Story = append(f.Story, line{l.ID, millisOf(l.Time), l.Text, l.Important})
+	}
+	if c.flow != nil {
+		f.Flow, f.Held, f.Links = c.flow.next()
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	revision := uint64(0)
+	for _, s := range c.members {
+		revision = max(revision, s.log.GetHeader().GetRevision())
+	}
+	if revision > 0 { // somebody has answered
+		c.writes.update(revision)
+	}
+	f.keyList, f.Load = c.keys, c.load
+	for term, index := range c.terms {
+		f.Terms = append(f.Terms, termStart{term, index})
+	}
+	slices.SortFunc(f.Terms, func(a, b termStart) int { return cmp.Compare(a.Term, b.Term) })
+	f.Members = c.describe()
+	f.Writes = c.writes.second
+	f.Quorum, f.Now = assess(f.Members)
+	for _, m := range f.Members {
+		// A member counts the reads that it rejects, too. Without a majority these are all but the stale ones.
+		if s := c.members[m.Name]; s != nil && m.Reachable && f.Quorum.Reachable >= f.Quorum.Needed {
+			f.Reads += s.reads.second
+			f.WriteMs = max(f.WriteMs, s.writeMs)
+		}
+	}
+	return f
+}
+
+// describe returns the members and, in a playground, the nodes that are none. c.mu is held.
+func (c *collector) describe() []member {
+	states := make(map[string]playground.State)
+	if c.env.Playground != nil {
+		for _, n := range c.env.Playground.Nodes() {
+			states[n.Name] = n.State
+		}
+	}
+	all := []member{}
+	for _, m := range c.cluster.Members {
+		all = append(all, c.describeMember(m, cmp.Or(states[m.Name], playground.Running)))
+		delete(states, m.Name)
+	}
+	c.setReachable(all)
+	for name, state := range states {
+		all = append(all, member{Name: name, State: string(state), Role: client.RoleWaiting, logState: logOf(nil)})
+	}
+	slices.SortFunc(all, func(a, b member) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
+// describeMember describes a member whose node is in a state. c.mu is held.
+func (c *collector) describeMember(m client.MemberStatus, state playground.State) member {
+	s := c.members[m.Name]
+	d := member{Name: m.Name, State: string(state), Role: client.RoleUnknown, Voter: m.Voter, logState: logOf(s.log)}
+	if h := s.log.GetHeader(); h != nil {
+		d.Role, d.Term, d.Revision = client.RoleOf(s.log.GetRole()), h.GetTerm(), h.GetRevision()
+	}
+	switch {
+	case state == playground.Wiped:
+		d.Term, d.logState, s.log, s.shared, s.ended = 0, logOf(nil), nil, logState{}, true
+		return d
+	case state != playground.Running:
+		s.ended = state != playground.Paused
+	case s.ended:
+		d.State = "starting"
+	case s.silent:
+		d.State = "silent"
+	default:
+		d.SilenceMs = s.silence().Milliseconds()
+		paused := c.env.Playground != nil && c.env.Playground.Network().Clock().Paused()
+		if m.Voter && d.Role != client.RoleLeader && !paused {
+			d.TimeoutMs = s.timeout.Milliseconds()
+		}
+		return d
+	}
+	if s.shared.Last > d.Last || s.shared.Last == d.Last && s.shared.Commit > d.Commit {
+		d.logState = s.shared
+	}
+	return d
+}
+
+// silence returns how long the member had been without a leader at its last answer.
+func (s *seen) silence() time.Duration {
+	if s.status.Freshness.NeverContacted {
+		return s.status.Uptime
+	}
+	return s.status.Freshness.LastContact
+}
+
+// setReachable sets which members can work together and, if one of them leads, are in contact with it. c.mu is held.
+func (c *collector) setReachable(all []member) {
+	var running []string
+	leads := make(map[string]bool)
+	for _, m := range all {
+		if m.State == "running" {
+			running = append(running, m.Name)
+			leads[m.Name] = m.Role == client.RoleLeader && m.Term == c.cluster.Term && c.cluster.FromLeader
+		}
+	}
+	var linked func(a, b string) bool
+	if c.env.Playground != nil {
+		linked = func(a, b string) bool { return c.env.Playground.Network().Connected(a, b) }
+	}
+	group := cluster.Connected(running, linked)
+	known := slices.ContainsFunc(group, func(name string) bool { return leads[name] })
+	for i, m := range c.cluster.Members {
+		s, linked := c.members[m.Name], slices.Contains(group, m.Name)
+		// The leader's view is late. Where the network is known, it is enough that the member hears the leader.
+		hears := c.env.Playground != nil && !s.status.Freshness.NeverContacted && s.silence() < s.timeout
+		switch all[i].Reachable = linked && (!known || m.Reachable || leads[m.Name] || hears); {
+		case all[i].Reachable || all[i].State != "running":
+		case !linked:
+			all[i].Absence = "cut off"
+		case s.status.Uptime < startTime:
+			all[i].Absence = "starting"
+		default:
+			all[i].Absence = "no contact"
+		}
+	}
+}
+
+// assess says whether there is a majority, and how the cluster is, in a sentence.
+func assess(members []member) (quorum, string) {
+	var q quorum
+	var leader *member
+	for i, m := range members {
+		if m.Voter {
+			q.Voters++
+			if m.Reachable {
+				q.Reachable++
+			}
+		}
+		if m.Role == client.RoleLeader && m.Reachable && (leader == nil || m.Term > leader.Term) {
+			leader = &members[i]
+		}
+	}
+	q.Needed = q.Voters/2 + 1
+	switch {
+	case q.Reachable < q.Needed:
+		return q, fmt.Sprintf("Only %d of %d voters can be reached. Nothing can be written until %d can.", q.Reachable, q.Voters, q.Needed)
+	case leader == nil:
+		return q, "There is no leader at the moment, so writes wait."
+	case q.Reachable == q.Voters:
+		return q, fmt.Sprintf("%s leads in term %d. All voters follow.", leader.Name, leader.Term)
+	}
+	return q, fmt.Sprintf("%s leads in term %d with %d of %d voters.", leader.Name, leader.Term, q.Reachable, q.Voters)
+}

@@ -1,0 +1,57 @@
+package page
+
+import (
+	"slices"
+
+	kvv1 "kv/proto/kv/v1"
+	"kv/repl/trace"
+)
+
+// logState is the end of a member's log.
+type logState struct {
+	Last     uint64  `json:"last"`
+	Commit   uint64  `json:"commit"`
+	Applied  uint64  `json:"applied"`
+	Snapshot uint64  `json:"snapshot"`
+	Log      []entry `json:"log"`
+}
+
+type entry struct {
+	Index        uint64   `json:"index"`
+	Term         uint64   `json:"term"`
+	Text         string   `json:"text"`
+	Housekeeping bool     `json:"housekeeping"`
+	Commands     uint32   `json:"commands"`
+	Details      []string `json:"details,omitempty"` // of the first commands
+}
+
+func logOf(log *kvv1.LogEntriesResponse) logState {
+	last := max(log.GetLastIndex(), log.GetSnapshotIndex()) // after a snapshot from the leader the log is empty
+	l := logState{last, log.GetCommitIndex(), log.GetAppliedIndex(), log.GetSnapshotIndex(), []entry{}}
+	for _, e := range log.GetEntries() {
+		// Members of older versions do not mark housekeeping.
+		housekeeping := e.GetHousekeeping() || e.GetKind() != kvv1.LogEntry_KIND_COMMAND
+		l.Log = append(l.Log, entry{e.GetIndex(), e.GetTerm(), shorten(e.GetSummary()), housekeeping, e.GetCommands(), e.GetDetails()})
+	}
+	return l
+}
+
+// sharedWith returns the part of a log that another member is known to have had: up to the entry that it has confirmed
+// to a leader, or that it has created as a leader. Logs that share an entry share all before it (Raft paper §5.3).
+func sharedWith(member string, log *kvv1.LogEntriesResponse, leaders []trace.Term) logState {
+	last := uint64(0)
+	for _, p := range log.GetProgress() {
+		if p.GetMember() == member {
+			last = p.GetMatchIndex()
+		}
+	}
+	for _, e := range log.GetEntries() {
+		if slices.ContainsFunc(leaders, func(t trace.Term) bool { return t.Member == member && t.Term == e.GetTerm() }) {
+			last = max(last, e.GetIndex())
+		}
+	}
+	l := logOf(log)
+	l.Last, l.Commit, l.Applied, l.Snapshot = last, min(l.Commit, last), min(l.Applied, last), 0
+	l.Log = slices.DeleteFunc(l.Log, func(e entry) bool { return e.Index > last })
+	return l
+}

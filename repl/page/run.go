@@ -1,0 +1,160 @@
+package page
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"sync"
+	"unicode/utf8"
+
+	"kv/repl/command"
+)
+
+const (
+	mostRunning = 32
+	// The bounds of the width of answers, in columns.
+	leastColumns, mostColumns = 40, 400
+)
+
+// reply is a part of the answer to a command. The first has the ID, and the last the exit code.
+type reply struct {
+	ID uint64 `json:"id,omitempty"`
+	// Erase is the number of lines at the end of the output that Output replaces.
+	Erase  int    `json:"erase,omitempty"`
+	Output string `json:"output,omitempty"`
+	// Question: the command waits for the signal yes or no.
+	Question string `json:"question,omitempty"`
+	Code     *int   `json:"code,omitempty"`
+}
+
+// job is a command that runs.
+type job struct {
+	ctx     context.Context // has no deadline, which would replace the timeout of the client
+	cancel  context.CancelFunc
+	answers chan bool
+
+	mu      sync.Mutex
+	send    func(any) error // guarded by mu; nil after the last reply
+	partial []byte          // guarded by mu; the beginning of a character that the next Write completes
+}
+
+// run runs a line and sends what it prints as it comes. The command is canceled when the browser leaves.
+func (s *server) run(w http.ResponseWriter, r *http.Request) {
+	var req struct {
+		Line    string `json:"line"`
+		Columns int    `json:"columns"`
+	}
+	if !read(w, r, &req) {
+		return
+	}
+	j := &job{answers: make(chan bool)}
+	j.ctx, j.cancel = context.WithCancel(r.Context())
+	defer j.cancel()
+	id, ok := s.addJob(j)
+	if !ok {
+		http.Error(w, "too many commands are running; cancel one first", http.StatusTooManyRequests)
+		return
+	}
+	defer s.removeJob(id)
+	j.send = stream(w)
+	j.reply(reply{ID: id})
+	guest := command.Guest{Out: j, Columns: min(max(req.Columns, leastColumns), mostColumns), Confirm: j.confirm, Above: s.above}
+	j.reply(reply{Code: new(s.env.Serve(j.ctx, guest, req.Line))})
+}
+
+// signal cancels a command as Ctrl-C does, or answers its question.
+func (s *server) signal(w http.ResponseWriter, r *http.Request) {
+	id, _ := strconv.ParseUint(r.PathValue("id"), 10, 64) // no job has the ID 0
+	s.mu.Lock()
+	j := s.jobs[id]
+	s.mu.Unlock()
+	switch signal := r.PathValue("signal"); {
+	case j == nil:
+		http.Error(w, "the command has ended", http.StatusNotFound)
+	case signal == "cancel":
+		j.cancel()
+	case signal == "yes" || signal == "no":
+		select {
+		case j.answers <- signal == "yes":
+		case <-j.ctx.Done():
+		case <-r.Context().Done():
+		}
+	default:
+		http.Error(w, "the signals are cancel, yes and no", http.StatusBadRequest)
+	}
+}
+
+func (s *server) addJob(j *job) (id uint64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.jobs) == mostRunning {
+		return 0, false
+	}
+	s.lastJob++
+	s.jobs[s.lastJob] = j
+	return s.lastJob, true
+}
+
+func (s *server) removeJob(id uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.jobs, id)
+}
+
+// above prints what a command tells later above the prompt of the shell, if it has one.
+func (s *server) above(text string) {
+	if s.env.Above != nil {
+		s.env.Above(text)
+	}
+}
+
+// reply sends a part of the answer, and cancels the command if nobody reads it.
+func (j *job) reply(r reply) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.send != nil && j.send(r) != nil {
+		j.cancel()
+	}
+	if r.Code != nil {
+		j.send = nil
+	}
+}
+
+// confirm implements command.Guest.Confirm.
+func (j *job) confirm(question string) bool {
+	j.reply(reply{Question: question})
+	select {
+	case yes := <-j.answers:
+		return yes
+	case <-j.ctx.Done():
+		return false
+	}
+}
+
+// erase is how a printer removes the last lines from a terminal, at the beginning of a write.
+const erase = "\x1b[%dA\r\x1b[J"
+
+// Write implements io.Writer.
+func (j *job) Write(p []byte) (int, error) {
+	r := reply{Output: j.wholeCharacters(p)}
+	if _, err := fmt.Sscanf(r.Output, erase, &r.Erase); err == nil {
+		r.Output = r.Output[len(fmt.Sprintf(erase, r.Erase)):]
+	}
+	j.reply(r)
+	return len(p), nil
+}
+
+// wholeCharacters returns the text of a write without a part of a character at its end, which JSON cannot hold.
+func (j *job) wholeCharacters(p []byte) string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	text := append(j.partial, p...)
+	j.partial = nil
+	for i := max(0, len(text)-utf8.UTFMax+1); i < len(text); i++ {
+		if !utf8.FullRune(text[i:]) {
+			text, j.partial = text[:i], text[i:]
+		}
+	}
+	return string(text)
+}

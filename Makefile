@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz chaos bench versus etcd lint vuln gen picture check
+.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -21,7 +21,7 @@ test:
 	$(GO) test ./...
 
 # The tests that would take `make test` beyond two minutes.
-LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page
+LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page.*
 long:
 	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page
 
@@ -67,6 +67,11 @@ lint:
 	GOOS=darwin $(GO) vet ./...
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
+
+# Checks the JavaScript of the live page. Needs Node.js 18.18 or newer, and npm.
+lint-page:
+	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
+	cd repl/page && _lint/node_modules/.bin/eslint -c _lint/eslint.config.js web && _lint/node_modules/.bin/tsc -p _lint
 
 # Looks for known vulnerabilities. curl tries the database first, because govulncheck has no
 # exit code for a network failure. curl's are 5 and 6 (DNS), 7 (connect) and 28 (timeout).

@@ -93,7 +93,8 @@ func (s survivor) Text() string {
 		text += fmt.Sprintf("The new cluster gives up %d of %d voters: %s.\n", len(lost), len(s.Voters), strings.Join(lost, ", "))
 	}
 	return text + "Writes that the others confirmed are lost if " + s.Member + " never received them.\n" +
-		"Writes at the end of its log take effect even if they were never confirmed."
+		"Writes at the end of its log take effect even if they were never confirmed.\n" +
+		"The revision jumps by 10^12 and the history is dropped, so that clients notice what was lost."
 }
 
 // recovered is the answer to a recovery.
@@ -108,5 +109,6 @@ type recovered struct {
 
 // Text implements print.Texter.
 func (r recovered) Text() string {
-	return fmt.Sprintf("OK  %s is the only member of the new cluster %s. Start it with: kv node -data-dir %s", r.Member, syntax.Quote(r.Cluster), syntax.Quote(r.DataDir))
+	return fmt.Sprintf("OK  %s is the only member of the new cluster %s, at revision %d. Start it with: kv node -data-dir %s",
+		r.Member, syntax.Quote(r.Cluster), r.Revision, syntax.Quote(r.DataDir))
 }

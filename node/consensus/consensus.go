@@ -185,13 +185,13 @@ func (c *Consensus) commitMarker(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for began := time.Now(); ; {
+	for began, i := time.Now(), c.library.instance.Load(); ; {
 		_, err := c.batcher.ProposeOwn(ctx, marker)
 		if !errors.Is(err, kverr.ErrTransferring) {
 			return err
 		}
 		if time.Since(began) > 3*c.cfg.ElectionTimeout {
-			c.library.reportStuck("a leadership transfer does not end")
+			c.library.reportStuck(i, "a leadership transfer does not end")
 			return err
 		}
 		if !sleep(ctx, c.cfg.HeartbeatTimeout/4) {

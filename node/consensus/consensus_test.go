@@ -445,3 +445,20 @@ func TestLeaderBeforeObserver(t *testing.T) {
 		t.Errorf("observed %+v", seen)
 	}
 }
+
+// Two goroutines may find the same instance stuck, the second one after it was replaced.
+func TestStuckInstanceIsReplacedOnce(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t).library
+	stuck := l.instance.Load()
+	l.reportStuck(stuck, "first")
+	waitUntil(t, "another instance", func() bool { return l.instance.Load() != stuck })
+	next := l.instance.Load()
+	for range 2 { // the second report is taken when the first has been handled
+		l.reportStuck(stuck, "late")
+		waitUntil(t, "the report to be taken", func() bool { return len(l.stuck) == 0 })
+	}
+	if l.instance.Load() != next {
+		t.Error("a late report has replaced the new instance")
+	}
+}

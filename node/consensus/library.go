@@ -25,7 +25,7 @@ type library struct {
 	instance  atomic.Pointer[instance] // nil until start
 	replacing atomic.Bool              // instance has ended or is about to, and there is no new one yet
 	replaceMu sync.Mutex               // held while instance is replaced
-	stuck     chan string              // why instance must be replaced; buffered by one
+	stuck     chan struct{}            // an instance was reported as stuck; buffered by one
 
 	epoch   epoch
 	changed signal // see info.Changes
@@ -36,14 +36,15 @@ type instance struct {
 	raft *raft.Raft
 	// leadership receives every gain and loss of leadership. The library blocks on it.
 	leadership chan bool
-	failure    atomic.Pointer[error] // of a store; see exitGoroutine
+	failure    atomic.Pointer[error]  // of a store; see exitGoroutine
+	stuck      atomic.Pointer[string] // why it must be replaced; nil while it need not
 	closing    sync.Once
 	shut       chan struct{} // closed when the library's goroutines have ended
 	ended      chan struct{} // closed when the leader's work has ended, too
 }
 
 func newLibrary(cfg *Config, t *tasks) *library {
-	l := &library{cfg: cfg, tasks: t, stuck: make(chan string, 1)}
+	l := &library{cfg: cfg, tasks: t, stuck: make(chan struct{}, 1)}
 	l.applier = newApplier(cfg, func(index uint64) bool { return cfg.Stores.Log.WaitDurable(index, t.ctx.Done()) }, l.stateChanged)
 	l.epoch.next("")
 	return l
@@ -178,8 +179,12 @@ func (i *instance) close() {
 func (l *library) replaceStuck(ctx context.Context) {
 	for {
 		select {
-		case why := <-l.stuck:
-			l.cfg.Logger.Warn("restarting raft", "reason", why)
+		case <-l.stuck:
+			why := l.instance.Load().stuck.Load()
+			if why == nil { // the report was about an instance that is replaced already
+				continue
+			}
+			l.cfg.Logger.Warn("restarting raft", "reason", *why)
 			if err := l.replace(); err != nil {
 				l.cfg.Fatal(fmt.Errorf("restart raft: %w", err))
 				return
@@ -210,11 +215,12 @@ func (l *library) replace() error {
 	return nil
 }
 
-// reportStuck has the instance replaced. It does not wait, since the instance may be waiting for
-// the caller.
-func (l *library) reportStuck(why string) {
+// reportStuck has an instance replaced, unless that was done. It does not wait, since the instance
+// may be waiting for the caller.
+func (l *library) reportStuck(i *instance, why string) {
+	i.stuck.Store(&why)
 	select {
-	case l.stuck <- why:
+	case l.stuck <- struct{}{}:
 	default: // it is about to be replaced
 	}
 }

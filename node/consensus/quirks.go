@@ -100,11 +100,11 @@ func (l *library) received(req *raft.AppendEntriesRequest) {
 
 // replaceLog is called when the library has installed a snapshot. It removes the log, which ends
 // with entry last, unless that has what follows the snapshot.
-func (l *library) replaceLog(last uint64) error {
+func (l *library) replaceLog(i *instance, last uint64) error {
 	if snapshot, _ := l.cfg.Stores.Snapshots.Newest(); last > snapshot.Index {
 		// The library still expects entries up to last, and rejects all that the leader sends:
 		// https://github.com/hashicorp/raft/issues/697.
-		l.reportStuck("a snapshot replaced the log, but the library still expects the old entries")
+		l.reportStuck(i, "a snapshot replaced the log, but the library still expects the old entries")
 	}
 	return l.cfg.Stores.Reconcile()
 }

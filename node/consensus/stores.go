@@ -51,7 +51,7 @@ func (s logStore) trace(first, last uint64) {
 // DeleteRange implements raft.LogStore.
 func (s logStore) DeleteRange(first, last uint64) error {
 	if s.library.applier.installed.Swap(false) {
-		return s.library.replaceLog(last)
+		return s.library.replaceLog(s.instance, last)
 	}
 	if err := s.library.overwriting(first, last); err != nil {
 		return err

@@ -80,7 +80,7 @@ type Membership struct {
 	// ClusterVersion decides which features the cluster has.
 	ClusterVersion uint32
 	// Upgrade says what must happen before the cluster has the version of this client, and names the
-	// members. It is "" if the cluster has that version.
+	// members. It is "" if the cluster has that version, or no leader.
 	Upgrade string
 }
 
@@ -112,7 +112,7 @@ func (c *Client) Members(ctx context.Context) (Membership, error) {
 		return Membership{}, err
 	}
 	out := Membership{Header: headerOf(resp.GetHeader()), ClusterName: resp.GetClusterName(), FromLeader: resp.GetFromLeader(), ClusterVersion: resp.Version()}
-	if out.ClusterVersion < kvv1.ProtocolVersion {
+	if out.FromLeader && out.ClusterVersion < kvv1.ProtocolVersion { // a member without a leader may not have applied its log
 		out.Upgrade = kverr.UpgradeSteps(kvv1.ProtocolVersion, resp)
 	}
 	for _, m := range resp.GetMembers() {

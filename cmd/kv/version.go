@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"runtime"
 	"runtime/debug"
 
@@ -31,11 +32,20 @@ type build struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit"`
 	Go       string `json:"go"`
-	Protocol int    `json:"protocol_version" head:"protocol version"`
-	Data     int    `json:"data_format" head:"data format"`
-	Snapshot int    `json:"snapshot_format" head:"snapshot format"`
-	Backup   int    `json:"backup_format" head:"backup format"`
+	Protocol int    `json:"protocol_version"`
+	Data     int    `json:"data_format"`
+	Snapshot int    `json:"snapshot_format"`
+	Backup   int    `json:"backup_format"`
 }
+
+// Text implements print.Texter.
+func (b build) Text() string {
+	return fmt.Sprintf("kv %s\ncommit %s\n%s\nprotocol version %d\ndata format %d\nsnapshot format %d\nbackup format %d",
+		b.Version, b.Commit, b.Go, b.Protocol, b.Data, b.Snapshot, b.Backup)
+}
+
+// Plain has the labels, too, since it is pasted into bug reports.
+func (b build) Plain() string { return b.Text() }
 
 // commit returns the commit that the go command has recorded. It records none for `go run`, or outside a repository.
 func commit() string {

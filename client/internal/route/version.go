@@ -16,7 +16,7 @@ import (
 // checkStatus returns ErrVersion if a status is that of release e01555d.
 func (c *conn) checkStatus(status *kvv1.StatusResponse) error {
 	if status.Protocol() == kvv1.Version1 {
-		return kverr.OldRelease("the node at " + c.address)
+		return kverr.OldRelease("the node")
 	}
 	c.checked.Store(true)
 	return nil

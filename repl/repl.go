@@ -27,13 +27,13 @@ import (
 
 // Commands are the commands of the shell, except those of package script.
 var Commands = command.Table{
-	{Title: "Keys", Commands: keys.Commands},
-	{Title: "Cluster", Commands: cluster.Commands},
-	{Title: "Users", Commands: users.Commands},
+	{Title: "Keys", Commands: keys.Commands, Hints: keyHints},
+	{Title: "Cluster", Commands: cluster.Commands, Hints: clusterHints},
+	{Title: "Users", Commands: users.Commands, Hints: userHints},
 	{Title: "Understanding", Commands: slices.Concat(trace.Commands, page.Commands)},
 	{Title: "Playground", Commands: labcommands.Commands},
 	{Title: "Checking", Commands: chaos.Commands},
-	{Title: "Lessons", Commands: lessons.Commands},
+	{Title: "Lessons", Commands: lessons.Commands, Hints: shellHints},
 }
 
 // Config is what a session needs.

@@ -26,6 +26,8 @@ type Env struct {
 	Host *Host
 	// In is standard input; nil if there is none to read.
 	In io.Reader
+	// Piped: In is a pipe or a file that was given to this very command, as in `echo hi | kv put k`.
+	Piped bool
 
 	// Screen: a person reads the answer, and no program does. Long lists stop early there.
 	Screen bool

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"flag"
 	"maps"
 	"regexp"
@@ -26,7 +27,8 @@ func lookup(f *flag.FlagSet, name string) *flag.Flag {
 	return f.Lookup(name)
 }
 
-// Advice returns the hint of a Group whose line has just these words, besides flags at the end; "" if there is none.
+// Advice returns the hint of a Group whose line has just these words, two or more, besides flags at the end; "" if
+// there is none.
 func (t Table) Advice(words []string) string {
 	_, advice := t.hint(words, true)
 	return advice
@@ -40,6 +42,9 @@ var placeholder = regexp.MustCompile(`\b[A-Z]{2,}\b`)
 func (t Table) hint(words []string, whole bool) (name, advice string) {
 	if i := slices.IndexFunc(words, flagPattern.MatchString); i >= 0 {
 		words = words[:i]
+	}
+	if whole && len(words) < 2 {
+		return "", ""
 	}
 	best := 0
 	for _, g := range t {
@@ -84,44 +89,46 @@ func bind(pattern, words []string) (values map[string]string, ok bool) {
 	return values, true
 }
 
-// NameFirst returns the order in which to read words so that they begin with the name of a command, as indexes of
-// words. Flags may stand before the name and between its two words: `-o json lease list`. It returns nil if there is no
-// such order. common defines the flags that all commands share; it may be nil.
-func (t Table) NameFirst(words []string, common func(*flag.FlagSet)) []int {
+// NameFirst returns words in an order that begins with the name of a command, or as they are if there is none. Flags
+// may stand before the name and between its two words: `-o json lease list`. texts are the texts of words. common
+// defines the flags that all commands share; it may be nil.
+func NameFirst[W any](t Table, words []W, texts []string, common func(*flag.FlagSet)) []W {
+	shared, _ := new(Command).flags(common)
 	var name []int
 	for _, c := range t.withHidden() {
 		for _, text := range append([]string{c.Name}, c.Aliases...) {
 			parts := strings.Fields(text)
-			if len(parts) > len(name) && slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(w, parts[0]) }) {
-				f, _ := c.flags(common)
-				c.translator(f)
-				if at := firstArguments(f, words, len(parts)); slices.EqualFunc(at, parts, func(i int, part string) bool { return strings.EqualFold(words[i], part) }) {
-					name = at
-				}
+			if !slices.ContainsFunc(texts, func(w string) bool { return strings.EqualFold(w, parts[0]) }) {
+				continue
+			}
+			own, _ := c.flags(nil)
+			c.translator(own)
+			at := firstArguments(texts, len(parts), func(name string) *flag.Flag { return cmp.Or(lookup(own, name), lookup(shared, name)) })
+			if len(at) > len(name) && slices.EqualFunc(at, parts, func(i int, part string) bool { return strings.EqualFold(texts[i], part) }) {
+				name = at
 			}
 		}
 	}
-	if name == nil {
-		return nil
-	}
-	order := slices.Clone(name)
-	for i := range words {
-		if !slices.Contains(name, i) {
-			order = append(order, i)
+	var first, others []W
+	for i, w := range words {
+		if slices.Contains(name, i) {
+			first = append(first, w)
+		} else {
+			others = append(others, w)
 		}
 	}
-	return order
+	return append(first, others...)
 }
 
 // firstArguments returns the indexes of the first n words that are neither flags nor their values.
-func firstArguments(f *flag.FlagSet, words []string, n int) (at []int) {
+func firstArguments(words []string, n int, lookup func(name string) *flag.Flag) (at []int) {
 	for i := 0; i < len(words) && len(at) < n; i++ {
 		if !flagPattern.MatchString(words[i]) {
 			at = append(at, i)
 			continue
 		}
 		name, _, joined := strings.Cut(flagName(words[i]), "=")
-		if known := lookup(f, name); known != nil && !joined && !isSwitch(known) {
+		if known := lookup(name); known != nil && !joined && !isSwitch(known) {
 			i++
 		}
 	}

@@ -39,16 +39,17 @@ func (t Table) withHidden() []*Command {
 }
 
 // Find returns the command that words begin with, and how many words its name has. The name may be an alias, and in
-// any letter case unless there is a hint for the line.
+// any letter case unless there is a hint for just that name.
 func (t Table) Find(words []string) (c *Command, n int, err error) {
 	if c, n := t.named(words, func(a, b string) bool { return a == b }); c != nil {
 		return c, n, nil
 	}
+	c, n = t.named(words, strings.EqualFold)
+	if c != nil && !slices.ContainsFunc(t, func(g Group) bool { return g.Hints[c.Name] != "" }) {
+		return c, n, nil
+	}
 	if name, advice := t.hint(words, false); advice != "" {
 		return nil, 0, &UnknownCommandError{name, advice}
-	}
-	if c, n := t.named(words, strings.EqualFold); c != nil {
-		return c, n, nil
 	}
 	first := strings.ToLower(words[0])
 	unknown := &UnknownCommandError{strings.Join(words[:min(2, len(words))], " "), "see `help`"}

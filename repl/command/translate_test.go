@@ -79,12 +79,7 @@ func TestForms(t *testing.T) {
 		"lease -w json renew 1":    "renew -o=json 1",
 	} {
 		words := strings.Fields(line)
-		if order := table.NameFirst(words, common); order != nil {
-			typed := strings.Fields(line)
-			for i, at := range order {
-				words[i] = typed[at]
-			}
-		}
+		words = NameFirst(table, words, words, common)
 		var got any
 		c, n, err := table.Find(words)
 		if err == nil {

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -118,15 +119,18 @@ func (w write) valueOf(ctx context.Context, env *command.Env, args []string, fil
 		return []byte(args[0]), nil
 	case len(args) == 1:
 		return nil, command.Misuse("give one value: VALUE, - or -file")
-	case file == "":
+	case file == "" && !env.Piped:
 		return nil, command.Misuse("VALUE is missing")
 	}
-	f, err := open(ctx, env, file)
+	f, err := open(ctx, env, cmp.Or(file, "-"))
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
 	value, err := io.ReadAll(io.LimitReader(f, maxValue+1))
+	if err == nil && len(value) == 0 && file == "" { // more likely an empty variable of a script than an empty value
+		return nil, command.Misuse("VALUE is missing")
+	}
 	if err == nil && len(value) > maxValue {
 		return nil, fmt.Errorf("the value is larger than %d MiB, more than a cluster can store", maxValue>>20)
 	}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +30,8 @@ func (s *Session) commands() []*command.Command {
 			Name: "expect", Args: "COMMAND…", Help: "Fail unless a command answers as expected.",
 			More: "The expectation follows the command: == != < <= > >= contains or matches (a regular\n" +
 				"expression) with a word, succeeds, fails, or fails with NAME, such as not-found. `within 5s`\n" +
-				"at the end looks again until it is so. Only unquoted words count as operators.",
+				"at the end looks again until it is so. Only unquoted words count as operators.\n" +
+				"With @all after the expectation, each member's own state must meet it; with @MEMBER, that of one.",
 			Example: "expect get color == red within 5s", Run: s.runExpect,
 		},
 		{
@@ -47,11 +50,21 @@ func (s *Session) commands() []*command.Command {
 			},
 		},
 		{
-			Name: "help", Args: "[COMMAND [NAME]]", Help: "List the commands, or explain one.", Example: "help put", Run: s.help,
+			Name: "help", Aliases: []string{"?"}, Args: "[COMMAND [NAME]]", Help: "List the commands, or explain one.", Example: "help put", Run: s.help,
 		},
 		s.formatCommand(),
 		{
-			Name: "exit", Help: "Leave the shell; Ctrl-D does, too.",
+			Name: "clear", Help: "Clear the screen.",
+			Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
+				if !s.Out.Terminal || env.Host == nil { // a page shows only the latest answer
+					return nil, nil
+				}
+				_, err := io.WriteString(s.Out.Out, "\x1b[H\x1b[2J")
+				return nil, err
+			},
+		},
+		{
+			Name: "exit", Aliases: []string{"quit"}, Help: "Leave the shell; Ctrl-D does, too.",
 			Run: func(context.Context, *command.Env, []string) (any, error) {
 				return nil, &command.ScriptError{Exit: true}
 			},
@@ -100,7 +113,7 @@ func (s *Session) runExpect(ctx context.Context, env *command.Env, args []string
 	if err != nil {
 		return nil, err
 	}
-	if err := s.await(ctx, e); err != nil {
+	if err := s.await(ctx, env, e); err != nil {
 		return nil, err
 	}
 	s.addMet()
@@ -119,7 +132,7 @@ func (asExpected) Text() string { return color.GreenString("as expected") }
 func (s *Session) every(f *flag.FlagSet) command.Run {
 	n := f.Int("n", 0, "stop after `N` times")
 	return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
-		pause, err := command.Duration(args[0])
+		pause, err := command.Seconds(args[0])
 		if err != nil {
 			return nil, command.Misuse("%q: %v", args[0], err)
 		}
@@ -168,6 +181,10 @@ func (s *Session) help(_ context.Context, _ *command.Env, args []string) (any, e
 	}
 	c, _, err := s.table.Find(args)
 	if err != nil {
+		family := slices.DeleteFunc(s.overview(), func(t topic) bool { return !strings.HasPrefix(t.Usage, args[0]+" ") })
+		if len(args) == 1 && len(family) > 0 {
+			return family, nil
+		}
 		return nil, err
 	}
 	return print.Prose(c.Manual()), nil

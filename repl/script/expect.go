@@ -24,6 +24,7 @@ type expectation struct {
 	operator string
 	want     syntax.Word
 	within   time.Duration
+	address  string // @MEMBER or @all, "" for none
 }
 
 // comparisons are the operators of `expect` that take a word. They compare answers; a command
@@ -63,7 +64,7 @@ func number(text string) (n *big.Float, isTime, ok bool) {
 	return new(big.Float).SetInt64(int64(d)), true, err == nil
 }
 
-// readExpectation reads `COMMAND… [OPERATOR WORD] [within TIME]`. Only unquoted words are
+// readExpectation reads `COMMAND… [OPERATOR WORD [@all]] [within TIME]`. Only unquoted words are
 // operators.
 func readExpectation(text string) (*expectation, error) {
 	statements, err := syntax.Parse(text)
@@ -75,8 +76,11 @@ func readExpectation(text string) (*expectation, error) {
 	}
 	e := &expectation{text: statements[0].Text, operator: "succeeds"}
 	words, end := statements[0].Words, len(statements[0].Text)
+	if n := len(words); n > 3 && isAddress(words[n-1]) && words[n-3].Keyword("within") {
+		e.address, words = words[n-1].Text, words[:n-1]
+	}
 	if n := len(words); n > 2 && words[n-2].Keyword("within") {
-		if e.within, err = command.Duration(words[n-1].Text); err != nil {
+		if e.within, err = command.Seconds(words[n-1].Text); err != nil {
 			return nil, command.Misuse("within %q: %v", words[n-1].Text, err)
 		}
 		words, end = words[:n-2], words[n-2].At
@@ -110,6 +114,9 @@ func isOperator(w syntax.Word) bool {
 func (e *expectation) readOperator(words []syntax.Word) error {
 	e.operator, words = words[0].Text, words[1:]
 	most := 1
+	if last := len(words) - 1; last >= 0 && isAddress(words[last]) && e.address == "" && (last > 0 || comparisons[e.operator] == nil) {
+		e.address, words = words[last].Text, words[:last]
+	}
 	switch {
 	case e.operator == "succeeds":
 		most = 0
@@ -144,7 +151,10 @@ func (e *expectation) met(answer, want string, err error) bool {
 }
 
 // await runs the command until it answers as expected or the time is over.
-func (s *Session) await(ctx context.Context, e *expectation) error {
+func (s *Session) await(ctx context.Context, env *command.Env, e *expectation) error {
+	if err := s.address(env, e); err != nil {
+		return err
+	}
 	began := time.Now()
 	for {
 		want, err := e.want.Expand(s.Value)
@@ -154,11 +164,7 @@ func (s *Session) await(ctx context.Context, e *expectation) error {
 		if _, err := regexp.Compile(want); err != nil && e.operator == "matches" {
 			return command.Misuse("invalid pattern: %v", err)
 		}
-		answer, err := s.Ask(ctx, e.command)
-		found := ""
-		if err == nil {
-			found, err = print.Render(answer, print.Plain)
-		}
+		member, found, err := s.look(ctx, env, e, want)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -170,7 +176,7 @@ func (s *Session) await(ctx context.Context, e *expectation) error {
 		}
 		waited := time.Since(began)
 		if waited >= e.within {
-			return unmet(e, found, err)
+			return unmet(e, member, found, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -179,8 +185,8 @@ func (s *Session) await(ctx context.Context, e *expectation) error {
 	}
 }
 
-// unmet is the error for an answer that was not the expected one.
-func unmet(e *expectation, found string, err error) error {
+// unmet is the error for an answer that was not the expected one. member is who gave it, or "".
+func unmet(e *expectation, member, found string, err error) error {
 	if err != nil {
 		found = "error: " + print.Describe(err).Error
 	}
@@ -190,6 +196,9 @@ func unmet(e *expectation, found string, err error) error {
 	}
 	if strings.Contains(found, "\n") {
 		found = "\n" + found
+	}
+	if member != "" {
+		found += "  (at " + member + ")"
 	}
 	return &command.VerdictError{Text: fmt.Sprintf("expected %s\nfound    %s", e.text, found)}
 }

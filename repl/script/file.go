@@ -60,7 +60,7 @@ func (sc *script) runs(name string) bool {
 // the script unless KeepGoing is set.
 func (s *Session) Play(ctx context.Context, r io.Reader, name string, args []string) int {
 	code, _ := s.play(ctx, r, &script{name, args, s.script})
-	return code
+	return s.endScript(code)
 }
 
 // play also reports whether the session shall end.
@@ -79,7 +79,7 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 		if s.Echo && of.outer == nil {
 			s.echo(line)
 		}
-		code, exit := s.runAll(ctx, lexer.Feed(line+"\n"))
+		code, exit := s.runAll(ctx, lexer.Feed(line+"\n"), line)
 		if first == print.ExitOK {
 			first = code
 		}

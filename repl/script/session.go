@@ -30,12 +30,15 @@ type Session struct {
 	KeepGoing bool
 	// Echo prints the comments and commands of a script before they run.
 	Echo bool
+	// Single: the text that is run is the arguments of kv, and not typed at a prompt or a part of a script.
+	Single bool
 	// Global defines flags that all commands take besides their own, and returns what to do once
 	// they are parsed, before the command runs; nil for none. `kv get` takes its -addr this way.
 	Global func(f *flag.FlagSet) (prepare func(env *command.Env) error)
 
 	table  command.Table
 	script *script // nil at the prompt
+	member string  // that commands ask, as if @member followed them; "" for none
 	*memory
 }
 
@@ -55,7 +58,7 @@ func New(env *command.Env, table command.Table, out, err *print.Printer) *Sessio
 
 // bind makes the commands of table use this session, together with those of this package.
 func (s *Session) bind(table command.Table) {
-	s.table = append(table[:len(table):len(table)], command.Group{Title: "Shell", Commands: s.commands()})
+	s.table = append(table[:len(table):len(table)], command.Group{Title: "Shell", Commands: s.withOldCommands(s.commands())})
 	s.Env.Ask, s.Env.Value = s.Ask, s.Value
 	s.Env.Print = func(answer any) error { return s.Out.Value(answer, 0) }
 	s.Env.Run = func(ctx context.Context, text string) int {
@@ -81,7 +84,7 @@ func (s *Session) serve(ctx context.Context, g command.Guest, text string) int {
 // inner returns a session for commands that run inside of this one. They share the variables.
 func (s *Session) inner(of *script) *Session {
 	inner, env := *s, *s.Env
-	inner.Env, inner.script = &env, of
+	inner.Env, inner.script, inner.Single = &env, of, false
 	inner.bind(s.table[:len(s.table)-1])
 	return &inner
 }
@@ -99,16 +102,20 @@ func (s *Session) Run(ctx context.Context, text string) (code int, exit bool) {
 	if err != nil {
 		return s.conclude(err, 0, ""), false
 	}
-	return s.runAll(ctx, statements)
+	code, exit = s.runAll(ctx, statements, text)
+	return s.endScript(code), exit
 }
 
-func (s *Session) runAll(ctx context.Context, statements []syntax.Statement) (first int, exit bool) {
+// runAll runs statements. source is the text that they come from, or its last line.
+func (s *Session) runAll(ctx context.Context, statements []syntax.Statement, source string) (first int, exit bool) {
+	var before syntax.Statement
 	for _, st := range statements {
 		if ctx.Err() != nil { // Ctrl-C is for all of them
 			return cmp.Or(first, print.ExitFailed), false
 		}
-		code, exit := s.do(ctx, st)
-		if first == print.ExitOK {
+		st = s.asTyped(st)
+		code, exit := s.do(ctx, st, func(err error) { s.advise(err, st, before, source) })
+		if before = st; first == print.ExitOK {
 			first = code
 		}
 		if exit || code != print.ExitOK && !s.KeepGoing {
@@ -119,8 +126,8 @@ func (s *Session) runAll(ctx context.Context, statements []syntax.Statement) (fi
 }
 
 // do runs a command and prints its answer, its notes and its error. It returns the exit code, and whether the session
-// shall end.
-func (s *Session) do(ctx context.Context, st syntax.Statement) (code int, exit bool) {
+// shall end. advise may add to the error.
+func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(error)) (code int, exit bool) {
 	var notes []string
 	began, declined := time.Now(), false
 	env := *s.Env
@@ -133,11 +140,12 @@ func (s *Session) do(ctx context.Context, st syntax.Statement) (code int, exit b
 		return yes
 	}
 	env.Screen = s.Out.Format == print.Table
-	c, err := s.parse(&env, st)
+	c, err := s.parseLine(&env, st)
 	if err == nil {
 		remarks := *s.Err
 		remarks.Format = cmp.Or(c.format, remarks.Format)
 		env.Progress = remarks.Progress()
+		s.remark(&env, st, c)
 		err = s.run(ctx, &env, c, func(answer any) error {
 			p, took := *s.Out, time.Duration(0)
 			p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex
@@ -147,6 +155,8 @@ func (s *Session) do(ctx context.Context, st syntax.Statement) (code int, exit b
 			return p.Value(answer, took)
 		})
 	}
+	s.spoilBlock(err)
+	advise(err)
 	for _, note := range notes {
 		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width()))
 	}
@@ -190,7 +200,7 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	env := inner.Env
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
 	env.Confirm = func(string) bool { return true }
-	c, err := inner.parse(env, statements[0])
+	c, err := inner.parseOld(env, statements[0])
 	if err != nil {
 		return nil, err
 	}
@@ -291,8 +301,8 @@ func (s *Session) flags(c *call) func(*flag.FlagSet) {
 
 // parse finds the command of a statement and reads its arguments. With an error, the call has what was read.
 func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
-	found, n, err := s.table.Find(syntax.Texts(st.Words))
-	c, words := &call{Command: found, text: st.Text, began: time.Now()}, st.Words[n:]
+	found, words, err := s.find(st.Words)
+	c := &call{Command: found, text: st.Text, began: time.Now()}
 	if err != nil {
 		return c, err
 	}
@@ -324,6 +334,19 @@ func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 		c.args = append(c.args[:own:own], st.Text[rest.At:])
 	}
 	return c, err
+}
+
+// find returns the command that words name, and the other words. Flags may stand before the name.
+func (s *Session) find(words []syntax.Word) (*command.Command, []syntax.Word, error) {
+	found, n, err := s.table.Find(syntax.Texts(words))
+	if err != nil {
+		words = command.NameFirst(s.table, words, syntax.Texts(words), s.flags(new(call)))
+		found, n, err = s.table.Find(syntax.Texts(words))
+	}
+	if err == nil && s.member != "" {
+		found = cmp.Or(found.On(s.member), found)
+	}
+	return found, words[n:], err
 }
 
 // Complete returns the words that may follow words and begin with part.

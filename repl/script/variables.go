@@ -19,7 +19,8 @@ type memory struct {
 	exitCode  int // of the last command
 	met       int // how many expectations were met
 
-	formatted atomic.Bool // `format` has set the format
+	formatted atomic.Bool           // `format` has set the format
+	block     atomic.Pointer[block] // the open transaction, nil for none
 }
 
 // Set gives a variable a value.

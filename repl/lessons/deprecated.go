@@ -1,0 +1,34 @@
+package lessons
+
+import (
+	"flag"
+	"path/filepath"
+
+	"kv/repl/command"
+)
+
+// This file translates the forms of release e01555d.
+
+func init() { learn.Translate = oldLearn }
+
+// oldNames are lessons of that release, with those that teach the same today.
+var oldNames = map[string]string{"minority": "split-brain", "repair": "split-brain", "stale": "stale-read", "lease": "lock",
+	"slow": "slow-network", "hand-over": "rolling-restart"}
+
+func oldLearn(f *flag.FlagSet) func(*command.Call) error {
+	file := f.String("f", "", command.Hidden)
+	return func(c *command.Call) error {
+		if *file != "" {
+			c.Args = append(c.Args, *file)
+		}
+		switch word := command.First(c.Args); {
+		case filepath.Ext(word) == ".lesson" || *file != "" && filepath.Ext(*file) != ".kv":
+			return command.Misuse("a lesson is a script whose name ends in .kv; see repl/lessons for its form")
+		case word == "again":
+			return command.Misuse("to begin a lesson again, write `learn LESSON`")
+		case oldNames[word] != "":
+			c.Args[0] = oldNames[word]
+		}
+		return nil
+	}
+}

@@ -1,0 +1,113 @@
+package script
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"kv/repl/command"
+	"kv/repl/syntax"
+)
+
+// This file translates a transaction of release e01555d, which is `txn`, its lines and `commit`, to `txn BLOCK`.
+
+// block is a transaction that is being written. It is replaced, never changed.
+type block struct {
+	lines []string
+	// spoiled: a command of a script has failed since `txn`, so a line may be missing.
+	spoiled bool
+}
+
+// The commands that are lines of a transaction, and those that run as usual while one is open.
+var (
+	blockLines   = []string{"if", "put", "get", "delete", "del", "list", "ls", "else"}
+	besidesBlock = []string{"commit", "echo", "exit", "expect", "help", "quit", "set", "source", "unset"}
+)
+
+// parseLine is parseOld for a statement that may open a transaction or belong to one.
+func (s *Session) parseLine(env *command.Env, st syntax.Statement) (*call, error) {
+	b, name := s.block.Load(), st.Words[0].Text
+	opens := b == nil && st.Text == "txn" && !s.Single
+	if !opens && (b == nil || slices.Contains(besidesBlock, name)) {
+		return s.parseOld(env, st)
+	}
+	next, answer := new(block), any(nil)
+	if !opens {
+		var err error
+		if next, answer, err = s.editBlock(*b, st.Words); err != nil {
+			return new(call), err
+		}
+	}
+	if s.block.Store(next); next != nil && env.Person() {
+		env.Note("The transaction is open: `commit` sends its lines, `abort` discards them.")
+	}
+	return &call{Command: new(command.Command), run: func(context.Context, *command.Env, []string) (any, error) { return answer, nil }}, nil
+}
+
+// editBlock returns a transaction as it is after a statement, nil after `abort`, and the answer to the statement.
+func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer any, err error) {
+	words := make([]string, len(written))
+	for i, w := range written {
+		if words[i], err = w.Expand(s.Value); err != nil {
+			return nil, nil, err
+		}
+	}
+	b.lines = slices.Clone(b.lines)
+	number, _ := command.Uint[uint64](command.First(words[1:]))
+	exists := number > 0 && number <= uint64(len(b.lines))
+	switch name := words[0]; {
+	case slices.Contains(blockLines, name):
+		b.lines = append(b.lines, Quote(words))
+	case name == "abort":
+		return nil, nil, nil
+	case name == "show":
+		numbered := []string{}
+		for i, line := range b.lines {
+			numbered = append(numbered, fmt.Sprintf("%d  %s", i+1, line))
+		}
+		answer = numbered
+	case name == "drop" && exists && len(words) == 2:
+		b.lines = slices.Delete(b.lines, int(number-1), int(number))
+	case name == "edit" && exists && len(words) > 2:
+		b.lines[number-1] = Quote(words[2:])
+	case name == "drop" || name == "edit":
+		err = command.Misuse("write `drop N` or `edit N LINE`, with a number that `show` prints")
+	default:
+		err = command.Misuse("%s does not work in a transaction; end it with `commit` or `abort`", name)
+	}
+	return &b, answer, err
+}
+
+// parseCommit parses `commit` as `txn` with the lines. For a person, a transaction that fails stays open.
+func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (*call, error) {
+	if b.spoiled {
+		s.block.Store(nil)
+		return new(call), command.Misuse("a line of the transaction has failed, so nothing was sent")
+	}
+	c, err := s.parse(env, replaceStart(st, len("commit"), "txn "+syntax.Quote(strings.Join(b.lines, "\n"))))
+	run := c.run
+	c.run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		answer, err := run(ctx, env, args)
+		if err == nil || !env.Person() || s.script != nil {
+			s.block.Store(nil)
+		}
+		return answer, err
+	}
+	return c, err
+}
+
+// spoilBlock keeps a script from committing the open transaction after an error.
+func (s *Session) spoilBlock(err error) {
+	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Person() || s.script != nil) {
+		s.block.Store(&block{b.lines, true})
+	}
+}
+
+// endScript returns the exit code of a script, which fails if it leaves a transaction open.
+func (s *Session) endScript(code int) int {
+	if s.Env.Person() || s.block.Swap(nil) == nil || code != 0 {
+		return code
+	}
+	return s.conclude(command.Misuse("`txn` is not followed by `commit`, so nothing was sent"), 0, "")
+}

@@ -37,7 +37,7 @@ func (s *clusterService) LogEntries(_ context.Context, req *kvv1.LogEntriesReque
 	if err != nil {
 		return nil, err
 	}
-	resp, err := diag.LogEntries(m.log, req)
+	resp, err := diag.TranslatedLogEntries(m.log, req, m.machine.Translate)
 	if err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@ import (
 	"kv/node"
 	"kv/node/fsm"
 	"kv/node/storage"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // storedState is what a member stores, in the form of expected.json.
@@ -248,7 +249,7 @@ func TestReleaseOpensWhole(t *testing.T) {
 					t.Errorf("the quota is %d", quota)
 				}
 				for _, n := range nodes {
-					must(cl.Snapshot(ctx, n.KVAddress(), 1))
+					must(cl.Snapshot(ctx, n.KVAddress(), 0))
 				}
 				for _, n := range nodes {
 					c.kill(n)
@@ -256,7 +257,12 @@ func TestReleaseOpensWhole(t *testing.T) {
 				for _, name := range order {
 					must(c.open(name, nil))
 				}
-				c.check(ctx, c.client(order...), order...)
+				cl = c.client(order...)
+				c.check(ctx, cl, order...)
+				log := must(cl.Log(ctx, "n2", &kvv1.LogEntriesRequest{From: 3, To: 4})).GetEntries()
+				if len(log) != 2 || log[0].GetSummary() != "leader ready" || log[1].GetSummary() != "name the cluster pinned" {
+					t.Errorf("the log begins with %v", log)
+				}
 			})
 		}
 	})

@@ -45,7 +45,7 @@ func (s *state) isFormat1(data []byte) bool {
 func (s *state) endFormat1(index uint64) {
 	s.version, s.revision, s.format1 = kvv1.Version3, max(s.revision, 1), nil
 	s.sessions = newSessionTable()
-	s.sessions.forgotten = index
+	s.migration, s.sessions.forgotten = index, index
 }
 
 // applyFormat1 is apply for a translated command. The deletion of a range ignored prev.
@@ -152,8 +152,24 @@ const format1Stamp = 15
 
 var requestIDField = map[protowire.Number]protowire.Number{1: 7, 2: 5, 3: 4, 4: 3, 5: 2, 6: 2, 7: 2}
 
+// Translate returns the data of an entry of the machine's log as a Batch of today, nil if it is malformed.
+func (m *Machine) Translate(index uint64, data []byte) []byte {
+	if read(m, func(s *state) bool { return index < s.migration || s.isFormat1(data) }) {
+		data, _ = translateFormat1(data)
+	}
+	return data
+}
+
 // decodeFormat1 is decodeBatch for an entry of format 1.
 func decodeFormat1(data []byte) ([]*kvv1.Command, error) {
+	batch, err := translateFormat1(data)
+	if err != nil {
+		return nil, err
+	}
+	return decodeBatch(batch)
+}
+
+func translateFormat1(data []byte) ([]byte, error) {
 	var p fieldParser
 	var batch []byte
 	for _, command := range p.split(data) {
@@ -168,7 +184,7 @@ func decodeFormat1(data []byte) ([]*kvv1.Command, error) {
 	if p.err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, p.err)
 	}
-	return decodeBatch(batch)
+	return batch, nil
 }
 
 // field is a field of an encoded message. value is without the length.

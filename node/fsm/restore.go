@@ -107,7 +107,7 @@ func (l *loader) head(h *kvv1.SnapshotState) error {
 	s.revision, s.oldest, s.quota = h.GetRevision(), h.GetOldestRevision(), h.GetQuotaBytes()
 	s.cluster = cluster{h.GetClusterId(), h.GetClusterName()}
 	s.leases.last, s.leases.lastGrant, s.sessions.forgotten = h.GetLastLease(), h.GetLastGrant(), h.GetForgottenIndex()
-	s.historyLimits = historyLimitsOf(h.GetHistoryLimits())
+	s.historyLimits, s.migration = historyLimitsOf(h.GetHistoryLimits()), h.GetMigrationIndex()
 	if h.GetFormat() == SnapshotFormat {
 		if s.version = h.GetClusterVersion(); s.version < kvv1.Version3 || s.version > kvv1.ProtocolVersion {
 			return fmt.Errorf("%w: it has cluster version %d", ErrSnapshotFormat, s.version)

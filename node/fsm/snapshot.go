@@ -79,6 +79,7 @@ func (s *Snapshot) write(w io.Writer, index, term uint64) error {
 	out.message(&kvv1.SnapshotRecord{Record: &kvv1.SnapshotRecord_State{State: &kvv1.SnapshotState{
 		Format:         format,
 		ClusterVersion: version,
+		MigrationIndex: s.migration,
 		ClusterId:      s.cluster.id,
 		ClusterName:    s.cluster.name,
 		AppliedIndex:   index,

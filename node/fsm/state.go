@@ -43,6 +43,8 @@ type state struct {
 type summary struct {
 	// version is the cluster version; see version.go.
 	version uint32
+	// migration is the index of the entry that ended cluster version 1, 0 for none.
+	migration uint64
 	// revision is 1 in an empty store, as in etcd; each command that changes keys adds 1.
 	revision uint64
 	// oldest is the first revision whose changes are kept.

@@ -228,6 +228,8 @@ type SnapshotState struct {
 	// From format 6. A snapshot of format 5 has cluster version 2.
 	ClusterVersion uint32         `protobuf:"varint,12,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	HistoryLimits  *HistoryLimits `protobuf:"bytes,13,opt,name=history_limits,json=historyLimits,proto3" json:"history_limits,omitempty"`
+	// Index of the first log entry after those of release e01555d; 0 if the cluster never had any.
+	MigrationIndex uint64 `protobuf:"varint,14,opt,name=migration_index,json=migrationIndex,proto3" json:"migration_index,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -351,6 +353,13 @@ func (x *SnapshotState) GetHistoryLimits() *HistoryLimits {
 		return x.HistoryLimits
 	}
 	return nil
+}
+
+func (x *SnapshotState) GetMigrationIndex() uint64 {
+	if x != nil {
+		return x.MigrationIndex
+	}
+	return 0
 }
 
 type SnapshotLease struct {
@@ -787,7 +796,7 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\atrailer\x18\x06 \x01(\v2\x16.kv.v1.SnapshotTrailerH\x00R\atrailer\x12!\n" +
 	"\x04user\x18\a \x01(\v2\v.kv.v1.UserH\x00R\x04user\x12$\n" +
 	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05tokenB\b\n" +
-	"\x06record\"\xe4\x03\n" +
+	"\x06record\"\x8d\x04\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -806,7 +815,8 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
 	"last_grant\x18\v \x01(\x04R\tlastGrant\x12'\n" +
 	"\x0fcluster_version\x18\f \x01(\rR\x0eclusterVersion\x12;\n" +
-	"\x0ehistory_limits\x18\r \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\"\xd4\x01\n" +
+	"\x0ehistory_limits\x18\r \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\x12'\n" +
+	"\x0fmigration_index\x18\x0e \x01(\x04R\x0emigrationIndex\"\xd4\x01\n" +
 	"\rSnapshotLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +

@@ -306,10 +306,11 @@ func (t *txn) keysAt(revision uint64) (Keys, error) {
 	case revision == 0:
 		return &t.keys, nil
 	case t.view != nil:
-		return t.view.Keys(revision)
+		_, err := t.view.readable(revision)
+		return t.viewAt(revision), err
 	}
 	_, err := t.state.readable(revision)
-	return keysAt{t.state, new(sync.RWMutex), revision}, err // a command already holds the machine's lock
+	return keysAt{state: t.state, mu: new(sync.RWMutex), revision: revision}, err // a command already holds the machine's lock
 }
 
 // message returns an item as a part of the response, nil for nil.

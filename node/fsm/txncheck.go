@@ -26,7 +26,8 @@ func (v *View) Txn(req *kvv1.TxnRequest) (*kvv1.TxnResponse, error) {
 	if !ReadOnly(req) {
 		return nil, ErrInvalid
 	}
-	t := &txn{view: v, keys: overlay{base: v.at(v.revision)}}
+	t := &txn{view: v}
+	t.keys.base = t.viewAt(v.revision)
 	return t.run(req)
 }
 

@@ -23,6 +23,11 @@ func NeededVersion(c *kvv1.Command) uint32 {
 // Version returns the cluster version.
 func (m *Machine) Version() uint32 { return read(m, func(s *state) uint32 { return s.version }) }
 
+// Migrated reports whether release e01555d created the cluster.
+func (m *Machine) Migrated() bool {
+	return read(m, func(s *state) bool { return s.format1 != nil || s.migration != 0 })
+}
+
 // setCluster names the cluster and raises its version.
 func (s *state) setCluster(c *kvv1.SetClusterCommand) error {
 	if err := s.cluster.set(c.GetId(), c.GetName()); err != nil {

@@ -3,6 +3,7 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -114,6 +115,26 @@ func TestCheckpointOfALease(t *testing.T) {
 	}
 	if before.Hash() != hash {
 		t.Error("a checkpoint has changed an earlier snapshot")
+	}
+}
+
+// A list at an earlier revision passes over all deleted keys, even if it finds none.
+func TestDeletedKeysCountAsWork(t *testing.T) {
+	t.Parallel()
+	const keys, lists = 20_000, 260
+	m := atVersion(t, kvv1.Version3)
+	m.state.revision++
+	for i := range keys {
+		m.state.insert(&Item{Key: fmt.Sprint(i), CreateRevision: 2, ModRevision: 2, Version: 1})
+	}
+	list := &kvv1.ListRequest{Range: &kvv1.Range{}, Revision: do(t, m, must(deleteRange("", ""))).Revision}
+	do(t, m, put("x", "1"))
+	reads := &kvv1.TxnRequest{Success: slices.Repeat([]*kvv1.RequestOp{{Request: &kvv1.RequestOp_List{List: list}}}, lists)}
+	v := m.View()
+	defer v.Release()
+	_, err := v.Txn(reads)
+	if r := do(t, m, must(&kvv1.Command{Op: &kvv1.Command_Txn{Txn: reads}})); r.Err != ErrTooMuchWork || err != ErrTooMuchWork {
+		t.Errorf("as a command: %v, in a view: %v", r.Err, err)
 	}
 }
 

@@ -74,7 +74,7 @@ func (v *View) Keys(revision uint64) (Keys, error) {
 	return v.at(revision), nil
 }
 
-func (v *View) at(revision uint64) keysAt { return keysAt{v.state, &v.machine.mu, revision} }
+func (v *View) at(revision uint64) keysAt { return keysAt{state: v.state, mu: &v.machine.mu, revision: revision} }
 
 // Changes calls fn with the changes from a revision on, in order, until fn returns false.
 // Changes before Oldest are skipped.
@@ -122,6 +122,8 @@ type keysAt struct {
 	state    *state
 	mu       *sync.RWMutex // guards state
 	revision uint64
+	// passOver, if set, is called for each key of a scan that does not exist at the revision. False ends the scan.
+	passOver func() bool
 }
 
 // newest returns the newest version of a key, which may be newer than the revision.
@@ -163,7 +165,7 @@ func (k keysAt) Scan(r Range, reverse bool, fn func(*Item) bool) {
 	for limit := firstPage; ; limit = min(4*limit, maxPage) {
 		keys, items := k.page(r, reverse, limit)
 		for _, it := range items {
-			if it != nil && !fn(it) {
+			if it != nil && !fn(it) || it == nil && k.passOver != nil && !k.passOver() {
 				return
 			}
 		}

@@ -35,15 +35,27 @@ func (m metered) Scan(r Range, reverse bool, fn func(*Item) bool) {
 	})
 }
 
-// countHidden counts what a scan or a count at a revision passes over: for 0 the writes of the
-// transaction so far, otherwise the changes since the revision.
+// countHidden counts what a scan or a count at a revision may pass over without finding a key. For 0
+// that is the writes of the transaction so far. For an earlier revision it is the later changes, and
+// the deleted keys. How many of those are still in memory differs between members, so a command
+// counts the whole history, while a view counts those that it meets (viewAt).
 func (t *txn) countHidden(revision uint64) {
 	switch {
 	case revision == 0:
 		t.work += len(t.keys.written)
 	case t.view != nil:
 		t.work += len(from(t.view.changes, revision+1))
-	default:
-		t.work += len(from(t.state.history.kept(), revision+1))
+	case revision < t.state.revision:
+		t.work += len(t.state.history.kept())
 	}
+}
+
+// viewAt returns the keys of the transaction's view at a revision that can be read.
+func (t *txn) viewAt(revision uint64) keysAt {
+	keys := t.view.at(revision)
+	keys.passOver = func() bool {
+		t.work++
+		return !t.exhausted()
+	}
+	return keys
 }

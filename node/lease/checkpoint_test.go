@@ -111,6 +111,25 @@ func TestLeaseExpiresHoweverOftenTheLeaderChanges(t *testing.T) {
 	}
 }
 
+// A member that was restarted knows nothing of when it first applied a checkpoint.
+func TestLeaseExpiresThoughMembersRestart(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const ttl = 10 * time.Minute
+		c := newCluster(t)
+		id, began := c.grant(ttl), time.Now()
+		for c.exists(id) && time.Since(began) < 3*ttl {
+			time.Sleep(refreshTime(ttl) - time.Second)
+			c.elect(0)
+			c.members[(c.term+2)%3].arrivals = arrivals{} // the last leader
+			c.members[(c.term+2)%3].Notify()
+		}
+		if lasted := time.Since(began); lasted < ttl || c.exists(id) {
+			t.Errorf("after %v the lease exists: %t", lasted, c.exists(id))
+		}
+	})
+}
+
 func TestLeaseNeverExpiresEarly(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
@@ -155,7 +174,7 @@ func TestOwnerHasTimeAfterAnOutage(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if c.checkpoints != 1 {
+		if c.checkpoints != 2 { // the new leader replaces the old checkpoint, and the first renewal removes it
 			t.Errorf("punctual renewals caused %d log entries", c.checkpoints)
 		}
 	})

@@ -56,7 +56,7 @@ func (d *deadlines) add(l fsm.Lease, now time.Time) {
 	}
 	next := deadline{grant: l.Grant, ttl: l.TTL, at: now.Add(l.TTL), due: now}
 	if l.Checkpoint != 0 {
-		next.due, next.checkpointed = now.Add(refreshTime(l.TTL)), true
+		next.due, next.checkpointed = d.arrivals.of(l.Checkpoint, now).Add(refreshTime(l.TTL)), true
 		if at := d.continued(l, now); at.Before(next.at) {
 			next.at = at
 		}

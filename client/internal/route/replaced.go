@@ -1,7 +1,6 @@
 package route
 
 import (
-	"errors"
 	"slices"
 	"time"
 
@@ -12,20 +11,28 @@ import (
 // addresses. One member may have been bootstrapped by mistake while the others restart.
 const replacedAfter = 3 * time.Second
 
+// replacedAfterSilence is replacedAfter if some addresses do not even refuse a connection: their members may be slow.
+const replacedAfterSilence = 30 * time.Second
+
 // replaced is called after a round. It returns an error if the cluster seems to be gone for good: after kv recover or a
 // restore there is another cluster at some of its addresses, and nothing at the others.
-func (a *attempts) replaced() *kverr.Error {
-	other := func(f failure) bool { return errors.Is(f.err, kverr.ErrClusterMismatch) }
+func (a *attempts) replaced(cluster string) *kverr.Error {
+	other := func(f failure) bool { return isOneOf(f.err, []error{kverr.ErrClusterMismatch, kverr.ErrUntrusted}) } // a new cluster has a new CA
 	answered := func(f failure) bool { return !f.isAboutAddress() && !isCutShort(f.err) }
-	if !slices.ContainsFunc(a.failures, other) || slices.ContainsFunc(a.failures, answered) {
+	known := cluster != "" // a client that has never reached its cluster may only have wrong addresses
+	if !known || !slices.ContainsFunc(a.failures, other) || slices.ContainsFunc(a.failures, answered) {
 		a.otherSince = time.Time{}
 		return nil
 	}
 	if a.otherSince.IsZero() {
 		a.otherSince = time.Now()
 	}
-	if a.useful && time.Since(a.otherSince) < replacedAfter {
+	wait := replacedAfter
+	if slices.ContainsFunc(a.failures, func(f failure) bool { return isCutShort(f.err) }) {
+		wait = replacedAfterSilence
+	}
+	if a.useful && time.Since(a.otherSince) < wait {
 		return nil
 	}
-	return kverr.ErrClusterMismatch.Withf("the cluster was replaced, as by kv recover or a restore; connect again and read the current state (%s)", a.list(nil))
+	return a.failures[slices.IndexFunc(a.failures, other)].err.Withf("the cluster was replaced, as by kv recover or a restore; connect again and read the current state (%s)", a.list(nil))
 }

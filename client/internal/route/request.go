@@ -240,7 +240,7 @@ func (q *request) over(ctx context.Context) error {
 // error if there is to be none.
 func (r *Router) endRound(ctx context.Context, q *request, a *attempts) *kverr.Error {
 	if q.Attempt > 0 {
-		if e := a.replaced(); e != nil {
+		if e := a.replaced(r.members.clusterID()); e != nil {
 			return e
 		}
 	}

@@ -39,6 +39,9 @@ type Result struct {
 	// Unknown is the number of keys in transactions with an unknown outcome. It is 0 without an
 	// error.
 	Unknown uint64
+	// NotAdvanced is why a new cluster does not continue above the revision of the backup, and so uses
+	// revisions again that clients of the old cluster may know; usually nil.
+	NotAdvanced error
 }
 
 // Done returns the number of keys that need no more work.
@@ -50,7 +53,8 @@ func (r Result) Done() uint64 { return r.Put + r.Delete + r.Changed }
 // come first. progress is called from time to time; it may be nil.
 //
 // With the Store of a client, Apply changes nothing if the result would exceed the quota or another
-// limit, and it waits for a slow cluster as long as that has a leader.
+// limit, and it waits for a slow cluster as long as that has a leader. A cluster that never had a
+// key first moves far above the revision of the backup; see client.AdvanceRevision.
 //
 // It stops after the first error. The result then has the changes that were made, and a new plan
 // for the same backup has the rest.
@@ -59,6 +63,9 @@ func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Resu
 		slots: make(chan struct{}, inFlight), result: Result{Header: p.Present}}
 	a.most, a.mostBytes = p.limits()
 	if err := p.check(ctx, a.store); err != nil {
+		return a.result, err
+	}
+	if err := p.advance(ctx, a.store, &a.result); err != nil {
 		return a.result, err
 	}
 	a.add(ctx, p.spool, 0)

@@ -12,7 +12,7 @@ import (
 // check returns an error if the cluster would refuse a part of the plan. The deletions come first, so a plan that
 // failed later would leave neither the old keys nor the new ones.
 func (p *Plan) check(ctx context.Context, st *patient) error {
-	c, ok := st.store.(prober)
+	c, ok := st.store.(fullStore)
 	if !ok || p.Put == 0 {
 		return nil
 	}

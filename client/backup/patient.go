@@ -46,7 +46,9 @@ type patient struct {
 	timeout time.Duration // 0 leaves it to the client
 }
 
-func newPatient(st Store) *patient { return &patient{store: st, turns: semaphore.NewWeighted(inFlight)} }
+func newPatient(st Store) *patient {
+	return &patient{store: st, turns: semaphore.NewWeighted(inFlight)}
+}
 
 // txn executes a transaction that may be executed twice: one that only reads, or whose conditions are false after it.
 // unsure reports whether an earlier attempt may have been executed.
@@ -89,7 +91,7 @@ func (p *patient) bound(ctx context.Context) (context.Context, context.CancelFun
 
 // extend doubles the time that a failed attempt took, and reports whether the cluster has a leader within that time.
 func (p *patient) extend(ctx context.Context, took time.Duration) bool {
-	c, ok := p.store.(prober)
+	c, ok := p.store.(fullStore)
 	if !ok || ctx.Err() != nil {
 		return false
 	}

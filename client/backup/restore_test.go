@@ -69,6 +69,47 @@ func TestRestoreAtTheLimits(t *testing.T) {
 	}
 }
 
+// backupAt returns a backup of one key at a revision.
+func backupAt(t *testing.T, revision int, key string) []byte {
+	m := newMemory()
+	for range revision {
+		m.set(key, "v", 0)
+	}
+	return written(t, m, client.Range{})
+}
+
+// A new cluster continues far above the revision of the backup. One in use keeps its history and its watchers.
+func TestRevisionsAfterRestore(t *testing.T) {
+	t.Parallel()
+	fresh := lone(t, nil)
+	if r := restored(t, backup.Of(fresh), backupAt(t, 21, "a")); r.Revision != 21+1e12+1 || r.NotAdvanced != nil {
+		t.Errorf("a new cluster: %+v", r)
+	}
+	if _, err := fresh.Get(t.Context(), "a", client.AtRevision(21)); !errors.Is(err, client.ErrCompacted) {
+		t.Errorf("a revision of the old cluster: %v", err)
+	}
+
+	used := lone(t, nil)
+	fill(t, used, "old", 1, "v")
+	w, err := used.WatchKey(t.Context(), "a", client.FromRevision(2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	if r := restored(t, backup.Of(used), backupAt(t, 21, "a")); r.Revision != 3 || r.NotAdvanced != nil {
+		t.Errorf("a cluster in use: %+v", r)
+	}
+	if r, err := used.Get(t.Context(), "old00000", client.AtRevision(2)); err != nil || r.KV == nil {
+		t.Errorf("its history: %+v, %v", r, err)
+	}
+	for changes, err := range w.All() {
+		if err != nil || changes.Revision != 3 {
+			t.Errorf("its watcher: %+v, %v", changes, err)
+		}
+		break
+	}
+}
+
 func TestRestoreWithoutTemporaryDirectory(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
 	from, to := filled("k", 100, strings.Repeat("v", 10_000)), newMemory()
@@ -114,6 +155,10 @@ func (s *sluggish) Leader(context.Context) (client.Leader, error) {
 
 func (s *sluggish) Status(context.Context, string) (client.Status, error) {
 	return client.Status{}, client.ErrTimeout
+}
+
+func (s *sluggish) AdvanceRevision(context.Context, uint64) (client.Header, error) {
+	return s.header(), nil
 }
 
 // A restore waits for a slow cluster as long as that has a leader, and writes no key twice.

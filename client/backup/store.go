@@ -32,11 +32,12 @@ type Read struct {
 	At string
 }
 
-// prober is what the Store of a client can do beyond Store. With another Store, no call is repeated and nothing is
-// checked in advance.
-type prober interface {
+// fullStore is what the Store of a client can do beyond Store. With another Store, no call is repeated, no limit is
+// checked beforehand, and the revision is not advanced.
+type fullStore interface {
 	Leader(ctx context.Context) (client.Leader, error)
 	Status(ctx context.Context, member string) (client.Status, error)
+	AdvanceRevision(ctx context.Context, above uint64) (client.Header, error)
 }
 
 // Of returns the Store of a client. A stale Scan of it fails on a member that has not loaded its keys since it started.
@@ -79,7 +80,7 @@ const (
 // awaitLoaded returns the status of a member once its state is worth saving. After a start, a member has only its
 // newest snapshot, or nothing, until a leader tells it which entries of its log are committed; a learner is still
 // receiving the keys. The file of such a member would look complete, and its restore would delete keys.
-func awaitLoaded(ctx context.Context, c prober, member string) (client.Status, error) {
+func awaitLoaded(ctx context.Context, c fullStore, member string) (client.Status, error) {
 	s, err := c.Status(ctx, member)
 	member, wanted := cmp.Or(member, s.Member), s.LastLogIndex
 	for applied, progress := s.AppliedIndex, time.Now(); err == nil; s, err = c.Status(ctx, member) {

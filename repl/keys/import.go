@@ -13,6 +13,8 @@ import (
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
+	xunicode "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"kv/client/backup"
 	"kv/repl/command"
@@ -91,7 +93,7 @@ func (f importFile) plan(ctx context.Context, env *command.Env) (*backup.Plan, e
 // records yields the keys of the file, each with the prefix.
 func (f importFile) records(env *command.Env, in io.Reader) keyfile.Records {
 	if f.encoding != nil {
-		in = f.encoding.NewDecoder().Reader(in)
+		in = transform.NewReader(in, xunicode.BOMOverride(f.encoding.NewDecoder())) // the mark is surer than the flag
 	}
 	format := cmp.Or(f.format, keyfile.FormatOf(f.name))
 	return func(yield func(backup.Record, error) bool) {
@@ -100,10 +102,13 @@ func (f importFile) records(env *command.Env, in io.Reader) keyfile.Records {
 			if n++; n == 1 && err == nil && runTogether(f.prefix, r.Key) {
 				env.Note("PREFIX does not end with /, so the first key is %s.", syntax.Quote(brief(f.prefix+r.Key, longValue)))
 			}
+			if f.encoding != nil && strings.Contains(r.Key+string(r.Value), "\ufffd") { // which a decoder puts for an invalid byte
+				err = fmt.Errorf("line %d: the text is not valid in the encoding that -encoding names", r.Line)
+			}
 			if n%1000 == 0 {
 				read(n)
 			}
-			if r.Key = f.prefix + r.Key; !yield(r, err) {
+			if r.Key = f.prefix + r.Key; !yield(r, err) || err != nil {
 				return
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -30,6 +31,8 @@ type Client struct {
 	router      *route.Router
 	versions    versions
 	credentials *credentialsFile // nil for none
+	watches     atomic.Int64     // that are open
+	monitors    route.Monitors   // of quiet watches
 }
 
 // Dial returns a client of the cluster to which the members at addresses belong. Each address is

@@ -22,6 +22,10 @@ const (
 	// member after four of them without a message, and at least minSilence.
 	watchPulse = time.Second
 	minSilence = time.Second
+	// Beyond maxPulses open watches, those of a client are quiet: they ask for a message every quietPulse, and share
+	// one request to their member every watchPulse.
+	maxPulses  = 16
+	quietPulse = time.Minute
 )
 
 // Changes are the changes that a watch delivers at a time.
@@ -88,6 +92,8 @@ func (c *Client) watch(ctx context.Context, req *kvv1.WatchRequest, opts []Watch
 		return nil, ErrInvalid.Withf("the progress interval is %v, but must be at least 100ms", o.progress)
 	case o.progress > 0:
 		pulse = min(pulse, o.progress)
+	case c.watches.Load() >= maxPulses:
+		pulse = quietPulse
 	}
 	req.Prev, req.KeysOnly, req.NoPuts, req.NoDeletes = o.prev, o.keysOnly, o.noPuts, o.noDeletes
 	req.ProgressMs, req.Consistency = uint64(pulse.Milliseconds()), consistency(o.stale)
@@ -97,6 +103,8 @@ func (c *Client) watch(ctx context.Context, req *kvv1.WatchRequest, opts []Watch
 		w.assembly = assembly{begun: true, done: o.from - 1}
 	}
 	w.ctx, w.cancel = context.WithCancel(ctx)
+	c.watches.Add(1)
+	context.AfterFunc(w.ctx, func() { c.watches.Add(-1) })
 	if err := w.open(); err != nil {
 		w.Close()
 		return nil, err
@@ -113,6 +121,9 @@ func (w *Watch) open() error {
 	s, err := route.Open[kvv1.WatchResponse](w.ctx, w.client.router, o, kvv1.KV_Watch_FullMethodName, w.req)
 	if err != nil {
 		return err
+	}
+	if w.req.ProgressMs == uint64(quietPulse.Milliseconds()) {
+		s.Monitor(w.client.router, &w.client.monitors, 4*watchPulse)
 	}
 	w.assembly.add(s.First) // which has no changes
 	w.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -403,5 +404,38 @@ func TestWatchAtWaitsForMember(t *testing.T) {
 	}
 	if _, err := c.Watch(within(t, 20*time.Second), client.Range{}, client.WatchAt(deadAddress(t))); !errors.Is(err, client.ErrUnreachable) {
 		t.Errorf("%v", err)
+	}
+}
+
+// Many watches of a client have no pulse of their own, and still leave a member that has lost its leader.
+func TestQuietWatchLeavesItsMember(t *testing.T) {
+	t.Parallel()
+	cutOff, m := newMember(t, "n1"), newMember(t, "n2")
+	var pulse atomic.Uint64
+	scriptWatches(cutOff, func(r *kvv1.WatchRequest) ([]*kvv1.WatchResponse, error) {
+		pulse.Store(r.GetProgressMs())
+		return []*kvv1.WatchResponse{watchResponse(cutOff, 7, false)}, nil
+	})
+	scriptWatches(m, func(r *kvv1.WatchRequest) ([]*kvv1.WatchResponse, error) {
+		return []*kvv1.WatchResponse{watchResponse(m, r.StartRevision-1, false), watchResponse(m, 8, false, r.StartRevision)}, nil
+	})
+	c, ctx := newClient(t, []string{cutOff.address, m.address}), within(t, 30*time.Second)
+	var w *client.Watch
+	for range 17 {
+		var err error
+		if w, err = c.Watch(ctx, client.Range{}); err != nil || w.Member != "n1" {
+			t.Fatalf("%+v, %v", w, err)
+		}
+	}
+	cutOff.script(func(m *member) {
+		m.status = func() (*kvv1.StatusResponse, error) {
+			return &kvv1.StatusResponse{Header: &kvv1.Header{ClusterId: m.cluster, Member: m.name}}, nil
+		}
+	})
+	if pulse.Load() != 60_000 {
+		t.Errorf("the last watch asks for a message every %d ms", pulse.Load())
+	}
+	if got := pull(t, w)(); got.Revision != 8 || len(got.Changes) != 1 {
+		t.Errorf("%+v", got)
 	}
 }

@@ -33,11 +33,6 @@ func (f *filter) matches(c fsm.Change) bool {
 	return f.within.Contains(c.Item.Key)
 }
 
-// message returns a change as the filter lets it through.
-func (f *filter) message(c fsm.Change) *kvv1.Change {
-	return f.visible(c).Message(f.keysOnly)
-}
-
 // size returns about how many bytes the message of a change has.
 func (f *filter) size(c fsm.Change) int {
 	return f.visible(c).MessageSize(f.keysOnly)

@@ -8,6 +8,7 @@ package watch
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -33,6 +34,11 @@ type Hub struct {
 	wake chan struct{} // buffered by one: there are published views
 	done chan struct{} // closed once Run has returned
 
+	pulse    pulse
+	messages messages
+	// reading has an element for each watcher that reads the history. Thousands at once would delay Raft.
+	reading chan struct{}
+
 	// watches counts the open watches. Without any, nothing is published.
 	watches atomic.Int64
 
@@ -49,10 +55,12 @@ type Hub struct {
 // NewHub returns a Hub that offers nothing before Run.
 func NewHub(cfg Config) *Hub {
 	return &Hub{
-		cfg:   cfg,
-		wake:  make(chan struct{}, 1),
-		done:  make(chan struct{}),
-		byKey: make(map[string]map[*watcher]struct{}),
+		cfg:     cfg,
+		wake:    make(chan struct{}, 1),
+		done:    make(chan struct{}),
+		pulse:   pulse{cfg: cfg},
+		reading: make(chan struct{}, runtime.GOMAXPROCS(0)),
+		byKey:   make(map[string]map[*watcher]struct{}),
 	}
 }
 
@@ -108,7 +116,7 @@ func (h *Hub) offer(v *fsm.View) {
 		return
 	}
 	from := h.offered + 1
-	if oldest := v.Oldest(); from < oldest { // a snapshot was installed
+	if oldest := v.Oldest(); from < oldest { // a snapshot was installed, or the revision has jumped
 		h.skip(from, oldest)
 		from = oldest
 	}

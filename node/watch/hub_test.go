@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -411,5 +413,31 @@ func TestGroupDoesNotInterleaveRevisions(t *testing.T) {
 	}
 	if order != "xxyy" {
 		t.Errorf("the pages went to %s, want xxyy", order)
+	}
+}
+
+// Watchers of the same changes send the same messages, unless they ask for other fields.
+func TestWatchersShareMessages(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection empties the cache
+	s := newStore(t)
+	s.put(10, "k")
+	s.put(10, "k")
+	g := s.hub.NewGroup()
+	var got []*kvv1.Change
+	for _, req := range []*kvv1.WatchRequest{{}, {Key: []byte("k")}, {Prev: true}, {KeysOnly: true}} {
+		req.StartRevision = s.Revision()
+		if _, _, err := g.Add(req, func(resp *kvv1.WatchResponse) error {
+			got = append(got, resp.GetChanges()...)
+			return nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	runtime.GC() // none is under way any more
+	if _, err := g.Flush(nil); err != nil || len(got) != 4 {
+		t.Fatalf("%d changes, %v", len(got), err)
+	}
+	if got[0] != got[1] || got[0].GetPrev() != nil || got[2].GetPrev() == nil || got[0].GetKv().GetValue() == nil || got[3].GetKv().GetValue() != nil {
+		t.Errorf("got %v", got)
 	}
 }

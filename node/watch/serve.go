@@ -14,44 +14,42 @@ import (
 const messageBytes = 1 << 20
 
 // Serve sends the changes that a request asks for, until ctx ends or send fails, whose
-// error it returns. Other errors: ErrCompacted, and ErrStopping after the end of Run.
+// error it returns. send must not modify them. Other errors: ErrCompacted, and ErrStopping after the end of Run.
 func (h *Hub) Serve(ctx context.Context, req *kvv1.WatchRequest, send func(*kvv1.WatchResponse) error) error {
-	interval := progressInterval(req.GetProgressMs())
-	idle := time.NewTimer(interval)
-	defer idle.Stop()
 	g := h.NewGroup()
+	progress := &beat{interval: intervalOf(req.GetProgressMs()), wake: g.wake}
 	w, before, err := g.Add(req, func(resp *kvv1.WatchResponse) error {
-		idle.Reset(interval)
+		progress.sent(resp.GetHeader().GetRevision())
 		return send(resp)
 	})
 	if err != nil {
 		return err
 	}
 	defer g.Remove(w)
-	for err = w.respond(nil, before, false); err == nil; {
-		progress := false
+	if err := w.respond(nil, before, false); err != nil {
+		return err
+	}
+	if progress.interval != 0 {
+		h.pulse.add(progress)
+		defer h.pulse.remove(progress)
+	}
+	for {
 		select {
 		case <-g.wake:
-		case <-idle.C:
-			progress = h.cfg.Fresh()
-			idle.Reset(interval)
 		case <-h.done:
 			return kverr.ErrStopping
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 		changes, complete, lag := h.takeBuffered(w.watcher)
-		err = w.deliver(changes, complete, lag, progress)
+		if err := w.deliver(changes, complete, lag, progress.due.Swap(false)); err != nil {
+			return err
+		}
 	}
-	return err
 }
 
-// progressInterval returns practically forever for 0, which means no progress.
-func progressInterval(ms uint64) time.Duration {
+func intervalOf(ms uint64) time.Duration {
 	const longest = uint64(math.MaxInt64 / time.Millisecond)
-	if ms == 0 {
-		ms = longest
-	}
 	return time.Duration(min(ms, longest)) * time.Millisecond
 }
 
@@ -93,9 +91,7 @@ func (w *Watch) deliver(changes []fsm.Change, complete uint64, lag position, pro
 // then holds one revision for a group, not one for each watch.
 func (w *Watch) readHistory(at position) error {
 	for {
-		view := w.hub.cfg.Machine.View()
-		p, err := readPage(view, &w.watcher.filter, at, messageBytes)
-		view.Release() // a slow receiver must not keep old versions in memory
+		p, err := w.readPage(at)
 		if err == nil && len(p.changes) > 0 {
 			err = w.respond(p.changes, p.complete, p.next.offset > 0)
 		}
@@ -109,10 +105,15 @@ func (w *Watch) readHistory(at position) error {
 	}
 }
 
+// readPage reads from a view of its own: a slow receiver must not keep old versions in memory.
+func (w *Watch) readPage(at position) (page, error) {
+	w.hub.reading <- struct{}{}
+	defer func() { <-w.hub.reading }()
+	view := w.hub.cfg.Machine.View()
+	defer view.Release()
+	return readPage(view, &w.watcher.filter, at, messageBytes)
+}
+
 func (w *Watch) respond(changes []fsm.Change, complete uint64, more bool) error {
-	resp := &kvv1.WatchResponse{Header: w.hub.cfg.Header(complete), More: more}
-	for _, c := range changes {
-		resp.Changes = append(resp.Changes, w.watcher.filter.message(c))
-	}
-	return w.send(resp)
+	return w.send(&kvv1.WatchResponse{Header: w.hub.cfg.Header(complete), Changes: w.hub.messages.of(&w.watcher.filter, changes), More: more})
 }

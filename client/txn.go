@@ -180,6 +180,9 @@ type OpResult struct {
 // writes in neither list is a linearizable read. Errors: ErrInvalid, ErrResultTooLarge,
 // ErrDuplicateKey, ErrTooManyOps, ErrTxnTooLarge, those of List, and those of Put except ErrConflict.
 func (c *Client) Txn(ctx context.Context, t Txn) (TxnResult, error) {
+	if depth := t.depth(); depth > maxTxnDepth {
+		return TxnResult{}, ErrTooManyOps.Withf("the transaction is nested %d levels deep, but the maximum is 128, or up to %d with -max-txn-ops", depth, maxTxnDepth)
+	}
 	req, err := t.proto()
 	if err != nil {
 		return TxnResult{}, err
@@ -203,6 +206,22 @@ func txnResultOf(resp *kvv1.TxnResponse) TxnResult {
 		out.Results = append(out.Results, opResultOf(r))
 	}
 	return out
+}
+
+// maxTxnDepth is a little below what a member can decode. A deeper transaction would end the stream that it shares with
+// other calls.
+const maxTxnDepth = 490
+
+func (t Txn) depth() int {
+	nested := 0
+	for _, ops := range [][]Op{t.Then, t.Else} {
+		for i := range ops {
+			if ops[i].Kind == KindTxn {
+				nested = max(nested, ops[i].Txn.depth())
+			}
+		}
+	}
+	return 1 + nested
 }
 
 func (t Txn) writes() bool {

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc/peer"
 )
 
@@ -14,85 +14,14 @@ import (
 // stream and up to maxHeaderBytes of headers.
 const callBytes = 16 << 10
 
-// listener accepts connections within the limits.
-type listener struct {
-	net.Listener
-	server *Server
-}
-
-// Accept implements net.Listener.
-func (l *listener) Accept() (net.Conn, error) {
-	for {
-		plain, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		if c := l.server.add(plain); c != nil {
-			return c, nil
-		}
-		_ = plain.Close()
-	}
-}
-
-// add takes in a connection, or returns nil if there are too many.
-func (s *Server) add(plain net.Conn) *conn {
-	c := &conn{Conn: plain, server: s, frames: frames{left: prefaceBytes}, answers: semaphore.NewWeighted(maxConnUnsent), lastUse: s.uses.Add(1)}
-	c.address = address{plain.RemoteAddr(), c}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.conns) >= s.limits.Conns && !s.closeIdle() {
-		return nil
-	}
-	s.conns[c] = struct{}{}
-	return c
-}
-
-// closeIdle closes the connection that has been without a call for the longest time. s.mu is held.
-func (s *Server) closeIdle() bool {
-	return s.closeWorst(func(c *conn) uint64 {
-		if c.calls > 0 {
-			return 0
-		}
-		return ^c.lastUse
-	})
-}
-
-// closeHeaviest closes the connection that holds the most, if all together hold too much.
-func (s *Server) closeHeaviest() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.held.Load() > s.limits.Bytes {
-		s.closeWorst(func(c *conn) uint64 { return uint64(c.held) })
-	}
-}
-
-// closeWorst closes the connection of the highest rank above 0, and reports whether there is one.
-// s.mu is held.
-func (s *Server) closeWorst(rank func(*conn) uint64) bool {
-	var worst *conn
-	highest := uint64(0)
-	for c := range s.conns {
-		c.mu.Lock()
-		if r := rank(c); r > highest {
-			worst, highest = c, r
-		}
-		c.mu.Unlock()
-	}
-	if worst == nil {
-		return false
-	}
-	delete(s.conns, worst)
-	worst.forget()
-	_ = worst.Conn.Close() // gRPC notices when it reads
-	return true
-}
-
 // conn is a connection of a server.
 type conn struct {
 	net.Conn
 	server  *Server
 	address address
-	answers *semaphore.Weighted // bytes that may wait to be sent
+	answers *budget      // of the messages that wait to be sent
+	written atomic.Int64 // bytes
+	refusal *refusal     // nil unless the connection is beyond Limits.Conns
 
 	// For the goroutine that reads.
 	frames frames
@@ -102,11 +31,12 @@ type conn struct {
 	mu        sync.Mutex // guards all below
 	lastUse   uint64     // Server.uses when the connection was opened, or its last call ended
 	calls     int
-	receiving int   // calls of which a part of a request may be here
-	arrived   int64 // bytes of requests that are not complete
-	unsent    int64 // bytes of answers
-	extra     int64 // bytes of Hold
-	held      int64 // what Server.held counts of the connection
+	receiving int                       // calls of which a part of a request may be here
+	arrived   int64                     // bytes of requests that are not complete
+	small     int64                     // bytes of small answers
+	extra     int64                     // bytes of Hold
+	held      int64                     // what Server.held counts of the connection
+	unsent    map[*reservation]struct{} // the other answers, which are in a budget of the server
 	closed    bool
 }
 
@@ -119,10 +49,21 @@ type address struct {
 // RemoteAddr implements net.Conn.
 func (c *conn) RemoteAddr() net.Addr { return &c.address }
 
-// connOf returns the connection of a call. Calls come only by connections of a listener.
+// connOf returns the connection of a call, nil if it is not one of a listener.
 func connOf(ctx context.Context) *conn {
-	p, _ := peer.FromContext(ctx)
-	return p.Addr.(*address).conn
+	if p, ok := peer.FromContext(ctx); ok {
+		if a, ok := p.Addr.(*address); ok {
+			return a.conn
+		}
+	}
+	return nil
+}
+
+// Write implements net.Conn.
+func (c *conn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	c.written.Add(int64(n))
+	return n, err
 }
 
 // Read implements net.Conn.
@@ -156,17 +97,58 @@ func (c *conn) Close() error {
 	delete(c.server.conns, c)
 	c.server.mu.Unlock()
 	c.forget()
+	if c.refusal != nil {
+		defer c.refusal.free()
+	}
 	return c.Conn.Close()
 }
 
 // forget counts no more for a connection: gRPC frees what it holds without notice.
-func (c *conn) forget() { c.hold(func() { c.closed = true }) }
+func (c *conn) forget() {
+	c.hold(func() {
+		c.closed = true
+		for r := range c.unsent {
+			r.server.give(r.charge)
+		}
+		c.unsent = nil
+	})
+}
+
+// addUnsent takes over a charge of the server's budget, until removeUnsent or forget.
+func (c *conn) addUnsent(r *reservation) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		r.server.give(r.charge)
+		return
+	}
+	c.unsent[r] = struct{}{}
+}
+
+func (c *conn) removeUnsent(r *reservation) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed {
+		delete(c.unsent, r)
+		r.server.give(r.charge)
+	}
+}
+
+func (c *conn) progress() progress {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := progress{written: c.written.Load()}
+	for r := range c.unsent {
+		p.unsent += r.size
+	}
+	return p
+}
 
 // hold makes a change to what the connection holds.
 func (c *conn) hold(change func()) {
 	c.mu.Lock()
 	change()
-	now := int64(c.calls)*callBytes + c.arrived + c.unsent + c.extra
+	now := int64(c.calls)*callBytes + c.arrived + c.small + c.extra
 	if c.closed {
 		now = 0
 	}
@@ -177,25 +159,6 @@ func (c *conn) hold(change func()) {
 		c.server.closeHeaviest()
 	}
 }
-
-// Hold counts memory of a call towards Limits.Bytes, until ctx ends or release is called.
-func Hold(ctx context.Context, bytes int) (release func()) {
-	if bytes < smallBytes { // covered by callBytes
-		return func() {}
-	}
-	c := connOf(ctx)
-	c.hold(func() { c.extra += int64(bytes) })
-	undo := func() { c.hold(func() { c.extra -= int64(bytes) }) }
-	stop := context.AfterFunc(ctx, undo)
-	return func() {
-		if stop() {
-			undo()
-		}
-	}
-}
-
-// Begin counts a call that gRPC does not serve, until end is called. ctx must have the peer of its connection.
-func Begin(ctx context.Context) (end func()) { return connOf(ctx).begin().end }
 
 // call is a call in progress.
 type call struct {

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -66,6 +68,11 @@ func serve(t *testing.T, l Limits) (*Server, *store, string) {
 		if held := s.held.Load(); held != 0 || len(s.conns) != 0 {
 			t.Errorf("after the end %d connections hold %d bytes", len(s.conns), held)
 		}
+		s.large.locked(func() {
+			if s.large.used != 0 || len(s.large.values) != 0 {
+				t.Errorf("after the end %d bytes are unsent", s.large.used)
+			}
+		})
 	})
 	return s, impl, lis.Addr().String()
 }
@@ -93,7 +100,8 @@ func get(t *testing.T, kv kvv1.KVClient, size uint64) error {
 // The least recently used connection is closed, but never one with a call.
 func TestNewConnectionsReplaceIdleOnes(t *testing.T) {
 	t.Parallel()
-	s, impl, address := serve(t, Limits{Conns: 3})
+	log := new(logBuffer)
+	s, impl, address := serve(t, Limits{Conns: 3, Logger: log.logger()})
 	_, watching := dial(t, address)
 	watch, err := watching.Watch(t.Context(), &kvv1.WatchRequest{})
 	if err != nil {
@@ -102,7 +110,7 @@ func TestNewConnectionsReplaceIdleOnes(t *testing.T) {
 	if _, err := watch.Recv(); err != nil {
 		t.Fatal(err)
 	}
-	for range 10 {
+	for range 6 {
 		_, kv := dial(t, address)
 		if err := get(t, kv, 1); err != nil {
 			t.Fatal(err)
@@ -126,13 +134,17 @@ func TestNewConnectionsReplaceIdleOnes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	refused, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
+	for range 3 { // more than may be refused at a time
+		_, kv := dial(t, address)
+		e := kverr.FromStatus(get(t, kv, 1))
+		if !errors.Is(e, kverr.ErrUnreachable) || e.Outcome != kverr.NotDone || !strings.Contains(e.Text, "all its 3 connections are in use") {
+			t.Errorf("a connection too many: %v", e)
+		}
 	}
-	defer refused.Close()
-	if n, err := refused.Read(make([]byte, 1)); n > 0 || err == nil {
-		t.Errorf("read %d bytes on a connection too many", n)
+	for _, want := range []string{"closed a connection", "it is idle", "refused a connection"} {
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("the log lacks %q: %s", want, log)
+		}
 	}
 	if len(impl.unread) > 0 {
 		t.Errorf("a watch has ended: %v", <-impl.unread)
@@ -142,27 +154,101 @@ func TestNewConnectionsReplaceIdleOnes(t *testing.T) {
 // The connection that holds the most is closed; the others stay open.
 func TestHeaviestConnectionIsClosed(t *testing.T) {
 	t.Parallel()
-	_, impl, address := serve(t, Limits{Bytes: 4 << 20})
+	log := new(logBuffer)
+	_, _, address := serve(t, Limits{Bytes: 40 * callBytes, Logger: log.logger()})
 	_, light := dial(t, address)
 	if err := get(t, light, 1); err != nil {
 		t.Fatal(err)
 	}
-	_, heavy := dial(t, address)
-	for range 8 {
-		if _, err := heavy.Watch(t.Context(), &kvv1.WatchRequest{}); err != nil {
-			t.Fatal(err)
+	conn, heavy := dial(t, address)
+	if err := get(t, heavy, 1); err != nil {
+		t.Fatal(err)
+	}
+	for range 41 { // calls whose request never comes
+		_, _ = conn.NewStream(t.Context(), new(grpc.StreamDesc), kvv1.KV_Get_FullMethodName)
+	}
+	log.await(t, "hold too much memory")
+	if err := get(t, light, 1); err != nil || strings.Count(log.String(), "closed a connection") != 1 {
+		t.Errorf("%v; the log has %s", err, log)
+	}
+}
+
+// A client that does not read keeps its connection until others wait for its memory.
+func TestStalledConnectionIsClosed(t *testing.T) {
+	t.Parallel()
+	log := new(logBuffer)
+	s, _, address := serve(t, Limits{Bytes: 4 << 20, SendTimeout: 3 * time.Second, Logger: log.logger()})
+	_, stalled := dial(t, address)
+	if _, err := stalled.Watch(t.Context(), &kvv1.WatchRequest{}); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "a message that is not read", func() (unsent bool) {
+		s.large.locked(func() { unsent = s.large.used > 1<<20 })
+		return unsent
+	})
+	_, healthy := dial(t, address)
+	if err := get(t, healthy, 1); err != nil || log.String() != "" {
+		t.Fatalf("a small answer: %v; the log has %q", err, log)
+	}
+	if err := get(t, healthy, 100<<10); err != nil {
+		t.Errorf("a large answer: %v", err)
+	}
+	log.await(t, "does not read")
+}
+
+// More is sent than the server may hold, to clients that read. None of them loses its connection.
+func TestAnswersWaitForMemory(t *testing.T) {
+	t.Parallel()
+	log := new(logBuffer)
+	_, _, address := serve(t, Limits{Bytes: 4 << 20, Logger: log.logger()})
+	var calls sync.WaitGroup
+	for range 4 {
+		_, kv := dial(t, address)
+		for range 8 {
+			calls.Go(func() {
+				if err := get(t, kv, 500<<10); err != nil {
+					t.Error(err)
+				}
+			})
 		}
 	}
-	select {
-	case err := <-impl.unread:
-		if errors.Is(err, kverr.ErrTimeout) {
-			t.Errorf("ended with %v", err)
-		}
-	case <-time.After(20 * time.Second):
-		t.Fatal("the watches are still open")
+	calls.Wait()
+	if log.String() != "" {
+		t.Error(log)
 	}
-	if err := get(t, light, 1); err != nil {
-		t.Error(err)
+}
+
+// logBuffer is a log that may be read while it is written.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder // guarded by mu
+}
+
+func (l *logBuffer) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *logBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
+
+func (l *logBuffer) await(t *testing.T, text string) {
+	t.Helper()
+	await(t, text+" in the log", func() bool { return strings.Contains(l.String(), text) })
+}
+
+func await(t *testing.T, what string, cond func() bool) {
+	t.Helper()
+	for began := time.Now(); !cond(); time.Sleep(time.Millisecond) {
+		if time.Since(began) > 30*time.Second {
+			t.Fatalf("timeout while waiting for %s", what)
+		}
 	}
 }
 
@@ -249,6 +335,22 @@ func TestHold(t *testing.T) {
 			t.Errorf("closed: light %v, heavy %v; %d bytes held", connOf(light).closed, connOf(heavy).closed, s.held.Load())
 		}
 	})
+}
+
+func TestReserve(t *testing.T) {
+	s := NewServer(Limits{Bytes: 8 << 20}, wire.Codec{}, 1<<20)
+	ctx := pipeCall(t, s)
+	release, err := Reserve(ctx, 6<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Reserve(ctx, 3<<20); !errors.Is(err, kverr.ErrOverloaded) || connOf(ctx).closed {
+		t.Errorf("beyond the limit: %v", err)
+	}
+	release()
+	if _, err := Reserve(ctx, 3<<20); err != nil {
+		t.Errorf("after a release: %v", err)
+	}
 }
 
 func TestBeginKeepsTheConnection(t *testing.T) {

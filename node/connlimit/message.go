@@ -5,6 +5,9 @@ import (
 
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
+	"google.golang.org/protobuf/proto"
+
+	"kv/proto/kverr"
 )
 
 // prefixBytes is what gRPC puts before each message.
@@ -14,38 +17,65 @@ const prefixBytes = 5
 type incoming struct {
 	message any
 	bytes   int
+	err     error // of decoding it; gRPC would end the call with the code Internal
 }
 
 // outgoing is a message with its reservation.
 type outgoing struct {
 	message  any
-	reserved reservation
+	reserved *reservation
 }
 
 // messageCodec encodes and decodes the message of an incoming or outgoing.
-type messageCodec struct{ encoding.CodecV2 }
+type messageCodec struct {
+	encoding.CodecV2
+	// decoding has an element for each large message that is being decoded. A dense one takes a hundred times its
+	// size, before anything can refuse it.
+	decoding chan struct{}
+}
+
+// largeRequestBytes is the size from which messages take turns to be decoded.
+const largeRequestBytes = 32 << 10
 
 // Unmarshal implements encoding.CodecV2.
 func (c messageCodec) Unmarshal(data mem.BufferSlice, v any) error {
-	if in, ok := v.(*incoming); ok {
-		in.bytes += prefixBytes + data.Len()
-		v = in.message
+	if data.Len() >= largeRequestBytes {
+		c.decoding <- struct{}{}
+		defer func() { <-c.decoding }()
 	}
-	return c.CodecV2.Unmarshal(data, v)
+	in, ok := v.(*incoming)
+	if !ok {
+		return c.CodecV2.Unmarshal(data, v)
+	}
+	in.bytes += prefixBytes + data.Len()
+	if err := c.CodecV2.Unmarshal(data, in.message); err != nil {
+		in.err = kverr.ErrInvalid.Withf("cannot decode the request").WithCause(err)
+	}
+	return nil
 }
 
 // Marshal implements encoding.CodecV2.
-func (c messageCodec) Marshal(v any) (mem.BufferSlice, error) {
+func (c messageCodec) Marshal(v any) (data mem.BufferSlice, err error) {
 	out, ok := v.(*outgoing)
 	if !ok {
 		return c.CodecV2.Marshal(v)
 	}
-	data, err := c.CodecV2.Marshal(out.message)
-	if err != nil {
+	if len(out.reserved.values) == 0 {
+		data, err = c.CodecV2.Marshal(out.message)
+	} else {
+		data, err = encodeShared(out.message.(proto.Message), int(out.reserved.own))
+	}
+	switch {
+	case err != nil:
 		out.reserved.release()
 		return nil, err
+	case len(out.reserved.values) == 0:
+		return mem.BufferSlice{track(data, out.reserved)}, nil
 	}
-	return mem.BufferSlice{track(data, out.reserved)}, nil
+	// gRPC frees the buffers in their order, so it is enough to track the last byte.
+	last := data[len(data)-1].ReadOnlyData()
+	data[len(data)-1] = mem.SliceBuffer(last[:len(last)-1])
+	return append(data, track(mem.BufferSlice{mem.SliceBuffer(last[len(last)-1:])}, out.reserved)), nil
 }
 
 // smallBytes is above the size of the buffers that gRPC does not free.
@@ -57,12 +87,12 @@ type tracked struct {
 	data     []byte
 	encoded  mem.Buffer // holds data, unless that is a copy in small
 	small    [smallBytes]byte
-	reserved reservation
+	reserved *reservation
 }
 
 var trackers = sync.Pool{New: func() any { return new(tracked) }}
 
-func track(data mem.BufferSlice, r reservation) mem.Buffer {
+func track(data mem.BufferSlice, r *reservation) mem.Buffer {
 	t := trackers.Get().(*tracked)
 	t.reserved = r
 	if n := data.Len(); n < smallBytes {
@@ -85,6 +115,6 @@ func (t *tracked) Put(*[]byte) {
 	if t.encoded != nil {
 		t.encoded.Free()
 	}
-	t.data, t.encoded, t.reserved = nil, nil, reservation{}
+	t.data, t.encoded, t.reserved = nil, nil, nil
 	trackers.Put(t)
 }

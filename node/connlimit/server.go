@@ -7,8 +7,11 @@ package connlimit
 import (
 	"cmp"
 	"context"
+	"errors"
+	"log/slog"
 	"maps"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +21,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/tap"
+
+	"kv/proto/kverr"
 )
 
 // Limits bounds what the callers of a server can make it spend. A zero field means the default.
@@ -27,24 +32,33 @@ type Limits struct {
 	// most three eighths of the file descriptors that the process may open.
 	Conns int
 	// Bytes bounds what all connections hold together: calls, requests that have arrived in part,
-	// and answers that were not sent yet. Beyond it, the connection that holds the most is closed.
-	// Default: 512 MiB.
+	// and small answers that were not sent yet. Beyond it, the connection that holds the most is closed.
+	// Larger answers wait while a quarter of it is unsent. Default: 512 MiB.
 	Bytes int64
 	// CallRate is the number of calls that a connection may begin per second, after a burst of as
 	// many. Beyond it, the connection is read more slowly. Default: 20,000.
 	CallRate int
 	// SendTimeout bounds how long a message of a stream waits for the caller to read the ones before
-	// it. Default: 30 s.
+	// it. While memory is short, a caller that does not read loses its connection after a sixth of that.
+	// Default: 30 s.
 	SendTimeout time.Duration
+	// Logger gets a warning for each connection that the server closes or refuses. Default: none.
+	Logger *slog.Logger
 }
 
 func (l Limits) withDefaults() Limits {
-	l.Conns = min(cmp.Or(l.Conns, 8192), maxFiles()/8*3)
+	l.Conns = min(cmp.Or(l.Conns, 8192), connsOf(maxFiles()))
 	l.Bytes = cmp.Or(l.Bytes, 512<<20)
 	l.CallRate = cmp.Or(l.CallRate, 20_000)
 	l.SendTimeout = cmp.Or(l.SendTimeout, 30*time.Second)
+	l.Logger = cmp.Or(l.Logger, slog.New(slog.DiscardHandler))
 	return l
 }
+
+// connsOf returns the share of a port in the file descriptors of the process.
+func connsOf(files int) int { return files / 8 * 3 }
+
+func (l Limits) stallTimeout() time.Duration { return l.SendTimeout / 6 }
 
 // maxHeaderBytes bounds the headers of a call after decompression. gRPC's own bound is 16 MiB, which
 // a caller can reach with a few kilobytes.
@@ -56,20 +70,32 @@ type Server struct {
 	*grpc.Server
 	limits     Limits
 	maxMessage int64
+	protobuf   bool // the codec's format
+	log        warnings
 
-	held atomic.Int64  // bytes of all connections
-	uses atomic.Uint64 // orders the connections by their last use
+	held        atomic.Int64  // bytes of all connections
+	reserving   sync.Mutex    // makes Reserve atomic
+	large, huge *budget       // of the messages that wait to be sent, except small ones
+	uses        atomic.Uint64 // orders the connections by their last use
+	refused     chan struct{} // has an element for each open connection beyond Limits.Conns
 
-	mu    sync.Mutex
-	conns map[*conn]struct{} // guarded by mu
+	mu       sync.Mutex // guards what follows
+	conns    map[*conn]struct{}
+	shortage time.Time          // see noteShortage
+	observed map[*conn]progress // nil unless closeStalled is due
 }
 
 // NewServer makes a server that takes messages of up to maxMessage bytes and encodes all messages
-// with codec.
+// with codec. The bytes fields of a protobuf response must not change after it was sent.
 func NewServer(l Limits, codec encoding.CodecV2, maxMessage int, options ...grpc.ServerOption) *Server {
-	s := &Server{limits: l.withDefaults(), maxMessage: int64(maxMessage), conns: make(map[*conn]struct{})}
+	l = l.withDefaults()
+	s := &Server{
+		limits: l, maxMessage: int64(maxMessage), protobuf: codec.Name() == "proto", log: warnings{logger: l.Logger},
+		large: newBudget(l.Bytes / 4), huge: newBudget(l.Bytes / 4),
+		refused: make(chan struct{}, min(max(l.Conns/8, 2), 64)), conns: make(map[*conn]struct{}),
+	}
 	s.Server = grpc.NewServer(append(slices.Clip(options),
-		grpc.ForceServerCodecV2(messageCodec{codec}),
+		grpc.ForceServerCodecV2(messageCodec{codec, make(chan struct{}, runtime.GOMAXPROCS(0))}),
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.MaxHeaderListSize(maxHeaderBytes),
 		grpc.InTapHandle(countCall))...)
@@ -120,6 +146,9 @@ func (s *Server) RegisterService(service *grpc.ServiceDesc, implementation any) 
 // arrived.
 func unary(handle grpc.MethodHandler) grpc.MethodHandler {
 	return func(service any, ctx context.Context, receive func(any) error, interceptor grpc.UnaryServerInterceptor) (any, error) {
+		if err := Refusal(ctx); err != nil {
+			return nil, toStatus(err)
+		}
 		c := connOf(ctx).begin()
 		defer c.end()
 		answer, err := handle(service, ctx, func(m any) error {
@@ -128,15 +157,16 @@ func unary(handle grpc.MethodHandler) grpc.MethodHandler {
 				return err
 			}
 			c.received(in.bytes, true)
-			return nil
+			return in.err
 		}, interceptor)
 		if err != nil {
-			return nil, err
+			return nil, toStatus(err)
 		}
-		if messageSize(answer) < smallBytes {
+		size := messageSize(answer)
+		if size < smallBytes {
 			return answer, nil
 		}
-		r, err := reserve(ctx, c.conn, nil, answer)
+		r, err := reserve(ctx, c.conn, nil, answer, size)
 		return &outgoing{message: answer, reserved: r}, err
 	}
 }
@@ -144,8 +174,19 @@ func unary(handle grpc.MethodHandler) grpc.MethodHandler {
 // streaming does the same for a call with streams.
 func streaming(handle grpc.StreamHandler, clientStreams bool) grpc.StreamHandler {
 	return func(service any, to grpc.ServerStream) error {
+		if err := Refusal(to.Context()); err != nil {
+			return toStatus(err)
+		}
 		c := connOf(to.Context()).begin()
 		defer c.end()
-		return handle(service, &stream{ServerStream: to, call: c, clientStreams: clientStreams, answers: semaphore.NewWeighted(maxUnsent)})
+		return toStatus(handle(service, &stream{ServerStream: to, call: c, clientStreams: clientStreams, answers: semaphore.NewWeighted(maxUnsent)}))
 	}
+}
+
+// toStatus converts the errors of this package, which a service may return as they are.
+func toStatus(err error) error {
+	if _, ok := errors.AsType[*kverr.Error](err); ok {
+		return kverr.ToStatus(err)
+	}
+	return err
 }

@@ -127,6 +127,12 @@ func (a *api) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVRespon
 		return nil, err
 	}
 	_ = m.AwaitReadIndex(ctx) // so that members agree right after a write; it also works without a leader
+	select {
+	case a.hashing <- struct{}{}:
+		defer func() { <-a.hashing }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 	hash := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	add := func(kvs []*mvccpb.KeyValue) error {
 		for _, kv := range kvs {

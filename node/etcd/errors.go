@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/proto/kverr"
+	"kv/proto/wire"
 )
 
 // etcdErrors maps our reasons to etcd's errors. etcd's clients compare the text.
@@ -49,6 +50,9 @@ var etcdErrors = map[string]error{
 func toEtcd(err error) error {
 	if _, isStatus := status.FromError(err); isStatus && !errors.As(err, new(*kverr.Error)) {
 		return err // nil, or from rpctypes or gRPC
+	}
+	if errors.Is(err, wire.ErrTooDeep) || errors.Is(err, wire.ErrTooManyElements) {
+		return rpctypes.ErrGRPCTooManyOps
 	}
 	e := kverr.From(err)
 	if known := etcdErrors[e.Reason]; known != nil {

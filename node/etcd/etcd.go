@@ -17,10 +17,8 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/protobuf/proto"
 
 	"kv/node/auth"
-	"kv/node/connlimit"
 	"kv/node/server"
 	"kv/node/watch"
 	kvv1 "kv/proto/kv/v1"
@@ -65,13 +63,14 @@ type api struct {
 	Config
 	gate     *server.Gate
 	sessions *session.Table
+	hashing  chan struct{} // a semaphore of one: hashing reads all keys
 	written  atomic.Uint64 // log index of the last write through this member; see awaitOwnWrites
 	caughtUp atomic.Bool   // see awaitCatchUp
 }
 
 // Register adds the API to the server of the client port.
 func Register(cfg Config) {
-	a := &api{Config: cfg, gate: cfg.Server.Gate(), sessions: session.NewTable()}
+	a := &api{Config: cfg, gate: cfg.Server.Gate(), sessions: session.NewTable(), hashing: make(chan struct{}, 1)}
 	gateway := newGateway(a)
 	for _, d := range []grpc.ServiceDesc{
 		pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc, pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc,
@@ -89,9 +88,6 @@ func Register(cfg Config) {
 	cfg.Server.HandleHTTP(gateway)
 }
 
-// callKey is the key of a unary call's original context, which lasts while the response waits to be sent.
-type callKey struct{}
-
 // unary wraps a method with the timeout, authentication and error translation.
 func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
 	refusal := unsupported(m.MethodName)
@@ -104,18 +100,6 @@ func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
 			return nil, err
 		}
 		return m.Handler(a, ctx, counted(ctx, decode), nil)
-	}
-}
-
-// counted makes the latest request of a call count as memory of its connection. Admission control does not see a
-// request that waits, for example between two attempts.
-func counted(ctx context.Context, decode func(any) error) func(any) error {
-	release := func() {}
-	return func(m any) error {
-		err := decode(m)
-		release()
-		release = connlimit.Hold(ctx, proto.Size(m.(proto.Message)))
-		return err
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -122,6 +123,11 @@ func TestInvalidRequests(t *testing.T) {
 	for range 2000 {
 		deep = &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: deep}}}}
 	}
+	deeper := deep
+	for range 4000 { // beyond the limit of the protobuf library
+		deeper = &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: deeper}}}}
+	}
+	expect(t, "a deeper transaction", errOf(c.Txn(c.ctx, deeper)), rpctypes.ErrGRPCTooManyOps)
 	for want, got := range map[error]error{
 		rpctypes.ErrGRPCEmptyKey:          errOf(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{RangeEnd: []byte{0}})),
 		rpctypes.ErrGRPCInvalidSortOption: errOf(c.Range(c.ctx, &pb.RangeRequest{Key: key, SortOrder: 9})),
@@ -134,6 +140,30 @@ func TestInvalidRequests(t *testing.T) {
 	} {
 		expect(t, "the error", got, want)
 	}
+}
+
+// A range that is too large for one response is refused, and its connection stays open.
+func TestRangeTooLarge(t *testing.T) {
+	if os.Getenv("KV_LONG") == "" || testing.Short() {
+		t.Skip("`make long` runs it")
+	}
+	n := newCluster(t, 1).Node("n1")
+	c := connect(t, n, nil)
+	for i := range 350 {
+		c.put(fmt.Sprintf("k%03d", i), strings.Repeat("v", 1536<<10))
+	}
+	watch := c.watch().create(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), PrevKv: true})
+	watch.next()
+	all := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}
+	large := grpc.MaxCallRecvMsgSize(1 << 30)
+	expect(t, "all keys", status.Code(errOf(c.Range(c.ctx, all, large))), codes.ResourceExhausted)
+	web{t: t, base: "http://" + n.KVAddress()}.expect("POST /v3/kv/range", `{"key":"aw==","range_end":"bA==","limit":100}`, 429, "maximum of 128 MiB")
+	all.Limit = 50
+	expect(t, "a part", len(must(c.Range(c.ctx, all, large)).GetKvs()), 50)
+
+	deleted := must(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd})).GetHeader().GetRevision()
+	end := watch.next()
+	expect(t, "a watch of too large a revision", fmt.Sprint(end.GetCanceled(), end.GetCompactRevision(), end.GetCancelReason() != ""), fmt.Sprint(true, deleted+1, true))
 }
 
 // Each method works or names a command of kv.

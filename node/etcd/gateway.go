@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"runtime"
 	"strings"
 	"time"
 
@@ -32,7 +33,8 @@ import (
 )
 
 const (
-	// maxHeldBytes bounds the total size of the responses that are being sent.
+	// maxHeldBytes bounds the total size of the responses that are being sent, and that of one as protobuf. Its JSON is
+	// made in memory, twice.
 	maxHeldBytes = 128 << 20
 	// transferTimeout is how long a client may take to send a body, or to read a response.
 	transferTimeout = 30 * time.Second
@@ -43,10 +45,11 @@ type gateway struct {
 	*api
 	mux       *http.ServeMux
 	responses *semaphore.Weighted
+	decoding  chan struct{} // has an element for each request that is being decoded; a dense one takes a hundred times its size
 }
 
 func newGateway(a *api) *gateway {
-	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes)}
+	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes), make(chan struct{}, runtime.GOMAXPROCS(0))}
 	g.mux.HandleFunc("GET /health", g.health)
 	g.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, apiVersion)
@@ -92,7 +95,7 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTimeout))
 	_, pattern := g.mux.Handler(r) // not the path, which may contain a secret
 	r = r.WithContext(auth.WithMethod(r.Context(), pattern))
-	err := g.refuseBrowsers(r)
+	err := cmp.Or(connlimit.Refusal(r.Context()), g.refuseBrowsers(r))
 	if err == nil {
 		_, err = g.authenticate(r.Context())
 	}
@@ -175,6 +178,8 @@ func (x *exchange) readBody() error {
 }
 
 func (x *exchange) receive(m any) error {
+	x.decoding <- struct{}{}
+	defer func() { <-x.decoding }()
 	var text json.RawMessage
 	err := x.body.Decode(&text)
 	if err == nil {
@@ -187,8 +192,12 @@ func (x *exchange) receive(m any) error {
 }
 
 func (x *exchange) send(m any) error {
-	size := min(2*int64(proto.Size(m.(proto.Message))), maxHeldBytes) // about that of the JSON
-	if size > 32<<10 {                                                // a small response must not wait for large ones
+	size := int64(proto.Size(m.(proto.Message)))
+	if size > maxHeldBytes {
+		return errTooLarge(maxHeldBytes, "use gRPC, or "+rangeAdvice)
+	}
+	if size > 16<<10 { // a small response must not wait for large ones
+		size = min(2*size, maxHeldBytes) // about that of the JSON
 		if err := x.responses.Acquire(x.r.Context(), size); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -10,7 +11,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"kv/node/connlimit"
 	"kv/node/fsm"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
@@ -24,10 +24,10 @@ func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 		return getResponse(resp, a.header(resp.GetHeader())), err
 	}
 	var kvs []*mvccpb.KeyValue
+	response := newCollector(ctx, rangeAdvice)
 	collect := func(page []*mvccpb.KeyValue) error {
-		connlimit.Hold(ctx.Value(callKey{}).(context.Context), memoryOf(page...))
 		kvs = append(kvs, page...)
-		return ctx.Err()
+		return cmp.Or(response.add(memoryOf(page...), sizeOf(page...)), ctx.Err())
 	}
 	last, err := a.list(ctx, r, collect)
 	if err == nil {
@@ -35,15 +35,6 @@ func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 		last.Kvs = kvs
 	}
 	return last, err
-}
-
-// memoryOf estimates the bytes that key-value pairs take. Their keys are copies, but their values point into the store.
-func memoryOf(kvs ...*mvccpb.KeyValue) (bytes int) {
-	const overhead = 136 // a KeyValue and the pointer to it
-	for _, kv := range kvs {
-		bytes += overhead + len(kv.GetKey())
-	}
-	return bytes
 }
 
 // RangeStream implements pb.KVServer.
@@ -129,7 +120,9 @@ func (a *api) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error
 func (a *api) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	req := deleteRequest(r)
 	resp, err := write(ctx, a, kvv1.KVServer.Delete, req, &req.RequestId)
-	return deleteResponse(resp, a.header(resp.GetHeader())), err
+	out := deleteResponse(resp, a.header(resp.GetHeader()))
+	holdResult(ctx, memoryOf(out.GetPrevKvs()...))
+	return out, err
 }
 
 // Txn implements pb.KVServer.
@@ -144,7 +137,9 @@ func (a *api) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error
 	} else {
 		resp, err = write(ctx, a, kvv1.KVServer.Txn, req, &req.RequestId)
 	}
-	return txnResponse(resp, a.header(resp.GetHeader())), err
+	out := txnResponse(resp, a.header(resp.GetHeader()))
+	holdResult(ctx, resultBytes(out))
+	return out, err
 }
 
 // Compact implements pb.KVServer.

@@ -10,6 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/proto"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -77,6 +78,7 @@ func (a *api) keepAlive(ctx context.Context, id int64) (*pb.LeaseKeepAliveRespon
 // LeaseTimeToLive implements pb.LeaseServer. The TTL of an unknown lease is -1.
 func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	out := &pb.LeaseTimeToLiveResponse{ID: r.GetID()}
+	response := newCollector(ctx, "ask without the keys of the lease")
 	for req := (&kvv1.ListLeasesRequest{Lease: uint64(r.GetID())}); ; req.AfterKey = out.Keys[len(out.Keys)-1] {
 		resp, err := call(ctx, a, kvv1.LeasesServer.ListLeases, req)
 		if r.GetID() == 0 || errors.Is(err, kverr.ErrLeaseNotFound) {
@@ -89,8 +91,10 @@ func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest)
 		if !r.GetKeys() {
 			return out, nil
 		}
-		if out.Keys = append(out.Keys, lease.GetKeys()...); !resp.GetMore() {
-			return out, nil
+		out.Keys = append(out.Keys, lease.GetKeys()...)
+		size := proto.Size(lease)
+		if err := response.add(size+len(lease.GetKeys())*leaseItemBytes, size); err != nil || !resp.GetMore() {
+			return out, err
 		}
 	}
 }
@@ -98,12 +102,15 @@ func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest)
 // LeaseLeases implements pb.LeaseServer.
 func (a *api) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
 	out := new(pb.LeaseLeasesResponse)
+	response := newCollector(ctx, "use `kv lease list`")
 	for req := new(kvv1.ListLeasesRequest); ; {
 		resp, err := call(ctx, a, kvv1.LeasesServer.ListLeases, req)
 		for _, lease := range resp.GetLeases() {
 			out.Leases, req.After = append(out.Leases, &pb.LeaseStatus{ID: int64(lease.GetLease())}), lease.GetLease()
 		}
-		if out.Header = a.header(resp.GetHeader()); err != nil || !resp.GetMore() {
+		out.Header = a.header(resp.GetHeader())
+		err = cmp.Or(err, response.add(len(resp.GetLeases())*leaseItemBytes, 0))
+		if err != nil || !resp.GetMore() {
 			return out, err
 		}
 	}

@@ -9,11 +9,8 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/protobuf/proto"
 
-	"kv/node/connlimit"
 	"kv/node/watch"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -25,18 +22,19 @@ const (
 	// progressInterval is short, unlike etcd's default of 10 minutes: kv compacts by itself, and a quiet watch
 	// resumes at its last notification.
 	progressInterval = time.Second
-	// fragmentBytes bounds the events of a fragment. A single event may be larger.
-	fragmentBytes = 1 << 20
+	// repeatInterval is the time after which a watch is notified of the same revision again.
+	repeatInterval = 10 * time.Second
 )
 
 // watchStream is the watches of one stream. One goroutine serves it, which orders events and progress.
 type watchStream struct {
 	*api
-	member  Member
-	to      pb.Watch_WatchServer
-	group   *watch.Group
-	watches map[int64]*watcher
-	nextID  int64
+	member   Member
+	to       pb.Watch_WatchServer
+	group    *watch.Group
+	watches  map[int64]*watcher
+	nextID   int64
+	interval <-chan time.Time // of progress notifications; nil until a watch asks for them
 	// wanted is the revision at the time of a progress request that is not answered yet; 0 for none.
 	wanted      uint64
 	wantedUntil time.Time
@@ -47,10 +45,11 @@ type watcher struct {
 	id               int64
 	notify, fragment bool // as requested
 	release          func()
-	oldest           uint64          // revision in the history when it was created
-	events           []*mvccpb.Event // of a revision that is not complete yet
-	held             []func()        // release functions of connlimit.Hold, for events
-	active           bool            // it has sent events in this progress interval
+	oldest           uint64 // revision in the history when it was created
+	active           bool   // it has sent events in this progress interval
+	notified         uint64 // the revision of its last progress notification
+	notifiedAt       time.Time
+	pending          pending
 }
 
 // Watch implements pb.WatchServer.
@@ -66,7 +65,7 @@ func (a *api) Watch(to pb.Watch_WatchServer) error {
 		}
 	}()
 	requests, end := receive(a, to)
-	for interval := time.Tick(progressInterval); err == nil; {
+	for err == nil {
 		var again <-chan time.Time
 		if s.wanted != 0 { // changes of other keys do not wake the group
 			again = time.After(5 * time.Millisecond)
@@ -78,7 +77,7 @@ func (a *api) Watch(to pb.Watch_WatchServer) error {
 			err = s.flush()
 		case <-again:
 			err = s.flush()
-		case <-interval:
+		case <-s.interval:
 			err = s.notifyQuiet()
 		case err = <-end:
 			if errors.Is(err, io.EOF) { // the watches go on
@@ -142,6 +141,9 @@ func (s *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		created.Header.Revision = int64(before)
 	}
 	s.watches[w.id] = w
+	if w.notify && s.interval == nil {
+		s.interval = time.Tick(progressInterval)
+	}
 	return s.to.Send(created)
 }
 
@@ -175,15 +177,8 @@ func (s *watchStream) freeID() int64 {
 func (s *watchStream) remove(w *watcher) {
 	s.group.Remove(w.Watch)
 	w.release()
-	w.releaseEvents()
+	w.pending.reset()
 	delete(s.watches, w.id)
-}
-
-func (w *watcher) releaseEvents() {
-	for _, release := range w.held {
-		release()
-	}
-	w.held = nil
 }
 
 // flush sends the events that are ready, and answers a progress request if all watches have caught up.
@@ -204,14 +199,19 @@ func (s *watchStream) flush() error {
 // notifyQuiet sends progress to the watches that ask for it and had no events in the last interval.
 func (s *watchStream) notifyQuiet() error {
 	for _, w := range s.watches {
-		if w.notify && !w.active {
-			if revision := w.Progress(); revision != 0 {
-				if err := s.sendProgress(w.id, revision); err != nil {
-					return err
-				}
-			}
-		}
+		quiet := w.notify && !w.active
 		w.active = false
+		if !quiet {
+			continue
+		}
+		revision := w.Progress()
+		if revision == 0 || revision == w.notified && time.Since(w.notifiedAt) < repeatInterval {
+			continue
+		}
+		w.notified, w.notifiedAt = revision, time.Now()
+		if err := s.sendProgress(w.id, revision); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -232,50 +232,9 @@ func (s *watchStream) compacted(ended *watch.Watch, err error) error {
 }
 
 func (s *watchStream) sendCompacted(w *watcher, err error) error {
-	return s.to.Send(&pb.WatchResponse{Header: s.header(s.member.Header(0)), WatchId: w.id, Canceled: true, CompactRevision: int64(kverr.From(err).Revision)})
-}
-
-// send sends whole revisions. Even fragments wait for that: etcd's client accepts no other response between two.
-func (s *watchStream) send(w *watcher, resp *kvv1.WatchResponse) error {
-	bytes := 0
-	for _, c := range resp.GetChanges() {
-		event := &mvccpb.Event{Kv: keyValue(c.GetKv()), PrevKv: keyValue(c.GetPrev())}
-		if c.GetKind() == kvv1.Change_KIND_DELETE {
-			event.Type = mvccpb.Event_DELETE
-		}
-		if c.GetKv().GetModRevision() == w.oldest { // etcd has compacted the previous version, and Kubernetes tests that
-			event.PrevKv = nil
-		}
-		w.events = append(w.events, event)
-		bytes += memoryOf(event.Kv, event.PrevKv)
+	resp := &pb.WatchResponse{Header: s.header(s.member.Header(0)), WatchId: w.id, Canceled: true, CompactRevision: int64(kverr.From(err).Revision)}
+	if errors.Is(err, errRevisionTooLarge) {
+		resp.CancelReason = "kv: " + errRevisionTooLarge.Error()
 	}
-	if resp.GetMore() { // a revision may delete millions of keys
-		w.held = append(w.held, connlimit.Hold(s.to.Context(), bytes))
-		return s.to.Context().Err()
-	}
-	defer w.releaseEvents()
-	events := w.events
-	w.events, w.active = nil, true
-	for len(events) > 0 {
-		n := len(events)
-		if w.fragment {
-			n = fragmentLength(events)
-		}
-		if err := s.to.Send(&pb.WatchResponse{Header: s.header(resp.GetHeader()), WatchId: w.id, Events: events[:n], Fragment: n < len(events)}); err != nil {
-			return err
-		}
-		events = events[n:]
-	}
-	return nil
-}
-
-// fragmentLength returns how many events fit into a fragment, at least one.
-func fragmentLength(events []*mvccpb.Event) int {
-	size := 0
-	for i, event := range events {
-		if size += proto.Size(event); size > fragmentBytes && i > 0 {
-			return i
-		}
-	}
-	return len(events)
+	return s.to.Send(resp)
 }

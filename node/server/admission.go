@@ -17,7 +17,8 @@ type Bounds struct {
 	// Requests and ConnRequests are the numbers of requests in the node and on one connection, and
 	// likewise of watches. Default: 16,384 and 4096.
 	Requests, ConnRequests int
-	// Bytes and ConnBytes are their sizes as encoded. Default: 256 MiB and 64 MiB.
+	// Bytes and ConnBytes are their sizes as encoded, with 200 bytes for each condition and operation of a
+	// transaction. Default: 256 MiB and 64 MiB.
 	Bytes, ConnBytes int
 }
 
@@ -95,7 +96,7 @@ func (a *Admission) admit(conn net.Addr, calls []*call) {
 	defer a.mu.Unlock()
 	for _, c := range calls {
 		if c.err == nil && c.rule.class != exempt {
-			c.err = a.count(conn, c.rule.class, c.size)
+			c.err = a.count(conn, c.rule.class, c.memory)
 			c.admitted = c.err == nil
 		}
 	}
@@ -134,8 +135,8 @@ func (a *Admission) release(conn net.Addr, calls []*call) {
 	own := a.conns[conn]
 	for _, c := range calls {
 		if c.admitted {
-			own.add(c.rule.class, -1, -c.size)
-			a.node.add(c.rule.class, -1, -c.size)
+			own.add(c.rule.class, -1, -c.memory)
+			a.node.add(c.rule.class, -1, -c.memory)
 		}
 	}
 	if *own == (load{}) {

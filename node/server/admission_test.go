@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
+	"kv/node/consensus"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -212,5 +214,55 @@ func TestBytesOfWatches(t *testing.T) {
 	close(b.release)
 	if err := <-ended; err != nil {
 		t.Error(err)
+	}
+}
+
+// A transaction of many small parts counts by its memory, not by its size.
+func TestDenseRequests(t *testing.T) {
+	t.Parallel()
+	m, cfg, held := holding()
+	_, stream := openStream(t, config{KV: cfg, Admission: server.NewAdmission(server.Bounds{ConnBytes: 30_000}, nil)})
+	dense := &kvv1.Call_Txn{Txn: txn()}
+	for i := range 100 {
+		dense.Txn.Failure = append(dense.Txn.Failure, putOp(fmt.Sprint(i), 0))
+	}
+	sendCalls(t, stream, &kvv1.Call{Id: 1, Request: dense}, &kvv1.Call{Id: 2, Request: dense})
+	if e := failure(answers(t, stream, 1)[2]); !errors.Is(e, kverr.ErrOverloaded) {
+		t.Errorf("a second one of %d bytes: %v", dense.Txn.SizeVT(), e)
+	}
+	m.apply(<-held)
+}
+
+// Writes with large results take turns, also if their clients give up. Other writes do not wait for them.
+func TestScansWaitForEachOther(t *testing.T) {
+	t.Parallel()
+	m, held := newMember(), make(chan *consensus.Batch, 100)
+	cfg := m.config()
+	for i := range 128 {
+		put(newContext(t), t, server.NewKV(*cfg, new(server.Gate)), fmt.Sprint(i), "")
+	}
+	cfg.Propose = func(b *consensus.Batch) { held <- b }
+	_, stream := openStream(t, config{KV: cfg})
+	const fit = 63 // each may return 4 MiB
+	scan := &kvv1.Call_Txn{Txn: &kvv1.TxnRequest{Success: []*kvv1.RequestOp{putOp("k", 0), listOp("", "")}}}
+	var proposed []*consensus.Batch
+	for id := range uint64(fit) {
+		sendCalls(t, stream, &kvv1.Call{Id: id + 1, Request: scan})
+		proposed = append(proposed, <-held)
+		sendCalls(t, stream, &kvv1.Call{Id: id + 1, Request: &kvv1.Call_Cancel{Cancel: true}})
+	}
+	sendCalls(t, stream, &kvv1.Call{Id: 100, TimeoutMs: 50, Request: scan})
+	if e := failure(answers(t, stream, 1)[100]); !errors.Is(e, kverr.ErrTimeout) || len(held) > 0 {
+		t.Fatalf("one too many: %v, %d are proposed", e, len(held))
+	}
+	sendCalls(t, stream, &kvv1.Call{Id: 101, Request: scan}, putCall(102, "other"))
+	m.apply(<-held)
+	if a := answers(t, stream, 1)[102]; a.GetPut() == nil {
+		t.Fatalf("a put: %v", a)
+	}
+	m.apply(proposed[0])
+	m.apply(<-held)
+	if a := answers(t, stream, 1)[101]; a.GetTxn() == nil {
+		t.Errorf("after another has ended: %v", a)
 	}
 }

@@ -20,6 +20,7 @@ type call struct {
 	caller   *auth.Caller
 	rule     rule
 	size     int  // of the request as encoded, in bytes
+	memory   int  // of the request as decoded, estimated
 	admitted bool // Admission counts it
 	forward  bool // the leader must execute it, and this member does not lead
 
@@ -29,7 +30,9 @@ type call struct {
 	revision, applied uint64
 	err               error
 
-	state atomic.Uint32 // of a write
+	// Of a write.
+	state   atomic.Uint32
+	endScan func() // see KV.beginScan; may be nil
 
 	// What follows is for calls on a stream.
 	id       uint64
@@ -47,9 +50,30 @@ func sizeOf(m proto.Message) int {
 	return proto.Size(m)
 }
 
+// resultBytes estimates the memory that a call which has ended keeps until it is answered, beside what Admission counts.
+func (c *call) resultBytes() int {
+	switch {
+	case !c.admitted:
+		return c.memory + 2*elementBytes // the call and its error
+	case c.err != nil:
+		return 0
+	case c.forward: // the values are copies, too
+		return resultBytes(c.response) + sizeOf(c.response)
+	default:
+		return resultBytes(c.response)
+	}
+}
+
+// executed is called when nothing works on a write any more.
+func (c *call) executed() {
+	if c.endScan != nil {
+		c.endScan()
+	}
+}
+
 // standIn returns a copy that ends the call with err, while another goroutine may still set the call's own results.
 func (c *call) standIn(err error) *call {
-	return &call{id: c.id, rule: c.rule, size: c.size, admitted: c.admitted, err: err}
+	return &call{id: c.id, rule: c.rule, memory: c.memory, admitted: c.admitted, err: err}
 }
 
 // States of a write. It is claimed when it is proposed, or abandoned when its caller no longer waits, whichever

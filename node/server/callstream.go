@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node/auth"
+	"kv/node/connlimit"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -28,6 +29,8 @@ type callStream struct {
 	mu       sync.Mutex       // guards what follows
 	calls    map[uint64]*call // in flight, by ID
 	answered []*call          // to be sent
+	unheld   int              // bytes of their results that held does not count yet
+	held     []func()         // release functions of connlimit.Hold
 	deadline *time.Timer      // fires soon after the first deadline of calls
 	next     time.Time        // when deadline fires; zero if it does not
 	// refusing: no further call is started. closed: no further answer is sent.
@@ -120,6 +123,10 @@ func (s *callStream) close() {
 	s.spawns.Wait()
 }
 
+// holdBytes is the step in which waiting answers are counted as memory of the connection. A client that sends calls but
+// reads no answers could otherwise fill the memory with refusals.
+const holdBytes = 32 << 10
+
 // done queues the answers of calls that have ended, for run to send. Those that were aborted or dropped get none.
 func (s *callStream) done(calls []*call) {
 	var late []*call
@@ -129,9 +136,13 @@ func (s *callStream) done(calls []*call) {
 		case s.calls[c.id] == c:
 			delete(s.calls, c.id)
 			s.answered = append(s.answered, c)
+			s.unheld += c.resultBytes()
 		case c.dropped && c.rule.write && c.err != nil:
 			late = append(late, c)
 		}
+	}
+	if s.unheld >= holdBytes {
+		s.held, s.unheld = append(s.held, connlimit.Hold(s.ctx, s.unheld)), 0
 	}
 	s.mu.Unlock()
 	s.notify()
@@ -199,9 +210,12 @@ const maxAnswerBytes = 1 << 20
 // flush sends the answers that are ready.
 func (s *callStream) flush() error {
 	s.mu.Lock()
-	calls := s.answered
-	s.answered = nil
+	calls, held := s.answered, s.held
+	s.answered, s.held, s.unheld = nil, nil, 0
 	s.mu.Unlock()
+	for _, release := range held {
+		defer release()
+	}
 	defer s.gate.finish(s.ctx, calls...)
 	for len(calls) > 0 {
 		m := &kvv1.StreamResponse{Header: s.kv.Header(0)}

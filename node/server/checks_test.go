@@ -2,13 +2,17 @@ package server_test
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/wire"
 )
 
 func putOp(key string, value int) *kvv1.RequestOp {
@@ -143,5 +147,44 @@ func TestNestedOperationsAreBounded(t *testing.T) {
 	}
 	if err := send(newContext(t), cc, kvv1.KV_Txn_FullMethodName, txn(op)); !errors.Is(err, kverr.ErrTooManyOps) {
 		t.Error(err)
+	}
+}
+
+// However deep or dense a transaction is, its error has the limit that it must keep to.
+func TestErrorsOfLargeTransactions(t *testing.T) {
+	t.Parallel()
+	_, cc := newServer(t, config{KV: newMember().config()})
+	deep := func(levels int) *kvv1.TxnRequest {
+		req := txn(putOp("a", 0))
+		for range levels - 1 {
+			req = txn(&kvv1.RequestOp{Request: &kvv1.RequestOp_Txn{Txn: req}})
+		}
+		return req
+	}
+	if e := send(newContext(t), cc, kvv1.KV_Txn_FullMethodName, deep(128)); e != nil {
+		t.Errorf("128 levels: %v", e)
+	}
+	dense := &kvv1.TxnRequest{Compare: slices.Repeat([]*kvv1.Compare{{}}, wire.MaxElements+1)}
+	for name, req := range map[string]*kvv1.TxnRequest{"129 levels": deep(129), "2000 levels": deep(2000), "dense": dense} {
+		for way, err := range map[string]error{
+			"unary":  send(newContext(t), cc, kvv1.KV_Txn_FullMethodName, req),
+			"stream": adapters["stream"](t, nil, cc, &kvv1.Call{Id: 1, Request: &kvv1.Call_Txn{Txn: req}}),
+		} {
+			if e := kverr.From(err); !errors.Is(e, kverr.ErrTooManyOps) || e.Code != codes.InvalidArgument || !strings.Contains(e.Text, " 128") {
+				t.Errorf("%s, %s: %v", name, way, err)
+			}
+		}
+	}
+}
+
+func TestMalformedRequest(t *testing.T) {
+	t.Parallel()
+	_, cc := newServer(t, config{Backend: echo{}})
+	cut := new(kvv1.PutRequest)
+	cut.ProtoReflect().SetUnknown([]byte{1<<3 | 2, 9, 'k'})
+	for _, method := range []string{kvv1.KV_Put_FullMethodName, kvv1.KV_History_FullMethodName} {
+		if e := send(newContext(t), cc, method, cut); !errors.Is(e, kverr.ErrInvalid) || e.Outcome != kverr.NotDone {
+			t.Errorf("%s: %v", method, e)
+		}
 	}
 }

@@ -44,3 +44,15 @@ func Exchange(cfg *KVConfig, m *kvv1.StreamRequest) ([]*kvv1.Answer, error) {
 	}
 	return e.answers, err
 }
+
+// Idle reports whether no request is counted, by the admission control or as a scan.
+func Idle(s *Server, kv *KV) bool {
+	if !kv.scans.TryAcquire(scanBytes) {
+		return false
+	}
+	kv.scans.Release(scanBytes)
+	a := s.gate.Admission
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.conns) == 0 && a.node == load{}
+}

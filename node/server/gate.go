@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/auth"
+	"kv/node/connlimit"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -97,13 +99,15 @@ func (g *Gate) admit(ctx context.Context, cluster string, calls ...*call) {
 	g.Admission.admit(connection(ctx), calls)
 }
 
-// check validates and authorizes a call, and sets its rule and size.
+// check validates and authorizes a call, and sets its rule and sizes.
 func (g *Gate) check(c *call) (err error) {
 	defer g.Recover(&err)
+	txn, _ := c.request.(*kvv1.TxnRequest)
+	c.size = sizeOf(c.request)
+	c.memory = c.size + partsOf(txn)*elementBytes
 	if c.rule, err = g.Limits.rule(c.request); err != nil {
 		return err
 	}
-	c.size = sizeOf(c.request)
 	return c.caller.Authorize(c.request)
 }
 
@@ -147,6 +151,9 @@ func (g *Gate) unary(ctx context.Context, req proto.Message, missing error, exec
 		} else {
 			c.response, c.err = execute(ctx)
 		}
+		if !g.raftPort { // members read their responses at once
+			connlimit.Hold(ctx, c.resultBytes())
+		}
 		return c.err
 	})
 	return c.response, err
@@ -187,7 +194,7 @@ func (s *responseStream) Context() context.Context { return s.ctx }
 // RecvMsg implements grpc.ServerStream. It admits the request.
 func (s *responseStream) RecvMsg(req any) error {
 	if err := s.ServerStream.RecvMsg(req); err != nil {
-		return err
+		return s.gate.Limits.explain(err)
 	}
 	return s.admit(req.(proto.Message))
 }

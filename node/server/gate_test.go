@@ -34,7 +34,11 @@ var adapters = map[string]adapter{
 			return err
 		}
 		sendCalls(t, stream, c)
-		a := answers(t, stream, 1)[c.GetId()]
+		m, err := stream.Recv()
+		if err != nil {
+			return kverr.FromStatus(err)
+		}
+		a := m.GetAnswers()[0]
 		if err := errors.Join(stream.CloseSend(), drain(t, stream)); err != nil || a.GetFailure() == nil { // its calls are finished
 			return err
 		}

@@ -32,7 +32,14 @@ func (g *Gate) unaryHandler(service Service, generated grpc.MethodHandler) grpc.
 			}
 		}
 		current, missing := service.Implementation()
-		return generated(current, ctx, decode, chain(outer, func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, execute grpc.UnaryHandler) (any, error) {
+		checked := func(req any) error {
+			err := g.decode(decode, req)
+			if err != nil {
+				g.finish(ctx, &call{err: err})
+			}
+			return kverr.ToStatus(err)
+		}
+		return generated(current, ctx, checked, chain(outer, func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, execute grpc.UnaryHandler) (any, error) {
 			resp, err := g.unary(ctx, req.(proto.Message), missing, func(ctx context.Context) (proto.Message, error) {
 				resp, err := execute(ctx, req)
 				m, _ := resp.(proto.Message)
@@ -41,6 +48,11 @@ func (g *Gate) unaryHandler(service Service, generated grpc.MethodHandler) grpc.
 			return resp, kverr.ToStatus(err)
 		}))
 	}
+}
+
+func (g *Gate) decode(decode func(any) error, req any) (err error) {
+	defer g.Recover(&err)
+	return g.Limits.explain(decode(req))
 }
 
 func chain(outer, inner grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {

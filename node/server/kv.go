@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -37,13 +38,16 @@ type KVConfig struct {
 type KV struct {
 	kvv1.UnimplementedKVServer
 	KVConfig
-	gate *Gate
+	gate  *Gate
+	scans *semaphore.Weighted // see beginScan
 }
 
 var _ kvv1.KVServer = (*KV)(nil)
 
 // NewKV returns the service KV. The calls on its streams pass g one by one.
-func NewKV(cfg KVConfig, g *Gate) *KV { return &KV{KVConfig: cfg, gate: g} }
+func NewKV(cfg KVConfig, g *Gate) *KV {
+	return &KV{KVConfig: cfg, gate: g, scans: semaphore.NewWeighted(scanBytes)}
+}
 
 // Put implements kvv1.KVServer.
 func (s *KV) Put(ctx context.Context, req *kvv1.PutRequest) (*kvv1.PutResponse, error) {
@@ -121,7 +125,7 @@ func unary[Resp proto.Message](ctx context.Context, s *KV, req wire.Message, res
 // still be done.
 func (s *KV) await(ctx context.Context, c *call) error {
 	done := make(chan struct{})
-	s.write([]*call{c}, func([]*call) { close(done) })
+	s.writeAlone(ctx, c, func([]*call) { close(done) })
 	select {
 	case <-done:
 		return nil

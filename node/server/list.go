@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/node/connlimit"
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -15,6 +16,8 @@ const (
 	pageKeys  = 1000
 	pageBytes = 1 << 20
 )
+
+const pointerBytes = 8
 
 // List implements kvv1.KVServer. All pages are of one state. What is sent is collected first, and the
 // view is released: a slow receiver must not keep in memory what is written meanwhile.
@@ -27,6 +30,11 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 	if err != nil {
 		return err
 	}
+	release, err := connlimit.Reserve(to.Context(), cap(items)*pointerBytes)
+	if err != nil {
+		return err
+	}
+	defer release()
 	page.Freshness = freshness
 	header, size := page.Header, 0
 	for i, item := range items {
@@ -47,6 +55,11 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 
 // list returns the items to send, whether the limit left some out, and the first page without its items.
 func (s *KV) list(ctx context.Context, req *kvv1.ListRequest) (items []*fsm.Item, more bool, page *kvv1.ListResponse, err error) {
+	end, err := s.beginScan(ctx, req)
+	if err != nil {
+		return nil, false, nil, err
+	}
+	defer end()
 	view := s.Machine.View()
 	defer view.Release()
 	keys, err := view.Keys(req.GetRevision())
@@ -75,7 +88,15 @@ func (s *KV) History(req *kvv1.HistoryRequest, to grpc.ServerStreamingServer[kvv
 	if err != nil {
 		return err
 	}
-	changes, page := s.history(req)
+	changes, page, err := s.history(to.Context(), req)
+	if err != nil {
+		return err
+	}
+	release, err := connlimit.Reserve(to.Context(), cap(changes)*2*pointerBytes)
+	if err != nil {
+		return err
+	}
+	defer release()
 	page.Freshness = freshness
 	header, oldest, size := page.Header, page.OldestRevision, 0
 	for i, c := range changes {
@@ -97,7 +118,12 @@ func (s *KV) History(req *kvv1.HistoryRequest, to grpc.ServerStreamingServer[kvv
 
 // history returns the changes of a key, and one more if there are more than the limit. page is for the
 // first of them.
-func (s *KV) history(req *kvv1.HistoryRequest) (changes []fsm.Change, page *kvv1.HistoryResponse) {
+func (s *KV) history(ctx context.Context, req *kvv1.HistoryRequest) (changes []fsm.Change, page *kvv1.HistoryResponse, err error) {
+	end, err := s.beginScan(ctx, req)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer end()
 	view := s.Machine.View()
 	defer view.Release()
 	view.History(req.GetKey(), func(c fsm.Change) bool {
@@ -105,7 +131,7 @@ func (s *KV) history(req *kvv1.HistoryRequest) (changes []fsm.Change, page *kvv1
 		changes = append(changes, c)
 		return req.GetLimit() == 0 || uint64(len(changes)) <= req.GetLimit()
 	})
-	return changes, &kvv1.HistoryResponse{Header: s.viewHeader(view, 0), OldestRevision: view.Oldest()}
+	return changes, &kvv1.HistoryResponse{Header: s.viewHeader(view, 0), OldestRevision: view.Oldest()}, nil
 }
 
 // viewHeader returns the header of a response from a view at a revision; 0 is the view's own.

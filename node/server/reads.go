@@ -38,7 +38,7 @@ func (s *KV) read(ctx context.Context, calls []*call) {
 	for i, c := range calls {
 		get, ok := c.request.(*kvv1.GetRequest)
 		if !ok || get.GetRevision() != 0 {
-			s.readView(c, freshness)
+			c.err = s.readView(ctx, c, freshness)
 			continue
 		}
 		c.response = &kvv1.GetResponse{Kv: items[i].Message(false), Freshness: freshness}
@@ -65,10 +65,14 @@ func (s *KV) awaitReadable(ctx context.Context, level kvv1.Consistency) (*kvv1.F
 }
 
 // readView reads a key at a revision, or executes a transaction.
-func (s *KV) readView(c *call, freshness *kvv1.Freshness) {
+func (s *KV) readView(ctx context.Context, c *call, freshness *kvv1.Freshness) error {
+	end, err := s.beginScan(ctx, c.request)
+	if err != nil {
+		return err
+	}
+	defer end()
 	view := s.Machine.View()
 	defer view.Release()
-	var err error
 	c.revision = view.Revision()
 	c.applied, _ = view.Applied()
 	switch req := c.request.(type) {
@@ -81,7 +85,5 @@ func (s *KV) readView(c *call, freshness *kvv1.Freshness) {
 			c.response = &kvv1.GetResponse{Kv: keys.Get(req.GetKey()).Message(false), Freshness: freshness}
 		}
 	}
-	if err != nil {
-		c.err = StateError(s.Machine, err)
-	}
+	return StateError(s.Machine, err)
 }

@@ -3,6 +3,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,6 +57,7 @@ type Server struct {
 // New returns a Server that does not serve yet; its health is NOT_SERVING. It sets g.Stopping. limits
 // may be zero.
 func New(g *Gate, services []Service, limits connlimit.Limits) *Server {
+	limits.Logger = cmp.Or(limits.Logger, g.Logger)
 	http := newHTTPPort(g.Logger)
 	s := &Server{
 		http: http,

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"time"
@@ -16,6 +17,9 @@ func (s *callStream) receive() (err error) {
 	defer s.gate.Recover(&err)
 	for {
 		m, err := s.stream.Recv()
+		if errors.Is(err, kverr.ErrInvalid) { // the message cannot be decoded; earlier calls may be in flight
+			return kverr.From(s.gate.Limits.explain(err)).WithOutcome(kverr.Unknown)
+		}
 		if err != nil {
 			return err
 		}
@@ -94,6 +98,8 @@ func (s *callStream) start(calls []*call) {
 			refused = append(refused, c)
 		case c.forward:
 			s.forward(c)
+		case hasRange(c.request):
+			s.scan(c)
 		case c.rule.write:
 			writes = append(writes, c)
 		case get.GetConsistency() == kvv1.Consistency_CONSISTENCY_STALE:
@@ -119,6 +125,18 @@ func (s *callStream) start(calls []*call) {
 func (s *callStream) read(ctx context.Context, calls []*call) {
 	s.kv.read(ctx, calls)
 	s.done(calls)
+}
+
+// scan executes a call with a range by itself, since it may have to wait for others.
+func (s *callStream) scan(c *call) {
+	alone := []*call{c}
+	s.spawn(alone, func(ctx context.Context) {
+		if c.rule.write {
+			s.kv.writeAlone(ctx, c, s.done)
+		} else {
+			s.read(ctx, alone)
+		}
+	})
 }
 
 // forward sends a call to the leader as a unary one. That costs more than a batch, but few calls take this

@@ -12,6 +12,7 @@ import (
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/wire"
 )
 
 // Limits bounds what a request may hold. A zero field means the default.
@@ -104,11 +105,10 @@ const nestedFactor = 64
 
 // checkTxn checks each part of a transaction, its size, and what the state machine would refuse.
 func (l Limits) checkTxn(r *kvv1.TxnRequest) error {
-	parts, err := l.checkParts(r, l.MaxTxnOps)
-	if err != nil {
+	if err := l.checkParts(r, l.MaxTxnOps); err != nil {
 		return err
 	}
-	if (parts-1)/nestedFactor >= l.MaxTxnOps {
+	if parts := partsOf(r); (parts-1)/nestedFactor >= l.MaxTxnOps {
 		return kverr.ErrTooManyOps.Withf("the nested transactions have %d conditions and operations, but the maximum is %d", parts, nestedFactor*l.MaxTxnOps)
 	}
 	maxBytes := l.MaxTxnBytes
@@ -128,32 +128,45 @@ func (l Limits) checkTxn(r *kvv1.TxnRequest) error {
 	}
 }
 
-// checkParts checks the conditions and operations of a transaction, also the nested ones, and counts them.
-func (l Limits) checkParts(r *kvv1.TxnRequest, maxOps int) (parts int, err error) {
+// checkParts checks the conditions and operations of a transaction, also the nested ones.
+func (l Limits) checkParts(r *kvv1.TxnRequest, maxOps int) error {
 	longest := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
-	if longest > maxOps {
-		return 0, kverr.ErrTooManyOps.Withf("the transaction has a list of %d conditions or operations, but the maximum is %d", longest, maxOps)
+	switch {
+	case longest > l.MaxTxnOps:
+		return kverr.ErrTooManyOps.Withf("the transaction has a list of %d conditions or operations, but the maximum is %d", longest, l.MaxTxnOps)
+	case longest > maxOps:
+		return l.errTooDeep()
 	}
 	for _, c := range r.GetCompare() {
 		if err := l.checkCompare(c); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	for _, ops := range [][]*kvv1.RequestOp{r.GetSuccess(), r.GetFailure()} {
 		for _, op := range ops {
-			nested := 0
-			if op.GetTxn() != nil {
-				nested, err = l.checkParts(op.GetTxn(), maxOps-longest)
-			} else {
-				err = l.checkOp(op)
+			if err := l.checkOp(op, maxOps-longest); err != nil {
+				return err
 			}
-			if err != nil {
-				return 0, err
-			}
-			parts += 1 + nested
 		}
 	}
-	return parts + len(r.GetCompare()), nil
+	return nil
+}
+
+func (l Limits) errTooDeep() error {
+	return kverr.ErrTooManyOps.Withf("the transaction is nested too deeply: the longest lists of all its levels may have %d conditions or operations together", l.MaxTxnOps)
+}
+
+// explain returns the error of decoding a request with the limit that the request exceeds. Those of the decoder are
+// far higher.
+func (l Limits) explain(err error) error {
+	switch {
+	case errors.Is(err, wire.ErrTooDeep):
+		return l.errTooDeep()
+	case errors.Is(err, wire.ErrTooManyElements):
+		return kverr.ErrTooManyOps.Withf("the request has more than %d elements; a list of a transaction may have %d", wire.MaxElements, l.MaxTxnOps)
+	default:
+		return err
+	}
 }
 
 func (l Limits) checkCompare(c *kvv1.Compare) error {
@@ -163,8 +176,11 @@ func (l Limits) checkCompare(c *kvv1.Compare) error {
 	return cmp.Or(l.checkRange(c.GetRange()), l.checkValue(c.GetValue()))
 }
 
-func (l Limits) checkOp(op *kvv1.RequestOp) error {
+// checkOp checks an operation. maxOps is what a nested transaction may have.
+func (l Limits) checkOp(op *kvv1.RequestOp, maxOps int) error {
 	switch r := op.GetRequest().(type) {
+	case *kvv1.RequestOp_Txn:
+		return l.checkParts(r.Txn, maxOps)
 	case *kvv1.RequestOp_Put:
 		return l.checkPut(r.Put)
 	case *kvv1.RequestOp_Delete:

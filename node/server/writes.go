@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -14,6 +15,20 @@ import (
 
 // commandRoom is how much larger a request is in the log, at most.
 const commandRoom = 32
+
+// writeAlone is write for one call, which may have to wait for other scans first.
+func (s *KV) writeAlone(ctx context.Context, c *call, done func([]*call)) {
+	c.endScan, c.err = s.beginScan(ctx, c.request)
+	if c.err == nil {
+		c.err = c.caller.Err() // the caller may have been removed meanwhile
+	}
+	if c.err != nil {
+		c.executed()
+		done([]*call{c})
+		return
+	}
+	s.write([]*call{c}, done)
+}
 
 // write proposes writes in their order. It calls done with those that have ended, possibly several times and on
 // other goroutines. A call that was abandoned before it was proposed is not executed, and not passed to done.
@@ -32,6 +47,7 @@ func (s *KV) write(calls []*call, done func([]*call)) {
 			data, err := s.appendRequest(b.Data, c.request, c.caller)
 			if err != nil {
 				c.err = err
+				c.executed()
 				failed = append(failed, c)
 				continue
 			}
@@ -54,6 +70,7 @@ func (s *KV) propose(b *consensus.Batch, calls []*call, done func([]*call)) {
 		applied, _ := s.Machine.Applied()
 		ended := calls[:0]
 		for i, c := range calls {
+			c.executed()
 			if !c.claimed() {
 				continue
 			}

@@ -27,7 +27,7 @@ const (
 )
 
 func newServer(t *Transport) *connlimit.Server {
-	s := connlimit.NewServer(connlimit.Limits{Conns: maxConns}, wire.Codec{}, t.cfg.maxMessageBytes(),
+	s := connlimit.NewServer(connlimit.Limits{Conns: maxConns, Logger: t.cfg.Logger}, wire.Codec{}, t.cfg.maxMessageBytes(),
 		grpc.ChainUnaryInterceptor(t.admitUnary),
 		grpc.ChainStreamInterceptor(t.admitStream),
 		grpc.MaxConcurrentStreams(maxStreams),

@@ -98,9 +98,9 @@ func recognize(b []byte, overTLS bool) *kverr.Error {
 	isTLS := len(b) >= 2 && (b[0] == 0x15 || b[0] == 0x16) && b[1] == 3 // an alert or a handshake
 	switch {
 	case len(b) == 0 && overTLS:
-		return kverr.ErrUnreachable.Withf("the server closed the connection: it may not use TLS, or may require a client certificate")
+		return kverr.ErrUnreachable.Withf("the server closed the connection: it may have too many connections, not use TLS, or require a client certificate")
 	case len(b) == 0: // many TLS servers close such a connection without an alert
-		return kverr.ErrUnreachable.Withf("the server closed the connection: it may require TLS, or may not be a kv node")
+		return kverr.ErrUnreachable.Withf("the server closed the connection: it may have too many connections, require TLS, or not be a kv node")
 	case overTLS && !isTLS:
 		return kverr.ErrUntrusted.Withf("the server does not use TLS")
 	case overTLS:

@@ -71,5 +71,8 @@ func (c ServerCodec) Unmarshal(data mem.BufferSlice, v any) error {
 		proto.Reset(m)
 		return Unmarshal(received, fast)
 	}
+	if err := checkDepth(received, m.ProtoReflect().Descriptor(), maxDepth); err != nil { // the library's error has no type
+		return err
+	}
 	return proto.Unmarshal(received, m)
 }

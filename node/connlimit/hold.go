@@ -1,0 +1,44 @@
+package connlimit
+
+import (
+	"context"
+
+	"kv/proto/kverr"
+)
+
+// Hold counts memory of a call towards Limits.Bytes, until ctx ends or release is called. It counts nothing for a call
+// that is not one of a Server.
+func Hold(ctx context.Context, bytes int) (release func()) {
+	c := connOf(ctx)
+	if c == nil || bytes < smallBytes { // covered by callBytes
+		return func() {}
+	}
+	c.hold(func() { c.extra += int64(bytes) })
+	undo := func() { c.hold(func() { c.extra -= int64(bytes) }) }
+	stop := context.AfterFunc(ctx, undo)
+	return func() {
+		if stop() {
+			undo()
+		}
+	}
+}
+
+// Reserve is Hold for memory that a call can do without. It fails with ErrOverloaded well before a connection would
+// have to be closed.
+func Reserve(ctx context.Context, bytes int) (release func(), err error) {
+	c := connOf(ctx)
+	if c == nil || bytes < smallBytes {
+		return func() {}, nil
+	}
+	s := c.server
+	s.reserving.Lock()
+	defer s.reserving.Unlock()
+	if s.held.Load()+int64(bytes) > s.limits.Bytes/8*7 {
+		s.noteShortage()
+		return nil, kverr.Overloaded("too many large responses are in flight on this member")
+	}
+	return Hold(ctx, bytes), nil
+}
+
+// Begin counts a call that gRPC does not serve, until end is called. ctx must have the peer of its connection.
+func Begin(ctx context.Context) (end func()) { return connOf(ctx).begin().end }

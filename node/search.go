@@ -41,7 +41,7 @@ func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error)
 	}
 	found := status.GetSelf()
 	if status.GetRole() == kvv1.Role_ROLE_WAITING {
-		return nil, kverr.ErrNoLeader.Withf("the cluster has no leader that could add %q", found.GetName())
+		return nil, kverr.ErrNoLeader.Withf("this member cannot reach a leader that could add %q", found.GetName())
 	}
 	if err := m.consensus.Connect(serverOf(found)); err != nil {
 		return nil, err

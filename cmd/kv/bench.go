@@ -91,7 +91,8 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the results
 	var addresses []string
-	var credentials, note string
+	var options []client.Option
+	var note string
 	if b.playground {
 		cluster, err := playground.Open(ctx, playground.Config{FreePorts: true})
 		if err != nil {
@@ -101,11 +102,19 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 		addresses = cluster.Addresses()
 		note = fmt.Sprintf("clients and %d nodes shared this process and its %d processors; the data was in %s",
 			len(addresses), runtime.GOMAXPROCS(0), os.TempDir())
-	} else if addresses, credentials = b.target.resolve(); os.Getenv("GOGC") == "" {
-		// Clients produce little garbage; collecting it rarely leaves more of the machine to the members.
-		defer debug.SetGCPercent(debug.SetGCPercent(mostPercent))
+	} else {
+		t, err := b.target.withContext(b.err)
+		if err == nil {
+			addresses, options, err = t.options()
+		}
+		if err != nil {
+			return load.Report{}, err
+		}
+		if os.Getenv("GOGC") == "" {
+			// Clients produce little garbage; collecting it rarely leaves more of the machine to the members.
+			defer debug.SetGCPercent(debug.SetGCPercent(mostPercent))
+		}
 	}
-	options := []client.Option{client.WithCredentials(credentials)}
 	if b.unary {
 		options = append(options, client.WithUnaryCalls())
 	}

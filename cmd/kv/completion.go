@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"embed"
+	"io"
 	"slices"
 	"strings"
 
@@ -43,7 +44,11 @@ func (s streams) completion() *command.Command {
 // complete returns what may follow the words after kv.
 func (s streams) complete(ctx context.Context, words []string, part string) []string {
 	words = flagsLast(words)
-	c, err := target{flagValue(words, "addr"), flagValue(words, "credentials")}.dial(0)
+	t, err := target{addr: flagValue(words, "addr"), credentials: flagValue(words, "credentials")}.withContext(io.Discard)
+	if err != nil {
+		return nil
+	}
+	c, err := t.dial(0)
 	if err != nil {
 		return nil
 	}

@@ -20,7 +20,7 @@ var completions = map[string][]string{
 	"kv pl":                               {"playground"},
 	"kv lease g":                          {"grant"},
 	"kv -o json mem":                      {"members"},
-	"kv get -o ":                          {"json", "plain", "table"},
+	"kv get -o ":                          {"csv", "json", "jsonl", "plain", "raw", "table"},
 	"kv node -boot":                       {"-bootstrap"},
 	"kv restore my":                       {"my.backup"},
 	"kv -addr ADDR status n":              {"n1", "n2", "n3"},

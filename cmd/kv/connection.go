@@ -13,6 +13,7 @@ import (
 	"kv/proto/pki"
 	"kv/repl"
 	"kv/repl/command"
+	"kv/repl/print"
 	"kv/repl/script"
 )
 
@@ -50,22 +51,33 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 			c.session.Out.Color, c.session.Err.Color = repl.Color(c.color, c.session.Out.Out), repl.Color(c.color, c.session.Err.Out)
 		}
 		if c.client == nil || c.target != c.dialed {
-			var err error
-			if c.client, err = c.target.dial(c.timeout); err != nil {
+			t, err := c.target.withContext(c.session.Err.Out)
+			if err != nil {
+				return err
+			}
+			if c.client, err = t.dial(c.timeout); err != nil {
 				return err
 			}
 			c.dialed = c.target
+			t.old.applyFormat(c.session, env)
 		}
 		env.Client = c.client
+		if !command.Given(f, "o") && c.session.Err.Format != print.JSON && c.session.Err.Format != print.JSONLines {
+			command.Of[singleAddress](env.State).client = c.client
+		}
 		return nil
 	}
 }
 
-// target is a cluster as the command line names it. Both fields may be empty.
-type target struct{ addr, credentials string }
+// target is a cluster as the command line names it. All fields may be empty.
+type target struct {
+	addr, credentials string
+	old               oldTarget
+}
 
 func (t *target) define(f *flag.FlagSet) {
 	f.StringVar(&t.credentials, "credentials", t.credentials, "use the credentials in this `FILE` (default: $KV_CREDENTIALS, or those of a login)")
+	t.old.define(f)
 }
 
 // resolve returns the addresses, and the credentials file or "". Flags come first, then the environment, and then
@@ -92,10 +104,20 @@ func splitAddresses(lists ...string) []string {
 	return strings.FieldsFunc(strings.Join(lists, ","), func(r rune) bool { return r == ',' || r == ' ' })
 }
 
+// options returns the addresses, and the options that secure the connections to them.
+func (t target) options() ([]string, []client.Option, error) {
+	addresses, credentials := t.resolve()
+	old, err := t.old.tls.options()
+	return addresses, append([]client.Option{client.WithCredentials(credentials)}, old...), err
+}
+
 // dial returns a client for a person or a script. A timeout of 0 is the client's own.
 func (t target) dial(timeout time.Duration, options ...client.Option) (*client.Client, error) {
-	addresses, credentials := t.resolve()
-	c, err := dial(addresses, timeout, append(options, client.WithCredentials(credentials))...)
+	addresses, secure, err := t.options()
+	if err != nil {
+		return nil, err
+	}
+	c, err := dial(addresses, timeout, append(options, secure...)...)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()

@@ -25,13 +25,13 @@ var allowed = map[string][]string{
 
 	"kv/repl/cluster": {"kv/client", "kv/proto/kverr", "kv/repl/command", "kv/repl/print", "github.com/fatih/color"},
 
-	"kv/repl/trace": {"kv/client", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/repl/command", "kv/repl/print", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
+	"kv/repl/trace": {"kv/client", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/repl/command", "kv/repl/print", "kv/repl/syntax", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
 
 	"kv/repl/users": {"kv/client", "kv/proto/pki", "kv/repl/command", "kv/repl/print"},
 
 	"kv/repl": {"kv/repl/users", "kv/client", "kv/node/playground", "kv/repl/chaos", "kv/repl/check", "kv/repl/cluster", "kv/repl/command", "kv/repl/keys", "kv/repl/lessons", "kv/repl/line", "kv/repl/page", "kv/repl/playground", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "kv/repl/trace", "github.com/fatih/color"},
 
-	"kv/cmd/kv": {"kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax"},
+	"kv/cmd/kv": {"kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/gofrs/flock"},
 
 	"kv/repl/playground": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/repl/cluster", "kv/repl/command", "kv/repl/print", "kv/proto/fault"},
 

@@ -14,7 +14,6 @@ import (
 
 	"kv/repl"
 	"kv/repl/command"
-	"kv/repl/print"
 	"kv/repl/script"
 )
 
@@ -38,7 +37,7 @@ type streams struct {
 
 // programs returns the subcommands that are no commands of the shell.
 func (s streams) programs() command.Group {
-	return command.Group{Title: "Programs", Commands: []*command.Command{s.playground(), s.node(), s.recover(), s.repl(), login, logout, s.bench(), s.completion(), version}}
+	return command.Group{Title: "Programs", Commands: []*command.Command{s.playground(), s.node(), s.recover(), s.repl(), login, logout, s.bench(), s.completion(), version, contextCommand}}
 }
 
 // session returns the session that runs a subcommand. It takes the flags of a connection unless it has
@@ -60,14 +59,9 @@ func run(ctx context.Context, args []string, s streams) int {
 	session := s.session(args[0])
 	defer session.Close()
 	if session.Global != nil {
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, os.Interrupt)
-		defer stop()
+		return s.runSingle(ctx, session, args)
 	}
 	code, _ := session.Run(ctx, script.Quote(args))
-	if code == print.ExitOK && ctx.Err() != nil && session.Global != nil {
-		return print.ExitFailed // the command was stopped, while a node ends in this way
-	}
 	return code
 }
 

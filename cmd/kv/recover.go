@@ -64,7 +64,7 @@ func (s streams) confirm(question string) (bool, error) {
 		fmt.Fprintln(s.err)
 		return false, command.Misuse("there is no answer to the question; -y does not ask")
 	}
-	return slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer))), nil
+	return isYes(answer), nil
 }
 
 // survivor is what a member has of its cluster.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"os"
@@ -25,6 +26,7 @@ type shellFlags struct {
 	keepGoing bool
 	format    print.Format
 	hex       bool
+	connector *connector // nil in a playground
 }
 
 func (sf *shellFlags) define(f *flag.FlagSet) {
@@ -69,12 +71,18 @@ func (s streams) repl() *command.Command {
 					args, scriptArgs = args[:1], args[1:]
 				}
 				t.addr = strings.Join(args, ",")
+				t, err := t.withContext(s.err)
+				if err != nil {
+					return nil, err
+				}
 				c, err := t.dial(sf.timeout)
 				if err != nil {
 					return nil, err
 				}
 				defer c.Close()
-				return nil, sf.run(ctx, repl.Config{Client: c}, scriptArgs)
+				sf.format, sf.connector = cmp.Or(sf.format, t.old.format), &connector{target: t, timeout: sf.timeout}
+				defer sf.connector.close()
+				return nil, sf.run(ctx, repl.Config{Client: c, Programs: sf.connector.commands()}, scriptArgs)
 			}
 		},
 	}
@@ -86,6 +94,9 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	session := repl.New(cfg)
 	defer session.Close()
 	session.KeepGoing, session.Out.Hex = sf.keepGoing, sf.hex
+	if sf.connector != nil {
+		session.Global = sf.connector.flags
+	}
 	if sf.file == "" && sf.lines == "" {
 		session.Env.In = nil // standard input has the commands
 	}

@@ -118,7 +118,7 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 		}
 		return r.verdict(err)
 	}
-	r.emit(passed{r.String(), r.faults, answer, results})
+	r.emit(oldPassedOf(passed{r.String(), r.faults, answer, results}, r.cluster))
 	return nil
 }
 

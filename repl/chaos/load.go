@@ -134,8 +134,9 @@ func (b *background) start(ctx context.Context, env *command.Env, flags *loadFla
 	cfg := load.Config{Prefix: fmt.Sprintf("load/%06x/", rand.Uint32N(1<<24)), Seed: rand.Uint64(), History: env.History}
 	var err error
 	b.clients, err = startClients(ctx, env.Client, flags, cfg)
-	return fmt.Sprintf("Started %s on %s, %d operations a second. `load` shows the results, `load stop` ends it.",
-		print.Count(flags.clients, "client"), print.Count(flags.keys, "key"), flags.rate), err
+	text := fmt.Sprintf("Started %s on %s, %d operations a second. `load` shows the results, `load stop` ends it.",
+		print.Count(flags.clients, "client"), print.Count(flags.keys, "key"), flags.rate)
+	return oldStarted{text, flags.rate, flags.clients, cfg.Prefix}, err
 }
 
 func (b *background) show() (any, error) {

@@ -113,13 +113,20 @@ func (c *Command) synopsis(args []string, includes func(flag string) bool) strin
 	return strings.Join(append(args, flags...), " ")
 }
 
+// mostInUsage is how many flags the usage line of a manual page names. The list below it has all.
+const mostInUsage = 10
+
 // Manual returns the manual page of the command.
 func (c *Command) Manual() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\n  %s\n", c.Help, c.Usage())
 	f, _ := c.flags(nil)
-	width := 0
-	visible(f, func(f *flag.Flag) { width = max(width, len(flagUsage(f))) })
+	width, count := 0, 0
+	visible(f, func(f *flag.Flag) { width, count = max(width, len(flagUsage(f))), count+1 })
+	usage := c.Usage()
+	if count > mostInUsage {
+		usage = strings.TrimSpace(c.Name+" "+c.Args) + " [FLAGS]"
+	}
+	fmt.Fprintf(&b, "%s\n\n  %s\n", c.Help, usage)
 	visible(f, func(f *flag.Flag) {
 		_, help := flag.UnquoteUsage(f)
 		fmt.Fprintf(&b, "    %-*s  %s\n", width, flagUsage(f), help)

@@ -98,6 +98,7 @@ var restore = &command.Command{
 				return command.Unchanged, nil
 			}
 			r, err := apply(ctx, env, plan)
+			noteRestored(env, plan, r)
 			return restored{r.Put, r.Delete, plan.Same, plan.Leased, writtenOf(r.Header)}, err
 		}
 	},

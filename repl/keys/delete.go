@@ -3,11 +3,9 @@ package keys
 import (
 	"context"
 	"flag"
-	"fmt"
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/syntax"
 )
 
 var deleteKeys = &command.Command{
@@ -47,15 +45,12 @@ func (w write) deleteRange(ctx context.Context, env *command.Env, keys client.Ra
 		if err != nil {
 			return nil, err
 		}
-		which := "that begin with " + syntax.Quote(keys.From)
-		if keys != client.Prefix(keys.From) {
-			which = "in this range"
-		}
-		if found.Count > 1 && !env.Confirm(fmt.Sprintf("Delete the %d keys %s?", found.Count, which)) {
+		if !confirmDelete(env, keys, found.Count) {
 			return command.Unchanged, nil
 		}
 	}
 	r, err := unrecorded(env, keys).DeleteRange(ctx, keys, w.options()...)
+	noteDeleted(env, r.Deleted, &keys, r.Revision)
 	answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
 	for _, kv := range r.Prevs {
 		answer.Keys = append(answer.Keys, pairOf(&kv))

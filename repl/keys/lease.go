@@ -59,10 +59,19 @@ var leaseRenew = &command.Command{
 
 var leaseRevoke = &command.Command{
 	Name: "lease revoke", Args: "ID", Help: "End a lease and delete its keys.", Writes: true, Example: "lease revoke 1", Words: leaseIDs,
-	Run: withID(func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error) {
-		r, err := env.Client.Revoke(ctx, id)
-		return deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}, err
-	}),
+	New: func(f *flag.FlagSet) command.Run {
+		yes := f.Bool("y", false, "do not ask before deleting several keys")
+		return withID(func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error) {
+			if !*yes && !confirmRevoke(ctx, env, id) {
+				return command.Unchanged, nil
+			}
+			r, err := env.Client.Revoke(ctx, id)
+			if r.Deleted > 1 {
+				noteDeleted(env, r.Deleted, nil, r.Revision)
+			}
+			return deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}, err
+		})
+	},
 }
 
 var leaseList = &command.Command{

@@ -2,6 +2,7 @@ package keys
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"slices"
 	"strconv"
@@ -31,23 +32,30 @@ are 0, and no condition on its value holds.
 In a script, the first line is true if all conditions held, otherwise false. A line follows for each
 key that was read: the key and its value, separated by a tab.`,
 	Example: "txn 'if absent job; put job ada -ttl 30s; else; get job'",
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		b, err := parseBlock(args[0], env.Value)
-		if err != nil {
-			return nil, err
-		}
-		var changed []client.Range
-		for _, o := range slices.Concat(b.Then, b.Else) {
-			switch {
-			case o.Kind != client.KindPut && o.Kind != client.KindDelete:
-			case o.Range != nil:
-				changed = append(changed, *o.Range)
-			default:
-				changed = append(changed, only(o.Key))
+	New: func(f *flag.FlagSet) command.Run {
+		yes := f.Bool("y", false, "do not ask before deleting several keys by a prefix")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			b, err := parseBlock(args[0], env.Value)
+			if err != nil {
+				return nil, err
 			}
+			if !*yes && !confirmTxn(ctx, env, slices.Concat(b.Then, b.Else)) {
+				return command.Unchanged, nil
+			}
+			var changed []client.Range
+			for _, o := range slices.Concat(b.Then, b.Else) {
+				switch {
+				case o.Kind != client.KindPut && o.Kind != client.KindDelete:
+				case o.Range != nil:
+					changed = append(changed, *o.Range)
+				default:
+					changed = append(changed, only(o.Key))
+				}
+			}
+			r, err := unrecorded(env, changed...).Txn(ctx, b.Txn)
+			noteTxn(env, b, r)
+			return outcomeOf(b, r), err
 		}
-		r, err := unrecorded(env, changed...).Txn(ctx, b.Txn)
-		return outcomeOf(b, r), err
 	},
 }
 

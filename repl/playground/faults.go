@@ -45,10 +45,11 @@ func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.Fla
 				return nil, err
 			}
 			inject := func() error { return env.Playground.Break(*f) }
+			answer := done{what: describe(*f), fault: *f}
 			if on == nil {
-				return done{what: describe(*f)}, inject()
+				return answer, inject()
 			}
-			return change(ctx, env, on(env, f), *yes, describe(*f), inject)
+			return change(ctx, env, on(env, f), *yes, answer, inject)
 		}
 	}
 	return &c

@@ -69,7 +69,7 @@ func onNodes(name, help, more string, a action) *command.Command {
 				if err != nil {
 					return nil, err
 				}
-				return change(ctx, env, forEach(names, cluster.Down), *yes, a.sentence(names), func() error {
+				return change(ctx, env, forEach(names, cluster.Down), *yes, done{what: a.sentence(names)}, func() error {
 					for _, name := range names {
 						if err := a.do(env.Playground, ctx, name); err != nil {
 							return err

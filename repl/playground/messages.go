@@ -21,10 +21,12 @@ type message struct {
 	Says  string         `json:"text"`
 	Age   print.Duration `json:"age_ms"`
 	State faultnet.State `json:"state"`
+
+	raw faultnet.Message
 }
 
 func messageOf(m faultnet.Message) message {
-	return message{m.ID, m.From, m.To, m.Text, print.Duration(time.Since(m.Sent)), m.State}
+	return message{m.ID, m.From, m.To, m.Text, print.Duration(time.Since(m.Sent)), m.State, m}
 }
 
 var messages = &command.Command{

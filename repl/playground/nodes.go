@@ -66,6 +66,6 @@ var add = &command.Command{
 		if !votes {
 			env.Note("%s gets its vote once it has caught up.", name)
 		}
-		return done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}, nil
+		return done{Node: name, Quorum: cluster.QuorumNow(ctx, env), votes: votes}, nil
 	},
 }

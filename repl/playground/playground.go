@@ -7,6 +7,7 @@ import (
 	"context"
 	"flag"
 
+	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
 )
@@ -23,6 +24,8 @@ type done struct {
 	Node   string         `json:"node,omitempty"` // that was added
 	Quorum cluster.Quorum `json:"quorum,omitzero"`
 	what   string         // tells a person what happened; may be empty
+	fault  fault.Fault    // that was injected
+	votes  bool           // the node that was added
 }
 
 // Text implements print.Texter.
@@ -48,14 +51,15 @@ func yesFlag(f *flag.FlagSet) *bool {
 	return f.Bool("y", false, "do not ask if the majority would be lost")
 }
 
-// change makes a change with do, and returns what happened and how many voters can work together then. It first asks
+// change makes a change with do, and returns the answer with how many voters can work together then. It first asks
 // if the cluster would lose its majority, unless yes is set.
-func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, what string, do func() error) (any, error) {
+func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, answer done, do func() error) (any, error) {
 	if !yes && !cluster.Confirm(ctx, env, c) {
 		return command.Unchanged, nil
 	}
 	if err := do(); err != nil {
 		return nil, err
 	}
-	return done{Quorum: cluster.QuorumNow(ctx, env), what: what}, nil
+	answer.Quorum = cluster.QuorumNow(ctx, env)
+	return answer, nil
 }

@@ -195,6 +195,8 @@ type topic struct {
 	Group string `json:"group"`
 	Usage string `json:"usage"`
 	Help  string `json:"help"`
+
+	command *command.Command
 }
 
 // overview is the answer of `help`.
@@ -206,7 +208,7 @@ func (s *Session) overview() overview {
 	for _, g := range s.table {
 		for _, c := range g.Commands {
 			if !c.Hidden && (!c.Playground || s.Env.Playground != nil) {
-				all = append(all, topic{g.Title, strings.TrimSpace(c.Name + " " + c.Args), c.Help})
+				all = append(all, topic{g.Title, strings.TrimSpace(c.Name + " " + c.Args), c.Help, c})
 			}
 		}
 	}

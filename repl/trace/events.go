@@ -82,6 +82,7 @@ type event struct {
 
 	kind   kvv1.Event_Kind
 	reason string
+	undone bool // it explains nothing; see markUndone
 }
 
 func eventOf(e client.Event) event {

@@ -63,6 +63,14 @@ func (x *explanation) say(format string, args ...any) {
 
 // Draw implements print.Drawer.
 func (x explanation) Draw(width int) string {
+	x.Events = slices.DeleteFunc(slices.Clone(x.Events), func(e event) bool { return e.undone })
+	return x.text(width)
+}
+
+// Plain implements print.Plainer. It has all events.
+func (x explanation) Plain() string { return print.Uncolored(x.text(0)) }
+
+func (x explanation) text(width int) string {
 	var lines []string
 	for _, sentence := range x.Summary {
 		lines = append(lines, print.Wrap(sentence, width, 0))
@@ -190,7 +198,7 @@ func electionEvents(r record, previous, next span) []event {
 	if previous.Term == 0 {
 		lost = next.From
 	}
-	return selectEvents(r, latest(lost.Add(-contextBefore), previous.From), next.From, func(e client.Event) bool {
+	events := selectEvents(r, latest(lost.Add(-contextBefore), previous.From), next.From, func(e client.Event) bool {
 		switch e.Kind {
 		case kvv1.Event_KIND_ROLE:
 			return e.Role == client.RoleCandidate && e.Term > previous.Term || e.Role == client.RoleLeader && e.Term == next.Term ||
@@ -206,6 +214,19 @@ func electionEvents(r record, previous, next span) []event {
 		}
 		return false
 	})
+	markUndone(events, r, lost)
+	return events
+}
+
+// markUndone marks what was done to nodes that had been started again by the time of a failure. A node that is
+// down now cannot tell that it started, but it did if it was killed or stopped once more.
+func markUndone(events []event, r record, failure time.Time) {
+	for i, shown := range events {
+		events[i].undone = shown.kind == kvv1.Event_KIND_ACTION && slices.ContainsFunc(r.events, func(e client.Event) bool {
+			ran := takesDown(e) && e.Peer == shown.Peer || e.Kind == kvv1.Event_KIND_STARTED && e.Member == shown.Peer
+			return ran && e.Time.After(shown.Time) && !e.Time.After(failure)
+		})
+	}
 }
 
 // selectEvents returns the wanted events between two times, without repetitions, and what was done to a
@@ -228,7 +249,7 @@ func selectEvents(r record, from, to time.Time, wanted func(client.Event) bool) 
 		switch {
 		case e.Time.Before(from):
 			selected = slices.DeleteFunc(selected, func(earlier client.Event) bool { return ends(e, earlier) })
-			if e.Kind == kvv1.Event_KIND_FAULT_BEGAN || e.Action == kvv1.Event_ACTION_KILL || e.Action == kvv1.Event_ACTION_STOP {
+			if e.Kind == kvv1.Event_KIND_FAULT_BEGAN || takesDown(e) {
 				selected = append(selected, e)
 			}
 		case isPlayground(e):
@@ -239,6 +260,10 @@ func selectEvents(r record, from, to time.Time, wanted func(client.Event) bool) 
 		}
 	}
 	return eventsOf(selected)
+}
+
+func takesDown(e client.Event) bool {
+	return e.Action == kvv1.Event_ACTION_KILL || e.Action == kvv1.Event_ACTION_STOP
 }
 
 // ends reports whether an event undoes what was done to a playground before.

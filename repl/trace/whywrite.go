@@ -21,7 +21,12 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 	x := explanation{About: "write", Silent: r.silent, Events: []event{}, old: oldSubject{write: w}}
 	reason := print.Describe(w.Err).Error
 	known := slices.IndexFunc(aboutCluster, func(e *kverr.Error) bool { return errors.Is(w.Err, e) })
-	if known >= 0 {
+	h := historyOf(r)
+	// If the cluster had a leader all the time, only the member that was asked lacked one, and the error names it.
+	oneMember := (errors.Is(w.Err, kverr.ErrNoLeader) || errors.Is(w.Err, kverr.ErrNoQuorum)) && slices.ContainsFunc(h.leaders(), func(s span) bool {
+		return s.From.Before(w.Began) && (s.To.IsZero() || s.To.After(w.Ended))
+	})
+	if known >= 0 && !oneMember {
 		reason = aboutCluster[known].Text // without the addresses and what each of them answered
 	}
 	x.say("`%s` failed at %s after %s: %s.", w.Line, w.Ended.Format(clock), print.Duration(w.Ended.Sub(w.Began)), reason)
@@ -41,7 +46,6 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 		x.say("No member could be asked what happened. See `health`.")
 		return x
 	}
-	h := historyOf(r)
 	x.sayLeader(h, w)
 	begin, end := w.Began.Add(-contextBefore), w.Ended.Add(contextAfter)
 	for _, s := range h.leaders() {
@@ -60,6 +64,7 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 		}
 		return false
 	})
+	markUndone(x.Events, r, w.Began)
 	return x
 }
 

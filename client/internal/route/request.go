@@ -105,7 +105,7 @@ func (r *Router) run(ctx context.Context, q *request) error {
 		e = r.try(ctx, q, &a)
 	}
 	if e != nil {
-		return a.outcome(e)
+		return a.outcome(ofMember(e, q.At))
 	}
 	return nil
 }

@@ -1,0 +1,66 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// settings returns an account and its file of contexts, on Linux and macOS.
+func settings(t *testing.T) (account, string) {
+	home := t.TempDir()
+	a := account{"HOME=" + home, "XDG_CONFIG_HOME=" + filepath.Join(home, "Library", "Application Support")}
+	return a, filepath.Join(home, "Library", "Application Support", "kv", "contexts.json")
+}
+
+func TestContexts(t *testing.T) {
+	t.Parallel()
+	address, dead := sharedCluster(t), fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	a, _ := settings(t)
+	a.prints(t, "OK  one is added", "context add one "+address)
+	a.prints(t, `{"name":"two","done":"added"}`, "context add two -o json "+address)
+	a.kv(t, "put context/a 1").expect(t, 0)
+	a.kv(t, "-context two get context/a").expect(t, 0, `"value":"1"`)
+	a.with("KV_CONTEXT=two").kv(t, "repl -c", "get context/a").expect(t, 0, `"value":"1"`)
+	a.with("KV_CONTEXT=two").with("KV_ADDR="+address).prints(t, "1", "get context/a")
+	a.kv(t, "get context/a -context three").expect(t, 3, `there is no context "three"`)
+	a.kv(t, "context add no/name "+address).expect(t, 2, "is not a name")
+	a.kv(t, "context list -o jsonl").expect(t, 0, `{"name":"one","used":true,"addresses":["127.0.0.1:`, `"tls":false,"ca":null,`)
+	a.kv(t, "repl "+dead+" -c", "connect one; get context/a; connect "+address+"; expect get context/a == 1").expect(t, 0, "voters are up.\n1\n")
+	a.kv(t, "repl -k -timeout 1s -c", "connect three; get context/a").expect(t, 3, "1\n")
+	a.kv(t, "context remove one").expect(t, 0)
+	a.kv(t, "context show").expect(t, 2, "no context is in use")
+	if help := a.kv(t, "help").out + a.kv(t, "help repl").out; strings.Contains(help, "context") || strings.Contains(help, "-server-name") {
+		t.Errorf("help shows old forms:\n%s", help)
+	}
+}
+
+// TestContextOfOldRelease: b749f9c ignored the current context of e01555d, so it counts only once it is chosen again.
+func TestContextOfOldRelease(t *testing.T) {
+	t.Parallel()
+	a, file := settings(t)
+	must(t, os.MkdirAll(filepath.Dir(file), 0o700))
+	must(t, os.WriteFile(file, fmt.Appendf(nil, `{"current": "old", "contexts": {"old": {"addresses": [%q], "prompt": "> "}}}`, sharedCluster(t)), 0o600))
+	a.kv(t, "echo hi").expect(t, 0, "kv context use old")
+	a.kv(t, "leader -context old").expect(t, 0)
+	a.kv(t, "context use old").expect(t, 0)
+	if r := a.kv(t, "leader"); r.code != 0 || r.err != "" {
+		t.Errorf("leader: %+v", r)
+	}
+}
+
+func TestTLSFlags(t *testing.T) {
+	t.Parallel()
+	admin, other := newAccount(t), newAccount(t)
+	address, file := admin.bootstrap(t).address(), filepath.Join(t.TempDir(), "app.pem")
+	admin.kv(t, "user add app -read a -write a -out", file).expect(t, 0)
+	flags := fmt.Sprintf("-addr %s -ca %s -cert %[2]s -key %[2]s", address, file)
+	other.kv(t, "put a 1 "+flags).expect(t, 0)
+	other.kv(t, "get a -timeout 1s -server-name wrong.example "+flags).expect(t, 1, "wrong.example")
+	other.kv(t, "get a -addr "+address+" -cert "+file).expect(t, 1, "needs its key")
+	other.kv(t, "get a -credentials "+file+" "+flags).expect(t, 2, "not both")
+}

@@ -1,0 +1,50 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSuggestsAnotherMember(t *testing.T) {
+	t.Parallel()
+	dead := fmt.Sprintf("127.0.0.1:%d", freePort(t))
+	call(t, "", "get", "a", "-addr", dead, "-timeout", "200ms").expect(t, 1, "ask another member: -addr HOST:PORT")
+	if r := call(t, "", "get", "a", "-addr", dead, "-timeout", "200ms", "-o", "json"); strings.Count(r.err, "\n") != 1 {
+		t.Errorf("the error in JSON is followed by more: %s", r.err)
+	}
+}
+
+// TestHealthyJoinIsQuiet also notices if the Raft library changes the messages that the logger knows.
+func TestHealthyJoinIsQuiet(t *testing.T) {
+	t.Parallel()
+	n1, n2 := newMember(t, "n1"), newMember(t, "n2")
+	n1.start(t, n1.environment(), "-bootstrap")
+	n1.ready(t)
+	call(t, "", "snapshot", "-keep", "1", "-addr", n1.address()).expect(t, 0)
+	n2.start(t, n2.environment(), "-join", n1.address())
+	n2.ready(t)
+	for line := range strings.Lines(n1.text() + n2.text()) {
+		aboutEntries := strings.Contains(line, "log") || strings.Contains(line, "peers") // a busy machine may also warn of time
+		if strings.Contains(line, "part=raft") && !strings.Contains(line, "level=INFO") && aboutEntries {
+			t.Errorf("a warning: %s", line)
+		}
+	}
+}
+
+func TestManualOfManyFlags(t *testing.T) {
+	t.Parallel()
+	call(t, "", "node", "-help").expect(t, 0, "\n  node [FLAGS]\n", "-bootstrap")
+}
+
+// TestCutOffMember: an error of the one member that was asked does not blame the cluster.
+func TestCutOffMember(t *testing.T) {
+	t.Parallel()
+	r := call(t, "", "playground", "-free-ports", "-timeout", "1s", "-k", "-c",
+		"isolate n3; expect status n3 -o json contains '\"leader\":\"\"' within 30s; put x 1 -at n3; get x -at n3")
+	if strings.Count(r.err, "n3 cannot reach a leader") != 2 || strings.Contains(r.err, "cluster has no leader") {
+		t.Errorf("%+v", r)
+	}
+}

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+
+	"kv/client"
+	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/script"
+)
+
+// runSingle runs a command of the shell that was given as the arguments of kv, and returns the exit code.
+func (s streams) runSingle(ctx context.Context, session *script.Session, args []string) int {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	defer stop()
+	declined := false
+	if !strings.EqualFold(args[0], "source") { // which runs a script
+		session.Env.Confirm = func(question string) bool {
+			declined = s.typed() && !s.ask(ctx, question)
+			return !declined
+		}
+	}
+	single := command.Of[singleAddress](session.Env.State)
+	code, _ := session.Run(ctx, script.Quote(args))
+	if advice := single.advice(); advice != "" {
+		_ = session.Err.Line(print.Dim(print.Wrap(advice, session.Err.Width(), 0))) // there is nowhere to report it
+	}
+	if code == print.ExitOK && (declined || ctx.Err() != nil) {
+		return print.ExitFailed
+	}
+	return code
+}
+
+// singleAddress notices that a command fails because the one member that it knows is down.
+type singleAddress struct {
+	client      *client.Client // nil if the errors are for a program
+	unreachable bool
+}
+
+// Ran is called by the session; see command.Of.
+func (a *singleAddress) Ran(r command.Ran) { a.unreachable = errors.Is(r.Err, client.ErrUnreachable) }
+
+// advice returns how to reach the cluster, "" if that was not the problem.
+func (a *singleAddress) advice() string {
+	if !a.unreachable || a.client == nil || len(a.client.Addresses()) != 1 {
+		return ""
+	}
+	address, other := a.client.Addresses()[0], "HOST:PORT"
+	if address == "localhost:8080" {
+		other = "localhost:8081" // the next member in the README and in a playground
+	}
+	return fmt.Sprintf("If only this member is down, ask another member: -addr %s. With KV_ADDR=%s,%[1]s, kv tries both.", other, address)
+}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"kv/repl"
+)
+
+// ask asks the person at the terminal a yes-or-no question.
+func (s streams) ask(ctx context.Context, question string) bool {
+	fmt.Fprint(s.err, question, " [y/N] ")
+	answers := make(chan string, 1)
+	go func() {
+		answer, _ := bufio.NewReader(s.in).ReadString('\n')
+		answers <- answer
+	}()
+	var answer string
+	select {
+	case answer = <-answers:
+	case <-ctx.Done():
+	}
+	if !strings.HasSuffix(answer, "\n") { // Ctrl-C or Ctrl-D
+		fmt.Fprintln(s.err)
+	}
+	return isYes(answer)
+}
+
+func isYes(answer string) bool {
+	return slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
+}
+
+// typed reports whether a person typed this command into a shell. In doubt it is false, so that no script waits for an
+// answer: a terminal alone proves nothing, since scripts run on terminals, too.
+func (s streams) typed() bool {
+	if !repl.Terminal(s.in, s.out) || !repl.Terminal(s.err, s.err) || !isForegroundJob(s.in.(*os.File)) {
+		return false
+	}
+	parent, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid())) // only Linux has it
+	return !isScripted(strings.Split(strings.TrimSuffix(string(parent), "\x00"), "\x00"), startedDirectly())
+}
+
+// jobMakers put their child in the foreground as a shell does, whoever runs them.
+var jobMakers = []string{"sudo", "sudo-rs", "tini", "tini-static", "docker-init", "podman-init", "catatonit", "dumb-init", "init"}
+
+// isScripted reports whether a foreground job may belong to a script, by the command line of its parent.
+func isScripted(parent []string, direct bool) bool {
+	name := strings.TrimPrefix(filepath.Base(parent[0]), "-") // a login shell begins with a dash
+	switch {
+	case slices.Contains(jobMakers, name):
+		return true
+	case !strings.HasSuffix(name, "sh"):
+		return false
+	case (name == "bash" || name == "zsh") && !direct:
+		return true
+	}
+	for i, arg := range parent[1:] { // with `set -m`, a shell that runs a file or the text of -c has jobs
+		isValue := slices.Contains([]string{"-o", "+o", "-O", "+O", "--rcfile", "--init-file", "--init-command"}, parent[i])
+		if !isValue && !strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "+") {
+			return true
+		}
+	}
+	return false
+}
+
+// startedDirectly reports whether $_ names this program. bash and zsh set it to the program that they start, which may
+// be a script that ends with `exec kv`.
+func startedDirectly() bool {
+	program, _ := os.Executable()
+	self, err := os.Stat(program)
+	started, _ := os.Stat(os.Getenv("_"))
+	return err == nil && os.SameFile(self, started)
+}

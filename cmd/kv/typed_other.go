@@ -1,0 +1,8 @@
+//go:build !unix
+
+package main
+
+import "os"
+
+// isForegroundJob is false where process groups cannot tell.
+func isForegroundJob(*os.File) bool { return false }

@@ -1,0 +1,107 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"kv/client"
+	"kv/client/backup"
+	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+// A command that deletes or replaces several keys asks first, with their number. Afterwards it says how to undo that.
+
+// countWait bounds a count that only the question needs. The write does not depend on it: the user may lack the
+// grant to read.
+const countWait = 2 * time.Second
+
+// confirmDelete reports whether to delete the n keys of a range.
+func confirmDelete(env *command.Env, keys client.Range, n uint64) bool {
+	return n <= 1 || env.Confirm(fmt.Sprintf("Delete the %d keys %s?", n, which(keys)))
+}
+
+func which(keys client.Range) string {
+	if keys != client.Prefix(keys.From) {
+		return "in this range"
+	}
+	return "that begin with " + syntax.Quote(keys.From)
+}
+
+// confirmTxn reports whether to run operations that may delete ranges.
+func confirmTxn(ctx context.Context, env *command.Env, ops []client.Op) bool {
+	for _, op := range ops {
+		if op.Kind != client.KindDelete || op.Range == nil {
+			continue
+		}
+		counting, cancel := context.WithTimeout(ctx, countWait)
+		found, err := countKeys(counting, env, *op.Range, read{})
+		cancel()
+		if err != nil && !env.Confirm("Delete all keys "+which(*op.Range)+"?") || err == nil && !confirmDelete(env, *op.Range, found.Count) {
+			return false
+		}
+	}
+	return true
+}
+
+// confirmRevoke reports whether to revoke a lease.
+func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) bool {
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	l, err := env.Client.LeaseInfo(ctx, id)
+	if errors.Is(err, client.ErrTimeout) {
+		return env.Confirm(fmt.Sprintf("Revoke lease %d and delete its keys?", id))
+	}
+	// The revocation meets any other error, too.
+	return err != nil || l.KeyCount <= 1 || env.Confirm(fmt.Sprintf("Revoke lease %d and delete its %d keys?", id, l.KeyCount))
+}
+
+// noteDeleted says how to get back the keys that the write with a revision has deleted. keys is nil unless they were a
+// range.
+func noteDeleted(env *command.Env, n uint64, keys *client.Range, revision uint64) {
+	if n > 0 {
+		env.Note("Deleted %s. %s", print.Count(n, "key"), undo(keys, revision-1))
+	}
+}
+
+// noteTxn is noteDeleted for each range that a transaction has deleted.
+func noteTxn(env *command.Env, b *block, r client.TxnResult) {
+	ops := b.Then
+	if !r.Succeeded {
+		ops = b.Else
+	}
+	for i, result := range r.Results {
+		if ops[i].Range != nil {
+			noteDeleted(env, result.Deleted, ops[i].Range, r.Revision)
+		}
+	}
+}
+
+// noteRestored says how to undo a restore, also one that stopped on the way.
+func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
+	keys := p.Backup.Keys
+	how := undo(&keys, p.Present.Revision)
+	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) { // the cluster never had a key
+		how = "To undo: `delete " + syntax.Quote(keys.From) + " -prefix`."
+	}
+	if r.Put+r.Delete > 0 {
+		env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
+	}
+}
+
+// undo says how to bring keys back to a revision.
+func undo(keys *client.Range, revision uint64) string {
+	const until = "To undo, until the history is compacted: "
+	if keys == nil || *keys != client.Prefix(keys.From) {
+		return fmt.Sprintf(until+"`list -rev %d` shows the old keys, and `revert KEY %[1]d` restores one.", revision)
+	}
+	prefix := syntax.Quote(keys.From)
+	if strings.HasPrefix(prefix, "-") {
+		prefix = "-- " + prefix
+	}
+	return fmt.Sprintf(until+"`backup undo-%d.kv -rev %[1]d %s`, then `restore undo-%[1]d.kv`.", revision, prefix)
+}

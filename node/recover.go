@@ -77,7 +77,12 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 	if r.stores, err = r.dir.OpenStores(storage.Options{}); err != nil {
 		return nil, err
 	}
-	if r.survivor, err = consensus.ReadSurvivor(r.stores); err != nil {
+	r.survivor, err = consensus.ReadSurvivor(r.stores)
+	if damaged != nil && errors.Is(err, fsm.ErrStopped) { // the identity would have said that the log is one of e01555d
+		r.stores.Migrated = true
+		r.survivor, err = consensus.ReadSurvivor(r.stores)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if damaged != nil {
@@ -88,6 +93,7 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 		}
 		r.id.Name, r.id.Incarnation, _ = strings.Cut(servers[0].ID, "@")
 		r.id.ClusterID, r.id.ClusterName = r.survivor.State.Cluster()
+		r.id.Migrated = r.survivor.State.Migrated()
 		_, err := r.dir.ReadFile(auth.KeyFile)
 		r.id.Secured = err == nil
 	}

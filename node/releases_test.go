@@ -406,3 +406,22 @@ func TestNewerDirectoryStaysUntouched(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// Only member.json says that a log is one of e01555d.
+func TestReleaseIsRecoveredWithoutItsIdentity(t *testing.T) {
+	t.Parallel()
+	c := unpack(t, "e01555d")
+	dir := filepath.Join(c.dir, "n2")
+	r := must(node.OpenRecovery(canceled(), dir))
+	if err := errors.Join(r.Run(), r.Close(), os.WriteFile(filepath.Join(dir, "member.json"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	r = must(node.OpenRecovery(canceled(), dir))
+	if err := errors.Join(r.Run(), r.Close()); err != nil {
+		t.Fatal(err)
+	}
+	must(c.open("n2", nil))
+	if list := must(c.client("n2").List(testContext(t), "", client.CountOnly())); int(list.Count) != len(c.want.Keys) {
+		t.Errorf("%d keys", list.Count)
+	}
+}

@@ -21,9 +21,9 @@ test:
 	$(GO) test ./...
 
 # The tests that would take `make test` beyond two minutes.
-LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page.*
+LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page.*|Scenarios
 long:
-	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page
+	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page ./cmd/kv
 
 race:
 	KV_LONG=1 $(GO) test -race -short ./...
@@ -46,6 +46,7 @@ fuzz:
 chaos:
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
 	GO="$(GO)" bash .ci/chaos
+	KV_LONG=1 $(GO) test -count 1 -run '^TestOldChaosLine$$' ./cmd/kv
 
 bench:
 	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...

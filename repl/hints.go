@@ -15,7 +15,6 @@ var keyHints = map[string]string{
 	"mset KEY VALUE KEYB VALUEB": "write `txn \"put KEY VALUE; put KEYB VALUEB\"`",
 	"mget KEY OTHER":             "write `txn \"get KEY; get OTHER\"`",
 	"get KEY OTHER":              "for several keys, write `txn \"get KEY; get OTHER\"`, or `list PREFIX`",
-	"del KEY OTHER":              "for several keys, write `txn \"delete KEY; delete OTHER\"`, or `delete PREFIX -prefix`",
 	"delete KEY OTHER":           "for several keys, write `txn \"delete KEY; delete OTHER\"`, or `delete PREFIX -prefix`",
 	"rm KEY":                     "write `delete KEY`",
 	"unlink KEY":                 "write `delete KEY`",

@@ -91,7 +91,7 @@ func TestBenchMistakes(t *testing.T) {
 		"-key-bytes 6":                        {2, "bytes"},
 		"-unknown":                            {2, "-unknown"},
 		"localhost:1 -playground":             {2, "localhost:1"},
-		"nowhere":                             {2, "HOST:PORT"},
+		"no:such:address":                     {2, "HOST:PORT"},
 		"localhost:1 -timeout 300ms":          {1, "localhost:1"},
 		"localhost:1 -timeout 300ms -preload": {1, "localhost:1"},
 	} {

@@ -29,7 +29,7 @@ func TestThreeNodes(t *testing.T) {
 	}
 	for i, m := range all {
 		kv(t, []string{"KV_ADDR=" + m.address()}, "put", "key", m.name).expect(t, 0)
-		if r := kv(t, []string{"KV_ADDR=nowhere"}, "get", "key", "-addr="+all[(i+1)%3].address()); r.code != 0 || r.out != m.name+"\n" {
+		if r := kv(t, []string{"KV_ADDR=no:such:address"}, "get", "key", "-addr="+all[(i+1)%3].address()); r.code != 0 || r.out != m.name+"\n" {
 			t.Errorf("another member answers %+v, want %s", r, m.name)
 		}
 	}

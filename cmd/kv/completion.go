@@ -43,7 +43,7 @@ func (s streams) completion() *command.Command {
 
 // complete returns what may follow the words after kv.
 func (s streams) complete(ctx context.Context, words []string, part string) []string {
-	words = flagsLast(words)
+	words, _ = s.nameFirst(words)
 	t, err := target{addr: flagValue(words, "addr"), credentials: flagValue(words, "credentials")}.withContext(io.Discard)
 	if err != nil {
 		return nil

@@ -92,7 +92,7 @@ func (t target) resolve() (addresses []string, credentials string) {
 	} else if logins = savedLogins(); len(logins) > 0 {
 		known = logins[0].Addresses
 	}
-	for _, addresses = range [][]string{splitAddresses(t.addr), splitAddresses(os.Getenv("KV_ADDR")), known, {"localhost:8080"}} {
+	for _, addresses = range [][]string{clientAddresses(t.addr), clientAddresses(os.Getenv("KV_ADDR")), known, {"localhost:8080"}} {
 		if len(addresses) > 0 {
 			break
 		}
@@ -108,6 +108,10 @@ func splitAddresses(lists ...string) []string {
 func (t target) options() ([]string, []client.Option, error) {
 	addresses, credentials := t.resolve()
 	old, err := t.old.tls.options()
+	if credentials == "" && len(old) == 0 && strings.Contains(cmp.Or(t.addr, os.Getenv("KV_ADDR")), "https://") {
+		err = command.Misuse("an https address needs credentials: run `kv login`, or give -credentials")
+	}
+	old = append(old, t.old.waiting()...)
 	return addresses, append([]client.Option{client.WithCredentials(credentials)}, old...), err
 }
 
@@ -130,7 +134,7 @@ func dial(addresses []string, timeout time.Duration, options ...client.Option) (
 	if timeout > 0 {
 		options = append(options, client.WithTimeout(timeout))
 	} else {
-		options = append(options, client.WithConnectTimeout(connectTimeout))
+		options = append([]client.Option{client.WithConnectTimeout(connectTimeout)}, options...)
 	}
 	c, err := client.Dial(addresses, options...)
 	if errors.Is(err, client.ErrInvalid) {

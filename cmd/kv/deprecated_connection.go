@@ -46,14 +46,25 @@ func (t tlsFiles) options() ([]client.Option, error) {
 
 // oldTarget is the part of a target that the old flags set.
 type oldTarget struct {
-	context string
-	tls     tlsFiles
-	format  print.Format // of the context
+	context  string
+	tls      tlsFiles
+	format   print.Format // of the context
+	patience time.Duration
 }
 
 func (o *oldTarget) define(f *flag.FlagSet) {
 	f.StringVar(&o.context, "context", o.context, command.Hidden)
+	command.Value(f, &o.patience, "patience", command.Hidden, command.Duration)
 	o.tls.define(f)
+}
+
+// waiting returns the options for -patience, which is how long to look for a member while none can be reached. Without
+// -timeout, a command had 10 s in that release.
+func (o oldTarget) waiting() []client.Option {
+	if o.patience == 0 {
+		return nil
+	}
+	return []client.Option{client.WithConnectTimeout(o.patience), client.WithTimeout(max(o.patience, 10*time.Second))}
 }
 
 // applyFormat makes the format of the context that of a session, and of the command that is about to run.

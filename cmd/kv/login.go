@@ -36,7 +36,7 @@ var login = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			l, err := logIn(ctx, dir, splitAddresses(args...), token)
+			l, err := logIn(ctx, dir, clientAddresses(args...), token)
 			if err != nil {
 				return nil, err
 			}

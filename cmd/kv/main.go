@@ -44,6 +44,8 @@ func (s streams) programs() command.Group {
 // flags of its own, so that they may be part of an alias of kv.
 func (s streams) session(subcommand string) *script.Session {
 	programs := s.programs()
+	programs.Hints = programHints
+	addOldFlags(programs.Commands)
 	session := repl.New(repl.Config{In: s.in, Out: s.out, Err: s.err, Programs: programs})
 	if !slices.ContainsFunc(programs.Commands, func(c *command.Command) bool { return c.Name == subcommand && c.New != nil && c != version }) {
 		session.Global = (&connection{session: session}).flags
@@ -53,10 +55,12 @@ func (s streams) session(subcommand string) *script.Session {
 
 // run runs a subcommand and returns the exit code.
 func run(ctx context.Context, args []string, s streams) int {
-	if args = flagsLast(args); args[0] == "playground" {
-		args = withScriptFlags(args)
-	}
+	args, err := s.commandLine(args)
 	session := s.session(args[0])
+	if err != nil {
+		return session.Err.Error(err, "")
+	}
+	session.Single, session.Env.Piped = true, strings.EqualFold(args[0], "put") && s.piped()
 	defer session.Close()
 	if session.Global != nil {
 		return s.runSingle(ctx, session, args)
@@ -65,9 +69,8 @@ func run(ctx context.Context, args []string, s streams) int {
 	return code
 }
 
-// flagsLast moves the flags that stand before the subcommand behind it: `kv -addr A get k` is
-// `kv get -addr A k`. All of them have a value, but for -help and -version. Without a subcommand it
-// is help.
+// flagsLast moves the flags at the beginning to the end, for arguments that name no known subcommand. It
+// takes all of them to have a value, but for -help and -version. Without another word it is help.
 func flagsLast(args []string) []string {
 	at := 0
 	for at < len(args) && strings.HasPrefix(args[at], "-") {
@@ -84,5 +87,5 @@ func flagsLast(args []string) []string {
 	if at >= len(args) {
 		return append([]string{"help"}, args...)
 	}
-	return slices.Concat(args[at:at+1], args[:at], args[at+1:])
+	return slices.Concat(args[at:], args[:at])
 }

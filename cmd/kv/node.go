@@ -209,7 +209,7 @@ func advised(err error) error {
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
 	joining, cancel := context.WithTimeout(ctx, n.joinTimeout)
 	defer cancel()
-	if err := member.Join(joining, splitAddresses(n.join)); err != nil && ctx.Err() == nil {
+	if err := member.Join(joining, clientAddresses(n.join)); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("join %s: %w", n.join, err)
 	}
 	if err := member.AwaitVoter(joining); err != nil && ctx.Err() == nil {

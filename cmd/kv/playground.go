@@ -18,6 +18,7 @@ import (
 	"kv/proto/textfile"
 	"kv/repl"
 	"kv/repl/command"
+	"kv/repl/script"
 )
 
 // playgroundFlags are the flags of `kv playground`.
@@ -54,7 +55,7 @@ func (s streams) playground() *command.Command {
 			p.define(f)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 				if len(args) > 0 && p.file == "" {
-					return nil, command.Misuse("unexpected argument %q", args[0])
+					return nil, command.Misuse("unexpected argument %q; to run it as a script, write `kv playground -f %s`", args[0], script.Quote(args))
 				}
 				if err := p.check(); err != nil {
 					return nil, err

@@ -82,7 +82,7 @@ func TestSingleCommands(t *testing.T) {
 		{"put -addr ADDR", 2, "", "KEY is missing"},
 		{"pt a 1 -addr ADDR", 2, "", "did you mean put?"},
 		{"get a -addr", 2, "", "-addr needs a value"},
-		{"get a -addr nowhere", 2, "", "HOST:PORT"},
+		{"get a -addr no:such:address", 2, "", "HOST:PORT"},
 		{"get a -timeout 300ms -addr localhost:1", 1, "", "localhost:1"},
 		{"get single -stale -addr localhost:1,ADDR", 0, "-5 'x\n", "may be old"},
 	} {

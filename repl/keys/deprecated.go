@@ -151,13 +151,13 @@ func defineOldWatch(f *flag.FlagSet) *oldWatch {
 }
 
 // keys returns the range to watch. With one of these flags the argument is one key, as it was then, unless -prefix is
-// given.
+// true.
 func (w *oldWatch) keys(arg string) (client.Range, error) {
 	keys, err := w.rangeOf(arg)
 	switch {
 	case w.noPuts && w.noDeletes:
 		return keys, command.Misuse("-no-puts and -no-deletes leave nothing to show")
-	case arg != "" && !w.prefix && command.Given(w.flags, "keys", "no-puts", "no-deletes", "stale", "progress"):
+	case arg != "" && !w.prefix && command.Given(w.flags, "prefix", "keys", "no-puts", "no-deletes", "stale", "progress"):
 		return only(arg), err
 	}
 	return keys, err

@@ -171,7 +171,7 @@ func oldStep(f *flag.FlagSet) func(*command.Call) error {
 // stepped is a message that `step` has delivered.
 type stepped struct{ message }
 
-// Plain implements print.Plainer.
+// Plain implements print.Plainer, in the words that scripts of that release look for.
 func (s stepped) Plain() string {
-	return fmt.Sprintf("OK  delivered %d  %s -> %s  %s", s.ID, s.From, s.To, s.Says)
+	return fmt.Sprintf("OK  delivered %d  %s -> %s  %s", s.ID, s.From, s.To, strings.Replace(s.Says, "vote rejected", "vote refused", 1))
 }

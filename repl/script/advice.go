@@ -63,12 +63,16 @@ func (s *Session) remark(env *command.Env, st syntax.Statement, c *call) {
 
 // advise adds the line that works to the error of a statement. before is the statement before it, or has no words.
 // source is the text that both come from.
-func (s *Session) advise(err error, st, before syntax.Statement, source string) {
+func (s *Session) advise(c *call, err error, st, before syntax.Statement, source string) {
 	var usage *command.UsageError
 	var unknown *command.UnknownCommandError
 	switch {
 	case errors.As(err, &usage):
-		if advice := s.table.Advice(syntax.Texts(st.Words)); advice != "" {
+		var words []string // without flags
+		if c.Command != nil {
+			words = append(strings.Fields(c.Name), c.args...)
+		}
+		if advice := s.table.Advice(words); advice != "" {
 			usage.Text += "; " + advice
 		} else if line := s.quotedLine(st, restOfLine(source, st.Text), false); line != "" {
 			usage.Text += ". To pass the text as one word, write" + s.suggest(line)

@@ -114,7 +114,7 @@ func (s *Session) runAll(ctx context.Context, statements []syntax.Statement, sou
 			return cmp.Or(first, print.ExitFailed), false
 		}
 		st = s.asTyped(st)
-		code, exit := s.do(ctx, st, func(err error) { s.advise(err, st, before, source) })
+		code, exit := s.do(ctx, st, func(c *call, err error) { s.advise(c, err, st, before, source) })
 		if before = st; first == print.ExitOK {
 			first = code
 		}
@@ -127,7 +127,7 @@ func (s *Session) runAll(ctx context.Context, statements []syntax.Statement, sou
 
 // do runs a command and prints its answer, its notes and its error. It returns the exit code, and whether the session
 // shall end. advise may add to the error.
-func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(error)) (code int, exit bool) {
+func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call, error)) (code int, exit bool) {
 	var notes []string
 	began, declined := time.Now(), false
 	env := *s.Env
@@ -156,7 +156,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(error
 		})
 	}
 	s.spoilBlock(err)
-	advise(err)
+	advise(c, err)
 	for _, note := range notes {
 		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width()))
 	}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"flag"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kv/repl/command"
+	"kv/repl/script"
+)
+
+// programHints answer what users of other tools type after kv; see command.Group.
+var programHints = map[string]string{
+	"server":            "to run a node, write `kv node -bootstrap`",
+	"serve":             "to run a node, write `kv node -bootstrap`",
+	"agent":             "to run a node, write `kv node -bootstrap`; to try kv, `kv playground`",
+	"demo":              "write `kv playground`",
+	"shell":             "write `kv repl`",
+	"cli":               "write `kv repl`",
+	"node bootstrap":    "write `kv node -bootstrap`",
+	"node join ADDRESS": "write `kv node -join ADDRESS`",
+}
+
+// commandLine returns the arguments of kv with the name of the subcommand first. Flags may stand anywhere. The error
+// says that they are the arguments of a subcommand without its name.
+func (s streams) commandLine(args []string) ([]string, error) {
+	ordered, named := s.nameFirst(args)
+	if ordered[0] == "playground" {
+		ordered = withScriptFlags(ordered)
+	}
+	if named || len(args) == 0 {
+		return ordered, nil
+	}
+	var lines []string
+	for _, start := range s.startsFor(args) {
+		lines = append(lines, "\n  kv "+start+" "+script.Quote(args))
+	}
+	if len(lines) == 0 {
+		return ordered, nil
+	}
+	return ordered, command.Misuse("the name of a command is missing; write%s", strings.Join(lines, "\nor"))
+}
+
+// nameFirst moves the name of the subcommand before the flags, and reports whether there is one. The result is never
+// empty.
+func (s streams) nameFirst(args []string) (ordered []string, named bool) {
+	plain := flagsLast(args)
+	if len(args) == 0 || plain[0] == "version" {
+		return plain, false
+	}
+	session := s.session("help")
+	defer session.Close()
+	ordered = command.NameFirst(session.Table(), args, args, commonFlags)
+	if name := strings.ToLower(ordered[0]); slices.ContainsFunc(s.programs().Commands, func(c *command.Command) bool { return c.Name == name }) {
+		ordered[0] = name
+	}
+	if _, _, err := session.Table().Find(ordered); err != nil {
+		return plain, false
+	}
+	return ordered, true
+}
+
+// commonFlags defines the flags that all single commands take, only to tell them from other words.
+func commonFlags(f *flag.FlagSet) {
+	f.String("o", "", command.Hidden)
+	new(connection).flags(f)
+}
+
+var addressLike = regexp.MustCompile(`^([^-]\S*)?:\d+/?$`)
+
+// startsFor returns what may be missing before args, as in `kv -bootstrap`, `kv demo.kv` and `kv localhost:8080`.
+func (s streams) startsFor(args []string) (starts []string) {
+	takes := func(c *command.Command, common func(*flag.FlagSet)) bool {
+		_, others, err := c.Parse(args, common)
+		return err == nil && len(others) == 0
+	}
+	switch first := args[0]; {
+	case addressLike.MatchString(first):
+		return []string{"repl"}
+	case !strings.HasPrefix(first, "-") && filepath.Ext(first) == ".kv":
+		return []string{"playground -f", "repl -f"}
+	case takes(new(command.Command), commonFlags): // as in an alias of kv, which prints the help
+		return nil
+	}
+	for _, c := range []*command.Command{s.node(), s.playground(), s.repl()} {
+		if takes(c, nil) {
+			starts = append(starts, c.Name)
+		}
+	}
+	return starts
+}
+
+// piped reports whether standard input is a pipe or a file.
+func (s streams) piped() bool {
+	file, ok := s.in.(*os.File)
+	if !ok {
+		return s.in != nil
+	}
+	info, err := file.Stat()
+	return err == nil && (info.Mode().IsRegular() || info.Mode()&fs.ModeNamedPipe != 0)
+}
+
+// clientAddresses returns the addresses in lists as HOST:PORT.
+func clientAddresses(lists ...string) []string {
+	addresses := splitAddresses(lists...)
+	for i, a := range addresses {
+		addresses[i] = command.Address(a)
+	}
+	return addresses
+}

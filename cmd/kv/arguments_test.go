@@ -1,0 +1,49 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestTypedArguments: what users of other tools type after kv works, or the answer shows the line that does.
+func TestTypedArguments(t *testing.T) {
+	t.Parallel()
+	addr, _, _ := strings.Cut(sharedCluster(t), ",")
+	port := addr[strings.LastIndex(addr, ":"):]
+	for _, c := range []struct {
+		stdin, args string
+		code        int
+		out, err    string
+	}{
+		{"hi\n", "put typed/a -addr ADDR", 0, "", ""},
+		{"", "put typed/a -addr ADDR", 2, "", "VALUE is missing"},
+		{"no", "put typed/b yes -addr ADDR", 0, "", ""},
+		{"", "--endpoints http://ADDR --prefix get typed/", 0, "typed/a\t\"hi\\n\"\ntyped/b\tyes\n", ""},
+		{"", "-raw -addr PORT GET typed/b", 0, "yes", ""},
+		{"", "--endpoints=ADDR -w json lease grant 60", 0, `"ttl_ms":60000`, ""},
+		{"", "lease -addr ADDR grant 60", 0, "", ""},
+		{"", "-addr ADDR 2 get typed/b", 0, "yes\nyes\n", ""},
+		{"", "REPL http://ADDR -c leader", 0, "n", ""},
+		{"", "get typed/b -addr https://ADDR", 2, "", "credentials"},
+		{"", "set a 1", 0, "", "\n  kv put a 1\n"},
+		{"", "put k hello world -addr ADDR", 2, "", "\n  kv put k 'hello world' -addr " + addr},
+		{"", "list typed/* -addr ADDR", 0, "", "\n  kv list typed/ -addr " + addr},
+		{"", "txn -addr ADDR", 2, "", "BLOCK is missing"},
+		{"", "-bootstrap", 2, "", "\n  kv node -bootstrap\n"},
+		{"", "-join localhost:1 -kv-port 2", 2, "", "\n  kv node -join localhost:1 -kv-port 2\n"},
+		{"", "-nodes 5", 2, "", "\n  kv playground -nodes 5\n"},
+		{"", "s.kv", 2, "", "\n  kv playground -f s.kv\n"},
+		{"", "ADDR", 2, "", "\n  kv repl " + addr + "\n"},
+		{"", "playground s.kv", 2, "", "kv playground -f s.kv"},
+		{"", "repl s.kv", 2, "", "kv repl -f s.kv"},
+		{"", "server", 2, "", "kv node -bootstrap"},
+		{"", "-addr ADDR snapshot save f", 2, "", "`backup f`"},
+		{"", "-addr ADDR member list", 2, "", "`members`"},
+		{"", "-addr ADDR", 0, "playground", ""},
+	} {
+		r := call(t, c.stdin, strings.Fields(strings.NewReplacer("ADDR", addr, "PORT", port).Replace(c.args))...)
+		if r.code != c.code || !strings.Contains(r.out, c.out) || !strings.Contains(r.err, c.err) {
+			t.Errorf("kv %s: exit code %d, output %q, errors %q; want %d, %q, %q", c.args, r.code, r.out, r.err, c.code, c.out, c.err)
+		}
+	}
+}

@@ -30,7 +30,8 @@ func bashWithKV(t *testing.T, address string) (x *ptytest.Terminal, run func(lin
 	lines := 0
 	run = func(line string) {
 		lines++
-		x.Press(fmt.Sprintf("printf '\\033[2J\\033[H'; %s; echo \"line %d: $?\"\r", line, lines))
+		x.Press(fmt.Sprintf("printf '\\033[2J\\033[Hbegin %%d\\n' %d; %s; echo \"line %[1]d: $?\"\r", lines, line))
+		x.Wait(fmt.Sprintf(`begin %d\b`, lines)) // the screen of the line before is gone
 	}
 	return x, run, func(code int) {
 		t.Helper()
@@ -95,7 +96,8 @@ func TestScriptsDoNotAsk(t *testing.T) {
 	}
 	fill()
 	leader := open(t, []string{"KV_ADDR=" + address}, strings.Fields(line)[1:]...) // leads its session, as under `ssh -t`
-	if code := leader.Exit(); code != 0 || !strings.Contains(leader.Screen(), "Deleted 2 keys") {
+	leader.Wait(`Deleted 2 keys`)
+	if code := leader.Exit(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, leader.Screen())
 	}
 }

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+var (
+	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	codeSpan    = regexp.MustCompile("`[^`\n]*`")
+	link        = regexp.MustCompile(`(?m)\]\(([^)\s]+)[^)]*\)|^\[[^\]]+\]: +(\S+)|\b(?:src|href)="([^"]+)"`)
+	heading     = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+// anchor returns the name of a heading in a link, as GitHub makes it.
+func anchor(title string) string {
+	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
+}
+
+// anchors returns the anchors of a Markdown text. A repeated heading gets a number.
+func anchors(text string) (all []string) {
+	seen := make(map[string]int)
+	for _, match := range heading.FindAllStringSubmatch(codeBlock.ReplaceAllString(text, ""), -1) {
+		name := anchor(match[1])
+		if seen[name]++; seen[name] > 1 {
+			name = fmt.Sprint(name, "-", seen[name]-1)
+		}
+		all = append(all, name)
+	}
+	return all
+}
+
+// leadsSomewhere reports whether the target of a link in a file exists. Links to other sites are not followed. known
+// keeps the anchors of the files that were read.
+func leadsSomewhere(root fs.FS, known map[string][]string, file, target string) bool {
+	u, err := url.Parse(target)
+	if err != nil || u.Scheme != "" {
+		return err == nil
+	}
+	if u.Path != "" {
+		file = path.Join(path.Dir(file), u.Path)
+	}
+	if u.Fragment == "" || path.Ext(file) != ".md" {
+		_, err := fs.Stat(root, file)
+		return err == nil
+	}
+	if known[file] == nil {
+		text, _ := fs.ReadFile(root, file) // a missing file has no anchors
+		known[file] = anchors(string(text))
+	}
+	return slices.Contains(known[file], u.Fragment)
+}
+
+// brokenLinks returns the links in all Markdown files that lead nowhere, as FILE: TARGET.
+func brokenLinks(t *testing.T, root fs.FS) (broken []string) {
+	known := make(map[string][]string)
+	must(t, fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && file != "." && (entry.Name()[0] == '.' || entry.Name() == "node_modules") {
+			return fs.SkipDir
+		}
+		if err != nil || path.Ext(file) != ".md" {
+			return err
+		}
+		text, err := fs.ReadFile(root, file)
+		prose := codeSpan.ReplaceAllString(codeBlock.ReplaceAllString(string(text), ""), "")
+		for _, match := range link.FindAllStringSubmatch(prose, -1) {
+			if target := strings.Join(match[1:], ""); !leadsSomewhere(root, known, file, target) {
+				broken = append(broken, file+": "+target)
+			}
+		}
+		return err
+	}))
+	return broken
+}
+
+func TestLinks(t *testing.T) {
+	t.Parallel()
+	for _, link := range brokenLinks(t, os.DirFS("../..")) {
+		t.Errorf("%s does not exist", link)
+	}
+}
+
+func TestBrokenLinksAreFound(t *testing.T) {
+	t.Parallel()
+	got := brokenLinks(t, fstest.MapFS{
+		"a.md":      {Data: []byte("# Top\n[1](docs/b.md#the--o-flag) [2](docs/b.md#code) [3](#top) [4](c.md) `[5](d.md)` [6](https://example.com/x) ![7](e.png)")},
+		"docs/b.md": {Data: []byte("## The `-o` flag\n```\n# code\n```\n[8](../a.md) [9](a.md)")},
+	})
+	if want := []string{"a.md: docs/b.md#code", "a.md: c.md", "a.md: e.png", "docs/b.md: a.md"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page vuln gen picture check
+.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page compat vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -73,6 +73,12 @@ lint:
 lint-page:
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
 	cd repl/page && _lint/node_modules/.bin/eslint -c _lint/eslint.config.js web && _lint/node_modules/.bin/tsc -p _lint
+
+# Fails if a program or the data of a release no longer works. A new release adds its commit here, and its stored cluster
+# to node/testdata/releases.
+RELEASES = b749f9c
+compat:
+	GO="$(GO)" bash .ci/compat $(RELEASES)
 
 # Looks for known vulnerabilities. curl tries the database first, because govulncheck has no
 # exit code for a network failure. curl's are 5 and 6 (DNS), 7 (connect) and 28 (timeout).

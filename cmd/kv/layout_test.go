@@ -23,7 +23,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/internal/transcript": {"kv/node/memdir", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
 
-	"kv/repl/cluster": {"kv/client", "kv/proto/kverr", "kv/repl/command", "kv/repl/print", "github.com/fatih/color"},
+	"kv/repl/cluster": {"kv/client", "kv/proto/kverr", "kv/proto/pki", "kv/repl/command", "kv/repl/print", "github.com/fatih/color"},
 
 	"kv/repl/trace": {"kv/client", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/repl/command", "kv/repl/print", "kv/repl/syntax", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
 
@@ -32,6 +32,8 @@ var allowed = map[string][]string{
 	"kv/repl": {"kv/repl/users", "kv/client", "kv/node/playground", "kv/repl/chaos", "kv/repl/check", "kv/repl/cluster", "kv/repl/command", "kv/repl/keys", "kv/repl/lessons", "kv/repl/line", "kv/repl/page", "kv/repl/playground", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "kv/repl/trace", "github.com/fatih/color"},
 
 	"kv/cmd/kv": {"kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/gofrs/flock"},
+
+	"kv/cmd/kv/internal/compat": {},
 
 	"kv/repl/playground": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/repl/cluster", "kv/repl/command", "kv/repl/print", "kv/proto/fault"},
 
@@ -75,7 +77,7 @@ var allowed = map[string][]string{
 
 	"kv/node/latency": {},
 
-	"kv/node/metrics": {"kv/node", "kv/node/latency", "kv/proto/kv/v1", "github.com/prometheus/client_golang"},
+	"kv/node/metrics": {"kv/node", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "github.com/prometheus/client_golang"},
 
 	"kv/node/memdir": {},
 

@@ -46,6 +46,8 @@ type Node struct {
 	cluster      *clusterService
 	raftListener net.Listener
 	syncs        latency.Histogram // of the log and the vote
+	disk         diskWatch
+	refusal      atomic.Pointer[quotaRefusal] // the latest
 
 	joining sync.Mutex    // one join at a time
 	joined  chan struct{} // closed when the node has a member
@@ -393,7 +395,8 @@ func (n *Node) noteRemoved() {
 	}
 }
 
-// watchHealth updates the health service: a node is healthy while it knows a leader.
+// watchHealth updates the health service: a node is healthy while it knows a leader. It also counts the
+// stalls of the disk.
 func (n *Node) watchHealth() {
 	tick := time.NewTicker(n.cfg.HeartbeatTimeout / 4)
 	defer tick.Stop()
@@ -402,6 +405,9 @@ func (n *Node) watchHealth() {
 		case <-tick.C:
 			m := n.member.Load()
 			n.server.SetServing(m != nil && m.consensus.LeaderHint().Name != "")
+			if m != nil {
+				n.disk.observe(m.consensus.Status().Stalled)
+			}
 		case <-n.ctx.Done():
 			return
 		}

@@ -33,6 +33,7 @@ func (n *Node) newServer() {
 		WriteFailed: func(err error) {
 			term, _ := n.Leads()
 			n.cfg.Events.AddFailedWrites(err, term, 1)
+			n.noteFailedWrite(err)
 		},
 		Guard:     n.guard,
 		Limits:    n.cfg.Limits,

@@ -23,7 +23,9 @@ type Stats struct {
 	Failures map[string]uint64
 	// Connections is the number of connections to the client port.
 	Connections int
-	// CertificateExpiry is when the member's certificate expires; zero if it has none.
+	// Stalls is the number of disk operations for which the member has waited for more than a second.
+	Stalls uint64
+	// CertificateExpiry is when the member's certificate or the first of its issuers expires; zero if it has none.
 	CertificateExpiry time.Time
 }
 
@@ -33,6 +35,7 @@ func (n *Node) Stats() Stats {
 	counts := n.server.Gate().Counts
 	s := Stats{
 		Status:      status,
+		Stalls:      n.disk.stalls.Load(),
 		Syncs:       &n.syncs,
 		Writes:      counts.Writes(),
 		Failures:    counts.Failures(),
@@ -43,7 +46,7 @@ func (n *Node) Stats() Stats {
 		return s
 	}
 	if n.guard != nil {
-		s.CertificateExpiry = n.guard.Keyring.Credentials().Leaf().NotAfter
+		s.CertificateExpiry = firstToExpire(certificatePath(n.guard.Keyring.Credentials())).NotAfter
 	}
 	s.LeaderChanges = m.recorder.LeaderChanges()
 	for _, server := range m.consensus.Servers() {

@@ -82,6 +82,7 @@ func (s *clusterService) Status(ctx context.Context, req *kvv1.StatusRequest) (*
 	resp.Keys, resp.LiveBytes, resp.QuotaBytes = uint64(state.Keys), state.LiveBytes, state.Quota
 	resp.OldestRevision, resp.HistoryChanges, resp.HistoryBytes = state.Oldest, uint64(state.HistoryChanges), state.HistoryBytes
 	resp.Leases, resp.Sessions = uint64(state.Leases), uint64(state.Sessions)
+	resp.Resources = s.node.resources(state)
 	resp.Watches = uint64(m.watches.Watches())
 	return resp, nil
 }

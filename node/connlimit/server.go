@@ -118,6 +118,9 @@ func (s *Server) Connections() int {
 	return len(s.conns)
 }
 
+// MaxConnections returns the limit of Connections.
+func (s *Server) MaxConnections() int { return s.limits.Conns }
+
 // CloseConnections closes all connections. Stop alone waits for those that have not finished their handshake.
 func (s *Server) CloseConnections() {
 	s.mu.Lock()

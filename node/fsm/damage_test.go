@@ -193,7 +193,7 @@ func tryRestore(t *testing.T, file []byte) bool {
 			t.Fatal("a restored state and its copy differ")
 		}
 	}
-	for _, l := range m.Leases(0, maxLeases) {
+	for _, l := range m.Leases(0, MaxLeases) {
 		if l.Keys != 0 {
 			t.Fatalf("lease %+v has keys that are deleted", l)
 		}

@@ -8,9 +8,9 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// maxLeases is how many leases a store holds. It is part of the state machine: all members
+// MaxLeases is how many leases a store holds. It is part of the state machine: all members
 // must have the same.
-const maxLeases = 1_000_000
+const MaxLeases = 1_000_000
 
 // Lease is a lease without its deadline: the state machine has no clock, and a lease ends
 // when a command revokes it.
@@ -182,7 +182,7 @@ func (s *state) grant(id, ttl, owner uint64) (uint64, error) {
 		return 0, ErrInvalid
 	case s.leases.get(id) != nil:
 		return 0, ErrLeaseExists
-	case s.leases.byID.Len() >= maxLeases:
+	case s.leases.byID.Len() >= MaxLeases:
 		return 0, ErrTooManyLeases
 	}
 	if err := s.fits(Overhead); err != nil {

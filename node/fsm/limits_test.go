@@ -23,21 +23,21 @@ func putTTL(key string) *kvv1.RequestOp {
 func TestTooManyLeases(t *testing.T) {
 	t.Parallel()
 	m := New(Options{})
-	for id := uint64(1); id <= maxLeases; id++ { // much faster than as many grants
+	for id := uint64(1); id <= MaxLeases; id++ { // much faster than as many grants
 		m.state.leases.byID.Load(&lease{id: id, ttl: 1000})
 	}
-	m.state.leases.last = maxLeases
+	m.state.leases.last = MaxLeases
 	do(t, m, encoded(t, revokeCommand(7)))
 	for what, c := range map[string]*kvv1.Command{
 		"two in a transaction": txnCommand(&kvv1.TxnRequest{Success: []*kvv1.RequestOp{putTTL("a"), putTTL("b")}}),
 		"none":                 txnCommand(&kvv1.TxnRequest{Success: []*kvv1.RequestOp{putOp("c", ""), putTTL("d"), putTTL("e")}}),
 	} {
-		if r := do(t, m, encoded(t, c)); !errors.Is(r.Err, ErrTooManyLeases) || m.Stats().Keys != 0 || m.Stats().Leases != maxLeases-1 {
+		if r := do(t, m, encoded(t, c)); !errors.Is(r.Err, ErrTooManyLeases) || m.Stats().Keys != 0 || m.Stats().Leases != MaxLeases-1 {
 			t.Errorf("%s: %s, with %d keys and %d leases", what, showResult(r), m.Stats().Keys, m.Stats().Leases)
 		}
 	}
 	one := txnCommand(&kvv1.TxnRequest{Success: []*kvv1.RequestOp{putTTL("a")}})
-	if r := do(t, m, encoded(t, one)); r.Err != nil || r.Response.(*kvv1.TxnResponse).Responses[0].GetPut().GetLease() != maxLeases+1 {
+	if r := do(t, m, encoded(t, one)); r.Err != nil || r.Response.(*kvv1.TxnResponse).Responses[0].GetPut().GetLease() != MaxLeases+1 {
 		t.Errorf("the last lease: %s", showResult(r))
 	}
 	put := putCommand("b", "")

@@ -174,7 +174,7 @@ func (t *txn) lease(id, ttl uint64) (uint64, error) {
 		return id, err
 	case ttl == 0:
 		return 0, nil
-	case t.state.leases.byID.Len()+len(t.grants) >= maxLeases:
+	case t.state.leases.byID.Len()+len(t.grants) >= MaxLeases:
 		return 0, ErrTooManyLeases
 	}
 	last := t.state.leases.last

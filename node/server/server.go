@@ -113,6 +113,9 @@ func (s *Server) Serve(l net.Listener) error {
 // Connections returns the number of open connections.
 func (s *Server) Connections() int { return s.grpc.Connections() }
 
+// MaxConnections returns the limit of Connections.
+func (s *Server) MaxConnections() int { return s.grpc.MaxConnections() }
+
 // SetServing sets the health of all services, which load balancers and probes ask for: a node serves
 // while it knows a leader. It has no effect after Shutdown.
 func (s *Server) SetServing(serving bool) {

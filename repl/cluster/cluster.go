@@ -18,6 +18,13 @@ type view struct {
 	client.Membership
 	// own is what each of the members says about itself.
 	own []command.Answer[client.Status]
+
+	// Only `health` sets what follows.
+
+	// stuck are the members that answer the leader, but store none of the entries that they lack.
+	stuck []string
+	// credentials are those of this client; nil in an open cluster.
+	credentials *client.Credentials
 }
 
 // look asks all members how they are. An error means that none answered.
@@ -26,7 +33,7 @@ func look(ctx context.Context, env *command.Env) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	return view{m, command.AskMembers(ctx, m.Names(), func(ctx context.Context, member string) (client.Status, error) {
+	return view{Membership: m, own: command.AskMembers(ctx, m.Names(), func(ctx context.Context, member string) (client.Status, error) {
 		return env.Client.Status(ctx, member)
 	})}, nil
 }

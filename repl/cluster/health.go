@@ -16,8 +16,9 @@ import (
 
 var health = &command.Command{
 	Name: "health", Help: "Check the cluster and say how to fix it.",
-	More: "Asks all members and commits an entry that changes nothing. The exit code is 0 without a bad\n" +
-		"finding, also with warnings, 5 if the cluster does not accept writes, and 1 if it does.",
+	More: "Asks all members and commits an entry that changes nothing. Warns of what will stop writes, such\n" +
+		"as a full quota or disk, or a certificate that expires. The exit code is 0 without a bad finding,\n" +
+		"also with warnings, 5 if the cluster cannot commit, and 1 if it can.",
 	Example: "health",
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		took, failed := commit(ctx, env)
@@ -27,6 +28,8 @@ var health = &command.Command{
 		} else if err != nil {
 			return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
 		}
+		v.stuck = v.awaitProgress(ctx, env.Client)
+		v.credentials = env.Client.Credentials()
 		findings := judge(v, took, failed)
 		switch {
 		case failed != nil && !(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority()):
@@ -83,24 +86,25 @@ const (
 	manyBehind = 1000                   // entries
 	slowCommit = 500 * time.Millisecond // of a write to the disks of a majority
 	longStall  = 500 * time.Millisecond // of one disk operation
-	nearlyFull = 0.9                    // of the quota
 )
 
 // judge returns the findings about a cluster in which a commit took some time, or failed.
 func judge(v view, took time.Duration, failed error) []finding {
-	findings := []finding{judgeCommit(took, failed), v.judgeLeader(), v.judgeMajority()}
+	findings := []finding{v.judgeCommit(took, failed), v.judgeLeader(), v.judgeMajority()}
 	for i := range v.Members {
 		findings = append(findings, v.judgeMember(i)...)
 	}
-	return append(findings, v.judgeStore()...)
+	return slices.Concat(findings, v.judgeLimits(), v.judgeVersions())
 }
 
-func judgeCommit(took time.Duration, failed error) finding {
+func (v view) judgeCommit(took time.Duration, failed error) finding {
 	switch detail := fmt.Sprintf("a write took %v", print.Duration(took)); {
 	case errors.Is(failed, client.ErrNoLeader):
 		return finding{bad, "writes", "refused, since there is no leader", ""}
 	case errors.Is(failed, client.ErrNoQuorum):
 		return finding{bad, "writes", "refused, since the leader has no majority", ""}
+	case v.full() && (failed == nil || errors.Is(failed, client.ErrPermissionDenied)):
+		return finding{bad, "writes", "the quota refuses those that add data; deletes work", ""}
 	case errors.Is(failed, client.ErrPermissionDenied):
 		return finding{warning, "writes", "not tested", "The test needs the grants -read health -write health."}
 	case failed != nil:
@@ -144,6 +148,10 @@ func (v view) quorum() Quorum {
 func (v view) judgeMajority() finding {
 	q := v.quorum()
 	text := q.String()
+	if idle := v.idleVoters(); idle > 0 && q.Majority() {
+		text += fmt.Sprintf("; %d of them cannot store entries", idle)
+		q.Reachable = max(q.Reachable-idle, q.Needed()) // with fewer, the write has failed
+	}
 	switch {
 	case !q.Majority():
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
@@ -162,9 +170,14 @@ func (v view) judgeMajority() finding {
 // judgeMember returns the findings about one member, none if it is well.
 func (v view) judgeMember(i int) (found []finding) {
 	m, own := v.Members[i], v.own[i]
-	if own.Err != nil {
-		return []finding{v.judgeSilence(i)}
+	if slices.Contains(v.stuck, m.Name) {
+		found = append(found, finding{warning, m.Name, fmt.Sprintf("it answers the leader, but has stored none of the entries that it lacks for %v", progressWait),
+			"Unless it is receiving a snapshot, check its disk and the network. `events " + m.Name + "` may say more."})
 	}
+	if own.Err != nil {
+		return append(found, v.judgeSilence(i))
+	}
+	found = append(found, judgeResources(m.Name, own.Value.Resources)...)
 	if own.Value.Stalled > longStall {
 		found = append(found, finding{warning, m.Name, fmt.Sprintf("its disk has been busy with one write for %v", print.Duration(own.Value.Stalled)), "Check the disk of " + m.Name + "."})
 	}
@@ -177,7 +190,7 @@ func (v view) judgeMember(i int) (found []finding) {
 	if v.FromLeader && !v.reaches(i) {
 		found = append(found, finding{warning, m.Name, "it runs, but the leader does not reach it", "Check the network between the nodes."})
 	}
-	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind {
+	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !slices.Contains(v.stuck, m.Name) {
 		found = append(found, finding{warning, m.Name, print.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
 	}
 	if s := own.Value; !v.FromLeader && s.AppliedIndex <= s.LastSnapshotIndex && s.LastLogIndex > s.AppliedIndex {
@@ -232,21 +245,14 @@ func rejoin(name string) string {
 	return "If it has lost its data: stop it, `remove " + name + "` from its old cluster, empty its data directory, and start it with -join instead of -bootstrap."
 }
 
-// judgeStore returns the findings about the quota and the versions of the members.
-func (v view) judgeStore() (found []finding) {
-	var newest client.Status
+// judgeVersions returns the findings about the versions of the members and of the cluster.
+func (v view) judgeVersions() (found []finding) {
 	versions := map[string][]string{}
 	for i, own := range v.own {
 		if own.Err != nil {
 			continue
 		}
 		versions[own.Value.Self.Version] = append(versions[own.Value.Self.Version], v.Members[i].Name)
-		if own.Value.AppliedIndex >= newest.AppliedIndex {
-			newest = own.Value
-		}
-	}
-	if newest.QuotaBytes > 0 {
-		found = append(found, judgeQuota(newest.LiveBytes, newest.QuotaBytes))
 	}
 	if len(versions) > 1 {
 		var parts []string
@@ -260,16 +266,4 @@ func (v view) judgeStore() (found []finding) {
 		found = append(found, finding{warning, "upgrade", detail, "To raise the version, " + v.Upgrade + "."})
 	}
 	return found
-}
-
-func judgeQuota(used, quota uint64) finding {
-	share := float64(used) / float64(quota)
-	f := finding{ok, "quota", fmt.Sprintf("%v of %v used, %.0f%%", print.Size(used), print.Size(quota), 100*share), ""}
-	if share >= nearlyFull {
-		f.Severity, f.Advice = warning, "Delete keys, or start the nodes with a larger -quota-bytes."
-	}
-	if share >= 1 {
-		f.Severity = bad
-	}
-	return f
 }

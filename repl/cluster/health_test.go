@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"crypto/x509"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ func healthy() view {
 		}
 		v.Members = append(v.Members, client.MemberStatus{Member: client.Member{Name: name}, Role: role, Voter: true,
 			Reachable: true, LastContact: time.Duration(i) * time.Millisecond})
-		s := client.Status{Role: role, CommitIndex: 5000, QuotaBytes: 100, Self: client.Member{Name: name, Version: "0.2.0"}}
+		s := client.Status{Role: role, CommitIndex: 5000, QuotaBytes: 10 << 10, Self: client.Member{Name: name, Version: "0.2.0"}}
 		s.AppliedIndex, s.Term = 5000, 3
 		v.own = append(v.own, command.Answer[client.Status]{Member: name, Value: s})
 	}
@@ -32,6 +33,11 @@ func fail(v *view, i int, reached bool) {
 	v.Members[i].Reachable = reached
 	v.own[i] = command.Answer[client.Status]{Err: kverr.ErrUnreachable.Withf("connection refused")}
 }
+
+// has gives n2 resources.
+func has(r client.Resources) func(*view) { return func(v *view) { v.own[1].Value.Resources = r } }
+
+func inDays(days int) time.Time { return time.Now().Add(time.Duration(24*days+1) * time.Hour) }
 
 func TestJudge(t *testing.T) {
 	t.Parallel()
@@ -76,10 +82,22 @@ func TestJudge(t *testing.T) {
 		"far behind":      {change: func(v *view) { v.own[1].Value.AppliedIndex = 100 }, want: []string{"warning n2: 4900 entries behind"}},
 		"a little behind": {change: func(v *view) { v.own[1].Value.AppliedIndex = 4990 }},
 		"stalled disk":    {change: func(v *view) { v.own[1].Value.Stalled = time.Minute }, want: []string{"warning n2: its disk has been busy"}},
-		"nearly full":     {change: func(v *view) { v.own[2].Value.LiveBytes = 95 }, want: []string{"warning quota: 95 B of 100 B used, 95%"}},
-		"full":            {change: func(v *view) { v.own[2].Value.LiveBytes = 100 }, want: []string{"bad quota: 100 B of 100 B used, 100%"}},
-		"two versions":    {change: func(v *view) { v.own[2].Value.Self.Version = "0.1.0" }, want: []string{"warning versions: 0.1.0 on n3; 0.2.0 on n1, n2"}},
-		"cut off":         {change: func(v *view) { v.Members[1].Reachable = false }, want: []string{"warning majority: 2 of 3", "warning n2: it runs, but the leader does not reach it"}},
+		"nearly full":     {change: func(v *view) { v.own[2].Value.LiveBytes = 9 << 10 }, want: []string{"warning quota: 9.0 KiB of 10.0 KiB used, 90%"}},
+		"no key fits":     {change: func(v *view) { v.own[2].Value.LiveBytes = 10<<10 - 200 }, want: []string{"bad writes: the quota refuses", "bad quota: 9.8 KiB of 10.0 KiB used, 98%"}},
+		"many leases":     {change: func(v *view) { v.own[2].Value.Leases, v.own[2].Value.Resources.MaxLeases = 9, 10 }, want: []string{"warning leases: 9 of 10"}},
+		"all leases":      {change: func(v *view) { v.own[2].Value.Leases, v.own[2].Value.Resources.MaxLeases = 10, 10 }, want: []string{"bad leases: 10 of 10"}},
+		"enough":          {change: has(client.Resources{DiskFreeBytes: 9, DiskNeededBytes: 9, MemoryBytes: 99, Connections: 7, MaxConnections: 10, CertificateExpiry: inDays(31)})},
+		"no space":        {change: has(client.Resources{DiskNeededBytes: 9}), want: []string{"warning n2: its disk has 0 B free"}},
+		"memory":          {change: has(client.Resources{MemoryBytes: 9, MemoryLimitBytes: 10}), want: []string{"warning n2: it uses 9 B of its memory limit of 10 B"}},
+		"connections":     {change: has(client.Resources{Connections: 20, MaxConnections: 24}), want: []string{"warning n2: it has 20 of at most 24"}},
+		"CA expires":      {change: has(client.Resources{Certificate: "CN=ca", CertificateIsCA: true, CertificateExpiry: inDays(9)}), want: []string{`warning n2: its CA certificate "CN=ca" expires in 9 days`}},
+		"expired":         {change: has(client.Resources{Certificate: "CN=n2", CertificateExpiry: inDays(-1)}), want: []string{`bad n2: its certificate "CN=n2" has expired`}},
+		"client expires": {change: func(v *view) { v.credentials = &client.Credentials{Chain: []*x509.Certificate{{NotAfter: inDays(3)}}} },
+			want: []string{"warning client: the certificate of this client expires in 3 days"}},
+		"cannot store": {change: has(client.Resources{Failure: "its log was deleted"}),
+			want: []string{"warning majority: 3 of 3 voters are reachable, 2 are needed; 1 of them cannot store entries; the next failure", "bad n2: its log was deleted"}},
+		"two versions": {change: func(v *view) { v.own[2].Value.Self.Version = "0.1.0" }, want: []string{"warning versions: 0.1.0 on n3; 0.2.0 on n1, n2"}},
+		"cut off":      {change: func(v *view) { v.Members[1].Reachable = false }, want: []string{"warning majority: 2 of 3", "warning n2: it runs, but the leader does not reach it"}},
 		"just elected": {change: func(v *view) {
 			v.Leader = client.Leader{Name: "n1", Term: 3}
 			v.Members[1].Reachable, v.Members[1].NeverContacted, v.own[1].Value.Leader = false, true, v.Leader

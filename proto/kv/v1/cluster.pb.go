@@ -77,7 +77,7 @@ func (x LogEntry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LogEntry_Kind.Descriptor instead.
 func (LogEntry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21, 0}
 }
 
 type TraceStep_Kind int32
@@ -156,7 +156,7 @@ func (x TraceStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TraceStep_Kind.Descriptor instead.
 func (TraceStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27, 0}
 }
 
 type StatusRequest struct {
@@ -254,8 +254,10 @@ type StatusResponse struct {
 	// Protocol version of the program, and the cluster version that this member has applied; 0 before kv 0.3.0.
 	ProtocolVersion uint32 `protobuf:"varint,24,opt,name=protocol_version,json=protocolVersion,proto3" json:"protocol_version,omitempty"`
 	ClusterVersion  uint32 `protobuf:"varint,25,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Absent before kv 0.3.0, and while the node has no cluster.
+	Resources     *Resources `protobuf:"bytes,26,opt,name=resources,proto3" json:"resources,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -463,6 +465,155 @@ func (x *StatusResponse) GetClusterVersion() uint32 {
 	return 0
 }
 
+func (x *StatusResponse) GetResources() *Resources {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
+}
+
+// Resources is what a member can run out of.
+type Resources struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Free space for the data directory, absent if it is not known, and how much the log and the
+	// next snapshots may take.
+	DiskFreeBytes   *uint64 `protobuf:"varint,1,opt,name=disk_free_bytes,json=diskFreeBytes,proto3,oneof" json:"disk_free_bytes,omitempty"`
+	DiskNeededBytes uint64  `protobuf:"varint,2,opt,name=disk_needed_bytes,json=diskNeededBytes,proto3" json:"disk_needed_bytes,omitempty"`
+	// Live heap of the process, and the limit of its garbage collector; 0 for none.
+	MemoryBytes      uint64 `protobuf:"varint,3,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	MemoryLimitBytes uint64 `protobuf:"varint,4,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"`
+	// Of the client port.
+	Connections    uint64 `protobuf:"varint,5,opt,name=connections,proto3" json:"connections,omitempty"`
+	MaxConnections uint64 `protobuf:"varint,6,opt,name=max_connections,json=maxConnections,proto3" json:"max_connections,omitempty"`
+	MaxLeases      uint64 `protobuf:"varint,7,opt,name=max_leases,json=maxLeases,proto3" json:"max_leases,omitempty"`
+	// The quota has refused a write to this member in the last five minutes, and the data has not
+	// shrunk since.
+	QuotaRefused bool `protobuf:"varint,8,opt,name=quota_refused,json=quotaRefused,proto3" json:"quota_refused,omitempty"`
+	// Subject of the certificate that expires first among the member's own and its issuers, except
+	// for one that the member renews itself. The expiry is in Unix seconds; 0 in an open cluster.
+	Certificate       string `protobuf:"bytes,9,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	CertificateIsCa   bool   `protobuf:"varint,10,opt,name=certificate_is_ca,json=certificateIsCa,proto3" json:"certificate_is_ca,omitempty"`
+	CertificateExpiry int64  `protobuf:"varint,11,opt,name=certificate_expiry,json=certificateExpiry,proto3" json:"certificate_expiry,omitempty"`
+	// Why the member cannot store writes; empty if it can.
+	Failure       string `protobuf:"bytes,12,opt,name=failure,proto3" json:"failure,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Resources) Reset() {
+	*x = Resources{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Resources) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Resources) ProtoMessage() {}
+
+func (x *Resources) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Resources.ProtoReflect.Descriptor instead.
+func (*Resources) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Resources) GetDiskFreeBytes() uint64 {
+	if x != nil && x.DiskFreeBytes != nil {
+		return *x.DiskFreeBytes
+	}
+	return 0
+}
+
+func (x *Resources) GetDiskNeededBytes() uint64 {
+	if x != nil {
+		return x.DiskNeededBytes
+	}
+	return 0
+}
+
+func (x *Resources) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
+func (x *Resources) GetMemoryLimitBytes() uint64 {
+	if x != nil {
+		return x.MemoryLimitBytes
+	}
+	return 0
+}
+
+func (x *Resources) GetConnections() uint64 {
+	if x != nil {
+		return x.Connections
+	}
+	return 0
+}
+
+func (x *Resources) GetMaxConnections() uint64 {
+	if x != nil {
+		return x.MaxConnections
+	}
+	return 0
+}
+
+func (x *Resources) GetMaxLeases() uint64 {
+	if x != nil {
+		return x.MaxLeases
+	}
+	return 0
+}
+
+func (x *Resources) GetQuotaRefused() bool {
+	if x != nil {
+		return x.QuotaRefused
+	}
+	return false
+}
+
+func (x *Resources) GetCertificate() string {
+	if x != nil {
+		return x.Certificate
+	}
+	return ""
+}
+
+func (x *Resources) GetCertificateIsCa() bool {
+	if x != nil {
+		return x.CertificateIsCa
+	}
+	return false
+}
+
+func (x *Resources) GetCertificateExpiry() int64 {
+	if x != nil {
+		return x.CertificateExpiry
+	}
+	return 0
+}
+
+func (x *Resources) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
 type UnreachableMember struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -475,7 +626,7 @@ type UnreachableMember struct {
 
 func (x *UnreachableMember) Reset() {
 	*x = UnreachableMember{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -487,7 +638,7 @@ func (x *UnreachableMember) String() string {
 func (*UnreachableMember) ProtoMessage() {}
 
 func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -500,7 +651,7 @@ func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreachableMember.ProtoReflect.Descriptor instead.
 func (*UnreachableMember) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *UnreachableMember) GetName() string {
@@ -542,7 +693,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -554,7 +705,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -567,7 +718,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RequestCounts) GetGets() uint64 {
@@ -620,7 +771,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +783,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +796,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 // MemberStatus is a member as the leader sees it.
@@ -671,7 +822,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -683,7 +834,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -696,7 +847,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MemberStatus) GetMember() *Member {
@@ -777,7 +928,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -789,7 +940,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -802,7 +953,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *MembersResponse) GetHeader() *Header {
@@ -850,7 +1001,7 @@ type AddMemberRequest struct {
 
 func (x *AddMemberRequest) Reset() {
 	*x = AddMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -862,7 +1013,7 @@ func (x *AddMemberRequest) String() string {
 func (*AddMemberRequest) ProtoMessage() {}
 
 func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -875,7 +1026,7 @@ func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberRequest.ProtoReflect.Descriptor instead.
 func (*AddMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AddMemberRequest) GetAddress() string {
@@ -895,7 +1046,7 @@ type AddMemberResponse struct {
 
 func (x *AddMemberResponse) Reset() {
 	*x = AddMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -907,7 +1058,7 @@ func (x *AddMemberResponse) String() string {
 func (*AddMemberResponse) ProtoMessage() {}
 
 func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -920,7 +1071,7 @@ func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberResponse.ProtoReflect.Descriptor instead.
 func (*AddMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AddMemberResponse) GetHeader() *Header {
@@ -946,7 +1097,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -958,7 +1109,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -971,7 +1122,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveMemberRequest) GetName() string {
@@ -991,7 +1142,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1154,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1167,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveMemberResponse) GetHeader() *Header {
@@ -1043,7 +1194,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1206,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1219,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferLeadershipRequest) GetName() string {
@@ -1088,7 +1239,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1100,7 +1251,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1113,7 +1264,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipResponse) GetHeader() *Header {
@@ -1142,7 +1293,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1154,7 +1305,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1167,7 +1318,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *InviteRequest) GetClusterId() string {
@@ -1200,7 +1351,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1363,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1376,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *InviteResponse) GetMember() *Member {
@@ -1246,7 +1397,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1409,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1422,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1295,7 +1446,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1458,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1471,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StateHashResponse) GetHeader() *Header {
@@ -1354,7 +1505,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1366,7 +1517,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1379,7 +1530,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SnapshotRequest) GetKeepEntries() uint64 {
@@ -1406,7 +1557,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1569,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1582,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SnapshotResponse) GetHeader() *Header {
@@ -1491,7 +1642,7 @@ type LogEntriesRequest struct {
 
 func (x *LogEntriesRequest) Reset() {
 	*x = LogEntriesRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1503,7 +1654,7 @@ func (x *LogEntriesRequest) String() string {
 func (*LogEntriesRequest) ProtoMessage() {}
 
 func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1516,7 +1667,7 @@ func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesRequest.ProtoReflect.Descriptor instead.
 func (*LogEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *LogEntriesRequest) GetFrom() uint64 {
@@ -1569,7 +1720,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1581,7 +1732,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1594,7 +1745,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -1666,7 +1817,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1678,7 +1829,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1691,7 +1842,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Progress) GetMember() string {
@@ -1727,7 +1878,7 @@ type LogEntriesResponse struct {
 
 func (x *LogEntriesResponse) Reset() {
 	*x = LogEntriesResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1739,7 +1890,7 @@ func (x *LogEntriesResponse) String() string {
 func (*LogEntriesResponse) ProtoMessage() {}
 
 func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1752,7 +1903,7 @@ func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesResponse.ProtoReflect.Descriptor instead.
 func (*LogEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LogEntriesResponse) GetHeader() *Header {
@@ -1826,7 +1977,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1989,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +2002,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 // Setting is a setting of a member.
@@ -1869,7 +2020,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1881,7 +2032,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1894,7 +2045,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Setting) GetName() string {
@@ -1929,7 +2080,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1941,7 +2092,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1954,7 +2105,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SettingsResponse) GetHeader() *Header {
@@ -1996,7 +2147,7 @@ type TraceStep struct {
 
 func (x *TraceStep) Reset() {
 	*x = TraceStep{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2008,7 +2159,7 @@ func (x *TraceStep) String() string {
 func (*TraceStep) ProtoMessage() {}
 
 func (x *TraceStep) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2021,7 +2172,7 @@ func (x *TraceStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceStep.ProtoReflect.Descriptor instead.
 func (*TraceStep) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TraceStep) GetKind() TraceStep_Kind {
@@ -2083,7 +2234,7 @@ type TraceRequest struct {
 
 func (x *TraceRequest) Reset() {
 	*x = TraceRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2095,7 +2246,7 @@ func (x *TraceRequest) String() string {
 func (*TraceRequest) ProtoMessage() {}
 
 func (x *TraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2108,7 +2259,7 @@ func (x *TraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRequest.ProtoReflect.Descriptor instead.
 func (*TraceRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *TraceRequest) GetBeginMs() uint64 {
@@ -2132,7 +2283,7 @@ type TraceResponse struct {
 
 func (x *TraceResponse) Reset() {
 	*x = TraceResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2295,7 @@ func (x *TraceResponse) String() string {
 func (*TraceResponse) ProtoMessage() {}
 
 func (x *TraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2308,7 @@ func (x *TraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceResponse.ProtoReflect.Descriptor instead.
 func (*TraceResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TraceResponse) GetHeader() *Header {
@@ -2195,7 +2346,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x13kv/v1/cluster.proto\x12\x05kv.v1\x1a\x11kv/v1/event.proto\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"K\n" +
 	"\rStatusRequest\x12\x17\n" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
-	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xa0\a\n" +
+	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xd0\a\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2225,7 +2376,24 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\vunreachable\x18\x16 \x03(\v2\x18.kv.v1.UnreachableMemberR\vunreachable\x12\x1b\n" +
 	"\twanted_by\x18\x17 \x01(\tR\bwantedBy\x12)\n" +
 	"\x10protocol_version\x18\x18 \x01(\rR\x0fprotocolVersion\x12'\n" +
-	"\x0fcluster_version\x18\x19 \x01(\rR\x0eclusterVersion\"Y\n" +
+	"\x0fcluster_version\x18\x19 \x01(\rR\x0eclusterVersion\x12.\n" +
+	"\tresources\x18\x1a \x01(\v2\x10.kv.v1.ResourcesR\tresources\"\xef\x03\n" +
+	"\tResources\x12+\n" +
+	"\x0fdisk_free_bytes\x18\x01 \x01(\x04H\x00R\rdiskFreeBytes\x88\x01\x01\x12*\n" +
+	"\x11disk_needed_bytes\x18\x02 \x01(\x04R\x0fdiskNeededBytes\x12!\n" +
+	"\fmemory_bytes\x18\x03 \x01(\x04R\vmemoryBytes\x12,\n" +
+	"\x12memory_limit_bytes\x18\x04 \x01(\x04R\x10memoryLimitBytes\x12 \n" +
+	"\vconnections\x18\x05 \x01(\x04R\vconnections\x12'\n" +
+	"\x0fmax_connections\x18\x06 \x01(\x04R\x0emaxConnections\x12\x1d\n" +
+	"\n" +
+	"max_leases\x18\a \x01(\x04R\tmaxLeases\x12#\n" +
+	"\rquota_refused\x18\b \x01(\bR\fquotaRefused\x12 \n" +
+	"\vcertificate\x18\t \x01(\tR\vcertificate\x12*\n" +
+	"\x11certificate_is_ca\x18\n" +
+	" \x01(\bR\x0fcertificateIsCa\x12-\n" +
+	"\x12certificate_expiry\x18\v \x01(\x03R\x11certificateExpiry\x12\x18\n" +
+	"\afailure\x18\f \x01(\tR\afailureB\x12\n" +
+	"\x10_disk_free_bytes\"Y\n" +
 	"\x11UnreachableMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x16\n" +
@@ -2398,107 +2566,109 @@ func file_kv_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_kv_v1_cluster_proto_goTypes = []any{
 	(LogEntry_Kind)(0),                 // 0: kv.v1.LogEntry.Kind
 	(TraceStep_Kind)(0),                // 1: kv.v1.TraceStep.Kind
 	(*StatusRequest)(nil),              // 2: kv.v1.StatusRequest
 	(*StatusResponse)(nil),             // 3: kv.v1.StatusResponse
-	(*UnreachableMember)(nil),          // 4: kv.v1.UnreachableMember
-	(*RequestCounts)(nil),              // 5: kv.v1.RequestCounts
-	(*MembersRequest)(nil),             // 6: kv.v1.MembersRequest
-	(*MemberStatus)(nil),               // 7: kv.v1.MemberStatus
-	(*MembersResponse)(nil),            // 8: kv.v1.MembersResponse
-	(*AddMemberRequest)(nil),           // 9: kv.v1.AddMemberRequest
-	(*AddMemberResponse)(nil),          // 10: kv.v1.AddMemberResponse
-	(*RemoveMemberRequest)(nil),        // 11: kv.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),       // 12: kv.v1.RemoveMemberResponse
-	(*TransferLeadershipRequest)(nil),  // 13: kv.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 14: kv.v1.TransferLeadershipResponse
-	(*InviteRequest)(nil),              // 15: kv.v1.InviteRequest
-	(*InviteResponse)(nil),             // 16: kv.v1.InviteResponse
-	(*StateHashRequest)(nil),           // 17: kv.v1.StateHashRequest
-	(*StateHashResponse)(nil),          // 18: kv.v1.StateHashResponse
-	(*SnapshotRequest)(nil),            // 19: kv.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),           // 20: kv.v1.SnapshotResponse
-	(*LogEntriesRequest)(nil),          // 21: kv.v1.LogEntriesRequest
-	(*LogEntry)(nil),                   // 22: kv.v1.LogEntry
-	(*Progress)(nil),                   // 23: kv.v1.Progress
-	(*LogEntriesResponse)(nil),         // 24: kv.v1.LogEntriesResponse
-	(*SettingsRequest)(nil),            // 25: kv.v1.SettingsRequest
-	(*Setting)(nil),                    // 26: kv.v1.Setting
-	(*SettingsResponse)(nil),           // 27: kv.v1.SettingsResponse
-	(*TraceStep)(nil),                  // 28: kv.v1.TraceStep
-	(*TraceRequest)(nil),               // 29: kv.v1.TraceRequest
-	(*TraceResponse)(nil),              // 30: kv.v1.TraceResponse
-	(*Header)(nil),                     // 31: kv.v1.Header
-	(*Member)(nil),                     // 32: kv.v1.Member
-	(Role)(0),                          // 33: kv.v1.Role
-	(*Freshness)(nil),                  // 34: kv.v1.Freshness
-	(*Leader)(nil),                     // 35: kv.v1.Leader
-	(*EventsRequest)(nil),              // 36: kv.v1.EventsRequest
-	(*EventsResponse)(nil),             // 37: kv.v1.EventsResponse
+	(*Resources)(nil),                  // 4: kv.v1.Resources
+	(*UnreachableMember)(nil),          // 5: kv.v1.UnreachableMember
+	(*RequestCounts)(nil),              // 6: kv.v1.RequestCounts
+	(*MembersRequest)(nil),             // 7: kv.v1.MembersRequest
+	(*MemberStatus)(nil),               // 8: kv.v1.MemberStatus
+	(*MembersResponse)(nil),            // 9: kv.v1.MembersResponse
+	(*AddMemberRequest)(nil),           // 10: kv.v1.AddMemberRequest
+	(*AddMemberResponse)(nil),          // 11: kv.v1.AddMemberResponse
+	(*RemoveMemberRequest)(nil),        // 12: kv.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),       // 13: kv.v1.RemoveMemberResponse
+	(*TransferLeadershipRequest)(nil),  // 14: kv.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 15: kv.v1.TransferLeadershipResponse
+	(*InviteRequest)(nil),              // 16: kv.v1.InviteRequest
+	(*InviteResponse)(nil),             // 17: kv.v1.InviteResponse
+	(*StateHashRequest)(nil),           // 18: kv.v1.StateHashRequest
+	(*StateHashResponse)(nil),          // 19: kv.v1.StateHashResponse
+	(*SnapshotRequest)(nil),            // 20: kv.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),           // 21: kv.v1.SnapshotResponse
+	(*LogEntriesRequest)(nil),          // 22: kv.v1.LogEntriesRequest
+	(*LogEntry)(nil),                   // 23: kv.v1.LogEntry
+	(*Progress)(nil),                   // 24: kv.v1.Progress
+	(*LogEntriesResponse)(nil),         // 25: kv.v1.LogEntriesResponse
+	(*SettingsRequest)(nil),            // 26: kv.v1.SettingsRequest
+	(*Setting)(nil),                    // 27: kv.v1.Setting
+	(*SettingsResponse)(nil),           // 28: kv.v1.SettingsResponse
+	(*TraceStep)(nil),                  // 29: kv.v1.TraceStep
+	(*TraceRequest)(nil),               // 30: kv.v1.TraceRequest
+	(*TraceResponse)(nil),              // 31: kv.v1.TraceResponse
+	(*Header)(nil),                     // 32: kv.v1.Header
+	(*Member)(nil),                     // 33: kv.v1.Member
+	(Role)(0),                          // 34: kv.v1.Role
+	(*Freshness)(nil),                  // 35: kv.v1.Freshness
+	(*Leader)(nil),                     // 36: kv.v1.Leader
+	(*EventsRequest)(nil),              // 37: kv.v1.EventsRequest
+	(*EventsResponse)(nil),             // 38: kv.v1.EventsResponse
 }
 var file_kv_v1_cluster_proto_depIdxs = []int32{
-	31, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
-	32, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
-	33, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
-	34, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
-	5,  // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
-	4,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
-	32, // 6: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
-	33, // 7: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
-	31, // 8: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
-	7,  // 9: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
-	31, // 10: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
-	32, // 11: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
-	31, // 12: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
-	32, // 13: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
-	31, // 14: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
-	35, // 15: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
-	32, // 16: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
-	31, // 17: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
-	31, // 18: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
-	0,  // 19: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
-	31, // 20: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
-	33, // 21: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
-	22, // 22: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
-	23, // 23: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
-	31, // 24: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
-	32, // 25: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
-	26, // 26: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
-	1,  // 27: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
-	31, // 28: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
-	28, // 29: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
-	2,  // 30: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
-	6,  // 31: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
-	9,  // 32: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
-	11, // 33: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
-	13, // 34: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
-	15, // 35: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
-	17, // 36: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
-	19, // 37: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
-	36, // 38: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
-	21, // 39: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
-	29, // 40: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
-	25, // 41: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
-	3,  // 42: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
-	8,  // 43: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
-	10, // 44: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
-	12, // 45: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
-	14, // 46: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
-	16, // 47: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
-	18, // 48: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
-	20, // 49: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
-	37, // 50: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
-	24, // 51: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
-	30, // 52: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
-	27, // 53: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
-	42, // [42:54] is the sub-list for method output_type
-	30, // [30:42] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	32, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
+	33, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
+	34, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
+	35, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
+	6,  // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
+	5,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
+	4,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
+	33, // 7: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
+	34, // 8: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
+	32, // 9: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
+	8,  // 10: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
+	32, // 11: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
+	33, // 12: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
+	32, // 13: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
+	33, // 14: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
+	32, // 15: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
+	36, // 16: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
+	33, // 17: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
+	32, // 18: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
+	32, // 19: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
+	0,  // 20: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
+	32, // 21: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
+	34, // 22: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
+	23, // 23: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
+	24, // 24: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
+	32, // 25: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
+	33, // 26: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
+	27, // 27: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
+	1,  // 28: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
+	32, // 29: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
+	29, // 30: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
+	2,  // 31: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
+	7,  // 32: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
+	10, // 33: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
+	12, // 34: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
+	14, // 35: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
+	16, // 36: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
+	18, // 37: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
+	20, // 38: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
+	37, // 39: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
+	22, // 40: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
+	30, // 41: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
+	26, // 42: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
+	3,  // 43: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
+	9,  // 44: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
+	11, // 45: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
+	13, // 46: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
+	15, // 47: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
+	17, // 48: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
+	19, // 49: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
+	21, // 50: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
+	38, // 51: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
+	25, // 52: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
+	31, // 53: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
+	28, // 54: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
+	43, // [43:55] is the sub-list for method output_type
+	31, // [31:43] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_cluster_proto_init() }
@@ -2509,13 +2679,14 @@ func file_kv_v1_cluster_proto_init() {
 	file_kv_v1_event_proto_init()
 	file_kv_v1_log_proto_init()
 	file_kv_v1_operation_proto_init()
+	file_kv_v1_cluster_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_cluster_proto_rawDesc), len(file_kv_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page compat vuln gen picture check
+.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page compat alerts vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -79,6 +79,10 @@ lint-page:
 RELEASES = b749f9c
 compat:
 	GO="$(GO)" bash .ci/compat $(RELEASES)
+
+# Tests the alert rules. promtool is part of Prometheus.
+alerts:
+	promtool test rules examples/operate/alerts_test.yml
 
 # Looks for known vulnerabilities. curl tries the database first, because govulncheck has no
 # exit code for a network failure. curl's are 5 and 6 (DNS), 7 (connect) and 28 (timeout).

@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. Each member of a cluster is one target of the job "kv".
+# `make alerts` tests them with alerts_test.yml.
 groups:
   - name: kv
     rules:
@@ -8,6 +9,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer."
+      - alert: KVClusterDown
+        expr: absent(kv_raft_has_leader{job="kv"} == 1)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No member answers and knows a leader. The cluster accepts no writes."
       - alert: KVNoLeader
         expr: kv_raft_has_leader == 0
         for: 30s
@@ -26,16 +33,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} saw {{ $value | humanize }} new leaders in 15 minutes. Check the disks, the network and the load."
       - alert: KVApplyLag
-        expr: kv_raft_commit_index - kv_raft_applied_index > 10000
+        # A follower's own commit index ends with its log, so it is compared with the others. They are scraped at other
+        # moments, which under load are thousands of entries apart: it must only have what they had a minute ago.
+        expr: |
+          max by (job) (kv_raft_applied_index offset 1m) - on (job) group_right kv_raft_applied_index > 0 and kv_raft_voters > 0
+          or kv_raft_commit_index - kv_raft_applied_index > 10000
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} committed entries to apply."
+          summary: "{{ $labels.instance }} lacks {{ $value }} committed entries or more."
       - alert: KVDiskStalled
-        expr: kv_disk_stalled_seconds > 1
+        # The counter has the stalls between two scrapes, and the gauge one that has ended the process since.
+        expr: increase(kv_disk_stalls_total[5m]) > 0 or max_over_time(kv_disk_stalled_seconds[5m]) > 1
         labels: {severity: critical}
         annotations:
-          summary: "The disk of {{ $labels.instance }} hangs. After 5 s the member stops leading and voting."
+          summary: "The disk of {{ $labels.instance }} hangs, or did in the last 5 minutes. After 5 s the member stops leading and voting."
+      - alert: KVDiskNearlyFull
+        expr: kv_disk_free_bytes < kv_disk_needed_bytes
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B free. The member stops when it is full."
       - alert: KVDiskSlow
         expr: histogram_quantile(0.99, rate(kv_disk_sync_duration_seconds_bucket[5m])) > 0.1
         for: 5m
@@ -54,6 +72,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has used 80 % of its quota. At 100 % it refuses writes that add data."
+      - alert: KVLeasesNearLimit
+        expr: kv_leases > 0.8 * kv_leases_limit
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used 80 % of its leases. At 100 % it refuses new ones, and puts with a time to live."
+      - alert: KVWritesRefused
+        expr: increase(kv_request_failures_total{reason=~"QUOTA|TOO_MANY_LEASES"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has refused writes with the reason {{ $labels.reason }}."
+      - alert: KVMemoryNearLimit
+        expr: kv_memory_bytes > 0.8 * kv_memory_limit_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used 80 % of its memory limit. Beyond it, the process is slow and may be killed."
+      - alert: KVConnectionsNearLimit
+        expr: kv_connections > 0.8 * kv_connections_limit or process_open_fds{job="kv"} > 0.8 * process_max_fds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used 80 % of its connections or file descriptors. At 100 % it refuses new clients."
       - alert: KVOverloaded
         expr: rate(kv_request_failures_total{reason="OVERLOADED"}[5m]) > 1
         for: 5m
@@ -65,4 +106,4 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          summary: "The certificate of {{ $labels.instance }}, or of one of its CAs, expires in {{ $value | humanizeDuration }}."

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"maps"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -8,6 +9,7 @@ import (
 	"kv/node"
 	"kv/node/latency"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // collector reads the state of a node at each scrape. It implements prometheus.Collector.
@@ -40,12 +42,18 @@ var numbers = []number{
 		func(s *node.Stats) float64 {
 			return (time.Duration(s.Status.GetStalledMs()) * time.Millisecond).Seconds()
 		}},
+	{describe("disk_stalls_total", "Disk operations for which the member has waited for more than a second."), prometheus.CounterValue,
+		func(s *node.Stats) float64 { return float64(s.Stalls) }},
+	gauge("disk_needed_bytes", "Free space that the log and the next snapshots may need.", func(s *node.Stats) uint64 { return s.Status.GetResources().GetDiskNeededBytes() }),
 	gauge("keys", "Keys in the store.", func(s *node.Stats) uint64 { return s.Status.GetKeys() }),
 	gauge("data_bytes", "Size of the data that counts towards the quota.", func(s *node.Stats) uint64 { return s.Status.GetLiveBytes() }),
 	gauge("quota_bytes", "Largest size of the data. Larger writes are refused.", func(s *node.Stats) uint64 { return s.Status.GetQuotaBytes() }),
 	gauge("history_bytes", "Size of the old versions of keys.", func(s *node.Stats) uint64 { return s.Status.GetHistoryBytes() }),
 	gauge("watches", "Watches that the member serves.", func(s *node.Stats) uint64 { return s.Status.GetWatches() }),
 	gauge("leases", "Leases in the store.", func(s *node.Stats) uint64 { return s.Status.GetLeases() }),
+	gauge("leases_limit", "Largest number of leases.", func(s *node.Stats) uint64 { return s.Status.GetResources().GetMaxLeases() }),
+	gauge("memory_bytes", "Live heap of the process after the last garbage collection.", func(s *node.Stats) uint64 { return s.Status.GetResources().GetMemoryBytes() }),
+	gauge("connections_limit", "Largest number of connections to the client port.", func(s *node.Stats) uint64 { return s.Status.GetResources().GetMaxConnections() }),
 	gauge("connections", "Open connections to the client port.", func(s *node.Stats) int { return s.Connections }),
 }
 
@@ -53,7 +61,9 @@ var (
 	info = describe("member_info", "Always 1. The labels name the member, its cluster and its version.", "member", "cluster", "version")
 	// reachable is missing on members that do not lead: they do not know.
 	reachable = describe("raft_reachable_voters", "Voters that answer the leader, with itself. Only the leader has it.")
-	expiry    = describe("certificate_expiration_timestamp_seconds", "When the member's certificate expires. Only a secured member has it.")
+	expiry    = describe("certificate_expiration_timestamp_seconds", "When the member's certificate, or the first of its CAs, expires. Only a secured member has it.")
+	diskFree  = describe("disk_free_bytes", "Free space for the data directory; missing if it is not known.")
+	memory    = describe("memory_limit_bytes", "Memory limit of the garbage collector; missing if there is none.")
 	requests  = describe("requests_total", "Requests from clients.", "method")
 	failures  = describe("request_failures_total", "Requests from clients that failed or were refused.", "reason")
 	syncs     = describe("disk_sync_duration_seconds", "Time of an fsync of Raft's log or vote.")
@@ -65,7 +75,7 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 	for _, n := range numbers {
 		to <- n.desc
 	}
-	for _, d := range []*prometheus.Desc{info, reachable, expiry, requests, failures, syncs, writes} {
+	for _, d := range []*prometheus.Desc{info, reachable, expiry, diskFree, memory, requests, failures, syncs, writes} {
 		to <- d
 	}
 }
@@ -86,11 +96,20 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	if !s.CertificateExpiry.IsZero() {
 		send(expiry, prometheus.GaugeValue, float64(s.CertificateExpiry.Unix()))
 	}
+	if r := s.Status.GetResources(); r != nil && r.DiskFreeBytes != nil {
+		send(diskFree, prometheus.GaugeValue, float64(r.GetDiskFreeBytes()))
+	}
+	if limit := s.Status.GetResources().GetMemoryLimitBytes(); limit > 0 {
+		send(memory, prometheus.GaugeValue, float64(limit))
+	}
 	r := s.Status.GetRequests()
 	for method, n := range map[string]uint64{"get": r.GetGets(), "list": r.GetLists(), "put": r.GetPuts(), "delete": r.GetDeletes(), "txn": r.GetTxns()} {
 		send(requests, prometheus.CounterValue, float64(n), method)
 	}
-	for reason, n := range s.Failures {
+	// Prometheus sees no increase in a series that begins with the first failure.
+	failed := map[string]uint64{kverr.ErrOverloaded.Reason: 0, kverr.ErrQuota.Reason: 0, kverr.ErrTooManyLeases.Reason: 0}
+	maps.Copy(failed, s.Failures)
+	for reason, n := range failed {
 		send(failures, prometheus.CounterValue, float64(n), reason)
 	}
 	to <- histogram(syncs, s.Syncs)

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -111,6 +112,7 @@ func TestValues(t *testing.T) {
 	for _, line := range []string{
 		"kv_raft_is_leader 1", "kv_raft_has_leader 1", "kv_raft_voters 1", "kv_raft_reachable_voters 1", "kv_raft_leader_changes_total 1",
 		"kv_keys 2", "kv_connections 1", `kv_requests_total{method="put"} 4`, `kv_request_failures_total{reason="EMPTY_KEY"} 2`,
+		`kv_request_failures_total{reason="QUOTA"} 0`, "kv_leases_limit 1e+06",
 		"kv_write_duration_seconds_count 3", `kv_write_duration_seconds_bucket{le="+Inf"} 3`,
 		`kv_member_info{cluster="kv",member="n1",version="` + node.Version + `"} 1`,
 	} {
@@ -199,6 +201,7 @@ func TestHungDisk(t *testing.T) {
 // names returns the metrics of a leader as queries name them.
 func names(t *testing.T) map[string]bool {
 	t.Helper()
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 50)) // without a limit, there is no metric of it
 	n := open(t, node.Config{Bootstrap: true, Secure: true})
 	awaitReady(t, n)
 	registry := prometheus.NewPedanticRegistry()

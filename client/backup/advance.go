@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"kv/client"
-	"kv/proto/kverr"
 )
 
 // cannotAdvance are the errors of a cluster that takes the keys of a backup, but cannot continue above its revision:
@@ -29,7 +28,7 @@ func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 	switch {
 	case err == nil:
 	case !isOneOf(err, cannotAdvance):
-		return kverr.From(err).WithOutcome(client.NotDone) // no key has changed
+		return notDone(err)
 	case p.Present.Revision == 1: // that of an empty store
 		r.NotAdvanced = err
 	}

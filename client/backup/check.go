@@ -33,7 +33,7 @@ func (p *Plan) check(ctx context.Context, st *patient) error {
 			return e.Withf("key %.100q: %s", d.Key, e.Text)
 		}
 		if err != nil {
-			return kverr.From(err).WithOutcome(client.NotDone)
+			return notDone(err)
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 		case err != nil:
 			return nil, err
 		case ctx.Err() != nil:
-			return nil, ctx.Err()
+			return nil, notDone(ctx.Err())
 		case r.Key == "":
 			return nil, fmt.Errorf("line %d: the key is empty", r.Line)
 		}
@@ -56,7 +56,7 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 	err = p.addAll(func(yield func(change, error) bool) {
 		for c, err := range compare(wanted, found) {
 			if ctx.Err() != nil {
-				err = ctx.Err()
+				err = notDone(ctx.Err())
 			}
 			if (c.wanted || err != nil) && !yield(c, err) {
 				return

@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -57,6 +58,16 @@ func TestImport(t *testing.T) {
 			err.Error() != fmt.Sprintf("line 9999: duplicate key %q, which is also in line 1", twice[0].Key) {
 			t.Errorf("%d keys: %v", n, err)
 		}
+	}
+}
+
+func TestCanceledImportIsNotDone(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := backup.NewImportPlan(ctx, newMemory(), each(shuffled(filled("k", 1, "v")), nil), nil)
+	if !errors.Is(err, client.ErrCanceled) || client.OutcomeOf(err) != client.NotDone {
+		t.Error(err)
 	}
 }
 

@@ -34,6 +34,9 @@ func isOneOf(err error, all []error) bool {
 	return slices.ContainsFunc(all, func(target error) bool { return errors.Is(err, target) })
 }
 
+// notDone marks the error of a step that has changed no key.
+func notDone(err error) error { return kverr.From(err).WithOutcome(client.NotDone) }
+
 // patient calls a Store, and repeats calls that fail although the cluster has a leader. The timeout of a client suits
 // one key; a megabyte on a slow link or disk, or behind other requests, takes longer. So each repetition gets twice
 // the time, and later calls keep that time. It is safe for concurrent use.
@@ -66,7 +69,7 @@ func (p *patient) txn(ctx context.Context, t client.Txn) (r client.TxnResult, un
 func (p *patient) repeat(ctx context.Context, reasons []error, f func(context.Context) error) (done func(), err error) {
 	for attempt, turns := 1, int64(1); ; attempt, turns = attempt+1, inFlight {
 		if err := p.turns.Acquire(ctx, turns); err != nil {
-			return func() {}, kverr.From(err).WithOutcome(client.NotDone)
+			return func() {}, notDone(err)
 		}
 		began := time.Now()
 		bounded, cancel := p.bound(ctx)

@@ -255,6 +255,9 @@ func (c *collector) frame() frame {
 			f.WriteMs = max(f.WriteMs, s.writeMs)
 		}
 	}
+	if f.Lesson != nil && !f.Lesson.Done && !f.Load { // the lesson reads to see whether a step is done
+		f.Reads = 0
+	}
 	return f
 }
 
@@ -273,7 +276,9 @@ func (c *collector) describe() []member {
 	}
 	c.setReachable(all)
 	for name, state := range states {
-		all = append(all, member{Name: name, State: string(state), Role: client.RoleWaiting, logState: logOf(nil)})
+		if state != playground.Wiped { // nothing is left of it
+			all = append(all, member{Name: name, State: string(state), Role: client.RoleWaiting, logState: logOf(nil)})
+		}
 	}
 	slices.SortFunc(all, func(a, b member) int { return cmp.Compare(a.Name, b.Name) })
 	return all

@@ -119,7 +119,7 @@ function columns() {
 function textOf({ title, text, code }) {
   const echo = `> ${title}\n` // of `learn skip`
   const rest = (text.startsWith(echo) ? text.slice(echo.length) : text).trimEnd()
-  const isOnRing = code === 0 && /^(deliver|discard)\b/.test(title)
+  const isOnRing = code === 0 && /^(deliver|discard)( \d+)?$/.test(title)
   return isOnRing ? rest.slice(rest.lastIndexOf('\n') + 1) : rest
 }
 
@@ -162,7 +162,7 @@ function createCard(job) {
  */
 function updateCard(card, job) {
   const [, button, pre] = card.children
-  const follows = job.slow && pre.scrollHeight - pre.scrollTop - pre.clientHeight < 8 // unless the reader has scrolled up
+  const follows = isRunning(job) && pre.scrollHeight - pre.scrollTop - pre.clientHeight < 8 // unless the reader has scrolled up
   say(button, !isRunning(job) ? 'Close' : job.canceled ? 'Canceling…' : 'Cancel')
   say(pre, textOf(job) || (isRunning(job) ? 'Waiting for the answer…' : ''))
   if (follows) pre.scrollTop = pre.scrollHeight

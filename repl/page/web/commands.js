@@ -43,6 +43,7 @@ export function ofMember(frame, name) {
     case 'starting': case 'silent': return [['Kill', `kill ${name}`], ...details]
     case 'paused': return [['Resume', `resume ${name}`], ['Kill', `kill ${name}`]]
     case 'failed': return [['Repair and start', `heal ${name}; start ${name}`]]
+    case 'wiped': return [['Remove it from the cluster', `remove ${name}`]]
     case 'removed': return [['Add it again', `add ${name}`]]
     default: return [['Start', `start ${name}`]]
   }

@@ -5,6 +5,7 @@ import { ownValue } from './keys.js'
 /** @typedef {import('./keys.js').Member & {silence_ms: number, timeout_ms: number}} Member See frame.go. */
 
 const usual = 0.4 // the part of the timeout up to which a silence is the pause between two heartbeats
+const alarming = 0.75 // and from which it is put into words
 const mostCharacters = 14 // of a value
 
 export const createMarks = () => [
@@ -17,7 +18,7 @@ export const createMarks = () => [
  * @param {Member} member
  */
 export function silenceOf({ silence_ms: ms, timeout_ms: timeout }) {
-  return timeout && ms > usual * timeout ? `no heartbeat for ${(ms / 1000).toFixed(ms < 3 * timeout ? 1 : 0)} s` : ''
+  return timeout && ms > alarming * timeout ? `no heartbeat for ${(ms / 1000).toFixed(ms < 3 * timeout ? 1 : 0)} s` : ''
 }
 
 /**

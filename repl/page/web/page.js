@@ -78,7 +78,8 @@ function drawLesson() {
   const { lesson } = latest()
   $('#lesson').hidden = !lesson
   if (!lesson) return
-  say($('#lesson h2'), `${lesson.number ? `${lesson.number}. ` : ''}${lesson.title}, ${lesson.done ? 'done' : `step ${lesson.step} of ${lesson.steps}`}`)
+  const progress = lesson.done ? 'done' : ['step', lesson.step, 'of', lesson.steps].join('\u00a0')
+  say($('#lesson h2'), `${lesson.number ? `${lesson.number}. ` : ''}${lesson.title} (${progress})`)
   sayWithCode($('#lesson .explanation'), lesson.explanation)
   sayWithCode($('#lesson .task'), lesson.done ? lesson.next && `Next: ${lesson.next}` : lesson.text)
   const offers = lesson.done ? [lesson.next && ['Next lesson', 'learn next']] : [['Hint', 'learn hint'], ['Do it for me', 'learn skip', lesson.commands]]

@@ -12,10 +12,12 @@ let size = 1
 export function drawLogs({ members, terms, writes }) {
   const wanted = writes < 15 ? 1 : sizes.find(s => writes / s < 2.5) ?? sizes.at(-1)
   if (wanted > size || wanted < size / 4) size = wanted // a small change does not redraw everything
-  const columns = Math.max(8, Math.min(most, Math.floor((rows.clientWidth - 40) / 26)))
+  const names = Math.min(160, Math.max(40, ...members.map(m => m.name.length * 10 + 8))) // px
+  const columns = Math.max(8, Math.min(most, Math.floor((rows.clientWidth - names) / 26)))
   const last = Math.ceil(Math.max(1, ...members.map(m => m.last)) / size), first = Math.max(1, last - columns + 2)
   const squares = Array.from({ length: columns }, (_, i) => first + i)
   const leader = members.findLast(m => m.role === 'leader' && m.state === 'running' && m.reachable)
+  rows.style.setProperty('--names', `${names}px`)
   rows.style.setProperty('--columns', columns)
   rows.style.setProperty('--rows', members.length)
   say($('#logs small'), size === 1 ? 'one square per entry' : `${grouped(size)} entries per square`)

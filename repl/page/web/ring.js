@@ -80,6 +80,7 @@ function updateMember(g, member, quorum) {
   set(g, { 'aria-label': [member.name, word, `term ${member.term}`, ...updateMarks(marks, member, radius)].filter(Boolean).join(', ') })
   set(halo, { r: radius + 5 })
   set(body, { r: radius })
+  name.style.setProperty('--length', member.name.length)
   set(name, { y: -radius * 0.16 })
   set(term, { y: radius * 0.36 })
   set(role, { x: aside, y: (above ? -1 : 1) * (radius + 23) })

@@ -27,7 +27,7 @@ export function drawTimeline({ leaders }) {
     set(g, { class: i.member ? '' : 'gap', ...colorOf(i.term) })
     set(g.children[0], { x: left, y: floor, width: wide, height, rx: 3 })
     set(g.children[1], { x: left + 7, y: floor + height / 2 })
-    say(g.children[1], wide > full.length * 7.5 + 10 ? full : i.member && wide > 34 ? i.member : '')
+    say(g.children[1], wide > full.length * 7.5 + 10 ? full : i.member && wide > i.member.length * 8 + 18 ? i.member : '')
     say(g.children[2], `${full}, ${((i.to - i.from) / 1000).toFixed(1)} s`)
   })
   const at = x(moment() - delay)

@@ -3,7 +3,6 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -29,9 +28,10 @@ type Dir struct {
 	err    error // of close
 }
 
-// OpenDir creates or opens the data directory at path, for its owner only (0700), and locks it
-// until Close. It refuses with ErrLocked a directory in use, and any with files of another program
-// or in another format. Changes go through hook, which may be nil.
+// OpenDir creates or opens the data directory at path, for its owner only (0700) unless it is
+// another user's, and locks it until Close. It refuses with ErrLocked a directory in use, and any
+// with files of another program or in another format. It creates none whose name looks mistyped.
+// Changes go through hook, which may be nil.
 func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 	path = filepath.Clean(path)
 	if err := makeDir(path); err != nil {
@@ -50,15 +50,15 @@ func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 	if _, err := d.isNew(); err != nil {
 		return nil, err
 	}
+	if err := d.disk.adopt(); err != nil {
+		return nil, fmt.Errorf("open data directory: %w", err)
+	}
 	if err := d.tryLock(); err != nil {
 		return nil, err
 	}
 	isNew, err := d.isNew() // again: it may have changed before it was locked
 	if err != nil {
 		return nil, err
-	}
-	if err := root.Chmod(".", 0o700); err != nil {
-		return nil, fmt.Errorf("set permissions of the data directory: %w", err)
 	}
 	if isNew {
 		if err := d.raiseFormat(format5); err != nil {
@@ -68,29 +68,6 @@ func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 	return d, nil
 }
 
-// makeDir makes a durable directory, and those above it that are missing.
-func makeDir(path string) error {
-	info, err := os.Stat(path)
-	if err == nil && !info.IsDir() {
-		return fmt.Errorf("%s is not a directory", path)
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	parent := filepath.Dir(path)
-	if err := makeDir(parent); err != nil {
-		return err
-	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	f, err := os.Open(parent)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
-}
-
 func (d *Dir) tryLock() error {
 	// Package flock would follow a symbolic link and create a file at its end; this call fails.
 	f, err := d.disk.root.OpenFile(lockFile, os.O_CREATE|os.O_RDWR, 0o600)
@@ -98,6 +75,7 @@ func (d *Dir) tryLock() error {
 		return fmt.Errorf("lock data directory: %w", err)
 	}
 	defer f.Close()
+	d.disk.giveAway(lockFile)
 	lock := flock.New(f.Name())
 	ok, err := lock.TryLock()
 	if err != nil {
@@ -111,7 +89,7 @@ func (d *Dir) tryLock() error {
 }
 
 // isNew reports whether the directory has no data yet; it changes nothing. A new one may have what
-// a crash of OpenDir leaves, and what mkfs puts into a file system.
+// a crash of OpenDir leaves, and what belongs to its volume.
 func (d *Dir) isNew() (bool, error) {
 	files, err := d.disk.list()
 	if err != nil {
@@ -120,11 +98,11 @@ func (d *Dir) isNew() (bool, error) {
 	isNew := true
 	for _, f := range files {
 		switch f.Name() {
-		case lockFile, formatFile + tmpSuffix, "lost+found":
+		case lockFile, formatFile + tmpSuffix:
 		case formatFile:
 			return false, d.readFormat()
 		default:
-			isNew = false
+			isNew = isNew && belongsToVolume(f.Name())
 		}
 	}
 	if !isNew {
@@ -141,6 +119,14 @@ func (d *Dir) ReadFile(name string) ([]byte, error) { return d.disk.readFile(nam
 
 // WriteFile replaces a file of the directory durably and atomically. Only its owner can read it.
 func (d *Dir) WriteFile(name string, data []byte) error { return d.disk.replace(name, data) }
+
+// RemoveFile removes a file of the directory durably, if it exists.
+func (d *Dir) RemoveFile(name string) error {
+	if err := d.disk.remove(name); err != nil {
+		return err
+	}
+	return d.disk.syncNames()
+}
 
 // Close unlocks the directory. It is idempotent and safe for concurrent use.
 func (d *Dir) Close() error {

@@ -62,6 +62,7 @@ func (h DiskHook) Before(check func(op DiskOp) error) DiskHook {
 type disk struct {
 	root  *os.Root
 	dir   string // within root
+	guest bool   // the data belongs to another user; see giveAway
 	hook  DiskHook
 	timer *stopwatch         // times each change; nil if no caller waits for them
 	syncs *latency.Histogram // of files; nil if no caller waits for them
@@ -111,7 +112,9 @@ func (d disk) open(name string) (*os.File, error) { return d.root.OpenFile(d.nam
 // create makes an empty file.
 func (d disk) create(name string) (f *os.File, err error) {
 	err = d.run(DiskOp{Kind: Create, Path: d.path(name)}, func() error {
-		f, err = d.root.OpenFile(d.name(name), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
+		if f, err = d.root.OpenFile(d.name(name), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600); err == nil {
+			d.giveAway(name)
+		}
 		return err
 	})
 	if err != nil && f != nil { // by the hook
@@ -161,7 +164,13 @@ func (d disk) remove(name string) error {
 
 // mkdir makes a directory durable, unless it exists.
 func (d disk) mkdir(name string) error {
-	err := d.run(DiskOp{Kind: Mkdir, Path: d.path(name)}, func() error { return d.root.Mkdir(d.name(name), 0o700) })
+	err := d.run(DiskOp{Kind: Mkdir, Path: d.path(name)}, func() error {
+		err := d.root.Mkdir(d.name(name), 0o700)
+		if err == nil {
+			d.giveAway(name)
+		}
+		return err
+	})
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}

@@ -25,15 +25,16 @@ func finishWriting(f *os.File, offset, n int64) error {
 	return syncRange(f, offset, n, unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE|unix.SYNC_FILE_RANGE_WAIT_AFTER)
 }
 
-// syncRange calls sync_file_range. A file system may not have it: then the sync at the end does
-// everything. Other errors count, since the kernel reports a failed write only once.
+// syncRange calls sync_file_range. A file system may not have it, or seccomp may refuse it: then the
+// sync at the end does everything. Other errors count, since the kernel reports a failed write only once.
 func syncRange(f *os.File, offset, n int64, flags int) error {
 	for {
 		err := unix.SyncFileRange(int(f.Fd()), offset, n, flags)
 		switch {
 		case errors.Is(err, unix.EINTR):
 			continue
-		case errors.Is(err, unix.ENOSYS), errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.EINVAL), errors.Is(err, unix.ESPIPE):
+		case errors.Is(err, unix.ENOSYS), errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.EINVAL), errors.Is(err, unix.ESPIPE),
+			errors.Is(err, unix.EPERM):
 			return nil
 		}
 		return err

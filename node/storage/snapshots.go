@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -101,10 +102,13 @@ func (s *SnapshotStore) scan() (all []*snapshotMeta, unreadable []unreadableSnap
 		return nil, nil, fmt.Errorf("list snapshots: %w", err)
 	}
 	for _, f := range files {
-		if !f.IsDir() || strings.HasSuffix(f.Name(), tmpSuffix) {
+		if !f.IsDir() || belongsToVolume(f.Name()) || strings.HasSuffix(f.Name(), tmpSuffix) {
 			continue
 		}
 		meta, err := s.readMeta(f.Name())
+		if err != nil && !errors.Is(err, ErrCorrupt) {
+			return nil, nil, fmt.Errorf("read snapshot: %w", err)
+		}
 		if err != nil {
 			s.logger.Warn("ignoring an unreadable snapshot", "name", f.Name(), "error", err)
 			u := unreadableSnapshot{err: err}
@@ -122,6 +126,9 @@ func (s *SnapshotStore) scan() (all []*snapshotMeta, unreadable []unreadableSnap
 func (s *SnapshotStore) readMeta(id string) (*snapshotMeta, error) {
 	d := s.disk.in(id)
 	data, err := d.readFile(snapshotMetaFile)
+	if inaccessible(err) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
@@ -133,6 +140,12 @@ func (s *SnapshotStore) readMeta(id string) (*snapshotMeta, error) {
 		return nil, fmt.Errorf("%w: %s belongs to snapshot %q, version %d", ErrCorrupt, d.path(snapshotMetaFile), m.ID, m.Version)
 	}
 	return m, nil
+}
+
+// inaccessible reports whether an error is about the rights or the limits of the process, and says nothing about the data.
+func inaccessible(err error) bool {
+	return errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EMFILE) ||
+		errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOMEM)
 }
 
 // Newest returns the newest snapshot, and false if there is none.
@@ -180,6 +193,9 @@ func (s *SnapshotStore) Restore(restore func(io.ReadCloser) error) error {
 	if err == nil {
 		defer r.Close()
 		err = restore(r)
+	}
+	if inaccessible(err) {
+		return fmt.Errorf("read snapshot %s: %w", s.disk.path(newest.ID), err)
 	}
 	if err != nil {
 		return fmt.Errorf("read snapshot %s: %w; %s", s.disk.path(newest.ID), err, ReplaceMember)

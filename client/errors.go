@@ -16,6 +16,7 @@ var (
 	ErrStopping        = kverr.ErrStopping
 	ErrOverloaded      = kverr.ErrOverloaded
 	ErrQuota           = kverr.ErrQuota
+	ErrDataDeleted     = kverr.ErrDataDeleted
 	ErrConflict        = kverr.ErrConflict
 	ErrCompacted       = kverr.ErrCompacted
 	ErrFutureRevision  = kverr.ErrFutureRevision

@@ -54,6 +54,10 @@ type Config struct {
 	// as behind port mapping: HOST:PORT, HOST or :PORT. Default: Host, unless that means "all interfaces", with KVPort and
 	// RaftPort; the host of AdvertiseRaft is that of Advertise.
 	Advertise, AdvertiseRaft string
+	// ExtraHosts are further names and IP addresses by which clients reach the node, such as those of a load balancer. A
+	// name may begin with "*.". The node's own certificate has them, and an open cluster answers HTTP requests for them.
+	// Nil means those of the last start, and an empty slice none.
+	ExtraHosts []string
 	// KVPort serves clients, RaftPort serves other nodes.
 	KVPort, RaftPort int
 	// KVListener and RaftListener replace the ports by listeners that are bound
@@ -96,6 +100,9 @@ type Config struct {
 	// each key and lease, so that it bounds the memory, too. If it is set, it becomes the
 	// cluster's when the node leads. Default: the cluster's, or 2 GiB.
 	QuotaBytes uint64
+	// MemoryBytes is how much memory the process has. The node warns if the quota needs more, and the default of
+	// HistoryBytes is at most an eighth of it. Default: unknown.
+	MemoryBytes uint64
 
 	// A follower starts an election after 1 to 2 times HeartbeatTimeout without a message from the leader, and
 	// a candidate another one after 1 to 2 times ElectionTimeout. A leader steps down after HeartbeatTimeout
@@ -175,7 +182,7 @@ func (c Config) withDefaults(id storage.Identity) Config {
 	c.HistoryRevisions = firstOf(c.HistoryRevisions, 100_000)
 	c.HistoryAge = firstOf(c.HistoryAge, time.Hour)
 	c.QuotaBytes = firstOf(c.QuotaBytes, 2<<30)
-	c.HistoryBytes = firstOf(c.HistoryBytes, 256<<20)
+	c.HistoryBytes = firstOf(c.HistoryBytes, defaultHistoryBytes(c.MemoryBytes))
 	c.MaxClusterVersion = min(firstOf(c.MaxClusterVersion, ProtocolVersion), ProtocolVersion)
 	c.HeartbeatTimeout = firstOf(c.HeartbeatTimeout, time.Second)
 	c.ElectionTimeout = firstOf(c.ElectionTimeout, c.HeartbeatTimeout)
@@ -219,6 +226,11 @@ func (c Config) validate() error {
 		}
 		if len(host) > maxHost {
 			return fmt.Errorf("the host of %s has %d bytes, but a host name has at most %d", flag, len(host), maxHost)
+		}
+	}
+	for _, host := range c.ExtraHosts {
+		if err := validExtraHost(host); err != nil {
+			return err
 		}
 	}
 	for what, port := range map[string]int{"KV_PORT": c.KVPort, "RAFT_PORT": c.RaftPort} {

@@ -2,12 +2,14 @@ package node_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"kv/node"
+	"kv/node/consensus"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -62,5 +64,18 @@ func TestOverwrittenAppliedEntries(t *testing.T) {
 	}
 	if err := lost.Err(); err == nil || !strings.Contains(err.Error(), "lost data") {
 		t.Errorf("the member stopped with %v", err)
+	}
+
+	// A service manager starts it again. The operator then saves the lost write.
+	cfg := node.Config{DataDir: dirs[survivor]}
+	if _, err := node.Open(cfg); !errors.Is(err, consensus.ErrDiverged) || !strings.Contains(err.Error(), "kv recover") {
+		t.Fatalf("the next start: %v", err)
+	}
+	r, err := node.OpenRecovery(ctx, cfg.DataDir)
+	must(err)
+	must(errors.Join(r.Run(), r.Close()))
+	saved := openNode(ctx, t, func(c *node.Config) { c.DataDir = cfg.DataDir })
+	if value, _ := get(ctx, t, saved, "k"); value != "v" {
+		t.Errorf("the recovered member has the value %q", value)
 	}
 }

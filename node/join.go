@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/cenkalti/backoff/v5"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 
 	"kv/node/storage"
 	"kv/node/transport"
@@ -19,8 +21,9 @@ import (
 )
 
 // Join makes a waiting node a member of the cluster at one of the client addresses, and returns when the node
-// has received the log entry that added it. Without a leader it retries until ctx ends. Errors: those of membership.join,
-// ErrNotKV, ErrNodeUnreachable, ErrNoLeader, ErrInvalidToken, ErrUntrusted, ErrVersion.
+// has received the log entry that added it. While the nodes there are down, wait or have no leader, it retries until ctx
+// ends. Errors: those of membership.join, ErrNotKV, ErrNodeUnreachable, ErrWaiting, ErrNoLeader, ErrInvalidToken,
+// ErrUntrusted, ErrVersion.
 //
 // For a node that belongs to a cluster, Join returns at once. If the node has no leader, it looks for members
 // at the addresses: they may have moved.
@@ -34,13 +37,15 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 	defer cancel()
 	defer context.AfterFunc(n.ctx, cancel)()
 	if m := n.member.Load(); m != nil {
-		n.cfg.Logger.Info("not joining: the data directory belongs to a cluster; empty it to join another one",
+		n.cfg.Logger.Info("not joining: the data directory already belongs to a cluster",
 			"data-dir", n.cfg.DataDir, "cluster", n.identity().ClusterID)
 		m.wg.Go(func() { m.search(addrs) })
 		return nil
 	}
+	n.stopRefusing() // the leader calls before it answers
 	cluster, err := n.askToJoin(ctx, addrs)
 	if err != nil {
+		n.wait()
 		return err
 	}
 	id := n.identity()
@@ -84,24 +89,28 @@ type joined struct {
 func (n *Node) askToJoin(ctx context.Context, addrs []string) (joined, error) {
 	var last error
 	attempt := func() (joined, error) {
-		again := false
+		var passing, wrong error
 		for _, addr := range addrs {
 			resp, err := n.askOneToJoin(ctx, addr)
 			if err == nil {
 				return resp, nil
 			}
-			if last == nil || ctx.Err() == nil { // the error of an ended ctx says nothing about the node
-				last = err
-			}
 			switch e := kverr.FromStatus(err); {
 			case temporary(e):
-				again = true
-			case !e.Is(kverr.ErrWaiting): // a waiting node may become a member soon
+				passing = err
+			case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrUntrusted): // another address may be right
+				wrong = err
+			default:
+				last = err
 				return joined{}, backoff.Permanent(err)
 			}
 		}
-		if !again {
+		if passing == nil {
+			last = cmp.Or[error](wrong, kverr.ErrInvalid.Withf("no address to join"))
 			return joined{}, backoff.Permanent(last)
+		}
+		if last == nil || ctx.Err() == nil { // the error of an ended ctx says nothing about the node
+			last = cmp.Or(wrong, passing)
 		}
 		return joined{}, last
 	}
@@ -119,8 +128,8 @@ func (n *Node) askToJoin(ctx context.Context, addrs []string) (joined, error) {
 
 // temporary reports whether a join may succeed when it is retried.
 func temporary(e *kverr.Error) bool {
-	return e.Is(kverr.ErrNoLeader) || e.Is(kverr.ErrNotLeader) || e.Is(kverr.ErrNoQuorum) ||
-		e.Is(kverr.ErrNodeUnreachable) || e.Is(kverr.ErrTransferring) || e.Is(kverr.ErrStopping) || e.Outcome == kverr.Unknown
+	return e.Code == codes.Unavailable || e.Outcome == kverr.Unknown ||
+		e.Is(kverr.ErrNodeUnreachable) || e.Is(kverr.ErrWaiting) || e.Is(kverr.ErrOverloaded)
 }
 
 // askOneToJoin asks the member at a client address for the leader, and the leader to add this node. A join may
@@ -228,6 +237,8 @@ func (c *kvConn) explain(err error) error {
 		default:
 			return unreachable.WithCause(errors.New(problem.Text))
 		}
+	case e.Is(kverr.ErrNotKV) && e != kverr.ErrNotKV: // a node says which port is
+		return e.Withf("%s is not the client port (KV_PORT) of a kv node: %s", c.address, e.Text)
 	case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrClusterMismatch), e.Is(kverr.ErrWrongReceiver):
 		return kverr.ErrNotKV.Withf("%s is not the client port (KV_PORT) of a kv node", c.address)
 	default:

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -29,9 +31,11 @@ type member struct {
 	given givenLimits
 	id    storage.Identity // when it was opened
 	self  *kvv1.Member
+	dir   *storage.Dir
 	guard *auth.Guard // nil in an open cluster
 
-	lastIndexAtStart uint64 // of the log
+	lastIndexAtStart uint64                      // of the log
+	deleted          atomic.Pointer[kverr.Error] // see deletion
 
 	log          *storage.Log
 	machine      *fsm.Machine
@@ -67,6 +71,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		given:    n.given,
 		id:       id,
 		self:     n.self,
+		dir:      n.dir,
 		guard:    n.guard,
 		log:      stores.Log,
 		machine:  fsm.New(fsm.Options{OnFatal: n.fail, Migrated: id.Migrated}),
@@ -84,6 +89,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 			Advertise:         m.self.GetRaftAddress(),
 			Listener:          n.raftListener,
 			Guard:             n.guard,
+			WrongPort:         cfg.wrongPort(),
 			Register:          n.server.RegisterForwarded,
 			Watched:           func() bool { return m.watches.Watches() > 0 },
 			ClusterVersion:    m.machine.Version,
@@ -153,7 +159,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	})
 	m.kv = server.NewKV(server.KVConfig{
 		Machine:        m.machine,
-		Propose:        m.consensus.ProposeBatch,
+		Propose:        m.propose,
 		Allow:          m.allow,
 		AwaitReadIndex: m.consensus.AwaitReadIndex,
 		Watch:          m.watches.Serve,
@@ -164,8 +170,10 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		m.close()
 		return nil, err
 	}
-	m.wg.Go(func() { m.watches.Run(m.ctx) })
+	m.wg.Go(func() { m.watches.Run(n.ctx) }) // the client port waits for the end of the watches
 	m.wg.Go(func() { m.registration.run(m.ctx) })
+	m.wg.Go(func() { m.watchFiles(stores) })
+	m.wg.Go(m.watchMemory)
 	return m, nil
 }
 
@@ -199,7 +207,7 @@ func (m *member) close() {
 // write replicates a command of this member's own. Unlike those of clients it is never refused for
 // overload.
 func (m *member) write(ctx context.Context, c *kvv1.Command) error {
-	if err := m.allow(c); err != nil {
+	if err := cmp.Or(m.allow(c), m.checkWritable()); err != nil {
 		return err
 	}
 	encoded, err := fsm.AppendCommand(nil, c)

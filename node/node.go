@@ -3,12 +3,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -45,24 +47,27 @@ type Node struct {
 	server       *server.Server
 	cluster      *clusterService
 	raftListener net.Listener
+	plainRaft    net.Listener      // raftListener without TLS and injected faults
 	syncs        latency.Histogram // of the log and the vote
 	disk         diskWatch
 	refusal      atomic.Pointer[quotaRefusal] // the latest
 
-	joining sync.Mutex    // one join at a time
-	joined  chan struct{} // closed when the node has a member
-	member  atomic.Pointer[member]
+	joining      sync.Mutex    // one join at a time
+	stopRefusing func()        // guarded by joining; see refuseCalls
+	joined       chan struct{} // closed when the node has a member
+	member       atomic.Pointer[member]
 
 	mu  sync.Mutex
 	id  storage.Identity // guarded by mu
 	err error            // guarded by mu; see Err
 
-	ending sync.Once
-	ended  chan struct{} // see Done
-	done   func()        // closes ended; may be called again
-	loops  sync.WaitGroup
-	ctx    context.Context // ends when the node begins to end
-	cancel context.CancelFunc
+	diverging sync.Once // see markDiverged
+	ending    sync.Once
+	ended     chan struct{} // see Done
+	done      func()        // closes ended; may be called again
+	loops     sync.WaitGroup
+	ctx       context.Context // ends when the node begins to end
+	cancel    context.CancelFunc
 }
 
 // Open starts a node from its data directory. If the directory belongs to a cluster, the node is a member
@@ -71,9 +76,10 @@ type Node struct {
 func Open(cfg Config) (_ *Node, err error) {
 	cfg = cfg.withoutDeprecated()
 	n := &Node{
-		started: time.Now(),
-		joined:  make(chan struct{}),
-		ended:   make(chan struct{}),
+		started:      time.Now(),
+		stopRefusing: func() {},
+		joined:       make(chan struct{}),
+		ended:        make(chan struct{}),
 	}
 	n.done = sync.OnceFunc(func() { close(n.ended) })
 	n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -97,6 +103,8 @@ func Open(cfg Config) (_ *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
+	path, _ := filepath.Abs(cfg.DataDir) // fails only without a working directory
+	n.cfg.Logger.Info("using the data directory", "data-dir", cmp.Or(path, cfg.DataDir), "new", n.id.ClusterID == "")
 	n.cfg.Events.Add(&kvv1.Event{Kind: kvv1.Event_KIND_STARTED, Version: Version})
 	n.newServer()
 	n.loops.Go(func() {
@@ -123,13 +131,20 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if n.id.Recovering {
 		return nil, fmt.Errorf("the recovery of %s was interrupted: run kv recover again", cfg.DataDir)
 	}
+	if err := checkDiverged(n.dir); err != nil {
+		return nil, err
+	}
 	if cfg.Name != "" && n.id.ClusterID != "" && cfg.Name != n.id.Name {
-		return nil, fmt.Errorf("data directory %s belongs to node %q, not %q: choose another with -data-dir or DATA_DIR", cfg.DataDir, n.id.Name, cfg.Name)
+		return nil, fmt.Errorf("data directory %s belongs to node %q, not %q: start that node without -node-id and NODE_ID, "+
+			"or give a new node another directory with -data-dir or DATA_DIR", cfg.DataDir, n.id.Name, cfg.Name)
 	}
 	cfg = portsOf(cfg)
 	chosen := cfg
 	n.cfg, n.given = cfg.withDefaults(n.id), limitsOf(cfg)
 	if err := n.cfg.validate(); err != nil {
+		return nil, err
+	}
+	if n.cfg.ExtraHosts, err = rememberExtraHosts(n.dir, n.cfg.ExtraHosts); err != nil {
 		return nil, err
 	}
 	if kv, err = listen(n.cfg.KVListener, n.cfg.Host, n.cfg.KVPort, "KV_PORT", "-kv-port"); err != nil {
@@ -139,6 +154,7 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 		kv.Close()
 		return nil, err
 	}
+	n.plainRaft = n.raftListener
 	if wrap := n.cfg.WrapListener; wrap != nil {
 		kv, n.raftListener = wrap(kv), wrap(n.raftListener)
 	}
@@ -232,6 +248,7 @@ func (n *Node) start() error {
 		n.created = true
 		return n.becomeMember(id)
 	default:
+		n.wait()
 		return nil
 	}
 }
@@ -282,8 +299,11 @@ func (n *Node) saveIdentity(id storage.Identity) error {
 	return nil
 }
 
-// fail stops the node because of err, which Err returns. It does not block. Only the first error counts.
+// fail stops the node because of err, which Err returns. It does not wait for that. Only the first error counts.
 func (n *Node) fail(err error) {
+	if errors.Is(err, consensus.ErrDiverged) { // also while the node stops for another reason
+		n.diverging.Do(func() { n.markDiverged(err) })
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.err != nil || n.ctx.Err() != nil {
@@ -333,7 +353,12 @@ func (n *Node) Err() error {
 // Stop transfers leadership, completes the calls in flight and closes the node. When ctx ends, it closes the
 // node at once. It returns at most 3 s after the end of ctx, even if the disk hangs. It may be called again.
 func (n *Node) Stop(ctx context.Context) {
-	go n.end(&kvv1.Event{Cause: kvv1.Event_CAUSE_SHUT_DOWN}, func(m *member) { m.stop(ctx) }) // it may have to wait for an earlier end
+	go n.end(&kvv1.Event{Cause: kvv1.Event_CAUSE_SHUT_DOWN}, func(m *member) { // it may have to wait for an earlier end
+		// The calls in flight need Raft, and a leader that stays.
+		m.consensus.Resign(ctx)
+		n.closeClients()
+		m.stop(ctx)
+	})
 	select {
 	case <-n.ended:
 		return
@@ -366,6 +391,7 @@ func (n *Node) end(why *kvv1.Event, closeMember func(*member)) {
 		if m := n.member.Load(); m != nil {
 			closeMember(m)
 		} else {
+			n.stopRefusing()
 			n.raftListener.Close()
 		}
 		n.noteRemoved()
@@ -395,16 +421,21 @@ func (n *Node) noteRemoved() {
 	}
 }
 
-// watchHealth updates the health service: a node is healthy while it knows a leader. It also counts the
-// stalls of the disk.
+// watchHealth updates the health service: a node is healthy while it knows a leader and serves keys. It also
+// counts the stalls of the disk.
 func (n *Node) watchHealth() {
 	tick := time.NewTicker(n.cfg.HeartbeatTimeout / 4)
 	defer tick.Stop()
-	for {
+	for wasMistaken := false; ; {
 		select {
 		case <-tick.C:
 			m := n.member.Load()
-			n.server.SetServing(m != nil && m.consensus.LeaderHint().Name != "")
+			mistaken := m != nil && m.mistaken() != nil
+			if mistaken && !wasMistaken {
+				n.server.CloseConnections() // their streams and watches were admitted before
+			}
+			wasMistaken = mistaken
+			n.server.SetServing(m != nil && !mistaken && m.consensus.LeaderHint().Name != "")
 			if m != nil {
 				n.disk.observe(m.consensus.Status().Stalled)
 			}

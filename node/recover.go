@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -47,8 +48,10 @@ const probeWithin = time.Second
 func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) {
 	if files, err := os.ReadDir(dataDir); err != nil {
 		return nil, fmt.Errorf("open data directory: %w", err)
-	} else if len(files) == 0 { // OpenDir would make it a data directory
+	} else if len(files) == 0 {
 		return nil, fmt.Errorf("%s is empty", dataDir)
+	} else if _, err := os.Stat(filepath.Join(dataDir, "FORMAT")); err != nil { // OpenDir might make it a data directory
+		return nil, fmt.Errorf("%s is not a kv data directory: %w", dataDir, err)
 	}
 	r := new(Recovery)
 	defer func() {
@@ -110,6 +113,8 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 		return r, nil
 	case !slices.Contains(r.Voters, r.Name):
 		return nil, fmt.Errorf("%s does not vote and may lack most of the data; recover a voter: %q", r.Name, r.Voters)
+	case checkDiverged(r.dir) != nil: // it has what the running members lack
+		return r, nil
 	case damaged != nil:
 		return r, r.probe(ctx, "")
 	case len(r.Voters) == 1:
@@ -165,6 +170,9 @@ func (r *Recovery) Run() error {
 	}
 	if err := r.survivor.Recover(consensus.ServerID(r.id.Name, r.id.Incarnation), r.id.ClusterID, r.id.ClusterName); err != nil {
 		return fmt.Errorf("recover cluster: %w", err)
+	}
+	if err := r.dir.RemoveFile(divergedFile); err != nil {
+		return err
 	}
 	r.ClusterID, r.id.Recovering = r.id.ClusterID, false
 	r.Revision = max(r.Revision, 1) + fsm.RevisionGap

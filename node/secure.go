@@ -92,12 +92,8 @@ func (m *member) appliedInTerm() bool {
 }
 
 func (c Config) keyring(dir *storage.Dir) auth.KeyringConfig {
-	clients, _, _ := net.SplitHostPort(c.Advertise)
-	members, _, _ := net.SplitHostPort(c.AdvertiseRaft)
-	hosts := []string{clients, members, c.Host, "localhost", "127.0.0.1", "::1"}
-	slices.Sort(hosts)
 	return auth.KeyringConfig{
-		Dir: dir, Name: c.Name, Address: c.Advertise, Hosts: slices.Compact(hosts),
+		Dir: dir, Name: c.Name, Address: c.Advertise, Hosts: c.hosts(),
 		External: c.TLS, Lifetime: c.CertificateLifetime, Now: c.Now, Logger: c.Logger,
 	}
 }

@@ -43,7 +43,7 @@ func (n *Node) newServer() {
 	}
 	ofMember := func(service func(*member) any) func() (any, error) {
 		return func() (any, error) {
-			m, err := n.currentMember()
+			m, err := n.servingMember()
 			if err != nil {
 				return nil, err
 			}
@@ -60,13 +60,15 @@ func (n *Node) newServer() {
 	etcd.Register(etcd.Config{
 		Server: n.server,
 		Member: func() (etcd.Member, error) {
-			m, err := n.currentMember()
+			m, err := n.servingMember()
 			if err != nil {
 				return etcd.Member{}, err
 			}
 			return etcd.Member{KVConfig: &m.kv.KVConfig, Watches: m.watches, LastIndexAtStart: m.lastIndexAtStart}, nil
 		},
 		Self:            n.self,
+		Hosts:           n.cfg.hosts(),
+		Live:            n.Live,
 		Secured:         n.guard != nil,
 		MaxRequestBytes: n.cfg.Limits.MessageBytes(),
 		ElectionTimeout: n.cfg.ElectionTimeout,

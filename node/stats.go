@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -61,22 +62,23 @@ func (n *Node) Stats() Stats {
 	return s
 }
 
-// Live returns why the node does not work: it has stopped, or its disk fails or hangs. A node that waits for a
-// cluster or a leader works.
+// Live returns why the node does not work: it has stopped, its disk fails or hangs, or its files were deleted. A node
+// that waits for a cluster or a leader works.
 func (n *Node) Live() error {
 	if err := n.Err(); err != nil {
 		return err
 	}
 	if m := n.member.Load(); m != nil {
-		return m.consensus.Status().DiskErr
+		return cmp.Or(m.consensus.Status().DiskErr, m.deletion())
 	}
 	return nil
 }
 
 // Ready returns nil if the node can serve linearizable reads: it reaches a leader that has a majority, and has applied
-// what was committed before the call. Errors: ErrWaiting, ErrNoLeader, ErrNoQuorum, ErrStopping, and those of ctx.
+// what was committed before the call. Errors: ErrWaiting, ErrNoLeader, ErrNoQuorum, ErrStopping, ErrClusterMismatch,
+// and those of ctx.
 func (n *Node) Ready(ctx context.Context) error {
-	m, err := n.currentMember()
+	m, err := n.servingMember()
 	if err != nil {
 		return err
 	}

@@ -131,8 +131,10 @@ func TestSecondCluster(t *testing.T) {
 	lost := all[0]
 	lost.kill(t)
 	must(t, os.RemoveAll(lost.dir))
-	lost.start(t, lost.environment(), "-bootstrap")
+	probes := fmt.Sprint("127.0.0.1:", freePort(t))
+	lost.start(t, lost.environment(), "-bootstrap", "-metrics-addr", probes)
 	lost.waitWritten(t, "members of another cluster take this node for one of theirs")
+	expectNoKeysServed(t, lost, probes)
 	kv(t, nil, "health", "-addr", lost.address()).expect(t, 1, "another cluster", "-join instead of -bootstrap", "not healthy")
 	waitLeader(t, all[1:]...)
 	kv(t, nil, "health", "-addr", all[1].address()).expect(t, 1, "another cluster", "-join instead of -bootstrap", "not healthy")

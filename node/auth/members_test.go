@@ -107,7 +107,7 @@ func TestRaftPort(t *testing.T) {
 	t.Run("token of the removed member", func(t *testing.T) {
 		n1.as(t, nil).expect(enroll(n4.cfg.Token, "n4", n4.credentials().Key), kverr.ErrInvalidToken)
 	})
-	// The warning about another cluster tells the operator to empty the data directory.
+	// The warning about another cluster tells the operator to give up the data directory.
 	t.Run("false warning", func(t *testing.T) {
 		conn := connect(t, n1.RaftAddress(), n4.credentials()).with("kv-cluster", "other", "kv-to", "n1@0", "kv-from", n4.id())
 		conn.expect(new(kvv1.JoinRequest), kverr.ErrClusterMismatch)

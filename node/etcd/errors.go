@@ -58,6 +58,9 @@ func toEtcd(err error) error {
 	if known := etcdErrors[e.Reason]; known != nil {
 		return known
 	}
+	if e.Is(kverr.ErrClusterMismatch) { // so that the client tries another endpoint
+		return status.Error(codes.Unavailable, "kv: "+e.Error())
+	}
 	return status.Error(e.Code, "kv: "+e.Error())
 }
 

@@ -29,13 +29,17 @@ import (
 // apiVersion is the version of etcd whose API this is. Kubernetes and Patroni choose their features by it.
 const apiVersion = "3.7.0"
 
-// Config connects the API to its node. All fields are required.
+// Config connects the API to its node. Fields are required unless they say otherwise.
 type Config struct {
 	Server *server.Server
 	// Member returns the node's member, or why it has none.
 	Member  func() (Member, error)
 	Self    *kvv1.Member
 	Secured bool
+	// Hosts are further names at which an open cluster answers over HTTP. One may begin with "*.". Optional.
+	Hosts []string
+	// Live returns why the node does not work, for /health. Optional.
+	Live func() error
 	// MaxRequestBytes bounds the body of a request over HTTP.
 	MaxRequestBytes int
 	ElectionTimeout time.Duration

@@ -5,12 +5,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +31,7 @@ import (
 	"kv/node/auth"
 	"kv/node/connlimit"
 	"kv/node/server"
+	"kv/proto/kverr"
 	"kv/proto/wire"
 )
 
@@ -38,6 +41,8 @@ const (
 	maxHeldBytes = 128 << 20
 	// transferTimeout is how long a client may take to send a body, or to read a response.
 	transferTimeout = 30 * time.Second
+
+	healthPattern = "GET /health"
 )
 
 // gateway serves the API as JSON over HTTP/1, in the format of grpc-gateway.
@@ -50,7 +55,7 @@ type gateway struct {
 
 func newGateway(a *api) *gateway {
 	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes), make(chan struct{}, runtime.GOMAXPROCS(0))}
-	g.mux.HandleFunc("GET /health", g.health)
+	g.mux.HandleFunc(healthPattern, g.health)
 	g.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, apiVersion)
 	})
@@ -99,11 +104,14 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		_, err = g.authenticate(r.Context())
 	}
-	if err != nil {
+	switch {
+	case err == nil:
+		g.mux.ServeHTTP(w, r)
+	case pattern == healthPattern && errors.Is(err, kverr.ErrClusterMismatch):
+		writeHealth(w, err)
+	default:
 		(&exchange{w: w}).fail(toEtcd(err))
-		return
 	}
-	g.mux.ServeHTTP(w, r)
 }
 
 // refuseBrowsers keeps web pages away from a cluster on loopback. Browsers send an Origin with each POST. A page whose
@@ -112,23 +120,44 @@ func (g *gateway) refuseBrowsers(r *http.Request) error {
 	if site := r.Header.Get("Sec-Fetch-Site"); r.Header["Origin"] != nil || site != "" && site != "none" {
 		return status.Error(codes.PermissionDenied, "kv does not answer requests from web pages")
 	}
-	host, advertised := (&url.URL{Host: r.Host}).Hostname(), (&url.URL{Host: g.Self.GetKvAddress()}).Hostname()
-	if !g.Secured && net.ParseIP(host) == nil && host != "localhost" && !strings.EqualFold(host, advertised) {
-		return status.Error(codes.PermissionDenied, "an open cluster answers only at IP addresses, localhost and the host of -advertise")
+	if !g.Secured && !g.isOwn((&url.URL{Host: r.Host}).Hostname()) {
+		return status.Error(codes.PermissionDenied, "an open cluster answers only at IP addresses, localhost, the host of -advertise and those of -extra-hosts")
 	}
 	return nil
 }
 
-// health reports whether the member can make a linearizable read, or with ?serializable=true whether it runs.
+// isOwn reports whether a host is an IP address or one of the node's names.
+func (g *gateway) isOwn(host string) bool {
+	host = strings.TrimSuffix(host, ".")
+	_, domain, _ := strings.Cut(host, ".")
+	names := append([]string{"localhost", (&url.URL{Host: g.Self.GetKvAddress()}).Hostname()}, g.Hosts...)
+	return net.ParseIP(host) != nil || slices.ContainsFunc(names, func(name string) bool {
+		return strings.EqualFold(strings.TrimSuffix(name, "."), host) || strings.EqualFold(name, "*."+domain)
+	})
+}
+
+// health reports whether the member works and, unless ?serializable=true, can make a linearizable read.
 func (g *gateway) health(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), g.ElectionTimeout)
 	defer cancel()
-	if r.URL.Query().Get("serializable") != "true" && g.awaitReadIndex(ctx) != nil {
-		w.WriteHeader(http.StatusServiceUnavailable)
-		io.WriteString(w, `{"health":"false","reason":"RAFT NO LEADER"}`)
+	var err error
+	if g.Live != nil {
+		err = g.Live()
+	}
+	if err == nil && r.URL.Query().Get("serializable") != "true" && g.awaitReadIndex(ctx) != nil {
+		err = errors.New("RAFT NO LEADER")
+	}
+	writeHealth(w, err)
+}
+
+func writeHealth(w http.ResponseWriter, err error) {
+	if err == nil {
+		io.WriteString(w, `{"health":"true","reason":""}`)
 		return
 	}
-	io.WriteString(w, `{"health":"true","reason":""}`)
+	reason, _ := json.Marshal(err.Error()) // a string always can
+	w.WriteHeader(http.StatusServiceUnavailable)
+	fmt.Fprintf(w, `{"health":"false","reason":%s}`, reason)
 }
 
 // exchange is one call over HTTP. The body has all its requests, and each response is a line.

@@ -20,15 +20,15 @@ import (
 // timeout bounds a request. It is etcd's: 5 s for the disk, and time for two elections.
 func (a *api) timeout() time.Duration { return 5*time.Second + 2*a.ElectionTimeout }
 
-// retry repeats an attempt while it fails because the leader changes. When the timeout has passed, ctx ends or the
-// server stops, it returns the error of the last attempt.
+// retry repeats an attempt while it fails because the leader changes. When the timeout has passed, ctx ends or this
+// member has stopped, it returns the error of the last attempt.
 func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, error) {
 	var last error
 	pauses := &backoff.ExponentialBackOff{InitialInterval: 2 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: 50 * time.Millisecond}
 	result, err := backoff.Retry(ctx, func() (T, error) {
 		result, err := attempt()
 		last = err
-		if err != nil && (!temporary(err) || a.Server.Stopping().Err() != nil) {
+		if err != nil && (!temporary(err) || a.stopped(err)) {
 			return result, backoff.Permanent(err)
 		}
 		return result, err
@@ -37,6 +37,11 @@ func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, er
 		return result, last
 	}
 	return result, err
+}
+
+// stopped reports whether this member has stopped. While it completes the calls in flight, it still reaches the others.
+func (a *api) stopped(err error) bool {
+	return a.Server.Stopping().Err() != nil && (errors.Is(err, kverr.ErrStopping) || errors.Is(err, kverr.ErrShutdown))
 }
 
 func temporary(err error) bool {

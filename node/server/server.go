@@ -116,6 +116,9 @@ func (s *Server) Connections() int { return s.grpc.Connections() }
 // MaxConnections returns the limit of Connections.
 func (s *Server) MaxConnections() int { return s.grpc.MaxConnections() }
 
+// CloseConnections closes the open connections, and keeps accepting new ones.
+func (s *Server) CloseConnections() { s.grpc.CloseConnections() }
+
 // SetServing sets the health of all services, which load balancers and probes ask for: a node serves
 // while it knows a leader. It has no effect after Shutdown.
 func (s *Server) SetServing(serving bool) {

@@ -19,6 +19,8 @@ import (
 // Config describes this node and what its transport needs of it. Functions are called from many goroutines and must
 // not block.
 type Config struct {
+	// WrongPort is the answer to a client, which names no member as the sender. Optional.
+	WrongPort error
 	// ClusterID travels with every call, and a call from another cluster is refused. Required, printable ASCII.
 	ClusterID string
 	// LocalID is this node's server ID in the Raft configuration, such as "n1@3f2a9c0d11223344". Required, printable

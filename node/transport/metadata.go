@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"strings"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
@@ -34,6 +35,8 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	cluster, from, to := incoming(ctx, keyCluster), incoming(ctx, keyFrom), incoming(ctx, keyTo)
 	var err error
 	switch {
+	case from == "" && t.cfg.WrongPort != nil && !strings.HasPrefix(method, "/"+kvv1.Raft_ServiceDesc.ServiceName+"/"):
+		err = t.cfg.WrongPort
 	case method != kvv1.Raft_Join_FullMethodName:
 		err = t.checkMember(ctx, from)
 	case t.cfg.Guard != nil: // a removed member learns of its removal by Join

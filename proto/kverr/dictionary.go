@@ -30,6 +30,9 @@ var (
 	// ErrQuota: the write would make the data larger than the quota.
 	ErrQuota = entry("QUOTA", codes.ResourceExhausted, NotDone,
 		"the store is full: the data has reached the quota")
+	// ErrDataDeleted: files of the running member were deleted, so a write would not survive a restart.
+	ErrDataDeleted = entry("DATA_DELETED", codes.FailedPrecondition, NotDone,
+		"the data directory of the member was deleted")
 	// ErrUnreachable: the request was not sent, for lack of a connection.
 	ErrUnreachable = entry("UNREACHABLE", codes.Unavailable, NotDone,
 		"no member can be reached")

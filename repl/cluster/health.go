@@ -32,6 +32,8 @@ var health = &command.Command{
 		v.credentials = env.Client.Credentials()
 		findings := judge(v, took, failed)
 		switch {
+		case errors.Is(failed, client.ErrClusterMismatch): // the node is wrong, and its old cluster may well accept writes
+			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
 		case failed != nil && !(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority()):
 			err = &command.VerdictError{Text: "The cluster does not accept writes.", Kind: command.Unavailable}
 		case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
@@ -242,7 +244,7 @@ func (v view) tried(name string) string {
 
 // rejoin is the advice for a member that has probably been started with -bootstrap after it lost its data.
 func rejoin(name string) string {
-	return "If it has lost its data: stop it, `remove " + name + "` from its old cluster, empty its data directory, and start it with -join instead of -bootstrap."
+	return "If it has lost its data: stop it, `remove " + name + "` from its old cluster, and start it on a new data directory with -join instead of -bootstrap."
 }
 
 // judgeVersions returns the findings about the versions of the members and of the cluster.

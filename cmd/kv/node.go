@@ -75,10 +75,14 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	f.StringVar(&c.Host, "host", "", "listen on this `ADDRESS` (default 127.0.0.1)")
 	f.StringVar(&c.Advertise, "advertise", "", "let clients connect to this `HOST:PORT` (default: where the node listens)")
 	f.StringVar(&c.AdvertiseRaft, "advertise-raft", "", "let other nodes connect to this `HOST:PORT` (default: host of -advertise)")
+	f.Func("extra-hosts", "let clients use these `NAME,…`, too, such as that of a load balancer (default: those of the last start)", func(list string) error {
+		c.ExtraHosts = append(append([]string{}, c.ExtraHosts...), splitAddresses(list)...) // not nil, even without names
+		return nil
+	})
 	command.Value(f, &c.HeartbeatTimeout, "heartbeat-timeout", "start an election after this `TIME` without a heartbeat (default 1s)", heartbeat)
 	command.Value(f, &c.HistoryRevisions, "history-revisions", "keep the last `N` changes as history (default: as before, or 100000)", count)
 	command.Value(f, &c.HistoryAge, "history-age", "keep history for this `TIME` (default: as before, or 1h)", command.Duration)
-	command.Value(f, &c.HistoryBytes, "history-bytes", "keep at most this `SIZE` of history (default: as before, or 256MiB)", size)
+	command.Value(f, &c.HistoryBytes, "history-bytes", "keep at most this `SIZE` of history (default: as before, or 256MiB but at most 1/8 of the memory)", size)
 	command.Value(f, &c.QuotaBytes, "quota-bytes", "refuse writes that make the data larger than this `SIZE` (default: as before, or 2GiB)", size)
 	command.Value(f, &c.Limits.MaxKeyBytes, "max-key-bytes", "refuse keys above this `SIZE` (default 32KiB)", size)
 	command.Value(f, &c.Limits.MaxValueBytes, "max-value-bytes", "refuse values above this `SIZE` (default 1.5MiB)", size)
@@ -142,6 +146,8 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	for _, variable := range n.links {
 		log.Info("ignoring $"+variable+": it is the address of a Kubernetes Service, not a port", "value", os.Getenv(variable))
 	}
+	limit := limitMemory() // before the data is loaded
+	n.cfg.MemoryBytes = limit.bytes
 	var monitoring net.Listener
 	if n.metricsAddr != "" {
 		var err error
@@ -154,6 +160,7 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	if err != nil {
 		return advised(err)
 	}
+	limit.log(log)
 	if monitoring != nil {
 		server := metrics.NewServer(member)
 		defer server.Close()

@@ -43,7 +43,7 @@ func addTypes(types map[string][]string, path string, v any) {
 
 // TestFieldsOfOldRelease: each field that e01555d printed is there, with its type. Which values are null depends on the run.
 func TestFieldsOfOldRelease(t *testing.T) {
-	recorded, err := os.ReadFile("testdata/fields-e01555d.txt")
+	recorded, err := os.ReadFile("testdata/fields-e01555d.golden")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func TestScripts(t *testing.T) {
 		"an unknown member":  {"", []string{"-c", "remove n9"}, 3, "", []string{"n9"}},
 		"a playground's":     {"", []string{"-c", "kill n1"}, 1, "", []string{"kv playground"}},
 		"both -c and -f":     {"", []string{"-c", "leader", "-f", file}, 2, "", []string{"not both"}},
-		"an unknown format":  {"", []string{"-o", "csv", "-c", "leader"}, 2, "", []string{"csv"}},
+		"an unknown format":  {"", []string{"-o", "xml", "-c", "leader"}, 2, "", []string{"xml"}},
 		"colors":             {"", []string{"-color=always", "-o", "table", "-c", "expect leader succeeds"}, 0, "", []string{"\x1b[32mas expected"}},
 		"no colors":          {"", []string{"--color", "never", "-o", "table", "-c", "expect leader succeeds"}, 0, "as expected\n", nil},
 		"a stale read":       {"", []string{"-c", "put s/a 1; expect get s/a -stale -all == 1 within 1m"}, 0, "", nil},

@@ -124,8 +124,11 @@ var healDisk = &command.Command{
 // oldPartition accepts `partition n1 |`, `partition n1` and `partition n1|n2`.
 func oldPartition(*flag.FlagSet) func(*command.Call) error {
 	return func(c *command.Call) error {
-		if len(c.Args) > 0 {
-			c.Args = []string{strings.TrimSuffix(strings.Join(c.Args, " "), "|"), ""} // the command joins them again
+		if last := len(c.Args) - 1; last > 0 && c.Args[last] == "|" {
+			c.Args = c.Args[:last]
+		}
+		if len(c.Args) == 1 {
+			c.Args = append(c.Args, "") // the command counts two arguments, and joins them
 		}
 		return nil
 	}

@@ -31,6 +31,9 @@ func (s *Session) suggest(line string) string {
 	return suggestion(line)
 }
 
+// unquotedJSON matches what the shell of the operating system makes of {"a":1}.
+var unquotedJSON = regexp.MustCompile(`^\[?\{\w+:[^"]*\}\]?$`)
+
 // remark notes what a command that is about to run does differently from what its author may expect.
 func (s *Session) remark(env *command.Env, st syntax.Statement, c *call) {
 	interactive := s.script == nil && (env.Person() || s.Single)
@@ -41,6 +44,9 @@ func (s *Session) remark(env *command.Env, st syntax.Statement, c *call) {
 		}
 		env.Note("This sets the variable $%s of the shell, not a key. To store a key, write%s", c.args[0],
 			s.suggest("put "+syntax.Quote(c.args[0])+" "+value))
+	}
+	if s.Single && c.Writes && len(c.args) == 2 && unquotedJSON.MatchString(c.args[1]) {
+		env.Note("This looks like JSON whose quotes your shell has removed. To keep them, put the value in single quotes: '{\"a\": 1}'")
 	}
 	for i, w := range st.Words[:min(arguments(st), mostWords)] {
 		prefix, starred := strings.CutSuffix(w.Text, "*")

@@ -7,12 +7,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/textfile"
 )
 
 // WithPatience ends a call if no member can be reached for this long.
@@ -49,7 +49,7 @@ func (f TLSFiles) Empty() bool { return f == TLSFiles{} }
 func (f TLSFiles) Load() (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.ServerName}
 	if f.CA != "" {
-		pem, err := os.ReadFile(f.CA)
+		pem, err := textfile.ReadFile(f.CA)
 		if err != nil {
 			return nil, fmt.Errorf("read the CA certificates: %w", err)
 		}
@@ -62,8 +62,10 @@ func (f TLSFiles) Load() (*tls.Config, error) {
 		return nil, errors.New("a client certificate needs its key: give both or neither")
 	}
 	if f.Cert != "" {
-		pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
-		if err != nil {
+		cert, certErr := textfile.ReadFile(f.Cert)
+		key, keyErr := textfile.ReadFile(f.Key)
+		pair, invalid := tls.X509KeyPair(cert, key)
+		if err := cmp.Or(certErr, keyErr, invalid); err != nil {
 			return nil, fmt.Errorf("read the client certificate: %w", err)
 		}
 		cfg.Certificates = []tls.Certificate{pair}

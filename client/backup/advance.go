@@ -29,7 +29,7 @@ func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 	case err == nil:
 	case !isOneOf(err, cannotAdvance):
 		return notDone(err)
-	case p.Present.Revision == 1: // that of an empty store
+	case p.Present.Revision == emptyRevision:
 		r.NotAdvanced = err
 	}
 	return nil

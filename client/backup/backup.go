@@ -97,6 +97,9 @@ func save(ctx context.Context, st Store, o Options) (*Summary, iter.Seq2[client.
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := checkEmpty(ctx, st, h); err != nil {
+		return nil, nil, err
+	}
 	if o.Time.IsZero() {
 		o.Time = time.Now()
 	}

@@ -221,7 +221,28 @@ func TestBackupOfRestartedMember(t *testing.T) {
 	}
 }
 
-// Version 0.2 wrote a valid, empty backup of a member that had applied nothing.
+// refounded is a member that has lost its data and was started with -bootstrap.
+type refounded struct{ *sluggish }
+
+func (refounded) Status(context.Context, string) (client.Status, error) {
+	return client.Status{WantedBy: "old"}, nil
+}
+
+// Its empty store is not saved. Keys that clients have put there meanwhile are.
+func TestBackupOfRefoundedMember(t *testing.T) {
+	t.Parallel()
+	member := refounded{&sluggish{memory: filled("", 0, "")}}
+	var file bytes.Buffer
+	if _, err := backup.Write(t.Context(), member, &file, backup.Options{}); err == nil || !strings.Contains(err.Error(), "belonged to cluster old") || file.Len() > 0 {
+		t.Errorf("%v, %q", err, file.String())
+	}
+	member.set("a", "1", 0)
+	if s, err := backup.Write(t.Context(), member, &file, backup.Options{}); err != nil || s.Count != 1 {
+		t.Errorf("%+v, %v", s, err)
+	}
+}
+
+// Release b749f9c wrote a valid, empty backup of a member that had applied nothing.
 func TestBackupOfNothingIsRefused(t *testing.T) {
 	t.Parallel()
 	const head = `{"kv_backup":1,"cluster":"","cluster_id":"","revision":1,"time":"2026-11-30T12:00:00Z","stale_at":"n1"}` + "\n" + `{"keys":0,"leased":0}` + "\n"

@@ -70,6 +70,22 @@ func (s clientStore) Scan(ctx context.Context, keys client.Range, r Read) (clien
 	return l.Header, l.All(), nil
 }
 
+// checkEmpty returns an error if an answer is from a member that has lost its data and founded a new, empty cluster.
+func checkEmpty(ctx context.Context, st Store, h client.Header) error {
+	c, ok := st.(fullStore)
+	if !ok || h.Revision > emptyRevision {
+		return nil
+	}
+	s, err := c.Status(ctx, h.Member)
+	if err == nil && s.WantedBy != "" {
+		return fmt.Errorf("%s belonged to cluster %s and has founded an empty one, so the file would have no keys; read from another member", h.Member, s.WantedBy)
+	}
+	return err
+}
+
+// emptyRevision is the revision of a store that never had a key.
+const emptyRevision = 1
+
 const (
 	// loadPoll is how often awaitLoaded asks.
 	loadPoll = 50 * time.Millisecond

@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -163,9 +162,9 @@ func (k *Keyring) renewed(old *pki.Credentials) (*pki.Credentials, error) {
 // reloaded returns the credentials in the files of the external CA, or nil if they are the old ones.
 func (k *Keyring) reloaded(old *pki.Credentials) (*pki.Credentials, error) {
 	files := k.cfg.External
-	cert, certErr := readText(files.Cert)
-	key, keyErr := readText(files.Key)
-	cas, caErr := readText(files.CA)
+	cert, certErr := textfile.ReadFile(files.Cert)
+	key, keyErr := textfile.ReadFile(files.Key)
+	cas, caErr := textfile.ReadFile(files.CA)
 	c, invalid := pki.ParseCredentials(bytes.Join([][]byte{cert, key, cas}, []byte("\n")))
 	if err := cmp.Or(certErr, keyErr, caErr, invalid); err != nil {
 		return nil, fmt.Errorf("read -tls-cert, -tls-key and -tls-ca: %w", err)
@@ -186,18 +185,6 @@ func (k *Keyring) reloaded(old *pki.Credentials) (*pki.Credentials, error) {
 			"file", files.Cert, "host", host)
 	}
 	return c, nil
-}
-
-// readText reads a text file.
-func readText(file string) ([]byte, error) {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	if data, err = textfile.Decode(data); err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-	return data, nil
 }
 
 func (k *Keyring) identity() pki.Identity { return pki.Identity{Kind: pki.Member, Name: k.cfg.Name} }

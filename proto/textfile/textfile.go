@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -27,6 +28,18 @@ func NewReader(r io.Reader) io.Reader { return &reader{source: r} }
 
 // Decode returns the text of a whole file. Errors: ErrNotText.
 func Decode(data []byte) ([]byte, error) { return io.ReadAll(NewReader(bytes.NewReader(data))) }
+
+// ReadFile returns the text of the file with a name. Errors: ErrNotText and those of os.ReadFile.
+func ReadFile(name string) ([]byte, error) {
+	data, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	if data, err = Decode(data); err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
+	}
+	return data, nil
+}
 
 // reader looks at its source only in the first Read, which is where callers expect to wait.
 type reader struct {

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -52,6 +54,17 @@ func TestErrors(t *testing.T) {
 	}
 	if _, err := io.ReadAll(textfile.NewReader(iotest.TimeoutReader(strings.NewReader("P")))); !errors.Is(err, iotest.ErrTimeout) {
 		t.Errorf("a source that fails once: %v", err)
+	}
+}
+
+func TestReadFile(t *testing.T) {
+	t.Parallel()
+	name := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(name, []byte("\ufeffa\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := textfile.ReadFile(name); err != nil || string(got) != "a\n" {
+		t.Errorf("%q, %v", got, err)
 	}
 }
 

@@ -77,7 +77,7 @@ var allowed = map[string][]string{
 
 	"kv/node/latency": {},
 
-	"kv/node/metrics": {"kv/node", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "github.com/prometheus/client_golang"},
+	"kv/node/metrics": {"kv/node", "kv/node/latency", "kv/proto/kv/v1", "github.com/prometheus/client_golang"},
 
 	"kv/node/memdir": {},
 

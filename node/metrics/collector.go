@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"maps"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -9,7 +8,6 @@ import (
 	"kv/node"
 	"kv/node/latency"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/kverr"
 )
 
 // collector reads the state of a node at each scrape. It implements prometheus.Collector.
@@ -106,10 +104,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	for method, n := range map[string]uint64{"get": r.GetGets(), "list": r.GetLists(), "put": r.GetPuts(), "delete": r.GetDeletes(), "txn": r.GetTxns()} {
 		send(requests, prometheus.CounterValue, float64(n), method)
 	}
-	// Prometheus sees no increase in a series that begins with the first failure.
-	failed := map[string]uint64{kverr.ErrOverloaded.Reason: 0, kverr.ErrQuota.Reason: 0, kverr.ErrTooManyLeases.Reason: 0}
-	maps.Copy(failed, s.Failures)
-	for reason, n := range failed {
+	for reason, n := range s.Failures {
 		send(failures, prometheus.CounterValue, float64(n), reason)
 	}
 	to <- histogram(syncs, s.Syncs)

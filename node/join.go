@@ -153,7 +153,7 @@ func (n *Node) askOneToJoin(ctx context.Context, addr string) (joined, error) {
 	}
 	leader := slices.IndexFunc(rows, func(m *kvv1.Member) bool { return m.GetName() == members.GetHeader().GetLeader().GetName() })
 	if leader < 0 {
-		return joined{}, kverr.ErrNoLeader.Withf("the cluster of %s has no leader", addr)
+		return joined{}, kverr.ErrNoLeader.Withf("the member at %s cannot reach a leader", addr)
 	}
 	resp, err := transport.Join(ctx, rows[leader].GetRaftAddress(), &kvv1.JoinRequest{Member: n.self}, n.cfg.DialOptions...)
 	if err != nil {

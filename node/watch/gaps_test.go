@@ -1,0 +1,92 @@
+package watch
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"testing"
+
+	"kv/node/fsm"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// install replaces the state of a follower by that of its leader.
+func (s *store) install(t *testing.T, leader *store) {
+	t.Helper()
+	snapshot := leader.TakeSnapshot()
+	defer snapshot.Release()
+	var data bytes.Buffer
+	if err := snapshot.Write(&data); err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Restore(io.NopCloser(&data)); err != nil {
+		t.Fatal(err)
+	}
+	s.all = leader.all
+	s.hub.Publish()
+	s.hub.offerPublished()
+}
+
+// A snapshot arrives between two parts of a revision. The watcher gets the rest and all that follows, or an error if
+// the snapshot lacks them.
+func TestSnapshotInsideARevision(t *testing.T) {
+	t.Parallel()
+	for _, compact := range []bool{false, true} {
+		leader, follower := newStore(t), newStore(t)
+		for _, s := range []*store{leader, follower} {
+			s.put(10, "c", "a", "d", "b")
+		}
+		w, _, err := follower.hub.add(filter{}, 2, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := &reader{s: follower, w: w, from: 2, complete: 1}
+		if r.step(t, 1); r.partial != 2 {
+			t.Fatalf("got %s at once", show(r.got))
+		}
+		leader.put(10, "e")
+		if compact {
+			leader.Compact(3)
+		}
+		follower.install(t, leader)
+		for r.err == nil && r.step(t, 1) {
+		}
+		r.check(t)
+		if compact != errors.Is(r.err, kverr.ErrCompacted) || !compact && len(r.got) != 5 {
+			t.Errorf("compacted %v: got %s, error %v", compact, show(r.got), r.err)
+		}
+	}
+}
+
+// Between a jump of the revision and the end of a watch, nothing reports progress past the jump.
+func TestNoProgressPastAJump(t *testing.T) {
+	t.Parallel()
+	s := newStore(t)
+	g := s.hub.NewGroup()
+	w, _, err := g.Add(new(kvv1.WatchRequest), func(resp *kvv1.WatchResponse) error {
+		if resp.GetHeader().GetRevision() != 1 {
+			t.Errorf("sent %v", resp)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Do(&kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: &kvv1.SetClusterCommand{Id: "c", Name: "c", Version: 3, Recovered: true}}})
+	if s.Revision() < fsm.RevisionGap || w.Progress() != 1 {
+		t.Fatalf("before the hub knows of revision %d: progress %d", s.Revision(), w.Progress())
+	}
+	s.hub.Publish()
+	s.hub.offerPublished()
+	if p := w.Progress(); p != 0 {
+		t.Errorf("progress %d", p)
+	}
+	changes, complete, lag := s.hub.takeBuffered(w.watcher)
+	if err := w.deliver(changes, complete, lag, true); !errors.Is(err, kverr.ErrCompacted) || kverr.From(err).Revision != s.Revision() {
+		t.Errorf("the watch ends with %v", err)
+	}
+	if p, err := g.Flush(func(*Watch, error) error { return nil }); p != 0 || err != nil {
+		t.Errorf("the group has progress %d, %v", p, err)
+	}
+}

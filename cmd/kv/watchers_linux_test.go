@@ -13,8 +13,6 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	kvv1 "kv/proto/kv/v1"
 )
@@ -52,13 +50,15 @@ var watchAPIs = []struct {
 	{"client", func(b testing.TB, m *member, all *watchers) {
 		c := connect(b, m)
 		for range watchesPerConn {
-			w, err := c.WatchKey(b.Context(), "k")
-			must(b, err)
 			all.running.Go(func() {
+				defer all.errors.Add(1)
+				w, err := c.WatchKey(b.Context(), "k")
+				if err != nil {
+					return
+				}
 				for changes := range w.All() {
 					all.events.Add(int64(len(changes.Changes)))
 				}
-				all.errors.Add(1)
 			})
 		}
 	}},
@@ -66,8 +66,6 @@ var watchAPIs = []struct {
 		c := kvv1.NewKVClient(dialGRPC(b, m))
 		for range watchesPerConn {
 			w, err := c.Watch(b.Context(), &kvv1.WatchRequest{Key: []byte("k"), ProgressMs: 1000})
-			must(b, err)
-			_, err = w.Recv()
 			must(b, err)
 			all.follow(func() (int, error) {
 				resp, err := w.Recv()
@@ -81,24 +79,12 @@ var watchAPIs = []struct {
 		create := &pb.WatchCreateRequest{Key: []byte("k"), ProgressNotify: true}
 		for range watchesPerConn {
 			must(b, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}))
-			for created := false; !created; {
-				resp, err := w.Recv()
-				must(b, err)
-				created = resp.GetCreated()
-			}
 		}
 		all.follow(func() (int, error) {
 			resp, err := w.Recv()
 			return len(resp.GetEvents()), err
 		})
 	}},
-}
-
-func dialGRPC(t testing.TB, m *member) *grpc.ClientConn {
-	conn, err := grpc.NewClient("passthrough:///"+m.address(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	must(t, err)
-	t.Cleanup(func() { conn.Close() })
-	return conn
 }
 
 // withWatchers runs a benchmark for each API, on a node with 10,000 watches.
@@ -116,6 +102,14 @@ func withWatchers(b *testing.B, run func(*testing.B, *member, *watchers)) {
 			b.Cleanup(all.running.Wait)
 			for range watchConns {
 				api.open(b, m, all)
+			}
+			c := connect(b, m)
+			for open := uint64(0); open < watchConns*watchesPerConn; time.Sleep(100 * time.Millisecond) {
+				status, err := c.Status(b.Context(), "n1")
+				must(b, err)
+				if open = status.Watches; all.errors.Load() > 0 {
+					b.Fatal("a watch has failed")
+				}
 			}
 			run(b, m, all)
 		})
@@ -156,7 +150,6 @@ func BenchmarkPutToWatchers(b *testing.B) {
 		b.ReportMetric(float64((m.cpuTime(b)-before).Milliseconds())/float64(puts), "node-cpu-ms/op")
 		b.ReportMetric(m.peakMiB(b), "node-peak-MiB")
 		b.ReportMetric(float64(all.errors.Load()), "failed-streams")
-		b.ReportMetric(float64(strings.Count(m.text(), "closed a connection")), "logged-closes")
 	})
 }
 

@@ -98,7 +98,7 @@ func (c *conn) Close() error {
 	c.server.mu.Unlock()
 	c.forget()
 	if c.refusal != nil {
-		defer c.refusal.free()
+		defer c.refusal.end()
 	}
 	return c.Conn.Close()
 }

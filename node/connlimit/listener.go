@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -54,7 +53,8 @@ func (s *Server) tryAdd(c *conn) bool {
 	return true
 }
 
-// A refused connection stays open until its first call has its error, or until its client has had time to make one.
+// A refused connection stays open for refusalTimeout. If another one needs its place and its client has got the error,
+// it is closed after refusalLinger, which is enough to send that.
 const (
 	refusalTimeout = time.Second
 	refusalLinger  = 20 * time.Millisecond
@@ -62,10 +62,9 @@ const (
 
 // refusal is the state of a connection beyond Limits.Conns.
 type refusal struct {
-	err   error
-	told  atomic.Bool // a call has got err
-	timer *time.Timer // closes the connection
-	free  func()      // returns its place in Server.refused; may be called again
+	err  error
+	told func() // notes that a call has got err; may be called again
+	end  func() // frees its place; may be called again
 }
 
 // refuse makes all calls of a connection fail. It waits while too many others are being refused, so further clients
@@ -76,20 +75,49 @@ func (s *Server) refuse(c *conn) {
 		reason += fmt.Sprintf(", and it may open only %d files: raise that limit (ulimit -n)", files)
 	}
 	s.log.warn("refused a connection", "from", c.address.String(), "port", c.LocalAddr().String(), "reason", reason)
-	s.refused <- struct{}{}
-	c.refusal = &refusal{err: kverr.ErrUnreachable.Withf("the node accepts no more clients: %s", reason), free: sync.OnceFunc(func() { <-s.refused })}
-	c.refusal.timer = time.AfterFunc(refusalTimeout, func() { _ = c.Close() })
+	s.awaitPlace()
+	timer := time.AfterFunc(time.Hour, func() { _ = c.Close() })
+	c.refusal = &refusal{
+		err: kverr.ErrUnreachable.Withf("the node accepts no more clients: %s", reason),
+		told: sync.OnceFunc(func() {
+			select {
+			case s.told <- timer:
+			default:
+			}
+		}),
+		end: sync.OnceFunc(func() {
+			timer.Stop()
+			<-s.refused
+		}),
+	}
+	timer.Reset(refusalTimeout)
 }
 
-// Refusal returns the error for a call on a connection beyond Limits.Conns, which is then closed, and nil for other
-// calls. Only a call that gRPC does not serve needs it.
+// awaitPlace takes a place for a refused connection.
+func (s *Server) awaitPlace() {
+	for told := s.told; ; {
+		if len(s.refused) < cap(s.refused) {
+			told = nil
+		}
+		select {
+		case s.refused <- struct{}{}:
+			return
+		case timer := <-told:
+			if timer.Stop() { // its connection is still open
+				timer.Reset(refusalLinger)
+				told = nil
+			}
+		}
+	}
+}
+
+// Refusal returns the error for a call on a connection beyond Limits.Conns, and nil for other calls.
+// Only a call that gRPC does not serve needs it.
 func Refusal(ctx context.Context) error {
 	c := connOf(ctx)
 	if c == nil || c.refusal == nil {
 		return nil
 	}
-	if c.refusal.told.CompareAndSwap(false, true) {
-		c.refusal.timer.Reset(refusalLinger)
-	}
+	c.refusal.told()
 	return c.refusal.err
 }

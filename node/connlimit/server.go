@@ -73,11 +73,12 @@ type Server struct {
 	protobuf   bool // the codec's format
 	log        warnings
 
-	held        atomic.Int64  // bytes of all connections
-	reserving   sync.Mutex    // makes Reserve atomic
-	large, huge *budget       // of the messages that wait to be sent, except small ones
-	uses        atomic.Uint64 // orders the connections by their last use
-	refused     chan struct{} // has an element for each open connection beyond Limits.Conns
+	held        atomic.Int64     // bytes of all connections
+	reserving   sync.Mutex       // makes Reserve atomic
+	large, huge *budget          // of the messages that wait to be sent, except small ones
+	uses        atomic.Uint64    // orders the connections by their last use
+	refused     chan struct{}    // has an element for each open connection beyond Limits.Conns
+	told        chan *time.Timer // closes one of those whose client has got its error
 
 	mu       sync.Mutex // guards what follows
 	conns    map[*conn]struct{}
@@ -89,10 +90,11 @@ type Server struct {
 // with codec. The bytes fields of a protobuf response must not change after it was sent.
 func NewServer(l Limits, codec encoding.CodecV2, maxMessage int, options ...grpc.ServerOption) *Server {
 	l = l.withDefaults()
+	places := min(max(l.Conns/8, 2), 64)
 	s := &Server{
 		limits: l, maxMessage: int64(maxMessage), protobuf: codec.Name() == "proto", log: warnings{logger: l.Logger},
 		large: newBudget(l.Bytes / 4), huge: newBudget(l.Bytes / 4),
-		refused: make(chan struct{}, min(max(l.Conns/8, 2), 64)), conns: make(map[*conn]struct{}),
+		refused: make(chan struct{}, places), told: make(chan *time.Timer, 2*places), conns: make(map[*conn]struct{}),
 	}
 	s.Server = grpc.NewServer(append(slices.Clip(options),
 		grpc.ForceServerCodecV2(messageCodec{codec, make(chan struct{}, runtime.GOMAXPROCS(0))}),

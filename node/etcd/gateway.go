@@ -100,7 +100,10 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTimeout))
 	_, pattern := g.mux.Handler(r) // not the path, which may contain a secret
 	r = r.WithContext(auth.WithMethod(r.Context(), pattern))
-	err := cmp.Or(connlimit.Refusal(r.Context()), g.refuseBrowsers(r))
+	err := g.refuseBrowsers(r)
+	if refusal := connlimit.Refusal(r.Context()); refusal != nil { // etcd has no text for it
+		err = status.Error(codes.Unavailable, "kv: "+refusal.Error())
+	}
 	if err == nil {
 		_, err = g.authenticate(r.Context())
 	}

@@ -50,12 +50,10 @@ var watchAPIs = []struct {
 	{"client", func(b testing.TB, m *member, all *watchers) {
 		c := connect(b, m)
 		for range watchesPerConn {
+			w, err := c.WatchKey(b.Context(), "k")
+			must(b, err)
 			all.running.Go(func() {
 				defer all.errors.Add(1)
-				w, err := c.WatchKey(b.Context(), "k")
-				if err != nil {
-					return
-				}
 				for changes := range w.All() {
 					all.events.Add(int64(len(changes.Changes)))
 				}

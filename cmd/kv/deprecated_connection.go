@@ -39,7 +39,6 @@ func (t tlsFiles) options() ([]client.Option, error) {
 	if t == (tlsFiles{}) {
 		return nil, nil
 	}
-	//lint:ignore SA1019 the old flags are the fields of the old type
 	config, err := client.TLSFiles(t).Load()
 	return []client.Option{client.WithCredentials(""), client.WithTLS(config)}, err
 }

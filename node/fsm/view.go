@@ -74,7 +74,9 @@ func (v *View) Keys(revision uint64) (Keys, error) {
 	return v.at(revision), nil
 }
 
-func (v *View) at(revision uint64) keysAt { return keysAt{state: v.state, mu: &v.machine.mu, revision: revision} }
+func (v *View) at(revision uint64) keysAt {
+	return keysAt{state: v.state, mu: &v.machine.mu, revision: revision}
+}
 
 // Changes calls fn with the changes from a revision on, in order, until fn returns false.
 // Changes before Oldest are skipped.

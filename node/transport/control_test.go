@@ -170,8 +170,10 @@ func TestInterceptorsSeeTheMetadata(t *testing.T) {
 		if err := a.InstallSnapshot("n2", b.LocalAddr(), snapshotRequest(0), &raft.InstallSnapshotResponse{}, strings.NewReader("")); err != nil {
 			t.Fatal(err)
 		}
-		if got := receive(t, sawCh, "stream"); got != (pair{kvv1.Raft_InstallSnapshot_FullMethodName, "n1", "n2"}) {
-			t.Fatalf("saw %v", got)
+		for _, method := range []string{kvv1.Raft_Identify_FullMethodName, kvv1.Raft_InstallSnapshot_FullMethodName} {
+			if got := receive(t, sawCh, "stream"); got != (pair{method, "n1", "n2"}) {
+				t.Fatalf("saw %v", got)
+			}
 		}
 	}
 }

@@ -51,6 +51,8 @@ func (e encoder) withDeprecated(answer any, fields []field) []field {
 		f.name, f.column = name, column
 		if i := find(name); i >= 0 {
 			fields[i] = f
+		} else if i := find("exit_code"); i >= 0 { // it ends an error, and scripts may match the brace after it
+			fields = slices.Insert(fields, i, f)
 		} else {
 			fields = append(fields, f)
 		}

@@ -57,7 +57,6 @@ func TestDeprecatedFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, e := range page.Events {
-			//lint:ignore SA1019 It is what Mark is read by.
 			got = append(got, fmt.Sprint(e.Kind, " ", e.Reason))
 		}
 	}

@@ -36,6 +36,7 @@ type member struct {
 
 	lastIndexAtStart uint64                      // of the log
 	deleted          atomic.Pointer[kverr.Error] // see deletion
+	newestVersion    atomic.Bool                 // the cluster has it; a write then needs no lock of the machine to be allowed
 
 	log          *storage.Log
 	machine      *fsm.Machine
@@ -111,7 +112,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		Clock:            cfg.Clock,
 		Lead:             m.lead,
 		Applied: func() {
-			n.followVersion(m.machine.Version())
+			n.followVersion(m)
 			m.applied()
 		},
 		Fatal:    n.fail,

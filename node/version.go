@@ -62,17 +62,22 @@ func (m *member) raiseVersion(ctx context.Context) error {
 }
 
 // followVersion gives the data directory the format of the cluster version, before a snapshot has that format.
-func (n *Node) followVersion(version uint32) {
-	if version < kvv1.Version3 {
+func (n *Node) followVersion(m *member) {
+	if m.newestVersion.Load() || m.machine.Version() < ProtocolVersion {
 		return
 	}
 	if err := n.dir.UseNewestFormat(); err != nil {
 		n.fail(fmt.Errorf("disk: %w", err))
+		return
 	}
+	m.newestVersion.Store(true)
 }
 
 // allow returns an error if a command must not be proposed at the cluster's version. Errors: ErrNoLeader, ErrUpgrading.
 func (m *member) allow(c *kvv1.Command) error {
+	if m.newestVersion.Load() {
+		return nil
+	}
 	switch version, needed := m.machine.Version(), fsm.NeededVersion(c); {
 	case version >= needed:
 		return nil

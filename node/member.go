@@ -231,6 +231,9 @@ func (m *member) record(ev *kvv1.Event) {
 // header returns the header of a response from the state at a revision.
 func (m *member) header(revision uint64) *kvv1.Header {
 	clusterID, _ := m.machine.Cluster()
+	if clusterID != "" { // after a recovery the state has the old one, until the whole log is applied
+		clusterID = m.id.ClusterID
+	}
 	applied, _ := m.machine.Applied()
 	h := &kvv1.Header{
 		ClusterId:    clusterID,

@@ -73,8 +73,8 @@ type storedCluster struct {
 	ports sync.Map // from the address that a member advertises to that of its listener
 }
 
+// forEachRelease does not run beside other tests: so many clusters at once would cost them their leaders.
 func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	t.Parallel()
 	archives, _ := filepath.Glob("testdata/releases/*.tar.gz")
 	if len(archives) < 2 {
 		t.Fatalf("the archives are %q", archives)
@@ -345,6 +345,9 @@ func TestReleaseIsRecovered(t *testing.T) {
 			t.Fatalf("%s: %v", format(dir), err)
 		}
 		must(c.open("n1", nil))
+		if id := must(c.client("n1").Status(ctx, "")).ClusterID; id != r.ClusterID {
+			t.Errorf("before its election the member names cluster %s, not %s", id, r.ClusterID)
+		}
 		c.want.commitUndecided()
 		var keys []storedKey
 		list := must(c.client("n1").List(ctx, ""))

@@ -3,9 +3,9 @@ package client
 import (
 	"context"
 
-	"kv/client/internal/mux"
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/mux"
 )
 
 // PutResult is the result of Put.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"kv/client/internal/mux"
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/mux"
 )
 
 // Field is the field of a key that a Compare compares.

@@ -91,11 +91,11 @@ var allowed = map[string][]string{
 
 	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client": {"kv/proto/pki", "kv/client/internal/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client": {"kv/proto/pki", "kv/proto/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
 
-	"kv/client/internal/mux": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
+	"kv/proto/mux": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client/internal/route": {"kv/proto/session", "kv/proto/dial", "kv/client/internal/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client/internal/route": {"kv/proto/session", "kv/proto/dial", "kv/proto/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
 
 	"kv/client/concurrency": {"kv/client", "kv/proto/kverr", backoffLib},
 
@@ -121,6 +121,7 @@ var allowed = map[string][]string{
 		"kv/node/watch",
 		"kv/proto/kv/v1",
 		"kv/proto/kverr",
+		"kv/proto/mux",
 		backoffLib,
 		grpcLib,
 	},

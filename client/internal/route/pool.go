@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/keepalive"
 
-	"kv/client/internal/mux"
 	"kv/proto/dial"
 	"kv/proto/kverr"
+	"kv/proto/mux"
 	"kv/proto/wire"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"kv/client/internal/mux"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/mux"
 )
 
 // A node of release e01555d has the same routes as ours but other field numbers: it would delete a key whatever its

@@ -115,7 +115,7 @@ func (s *stream) cancel(c *Call) bool {
 
 // run opens the stream and uses it until it breaks.
 func (s *stream) run() {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(s.conn.ctx)
 	defer cancel()
 	ctx, mark := kverr.WithSentMark(ForCluster(ctx, "")) // each call names its cluster
 	stream, err := s.conn.grpc.NewStream(ctx, &streamDesc, kvv1.KV_Stream_FullMethodName, grpc.ForceCodecV2(codec{}))

@@ -15,7 +15,7 @@ import (
 
 // Call is a Put, Get, Delete or Txn. There may be hundreds of thousands of them a second, so all
 // that a call needs is in one piece of memory, which is used again: NewCall returns one, Free takes
-// it back. One of the methods Put, Get, Delete and Txn sets the request.
+// it back. One of the methods Put, Get, Delete, Txn and Set sets the request.
 type Call struct {
 	// Cluster is the ID of the cluster that the call is for; members of others refuse it. "" is
 	// any.
@@ -83,6 +83,22 @@ func (c *Call) Put() *kvv1.PutRequest {
 func (c *Call) Get() *kvv1.GetRequest {
 	c.get.call.Get, c.message.Request = &c.get.request, &c.get.call
 	return &c.get.request
+}
+
+// Set makes a PutRequest, a DeleteRequest or a TxnRequest the request of the call. It reports false for any other
+// message.
+func (c *Call) Set(write proto.Message) bool {
+	switch r := write.(type) {
+	case *kvv1.PutRequest:
+		c.put.call.Put, c.message.Request = r, &c.put.call
+	case *kvv1.DeleteRequest:
+		c.Delete(r)
+	case *kvv1.TxnRequest:
+		c.Txn(r)
+	default:
+		return false
+	}
+	return true
 }
 
 // Delete makes the call a Delete.

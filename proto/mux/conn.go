@@ -1,6 +1,6 @@
 // Package mux sends the Put, Get, Delete and Txn calls of a process to one member over one gRPC
 // stream. Calls that wait at the same time travel in one message, which costs a fraction of a unary
-// call for each.
+// call for each. Package client and the forwarding of package node share it; programs use package client.
 package mux
 
 import (
@@ -18,23 +18,27 @@ import (
 
 // Conn sends calls to one member. Its methods are safe for concurrent use.
 type Conn struct {
-	grpc  *grpc.ClientConn
-	unary bool
+	grpc   grpc.ClientConnInterface
+	unary  bool
+	ctx    context.Context // of the streams; ends with Close
+	cancel context.CancelFunc
 
 	streams sync.WaitGroup
 	mu      sync.Mutex // guards what follows
 	stream  *stream    // nil while none is open
-	closed  bool
 }
 
 // New returns a Conn over a gRPC connection, which must have a kverr.SentHandler. With unary, it
 // sends each call as a unary one.
-func New(cc *grpc.ClientConn, unary bool) *Conn { return &Conn{grpc: cc, unary: unary} }
+func New(cc grpc.ClientConnInterface, unary bool) *Conn {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &Conn{grpc: cc, unary: unary, ctx: ctx, cancel: cancel}
+}
 
-// Close waits until the stream has ended. The gRPC connection must be closed before.
+// Close cancels the stream and waits until it has ended.
 func (c *Conn) Close() {
 	c.mu.Lock()
-	c.closed = true
+	c.cancel()
 	c.mu.Unlock()
 	c.streams.Wait()
 }
@@ -69,7 +73,7 @@ func (c *Conn) Do(ctx context.Context, timeout time.Duration, call *Call) (sent 
 func (c *Conn) open() *stream {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.stream == nil && !c.closed {
+	if c.stream == nil && c.ctx.Err() == nil {
 		s := &stream{conn: c, wake: make(chan struct{}, 1), calls: make(map[uint64]*Call)}
 		c.stream = s
 		c.streams.Go(s.run)

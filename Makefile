@@ -54,7 +54,7 @@ bench:
 	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...
 	$(GO) run ./cmd/kv bench -playground -preload -duration 5s
 
-# Compares kv with etcd, in 20 minutes; FLAGS='-pairs 1 -failover 3' is shorter.
+# Compares kv with etcd, in 20 minutes; examples/versus/README.md has FLAGS for shorter runs.
 FLAGS ?=
 versus:
 	cd examples/versus && $(GO) run . $(FLAGS)

@@ -35,6 +35,8 @@ var allowed = map[string][]string{
 
 	"kv/cmd/kv/internal/compat": {},
 
+	"kv/internal/slowlink": {},
+
 	"kv/repl/playground": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/repl/cluster", "kv/repl/command", "kv/repl/print", "kv/proto/fault"},
 
 	"kv/repl/page": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/proto/kv/v1", "kv/repl/cluster", "kv/repl/command", "kv/repl/lessons", "kv/repl/print", "kv/repl/trace"},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -13,8 +14,10 @@ import (
 type config struct {
 	dir               string
 	kvBinary          string
+	oldBinary         string
 	only              string
 	systems           string
+	roundTrips        string
 	points            string
 	unaryPoints       string
 	pairs             int
@@ -25,6 +28,11 @@ type config struct {
 	perConnection     int
 	etcdPerConnection int
 	failover          int
+	frozen            int
+	catchUps          int
+	missed            int
+	mbits             float64
+	faultRoundTrips   string
 	settle            time.Duration
 	format            string
 }
@@ -32,27 +40,35 @@ type config struct {
 func (c *config) define(f *flag.FlagSet) {
 	f.StringVar(&c.dir, "dir", os.TempDir(), "put the data into this `DIRECTORY`, whose disk is measured")
 	f.StringVar(&c.kvBinary, "kv", "", "run this `PROGRAM` as kv (default: build it)")
+	f.StringVar(&c.oldBinary, "old", "", "run this `PROGRAM`, another kv, as the systems old and control")
 	f.StringVar(&c.only, "only", "all", "measure these `GROUPS`: all, or some of "+strings.Join(groupNames, ","))
-	f.StringVar(&c.systems, "systems", "kv,etcd,redis", "measure these `SYSTEMS`; redis only if redis-server is on the PATH")
-	f.StringVar(&c.points, "points", "put=1,put=16,put=64,put=256,put=1024,get=1,get=64,get=256", "stream: `OPERATION=CLIENTS,…` to measure; gets are linearizable")
-	f.StringVar(&c.unaryPoints, "unary-points", "put=64,put=256,get=256", "unary: `OPERATION=CLIENTS,…` to measure, with a gRPC call for each operation")
-	f.IntVar(&c.pairs, "pairs", 5, "stream, unary: measure each of these `N` times on each system, in turn")
-	f.DurationVar(&c.duration, "duration", 5*time.Second, "stream, unary: measure for this `TIME`")
-	f.DurationVar(&c.warmup, "warmup", time.Second, "stream, unary: run for this `TIME` before measuring")
+	f.StringVar(&c.systems, "systems", "all", "measure these `SYSTEMS`: all that are there, or some of "+strings.Join(systemNames, ","))
+	f.StringVar(&c.roundTrips, "rtt", "0,2ms,20ms", "measure the points with these round trip `TIMES` between members; 0 is loopback")
+	f.StringVar(&c.points, "points", "put=1,put=16,put=256,get=1,get=16,get=256", "`OPERATION=CLIENTS,…` to measure; gets are linearizable")
+	f.StringVar(&c.unaryPoints, "unary-points", "put=256,get=256", "unary: `OPERATION=CLIENTS,…` to measure, with a gRPC call for each operation")
+	f.IntVar(&c.pairs, "pairs", 3, "measure each point `N` times on each system, in turn")
+	f.DurationVar(&c.duration, "duration", 2*time.Second, "measure a point for this `TIME`")
+	f.DurationVar(&c.warmup, "warmup", 500*time.Millisecond, "run for this `TIME` before measuring a point")
 	f.IntVar(&c.keys, "keys", 100_000, "put `N` keys of 16 bytes first")
 	f.IntVar(&c.valueBytes, "value-bytes", 256, "use random values of `N` bytes")
 	f.IntVar(&c.perConnection, "per-connection", 0, "let `N` clients share a connection to kv; 0: all, as in one program")
 	f.IntVar(&c.etcdPerConnection, "etcd-per-connection", 0, "let `N` clients share a connection to etcd; 0: all")
 	f.IntVar(&c.failover, "failover", 11, "failover: kill the leader of each system `N` times")
-	f.DurationVar(&c.settle, "settle", 2*time.Second, "failover: leave a system alone for this `TIME` before")
+	f.IntVar(&c.frozen, "frozen", 15, "frozen: freeze the leader of each system `N` times; its own client takes part in the first 3")
+	f.IntVar(&c.catchUps, "catch-ups", 1, "catch-up: let a follower of each system catch up `N` times")
+	f.IntVar(&c.missed, "missed", 60, "catch-up: let the follower miss `N` values of 100 kB")
+	f.Float64Var(&c.mbits, "mbits", 5, "catch-up: limit the links to `N` Mbit/s")
+	f.StringVar(&c.faultRoundTrips, "fault-rtt", "20ms", "failover, frozen, catch-up: measure with these round trip `TIMES` between members")
+	f.DurationVar(&c.settle, "settle", time.Second, "failover, frozen, catch-up: leave a system alone for this `TIME` before")
 	f.StringVar(&c.format, "o", "text", "write the results as `text|markdown|json`")
 }
 
 // plan is what to measure.
 type plan struct {
-	groups        []string
-	systems       []string
-	stream, unary []point
+	groups                      []string
+	systems                     []string
+	points                      []point
+	roundTrips, faultRoundTrips []time.Duration
 }
 
 // check returns the plan that the flags describe, or an error if they are wrong.
@@ -62,8 +78,12 @@ func (c *config) check() (*plan, error) {
 		return nil, fmt.Errorf("-o is %q: give text, markdown or json", c.format)
 	case c.perConnection < 0 || c.etcdPerConnection < 0:
 		return nil, fmt.Errorf("-per-connection is %d and -etcd-per-connection %d: give 0 or more", c.perConnection, c.etcdPerConnection)
-	case c.pairs < 0 || c.failover < 0:
-		return nil, fmt.Errorf("-pairs is %d and -failover %d: give 0 or more", c.pairs, c.failover)
+	case min(c.pairs, c.failover, c.frozen, c.catchUps) < 0:
+		return nil, fmt.Errorf("-pairs is %d, -failover %d, -frozen %d and -catch-ups %d: give 0 or more", c.pairs, c.failover, c.frozen, c.catchUps)
+	case c.duration <= 0:
+		return nil, fmt.Errorf("-duration is %s: give more than 0", c.duration)
+	case c.missed < 1 || !(c.mbits >= 0.1 && c.mbits <= 1e6):
+		return nil, fmt.Errorf("-missed is %d and -mbits %g: give 1 value or more, and 0.1 to 1000000 Mbit/s", c.missed, c.mbits)
 	}
 	var p plan
 	var err error
@@ -73,11 +93,44 @@ func (c *config) check() (*plan, error) {
 	if p.systems, err = choose("-systems", c.systems, systemNames); err != nil {
 		return nil, err
 	}
-	if p.stream, err = parsePoints(c.points, false); err != nil {
+	if c.oldBinary == "" {
+		all := len(p.systems)
+		p.systems = slices.DeleteFunc(slices.Clone(p.systems), func(s string) bool { return s == "old" || s == "control" })
+		if len(p.systems) < all && c.systems != "all" {
+			return nil, errors.New("the systems old and control need a program: give -old PROGRAM")
+		}
+	}
+	// In this order, the points that share a run of etcd are measured right before and after it.
+	for _, via := range []access{ownClient, etcdAtLeader, unaryCalls, etcdAtAll} {
+		list := c.points
+		if via == unaryCalls {
+			list = c.unaryPoints
+		}
+		points, err := parsePoints(list, via)
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(p.groups, string(via)) {
+			p.points = append(p.points, points...)
+		}
+	}
+	if p.roundTrips, err = parseRoundTrips("-rtt", c.roundTrips); err != nil {
 		return nil, err
 	}
-	p.unary, err = parsePoints(c.unaryPoints, true)
+	p.faultRoundTrips, err = parseRoundTrips("-fault-rtt", c.faultRoundTrips)
 	return &p, err
+}
+
+// parseRoundTrips reads 0,2ms.
+func parseRoundTrips(what, list string) (all []time.Duration, err error) {
+	for part := range strings.SplitSeq(list, ",") {
+		d, err := time.ParseDuration(strings.TrimSpace(part))
+		if err != nil || d < 0 || d > time.Second {
+			return nil, fmt.Errorf("%s has %q: give times from 0 to 1s, as in 0,2ms", what, part)
+		}
+		all = appendNew(all, d)
+	}
+	return all, nil
 }
 
 // choose reads a list of names, or "all", and returns them in the order of names.

@@ -66,10 +66,9 @@ func watchWorker(ctx context.Context, c *clientv3.Client, key string) func() err
 func BenchmarkEtcdClient(b *testing.B) {
 	ctx, cfg := b.Context(), defaults()
 	must(0, buildKV(ctx, &cfg, b.TempDir()))
-	systems, stop, err := startAll(ctx, &cfg, []string{"kv", "etcd"}, b.TempDir())
+	systems, stop, err := startAll(ctx, &cfg, []string{"kv", "etcd"}, nil, b.TempDir())
 	defer stop()
 	must(0, err)
-	endpoints := [][]string{systems[0].(*kvSystem).addresses, systems[1].(*etcdSystem).endpoints}
 	for _, to := range []string{"leader", "all"} {
 		for _, p := range []struct {
 			name    string
@@ -82,9 +81,10 @@ func BenchmarkEtcdClient(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/%s=%d", to, p.name, p.clients), func(b *testing.B) {
 				var rates [3][]float64
 				for pair := 0; b.Loop(); pair++ {
-					for i, members := range endpoints {
+					for i, s := range replicatedOf(systems) {
+						members := s.endpoints()
 						if to == "leader" {
-							members = members[must((&etcdSystem{endpoints: members}).leading(ctx)):][:1]
+							members = members[must(s.leader(ctx)):][:1]
 						}
 						rates[i] = append(rates[i], rateOf(b, members, p.worker, p.clients))
 					}

@@ -4,7 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"kv/repl/load"
@@ -16,45 +20,87 @@ const (
 	probeEvery = 10 * time.Millisecond
 	// failoverLimit is how long to wait for a new leader.
 	failoverLimit = time.Minute
+
+	killedLeader = "killed leader"
 )
 
-// failovers kills the leader of each system again and again, in turn.
-func failovers(ctx context.Context, cfg *config, _ *plan, systems []system, r *results) error {
-	for i := range cfg.failover {
-		for _, s := range replicatedOf(systems) {
-			d, err := failover(ctx, cfg, s)
+// killedLeaders kills the leader of each system again and again, as kill -9 does.
+func killedLeaders(ctx context.Context, cfg *config, s *setup, r *results) error {
+	kill := func(p *process) error { p.kill(); return nil }
+	return failovers(ctx, cfg, s, r, cfg.failover, leaderFault{killedLeader, kill, (*process).start, cfg.failover})
+}
+
+// frozenLeaders stops the leader of each system again and again. Its connections stay open, as those of a machine that
+// has lost power seem to.
+func frozenLeaders(ctx context.Context, cfg *config, s *setup, r *results) error {
+	freeze := func(p *process) error { return p.signal(syscall.SIGSTOP) }
+	thaw := func(p *process) error { return p.signal(syscall.SIGCONT) }
+	return failovers(ctx, cfg, s, r, cfg.frozen, leaderFault{"frozen leader", freeze, thaw, 3})
+}
+
+// leaderFault is a way to lose the leader, and to get the member back.
+type leaderFault struct {
+	name       string
+	begin, end func(*process) error
+	// withOwnClient is how many times to wait for the system's own client, too. It may need many seconds to give up a
+	// silent connection.
+	withOwnClient int
+}
+
+// failovers lets each system lose its leader n times, in turn.
+func failovers(ctx context.Context, cfg *config, s *setup, r *results, n int, f leaderFault) error {
+	what := roundTripText(s.roundTrip) + ", " + f.name
+	for i := range n {
+		for _, sys := range inTurn(replicatedOf(s.systems), i) {
+			others, own, err := failover(ctx, cfg, sys, f, i < f.withOwnClient)
 			if err != nil {
-				return fmt.Errorf("kill the leader of %s: %w", s.name(), err)
+				return fmt.Errorf("%s of %s: %w", f.name, sys.name(), err)
 			}
-			say("kill -9 of the leader %d/%d %-5s %.3f s", i+1, cfg.failover, s.name(), d.Seconds())
-			r.Failovers[s.name()] = append(r.Failovers[s.name()], d.Seconds())
+			r.addRecovery(what+": next put at the other members, s", sys.name(), others.Seconds())
+			if i < f.withOwnClient {
+				r.addRecovery(what+": next put of a client of all members, s", sys.name(), own.Seconds())
+			}
+			if f.name == killedLeader {
+				r.Failovers[sys.name()] = append(r.Failovers[sys.name()], own.Seconds())
+			}
 		}
 	}
 	return nil
 }
 
-// failover kills the leader and returns how long it takes until a put is confirmed that was
-// sent after that. Then it starts the member again.
-func failover(ctx context.Context, cfg *config, s replicated) (time.Duration, error) {
-	targets, closeAll, err := s.everywhere(1)
+// failover returns how long it takes from a fault of the leader until a put is confirmed that was sent after it. Etcd's
+// client at the other members shows when the cluster has recovered, and the system's own client, which knows all
+// members, when a program notices. Then failover brings the member back.
+func failover(ctx context.Context, cfg *config, s replicated, f leaderFault, withOwnClient bool) (others, own time.Duration, err error) {
+	targets, closeAll, err := s.everywhere(ctx)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer closeAll()
-	leader, err := settledLeader(ctx, cfg, s, targets[0])
+	i, err := settledLeader(ctx, cfg, s, targets[0])
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	killed := time.Now()
-	leader.kill()
-	d, err := untilConfirmed(ctx, targets[0], killed)
+	atOthers, err := dialEtcd(slices.Delete(slices.Clone(s.endpoints()), i, i+1)...)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	if err := leader.start(); err != nil {
-		return 0, err
+	defer atOthers.Close()
+	leader, began := s.processes()[i], time.Now()
+	if err := f.begin(leader); err != nil {
+		return 0, 0, err
 	}
-	return d, await(ctx, s.processes(), s.recovered)
+	var both sync.WaitGroup
+	var errs [2]error
+	both.Go(func() { others, errs[0] = untilConfirmed(ctx, etcdTarget{atOthers}.do, began) })
+	if withOwnClient {
+		both.Go(func() { own, errs[1] = untilConfirmed(ctx, targets[0], began) })
+	}
+	both.Wait()
+	if err := errors.Join(errs[0], errs[1], f.end(leader)); err != nil {
+		return 0, 0, err
+	}
+	return others, own, await(ctx, s.processes(), s.recovered)
 }
 
 func probe(i int) load.Op {
@@ -94,23 +140,19 @@ func untilConfirmed(ctx context.Context, t load.Target, killed time.Time) (time.
 	}
 }
 
-// settledLeader returns the leader after the target works and the system was left alone for a
-// while.
-func settledLeader(ctx context.Context, cfg *config, s replicated, t load.Target) (leader *process, err error) {
+// settledLeader returns the index of the leader after the target works and the system was left alone for a while. The
+// while varies, so that faults do not keep step with the system's timers.
+func settledLeader(ctx context.Context, cfg *config, s replicated, t load.Target) (int, error) {
 	if err := await(ctx, s.processes(), func(ctx context.Context) error {
 		_, err := t(ctx, probe(0))
 		return err
 	}); err != nil {
-		return nil, err
+		return 0, err
 	}
 	select {
-	case <-time.After(cfg.settle):
+	case <-time.After(cfg.settle + rand.N(200*time.Millisecond)):
+		return s.leader(ctx)
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return 0, ctx.Err()
 	}
-	err = await(ctx, s.processes(), func(ctx context.Context) (err error) {
-		leader, err = s.leader(ctx)
-		return err
-	})
-	return leader, err
 }

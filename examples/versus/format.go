@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
@@ -34,6 +36,9 @@ func (r *results) writeText(w io.Writer) error {
 		if err := out.Flush(); err != nil {
 			return err
 		}
+		if t.note != "" {
+			fmt.Fprintln(w, t.note)
+		}
 	}
 	return r.writeTail(w)
 }
@@ -45,6 +50,9 @@ func (r *results) writeMarkdown(w io.Writer) error {
 		fmt.Fprintf(w, "\n| %s |\n|%s\n", strings.Join(t.titles, " | "), strings.Repeat("---|", len(t.titles)))
 		for _, row := range t.rows {
 			fmt.Fprintf(w, "| %s |\n", strings.Join(row, " | "))
+		}
+		if t.note != "" {
+			fmt.Fprintf(w, "\n%s\n", t.note)
 		}
 	}
 	return r.writeTail(w)
@@ -62,16 +70,17 @@ func (r *results) head() []string {
 	if len(r.Runs) > 0 {
 		lines = append(lines,
 			fmt.Sprintf("%d keys of %d bytes, values of %d bytes; %d runs of %.1f s on each system, in turn", r.Keys, r.KeyBytes, r.ValueBytes, r.Pairs, r.Seconds),
-			fmt.Sprintf("kv: one stream to the leader for %s", clientsText(r.PerConn)),
-			fmt.Sprintf("etcd: one connection to the leader, where it is fastest, for %s", clientsText(r.EtcdPerConn)))
+			fmt.Sprintf("kv's client: one stream to the leader for %s", clientsText(r.PerConn)),
+			fmt.Sprintf("etcd's client: one connection to a member for %s", clientsText(r.EtcdPerConn)),
+			"kv's client is compared with etcd's at etcd's leader, where etcd is fastest")
 		for _, s := range r.Systems {
 			if s == "redis" {
 				lines = append(lines, "redis: a single process, with a connection for each client")
 			}
 		}
 	}
-	if len(r.Failovers) > 0 {
-		lines = append(lines, "for failover, the clients know all members")
+	for _, name := range slices.Sorted(maps.Keys(r.RoundTrips)) {
+		lines = append(lines, fmt.Sprintf("%s between members: measured %.2f ms", name, r.RoundTrips[name]))
 	}
 	if r.Interrupted {
 		lines = append(lines, "interrupted")
@@ -86,11 +95,14 @@ func clientsText(perConnection int) string {
 	return fmt.Sprintf("%d clients", perConnection)
 }
 
-// writeTail writes the errors.
+// writeTail writes the notes and the errors.
 func (r *results) writeTail(w io.Writer) error {
+	for _, note := range r.Notes {
+		fmt.Fprintf(w, "\n%s\n", note)
+	}
 	for _, m := range r.Runs {
 		for _, e := range m.ErrorList {
-			fmt.Fprintf(w, "\n%s, %s: %d errors %s (%s): %s\n", m.System, m.Point, e.Count, e.Reason, e.Outcome, e.Example)
+			fmt.Fprintf(w, "\n%s, %s: %d errors %s (%s): %s\n", m.System, m.condition, e.Count, e.Reason, e.Outcome, e.Example)
 		}
 	}
 	return nil

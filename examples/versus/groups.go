@@ -5,65 +5,93 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 )
 
-// groups are what can be measured, in this order.
-var groups = []struct {
+// faults are the groups that measure a recovery, in this order.
+var faults = []struct {
 	name string
-	run  func(ctx context.Context, cfg *config, p *plan, systems []system, r *results) error
+	run  func(ctx context.Context, cfg *config, s *setup, r *results) error
 }{
-	{"stream", func(ctx context.Context, cfg *config, p *plan, all []system, r *results) error {
-		return measureAll(ctx, cfg, all, p.stream, r)
-	}},
-	{"unary", func(ctx context.Context, cfg *config, p *plan, all []system, r *results) error {
-		return measureAll(ctx, cfg, all, p.unary, r)
-	}},
-	{"failover", failovers},
+	{"failover", killedLeaders},
+	{"frozen", frozenLeaders},
+	{"catch-up", catchUps},
 }
 
 var (
-	groupNames  = []string{"stream", "unary", "failover"}
-	systemNames = []string{"kv", "etcd", "redis"}
+	groupNames  = []string{string(ownClient), string(unaryCalls), string(etcdAtLeader), string(etcdAtAll), "failover", "frozen", "catch-up"}
+	systemNames = []string{"kv", "etcd", "redis", "old", "control"}
 )
 
-// measureGroups starts the systems with their data below dir, measures the groups of the plan
-// into r, and stops the systems.
+// measureGroups measures the plan into r. Each round trip gets new clusters, with their data below dir.
 func measureGroups(ctx context.Context, cfg *config, p *plan, dir string, r *results) error {
-	systems, stop, err := startAll(ctx, cfg, p.systems, dir)
-	defer stop()
-	if err != nil {
-		return err
-	}
-	for _, s := range systems {
-		if err := preload(ctx, s, loadOf(cfg, point{clients: preloaders})); err != nil {
-			return err
+	if len(p.points) > 0 && cfg.pairs > 0 {
+		for _, roundTrip := range p.roundTrips {
+			s := &setup{roundTrip: roundTrip, proxied: roundTrip > 0}
+			if err := s.run(ctx, cfg, p.systems, dir, r, func() error { return measureAll(ctx, cfg, s, p.points, r) }); err != nil {
+				return err
+			}
 		}
 	}
-	for _, g := range groups {
-		if !slices.Contains(p.groups, g.name) {
-			continue
-		}
-		if err := g.run(ctx, cfg, p, systems, r); err != nil {
-			return fmt.Errorf("%s: %w", g.name, err)
+	for _, roundTrip := range p.faultRoundTrips {
+		for _, f := range faults {
+			if !slices.Contains(p.groups, f.name) {
+				continue
+			}
+			s := &setup{roundTrip: roundTrip, proxied: true}
+			if err := s.run(ctx, cfg, p.systems, dir, r, func() error { return f.run(ctx, cfg, s, r) }); err != nil {
+				return fmt.Errorf("%s: %w", f.name, err)
+			}
 		}
 	}
 	return nil
 }
 
+// setup is the systems on one network.
+type setup struct {
+	roundTrip time.Duration
+	proxied   bool // false for plain loopback
+	network   *network
+	systems   []system
+}
+
+// run starts the network and the systems, calls measure, and stops them.
+func (s *setup) run(ctx context.Context, cfg *config, names []string, dir string, r *results, measure func() error) (err error) {
+	if s.proxied {
+		if s.network, err = startNetwork(s.roundTrip); err != nil {
+			return err
+		}
+		defer s.network.stop()
+		measured, err := s.network.ping()
+		if err != nil {
+			return err
+		}
+		r.RoundTrips[roundTripText(s.roundTrip)] = milliseconds(measured)
+		names = withoutRedis(names)
+	}
+	var stop func()
+	s.systems, stop, err = startAll(ctx, cfg, names, s.network, dir)
+	defer stop()
+	if err != nil {
+		return err
+	}
+	return measure()
+}
+
 // startAll starts the systems one after the other; stop ends all that were started, also after
 // an error.
-func startAll(ctx context.Context, cfg *config, names []string, dir string) (all []system, stop func(), err error) {
+func startAll(ctx context.Context, cfg *config, names []string, n *network, dir string) (all []system, stop func(), err error) {
 	stop = func() {
 		for _, s := range all {
 			s.stop()
 		}
-		os.RemoveAll(dir) // run tries again at the end
+		os.RemoveAll(dir)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, stop, err
 	}
 	for _, name := range names {
-		s := newSystem(cfg, name)
+		s := newSystem(cfg, name, n)
 		say("start %s", s.name())
 		all = append(all, s)
 		if err := s.start(ctx, dir); err != nil {
@@ -73,15 +101,24 @@ func startAll(ctx context.Context, cfg *config, names []string, dir string) (all
 	return all, stop, nil
 }
 
-func newSystem(cfg *config, name string) system {
+func newSystem(cfg *config, name string, n *network) system {
+	c := cluster{title: name, network: n, etcdPerConnection: cfg.etcdPerConnection}
 	switch name {
 	case "kv":
-		return &kvSystem{binary: cfg.kvBinary, perConnection: cfg.perConnection}
+		return &kvSystem{cluster: c, binary: cfg.kvBinary, perConnection: cfg.perConnection}
+	case "old", "control":
+		return &kvSystem{cluster: c, binary: cfg.oldBinary, perConnection: cfg.perConnection}
 	case "etcd":
-		return &etcdSystem{perConnection: cfg.etcdPerConnection}
+		return &etcdSystem{c}
 	default:
 		return &redisSystem{}
 	}
+}
+
+// inTurn returns the order of a pair. It rotates, so that no system is always the first.
+func inTurn[S any](all []S, pair int) []S {
+	first := pair % max(len(all), 1)
+	return slices.Concat(all[first:], all[:first])
 }
 
 // replicatedOf returns the systems that survive the loss of their leader.

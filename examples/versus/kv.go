@@ -2,8 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -14,16 +14,11 @@ import (
 
 // kvSystem is three `kv node` with their default settings.
 type kvSystem struct {
+	cluster
 	binary        string
 	perConnection int
-	dir           string
-	members       []*process
-	addresses     []string
 	c             *client.Client
 }
-
-func (s *kvSystem) name() string          { return "kv" }
-func (s *kvSystem) processes() []*process { return s.members }
 
 // buildKV builds the kv of this repository in dir, unless -kv names a program. It uses the
 // libraries of kv's own go.mod.
@@ -45,19 +40,15 @@ func buildKV(ctx context.Context, cfg *config, dir string) error {
 }
 
 func (s *kvSystem) start(ctx context.Context, dir string) error {
-	s.dir = dir
-	ports, err := freePorts(6)
+	ports, err := s.choosePorts()
 	if err != nil {
 		return err
-	}
-	for i := range 3 {
-		s.addresses = append(s.addresses, fmt.Sprintf("127.0.0.1:%d", ports[i]))
 	}
 	if s.c, err = client.Dial(s.addresses); err != nil {
 		return err
 	}
-	for i := range 3 {
-		if err := s.startMember(ports[i], ports[3+i]); err != nil {
+	for i, port := range ports {
+		if err := s.startMember(dir, port); err != nil {
 			return err
 		}
 		if err := await(ctx, s.members, func(ctx context.Context) error { return s.up(ctx, i+1) }); err != nil {
@@ -69,15 +60,18 @@ func (s *kvSystem) start(ctx context.Context, dir string) error {
 
 // startMember starts the next member. The first one creates the cluster, and the others
 // join it. A member that is started again needs neither flag.
-func (s *kvSystem) startMember(kvPort, raftPort int) error {
-	name := fmt.Sprintf("n%d", len(s.members)+1)
+func (s *kvSystem) startMember(dir string, raft port) error {
+	i := len(s.members)
+	name := fmt.Sprintf("%s%d", s.title, i+1)
 	first := []string{"-bootstrap"}
-	if len(s.members) > 0 {
-		first = []string{"-join", strings.Join(s.addresses[:len(s.members)], ",")}
+	if i > 0 {
+		first = []string{"-join", strings.Join(s.addresses[:i], ",")}
 	}
-	p := &process{name: name, log: filepath.Join(s.dir, name+".log"), command: func() *exec.Cmd {
-		args := append([]string{"node", "-node-id", name, "-data-dir", filepath.Join(s.dir, name), "-log-level", "warn",
-			"-kv-port", fmt.Sprint(kvPort), "-raft-port", fmt.Sprint(raftPort)}, first...)
+	_, kvPort, _ := net.SplitHostPort(s.addresses[i])
+	_, raftPort, _ := net.SplitHostPort(raft.listen)
+	p := &process{name: name, log: filepath.Join(dir, name+".log"), port: raft, command: func() *exec.Cmd {
+		args := append([]string{"node", "-node-id", name, "-data-dir", filepath.Join(dir, name), "-log-level", "warn",
+			"-kv-port", kvPort, "-raft-port", raftPort, "-advertise-raft", raft.advertise}, first...)
 		first = nil
 		return exec.Command(s.binary, args...)
 	}}
@@ -86,31 +80,20 @@ func (s *kvSystem) startMember(kvPort, raftPort int) error {
 }
 
 func (s *kvSystem) stop() {
-	for _, p := range s.members {
-		p.end()
-	}
+	s.cluster.stop()
 	if s.c != nil {
 		s.c.Close()
 	}
 }
 
-func (s *kvSystem) leader(ctx context.Context) (*process, error) {
-	l, err := s.c.Leader(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range s.members {
-		if p.name == l.Name {
-			return p, nil
-		}
-	}
-	return nil, errors.New("there is no leader")
-}
+func (s *kvSystem) counterpart(via access) (access, bool) { return via, true }
 
-// connect makes clients that find the leader by themselves.
-func (s *kvSystem) connect(_ context.Context, clients int, unary bool) ([]load.Target, func(), error) {
+func (s *kvSystem) connect(ctx context.Context, clients int, via access) ([]load.Target, func(), error) {
 	opts := []client.Option{client.WithTimeout(opTimeout)}
-	if unary {
+	switch via {
+	case etcdAtLeader, etcdAtAll:
+		return s.connectEtcd(ctx, clients, via == etcdAtAll)
+	case unaryCalls:
 		opts = append(opts, client.WithUnaryCalls())
 	}
 	var targets []load.Target
@@ -127,8 +110,8 @@ func (s *kvSystem) connect(_ context.Context, clients int, unary bool) ([]load.T
 	return targets, closers(opened), nil
 }
 
-func (s *kvSystem) everywhere(clients int) ([]load.Target, func(), error) {
-	return s.connect(context.Background(), clients, false)
+func (s *kvSystem) everywhere(ctx context.Context) ([]load.Target, func(), error) {
+	return s.connect(ctx, 1, ownClient)
 }
 
 type kvTarget struct{ c *client.Client }
@@ -163,5 +146,3 @@ func (s *kvSystem) up(ctx context.Context, want int) error {
 	}
 	return nil
 }
-
-func (s *kvSystem) recovered(ctx context.Context) error { return s.up(ctx, len(s.members)) }

@@ -6,9 +6,15 @@
 //
 // The flag -only selects what to measure:
 //
-//	stream    operations a second, latency, processor time; all clients of kv share a stream
-//	unary     the same with a gRPC call for each operation, as in other languages
-//	failover  the time from kill -9 of the leader to the next confirmed put
+//	stream       operations a second, latency, processor time; all clients of kv share a stream
+//	unary        the same with a gRPC call for each operation, as in other languages
+//	etcd-leader  the same with etcd's client for both systems, at the leader
+//	etcd-all     the same at all members
+//	failover     the time from kill -9 of the leader to the next confirmed put
+//	frozen       the same from SIGSTOP
+//	catch-up     the time that a follower on a slow link needs for what it has missed
+//
+// Proxies between the members add the round trips of -rtt and -fault-rtt. Clients have no delay.
 //
 // For example:
 //
@@ -23,6 +29,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"syscall"
@@ -30,9 +37,7 @@ import (
 )
 
 func main() {
-	if len(os.Args) > 1 && os.Args[1] == memberCommand {
-		os.Exit(runMember(os.Args[2:]))
-	}
+	runAsChild()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var cfg config
@@ -42,6 +47,19 @@ func main() {
 		fmt.Fprintf(os.Stderr, "versus: %v\n", err)
 		stop()
 		os.Exit(1)
+	}
+}
+
+// runAsChild does not return if this program has started itself, as a member of etcd or as the network.
+func runAsChild() {
+	if len(os.Args) < 2 {
+		return
+	}
+	switch os.Args[1] {
+	case memberCommand:
+		os.Exit(runMember(os.Args[2:]))
+	case networkCommand:
+		os.Exit(runNetwork())
 	}
 }
 
@@ -65,7 +83,7 @@ func run(ctx context.Context, cfg *config, out io.Writer) error {
 		}
 	}
 	r := newResults(cfg, p.systems, memoryDisk(dir))
-	err = measureGroups(ctx, cfg, p, dir, r)
+	err = measureGroups(ctx, cfg, p, filepath.Join(dir, "data"), r)
 	if ctx.Err() != nil {
 		r.Interrupted, err = true, nil
 	}

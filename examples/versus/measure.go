@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,30 +20,25 @@ const (
 	// keyBytes is the length of all keys.
 	keyBytes = 16
 	// preloaders is how many clients put the keys once before.
-	preloaders = 64
+	preloaders = 1024
 )
 
-// point is what to measure: a kind of operation, and the number of clients.
+// point is what to measure: a kind of operation, the number of clients, and their access.
 type point struct {
 	kind    load.Kind
 	clients int
-	unary   bool // with a gRPC call for each operation
+	via     access
 }
 
-func (p point) String() string {
-	if p.unary {
-		return fmt.Sprintf("%s C=%d unary", p.kind, p.clients)
-	}
-	return fmt.Sprintf("%s C=%d", p.kind, p.clients)
-}
+func (p point) String() string { return fmt.Sprintf("%s C=%d", p.kind, p.clients) }
 
 // parsePoints reads put=1,get=64.
-func parsePoints(s string, unary bool) ([]point, error) {
+func parsePoints(s string, via access) ([]point, error) {
 	var all []point
 	for part := range strings.SplitSeq(s, ",") {
 		name, number, _ := strings.Cut(strings.TrimSpace(part), "=")
 		clients, err := strconv.Atoi(number)
-		p := point{load.Put, clients, unary}
+		p := point{load.Put, clients, via}
 		if name == load.Get.String() {
 			p.kind = load.Get
 		}
@@ -57,30 +54,59 @@ func parsePoints(s string, unary bool) ([]point, error) {
 func preload(ctx context.Context, s system, c load.Config) error {
 	say("preload %d keys into %s", c.Keys, s.name())
 	c.Mix, c.Preload, c.Warmup, c.Duration = load.Only(load.Get), true, 0, 100*time.Millisecond
-	if _, err := runOn(ctx, s, false, c); err != nil {
+	if _, err := runOn(ctx, s, ownClient, c); err != nil {
 		return fmt.Errorf("preload %s: %w", s.name(), err)
 	}
 	return ctx.Err()
 }
 
-// measureAll measures all systems at each point, in turn. Redis has no unary calls.
-func measureAll(ctx context.Context, cfg *config, systems []system, points []point, r *results) error {
-	for _, p := range points {
+// measureAll preloads the systems, and measures them at each point, in turn.
+func measureAll(ctx context.Context, cfg *config, s *setup, points []point, r *results) error {
+	for _, sys := range s.systems {
+		if err := preload(ctx, sys, loadOf(cfg, point{clients: preloaders})); err != nil {
+			return err
+		}
+	}
+	// The points that differ only in their access are measured together: they share runs of etcd.
+	for len(points) > 0 {
+		first := points[0]
+		same := func(p point) bool { return p.kind == first.kind && p.clients == first.clients }
+		together := slices.DeleteFunc(slices.Clone(points), func(p point) bool { return !same(p) })
 		for pair := range cfg.pairs {
-			for _, s := range systems {
-				if _, ok := s.(replicated); p.unary && !ok {
-					continue
-				}
-				m, err := measure(ctx, cfg, s, p, pair+1)
-				if err != nil {
-					return fmt.Errorf("%s, %s: %w", s.name(), p, err)
-				}
-				if ctx.Err() != nil {
-					return ctx.Err()
-				}
-				say("%-14s %d/%d %-5s %s", p, pair+1, cfg.pairs, s.name(), m.outcome)
-				r.Runs = append(r.Runs, m)
+			if err := measurePair(ctx, cfg, s, together, pair, r); err != nil {
+				return err
 			}
+		}
+		points = slices.DeleteFunc(slices.Clone(points), same)
+	}
+	return nil
+}
+
+// measurePair measures each system once at each of some points that differ only in their access.
+func measurePair(ctx context.Context, cfg *config, s *setup, points []point, pair int, r *results) error {
+	type run struct {
+		system
+		via access
+	}
+	done := map[run]measurement{}
+	for _, p := range points {
+		c := condition{RoundTrip: milliseconds(s.roundTrip), Access: p.via, Point: p.String()}
+		for _, sys := range inTurn(s.systems, pair) {
+			via, ok := sys.counterpart(p.via)
+			if !ok {
+				continue
+			}
+			m, ok := done[run{sys, via}]
+			if !ok {
+				var err error
+				if m, err = measure(ctx, cfg, sys, point{p.kind, p.clients, via}); err != nil || ctx.Err() != nil {
+					return fmt.Errorf("%s, %s: %w", sys.name(), c, cmp.Or(err, ctx.Err()))
+				}
+				say("%-50s %d/%d %-7s %s", c, pair+1, cfg.pairs, sys.name(), m.outcome)
+				done[run{sys, via}] = m
+			}
+			m.condition, m.Pair = c, pair+1
+			r.Runs = append(r.Runs, m)
 		}
 	}
 	return nil
@@ -95,8 +121,8 @@ func loadOf(cfg *config, p point) load.Config {
 }
 
 // runOn runs a load on a system.
-func runOn(ctx context.Context, s system, unary bool, c load.Config) (load.Report, error) {
-	targets, closeAll, err := s.connect(ctx, c.Clients, unary)
+func runOn(ctx context.Context, s system, via access, c load.Config) (load.Report, error) {
+	targets, closeAll, err := s.connect(ctx, c.Clients, via)
 	if err != nil {
 		return load.Report{}, err
 	}
@@ -115,19 +141,19 @@ func connections(clients, perConnection int) int {
 }
 
 // measure measures one system at one point once.
-func measure(ctx context.Context, cfg *config, s system, p point, pair int) (measurement, error) {
+func measure(ctx context.Context, cfg *config, s system, p point) (measurement, error) {
 	servers := stopwatch{read: func() (time.Duration, bool) { return cpu(s.processes()) }}
 	client := stopwatch{read: func() (time.Duration, bool) { return cpuOf(os.Getpid()) }}
 	c := loadOf(cfg, p)
 	c.AtStart = func() { servers.start(); client.start() }
 	c.AtEnd = func() { servers.end(); client.end() }
-	report, err := runOn(ctx, s, p.unary, c)
+	report, err := runOn(ctx, s, p.via, c)
 	if err != nil {
 		return measurement{}, err
 	}
 	ok := report.All.OK
 	return measurement{
-		System: s.name(), Point: p.String(), Pair: pair, outcome: outcomeOf(report),
+		System: s.name(), outcome: outcomeOf(report),
 		CPU: servers.perThousand(ok), ClientCPU: client.perThousand(ok),
 	}, nil
 }

@@ -19,13 +19,13 @@ const memberCommand = "etcd-member"
 const etcdQuota = 8 << 30
 
 // runMember runs a member until SIGTERM, or until standard input ends: NAME DIR CLIENT-URL
-// PEER-URL CLUSTER. All other settings are etcd's defaults, which sync every write.
+// PEER-URL ADVERTISED-PEER-URL CLUSTER. All other settings are etcd's defaults, which sync every write.
 func runMember(args []string) int {
-	if len(args) != 5 {
-		fmt.Fprintln(os.Stderr, "usage: versus "+memberCommand+" NAME DIR CLIENT-URL PEER-URL CLUSTER")
+	if len(args) != 6 {
+		fmt.Fprintln(os.Stderr, "usage: versus "+memberCommand+" NAME DIR CLIENT-URL PEER-URL ADVERTISED-PEER-URL CLUSTER")
 		return 2
 	}
-	e, err := startMember(args[0], args[1], args[2], args[3], args[4])
+	e, err := startMember(args[0], args[1], args[2], args[3], args[4], args[5])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -49,7 +49,7 @@ func runMember(args []string) int {
 	}
 }
 
-func startMember(name, dir, client, peer, cluster string) (*embed.Etcd, error) {
+func startMember(name, dir, client, peer, advertised, cluster string) (*embed.Etcd, error) {
 	clientURL, err := url.Parse(client)
 	if err != nil {
 		return nil, err
@@ -58,10 +58,14 @@ func startMember(name, dir, client, peer, cluster string) (*embed.Etcd, error) {
 	if err != nil {
 		return nil, err
 	}
+	advertisedURL, err := url.Parse(advertised)
+	if err != nil {
+		return nil, err
+	}
 	cfg := embed.NewConfig()
 	cfg.Name, cfg.Dir, cfg.InitialCluster = name, dir, cluster
 	cfg.ListenClientUrls, cfg.AdvertiseClientUrls = []url.URL{*clientURL}, []url.URL{*clientURL}
-	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{*peerURL}, []url.URL{*peerURL}
+	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{*peerURL}, []url.URL{*advertisedURL}
 	cfg.LogLevel = "error"
 	cfg.QuotaBackendBytes = etcdQuota
 	return embed.StartEtcd(cfg)

@@ -18,6 +18,7 @@ type process struct {
 	name    string
 	command func() *exec.Cmd // returns a new one for each start
 	log     string           // file for its output
+	port    port             // open while it runs
 
 	mu      sync.Mutex // guards what follows
 	cmd     *exec.Cmd
@@ -43,6 +44,9 @@ func (p *process) start() error {
 	if _, err := cmd.StdinPipe(); err != nil { // a member of etcd ends when this program does
 		return err
 	}
+	if err := p.port.open(); err != nil {
+		return err
+	}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s: %w", p.name, err)
 	}
@@ -60,10 +64,18 @@ func (p *process) kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cmd != nil {
+		p.port.close()
 		p.cmd.Process.Kill() // fails only if it has ended
 		<-p.exited
 		p.cmd = nil
 	}
+}
+
+// signal sends a signal to the process, which must run.
+func (p *process) signal(s os.Signal) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.cmd.Process.Signal(s)
 }
 
 // end kills the process, which cannot be started again.

@@ -65,9 +65,11 @@ func (s *redisSystem) stop() {
 	}
 }
 
+func (s *redisSystem) counterpart(via access) (access, bool) { return via, via == ownClient }
+
 // connect returns a target that opens a connection for each operation at the same time,
 // since redis answers the requests of a connection one by one.
-func (s *redisSystem) connect(context.Context, int, bool) ([]load.Target, func(), error) {
+func (s *redisSystem) connect(context.Context, int, access) ([]load.Target, func(), error) {
 	t := &redisTarget{address: s.address, free: make(chan *redisConn, 4096)}
 	return []load.Target{t.do}, t.close, nil
 }

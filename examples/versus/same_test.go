@@ -77,7 +77,7 @@ func must[T any](v T, err error) T {
 func startBoth(ctx context.Context, t *testing.T) (conns []*grpc.ClientConn) {
 	ports := must(freePorts(2))
 	client, peer := fmt.Sprint("http://127.0.0.1:", ports[0]), fmt.Sprint("http://127.0.0.1:", ports[1])
-	etcd := must(startMember("e", t.TempDir(), client, peer, "e="+peer))
+	etcd := must(startMember("e", t.TempDir(), client, peer, peer, "e="+peer))
 	t.Cleanup(etcd.Close)
 	<-etcd.Server.ReadyNotify()
 	kv := must(playground.Open(ctx, playground.Config{Nodes: 1, FreePorts: true}))

@@ -8,14 +8,31 @@ import (
 	"kv/repl/load"
 )
 
+// access is a client and the members that it talks to. Its value is the name of its group.
+type access string
+
+const (
+	ownClient    access = "stream"
+	unaryCalls   access = "unary"
+	etcdAtLeader access = "etcd-leader"
+	etcdAtAll    access = "etcd-all"
+)
+
+// accessTitles name the accesses in tables.
+var accessTitles = map[access]string{
+	ownClient: "kv's client", unaryCalls: "kv's client, unary calls",
+	etcdAtLeader: "etcd's client at the leader", etcdAtAll: "etcd's client at all members",
+}
+
 // system is a store to measure. It is for one goroutine at a time.
 type system interface {
 	name() string
 	// start starts its processes with their data below dir and waits until they serve.
 	start(ctx context.Context, dir string) error
-	// connect opens the connections that are best for a number of clients. With unary set,
-	// kv makes a gRPC call for each operation.
-	connect(ctx context.Context, clients int, unary bool) (t []load.Target, closeAll func(), err error)
+	// counterpart returns the access to this system with which an access to kv is compared; false if there is none.
+	counterpart(via access) (access, bool)
+	// connect opens the connections that are best for a number of clients.
+	connect(ctx context.Context, clients int, via access) (t []load.Target, closeAll func(), err error)
 	// processes returns the processes of the servers.
 	processes() []*process
 	// stop ends the processes. It may be called at any time.
@@ -25,10 +42,12 @@ type system interface {
 // replicated is a system that survives the loss of its leader.
 type replicated interface {
 	system
-	// leader returns the process of the leader.
-	leader(ctx context.Context) (*process, error)
-	// everywhere opens connections that survive the loss of any member.
-	everywhere(clients int) (t []load.Target, closeAll func(), err error)
+	// endpoints returns the addresses of etcd's API, in the order of the processes.
+	endpoints() []string
+	// leader waits for a leader, and returns the index of its process.
+	leader(ctx context.Context) (int, error)
+	// everywhere connects the system's own client so that it survives the loss of any member.
+	everywhere(ctx context.Context) (t []load.Target, closeAll func(), err error)
 	// recovered returns nil when all processes are up and have caught up.
 	recovered(ctx context.Context) error
 }

@@ -8,11 +8,9 @@ import (
 	"time"
 )
 
-// TestMain lets the test be a member of etcd, as the program is.
+// TestMain lets the test be a member of etcd or the network, as the program is.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == memberCommand {
-		os.Exit(runMember(os.Args[2:]))
-	}
+	runAsChild()
 	os.Exit(m.Run())
 }
 
@@ -25,6 +23,7 @@ func TestAllGroups(t *testing.T) {
 	cfg := defaults()
 	cfg.dir, cfg.only, cfg.systems, cfg.points, cfg.unaryPoints = t.TempDir(), "all", "kv,etcd", "put=4", "get=4"
 	cfg.pairs, cfg.failover, cfg.keys, cfg.valueBytes = 1, 1, 100, 16
+	cfg.roundTrips, cfg.frozen, cfg.missed = "0,2ms", 1, 3
 	cfg.duration, cfg.warmup, cfg.settle = 200*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond
 	p, err := cfg.check()
 	if err != nil {
@@ -42,7 +41,7 @@ func TestAllGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(b.String())
-	if len(r.Runs) != 4 || len(r.Failovers["etcd"]) != 1 {
+	if len(r.Runs) != 2*4*2 || len(r.Failovers["etcd"]) != 1 || len(r.Recoveries) != 6 || r.RoundTrips["2 ms"] < 2 {
 		t.Errorf("results are missing: %+v", r)
 	}
 	if left, err := os.ReadDir(cfg.dir); err != nil || len(left) > 0 {

@@ -9,14 +9,32 @@ import (
 type table struct {
 	titles []string
 	rows   [][]string
+	note   string // follows the table
 }
 
-// newTable makes a table that compares systems: a title, a column for each, and the
-// ratio of the first to each of the others.
+// comparison is the ratio of system a to system b.
+type comparison struct{ a, b string }
+
+func (c comparison) String() string { return c.a + " : " + c.b }
+
+// comparisons compares the first system with each of the others. The control runs the same program as old, so their
+// ratio is the noise.
+func comparisons(systems []string) (all []comparison) {
+	for _, s := range systems[min(1, len(systems)):] {
+		if s == "control" && slices.Contains(systems, "old") {
+			all = append(all, comparison{s, "old"})
+		} else {
+			all = append(all, comparison{systems[0], s})
+		}
+	}
+	return all
+}
+
+// newTable makes a table that compares systems: a title, a column for each, and their ratios.
 func newTable(title string, systems []string) *table {
 	t := &table{titles: append([]string{title}, systems...)}
-	for _, s := range systems[min(1, len(systems)):] {
-		t.titles = append(t.titles, systems[0]+" : "+s)
+	for _, c := range comparisons(systems) {
+		t.titles = append(t.titles, c.String())
 	}
 	return t
 }
@@ -29,30 +47,32 @@ func (t *table) add(title, format string, systems []string, of func(system strin
 		there = there || len(values) > 0
 		row = append(row, spreadOf(slices.Collect(maps.Values(values))).text(format))
 	}
-	for _, s := range systems[min(1, len(systems)):] {
-		row = append(row, spreadOf(ratios(of(systems[0]), of(s))).text("%.2f"))
+	for _, c := range comparisons(systems) {
+		row = append(row, spreadOf(ratios(of(c.a), of(c.b))).text("%.2f"))
 	}
 	if there {
 		t.rows = append(t.rows, row)
 	}
 }
 
-// tables returns the tables that have rows.
+// tables returns the tables that have rows. The main results come last, where a terminal still shows them.
 func (r *results) tables() (all []*table) {
 	for _, q := range quantities {
 		t := newTable(q.title, r.Systems)
-		for _, p := range r.points() {
-			t.add(p, q.format, r.Systems, func(s string) map[int]float64 { return r.values(s, p, q.of) })
+		for _, c := range r.conditions() {
+			t.add(c.String(), q.format, r.Systems, func(s string) map[int]float64 { return r.values(s, c, q.of) })
 		}
 		all = append(all, t)
 	}
-	all = append(all, r.failoverTable())
+	all = append(append(all, r.summaries()...), r.recoveryTable())
 	return slices.DeleteFunc(all, func(t *table) bool { return len(t.rows) == 0 })
 }
 
-func (r *results) failoverTable() *table {
+func (r *results) recoveryTable() *table {
 	systems := withoutRedis(r.Systems)
-	t := newTable("failover", systems)
-	t.add("kill -9 of the leader to the next confirmed put, s", "%.2f", systems, func(s string) map[int]float64 { return inOrder(r.Failovers[s]) })
+	t := newTable("recovery", systems)
+	for _, rec := range r.Recoveries {
+		t.add(rec.What, "%.2f", systems, func(s string) map[int]float64 { return inOrder(rec.Values[s]) })
+	}
 	return t
 }

@@ -22,16 +22,12 @@ import (
 
 func TestParsePoints(t *testing.T) {
 	t.Parallel()
-	got, err := parsePoints("put=1, get=64", false)
+	got, err := parsePoints("put=1, get=64", ownClient)
 	if err != nil || fmt.Sprint(got) != "[put C=1 get C=64]" {
 		t.Errorf("%v, %v", got, err)
 	}
-	got, err = parsePoints("put=64", true)
-	if err != nil || fmt.Sprint(got) != "[put C=64 unary]" {
-		t.Errorf("%v, %v", got, err)
-	}
 	for _, s := range []string{"", "put", "put=", "put=0", "put=x", "txn=1", "get=1,,"} {
-		if got, err := parsePoints(s, false); err == nil {
+		if got, err := parsePoints(s, ownClient); err == nil {
 			t.Errorf("%q is %v", s, got)
 		}
 	}
@@ -51,6 +47,8 @@ func TestCheck(t *testing.T) {
 		"unary points":   func(c *config) { c.unaryPoints = "x" },
 		"per connection": func(c *config) { c.perConnection = -1 }, "pairs": func(c *config) { c.pairs = -1 },
 		"group": func(c *config) { c.only = "stream,no" }, "system": func(c *config) { c.systems = "" },
+		"old without a program": func(c *config) { c.systems = "kv,old" }, "rate": func(c *config) { c.mbits = 0 },
+		"round trip without a unit": func(c *config) { c.roundTrips = "20" }, "negative round trip": func(c *config) { c.faultRoundTrips = "-1ms" },
 	} {
 		bad := defaults()
 		change(&bad)
@@ -61,7 +59,7 @@ func TestCheck(t *testing.T) {
 	good := defaults()
 	good.only, good.systems = "unary,stream", "all"
 	p, err := good.check()
-	if err != nil || fmt.Sprint(p.groups) != "[stream unary]" || fmt.Sprint(p.systems) != "[kv etcd redis]" || len(p.unary) != 3 {
+	if err != nil || fmt.Sprint(p.groups) != "[stream unary]" || fmt.Sprint(p.systems) != "[kv etcd redis]" || len(p.points) != 8 || fmt.Sprint(p.roundTrips) != "[0s 2ms 20ms]" {
 		t.Errorf("%v, %v", p, err)
 	}
 }
@@ -70,11 +68,12 @@ func TestCheck(t *testing.T) {
 func TestGroups(t *testing.T) {
 	t.Parallel()
 	var names []string
-	for _, g := range groups {
+	for _, g := range faults {
 		names = append(names, g.name)
 	}
-	if !slices.Equal(names, groupNames) {
-		t.Errorf("%v, want %v", names, groupNames)
+	want := slices.DeleteFunc(slices.Clone(groupNames), func(name string) bool { return accessTitles[access(name)] != "" })
+	if !slices.Equal(names, want) {
+		t.Errorf("%v, want %v", names, want)
 	}
 }
 
@@ -110,18 +109,34 @@ func TestRatiosAreOfPairs(t *testing.T) {
 	}
 }
 
+func TestControlIsComparedWithOld(t *testing.T) {
+	t.Parallel()
+	if got := fmt.Sprint(comparisons([]string{"kv", "etcd", "old", "control"})); got != "[kv : etcd kv : old control : old]" {
+		t.Error(got)
+	}
+}
+
+func TestEachSystemGoesFirst(t *testing.T) {
+	t.Parallel()
+	for pair, want := range []string{"[a b c]", "[b c a]", "[c a b]", "[a b c]"} {
+		if got := fmt.Sprint(inTurn([]string{"a", "b", "c"}, pair)); got != want {
+			t.Errorf("pair %d: %s, want %s", pair, got, want)
+		}
+	}
+}
+
 func someResults() *results {
-	cpu := 0.5
+	cpu, put := 0.5, condition{2, ownClient, "put C=1"}
 	gone := load.ErrorCount{Count: 3, Reason: "Unavailable", Outcome: "unknown", Example: "it is gone"}
 	return &results{
 		Date: "2026-11-24", Machine: "two cores", Systems: []string{"kv", "etcd", "redis"}, Keys: 10, KeyBytes: 16, ValueBytes: 256,
 		Seconds: 5, Pairs: 2, EtcdPerConn: 64, Interrupted: true, MemoryDisk: true,
-		Failovers: map[string][]float64{"kv": {0.5, 0.7}, "etcd": {1.5}},
+		Recoveries: []recovery{{"killed leader, s", map[string][]float64{"kv": {0.5, 0.7}, "etcd": {1.5}}}},
 		Runs: []measurement{
-			{System: "kv", Point: "put C=1", Pair: 1, outcome: outcome{Throughput: 900, P50: 1, P99: 2}, CPU: &cpu},
-			{System: "etcd", Point: "put C=1", Pair: 1, outcome: outcome{Throughput: 600, P50: 2, P99: 3}, CPU: &cpu, ClientCPU: &cpu},
-			{System: "kv", Point: "put C=1", Pair: 2, outcome: outcome{Throughput: 800, P50: 1, P99: 2}},
-			{System: "etcd", Point: "put C=1", Pair: 2, outcome: outcome{Errors: 3, ErrorList: []load.ErrorCount{gone}}},
+			{System: "kv", condition: put, Pair: 1, outcome: outcome{Throughput: 900, P50: 1, P99: 2}, CPU: &cpu},
+			{System: "etcd", condition: put, Pair: 1, outcome: outcome{Throughput: 600, P50: 2, P99: 3}, CPU: &cpu, ClientCPU: &cpu},
+			{System: "kv", condition: put, Pair: 2, outcome: outcome{Throughput: 800, P50: 1, P99: 2}},
+			{System: "etcd", condition: put, Pair: 2, outcome: outcome{Errors: 3, ErrorList: []load.ErrorCount{gone}}},
 		},
 	}
 }
@@ -134,11 +149,13 @@ func TestWriteText(t *testing.T) {
 	}
 	text := strings.Join(strings.Fields(b.String()), " ")
 	for _, want := range []string{
-		"operations a second kv etcd redis kv : etcd kv : redis put C=1 850 (800–900) 300 (0–600) - 1.50 - ",
-		"for 1000 operations kv etcd redis kv : etcd kv : redis put C=1 0.5000 0.5000 - 1.00 -",
-		"failover kv etcd kv : etcd kill -9 of the leader to the next confirmed put, s 0.60 (0.50–0.70) 1.50 0.33",
+		"operations a second kv etcd redis kv : etcd kv : redis 2 ms, kv's client, put C=1 850 (800–900) 300 (0–600) - 1.50 - ",
+		"for 1000 operations kv etcd redis kv : etcd kv : redis 2 ms, kv's client, put C=1 0.5000 0.5000 - 1.00 -",
+		"operations a second, kv : etcd put C=1 2 ms, kv's client 1.50 The lowest is 1.50: 2 ms, kv's client, put C=1.",
+		"p50 in round trips, kv put C=1 2 ms, kv's client 0.50",
+		"recovery kv etcd kv : etcd killed leader, s 0.60 (0.50–0.70) 1.50 0.33",
 		"THE DATA IS IN MEMORY", "interrupted", "for all clients", "for 64 clients",
-		"etcd, put C=1: 3 errors Unavailable (unknown): it is gone",
+		"etcd, 2 ms, kv's client, put C=1: 3 errors Unavailable (unknown): it is gone",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in\n%s", want, b.String())
@@ -163,7 +180,7 @@ func TestWriteMarkdown(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		"\n| operations a second | kv | etcd | redis | kv : etcd | kv : redis |\n|---|---|---|---|---|---|\n| put C=1 | 850 (800–900) |",
+		"\n| operations a second | kv | etcd | redis | kv : etcd | kv : redis |\n|---|---|---|---|---|---|\n| 2 ms, kv's client, put C=1 | 850 (800–900) |",
 	} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, b.String())
@@ -243,7 +260,7 @@ func serveRedis(conn net.Conn) {
 func TestRedisTarget(t *testing.T) {
 	t.Parallel()
 	s := &redisSystem{address: fakeRedis(t)}
-	targets, closeAll, err := s.connect(t.Context(), 1, false)
+	targets, closeAll, err := s.connect(t.Context(), 1, ownClient)
 	if err != nil {
 		t.Fatal(err)
 	}

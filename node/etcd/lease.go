@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"math"
 	"math/rand/v2"
 
@@ -39,40 +38,6 @@ func (a *api) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.Le
 	req := &kvv1.RevokeLeaseRequest{Lease: uint64(r.GetID())}
 	resp, err := write(ctx, a, kvv1.LeasesServer.RevokeLease, req, &req.RequestId)
 	return &pb.LeaseRevokeResponse{Header: a.header(resp.GetHeader())}, err
-}
-
-// LeaseKeepAlive implements pb.LeaseServer.
-func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
-	for requests, end := receive(a, to); ; {
-		select {
-		case r := <-requests:
-			resp, err := a.keepAlive(to.Context(), r.GetID())
-			if err == nil {
-				err = to.Send(resp)
-			}
-			if err != nil {
-				return err
-			}
-		case err := <-end:
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
-			return err
-		case <-to.Context().Done():
-			return to.Context().Err()
-		}
-	}
-}
-
-// keepAlive renews a lease. The TTL of an unknown one is 0.
-func (a *api) keepAlive(ctx context.Context, id int64) (*pb.LeaseKeepAliveResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, a.timeout())
-	defer cancel()
-	resp, err := call(ctx, a, kvv1.LeasesServer.KeepAliveLease, &kvv1.KeepAliveLeaseRequest{Lease: uint64(id)})
-	if id == 0 || errors.Is(err, kverr.ErrLeaseNotFound) {
-		return &pb.LeaseKeepAliveResponse{Header: a.currentHeader(), ID: id}, nil
-	}
-	return &pb.LeaseKeepAliveResponse{Header: a.header(resp.GetHeader()), ID: id, TTL: seconds(resp.GetTtlMs())}, err
 }
 
 // LeaseTimeToLive implements pb.LeaseServer. The TTL of an unknown lease is -1.

@@ -24,6 +24,9 @@ const (
 	progressInterval = time.Second
 	// repeatInterval is the time after which a watch is notified of the same revision again.
 	repeatInterval = 10 * time.Second
+	// A stream may wait for the quorum rounds of new watches for roundsBurst, and beyond that for one part in
+	// roundsShare of its time.
+	roundsBurst, roundsShare = 50 * time.Millisecond, 10
 )
 
 // watchStream is the watches of one stream. One goroutine serves it, which orders events and progress.
@@ -38,6 +41,8 @@ type watchStream struct {
 	// wanted is the revision at the time of a progress request that is not answered yet; 0 for none.
 	wanted      uint64
 	wantedUntil time.Time
+	// roundsPaid is when the quorum rounds so far will have taken no more than their share of the time.
+	roundsPaid time.Time
 }
 
 type watcher struct {
@@ -125,8 +130,7 @@ func (s *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 	if w.id == 0 {
 		w.id = s.freeID()
 	}
-	// A follower of kv learns of a commit later than one of etcd, and would send changes from before the request.
-	if req.GetStartRevision() != 0 || s.member.AwaitReadIndex(ctx) != nil {
+	if req.GetStartRevision() != 0 || !s.awaitCommitted(ctx) {
 		s.awaitOwnWrites(ctx)
 	}
 	created := &pb.WatchResponse{Header: s.currentHeader(), WatchId: w.id, Created: true}
@@ -145,6 +149,23 @@ func (s *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		s.interval = time.Tick(progressInterval)
 	}
 	return s.to.Send(created)
+}
+
+// awaitCommitted reports whether it has waited until this member has applied all that is committed. A follower without
+// watches learns of a commit later than one of etcd, and a new watch would send changes from before its request.
+//
+// That takes a quorum round, and etcd's client creates a watch only when the last one is answered. So the watches of a
+// burst share the rounds of the first ones. They start at this member's revision, as in etcd, and the leader tells a
+// member with watches of each commit at once.
+func (s *watchStream) awaitCommitted(ctx context.Context) bool {
+	began := time.Now()
+	debt := max(s.roundsPaid.Sub(began), 0)
+	if debt > roundsShare*roundsBurst && len(s.watches) > 0 {
+		return false
+	}
+	err := s.member.AwaitReadIndex(ctx)
+	s.roundsPaid = began.Add(debt + roundsShare*time.Since(began))
+	return err == nil
 }
 
 func watchRequest(r *pb.WatchCreateRequest) (*kvv1.WatchRequest, error) {

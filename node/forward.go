@@ -19,14 +19,13 @@ func (m *member) forward(ctx context.Context, method string, req, resp proto.Mes
 	if leader.ID == "" || leader.ID == memberID(m.self) || server.Forwarded(ctx) {
 		return m.consensus.NotLeader()
 	}
-	ctx, mark := kverr.WithSentMark(server.WithForwarded(ctx))
-	err := m.consensus.Conn(leader).Invoke(ctx, method, req, resp)
+	sent, err := m.toLeader.send(ctx, leader, method, req, resp)
 	switch {
 	case err == nil:
 		return nil
 	case !errors.Is(context.Cause(ctx), kverr.ErrLostLeadership):
-		return m.fromLeader(err, leader.Name(), mark.Sent())
-	case !mark.Sent():
+		return m.fromLeader(err, leader.Name(), sent)
+	case !sent:
 		return m.consensus.NotLeader()
 	case kverr.FromStatus(err).Outcome == kverr.NotDone:
 		return m.fromLeader(err, leader.Name(), true)

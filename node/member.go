@@ -41,6 +41,7 @@ type member struct {
 	log          *storage.Log
 	machine      *fsm.Machine
 	consensus    *consensus.Consensus
+	toLeader     *leaderStreams
 	membership   *membership
 	registration *registration
 	watches      *watch.Hub
@@ -119,6 +120,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		Observer: m.recorder,
 		Logger:   cfg.Logger,
 	})
+	m.toLeader = &leaderStreams{consensus: m.consensus, streams: make(map[streamKey]*leaderStream)}
 	m.membership = &membership{
 		consensus: m.consensus,
 		machine:   m.machine,
@@ -202,6 +204,7 @@ func (m *member) disconnect() {
 func (m *member) close() {
 	m.cancel()
 	m.consensus.Close()
+	m.toLeader.close()
 	m.wg.Wait()
 }
 

@@ -55,6 +55,8 @@ func TestRaftPort(t *testing.T) {
 	}
 	stream, resp, err := open.open(outdated[2])
 	expect(t, err, nil)
+	forwarding, answers, err := open.open(streamed(&kvv1.GetRequest{Key: []byte("k"), Consistency: kvv1.Consistency_CONSISTENCY_STALE}))
+	expect(t, err, nil)
 	openAdmin := n1.as(t, n4.credentials())
 	openAdmin.expect(put("k"), nil)
 	c.remove(n4)
@@ -62,6 +64,9 @@ func TestRaftPort(t *testing.T) {
 	t.Run("connections from before the removal", func(t *testing.T) {
 		expect(t, stream.SendMsg(outdated[2]), nil)
 		expect(t, kverr.FromStatus(stream.RecvMsg(resp)), kverr.ErrUntrusted)
+		expect(t, forwarding.SendMsg(streamed(put("k"))), nil)
+		expect(t, forwarding.RecvMsg(answers), nil)
+		expect(t, kverr.FromFailure(answers.(*kvv1.StreamResponse).GetAnswers()[0].GetFailure()), kverr.ErrUntrusted)
 		expect(t, open.err(put("k")), kverr.ErrUntrusted)
 		expect(t, openAdmin.err(put("k")), kverr.ErrUnauthenticated)
 	})
@@ -89,7 +94,7 @@ func TestRaftPort(t *testing.T) {
 						conn.expect(req, attacker.want)
 					}
 					for _, method := range methods() { // with those for forwarded calls
-						if method.Name() != "Join" && (isRaft(method) || !method.IsStreamingServer()) {
+						if method.Name() != "Join" && (isRaft(method) || !method.IsStreamingServer() || method.IsStreamingClient()) {
 							conn.expect(empty(method.Input()), attacker.want)
 						}
 					}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -190,6 +191,21 @@ func TestGrants(t *testing.T) {
 				t.Errorf("%s sees the leases %v", own.Identity(), got)
 			}
 		}
+	})
+	t.Run("writes of two users that a follower forwards together", func(t *testing.T) {
+		follower := c.follower()
+		var running sync.WaitGroup
+		for own, want := range map[*pki.Credentials]error{alice: kverr.ErrPermissionDenied, bob: nil} {
+			conn := follower.as(t, own)
+			for range 20 {
+				running.Go(func() {
+					if err := conn.err(attach); !errors.Is(err, want) { // only the leader knows the owner of the lease
+						t.Errorf("%s: got error %v, want %v", own.Identity(), err, want)
+					}
+				})
+			}
+		}
+		running.Wait()
 	})
 	t.Run("request ID of another user", func(t *testing.T) {
 		revision := func(own *pki.Credentials, sequence uint64) uint64 {

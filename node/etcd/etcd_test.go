@@ -30,7 +30,14 @@ func TestWritesSurviveTheLeader(t *testing.T) {
 		}
 		return err
 	}
-	cluster := newCluster(t, 3, grpc.WithChainUnaryInterceptor(loseResponses))
+	loseAnswers := func(ctx context.Context, d *grpc.StreamDesc, c *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+		s, err := open(ctx, d, c, method, opts...)
+		if err == nil && method == kvv1.KV_Stream_FullMethodName {
+			s = lossyStream{s, &forwarded}
+		}
+		return s, err
+	}
+	cluster := newCluster(t, 3, grpc.WithChainUnaryInterceptor(loseResponses), grpc.WithChainStreamInterceptor(loseAnswers))
 	const clients, writes = 8, 30
 	var running sync.WaitGroup
 	for i := range clients {
@@ -48,6 +55,20 @@ func TestWritesSurviveTheLeader(t *testing.T) {
 	if forwarded.Load() < 5 {
 		t.Error("no response was lost")
 	}
+}
+
+// lossyStream breaks in place of every fifth response.
+type lossyStream struct {
+	grpc.ClientStream
+	responses *atomic.Int64
+}
+
+func (s lossyStream) RecvMsg(m any) error {
+	err := s.ClientStream.RecvMsg(m)
+	if err == nil && s.responses.Add(1)%5 == 0 {
+		return status.Error(codes.Unavailable, "lost")
+	}
+	return err
 }
 
 func TestWithoutLeader(t *testing.T) {

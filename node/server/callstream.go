@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -38,8 +39,9 @@ type callStream struct {
 }
 
 func newCallStream(kv *KV, stream grpc.BidiStreamingServer[kvv1.StreamRequest, kvv1.StreamResponse]) *callStream {
+	entered, _ := stream.Context().Value(gateKey{}).(*Gate)
 	s := &callStream{
-		gate: kv.gate, kv: kv, stream: stream,
+		gate: cmp.Or(entered, kv.gate), kv: kv, stream: stream,
 		wake: make(chan struct{}, 1), calls: make(map[uint64]*call), deadline: time.NewTimer(time.Hour),
 	}
 	s.deadline.Stop()
@@ -137,7 +139,7 @@ func (s *callStream) done(calls []*call) {
 			delete(s.calls, c.id)
 			s.answered = append(s.answered, c)
 			s.unheld += c.resultBytes()
-		case c.dropped && c.rule.write && c.err != nil:
+		case c.dropped && c.rule.write && c.err != nil && !s.gate.raftPort:
 			late = append(late, c)
 		}
 	}

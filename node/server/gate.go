@@ -42,8 +42,8 @@ type Gate struct {
 	Admission *Admission
 	Counts    *Counts // nil counts nothing
 	Logger    *slog.Logger
-	// Stopping ends when the server begins to shut down, and with it the unary calls that wait for
-	// something to happen.
+	// Stopping ends when the server begins to shut down, and with it KV.Stream and the unary calls of clients that
+	// wait for something to happen.
 	Stopping context.Context
 
 	// raftPort: the callers are members. The member that received a request from a client counts and audits it.
@@ -82,11 +82,19 @@ func (g *Gate) Authenticate(ctx context.Context) (_ context.Context, err error) 
 	return caller.Context(ctx), err
 }
 
+// checkSender refuses the calls of a removed member on the Raft port. It may have opened their stream before.
+func (g *Gate) checkSender(ctx context.Context) error {
+	if !g.raftPort || g.Guard == nil {
+		return nil
+	}
+	return g.Guard.CheckMember(ctx)
+}
+
 // admit decides on calls that arrived together, for a cluster or for "". It sets the error of those that it refuses.
 // All of them must be finished.
 func (g *Gate) admit(ctx context.Context, cluster string, calls ...*call) {
 	caller, leads := auth.CallerOf(ctx), g.Leads()
-	refusal, atLeader := cmp.Or(caller.Err(), g.checkCluster(cluster)), caller.ErrAtLeader()
+	refusal, atLeader := cmp.Or(g.checkSender(ctx), caller.Err(), g.checkCluster(cluster)), caller.ErrAtLeader()
 	for _, c := range calls {
 		c.caller = caller
 		c.err = cmp.Or(refusal, g.check(c))
@@ -140,7 +148,7 @@ func (g *Gate) unary(ctx context.Context, req proto.Message, missing error, exec
 		if g.admit(ctx, "", c); c.err != nil {
 			return c.err
 		}
-		if c.rule.waits {
+		if c.rule.waits && !g.raftPort {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithCancel(ctx)
 			defer cancel()

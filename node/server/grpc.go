@@ -71,7 +71,12 @@ func (g *Gate) streamHandler(service Service, d grpc.StreamDesc) grpc.StreamHand
 			return kverr.ToStatus(g.stream(to, missing, func(s *responseStream) error { return d.Handler(current, s) }))
 		}
 		return kverr.ToStatus(g.enter(to.Context(), new(call), missing, func(ctx context.Context) error {
-			return d.Handler(current, LocalStream{ServerStream: to, Ctx: ctx, Send: to.SendMsg, Receive: to.RecvMsg}) // which admits each request
+			ctx = context.WithValue(ctx, gateKey{}, g)
+			return d.Handler(current, LocalStream{ServerStream: to, Ctx: ctx, Send: to.SendMsg, Receive: to.RecvMsg})
 		}))
 	}
 }
+
+// gateKey is the key of the gate that a stream of requests has entered, and that its handler must pass each request
+// to. Each port has its own.
+type gateKey struct{}

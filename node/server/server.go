@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -87,14 +88,14 @@ func New(g *Gate, services []Service, limits connlimit.Limits) *Server {
 	return s
 }
 
-// RegisterForwarded adds the unary methods to the Raft port, where forwarded calls arrive.
+// RegisterForwarded adds the unary methods and KV.Stream to the Raft port, where forwarded calls arrive.
 func (s *Server) RegisterForwarded(r grpc.ServiceRegistrar) {
 	g := *s.gate
-	g.Counts, g.Stopping, g.raftPort = nil, context.Background(), true
+	g.Counts, g.raftPort = nil, true
 	for _, service := range s.services {
-		unary := *service.Desc
-		unary.Streams = nil
-		g.Register(r, Service{&unary, service.Implementation})
+		d := *service.Desc
+		d.Streams = slices.DeleteFunc(slices.Clone(d.Streams), func(s grpc.StreamDesc) bool { return !s.ClientStreams })
+		g.Register(r, Service{&d, service.Implementation})
 	}
 }
 

@@ -139,8 +139,8 @@ func (s *callStream) scan(c *call) {
 	})
 }
 
-// forward sends a call to the leader as a unary one. That costs more than a batch, but few calls take this
-// way: the header of the answer tells the client who leads.
+// forward sends a call to the leader. That costs a goroutine, but few calls take this way: the header of the answer
+// tells the client who leads.
 func (s *callStream) forward(c *call) {
 	alone := []*call{c}
 	s.spawn(alone, func(ctx context.Context) {

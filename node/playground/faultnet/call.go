@@ -22,7 +22,7 @@ func (n *Network) DialOptions(from string) []grpc.DialOption {
 			return c.run(ctx, req, reply)
 		}),
 		grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-			if desc.ClientStreams && desc.ServerStreams {
+			if desc.ClientStreams && desc.ServerStreams && method != kvv1.KV_Stream_FullMethodName {
 				s := &callStream{n: n, from: from, to: n.receiver(ctx, cc), method: method}
 				s.open = func(ctx context.Context) (grpc.ClientStream, error) { return open(ctx, desc, cc, method, opts...) }
 				return s.begin(ctx)

@@ -1,0 +1,92 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+
+	"kv/node"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// Writes that overlap are forwarded on a stream, each with its own result. A leader without that stream gets unary
+// calls.
+func TestForwardOnStream(t *testing.T) {
+	t.Parallel()
+	for name, method := range map[string]string{"this release": kvv1.KV_Stream_FullMethodName, "b749f9c": "/kv.v1.KV/Unknown"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			ctx := testContext(t)
+			opened, noteOpened := context.WithCancel(ctx)
+			defer noteOpened()
+			c := newCluster(ctx, t, func(cfg *node.Config) {
+				cfg.DialOptions = append(cfg.DialOptions,
+					grpc.WithChainUnaryInterceptor(func(ctx context.Context, m string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+						if m == kvv1.KV_Put_FullMethodName {
+							select { // so that the others overlap with this one
+							case <-opened.Done():
+							case <-ctx.Done():
+							}
+						}
+						return invoke(ctx, m, req, resp, cc, opts...)
+					}),
+					grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, m string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+						if m == kvv1.KV_Stream_FullMethodName {
+							m = method
+							noteOpened()
+						}
+						return open(ctx, d, cc, m, opts...)
+					}))
+			})
+			name, term := otherThan(c, c.Leader()), termOf(c.Node(c.Leader()))
+			follower := api(t, c.Node(name))
+			var running sync.WaitGroup
+			for session := range uint64(50) {
+				running.Go(func() {
+					key := fmt.Append(nil, "k", session)
+					id := func(sequence uint64) *kvv1.RequestID {
+						return &kvv1.RequestID{Session: session + 1, Sequence: sequence}
+					}
+					create := &kvv1.PutRequest{Key: key, Value: key, IfModRevision: new(uint64(0)), RequestId: id(1)}
+					created, err := settled(ctx, follower.Put, create)
+					if err != nil {
+						t.Errorf("create %s: %v", key, err)
+					}
+					create.RequestId = id(2)
+					_, err = settled(ctx, follower.Put, create)
+					if e := fails(t, "create again", err, kverr.ErrConflict); e.Revision != created.GetHeader().GetRevision() {
+						t.Errorf("%s was created at revision %d, but the conflict names %d", key, created.GetHeader().GetRevision(), e.Revision)
+					}
+					deleted, err := settled(ctx, follower.Delete, &kvv1.DeleteRequest{Key: key, Prev: true, RequestId: id(3)})
+					if string(deleted.GetPrev().GetValue()) != string(key) {
+						t.Errorf("delete %s: %v, %v", key, deleted, err)
+					}
+				})
+			}
+			running.Wait()
+			if opened.Err() == nil && termOf(c.Node(name)) == term {
+				t.Error("no stream was opened")
+			}
+		})
+	}
+}
+
+func termOf(n *node.Node) uint64 {
+	term, _ := n.Leads()
+	return term
+}
+
+// settled repeats a write with a request ID while an election keeps it from a result.
+func settled[Req, Resp any](ctx context.Context, write func(context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) (Resp, error) {
+	for {
+		resp, err := write(ctx, req)
+		if e := kverr.FromStatus(err); err == nil || ctx.Err() != nil || e.Code != codes.Unavailable && e.Outcome == kverr.NotDone {
+			return resp, err
+		}
+	}
+}

@@ -40,7 +40,8 @@ var Commands = command.Table{
 type Config struct {
 	// Client is the cluster. It may be set later, in Session.Env.
 	Client *client.Client
-	// Playground runs the cluster's nodes; nil for a cluster elsewhere.
+	// Playground runs the cluster's nodes; nil for a cluster elsewhere. Without it, fault commands go to the playground
+	// of $KV_PLAYGROUND.
 	Playground *playground.Cluster
 	// In is standard input. Out gets answers, Err errors and remarks.
 	In       io.Reader
@@ -60,9 +61,11 @@ func New(cfg Config) *script.Session {
 	if len(cfg.Programs.Commands) > 0 {
 		table = slices.Insert(slices.Clone(Commands), 0, cfg.Programs)
 	}
-	return script.New(&command.Env{
-		Client: cfg.Client, Playground: cfg.Playground, History: check.NewHistory(0), Host: &command.Host{}, In: cfg.In,
-	}, table, printer(cfg, cfg.Out), printer(cfg, cfg.Err))
+	env := &command.Env{Client: cfg.Client, Playground: cfg.Playground, History: check.NewHistory(0), Host: &command.Host{}, In: cfg.In}
+	if link := os.Getenv("KV_PLAYGROUND"); link != "" {
+		env.Remote = page.Remote(link)
+	}
+	return script.New(env, table, printer(cfg, cfg.Out), printer(cfg, cfg.Err))
 }
 
 // printer returns the printer for a stream.

@@ -31,7 +31,7 @@ var allowed = map[string][]string{
 
 	"kv/repl": {"kv/repl/users", "kv/client", "kv/node/playground", "kv/repl/chaos", "kv/repl/check", "kv/repl/cluster", "kv/repl/command", "kv/repl/keys", "kv/repl/lessons", "kv/repl/line", "kv/repl/page", "kv/repl/playground", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "kv/repl/trace", "github.com/fatih/color"},
 
-	"kv/cmd/kv": {"kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/gofrs/flock"},
+	"kv/cmd/kv": {"kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/chaos", "kv/repl/page", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/gofrs/flock"},
 
 	"kv/cmd/kv/internal/compat": {},
 
@@ -133,6 +133,8 @@ var allowed = map[string][]string{
 	"kv/repl/load": {"kv/client", "kv/proto/kverr", "kv/repl/check", grpcLib, "github.com/HdrHistogram/hdrhistogram-go"},
 
 	"kv/repl/syntax": {},
+
+	"kv/repl/kvtest": {"kv/client", "kv/node/playground", "kv/repl"},
 
 	"kv/repl/line": {"github.com/chzyer/readline", "github.com/mattn/go-runewidth"},
 

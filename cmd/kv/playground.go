@@ -24,6 +24,7 @@ import (
 // playgroundFlags are the flags of `kv playground`.
 type playgroundFlags struct {
 	shellFlags
+	testFlags
 	cfg           playground.Config
 	verbose       bool
 	heartbeat     time.Duration
@@ -33,6 +34,7 @@ type playgroundFlags struct {
 
 func (p *playgroundFlags) define(f *flag.FlagSet) {
 	p.shellFlags.define(f)
+	p.testFlags.define(f)
 	command.Value(f, &p.cfg.Nodes, "nodes", fmt.Sprintf("start `N` nodes, 1 to %d (default 3)", playground.MaxNodes), count)
 	f.BoolVar(&p.cfg.FreePorts, "free-ports", false, "take any free ports, not those from 8080 and 9090 on")
 	f.StringVar(&p.cfg.Dir, "data", "", "keep the data in this `DIRECTORY`; without it, the data is deleted at the end")
@@ -48,17 +50,27 @@ func (s streams) playground() *command.Command {
 		Name: "playground", Args: "[ARGUMENT…]", Help: "Run three nodes in this process, with a shell on them.",
 		More: "The nodes are real: they speak gRPC on loopback and write to disk. The shell can kill, pause and\n" +
 			"partition them. Another terminal can join in with `kv repl`. With -f FILE, -c or a pipe the\n" +
-			"playground runs commands and ends with their exit code.",
+			"playground runs commands and ends with their exit code.\n\n" +
+			"-run and -serve are for the tests of a program in any language. They take free ports, and give the\n" +
+			"program KV_ADDR, ETCD_ENDPOINTS and KV_PLAYGROUND. With the last, `kv kill leader` and all other\n" +
+			"fault commands work from another process. If the program fails, -run prints the faults, the timeline\n" +
+			"and the seed.",
 		Example: "kv playground -nodes 5",
 		New: func(f *flag.FlagSet) command.Run {
 			p := &playgroundFlags{shellFlags: shellFlags{streams: s}}
 			p.define(f)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
+				if err := p.checkTest(args); err != nil {
+					return nil, err
+				}
 				if len(args) > 0 && p.file == "" {
 					return nil, command.Misuse("unexpected argument %q; to run it as a script, write `kv playground -f %s`", args[0], script.Quote(args))
 				}
 				if err := p.check(); err != nil {
 					return nil, err
+				}
+				if p.program != "" || p.serve {
+					return nil, p.test(ctx, command.Given(f, "seed"))
 				}
 				return nil, p.open(ctx, args)
 			}
@@ -68,6 +80,14 @@ func (s streams) playground() *command.Command {
 
 // open runs the nodes, and the shell on them.
 func (p *playgroundFlags) open(ctx context.Context, args []string) error {
+	return p.withCluster(ctx, func(cfg repl.Config) error {
+		addresses := cfg.Playground.Addresses()
+		return p.run(ctx, cfg, args, fmt.Sprintf("%d nodes run in this process. From another terminal: kv repl %s", len(addresses), addresses[0]))
+	})
+}
+
+// withCluster runs the nodes until use returns. use gets them, and a client.
+func (p *playgroundFlags) withCluster(ctx context.Context, use func(repl.Config) error) error {
 	if p.verbose {
 		p.cfg.Logger = func(name string) *slog.Logger { return slog.New(slog.NewTextHandler(p.err, nil)).With("node", name) }
 	}
@@ -86,9 +106,7 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 		return err
 	}
 	defer c.Close()
-	addresses := cluster.Addresses()
-	return p.run(ctx, repl.Config{Client: c, Playground: cluster}, args,
-		fmt.Sprintf("%d nodes run in this process. From another terminal: kv repl %s", len(addresses), addresses[0]))
+	return use(repl.Config{Client: c, Playground: cluster})
 }
 
 // tune changes the configuration of a node; 0 leaves its default.

@@ -131,6 +131,7 @@ func (c *Cluster) start(s *slot, state State, why error) error {
 	default:
 		return &StateError{s.name, state, why}
 	}
+	c.records.started(s.name)
 	s.release()
 	err := c.run(s, c.config(s))
 	if errors.Is(err, kverr.ErrRemoved) {

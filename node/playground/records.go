@@ -2,6 +2,7 @@ package playground
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,6 +21,8 @@ type records struct {
 	byName map[string]*diag.Events
 	faults []fault.Fault // those whose end was not recorded yet
 	last   time.Time     // time of the last event for all nodes
+
+	actions []Action
 }
 
 // of returns the events of a node.
@@ -52,6 +55,7 @@ func (r *records) act(at time.Time, action kvv1.Event_Action, node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.add(at, &kvv1.Event{Kind: kvv1.Event_KIND_ACTION, Action: action, Peer: node})
+	r.remember(at, strings.ToLower(strings.TrimPrefix(action.String(), "ACTION_"))+" "+node)
 }
 
 // update records which faults have ended and begun.
@@ -61,11 +65,13 @@ func (r *records) update(at time.Time, now []fault.Fault) {
 	for _, f := range r.faults {
 		if !slices.ContainsFunc(now, f.Equal) {
 			r.add(at, &kvv1.Event{Kind: kvv1.Event_KIND_FAULT_ENDED, Fault: f.Proto()})
+			r.remember(at, "healed: "+f.String())
 		}
 	}
 	for _, f := range now {
 		if !slices.ContainsFunc(r.faults, f.Equal) {
 			r.add(at, &kvv1.Event{Kind: kvv1.Event_KIND_FAULT_BEGAN, Fault: f.Proto()})
+			r.remember(at, f.String())
 		}
 	}
 	r.faults = now

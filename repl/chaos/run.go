@@ -110,6 +110,9 @@ func (r *run) wait(ctx context.Context, d time.Duration) bool {
 			return true
 		case <-tick.C:
 		}
+		if r.clients == nil { // see Inject
+			continue
+		}
 		gap := r.clients.Progress().WriteGap
 		if gap < r.gap && r.gap >= minOutage {
 			r.report(eventOutage, "", r.gap)

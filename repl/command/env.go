@@ -55,15 +55,24 @@ type Env struct {
 	// Serve runs commands for somebody who has no access to this machine. It prints their answers and errors, and
 	// returns the exit code. Any goroutine may call it.
 	Serve func(ctx context.Context, g Guest, text string) int
+	// Remote runs a command that needs a playground in that of another process; nil if there is none. If addresses are
+	// given, it must be the playground at them.
+	Remote func(ctx context.Context, g Guest, line string, addresses []string) error
+	// Patient: a command that names the leader or a follower of a playground waits for an election. A test is faster than
+	// a person.
+	Patient bool
 
 	// State outlives the command and ends with the session.
 	State *State
 }
 
-// Guest is a person elsewhere, such as at a web page. Their commands reach neither files nor programs.
+// Guest is a person or a program elsewhere, such as at a web page. Their commands reach neither files nor programs.
 type Guest struct {
 	// Out gets answers and errors, as on a screen without colors.
 	Out io.Writer
+	// Format is set for a program. It gets answers in this print.Format, and errors and remarks on Err.
+	Format string
+	Err    io.Writer
 	// Columns, unless it is 0, makes Out a terminal of this width: answers fit it, control characters are escaped, and
 	// `every` erases its last answer.
 	Columns int

@@ -200,9 +200,12 @@ func write(w http.ResponseWriter, response any) {
 	_ = json.NewEncoder(w).Encode(response) // the browser may be gone
 }
 
+// linesOfJSON is the content type of a stream.
+const linesOfJSON = "application/x-ndjson"
+
 // stream returns a function that sends a value to the browser at once, as a line of JSON.
 func stream(w http.ResponseWriter) func(any) error {
-	w.Header().Set("Content-Type", "application/x-ndjson")
+	w.Header().Set("Content-Type", linesOfJSON)
 	to, control := json.NewEncoder(w), http.NewResponseController(w)
 	return func(v any) error {
 		_ = control.SetWriteDeadline(time.Now().Add(10 * time.Second)) // without one, the write waits for the browser

@@ -17,12 +17,24 @@ const (
 	leastColumns, mostColumns = 40, 400
 )
 
+// request is a command to run.
+type request struct {
+	Line    string `json:"line"`
+	Columns int    `json:"columns"`
+	// Format is set by a program; see command.Guest. It is asked no questions.
+	Format string `json:"format,omitempty"`
+	// Addresses are those of the cluster that the program talks to; may be empty.
+	Addresses []string `json:"addresses,omitempty"`
+}
+
 // reply is a part of the answer to a command. The first has the ID, and the last the exit code.
 type reply struct {
 	ID uint64 `json:"id,omitempty"`
 	// Erase is the number of lines at the end of the output that Output replaces.
 	Erase  int    `json:"erase,omitempty"`
 	Output string `json:"output,omitempty"`
+	// Errors is standard error, for a program.
+	Errors string `json:"errors,omitempty"`
 	// Question: the command waits for the signal yes or no.
 	Question string `json:"question,omitempty"`
 	Code     *int   `json:"code,omitempty"`
@@ -41,11 +53,12 @@ type job struct {
 
 // run runs a line and sends what it prints as it comes. The command is canceled when the browser leaves.
 func (s *server) run(w http.ResponseWriter, r *http.Request) {
-	var req struct {
-		Line    string `json:"line"`
-		Columns int    `json:"columns"`
-	}
+	var req request
 	if !read(w, r, &req) {
+		return
+	}
+	if err := s.checkAddresses(req.Addresses); err != nil {
+		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
 	j := &job{answers: make(chan bool)}
@@ -60,6 +73,9 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 	j.send = stream(w)
 	j.reply(reply{ID: id})
 	guest := command.Guest{Out: j, Columns: min(max(req.Columns, leastColumns), mostColumns), Confirm: j.confirm, Above: s.above}
+	if req.Format != "" {
+		guest = command.Guest{Out: j, Err: errorsOf{j}, Format: req.Format, Columns: min(req.Columns, mostColumns), Confirm: func(string) bool { return true }}
+	}
 	j.reply(reply{Code: new(s.env.Serve(j.ctx, guest, req.Line))})
 }
 
@@ -142,6 +158,15 @@ func (j *job) Write(p []byte) (int, error) {
 		r.Output = r.Output[len(fmt.Sprintf(erase, r.Erase)):]
 	}
 	j.reply(r)
+	return len(p), nil
+}
+
+// errorsOf is the standard error of a job. Printers write whole lines to it.
+type errorsOf struct{ job *job }
+
+// Write implements io.Writer.
+func (e errorsOf) Write(p []byte) (int, error) {
+	e.job.reply(reply{Errors: string(p)})
 	return len(p), nil
 }
 

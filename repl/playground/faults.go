@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"kv/node/playground"
 	"kv/proto/fault"
@@ -201,14 +202,43 @@ func (b broken) Plain() string { return b.String() }
 var faults = &command.Command{
 	Name: "faults", Playground: true, Help: "List the current faults.",
 	More: "Each line is the command that injects the fault.",
-	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
-		all := []broken{}
-		for _, f := range env.Playground.Faults() {
-			all = append(all, broken{f})
+	New: func(f *flag.FlagSet) command.Run {
+		past := f.Bool("all", false, "list all faults, repairs, stops and starts so far, with their times")
+		return func(_ context.Context, env *command.Env, _ []string) (any, error) {
+			if *past {
+				return pastActions(env), nil
+			}
+			all := []broken{}
+			for _, f := range env.Playground.Faults() {
+				all = append(all, broken{f})
+			}
+			if len(all) == 0 && env.Screen {
+				return "There are no faults.", nil
+			}
+			return all, nil
 		}
-		if len(all) == 0 && env.Screen {
-			return "There are no faults.", nil
-		}
-		return all, nil
 	},
+}
+
+// pastAction is a line of `faults -all`.
+type pastAction struct {
+	Time   time.Time `json:"time"`
+	Action string    `json:"action"`
+}
+
+// Text implements print.Texter.
+func (a pastAction) Text() string { return a.Time.Format("15:04:05.000") + "  " + a.Action }
+
+// Plain implements print.Plainer.
+func (a pastAction) Plain() string { return a.Text() }
+
+func pastActions(env *command.Env) any {
+	all := []pastAction{}
+	for _, a := range env.Playground.Actions() {
+		all = append(all, pastAction{a.Time, a.Text})
+	}
+	if len(all) == 0 && env.Screen {
+		return "There were no faults."
+	}
+	return all
 }

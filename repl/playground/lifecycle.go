@@ -5,6 +5,7 @@ import (
 	"flag"
 	"slices"
 	"strings"
+	"time"
 
 	"kv/node/playground"
 	"kv/proto/fault"
@@ -133,15 +134,27 @@ func (a action) sentence(names []string) string {
 	return strings.Join(names[:last], ", ") + " and " + names[last] + " were " + a.done
 }
 
+// electionTimeout is how long a patient session waits for a leader.
+const electionTimeout = 10 * time.Second
+
+// leaderOf returns the name of the leader, "" if there is none.
+func leaderOf(env *command.Env) string {
+	for end := time.Now().Add(electionTimeout); ; time.Sleep(5 * time.Millisecond) {
+		if leader := env.Playground.Leader(); leader != "" || !env.Patient || time.Now().After(end) {
+			return leader
+		}
+	}
+}
+
 // byRole returns the arguments with the names of nodes in the place of `leader` and `follower`. Each `follower` is
 // another running node that is not named otherwise.
 func byRole(env *command.Env, args []string) ([]string, error) {
 	args = slices.Clone(args)
-	leader := env.Playground.Leader()
 	for i, word := range args {
 		if word != "leader" && word != "follower" {
 			continue
 		}
+		leader := leaderOf(env)
 		if leader == "" {
 			return nil, &command.VerdictError{Kind: command.Unavailable, Text: "There is no leader now. Name a node; `nodes` lists them."}
 		}

@@ -73,10 +73,13 @@ func (s *Session) serve(ctx context.Context, g command.Guest, text string) int {
 	inner := s.inner(nil)
 	inner.memory = command.Of[memory](s.Env.State)
 	env := inner.Env
-	env.Host, env.In, env.Edit = nil, nil, nil
+	env.Host, env.In, env.Edit, env.Remote = nil, nil, nil, nil
 	env.Confirm, env.Above = g.Confirm, g.Above
 	inner.Out = &print.Printer{Out: g.Out, Format: print.Table, Terminal: g.Columns > 0, Size: func() (int, int) { return g.Columns, 0 }}
 	inner.Err = &print.Printer{Out: g.Out, Format: print.Table, Size: inner.Out.Size} // progress comes in lines
+	if format := print.Format(g.Format); format != "" {
+		inner.Out.Format, inner.Err.Format, inner.Err.Out, env.Patient = format, format, g.Err, true
+	}
 	code, _ := inner.Run(ctx, text)
 	return code
 }
@@ -324,10 +327,13 @@ func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 		return c, nil
 	case err != nil:
 		return c, err
-	case found.Playground && env.Playground == nil:
-		return c, fmt.Errorf("%s works in a playground only; start one with `kv playground`", found.Name)
+	case found.Playground && env.Playground == nil && env.Remote == nil:
+		return c, fmt.Errorf("%s works in a playground only; start one with `kv playground`, or set KV_PLAYGROUND to the link that `web` prints there", found.Name)
 	case c.prepare != nil:
 		err = c.prepare(env)
+	}
+	if found.Playground && env.Playground == nil {
+		c.run = s.remote(c, texts)
 	}
 	if own := found.OwnArgs(); found.Wraps() && len(c.args) > own { // the rest of the text, as it was written
 		rest := words[len(words)-(len(c.args)-own)]

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"kv/repl"
+	"kv/repl/chaos"
+	"kv/repl/command"
+	"kv/repl/page"
+	"kv/repl/script"
+)
+
+// The exit codes of sh for a program that cannot be executed or found.
+const exitNotExecutable, exitNotFound = 126, 127
+
+// testFlags are the flags of a playground that serves another program instead of a shell.
+type testFlags struct {
+	program      string // of -run
+	serve, chaos bool
+}
+
+func (t *testFlags) define(f *flag.FlagSet) {
+	command.Value(f, &t.program, "run", "run this `PROGRAM` with sh on the cluster, and end with its exit code", func(line string) (string, error) {
+		if strings.TrimSpace(line) == "" {
+			return "", errors.New("the command is empty")
+		}
+		return line, nil
+	})
+	f.BoolVar(&t.serve, "serve", false, "print the variables that -run sets, and run until a signal")
+	f.BoolVar(&t.chaos, "chaos", false, "inject random faults during -run or -serve")
+}
+
+// checkTest returns an error if the flags for a test contradict others.
+func (p *playgroundFlags) checkTest(args []string) error {
+	given := slices.DeleteFunc([]bool{p.program != "", p.serve, p.file != "" || p.lines != ""}, func(b bool) bool { return !b })
+	switch {
+	case len(given) > 1:
+		return command.Misuse("give only one of -run, -serve, -c and -f")
+	case p.program != "" && len(args) > 0:
+		return command.Misuse("-run takes one argument; write -run %s", script.Quote([]string{p.program + " " + strings.Join(args, " ")}))
+	case p.chaos && p.program == "" && !p.serve:
+		return command.Misuse("-chaos needs -run or -serve; at the prompt, type `chaos`")
+	}
+	return nil
+}
+
+// variables tell a program where the playground is.
+type variables struct {
+	Addresses  string `json:"KV_ADDR"`
+	Endpoints  string `json:"ETCD_ENDPOINTS"`
+	Playground string `json:"KV_PLAYGROUND"`
+}
+
+func (v variables) environment() []string {
+	return []string{"KV_ADDR=" + v.Addresses, "ETCD_ENDPOINTS=" + v.Endpoints, "KV_PLAYGROUND=" + v.Playground}
+}
+
+// Text implements print.Texter.
+func (v variables) Text() string { return strings.Join(v.environment(), "\n") }
+
+// Plain implements print.Plainer.
+func (v variables) Plain() string { return v.Text() }
+
+// test runs the nodes for -run and -serve.
+func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
+	if p.cfg.FreePorts = true; !seeded {
+		p.cfg.Seed = rand.Uint64N(1_000_000)
+	}
+	signals := make(chan os.Signal, 8)
+	signal.Notify(signals, endingSignals()...)
+	defer signal.Stop(signals)
+	work, err := newWorkspace()
+	if err != nil {
+		return err
+	}
+	defer work.close()
+	if p.cfg.Dir == "" {
+		p.cfg.Dir = filepath.Join(work.dir, "data")
+	}
+	return p.withCluster(ctx, func(cfg repl.Config) error {
+		cfg.Out, cfg.Err, cfg.Format = p.out, p.err, p.format
+		session := repl.New(cfg)
+		defer session.Close()
+		link, err := page.Open(session.Env)
+		if err != nil {
+			return err
+		}
+		addresses := cfg.Playground.Addresses()
+		v := variables{strings.Join(addresses, ","), "http://" + strings.Join(addresses, ",http://"), link}
+		stopChaos := p.startChaos(ctx, session)
+		defer stopChaos()
+		if p.serve {
+			return serve(ctx, session, v, signals)
+		}
+		code, err := work.run(p.program, p.streams, v.environment(), signals)
+		stopChaos()
+		if err != nil || code == 0 {
+			return err
+		}
+		if code != exitNotExecutable && code != exitNotFound || len(cfg.Playground.Actions()) > 0 {
+			p.report(context.WithoutCancel(ctx), session, code)
+		}
+		return &command.ScriptError{ExitCode: code}
+	})
+}
+
+// serve prints the variables, and waits for a signal.
+func serve(ctx context.Context, session *script.Session, v variables, signals <-chan os.Signal) error {
+	if err := session.Out.Value(v, 0); err != nil {
+		return err
+	}
+	select {
+	case <-signals:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// startChaos injects faults, if -chaos asks for them, until stop is called.
+func (p *playgroundFlags) startChaos(ctx context.Context, session *script.Session) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	if p.chaos {
+		fmt.Fprintf(p.err, "Injecting random faults with -seed %d.\n", p.cfg.Seed) // now, in case this process is killed
+		running.Go(func() {
+			if err := chaos.Inject(ctx, session.Env, p.cfg.Seed); err != nil {
+				session.Err.Error(err, "")
+			}
+		})
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// report says what happened to the cluster while a program failed.
+func (p *playgroundFlags) report(ctx context.Context, session *script.Session, code int) {
+	fmt.Fprintf(p.err, "\nThe program failed with exit code %d.\n\n", code)
+	if err := repl.Report(ctx, p.err, session.Env.Playground); err != nil {
+		session.Err.Error(err, "")
+	}
+	fmt.Fprintf(p.err, "\nRepeat the random faults with -seed %d.\n", p.cfg.Seed)
+}

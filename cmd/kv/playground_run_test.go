@@ -1,0 +1,105 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// expectEmpty waits until a directory is empty.
+func expectEmpty(t *testing.T, dir string) {
+	t.Helper()
+	waitFor(t, "the temporary files to go", func() (bool, any) {
+		entries, err := os.ReadDir(dir)
+		return err == nil && len(entries) == 0, entries
+	})
+}
+
+func TestRunReportsAFailure(t *testing.T) {
+	t.Parallel()
+	tmp := t.TempDir()
+	cmd := kvCommand(t, []string{"TMPDIR=" + tmp, "KV_PLAYGROUND=stale", "KV_CREDENTIALS=/none"}, "playground", "-seed", "7", "-run", `
+		read word
+		kv -timeout 30s get -stale missing; echo "get: $?"
+		kv isolate n3 -timeout 30s -o json; kv kill n9; echo "kill: $?"
+		kv kill all; echo "$word $ETCD_ENDPOINTS"; exit 42`)
+	cmd.Stdin = strings.NewReader("input\n")
+	r := finish(t, cmd)
+	r.expect(t, 42, "get: 3", `"quorum"`, "kill: 3", "input http://127.0.0.1:", "exit code 42", "  isolate n3\n", "  kill n2\n", "Timeline:", "-seed 7")
+	if !strings.Contains(r.err, `"n9" does not exist`) || strings.Contains(r.out, "Faults") {
+		t.Errorf("errors and the report belong on standard error; output:\n%s", r.out)
+	}
+	expectEmpty(t, tmp)
+}
+
+// The child holds the output open, so the test waits for its end.
+func TestRunLeavesNothingBehind(t *testing.T) {
+	t.Parallel()
+	for sig, code := range map[syscall.Signal]int{syscall.SIGTERM: 143, syscall.SIGKILL: -1} {
+		t.Run(sig.String(), func(t *testing.T) {
+			t.Parallel()
+			tmp := t.TempDir()
+			p := startCommand(t, kvCommand(t, []string{"TMPDIR=" + tmp}, "playground", "-nodes", "1", "-run", "sleep 300 & echo began; wait"))
+			waitFor(t, "the program", func() (bool, any) { return strings.Contains(p.text(), "began"), p.text() })
+			p.signal(t, sig)
+			waitFor(t, "the end of all processes", func() (bool, any) {
+				select {
+				case <-p.exited:
+					return true, nil
+				default:
+					return false, p.text()
+				}
+			})
+			if got := p.cmd.ProcessState.ExitCode(); got != code {
+				t.Errorf("exit code %d, want %d", got, code)
+			}
+			expectEmpty(t, tmp)
+		})
+	}
+}
+
+func TestServe(t *testing.T) {
+	t.Parallel()
+	p := startCommand(t, kvCommand(t, nil, "playground", "-serve", "-nodes", "1"))
+	waitFor(t, "the variables", func() (bool, any) { return strings.Contains(p.text(), "KV_PLAYGROUND="), p.text() })
+	env := strings.Fields(p.text())
+	file := filepath.Join(t.TempDir(), "faults")
+	script := fmt.Sprintf("slow-disk n1 1ms; expect faults == 'slow-disk n1 1ms'; faults > %s; heal", file)
+	kv(t, env, "repl", "-c", script).expect(t, 0)
+	if text, _ := os.ReadFile(file); string(text) != "slow-disk n1 1ms\n" {
+		t.Errorf("the file has %q", text)
+	}
+	kv(t, env, "kill", "n1", "-addr", sharedCluster(t)).expect(t, 1, "in a playground only")
+	forged := regexp.MustCompile(`#.*`).ReplaceAllString(env[2], "#other")
+	kv(t, []string{forged}, "kill", "n1").expect(t, 1, "does not answer")
+	kv(t, env[2:], "nodes").expect(t, 0, "running")
+	p.signal(t, syscall.SIGTERM)
+	<-p.exited
+	if code := p.cmd.ProcessState.ExitCode(); code != 0 {
+		t.Errorf("exit code %d", code)
+	}
+	kv(t, env, "heal").expect(t, 1, "if it has ended")
+}
+
+func TestRunUnderChaos(t *testing.T) {
+	t.Parallel()
+	kv(t, nil, "playground", "-chaos", "-seed", "7", "-run", `until [ -n "$(kv faults -all)" ]; do sleep 0.2; done`).expect(t, 0, "-seed 7")
+}
+
+func TestRunMisuse(t *testing.T) {
+	t.Parallel()
+	for want, args := range map[string][]string{
+		"the command is empty": {"-run", " "},
+		"npm test":             {"-run", "npm", "test"},
+		"only one of":          {"-run", "true", "-serve"},
+		"needs -run":           {"-chaos"},
+	} {
+		call(t, "", append([]string{"playground"}, args...)...).expect(t, 2, want)
+	}
+}

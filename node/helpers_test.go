@@ -75,6 +75,9 @@ func newCluster(ctx context.Context, t *testing.T, tune func(*node.Config)) *pla
 	return c
 }
 
+// keepLeader is for a test that needs the leader to stay, also on a busy machine.
+func keepLeader(cfg *node.Config) { cfg.HeartbeatTimeout = 10 * time.Second }
+
 // inject injects a fault.
 func inject(t *testing.T, c *playground.Cluster, f fault.Fault) {
 	t.Helper()

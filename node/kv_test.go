@@ -113,7 +113,7 @@ func TestListsAndRanges(t *testing.T) {
 func TestTransactions(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	c := newCluster(ctx, t, nil)
+	c := newCluster(ctx, t, keepLeader)
 	leader := c.Node(c.Leader())
 	follower := c.Node(otherThan(c, c.Leader()))
 	awaitReady(ctx, t, follower)
@@ -135,15 +135,15 @@ func TestTransactions(t *testing.T) {
 			t.Errorf("attempt %d reads %v", i, last)
 		}
 	}
-	before := leader.LastIndex()
-	read, err := api(t, follower).Txn(ctx, &kvv1.TxnRequest{Compare: []*kvv1.Compare{absent}, Failure: []*kvv1.RequestOp{getOp}})
-	if err != nil || read.GetSucceeded() || read.GetResponses()[0].GetGet().GetKv() == nil || read.GetHeader().GetMember() != follower.Name() {
-		t.Errorf("a read-only transaction: %v, %v", read, err)
-	}
-	if after := leader.LastIndex(); after != before {
-		t.Errorf("a read-only transaction was written to the log, which ends at %d after %d", after, before)
-	}
-	_, err = api(t, leader).Txn(ctx, &kvv1.TxnRequest{Success: []*kvv1.RequestOp{putOp, putOp}})
+	await(ctx, t, "a read-only transaction that leaves the log as it was", func() bool { // the leader writes entries of its own
+		before := leader.LastIndex()
+		read, err := api(t, follower).Txn(ctx, &kvv1.TxnRequest{Compare: []*kvv1.Compare{absent}, Failure: []*kvv1.RequestOp{getOp}})
+		if err != nil || read.GetSucceeded() || read.GetResponses()[0].GetGet().GetKv() == nil || read.GetHeader().GetMember() != follower.Name() {
+			t.Fatalf("a read-only transaction: %v, %v", read, err)
+		}
+		return leader.LastIndex() == before
+	})
+	_, err := api(t, leader).Txn(ctx, &kvv1.TxnRequest{Success: []*kvv1.RequestOp{putOp, putOp}})
 	fails(t, "a transaction that writes a key twice", err, kverr.ErrDuplicateKey)
 }
 

@@ -10,7 +10,7 @@ import (
 func TestSuccessorIsAlive(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	c := newCluster(ctx, t, nil)
+	c := newCluster(ctx, t, keepLeader)
 	awaitApplied(ctx, t, c)
 	if err := c.Kill(ctx, "n2"); err != nil {
 		t.Fatal(err)

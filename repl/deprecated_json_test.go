@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
@@ -56,7 +57,15 @@ func TestFieldsOfOldRelease(t *testing.T) {
 		line, fields, _ := strings.Cut(record, "\n")
 		var out bytes.Buffer
 		s.Out.Out, s.Err.Out = &out, &out
-		s.Run(t.Context(), line)
+		// An answer may not be there yet: a member lags, a message is not sent, an election runs.
+		for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+			code, _ := s.Run(t.Context(), line)
+			answered := code == print.ExitOK && out.Len() > 0
+			if answered || strings.TrimSpace(fields) == "" || strings.Contains(fields, "exit_code:") || time.Now().After(end) {
+				break
+			}
+			out.Reset()
+		}
 		types := make(map[string][]string)
 		for text := range strings.Lines(out.String()) {
 			var v any

@@ -31,7 +31,7 @@ func TestContexts(t *testing.T) {
 	a.kv(t, "context add no/name "+address).expect(t, 2, "is not a name")
 	a.kv(t, "context list -o jsonl").expect(t, 0, `{"name":"one","used":true,"addresses":["127.0.0.1:`, `"tls":false,"ca":null,`)
 	a.kv(t, "repl "+dead+" -c", "connect one; get context/a; connect "+address+"; expect get context/a == 1").expect(t, 0, "voters are up.\n1\n")
-	a.kv(t, "repl -k -timeout 1s -c", "connect three; get context/a").expect(t, 3, "1\n")
+	a.kv(t, "repl -k -c", "connect three; get context/a").expect(t, 3, "1\n")
 	a.kv(t, "context remove one").expect(t, 0)
 	a.kv(t, "context show").expect(t, 2, "no context is in use")
 	if help := a.kv(t, "help").out + a.kv(t, "help repl").out; strings.Contains(help, "context") || strings.Contains(help, "-server-name") {
@@ -60,7 +60,13 @@ func TestTLSFlags(t *testing.T) {
 	admin.kv(t, "user add app -read a -write a -out", file).expect(t, 0)
 	flags := fmt.Sprintf("-addr %s -ca %s -cert %[2]s -key %[2]s", address, file)
 	other.kv(t, "put a 1 "+flags).expect(t, 0)
-	other.kv(t, "get a -timeout 1s -server-name wrong.example "+flags).expect(t, 1, "wrong.example")
+	waitFor(t, "the refusal of the name", func() (bool, any) { // the handshake may take longer than the timeout
+		r := other.kv(t, "get a -timeout 1s -server-name wrong.example "+flags)
+		if r.code == 0 {
+			t.Fatal("a certificate with another name is accepted")
+		}
+		return r.code == 1 && strings.Contains(r.err, "wrong.example"), r
+	})
 	other.kv(t, "get a -addr "+address+" -cert "+file).expect(t, 1, "needs its key")
 	other.kv(t, "get a -credentials "+file+" "+flags).expect(t, 2, "not both")
 }

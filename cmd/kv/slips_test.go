@@ -45,7 +45,7 @@ func httpGet(t *testing.T, address, path string) (int, string) {
 func TestWrongAddresses(t *testing.T) {
 	t.Parallel()
 	n1, n2 := newMember(t, "n1"), newMember(t, "n2")
-	n1.start(t, n1.environment(), "-bootstrap", "-heartbeat-timeout", "500ms")
+	n1.start(t, n1.environment(), "-bootstrap")
 	n2.start(t, n2.environment())
 	n1.ready(t)
 	n2.waitWritten(t, "waits to be added")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -114,13 +115,11 @@ func TestElectionEvents(t *testing.T) {
 
 func TestTransferEvents(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
+	c := newCluster(t, 3, func(cfg *node.Config) { cfg.HeartbeatTimeout = 10 * time.Second }) // no other election, and time for this one
 	old := waitLeader(t, c, "")
 	target := others(c, old)[0]
-	cl := dial(t, c)
-	if _, err := cl.TransferLeadership(testContext(t), target); err != nil {
-		t.Skipf("the transfer failed, perhaps because the machine is busy: %v", err)
-	}
+	_, err := dial(t, c).TransferLeadership(testContext(t), target)
+	must(t, err)
 	waitEvent(t, c, old, "the request", isKind(kvv1.Event_KIND_TRANSFER_REQUESTED, target))
 	campaigned := waitEvent(t, c, target, "its candidacy", func(e client.Event) bool {
 		return e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleCandidate && e.Peer == old && e.Cause == kvv1.Event_CAUSE_TRANSFER

@@ -151,7 +151,7 @@ func (d disk) syncNames() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.run(DiskOp{Kind: Sync, Path: d.path("."), File: f}, f.Sync), f.Close())
+	return errors.Join(d.run(DiskOp{Kind: Sync, Path: d.path("."), File: f}, func() error { return syncDir(f) }), f.Close())
 }
 
 func (d disk) rename(from, to string) error {

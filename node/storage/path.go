@@ -34,7 +34,7 @@ func makeDir(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Sync(), f.Close())
+	return errors.Join(syncDir(f), f.Close())
 }
 
 // mistakeIn returns what a shell or an editor should have removed from the name of a directory, "" for nothing.

@@ -7,15 +7,10 @@ TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 build:
 	$(GO) build -o kv ./cmd/kv
 
-# Builds static, stripped programs and their checksums in dist; PLATFORMS=linux-amd64 for one.
+# Builds static, stripped programs, archives, packages and their checksums in dist; PLATFORMS=linux-amd64 for one.
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
-SHA256 = $(if $(shell command -v sha256sum),sha256sum,shasum -a 256)
 release:
-	rm -rf dist
-	for p in $(PLATFORMS); do \
-		CGO_ENABLED=0 GOOS=$${p%-*} GOARCH=$${p#*-} $(GO) build -trimpath -ldflags '-s -w' -o dist/kv-$$p ./cmd/kv || exit 1; \
-	done
-	cd dist && $(SHA256) kv-* > SHA256SUMS
+	GO="$(GO)" bash cmd/kv/packaging/build $(PLATFORMS)
 
 test:
 	$(GO) test ./...

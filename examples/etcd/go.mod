@@ -2,6 +2,8 @@ module kv/examples/etcd
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	github.com/hashicorp/raft v1.8.0
 	github.com/spf13/pflag v1.0.10

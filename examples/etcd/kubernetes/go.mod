@@ -3,6 +3,8 @@ module go.etcd.io/etcd/server/v3
 
 go 1.26.0
 
+toolchain go1.26.8
+
 require (
 	k8s.io/apiserver v0.37.2
 	kv v0.0.0

@@ -28,7 +28,7 @@ type options struct {
 }
 
 func (o *options) define(f *flag.FlagSet) {
-	command.Value(f, &o.timeout, "timeout", "let a command wait this `TIME` for the cluster (default 5s)", command.Duration)
+	command.Value(f, &o.timeout, "timeout", "wait up to `TIME` for the cluster in each command (default 5s)", command.Duration)
 	command.Choice(f, &o.color, "color", "use colors: `auto|always|never`")
 }
 
@@ -76,7 +76,7 @@ type target struct {
 }
 
 func (t *target) define(f *flag.FlagSet) {
-	f.StringVar(&t.credentials, "credentials", t.credentials, "use the credentials in this `FILE` (default: $KV_CREDENTIALS, or those of a login)")
+	f.StringVar(&t.credentials, "credentials", t.credentials, "use the credentials in `FILE` (default: $KV_CREDENTIALS, or those of a login)")
 	t.old.define(f)
 }
 

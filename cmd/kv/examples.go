@@ -20,6 +20,8 @@ var moreExamples = map[string][]string{
 		"kv playground -free-ports -c 'put a 1; get a' -o json",
 		"kv playground -f failover.kv -k -echo always -seed 7 -timeout 10s",
 		"kv playground -heartbeat 300ms -snapshot-bytes 1MiB -trailing 100",
+		"kv playground -run 'npm test' -chaos",
+		"kv playground -serve > kv.env",
 	},
 	"node": {
 		"kv node -bootstrap -secure -cluster shop -node-id n1 -data-dir data/n1",
@@ -88,6 +90,7 @@ var moreExamples = map[string][]string{
 	"delay":     {"delay n1 n2 200ms -one-way"},
 	"drop":      {"drop n1 n2 30 -one-way"},
 	"fail-disk": {"fail-disk leader -y"},
+	"faults":    {"faults -all"},
 	"hold":      {"hold n1 n2 -one-way"},
 
 	"load":  {"load 100 -keys 20 -mix put=50,get=50 -stale"},

@@ -26,7 +26,7 @@ var login = &command.Command{
 		"configuration directory. Commands without an address then use the cluster of the latest login.",
 	Example: "kv login 10.0.0.1:8080 -token kvu1.…",
 	New: func(f *flag.FlagSet) command.Run {
-		token := f.String("token", "", "log in with this `TOKEN`; $KV_TOKEN")
+		token := f.String("token", "", "log in with `TOKEN`; $KV_TOKEN")
 		return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 			token := cmp.Or(*token, os.Getenv("KV_TOKEN"))
 			if token == "" {

@@ -36,12 +36,12 @@ func (p *playgroundFlags) define(f *flag.FlagSet) {
 	p.shellFlags.define(f)
 	p.testFlags.define(f)
 	command.Value(f, &p.cfg.Nodes, "nodes", fmt.Sprintf("start `N` nodes, 1 to %d (default 3)", playground.MaxNodes), count)
-	f.BoolVar(&p.cfg.FreePorts, "free-ports", false, "take any free ports, not those from 8080 and 9090 on")
-	f.StringVar(&p.cfg.Dir, "data", "", "keep the data in this `DIRECTORY`; without it, the data is deleted at the end")
-	command.Value(f, &p.cfg.Seed, "seed", "choose random faults by the seed `N`, which repeats them", command.Uint)
+	f.BoolVar(&p.cfg.FreePorts, "free-ports", false, "use any free ports instead of those from 8080 and 9090 up")
+	f.StringVar(&p.cfg.Dir, "data", "", "keep the data in `DIRECTORY` (default: a temporary one, deleted on exit)")
+	command.Value(f, &p.cfg.Seed, "seed", "use the random seed `N`; the same seed gives the same faults", command.Uint)
 	f.BoolVar(&p.verbose, "v", false, "write the logs of the nodes to standard error")
-	command.Value(f, &p.heartbeat, "heartbeat", "start an election after this `TIME` without a heartbeat (default 1s)", heartbeat)
-	command.Value(f, &p.snapshotBytes, "snapshot-bytes", "take a snapshot after this `SIZE` of log (default 128MiB)", size)
+	command.Value(f, &p.heartbeat, "heartbeat", "start an election after `TIME` without a heartbeat (default 1s)", heartbeat)
+	command.Value(f, &p.snapshotBytes, "snapshot-bytes", "take a snapshot after `SIZE` of new log entries (default 128MiB)", size)
 	command.Value(f, &p.trailing, "trailing", "keep `N` log entries behind a snapshot (default 131072)", command.Uint)
 }
 
@@ -49,7 +49,7 @@ func (s streams) playground() *command.Command {
 	return &command.Command{
 		Name: "playground", Args: "[ARGUMENT…]", Help: "Run three nodes in this process, with a shell on them.",
 		More: "The nodes are real: they speak gRPC on loopback and write to disk. The shell can kill, pause and\n" +
-			"partition them. Another terminal can join in with `kv repl`. With -f FILE, -c or a pipe the\n" +
+			"partition them. Another terminal can connect with `kv repl`. With -f FILE, -c or a pipe the\n" +
 			"playground runs commands and ends with their exit code.\n\n" +
 			"-run and -serve are for the tests of a program in any language. They take free ports, and give the\n" +
 			"program KV_ADDR, ETCD_ENDPOINTS and KV_PLAYGROUND. With the last, `kv kill leader` and all other\n" +

@@ -30,7 +30,7 @@ type testFlags struct {
 }
 
 func (t *testFlags) define(f *flag.FlagSet) {
-	command.Value(f, &t.program, "run", "run this `PROGRAM` with sh on the cluster, and end with its exit code", func(line string) (string, error) {
+	command.Value(f, &t.program, "run", "run `PROGRAM` with sh on the cluster, and end with its exit code", func(line string) (string, error) {
 		if strings.TrimSpace(line) == "" {
 			return "", errors.New("the command is empty")
 		}

@@ -15,12 +15,12 @@ import (
 )
 
 func securityFlags(f *flag.FlagSet, c *node.Config) {
-	f.StringVar(&c.Token, "token", "", "join a secured cluster with this `TOKEN`; $KV_TOKEN")
-	f.BoolVar(&c.Secure, "secure", false, "let -bootstrap create a secured cluster on loopback, too")
-	f.BoolVar(&c.AllowAnyone, "insecure-allow-anyone", false, "run an open cluster beyond loopback: anyone who reaches it owns it")
-	command.Value(f, &c.TLS.CA, "tls-ca", "trust the external CA in this `FILE` instead of creating one", filepath.Abs)
-	command.Value(f, &c.TLS.Cert, "tls-cert", "use the certificate in this `FILE`, with the URI kv:member/NODE_ID", filepath.Abs)
-	command.Value(f, &c.TLS.Key, "tls-key", "use the private key in this `FILE`", filepath.Abs)
+	f.StringVar(&c.Token, "token", "", "join a secured cluster with `TOKEN`; $KV_TOKEN")
+	f.BoolVar(&c.Secure, "secure", false, "with -bootstrap, secure the cluster even on loopback")
+	f.BoolVar(&c.AllowAnyone, "insecure-allow-anyone", false, "run an open cluster beyond loopback: anyone who reaches it can read and change all data")
+	command.Value(f, &c.TLS.CA, "tls-ca", "trust the external CA in `FILE` instead of creating one", filepath.Abs)
+	command.Value(f, &c.TLS.Cert, "tls-cert", "use the certificate in `FILE`, with the URI kv:member/NODE_ID", filepath.Abs)
+	command.Value(f, &c.TLS.Key, "tls-key", "use the private key in `FILE`", filepath.Abs)
 }
 
 // firstAdmin is the user who is added with a secured cluster.

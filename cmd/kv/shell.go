@@ -30,12 +30,12 @@ type shellFlags struct {
 }
 
 func (sf *shellFlags) define(f *flag.FlagSet) {
-	f.Func("c", "run this `LINE` of commands instead of a prompt; may be repeated", func(line string) error {
+	f.Func("c", "run the commands in `LINE` instead of opening a prompt; may be repeated", func(line string) error {
 		sf.lines += line + "\n"
 		return nil
 	})
-	f.StringVar(&sf.file, "f", "", "run the commands of this `FILE`; more arguments are its $1, $2 …")
-	f.BoolVar(&sf.keepGoing, "k", false, "go on after a command that failed")
+	f.StringVar(&sf.file, "f", "", "run the script in `FILE`; further arguments become $1, $2 …")
+	f.BoolVar(&sf.keepGoing, "k", false, "continue after a command fails")
 	command.Choice(f, &sf.echo, "echo", "show the lines of a file before they run: `auto|always|never`")
 	command.Choice(f, &sf.format, "o", "print answers as `"+print.AllFormats()+"`")
 	f.BoolVar(&sf.hex, "hex", false, command.Hidden)

@@ -164,9 +164,9 @@ var (
 	ErrShutdown = entry("SHUTDOWN", codes.Unknown, Unknown,
 		"the member stopped while it worked on the request")
 	ErrTimeout = entry("TIMEOUT", codes.DeadlineExceeded, Unknown,
-		"the deadline passed before an answer came")
+		"timed out waiting for an answer")
 	ErrCanceled = entry("CANCELED", codes.Canceled, Unknown,
-		"canceled before an answer came")
+		"canceled while waiting for an answer")
 	// ErrMessageTooLarge: gRPC refused a message for its size. If that was the response, the request was
 	// executed.
 	ErrMessageTooLarge = entry("MESSAGE_TOO_LARGE", codes.InvalidArgument, Unknown,

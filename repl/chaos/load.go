@@ -19,7 +19,7 @@ import (
 
 var loadCommand = &command.Command{
 	Name: "load", Args: "[RATE|stop]", Help: "Run a load in the background.",
-	More: "Runs RATE operations a second on a few keys that begin with load/, until `load stop`. `load` alone\n" +
+	More: "Runs RATE operations per second on a few keys that begin with load/, until `load stop`. `load` alone\n" +
 		"shows the results so far. A third of the reads, or all with -stale, go to a random member. All\n" +
 		"answers are recorded for `check`. The keys stay until you delete them: `delete load/ -prefix`.",
 	Example: "load 500 -clients 8",
@@ -65,7 +65,7 @@ func defineLoad(f *flag.FlagSet, clients int) *loadFlags {
 	l := &loadFlags{clients: clients, keys: 5, mix: load.Mix{load.Put: 60, load.Get: 30, load.CAS: 10}}
 	command.Value(f, &l.clients, "clients", fmt.Sprintf("run `N` clients (default %d)", clients), upTo(maxClients))
 	command.Value(f, &l.keys, "keys", "use `N` keys (default 5)", upTo(maxKeys))
-	command.Value(f, &l.mix, "mix", "run this `MIX` of operations, such as put=60,get=30,cas=10,txn=5", load.ParseMix)
+	command.Value(f, &l.mix, "mix", "`MIX` of operations, such as put=60,get=30,cas=10,txn=5", load.ParseMix)
 	return l
 }
 

@@ -133,7 +133,7 @@ func judgeHashes(all []hashed) ([]same, error) {
 		return nil, undecided("The members were never at the same log entry while they were asked. Try again with fewer writes.")
 	case len(groups) > 1:
 		return groups, &command.VerdictError{Kind: command.Violated, Text: fmt.Sprintf(
-			"The members have different data after log entry %d. This must never happen: stop the cluster and keep the data folders.", groups[0].Index)}
+			"The members have different data after log entry %d. This must never happen: stop the cluster and keep the data directories.", groups[0].Index)}
 	case len(silent) > 0:
 		return groups, undecided("Only %s can be compared.\n%s", strings.Join(groups[0].Members, ", "), strings.Join(silent, "\n"))
 	}

@@ -124,7 +124,7 @@ func (t *topology) apply(change Change) (loses bool, effect string) {
 // majority.
 func Confirm(ctx context.Context, env *command.Env, change Change) bool {
 	loses, effect := topologyOf(ctx, env).apply(change)
-	return !loses || env.Confirm(effect+"Go on?")
+	return !loses || env.Confirm(effect+"Continue?")
 }
 
 // QuorumNow returns how many voters can work together now.

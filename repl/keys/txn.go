@@ -16,7 +16,7 @@ import (
 
 var txn = &command.Command{
 	Name: "txn", Args: "BLOCK", Help: "Change several keys at once, if conditions hold.", Writes: true,
-	More: `BLOCK is a quoted text with one statement a line, or with semicolons between them. Conditions come
+	More: `BLOCK is a quoted text with one statement per line, or with semicolons between them. Conditions come
 first:
   if value KEY = VALUE   also != < <= > >=, by the bytes
   if mod KEY = REV       the revision of its last change

@@ -125,7 +125,7 @@ var electWait = 10 * time.Second
 
 var elect = &command.Command{
 	Name: "elect", Args: "NODE", Playground: true, Help: "Make a node start an election.",
-	More:    "Messages must be held, and the node must have no contact with a leader. Deliver its vote requests by hand.",
+	More:    "Messages must be held, and the node must have no contact with a leader. Then `deliver` its vote requests.",
 	Example: "hold; elect n2; messages",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		args, err := byRole(env, args)

@@ -30,12 +30,12 @@ func (s *Session) commands() []*command.Command {
 			Name: "expect", Args: "COMMAND…", Help: "Fail unless a command answers as expected.",
 			More: "The expectation follows the command: == != < <= > >= contains or matches (a regular\n" +
 				"expression) with a word, succeeds, fails, or fails with NAME, such as not-found. `within 5s`\n" +
-				"at the end looks again until it is so. Only unquoted words count as operators.\n" +
+				"at the end retries until the expectation holds. Only unquoted words count as operators.\n" +
 				"With @all after the expectation, each member's own state must meet it; with @MEMBER, that of one.",
 			Example: "expect get color == red within 5s", Run: s.runExpect,
 		},
 		{
-			Name: "every", Args: "TIME COMMAND…", Help: "Run a command again and again, until Ctrl-C.",
+			Name: "every", Args: "TIME COMMAND…", Help: "Repeat a command until Ctrl-C.",
 			Example: "every 1s members", New: s.every,
 		},
 		{

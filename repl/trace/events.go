@@ -23,7 +23,7 @@ var listEvents = &command.Command{
 	More:    "The members record their newest events, a few thousand each.",
 	Example: "events -since 30s",
 	New: func(f *flag.FlagSet) command.Run {
-		follow := f.Bool("follow", false, "go on with new events, until Ctrl-C")
+		follow := f.Bool("follow", false, "keep showing new events until Ctrl-C")
 		since := sinceFlag(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			member := command.First(args)

@@ -37,8 +37,8 @@ type tokenOptions struct {
 
 func tokenFlags(f *flag.FlagSet) *tokenOptions {
 	t := new(tokenOptions)
-	command.Value(f, &t.TTL, "ttl", "let the token expire after this `TIME` (default 1h)", command.Duration)
-	command.Value(f, &t.Valid, "valid", "make the certificate valid for this `TIME`, without renewal", command.Duration)
+	command.Value(f, &t.TTL, "ttl", "make the token valid for `TIME` (default 1h)", command.Duration)
+	command.Value(f, &t.Valid, "valid", "make the certificate valid for `TIME`, without renewal", command.Duration)
 	f.StringVar(&t.out, "out", "", "write credentials to a new `FILE` instead of printing a token")
 	return t
 }

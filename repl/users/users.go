@@ -23,8 +23,8 @@ const aboutGrants = "-read and -write may be repeated, and '' means all keys. -w
 
 func grantFlags(f *flag.FlagSet) *client.Grants {
 	g := new(client.Grants)
-	command.Value(f, &g.Read, "read", "allow reading the keys with this `PREFIX`", func(p string) ([]string, error) { return append(g.Read, p), nil })
-	command.Value(f, &g.Write, "write", "allow writing the keys with this `PREFIX`", func(p string) ([]string, error) { return append(g.Write, p), nil })
+	command.Value(f, &g.Read, "read", "allow reading the keys that begin with `PREFIX`", func(p string) ([]string, error) { return append(g.Read, p), nil })
+	command.Value(f, &g.Write, "write", "allow writing the keys that begin with `PREFIX`", func(p string) ([]string, error) { return append(g.Write, p), nil })
 	f.BoolVar(&g.Admin, "admin", false, "allow everything, including managing users and members")
 	return g
 }

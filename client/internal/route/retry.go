@@ -96,7 +96,7 @@ func judge(err error, read, sent bool, problem *kverr.Error) *kverr.Error {
 func neverSent(e *kverr.Error, problem *kverr.Error) *kverr.Error {
 	switch {
 	case errors.Is(e, kverr.ErrTimeout):
-		e = e.Withf("the deadline passed before the request was sent")
+		e = e.Withf("timed out before the request was sent")
 	case errors.Is(e, kverr.ErrCanceled):
 		e = e.Withf("canceled before the request was sent")
 	case errors.Is(e, kverr.ErrMessageTooLarge):
@@ -122,9 +122,9 @@ func innermost(err error) error {
 func readLost(e *kverr.Error) *kverr.Error {
 	switch {
 	case errors.Is(e, kverr.ErrTimeout):
-		e = e.Withf("the deadline passed before an answer came")
+		e = e.Withf("timed out waiting for an answer")
 	case errors.Is(e, kverr.ErrCanceled):
-		e = e.Withf("canceled before an answer came")
+		e = e.Withf("canceled while waiting for an answer")
 	case errors.Is(e, kverr.ErrLostConnection):
 		e = e.Withf("the connection broke before an answer came")
 	case errors.Is(e, kverr.ErrShutdown):

@@ -89,6 +89,21 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+func TestArchitectureLinksEachDesign(t *testing.T) {
+	t.Parallel()
+	root := os.DirFS("../..")
+	page, err := fs.ReadFile(root, "docs/architecture.md")
+	must(t, err)
+	for _, top := range []string{"client", "cmd", "node", "proto", "repl"} {
+		must(t, fs.WalkDir(root, top, func(file string, _ fs.DirEntry, err error) error {
+			if path.Base(file) == "DESIGN.md" && !strings.Contains(string(page), "](../"+file+")") {
+				t.Errorf("docs/architecture.md does not link %s", file)
+			}
+			return err
+		}))
+	}
+}
+
 func TestBrokenLinksAreFound(t *testing.T) {
 	t.Parallel()
 	got := brokenLinks(t, fstest.MapFS{

@@ -58,7 +58,7 @@ var moreExamples = map[string][]string{
 	"delete":       {"delete stock -if-rev 12 -prev -at n2", "delete user/ -prefix -y"},
 	"list":         {"list user/ -count -rev 12", "list -sort mod -reverse", "list -stale -at n2"},
 	"watch":        {"watch user/ -prev -at n2"},
-	"txn":          {"txn 'delete config/ -prefix; put config/version 2' -y"},
+	"txn":          {"txn 'delete cache/ -prefix; put generation 2' -y"},
 	"compact":      {"compact 1000 -y"},
 	"backup":       {"backup all.kv -rev 12 -force", "backup n2.kv -stale -at n2"},
 	"restore":      {"restore users.kv -y"},

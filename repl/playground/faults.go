@@ -125,7 +125,7 @@ var cut = breaks(fault.Cut, blocks, command.Command{
 var delay = breaks(fault.Delay, nil, command.Command{
 	Args: "NODE NODE TIME", Help: "Delay messages between two nodes.", Example: "delay n1 n2 50ms -jitter 20ms",
 }, func(flags *flag.FlagSet, f *fault.Fault) reader {
-	command.Value(flags, &f.Jitter, "jitter", "vary the delay by this `TIME`, up and down", command.Duration)
+	command.Value(flags, &f.Jitter, "jitter", "vary the delay by up to `TIME` in either direction", command.Duration)
 	return amount(between(flags, f), &f.Delay, command.Duration)
 })
 

@@ -16,7 +16,7 @@ const (
 	// maxWait bounds how long a request waits because of the others.
 	maxWait = 2 * time.Second
 	// minAttempt is the least time for an attempt after a wait. With less, the attempt would only
-	// make the outcome of a write unknown.
+	// make the outcome of a write unknown. After a long wait it is half of that wait.
 	minAttempt = 5 * time.Millisecond
 )
 
@@ -78,7 +78,7 @@ func (r *Router) waitWithOthers(ctx context.Context, end time.Time, d time.Durat
 // wait waits for d or until wake is closed. It returns an error when ctx or the Router ends, and at
 // once if there is no time for an attempt after d; end may be zero.
 func (r *Router) wait(ctx context.Context, end time.Time, d time.Duration, wake <-chan struct{}) error {
-	if !end.IsZero() && time.Until(end) < d+minAttempt {
+	if !end.IsZero() && time.Until(end) < d+max(minAttempt, d/2) {
 		return context.DeadlineExceeded
 	}
 	t := time.NewTimer(d)

@@ -22,6 +22,9 @@ type Call struct {
 	Cluster string
 	// RequestID is memory for the ID of a write.
 	RequestID kvv1.RequestID
+	// Obsolete, unless nil, is asked again and again while a call on a stream has no answer for long. If it reports
+	// true, the call ends as by its timeout. It must not block.
+	Obsolete func(began time.Time) bool
 	// Response is that of the request. It is set when Do succeeds, and valid until Free.
 	Response proto.Message
 
@@ -40,10 +43,12 @@ type Call struct {
 	}
 	header kvv1.Header
 
-	unary bool
-	timer *time.Timer
-	err   error
-	done  chan struct{} // gets one element when the call ends; buffered by one
+	unary    bool
+	timer    *time.Timer
+	began    time.Time // only with Obsolete, as is deadline
+	deadline time.Time
+	err      error
+	done     chan struct{} // gets one element when the call ends; buffered by one
 
 	// What follows is guarded by stream.mu while the call is on a stream.
 	batch  *batch
@@ -57,6 +62,31 @@ var calls = sync.Pool{New: func() any {
 	t.Stop()
 	return &Call{timer: t, done: make(chan struct{}, 1)}
 }}
+
+// Obsolete is asked after a call has waited for suspectAfter, and then every suspectEvery.
+const (
+	suspectAfter = 500 * time.Millisecond
+	suspectEvery = 50 * time.Millisecond
+)
+
+// startTimer begins the wait for the response.
+func (c *Call) startTimer(timeout time.Duration) {
+	if c.Obsolete != nil {
+		c.began = time.Now()
+		c.deadline, timeout = c.began.Add(timeout), min(timeout, suspectAfter)
+	}
+	c.timer.Reset(timeout)
+}
+
+// keepWaiting is called when the timer has expired. It sets it again and reports true, unless the wait is over.
+func (c *Call) keepWaiting() bool {
+	left := time.Until(c.deadline)
+	if c.Obsolete == nil || left <= 0 || c.Obsolete(c.began) {
+		return false
+	}
+	c.timer.Reset(min(left, suspectEvery))
+	return true
+}
 
 // NewCall returns a call without a request.
 func NewCall() *Call { return calls.Get().(*Call) }

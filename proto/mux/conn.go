@@ -53,7 +53,7 @@ func (c *Conn) Do(ctx context.Context, timeout time.Duration, call *Call) (sent 
 	if c.unary || call.message.SizeVT() > maxBatchBytes { // a member ends the stream if a message is too large for it
 		return c.invoke(ctx, timeout, call)
 	}
-	call.timer.Reset(timeout)
+	call.startTimer(timeout)
 	defer call.timer.Stop()
 	for {
 		s := c.open()

@@ -22,9 +22,9 @@ const (
 	// the next batch together: that, and no timer, makes batches large under load. A batch counts
 	// until its first answer, so that a slow call does not hold up the next batch.
 	maxInFlight = 2
-	// maxInFlightTime is how long a batch counts at most. Writes that hang because there is no
-	// majority do not hold up stale reads for longer.
-	maxInFlightTime = 50 * time.Millisecond
+	// maxInFlightTime is how long a batch counts at most. So the longer answers take, the more batches
+	// are under way, and no call waits for the round trip of another.
+	maxInFlightTime = 2 * time.Millisecond
 )
 
 // stream is an open stream. When it breaks, the next call begins another.
@@ -78,13 +78,17 @@ func (s *stream) notify() {
 // await waits for the end of a call, its timer or ctx. It reports whether the member may have
 // received the call.
 func (s *stream) await(ctx context.Context, c *Call) (sent bool, err error) {
-	select {
-	case <-c.done:
-		return c.sent, c.err
-	case <-ctx.Done():
-		err = ctx.Err()
-	case <-c.timer.C:
-		err = context.DeadlineExceeded
+	for err == nil {
+		select {
+		case <-c.done:
+			return c.sent, c.err
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-c.timer.C:
+			if !c.keepWaiting() {
+				err = context.DeadlineExceeded
+			}
+		}
 	}
 	if !s.cancel(c) { // it ended at the same moment
 		<-c.done

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -36,6 +37,9 @@ type members struct {
 	failed  string       // the address that failed last; it is tried after all others
 	learned kverr.Leader // the leader when the members were asked for; only its name and term
 	sorted  []string     // the result of order; nil if it has to be made again
+
+	term    uint64 // the highest of a leader so far
+	lookout lookout
 
 	applied atomic.Uint64 // the highest applied index in an answer; changed under mu
 	// identified: a majority of the seeds belongs to the cluster id, which never changes again.
@@ -166,6 +170,10 @@ func (m *members) noteLeader(l kverr.Leader) {
 func (m *members) noteLeaderLocked(l kverr.Leader) {
 	if l != m.leader && l.Term >= m.leader.Term && CheckAddress(l.Address) == nil {
 		m.leader, m.sorted = l, nil
+		if m.term != 0 && l.Term > m.term {
+			m.lookout.electedAt.Store(new(time.Now()))
+		}
+		m.term = max(m.term, l.Term)
 	}
 }
 

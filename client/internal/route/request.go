@@ -304,6 +304,9 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 	cluster := r.members.clusterID()
 	if q.call != nil {
 		q.call.Cluster = cluster
+		if q.At == "" && q.Kind != Once && !r.cfg.Anonymous {
+			q.call.Obsolete = r.obsolete
+		}
 		if sent, err = c.mux.Do(ctx, timeout, q.call); err == nil {
 			h = q.call.Response.(Response).GetHeader()
 		}

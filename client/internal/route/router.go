@@ -48,6 +48,7 @@ type Router struct {
 	pool     pool
 	sessions *session.Table
 	waiters  waiters
+	obsolete func(sent time.Time) bool // leaderChangedSince, bound once
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -63,7 +64,7 @@ func New(cfg Config) *Router {
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)
 	r.pool = pool{cfg: &r.cfg, conns: make(map[string]*conn)}
-	r.waiters.served = make(chan struct{})
+	r.waiters.served, r.obsolete = make(chan struct{}), r.leaderChangedSince
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
 }

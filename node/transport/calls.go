@@ -38,62 +38,6 @@ func (t *Transport) DecodePeer(addr []byte) raft.ServerAddress { return raft.Ser
 // and two values could be committed at one index: https://github.com/hashicorp/raft/issues/695.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
-// AppendEntriesPipeline returns raft.ErrPipelineReplicationNotSupported, and Raft sends one request at a time to each
-// follower. After one failed append its pipeline would never replicate to that follower again:
-// https://github.com/hashicorp/raft/issues/612.
-func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
-	return nil, raft.ErrPipelineReplicationNotSupported
-}
-
-// AppendEntries sends as many of args.Entries as Config.MaxAppendBytes allows, and removes the rest from args: Raft
-// continues after the last entry that is left there.
-//
-// A heartbeat fails at once without a connection. Log entries wait up to 5 s for one, so that a follower gets them as
-// soon as it is back: the delay between Raft's own attempts grows to 10 s.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	c := call{name: "append entries", id: id, target: target, timeout: t.limits.append, wait: true}
-	if isHeartbeat(args) {
-		c = call{name: "heartbeat", id: id, target: target, timeout: t.cfg.HeartbeatTimeout / 2}
-	}
-	// Appends without entries are gated as well: Raft takes their answers for contact with the follower.
-	if err := t.gate(c); err != nil {
-		return err
-	}
-	args.Entries = limitEntries(args.Entries, t.cfg.MaxAppendBytes)
-	in := appendRequestToProto(args)
-	in.LeaderCommitIndex = t.cfg.Durable(in.GetLeaderCommitIndex())
-	p, err := t.peers.get(id, target)
-	if err == nil {
-		err = t.checkReceiver(c, p)
-	}
-	if err != nil {
-		return err
-	}
-	if len(args.Entries) == 0 && !isHeartbeat(args) {
-		defer t.wakeCommits() // sendCommit sends nothing meanwhile
-		p.idle.Lock()
-		defer p.idle.Unlock()
-	}
-	answered := func(error) {}
-	if n := len(args.Entries); n > 0 {
-		if f := t.cfg.Observer.EntriesSent(id, args.Entries[0].Index, args.Entries[n-1].Index); f != nil {
-			answered = f
-		}
-	}
-	out, err := p.appends.call(context.Background(), t.calls.context(), p.pooled, c, in)
-	if err == nil {
-		err = t.checkTerm(out.GetTerm())
-	}
-	answered(err)
-	if err != nil {
-		return err
-	}
-	*resp = appendResponseFromProto(out)
-	t.observeTerm(id, resp.Term)
-	t.answered(id, in, out)
-	return nil
-}
-
 // RequestVote requests a vote, within Config.ElectionTimeout.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	c := call{name: "request vote", id: id, target: target, timeout: t.cfg.ElectionTimeout}
@@ -180,9 +124,10 @@ func (t *Transport) Confirm(ctx context.Context, id raft.ServerID, addr raft.Ser
 	return p.confirms.call(ctx, t.calls.context(), p.pooled, c, &kvv1.ConfirmRequest{Term: term})
 }
 
-// ReadIndex asks the leader for an index at which a linearizable read may be served.
+// ReadIndex asks the leader for an index at which a linearizable read may be served. It tells this node's term.
 func (t *Transport) ReadIndex(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) (*kvv1.ReadIndexResponse, error) {
-	return ask(ctx, t, call{name: "read index", id: id, target: addr}, kvv1.RaftClient.ReadIndex, &kvv1.ReadIndexRequest{})
+	term, _ := t.cfg.Leader()
+	return ask(ctx, t, call{name: "read index", id: id, target: addr}, kvv1.RaftClient.ReadIndex, &kvv1.ReadIndexRequest{Term: term})
 }
 
 // Join sends a member's own request to join, or to record its addresses, to the leader.
@@ -279,21 +224,6 @@ func (t *Transport) refused(err error) error {
 		t.cfg.Duplicate(err)
 	}
 	return err
-}
-
-// entryOverhead bounds what an entry adds to a message besides its bytes: five numbers, tags and lengths.
-const entryOverhead = 80
-
-// limitEntries returns as many of the first entries as fit into limit bytes, at least one if there is one.
-func limitEntries(entries []*raft.Log, limit int) []*raft.Log {
-	size := 0
-	for i, e := range entries {
-		size += len(e.Data) + len(e.Extensions) + entryOverhead
-		if size > limit && i > 0 {
-			return entries[:i]
-		}
-	}
-	return entries
 }
 
 // callError makes a readable error of the dictionary from what gRPC returned for a call with the context ctx.

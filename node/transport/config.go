@@ -50,6 +50,9 @@ type Config struct {
 	// Durable returns the last index, at most upTo, up to which this node's own log is on disk. Followers learn of no
 	// commit index above it. Optional for a log that is always on disk.
 	Durable func(upTo uint64) uint64
+	// Log is this node's log, which pipelines read; see Transport.Appended. Optional: without it, or without Leader and
+	// Address, a follower gets one append at a time.
+	Log raft.LogStore
 	// Received is called with each AppendEntries before Raft gets it, and may change it. Optional.
 	Received func(*raft.AppendEntriesRequest)
 	// Applied returns the last index that this node has applied. Optional.
@@ -66,7 +69,8 @@ type Config struct {
 	Clock *clock.Clock
 	// Observer receives what nodes say to each other. Optional.
 	Observer Observer
-	// MaxAppendBytes bounds the entries of one AppendEntries, which has at least one entry of any size. Default: 4 MiB.
+	// MaxAppendBytes bounds the entries of one AppendEntries, which has at least one entry of any size, and those that a
+	// pipeline has sent without an answer. Default: 4 MiB.
 	MaxAppendBytes int
 	// MaxEntryBytes is the size of the largest entry. Messages above MaxAppendBytes + MaxEntryBytes + 1 MiB are
 	// refused. Default: 4 MiB.

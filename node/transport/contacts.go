@@ -88,7 +88,7 @@ func (t *Transport) admitProcess(id raft.ServerID, caller process) error {
 func (t *Transport) identify(id raft.ServerID, address raft.ServerAddress) (raft.ServerID, process, error) {
 	ctx, cancel := t.cfg.Clock.WithTimeout(t.calls.context(), t.cfg.ElectionTimeout)
 	defer cancel()
-	conn, err := t.peers.dial(id, &peer{address: address})
+	conn, err := t.peers.dial(id, &peer{address: address}, t.cfg.deadAfter())
 	if err != nil {
 		return "", "", err
 	}

@@ -17,6 +17,8 @@ type Follower struct {
 	Contact time.Time
 	// Match is the last index up to which it has confirmed to have the leader's log.
 	Match uint64
+	// Snapshot is the last index of the snapshot that it is being sent or was sent last, 0 for none.
+	Snapshot uint64
 	// Applied is the last index that it has applied.
 	Applied uint64
 	// MaxVersion is the highest cluster version that it supported when it last answered.
@@ -53,7 +55,7 @@ func (fs *followers) reads(id raft.ServerID, index uint64) bool {
 	if !known || index <= f.commit {
 		return false
 	}
-	f.readIndex = index
+	f.readIndex = max(f.readIndex, index) // its calls overlap
 	fs.byID[id] = f
 	return true
 }
@@ -77,9 +79,8 @@ func (fs *followers) answered(id raft.ServerID, in *kvv1.AppendEntriesRequest, o
 	}
 	f.Contact, f.Applied = time.Now(), max(f.Applied, out.GetAppliedIndex())
 	f.MaxVersion = max(out.GetMaxClusterVersion(), kvv1.Version2)
-	last, lastTerm := in.GetPrevLogIndex(), in.GetPrevLogTerm() // zero in a heartbeat
-	if n := len(in.GetEntries()); n > 0 {
-		last, lastTerm = in.GetEntries()[n-1].GetIndex(), in.GetEntries()[n-1].GetTerm()
+	last, lastTerm := lastEntry(in)
+	if len(in.GetEntries()) > 0 {
 		f.appended = f.Contact
 	}
 	if out.GetSuccess() && last >= f.Match {
@@ -98,7 +99,22 @@ func (fs *followers) answered(id raft.ServerID, in *kvv1.AppendEntriesRequest, o
 
 // Follower returns what the leader of term, this node, knows of another node.
 func (t *Transport) Follower(id raft.ServerID, term uint64) Follower {
-	return t.followers.all(term)[id].Follower
+	t.followers.mu.Lock()
+	defer t.followers.mu.Unlock()
+	if f := t.followers.byID[id]; f.term == term {
+		return f.Follower
+	}
+	return Follower{}
+}
+
+// sendingSnapshot records that the leader of a term sends a follower the snapshot that ends with an index.
+func (fs *followers) sendingSnapshot(id raft.ServerID, term, index uint64) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	if f, known := fs.byID[id]; known && f.term == term {
+		f.Snapshot = index
+		fs.byID[id] = f
+	}
 }
 
 // all returns the followers of this node as the leader of a term.
@@ -125,12 +141,7 @@ func (t *Transport) Committed(index uint64) {
 	}
 }
 
-func (t *Transport) wakeCommits() {
-	select {
-	case t.commits <- struct{}{}:
-	default:
-	}
-}
+func (t *Transport) wakeCommits() { nudge(t.commits) }
 
 // sendCommits sends the commit index to followers until the transport closes.
 func (t *Transport) sendCommits() {
@@ -174,7 +185,7 @@ func (t *Transport) sendCommit(id raft.ServerID, f answers, committed uint64) {
 			PrevLogIndex: f.Match, PrevLogTerm: f.matchTerm, LeaderCommitIndex: min(committed, f.Match),
 		}
 		c := call{name: "commit index", id: id, target: p.address, timeout: t.cfg.HeartbeatTimeout / 2}
-		out, err := p.appends.call(context.Background(), t.calls.context(), p.pooled, c, in)
+		out, err := p.signals.call(context.Background(), t.calls.context(), p.pooled, c, in)
 		p.idle.Unlock() // before answered asks for the next
 		if err == nil {
 			t.answered(id, in, out)

@@ -1,12 +1,32 @@
 package transport
 
-import "github.com/hashicorp/raft"
+import (
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // isHeartbeat tells Raft's periodic heartbeats from the requests of its replication, by the same signs as the library's
 // own transport. A request that only raises the commit index names a previous entry.
 func isHeartbeat(r *raft.AppendEntriesRequest) bool {
 	return r.Term != 0 && len(r.Entries) == 0 &&
 		r.PrevLogEntry == 0 && r.PrevLogTerm == 0 && r.LeaderCommitIndex == 0
+}
+
+// noteHeartbeat records the arrival of a heartbeat, unless its leader is deposed.
+func (t *Transport) noteHeartbeat(req *raft.AppendEntriesRequest) {
+	if term, _ := t.cfg.Leader(); req.Term >= term {
+		t.heartbeatAt.Store(new(time.Now()))
+	}
+}
+
+// LastHeartbeat returns when the last heartbeat of a current leader arrived, zero for never. Raft learns of it later or
+// not at all while it is busy with its disk or a snapshot.
+func (t *Transport) LastHeartbeat() time.Time {
+	if at := t.heartbeatAt.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
 }
 
 // answerForRaft answers a heartbeat while Raft's main loop is busy with a slow disk or a snapshot, so that a leader that

@@ -28,6 +28,9 @@ func incoming(ctx context.Context, key string) string {
 	return ""
 }
 
+// Caller returns the member that makes a call to a Handler.
+func Caller(ctx context.Context) raft.ServerID { return raft.ServerID(incoming(ctx, keyFrom)) }
+
 // admit refuses calls from another cluster, from a member that is too old or a second process of one, and for
 // another node. In an open cluster Join may
 // name neither cluster nor receiver, because a new node knows neither.

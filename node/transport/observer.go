@@ -59,6 +59,17 @@ func (noObserver) EntriesSent(raft.ServerID, uint64, uint64) func(error) { retur
 func (noObserver) EntriesReceived(raft.ServerID, uint64, uint64)         {}
 func (noObserver) SnapshotMoved(SnapshotMove)                            {}
 
+// observeSent notes entries that are about to be sent, and returns the function for the outcome.
+func (t *Transport) observeSent(peer raft.ServerID, entries []*raft.Log) (answered func(error)) {
+	if n := len(entries); n > 0 {
+		answered = t.cfg.Observer.EntriesSent(peer, entries[0].Index, entries[n-1].Index)
+	}
+	if answered == nil {
+		return func(error) {}
+	}
+	return answered
+}
+
 // observeTerm notes the term of a message.
 func (t *Transport) observeTerm(peer raft.ServerID, term uint64) {
 	for {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -14,27 +13,27 @@ import (
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/keepalive"
-	"google.golang.org/grpc/metadata"
 
+	"kv/node/internal/pace"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/wire"
 )
 
 // peer is the connections to another node. There are three, because the calls on one share flow control and a write
-// buffer: a snapshot would delay heartbeats.
+// buffer: entries or a snapshot would delay heartbeats.
 type peer struct {
 	address raft.ServerAddress
-	pooled  *peerConn // for the pooled streams
+	pooled  *peerConn // for the pooled streams of small messages
 	control *peerConn // for unary calls and those of Config.Register
-	bulk    *peerConn // for snapshots
+	bulk    *peerConn // for entries and snapshots
 
-	appends  streamPool[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse]
+	appends  streamPool[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse] // on bulk
+	signals  streamPool[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse] // heartbeats and commit indexes
 	confirms streamPool[kvv1.ConfirmRequest, kvv1.ConfirmResponse]
+
+	distance pace.Gauge               // of heartbeats
+	pipeline atomic.Pointer[pipeline] // nil for none; it may have ended
 
 	idle sync.Mutex // held during an AppendEntries that has a commit index and no entries
 
@@ -50,7 +49,11 @@ type dialFailure struct {
 func newDialFailure(reason string) *dialFailure { return &dialFailure{at: time.Now(), reason: reason} }
 
 func (p *peer) close() {
+	if pl := p.pipeline.Load(); pl != nil {
+		p.dropPipeline(pl)
+	}
 	p.appends.close()
+	p.signals.close()
 	p.confirms.close()
 	for _, conn := range []*peerConn{p.pooled, p.control, p.bulk} {
 		_ = conn.Close() // an error would only say that it is closed
@@ -104,39 +107,44 @@ func (ps *peers) connected(id raft.ServerID) *peer {
 
 func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, error) {
 	p := &peer{address: address}
-	p.appends.open, p.confirms.open = kvv1.RaftClient.AppendEntries, kvv1.RaftClient.Confirm
-	p.appends.clock, p.confirms.clock = ps.cfg.Clock, ps.cfg.Clock
-	for _, conn := range []**peerConn{&p.pooled, &p.control, &p.bulk} {
+	p.appends.open, p.signals.open, p.confirms.open = kvv1.RaftClient.AppendEntries, kvv1.RaftClient.AppendEntries, kvv1.RaftClient.Confirm
+	p.appends.clock, p.signals.clock, p.confirms.clock = ps.cfg.Clock, ps.cfg.Clock, ps.cfg.Clock
+	for conn, deadAfter := range map[**peerConn]time.Duration{&p.pooled: ps.cfg.deadAfter(), &p.control: ps.cfg.deadAfter(), &p.bulk: bulkDeadAfter} {
 		var err error
-		if *conn, err = ps.dial(id, p); err != nil {
+		if *conn, err = ps.dial(id, p, deadAfter); err != nil {
 			return nil, err // the first one: the others have the same address and options
 		}
 	}
 	return p, nil
 }
 
-// dial returns a connection for calls to a peer.
-func (ps *peers) dial(id raft.ServerID, p *peer) (*peerConn, error) {
-	opts := []grpc.DialOption{grpc.WithContextDialer(p.dial)}
+// dial returns a connection for calls to a peer, which breaks if a ping has no answer after a time.
+func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peerConn, error) {
+	c := &peerConn{metadata: []string{
+		keyCluster, ps.cfg.ClusterID, keyFrom, string(ps.cfg.LocalID), keyProcess, string(ps.process), keyTo, string(id),
+		kvv1.ProtocolKey, protocol,
+	}}
+	// A new attempt gets through a healed partition sooner than TCP's own repetitions, whose pauses double.
+	dialer := net.Dialer{Timeout: max(ps.cfg.HeartbeatTimeout, time.Second)}
+	opts := []grpc.DialOption{
+		grpc.WithKeepaliveParams(clientKeepalive(deadAfter)),
+		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := dialer.DialContext(ctx, "tcp", address)
+			if socket, ok := conn.(*net.TCPConn); ok {
+				c.socket.Store(socket)
+			}
+			return conn, p.note(err)
+		}),
+	}
 	if ps.cfg.Guard != nil {
 		cfg := ps.cfg.Guard.DialTLS(string(id))
 		verify := cfg.VerifyConnection
 		cfg.VerifyConnection = func(s tls.ConnectionState) error { return p.note(verify(s)) }
 		opts = append(opts, grpc.WithTransportCredentials(credentials.NewTLS(cfg)))
 	}
-	conn, err := dial(string(p.address), ps.cfg.maxMessageBytes(), append(opts, ps.cfg.DialOptions...))
-	if err != nil {
-		return nil, err
-	}
-	return &peerConn{ClientConn: conn, metadata: []string{
-		keyCluster, ps.cfg.ClusterID, keyFrom, string(ps.cfg.LocalID), keyProcess, string(ps.process), keyTo, string(id),
-		kvv1.ProtocolKey, protocol,
-	}}, nil
-}
-
-func (p *peer) dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
-	return conn, p.note(err)
+	var err error
+	c.ClientConn, err = dial(string(p.address), ps.cfg.maxMessageBytes(), append(opts, ps.cfg.DialOptions...))
+	return c, err
 }
 
 // note keeps the result of an attempt to connect, and returns it.
@@ -182,88 +190,4 @@ func notConnected(err error) *kverr.Error {
 		return kverr.ErrStopping.WithCause(err)
 	}
 	return kverr.ErrUnreachable.WithCause(err)
-}
-
-// dial returns a connection, which its first call opens. The passthrough scheme leaves names to the dialer: gRPC's own
-// resolver would ask DNS again only after 30 s.
-func dial(address string, maxMessageBytes int, extra []grpc.DialOption) (*grpc.ClientConn, error) {
-	opts := []grpc.DialOption{
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithNoProxy(),
-		grpc.WithConnectParams(connectParams),
-		grpc.WithKeepaliveParams(clientKeepalive),
-		grpc.WithIdleTimeout(idleTimeout),
-		grpc.WithStaticStreamWindowSize(window),
-		grpc.WithStaticConnWindowSize(window),
-		grpc.WithDefaultCallOptions(
-			grpc.ForceCodecV2(wire.Codec{}),
-			grpc.MaxCallRecvMsgSize(maxMessageBytes),
-			grpc.MaxCallSendMsgSize(maxMessageBytes)),
-	}
-	conn, err := grpc.NewClient("passthrough:///"+address, append(opts, extra...)...)
-	if err != nil {
-		return nil, fmt.Errorf("dial %q: %w", address, err)
-	}
-	return conn, nil
-}
-
-// window is the flow control window of a connection and of each of its calls, in bytes. With a fixed one gRPC does not
-// measure the best, for which it would send a ping with every message.
-const window = 8 << 20
-
-// connectParams let a healed partition be noticed within a second (0.8 s and 20 % jitter). gRPC's own delay grows to
-// two minutes.
-var connectParams = grpc.ConnectParams{
-	Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: 800 * time.Millisecond},
-	MinConnectTimeout: time.Second,
-}
-
-// clientKeepalive detects dead connections. grpc-go allows no pings more often than every 10 s, but Timeout is also the
-// connection's TCP_USER_TIMEOUT: on Linux, heartbeats without acknowledgement break it after 2 s.
-var clientKeepalive = keepalive.ClientParameters{
-	Time:                10 * time.Second,
-	Timeout:             2 * time.Second,
-	PermitWithoutStream: true,
-}
-
-// serverKeepalive detects them from the other side, where 2 s are allowed.
-var serverKeepalive = keepalive.ServerParameters{
-	Time:    2 * time.Second,
-	Timeout: 2 * time.Second,
-}
-
-// keepalivePolicy allows the pings of clientKeepalive.
-var keepalivePolicy = keepalive.EnforcementPolicy{
-	MinTime:             time.Second,
-	PermitWithoutStream: true,
-}
-
-// idleTimeout closes connections without calls, such as those to a removed member. The next call opens them again.
-const idleTimeout = time.Minute
-
-// peerConn is a connection to a peer. It adds the metadata to the context of each call before any interceptor runs.
-type peerConn struct {
-	*grpc.ClientConn
-	metadata []string // keys and values
-}
-
-// Invoke makes a unary call.
-func (c *peerConn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
-	return c.ClientConn.Invoke(metadata.AppendToOutgoingContext(ctx, c.metadata...), method, args, reply, opts...)
-}
-
-// NewStream begins a streaming call.
-func (c *peerConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	return c.ClientConn.NewStream(metadata.AppendToOutgoingContext(ctx, c.metadata...), desc, method, opts...)
-}
-
-// failedConn fails every call with err.
-type failedConn struct{ err error }
-
-func (c failedConn) Invoke(context.Context, string, any, any, ...grpc.CallOption) error {
-	return kverr.ToStatus(c.err)
-}
-
-func (c failedConn) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
-	return nil, kverr.ToStatus(c.err)
 }

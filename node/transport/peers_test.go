@@ -73,10 +73,10 @@ func TestAddressChange(t *testing.T) {
 func TestConnectDelayIsBelowASecond(t *testing.T) {
 	t.Parallel()
 	b := connectParams.Backoff
-	if longest := b.MaxDelay.Seconds() * (1 + b.Jitter); longest > 1 || connectParams.MinConnectTimeout.Seconds() > 1 {
-		t.Fatalf("up to %.2f s between attempts, %v for one", longest, connectParams.MinConnectTimeout)
+	if longest := b.MaxDelay.Seconds() * (1 + b.Jitter); longest > 1 {
+		t.Fatalf("up to %.2f s between attempts", longest)
 	}
-	if keepalivePolicy.MinTime >= clientKeepalive.Time {
+	if keepalivePolicy.MinTime >= clientKeepalive(limit).Time {
 		t.Fatal("our own pings would be taken for abuse")
 	}
 }

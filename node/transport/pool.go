@@ -143,10 +143,10 @@ func (s *pooledStream[Req, Resp]) callError(ctx context.Context, c call, err err
 	switch {
 	case errors.Is(err, io.EOF):
 		err = kverr.ToStatus(kverr.ErrLostConnection)
-	case ctx.Err() != nil:
-		err = status.FromContextError(ctx.Err()).Err()
 	case errors.Is(context.Cause(s.ctx), errNoAnswer):
 		err = status.FromContextError(context.DeadlineExceeded).Err()
+	case ctx.Err() != nil:
+		err = status.FromContextError(ctx.Err()).Err()
 	}
 	return callError(s.ctx, c, err)
 }

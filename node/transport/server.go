@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/keepalive"
 
 	"kv/node/connlimit"
 	kvv1 "kv/proto/kv/v1"
@@ -34,7 +35,7 @@ func newServer(t *Transport) *connlimit.Server {
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.StaticStreamWindowSize(window),
 		grpc.StaticConnWindowSize(window),
-		grpc.KeepaliveParams(serverKeepalive),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: t.cfg.deadAfter(), Timeout: t.cfg.deadAfter()}),
 		grpc.KeepaliveEnforcementPolicy(keepalivePolicy),
 		grpc.WaitForHandlers(true),
 	)
@@ -53,6 +54,9 @@ type service struct {
 
 // AppendEntries implements kvv1.RaftServer.
 func (s *service) AppendEntries(stream grpc.BidiStreamingServer[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse]) error {
+	if incoming(stream.Context(), kvv1.PipelineKey) != "" {
+		return s.servePipeline(stream)
+	}
 	return servePooled(s.t, stream, s.appendEntries)
 }
 
@@ -71,6 +75,7 @@ func (s *service) appendEntries(ctx context.Context, in *kvv1.AppendEntriesReque
 	}
 	var busy func() *raft.AppendEntriesResponse
 	if isHeartbeat(req) {
+		s.t.noteHeartbeat(req)
 		busy = func() *raft.AppendEntriesResponse { return s.t.answerForRaft(req) }
 	}
 	s.t.cfg.Received(req)
@@ -150,7 +155,7 @@ func (s *service) Confirm(stream grpc.BidiStreamingServer[kvv1.ConfirmRequest, k
 // ReadIndex implements kvv1.RaftServer.
 func (s *service) ReadIndex(ctx context.Context, in *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
 	resp, err := s.t.cfg.Handler.ReadIndex(ctx, in)
-	if s.t.followers.reads(raft.ServerID(incoming(ctx, keyFrom)), resp.GetIndex()) {
+	if s.t.followers.reads(Caller(ctx), resp.GetIndex()) {
 		s.t.wakeCommits()
 	}
 	return resp, kverr.ToStatus(err)

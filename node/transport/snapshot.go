@@ -16,8 +16,8 @@ import (
 	"kv/proto/kverr"
 )
 
-// chunkBytes is how much of a snapshot one message carries.
-const chunkBytes = 512 << 10
+// chunkBytes is how much of a snapshot one message carries. It arrives within limits.snapshotIdle on the slowest link.
+const chunkBytes = 128 << 10
 
 // castagnoli is the polynomial of CRC-32C, which processors compute in hardware.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -25,8 +25,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // errSnapshotStalled is the cause of a snapshot call that made no progress for too long.
 var errSnapshotStalled = errors.New("the snapshot made no progress")
 
-// InstallSnapshot sends args.Size bytes of data to a follower and waits until it has restored them. It fails when no
-// chunk is sent for 10 s, when no answer comes 5 minutes after the last one, and when data has another length.
+// InstallSnapshot sends args.Size bytes of data to a follower and waits until it has restored them. It fails when for
+// 10 s the follower receives no chunk that it waits for, or neither makes progress nor answers heartbeats, and when data
+// has another length.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	out, err := t.sendSnapshot(id, target, args, data)
 	if err == nil {
@@ -34,6 +35,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	}
 	t.cfg.Observer.SnapshotMoved(SnapshotMove{Peer: id, Sent: true, Index: args.LastLogIndex, Term: args.LastLogTerm, Bytes: args.Size, Err: err})
 	if err != nil {
+		t.awaitReturn(id, args.Term)
 		return err
 	}
 	*resp = snapshotResponseFromProto(out)
@@ -43,30 +45,30 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 
 func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, data io.Reader) (*kvv1.InstallSnapshotResponse, error) {
 	c := call{name: "install snapshot", id: id, target: target}
-	p, err := t.peers.get(id, target)
-	if err == nil {
-		err = t.checkReceiver(c, p)
-	}
+	p, err := t.receiver(c)
 	if err != nil {
 		return nil, err
 	}
+	t.followers.sendingSnapshot(id, args.Term, args.LastLogIndex)
 	ctx, cancel := context.WithCancelCause(t.calls.context())
 	defer cancel(nil)
-	watchdog := t.cfg.Clock.AfterFunc(t.limits.snapshotIdle, func() { cancel(errSnapshotStalled) })
-	defer watchdog.Stop()
+	// Buffers hide the progress of the chunks for long on a slow link. The receiver sees it, and ends a call without any.
+	watchdog := t.newWatchdog(id, args.Term, func() { cancel(errSnapshotStalled); p.bulk.reset() })
+	defer watchdog.stop()
+	watchdog.expect(t.limits.snapshotIdle, 0)
 
 	stream, err := kvv1.NewRaftClient(p.bulk).InstallSnapshot(ctx)
 	if err != nil {
 		return nil, callError(ctx, c, err)
 	}
 	err = sendChunks(args, data, func(m *kvv1.InstallSnapshotRequest) error {
-		defer watchdog.Reset(t.limits.snapshotIdle)
+		defer watchdog.expect(t.limits.snapshotIdle, forever)
 		return stream.Send(m)
 	})
 	if err != nil && !errors.Is(err, io.EOF) { // io.EOF: the receiver has answered already
 		return nil, callError(ctx, c, err)
 	}
-	watchdog.Reset(t.limits.snapshotAnswer)
+	watchdog.expect(t.limits.snapshotAnswer, forever)
 	out, err := stream.CloseAndRecv()
 	if err != nil {
 		return nil, callError(ctx, c, err)

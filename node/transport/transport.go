@@ -34,6 +34,7 @@ type Transport struct {
 	committed    atomic.Uint64 // highest index passed to Committed
 	commits      chan struct{} // buffered by one: a follower may lack the commit index
 	highest      atomic.Uint64 // highest term in any message
+	heartbeatAt  atomic.Pointer[time.Time]
 	calls        calls
 
 	closed    chan struct{} // closed when Close begins
@@ -43,9 +44,9 @@ type Transport struct {
 
 // limits are the timeouts that Config does not set. Tests shorten them.
 type limits struct {
-	append         time.Duration // of an AppendEntries with entries, including the wait for a connection
+	append         time.Duration // of an AppendEntries that is no heartbeat, besides the time that its bytes need
 	snapshotIdle   time.Duration // between two chunks of a snapshot
-	snapshotAnswer time.Duration // from the last chunk to the answer: the receiver restores its state
+	snapshotAnswer time.Duration // from the last chunk to the answer, if the receiver answers no heartbeats
 	busy           time.Duration // after which a heartbeat is answered for a busy Raft
 	drain          time.Duration // for calls under way at Close
 }
@@ -54,7 +55,7 @@ func defaultLimits(cfg Config) limits {
 	return limits{
 		append:         5 * time.Second,
 		snapshotIdle:   10 * time.Second,
-		snapshotAnswer: 5 * time.Minute,
+		snapshotAnswer: 10 * time.Second,
 		busy:           min(50*time.Millisecond, cfg.HeartbeatTimeout/10),
 		drain:          500 * time.Millisecond,
 	}
@@ -116,6 +117,16 @@ func (t *Transport) Close() {
 // CancelCalls cancels all outgoing calls and incoming snapshots, so that raft.Shutdown does not wait for their deadlines:
 // it waits for the replication goroutines first. Later calls work again.
 func (t *Transport) CancelCalls() { t.calls.renew() }
+
+// spawn starts a goroutine that Close waits for. It reports false if the transport is closed.
+func (t *Transport) spawn(do func()) bool {
+	t.calls.mu.Lock()
+	defer t.calls.mu.Unlock()
+	if !t.calls.closed {
+		t.wg.Go(do)
+	}
+	return !t.calls.closed
+}
 
 // errCanceled is the cause of calls that CancelCalls ended.
 var errCanceled = errors.New("canceled by this node")

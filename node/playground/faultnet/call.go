@@ -3,6 +3,7 @@ package faultnet
 import (
 	"context"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -22,7 +23,7 @@ func (n *Network) DialOptions(from string) []grpc.DialOption {
 			return c.run(ctx, req, reply)
 		}),
 		grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-			if desc.ClientStreams && desc.ServerStreams && method != kvv1.KV_Stream_FullMethodName {
+			if desc.ClientStreams && desc.ServerStreams && !overlaps(ctx, method) {
 				s := &callStream{n: n, from: from, to: n.receiver(ctx, cc), method: method}
 				s.open = func(ctx context.Context) (grpc.ClientStream, error) { return open(ctx, desc, cc, method, opts...) }
 				return s.begin(ctx)
@@ -37,6 +38,12 @@ func (n *Network) DialOptions(from string) []grpc.DialOption {
 			return s, nil
 		}),
 	}
+}
+
+// overlaps reports whether the requests of a stream do not wait for the response to the last one.
+func overlaps(ctx context.Context, method string) bool {
+	md, _ := metadata.FromOutgoingContext(ctx)
+	return method == kvv1.KV_Stream_FullMethodName || len(md.Get(kvv1.PipelineKey)) > 0
 }
 
 // receiver returns the name of the node that a call goes to, "" if it is unknown. The calls of a
@@ -127,11 +134,15 @@ func (c *call) response(request *pending, reply any, err error) Message {
 	return m
 }
 
-// wait waits until a message is delivered. The sender does not learn of a loss, but waits until its
-// timeout. Only while the clock is paused it gets an error, because that timeout never comes.
+// noticeLoss is when a sender that is still waiting learns of a loss, as it would from TCP.
+const noticeLoss = 5 * time.Second
+
+// wait waits until a message is delivered. After a loss the sender waits until its timeout, or noticeLoss. While the
+// clock is paused it gets an error at once, because that timeout never comes.
 func (n *Network) wait(ctx context.Context, p *pending) error {
 	lost := p.lost
 	var changed <-chan struct{}
+	var noticed <-chan time.Time
 	for {
 		select {
 		case <-p.delivered:
@@ -140,7 +151,9 @@ func (n *Network) wait(ctx context.Context, p *pending) error {
 			n.giveUp(p)
 			return status.FromContextError(ctx.Err()).Err()
 		case <-lost:
-			lost = nil
+			lost, noticed = nil, time.After(noticeLoss)
+		case <-noticed:
+			return status.Error(codes.DeadlineExceeded, "a message was lost")
 		case <-changed:
 		}
 		var paused bool

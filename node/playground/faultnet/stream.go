@@ -11,12 +11,12 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// window is how many messages of a stream may be in flight before its sender waits. A snapshot is
-// sent in chunks of half a megabyte.
-const window = 8
+// window is how many messages of a stream may be in flight before its sender waits. A pipeline of
+// appends has no more.
+const window = 64
 
-// stream passes the messages of a stream through the network, such as the chunks of a snapshot and
-// the response to them. A goroutine forwards the messages once they are delivered.
+// stream passes the messages of a stream through the network, such as the chunks of a snapshot or
+// appends that overlap. A goroutine forwards the messages once they are delivered.
 type stream struct {
 	grpc.ClientStream
 	endpoints
@@ -31,6 +31,7 @@ type stream struct {
 	call        atomic.Uint64  // ID of the first message
 	queue       chan streamMsg // messages to forward
 	done        chan struct{}  // closed when forward ends
+	responses   chan arrival   // nil until a response is intercepted; see RecvMsg
 }
 
 // streamMsg is a message to forward, or the end of the stream.
@@ -79,14 +80,40 @@ func (s *stream) CloseSend() error {
 func (s *stream) enqueue(m streamMsg) error {
 	select {
 	case s.queue <- m:
-		return nil
 	case <-s.done:
+		s.discard(m.pending)
+	}
+	select {
+	case <-s.done: // forward may have looked into the queue for the last time
+		s.takeBack()
 		return io.EOF
+	default:
+		return nil
+	}
+}
+
+// takeBack takes the messages off their link that will not be forwarded.
+func (s *stream) takeBack() {
+	for {
+		select {
+		case m := <-s.queue:
+			s.discard(m.pending)
+		default:
+			return
+		}
+	}
+}
+
+// discard takes a message off its link that nobody will receive. It may be nil.
+func (s *stream) discard(p *pending) {
+	if p != nil {
+		s.n.giveUp(p)
 	}
 }
 
 // forward forwards the delivered messages until the stream ends.
 func (s *stream) forward() {
+	defer s.takeBack()
 	defer close(s.done)
 	defer context.AfterFunc(s.n.ctx, func() { s.cancel(errStopped) })()
 	for {
@@ -121,35 +148,4 @@ func (s *stream) forwardOne(m streamMsg) error {
 	}
 	s.n.giveUp(m.pending)
 	return io.EOF
-}
-
-// RecvMsg receives a response.
-func (s *stream) RecvMsg(msg any) error {
-	err := s.ClientStream.RecvMsg(msg)
-	if err == nil && s.n.active.Load() && s.to != "" {
-		m := describe(s.method, msg)
-		m.From, m.To, m.Response, m.Call = s.to, s.from, true, s.call.Load()
-		err = s.wait(s.n.send(m, true))
-	}
-	if cause := context.Cause(s.ctx); err != nil && cause != nil && status.Code(cause) != codes.Unknown {
-		err = cause
-	}
-	if err != nil || s.single {
-		s.cancel(nil)
-	}
-	return err
-}
-
-// wait waits for a response. Its loss is an error at once, other than for a unary call, because the
-// sender of a snapshot has a timeout of minutes.
-func (s *stream) wait(p *pending) error {
-	select {
-	case <-p.delivered:
-		return nil
-	case <-p.lost:
-		return errLost
-	case <-s.ctx.Done():
-		s.n.giveUp(p)
-		return status.FromContextError(s.ctx.Err()).Err()
-	}
 }

@@ -1067,8 +1067,10 @@ type ConfirmResponse struct {
 	Term uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
 	// Where the receiver's log ends, and whether it has received a message from a leader recently, for a member that
 	// considers an election.
-	LastLogIndex  uint64 `protobuf:"varint,2,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
-	HasLeader     bool   `protobuf:"varint,3,opt,name=has_leader,json=hasLeader,proto3" json:"has_leader,omitempty"`
+	LastLogIndex uint64 `protobuf:"varint,2,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
+	HasLeader    bool   `protobuf:"varint,3,opt,name=has_leader,json=hasLeader,proto3" json:"has_leader,omitempty"`
+	// How long the receiver has been running without a message from a leader; 0 if it leads.
+	SilenceNs     int64 `protobuf:"varint,4,opt,name=silence_ns,json=silenceNs,proto3" json:"silence_ns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1124,8 +1126,17 @@ func (x *ConfirmResponse) GetHasLeader() bool {
 	return false
 }
 
+func (x *ConfirmResponse) GetSilenceNs() int64 {
+	if x != nil {
+		return x.SilenceNs
+	}
+	return 0
+}
+
 type ReadIndexRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The caller's term, which counts like an answer to Confirm; 0 if it is not known.
+	Term          uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1158,6 +1169,13 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
 	return file_kv_v1_raft_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ReadIndexRequest) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
 }
 
 type ReadIndexResponse struct {
@@ -1585,13 +1603,16 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x12TimeoutNowResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\"$\n" +
 	"\x0eConfirmRequest\x12\x12\n" +
-	"\x04term\x18\x01 \x01(\x04R\x04term\"j\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\"\x89\x01\n" +
 	"\x0fConfirmResponse\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12$\n" +
 	"\x0elast_log_index\x18\x02 \x01(\x04R\flastLogIndex\x12\x1d\n" +
 	"\n" +
-	"has_leader\x18\x03 \x01(\bR\thasLeader\"\x12\n" +
-	"\x10ReadIndexRequest\")\n" +
+	"has_leader\x18\x03 \x01(\bR\thasLeader\x12\x1d\n" +
+	"\n" +
+	"silence_ns\x18\x04 \x01(\x03R\tsilenceNs\"&\n" +
+	"\x10ReadIndexRequest\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\")\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"S\n" +
 	"\vJoinRequest\x12%\n" +

@@ -18,6 +18,9 @@ const (
 // ProtocolKey is the key of the metadata in which clients and members send their protocol version.
 const ProtocolKey = "kv-protocol"
 
+// PipelineKey in the metadata marks a stream of AppendEntries whose requests do not wait for the answer to the last one.
+const PipelineKey = "kv-pipeline"
+
 // Protocol returns the protocol version of the node that has answered. Of the releases that send none,
 // e01555d has a string in the field of state_version, which is never 0 since b749f9c.
 func (s *StatusResponse) Protocol() uint32 {

@@ -1,0 +1,105 @@
+package transport
+
+import (
+	"math"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"kv/node/clock"
+)
+
+// How long a leader waits for a follower depends on what it sends, and on whether the follower still answers
+// heartbeats, which have a connection of their own.
+
+// slowestLink is the bandwidth, in bytes a second, that an append may need to arrive: 128 kbit/s.
+const slowestLink = 16 << 10
+
+// timeToSend returns how long a message takes on the slowest link.
+func timeToSend(bytes int) time.Duration { return time.Duration(bytes) * time.Second / slowestLink }
+
+// forever is the patience with work whose size is not limited.
+const forever = time.Duration(math.MaxInt64)
+
+// watchdog gives up a call to a follower that is overdue.
+type watchdog struct {
+	t      *Transport
+	id     raft.ServerID
+	term   uint64
+	giveUp func()
+
+	mu       sync.Mutex    // guards all below
+	timer    *clock.Timer  // nil before the first expect
+	step     time.Duration // zero while nothing is expected
+	patience time.Duration // what is left of it
+}
+
+func (t *Transport) newWatchdog(id raft.ServerID, term uint64, giveUp func()) *watchdog {
+	return &watchdog{t: t, id: id, term: term, giveUp: giveUp}
+}
+
+// expect gives the follower a time to answer, and more in steps of that time, up to patience, as long as this node
+// leads and the follower answers its heartbeats. It replaces the last expectation.
+func (w *watchdog) expect(within, patience time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.step, w.patience = within, patience
+	if w.timer == nil {
+		w.timer = w.t.cfg.Clock.AfterFunc(within, w.expire)
+	} else {
+		w.timer.Reset(within)
+	}
+}
+
+// stop ends the expectation.
+func (w *watchdog) stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.step = 0; w.timer != nil {
+		w.timer.Stop()
+	}
+}
+
+func (w *watchdog) expire() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case w.step == 0:
+	case w.patience > 0 && w.t.leads(w.term) && w.t.answers(w.id, w.term):
+		more := min(w.step, w.patience)
+		w.patience -= more
+		w.timer.Reset(more)
+	default:
+		w.giveUp()
+	}
+}
+
+// leads reports whether this node is the leader of a term.
+func (t *Transport) leads(term uint64) bool {
+	current, leader := t.cfg.Leader()
+	return current == term && leader == t.cfg.LocalID
+}
+
+// replicatesTo reports whether this node is the leader of a term, and the follower still a member.
+func (t *Transport) replicatesTo(id raft.ServerID, term uint64) bool {
+	return t.leads(term) && t.cfg.Address(id) != ""
+}
+
+// answers reports whether a follower has answered within a heartbeat timeout.
+func (t *Transport) answers(id raft.ServerID, term uint64) bool {
+	return time.Since(t.Follower(id, term).Contact) <= t.cfg.HeartbeatTimeout
+}
+
+// awaitReturn holds back the error of a call until the follower answers heartbeats. With each failure Raft doubles its
+// pause before the next attempt, up to 10 s, and a follower that is back would wait that long for its entries.
+func (t *Transport) awaitReturn(id raft.ServerID, term uint64) {
+	ctx := t.calls.context()
+	for t.replicatesTo(id, term) && !t.answers(id, term) {
+		select {
+		case <-time.After(t.cfg.HeartbeatTimeout / 20):
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -1,0 +1,338 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+
+	"kv/node/internal/pace"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// Raft sends a follower one append at a time, so a write would wait for the round trip of the append before its own. A
+// pipeline sends ahead of Raft: it reads the log itself, and sends each entry as soon as the log has it. When Raft comes
+// to send that entry, its call only waits for the answer. Raft does not know of the pipeline. This is safe:
+//
+//   - Each message is one that Raft could have sent: entries of the leader's log, the entry before them, and an index
+//     that is committed. Raft tolerates such messages at any time, in any order and any number of times.
+//   - The entries are those of the leader of the pipeline's term. A member raises its term before another leader can
+//     change its log, and the term is checked after the entries were read.
+//   - The commit index is one that this member has applied, so a majority has it on disk, and this member too; see
+//     parallelwrite.go in package consensus.
+//   - Answers come in the order of the messages, since both are on one stream. A success means that the follower's disk
+//     has the leader's log up to the last entry of that message, whatever became of earlier ones.
+//   - Raft learns of nothing but such successes, only in the pipeline's term, and of no uncommitted entry that it has not
+//     asked to send. Anything else, be it a rejection, a higher term or an error, just ends the pipeline. Raft's call then
+//     sends its entries as if there had been none, and gets the rejection or the term itself.
+//
+// So the pipeline never decides where to continue after a failure, and Raft never waits for a pipeline that has ended.
+
+const (
+	// maxPipelined bounds the messages without an answer. Config.MaxAppendBytes bounds their bytes, except for the last.
+	maxPipelined = 2 * pace.MaxOverlap
+	// messagesPerWindow is into how many messages those bytes are split at least, so that one is stored while the next
+	// arrives.
+	messagesPerWindow = 8
+)
+
+// errRejected ends a pipeline whose follower does not accept an append.
+var errRejected = errors.New("the follower rejected an append")
+
+type appendStream = grpc.BidiStreamingClient[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse]
+
+// pipeline sends the log to one follower in one term, without waiting for answers.
+type pipeline struct {
+	t        *Transport
+	to       *peer
+	call     call
+	term     uint64
+	cancel   context.CancelCauseFunc
+	watchdog *watchdog
+
+	wake     chan struct{} // buffered by one: there may be new entries, or room for them
+	progress chan struct{} // buffered by one: confirmed has risen
+	ended    chan struct{} // closed when confirmed is final
+
+	mu        sync.Mutex // guards all below
+	sent      []message  // without an answer, in the order of the stream
+	bytes     int        // of their entries
+	confirmed uint64     // the last index that the follower has confirmed
+	reported  uint64     // the last index that Raft knows the follower to have; at most confirmed
+}
+
+// message is an append of a pipeline.
+type message struct {
+	request  *kvv1.AppendEntriesRequest
+	bytes    int
+	answered func(error)
+}
+
+// startPipeline starts a pipeline after an append that succeeded, if the follower is far away or lacks committed entries.
+func (t *Transport) startPipeline(c call, to *peer, after *kvv1.AppendEntriesRequest) {
+	index, term := lastEntry(after)
+	if t.cfg.Log == nil || !t.far(to) && index >= after.GetLeaderCommitIndex() {
+		return
+	}
+	old := to.pipeline.Load()
+	if old != nil && old.continues(after.GetTerm(), index) && !old.hasEnded() {
+		return
+	}
+	p := &pipeline{
+		t: t, to: to, call: c, term: after.GetTerm(), confirmed: index, reported: index,
+		wake: make(chan struct{}, 1), progress: make(chan struct{}, 1), ended: make(chan struct{}),
+	}
+	ctx, cancel := context.WithCancelCause(t.calls.context())
+	p.cancel, p.watchdog = cancel, t.newWatchdog(c.id, p.term, func() { cancel(errNoAnswer) })
+	if old := to.pipeline.Swap(p); old != nil {
+		old.cancel(nil)
+	}
+	if !t.spawn(func() { p.run(ctx, index, term) }) {
+		cancel(nil)
+		close(p.ended)
+	}
+}
+
+// dropPipeline ends a pipeline that Raft has no use for.
+func (p *peer) dropPipeline(pl *pipeline) {
+	pl.cancel(nil)
+	p.pipeline.CompareAndSwap(pl, nil)
+}
+
+// far reports whether appends to a follower should overlap. While the clock is paused a user delivers them one by one.
+func (t *Transport) far(p *peer) bool { return p.distance.Interval() > 0 && !t.cfg.Clock.Paused() }
+
+// Pace returns how closely log entries may follow each other on their way to a follower. It is zero if one message waits
+// for the answer to the last.
+func (t *Transport) Pace(id raft.ServerID) time.Duration {
+	if p := t.peers.connected(id); p != nil && t.far(p) {
+		return p.distance.Interval()
+	}
+	return 0
+}
+
+// Appended tells the pipelines that Config.Log has new entries.
+func (t *Transport) Appended() {
+	t.peers.mu.Lock()
+	defer t.peers.mu.Unlock()
+	for _, to := range t.peers.byID {
+		if p := to.pipeline.Load(); p != nil {
+			nudge(p.wake)
+		}
+	}
+}
+
+// continues reports whether Raft is where the pipeline has left it.
+func (p *pipeline) continues(term, index uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return term == p.term && index == p.reported
+}
+
+func (p *pipeline) hasEnded() bool {
+	select {
+	case <-p.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// confirm waits until the follower has confirmed the first of args.Entries, and answers in its place. It reports false if
+// the pipeline cannot do that.
+//
+// If that entry is committed, nothing waits for this follower. Then the call lasts until it has all committed entries,
+// because Raft reads entries from the disk for each call.
+func (p *pipeline) confirm(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
+	if !p.continues(args.Term, args.PrevLogEntry) {
+		return false
+	}
+	nudge(p.wake)
+	confirmed := p.await(max(args.PrevLogEntry+1, args.LeaderCommitIndex))
+	if confirmed <= args.PrevLogEntry {
+		return false
+	}
+	last := min(confirmed, max(args.Entries[len(args.Entries)-1].Index, args.LeaderCommitIndex))
+	args.Entries = []*raft.Log{{Index: last}} // Raft reads only the index of the last entry
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.reported = last
+	*resp = raft.AppendEntriesResponse{Term: p.term, LastLog: last, Success: true}
+	return true
+}
+
+// await returns the last confirmed index once it has reached an index, or the pipeline has ended.
+func (p *pipeline) await(index uint64) uint64 {
+	for {
+		ended := p.hasEnded()
+		p.mu.Lock()
+		confirmed := p.confirmed
+		p.mu.Unlock()
+		if ended || confirmed >= index {
+			return confirmed
+		}
+		select {
+		case <-p.progress:
+		case <-p.ended:
+		}
+	}
+}
+
+// run sends what follows an entry, until the pipeline breaks or is no longer needed.
+func (p *pipeline) run(ctx context.Context, index, term uint64) {
+	defer close(p.ended)
+	defer p.watchdog.stop()
+	defer p.cancel(nil)
+	p.watchdog.expect(p.call.timeout, 0)
+	stream, err := kvv1.NewRaftClient(p.to.bulk).AppendEntries(metadata.AppendToOutgoingContext(ctx, kvv1.PipelineKey, "1"))
+	if err != nil {
+		return
+	}
+	p.watchdog.stop()
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		if err := p.send(ctx, stream, index, term); err != nil {
+			p.cancel(err)
+		}
+	})
+	err = p.receive(stream)
+	p.cancel(err)
+	sending.Wait()
+	for _, m := range p.sent {
+		m.answered(err)
+	}
+	p.sent = nil
+	p.to.bulk.resetIfLate(context.Cause(ctx))
+}
+
+// send sends the entries after one. It closes the stream when a follower that is near has been sent all.
+func (p *pipeline) send(ctx context.Context, stream appendStream, index, term uint64) error {
+	for p.awaitRoom(ctx) {
+		entries, err := p.read(index + 1)
+		switch {
+		case err != nil:
+			return err
+		case !p.t.replicatesTo(p.call.id, p.term): // after the entries were read
+			return raft.ErrLeadershipLost
+		case len(entries) == 0 && !p.t.far(p.to):
+			return stream.CloseSend()
+		case len(entries) == 0:
+			p.sleep(ctx)
+			continue
+		}
+		if err := p.t.gate(p.call); err != nil {
+			return err
+		}
+		request := &kvv1.AppendEntriesRequest{
+			Caller: callerToProto(p.t.header()), Term: p.term, PrevLogIndex: index, PrevLogTerm: term,
+			Entries: entriesToProto(entries), LeaderCommitIndex: p.t.committed.Load(),
+		}
+		p.push(message{request, entryBytes(entries...), p.t.observeSent(p.call.id, entries)})
+		if err := stream.Send(request); err != nil {
+			return err
+		}
+		index, term = lastEntry(request)
+	}
+	return nil
+}
+
+// awaitRoom waits until another message may be sent. It reports false if the pipeline ends first.
+func (p *pipeline) awaitRoom(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		p.mu.Lock()
+		count, bytes := len(p.sent), p.bytes
+		p.mu.Unlock()
+		if count == 0 || count < maxPipelined && bytes < p.t.cfg.MaxAppendBytes && !p.t.cfg.Clock.Paused() {
+			return true
+		}
+		p.sleep(ctx)
+	}
+	return false
+}
+
+func (p *pipeline) sleep(ctx context.Context) {
+	select {
+	case <-p.wake:
+	case <-ctx.Done():
+	}
+}
+
+// read returns the entries for one message, from an index on; none if the log ends before it.
+func (p *pipeline) read(index uint64) (entries []*raft.Log, err error) {
+	end, err := p.t.cfg.Log.LastIndex()
+	for size := 0; err == nil && index <= end && size <= p.t.cfg.MaxAppendBytes/messagesPerWindow; index++ {
+		e := new(raft.Log)
+		err = p.t.cfg.Log.GetLog(index, e)
+		entries, size = append(entries, e), size+entryBytes(e)
+	}
+	return entries, err
+}
+
+// push records a message that is about to be sent.
+func (p *pipeline) push(m message) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.sent, p.bytes = append(p.sent, m), p.bytes+m.bytes
+	if len(p.sent) == 1 {
+		p.watchdog.expect(p.call.timeout, timeToSend(p.bytes))
+	}
+}
+
+// receive takes the answers until the stream ends or one is no success, and returns why.
+func (p *pipeline) receive(stream appendStream) error {
+	for {
+		out, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		m, ok := p.oldest()
+		if !ok {
+			return errors.New("the follower answered an append that was not sent")
+		}
+		if err := p.t.accept(p.call.id, m.request, out); err != nil {
+			return err
+		}
+		if !out.GetSuccess() || out.GetTerm() != p.term {
+			return errRejected
+		}
+		m.answered(nil)
+		p.pop()
+	}
+}
+
+func (p *pipeline) oldest() (message, bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.sent) == 0 {
+		return message{}, false
+	}
+	return p.sent[0], true
+}
+
+// pop records that the follower has confirmed the oldest message.
+func (p *pipeline) pop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last, _ := lastEntry(p.sent[0].request)
+	p.confirmed, p.bytes = last, p.bytes-p.sent[0].bytes
+	if p.sent = slices.Delete(p.sent, 0, 1); len(p.sent) == 0 {
+		p.watchdog.stop()
+	} else {
+		p.watchdog.expect(p.call.timeout, timeToSend(p.bytes))
+	}
+	nudge(p.progress)
+	nudge(p.wake)
+}
+
+// nudge wakes the goroutine that waits on a channel with a buffer of one, now or when it waits next.
+func nudge(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"kv/node/compactor"
 	"kv/node/consensus"
+	"kv/node/internal/pace"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -30,13 +31,13 @@ func (s *clusterService) Settings(context.Context, *kvv1.SettingsRequest) (*kvv1
 }
 
 func electionSettings(c Config, add func(name, value, note string)) {
-	add("heartbeat-timeout", c.HeartbeatTimeout.String(), "a follower starts an election after 1 to 2 times this long without a leader")
+	add("heartbeat-timeout", c.HeartbeatTimeout.String(), "followers start an election after this long without a leader; 1 to 3 times as long unless a majority has lost it")
 	add("election-timeout", c.ElectionTimeout.String(), "a candidate starts another election after 1 to 2 times this long")
 	add("leader-lease", c.HeartbeatTimeout.String(), "a leader steps down after this long without a majority")
-	add("pre-vote", "on", "a member starts an election only if it could win")
-	add("pipelining", "off", "one request at a time to each follower (hashicorp/raft #612)")
+	add("pre-vote", "on", "a member starts an election only if it could win, or a majority has lost the leader")
+	add("pipelining", "from "+pace.Far.String(), fmt.Sprintf("at this round trip, appends and read rounds overlap, and %d entries may be in flight", consensus.MaxInFlightFar))
 	add("suspicion", min(c.HeartbeatTimeout/4, consensus.MaxSilence).String(), "a follower checks whether the leader is still running after this long without a message")
-	add("promote-within", fmt.Sprintf("%d entries", consensus.PromoteWithin), "a learner becomes a voter when it is at most this far behind")
+	add("promote-within", fmt.Sprintf("%d entries", consensus.PromoteWithin), "a learner becomes a voter when it lacks at most this, and no more bytes than it receives in a heartbeat timeout")
 	add("stall-timeout", c.StallTimeout.String(), "an fsync longer than this stops the heartbeats; one four times as long stops the member")
 }
 

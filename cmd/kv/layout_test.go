@@ -87,9 +87,11 @@ var allowed = map[string][]string{
 
 	"kv/node/connlimit": {"kv/proto/kverr", grpcLib},
 
-	"kv/node/transport": {"kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
+	"kv/node/internal/pace": {},
 
-	"kv/node/consensus": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
+	"kv/node/transport": {"kv/node/internal/pace", "kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
+
+	"kv/node/consensus": {"kv/node/internal/pace", "kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
 
 	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
@@ -105,7 +107,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/check": {"kv/client", "kv/proto/kverr", "github.com/anishathalye/porcupine"},
 
-	"kv/node": {
+	"kv/node": {"kv/node/internal/pace", 
 		"kv/node/auth",
 		"kv/proto/dial",
 		"kv/proto/pki",

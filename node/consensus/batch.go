@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
+	"kv/node/internal/pace"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -23,6 +24,8 @@ const (
 	// MaxInFlight is how many entries may wait for a majority: the next one is gathered and
 	// written while the followers write the last.
 	MaxInFlight = 4
+	// MaxInFlightFar is that bound if the majority is far away; see awaitTurn.
+	MaxInFlightFar = pace.MaxOverlap
 	// maxWaiting is how many commands may wait to be proposed. More are refused.
 	maxWaiting = 8192
 	// maxUnapplied is how many committed entries may wait for the state machine before
@@ -112,9 +115,13 @@ type batcher struct {
 	// unapplied returns how many committed entries the state machine has still to apply.
 	unapplied func() uint64
 	observer  Observer
+	// pace returns how closely entries may follow each other beyond MaxInFlight, zero for not at all.
+	pace func() time.Duration
 
 	queue    chan *Batch
 	inFlight chan entry
+	open     atomic.Int64  // entries that are proposed and not completed
+	freed    chan struct{} // buffered by one: open has fallen
 	waiting  atomic.Int64  // commands in queue
 	closed   chan struct{} // closed when nothing more is proposed
 	idle     chan struct{} // closed when, after that, every batch is done
@@ -134,7 +141,9 @@ func newBatcher(propose func(entry []byte) raft.ApplyFuture, convert func(error)
 		unapplied: unapplied,
 		observer:  observer,
 		queue:     make(chan *Batch, maxWaiting),
-		inFlight:  make(chan entry, MaxInFlight-2), // run and completeAll hold one each
+		pace:      func() time.Duration { return 0 },
+		inFlight:  make(chan entry, MaxInFlightFar),
+		freed:     make(chan struct{}, 1),
 		closed:    make(chan struct{}),
 		idle:      make(chan struct{}),
 	}
@@ -249,7 +258,9 @@ func (b *batcher) run(ctx context.Context) {
 		case first := <-b.queue:
 			if e, data := b.gather(first); len(data) > 0 {
 				e.future = b.propose(data)
+				b.open.Add(1)
 				b.inFlight <- e
+				b.awaitTurn(ctx)
 			}
 		case <-ctx.Done():
 		}
@@ -258,6 +269,27 @@ func (b *batcher) run(ctx context.Context) {
 	b.drain()
 	close(b.inFlight)
 	<-b.idle
+}
+
+// awaitTurn returns when another entry may be proposed. Those beyond MaxInFlight are spread over the round trip: a higher
+// bound alone would be used up by a burst, and the next write would wait for the first answer.
+func (b *batcher) awaitTurn(ctx context.Context) {
+	if b.open.Load() < MaxInFlight {
+		return
+	}
+	var due <-chan time.Time
+	if interval := b.pace(); interval > 0 {
+		due = time.After(interval)
+	}
+	for limit := int64(MaxInFlight); b.open.Load() >= limit; {
+		select {
+		case <-b.freed:
+		case <-due:
+			limit = MaxInFlightFar
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // gather makes a log entry of the first batch and all that wait behind it. Goroutines
@@ -317,6 +349,11 @@ func (b *batcher) completeAll() {
 				b.trace(&e, batch, own)
 			}
 			batch.complete(own)
+		}
+		b.open.Add(-1)
+		select {
+		case b.freed <- struct{}{}:
+		default:
 		}
 	}
 }

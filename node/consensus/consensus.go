@@ -1,7 +1,7 @@
 // Package consensus is a member's part in the Raft group of its cluster, and the only package
 // that drives hashicorp/raft. It turns commands into log entries (group commit), confirms
 // leadership for linearizable reads, changes the membership, elects a successor when the
-// leader's process has exited, takes snapshots, and works around the library's bugs.
+// leader is gone, takes snapshots, and works around the library's bugs.
 //
 // Its API has no types of the library. Errors are entries of kverr.
 package consensus
@@ -100,16 +100,16 @@ type Consensus struct {
 func New(config Config) *Consensus {
 	cfg, t := &config, newTasks()
 	l := newLibrary(cfg, t)
-	i := &info{cfg, l}
+	i := &info{cfg, l, &wakefulness{cfg: cfg}}
 	c := &Consensus{
 		cfg: cfg, tasks: t, library: l, info: i,
 		batcher:    newBatcher(l.propose, i.translate, i.unapplied, cfg.Observer),
 		reads:      newReads(cfg, t, l, i),
-		membership: &membership{cfg, t, l, i},
+		membership: &membership{cfg: cfg, tasks: t, library: l, info: i},
 		snapshots:  &snapshots{cfg, t, l, i, make(chan snapshotRequest)},
 		timers:     &timers{cfg: cfg, library: l, info: i},
 	}
-	l.lead = c.lead
+	l.lead, c.batcher.pace = c.lead, i.pace
 	c.proposing, c.stopProposing = context.WithCancel(t.ctx)
 	return c
 }
@@ -132,6 +132,7 @@ func (c *Consensus) Start() error {
 	c.tasks.spawn(c.library.replaceStuck)
 	c.tasks.spawn(c.snapshots.run)
 	c.tasks.spawn(c.watchDisk)
+	c.tasks.spawn(c.info.awake.run)
 	c.tasks.spawn((&failover{c.cfg, c.library, c.info}).run)
 	if c.cfg.Clock != nil {
 		c.tasks.spawn(c.timers.run)
@@ -147,7 +148,7 @@ func (c *Consensus) openTransport() (err error) {
 	cfg.Address = c.info.address
 	cfg.Duplicate = c.cfg.Fatal
 	cfg.Gate = c.library.diskError
-	cfg.Durable = c.cfg.Stores.Log.DurableIndex
+	cfg.Log, cfg.Durable = c.cfg.Stores.Log, c.cfg.Stores.Log.DurableIndex
 	cfg.Applied = c.library.applier.applied
 	cfg.Received = c.library.received
 	cfg.Observer = transportObserver{c.cfg, c.library, c.info}
@@ -254,7 +255,9 @@ func (h handler) Confirm(context.Context, *kvv1.ConfirmRequest) (*kvv1.ConfirmRe
 	}
 	_, leader := r.LeaderWithID()
 	_, silent := h.c.info.silentLeader()
-	return &kvv1.ConfirmResponse{Term: r.CurrentTerm(), LastLogIndex: r.LastIndex(), HasLeader: leader != "" && !silent}, nil
+	return &kvv1.ConfirmResponse{
+		Term: r.CurrentTerm(), LastLogIndex: r.LastIndex(), HasLeader: leader != "" && !silent, SilenceNs: h.c.info.silence().Nanoseconds(),
+	}, nil
 }
 
 func (h handler) starting() error {
@@ -262,8 +265,8 @@ func (h handler) starting() error {
 }
 
 // ReadIndex answers a follower's reads.
-func (h handler) ReadIndex(ctx context.Context, _ *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
-	index, err := h.c.reads.leading.index(ctx)
+func (h handler) ReadIndex(ctx context.Context, req *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
+	index, err := h.c.reads.indexFor(ctx, string(transport.Caller(ctx)), req.GetTerm())
 	if err != nil {
 		return nil, err
 	}

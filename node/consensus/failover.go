@@ -18,22 +18,23 @@ const (
 	// still there; a quarter of the heartbeat timeout if that is less. Heartbeats come every
 	// tenth to fifth of the heartbeat timeout.
 	MaxSilence = 250 * time.Millisecond
-	// checkWithin bounds such a check, and checkEvery is the pause between two.
-	checkWithin = 100 * time.Millisecond
-	checkEvery  = 25 * time.Millisecond
+	// checkEvery is the pause between two checks.
+	checkEvery = 25 * time.Millisecond
+	// lastAnswers is how long a check waits for the other voters once a majority has answered.
+	lastAnswers = 50 * time.Millisecond
 	// tieBreakDelay is how long a follower leaves the election to another one with the same
 	// log and an earlier name. Two candidates would split the votes and lose an election
 	// timeout.
 	tieBreakDelay = time.Second
 )
 
-// failover starts an election as soon as the leader's process has exited, instead of after a
-// heartbeat timeout.
+// failover starts an election as soon as the leader's process has exited, or the leader has been silent for a heartbeat
+// timeout. The library looks at the time only every one or two timeouts, and then needs the pre-vote of a member that has
+// looked, too.
 //
-// A silent leader may be busy or paused, or the network may be broken. But if its address refuses
-// connections, its process has probably exited. A firewall can refuse connections, too. So an election
-// starts only if a majority has lost the leader: it has no pre-vote, and members vote even if they have
-// a leader. It is safe at any time, but it could replace a healthy leader.
+// Such an election has no pre-vote, and members vote even if they have a leader. It is safe at any time, but it could
+// replace a healthy leader: the silence may be this member's own broken link, and a firewall refuses connections like a
+// port without a process. So it starts only if a majority has lost the leader in the same way.
 type failover struct {
 	cfg     *Config
 	library *library
@@ -44,25 +45,55 @@ func (f *failover) run(ctx context.Context) {
 	if f.onlyVoter() { // there is no leader to wait for
 		f.campaign(ctx, kvv1.Event_CAUSE_ONLY_VOTER, "")
 	}
-	var refusedSince time.Time
-	for sleep(ctx, f.untilSilent()) {
-		leader, silent := f.info.silentLeader()
-		if !silent || f.cfg.Clock.Paused() || !refuses(ctx, leader.Address) {
-			refusedSince = time.Time{}
+	var lostSince time.Time
+	for sleep(ctx, f.untilCheck()) {
+		leader, cause := f.lostLeader(ctx)
+		if cause == kvv1.Event_CAUSE_UNSPECIFIED {
+			lostSince = time.Time{}
 			continue
 		}
-		if refusedSince.IsZero() {
-			refusedSince = time.Now()
+		if lostSince.IsZero() {
+			lostSince = time.Now()
 		}
-		if !f.shouldCampaign(ctx, leader, time.Since(refusedSince) > tieBreakDelay) {
+		if !f.shouldCampaign(ctx, leader, cause, time.Since(lostSince) > tieBreakDelay) {
 			continue
 		}
 		if now, silent := f.info.silentLeader(); !silent || now.ID != leader.ID {
-			continue // another was elected meanwhile
+			continue // it is back, or another was elected meanwhile
 		}
-		f.cfg.Logger.Info("the leader's process is down, starting an election", "leader", leader.Name())
-		f.campaign(ctx, kvv1.Event_CAUSE_LEADER_EXITED, leader.Name())
-		refusedSince = time.Time{}
+		if cause == kvv1.Event_CAUSE_LEADER_EXITED {
+			f.cfg.Logger.Info("the leader's process is down, starting an election", "leader", leader.Name())
+		} else if f.info.silence() >= f.cfg.HeartbeatTimeout {
+			f.cfg.Logger.Info("a majority has no contact with the leader, starting an election", "leader", leader.Name())
+		} else {
+			continue
+		}
+		f.campaign(ctx, cause, leader.Name())
+		lostSince = time.Time{}
+	}
+}
+
+// longSilence is the silence from which a voter has lost its leader. Followers get their heartbeats up to a fifth of the
+// timeout apart, so all have reached it when the first has reached the timeout.
+func (f *failover) longSilence() time.Duration { return f.cfg.HeartbeatTimeout * 3 / 4 }
+
+// lostLeader returns the leader and how this member has lost it: CAUSE_LEADER_EXITED, CAUSE_ELECTION_TIMEOUT if the
+// timeout is near or over, or no cause.
+func (f *failover) lostLeader(ctx context.Context) (Server, kvv1.Event_Cause) {
+	leader, silent := f.info.silentLeader()
+	if !silent || f.cfg.Clock.Paused() {
+		return leader, kvv1.Event_CAUSE_UNSPECIFIED
+	}
+	left := f.longSilence() - f.info.silence()
+	ctx, cancel := context.WithTimeout(ctx, max(left, checkEvery))
+	defer cancel()
+	switch {
+	case refuses(ctx, leader.Address):
+		return leader, kvv1.Event_CAUSE_LEADER_EXITED
+	case left <= 0:
+		return leader, kvv1.Event_CAUSE_ELECTION_TIMEOUT
+	default:
+		return leader, kvv1.Event_CAUSE_UNSPECIFIED
 	}
 }
 
@@ -86,24 +117,24 @@ func (f *failover) onlyVoter() bool {
 	return self && voters == 1 && f.library.raft().State() == raft.Follower
 }
 
-// untilSilent returns how long to sleep before the leader can have been silent for too long.
-func (f *failover) untilSilent() time.Duration {
+// untilCheck returns how long to sleep: until the leader can have been silent for too long, or the timeout is over.
+func (f *failover) untilCheck() time.Duration {
 	leader, silent := f.info.silentLeader()
-	switch {
+	switch left := f.cfg.HeartbeatTimeout - f.info.silence(); {
+	case silent && left > 0:
+		return min(checkEvery, left)
 	case silent:
 		return checkEvery
 	case leader.ID == "":
 		return f.info.maxSilence()
 	default:
-		return max(f.info.maxSilence()-time.Since(f.library.raft().LastContact()), checkEvery)
+		return max(f.info.maxSilence()-time.Since(f.info.lastHeard()), checkEvery)
 	}
 }
 
 // refuses reports whether an address refuses connections: the machine answers, and no process
 // listens.
 func refuses(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, checkWithin)
-	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err == nil {
 		_ = conn.Close()
@@ -113,7 +144,7 @@ func refuses(ctx context.Context, address string) bool {
 
 // shouldCampaign reports whether this member should replace the leader: a majority has lost it,
 // and this member is the best candidate of those that answer.
-func (f *failover) shouldCampaign(ctx context.Context, leader Server, late bool) bool {
+func (f *failover) shouldCampaign(ctx context.Context, leader Server, cause kvv1.Event_Cause, late bool) bool {
 	self := candidate{id: f.cfg.ID, last: f.library.raft().LastIndex()}
 	voters, lost, votes := 0, 1, false
 	var others []Server
@@ -131,9 +162,9 @@ func (f *failover) shouldCampaign(ctx context.Context, leader Server, late bool)
 		}
 	}
 	var rivals []candidate
-	for _, answer := range f.askVoters(ctx, others) {
+	for _, answer := range f.askVoters(ctx, others, voters/2) {
 		rivals = append(rivals, answer.candidate)
-		if !answer.hasLeader {
+		if answer.silence >= f.longSilence() || cause == kvv1.Event_CAUSE_LEADER_EXITED && !answer.hasLeader {
 			lost++
 		}
 	}
@@ -160,11 +191,13 @@ func (c candidate) best(rivals []candidate, late bool) bool {
 type voterAnswer struct {
 	candidate
 	hasLeader bool
+	silence   time.Duration // zero from a member of release b749f9c
 }
 
-// askVoters returns the answers of those voters that give one in time.
-func (f *failover) askVoters(ctx context.Context, voters []Server) []voterAnswer {
-	ctx, cancel := context.WithTimeout(ctx, checkWithin)
+// askVoters returns the answers of those voters that give one in time. Once it has as many as needed, it hardly waits for
+// more.
+func (f *failover) askVoters(ctx context.Context, voters []Server, needed int) []voterAnswer {
+	ctx, cancel := context.WithCancel(ctx) // each call ends after an election timeout
 	defer cancel()
 	var (
 		mu      sync.Mutex
@@ -175,10 +208,14 @@ func (f *failover) askVoters(ctx context.Context, voters []Server) []voterAnswer
 	for _, s := range voters {
 		asking.Go(func() {
 			resp, err := f.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), term)
-			if err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				answers = append(answers, voterAnswer{candidate{s.ID, resp.GetLastLogIndex()}, resp.GetHasLeader()})
+			if err != nil {
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			answers = append(answers, voterAnswer{candidate{s.ID, resp.GetLastLogIndex()}, resp.GetHasLeader(), time.Duration(resp.GetSilenceNs())})
+			if len(answers) == needed {
+				time.AfterFunc(lastAnswers, cancel)
 			}
 		})
 	}

@@ -16,6 +16,7 @@ import (
 type info struct {
 	cfg     *Config
 	library *library
+	awake   *wakefulness
 }
 
 // Servers returns the latest configuration, which may not be committed yet.
@@ -67,6 +68,17 @@ func (i *info) WantedBy() string { return i.library.transport.WantedBy() }
 // otherVoters returns the voters but this member.
 func (i *info) otherVoters() []Server {
 	return slices.DeleteFunc(i.Servers(), func(s Server) bool { return !s.Voter || s.ID == i.cfg.ID })
+}
+
+// pace returns how closely entries may follow each other on their way to the nearest majority, zero if they wait for
+// each other.
+func (i *info) pace() time.Duration {
+	paces := []time.Duration{0} // to this member
+	for _, s := range i.otherVoters() {
+		paces = append(paces, i.library.transport.Pace(raft.ServerID(s.ID)))
+	}
+	slices.Sort(paces)
+	return paces[len(paces)/2]
 }
 
 // unapplied returns how many committed entries the state machine has still to apply.
@@ -205,17 +217,4 @@ func (i *info) NotLeader() error {
 		return kverr.ErrNoLeader
 	}
 	return kverr.ErrNotLeader.Withf("this member is not the leader: the leader is %q", leader.Name).WithLeader(leader)
-}
-
-func (i *info) maxSilence() time.Duration { return min(i.cfg.HeartbeatTimeout/4, MaxSilence) }
-
-// silentLeader returns the leader that this member follows, and whether it has been silent for
-// too long.
-func (i *info) silentLeader() (Server, bool) {
-	r := i.library.running()
-	if r == nil || r.State() != raft.Follower {
-		return Server{}, false
-	}
-	leader := i.Leader()
-	return leader, leader.ID != "" && leader.ID != i.cfg.ID && time.Since(r.LastContact()) > i.maxSilence()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/pace"
 	"kv/node/transport"
 )
 
@@ -113,9 +114,9 @@ func (l *library) raftConfig(leadership chan<- bool) *raft.Config {
 	// The library repeats the commit index that often, for followers that have restarted. Others
 	// learn it from transport.Committed.
 	conf.CommitTimeout = l.cfg.HeartbeatTimeout / 4
-	// Entries are batches already. The library allocates room for as many with each message and
-	// each commit.
-	conf.MaxAppendEntries = 128
+	// Entries are batches already, and the library reads as many from the disk for an append, whatever their size. A
+	// follower that lacks more gets them from the transport's pipeline.
+	conf.MaxAppendEntries = pace.MaxOverlap
 	conf.ShutdownOnRemove = false
 	conf.SnapshotThreshold, conf.SnapshotInterval = math.MaxUint64, time.Hour // see snapshots
 	conf.TrailingLogs = math.MaxUint64                                        // the library removes no entries after a snapshot

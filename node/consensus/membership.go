@@ -37,6 +37,8 @@ type membership struct {
 	tasks   *tasks
 	library *library
 	info    *info
+
+	learners learners
 }
 
 // Follower is what the leader knows of another member.
@@ -58,10 +60,6 @@ func (m *membership) Follower(id string) Follower {
 	answers := time.Since(f.Contact) <= m.cfg.ElectionTimeout
 	return Follower{Contact: f.Contact, Answers: answers, Match: f.Match, Applied: f.Applied, MaxVersion: f.MaxVersion}
 }
-
-// PromoteWithin is how many entries a learner may lack to become a voter. A voter that lacks
-// many would count for the majority without helping to reach it.
-const PromoteWithin = 256
 
 // SetServer sets the address of a server in the configuration. A new server is added as a learner, a
 // voter keeps its vote. A server that had the address before gets its ID for an address until the next
@@ -86,12 +84,6 @@ func (m *membership) SetServer(id, address string) error {
 	})
 }
 
-// CaughtUp reports whether a learner answers and has all but the last entries.
-func (m *membership) CaughtUp(id string) bool {
-	f := m.Follower(id)
-	return f.Answers && f.Match+PromoteWithin >= m.library.raft().CommitIndex()
-}
-
 // Promote makes a learner a voter.
 func (m *membership) Promote(id string) error {
 	s := m.info.server(id)
@@ -108,6 +100,14 @@ func (m *membership) Remove(id string) error {
 func (m *membership) change(request func(*raft.Raft) raft.Future) error {
 	defer m.library.changed.notify()
 	return m.info.translate(m.library.ask(request))
+}
+
+// awaitAnswer reports whether a member answers. It waits up to an election timeout, since a new leader has had no
+// contact yet.
+func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.ElectionTimeout)
+	defer cancel()
+	return m.info.Await(ctx, func() bool { return m.Follower(id).Answers }) == nil || m.Follower(id).Answers
 }
 
 // CheckRemoval returns ErrUnsafeRemoval if, without a member, the voters that answer would be
@@ -260,6 +260,8 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	}
 	if name == "" {
 		target = c.successor(ctx)
+	} else if !c.membership.awaitAnswer(ctx, target.ID) { // a transfer would stop all writes in vain
+		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", name)
 	}
 	request := func(r *raft.Raft) raft.Future {
 		return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))

@@ -50,9 +50,9 @@ type (
 		Term   uint64
 	}
 
-	// ElectionForced: this member is about to start an election without waiting for a
-	// timeout. Cause is ONLY_VOTER, LEADER_EXITED or TRANSFER. Peer is the leader that exited or
-	// transfers leadership.
+	// ElectionForced: this member is about to start an election without waiting for the
+	// library's timer. Cause is ONLY_VOTER, LEADER_EXITED, ELECTION_TIMEOUT or TRANSFER. Peer is the
+	// last leader.
 	ElectionForced struct {
 		Cause kvv1.Event_Cause
 		Peer  string

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -68,13 +67,36 @@ func (r *reads) askLeader(ctx context.Context) (uint64, error) {
 	return resp.GetIndex(), nil
 }
 
-// confirmLeadership returns the commit index, once a majority has confirmed that this member leads. A voter raises its term before it votes. So if a
-// majority is still in this leader's term after the commit index was read, there was no later
-// leader at that moment, and nothing was committed beyond that index.
+// indexFor returns the read index for the reads of a follower, which was in a term after they had begun. If the follower
+// and this member are a majority, as two of three are, that is all the confirmation it takes.
+func (r *reads) indexFor(ctx context.Context, follower string, term uint64) (uint64, error) {
+	voters, confirming := 0, 0
+	for _, s := range r.info.Servers() {
+		if s.Voter {
+			voters++
+		}
+		if s.Voter && (s.ID == follower || s.ID == r.cfg.ID) {
+			confirming++
+		}
+	}
+	if confirming <= voters/2 || term != r.info.Term() {
+		return r.leading.index(ctx)
+	}
+	return r.confirmedIndex(func(own uint64) bool { return own == term })
+}
+
+// confirmLeadership returns the read index, once a majority has answered that this member leads.
+func (r *reads) confirmLeadership(ctx context.Context) (uint64, error) {
+	return r.confirmedIndex(func(term uint64) bool { return r.quorumInTerm(ctx, term) })
+}
+
+// confirmedIndex returns the commit index if a majority was in this leader's term at moments after the reads had begun,
+// which inTerm reports. A voter raises its term before it votes. So there was no later leader when they began, and
+// nothing was committed beyond that index.
 //
 // The library's VerifyLeader also counts answers to heartbeats that were sent before the read
 // began, so that a leader that was paused may return old values.
-func (r *reads) confirmLeadership(ctx context.Context) (uint64, error) {
+func (r *reads) confirmedIndex(inTerm func(term uint64) bool) (uint64, error) {
 	node := r.library.running()
 	if node == nil || node.State() != raft.Leader {
 		return 0, r.info.NotLeader()
@@ -86,7 +108,7 @@ func (r *reads) confirmLeadership(ctx context.Context) (uint64, error) {
 		return 0, kverr.ErrNoLeader.Withf("leader %q was just elected and is not ready yet", Name(r.cfg.ID))
 	}
 	index := node.CommitIndex()
-	if !r.quorumInTerm(ctx, term) {
+	if !inTerm(term) {
 		return 0, kverr.ErrNoQuorum
 	}
 	if node.CurrentTerm() != term || node.State() != raft.Leader {
@@ -139,63 +161,4 @@ func acknowledged(ctx context.Context, cancel context.CancelFunc, spawn func(fun
 		cancel()
 	}
 	return needed <= 0
-}
-
-// readBatcher gives reads the index that they must wait for. It fetches one for all reads that wait
-// at a moment. A read that arrives during a fetch waits for the next one: the current one may have
-// looked before the read began (https://github.com/etcd-io/etcd/issues/20418).
-type readBatcher struct {
-	fetch func(context.Context) (index uint64, err error)
-
-	mu      sync.Mutex
-	waiting *readBatch    // guarded by mu; for the next fetch, nil if no read waits
-	wake    chan struct{} // buffered by one
-	stopped chan struct{} // closed when run has ended
-}
-
-// readBatch is the reads that share a fetch.
-type readBatch struct {
-	done  chan struct{} // closed when what follows is set
-	index uint64
-	err   error
-}
-
-func newReadBatcher(fetch func(context.Context) (uint64, error)) *readBatcher {
-	return &readBatcher{fetch: fetch, wake: make(chan struct{}, 1), stopped: make(chan struct{})}
-}
-
-// index returns the index that a read which begins now has to see.
-func (r *readBatcher) index(ctx context.Context) (uint64, error) {
-	r.mu.Lock()
-	if r.waiting == nil {
-		r.waiting = &readBatch{done: make(chan struct{})}
-		r.wake <- struct{}{} // never blocks: run takes it before it takes the batch
-	}
-	batch := r.waiting
-	r.mu.Unlock()
-	select {
-	case <-batch.done:
-		return batch.index, batch.err
-	case <-r.stopped:
-		return 0, kverr.ErrStopping
-	case <-ctx.Done():
-		return 0, kverr.From(ctx.Err())
-	}
-}
-
-func (r *readBatcher) run(ctx context.Context) {
-	defer close(r.stopped)
-	for {
-		select {
-		case <-r.wake:
-		case <-ctx.Done():
-			return
-		}
-		r.mu.Lock()
-		batch := r.waiting
-		r.waiting = nil
-		r.mu.Unlock()
-		batch.index, batch.err = r.fetch(ctx)
-		close(batch.done)
-	}
 }

@@ -58,7 +58,7 @@ func (s *snapshots) run(ctx context.Context) {
 		if time.Since(failed) < retrySnapshot || !s.due(early) {
 			continue
 		}
-		if err := s.take(s.trailing()); err != nil {
+		if err := s.take(0); err != nil {
 			s.cfg.Logger.Warn("cannot take a snapshot", "error", err)
 			failed = time.Now()
 		}
@@ -79,13 +79,25 @@ func (s *snapshots) SnapshotDueBytes() int64 { return max(s.cfg.SnapshotBytes, s
 // to a quarter sooner, so that members with the same log do not write at the same time.
 func (s *snapshots) due(early float64) bool {
 	log, due := s.cfg.Stores.Log, s.SnapshotDueBytes()
-	return log.BytesAfter(s.newest().Index)-log.BytesAfter(s.library.applier.applied()) >= due-int64(early/4*float64(due))
+	return log.BytesBetween(s.newest().Index, s.library.applier.applied()) >= due-int64(early/4*float64(due))
 }
 
-// trailing returns how many entries stay in the log behind a snapshot, for members that were
-// briefly away.
-func (s *snapshots) trailing() uint64 {
-	return min(s.cfg.TrailingEntries, s.cfg.Stores.Log.EntriesIn(s.SnapshotDueBytes()/2))
+// trailing returns how many entries stay in a log that ends with last: some for members that were briefly away, and those
+// that a follower which is catching up will need. Otherwise it would get one snapshot after the other.
+//
+// The log grows by less than a snapshot while one is sent, or the follower is slower than the writes and never catches up.
+// So it needs at most what follows the last snapshot and as much again.
+func (s *snapshots) trailing(last uint64) uint64 {
+	log, due := s.cfg.Stores.Log, s.SnapshotDueBytes()
+	keep, most := min(s.cfg.TrailingEntries, log.EntriesIn(due/2)), log.EntriesIn(2*due)
+	for _, server := range s.info.Servers() {
+		f := s.library.transport.Follower(raft.ServerID(server.ID), s.info.Term())
+		has := min(max(f.Match, f.Snapshot, 1), last) // the next append names this entry
+		if needs := last - has + 1; time.Since(f.Contact) <= s.cfg.ElectionTimeout && needs <= most {
+			keep = max(keep, needs)
+		}
+	}
+	return keep
 }
 
 func (s *snapshots) takeNow(keep uint64) error {
@@ -95,14 +107,11 @@ func (s *snapshots) takeNow(keep uint64) error {
 	case applied <= newest.Index:
 		return kverr.ErrNothingNew.Withf("member %q has applied nothing since its newest snapshot, at index %d", Name(s.cfg.ID), newest.Index)
 	}
-	if keep == 0 {
-		keep = s.trailing()
-	}
 	return s.take(keep)
 }
 
 // take takes a snapshot and removes from the log what it contains, except for the last keep
-// entries, at least one.
+// entries, at least one; 0 leaves it to trailing.
 func (s *snapshots) take(keep uint64) error {
 	if err := s.library.ask(func(r *raft.Raft) raft.Future { return r.Snapshot() }); err != nil {
 		return s.info.translate(err)
@@ -114,6 +123,9 @@ func (s *snapshots) take(keep uint64) error {
 		return kverr.ErrInternal.WithCause(err)
 	}
 	last, err := log.LastIndex()
+	if keep == 0 {
+		keep = s.trailing(last)
+	}
 	if end := min(newest.Index, last-min(last, max(1, keep))); err == nil && first <= end {
 		err = log.DeleteRange(first, end)
 	}

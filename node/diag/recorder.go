@@ -128,6 +128,9 @@ func (r *Recorder) explainCandidate(ev *kvv1.Event, lastContact time.Time) {
 	case r.forced.Cause != 0:
 		ev.Cause, ev.Peer = r.forced.Cause, r.forced.Peer
 		r.forced = consensus.ElectionForced{}
+		if ev.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT {
+			ev.DurationNs = time.Since(lastContact).Nanoseconds()
+		}
 	case r.leader == r.self:
 		ev.Cause = kvv1.Event_CAUSE_NO_NEW_LEADER
 	case r.leader == "" || lastContact.IsZero():

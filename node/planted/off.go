@@ -9,4 +9,5 @@ const (
 	ForgottenVote        = false
 	LostSessions         = false
 	OneCondition         = false
+	JoinedRound          = false
 )

@@ -17,6 +17,7 @@ var (
 	ForgottenVote        = chosen[NameForgottenVote]
 	LostSessions         = chosen[NameLostSessions]
 	OneCondition         = chosen[NameOneCondition]
+	JoinedRound          = chosen[NameJoinedRound]
 )
 
 // choose parses a list of names. An unknown name ends the program, since a test could never find that bug.
@@ -24,7 +25,7 @@ func choose(list string) map[string]bool {
 	chosen := map[string]bool{}
 	for _, name := range strings.FieldsFunc(list, func(r rune) bool { return r == ',' }) {
 		switch name {
-		case NameUnconfirmedReads, NameEarlyAcknowledgement, NameForgottenVote, NameLostSessions, NameOneCondition:
+		case NameUnconfirmedReads, NameEarlyAcknowledgement, NameForgottenVote, NameLostSessions, NameOneCondition, NameJoinedRound:
 			chosen[name] = true
 		default:
 			fmt.Fprintf(os.Stderr, "KV_PLANTED has an unknown bug: %q\n", name)

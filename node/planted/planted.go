@@ -19,4 +19,6 @@ const (
 	NameLostSessions = "lost-sessions"
 	// NameOneCondition: a transaction checks only the first of its conditions.
 	NameOneCondition = "one-condition"
+	// NameJoinedRound: a read joins a round of confirmation that has already started.
+	NameJoinedRound = "joined-round"
 )

@@ -56,6 +56,17 @@ func (l *Log) Err() error { return l.failure.err() }
 func (l *Log) BytesAfter(index uint64) int64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
+	return l.bytesAfter(index)
+}
+
+// BytesBetween returns how much of the log follows the entry at one index, up to the entry at another.
+func (l *Log) BytesBetween(after, upTo uint64) int64 {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return max(l.bytesAfter(after)-l.bytesAfter(upTo), 0)
+}
+
+func (l *Log) bytesAfter(index uint64) int64 {
 	if len(l.entries) == 0 || index >= l.last() {
 		return 0
 	}

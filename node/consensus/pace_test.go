@@ -1,0 +1,117 @@
+package consensus
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"kv/node/clock"
+	"kv/node/fsm"
+)
+
+const (
+	roundTrip = 32 * time.Millisecond
+	interval  = 2 * time.Millisecond
+)
+
+// underLoad starts a request every 170 µs for a while, and returns how long the slowest took.
+func underLoad(request func()) (slowest time.Duration) {
+	var requests sync.WaitGroup
+	var mu sync.Mutex
+	for range 1000 {
+		time.Sleep(170 * time.Microsecond)
+		requests.Go(func() {
+			start := time.Now()
+			request()
+			mu.Lock()
+			defer mu.Unlock()
+			slowest = max(slowest, time.Since(start))
+		})
+	}
+	requests.Wait()
+	return slowest
+}
+
+// A read gets the index of a fetch that started after it, and does not wait for the fetch before.
+func TestFetchesOverlap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newReadBatcher(func(context.Context) (uint64, error) {
+			defer time.Sleep(roundTrip)
+			return uint64(time.Now().UnixNano()), nil
+		})
+		go b.run(t.Context())
+		read := func() {
+			began := time.Now()
+			if fetched, err := b.index(t.Context()); err != nil || fetched < uint64(began.UnixNano()) {
+				t.Errorf("a read at %d got the fetch at %d: %v", began.UnixNano(), fetched, err)
+			}
+		}
+		underLoad(read) // the batcher learns the round trip
+		if slowest := underLoad(read); slowest > roundTrip+interval {
+			t.Errorf("a read took %v", slowest)
+		}
+	})
+}
+
+// A write does not wait for the round trip of an earlier one, and without a majority the entries are still bounded.
+func TestEntriesOverlap(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBatcher(func(data []byte) raft.ApplyFuture {
+			committed := make(chan struct{})
+			time.AfterFunc(roundTrip, func() { close(committed) })
+			return future{until: committed, command: data}
+		}, same, none, new(steps))
+		b.pace = func() time.Duration { return interval }
+		go b.run(t.Context())
+		if slowest := underLoad(func() { _, _ = b.ProposeOwn(t.Context(), []byte{1}) }); slowest > roundTrip+interval {
+			t.Errorf("a write took %v", slowest)
+		}
+	})
+	for pace, want := range map[time.Duration]int{0: MaxInFlight, interval: MaxInFlightFar} {
+		synctest.Test(t, func(t *testing.T) {
+			e := newEntries()
+			defer close(e.release)
+			b := newBatcher(e.propose, same, none, new(steps))
+			b.pace = func() time.Duration { return pace }
+			go b.run(t.Context())
+			underLoad(func() { b.ProposeBatch(&Batch{Data: []byte{1}, Ends: []int{1}, Done: func([]fsm.Result, error) {}}) })
+			if len(e.proposed) != want {
+				t.Errorf("%d entries wait for a majority, not %d", len(e.proposed), want)
+			}
+		})
+	}
+}
+
+// The time before a pause does not count, not even in the moment after it.
+func TestWakefulness(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := &wakefulness{cfg: &Config{HeartbeatTimeout: time.Second, Clock: new(clock.Clock)}}
+		runFor := func(d time.Duration) {
+			ctx, cancel := context.WithTimeout(t.Context(), d)
+			defer cancel()
+			w.run(ctx)
+		}
+		expect := func(when string, want time.Duration) {
+			if got := time.Since(w.look(false)); got != want {
+				t.Errorf("%s: awake for %v, not %v", when, got, want)
+			}
+		}
+		runFor(3 * time.Second)
+		expect("while running", 3*time.Second)
+		time.Sleep(2 * time.Second)
+		expect("right after a freeze", 0)
+		runFor(time.Second)
+		expect("a second later", time.Second)
+		w.cfg.Clock.Pause()
+		runFor(1100 * time.Millisecond)
+		w.cfg.Clock.Resume()
+		expect("after a pause of the clock", 100*time.Millisecond)
+	})
+}

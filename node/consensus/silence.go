@@ -1,0 +1,71 @@
+package consensus
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// wakefulness knows since when this member has been running without a pause. A member that was paused, by a signal, by
+// its virtual machine or by Config.Clock, has heard nothing from its leader, but that says nothing about the leader.
+type wakefulness struct {
+	cfg *Config
+
+	mu          sync.Mutex
+	since, tick time.Time // guarded by mu; the end of the last pause, and when run last looked
+}
+
+func (w *wakefulness) run(ctx context.Context) {
+	for w.look(true); sleep(ctx, w.cfg.HeartbeatTimeout/4); {
+		w.look(true)
+	}
+}
+
+// look returns the end of the last pause. If run is late, there has just been one.
+func (w *wakefulness) look(tick bool) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := time.Now()
+	if now.Sub(w.tick) > w.cfg.HeartbeatTimeout/2 || w.cfg.Clock.Paused() {
+		w.since = now
+	}
+	if tick {
+		w.tick = now
+	}
+	return w.since
+}
+
+// lastHeard returns when the last message of a leader arrived, zero for never.
+func (i *info) lastHeard() time.Time {
+	return latest(i.library.raft().LastContact(), i.library.transport.LastHeartbeat())
+}
+
+// silence returns how long this member has been running without a message from a leader, zero if it leads.
+func (i *info) silence() time.Duration {
+	if i.IsLeader() {
+		return 0
+	}
+	return time.Since(latest(i.lastHeard(), i.awake.look(false)))
+}
+
+func (i *info) maxSilence() time.Duration { return min(i.cfg.HeartbeatTimeout/4, MaxSilence) }
+
+// silentLeader returns the leader that this member follows, and whether it has been silent for
+// too long.
+func (i *info) silentLeader() (Server, bool) {
+	r := i.library.running()
+	if r == nil || r.State() != raft.Follower {
+		return Server{}, false
+	}
+	leader := i.Leader()
+	return leader, leader.ID != "" && leader.ID != i.cfg.ID && time.Since(i.lastHeard()) > i.maxSilence()
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

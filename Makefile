@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page compat alerts vuln gen picture check
+.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page node-retry compat alerts vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -71,6 +71,10 @@ lint-page:
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
 	cd repl/page && _lint/node_modules/.bin/eslint -c _lint/eslint.config.js web && _lint/node_modules/.bin/tsc -p _lint
 
+# Checks examples/node-retry, whose test must fail without the fix and pass with it. Needs what lint-page needs.
+node-retry:
+	GO="$(GO)" bash .ci/node-retry
+
 # Fails if a program or the data of a release no longer works. A new release adds its commit here, and its stored cluster
 # to node/testdata/releases.
 RELEASES = b749f9c
@@ -90,9 +94,10 @@ vuln:
 		*) $(TOOL) govulncheck -db $(VULNDB) ./... ;; \
 	esac
 
-# Writes the code in proto/kv/v1 anew.
+# Writes the code in proto/kv/v1 and node/etcd/internal/lockpb anew.
 gen:
 	cd proto && $(TOOL) buf lint && $(TOOL) buf generate && $(TOOL) buf generate --template buf.gen.vtproto.yaml
+	cd proto && $(TOOL) buf generate ../node/etcd/internal/lockpb -o ../node/etcd/internal/lockpb
 
 # Takes the picture of the live page that the README shows.
 picture:

@@ -142,6 +142,11 @@ type Config struct {
 	// DialOptions are added to every connection to another node; the
 	// interceptors among them see every message. For fault injection.
 	DialOptions []grpc.DialOption
+	// AnyPassword lets etcd's clients log in to an open cluster with any user and password. For a playground.
+	AnyPassword bool
+	// FailInterruptedWrites makes a write of an etcd client fail, as on etcd, if it meets a change of the leader. Some of
+	// these writes happen. By default the member repeats them. For fault injection.
+	FailInterruptedWrites bool
 
 	// Deprecated: Use Advertise.
 	AdvertiseHost string

@@ -72,6 +72,9 @@ func (n *Node) newServer() {
 		Secured:         n.guard != nil,
 		MaxRequestBytes: n.cfg.Limits.MessageBytes(),
 		ElectionTimeout: n.cfg.ElectionTimeout,
+
+		AnyPassword:           n.cfg.AnyPassword,
+		FailInterruptedWrites: n.cfg.FailInterruptedWrites,
 	})
 }
 

@@ -61,7 +61,9 @@ var allowed = map[string][]string{
 
 	"kv/proto/session": {"kv/proto/kv/v1", "kv/proto/kverr"},
 
-	"kv/node/etcd": {"kv/node/auth", "kv/node/connlimit", "kv/node/fsm", "kv/node/server", "kv/node/watch", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/session", "kv/proto/wire", backoffLib, grpcLib, "go.etcd.io/etcd/api/v3", "google.golang.org/genproto/googleapis/api"},
+	"kv/node/etcd/internal/lockpb": {grpcLib},
+
+	"kv/node/etcd": {"kv/node/etcd/internal/lockpb", "kv/node/auth", "kv/node/connlimit", "kv/node/fsm", "kv/node/server", "kv/node/watch", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/session", "kv/proto/wire", backoffLib, grpcLib, "go.etcd.io/etcd/api/v3", "google.golang.org/genproto/googleapis/api"},
 
 	"kv/proto/dial": {"kv/proto/kverr", grpcLib},
 

@@ -39,6 +39,7 @@ func (p *playgroundFlags) define(f *flag.FlagSet) {
 	f.BoolVar(&p.cfg.FreePorts, "free-ports", false, "use any free ports instead of those from 8080 and 9090 up")
 	f.StringVar(&p.cfg.Dir, "data", "", "keep the data in `DIRECTORY` (default: a temporary one, deleted on exit)")
 	command.Value(f, &p.cfg.Seed, "seed", "use the random seed `N`; the same seed gives the same faults", command.Uint)
+	f.BoolVar(&p.cfg.LikeEtcd, "like-etcd", false, "fail the writes of etcd clients at a change of the leader, as etcd does")
 	f.BoolVar(&p.verbose, "v", false, "write the logs of the nodes to standard error")
 	command.Value(f, &p.heartbeat, "heartbeat", "start an election after `TIME` without a heartbeat (default 1s)", heartbeat)
 	command.Value(f, &p.snapshotBytes, "snapshot-bytes", "take a snapshot after `SIZE` of new log entries (default 128MiB)", size)

@@ -164,7 +164,11 @@ func (a *api) AuthStatus(context.Context, *pb.AuthStatusRequest) (*pb.AuthStatus
 	return &pb.AuthStatusResponse{Header: a.currentHeader(), Enabled: a.Secured}, nil
 }
 
-// Authenticate implements pb.AuthServer. kv has no passwords. After this error a client goes on without a token.
+// Authenticate implements pb.AuthServer. kv has no passwords. After this error etcd's Go client goes on without a
+// token, but others give up.
 func (a *api) Authenticate(context.Context, *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
+	if a.AnyPassword && !a.Secured {
+		return &pb.AuthenticateResponse{Header: a.currentHeader(), Token: "playground.1"}, nil // no call looks at it
+	}
 	return nil, rpctypes.ErrGRPCAuthNotEnabled
 }

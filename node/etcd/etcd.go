@@ -13,12 +13,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cenkalti/backoff/v5"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"kv/node/auth"
+	"kv/node/etcd/internal/lockpb"
 	"kv/node/server"
 	"kv/node/watch"
 	kvv1 "kv/proto/kv/v1"
@@ -43,6 +45,8 @@ type Config struct {
 	// MaxRequestBytes bounds the body of a request over HTTP.
 	MaxRequestBytes int
 	ElectionTimeout time.Duration
+	// AnyPassword and FailInterruptedWrites are for playgrounds; see node.Config. Optional.
+	AnyPassword, FailInterruptedWrites bool
 	// Deprecated: It is not used. Panics go to the logger of the server.
 	Logger *slog.Logger
 }
@@ -70,15 +74,17 @@ type api struct {
 	hashing  chan struct{} // a semaphore of one: hashing reads all keys
 	written  atomic.Uint64 // log index of the last write through this member; see awaitOwnWrites
 	caughtUp atomic.Bool   // see awaitCatchUp
+
+	interrupted atomic.Uint64 // number of writes; see failInterrupted
 }
 
 // Register adds the API to the server of the client port.
 func Register(cfg Config) {
 	a := &api{Config: cfg, gate: cfg.Server.Gate(), sessions: session.NewTable(), hashing: make(chan struct{}, 1)}
 	gateway := newGateway(a)
-	for _, d := range []grpc.ServiceDesc{
+	for _, d := range append([]grpc.ServiceDesc{
 		pb.KV_ServiceDesc, pb.Watch_ServiceDesc, pb.Lease_ServiceDesc, pb.Cluster_ServiceDesc, pb.Maintenance_ServiceDesc, pb.Auth_ServiceDesc,
-	} {
+	}, lockpb.Routes()...) {
 		d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
 		for i, m := range d.Methods {
 			d.Methods[i].Handler = a.unary(m)
@@ -94,10 +100,21 @@ func Register(cfg Config) {
 
 // unary wraps a method with the timeout, authentication and error translation.
 func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
-	refusal := unsupported(m.MethodName)
+	refusal, waits := unsupported(m.MethodName), slices.Contains(waitingMethods, m.MethodName)
+	translate := toEtcd
+	if slices.Contains(lockMethods, m.MethodName) {
+		translate = toLockError
+	}
 	return func(_ any, call context.Context, decode func(any) error, _ grpc.UnaryServerInterceptor) (resp any, err error) {
-		defer func() { err = toEtcd(err) }()
+		defer func() { err = translate(err) }()
 		defer a.gate.Recover(&err)
+		if waits {
+			err = a.withoutTimeout(call, refusal, func(ctx context.Context) (err error) {
+				resp, err = m.Handler(a, ctx, counted(ctx, decode), nil)
+				return err
+			})
+			return resp, err
+		}
 		ctx, cancel := context.WithTimeout(context.WithValue(call, callKey{}, call), a.timeout())
 		defer cancel()
 		if ctx, err = a.enter(ctx, refusal); err != nil {
@@ -107,43 +124,48 @@ func (a *api) unary(m grpc.MethodDesc) grpc.MethodHandler {
 	}
 }
 
-// stream is like unary, without a timeout. A stream's context ends with a cause when the server stops, when the
-// caller's rights change, and when the client requires a leader and there is none.
+// stream is like unary, without a timeout.
 func (a *api) stream(s grpc.StreamDesc) grpc.StreamHandler {
 	refusal := unsupported(s.StreamName)
 	return func(_ any, to grpc.ServerStream) (err error) {
-		needsLeader := slices.Contains(metadata.ValueFromIncomingContext(to.Context(), rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader)
 		defer func() {
 			err = toEtcd(err)
-			if !needsLeader && errors.Is(err, rpctypes.ErrGRPCNoLeader) { // etcd's client would end its watches, not resume them
+			if errors.Is(err, rpctypes.ErrGRPCNoLeader) && !needsLeader(to.Context()) { // etcd's client would end its watches, not resume them
 				err = rpctypes.ErrGRPCTimeout
 			}
 		}()
 		defer a.gate.Recover(&err)
-		ctx, err := a.enter(to.Context(), refusal)
-		if err != nil {
-			return err
-		}
-		caller := auth.CallerOf(ctx)
-		ctx, stop := caller.Watch(ctx)
-		defer stop()
-		ctx, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		defer context.AfterFunc(a.Server.Stopping(), func() { cancel(kverr.ErrStopping) })()
-		if needsLeader {
-			go a.requireLeader(ctx, cancel)
-		}
-		err = s.Handler(a, server.LocalStream{Ctx: ctx, Receive: counted(ctx, to.RecvMsg), Send: func(m any) error {
-			if err := caller.Err(); err != nil {
-				return err
-			}
-			return to.SendMsg(m)
-		}})
-		if err != nil {
-			return cmp.Or(context.Cause(ctx), err)
-		}
-		return nil
+		return a.withoutTimeout(to.Context(), refusal, func(ctx context.Context) error {
+			caller := auth.CallerOf(ctx)
+			return s.Handler(a, server.LocalStream{Ctx: ctx, Receive: counted(ctx, to.RecvMsg), Send: func(m any) error {
+				if err := caller.Err(); err != nil {
+					return err
+				}
+				return to.SendMsg(m)
+			}})
+		})
 	}
+}
+
+// withoutTimeout runs a call that may last for ever. Its context ends with a cause when the server stops, when the
+// caller's rights change, and when the client requires a leader and there is none.
+func (a *api) withoutTimeout(call context.Context, refusal error, handle func(context.Context) error) error {
+	ctx, err := a.enter(call, refusal)
+	if err != nil {
+		return err
+	}
+	ctx, stop := auth.CallerOf(ctx).Watch(ctx)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(a.Server.Stopping(), func() { cancel(kverr.ErrStopping) })()
+	if needsLeader(ctx) {
+		go a.requireLeader(ctx, cancel)
+	}
+	if err := handle(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
 }
 
 // enter returns when a call may begin, with the caller in its context. refusal is the error of an unsupported method.
@@ -155,22 +177,35 @@ func (a *api) enter(ctx context.Context, refusal error) (context.Context, error)
 	return ctx, a.awaitCatchUp(ctx)
 }
 
-// authenticate waits until the node is a member that knows the caller.
+// authenticate waits until the node is a member that knows the caller. A client that requires a leader does not wait.
 func (a *api) authenticate(ctx context.Context) (context.Context, error) {
 	return retry(ctx, a, func() (context.Context, error) {
 		withCaller, err := a.gate.Authenticate(ctx)
 		if err != nil {
 			return nil, err
 		}
+		if needsLeader(ctx) && !a.hasLeader() {
+			return nil, backoff.Permanent(kverr.ErrNoLeader)
+		}
 		_, err = a.Member()
 		return withCaller, err
 	})
 }
 
+// needsLeader reports whether a call was made with WithRequireLeader.
+func needsLeader(ctx context.Context) bool {
+	return slices.Contains(metadata.ValueFromIncomingContext(ctx, rpctypes.MetadataRequireLeaderKey), rpctypes.MetadataHasLeader)
+}
+
+func (a *api) hasLeader() bool {
+	m, err := a.Member()
+	return err == nil && m.Header(0).GetLeader() != nil
+}
+
 // requireLeader cancels a stream after three election timeouts without a leader, as etcd does.
 func (a *api) requireLeader(ctx context.Context, cancel context.CancelCauseFunc) {
 	for leaderless := 0; sleep(ctx, a.ElectionTimeout); {
-		if m, err := a.Member(); err == nil && m.Header(0).GetLeader() != nil {
+		if a.hasLeader() {
 			leaderless = 0
 		} else if leaderless++; leaderless == 3 {
 			cancel(kverr.ErrNoLeader)

@@ -76,16 +76,27 @@ func TestWithoutLeader(t *testing.T) {
 	c := connect(t, cluster.Node("n3"), nil)
 	c.put("k", "v")
 	must(c.Range(c.ctx, &pb.RangeRequest{Key: []byte("k")}))
-	c.ctx = metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
-	watch := c.watch().create(&pb.WatchCreateRequest{Key: []byte("k")})
-	watch.next()
+	strict := c
+	strict.ctx = metadata.AppendToOutgoingContext(c.ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
+	var watch watchStream
+	for err := io.EOF; err != nil && c.ctx.Err() == nil; _, err = watch.Recv() { // it is refused during an election
+		watch = strict.watch().create(&pb.WatchCreateRequest{Key: []byte("k")})
+	}
 	must(0, cluster.Kill(c.ctx, "n1"))
 	must(0, cluster.Kill(c.ctx, "n2"))
 
 	expect(t, "a watch that requires a leader", errOf(watch.Recv()), rpctypes.ErrGRPCNoLeader)
+	expect(t, "a new one", errOf(strict.watch().Recv()), rpctypes.ErrGRPCNoLeader)
+	expect(t, "a call that requires a leader", errOf(strict.Status(strict.ctx, new(pb.StatusRequest))), rpctypes.ErrGRPCNoLeader)
 	expect(t, "a serializable read", must(c.Range(c.ctx, &pb.RangeRequest{Key: []byte("k"), Serializable: true})).GetCount(), 1)
 	expect(t, "the status", must(c.Status(c.ctx, new(pb.StatusRequest))).GetErrors(), "[etcdserver: no leader]")
-	web{t: t, base: "http://" + cluster.Node("n3").KVAddress()}.expect("GET /health", "", 503, `"health":"false"`)
+	w := web{t: t, base: "http://" + cluster.Node("n3").KVAddress()}
+	w.expect("GET /livez", "", 200, "ok")
+	w.expect("GET /readyz?exclude=linearizable_read&verbose", "", 200, "[+]data_corruption ok")
+	var slow sync.WaitGroup
+	slow.Go(func() { w.expect("GET /readyz/linearizable_read", "", 503, "[-]linearizable_read failed: etcdserver:") })
+	w.expect("GET /health", "", 503, `"health":"false"`)
+	slow.Wait()
 }
 
 func TestRevisionSurvivesRestart(t *testing.T) {

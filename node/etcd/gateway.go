@@ -56,6 +56,7 @@ type gateway struct {
 func newGateway(a *api) *gateway {
 	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes), make(chan struct{}, runtime.GOMAXPROCS(0))}
 	g.mux.HandleFunc(healthPattern, g.health)
+	g.registerProbes()
 	g.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"etcdserver":%q,"etcdcluster":%[1]q,"storage":%[1]q}`, apiVersion)
 	})
@@ -65,17 +66,30 @@ func newGateway(a *api) *gateway {
 	return g
 }
 
-// register adds the methods of a service, at the paths that etcd's proto file names.
+// pathsOf returns the paths of a method, as etcd's proto files name them.
+func pathsOf(service protoreflect.Name, method string) (paths []string) {
+	described := new(pb.RangeRequest).ProtoReflect().Descriptor().ParentFile().Services().ByName(service)
+	if described == nil { // Lock and Election
+		return []string{strings.ToLower(fmt.Sprintf("/v3/%s/%s", service, method))}
+	}
+	rule := proto.GetExtension(described.Methods().ByName(protoreflect.Name(method)).Options(), annotations.E_Http).(*annotations.HttpRule)
+	for _, rule := range append([]*annotations.HttpRule{rule}, rule.GetAdditionalBindings()...) {
+		if path := rule.GetPost(); path != "" {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// register adds the methods of a service. Older clients write /v3beta for /v3.
 func (g *gateway) register(d *grpc.ServiceDesc) {
-	methods := new(pb.RangeRequest).ProtoReflect().Descriptor().ParentFile().Services().ByName(protoreflect.FullName(d.ServiceName).Name()).Methods()
 	add := func(name string, streams bool, handle grpc.StreamHandler) {
-		rule := proto.GetExtension(methods.ByName(protoreflect.Name(name)).Options(), annotations.E_Http).(*annotations.HttpRule)
-		for _, rule := range append([]*annotations.HttpRule{rule}, rule.GetAdditionalBindings()...) {
-			if path := rule.GetPost(); path != "" {
-				g.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
-					(&exchange{gateway: g, w: w, r: r, streams: streams}).serve(handle)
-				})
-			}
+		serve := func(w http.ResponseWriter, r *http.Request) {
+			(&exchange{gateway: g, w: w, r: r, streams: streams}).serve(handle)
+		}
+		for _, path := range pathsOf(protoreflect.FullName(d.ServiceName).Name(), name) {
+			g.mux.HandleFunc("POST "+path, serve)
+			g.mux.HandleFunc("POST /v3beta"+strings.TrimPrefix(path, "/v3"), serve)
 		}
 	}
 	for _, m := range d.Methods {
@@ -143,10 +157,7 @@ func (g *gateway) isOwn(host string) bool {
 func (g *gateway) health(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), g.ElectionTimeout)
 	defer cancel()
-	var err error
-	if g.Live != nil {
-		err = g.Live()
-	}
+	err := g.checkLive(ctx)
 	if err == nil && r.URL.Query().Get("serializable") != "true" && g.awaitReadIndex(ctx) != nil {
 		err = errors.New("RAFT NO LEADER")
 	}

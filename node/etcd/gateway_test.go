@@ -49,6 +49,7 @@ func TestGateway(t *testing.T) {
 	w.expect("POST /v3/kv/lease/revoke", `{"ID":8}`, 404, `"message":"etcdserver: requested lease not found"`)
 	w.expect("POST /v3/kv/put", `{"key":`, 400, `"code":3`)
 	w.expect("POST /v3/kv/txn", `{"compare":[`+strings.Repeat("{},", 1<<18), 400, "too many operations") // before it is parsed
+	w.expect("POST /v3/auth/authenticate", `{"name":"any","password":"any"}`, 200, `"token":"`)
 	w.expect("GET /v3/kv/put", "", 405, "")
 	w.expect("GET /health?serializable=true", "", 200, `"health":"true"`)
 

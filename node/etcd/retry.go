@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
@@ -71,7 +72,7 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 	*field = new(kvv1.RequestID)
 
 	unknown := false // an attempt may have succeeded
-	resp, err := retry(ctx, a, func() (Resp, error) {
+	attempt := func() (Resp, error) {
 		for {
 			id.Fill(*field)
 			resp, err := server.Do(ctx, a.Server, method, req)
@@ -83,7 +84,11 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 			}
 			a.sessions.Renew(&id, kverr.From(err).AppliedIndex)
 		}
-	})
+	}
+	if a.FailInterruptedWrites {
+		return failInterrupted(ctx, a, attempt)
+	}
+	resp, err := retry(ctx, a, attempt)
 	switch {
 	case err == nil:
 		a.noteWrite(resp.GetHeader().GetAppliedIndex())
@@ -93,6 +98,29 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 	default:
 		return none, err
 	}
+}
+
+// failInterrupted makes a write as etcd does: if it meets a change of the leader, it times out, and the client cannot know
+// whether it happened. The first such write through this member does happen, and so does every second one after it. That
+// way one failover shows both outcomes. The error comes once there is a leader again, and not after etcd's 7 s.
+func failInterrupted[Resp response](ctx context.Context, a *api, attempt func() (Resp, error)) (Resp, error) {
+	var none Resp
+	resp, err := attempt()
+	if err == nil {
+		a.noteWrite(resp.GetHeader().GetAppliedIndex())
+	}
+	if err == nil || !temporary(err) {
+		return resp, err
+	}
+	if a.interrupted.Add(1)%2 == 1 {
+		_, err = retry(ctx, a, attempt)
+	} else {
+		err = a.awaitReadIndex(ctx)
+	}
+	if err != nil {
+		return none, rpctypes.ErrGRPCTimeout
+	}
+	return none, rpctypes.ErrGRPCTimeoutDueToLeaderFail
 }
 
 // beginWrite sets the ID of a new write in this member's own session.

@@ -18,6 +18,7 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/etcd/internal/lockpb"
 )
 
 // The clients verify the server in the standard way, by its address.
@@ -63,11 +64,21 @@ func TestSecuredCluster(t *testing.T) {
 		"a nested one":    errOf(c.Txn(ctx, &pb.TxnRequest{Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestTxn{RequestTxn: nested}}}})),
 		"a foreign lease": errOf(c.Put(ctx, &pb.PutRequest{Key: own, Lease: lease})),
 		"its keys":        errOf(c.LeaseTimeToLive(ctx, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true})),
+		"a foreign lock":  <-c.lock(ctx, "other", 0),
+		"its election":    c.conn.Invoke(ctx, "/v3electionpb.Election/Leader", &lockpb.LeaderRequest{Name: []byte("other")}, new(lockpb.LeaderResponse)),
 		"a compaction":    errOf(c.Compact(ctx, &pb.CompactionRequest{Revision: 2})),
 		"a hash":          errOf(c.HashKV(ctx, new(pb.HashKVRequest))),
 		"a removal":       errOf(c.MemberRemove(ctx, &pb.MemberRemoveRequest{ID: self})),
 	} {
 		expect(t, what, err, rpctypes.ErrGRPCPermissionDenied)
+	}
+
+	expect(t, "a password", errOf(pb.NewAuthClient(c.conn).Authenticate(ctx, new(pb.AuthenticateRequest))), rpctypes.ErrGRPCAuthNotEnabled)
+	expect(t, "a stranger's lock", status.Code(<-stranger.lock(ctx, "app/l", 0)), codes.Unauthenticated)
+	expect(t, "an own lock", <-c.lock(ctx, "app/l", 0), nil)
+	waiting := c.lock(ctx, "app/l", 0)
+	for must(c.Range(ctx, &pb.RangeRequest{Key: []byte("app/l/"), RangeEnd: []byte("app/l0")})).GetCount() < 2 {
+		time.Sleep(time.Millisecond)
 	}
 
 	s := c.watch()
@@ -78,4 +89,5 @@ func TestSecuredCluster(t *testing.T) {
 	must(0, admin.RemoveUser(ctx, "app"))
 	must(admin.Put(ctx, "app/a", nil))
 	expect(t, "the watch of a removed user", status.Code(errOf(s.Recv())), codes.Unauthenticated)
+	expect(t, "the lock that the user waits for", status.Code(<-waiting), codes.Unauthenticated)
 }

@@ -43,6 +43,9 @@ type Config struct {
 	Logger func(name string) *slog.Logger
 	// Seed of the random faults: which messages are lost, and how long each is delayed.
 	Seed uint64
+	// LikeEtcd makes the writes of etcd's clients fail that meet a change of the leader; see
+	// node.Config.FailInterruptedWrites.
+	LikeEtcd bool
 	// Tune changes a node's configuration before each start.
 	Tune func(*node.Config)
 }

@@ -132,6 +132,9 @@ func (c *Cluster) config(s *slot) node.Config {
 		DiskClock:    s.process.Uptime,
 		WrapListener: s.process.Listener,
 		Now:          s.clock.Now,
+
+		AnyPassword:           true,
+		FailInterruptedWrites: c.cfg.LikeEtcd,
 	}
 	if c.cfg.Logger != nil {
 		cfg.Logger = c.cfg.Logger(s.name)

@@ -1,0 +1,83 @@
+package etcd_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"kv/node/etcd/internal/lockpb"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// TestSameLocks and TestLocksUnderChaos in examples/versus have more.
+
+// lock returns the error of the call once it has ended.
+func (c etcdClient) lock(ctx context.Context, name string, lease int64) <-chan error {
+	ended := make(chan error, 1)
+	go func() {
+		ended <- c.conn.Invoke(ctx, "/v3lockpb.Lock/Lock", &lockpb.LockRequest{Name: []byte(name), Lease: lease}, new(lockpb.LockResponse))
+	}()
+	return ended
+}
+
+// version returns that of a key, 0 if it does not exist.
+func (c etcdClient) version(key string) int64 {
+	for _, kv := range must(c.Range(c.ctx, &pb.RangeRequest{Key: []byte(key)})).GetKvs() {
+		return kv.GetVersion()
+	}
+	return 0
+}
+
+func (c etcdClient) awaitVersion(key string, version int64) {
+	for c.version(key) != version {
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// A client repeats its call before the member has noticed that it gave up the first.
+func TestAbandonedCallKeepsTheKeyOfItsRepetition(t *testing.T) {
+	c := single(t)
+	for id := range int64(3) {
+		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: id + 1, TTL: 3600}))
+	}
+	must(0, <-c.lock(c.ctx, "l", 1))
+	first, abandon := context.WithCancel(c.ctx)
+	c.lock(first, "l", 2)
+	c.awaitVersion("l/2", 1)
+	repeated := c.lock(c.ctx, "l", 2)
+	c.awaitVersion("l/2", 2)
+	c.lock(first, "l", 3)
+	for must(kvv1.NewClusterClient(c.conn).Status(c.ctx, new(kvv1.StatusRequest))).GetWatches() < 3 {
+		time.Sleep(time.Millisecond)
+	}
+
+	abandon()
+	c.awaitVersion("l/3", 0)
+	must(c.LeaseRevoke(c.ctx, &pb.LeaseRevokeRequest{ID: 1}))
+	expect(t, "the repetition", <-repeated, nil)
+	expect(t, "the version of its key", c.version("l/2"), 2)
+}
+
+func TestLocksOverHTTP(t *testing.T) {
+	w := web{t: t, base: "http://" + newCluster(t, 1).Addresses()[0]}
+	w.expect("POST /v3beta/lease/grant", `{"TTL":3600,"ID":7}`, 200, `"ID":"7"`)
+	w.expect("POST /v3/lock/lock", `{"name":"bA==","lease":7}`, 200, `"key":"bC83"`)
+	w.expect("POST /v3beta/lock/unlock", `{"key":"bC83"}`, 200, `"revision":"3"`)
+	w.expect("POST /v3/election/leader", `{"name":"bA=="}`, 500, "election: no leader")
+	w.expect("POST /v3/election/campaign", `{"name":"bA==","lease":7,"value":"YQ=="}`, 200, `"rev":"4"`)
+	w.expect("POST /v3/election/proclaim", `{"leader":{"key":"bC83","rev":4,"lease":7},"value":"Yg=="}`, 200, `"revision":"5"`)
+	w.expect("POST /v3/election/observe", `{"name":"bA=="}`, 200, `"value":"Yg=="`)
+	w.expect("POST /v3/election/resign", `{"leader":{"key":"bC83","rev":4}}`, 200, `"revision":"6"`)
+}
+
+func TestReflectionKnowsLocks(t *testing.T) {
+	for _, d := range lockpb.Routes() {
+		_, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(d.ServiceName))
+		expect(t, fmt.Sprint("the descriptor of ", d.ServiceName), err, nil)
+	}
+}

@@ -1,0 +1,81 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc/status"
+)
+
+// check is a part of /livez or /readyz. The names are etcd's.
+type check struct {
+	name string
+	run  func(context.Context) error
+}
+
+// registerProbes adds /livez and /readyz, and a path below them for each check.
+func (g *gateway) registerProbes() {
+	live := check{"serializable_read", g.checkLive}
+	for path, checks := range map[string][]check{
+		"/livez": {live},
+		// A member that finds its data corrupt stops.
+		"/readyz": {{"data_corruption", g.checkLive}, live, {"linearizable_read", g.awaitReadIndex}, {"non_learner", g.checkVoter}},
+	} {
+		g.mux.Handle("GET "+path, g.probe(checks...))
+		for _, c := range checks {
+			g.mux.Handle("GET "+path+"/"+c.name, g.probe(c))
+		}
+	}
+}
+
+// probe runs the checks that ?exclude does not name. It lists them if one fails, or with ?verbose.
+func (g *gateway) probe(checks ...check) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var lines strings.Builder
+		failed := false
+		for _, c := range checks {
+			if slices.Contains(r.URL.Query()["exclude"], c.name) {
+				continue
+			}
+			ctx, cancel := context.WithTimeout(r.Context(), g.ElectionTimeout)
+			err := c.run(ctx)
+			cancel()
+			if err != nil {
+				failed = true
+				fmt.Fprintf(&lines, "[-]%s failed: %s\n", c.name, status.Convert(toEtcd(err)).Message())
+			} else {
+				fmt.Fprintf(&lines, "[+]%s ok\n", c.name)
+			}
+		}
+		if failed {
+			http.Error(w, lines.String(), http.StatusServiceUnavailable)
+			return
+		}
+		if !r.URL.Query().Has("verbose") {
+			lines.Reset()
+		}
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		fmt.Fprintf(w, "%sok\n", &lines)
+	}
+}
+
+// checkLive returns why the node does not work.
+func (g *gateway) checkLive(context.Context) error {
+	if g.Live == nil {
+		return nil
+	}
+	return g.Live()
+}
+
+func (g *gateway) checkVoter(ctx context.Context) error {
+	s, err := g.Status(ctx, new(pb.StatusRequest))
+	if s.GetIsLearner() {
+		return errors.New("not supported for learner")
+	}
+	return err
+}

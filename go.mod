@@ -2,6 +2,8 @@ module kv
 
 go 1.26.0
 
+ignore node_modules // some npm packages have Go files
+
 toolchain go1.26.8
 
 require (

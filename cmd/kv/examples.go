@@ -20,7 +20,7 @@ var moreExamples = map[string][]string{
 		"kv playground -free-ports -c 'put a 1; get a' -o json",
 		"kv playground -f failover.kv -k -echo always -seed 7 -timeout 10s",
 		"kv playground -heartbeat 300ms -snapshot-bytes 1MiB -trailing 100",
-		"kv playground -run 'npm test' -chaos",
+		"kv playground -run 'npm test' -chaos -like-etcd",
 		"kv playground -serve > kv.env",
 	},
 	"node": {

@@ -129,6 +129,7 @@ func (c *Client) askAll(ctx context.Context, reports []report, addresses []strin
 }
 
 func (c *Client) ask(ctx context.Context, address string) report {
+	c.router.Connect(ctx, address)
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	r := report{address: address, status: new(kvv1.StatusResponse), members: new(kvv1.MembersResponse)}

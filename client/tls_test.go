@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"kv/client"
+	"kv/internal/slowlink"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -116,6 +117,19 @@ func TestTLSWithAClientCertificate(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
+}
+
+// The handshakes of TLS and HTTP/2 take more than a second here.
+func TestTLSOnASlowLink(t *testing.T) {
+	t.Parallel()
+	a := newAuthority(t)
+	link, err := slowlink.Listen("127.0.0.1:0", newTLSMember(t, a).address, 550*time.Millisecond)
+	must(t, err)
+	defer link.Close()
+	a.sign("me", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
+	c := newClient(t, []string{link.Addr()}, client.WithTLS(a.config(t, "me")), client.WithTimeout(time.Minute))
+	_, err = c.Get(t.Context(), "k")
+	must(t, err)
 }
 
 // config trusts the authority, and has the certificate with that name.

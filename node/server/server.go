@@ -33,7 +33,7 @@ const (
 	// window is how many bytes the client may be ahead of the reader of a call. With a fixed window gRPC
 	// does not measure the best one with pings, which cost both sides more.
 	window = 1 << 20
-	// minPing is the shortest interval of a client's pings. Ours sends them each 5 s, and some early.
+	// minPing is the shortest interval of a client's pings. Ours sends them each 10 s; other libraries allow less.
 	minPing = 4 * time.Second
 	// A silent connection is pinged after pingAfter. Otherwise a watch would outlast its client for hours.
 	pingAfter, pingTimeout = 30 * time.Second, 10 * time.Second

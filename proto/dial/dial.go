@@ -9,9 +9,11 @@ import (
 	"errors"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -24,8 +26,28 @@ import (
 type Dialer struct {
 	// TLS is nil for plain text.
 	TLS *tls.Config
+	// Patience bounds the wait for the TCP connection, and then that for the server's first bytes; 0 is no bound.
+	// Each is one round trip, unlike the whole handshake, which gRPC bounds. It doubles when it was too short, up to
+	// four times its value.
+	Patience time.Duration
 
-	problem atomic.Pointer[kverr.Error]
+	problem  atomic.Pointer[kverr.Error]
+	timeouts atomic.Int64 // how often Patience was too short
+}
+
+// deadline returns the end of the wait for a step that begins now; zero for none.
+func (d *Dialer) deadline() time.Time {
+	if d.Patience == 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(d.Patience << min(d.timeouts.Load(), 2))
+}
+
+// noteTimeout counts the error of a step if its time was over.
+func (d *Dialer) noteTimeout(err error) {
+	if e, ok := errors.AsType[net.Error](err); ok && e.Timeout() {
+		d.timeouts.Add(1)
+	}
 }
 
 // Options returns the options with which a connection uses the Dialer.
@@ -42,11 +64,13 @@ func (d *Dialer) Options() []grpc.DialOption {
 func (d *Dialer) Problem() *kverr.Error { return d.problem.Load() }
 
 func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	c, err := (&net.Dialer{Deadline: d.deadline()}).DialContext(ctx, "tcp", address)
 	if err != nil {
+		d.noteTimeout(err)
 		d.problem.Store(unreachable(err))
 		return nil, err
 	}
+	_ = c.SetReadDeadline(d.deadline()) // Read has the error of a broken connection
 	return &observedConn{Conn: c, dialer: d}, nil
 }
 
@@ -59,7 +83,7 @@ func unreachable(err error) *kverr.Error {
 		return kverr.ErrUnreachable.Withf("%v", number)
 	case errors.As(err, &dns):
 		return kverr.ErrUnreachable.Withf("%s", dns.Err)
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return kverr.ErrUnreachable.Withf("connection timed out")
 	default:
 		return kverr.ErrUnreachable.Withf("%v", err)
@@ -79,6 +103,8 @@ func (c *observedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 || err != nil {
 		c.first.Do(func() {
+			c.dialer.noteTimeout(err)
+			_ = c.SetReadDeadline(time.Time{})
 			overTLS := c.dialer.TLS != nil
 			p := recognize(b[:n], overTLS)
 			if n == 0 && !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {

@@ -1,7 +1,9 @@
 package dial
 
 import (
+	"net"
 	"testing"
+	"time"
 
 	"kv/proto/kverr"
 )
@@ -25,6 +27,27 @@ func TestRecognize(t *testing.T) {
 	} {
 		if got := recognize([]byte(c.first), c.tls); (got == nil) != (c.want == nil) || got != nil && !got.Is(c.want) {
 			t.Errorf("%q, TLS %t: %v, want %v", c.first, c.tls, got, c.want)
+		}
+	}
+}
+
+// A server that accepts connections and stays silent is given up, each time after a longer wait.
+func TestPatience(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	d := &Dialer{Patience: 5 * time.Millisecond}
+	for _, times := range []time.Duration{1, 2, 4, 4} {
+		began := time.Now()
+		c, err := d.dial(t.Context(), silent.Addr().String())
+		if err == nil { // or the machine is busy
+			_, err = c.Read(make([]byte, 1))
+			c.Close()
+		}
+		if took := time.Since(began); err == nil || took < times*d.Patience || !d.Problem().Is(kverr.ErrUnreachable) {
+			t.Errorf("%v after %s, with the problem %v", err, took, d.Problem())
 		}
 	}
 }

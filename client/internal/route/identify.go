@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// identifyTimeout bounds the wait for the cluster id of one address.
+	// identifyTimeout bounds the wait for the cluster id of one address, unless a third of
+	// Config.Timeout is longer.
 	identifyTimeout = 2 * time.Second
 	// majorityDelay is how long the other addresses may take once a majority has answered.
 	majorityDelay = 50 * time.Millisecond
@@ -106,7 +107,7 @@ func (r *Router) askSeeds(ctx context.Context, i *identification) {
 	answers := make(chan answer, len(seeds))
 	for _, a := range seeds {
 		r.Go(func(ctx context.Context) {
-			ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
+			ctx, cancel := context.WithTimeout(ctx, max(identifyTimeout, r.cfg.Timeout/3))
 			defer cancel()
 			h, err := r.headerOf(ctx, a)
 			answers <- answer{a, h, err}

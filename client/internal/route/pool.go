@@ -29,6 +29,12 @@ const (
 	// attemptDelay is how long a new connection may take before the next address is dialed as well:
 	// the Connection Attempt Delay that RFC 8305, section 5, recommends.
 	attemptDelay = 250 * time.Millisecond
+	// An address that is silent for dialPatience counts as unreachable; see dial.Dialer. One that has
+	// begun to answer has handshakeTimeout for all round trips of TLS and HTTP/2.
+	dialPatience, handshakeTimeout = time.Second, 20 * time.Second
+	// A connection with calls is pinged after pingAfter of silence, and closed after pingTimeout more.
+	// gRPC allows a client no shorter pingAfter.
+	pingAfter, pingTimeout = 10 * time.Second, 3 * time.Second
 )
 
 // pool has one connection for each address, which is made when it is first needed. A connection
@@ -80,7 +86,7 @@ func (p *pool) close() {
 }
 
 func newConn(address string, cfg *Config) (*conn, error) {
-	d := &dial.Dialer{TLS: cfg.TLS}
+	d := &dial.Dialer{TLS: cfg.TLS, Patience: dialPatience}
 	options := slices.Concat(d.Options(), []grpc.DialOption{
 		grpc.WithStatsHandler(kverr.SentHandler{}),
 		grpc.WithNoProxy(),              // proxies are for the web
@@ -89,10 +95,10 @@ func newConn(address string, cfg *Config) (*conn, error) {
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswerBytes), grpc.ForceCodecV2(wire.Codec{})),
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(streamWindow),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 5 * time.Second, Timeout: 3 * time.Second}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingTimeout}),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
-			MinConnectTimeout: time.Second,
+			MinConnectTimeout: handshakeTimeout,
 		}),
 	}, cfg.DialOptions)
 	// passthrough: the dialer resolves the name, and tries IPv6 and IPv4.
@@ -170,6 +176,10 @@ func (p *pool) race(ctx context.Context, end time.Time, addresses []string) stri
 		}
 	}
 }
+
+// Connect waits until the connection to an address is open or has failed, or ctx ends. A short timeout
+// of the next request then need not cover the handshake.
+func (r *Router) Connect(ctx context.Context, address string) { r.pool.connect(ctx, address) }
 
 // connect waits until the connection to address is open. It reports false if that fails or ctx
 // ends.

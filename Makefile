@@ -16,7 +16,7 @@ test:
 	$(GO) test ./...
 
 # The tests that would take `make test` beyond two minutes.
-LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page.*|Scenarios|ReleaseSurvivesAKillAtEachStep
+LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page.*|Scenarios|ReleaseSurvivesAKillAtEachStep|JoinOutlastsItsTimeout
 long:
 	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page ./cmd/kv
 

@@ -271,7 +271,8 @@ func (c *Client) Leader(ctx context.Context) (Leader, error) {
 }
 
 // AddMember adds the node that waits at a client address. It returns when the node is a learner
-// that follows the log. Without a deadline it has at least 15 s.
+// that follows the log. Without a deadline it has at least 15 s, and a second more for each 4 MiB of
+// data.
 //
 // Errors: ErrInvalid, ErrNodeUnreachable, ErrAlreadyMember, ErrNameTaken, ErrAddressTaken,
 // ErrNotKV, and those of an unavailable cluster.
@@ -279,7 +280,7 @@ func (c *Client) AddMember(ctx context.Context, address string) (Member, error) 
 	if err := route.CheckAddress(address); err != nil {
 		return Member{}, err
 	}
-	resp, err := invoke[kvv1.AddMemberResponse](ctx, c, changeMembership, kvv1.Cluster_AddMember_FullMethodName, &kvv1.AddMemberRequest{Address: address})
+	resp, err := invokeOnAllData[kvv1.AddMemberResponse](ctx, c, changeMembership, kvv1.Cluster_AddMember_FullMethodName, &kvv1.AddMemberRequest{Address: address})
 	return memberOf(resp.GetMember()), err
 }
 

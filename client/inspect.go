@@ -8,6 +8,7 @@ import (
 
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // inspect asks one member about itself, by name or client address, or any member for "".
@@ -16,6 +17,25 @@ func inspect[M any, P interface {
 	route.Response
 }](ctx context.Context, c *Client, member, method string, req proto.Message) (P, error) {
 	return invoke[M, P](ctx, c, route.Options{At: member, Local: true}, method, req)
+}
+
+// slowBytesPerSecond is how fast a busy member reads, writes or sends its data, as LiveBytes counts it.
+const slowBytesPerSecond = 4 << 20
+
+// invokeOnAllData is invoke for a request whose work grows with the member's data, and that cannot
+// report its progress. So its timeout grows with the data, too.
+func invokeOnAllData[M any, P interface {
+	*M
+	route.Response
+}](ctx context.Context, c *Client, o route.Options, method string, req proto.Message) (P, error) {
+	if _, ok := ctx.Deadline(); !ok {
+		s, err := c.Status(ctx, o.At)
+		if err != nil {
+			return nil, kverr.From(err).WithOutcome(NotDone)
+		}
+		o.Timeout = max(o.Timeout, c.cfg.Timeout) + time.Duration((s.LiveBytes+s.HistoryBytes)/slowBytesPerSecond)*time.Second
+	}
+	return invoke[M, P](ctx, c, o, method, req)
 }
 
 // Log returns entries of a member's own log, committed or not. Errors: those of Status, and
@@ -38,16 +58,17 @@ func (c *Client) Trace(ctx context.Context, member string, d time.Duration) (*kv
 
 // StateHash returns the hash of a member's state after the log entry at index, or after the last
 // one that it has applied for 0. It waits for an entry in the future. Members that have applied the
-// same entries have the same hash. Errors: those of Log.
+// same entries have the same hash. Without a deadline it has a second more for each 4 MiB of data.
+// Errors: those of Log.
 func (c *Client) StateHash(ctx context.Context, member string, index uint64) (*kvv1.StateHashResponse, error) {
-	return inspect[kvv1.StateHashResponse](ctx, c, member, kvv1.Cluster_StateHash_FullMethodName, &kvv1.StateHashRequest{Index: index})
+	return invokeOnAllData[kvv1.StateHashResponse](ctx, c, route.Options{At: member, Local: true}, kvv1.Cluster_StateHash_FullMethodName, &kvv1.StateHashRequest{Index: index})
 }
 
 // Snapshot makes a member take a snapshot and truncate its log to the newest keep entries, or to
 // the entries after the snapshot if those are more. 0 keeps as many as the member does by itself.
-// Without a deadline it has at least 15 s; the member finishes the snapshot in any case. Errors:
-// ErrNothingNew, and those of Log.
+// Without a deadline it has at least 15 s, and a second more for each 4 MiB of data; the member
+// finishes the snapshot in any case. Errors: ErrNothingNew, and those of Log.
 func (c *Client) Snapshot(ctx context.Context, member string, keep uint64) (*kvv1.SnapshotResponse, error) {
-	return invoke[kvv1.SnapshotResponse](ctx, c, route.Options{Kind: route.Once, At: member, Local: true, Timeout: membershipTimeout},
+	return invokeOnAllData[kvv1.SnapshotResponse](ctx, c, route.Options{Kind: route.Once, At: member, Local: true, Timeout: membershipTimeout},
 		kvv1.Cluster_Snapshot_FullMethodName, &kvv1.SnapshotRequest{KeepEntries: keep})
 }

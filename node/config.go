@@ -112,6 +112,9 @@ type Config struct {
 	// StallTimeout is how long an fsync may take before the member stops leading and voting. After four times as
 	// long the node stops. Default: 5 times HeartbeatTimeout.
 	StallTimeout time.Duration
+	// JoinTimeout ends Join after that time without progress: before the cluster has added the node, and while the node
+	// receives the data. Default: none.
+	JoinTimeout time.Duration
 
 	// A snapshot is taken after SnapshotBytes of log, or after as many bytes as the last snapshot has, if that is
 	// more. Default: 128 MiB.

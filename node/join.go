@@ -22,7 +22,7 @@ import (
 
 // Join makes a waiting node a member of the cluster at one of the client addresses, and returns when the node
 // has received the log entry that added it. While the nodes there are down, wait or have no leader, it retries until ctx
-// ends. Errors: those of membership.join, ErrNotKV, ErrNodeUnreachable, ErrWaiting, ErrNoLeader, ErrInvalidToken,
+// ends or Config.JoinTimeout has passed. Errors: those of membership.join, ErrNotKV, ErrNodeUnreachable, ErrWaiting, ErrNoLeader, ErrInvalidToken,
 // ErrUntrusted, ErrVersion.
 //
 // For a node that belongs to a cluster, Join returns at once. If the node has no leader, it looks for members
@@ -59,13 +59,37 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 		return err
 	}
 	n.cfg.Logger.Info("joined cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID)
-	m := n.member.Load()
-	select {
-	case <-m.registration.registered:
-		return nil
-	case <-ctx.Done():
-		return kverr.From(ctx.Err()).Withf("joined cluster %q, but its log has not been replicated to this node yet", id.ClusterName)
+	if err := n.member.Load().awaitRegistration(ctx); err != nil {
+		return kverr.From(err).Withf("joined cluster %q, but its log has not been replicated to this node yet", id.ClusterName)
 	}
+	return nil
+}
+
+// awaitRegistration returns when the member has applied the entry that added it, which may take a snapshot and a long
+// log. Errors: that of ctx, and ErrTimeout after Config.JoinTimeout without progress.
+func (m *member) awaitRegistration(ctx context.Context) error {
+	tick := time.NewTicker(m.cfg.HeartbeatTimeout / 4)
+	defer tick.Stop()
+	for last, since := m.progress(), time.Now(); ; {
+		select {
+		case <-m.registration.registered:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+		if now := m.progress(); now != last {
+			last, since = now, time.Now()
+		} else if m.cfg.JoinTimeout > 0 && time.Since(since) > m.cfg.JoinTimeout {
+			return kverr.ErrTimeout
+		}
+	}
+}
+
+// progress returns a number that changes while the member receives or applies data.
+func (m *member) progress() uint64 {
+	applied, _ := m.machine.Applied()
+	return m.consensus.Status().LastIndex + applied + uint64(m.snapshots.Moved())
 }
 
 // AwaitVoter returns when the node has become a voter, which happens soon after it has joined. Errors:
@@ -87,11 +111,18 @@ type joined struct {
 
 // askToJoin tries the client addresses in turn until a leader has added the node.
 func (n *Node) askToJoin(ctx context.Context, addrs []string) (joined, error) {
+	if n.cfg.JoinTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, n.cfg.JoinTimeout)
+		defer cancel()
+	}
 	var last error
+	rounds := 0
 	attempt := func() (joined, error) {
 		var passing, wrong error
+		rounds++ // each has more time: a join takes about ten round trips
 		for _, addr := range addrs {
-			resp, err := n.askOneToJoin(ctx, addr)
+			resp, err := n.askOneToJoin(ctx, addr, time.Duration(3*min(rounds, 4))*n.cfg.ElectionTimeout)
 			if err == nil {
 				return resp, nil
 			}
@@ -134,8 +165,8 @@ func temporary(e *kverr.Error) bool {
 
 // askOneToJoin asks the member at a client address for the leader, and the leader to add this node. A join may
 // be repeated, so an unknown outcome does no harm.
-func (n *Node) askOneToJoin(ctx context.Context, addr string) (joined, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*n.cfg.ElectionTimeout)
+func (n *Node) askOneToJoin(ctx context.Context, addr string, timeout time.Duration) (joined, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if n.guard != nil {
 		return n.enroll(ctx, addr)

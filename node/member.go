@@ -39,6 +39,7 @@ type member struct {
 	newestVersion    atomic.Bool                 // the cluster has it; a write then needs no lock of the machine to be allowed
 
 	log          *storage.Log
+	snapshots    *storage.SnapshotStore
 	machine      *fsm.Machine
 	consensus    *consensus.Consensus
 	toLeader     *leaderStreams
@@ -69,15 +70,16 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		return nil, err
 	}
 	m := &member{
-		cfg:      cfg,
-		given:    n.given,
-		id:       id,
-		self:     n.self,
-		dir:      n.dir,
-		guard:    n.guard,
-		log:      stores.Log,
-		machine:  fsm.New(fsm.Options{OnFatal: n.fail, Migrated: id.Migrated}),
-		recorder: diag.NewRecorder(cfg.Events, cfg.Name, cfg.HeartbeatTimeout),
+		cfg:       cfg,
+		given:     n.given,
+		id:        id,
+		self:      n.self,
+		dir:       n.dir,
+		guard:     n.guard,
+		log:       stores.Log,
+		snapshots: stores.Snapshots,
+		machine:   fsm.New(fsm.Options{OnFatal: n.fail, Migrated: id.Migrated}),
+		recorder:  diag.NewRecorder(cfg.Events, cfg.Name, cfg.HeartbeatTimeout),
 	}
 	m.lastIndexAtStart, _ = stores.Log.LastIndex() // Start reports a broken log
 	m.ctx, m.cancel = context.WithCancel(context.Background())

@@ -23,12 +23,12 @@ import (
 // nodeFlags are the flags of `kv node`.
 type nodeFlags struct {
 	streams
-	cfg                      node.Config
-	join                     string
-	logLevel, logFormat      string
-	metricsAddr              string
-	joinTimeout, stopTimeout time.Duration
-	links                    []string // variables that are ignored; see serviceLink
+	cfg                 node.Config
+	join                string
+	logLevel, logFormat string
+	metricsAddr         string
+	stopTimeout         time.Duration
+	links               []string // variables that are ignored; see serviceLink
 }
 
 // environment is the variables that flags of `kv node` default to.
@@ -92,10 +92,10 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &c.Bounds.ConnRequests, "max-conn-requests", "serve at most `N` requests of one connection at the same time (default 4096)", count)
 	command.Value(f, &c.Bounds.ConnBytes, "max-conn-request-bytes", "limit one connection's requests in flight to `SIZE` in total (default 64MiB)", size)
 	command.Value(f, &n.metricsAddr, "metrics-addr", "serve metrics and probes over HTTP at `[HOST]:PORT` (default: off)", metricsAddress)
-	n.logLevel, n.logFormat, n.joinTimeout, n.stopTimeout = "info", "text", 30*time.Second, 5*time.Second
+	n.logLevel, n.logFormat, n.cfg.JoinTimeout, n.stopTimeout = "info", "text", 30*time.Second, 5*time.Second
 	command.Choice(f, &n.logLevel, "log-level", "log at this level and above: `debug|info|warn|error` (default info)")
 	command.Choice(f, &n.logFormat, "log-format", "write the log as `text|json` (default text)")
-	command.Value(f, &n.joinTimeout, "join-timeout", "give up joining after `TIME` (default 30s)", command.Duration)
+	command.Value(f, &n.cfg.JoinTimeout, "join-timeout", "give up joining after `TIME` without progress (default 30s)", command.Duration)
 	command.Value(f, &n.stopTimeout, "stop-timeout", "when stopping, wait up to `TIME` to transfer leadership (default 5s)", command.Duration)
 }
 
@@ -214,12 +214,12 @@ func advised(err error) error {
 // joinCluster joins and waits for a vote, so that the next node can be started, or another one
 // stopped, at once.
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
-	joining, cancel := context.WithTimeout(ctx, n.joinTimeout)
-	defer cancel()
-	if err := member.Join(joining, clientAddresses(n.join)); err != nil && ctx.Err() == nil {
+	if err := member.Join(ctx, clientAddresses(n.join)); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("join %s: %w", n.join, err)
 	}
-	if err := member.AwaitVoter(joining); err != nil && ctx.Err() == nil {
+	promoting, cancel := context.WithTimeout(ctx, n.cfg.JoinTimeout)
+	defer cancel()
+	if err := member.AwaitVoter(promoting); err != nil && ctx.Err() == nil {
 		n.cfg.Logger.Warn("joined as a learner, not yet a voter", "error", err)
 	}
 	return nil

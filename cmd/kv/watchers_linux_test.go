@@ -90,11 +90,7 @@ func withWatchers(b *testing.B, run func(*testing.B, *member, *watchers)) {
 	for _, api := range watchAPIs {
 		b.Run(api.name, func(b *testing.B) {
 			m, all := newMember(b, "n1"), new(watchers)
-			cmd := kvCommand(b, m.environment(), "node", "-bootstrap")
-			if binary := os.Getenv("KV_BENCH_BINARY"); binary != "" {
-				cmd.Path = binary
-			}
-			m.process = startCommand(b, cmd)
+			startMeasured(b, m, "-bootstrap")
 			m.ready(b)
 			waitVoters(b, connect(b, m), 1)
 			b.Cleanup(all.running.Wait)
@@ -122,6 +118,15 @@ func (p *process) cpuTime(t testing.TB) time.Duration {
 	_, err = fmt.Sscan(strings.Join(strings.Fields(string(stat[bytes.LastIndexByte(stat, ')'):]))[12:14], " "), &user, &system)
 	must(t, err)
 	return (user + system) * 10 * time.Millisecond
+}
+
+// startMeasured starts a node of this program, or of the one that KV_BENCH_BINARY names.
+func startMeasured(b *testing.B, m *member, args ...string) {
+	cmd := kvCommand(b, m.environment(), append([]string{"node"}, args...)...)
+	if binary := os.Getenv("KV_BENCH_BINARY"); binary != "" {
+		cmd.Path = binary
+	}
+	m.process = startCommand(b, cmd)
 }
 
 // peakMiB returns the most memory that a process has had.

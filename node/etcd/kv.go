@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -27,7 +26,7 @@ func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 	response := newCollector(ctx, rangeAdvice)
 	collect := func(page []*mvccpb.KeyValue) error {
 		kvs = append(kvs, page...)
-		return cmp.Or(response.add(memoryOf(page...), sizeOf(page...)), ctx.Err())
+		return response.add(memoryOf(page...), sizeOf(page...))
 	}
 	last, err := a.list(ctx, r, collect)
 	if err == nil {
@@ -61,9 +60,15 @@ func (a *api) list(ctx context.Context, r *pb.RangeRequest, send func([]*mvccpb.
 		return nil, err
 	}
 	req.Consistency = a.consistency(ctx, r)
+	ctx, liftTimeout, release := withLiftableTimeout(ctx)
+	defer release()
 	var last *pb.RangeResponse
 	receive := func(page *kvv1.ListResponse) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		if last == nil {
+			liftTimeout()
 			last = listResponse(page, a.header(page.GetHeader()))
 			return a.checkPast(req.GetRevision(), last.Header)
 		}
@@ -73,11 +78,33 @@ func (a *api) list(ctx context.Context, r *pb.RangeRequest, send func([]*mvccpb.
 	}
 	return retry(ctx, a, func() (*pb.RangeResponse, error) {
 		err := server.DoStream(ctx, a.Server, kvv1.KVServer.List, req, receive)
+		if err != nil && ctx.Err() != nil && kverr.From(err).Is(kverr.ErrCanceled) {
+			err = context.Cause(ctx)
+		}
 		if err != nil && last != nil { // pages cannot be taken back
 			return nil, backoff.Permanent(err)
 		}
 		return last, err
 	})
+}
+
+// withLiftableTimeout returns a context that ends with ctx, or after lift only with the client's call. The timeout of
+// a unary call bounds the wait for a leader, not the time that millions of keys take.
+func withLiftableTimeout(ctx context.Context) (_ context.Context, lift, release func()) {
+	call, unary := ctx.Value(callKey{}).(context.Context)
+	if !unary {
+		return ctx, func() {}, func() {}
+	}
+	lifted, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	endWith := func(parent context.Context) func() bool {
+		return context.AfterFunc(parent, func() { cancel(context.Cause(parent)) })
+	}
+	stopTimeout, stopCall := endWith(ctx), endWith(call)
+	return lifted, func() { stopTimeout() }, func() {
+		stopTimeout()
+		stopCall()
+		cancel(nil)
+	}
 }
 
 func (a *api) consistency(ctx context.Context, r *pb.RangeRequest) kvv1.Consistency {

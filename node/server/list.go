@@ -3,6 +3,8 @@ package server
 import (
 	"cmp"
 	"context"
+	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -19,6 +21,10 @@ const (
 
 const pointerBytes = 8
 
+// emptyPageInterval is the time between the empty pages that a list sends while it collects its keys. Clients bound the
+// wait for each page, and millions of keys take seconds.
+const emptyPageInterval = 250 * time.Millisecond
+
 // List implements kvv1.KVServer. All pages are of one state. What is sent is collected first, and the
 // view is released: a slow receiver must not keep in memory what is written meanwhile.
 func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.ListResponse]) error {
@@ -26,7 +32,7 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 	if err != nil {
 		return err
 	}
-	items, more, page, err := s.list(to.Context(), req)
+	items, more, page, err := s.list(req, freshness, to)
 	if err != nil {
 		return err
 	}
@@ -35,7 +41,6 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 		return err
 	}
 	defer release()
-	page.Freshness = freshness
 	header, size := page.Header, 0
 	for i, item := range items {
 		items[i] = nil // a sent item need not stay in memory
@@ -53,8 +58,9 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 	return to.Send(page)
 }
 
-// list returns the items to send, whether the limit left some out, and the first page without its items.
-func (s *KV) list(ctx context.Context, req *kvv1.ListRequest) (items []*fsm.Item, more bool, page *kvv1.ListResponse, err error) {
+// list returns the items to send, whether the limit left some out, and the next page without its items.
+func (s *KV) list(req *kvv1.ListRequest, freshness *kvv1.Freshness, to grpc.ServerStreamingServer[kvv1.ListResponse]) (items []*fsm.Item, more bool, page *kvv1.ListResponse, err error) {
+	ctx := to.Context()
 	end, err := s.beginScan(ctx, req)
 	if err != nil {
 		return nil, false, nil, err
@@ -66,9 +72,53 @@ func (s *KV) list(ctx context.Context, req *kvv1.ListRequest) (items []*fsm.Item
 	if err != nil {
 		return nil, false, nil, StateError(s.Machine, err)
 	}
-	page = &kvv1.ListResponse{Header: s.viewHeader(view, req.GetRevision())}
-	items, more, page.Count = fsm.List(cancelableKeys{keys, ctx}, req)
-	return items, more, page, ctx.Err()
+	page = &kvv1.ListResponse{Header: s.viewHeader(view, req.GetRevision()), Freshness: freshness}
+	first := page
+	stop := s.every(emptyPageInterval, func() error {
+		if page == first && (req.GetCount() || req.GetCountOnly()) {
+			first.Count = uint64(keys.Count(rangeOf(req)))
+		}
+		empty := page
+		page = &kvv1.ListResponse{Header: first.Header}
+		return to.Send(empty)
+	})
+	defer stop() // after a panic
+	items, more, count := fsm.List(cancelableKeys{keys, ctx}, req)
+	err = stop()
+	if page == first {
+		page.Count = count
+	}
+	return items, more, page, cmp.Or(err, ctx.Err())
+}
+
+func rangeOf(req *kvv1.ListRequest) fsm.Range {
+	return fsm.Range{From: string(req.GetRange().GetFrom()), To: string(req.GetRange().GetTo())}
+}
+
+// every calls tick at an interval until it fails or stop is called, which waits for it and returns its error. It needs
+// no goroutine before the first call.
+func (s *KV) every(interval time.Duration, tick func() error) (stop func() error) {
+	stopped, result := make(chan struct{}), make(chan error, 1)
+	run := func() (err error) {
+		defer s.gate.Recover(&err)
+		for err == nil {
+			err = tick()
+			select {
+			case <-time.After(interval):
+			case <-stopped:
+				return err
+			}
+		}
+		return err
+	}
+	start := time.AfterFunc(interval, func() { result <- run() })
+	return sync.OnceValue(func() error {
+		if start.Stop() {
+			return nil
+		}
+		close(stopped)
+		return <-result
+	})
 }
 
 // cancelableKeys ends a scan when a context ends.

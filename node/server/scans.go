@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -50,7 +49,7 @@ func (s *KV) keysVisited(req proto.Message) (keys int64) {
 	defer view.Release()
 	current, _ := view.Keys(0) // cannot fail
 	eachRange(req, func(r *kvv1.ListRequest) bool {
-		n := current.Count(fsm.Range{From: string(r.GetRange().GetFrom()), To: string(r.GetRange().GetTo())})
+		n := current.Count(rangeOf(r))
 		if r.GetRevision() != 0 { // each change since may have deleted a key
 			n += s.Machine.Stats().HistoryChanges
 		}

@@ -52,6 +52,7 @@ func (w *snapshotWriter) ID() string { return w.meta.ID }
 // Write implements raft.SnapshotSink.
 func (w *snapshotWriter) Write(b []byte) (int, error) {
 	n := len(b)
+	w.store.moved.Add(int64(n))
 	for len(b) > 0 && w.err == nil {
 		part := min(len(b), chunk-len(w.buf))
 		if part == chunk {

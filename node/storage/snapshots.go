@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -40,9 +41,14 @@ type SnapshotStore struct {
 	// opened. The log has its entries, or they are lost.
 	unreadable unreadableSnapshot
 
+	moved atomic.Int64 // see Moved
+
 	mu     sync.Mutex
 	newest *snapshotMeta // guarded by mu; nil if there is none
 }
+
+// Moved returns how many bytes of snapshots were written and read since the store was opened.
+func (s *SnapshotStore) Moved() int64 { return s.moved.Load() }
 
 var _ raft.SnapshotStore = (*SnapshotStore)(nil)
 
@@ -179,7 +185,7 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 		return nil, nil, fmt.Errorf("open snapshot: %w", err)
 	}
 	readAhead(f)
-	return &meta.SnapshotMeta, &snapshotReader{file: f, meta: meta, left: meta.Size}, nil
+	return &meta.SnapshotMeta, &snapshotReader{file: f, meta: meta, left: meta.Size, moved: &s.moved}, nil
 }
 
 // Restore calls restore with the newest snapshot, if there is one. An error names the snapshot and
@@ -238,11 +244,12 @@ func (s *SnapshotStore) publish(m *snapshotMeta) {
 
 // snapshotReader reads a state, and compares its checksum before it returns the last bytes.
 type snapshotReader struct {
-	file *os.File
-	meta *snapshotMeta
-	sum  uint32 // CRC-32C of what was read
-	left int64
-	err  error // of every later call
+	file  *os.File
+	meta  *snapshotMeta
+	sum   uint32 // CRC-32C of what was read
+	left  int64
+	moved *atomic.Int64 // of the store
+	err   error         // of every later call
 }
 
 // Read implements io.Reader.
@@ -253,6 +260,7 @@ func (r *snapshotReader) Read(b []byte) (int, error) {
 	n, err := r.file.Read(b)
 	r.sum = crc32.Update(r.sum, castagnoli, b[:n])
 	r.left -= int64(n)
+	r.moved.Add(int64(n))
 	switch {
 	case r.left < 0:
 		r.err = r.corrupt("is longer than %d bytes", r.meta.Size)

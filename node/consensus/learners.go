@@ -13,33 +13,36 @@ const (
 	promoteWithinBytes = 64 << 10
 )
 
-// learners is how far each learner had come a moment ago, by server ID.
+// learners is the last progress of each learner, by server ID.
 type learners struct {
-	mu    sync.Mutex
-	marks map[string]mark // guarded by mu
+	mu   sync.Mutex
+	byID map[string]progress // guarded by mu
 }
 
-type mark struct {
+type progress struct {
 	match uint64
-	at    time.Time
+	at    time.Time // when match was first seen
+	bytes int64     // by which it had risen, but no more than the learner receives within a heartbeat timeout
 }
 
-// earlier returns what a learner had confirmed at most a time ago, and notes what it has now.
-func (l *learners) earlier(id string, match uint64, within time.Duration) uint64 {
+// received notes what a learner has confirmed, and returns how many bytes it has just received within a time. between
+// returns the bytes between two indexes, or 0 if the learner has not got them as entries.
+func (l *learners) received(id string, match uint64, within time.Duration, between func(after, upTo uint64) int64) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	old, now := l.marks[id], time.Now()
-	age := now.Sub(old.at)
-	if age > within/2 {
-		if l.marks == nil {
-			l.marks = make(map[string]mark)
+	p := l.byID[id]
+	if match != p.match {
+		share := min(1, within.Seconds()/time.Since(p.at).Seconds())
+		p = progress{match, time.Now(), int64(share * float64(between(p.match, match)))}
+		if l.byID == nil {
+			l.byID = make(map[string]progress)
 		}
-		l.marks[id] = mark{match, now}
+		l.byID[id] = p
 	}
-	if age > within {
-		return match
+	if time.Since(p.at) > within {
+		return 0
 	}
-	return old.match
+	return p.bytes
 }
 
 // CaughtUp reports whether a learner answers, and lacks no more than it receives within a heartbeat timeout.
@@ -49,9 +52,11 @@ func (m *membership) CaughtUp(id string) bool {
 	if err != nil || !f.Answers || f.Match+1 < first {
 		return false
 	}
-	allowed := int64(promoteWithinBytes)
-	if earlier := m.learners.earlier(id, f.Match, m.cfg.HeartbeatTimeout); earlier+1 >= first { // else it got a snapshot
-		allowed = max(allowed, log.BytesBetween(earlier, f.Match))
-	}
-	return f.Match+PromoteWithin >= commit && log.BytesBetween(f.Match, commit) <= allowed
+	received := m.learners.received(id, f.Match, m.cfg.HeartbeatTimeout, func(after, upTo uint64) int64 {
+		if after < first { // it had them before this leader, or got a snapshot
+			return 0
+		}
+		return log.BytesBetween(after, upTo)
+	})
+	return f.Match+PromoteWithin >= commit && log.BytesBetween(f.Match, commit) <= max(promoteWithinBytes, received)
 }

@@ -88,6 +88,30 @@ func TestEntriesOverlap(t *testing.T) {
 	}
 }
 
+func TestProgressOfALearner(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var l learners
+		for _, step := range []struct {
+			name  string
+			after time.Duration
+			match uint64
+			want  int64
+		}{
+			{"what it had before", 0, 60, 0},
+			{"a fast link", 250 * time.Millisecond, 70, 10_000},
+			{"asked again", 0, 70, 10_000},
+			{"no progress", 2 * time.Second, 70, 0},
+			{"a slow link", 2 * time.Second, 71, 250},
+		} {
+			time.Sleep(step.after)
+			if got := l.received("n2", step.match, time.Second, func(after, upTo uint64) int64 { return int64(upTo-after) * 1000 }); got != step.want {
+				t.Errorf("%s: %d bytes, not %d", step.name, got, step.want)
+			}
+		}
+	})
+}
+
 // The time before a pause does not count, not even in the moment after it.
 func TestWakefulness(t *testing.T) {
 	t.Parallel()

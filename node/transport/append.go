@@ -35,9 +35,10 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if isHeartbeat(args) {
 		return t.heartbeat(c, args, resp)
 	}
-	err := t.replicate(c, args, resp)
+	ctx := t.calls.context() // that of the whole call, so that CancelCalls ends each of its steps
+	err := t.replicate(ctx, c, args, resp)
 	if err != nil {
-		t.awaitReturn(id, args.Term)
+		t.awaitReturn(ctx, id, args.Term)
 	}
 	return err
 }
@@ -71,7 +72,7 @@ func (t *Transport) heartbeat(c call, args *raft.AppendEntriesRequest, resp *raf
 
 // replicate has the follower's pipeline confirm entries. If there is none or it breaks, they are sent in one message,
 // whose answer Raft gets whatever it says.
-func (t *Transport) replicate(c call, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *Transport) replicate(ctx context.Context, c call, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	p, err := t.receiver(c)
 	if err != nil {
 		return err
@@ -81,6 +82,9 @@ func (t *Transport) replicate(c call, args *raft.AppendEntriesRequest, resp *raf
 			return nil
 		}
 		p.dropPipeline(pl)
+		if ctx.Err() != nil {
+			return callError(ctx, c, ctx.Err())
+		}
 	}
 	in, out, err := t.appendOnce(c, p, args)
 	if err != nil {
@@ -95,11 +99,7 @@ func (t *Transport) replicate(c call, args *raft.AppendEntriesRequest, resp *raf
 
 // appendOnce sends as many of args.Entries as fit into a message, removes the rest from args, and waits for the answer.
 func (t *Transport) appendOnce(c call, p *peer, args *raft.AppendEntriesRequest) (*kvv1.AppendEntriesRequest, *kvv1.AppendEntriesResponse, error) {
-	limit := t.cfg.MaxAppendBytes
-	if t.cfg.Log != nil && t.Follower(c.id, args.Term).Match < args.PrevLogEntry {
-		limit = min(limit, probeBytes)
-	}
-	args.Entries = limitEntries(args.Entries, limit)
+	args.Entries = limitEntries(args.Entries, t.appendBytes(c.id, args))
 	in := appendRequestToProto(args)
 	in.LeaderCommitIndex = t.cfg.Durable(in.GetLeaderCommitIndex())
 	if len(args.Entries) == 0 {
@@ -112,7 +112,7 @@ func (t *Transport) appendOnce(c call, p *peer, args *raft.AppendEntriesRequest)
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)
 		defer cancel(nil)
-		w := t.newWatchdog(c.id, args.Term, func() { cancel(errNoAnswer) })
+		w := t.newWatchdog(p, c.id, args.Term, func() { cancel(errNoAnswer) })
 		defer w.stop()
 		w.expect(c.timeout, timeToSend(size))
 		c.timeout += timeToSend(size)
@@ -125,6 +125,20 @@ func (t *Transport) appendOnce(c call, p *peer, args *raft.AppendEntriesRequest)
 	answered(err)
 	p.bulk.resetIfLate(err)
 	return in, out, err
+}
+
+// appendBytes returns how much of args.Entries to send in one message.
+func (t *Transport) appendBytes(id raft.ServerID, args *raft.AppendEntriesRequest) int {
+	switch limit := t.cfg.MaxAppendBytes; {
+	case t.cfg.Log == nil:
+		return limit
+	case t.Follower(id, args.Term).Match < args.PrevLogEntry:
+		return min(limit, probeBytes)
+	case args.PrevLogEntry < args.LeaderCommitIndex: // a pipeline sends the rest
+		return limit / messagesPerWindow
+	default:
+		return limit
+	}
 }
 
 // accept checks and records the answer to an AppendEntries.

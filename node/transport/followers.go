@@ -155,11 +155,11 @@ func (t *Transport) sendCommits() {
 		case <-t.closed:
 			return
 		}
+		committed := t.committed.Load() // first: after the term has ended, it may be about other entries
 		term, leader := t.cfg.Leader()
 		if leader != t.cfg.LocalID || t.cfg.Gate() != nil {
 			continue
 		}
-		committed := t.committed.Load()
 		for id, f := range t.followers.all(term) {
 			switch {
 			case !f.lacksCommit(committed):

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"math"
 	"sync"
 	"time"
@@ -22,9 +23,39 @@ func timeToSend(bytes int) time.Duration { return time.Duration(bytes) * time.Se
 // forever is the patience with work whose size is not limited.
 const forever = time.Duration(math.MaxInt64)
 
+// setbacks counts the calls to a peer that were given up lately. Where a call fills the queues of a slow link, heartbeats
+// are late, too, and the follower seems silent. So after each setback the next call waits twice as long for a silent one.
+type setbacks struct {
+	mu    sync.Mutex
+	count int       // guarded by mu
+	last  time.Time // guarded by mu
+}
+
+const (
+	maxSetbacks    = 6
+	forgetSetbacks = 10 * time.Minute
+)
+
+func (s *setbacks) add() {
+	count := s.recent()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.count, s.last = min(count+1, maxSetbacks), time.Now()
+}
+
+func (s *setbacks) recent() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.last) > forgetSetbacks {
+		return 0
+	}
+	return s.count
+}
+
 // watchdog gives up a call to a follower that is overdue.
 type watchdog struct {
 	t      *Transport
+	to     *peer
 	id     raft.ServerID
 	term   uint64
 	giveUp func()
@@ -33,10 +64,11 @@ type watchdog struct {
 	timer    *clock.Timer  // nil before the first expect
 	step     time.Duration // zero while nothing is expected
 	patience time.Duration // what is left of it
+	silent   int           // steps at whose end the follower was silent
 }
 
-func (t *Transport) newWatchdog(id raft.ServerID, term uint64, giveUp func()) *watchdog {
-	return &watchdog{t: t, id: id, term: term, giveUp: giveUp}
+func (t *Transport) newWatchdog(to *peer, id raft.ServerID, term uint64, giveUp func()) *watchdog {
+	return &watchdog{t: t, to: to, id: id, term: term, giveUp: giveUp}
 }
 
 // expect gives the follower a time to answer, and more in steps of that time, up to patience, as long as this node
@@ -44,7 +76,7 @@ func (t *Transport) newWatchdog(id raft.ServerID, term uint64, giveUp func()) *w
 func (w *watchdog) expect(within, patience time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.step, w.patience = within, patience
+	w.step, w.patience, w.silent = within, patience, 0
 	if w.timer == nil {
 		w.timer = w.t.cfg.Clock.AfterFunc(within, w.expire)
 	} else {
@@ -64,13 +96,17 @@ func (w *watchdog) stop() {
 func (w *watchdog) expire() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !w.t.answers(w.id, w.term) {
+		w.silent++
+	}
 	switch {
 	case w.step == 0:
-	case w.patience > 0 && w.t.leads(w.term) && w.t.answers(w.id, w.term):
+	case w.patience > 0 && w.t.leads(w.term) && w.silent < 1<<w.to.setbacks.recent():
 		more := min(w.step, w.patience)
 		w.patience -= more
 		w.timer.Reset(more)
 	default:
+		w.to.setbacks.add()
 		w.giveUp()
 	}
 }
@@ -93,8 +129,7 @@ func (t *Transport) answers(id raft.ServerID, term uint64) bool {
 
 // awaitReturn holds back the error of a call until the follower answers heartbeats. With each failure Raft doubles its
 // pause before the next attempt, up to 10 s, and a follower that is back would wait that long for its entries.
-func (t *Transport) awaitReturn(id raft.ServerID, term uint64) {
-	ctx := t.calls.context()
+func (t *Transport) awaitReturn(ctx context.Context, id raft.ServerID, term uint64) {
 	for t.replicatesTo(id, term) && !t.answers(id, term) {
 		select {
 		case <-time.After(t.cfg.HeartbeatTimeout / 20):

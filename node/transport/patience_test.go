@@ -45,7 +45,7 @@ func TestWatchdog(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var gaveUp atomic.Int64
 			began := time.Now()
-			w := leaderWithoutPort(t, tc.deposed, 0, tc.answersFor).newWatchdog("n2", 2, func() { gaveUp.Store(int64(time.Since(began))) })
+			w := leaderWithoutPort(t, tc.deposed, 0, tc.answersFor).newWatchdog(new(peer), "n2", 2, func() { gaveUp.Store(int64(time.Since(began))) })
 			w.expect(5*s, tc.patience)
 			time.Sleep(time.Hour)
 			if got := time.Duration(gaveUp.Load()); got != tc.want {
@@ -53,6 +53,22 @@ func TestWatchdog(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A message that keeps heartbeats from arriving in time gets through after some attempts.
+func TestPatienceGrowsWithSetbacks(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		gaveUp := make(chan time.Time, 1)
+		w := leaderWithoutPort(t, forever).newWatchdog(new(peer), "n2", 2, func() { gaveUp <- time.Now() })
+		for _, want := range []time.Duration{5, 10, 20, 40, 69} {
+			began := time.Now()
+			w.expect(5*time.Second, timeToSend(1<<20))
+			if got := (<-gaveUp).Sub(began); got != want*time.Second {
+				t.Errorf("given up after %v, not %d s", got, want)
+			}
+		}
+	})
 }
 
 // Raft gets one failure for an outage of any length, and gets it when it is worth trying again.
@@ -65,7 +81,7 @@ func TestFailureIsHeldBack(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			leaderWithoutPort(t, tc.deposed, 90*s, 92*s).awaitReturn("n2", 2)
+			leaderWithoutPort(t, tc.deposed, 90*s, 92*s).awaitReturn(t.Context(), "n2", 2)
 			if late := time.Since(began) - tc.want; late < 0 || late > s/10 {
 				t.Errorf("%s: held back for %v", name, time.Since(began))
 			}

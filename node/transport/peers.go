@@ -34,6 +34,7 @@ type peer struct {
 
 	distance pace.Gauge               // of heartbeats
 	pipeline atomic.Pointer[pipeline] // nil for none; it may have ended
+	setbacks setbacks
 
 	idle sync.Mutex // held during an AppendEntries that has a commit index and no entries
 

@@ -24,7 +24,8 @@ import (
 //   - The entries are those of the leader of the pipeline's term. A member raises its term before another leader can
 //     change its log, and the term is checked after the entries were read.
 //   - The commit index is one that this member has applied, so a majority has it on disk, and this member too; see
-//     parallelwrite.go in package consensus.
+//     parallelwrite.go in package consensus. It is read before the term is checked, too: a later one could be about
+//     entries that have replaced those of the message.
 //   - Answers come in the order of the messages, since both are on one stream. A success means that the follower's disk
 //     has the leader's log up to the last entry of that message, whatever became of earlier ones.
 //   - Raft learns of nothing but such successes, only in the pipeline's term, and of no uncommitted entry that it has not
@@ -41,8 +42,11 @@ const (
 	messagesPerWindow = 8
 )
 
-// errRejected ends a pipeline whose follower does not accept an append.
-var errRejected = errors.New("the follower rejected an append")
+// Why a pipeline ends, besides failures.
+var (
+	errRejected = errors.New("the follower rejected an append")
+	errCaughtUp = errors.New("the follower is near and has all entries")
+)
 
 type appendStream = grpc.BidiStreamingClient[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse]
 
@@ -88,7 +92,7 @@ func (t *Transport) startPipeline(c call, to *peer, after *kvv1.AppendEntriesReq
 		wake: make(chan struct{}, 1), progress: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	ctx, cancel := context.WithCancelCause(t.calls.context())
-	p.cancel, p.watchdog = cancel, t.newWatchdog(c.id, p.term, func() { cancel(errNoAnswer) })
+	p.cancel, p.watchdog = cancel, t.newWatchdog(to, c.id, p.term, func() { cancel(errNoAnswer) })
 	if old := to.pipeline.Swap(p); old != nil {
 		old.cancel(nil)
 	}
@@ -195,11 +199,7 @@ func (p *pipeline) run(ctx context.Context, index, term uint64) {
 	}
 	p.watchdog.stop()
 	var sending sync.WaitGroup
-	sending.Go(func() {
-		if err := p.send(ctx, stream, index, term); err != nil {
-			p.cancel(err)
-		}
-	})
+	sending.Go(func() { p.cancel(p.send(ctx, stream, index, term)) })
 	err = p.receive(stream)
 	p.cancel(err)
 	sending.Wait()
@@ -210,17 +210,19 @@ func (p *pipeline) run(ctx context.Context, index, term uint64) {
 	p.to.bulk.resetIfLate(context.Cause(ctx))
 }
 
-// send sends the entries after one. It closes the stream when a follower that is near has been sent all.
+// send sends the entries after one. It ends the pipeline when a follower that is near has been sent all.
 func (p *pipeline) send(ctx context.Context, stream appendStream, index, term uint64) error {
-	for p.awaitRoom(ctx) {
+	for p.awaitRoom(ctx, maxPipelined) {
+		committed := p.t.committed.Load()
 		entries, err := p.read(index + 1)
 		switch {
 		case err != nil:
 			return err
-		case !p.t.replicatesTo(p.call.id, p.term): // after the entries were read
+		case !p.t.replicatesTo(p.call.id, p.term): // after the log and the commit index were read
 			return raft.ErrLeadershipLost
 		case len(entries) == 0 && !p.t.far(p.to):
-			return stream.CloseSend()
+			p.awaitRoom(ctx, 1)
+			return errCaughtUp
 		case len(entries) == 0:
 			p.sleep(ctx)
 			continue
@@ -230,7 +232,7 @@ func (p *pipeline) send(ctx context.Context, stream appendStream, index, term ui
 		}
 		request := &kvv1.AppendEntriesRequest{
 			Caller: callerToProto(p.t.header()), Term: p.term, PrevLogIndex: index, PrevLogTerm: term,
-			Entries: entriesToProto(entries), LeaderCommitIndex: p.t.committed.Load(),
+			Entries: entriesToProto(entries), LeaderCommitIndex: committed,
 		}
 		p.push(message{request, entryBytes(entries...), p.t.observeSent(p.call.id, entries)})
 		if err := stream.Send(request); err != nil {
@@ -241,13 +243,14 @@ func (p *pipeline) send(ctx context.Context, stream appendStream, index, term ui
 	return nil
 }
 
-// awaitRoom waits until another message may be sent. It reports false if the pipeline ends first.
-func (p *pipeline) awaitRoom(ctx context.Context) bool {
+// awaitRoom waits until another message may be sent, and fewer than limit have no answer. It reports false if the
+// pipeline ends first.
+func (p *pipeline) awaitRoom(ctx context.Context, limit int) bool {
 	for ctx.Err() == nil {
 		p.mu.Lock()
 		count, bytes := len(p.sent), p.bytes
 		p.mu.Unlock()
-		if count == 0 || count < maxPipelined && bytes < p.t.cfg.MaxAppendBytes && !p.t.cfg.Clock.Paused() {
+		if count == 0 || count < limit && bytes < p.t.cfg.MaxAppendBytes && !p.t.cfg.Clock.Paused() {
 			return true
 		}
 		p.sleep(ctx)

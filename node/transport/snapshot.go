@@ -29,13 +29,14 @@ var errSnapshotStalled = errors.New("the snapshot made no progress")
 // 10 s the follower receives no chunk that it waits for, or neither makes progress nor answers heartbeats, and when data
 // has another length.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	ctx := t.calls.context()
 	out, err := t.sendSnapshot(id, target, args, data)
 	if err == nil {
 		err = t.checkTerm(out.GetTerm())
 	}
 	t.cfg.Observer.SnapshotMoved(SnapshotMove{Peer: id, Sent: true, Index: args.LastLogIndex, Term: args.LastLogTerm, Bytes: args.Size, Err: err})
 	if err != nil {
-		t.awaitReturn(id, args.Term)
+		t.awaitReturn(ctx, id, args.Term)
 		return err
 	}
 	*resp = snapshotResponseFromProto(out)
@@ -53,7 +54,7 @@ func (t *Transport) sendSnapshot(id raft.ServerID, target raft.ServerAddress, ar
 	ctx, cancel := context.WithCancelCause(t.calls.context())
 	defer cancel(nil)
 	// Buffers hide the progress of the chunks for long on a slow link. The receiver sees it, and ends a call without any.
-	watchdog := t.newWatchdog(id, args.Term, func() { cancel(errSnapshotStalled); p.bulk.reset() })
+	watchdog := t.newWatchdog(p, id, args.Term, func() { cancel(errSnapshotStalled); p.bulk.reset() })
 	defer watchdog.stop()
 	watchdog.expect(t.limits.snapshotIdle, 0)
 

@@ -130,7 +130,7 @@ func (c *Cluster) check(f fault.Fault) error {
 		return c.checkGroups(f.Groups)
 	case fault.Isolate, fault.Pause, fault.SlowDisk, fault.FailDisk, fault.Clock:
 		return c.exist(f.Node)
-	case fault.Cut, fault.Delay, fault.Drop, fault.Hold:
+	case fault.Cut, fault.Delay, fault.Drop, fault.Hold, fault.Throttle:
 		switch {
 		case f.From == "" && f.To == "":
 			return nil
@@ -148,6 +148,8 @@ func checkAmount(f fault.Fault) error {
 		return kverr.ErrInvalid.Withf("the delay must be longer than 0")
 	case f.Kind == fault.Drop && !(f.Percent > 0 && f.Percent <= 100):
 		return kverr.ErrInvalid.Withf("the share of lost messages is %g%%, but must be above 0%% and at most 100%%", f.Percent)
+	case f.Kind == fault.Throttle && (f.Rate < fault.MinRate || f.Rate > fault.MaxRate):
+		return kverr.ErrInvalid.Withf("the rate is %s, but must be between %s and %s", f.Rate, fault.MinRate, fault.MaxRate)
 	case f.Kind == fault.SlowDisk && (f.Delay < time.Millisecond || f.Delay > MaxSlowDisk):
 		return kverr.ErrInvalid.Withf("the delay of the disk is %s, but must be between 1ms and %s", f.Delay, MaxSlowDisk)
 	case f.Kind == fault.Clock && !(f.Speed >= SlowestClock && f.Speed <= FastestClock):

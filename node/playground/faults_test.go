@@ -76,6 +76,7 @@ func TestInvalidFaults(t *testing.T) {
 		{Kind: fault.Delay, From: "n1", To: "n2", Delay: -time.Second},
 		{Kind: fault.Drop, From: "n1", To: "n2", Percent: math.NaN()},
 		{Kind: fault.Drop, From: "n1", To: "n2", Percent: 101},
+		{Kind: fault.Throttle, From: "n1", To: "n2"},
 		{Kind: fault.SlowDisk, Node: "n1"},
 		{Kind: fault.SlowDisk, Node: "n1", Delay: time.Hour},
 		{Kind: fault.Clock, Node: "n1"},

@@ -26,12 +26,13 @@ const (
 	SlowDisk  Kind = "slow-disk" // each sync of the disk of Node takes Delay longer
 	FailDisk  Kind = "fail-disk" // every write and sync of the disk of Node fails
 	Clock     Kind = "clock"     // the clock of Node runs at Speed
+	Throttle  Kind = "throttle"  // messages between From and To pass at Rate
 )
 
 var kinds = map[Kind]kvv1.Fault_Kind{
 	Partition: kvv1.Fault_KIND_PARTITION, Isolate: kvv1.Fault_KIND_ISOLATE, Cut: kvv1.Fault_KIND_CUT, Delay: kvv1.Fault_KIND_DELAY,
 	Drop: kvv1.Fault_KIND_DROP, Hold: kvv1.Fault_KIND_HOLD, Pause: kvv1.Fault_KIND_PAUSE, SlowDisk: kvv1.Fault_KIND_SLOW_DISK,
-	FailDisk: kvv1.Fault_KIND_FAIL_DISK, Clock: kvv1.Fault_KIND_CLOCK,
+	FailDisk: kvv1.Fault_KIND_FAIL_DISK, Clock: kvv1.Fault_KIND_CLOCK, Throttle: kvv1.Fault_KIND_THROTTLE,
 }
 
 // Fault is something in a playground that is broken until it is healed. Kind says which
@@ -56,6 +57,8 @@ type Fault struct {
 	Speed float64 `json:"speed,omitempty"`
 	// Full makes a disk fail because no space is left, not with an input/output error.
 	Full bool `json:"full,omitempty"`
+	// Rate is the bandwidth of each direction.
+	Rate Rate `json:"bits_per_second,omitempty"`
 }
 
 // Equal reports whether both are the same fault.
@@ -78,6 +81,7 @@ func (f Fault) String() string {
 	add(f.Kind == Delay || f.Kind == SlowDisk, f.Delay.String())
 	add(f.Percent > 0, number(f.Percent))
 	add(f.Speed > 0, number(f.Speed))
+	add(f.Rate > 0, f.Rate.String())
 	add(f.Jitter > 0, "-jitter", f.Jitter.String())
 	add(f.OneWay, "-one-way")
 	add(f.Full, "-full")
@@ -89,7 +93,8 @@ func number(n float64) string { return strconv.FormatFloat(n, 'g', -1, 64) }
 // Proto returns the fault as a message.
 func (f Fault) Proto() *kvv1.Fault {
 	m := &kvv1.Fault{Kind: kinds[f.Kind], Node: f.Node, From: f.From, To: f.To, OneWay: f.OneWay,
-		DelayNs: f.Delay.Nanoseconds(), JitterNs: f.Jitter.Nanoseconds(), Percent: f.Percent, Speed: f.Speed, Full: f.Full}
+		DelayNs: f.Delay.Nanoseconds(), JitterNs: f.Jitter.Nanoseconds(), Percent: f.Percent, Speed: f.Speed, Full: f.Full,
+		BitsPerSecond: int64(f.Rate)}
 	for _, g := range f.Groups {
 		m.Groups = append(m.Groups, &kvv1.Fault_Group{Nodes: g})
 	}
@@ -99,7 +104,8 @@ func (f Fault) Proto() *kvv1.Fault {
 // Of returns the fault of a message. A kind of a later version is "unknown".
 func Of(m *kvv1.Fault) Fault {
 	f := Fault{Kind: "unknown", Node: m.GetNode(), From: m.GetFrom(), To: m.GetTo(), OneWay: m.GetOneWay(),
-		Delay: time.Duration(m.GetDelayNs()), Jitter: time.Duration(m.GetJitterNs()), Percent: m.GetPercent(), Speed: m.GetSpeed(), Full: m.GetFull()}
+		Delay: time.Duration(m.GetDelayNs()), Jitter: time.Duration(m.GetJitterNs()), Percent: m.GetPercent(), Speed: m.GetSpeed(), Full: m.GetFull(),
+		Rate: Rate(m.GetBitsPerSecond())}
 	for kind, wire := range kinds {
 		if wire == m.GetKind() {
 			f.Kind = kind

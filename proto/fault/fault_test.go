@@ -20,6 +20,7 @@ func TestFault(t *testing.T) {
 		"delay n1 n2 50ms -jitter 10ms -one-way": {Kind: fault.Delay, From: "n1", To: "n2", Delay: 50 * time.Millisecond, Jitter: 10 * time.Millisecond, OneWay: true},
 		"delay n1 n2 0s -jitter 5ms":             {Kind: fault.Delay, From: "n1", To: "n2", Jitter: 5 * time.Millisecond},
 		"drop n1 n2 30":                          {Kind: fault.Drop, From: "n1", To: "n2", Percent: 30},
+		"throttle n1 n2 5Mbit/s":                 {Kind: fault.Throttle, From: "n1", To: "n2", Rate: 5e6},
 		"hold":                                   {Kind: fault.Hold},
 		"hold n1 n2":                             {Kind: fault.Hold, From: "n1", To: "n2"},
 		"pause n1":                               {Kind: fault.Pause, Node: "n1"},

@@ -43,7 +43,7 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 		}
 	}
 	for _, l := range f.network.Links() {
-		links = append(links, linkState{l.From, l.To, l.Cut, l.Held, l.Delay.Milliseconds(), l.Loss})
+		links = append(links, linkState{l.From, l.To, l.Cut, l.Held, l.Delay.Milliseconds(), l.Loss, int64(l.Rate)})
 	}
 	if f.watch == nil {
 		if f.skip--; f.skip == 0 {

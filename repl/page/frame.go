@@ -87,6 +87,7 @@ type linkState struct {
 	Held    bool    `json:"held"`
 	DelayMs int64   `json:"delay_ms"`
 	Loss    float64 `json:"loss"`
+	Rate    int64   `json:"bits_per_second"` // 0 for no limit
 }
 
 type quorum struct {

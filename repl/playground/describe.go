@@ -33,6 +33,8 @@ func describe(f fault.Fault) string {
 		return fmt.Sprintf("%s take %s longer", messages, f.Delay)
 	case fault.Drop:
 		return fmt.Sprintf("%s are lost with a chance of %g%%", messages, f.Percent)
+	case fault.Throttle:
+		return fmt.Sprintf("%s pass at %s", messages, f.Rate)
 	case fault.Hold:
 		return messages + " are held"
 	case fault.SlowDisk:

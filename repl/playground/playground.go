@@ -15,7 +15,7 @@ import (
 // Commands are the commands of this package. All of them need a playground.
 var Commands = []*command.Command{
 	nodes, add, stop, kill, start, restart, pause, resume, wipe,
-	partition, isolate, cut, delay, drop, slowDisk, failDisk, clock, heal, faults,
+	partition, isolate, cut, delay, throttle, drop, slowDisk, failDisk, clock, heal, faults,
 	hold, release, messages, deliver, discard, elect,
 }
 

@@ -1,6 +1,6 @@
 // Package faultnet is the network between the nodes of a playground. It intercepts their gRPC calls.
-// Each direction between two nodes is a link that can be cut, delayed, made lossy, or held, so that
-// a user delivers its messages one by one. DESIGN.md explains what happens to a lost message.
+// Each direction between two nodes is a link that can be cut, delayed, throttled, made lossy, or held,
+// so that a user delivers its messages one by one. DESIGN.md explains what happens to a lost message.
 package faultnet
 
 import (

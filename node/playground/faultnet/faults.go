@@ -7,8 +7,8 @@ import (
 	"kv/proto/fault"
 )
 
-// Break adds a fault. The newest delay or loss rate of a link counts, and a new partition replaces
-// the old one.
+// Break adds a fault. The newest delay, loss rate or bandwidth of a link counts, and a new partition
+// replaces the old one.
 func (n *Network) Break(f fault.Fault) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -57,6 +57,8 @@ type LinkState struct {
 	Delay time.Duration
 	// Loss is the percentage of lost messages.
 	Loss float64
+	// Rate is the bandwidth, 0 for no limit.
+	Rate fault.Rate
 }
 
 // Links returns the links between the present nodes that have a fault.
@@ -66,8 +68,8 @@ func (n *Network) Links() []LinkState {
 	var all []LinkState
 	for _, e := range n.allLinks() {
 		l := link{endpoints: e}
-		if l.configure(n.faults); l.cut || l.held || l.delayed() || l.loss > 0 {
-			all = append(all, LinkState{e.from, e.to, l.cut, l.held, l.mean, l.loss})
+		if l.configure(n.faults); l.cut || l.held || l.delayed() || l.loss > 0 || l.rate > 0 {
+			all = append(all, LinkState{e.from, e.to, l.cut, l.held, l.mean, l.loss, l.rate})
 		}
 	}
 	return all

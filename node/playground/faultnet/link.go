@@ -16,10 +16,12 @@ type link struct {
 	cut, held    bool
 	mean, jitter time.Duration // of the delay
 	loss         float64       // percent
+	rate         fault.Rate    // 0 for no limit
 
-	queue   []*pending  // in the order of delivery
-	lastDue time.Time   // when the last message is due
-	timer   *time.Timer // expires when the first message is due; nil before its first use
+	queue       []*pending  // in the order of delivery
+	lastDue     time.Time   // when the last message is due
+	transmitted time.Time   // when transmit was last called
+	timer       *time.Timer // expires when the first message is due; nil before its first use
 	// heartbeat is the detached heartbeat in flight; nil for none.
 	heartbeat *call
 }
@@ -28,13 +30,16 @@ type link struct {
 type pending struct {
 	Message
 	link            *link
-	due             time.Time
+	unsent          float64 // bits that a throttled link has yet to transmit
+	delay           time.Duration
+	due             time.Time     // once unsent is 0
 	delivered, lost chan struct{} // one of them is closed at the end, unless the sender gives up
 }
 
 // configure applies the faults that affect the link.
 func (l *link) configure(faults []fault.Fault) {
-	l.cut, l.held, l.mean, l.jitter, l.loss = false, false, 0, 0, 0
+	l.transmit()
+	l.cut, l.held, l.mean, l.jitter, l.loss, l.rate = false, false, 0, 0, 0, 0
 	for _, f := range faults {
 		if !affects(f, l.endpoints) {
 			continue
@@ -46,6 +51,8 @@ func (l *link) configure(faults []fault.Fault) {
 			l.mean, l.jitter = f.Delay, f.Jitter
 		case fault.Drop:
 			l.loss = f.Percent
+		case fault.Throttle:
+			l.rate = f.Rate
 		default:
 			l.cut = true
 		}
@@ -70,8 +77,7 @@ func (l *link) randomDelay() time.Duration {
 // randomLoss reports whether the next message is lost.
 func (l *link) randomLoss() bool { return l.loss > 0 && l.random.Float64()*100 < l.loss }
 
-// send puts a message on its link. It is due after its own delay, but not before the messages that
-// were sent earlier.
+// send puts a message on its link.
 func (n *Network) send(m Message, mayBeLost bool) *pending {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -81,13 +87,12 @@ func (n *Network) send(m Message, mayBeLost bool) *pending {
 	if m.Call == 0 {
 		m.Call = m.ID
 	}
-	p := &pending{Message: m, link: l, delivered: make(chan struct{}), lost: make(chan struct{})}
-	p.due = m.Sent.Add(l.randomDelay())
-	if p.due.Before(l.lastDue) {
-		p.due = l.lastDue
-	}
-	l.lastDue = p.due
+	p := &pending{Message: m, link: l, unsent: float64(8 * m.size), delay: l.randomDelay(), delivered: make(chan struct{}), lost: make(chan struct{})}
+	l.transmit()
 	l.queue = append(l.queue, p)
+	if l.rate == 0 || m.size == 0 {
+		l.depart(p, m.Sent)
+	}
 	if l.held {
 		p.State, n.lastHeld = Held, m.Sent
 	}
@@ -101,6 +106,7 @@ func (n *Network) send(m Message, mayBeLost bool) *pending {
 
 // deliverDue delivers the messages that are due, and sets the timer for the next one. n.mu is held.
 func (n *Network) deliverDue(l *link) {
+	l.transmit()
 	for _, p := range l.queue {
 		p.State = Waiting
 		if l.held {
@@ -109,7 +115,10 @@ func (n *Network) deliverDue(l *link) {
 	}
 	for len(l.queue) > 0 && !l.cut && !l.held {
 		p := l.queue[0]
-		if wait := time.Until(p.due); wait > 0 && l.delayed() {
+		if wait := time.Until(p.due); p.unsent > 0 || wait > 0 && l.delayed() {
+			if heads, next := l.transmitting(); len(heads) > 0 && (p.unsent > 0 || next < wait) {
+				wait = next
+			}
 			n.deliverAfter(l, wait)
 			return
 		}
@@ -154,6 +163,7 @@ func (n *Network) giveUp(p *pending) {
 
 // end removes a message from its link. n.mu is held.
 func (n *Network) end(p *pending, state State) {
+	p.link.transmit()
 	if i := slices.Index(p.link.queue, p); i >= 0 {
 		p.link.queue = slices.Delete(p.link.queue, i, i+1)
 	}

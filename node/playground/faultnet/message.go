@@ -15,7 +15,7 @@ type State string
 
 // The states of a message.
 const (
-	Waiting   State = "waiting" // in flight: delayed, or on a cut link
+	Waiting   State = "waiting" // in flight: delayed, throttled, or on a cut link
 	Held      State = "held"    // in flight until a user delivers it
 	Delivered State = "delivered"
 	Lost      State = "lost"
@@ -62,10 +62,18 @@ type Message struct {
 	// Sent is when it was sent, Ended when it was delivered, lost or given up.
 	Sent, Ended time.Time
 	State       State
+
+	size int // bytes on the link
 }
 
 // describe returns the description of a request or a response of a method.
 func describe(method string, body any) Message {
+	m := describeBody(method, body)
+	m.size = sizeOf(body)
+	return m
+}
+
+func describeBody(method string, body any) Message {
 	switch m := body.(type) {
 	case *kvv1.AppendEntriesRequest:
 		return describeAppend(m)

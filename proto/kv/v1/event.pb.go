@@ -435,6 +435,7 @@ const (
 	Fault_KIND_SLOW_DISK   Fault_Kind = 8
 	Fault_KIND_FAIL_DISK   Fault_Kind = 9
 	Fault_KIND_CLOCK       Fault_Kind = 10
+	Fault_KIND_THROTTLE    Fault_Kind = 11
 )
 
 // Enum value maps for Fault_Kind.
@@ -451,6 +452,7 @@ var (
 		8:  "KIND_SLOW_DISK",
 		9:  "KIND_FAIL_DISK",
 		10: "KIND_CLOCK",
+		11: "KIND_THROTTLE",
 	}
 	Fault_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -464,6 +466,7 @@ var (
 		"KIND_SLOW_DISK":   8,
 		"KIND_FAIL_DISK":   9,
 		"KIND_CLOCK":       10,
+		"KIND_THROTTLE":    11,
 	}
 )
 
@@ -736,7 +739,7 @@ type Fault struct {
 	Groups []*Fault_Group `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
 	// ISOLATE, PAUSE, SLOW_DISK, FAIL_DISK, CLOCK: the node.
 	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
-	// CUT, DELAY, DROP, HOLD: the two nodes of the link; both are empty for all links.
+	// CUT, DELAY, DROP, HOLD, THROTTLE: the two nodes of the link; both are empty for all links.
 	From string `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
 	To   string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
 	// Only messages from `from` to `to` are affected.
@@ -750,7 +753,9 @@ type Fault struct {
 	// CLOCK: the speed of the clock; 1 is normal.
 	Speed float64 `protobuf:"fixed64,10,opt,name=speed,proto3" json:"speed,omitempty"`
 	// FAIL_DISK: the error is ENOSPC instead of EIO.
-	Full          bool `protobuf:"varint,11,opt,name=full,proto3" json:"full,omitempty"`
+	Full bool `protobuf:"varint,11,opt,name=full,proto3" json:"full,omitempty"`
+	// THROTTLE: the bandwidth of each direction.
+	BitsPerSecond int64 `protobuf:"varint,12,opt,name=bits_per_second,json=bitsPerSecond,proto3" json:"bits_per_second,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -860,6 +865,13 @@ func (x *Fault) GetFull() bool {
 		return x.Full
 	}
 	return false
+}
+
+func (x *Fault) GetBitsPerSecond() int64 {
+	if x != nil {
+		return x.BitsPerSecond
+	}
+	return 0
 }
 
 type EventsRequest struct {
@@ -1161,7 +1173,7 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\vACTION_STOP\x10\x01\x12\x0f\n" +
 	"\vACTION_KILL\x10\x02\x12\x0f\n" +
 	"\vACTION_WIPE\x10\x03\x12\x10\n" +
-	"\fACTION_ELECT\x10\x04\"\x8f\x04\n" +
+	"\fACTION_ELECT\x10\x04\"\xca\x04\n" +
 	"\x05Fault\x12%\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x11.kv.v1.Fault.KindR\x04kind\x12*\n" +
 	"\x06groups\x18\x02 \x03(\v2\x12.kv.v1.Fault.GroupR\x06groups\x12\x12\n" +
@@ -1174,9 +1186,10 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\apercent\x18\t \x01(\x01R\apercent\x12\x14\n" +
 	"\x05speed\x18\n" +
 	" \x01(\x01R\x05speed\x12\x12\n" +
-	"\x04full\x18\v \x01(\bR\x04full\x1a\x1d\n" +
+	"\x04full\x18\v \x01(\bR\x04full\x12&\n" +
+	"\x0fbits_per_second\x18\f \x01(\x03R\rbitsPerSecond\x1a\x1d\n" +
 	"\x05Group\x12\x14\n" +
-	"\x05nodes\x18\x01 \x03(\tR\x05nodes\"\xc6\x01\n" +
+	"\x05nodes\x18\x01 \x03(\tR\x05nodes\"\xd9\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eKIND_PARTITION\x10\x01\x12\x10\n" +
@@ -1192,7 +1205,8 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x0eKIND_FAIL_DISK\x10\t\x12\x0e\n" +
 	"\n" +
 	"KIND_CLOCK\x10\n" +
-	"\"v\n" +
+	"\x12\x11\n" +
+	"\rKIND_THROTTLE\x10\v\"v\n" +
 	"\rEventsRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x16\n" +
 	"\x06follow\x18\x02 \x01(\bR\x06follow\x12\x1c\n" +

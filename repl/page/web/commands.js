@@ -55,7 +55,7 @@ export function ofLink(frame, a, b) {
     ...ofHeld(frame, a, b), ...ofHeld(frame, b, a),
     faults && ['Repair', `heal ${a} ${b}`],
     ['Cut', `cut ${a} ${b}`], [`Cut ${a} to ${b} only`, `cut ${a} ${b} -one-way`], ['Slow down', `delay ${a} ${b} 100ms`],
-    ['Lose messages', `drop ${a} ${b} 30`], ['Hold messages', `hold ${a} ${b}`],
+    ['Limit the bandwidth', `throttle ${a} ${b} 256kbit/s`], ['Lose messages', `drop ${a} ${b} 30`], ['Hold messages', `hold ${a} ${b}`],
   ].filter(Boolean)
 }
 

@@ -93,14 +93,18 @@ function updateMember(g, member, quorum) {
 const createLink = () => make('g', { role: 'button', tabindex: -1 },
   make('line', { class: 'target' }), make('line', { class: 'line' }), make('path', { class: 'cross' }), make('text'))
 
+const rate = bits => bits < 1e6 ? `${Math.round(bits / 1e3)} kbit/s` : `${Math.round(bits / 1e5) / 10} Mbit/s`
+
 function updateLink(g, [a, b], frame, leader) {
   const fault = (from, to) => frame.links.find(l => l.from === from && l.to === to) ?? {}
   const there = fault(a, b), back = fault(b, a)
   const running = [a, b].every(name => frame.members.find(m => m.name === name).state === 'running')
   const used = running && a === leader?.name, cut = there.cut || back.cut, both = there.cut && back.cut
   const delay = Math.max(there.delay_ms ?? 0, back.delay_ms ?? 0), loss = Math.max(there.loss ?? 0, back.loss ?? 0)
+  const rates = [there.bits_per_second, back.bits_per_second].filter(Boolean)
   const oneWay = there.cut ? `cut ${a} → ${b}` : `cut ${b} → ${a}`
-  const notes = [cut && !both && oneWay, delay && `${delay} ms`, loss && `${loss} % lost`].filter(Boolean).join(', ')
+  const notes = [cut && !both && oneWay, delay && `${delay} ms`, rates.length && rate(Math.min(...rates)), loss && `${loss} % lost`]
+    .filter(Boolean).join(', ')
   const state = both ? 'cut' : notes || (there.held || back.held ? 'held' : 'connected')
   const [p, q] = ends(a, b), { x, y } = between(p, q, 0.5), size = radius > 40 ? 7 : 5
   const kind = both ? 'cut' : notes ? 'slow' : used && frame.busy ? 'stream' : used ? 'used' : ''

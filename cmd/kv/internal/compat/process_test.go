@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"kv/internal/slowlink"
 )
 
 // timeout bounds each command and each wait.
@@ -105,14 +107,16 @@ func (p place) await(what string, cond func() bool) {
 type member struct {
 	place
 	name, address string
+	raftPort      string
+	flags         string    // of every start
 	process       *exec.Cmd // nil while it is stopped
 }
 
 // newMember returns a member that does not run yet. It is configured by the environment, so that is compared, too.
 func (p place) newMember(name string) *member {
-	port := freePort()
-	m := &member{name: name, address: "127.0.0.1:" + port,
-		place: p.with("NODE_ID="+name, "DATA_DIR="+name, "KV_PORT="+port, "RAFT_PORT="+freePort())}
+	port, raftPort := freePort(), freePort()
+	m := &member{name: name, address: "127.0.0.1:" + port, raftPort: raftPort,
+		place: p.with("NODE_ID="+name, "DATA_DIR="+name, "KV_PORT="+port, "RAFT_PORT="+raftPort)}
 	p.t.Cleanup(func() {
 		if m.process != nil {
 			_ = m.process.Wait() // the end of the test has killed it
@@ -124,11 +128,25 @@ func (p place) newMember(name string) *member {
 	return m
 }
 
+// behind lets the other members reach this one through a proxy that adds a round trip, unless that is 0.
+func (m *member) behind(roundTrip time.Duration) *member {
+	if roundTrip == 0 {
+		return m
+	}
+	proxy, err := slowlink.Listen("127.0.0.1:0", "127.0.0.1:"+m.raftPort, roundTrip)
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	m.t.Cleanup(func() { proxy.Close() })
+	m.flags = "-advertise-raft " + proxy.Addr()
+	return m
+}
+
 func (m *member) logFile() string { return filepath.Join(m.dir, m.name+".log") }
 
 func (m *member) start(program, flags string) {
 	m.t.Helper()
-	m.process = m.command(m.t.Context(), program, fmt.Sprintf("node %s >>'%s' 2>&1", flags, m.logFile()))
+	m.process = m.command(m.t.Context(), program, fmt.Sprintf("node %s %s >>'%s' 2>&1", m.flags, flags, m.logFile()))
 	if err := m.process.Start(); err != nil {
 		m.t.Fatal(err)
 	}

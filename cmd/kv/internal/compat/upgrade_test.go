@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"kv/client"
 	"kv/repl/check"
@@ -19,18 +20,20 @@ type upgrade struct {
 	place            // of its clients
 	release, current string
 	secured          bool
+	roundTrip        time.Duration // between the members
 	members          []*member
 	load             *load.Load
 	history          *check.History
 }
 
-// A cluster of the release is upgraded member by member, as docs/compatibility.md says.
+// A cluster of the release is upgraded member by member, as docs/compatibility.md says. One run has a delay between
+// the members, at which leaders pipeline their appends.
 func TestRollingUpgrade(t *testing.T) {
 	release, current := programs(t)
-	for name, secured := range map[string]bool{"open": false, "secured": true} {
+	for name, u := range map[string]*upgrade{"open, with a delay": {roundTrip: 6 * time.Millisecond}, "secured": {secured: true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u := &upgrade{place: newPlace(t), release: release, current: current, secured: secured}
+			u.place, u.release, u.current = newPlace(t), release, current
 			u.startRelease()
 			u.startLoad()
 			n1, n2, n3 := u.members[0], u.members[1], u.members[2]
@@ -65,7 +68,7 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func (u *upgrade) startRelease() {
-	first := u.newMember("n1")
+	first := u.newMember("n1").behind(u.roundTrip)
 	u.members = []*member{first}
 	if u.secured {
 		first.start(u.release, "-bootstrap -secure")
@@ -76,7 +79,7 @@ func (u *upgrade) startRelease() {
 	u.place = u.with("KV_ADDR=" + first.address)
 	u.awaitVoters()
 	for _, name := range []string{"n2", "n3"} {
-		m := u.newJoiner(name)
+		m := u.newJoiner(name).behind(u.roundTrip)
 		m.start(u.release, "-join "+first.address)
 		u.members = append(u.members, m)
 		u.awaitVoters()

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/bits"
 	"net"
 	"strconv"
-	"strings"
 	"time"
 
 	"kv/node"
@@ -76,16 +74,4 @@ func clusterVersion(text string) (uint32, error) {
 }
 
 // size reads a number of bytes with or without a unit, as in 65536 and 8MiB.
-func size[N int | int64 | uint64](text string) (N, error) {
-	number, shift := strings.ToLower(text), 0
-	for i, unit := range []string{"kib", "mib", "gib", "tib"} {
-		if n, ok := strings.CutSuffix(number, unit); ok {
-			number, shift = n, 10*(i+1)
-		}
-	}
-	n, err := strconv.ParseUint(number, 10, 63)
-	if err != nil || bits.Len64(n)+shift > 63 {
-		return 0, errors.New("not a size such as 65536, 64KiB, 8MiB or 2GiB")
-	}
-	return N(n << shift), nil
-}
+func size[N int | int64 | uint64](text string) (N, error) { return command.Size[N](text) }

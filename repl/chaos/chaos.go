@@ -27,10 +27,11 @@ var Commands = []*command.Command{loadCommand, checkCommand, chaosCommand}
 
 var chaosCommand = &command.Command{
 	Name: "chaos", Playground: true, Help: "Inject random faults under load, then check.",
-	More: "At the end, and after Ctrl-C, all faults are healed. Then all nodes must have the same data, and all\n" +
-		"results must be linearizable. The exit code is 0 if so, 6 if not, and 7 if there is no result. The\n" +
-		"same seed injects the same faults in the same order. The keys, which begin with chaos/, stay until\n" +
-		"you delete them.\n\n" + kindHelp(),
+	More: "At the end, and after Ctrl-C, all faults are healed. Then every node must catch up under load, all\n" +
+		"nodes must have the same data, and all results must be linearizable. The exit code is 0 if so, 6 if\n" +
+		"not, and 7 if there is no result, as when a node is still behind after 30 s. The same seed injects the\n" +
+		"same faults in the same order; -delay, -throttle and -large-values add to them. The keys, which begin\n" +
+		"with chaos/, stay until you delete them.\n\n" + kindHelp(),
 	Example: "chaos -seed 42 -for 30s -faults kill,partition",
 	Words: func(_ context.Context, _ *command.Env, name string) []string {
 		if name == "LIST" {
@@ -46,6 +47,7 @@ var chaosCommand = &command.Command{
 		command.Value(f, &r.load.rate, "rate", "run `RATE` operations per second (default 200)", upTo(maxRate))
 		command.Value(f, &r.length, "for", "inject faults for `TIME` (default 1m)", command.Duration)
 		command.Value(f, &r.pace, "pace", command.Hidden, parsePace)
+		r.network.define(f)
 		page := pageFlag(f)
 		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 			if r.length < time.Second || r.length > 24*time.Hour {
@@ -65,7 +67,7 @@ func (r *run) String() string {
 	if r.pace > 0 {
 		text += " -pace " + r.pace.String()
 	}
-	return text
+	return text + r.network.String()
 }
 
 // answers yields the events of the run while it takes place, and then its summary. An error is its
@@ -95,7 +97,7 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 		}
 	}
 	history := check.NewHistory(0)
-	cfg := load.Config{Prefix: fmt.Sprintf("chaos/%06x/", rand.Uint32N(1<<24)), Seed: r.seed, History: history}
+	cfg := load.Config{Prefix: fmt.Sprintf("chaos/%06x/", rand.Uint32N(1<<24)), Seed: r.seed, History: history, LargeValueBytes: r.network.largeValues}
 	r.clients, err = startClients(ctx, r.client, r.load, cfg, client.WithDialOptions(load.LoseAnswers(r.lose)...))
 	if err != nil {
 		return err
@@ -103,8 +105,14 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 	defer r.clients.stop()
 	r.emit(started{r.String()})
 	r.cluster.Reseed(r.seed)
-	r.began, r.steps = time.Now(), plan(r.seed, r.kinds, r.cluster.Names(), r.length, r.pace)
-	failed := errors.Join(r.carryOut(ctx), r.heal(context.WithoutCancel(ctx)), r.awaitService(ctx))
+	if delay := r.network.baseDelay(); delay.Delay > 0 {
+		if err := r.cluster.Break(delay); err != nil {
+			return err
+		}
+		defer r.cluster.End(delay)
+	}
+	r.began, r.steps = time.Now(), r.plan(r.cluster.Names())
+	failed := errors.Join(r.carryOut(ctx), r.heal(context.WithoutCancel(ctx)), r.awaitRecovery(ctx))
 	results := r.clients.stop()
 	same := r.retry(ctx, r.compare)
 	if ctx.Err() != nil {

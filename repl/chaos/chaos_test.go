@@ -175,7 +175,7 @@ func TestChaos(t *testing.T) {
 	if code != print.ExitNoAnswer || !strings.HasSuffix(out, "]\n") || !strings.Contains(errs, "NO RESULT") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
-	if code, out, errs = run(t, s, "chaos -for 1s | head -1"); code != 0 || strings.Count(out, "\n") != 1 {
+	if code, out, errs = run(t, s, "chaos -for 1s -delay 1ms | head -1"); code != 0 || strings.Count(out, "\n") != 1 {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
 	if left := s.Env.Playground.Faults(); len(left) > 0 {

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -84,6 +85,9 @@ func kindHelp() string {
 func parseKinds(list string) (chosen []kind, err error) {
 	names := strings.Split(list, ",")
 	for _, name := range names {
+		if name == string(fault.Throttle) {
+			return nil, errors.New("throttle has an option of its own, as in -throttle 2Mbit/s")
+		}
 		if !slices.Contains(namesOf(kinds), name) {
 			return nil, fmt.Errorf("unknown fault %q; there are %s", name, strings.Join(namesOf(kinds), ", "))
 		}

@@ -43,6 +43,8 @@ func (s *step) describe() string {
 			words = append(words, f.Delay.String())
 		} else if f.Percent > 0 {
 			words = append(words, fmt.Sprintf("%g%%", f.Percent))
+		} else if f.Rate > 0 {
+			words = append(words, f.Rate.String())
 		}
 	}
 	return strings.Join(words, " ")

@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// recoverTimeout bounds each of the waits after the last fault: until all nodes vote, until
-	// clients are served, and until all nodes have the same data.
+	// recoverTimeout bounds each of the waits after the last fault: until all nodes vote, until they
+	// have caught up and clients are served, and until all nodes have the same data.
 	recoverTimeout = 30 * time.Second
 	// retryPause is the time between two attempts.
 	retryPause = 50 * time.Millisecond
@@ -29,11 +29,12 @@ const (
 
 // run is one run of chaos. It is for one goroutine.
 type run struct {
-	load   *loadFlags
-	seed   uint64
-	length time.Duration
-	kinds  []kind
-	pace   time.Duration // see plan
+	load    *loadFlags
+	seed    uint64
+	length  time.Duration
+	kinds   []kind
+	pace    time.Duration // see plan
+	network network
 
 	cluster *playground.Cluster
 	client  *client.Client
@@ -226,14 +227,18 @@ func (r *run) end(ctx context.Context, s *step) error {
 	return nil
 }
 
-// heal ends all faults, and returns once all nodes vote.
+// heal ends all faults but the delay of the whole run, and returns once all nodes vote.
 func (r *run) heal(ctx context.Context) error {
 	for _, s := range r.steps {
 		_ = r.end(ctx, s) // never fails
 	}
 	return r.retry(ctx, func(ctx context.Context) error {
-		_, err := r.cluster.Heal()
-		if err := errors.Join(err, r.each(ctx, r.cluster.Names(), (*run).revive)); err != nil {
+		for _, f := range r.cluster.Faults() {
+			if !f.Equal(r.network.baseDelay()) {
+				r.cluster.End(f)
+			}
+		}
+		if err := r.each(ctx, r.cluster.Names(), (*run).revive); err != nil {
 			return err
 		}
 		members, err := r.client.Members(ctx)
@@ -290,16 +295,33 @@ func (r *run) revive(ctx context.Context, name string) error {
 	return err
 }
 
-// awaitService waits for some more operations, so that what clients see after the last fault is
-// checked, too.
-func (r *run) awaitService(ctx context.Context) error {
+// awaitRecovery waits for some more operations, so that what clients see after the last fault is
+// checked, too. Then every node must reach, while the load goes on, what any node had applied.
+func (r *run) awaitRecovery(ctx context.Context) error {
 	enough := r.clients.Report().All.OK + uint64(min(10*r.load.keys, 1000))
+	var goal uint64
 	return r.retry(ctx, func(context.Context) error {
 		if r.clients.Report().All.OK < enough {
 			return errors.New("the cluster does not serve clients")
 		}
-		return nil
+		if goal == 0 {
+			for _, name := range r.cluster.Names() {
+				_, applied := r.cluster.Hash(name)
+				goal = max(goal, applied)
+			}
+		}
+		return r.caughtUp(goal)
 	})
+}
+
+// caughtUp returns an error unless every node has applied the log up to an index.
+func (r *run) caughtUp(index uint64) error {
+	for _, name := range r.cluster.Names() {
+		if _, applied := r.cluster.Hash(name); applied < index {
+			return fmt.Errorf("%s has not caught up: it has applied %d of %d log entries", name, applied, index)
+		}
+	}
+	return nil
 }
 
 // compare returns an error unless all nodes have the same data at the same index of the log.

@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"flag"
+	"math/bits"
 	"regexp"
 	"slices"
 	"strconv"
@@ -46,6 +47,21 @@ func Duration(text string) (time.Duration, error) {
 		return 0, errors.New("not a duration such as 500ms, 30s or 2h")
 	}
 	return d, nil
+}
+
+// Size parses a number of bytes with or without a unit, as in 65536 and 8MiB.
+func Size[N int | int64 | uint64](text string) (N, error) {
+	number, shift := strings.ToLower(text), 0
+	for i, unit := range []string{"kib", "mib", "gib", "tib"} {
+		if n, ok := strings.CutSuffix(number, unit); ok {
+			number, shift = n, 10*(i+1)
+		}
+	}
+	n, err := strconv.ParseUint(number, 10, 63)
+	if err != nil || bits.Len64(n)+shift > 63 {
+		return 0, errors.New("not a size such as 65536, 64KiB, 8MiB or 2GiB")
+	}
+	return N(n << shift), nil
 }
 
 // First returns the first argument, "" if there is none.

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -68,11 +69,13 @@ type generator struct {
 	// unique: no value is put twice, so that the history shows which operation put it.
 	unique bool
 	count  int // of operations so far
+	large  int // see Config.LargeValueBytes
 }
 
 func newGenerator(l *Load, client int) *generator {
 	random := rand.New(rand.NewPCG(l.cfg.Seed, uint64(client)))
-	g := &generator{mix: l.cfg.Mix, client: client, keys: l.keys, values: l.values, random: random, unique: l.cfg.History != nil}
+	g := &generator{mix: l.cfg.Mix, client: client, keys: l.keys, values: l.values, random: random, unique: l.cfg.History != nil,
+		large: l.cfg.LargeValueBytes}
 	if l.cfg.Skew > 0 {
 		g.zipf = rand.NewZipf(random, l.cfg.Skew, 1, uint64(len(l.keys)-1))
 	}
@@ -88,6 +91,9 @@ func (g *generator) next() Op {
 	}
 	g.count++
 	op.Value, op.Random = fmt.Appendf(nil, "%d.%d", g.client+1, g.count), g.random.Uint64()
+	if g.count%10 == 0 && g.large > len(op.Value) {
+		op.Value = append(op.Value, bytes.Repeat([]byte{'-'}, g.large-len(op.Value))...)
+	}
 	return op
 }
 

@@ -59,6 +59,8 @@ type Config struct {
 	// History, if not nil, records every get and write. The keys must be new. Values are then short and unique, a txn has up to three keys, and a third of the
 	// reads, or all stale ones, ask a random member.
 	History *check.History
+	// LargeValueBytes is the length to which every tenth value of a load with a History is padded.
+	LargeValueBytes int
 
 	// Progress, if not nil, is called each second, by one goroutine.
 	Progress func(Progress)

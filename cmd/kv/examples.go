@@ -26,7 +26,7 @@ var moreExamples = map[string][]string{
 	"node": {
 		"kv node -bootstrap -secure -cluster shop -node-id n1 -data-dir data/n1",
 		"kv node -host 10.0.0.2 -join 10.0.0.1:8080 -token kvm1.… -join-timeout 5m",
-		"kv node -kv-port 8081 -raft-port 9091 -metrics-addr :8181 -log-format json -log-level warn",
+		"kv node -kv-port 8081 -raft-port 9091 -metrics-addr :8181 -pprof-addr :6060 -log-format json -log-level warn",
 		"kv node -host 0.0.0.0 -advertise db1:8080 -advertise-raft db1:9090 -extra-hosts kv.example.com",
 		"kv node -bootstrap -node-id x1 -tls-ca ca.crt -tls-cert x1.crt -tls-key x1.key",
 		"kv node -bootstrap -host 10.0.0.1 -insecure-allow-anyone",
@@ -88,6 +88,7 @@ var moreExamples = map[string][]string{
 	"isolate":   {"isolate leader -y"},
 	"cut":       {"cut leader follower -one-way -y"},
 	"delay":     {"delay n1 n2 200ms -one-way"},
+	"throttle":  {"throttle n1 n2 600KB/s -one-way"},
 	"drop":      {"drop n1 n2 30 -one-way"},
 	"fail-disk": {"fail-disk leader -y"},
 	"faults":    {"faults -all"},
@@ -95,7 +96,7 @@ var moreExamples = map[string][]string{
 
 	"load":  {"load 100 -keys 20 -mix put=50,get=50 -stale"},
 	"check": {"check -without-stale -reset"},
-	"chaos": {"chaos -clients 16 -keys 3 -rate 500 -mix put=50,cas=50 -html result.html"},
+	"chaos": {"chaos -clients 16 -keys 3 -rate 500 -mix put=50,cas=50 -html result.html", "chaos -delay 2ms -throttle 2Mbit/s -large-values 16KiB"},
 
 	"every": {"every -n 3 1s leader"},
 }

@@ -27,6 +27,7 @@ type nodeFlags struct {
 	join                string
 	logLevel, logFormat string
 	metricsAddr         string
+	pprofAddr           string
 	stopTimeout         time.Duration
 	links               []string // variables that are ignored; see serviceLink
 }
@@ -92,6 +93,7 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &c.Bounds.ConnRequests, "max-conn-requests", "serve at most `N` requests of one connection at the same time (default 4096)", count)
 	command.Value(f, &c.Bounds.ConnBytes, "max-conn-request-bytes", "limit one connection's requests in flight to `SIZE` in total (default 64MiB)", size)
 	command.Value(f, &n.metricsAddr, "metrics-addr", "serve metrics and probes over HTTP at `[HOST]:PORT` (default: off)", metricsAddress)
+	command.Value(f, &n.pprofAddr, "pprof-addr", "serve Go's profiles over HTTP at `[HOST]:PORT`, on loopback only (default: off)", pprofAddress)
 	n.logLevel, n.logFormat, n.cfg.JoinTimeout, n.stopTimeout = "info", "text", 30*time.Second, 5*time.Second
 	command.Choice(f, &n.logLevel, "log-level", "log at this level and above: `debug|info|warn|error` (default info)")
 	command.Choice(f, &n.logFormat, "log-format", "write the log as `text|json` (default text)")
@@ -155,6 +157,13 @@ func (n *nodeFlags) run(ctx context.Context) error {
 			return fmt.Errorf("serve metrics: %w; choose another address with -metrics-addr", err)
 		}
 		defer monitoring.Close()
+	}
+	if n.pprofAddr != "" {
+		stop, err := servePprof(n.pprofAddr, log)
+		if err != nil {
+			return err
+		}
+		defer stop()
 	}
 	member, err := node.Open(n.cfg)
 	if err != nil {

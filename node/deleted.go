@@ -41,10 +41,18 @@ func (m *member) noteDeleted(path string) {
 	}
 }
 
+// emptiedEvery is the least time between two looks at the directory, so that a burst of writes shares the system call. A
+// write takes longer than that from the look to the disk, and misses a deletion in that time anyway.
+const emptiedEvery = 100 * time.Microsecond
+
 // deletion returns ErrDataDeleted if files of the member were deleted.
 func (m *member) deletion() error {
-	if m.deleted.Load() == nil && m.dir.Emptied() {
-		m.noteDeleted(m.dir.Path())
+	if last := m.lookedAt.Load(); m.deleted.Load() == nil && (last == nil || time.Since(*last) >= emptiedEvery) {
+		began := time.Now()
+		if m.dir.Emptied() {
+			m.noteDeleted(m.dir.Path())
+		}
+		m.lookedAt.Store(&began)
 	}
 	if err := m.deleted.Load(); err != nil {
 		return err

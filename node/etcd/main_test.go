@@ -44,7 +44,7 @@ func expect(t *testing.T, what string, got, want any) {
 	}
 }
 
-func testContext(t *testing.T) context.Context {
+func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
@@ -71,7 +71,7 @@ type etcdClient struct {
 	ctx  context.Context
 }
 
-func connect(t *testing.T, n *node.Node, security *tls.Config) etcdClient {
+func connect(t testing.TB, n *node.Node, security *tls.Config) etcdClient {
 	c := must(grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: security}).Options()...))
 	t.Cleanup(func() { c.Close() })
 	return etcdClient{pb.NewKVClient(c), pb.NewWatchClient(c), pb.NewLeaseClient(c), pb.NewClusterClient(c), pb.NewMaintenanceClient(c), c, testContext(t)}

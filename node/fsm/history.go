@@ -146,7 +146,7 @@ func (s *state) purge() (more bool) {
 		it.older = nil
 		if it.Deleted() && s.items[it.Key] == it {
 			delete(s.items, it.Key)
-			s.deleted.Delete(it.Key)
+			s.deleted.DeleteHint(it.Key, &s.deletedHint)
 		}
 	}
 	return true

@@ -29,7 +29,9 @@ type state struct {
 	// live and deleted hold the keys of items in order. They are apart so that a list does
 	// not have to skip the deleted keys, of which a queue leaves many.
 	live, deleted *btree.BTreeG[string]
-	history       history
+	// The hints are where the last deletion went. A range is deleted, and later purged, in the order of its keys.
+	liveHint, deletedHint btree.PathHint
+	history               history
 	// views counts the views in use by their oldest revision; see purge.
 	views    map[uint64]int
 	leases   leaseTable
@@ -199,10 +201,12 @@ func (s *state) replace(it *Item) (old *Item) {
 	s.items[it.Key] = it
 	switch {
 	case it.Deleted():
-		s.live.Delete(it.Key)
-		s.deleted.Set(it.Key)
+		s.live.DeleteHint(it.Key, &s.liveHint)
+		s.deleted.SetHint(it.Key, &s.deletedHint)
 	case old == nil:
-		s.deleted.Delete(it.Key)
+		if it.older != nil {
+			s.deleted.Delete(it.Key)
+		}
 		s.live.Set(it.Key)
 	}
 	if !it.Deleted() {

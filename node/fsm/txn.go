@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"sync"
 
 	"kv/node/planted"
@@ -56,6 +57,7 @@ func (t *txn) commit() error {
 		t.state.leases.last = l.id
 		t.state.addLease(l)
 	}
+	t.state.history.changes = slices.Grow(t.state.history.changes, len(t.writes))
 	for _, it := range t.writes {
 		t.state.insert(it)
 	}
@@ -225,6 +227,7 @@ func (t *txn) delete(req *kvv1.DeleteRequest) (*kvv1.DeleteResponse, error) {
 			response.Prev = t.message(old, false)
 		}
 	}
+	t.writes = slices.Grow(t.writes, len(deleted))
 	for _, it := range deleted {
 		t.remove(it)
 	}

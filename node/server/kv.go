@@ -146,6 +146,16 @@ func (s *KV) await(ctx context.Context, c *call) error {
 // respond makes resp a shallow copy of a response with a header. The state machine may keep the
 // response itself.
 func respond(resp, response proto.Message, header *kvv1.Header) {
+	switch to := resp.(type) { // the most frequent ones without reflection
+	case *kvv1.PutResponse:
+		from := response.(*kvv1.PutResponse)
+		to.Header, to.Prev, to.Lease = header, from.Prev, from.Lease
+		return
+	case *kvv1.GetResponse:
+		from := response.(*kvv1.GetResponse)
+		to.Header, to.Kv, to.Freshness = header, from.Kv, from.Freshness
+		return
+	}
 	to := resp.ProtoReflect()
 	response.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		to.Set(f, v)

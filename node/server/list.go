@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -41,21 +42,41 @@ func (s *KV) List(req *kvv1.ListRequest, to grpc.ServerStreamingServer[kvv1.List
 		return err
 	}
 	defer release()
-	header, size := page.Header, 0
-	for i, item := range items {
-		items[i] = nil // a sent item need not stay in memory
-		if len(page.Kvs) == pageKeys || size >= pageBytes {
-			if err := to.Send(page); err != nil {
-				return err
-			}
-			page, size = &kvv1.ListResponse{Header: header}, 0
+	for {
+		page.Kvs = nextPage(items, req.GetKeysOnly())
+		clear(items[:len(page.Kvs)]) // a sent item need not stay in memory
+		items = items[len(page.Kvs):]
+		page.More = more && len(items) == 0
+		if err := to.Send(page); err != nil || len(items) == 0 {
+			return err
 		}
-		kv := item.Message(req.GetKeysOnly())
-		page.Kvs = append(page.Kvs, kv)
-		size += len(kv.Key) + len(kv.Value)
+		page = &kvv1.ListResponse{Header: page.Header}
 	}
-	page.More = more
-	return to.Send(page)
+}
+
+// nextPage returns the first items, as many as make a page, as messages. They take three allocations, not two each.
+// Each pass reads memory at independent addresses, so the processor waits for many at the same time.
+func nextPage(items []*fsm.Item, keysOnly bool) []*kvv1.KeyValue {
+	n, keyBytes := 0, 0
+	for size := 0; n < min(len(items), pageKeys) && size < pageBytes; n++ {
+		keyBytes += len(items[n].Key)
+		size += len(items[n].Key)
+		if !keysOnly {
+			size += len(items[n].Value)
+		}
+	}
+	page, block, keys := make([]*kvv1.KeyValue, n), make([]kvv1.KeyValue, n), make([]byte, 0, keyBytes)
+	for i, it := range items[:n] {
+		kv := &block[i]
+		keys = append(keys, it.Key...)
+		kv.Key, keys = slices.Clip(keys), keys[len(keys):]
+		kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease = it.CreateRevision, it.ModRevision, it.Version, it.Lease
+		if !keysOnly {
+			kv.Value = it.Value
+		}
+		page[i] = kv
+	}
+	return page
 }
 
 // list returns the items to send, whether the limit left some out, and the next page without its items.

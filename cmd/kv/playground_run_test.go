@@ -27,11 +27,11 @@ func TestRunReportsAFailure(t *testing.T) {
 	cmd := kvCommand(t, []string{"TMPDIR=" + tmp, "KV_PLAYGROUND=stale", "KV_CREDENTIALS=/none"}, "playground", "-seed", "7", "-run", `
 		read word
 		kv -timeout 30s get -stale missing; echo "get: $?"
-		kv isolate n3 -timeout 30s -o json; kv kill n9; echo "kill: $?"
+		kv isolate n3 -timeout 30s; kv faults -o json; kv kill n9; echo "kill: $?"
 		kv kill all; echo "$word $ETCD_ENDPOINTS"; exit 42`)
 	cmd.Stdin = strings.NewReader("input\n")
 	r := finish(t, cmd)
-	r.expect(t, 42, "get: 3", `"quorum"`, "kill: 3", "input http://127.0.0.1:", "exit code 42", "  isolate n3\n", "  kill n2\n", "Timeline:", "-seed 7")
+	r.expect(t, 42, "get: 3", `"kind":"isolate"`, "kill: 3", "input http://127.0.0.1:", "exit code 42", "  isolate n3\n", "  kill n2\n", "Timeline:", "-seed 7")
 	if !strings.Contains(r.err, `"n9" does not exist`) || strings.Contains(r.out, "Faults") {
 		t.Errorf("errors and the report belong on standard error; output:\n%s", r.out)
 	}

@@ -3,7 +3,6 @@ package etcd
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -155,10 +154,8 @@ func (g *gateway) isOwn(host string) bool {
 
 // health reports whether the member works and, unless ?serializable=true, can make a linearizable read.
 func (g *gateway) health(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), g.ElectionTimeout)
-	defer cancel()
-	err := g.checkLive(ctx)
-	if err == nil && r.URL.Query().Get("serializable") != "true" && g.awaitReadIndex(ctx) != nil {
+	err := g.checkLive(r.Context())
+	if err == nil && r.URL.Query().Get("serializable") != "true" && g.checkRead(r.Context()) != nil {
 		err = errors.New("RAFT NO LEADER")
 	}
 	writeHealth(w, err)

@@ -24,7 +24,7 @@ func (g *gateway) registerProbes() {
 	for path, checks := range map[string][]check{
 		"/livez": {live},
 		// A member that finds its data corrupt stops.
-		"/readyz": {{"data_corruption", g.checkLive}, live, {"linearizable_read", g.awaitReadIndex}, {"non_learner", g.checkVoter}},
+		"/readyz": {{"data_corruption", g.checkLive}, live, {"linearizable_read", g.checkRead}, {"non_learner", g.checkVoter}},
 	} {
 		g.mux.Handle("GET "+path, g.probe(checks...))
 		for _, c := range checks {
@@ -42,10 +42,7 @@ func (g *gateway) probe(checks ...check) http.HandlerFunc {
 			if slices.Contains(r.URL.Query()["exclude"], c.name) {
 				continue
 			}
-			ctx, cancel := context.WithTimeout(r.Context(), g.ElectionTimeout)
-			err := c.run(ctx)
-			cancel()
-			if err != nil {
+			if err := c.run(r.Context()); err != nil {
 				failed = true
 				fmt.Fprintf(&lines, "[-]%s failed: %s\n", c.name, status.Convert(toEtcd(err)).Message())
 			} else {
@@ -70,6 +67,13 @@ func (g *gateway) checkLive(context.Context) error {
 		return nil
 	}
 	return g.Live()
+}
+
+// checkRead makes a linearizable read, and waits for a leader only briefly.
+func (g *gateway) checkRead(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, g.ElectionTimeout)
+	defer cancel()
+	return g.awaitReadIndex(ctx)
 }
 
 func (g *gateway) checkVoter(ctx context.Context) error {

@@ -7,12 +7,15 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"kv/node"
 	"kv/node/playground"
 )
 
 func TestInterruptedWritesFailAndSomeHappen(t *testing.T) {
 	t.Parallel()
-	cluster := must(playground.Open(testContext(t), playground.Config{FreePorts: true, LikeEtcd: true}))
+	cluster := must(playground.Open(testContext(t), playground.Config{FreePorts: true, LikeEtcd: true, Tune: func(c *node.Config) {
+		c.ElectionTimeout, c.StallTimeout = 3*time.Second, time.Minute // a call has 11 s
+	}}))
 	defer cluster.Close()
 	var done, failed, happened int64
 	// On a busy machine the election may be over before the writes arrive, or last until they have timed out.

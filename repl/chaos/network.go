@@ -33,7 +33,7 @@ func (n *network) define(f *flag.FlagSet) {
 		return d, err
 	})
 	command.Value(f, &n.throttle, "throttle", "also limit the links of one node after another to `BANDWIDTH`, such as 2Mbit/s", fault.ParseRate)
-	command.Value(f, &n.largeValues, "large-values", "give every tenth value this `SIZE`, such as 64KiB", func(text string) (int, error) {
+	command.Value(f, &n.largeValues, "large-values", "make every tenth value `SIZE` long, such as 64KiB", func(text string) (int, error) {
 		size, err := command.Size[int](text)
 		if err == nil && size > maxLargeValue {
 			err = errors.New("more than 1MiB")

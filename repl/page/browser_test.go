@@ -149,6 +149,12 @@ func TestPage(t *testing.T) {
 	w.enter("delete -prefix <b>")
 	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
 	w.Wait(`!document.querySelector("#keys li")`)
+
+	t.Log("a link is throttled")
+	w.Click(link(first, w.others(first)[0]))
+	pair = browse.Eval[string](w.Page, link(first, w.others(first)[0])+".dataset.link")
+	w.press("#menu", "throttle "+pair+" 256kbit/s")
+	w.shows(".link.slow text", "^256 kbit/s$")
 }
 
 // TestPageLesson: a lesson shows the commands that it runs, and ends on the cluster that it describes.

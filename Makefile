@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz chaos bench versus etcd lint lint-page node-retry compat alerts vuln gen picture check
+.PHONY: build release test long race stall fuzz chaos bench versus etcd on-etcd lint lint-page node-retry compat alerts vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -48,6 +48,11 @@ chaos:
 bench:
 	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...
 	$(GO) run ./cmd/kv bench -playground -preload -duration 5s
+
+# The shell and kv migrate on a real etcd: that of examples/versus, or the program ETCD.
+on-etcd:
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./repl/keys ./cmd/kv
 
 # Compares kv with etcd, in 20 minutes; examples/versus/README.md has FLAGS for shorter runs.
 FLAGS ?=

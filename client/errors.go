@@ -37,6 +37,7 @@ var (
 	ErrWrongReceiver   = kverr.ErrWrongReceiver
 	ErrVersion         = kverr.ErrVersion
 	ErrUpgrading       = kverr.ErrUpgrading
+	ErrUnsupported     = kverr.ErrUnsupported
 	ErrNotKV           = kverr.ErrNotKV
 	ErrAlreadyMember   = kverr.ErrAlreadyMember
 	ErrEmptyKey        = kverr.ErrEmptyKey

@@ -164,3 +164,16 @@ func TestEveryCallHasAnExample(t *testing.T) {
 		t.Errorf("only %d calls were looked at", calls)
 	}
 }
+
+// A program that works on both kv and etcd.
+func ExampleClient_IsEtcd() {
+	cluster, ctx, done := exampleClient()
+	defer done()
+	c, err := client.Dial(cluster.Addresses(), client.WithEtcd("", ""))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	fmt.Println(c.IsEtcd(ctx))
+	// Output: false
+}

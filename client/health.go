@@ -38,6 +38,9 @@ type Health struct {
 	Member string
 	Role   Role
 	Term   uint64
+	// Etcd: the cluster is etcd, whose leader does not say which members it reaches. Reachable counts those that
+	// answer this client, and the leader.
+	Etcd bool
 }
 
 // Health asks all members about the cluster. Each has a second to answer, and less once a leader
@@ -67,6 +70,9 @@ func (c *Client) Health(ctx context.Context) (Health, error) {
 			h.Member, h.Role, h.Term = s.GetSelf().GetName(), RoleOf(s.GetRole()), s.GetHeader().GetTerm()
 			break
 		}
+	}
+	if h.Etcd = c.cfg.Etcd.HasCluster(h.ClusterID); h.Etcd {
+		h.Quorum = h.Leader.Name != "" // a leader of etcd without a majority steps down
 	}
 	return h, nil
 }

@@ -121,6 +121,8 @@ func greeting(h client.Health, playground, newcomer bool) []string {
 	switch {
 	case h.Reachable == 0:
 		state = "No member of the cluster answers. The prompt changes when one does."
+	case h.Etcd:
+		state = fmt.Sprintf("This is an etcd cluster; %d of %d voters are up. Commands without a counterpart in etcd say so.", h.Reachable, h.Voters)
 	case h.Leader.Name != "":
 		state = fmt.Sprintf("Cluster %s: %s is the leader, %d of %d voters are up.", h.ClusterName, h.Leader.Name, h.Reachable, h.Voters)
 	}
@@ -128,7 +130,9 @@ func greeting(h client.Health, playground, newcomer bool) []string {
 		return []string{state}
 	}
 	try := "Try `put color blue`, `get color` and `members`."
-	if playground {
+	if h.Etcd { // somebody's data
+		try = "Try `list`, `members` and `health`."
+	} else if playground {
 		try = "Try `put color blue`, `kill n1`, `get color` and `why`. `learn` lists lessons."
 	}
 	return []string{state, try, "`help` lists the commands, Tab completes, Ctrl-D leaves."}

@@ -131,6 +131,7 @@ func promptText(h client.Health, running []string) string {
 	}
 	voters := fmt.Sprintf("%d/%d", h.Reachable, h.Voters)
 	switch {
+	case h.Role == client.RoleUnknown && h.Etcd: // which does not tell this user
 	case h.Leader.Name == "" || !h.Quorum:
 		voters = color.RedString("NO QUORUM " + voters)
 	case h.Reachable < h.Voters:

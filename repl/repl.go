@@ -65,7 +65,9 @@ func New(cfg Config) *script.Session {
 	if link := os.Getenv("KV_PLAYGROUND"); link != "" {
 		env.Remote = page.Remote(link)
 	}
-	return script.New(env, table, printer(cfg, cfg.Out), printer(cfg, cfg.Err))
+	s := script.New(env, table, printer(cfg, cfg.Out), printer(cfg, cfg.Err))
+	s.Check = checkOnEtcd
+	return s
 }
 
 // printer returns the printer for a stream.

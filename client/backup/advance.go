@@ -7,8 +7,8 @@ import (
 )
 
 // cannotAdvance are the errors of a cluster that takes the keys of a backup, but cannot continue above its revision:
-// its version is too low, the caller is not an admin, or the revision is too high.
-var cannotAdvance = []error{client.ErrUpgrading, client.ErrPermissionDenied, client.ErrInvalid}
+// its version is too low, the caller is not an admin, the revision is too high, or it is etcd.
+var cannotAdvance = []error{client.ErrUpgrading, client.ErrPermissionDenied, client.ErrInvalid, client.ErrUnsupported}
 
 // advance makes a cluster that never had a key continue far above the revision of the backup, which the clients of the
 // old cluster may know. It leaves any other cluster as it is.

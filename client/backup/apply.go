@@ -14,6 +14,8 @@ const (
 	// so many operations, and 4 MiB, of which each change needs a few bytes for its encoding.
 	mostOps      = 128
 	mostTxnBytes = 4<<20 - 32*mostOps
+	// mostEtcdBytes is mostTxnBytes for etcd, which allows 1.5 MiB.
+	mostEtcdBytes = 3<<19 - 64*mostOps
 	// mostChanges bounds the changes in a transaction of a restore. Each is a condition and an operation.
 	mostChanges = 64
 	// mostBytes bounds the keys and values in one of several transactions. A larger change has one of

@@ -28,7 +28,7 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 	defer cancel()
 	var sorted sorter
 	defer sorted.spool.close() // an error concerns a temporary file that was deleted already
-	p := &Plan{isImport: true, spool: new(spool)}
+	p := &Plan{isImport: true, txnBytes: mostTxnBytes, spool: new(spool)}
 	keys := &p.Backup.Keys
 	for r, err := range records {
 		switch {
@@ -65,6 +65,9 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 	}, progress)
 	if err != nil {
 		return nil, err
+	}
+	if isEtcd(ctx, st) {
+		p.txnBytes = mostEtcdBytes
 	}
 	return p, nil
 }

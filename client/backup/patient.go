@@ -54,9 +54,13 @@ func newPatient(st Store) *patient {
 }
 
 // txn executes a transaction that may be executed twice: one that only reads, or whose conditions are false after it.
-// unsure reports whether an earlier attempt may have been executed.
+// unsure reports whether an earlier attempt may have been executed. On etcd, no write is repeated.
 func (p *patient) txn(ctx context.Context, t client.Txn) (r client.TxnResult, unsure bool, err error) {
-	done, err := p.repeat(ctx, unsteady, func(ctx context.Context) (err error) {
+	reasons := unsteady
+	if len(t.If) > 0 && isEtcd(ctx, p.store) {
+		reasons = nil
+	}
+	done, err := p.repeat(ctx, reasons, func(ctx context.Context) (err error) {
 		r, err = p.store.Txn(ctx, t)
 		unsure = unsure || err != nil && client.OutcomeOf(err) == client.Unknown
 		return err

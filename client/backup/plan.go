@@ -22,6 +22,7 @@ type Plan struct {
 	Added uint64
 
 	isImport bool
+	txnBytes int    // the most in the one transaction of an import
 	spool    *spool // the changes; the tag is a Kind, plus grows, and the number a ModRevision
 	size     int    // of all changes in a transaction
 	growth   int64  // of all changes
@@ -125,8 +126,8 @@ func (p *Plan) limits() (changes, bytes int) {
 	switch {
 	case !p.isImport:
 		return mostChanges, mostBytes
-	case p.Changes() <= mostOps && p.size <= mostTxnBytes:
-		return mostOps, mostTxnBytes
+	case p.Changes() <= mostOps && p.size <= p.txnBytes:
+		return mostOps, p.txnBytes
 	default:
 		return mostOps, mostBytes
 	}

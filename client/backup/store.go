@@ -40,6 +40,12 @@ type fullStore interface {
 	AdvanceRevision(ctx context.Context, above uint64) (client.Header, error)
 }
 
+// isEtcd reports whether a Store is an etcd cluster.
+func isEtcd(ctx context.Context, st Store) bool {
+	c, ok := st.(clientStore)
+	return ok && c.IsEtcd(ctx)
+}
+
 // Of returns the Store of a client. A stale Scan of it fails on a member that has not loaded its keys since it started.
 func Of(c *client.Client) Store { return clientStore{c} }
 

@@ -24,7 +24,7 @@ func TestTypedArguments(t *testing.T) {
 		{"", "lease -addr ADDR grant 60", 0, "", ""},
 		{"", "-addr ADDR 2 get arguments/b", 0, "yes\nyes\n", ""},
 		{"", "REPL http://ADDR -c leader", 0, "n", ""},
-		{"", "get arguments/b -addr https://ADDR", 2, "", "credentials"},
+		{"", "get arguments/b -addr https://ADDR", 1, "", "does not use TLS"},
 		{"", "set a 1", 0, "", "\n  kv put a 1\n"},
 		{"", "put k hello world -addr ADDR", 2, "", "\n  kv put k 'hello world' -addr " + addr},
 		{"", "put arguments/json {a:1} -addr ADDR", 0, "", "single quotes"},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"flag"
 	"fmt"
@@ -62,7 +63,7 @@ func (s streams) bench() *command.Command {
 		More: "Without -rate each client begins an operation when its last one has ended. With -rate operations\n" +
 			"are due at fixed times, and latency counts from then: use it to measure latency. Failed operations\n" +
 			"have no latency and do not count as throughput. The keys stay in the cluster; remove them with\n" +
-			"`kv delete bench/ -prefix -y`.",
+			"`kv delete bench/ -prefix -y`. On etcd, each run takes a new prefix below bench/.",
 		Example: "kv bench -playground -mix put -clients 256",
 		New: func(f *flag.FlagSet) command.Run {
 			b := &benchFlags{streams: s}
@@ -125,6 +126,13 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 		}
 		defer c.Close()
 		b.cfg.KV = append(b.cfg.KV, c)
+	}
+	if err := b.target.etcd.check(b.cfg.KV[0]); err != nil {
+		return load.Report{}, err
+	}
+	if b.cfg.KV[0].IsEtcd(ctx) { // the load refuses a prefix that is in use
+		b.cfg.Prefix += strings.ToLower(rand.Text()[:3]) + "/"
+		note = "this is etcd; the keys begin with " + b.cfg.Prefix
 	}
 	if repl.Terminal(b.err, b.err) {
 		b.cfg.Progress = func(p load.Progress) { fmt.Fprintf(b.err, "\r\x1b[K%s", p) }

@@ -27,8 +27,12 @@ type options struct {
 	color   string
 }
 
-func (o *options) define(f *flag.FlagSet) {
+func (o *options) defineTimeout(f *flag.FlagSet) {
 	command.Value(f, &o.timeout, "timeout", "wait up to `TIME` for the cluster in each command (default 5s)", command.Duration)
+}
+
+func (o *options) define(f *flag.FlagSet) {
+	o.defineTimeout(f)
 	command.Choice(f, &o.color, "color", "use colors: `auto|always|never`")
 }
 
@@ -72,12 +76,19 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 // target is a cluster as the command line names it. All fields may be empty.
 type target struct {
 	addr, credentials string
+	etcd              etcdAccess
 	old               oldTarget
+	foreign           bool // it is no kv cluster, so kv's credentials are for another one
 }
 
 func (t *target) define(f *flag.FlagSet) {
-	f.StringVar(&t.credentials, "credentials", t.credentials, "use the credentials in `FILE` (default: $KV_CREDENTIALS, or those of a login)")
+	t.defineCredentials(f)
+	t.etcd.define(f, &t.old.tls)
 	t.old.define(f)
+}
+
+func (t *target) defineCredentials(f *flag.FlagSet) {
+	f.StringVar(&t.credentials, "credentials", t.credentials, "use the credentials in `FILE` (default: $KV_CREDENTIALS, or those of a login)")
 }
 
 // resolve returns the addresses, and the credentials file or "". Flags come first, then the environment, and then
@@ -107,12 +118,11 @@ func splitAddresses(lists ...string) []string {
 // options returns the addresses, and the options that secure the connections to them.
 func (t target) options() ([]string, []client.Option, error) {
 	addresses, credentials := t.resolve()
-	old, err := t.old.tls.options()
-	if credentials == "" && len(old) == 0 && strings.Contains(cmp.Or(t.addr, os.Getenv("KV_ADDR")), "https://") {
-		err = command.Misuse("an https address needs credentials: run `kv login`, or give -credentials")
+	if credentials != "" && !t.foreign && t.old.tls == (tlsFiles{}) && t.etcd == (etcdAccess{}) {
+		return addresses, append(t.old.waiting(), client.WithCredentials(credentials)), nil
 	}
-	old = append(old, t.old.waiting()...)
-	return addresses, append([]client.Option{client.WithCredentials(credentials)}, old...), err
+	options, err := t.etcdOptions(addresses)
+	return addresses, append(options, t.old.waiting()...), err
 }
 
 // dial returns a client for a person or a script. A timeout of 0 is the client's own.
@@ -122,12 +132,17 @@ func (t target) dial(timeout time.Duration, options ...client.Option) (*client.C
 		return nil, err
 	}
 	c, err := dial(addresses, timeout, append(options, secure...)...)
-	if err == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_ = c.Renew(ctx) // the next command tries again
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	if err := t.etcd.check(c); err != nil {
+		c.Close()
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = c.Renew(ctx) // the next command tries again
+	return c, nil
 }
 
 func dial(addresses []string, timeout time.Duration, options ...client.Option) (*client.Client, error) {

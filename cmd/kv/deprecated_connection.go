@@ -79,6 +79,9 @@ func (t target) withContext(warn io.Writer) (target, error) {
 	if t.credentials != "" && t.old.tls != (tlsFiles{}) {
 		return t, command.Misuse("give -credentials or -ca, -cert, -key and -server-name, not both")
 	}
+	if t.credentials != "" && t.etcd != (etcdAccess{}) {
+		return t, command.Misuse("-credentials is for kv, and -user for etcd: give one of them")
+	}
 	if t.addr != "" || t.old.context == "" && os.Getenv("KV_ADDR") != "" {
 		return t, nil
 	}

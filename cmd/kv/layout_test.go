@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/ptytest": {"github.com/creack/pty", "github.com/hinshun/vt10x"},
 
-	"kv/repl/internal/transcript": {"kv/node/memdir", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
+	"kv/repl/internal/transcript": {"kv/internal/etcdtest", "go.etcd.io/etcd/api/v3", grpcLib, "kv/node/memdir", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
 
 	"kv/repl/cluster": {"kv/client", "kv/proto/kverr", "kv/proto/pki", "kv/repl/command", "kv/repl/print", "github.com/fatih/color"},
 
@@ -97,11 +97,15 @@ var allowed = map[string][]string{
 
 	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client": {"kv/proto/pki", "kv/proto/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client": {"kv/client/internal/etcd", "kv/proto/pki", "kv/proto/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
 
 	"kv/proto/mux": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client/internal/route": {"kv/proto/session", "kv/proto/dial", "kv/proto/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client/internal/route": {"kv/client/internal/etcd", "kv/proto/session", "kv/proto/dial", "kv/proto/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+
+	"kv/client/internal/etcd": {"kv/proto/kv/v1", "kv/proto/kverr", grpcLib, "go.etcd.io/etcd/api/v3"},
+
+	"kv/internal/etcdtest": {"kv/client"},
 
 	"kv/client/concurrency": {"kv/client", "kv/proto/kverr", backoffLib},
 

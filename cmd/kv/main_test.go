@@ -39,7 +39,8 @@ func TestMain(m *testing.M) {
 		main()
 	}
 	for _, name := range []string{"KV_PORT", "RAFT_PORT", "DATA_DIR", "NODE_ID", "KV_ADDR", "NO_COLOR", "XDG_STATE_HOME",
-		"KV_TOKEN", "KV_CREDENTIALS", "KV_PLAYGROUND"} {
+		"KV_TOKEN", "KV_CREDENTIALS", "KV_PLAYGROUND",
+		"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDCTL_USER", "ETCDCTL_PASSWORD"} {
 		os.Unsetenv(name) // of the developer's shell
 	}
 	if file, err := exec.Command("go", "env", "GOENV").Output(); err == nil { // which is found by XDG_CONFIG_HOME

@@ -54,7 +54,7 @@ func (s streams) repl() *command.Command {
 		Name: "repl", Args: "[HOST:PORT…]", Help: "Open a shell on a running cluster.",
 		More: "One address is enough: the shell finds the other members and follows the leader. Several are\n" +
 			"better while members are down. Without an address it uses $KV_ADDR, the latest login, or\n" +
-			"localhost:8080.\n" +
+			"localhost:8080. The cluster may also be etcd, with etcdctl's flags and variables for TLS and passwords.\n" +
 			"Commands may also come from a pipe, -c or -f; the exit code is then that of the first that failed.",
 		Example: "kv repl localhost:8080",
 		New: func(f *flag.FlagSet) command.Run {

@@ -50,6 +50,9 @@ func (a *singleAddress) advice() string {
 	if !a.unreachable || a.client == nil || len(a.client.Addresses()) != 1 {
 		return ""
 	}
+	if os.Getenv("ETCDCTL_ENDPOINTS") != "" && a.client.Addresses()[0] == "localhost:8080" {
+		return "kv does not take its address from ETCDCTL_ENDPOINTS. To use that cluster, set KV_ADDR=$ETCDCTL_ENDPOINTS."
+	}
 	address, other := a.client.Addresses()[0], "HOST:PORT"
 	if address == "localhost:8080" {
 		other = "localhost:8081" // the next member in the README and in a playground

@@ -64,6 +64,9 @@ var (
 	// ErrUpgrading: the request needs a higher cluster version. The text names the members to upgrade.
 	ErrUpgrading = entry("UPGRADING", codes.FailedPrecondition, NotDone,
 		"the request needs a newer version of kv on all members")
+	// ErrUnsupported: the cluster is etcd, which has no counterpart of the request.
+	ErrUnsupported = entry("UNSUPPORTED", codes.FailedPrecondition, NotDone,
+		"etcd has no counterpart of the request")
 	ErrAlreadyMember = entry("ALREADY_MEMBER", codes.AlreadyExists, NotDone,
 		"the node already belongs to a cluster")
 )

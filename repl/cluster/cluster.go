@@ -18,6 +18,8 @@ type view struct {
 	client.Membership
 	// own is what each of the members says about itself.
 	own []command.Answer[client.Status]
+	// etcd: the cluster is etcd, whose leader does not say which members it reaches.
+	etcd bool
 
 	// Only `health` sets what follows.
 
@@ -33,7 +35,7 @@ func look(ctx context.Context, env *command.Env) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	return view{Membership: m, own: command.AskMembers(ctx, m.Names(), func(ctx context.Context, member string) (client.Status, error) {
+	return view{Membership: m, etcd: env.Client.IsEtcd(ctx), own: command.AskMembers(ctx, m.Names(), func(ctx context.Context, member string) (client.Status, error) {
 		return env.Client.Status(ctx, member)
 	})}, nil
 }

@@ -18,10 +18,13 @@ var health = &command.Command{
 	Name: "health", Help: "Check the cluster and say how to fix it.",
 	More: "Asks all members and commits an entry that changes nothing. Warns of what will stop writes, such\n" +
 		"as a full quota or disk, or a certificate that expires. The exit code is 0 without a bad finding,\n" +
-		"also with warnings, 5 if the cluster cannot commit, and 1 if it can.",
+		"also with warnings, 5 if the cluster cannot commit, and 1 if it can. On etcd it only reads.",
 	Example: "health",
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		took, failed := commit(ctx, env)
+		if env.Client.IsEtcd(ctx) {
+			return etcdHealth(ctx, env)
+		}
 		v, err := look(ctx, env)
 		if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) {
 			return nil, err // says nothing about the cluster
@@ -47,10 +50,14 @@ var health = &command.Command{
 // timeout of the client.
 const commitWait = 2 * time.Second
 
-// commit lets a majority write an entry to disk, which changes nothing, and returns how long that took.
+// commit lets a majority write an entry to disk, which changes nothing, and returns how long that took. It leaves
+// etcd alone, and so first needs an answer that tells the two apart.
 func commit(ctx context.Context, env *command.Env) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, commitWait)
 	defer cancel()
+	if _, err := env.Client.Status(ctx, ""); err != nil || env.Client.IsEtcd(ctx) {
+		return 0, err
+	}
 	began := time.Now()
 	never := client.Compare{Key: "health", Field: client.FieldVersion, Relation: client.Less}
 	_, err := env.Client.Txn(ctx, client.Txn{If: []client.Compare{never}, Then: []client.Op{client.OpDelete("health")}})

@@ -19,6 +19,9 @@ var leader = &command.Command{
 		if err != nil {
 			return nil, err
 		}
+		if h.Etcd && h.Role == client.RoleUnknown {
+			return nil, kverr.ErrUnsupported.Withf("this release of etcd names its leader only to the role root")
+		}
 		if h.Leader.Name == "" {
 			text := "no leader"
 			if h.Voters > 0 { // a member that has just started does not know them yet
@@ -55,6 +58,13 @@ var transfer = &command.Command{
 	More:    "Without MEMBER the leader chooses the voter with the most complete log.",
 	Example: "transfer n2",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		if len(args) == 0 && env.Client.IsEtcd(ctx) {
+			next, err := successor(ctx, env)
+			if err != nil {
+				return nil, err
+			}
+			args = []string{next}
+		}
 		l, err := env.Client.TransferLeadership(ctx, command.First(args))
 		if err != nil {
 			return nil, err

@@ -57,6 +57,9 @@ func (v view) member(i int) member {
 	if own.Err == nil {
 		m.Version = own.Value.Self.Version // it may not have registered yet
 		m.Term, m.Applied = new(own.Value.Term), new(own.Value.AppliedIndex)
+		if v.etcd {
+			m.Applied = known(own.Value.AppliedIndex)
+		}
 	} else if v.FromLeader && !seen.NeverContacted {
 		m.Applied = new(seen.AppliedIndex)
 	}
@@ -99,7 +102,7 @@ func (v view) state(i int) print.State {
 		return print.State{Word: "ok", Mood: print.Good}
 	case answers:
 		return print.State{Word: "cut off", Mood: print.Bad}
-	case reached || !v.FromLeader:
+	case reached || !v.FromLeader || v.etcd:
 		return print.State{Word: "no answer", Mood: print.Warning}
 	default:
 		return print.State{Word: "down", Mood: print.Bad}

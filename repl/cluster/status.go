@@ -26,6 +26,9 @@ var status = &command.Command{
 			if err != nil {
 				return nil, err
 			}
+			if env.Client.IsEtcd(ctx) {
+				return etcdStatusOf(s), nil
+			}
 			return detailsOf(s), nil
 		}
 	},
@@ -103,6 +106,13 @@ func statuses(ctx context.Context, env *command.Env) (any, error) {
 	}
 	if all == nil {
 		return nil, err
+	}
+	if v.etcd {
+		rows := make([]etcdStatus, len(all))
+		for i, row := range all {
+			rows[i] = etcdStatusOf(row.status)
+		}
+		return rows, nil
 	}
 	return all, nil
 }

@@ -38,7 +38,9 @@ type oldValue struct {
 func (v oldValue) DeprecatedFields() (string, map[string]any) {
 	names, values := v.pair.DeprecatedFields()
 	f := v.read.Freshness
-	values["applied_index"], values["stale"] = v.read.AppliedIndex, f != nil
+	if values["stale"] = f != nil; v.read.AppliedIndex > 0 { // etcd does not report it
+		values["applied_index"] = v.read.AppliedIndex
+	}
 	if f != nil && !f.NeverContacted {
 		values["last_contact_ms"] = print.Duration(f.LastContact)
 	}

@@ -54,7 +54,7 @@ var get = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			noteAge(env, result.Header, result.Freshness)
+			noteAge(ctx, env, result.Header, result.Freshness)
 			switch {
 			case result.KV == nil:
 				return nil, errKeyNotFound
@@ -86,13 +86,15 @@ func (v value) Plain() string { return string(v.Value) }
 func (v value) Raw() print.Raw { return print.Raw(v.Value) }
 
 // noteAge remarks how old the answer to a stale read may be; f is nil for other reads.
-func noteAge(env *command.Env, h client.Header, f *client.Freshness) {
+func noteAge(ctx context.Context, env *command.Env, h client.Header, f *client.Freshness) {
 	if f == nil {
 		return
 	}
 	text := "its last contact with a leader was " + print.Duration(f.LastContact).String() + " ago"
-	switch {
-	case f.NeverContacted:
+	switch etcd := env.Client.IsEtcd(ctx); {
+	case etcd && h.Leader.Name != h.Member:
+		text = "etcd does not say how old"
+	case f.NeverContacted && !etcd:
 		text = "it has had no contact with a leader since it started"
 	case h.Leader.Name == h.Member:
 		text = "it may have lost its leadership"

@@ -57,7 +57,7 @@ var history = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			noteAge(env, h.Header, h.Freshness)
+			noteAge(ctx, env, h.Header, h.Freshness)
 			var all []change // a history is bounded, and a member does not wait for a slow reader
 			for c, err := range h.All() {
 				if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"time"
 
 	"kv/client"
 	"kv/repl/command"
@@ -44,9 +45,22 @@ var leaseGrant = &command.Command{
 				return nil, err
 			}
 			r, err := env.Client.GrantID(ctx, id, ttl)
-			return oldRenewed{renewed{r.ID, print.Duration(ttl)}, r.Leader.Name}, err
+			return oldRenewed{renewed{r.ID, print.Duration(grantedTTL(ctx, env, r.ID, ttl))}, r.Leader.Name}, err
 		}
 	},
+}
+
+// grantedTTL returns the time to live of a new lease, which is 0 for none, and remarks if etcd has raised it.
+func grantedTTL(ctx context.Context, env *command.Env, id client.LeaseID, asked time.Duration) time.Duration {
+	if id == 0 || !env.Client.IsEtcd(ctx) {
+		return asked
+	}
+	l, err := env.Client.LeaseInfo(ctx, id)
+	if err != nil || l.TTL == asked {
+		return asked
+	}
+	env.Note("The lease lasts %s: etcd counts whole seconds, and has a minimum.", print.Duration(l.TTL))
+	return l.TTL
 }
 
 var leaseRenew = &command.Command{

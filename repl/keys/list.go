@@ -131,7 +131,8 @@ func noteMore(env *command.Env, elements string) {
 
 // page reads the next keys, at most limit, and reports whether there are more.
 func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page []client.KeyValue, more bool, err error) {
-	paged := l.order == client.SortByKey // in another order, the rest is not a range
+	// In another order, the rest is not a range. On etcd, each page of a reverse list would read all of the rest.
+	paged := l.order == client.SortByKey && !(l.reverse && env.Client.IsEtcd(ctx))
 	if paged {
 		limit = min(limit, pageKeys)
 	}
@@ -147,7 +148,7 @@ func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page [
 		return nil, false, err
 	}
 	if l.revision == 0 {
-		noteAge(env, answer.Header, answer.Freshness)
+		noteAge(ctx, env, answer.Header, answer.Freshness)
 		l.revision = answer.Revision
 	}
 	if l.stale {
@@ -179,6 +180,6 @@ func countKeys(ctx context.Context, env *command.Env, keys client.Range, r read)
 		return nil, err
 	}
 	l.Close()
-	noteAge(env, l.Header, l.Freshness)
+	noteAge(ctx, env, l.Header, l.Freshness)
 	return l, nil
 }

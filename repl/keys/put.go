@@ -44,6 +44,7 @@ var put = &command.Command{
 				return nil, err
 			}
 			r, err := w.put(ctx, env, args[0], value)
+			grantedTTL(ctx, env, r.Lease, w.ttl)
 			answer := writtenOf(r.Header)
 			answer.Lease, answer.Previous = r.Lease, pairOf(r.Prev)
 			return oldPut{answer, args[0], w.prev}, err

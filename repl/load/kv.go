@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -70,6 +71,9 @@ func kvTargets(ctx context.Context, c *Config, keys []string) ([]Target, error) 
 	if c.Stale {
 		k.reads = []client.ReadOption{client.Stale()}
 	}
+	if err := checkUnused(ctx, c.KV[0], c.Prefix); err != nil {
+		return nil, err
+	}
 	if c.History != nil {
 		members, err := c.KV[0].Members(ctx)
 		if err != nil {
@@ -85,6 +89,21 @@ func kvTargets(ctx context.Context, c *Config, keys []string) ([]Target, error) 
 		targets[i] = func(ctx context.Context, op Op) (bool, error) { return k.perform(ctx, conn, op) }
 	}
 	return targets, nil
+}
+
+// checkUnused returns an error if the cluster is etcd, which is likely to be in production, and has keys with a prefix.
+func checkUnused(ctx context.Context, c *client.Client, prefix string) error {
+	if _, err := c.Status(ctx, ""); err != nil || !c.IsEtcd(ctx) { // without an answer it could be either
+		return err
+	}
+	l, err := c.List(ctx, prefix, client.CountOnly())
+	if err != nil {
+		return err
+	}
+	if l.Close(); l.Count > 0 {
+		return fmt.Errorf("there are keys that begin with %s already; run the command again to get another prefix", prefix)
+	}
+	return nil
 }
 
 func (k *kv) perform(ctx context.Context, c *client.Client, op Op) (missed bool, err error) {

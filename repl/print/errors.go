@@ -101,6 +101,10 @@ func isContext(err error) bool {
 // describe puts an error of the cluster into words.
 func describe(e *kverr.Error, write bool) Failure {
 	f := Failure{Error: e.Text, Reason: reasonName(e), Advice: advice[e.Reason], ExitCode: ExitFailed}
+	var own interface{ Advice() string } // as an error of etcd has, where kv's flags do not help
+	if errors.As(e, &own) {
+		f.Advice = own.Advice()
+	}
 	switch {
 	case write && e.Outcome == kverr.Unknown:
 		f.Outcome, f.ExitCode = "unknown", ExitUnknown

@@ -35,6 +35,8 @@ type Session struct {
 	// Global defines flags that all commands take besides their own, and returns what to do once
 	// they are parsed, before the command runs; nil for none. `kv get` takes its -addr this way.
 	Global func(f *flag.FlagSet) (prepare func(env *command.Env) error)
+	// Check may refuse a command right before it runs; nil refuses none.
+	Check func(ctx context.Context, env *command.Env, c *command.Command) error
 
 	table  command.Table
 	script *script // nil at the prompt
@@ -224,6 +226,11 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 
 // run runs a command and hands its answer to show.
 func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(answer any) error) (err error) {
+	if s.Check != nil {
+		if err := s.Check(ctx, env, c.Command); err != nil {
+			return err
+		}
+	}
 	running := ctx
 	if c.reader != "" { // the answer ends with its reader
 		var cancel context.CancelFunc

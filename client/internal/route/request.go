@@ -92,6 +92,9 @@ func (r *Router) run(ctx context.Context, q *request) error {
 	if err := r.prepare(ctx, q); err != nil {
 		return err
 	}
+	if q.Kind == Write && r.cfg.Etcd != nil && r.cfg.Etcd.HasCluster(r.members.clusterID()) {
+		q.Kind = Once
+	}
 	if q.Kind == Write {
 		if err := r.sessions.Begin(ctx, q.end, r.members.applied.Load(), &q.id); err != nil {
 			return err
@@ -307,7 +310,7 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 		if q.At == "" && q.Kind != Once && !r.cfg.Anonymous {
 			q.call.Obsolete = r.obsolete
 		}
-		if sent, err = c.mux.Do(ctx, timeout, q.call); err == nil {
+		if sent, err = r.calls(c).Do(ctx, timeout, q.call); err == nil {
 			h = q.call.Response.(Response).GetHeader()
 		}
 		return h, sent, err

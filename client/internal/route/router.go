@@ -7,11 +7,13 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
 
+	"kv/client/internal/etcd"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/session"
@@ -32,6 +34,8 @@ type Config struct {
 	UnaryCalls bool
 	// DialOptions are added to those of every connection.
 	DialOptions []grpc.DialOption
+	// Etcd, if not nil, translates the requests for addresses at which etcd answers.
+	Etcd *etcd.Servers
 	// TLS is nil for plain text.
 	TLS *tls.Config
 	// Anonymous: the client has no certificate, so it must not ask for the status or the members.
@@ -60,6 +64,7 @@ type Router struct {
 
 // New returns a Router. It does no I/O.
 func New(cfg Config) *Router {
+	cfg.DialOptions = slices.Concat(cfg.DialOptions, cfg.Etcd.DialOptions())
 	r := &Router{cfg: cfg, sessions: session.NewTable()}
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)

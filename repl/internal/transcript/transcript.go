@@ -126,7 +126,7 @@ func play(t *testing.T, s *script.Session, text string) string {
 func agree(t *testing.T, p *playground.Cluster) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
-	for ctx.Err() == nil {
+	for p != nil && ctx.Err() == nil {
 		applied := make(map[uint64]bool)
 		for _, name := range p.Names() {
 			if hash, index := p.Hash(name); hash != "" {

@@ -1,0 +1,28 @@
+package route
+
+import (
+	"context"
+
+	"kv/proto/mux"
+)
+
+// IsEtcd reports whether the cluster is etcd. It asks the seeds once if none has answered yet.
+func (r *Router) IsEtcd(ctx context.Context) bool {
+	if r.cfg.Etcd != nil && r.members.clusterID() == "" {
+		if i := r.identification(); i != nil {
+			select {
+			case <-i.done:
+			case <-ctx.Done():
+			}
+		}
+	}
+	return r.cfg.Etcd.HasCluster(r.members.clusterID())
+}
+
+// calls returns what sends a Put, Get, Delete or Txn over a connection. etcd has no stream for them.
+func (r *Router) calls(c *conn) *mux.Conn {
+	if r.cfg.Etcd.Has(c.address) {
+		return mux.New(c.grpc, true)
+	}
+	return c.mux
+}

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+
+	"kv/client"
+	"kv/repl/command"
+)
+
+// etcdAccess has etcdctl's flags, except for the files, which are those of tlsFiles.
+type etcdAccess struct {
+	user, password string
+	skipVerify     bool
+}
+
+// define leaves out a flag that the command has itself.
+func (e *etcdAccess) define(f *flag.FlagSet, files *tlsFiles) {
+	text := func(value *string, name, help string) {
+		if f.Lookup(name) == nil {
+			f.StringVar(value, name, *value, help)
+		}
+	}
+	text(&files.CA, "cacert", "etcd: trust the CA in `FILE`")
+	text(&files.Cert, "cert", "etcd: use the client certificate in `FILE`")
+	text(&files.Key, "key", "etcd: use the private key in `FILE`")
+	text(&e.user, "user", "etcd: log in as `NAME[:PASSWORD]`")
+	text(&e.password, "password", command.Hidden)
+	f.BoolVar(&e.skipVerify, "insecure-skip-tls-verify", e.skipVerify, command.Hidden)
+}
+
+// etcdOptions returns the options for addresses without credentials of kv. etcdctl's variables stand in for its flags,
+// but must not keep a command from a kv node. So those for TLS count only if the address is https, or if the server
+// speaks TLS. If it does not, they are for another server, and so is their password.
+func (t target) etcdOptions(addresses []string) ([]client.Option, error) {
+	given, files := cmp.Or(t.addr, os.Getenv("KV_ADDR")), t.old.tls
+	secure := strings.Contains(given, "https://") || files != tlsFiles{} || t.etcd.skipVerify
+	skipVerify, _ := strconv.ParseBool(os.Getenv("ETCDCTL_INSECURE_SKIP_TLS_VERIFY")) // anything else is false
+	variables := tlsFiles{CA: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY")}
+	wantsTLS := variables != tlsFiles{} || skipVerify
+	if files.CA = cmp.Or(files.CA, variables.CA); files.Cert == "" && files.Key == "" {
+		files.Cert, files.Key = variables.Cert, variables.Key
+	}
+	config, err := client.TLSFiles(files).Load()
+	if err == nil {
+		config.InsecureSkipVerify = t.etcd.skipVerify || skipVerify && t.old.tls.CA == ""
+	}
+	if !secure && wantsTLS && given != "" && !strings.Contains(given, "http://") {
+		secure = speaksTLS(addresses, config)
+	}
+	if secure && err != nil {
+		return nil, err
+	}
+	user, password, err := t.etcd.login(secure || !wantsTLS)
+	options := []client.Option{client.WithEtcd(user, password)}
+	if secure {
+		options = append(options, client.WithTLS(config))
+	}
+	return options, err
+}
+
+// handshakeTimeout bounds the wait of speaksTLS for a server that has accepted the connection.
+const handshakeTimeout = 10 * time.Second
+
+// speaksTLS reports whether the first server that accepts a connection answers a handshake. config may be nil.
+func speaksTLS(addresses []string, config *tls.Config) bool {
+	for _, address := range addresses {
+		conn, err := net.DialTimeout("tcp", address, connectTimeout)
+		if err != nil {
+			continue
+		}
+		defer conn.Close()
+		_ = conn.SetDeadline(time.Now().Add(handshakeTimeout)) // the handshake meets the same error
+		probe := cmp.Or(config, new(tls.Config)).Clone()
+		probe.InsecureSkipVerify, probe.NextProtos = true, []string{"h2"} // nothing is sent over it
+		err = tls.Client(conn, probe).Handshake()
+		alert, _ := errors.AsType[*net.OpError](err)
+		return err == nil || alert != nil && alert.Op == "remote error"
+	}
+	return false
+}
+
+// login returns the user and the password. It asks for the password of -user at a terminal.
+func (e etcdAccess) login(variables bool) (user, password string, err error) {
+	user, password = e.user, e.password
+	if variables && user == "" {
+		user = os.Getenv("ETCDCTL_USER")
+	}
+	if variables && password == "" && !strings.Contains(user, ":") {
+		password = os.Getenv("ETCDCTL_PASSWORD")
+	}
+	switch in := int(os.Stdin.Fd()); {
+	case user == "" && e.password != "":
+		return "", "", command.Misuse("-password needs -user")
+	case password != "": // then the name may have a colon
+	case e.user == "" || strings.Contains(user, ":"):
+		user, password, _ = strings.Cut(user, ":")
+	case !term.IsTerminal(in):
+		return "", "", command.Misuse("the password is missing: give -user NAME:PASSWORD, or set ETCDCTL_PASSWORD")
+	default:
+		fmt.Fprint(os.Stderr, "Password: ")
+		typed, err := term.ReadPassword(in)
+		fmt.Fprintln(os.Stderr)
+		return user, string(typed), err
+	}
+	return user, password, nil
+}
+
+// check returns an error if a kv node would ignore -user.
+func (e etcdAccess) check(c *client.Client) error {
+	if e.user == "" {
+		return nil
+	}
+	ctx := context.Background()                                    // the client has a timeout
+	if _, err := c.Status(ctx, ""); err == nil && !c.IsEtcd(ctx) { // the command meets any error, too
+		return command.Misuse("-user is for etcd, but this is a kv cluster, which has no passwords; see `kv help login`")
+	}
+	return nil
+}

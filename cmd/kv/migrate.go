@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"strings"
+
+	"kv/client/backup"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+var migrate = &command.Command{
+	Name: "migrate", Args: "ETCD_ADDRESS…", Help: "Copy the data of an etcd cluster into a new kv cluster.",
+	More: "Stop the programs that write to etcd first. migrate copies one revision with its leases, and verifies\n" +
+		"the copy. It fails if etcd has changed meanwhile, other than by expiring leases, and can be repeated.\n" +
+		"The new cluster continues far above etcd's revision, so that old watchers are told to read again.\n" +
+		"It must have no other data. etcd is only read. Its history, users and roles are not copied.",
+	Example: "kv migrate localhost:2379 -addr localhost:8080",
+	New: func(f *flag.FlagSet) command.Run {
+		var from, to target
+		var o options
+		f.StringVar(&to.addr, "addr", "", "copy to the members at `HOST:PORT,…` (default: $KV_ADDR, the latest login, or localhost:8080)")
+		to.defineCredentials(f)
+		from.etcd.define(f, &from.old.tls)
+		o.defineTimeout(f)
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			from.addr, from.foreign = strings.Join(args, ","), true
+			if len(clientAddresses(from.addr)) == 0 {
+				return nil, command.Misuse("ETCD_ADDRESS is empty")
+			}
+			source, err := from.dial(o.timeout)
+			if err != nil {
+				return nil, err
+			}
+			defer source.Close()
+			if to, err = to.withContext(os.Stderr); err != nil {
+				return nil, err
+			}
+			target, err := to.dial(o.timeout)
+			if err != nil {
+				return nil, err
+			}
+			defer target.Close()
+			ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+			defer stop()
+			defer env.Progress("")
+			r, err := backup.Migrate(ctx, source, target, func(step string, keys uint64) { env.Progress(print.Count(keys, "key") + " " + step) })
+			return migrated(r), migrationError(r, err)
+		}
+	},
+}
+
+// migrationError says what state the target is in, and how to go on.
+func migrationError(r backup.Migrated, err error) error {
+	switch {
+	case errors.Is(err, backup.ErrTargetInUse):
+		return fmt.Errorf("%w; migrate needs a new cluster, as from `kv node -bootstrap` on an empty directory", err)
+	case errors.Is(err, backup.ErrSourceChanged):
+		return &command.PartialError{Err: err, Done: "Do not use the copy yet. Stop the programs that write to etcd, and run the command again."}
+	case err != nil && r.Started:
+		return &command.PartialError{Err: err, Done: "Do not use the copy yet. Run the command again to finish it."}
+	}
+	return err
+}
+
+// migrated is the answer of `kv migrate`.
+type migrated struct {
+	Keys           uint64 `json:"keys"`
+	Leases         uint64 `json:"leases"`
+	SourceRevision uint64 `json:"source_revision"`
+	Revision       uint64 `json:"revision"`
+	Started        bool   `json:"changed"`
+}
+
+// Text implements print.Texter.
+func (m migrated) Text() string {
+	done := "copied and verified"
+	if !m.Started {
+		done = "are there already"
+	}
+	return fmt.Sprintf("OK  %s and %s of revision %d %s  revision %d", print.Count(m.Keys, "key"), print.Count(m.Leases, "lease"), m.SourceRevision, done, m.Revision)
+}
+
+// Plain implements print.Plainer.
+func (m migrated) Plain() string { return fmt.Sprint(m.Keys) }

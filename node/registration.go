@@ -66,7 +66,7 @@ func (r *registration) run(ctx context.Context) {
 		} else {
 			leaderless++
 		}
-		if r.consensus.IsLeader() || r.isCurrent() && leaderless < 3 {
+		if r.consensus.IsLeader() || r.cfg.Clock.Paused() || r.isCurrent() && leaderless < 3 {
 			continue
 		}
 		others := r.peers()

@@ -117,7 +117,11 @@ func (g *gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if refusal := connlimit.Refusal(r.Context()); refusal != nil { // etcd has no text for it
 		err = status.Error(codes.Unavailable, "kv: "+refusal.Error())
 	}
-	if err == nil {
+	switch {
+	case err != nil:
+	case strings.HasPrefix(pattern, "GET /livez"): // a node that starts, or waits to join, is alive
+		_, err = g.gate.Authenticate(r.Context())
+	default:
 		_, err = g.authenticate(r.Context())
 	}
 	switch {

@@ -12,9 +12,9 @@ import (
 	"kv/proto/fault"
 )
 
-// With a quorum round for each, the renewals and the watches would take 24 s at the leader, and 48 s at a follower.
+// With a quorum round for each, the renewals and the watches would take a minute.
 func TestRenewalsAndWatchesShareQuorumRounds(t *testing.T) {
-	const requests, oneWay, limit = 400, 30 * time.Millisecond, 20 * time.Second
+	const requests, oneWay, limit = 400, 75 * time.Millisecond, 50 * time.Second
 	cluster := newCluster(t, 3)
 	first := connect(t, cluster.Node("n1"), nil)
 	for id := int64(2); id < 10; id += 2 {

@@ -23,8 +23,8 @@ const (
 const pointerBytes = 8
 
 // emptyPageInterval is the time between the empty pages that a list sends while it collects its keys. Clients bound the
-// wait for each page, and millions of keys take seconds.
-const emptyPageInterval = 250 * time.Millisecond
+// wait for each page, and millions of keys take seconds. After the first page they no longer try another member.
+const emptyPageInterval = 750 * time.Millisecond
 
 // List implements kvv1.KVServer. All pages are of one state. What is sent is collected first, and the
 // view is released: a slow receiver must not keep in memory what is written meanwhile.

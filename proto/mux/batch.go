@@ -43,6 +43,9 @@ func (b *batch) add(c *Call, timeout time.Duration) {
 	}
 }
 
+// Len returns the size of the encoded calls, for interceptors.
+func (b *batch) Len() int { return len(b.data) }
+
 // full reports whether the next call needs another batch.
 func (b *batch) full() bool { return len(b.data) >= maxBatchBytes || b.elements >= wire.MaxElements/2 }
 
@@ -86,6 +89,9 @@ type answers struct {
 	header *kvv1.Header
 	all    []wire.Answer
 }
+
+// Len returns the size of the encoded answers, for interceptors.
+func (a *answers) Len() int { return a.buffer.Len() }
 
 // codec encodes a *batch and decodes *answers.
 type codec struct{ wire.Codec }

@@ -191,16 +191,19 @@ func (r *run) stop(ctx context.Context, node string) error { return r.cluster.St
 // A cluster with faults may reject these requests, so their errors are ignored.
 
 func (r *run) remove(ctx context.Context, node string) error {
+	r.note("remove " + node)
 	_, _ = r.client.RemoveMember(ctx, node)
 	return nil
 }
 
 func (r *run) transfer(ctx context.Context, node string) error {
+	r.note("transfer " + node)
 	_, _ = r.client.TransferLeadership(ctx, node)
 	return nil
 }
 
 func (r *run) snapshot(ctx context.Context, node string) error {
+	r.note("snapshot " + node)
 	_, _ = r.client.Snapshot(ctx, node, 1) // a short log makes others need the snapshot
 	return nil
 }

@@ -30,3 +30,10 @@ func Inject(ctx context.Context, env *command.Env, seed uint64) error {
 		}
 	}
 }
+
+// note records a fault of Inject that is injected through the client, where the playground does not see it.
+func (r *run) note(fault string) {
+	if r.clients == nil {
+		r.cluster.Mark(fault)
+	}
+}

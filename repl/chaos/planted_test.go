@@ -29,6 +29,8 @@ var plantedBugs = map[string]struct {
 	planted.NameForgottenVote: {"-for 8s -faults kill-all,moving-partition", 5},
 	// A node restarts from a snapshot between a write and its repetition.
 	planted.NameLostSessions: {"-for 4s -faults lose-responses,snapshot,restart", 1},
+	// A follower's read joins a request to the leader whose answer is on its way.
+	planted.NameJoinedRound:  {"-for 3s -faults transfer -clients 16 -delay 10ms", 1},
 	planted.NameOneCondition: {"-for 3s -faults transfer -mix txn=60,put=40", 1},
 }
 

@@ -78,15 +78,16 @@ func post(ctx context.Context, link string, r request) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("the playground of KV_PLAYGROUND does not answer at %s; if it has ended, unset the variable or start one with `kv playground -serve`", page.Host)
 }
 
-// checkAddresses returns an error if a program talks to another cluster than this playground. It compares ports,
-// since a host has many names.
+// checkAddresses returns an error if a program talks to another cluster than this playground. Loopback has many
+// names, so it compares ports.
 func (s *server) checkAddresses(addresses []string) error {
 	if len(addresses) == 0 || s.env.Playground == nil {
 		return nil
 	}
 	own := s.env.Playground.Addresses()
 	for _, address := range addresses {
-		if _, port, _ := net.SplitHostPort(address); slices.Contains(own, "127.0.0.1:"+port) {
+		host, port, _ := net.SplitHostPort(address)
+		if (host == "localhost" || net.ParseIP(host).IsLoopback()) && slices.Contains(own, "127.0.0.1:"+port) {
 			return nil
 		}
 	}

@@ -16,6 +16,9 @@ const headerBytes = 80
 
 // sizeOf returns the bytes that a request or a response takes on a link.
 func sizeOf(body any) int {
+	if encoded, ok := body.(interface{ Len() int }); ok { // forwarded calls
+		return headerBytes + encoded.Len()
+	}
 	m, _ := body.(proto.Message)
 	return headerBytes + proto.Size(m)
 }

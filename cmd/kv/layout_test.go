@@ -113,7 +113,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/check": {"kv/client", "kv/proto/kverr", "github.com/anishathalye/porcupine"},
 
-	"kv/node": {"kv/node/internal/pace", 
+	"kv/node": {"kv/node/internal/pace",
 		"kv/node/auth",
 		"kv/proto/dial",
 		"kv/proto/pki",

@@ -62,8 +62,8 @@ func (st *state) role(m member) kvv1.Role {
 	}
 }
 
-// header leaves out the address of the leader, so that the client stays at the addresses that it was given while
-// they work. What members advertise is often not reachable, as behind a tunnel.
+// header leaves out the address of the leader, so that the client stays at an address that has answered. What
+// members advertise is often not reachable, as behind a tunnel.
 func (st *state) header(h *pb.ResponseHeader) *kvv1.Header {
 	out := &kvv1.Header{ClusterId: hexID(cmp.Or(h.GetClusterId(), st.cluster)), Member: st.find(st.member).GetName(),
 		Term: cmp.Or(h.GetRaftTerm(), st.term), Revision: uint64(h.GetRevision())}

@@ -13,7 +13,10 @@ func examplesOf(c *command.Command) []string {
 
 // moreExamples has, by command, an example of each flag that the command's own example lacks.
 var moreExamples = map[string][]string{
-	commonFlagsName: {"kv members -credentials admin.pem -color never -timeout 30s"},
+	commonFlagsName: {
+		"kv members -credentials admin.pem -color never -timeout 30s",
+		"kv list -addr localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
+	},
 
 	"playground": {
 		"kv playground -data ./lab -v -color never",
@@ -39,11 +42,17 @@ var moreExamples = map[string][]string{
 	"repl": {
 		"kv repl -c 'list app/' -o csv -credentials app.pem",
 		"kv repl -f checks.kv -k -echo always -color never -timeout 30s",
+		"kv repl localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
+	},
+	"migrate": {
+		"kv migrate localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user root",
+		"kv migrate localhost:2379 -credentials admin.pem -timeout 1m",
 	},
 	"bench": {
 		"kv bench localhost:8080 -rate 5000 -backlog 100 -warmup 5s -duration 1m -timeout 1s",
 		"kv bench -keys 100000 -key-bytes 32 -value-bytes 1KiB -preload -skew 1.1 -seed 7",
 		"kv bench -mix get -stale -connections 8 -unary -credentials admin.pem",
+		"kv bench localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
 	},
 
 	"put": {

@@ -54,7 +54,9 @@ func newInbox(maxBytes int) *inbox {
 	return &inbox{maxBytes: maxBytes, room: semaphore.NewWeighted(int64(maxBytes)), arrived: make(chan *kvv1.AppendEntriesRequest, maxPipelined)}
 }
 
-func (in *inbox) weight(r *kvv1.AppendEntriesRequest) int64 { return int64(min(proto.Size(r), in.maxBytes)) }
+func (in *inbox) weight(r *kvv1.AppendEntriesRequest) int64 {
+	return int64(min(proto.Size(r), in.maxBytes))
+}
 
 // fill receives appends while there is room, until receive fails or ctx ends.
 func (in *inbox) fill(ctx context.Context, receive func() (*kvv1.AppendEntriesRequest, error)) {

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"kv/client"
-	"kv/internal/slowlink"
+	"kv/node/playground/slowlink"
 	kvv1 "kv/proto/kv/v1"
 )
 

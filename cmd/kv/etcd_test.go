@@ -21,7 +21,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/client"
-	"kv/internal/etcdtest"
+	"kv/node/etcd/etcdtest"
 	"kv/node/playground"
 	"kv/repl"
 	"kv/repl/command"

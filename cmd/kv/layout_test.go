@@ -21,7 +21,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/ptytest": {"github.com/creack/pty", "github.com/hinshun/vt10x"},
 
-	"kv/repl/internal/transcript": {"kv/internal/etcdtest", "go.etcd.io/etcd/api/v3", grpcLib, "kv/node/memdir", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
+	"kv/repl/internal/transcript": {"kv/node/etcd/etcdtest", "go.etcd.io/etcd/api/v3", grpcLib, "kv/node/memdir", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
 
 	"kv/repl/cluster": {"kv/client", "kv/proto/kverr", "kv/proto/pki", "kv/repl/command", "kv/repl/print", "github.com/fatih/color"},
 
@@ -35,7 +35,7 @@ var allowed = map[string][]string{
 
 	"kv/cmd/kv/internal/compat": {},
 
-	"kv/internal/slowlink": {},
+	"kv/node/playground/slowlink": {},
 
 	"kv/repl/playground": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/repl/cluster", "kv/repl/command", "kv/repl/print", "kv/proto/fault"},
 
@@ -105,7 +105,7 @@ var allowed = map[string][]string{
 
 	"kv/client/internal/etcd": {"kv/proto/kv/v1", "kv/proto/kverr", grpcLib, "go.etcd.io/etcd/api/v3"},
 
-	"kv/internal/etcdtest": {"kv/client"},
+	"kv/node/etcd/etcdtest": {"kv/client"},
 
 	"kv/client/concurrency": {"kv/client", "kv/proto/kverr", backoffLib},
 

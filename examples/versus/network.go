@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"time"
 
-	"kv/internal/slowlink"
+	"kv/node/playground/slowlink"
 )
 
 // networkCommand as first argument makes this program the network between members.

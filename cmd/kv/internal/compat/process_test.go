@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"kv/internal/slowlink"
+	"kv/node/playground/slowlink"
 )
 
 // timeout bounds each command and each wait.

@@ -2,6 +2,7 @@ package kverr
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 
 	"google.golang.org/grpc/codes"
@@ -72,9 +73,11 @@ func (SentHandler) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	case *stats.InTrailer:
 		m.refused.Store(!m.answered.Load())
 	case *stats.End:
-		// Errors of kv have a detail. One without is from the server's gRPC library.
+		// Only this text tells the refusal by the server's gRPC library from an error of a handler without a detail.
+		// etcd reports a full database with the same code, and may have kept the write.
 		e := status.Convert(s.Error)
-		if m.refused.Load() && e.Code() == codes.ResourceExhausted && len(e.Details()) == 0 {
+		if m.refused.Load() && e.Code() == codes.ResourceExhausted && len(e.Details()) == 0 &&
+			strings.HasPrefix(e.Message(), "grpc: received message ") {
 			m.sent.Store(false)
 		}
 	}

@@ -37,7 +37,14 @@ type Difference struct {
 // either comes last.
 func Compare(backup, store iter.Seq2[client.KeyValue, error]) iter.Seq2[Difference, error] {
 	return func(yield func(Difference, error) bool) {
-		for c, err := range compare(backup, store) {
+		unleased := func(yield func(client.KeyValue, error) bool) { // as in any backup
+			for kv, err := range backup {
+				if kv.Lease = 0; !yield(kv, err) {
+					return
+				}
+			}
+		}
+		for c, err := range compare(unleased, store) {
 			if !yield(c.Difference, err) {
 				return
 			}
@@ -101,7 +108,7 @@ func differenceOf(wanted, found client.KeyValue, inBackup, inStore bool) Differe
 		return Difference{Kind: Leased, Key: found.Key, ModRevision: found.ModRevision}
 	case !inBackup:
 		return Difference{Kind: Delete, Key: found.Key, ModRevision: found.ModRevision}
-	case bytes.Equal(wanted.Value, found.Value):
+	case bytes.Equal(wanted.Value, found.Value) && wanted.Lease == 0: // only a migration wants leases
 		return Difference{Kind: Same, Key: found.Key, ModRevision: found.ModRevision}
 	default:
 		return Difference{Kind: Put, Key: found.Key, Value: wanted.Value, ModRevision: found.ModRevision}

@@ -22,8 +22,7 @@ var (
 	ErrTargetInUse = errors.New("the target has other data")
 )
 
-// marker is a key of the target until the migration has succeeded. Its value is the ID of the source. Each transaction
-// of the migration puts it, so a key with a higher revision is another client's.
+// marker is a key of the target until the migration has succeeded. Its value is the ID of the source.
 const marker = "kv-migrate-unfinished"
 
 // Migrated is the result of Migrate.
@@ -57,6 +56,7 @@ type migration struct {
 	source, target *client.Client
 	progress       func(step string, keys uint64)
 	result         Migrated
+	earlier        attempts
 
 	// The copy of the source.
 	from   client.Header
@@ -141,8 +141,8 @@ func (m *migration) read(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return err
-		case kv.Key == marker:
-			return fmt.Errorf("the source has the key %s, so it is an unfinished copy itself", marker)
+		case isMarker(kv):
+			return fmt.Errorf("the source has the key %.100s, so it is an unfinished copy itself", kv.Key)
 		case kv.Lease == 0:
 			m.result.Keys++
 		case strings.HasSuffix(kv.Key, fmt.Sprintf("/%x", kv.Lease)): // as etcd's locks and elections name their keys
@@ -192,7 +192,10 @@ func without(skip func(client.KeyValue) bool, keys iter.Seq2[client.KeyValue, er
 	}
 }
 
-func isMarker(kv client.KeyValue) bool { return kv.Key == marker }
+// isMarker reports whether a key is the marker or a receipt.
+func isMarker(kv client.KeyValue) bool {
+	return kv.Key == marker || strings.HasPrefix(kv.Key, receiptPrefix)
+}
 
 // firstDifference returns the first key that is not the same in two sorted sequences, "" for none. extra reports
 // whether found has it.

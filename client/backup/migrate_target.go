@@ -16,7 +16,7 @@ import (
 
 // This file has what a migration does to its target.
 
-// scanTarget reads the keys of the target at one revision, without the marker.
+// scanTarget reads the keys of the target at one revision, without the marker and the receipts.
 func (m *migration) scanTarget(ctx context.Context) (client.Header, iter.Seq2[client.KeyValue, error], error) {
 	h, keys, err := newPatient(Of(m.target)).scan(ctx, client.Range{}, Read{}, true)
 	return h, without(isMarker, keys), err
@@ -43,31 +43,33 @@ func (m *migration) inspectTarget(ctx context.Context) (complete bool, err error
 	if err != nil {
 		return false, err
 	}
+	if mark.KV != nil {
+		return false, m.checkOwn(ctx, keys)
+	}
+	m.result.Revision = h.Revision
 	for kv, err := range keys {
 		if err != nil {
 			return false, err
-		} else if mark.KV == nil {
-			m.result.Revision = h.Revision
-			return true, m.checkComplete(ctx, kv.Key)
-		} else if kv.ModRevision > mark.KV.ModRevision {
-			return false, fmt.Errorf("%w: the key %.100q was written after the last attempt", ErrTargetInUse, kv.Key)
 		}
+		return true, m.checkComplete(ctx, fmt.Sprintf("the key %.100q", kv.Key))
 	}
 	leases, err := leasesOf(ctx, m.target)
-	for id := range leases {
-		if mark.KV == nil && m.expired(id) {
-			return false, fmt.Errorf("%w: lease %d", ErrTargetInUse, id)
-		}
+	if err != nil || len(leases) == 0 {
+		return false, err
 	}
-	return false, err
+	example := fmt.Sprint("lease ", slices.Min(slices.Collect(maps.Keys(leases))))
+	if !maps.EqualFunc(leases, m.leases, func(a, b client.Lease) bool { return a.TTL == b.TTL }) {
+		return false, fmt.Errorf("%w, such as %s", ErrTargetInUse, example)
+	}
+	return true, m.checkComplete(ctx, example)
 }
 
-// checkComplete returns an error unless a target with a key is what a migration would make of it.
-func (m *migration) checkComplete(ctx context.Context, key string) error {
+// checkComplete returns an error, with an example of its data, unless a target is what a migration would make of it.
+func (m *migration) checkComplete(ctx context.Context, example string) error {
 	if above, err := m.isAbove(ctx); err != nil {
 		return err
 	} else if !above {
-		return fmt.Errorf("%w, such as the key %.100q", ErrTargetInUse, key)
+		return fmt.Errorf("%w, such as %s", ErrTargetInUse, example)
 	}
 	key, _, err := m.compareTarget(ctx)
 	if key != "" {
@@ -107,11 +109,10 @@ func (m *migration) write(ctx context.Context) (r *renewal, err error) {
 	if _, err := m.target.Put(ctx, marker, []byte(m.from.ClusterID)); err != nil {
 		return nil, err
 	}
-	earlier, err := leasesOf(ctx, m.target)
-	if err == nil {
-		err = m.revoke(ctx, slices.Collect(maps.Keys(earlier)))
+	if err := m.revoke(ctx, m.earlier.leases); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	if err := m.announceLeases(ctx); err != nil {
 		return nil, err
 	}
 	r = renew(ctx, m.target)
@@ -137,7 +138,7 @@ func (m *migration) writeKeys(ctx context.Context) error {
 		return err
 	}
 	p, st := &Plan{Present: h, spool: new(spool)}, markingStore{clientStore{m.target}, m}
-	if err := p.addAll(compare(without(func(kv client.KeyValue) bool { return queued[kv.Key] }, m.wanted()), found), nil); err != nil {
+	if err := p.addAll(compare(without(func(kv client.KeyValue) bool { return queued[kv.Key] }, m.wanted()), m.earlier.only(found)), nil); err != nil {
 		return err
 	}
 	defer p.Close() // an error concerns a temporary file that was deleted already
@@ -148,13 +149,13 @@ func (m *migration) writeKeys(ctx context.Context) error {
 	})
 	for _, kv := range m.queued {
 		if err == nil {
-			_, err = st.Txn(ctx, client.Txn{Then: []client.Op{client.OpPut(kv.Key, kv.Value)}})
+			_, err = st.Txn(ctx, client.Txn{If: []client.Compare{client.Absent(kv.Key)}, Then: []client.Op{client.OpPut(kv.Key, kv.Value)}})
 		}
 	}
 	return err
 }
 
-// markingStore is the target as a restore sees it. It attaches the keys to their leases, and puts the marker.
+// markingStore is the target as a restore sees it. It attaches the keys to their leases, and adds a receipt.
 type markingStore struct {
 	clientStore
 	m *migration
@@ -169,13 +170,12 @@ func (s markingStore) Txn(ctx context.Context, t client.Txn) (client.TxnResult, 
 				op.Lease = s.m.leased[op.Key]
 			}
 		}
-		t.Then = append(t.Then, client.OpPut(marker, []byte(s.m.from.ClusterID)))
+		t.Then = append(t.Then, client.OpPut(newReceipt(), nil))
 	}
 	return s.clientStore.Txn(ctx, t)
 }
 
-// verify compares the target with the copy of the source. If another client has written to the target, it removes the
-// marker, so that no further attempt overwrites that.
+// verify compares the target with the copy of the source.
 func (m *migration) verify(ctx context.Context) error {
 	switch key, extra, err := m.compareTarget(ctx); {
 	case err != nil || key == "":
@@ -183,12 +183,12 @@ func (m *migration) verify(ctx context.Context) error {
 	case !extra:
 		return fmt.Errorf("the key %.100q is missing in the target: it was deleted, or its lease has expired", key)
 	default:
-		_, err := m.target.Delete(ctx, marker)
-		return errors.Join(fmt.Errorf("%w: the key %.100q was written during the migration", ErrTargetInUse, key), err)
+		return fmt.Errorf("%w: the key %.100q was written during the migration", ErrTargetInUse, key)
 	}
 }
 
-// finish ends the leases that have ended in the source, gives the others their whole time, and removes the marker.
+// finish ends the leases that have ended in the source, gives the others their whole time, and removes the marker
+// and the receipts.
 func (m *migration) finish(ctx context.Context, ended []client.LeaseID) error {
 	for _, id := range ended {
 		delete(m.leases, id)
@@ -209,7 +209,7 @@ func (m *migration) finish(ctx context.Context, ended []client.LeaseID) error {
 	if err != nil {
 		return err
 	}
-	r, err := m.target.Delete(ctx, marker)
+	r, err := m.target.Txn(ctx, client.Txn{Then: []client.Op{client.OpDelete(marker), client.OpDeleteRange(client.Prefix(receiptPrefix))}})
 	m.result.Revision = r.Revision
 	return err
 }

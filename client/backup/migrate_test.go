@@ -65,6 +65,18 @@ func TestMigrate(t *testing.T) {
 		_, err := source.GrantID(ctx, 7, time.Hour)
 		return err
 	}
+	grantInTarget := func(id client.LeaseID) step {
+		return func(ctx context.Context, _, target *client.Client) error {
+			_, err := target.GrantID(ctx, id, time.Minute)
+			return err
+		}
+	}
+	attach := func(key string, id client.LeaseID) step {
+		return func(ctx context.Context, source, _ *client.Client) error {
+			_, err := source.Put(ctx, key, []byte(key), client.WithLease(id))
+			return err
+		}
+	}
 	changed, inUse := backup.ErrSourceChanged, backup.ErrTargetInUse
 	for name, c := range map[string]struct {
 		before, during, between []step
@@ -81,6 +93,11 @@ func TestMigrate(t *testing.T) {
 		"target had a key":    {before: []step{putTo(inTarget, "x"), deleteFrom(inTarget, "x")}, first: inUse, second: inUse},
 		"target written":      {during: []step{putTo(inTarget, "x")}, first: inUse, second: inUse},
 		"used after failure":  {during: []step{grant}, between: []step{putTo(inTarget, "a")}, first: changed, second: inUse},
+		"foreign lease":       {during: []step{grant}, between: []step{grantInTarget(7)}, first: changed, second: inUse},
+		"same lease ID":       {before: []step{grantInTarget(0xa)}, first: inUse, second: inUse},
+		"lease added":         {during: []step{attach("a", 0xa)}, first: changed},
+		"lease removed":       {during: []step{attach("ttl", 0)}, first: changed},
+		"lease changed":       {during: []step{attach("ttl", 0xa)}, first: changed},
 		"used after the copy": {between: []step{deleteFrom(inTarget, "a")}, second: inUse},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,6 +132,39 @@ func TestMigrate(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A key of another client stays, also if an interrupted attempt has gone on writing after it.
+func TestMigrateKeepsForeignKey(t *testing.T) {
+	t.Parallel()
+	ctx, source, target := t.Context(), single(t), single(t)
+	for i := range 3 { // too large for one transaction
+		r, err := source.Put(ctx, fmt.Sprint(i), make([]byte, 600<<10))
+		succeed(t, r, err)
+	}
+	_, err := source.GrantID(ctx, 0xa, time.Hour)
+	_, err2 := source.Put(ctx, "lock/a", nil, client.WithLease(0xa)) // is written last
+	succeed(t, nil, errors.Join(err, err2))
+	var once sync.Once
+	_, err = backup.Migrate(ctx, source, target, func(string, uint64) {
+		once.Do(func() { err2 = putTo(false, "x")(ctx, source, target) })
+	})
+	if !errors.Is(err, backup.ErrTargetInUse) || err2 != nil {
+		t.Fatalf("first attempt: %v, %v", err, err2)
+	}
+	// An attempt that is interrupted before it verifies leaves the marker, whatever verifying does.
+	h, err := source.Get(ctx, "x")
+	_, err2 = target.Put(ctx, "kv-migrate-unfinished", []byte(h.ClusterID))
+	succeed(t, nil, errors.Join(err, err2))
+	if _, err := backup.Migrate(ctx, source, target, nil); !errors.Is(err, backup.ErrTargetInUse) {
+		t.Errorf("second attempt: %v", err)
+	}
+	if r, err := target.Delete(ctx, "x"); err != nil || r.Deleted != 1 {
+		t.Fatalf("the key is gone: %+v, %v", r, err)
+	}
+	r, err := backup.Migrate(ctx, source, target, nil)
+	succeed(t, r, err)
+	checkCopy(t, source, target)
 }
 
 // checkCopy compares the keys with their leases, and the order in which those of the lock were created.

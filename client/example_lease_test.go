@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"slices"
 	"time"
 
 	"kv/client"
@@ -54,6 +55,18 @@ func ExampleClient_KeepAlive() {
 	_, err = c.KeepAlive(ctx, lease.ID)
 	fmt.Println(errors.Is(err, client.ErrLeaseNotFound))
 	// Output: true
+}
+
+func ExampleClient_LeaseIDs() {
+	c, ctx, done := exampleClient()
+	defer done()
+	lease, err := c.Grant(ctx, time.Hour)
+	if err != nil {
+		log.Fatal(err)
+	}
+	ids, err := c.LeaseIDs(ctx)
+	fmt.Println(slices.Contains(ids, lease.ID), err)
+	// Output: true <nil>
 }
 
 func ExampleClient_Leases() {

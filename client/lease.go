@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"kv/client/internal/etcd"
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -85,6 +86,20 @@ type Lease struct {
 // Leases returns the leases by ID. One that is granted or ends during the call may be missing.
 // Errors: those of an unavailable cluster.
 func (c *Client) Leases(ctx context.Context) ([]Lease, error) {
+	return c.allLeases(etcd.ListingLeases(ctx, false))
+}
+
+// LeaseIDs is Leases for a caller that needs only the IDs. On etcd, it saves a request for each lease.
+func (c *Client) LeaseIDs(ctx context.Context) ([]LeaseID, error) {
+	leases, err := c.allLeases(etcd.ListingLeases(ctx, true))
+	var ids []LeaseID
+	for _, l := range leases {
+		ids = append(ids, l.ID)
+	}
+	return ids, err
+}
+
+func (c *Client) allLeases(ctx context.Context) ([]Lease, error) {
 	var all []Lease
 	for after, more := uint64(0), true; more; {
 		page, err := c.listLeases(ctx, &kvv1.ListLeasesRequest{After: after})

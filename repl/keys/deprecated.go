@@ -126,6 +126,8 @@ func countEach(ctx context.Context, env *command.Env, keys client.Range, r read)
 	}) {
 		if a.Err != nil {
 			all = append(all, counted{Member: a.Member, Error: new(print.Describe(a.Err).Error)})
+		} else if env.Client.IsEtcd(ctx) { // which does not report the index
+			all = append(all, counted{Member: a.Member, Keys: &a.Value.Count})
 		} else {
 			all = append(all, counted{Member: a.Member, Keys: &a.Value.Count, Applied: &a.Value.AppliedIndex})
 		}

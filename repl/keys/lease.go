@@ -139,10 +139,10 @@ func leaseIDs(ctx context.Context, env *command.Env, name string) []string {
 	if name != "ID" || env.Client == nil {
 		return nil
 	}
-	leases, _ := env.Client.Leases(ctx) // without an answer there is nothing to offer
+	leases, _ := env.Client.LeaseIDs(ctx) // without an answer there is nothing to offer
 	var ids []string
-	for _, l := range leases {
-		ids = append(ids, fmt.Sprint(l.ID))
+	for _, id := range leases {
+		ids = append(ids, fmt.Sprint(id))
 	}
 	return ids
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sort"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -88,18 +90,21 @@ func (s server) leases(ctx context.Context, r *kvv1.ListLeasesRequest) (*kvv1.Li
 		one, err := s.leaseStatus(ctx, r.Lease)
 		return &kvv1.ListLeasesResponse{Header: s.header(ctx, nil), Leases: []*kvv1.LeaseStatus{one}}, err
 	}
-	resp, err := call(ctx, s, s.lease().LeaseLeases, new(pb.LeaseLeasesRequest))
+	listing, ok := ctx.Value(listingKey{}).(*leaseListing)
+	if !ok {
+		listing = new(leaseListing)
+	}
+	ids, err := listing.after(ctx, s, r.After)
 	if err != nil {
 		return nil, err
 	}
-	var ids []uint64
-	for _, l := range resp.Leases {
-		if id := uint64(l.GetID()); id > r.After {
-			ids = append(ids, id)
+	out := &kvv1.ListLeasesResponse{Header: s.header(ctx, nil)}
+	if listing.idsOnly {
+		for _, id := range ids {
+			out.Leases = append(out.Leases, &kvv1.LeaseStatus{Lease: id})
 		}
+		return out, nil
 	}
-	slices.Sort(ids)
-	out := &kvv1.ListLeasesResponse{Header: s.header(ctx, resp.Header)}
 	for page := range slices.Chunk(ids, pageLeases) {
 		if out.More = len(out.Leases) > 0; out.More { // the client takes an empty page for the end
 			break
@@ -109,6 +114,38 @@ func (s server) leases(ctx context.Context, r *kvv1.ListLeasesRequest) (*kvv1.Li
 		}
 	}
 	return out, nil
+}
+
+// leaseListing is what the pages of one list of leases share.
+type leaseListing struct {
+	idsOnly bool
+	ids     atomic.Pointer[[]uint64] // sorted; nil before the first page
+}
+
+type listingKey struct{}
+
+// ListingLeases returns the context for the pages of one list of leases, for which etcd then sends the IDs only once.
+// With idsOnly, nothing else is asked.
+func ListingLeases(ctx context.Context, idsOnly bool) context.Context {
+	return context.WithValue(ctx, listingKey{}, &leaseListing{idsOnly: idsOnly})
+}
+
+// after returns the IDs above one, in order.
+func (l *leaseListing) after(ctx context.Context, s server, id uint64) ([]uint64, error) {
+	if l.ids.Load() == nil {
+		resp, err := call(ctx, s, s.lease().LeaseLeases, new(pb.LeaseLeasesRequest))
+		if err != nil {
+			return nil, err
+		}
+		var ids []uint64
+		for _, lease := range resp.Leases {
+			ids = append(ids, uint64(lease.GetID()))
+		}
+		slices.Sort(ids)
+		l.ids.Store(&ids)
+	}
+	ids := *l.ids.Load()
+	return ids[sort.Search(len(ids), func(i int) bool { return ids[i] > id }):], nil
 }
 
 // lookUp returns those of some leases that still exist, without their keys.

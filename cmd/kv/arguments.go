@@ -37,7 +37,7 @@ func (s streams) commandLine(args []string) ([]string, error) {
 	}
 	var lines []string
 	for _, start := range s.startsFor(args) {
-		lines = append(lines, "\n  kv "+start+" "+script.Quote(args))
+		lines = append(lines, "\n  kv "+start+" "+script.Quote(withoutPasswords(args)))
 	}
 	if len(lines) == 0 {
 		return ordered, nil

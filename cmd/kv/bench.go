@@ -106,7 +106,7 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 	} else {
 		t, err := b.target.withContext(b.err)
 		if err == nil {
-			addresses, options, err = t.options()
+			addresses, options, err = t.options(b.timeout)
 		}
 		if err != nil {
 			return load.Report{}, err

@@ -115,19 +115,19 @@ func splitAddresses(lists ...string) []string {
 	return strings.FieldsFunc(strings.Join(lists, ","), func(r rune) bool { return r == ',' || r == ' ' })
 }
 
-// options returns the addresses, and the options that secure the connections to them.
-func (t target) options() ([]string, []client.Option, error) {
+// options returns the addresses, and the options that secure the connections to them. timeout is that of dial.
+func (t target) options(timeout time.Duration) ([]string, []client.Option, error) {
 	addresses, credentials := t.resolve()
 	if credentials != "" && !t.foreign && t.old.tls == (tlsFiles{}) && t.etcd == (etcdAccess{}) {
 		return addresses, append(t.old.waiting(), client.WithCredentials(credentials)), nil
 	}
-	options, err := t.etcdOptions(addresses)
+	options, err := t.etcdOptions(addresses, timeout)
 	return addresses, append(options, t.old.waiting()...), err
 }
 
 // dial returns a client for a person or a script. A timeout of 0 is the client's own.
 func (t target) dial(timeout time.Duration, options ...client.Option) (*client.Client, error) {
-	addresses, secure, err := t.options()
+	addresses, secure, err := t.options(timeout)
 	if err != nil {
 		return nil, err
 	}

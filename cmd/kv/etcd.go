@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,8 +43,8 @@ func (e *etcdAccess) define(f *flag.FlagSet, files *tlsFiles) {
 
 // etcdOptions returns the options for addresses without credentials of kv. etcdctl's variables stand in for its flags,
 // but must not keep a command from a kv node. So those for TLS count only if the address is https, or if the server
-// speaks TLS. If it does not, they are for another server, and so is their password.
-func (t target) etcdOptions(addresses []string) ([]client.Option, error) {
+// speaks TLS. If it does not, they are for another server, and so is their password; that of -user then needs http.
+func (t target) etcdOptions(addresses []string, timeout time.Duration) ([]client.Option, error) {
 	given, files := cmp.Or(t.addr, os.Getenv("KV_ADDR")), t.old.tls
 	secure := strings.Contains(given, "https://") || files != tlsFiles{} || t.etcd.skipVerify
 	skipVerify, _ := strconv.ParseBool(os.Getenv("ETCDCTL_INSECURE_SKIP_TLS_VERIFY")) // anything else is false
@@ -56,8 +57,12 @@ func (t target) etcdOptions(addresses []string) ([]client.Option, error) {
 	if err == nil {
 		config.InsecureSkipVerify = t.etcd.skipVerify || skipVerify && t.old.tls.CA == ""
 	}
-	if !secure && wantsTLS && given != "" && !strings.Contains(given, "http://") {
-		secure = speaksTLS(addresses, config)
+	if !secure && wantsTLS && !strings.Contains(given, "http://") {
+		secure = given != "" && speaksTLS(addresses, config, cmp.Or(timeout, connectTimeout))
+		if !secure && t.etcd.user != "" {
+			return nil, command.Misuse("the ETCDCTL variables ask for TLS, but no server has answered with it; "+
+				"to send the password of -user unencrypted, write the address as http://%s", addresses[0])
+		}
 	}
 	if secure && err != nil {
 		return nil, err
@@ -70,25 +75,50 @@ func (t target) etcdOptions(addresses []string) ([]client.Option, error) {
 	return options, err
 }
 
-// handshakeTimeout bounds the wait of speaksTLS for a server that has accepted the connection.
-const handshakeTimeout = 10 * time.Second
-
-// speaksTLS reports whether the first server that accepts a connection answers a handshake. config may be nil.
-func speaksTLS(addresses []string, config *tls.Config) bool {
+// speaksTLS offers all servers a handshake at once, and reports whether the first answer within timeout is TLS. config
+// may be nil.
+func speaksTLS(addresses []string, config *tls.Config, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	probe := tls.Dialer{Config: cmp.Or(config, new(tls.Config)).Clone()}
+	probe.Config.InsecureSkipVerify, probe.Config.NextProtos = true, []string{"h2"} // nothing is sent over it
+	results := make(chan error, len(addresses))
 	for _, address := range addresses {
-		conn, err := net.DialTimeout("tcp", address, connectTimeout)
-		if err != nil {
-			continue
+		go func() {
+			conn, err := probe.DialContext(ctx, "tcp", address)
+			if results <- err; err == nil {
+				conn.Close()
+			}
+		}()
+	}
+	for range addresses {
+		err := <-results
+		if alert, _ := errors.AsType[*net.OpError](err); err == nil || alert != nil && alert.Op == "remote error" {
+			return true
+		} else if errors.As(err, new(tls.RecordHeaderError)) {
+			return false
 		}
-		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(handshakeTimeout)) // the handshake meets the same error
-		probe := cmp.Or(config, new(tls.Config)).Clone()
-		probe.InsecureSkipVerify, probe.NextProtos = true, []string{"h2"} // nothing is sent over it
-		err = tls.Client(conn, probe).Handshake()
-		alert, _ := errors.AsType[*net.OpError](err)
-		return err == nil || alert != nil && alert.Op == "remote error"
 	}
 	return false
+}
+
+// withoutPasswords returns arguments as a message may repeat them.
+func withoutPasswords(args []string) []string {
+	masked := slices.Clone(args)
+	for i, arg := range args {
+		name, value, joined := strings.Cut(arg, "=")
+		before := name + "="
+		if !joined && i+1 < len(args) {
+			i, before, value = i+1, "", args[i+1]
+		}
+		switch user, _, has := strings.Cut(value, ":"); {
+		case value != "" && (name == "-password" || name == "--password"):
+			masked[i] = before + "PASSWORD"
+		case has && (name == "-user" || name == "--user"):
+			masked[i] = before + user + ":PASSWORD"
+		}
+	}
+	return masked
 }
 
 // login returns the user and the password. It asks for the password of -user at a terminal.

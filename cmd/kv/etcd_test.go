@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"flag"
 	"fmt"
+	"net"
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
@@ -140,6 +142,7 @@ func TestLimitsAndPagesOnEtcd(t *testing.T) {
 		fmt.Fprintf(&large, "large%d=%s\n", i, strings.Repeat("x", 600<<10))
 	}
 	on(t, address, "import "+write(t, "keys.env", keys.String())+"; import "+write(t, "large.env", large.String())+"; list -count").expect(t, 0, "3004")
+	on(t, address, "list k -count -all -o jsonl").expect(t, 0, `"applied_index":null`)
 	on(t, address, "list k | wc -l").expect(t, 0, "3000")
 	on(t, address, "list k -reverse -limit 2").expect(t, 0, "k2999\t3\nk2998\t2\n")
 	on(t, address, "list k -sort value -reverse -limit 2").expect(t, 0, "k0006\t6\nk0013\t6\n")
@@ -226,6 +229,74 @@ func TestEtcdSettingsAndKV(t *testing.T) {
 	kv(t, []string{"ETCDCTL_CACERT=" + filepath.Join(t.TempDir(), "none"), "ETCDCTL_USER=root", "ETCDCTL_ENDPOINTS=127.0.0.1:1"},
 		"get", "etcd/none", "-addr", address, "-timeout", "1m").expect(t, 3)
 	on(t, address, "get a", "-user", "root:secret").expect(t, 2, "no passwords")
+}
+
+func TestProbeForTLS(t *testing.T) {
+	t.Parallel()
+	paused, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer paused.Close()
+	web := httptest.NewTLSServer(nil)
+	defer web.Close()
+	silent := paused.Addr().String()
+	if speaksTLS([]string{silent}, nil, time.Millisecond) || speaksTLS(splitAddresses(silent, sharedCluster(t)), nil, time.Hour) {
+		t.Error("a silent server or kv speaks TLS")
+	}
+	if !speaksTLS([]string{silent, web.Listener.Addr().String()}, nil, time.Hour) {
+		t.Error("a silent server hides one that speaks TLS")
+	}
+}
+
+func TestPasswordStaysSecret(t *testing.T) {
+	t.Parallel()
+	for _, flags := range []string{"--user root:secret", "-user=root:secret", "-user root -password secret", "--password=secret"} {
+		r := call(t, "", strings.Fields("127.0.0.1:2379 "+flags)...)
+		if r.expect(t, 2, "kv repl", "PASSWORD"); strings.Contains(r.err, "secret") {
+			t.Errorf("%s: %s", flags, r.err)
+		}
+	}
+	kv(t, []string{"ETCDCTL_CACERT=" + filepath.Join(t.TempDir(), "none")},
+		"get", "a", "-addr", sharedCluster(t), "-user", "root:secret", "-timeout", "1m").expect(t, 2, "unencrypted")
+}
+
+// etcd may keep the write that crosses its quota.
+func TestQuotaOnEtcd(t *testing.T) {
+	t.Parallel()
+	c := dialEtcd(t, etcdtest.Start(t, 1, etcdtest.Config{"quota-backend-bytes": 1 << 20}).Addresses)
+	var err error
+	waitFor(t, "a full database", func() (bool, any) {
+		_, err = c.Put(t.Context(), "k", make([]byte, 300<<10))
+		return err != nil, err
+	})
+	if !errors.Is(err, client.ErrQuota) || client.OutcomeOf(err) != client.Unknown {
+		t.Errorf("got %v with the outcome %v", err, client.OutcomeOf(err))
+	}
+}
+
+func TestLeasePagesOnEtcd(t *testing.T) {
+	t.Parallel()
+	const n = 600
+	var lists, lookUps atomic.Int64
+	ctx, c := t.Context(), dialEtcd(t, etcdtest.Start(t, 1, nil).Addresses, client.WithDialOptions(grpc.WithChainUnaryInterceptor(
+		func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+			switch req.(type) {
+			case *pb.LeaseLeasesRequest:
+				lists.Add(1)
+			case *pb.LeaseTimeToLiveRequest:
+				lookUps.Add(1)
+			}
+			return next(ctx, method, req, reply, conn, opts...)
+		})))
+	for range n {
+		must(t, errOf(c.Grant(ctx, time.Hour)))
+	}
+	if ids, err := c.LeaseIDs(ctx); len(ids) != n || lookUps.Load() != 0 {
+		t.Errorf("%d IDs after %d look-ups: %v", len(ids), lookUps.Load(), err)
+	}
+	lists.Store(0)
+	if leases, err := c.Leases(ctx); len(leases) != n || lists.Load() != 1 {
+		t.Errorf("%d leases after %d lists: %v", len(leases), lists.Load(), err)
+	}
 }
 
 // The option for etcd costs no request on kv.

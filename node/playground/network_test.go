@@ -9,6 +9,7 @@ import (
 	"kv/client"
 	"kv/node/playground/faultnet"
 	"kv/proto/fault"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // refused waits until a member refuses linearizable reads, and returns the value of a stale one.
@@ -166,6 +167,7 @@ func TestSnapshotWithLostChunk(t *testing.T) {
 	leader := waitLeader(t, c, "")
 	stopped := others(c, leader)[0]
 	must(t, c.Kill(testContext(t), stopped))
+	waitEvent(t, c, leader, "the lost member", isKind(kvv1.Event_KIND_PEER_LOST, stopped)) // until then the log is kept for it
 	value := strings.Repeat("x", 4<<10)
 	put(t, cl, "k", value)
 	waitSnapshot(t, c, leader, 40)

@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/storage"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -206,6 +207,7 @@ func TestSnapshotToLaggingAndNewNodes(t *testing.T) {
 	put(t, cl, "first", "x")
 	behind := others(c, c.Leader())[0]
 	must(t, c.Kill(testContext(t), behind))
+	waitEvent(t, c, c.Leader(), "the lost member", isKind(kvv1.Event_KIND_PEER_LOST, behind)) // until then the log is kept for it
 	value := string(make([]byte, 4<<10))
 	for i := range 60 {
 		put(t, cl, fmt.Sprintf("k%d", i), value)

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ func (t *Transport) checkReceiver(c call, p *peer) error {
 	if p.checked.Load() || t.contacts.get(c.id).process != "" {
 		return nil
 	}
-	c.timeout = max(c.timeout, t.cfg.HeartbeatTimeout/2)
+	c.timeout = cmp.Or(c.timeout, t.cfg.HeartbeatTimeout/2)
 	_, err := invoke(t, c, kvv1.RaftClient.Identify, new(kvv1.IdentifyRequest))
 	if errors.Is(err, kverr.ErrNotKV) { // the route is unknown
 		err = t.refuseOldRelease(c.id)

@@ -38,7 +38,11 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	ctx := t.calls.context() // that of the whole call, so that CancelCalls ends each of its steps
 	err := t.replicate(ctx, c, args, resp)
 	if err != nil {
-		t.awaitReturn(ctx, id, args.Term)
+		t.awaitReturn(ctx, id, args.Term, func() { // a follower that cannot answer may still receive
+			if p := t.peers.connected(id); p != nil && t.understands(id, p) {
+				t.openPipeline(c, p, args.Term, args.PrevLogEntry, args.PrevLogTerm)
+			}
+		})
 	}
 	return err
 }

@@ -129,8 +129,13 @@ func (t *Transport) answers(id raft.ServerID, term uint64) bool {
 
 // awaitReturn holds back the error of a call until the follower answers heartbeats. With each failure Raft doubles its
 // pause before the next attempt, up to 10 s, and a follower that is back would wait that long for its entries.
-func (t *Transport) awaitReturn(ctx context.Context, id raft.ServerID, term uint64) {
-	for t.replicatesTo(id, term) && !t.answers(id, term) {
+// Meanwhile it calls resend as often as an append would time out.
+func (t *Transport) awaitReturn(ctx context.Context, id raft.ServerID, term uint64, resend func()) {
+	for resent := (time.Time{}); t.replicatesTo(id, term) && !t.answers(id, term); {
+		if time.Since(resent) > t.limits.append {
+			resent = time.Now()
+			resend()
+		}
 		select {
 		case <-time.After(t.cfg.HeartbeatTimeout / 20):
 		case <-ctx.Done():

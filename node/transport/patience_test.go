@@ -81,7 +81,12 @@ func TestFailureIsHeldBack(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			leaderWithoutPort(t, tc.deposed, 90*s, 92*s).awaitReturn(t.Context(), "n2", 2)
+			tr, resent := leaderWithoutPort(t, tc.deposed, 90*s, 92*s), time.Duration(0)
+			tr.limits.append = 5 * s
+			tr.awaitReturn(t.Context(), "n2", 2, func() { resent++ })
+			if resent != tc.want/(5*s) {
+				t.Errorf("%s: the entries were sent %d times meanwhile", name, resent)
+			}
 			if late := time.Since(began) - tc.want; late < 0 || late > s/10 {
 				t.Errorf("%s: held back for %v", name, time.Since(began))
 			}

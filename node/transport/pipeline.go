@@ -80,15 +80,19 @@ type message struct {
 // startPipeline starts a pipeline after an append that succeeded, if the follower is far away or lacks committed entries.
 func (t *Transport) startPipeline(c call, to *peer, after *kvv1.AppendEntriesRequest) {
 	index, term := lastEntry(after)
-	if t.cfg.Log == nil || !t.far(to) && index >= after.GetLeaderCommitIndex() {
-		return
+	if t.far(to) || index < after.GetLeaderCommitIndex() {
+		t.openPipeline(c, to, after.GetTerm(), index, term)
 	}
+}
+
+// openPipeline has the leader of a term send what follows an entry, unless a pipeline does that already.
+func (t *Transport) openPipeline(c call, to *peer, leaderTerm, index, term uint64) {
 	old := to.pipeline.Load()
-	if old != nil && old.continues(after.GetTerm(), index) && !old.hasEnded() {
+	if t.cfg.Log == nil || old != nil && old.continues(leaderTerm, index) && !old.hasEnded() {
 		return
 	}
 	p := &pipeline{
-		t: t, to: to, call: c, term: after.GetTerm(), confirmed: index, reported: index,
+		t: t, to: to, call: c, term: leaderTerm, confirmed: index, reported: index,
 		wake: make(chan struct{}, 1), progress: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	ctx, cancel := context.WithCancelCause(t.calls.context())

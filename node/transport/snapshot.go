@@ -36,7 +36,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	}
 	t.cfg.Observer.SnapshotMoved(SnapshotMove{Peer: id, Sent: true, Index: args.LastLogIndex, Term: args.LastLogTerm, Bytes: args.Size, Err: err})
 	if err != nil {
-		t.awaitReturn(ctx, id, args.Term)
+		t.awaitReturn(ctx, id, args.Term, func() {})
 		return err
 	}
 	*resp = snapshotResponseFromProto(out)

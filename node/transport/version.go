@@ -36,9 +36,14 @@ func (t *Transport) admitVersion(ctx context.Context, from string) error {
 	return nil
 }
 
-// checkReceiver returns an error unless a member is known to understand log entries and snapshots.
+// understands reports whether a member is known to understand log entries and snapshots.
+func (t *Transport) understands(id raft.ServerID, p *peer) bool {
+	return p.checked.Load() || t.contacts.get(id).process != ""
+}
+
+// checkReceiver finds that out, and returns an error if it does not.
 func (t *Transport) checkReceiver(c call, p *peer) error {
-	if p.checked.Load() || t.contacts.get(c.id).process != "" {
+	if t.understands(c.id, p) {
 		return nil
 	}
 	c.timeout = cmp.Or(c.timeout, t.cfg.HeartbeatTimeout/2)

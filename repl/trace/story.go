@@ -43,6 +43,8 @@ type Line struct {
 	Fault bool
 
 	election, attempt bool // who became leader; who became a candidate
+	// lostIn is the term whose leader lost its majority, if the line says that.
+	lostIn uint64
 	// failure is the sentence about one of the writes that failed, and failed their number.
 	failure string
 	failed  uint64
@@ -185,7 +187,10 @@ func lineOf(e client.Event) (l Line, ok bool) {
 		l.election, l.attempt = e.Role == client.RoleLeader, e.Role == client.RoleCandidate
 		l.Important = l.election
 		return l, e.Cause != kvv1.Event_CAUSE_ELECTION_LOST
-	case kvv1.Event_KIND_QUORUM_LOST, kvv1.Event_KIND_QUORUM_REGAINED, kvv1.Event_KIND_ACTION:
+	case kvv1.Event_KIND_QUORUM_LOST:
+		l.Important, l.lostIn = true, e.Term
+		return l, true
+	case kvv1.Event_KIND_QUORUM_REGAINED, kvv1.Event_KIND_ACTION:
 		l.Important = true
 		return l, true
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
@@ -208,7 +213,13 @@ func lineOf(e client.Event) (l Line, ok bool) {
 func (s *Story) Lines() []Line {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Clone(s.lines)
+	lines := slices.Clone(s.lines)
+	for i, l := range lines {
+		if l.lostIn != 0 && l.lostIn < s.elected { // a leader may notice that only after it was replaced
+			lines[i].Important = false
+		}
+	}
+	return lines
 }
 
 // Leaders returns who led with contact to a majority, in the order of the terms.

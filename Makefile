@@ -20,10 +20,12 @@ LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedReques
 long:
 	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page ./cmd/kv
 
-# cmd runs apart: beside package node, the two would starve each other's clusters on a small machine.
+# cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. The other
+# tests of fsm run on one goroutine.
 race:
 	KV_LONG=1 $(GO) test -race -short ./cmd/...
-	KV_LONG=1 $(GO) test -race -short $$($(GO) list ./... | grep -v '^kv/cmd/')
+	KV_LONG=1 $(GO) test -race -short $$($(GO) list ./... | grep -v '^kv/cmd/\|^kv/node/fsm$$')
+	$(GO) test -race -short -run 'DuringWrites|GetMany' ./node/fsm
 
 # The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
 stall:
@@ -42,8 +44,7 @@ fuzz:
 # for many seeds; .ci/chaos has the other settings.
 chaos:
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
-	GO="$(GO)" bash .ci/chaos
-	KV_LONG=1 $(GO) test -count 1 -run '^TestOldChaosLine$$' ./cmd/kv
+	KV_LONG=1 $(GO) test -count 1 -run '^TestOldChaosLine$$' ./cmd/kv & GO="$(GO)" bash .ci/chaos; seeds=$$?; wait $$! && exit $$seeds
 
 bench:
 	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...

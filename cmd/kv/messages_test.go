@@ -47,7 +47,7 @@ func TestCutOffMember(t *testing.T) {
 			"isolate n3; expect status n3 -o json contains '\"leader\":\"\"' within 30s; put x 1 -at n3; get x -at n3")
 	}
 	r := cutOff()
-	for tries := 10; tries > 0 && strings.Contains(r.err, "the deadline passed"); tries-- { // during an attempt, on a busy machine
+	for tries := 10; tries > 0 && strings.Contains(r.err, "timed out"); tries-- { // during an attempt, on a busy machine
 		r = cutOff()
 	}
 	if strings.Count(r.err, "n3 cannot reach a leader") != 2 || strings.Contains(r.err, "cluster has no leader") {

@@ -20,12 +20,10 @@ LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedReques
 long:
 	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page ./cmd/kv
 
-# cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. The other
-# tests of fsm run on one goroutine.
+# cmd runs apart: beside package node, the two would starve each other's clusters on a small machine.
 race:
 	KV_LONG=1 $(GO) test -race -short ./cmd/...
-	KV_LONG=1 $(GO) test -race -short $$($(GO) list ./... | grep -v '^kv/cmd/\|^kv/node/fsm$$')
-	$(GO) test -race -short -run 'DuringWrites|GetMany' ./node/fsm
+	KV_LONG=1 $(GO) test -race -short $$($(GO) list ./... | grep -v '^kv/cmd/')
 
 # The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
 stall:

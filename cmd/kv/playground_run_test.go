@@ -76,6 +76,8 @@ func TestServe(t *testing.T) {
 		t.Errorf("the file has %q", text)
 	}
 	kv(t, env, "kill", "n1", "-addr", sharedCluster(t)).expect(t, 1, "in a playground only")
+	kv(t, env, "kill", "n1", "--endpoints="+sharedCluster(t)).expect(t, 1, "in a playground only")
+	kv(t, env, "nodes", "--command-timeout", "30s").expect(t, 0, "running")
 	forged := regexp.MustCompile(`#.*`).ReplaceAllString(env[2], "#other")
 	kv(t, []string{forged}, "kill", "n1").expect(t, 1, "does not answer")
 	kv(t, env[2:], "nodes").expect(t, 0, "running")

@@ -19,8 +19,8 @@ var flagSynonyms = map[string]string{
 	"prev-kv": "prev", "ignore-value": "keep-value", "ignore-lease": "keep-lease",
 }
 
-// lookup returns the flag with a name or a synonym, nil if there is none.
-func lookup(f *flag.FlagSet, name string) *flag.Flag {
+// LookupFlag returns the flag with a name or a synonym, nil if there is none.
+func LookupFlag(f *flag.FlagSet, name string) *flag.Flag {
 	if own, ok := flagSynonyms[name]; ok && f.Lookup(name) == nil {
 		name = own
 	}
@@ -103,7 +103,7 @@ func NameFirst[W any](t Table, words []W, texts []string, common func(*flag.Flag
 			}
 			own, _ := c.flags(nil)
 			c.translator(own)
-			at := firstArguments(texts, len(parts), func(name string) *flag.Flag { return cmp.Or(lookup(own, name), lookup(shared, name)) })
+			at := firstArguments(texts, len(parts), func(name string) *flag.Flag { return cmp.Or(LookupFlag(own, name), LookupFlag(shared, name)) })
 			if len(at) > len(name) && slices.EqualFunc(at, parts, func(i int, part string) bool { return strings.EqualFold(texts[i], part) }) {
 				name = at
 			}

@@ -81,7 +81,7 @@ func setFlag(f *flag.FlagSet, words []string) (int, error) {
 	if name == "help" || name == "h" {
 		return 0, flag.ErrHelp
 	}
-	known := lookup(f, name)
+	known := LookupFlag(f, name)
 	taken := 1
 	switch {
 	case known == nil:

@@ -122,7 +122,7 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 		case isFlag(p.flags, word):
 			name, _, joined := strings.Cut(flagName(word), "=")
 			p.given = append(p.given, name)
-			if f := lookup(p.flags, name); f == nil || isSwitch(f) || joined {
+			if f := LookupFlag(p.flags, name); f == nil || isSwitch(f) || joined {
 				continue
 			} else if words = words[1:]; len(words) == 0 {
 				p.value, _ = flag.UnquoteUsage(f)

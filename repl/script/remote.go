@@ -42,12 +42,12 @@ func (s *Session) withoutGlobalFlags(words []string) (own []string, addressed bo
 	}
 	for i := 0; i < len(words); i++ {
 		name, _, joined := strings.Cut(strings.TrimLeft(words[i], "-"), "=")
-		f := global.Lookup(name)
+		f := command.LookupFlag(global, name)
 		if f == nil || !strings.HasPrefix(words[i], "-") {
 			own = append(own, words[i])
 			continue
 		}
-		addressed = addressed || name == "addr"
+		addressed = addressed || f.Name == "addr"
 		if _, isSwitch := f.Value.(interface{ IsBoolFlag() bool }); !isSwitch && !joined {
 			i++
 		}

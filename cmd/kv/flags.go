@@ -72,6 +72,3 @@ func clusterVersion(text string) (uint32, error) {
 	}
 	return uint32(n), nil
 }
-
-// size reads a number of bytes with or without a unit, as in 65536 and 8MiB.
-func size[N int | int64 | uint64](text string) (N, error) { return command.Size[N](text) }

@@ -42,7 +42,7 @@ func (p *playgroundFlags) define(f *flag.FlagSet) {
 	f.BoolVar(&p.cfg.LikeEtcd, "like-etcd", false, "fail the writes of etcd clients at a change of the leader, as etcd does")
 	f.BoolVar(&p.verbose, "v", false, "write the logs of the nodes to standard error")
 	command.Value(f, &p.heartbeat, "heartbeat", "start an election after `TIME` without a heartbeat (default 1s)", heartbeat)
-	command.Value(f, &p.snapshotBytes, "snapshot-bytes", "take a snapshot after `SIZE` of new log entries (default 128MiB)", size)
+	command.Value(f, &p.snapshotBytes, "snapshot-bytes", "take a snapshot after `SIZE` of new log entries (default 128MiB)", command.Size)
 	command.Value(f, &p.trailing, "trailing", "keep `N` log entries behind a snapshot (default 131072)", command.Uint)
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -191,7 +192,7 @@ func callLocal[Q, R any](ctx context.Context, s server, method func(context.Cont
 }
 
 func requireLeader(ctx context.Context) context.Context {
-	return metadata.AppendToOutgoingContext(ctx, "hasleader", "true")
+	return metadata.AppendToOutgoingContext(ctx, rpctypes.MetadataRequireLeaderKey, rpctypes.MetadataHasLeader)
 }
 
 // aside returns the context of a call that prepares a write or follows it. Such a call does not count as sending the

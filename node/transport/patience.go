@@ -14,7 +14,7 @@ import (
 // How long a leader waits for a follower depends on what it sends, and on whether the follower still answers
 // heartbeats, which have a connection of their own.
 
-// slowestLink is the bandwidth, in bytes a second, that an append may need to arrive: 128 kbit/s.
+// slowestLink is the lowest bandwidth that the timeouts allow for, in bytes a second: 128 kbit/s.
 const slowestLink = 16 << 10
 
 // timeToSend returns how long a message takes on the slowest link.

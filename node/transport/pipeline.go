@@ -33,6 +33,9 @@ import (
 //     sends its entries as if there had been none, and gets the rejection or the term itself.
 //
 // So the pipeline never decides where to continue after a failure, and Raft never waits for a pipeline that has ended.
+//
+// A pipeline starts after an entry that Raft has named. For a silent follower, that entry may be unconfirmed; see
+// awaitReturn. This is safe, too: Raft learns only of later entries, which a follower without that entry rejects.
 
 const (
 	// maxPipelined bounds the messages without an answer. Config.MaxAppendBytes bounds their bytes, except for the last.
@@ -66,8 +69,8 @@ type pipeline struct {
 	mu        sync.Mutex // guards all below
 	sent      []message  // without an answer, in the order of the stream
 	bytes     int        // of their entries
-	confirmed uint64     // the last index that the follower has confirmed
-	reported  uint64     // the last index that Raft knows the follower to have; at most confirmed
+	confirmed uint64     // the last index that the follower has confirmed, or the one before the first message
+	reported  uint64     // the index after which Raft continues; at most confirmed
 }
 
 // message is an append of a pipeline.

@@ -25,9 +25,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // errSnapshotStalled is the cause of a snapshot call that made no progress for too long.
 var errSnapshotStalled = errors.New("the snapshot made no progress")
 
-// InstallSnapshot sends args.Size bytes of data to a follower and waits until it has restored them. It fails when for
-// 10 s the follower receives no chunk that it waits for, or neither makes progress nor answers heartbeats, and when data
-// has another length.
+// InstallSnapshot sends args.Size bytes of data to a follower and waits until it has restored them. It fails if data
+// has another length, if the follower waits 10 s for a chunk, or if it stops making progress and answering heartbeats.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	ctx := t.calls.context()
 	out, err := t.sendSnapshot(id, target, args, data)

@@ -41,7 +41,7 @@ func (t *Transport) understands(id raft.ServerID, p *peer) bool {
 	return p.checked.Load() || t.contacts.get(id).process != ""
 }
 
-// checkReceiver finds that out, and returns an error if it does not.
+// checkReceiver returns an error unless a member understands log entries and snapshots. It asks the member if necessary.
 func (t *Transport) checkReceiver(c call, p *peer) error {
 	if t.understands(c.id, p) {
 		return nil

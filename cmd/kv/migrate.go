@@ -19,7 +19,7 @@ var migrate = &command.Command{
 	More: "Stop the programs that write to etcd first. migrate copies one revision with its leases, and verifies\n" +
 		"the copy. It fails if etcd has changed meanwhile, other than by expiring leases, and can be repeated.\n" +
 		"The new cluster continues far above etcd's revision, so that old watchers are told to read again.\n" +
-		"It must have no other data. etcd is only read. Its history, users and roles are not copied.",
+		"The new cluster must have no other data. etcd is only read; its history, users and roles are not copied.",
 	Example: "kv migrate localhost:2379 -addr localhost:8080",
 	New: func(f *flag.FlagSet) command.Run {
 		var from, to target

@@ -42,8 +42,7 @@ func frozenLeaders(ctx context.Context, cfg *config, s *setup, r *results) error
 type leaderFault struct {
 	name       string
 	begin, end func(*process) error
-	// withOwnClient is how many times to wait for the system's own client, too. It may need many seconds to give up a
-	// silent connection.
+	// withOwnClient is the number of runs that also measure the system's own client, which can be slow to notice.
 	withOwnClient int
 }
 

@@ -266,6 +266,9 @@ func (h handler) starting() error {
 
 // ReadIndex answers a follower's reads.
 func (h handler) ReadIndex(ctx context.Context, req *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
+	if h.c.library.running() == nil {
+		return nil, h.starting()
+	}
 	index, err := h.c.reads.indexFor(ctx, string(transport.Caller(ctx)), req.GetTerm())
 	if err != nil {
 		return nil, err

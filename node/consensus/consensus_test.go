@@ -21,6 +21,7 @@ import (
 	"kv/node/storage"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 func TestMain(m *testing.M) {
@@ -460,5 +461,23 @@ func TestStuckInstanceIsReplacedOnce(t *testing.T) {
 	}
 	if l.instance.Load() != next {
 		t.Error("a late report has replaced the new instance")
+	}
+}
+
+// The port is open before the library runs, so calls of other members can arrive first.
+func TestCallsWhileStarting(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, "n1")
+	if err := m.openTransport(); err != nil {
+		t.Fatal(err)
+	}
+	h := handler{m.Consensus}
+	_, confirm := h.Confirm(t.Context(), new(kvv1.ConfirmRequest))
+	_, read := h.ReadIndex(t.Context(), &kvv1.ReadIndexRequest{Term: 1})
+	_, join := h.Join(t.Context(), new(kvv1.JoinRequest))
+	for call, err := range map[string]error{"Confirm": confirm, "ReadIndex": read, "Join": join} {
+		if !errors.Is(err, kverr.ErrNoLeader) {
+			t.Errorf("%s: %v, want ErrNoLeader", call, err)
+		}
 	}
 }

@@ -8,10 +8,26 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/repl/cluster"
+	"kv/repl/command"
 	"kv/repl/internal/transcript"
+	"kv/repl/keys"
+	labcommands "kv/repl/playground"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
+
+// Programs append commands of their own to these lists, also on several goroutines.
+func TestCommandListsHaveNoSpareRoom(t *testing.T) {
+	t.Parallel()
+	for title, list := range map[string][]*command.Command{
+		"keys": keys.Commands, "cluster": cluster.Commands, "playground": labcommands.Commands,
+	} {
+		if cap(list) > len(list) {
+			t.Errorf("two appends to the commands of package %s would overwrite each other", title)
+		}
+	}
+}
 
 func TestPromptText(t *testing.T) {
 	t.Parallel()

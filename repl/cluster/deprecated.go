@@ -19,7 +19,7 @@ func init() {
 		f.Bool("y", false, command.Hidden) // transfer does not ask
 		return nil
 	}
-	Commands = append(Commands, settings.Formerly("raft"), lag, hash)
+	Commands = slices.Clip(append(Commands, settings.Formerly("raft"), lag, hash))
 }
 
 // oldHealth defines -quiet, which leaves out the findings that are ok.

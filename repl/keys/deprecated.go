@@ -23,7 +23,7 @@ func init() {
 		f.Bool("prefix", false, command.Hidden)
 		return inTurn(noteAddress, consistent(f))
 	}
-	Commands = append(Commands, leaseRenew.Formerly("lease keep-alive"), leaseShow, consistencyCommand)
+	Commands = slices.Clip(append(Commands, leaseRenew.Formerly("lease keep-alive"), leaseShow, consistencyCommand))
 }
 
 // inTurn returns the translation that applies two others.

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"iter"
 	"regexp"
+	"slices"
 	"strings"
 
 	"kv/client"
@@ -14,7 +15,7 @@ import (
 
 // This file has what users of etcdctl, consul and redis-cli type to list keys.
 
-func init() { Commands = append(Commands, keysCommand) }
+func init() { Commands = slices.Clip(append(Commands, keysCommand)) }
 
 // getPrefix runs `get -prefix u` as `list u`.
 func getPrefix(f *flag.FlagSet) func(*command.Call) error {

@@ -22,7 +22,7 @@ func init() {
 
 	step := deliver.Formerly("step")
 	step.Args, step.Words, step.Translate = "[COUNT]", nil, oldStep
-	Commands = append(Commands, step, healDisk, messages.Formerly("inflight"), discard.Formerly("lose"), elect.Formerly("timeout"))
+	Commands = slices.Clip(append(Commands, step, healDisk, messages.Formerly("inflight"), discard.Formerly("lose"), elect.Formerly("timeout")))
 }
 
 // cutArrow removes the arrow of `n1 -> n2` or `n1->n2`, and reports whether there was one.

@@ -33,6 +33,7 @@ type pair struct {
 	leader, follower *Transport
 	log              countedLog
 	term             atomic.Uint64
+	checked          atomic.Pointer[func()] // called when the leader looks at its term
 }
 
 func newPair(t *testing.T) *pair {
@@ -41,7 +42,12 @@ func newPair(t *testing.T) *pair {
 	p.term.Store(2)
 	p.leader = mustOpen(t, "n1", func(c *Config) {
 		c.Log, c.MaxAppendBytes = &p.log, 1<<20
-		c.Leader = func() (uint64, raft.ServerID) { return p.term.Load(), "n1" }
+		c.Leader = func() (uint64, raft.ServerID) {
+			if checked := p.checked.Load(); checked != nil {
+				(*checked)()
+			}
+			return p.term.Load(), "n1"
+		}
 		c.Address = func(raft.ServerID) raft.ServerAddress { return p.follower.LocalAddr() }
 	})
 	p.leader.limits.append = limit
@@ -204,6 +210,22 @@ func TestPipelineEndsWithItsTerm(t *testing.T) {
 	receive(t, pl.ended, "end of the pipeline")
 	if pl.confirmed != 1 || receiveWithin(20*time.Millisecond, p.follower.Consumer()) {
 		t.Fatal("the entry was sent")
+	}
+}
+
+// The term may end right after it was checked. What is committed then may be an entry that has replaced the one in the message.
+func TestPipelineSendsNoLaterCommitIndex(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.startFar(t)
+	p.checked.Store(new(func() {
+		if p.log.reads.Load() > 0 {
+			p.leader.committed.Store(2)
+		}
+	}))
+	p.store(t, 2, 2, 10)
+	if got := p.take(t).Command.(*raft.AppendEntriesRequest); got.LeaderCommitIndex != 0 {
+		t.Fatalf("entry 2 was sent with the commit index %d", got.LeaderCommitIndex)
 	}
 }
 

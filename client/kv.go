@@ -104,7 +104,8 @@ func (c *Client) delete(ctx context.Context, req *kvv1.DeleteRequest, o writeCon
 	defer call.Free()
 	req.IfModRevision, req.Prev, req.RequestId = o.ifRevision, o.prev, &call.RequestID
 	call.Delete(req)
-	if err := c.write(ctx, call, o.via); err != nil {
+	how := route.Options{Kind: route.Write, ID: &call.RequestID, At: o.via, DeletesMany: req.GetRange() != nil}
+	if err := c.router.Do(ctx, how, call); err != nil {
 		return DeleteResult{}, err
 	}
 	resp := call.Response.(*kvv1.DeleteResponse)

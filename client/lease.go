@@ -65,7 +65,7 @@ type RevokeResult struct {
 // ended already, and those of an unavailable cluster.
 func (c *Client) Revoke(ctx context.Context, lease LeaseID) (RevokeResult, error) {
 	id := new(kvv1.RequestID)
-	resp, err := invoke[kvv1.RevokeLeaseResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
+	resp, err := invoke[kvv1.RevokeLeaseResponse](ctx, c, route.Options{Kind: route.Write, ID: id, DeletesMany: true},
 		kvv1.Leases_RevokeLease_FullMethodName, &kvv1.RevokeLeaseRequest{Lease: uint64(lease), RequestId: id})
 	return RevokeResult{headerOf(resp.GetHeader()), resp.GetDeleted()}, err
 }

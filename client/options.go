@@ -21,7 +21,8 @@ type config struct {
 // Option changes how a Client works.
 type Option func(*config)
 
-// WithTimeout bounds calls whose context has no deadline. The default is 5 s.
+// WithTimeout bounds calls whose context has no deadline. The default is 5 s. A call that deletes a range or the keys of a
+// lease gets that time again as long as the cluster is applying its log: millions of keys take seconds.
 func WithTimeout(d time.Duration) Option {
 	return func(c *config) {
 		if d > 0 {

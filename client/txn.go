@@ -193,6 +193,7 @@ func (c *Client) Txn(ctx context.Context, t Txn) (TxnResult, error) {
 	o := route.Options{}
 	if t.writes() {
 		o.Kind, o.ID, req.RequestId = route.Write, &call.RequestID, &call.RequestID
+		o.DeletesMany = t.deletesRange()
 	}
 	if err := c.router.Do(ctx, o, call); err != nil {
 		return TxnResult{}, err
@@ -229,6 +230,14 @@ func (t Txn) writes() bool {
 }
 
 func (o Op) writes() bool { return o.Kind == KindPut || o.Kind == KindDelete || o.Txn.writes() }
+
+func (t Txn) deletesRange() bool {
+	return slices.ContainsFunc(t.Then, Op.deletesRange) || slices.ContainsFunc(t.Else, Op.deletesRange)
+}
+
+func (o Op) deletesRange() bool {
+	return o.Kind == KindDelete && o.Range != nil || o.Txn.deletesRange()
+}
 
 func (t Txn) proto() (*kvv1.TxnRequest, error) {
 	req := new(kvv1.TxnRequest)

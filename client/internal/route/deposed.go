@@ -6,11 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
 const (
+	// suspectAfter is how long a unary call waits for its answer before the first question.
+	suspectAfter = 500 * time.Millisecond
 	// lookEvery is the least time between two questions to a member about the leader, and lookWithin bounds one.
 	lookEvery  = 100 * time.Millisecond
 	lookWithin = time.Second
@@ -36,16 +37,35 @@ func (r *Router) leaderChangedSince(sent time.Time) bool {
 	return false
 }
 
-// askForLeader notes the leader that a member names. A failure says nothing about the order of the addresses.
+// askForLeader notes the leader that a member names.
 func (r *Router) askForLeader(ctx context.Context, address string) {
 	defer r.members.lookout.asking.Delete(address)
-	if c, e := r.pool.get(address); e == nil {
-		q := request{method: kvv1.Cluster_Status_FullMethodName}
-		q.send = unary(q.method, new(kvv1.StatusRequest), new(kvv1.StatusResponse))
-		if h, _, err := r.send(ctx, c, &q, lookWithin); err == nil && h.GetClusterId() == r.members.clusterID() {
-			l := h.GetLeader()
-			r.members.noteLeader(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()})
-		}
+	if l := r.look(ctx, address).GetHeader().GetLeader(); l != nil {
+		r.members.noteLeader(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()})
 	}
 	_ = r.wait(ctx, time.Time{}, lookEvery, nil) // an error means that the Router is closed
+}
+
+// followsLeader reports whether an attempt at a request should end when another leader is found.
+func (r *Router) followsLeader(q *request) bool {
+	return q.At == "" && q.Kind != Once && !q.Local && q.Attempt == 0 && !r.cfg.Anonymous
+}
+
+// untilDeposed returns a context that also ends, as by a timeout, when a new leader is found. It is for a unary call
+// what mux.Call.Obsolete is on the stream.
+func (r *Router) untilDeposed(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	sent := time.Now()
+	suspicion := time.AfterFunc(suspectAfter, func() {
+		for !r.leaderChangedSince(sent) {
+			if r.wait(ctx, time.Time{}, lookEvery/2, nil) != nil {
+				return
+			}
+		}
+		cancel(context.DeadlineExceeded)
+	})
+	return ctx, func() {
+		suspicion.Stop()
+		cancel(nil)
+	}
 }

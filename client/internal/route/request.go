@@ -28,6 +28,9 @@ type Options struct {
 	Timeout time.Duration
 	// Attempt, if not 0, bounds each attempt in place of the whole request.
 	Attempt time.Duration
+	// DeletesMany: the Write may delete any number of keys. If its context has no deadline, it gets its time again as long
+	// as a member is applying the log.
+	DeletesMany bool
 }
 
 // Response is a message that answers a request.
@@ -105,6 +108,10 @@ func (r *Router) run(ctx context.Context, q *request) error {
 	e := r.try(ctx, q, &a)
 	if e != nil && errors.Is(e, kverr.ErrWrongReceiver) && r.moved(ctx, q) {
 		a = attempts{}
+		e = r.try(ctx, q, &a)
+	}
+	for e != nil && r.deservesMoreTime(ctx, q, e) {
+		q.end, a = time.Now().Add(r.cfg.Timeout), attempts{unknown: true}
 		e = r.try(ctx, q, &a)
 	}
 	if e != nil {
@@ -307,7 +314,7 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 	cluster := r.members.clusterID()
 	if q.call != nil {
 		q.call.Cluster = cluster
-		if q.At == "" && q.Kind != Once && !r.cfg.Anonymous {
+		if r.followsLeader(q) {
 			q.call.Obsolete = r.obsolete
 		}
 		if sent, err = r.calls(c).Do(ctx, timeout, q.call); err == nil {
@@ -317,7 +324,14 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if r.followsLeader(q) {
+		ctx, cancel = r.untilDeposed(ctx)
+		defer cancel()
+	}
 	ctx, mark := kverr.WithSentMark(mux.ForCluster(ctx, cluster))
 	h, err = q.send(ctx, c)
+	if err != nil && ctx.Err() == context.Canceled && context.Cause(ctx) == context.DeadlineExceeded {
+		err = context.DeadlineExceeded
+	}
 	return h, mark.Sent(), err
 }

@@ -1,0 +1,42 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// deservesMoreTime reports whether a request that has ended with the error e gets its time again. The caller's own
+// deadline always holds.
+func (r *Router) deservesMoreTime(ctx context.Context, q *request, e *kverr.Error) bool {
+	if _, bounded := ctx.Deadline(); bounded || !q.DeletesMany || q.Kind != Write || r.cfg.Anonymous || r.cfg.MaxAttempts > 0 {
+		return false
+	}
+	return errors.Is(e, kverr.ErrTimeout) && e.Outcome == kverr.Unknown &&
+		slices.ContainsFunc(r.addresses(q), func(address string) bool { return r.isApplying(ctx, address) })
+}
+
+// isApplying reports whether a member is working on committed entries.
+func (r *Router) isApplying(ctx context.Context, address string) bool {
+	status := r.look(ctx, address)
+	return status.GetCommitIndex() > status.GetHeader().GetAppliedIndex()
+}
+
+// look returns the status of a member of the cluster, nil if it does not answer soon. Unlike an attempt, it draws no
+// conclusion about the order of the addresses.
+func (r *Router) look(ctx context.Context, address string) *kvv1.StatusResponse {
+	c, e := r.pool.get(address)
+	if e != nil {
+		return nil
+	}
+	status := new(kvv1.StatusResponse)
+	q := request{Options: Options{Local: true}, method: kvv1.Cluster_Status_FullMethodName}
+	q.send = unary(q.method, new(kvv1.StatusRequest), status)
+	if h, _, err := r.send(ctx, c, &q, lookWithin); err != nil || h.GetClusterId() != r.members.clusterID() {
+		return nil
+	}
+	return status
+}

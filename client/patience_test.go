@@ -1,0 +1,131 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kv/client"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// answeringAt scripts a member whose writes end at a time. Until then it is applying an entry, or idle.
+func answeringAt(end time.Time, applying bool) func(*member) {
+	return func(m *member) {
+		m.hook = func(ctx context.Context, req any, handle func() (any, error)) (resp any, err error) {
+			switch req.(type) {
+			case *kvv1.DeleteRequest:
+				resp = &kvv1.DeleteResponse{Header: m.header()}
+			case *kvv1.TxnRequest:
+				resp = &kvv1.TxnResponse{Header: m.header()}
+			case *kvv1.RevokeLeaseRequest:
+				resp = &kvv1.RevokeLeaseResponse{Header: m.header()}
+			default:
+				return handle()
+			}
+			select {
+			case <-time.After(time.Until(end)):
+			case <-ctx.Done():
+			}
+			return resp, ctx.Err()
+		}
+		m.status = func() (*kvv1.StatusResponse, error) {
+			status := &kvv1.StatusResponse{Header: m.header()}
+			if applying && time.Now().Before(end) {
+				status.CommitIndex = 1
+			}
+			return status, nil
+		}
+	}
+}
+
+func TestLargeDeletionOutlastsTheTimeout(t *testing.T) {
+	const timeout, work = 5 * time.Second, 23 * time.Second
+	deleteRange := func(ctx context.Context, c *client.Client) error {
+		_, err := c.DeleteRange(ctx, client.Prefix("k"))
+		return err
+	}
+	for name, tt := range map[string]struct {
+		do       func(context.Context, *client.Client) error
+		applying bool
+		takes    time.Duration
+	}{
+		"range":       {deleteRange, true, work},
+		"idle member": {deleteRange, false, timeout},
+		"deadline": {func(ctx context.Context, c *client.Client) error {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			return deleteRange(ctx, c)
+		}, true, timeout},
+		"one key": {func(ctx context.Context, c *client.Client) error {
+			_, err := c.Delete(ctx, "k")
+			return err
+		}, true, timeout},
+		"lease": {func(ctx context.Context, c *client.Client) error {
+			_, err := c.Revoke(ctx, 1)
+			return err
+		}, true, work},
+		"transaction": {func(ctx context.Context, c *client.Client) error {
+			_, err := c.Txn(ctx, client.Txn{Else: []client.Op{client.OpDeleteRange(client.Prefix("k"))}})
+			return err
+		}, true, work},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				net, began := newSlowNet(t, make([]time.Duration, 3)), time.Now()
+				for _, m := range net.members {
+					m.script(answeringAt(began.Add(work), tt.applying))
+				}
+				err := tt.do(t.Context(), newClient(t, net.addresses, withDialer(net.dial), client.WithUnaryCalls()))
+				if took := time.Since(began); took.Round(time.Second) != tt.takes {
+					t.Errorf("took %v, not %v", took, tt.takes)
+				}
+				timedOut := errors.Is(err, client.ErrTimeout) && client.OutcomeOf(err) == client.Unknown
+				if tt.takes == work && err != nil || tt.takes == timeout && !timedOut {
+					t.Errorf("error %v", err)
+				}
+			})
+		})
+	}
+}
+
+// A lease of a few seconds must not end because its renewal waits at a leader that is frozen.
+func TestRenewalLeavesASilentLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net, began := newSlowNet(t, make([]time.Duration, 2)), time.Now()
+		old, successor := net.members[0], net.members[1]
+		header := func() *kvv1.Header {
+			h := old.header()
+			if time.Since(began) >= time.Second {
+				h.Leader = &kvv1.Leader{Name: successor.name, Address: successor.address, Term: 2}
+			}
+			return h
+		}
+		old.script(func(m *member) {
+			m.hook = func(ctx context.Context, req any, handle func() (any, error)) (any, error) {
+				if _, renewal := req.(*kvv1.KeepAliveLeaseRequest); renewal || time.Since(began) > 0 {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+				return handle()
+			}
+		})
+		successor.script(func(m *member) {
+			m.hook = func(_ context.Context, req any, _ func() (any, error)) (any, error) {
+				switch req.(type) {
+				case *kvv1.StatusRequest:
+					return &kvv1.StatusResponse{Header: header()}, nil
+				case *kvv1.KeepAliveLeaseRequest:
+					return &kvv1.KeepAliveLeaseResponse{Header: header()}, nil
+				}
+				return nil, errors.ErrUnsupported
+			}
+		})
+		_, err := newClient(t, net.addresses, withDialer(net.dial)).KeepAlive(t.Context(), 1)
+		if took := time.Since(began); err != nil || took < time.Second || took > 1200*time.Millisecond {
+			t.Errorf("after %v: %v", took, err)
+		}
+	})
+}

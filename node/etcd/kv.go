@@ -88,25 +88,6 @@ func (a *api) list(ctx context.Context, r *pb.RangeRequest, send func([]*mvccpb.
 	})
 }
 
-// withLiftableTimeout returns a context that ends with ctx, or after lift only with the client's call. The timeout of
-// a unary call bounds the wait for a leader, not the time that millions of keys take.
-func withLiftableTimeout(ctx context.Context) (_ context.Context, lift, release func()) {
-	call, unary := ctx.Value(callKey{}).(context.Context)
-	if !unary {
-		return ctx, func() {}, func() {}
-	}
-	lifted, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	endWith := func(parent context.Context) func() bool {
-		return context.AfterFunc(parent, func() { cancel(context.Cause(parent)) })
-	}
-	stopTimeout, stopCall := endWith(ctx), endWith(call)
-	return lifted, func() { stopTimeout() }, func() {
-		stopTimeout()
-		stopCall()
-		cancel(nil)
-	}
-}
-
 func (a *api) consistency(ctx context.Context, r *pb.RangeRequest) kvv1.Consistency {
 	if !r.GetSerializable() {
 		return kvv1.Consistency_CONSISTENCY_LINEARIZABLE
@@ -146,6 +127,8 @@ func (a *api) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error
 // DeleteRange implements pb.KVServer.
 func (a *api) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	req := deleteRequest(r)
+	ctx, release := untimedIf(ctx, req.GetRange() != nil)
+	defer release()
 	resp, err := write(ctx, a, kvv1.KVServer.Delete, req, &req.RequestId)
 	out := deleteResponse(resp, a.header(resp.GetHeader()))
 	holdResult(ctx, memoryOf(out.GetPrevKvs()...))
@@ -162,6 +145,8 @@ func (a *api) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error
 	if fsm.ReadOnly(req) {
 		resp, err = call(ctx, a, kvv1.KVServer.Txn, req)
 	} else {
+		ctx, release := untimedIf(ctx, deletesRange(req))
+		defer release()
 		resp, err = write(ctx, a, kvv1.KVServer.Txn, req, &req.RequestId)
 	}
 	out := txnResponse(resp, a.header(resp.GetHeader()))

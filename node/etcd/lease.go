@@ -36,6 +36,8 @@ func (a *api) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.Le
 		return nil, rpctypes.ErrGRPCLeaseNotFound
 	}
 	req := &kvv1.RevokeLeaseRequest{Lease: uint64(r.GetID())}
+	ctx, release := untimedIf(ctx, true)
+	defer release()
 	resp, err := write(ctx, a, kvv1.LeasesServer.RevokeLease, req, &req.RequestId)
 	return &pb.LeaseRevokeResponse{Header: a.header(resp.GetHeader())}, err
 }

@@ -130,6 +130,5 @@ func (a *api) beginWrite(ctx context.Context, id *session.ID) error {
 		return err
 	}
 	applied, _ := m.Machine.Applied()
-	deadline, _ := ctx.Deadline()
-	return a.sessions.Begin(ctx, deadline, applied, id)
+	return a.sessions.Begin(ctx, time.Now().Add(a.timeout()), applied, id)
 }

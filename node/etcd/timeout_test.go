@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"testing"
+
+	kvv1 "kv/proto/kv/v1"
 )
 
 func TestLiftableTimeout(t *testing.T) {
@@ -24,5 +26,21 @@ func TestLiftableTimeout(t *testing.T) {
 		}
 		release()
 		endCall(nil)
+	}
+}
+
+func TestDeletionOfARangeIsUntimed(t *testing.T) {
+	txn := func(op *kvv1.RequestOp) *kvv1.TxnRequest { return &kvv1.TxnRequest{Failure: []*kvv1.RequestOp{op}} }
+	deletion := func(r *kvv1.Range) *kvv1.RequestOp {
+		return &kvv1.RequestOp{Request: &kvv1.RequestOp_Delete{Delete: &kvv1.DeleteRequest{Range: r}}}
+	}
+	nested := txn(&kvv1.RequestOp{Request: &kvv1.RequestOp_Txn{Txn: txn(deletion(new(kvv1.Range)))}})
+	for req, timed := range map[*kvv1.TxnRequest]bool{txn(deletion(nil)): true, nested: false} {
+		call, expire := context.WithCancel(context.WithValue(t.Context(), callKey{}, t.Context()))
+		ctx, release := untimedIf(call, deletesRange(req))
+		if expire(); (ctx.Err() != nil) != timed {
+			t.Errorf("%v: after the timeout the error is %v", req, ctx.Err())
+		}
+		release()
 	}
 }

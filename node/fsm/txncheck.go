@@ -1,9 +1,9 @@
 package fsm
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	kvv1 "kv/proto/kv/v1"
 )
@@ -72,11 +72,11 @@ func checkCompare(c *kvv1.Compare) error {
 
 // checkOps checks a list of operations, and appends its puts and deletions to writes.
 func checkOps(ops, writes []*kvv1.RequestOp) (_ []*kvv1.RequestOp, err error) {
-	first := len(writes)
+	earlier := writeSet{isPut: make(map[string]bool, len(ops))}
 	for i, op := range ops {
 		own := len(writes)
 		if writes, err = checkOp(op, writes); err == nil {
-			err = checkDuplicates(writes[first:own], writes[own:])
+			err = earlier.add(writes[own:])
 		}
 		if err != nil {
 			return nil, fmt.Errorf("operation %d: %w", i+1, err)
@@ -120,30 +120,46 @@ var (
 	errKeyAndRange = errors.New("a key and a range exclude each other")
 )
 
-// checkDuplicates refuses a key that one side puts and the other puts or deletes. Deletions may overlap.
-func checkDuplicates(earlier, later []*kvv1.RequestOp) error {
-	for _, a := range earlier {
-		for _, b := range later {
-			if collides(a.GetPut(), b) || collides(b.GetPut(), a) {
-				return ErrDuplicateKey
-			}
+// writeSet is what some operations write. A key that one puts, no other may put or delete. Deletions may overlap.
+type writeSet struct {
+	isPut  map[string]bool // of single keys
+	ranges []Range         // that are deleted
+}
+
+// add adds the writes of one operation. They may share keys, since they may be of both lists of a transaction.
+func (w *writeSet) add(writes []*kvv1.RequestOp) error {
+	if slices.ContainsFunc(writes, w.collides) {
+		return ErrDuplicateKey
+	}
+	for _, op := range writes {
+		switch deletion := op.GetDelete(); {
+		case op.GetPut() != nil:
+			w.isPut[string(op.GetPut().GetKey())] = true
+		case deletion.GetRange() != nil:
+			w.ranges = append(w.ranges, rangeOf(deletion.GetRange()))
+		case !w.isPut[string(deletion.GetKey())]:
+			w.isPut[string(deletion.GetKey())] = false
 		}
 	}
 	return nil
 }
 
-// collides reports whether a put, which may be nil, has a key that another operation writes.
-func collides(put *kvv1.PutRequest, op *kvv1.RequestOp) bool {
-	switch key, r := put.GetKey(), op.GetDelete().GetRange(); {
-	case put == nil:
-		return false
-	case op.GetPut() != nil:
-		return bytes.Equal(key, op.GetPut().GetKey())
-	case r == nil:
-		return bytes.Equal(key, op.GetDelete().GetKey())
-	default:
-		return bytes.Compare(key, r.GetFrom()) >= 0 && (len(r.GetTo()) == 0 || bytes.Compare(key, r.GetTo()) < 0)
+func (w *writeSet) collides(op *kvv1.RequestOp) bool {
+	if put := op.GetPut(); put != nil {
+		key := string(put.GetKey())
+		_, written := w.isPut[key]
+		return written || slices.ContainsFunc(w.ranges, func(r Range) bool { return r.Contains(key) })
 	}
+	if op.GetDelete().GetRange() == nil {
+		return w.isPut[string(op.GetDelete().GetKey())]
+	}
+	deleted := rangeOf(op.GetDelete().GetRange())
+	for key, put := range w.isPut {
+		if put && deleted.Contains(key) {
+			return true
+		}
+	}
+	return false
 }
 
 // CheckPut returns why a put is invalid, or nil. The machine refuses an invalid one with ErrInvalid.

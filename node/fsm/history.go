@@ -110,7 +110,7 @@ type HistoryLimits struct {
 
 // HistoryLimits returns the limits of the history.
 func (m *Machine) HistoryLimits() HistoryLimits {
-	return read(m, func(s *state) HistoryLimits { return s.historyLimits })
+	return m.head.Load().historyLimits
 }
 
 // Message returns the limits as a message, nil if none is set.

@@ -60,7 +60,7 @@ func (k currentKeys) Get(key []byte) *Item { return k.get(key) }
 
 // Scan implements Keys.
 func (k currentKeys) Scan(r Range, reverse bool, fn func(*Item) bool) {
-	scanKeys(k.live, r, reverse, func(key string) bool { return fn(k.items[key]) })
+	k.whileLocked(k.revision).Scan(r, reverse, fn)
 }
 
 // Count implements Keys.

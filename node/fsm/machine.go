@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -41,6 +42,8 @@ type Machine struct {
 	// unpurged is set if compacted changes are left in memory. Only the applying goroutine
 	// uses it.
 	unpurged bool
+	// head is replaced while mu is held, so it is never behind what a reader of the state has seen.
+	head atomic.Pointer[head]
 
 	mu          sync.RWMutex // guards everything below
 	state       *state
@@ -58,6 +61,7 @@ func New(o Options) *Machine {
 	if o.Migrated {
 		m.state.beginFormat1()
 	}
+	m.publish()
 	return m
 }
 
@@ -113,6 +117,7 @@ func (m *Machine) applyCommands(l *raft.Log, commands []*kvv1.Command, invalid e
 		return m.stopped, true
 	}
 	m.index, m.term = l.Index, l.Term
+	defer m.publish()
 	if l.Type != raft.LogCommand {
 		return nil, false
 	}
@@ -173,6 +178,7 @@ func (m *Machine) Restore(rc io.ReadCloser) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.state, m.index, m.term = l.state, l.index, l.term
+	m.publish()
 	return nil
 }
 
@@ -181,15 +187,6 @@ func (m *Machine) Err() error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.stopped
-}
-
-// Applied returns the index and the term of the last applied entry. Raft does not pass its
-// no-ops and barriers on, so the index may stay below Raft's until the next command, such
-// as a term marker.
-func (m *Machine) Applied() (index, term uint64) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.index, m.term
 }
 
 // Get returns the item of key, nil if it does not exist, with the revision and the applied
@@ -220,40 +217,6 @@ func read[T any](m *Machine, fn func(*state) T) T {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return fn(m.state)
-}
-
-// Revision returns the store's revision, which counts the commands that changed keys.
-func (m *Machine) Revision() uint64 { return read(m, func(s *state) uint64 { return s.revision }) }
-
-// Stats are figures of the store.
-type Stats struct {
-	// Revision is the store's revision, and Oldest the first one whose changes are kept.
-	Revision, Oldest uint64
-	// Keys and Leases are the numbers of keys and leases.
-	Keys, Leases int
-	// LastGrant is the highest Lease.Grant so far.
-	LastGrant uint64
-	// LiveBytes is the size of all keys, values and leases, in bytes, with Overhead for each key
-	// and lease, and Quota its limit, 0 for none.
-	LiveBytes, Quota uint64
-	// HistoryChanges is the number of changes that are kept, and HistoryBytes the size of the
-	// versions that they replaced, in bytes, with Overhead for each.
-	HistoryChanges int
-	HistoryBytes   uint64
-	// Sessions is the number of client sessions that are remembered.
-	Sessions int
-}
-
-// Stats returns figures of the current state.
-func (m *Machine) Stats() Stats {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	s := m.state
-	return Stats{
-		Revision: s.revision, Oldest: s.oldest, Keys: s.live.Len(), Leases: s.leases.byID.Len(), LastGrant: s.leases.lastGrant,
-		LiveBytes: s.liveBytes, Quota: s.quota, HistoryChanges: len(s.history.kept()), HistoryBytes: s.history.bytes(),
-		Sessions: s.sessions.recent.Len(),
-	}
 }
 
 // Lease returns the lease of an ID, if it exists.
@@ -298,11 +261,11 @@ func (m *Machine) ClientAddress(name string) string {
 	return members[i].GetKvAddress()
 }
 
-func (m *Machine) members() members { return read(m, func(s *state) members { return s.members }) }
+func (m *Machine) members() members { return m.head.Load().members }
 
 // Cluster returns the cluster's ID and name, both empty before SetCluster.
 func (m *Machine) Cluster() (id, name string) {
-	c := read(m, func(s *state) cluster { return s.cluster })
+	c := m.head.Load().cluster
 	return c.id, c.name
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"slices"
-	"sync"
 
 	"kv/node/planted"
 	kvv1 "kv/proto/kv/v1"
@@ -313,7 +312,7 @@ func (t *txn) keysAt(revision uint64) (Keys, error) {
 		return t.viewAt(revision), err
 	}
 	_, err := t.state.readable(revision)
-	return keysAt{state: t.state, mu: new(sync.RWMutex), revision: revision}, err // a command already holds the machine's lock
+	return t.state.whileLocked(revision), err
 }
 
 // message returns an item as a part of the response, nil for nil.

@@ -26,7 +26,7 @@ type Users struct {
 }
 
 // Users returns the current user table.
-func (m *Machine) Users() Users { return read(m, func(s *state) Users { return s.users }) }
+func (m *Machine) Users() Users { return m.head.Load().users }
 
 // All returns the users by name.
 func (u Users) All() []*kvv1.User { return u.users }

@@ -21,7 +21,7 @@ func NeededVersion(c *kvv1.Command) uint32 {
 }
 
 // Version returns the cluster version.
-func (m *Machine) Version() uint32 { return read(m, func(s *state) uint32 { return s.version }) }
+func (m *Machine) Version() uint32 { return m.head.Load().version }
 
 // Migrated reports whether release e01555d created the cluster.
 func (m *Machine) Migrated() bool {

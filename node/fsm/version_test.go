@@ -156,6 +156,7 @@ func TestWorkOfATransactionIsLimited(t *testing.T) {
 			m.state.revision++
 			m.state.insert(&Item{Key: fmt.Sprint(i), Value: value, CreateRevision: m.state.revision, ModRevision: m.state.revision, Version: 1})
 		}
+		m.publish()
 		for _, reads := range []*kvv1.TxnRequest{conditions, lists} {
 			v := m.View()
 			if _, err := v.Txn(reads); err != ErrTooMuchWork {

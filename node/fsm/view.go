@@ -128,6 +128,11 @@ type keysAt struct {
 	passOver func() bool
 }
 
+// whileLocked returns the keys at a revision for a command, which holds the machine's lock already.
+func (s *state) whileLocked(revision uint64) keysAt {
+	return keysAt{state: s, mu: new(sync.RWMutex), revision: revision}
+}
+
 // newest returns the newest version of a key, which may be newer than the revision.
 func (k keysAt) newest(key []byte) *Item {
 	k.mu.RLock()

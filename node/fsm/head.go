@@ -1,0 +1,53 @@
+package fsm
+
+// head is what can be read of the state after the last entry without the machine's lock. An entry that deletes millions of
+// keys holds that lock for seconds, and meanwhile the member must answer heartbeats and questions about its status.
+// A head is immutable.
+type head struct {
+	summary
+	stats       Stats
+	index, term uint64
+}
+
+// publish replaces the head. The caller holds m.mu, or has the machine to itself.
+func (m *Machine) publish() {
+	s := m.state
+	m.head.Store(&head{summary: s.summary, index: m.index, term: m.term, stats: Stats{
+		Revision: s.revision, Oldest: s.oldest, Keys: s.live.Len(), Leases: s.leases.byID.Len(), LastGrant: s.leases.lastGrant,
+		LiveBytes: s.liveBytes, Quota: s.quota, HistoryChanges: len(s.history.kept()), HistoryBytes: s.history.bytes(),
+		Sessions: s.sessions.recent.Len(),
+	}})
+}
+
+// Applied returns the index and the term of the last applied entry. Raft does not pass its
+// no-ops and barriers on, so the index may stay below Raft's until the next command, such
+// as a term marker.
+func (m *Machine) Applied() (index, term uint64) {
+	h := m.head.Load()
+	return h.index, h.term
+}
+
+// Revision returns the store's revision, which counts the commands that changed keys.
+func (m *Machine) Revision() uint64 { return m.head.Load().revision }
+
+// Stats are figures of the store.
+type Stats struct {
+	// Revision is the store's revision, and Oldest the first one whose changes are kept.
+	Revision, Oldest uint64
+	// Keys and Leases are the numbers of keys and leases.
+	Keys, Leases int
+	// LastGrant is the highest Lease.Grant so far.
+	LastGrant uint64
+	// LiveBytes is the size of all keys, values and leases, in bytes, with Overhead for each key
+	// and lease, and Quota its limit, 0 for none.
+	LiveBytes, Quota uint64
+	// HistoryChanges is the number of changes that are kept, and HistoryBytes the size of the
+	// versions that they replaced, in bytes, with Overhead for each.
+	HistoryChanges int
+	HistoryBytes   uint64
+	// Sessions is the number of client sessions that are remembered.
+	Sessions int
+}
+
+// Stats returns figures of the current state.
+func (m *Machine) Stats() Stats { return m.head.Load().stats }

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -22,6 +23,7 @@ import (
 	"kv/client"
 	"kv/node/playground/slowlink"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // authority signs certificates for a test.
@@ -158,5 +160,32 @@ func TestTLSMismatch(t *testing.T) {
 	plain := newClient(t, []string{newTLSMember(t, a).address}, client.WithConnectTimeout(time.Millisecond))
 	if _, err := plain.Get(within(t, 30*time.Second), "k"); err == nil || !strings.Contains(err.Error(), "TLS") {
 		t.Errorf("no TLS with a member that wants it: %v", err)
+	}
+}
+
+// The client of an open cluster goes on if a secured node has taken the address of a member.
+func TestSecuredNodeAtAFormerAddress(t *testing.T) {
+	t.Parallel()
+	stranger, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer stranger.Close()
+	go func() {
+		for c, err := stranger.Accept(); err == nil; c, err = stranger.Accept() {
+			defer c.Close()
+			c.Write([]byte{21, 3, 3, 0, 2, 2, 70}) // an alert of TLS
+			c.(*net.TCPConn).CloseWrite()
+		}
+	}()
+	m := newMember(t, "n1")
+	m.script(func(m *member) {
+		m.put = func(context.Context) (*kvv1.PutResponse, error) {
+			if m.puts.Load() == 1 {
+				return nil, kverr.ErrNotLeader.WithLeader(kverr.Leader{Name: "n2", Address: stranger.Addr().String(), Term: 2})
+			}
+			return &kvv1.PutResponse{Header: m.header()}, nil
+		}
+	})
+	if _, err := newClient(t, []string{m.address}).Put(within(t, time.Minute), "k", nil); err != nil {
+		t.Fatal(err)
 	}
 }

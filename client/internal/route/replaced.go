@@ -36,3 +36,13 @@ func (a *attempts) replaced(cluster string) *kverr.Error {
 	}
 	return a.failures[slices.IndexFunc(a.failures, other)].err.Withf("the cluster was replaced, as by kv recover or a restore; connect again and read the current state (%s)", a.list(nil))
 }
+
+// problem returns why a connection fails, or nil. A client that has reached its cluster without TLS does not lack
+// credentials: a node of another cluster has taken the address.
+func (r *Router) problem(c *conn) *kverr.Error {
+	e := c.dialer.Problem()
+	if e != nil && e.Is(kverr.ErrUnauthenticated) && r.members.clusterID() != "" {
+		return kverr.ErrUntrusted.Withf("%s", e.Text)
+	}
+	return e
+}

@@ -37,6 +37,11 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 	ctx := t.calls.context() // that of the whole call, so that CancelCalls ends each of its steps
 	err := t.replicate(ctx, c, args, resp)
+	if now := t.cfg.Address(id); err == nil && now != "" && now != target {
+		// Raft would record the success without the lock that guards the follower's address, which is changing
+		// (updateLastAppended). Without entries it records nothing, and sends them again.
+		args.Entries = nil
+	}
 	if err != nil {
 		t.awaitReturn(ctx, id, args.Term, func() { // a follower that cannot answer may still receive
 			if p := t.peers.connected(id); p != nil && t.understands(id, p) {

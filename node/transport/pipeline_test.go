@@ -229,6 +229,17 @@ func TestPipelineSendsNoLaterCommitIndex(t *testing.T) {
 	}
 }
 
+func TestNoEntryIsConfirmedWhileTheAddressChanges(t *testing.T) {
+	t.Parallel()
+	p := newPair(t)
+	p.leader.cfg.Address = func(raft.ServerID) raft.ServerAddress { return "moved:1" }
+	result := p.send(t, 1, 1, 0)
+	p.take(t).Respond(&raft.AppendEntriesResponse{Term: 2, Success: true}, nil)
+	if err := receive(t, result.done, "end of the call"); err != nil || !result.resp.Success || len(result.args.Entries) > 0 {
+		t.Fatalf("error %v, %+v for %d entries", err, result.resp, len(result.args.Entries))
+	}
+}
+
 // A follower that is near and far behind gets all committed entries during one call. Each is read once, and no message
 // is large.
 func TestPipelineCatchesUp(t *testing.T) {

@@ -20,10 +20,13 @@ LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedReques
 long:
 	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page ./cmd/kv
 
+# Tests that compute for seconds on one goroutine. The race detector has nothing to find in them, and makes them ten times slower.
+SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums|EveryFlippedBit.*
+
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine.
 race:
 	KV_LONG=1 $(GO) test -race -short ./cmd/...
-	KV_LONG=1 $(GO) test -race -short $$($(GO) list ./... | grep -v '^kv/cmd/')
+	KV_LONG=1 $(GO) test -race -short -skip '^Test($(SEQUENTIAL))$$' $$($(GO) list ./... | grep -v '^kv/cmd/')
 
 # The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
 stall:

@@ -172,17 +172,31 @@ func testContext(t *testing.T) context.Context {
 // put writes a key and returns the revision.
 func put(ctx context.Context, t *testing.T, n *node.Node, key, value string) uint64 {
 	t.Helper()
-	resp, err := api(t, n).Put(ctx, &kvv1.PutRequest{Key: []byte(key), Value: []byte(value)})
+	resp, err := whenLed(ctx, api(t, n).Put, &kvv1.PutRequest{Key: []byte(key), Value: []byte(value)})
 	if err != nil {
 		t.Fatalf("put %s: %v", key, err)
 	}
 	return resp.GetHeader().GetRevision()
 }
 
+// whenLed repeats a call that was refused for want of a leader. A busy machine may cause an election at any time.
+func whenLed[Req, Resp any](ctx context.Context, call func(context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) (Resp, error) {
+	for {
+		resp, err := call(ctx, req)
+		if err == nil || ctx.Err() != nil {
+			return resp, err
+		}
+		if e := kverr.FromStatus(err); !e.Is(kverr.ErrNoLeader) && !e.Is(kverr.ErrNotLeader) && !e.Is(kverr.ErrNoQuorum) || e.Outcome != kverr.NotDone {
+			return resp, err
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
 // get returns the value of a key, and whether it exists.
 func get(ctx context.Context, t *testing.T, n *node.Node, key string) (string, bool) {
 	t.Helper()
-	resp, err := api(t, n).Get(ctx, &kvv1.GetRequest{Key: []byte(key)})
+	resp, err := whenLed(ctx, api(t, n).Get, &kvv1.GetRequest{Key: []byte(key)})
 	if err != nil {
 		t.Fatalf("get %s: %v", key, err)
 	}

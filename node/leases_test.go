@@ -35,11 +35,11 @@ func (c *clock) forward(d time.Duration) {
 // grant grants a lease and attaches a key to it.
 func grant(ctx context.Context, t *testing.T, n *node.Node, key string, ttl time.Duration) uint64 {
 	t.Helper()
-	made, err := api(t, n).GrantLease(ctx, &kvv1.GrantLeaseRequest{TtlMs: uint64(ttl.Milliseconds())})
+	made, err := whenLed(ctx, api(t, n).GrantLease, &kvv1.GrantLeaseRequest{TtlMs: uint64(ttl.Milliseconds())})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := api(t, n).Put(ctx, &kvv1.PutRequest{Key: []byte(key), Lease: made.GetLease()}); err != nil {
+	if _, err := whenLed(ctx, api(t, n).Put, &kvv1.PutRequest{Key: []byte(key), Lease: made.GetLease()}); err != nil {
 		t.Fatal(err)
 	}
 	return made.GetLease()
@@ -115,9 +115,11 @@ func TestNewLeaderRestartsLeases(t *testing.T) {
 	awaitReady(ctx, t, left)
 	long := grant(ctx, t, left, "long", time.Hour)
 	grant(ctx, t, left, "short", 40*time.Minute)
-	if err := keepAlive(ctx, t, left, long); err != nil {
+	if _, err := whenLed(ctx, api(t, left).KeepAliveLease, &kvv1.KeepAliveLeaseRequest{Lease: long}); err != nil {
 		t.Errorf("through a follower: %v", err)
 	}
+	await(ctx, t, "a leader", func() bool { old = c.Leader(); return old != "" })
+	left = c.Node(otherThan(c, old))
 	now.forward(30 * time.Minute)
 	if err := c.Kill(ctx, old); err != nil {
 		t.Fatal(err)

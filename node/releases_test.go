@@ -315,6 +315,8 @@ func TestReleaseSurvivesAKillAtEachStep(t *testing.T) {
 					}
 				}
 				await(ctx, t, "the kill or the upgrade", func() bool {
+					ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // Ready may wait for a member that is killed meanwhile
+					defer cancel()
 					return failed.Load() || !slices.ContainsFunc(nodes, func(n *node.Node) bool { return n.Ready(ctx) != nil })
 				})
 				for _, n := range nodes {

@@ -21,12 +21,12 @@ type config struct {
 // Option changes how a Client works.
 type Option func(*config)
 
-// WithTimeout bounds calls whose context has no deadline. The default is 5 s. A call that deletes a range or the keys of a
-// lease gets that time again as long as the cluster is applying its log: millions of keys take seconds.
+// WithTimeout bounds calls whose context has no deadline. Without it they have 5 s, but one that deletes a range or
+// the keys of a lease goes on while the cluster is applying its log: millions of keys take seconds.
 func WithTimeout(d time.Duration) Option {
 	return func(c *config) {
 		if d > 0 {
-			c.Timeout = d
+			c.Timeout, c.TimeoutGiven = d, true
 		}
 	}
 }

@@ -59,6 +59,11 @@ func TestLargeDeletionOutlastsTheTimeout(t *testing.T) {
 			defer cancel()
 			return deleteRange(ctx, c)
 		}, true, timeout},
+		"chosen timeout": {func(ctx context.Context, c *client.Client) error {
+			bounded := c.Clone(client.WithTimeout(timeout))
+			defer bounded.Close()
+			return deleteRange(ctx, bounded)
+		}, true, timeout},
 		"one key": {func(ctx context.Context, c *client.Client) error {
 			_, err := c.Delete(ctx, "k")
 			return err

@@ -28,7 +28,7 @@ type Options struct {
 	Timeout time.Duration
 	// Attempt, if not 0, bounds each attempt in place of the whole request.
 	Attempt time.Duration
-	// DeletesMany: the Write may delete any number of keys. If its context has no deadline, it gets its time again as long
+	// DeletesMany: the Write may delete any number of keys. Unless the caller has set a limit, it gets its time again as long
 	// as a member is applying the log.
 	DeletesMany bool
 }

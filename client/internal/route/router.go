@@ -25,6 +25,8 @@ type Config struct {
 	Addresses []string
 	// Timeout bounds a request whose context has no deadline.
 	Timeout time.Duration
+	// TimeoutGiven: the caller has chosen Timeout, so Options.DeletesMany does not extend it.
+	TimeoutGiven bool
 	// ConnectTimeout is how long a request tries to connect while no member can be reached. 0 means
 	// until its deadline.
 	ConnectTimeout time.Duration

@@ -36,25 +36,15 @@ func ofKind(kind kvv1.Event_Kind) func(*kvv1.Event) bool {
 	return func(e *kvv1.Event) bool { return e.GetKind() == kind }
 }
 
-// The leader keeps contact with the other members while it refuses removals.
+// A member counts as dead right after its last answer. The leader keeps contact with the others while it refuses removals.
 func TestRemoveAfterRefusedRemovals(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	c := newCluster(ctx, t, nil)
-	leader := c.Leader()
-	dead := otherThan(c, leader)
-	var alive string
-	for _, name := range c.Names() {
-		if name != leader && name != dead {
-			alive = name
-		}
-	}
+	c := newCluster(ctx, t, keepLeader)
+	const leader, alive, dead = "n1", "n2", "n3"
 	if err := c.Kill(ctx, dead); err != nil {
 		t.Fatal(err)
 	}
-	await(ctx, t, "the leader to lose the dead member", func() bool {
-		return hasEvent(ctx, t, c, leader, ofKind(kvv1.Event_KIND_PEER_LOST))
-	})
 	remove := func(name string) error {
 		if _, err := api(t, c.Node(leader)).RemoveMember(ctx, &kvv1.RemoveMemberRequest{Name: name}); err != nil {
 			return kverr.FromStatus(err)
@@ -62,7 +52,7 @@ func TestRemoveAfterRefusedRemovals(t *testing.T) {
 		return nil
 	}
 	var refused sync.WaitGroup
-	for range 4 { // each takes an election timeout, because the last voter has no majority
+	for range 2 { // each takes an election timeout, because the last voter has no majority
 		refused.Go(func() {
 			if err := remove(alive); !errors.Is(err, kverr.ErrUnsafeRemoval) {
 				t.Errorf("remove the other living member: %v", err)

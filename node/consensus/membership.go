@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -110,41 +111,46 @@ func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
 	return m.info.Await(ctx, func() bool { return m.Follower(id).Answers }) == nil || m.Follower(id).Answers
 }
 
-// CheckRemoval returns ErrUnsafeRemoval if, without a member, the voters that answer would be
-// no majority. It gives them an election timeout to answer, since a new leader has had no
-// contact yet.
+// CheckRemoval returns ErrUnsafeRemoval if, without a member, the voters that answer within an election timeout would
+// be no majority. Earlier answers do not count: one of them may have failed a moment ago.
 func (m *membership) CheckRemoval(ctx context.Context, id string) error {
+	if !m.info.server(id).Voter {
+		return nil
+	}
+	left := slices.DeleteFunc(m.info.Servers(), func(s Server) bool { return !s.Voter || s.ID == id })
+	if len(left) == 0 {
+		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", Name(id))
+	}
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.ElectionTimeout)
 	defer cancel()
-	var unsafe error
-	if m.info.Await(ctx, func() bool { unsafe = m.unsafeToRemove(id); return unsafe == nil }) == nil {
-		return nil
-	}
-	return unsafe
-}
-
-func (m *membership) unsafeToRemove(id string) error {
-	left, answering, voter := 0, 0, false
-	for _, s := range m.info.Servers() {
-		switch {
-		case !s.Voter:
-		case s.ID == id:
-			voter = true
-		default:
-			left++
-			if s.ID == m.cfg.ID || m.Follower(s.ID).Answers {
-				answering++
+	answers := make(chan struct{}, len(left))
+	for _, s := range left {
+		m.tasks.spawn(func(context.Context) {
+			if s.ID == m.cfg.ID || m.reach(ctx, s) {
+				answers <- struct{}{}
 			}
+		})
+	}
+	for answering := range len(left)/2 + 1 {
+		select {
+		case <-answers:
+		case <-ctx.Done():
+			return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of the other %d voters can be reached, which is no majority",
+				Name(id), answering, len(left))
 		}
 	}
-	switch {
-	case !voter || answering > left/2:
-		return nil
-	case left == 0:
-		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", Name(id))
-	default:
-		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of the other %d voters can be reached, which is no majority",
-			Name(id), answering, left)
+	return nil
+}
+
+// reach calls a member until it answers, and returns false if ctx ends first.
+func (m *membership) reach(ctx context.Context, s Server) bool {
+	for {
+		if _, err := m.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), m.info.Term()); err == nil {
+			return true
+		}
+		if !sleep(ctx, m.cfg.ElectionTimeout/50) {
+			return false
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package client_test
 
 import (
 	"context"
-	"flag"
 	"log"
 	"sync"
 	"sync/atomic"
@@ -13,10 +12,11 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "8") // tests mostly wait
+	testsched.Parallel(8)
 	goleak.VerifyTestMain(closing{m})
 }
 

@@ -40,7 +40,7 @@ func ofKind(kind kvv1.Event_Kind) func(*kvv1.Event) bool {
 func TestRemoveAfterRefusedRemovals(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	c := newCluster(ctx, t, keepLeader)
+	c := newCluster(ctx, t, func(cfg *node.Config) { cfg.HeartbeatTimeout = 4 * time.Second })
 	const leader, alive, dead = "n1", "n2", "n3"
 	if err := c.Kill(ctx, dead); err != nil {
 		t.Fatal(err)

@@ -1,14 +1,14 @@
 package node_test
 
 import (
-	"flag"
 	"testing"
 
 	"kv/node/memdir"
+	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	_ = flag.Set("test.parallel", "8") // clusters mostly wait
+	testsched.Parallel(8)
 	m.Run()
 }

@@ -20,6 +20,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl/ptytest"
 )
 
@@ -34,8 +35,10 @@ const (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(shellNodes) != "" {
+		testsched.Spread()
 		os.Exit(shell())
 	}
+	testsched.Parallel(2)
 	goleak.VerifyTestMain(m)
 }
 

@@ -17,10 +17,12 @@ import (
 	"kv/client/backup"
 	"kv/node/memdir"
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.Parallel(2)
 	goleak.VerifyTestMain(m)
 }
 

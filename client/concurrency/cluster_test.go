@@ -17,6 +17,7 @@ import (
 	"kv/client/concurrency"
 	"kv/node/memdir"
 	"kv/node/playground"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -26,6 +27,7 @@ var cluster *playground.Cluster
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.Parallel(2)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var err error

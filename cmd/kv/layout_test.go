@@ -85,6 +85,8 @@ var allowed = map[string][]string{
 
 	"kv/node/memdir": {},
 
+	"kv/node/testsched": {},
+
 	"kv/node/clock": {},
 
 	"kv/node/connlimit": {"kv/proto/kverr", grpcLib},

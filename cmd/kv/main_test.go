@@ -4,16 +4,18 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"flag"
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"kv/node"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl/print"
 )
 
@@ -36,6 +38,9 @@ func TestMain(m *testing.M) {
 				os.Exit(99)
 			}()
 		}
+		if slices.Contains(os.Args, "playground") {
+			testsched.Spread()
+		}
 		main()
 	}
 	for _, name := range []string{"KV_PORT", "RAFT_PORT", "DATA_DIR", "NODE_ID", "KV_ADDR", "NO_COLOR", "XDG_STATE_HOME",
@@ -47,10 +52,7 @@ func TestMain(m *testing.M) {
 		os.Setenv("GOENV", strings.TrimSpace(string(file)))
 	}
 	os.Setenv("XDG_CONFIG_HOME", os.DevNull) // the developer's logins are not for tests
-	flag.Parse()
-	if err := flag.Set("test.parallel", "8"); err != nil { // clusters mostly wait
-		panic(err)
-	}
+	testsched.Parallel(8)
 	code := m.Run()
 	if shared.cluster != nil {
 		shared.cluster.Close()
@@ -69,7 +71,8 @@ var shared struct {
 func sharedCluster(t testing.TB) string {
 	t.Helper()
 	shared.once.Do(func() {
-		shared.cluster, shared.err = playground.Open(context.Background(), playground.Config{FreePorts: true})
+		keepLeader := func(c *node.Config) { c.HeartbeatTimeout = 10 * time.Second }
+		shared.cluster, shared.err = playground.Open(context.Background(), playground.Config{FreePorts: true, Tune: keepLeader})
 	})
 	must(t, shared.err)
 	return strings.Join(shared.cluster.Addresses(), ",")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
-	"flag"
 	"log/slog"
 	"net"
 	"os"
@@ -23,6 +22,7 @@ import (
 	"kv/node"
 	"kv/node/auth"
 	"kv/node/memdir"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -30,7 +30,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	_ = flag.Set("test.parallel", "4") // tests mostly wait
+	testsched.Parallel(4)
 	m.Run()
 }
 

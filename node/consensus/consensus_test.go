@@ -19,6 +19,7 @@ import (
 	"kv/node/fsm"
 	"kv/node/memdir"
 	"kv/node/storage"
+	"kv/node/testsched"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -26,6 +27,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.Parallel(2)
 	// Two goroutines of the library never end after TestLibraryTransferMayNeverEnd.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/raft.(*Raft).leadershipTransfer"),
 		goleak.IgnoreAnyFunction("github.com/hashicorp/raft.(*Raft).leaderLoop.func2"))

@@ -3,7 +3,6 @@ package etcd_test
 import (
 	"context"
 	"crypto/tls"
-	"flag"
 	"fmt"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"kv/node"
 	"kv/node/memdir"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/proto/dial"
 )
 
@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	must(0, flag.Set("test.parallel", "8")) // clusters mostly wait
+	testsched.Parallel(8)
 	goleak.VerifyTestMain(m)
 }
 

@@ -2,7 +2,6 @@ package playground
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"testing"
@@ -13,15 +12,16 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/memdir"
+	"kv/node/testsched"
 	"kv/proto/fault"
 )
 
 // parallel is how many tests run at the same time.
-var parallel = "4"
+var parallel = 4
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	_ = flag.Set("test.parallel", parallel)
+	testsched.Parallel(parallel)
 	goleak.VerifyTestMain(m)
 }
 

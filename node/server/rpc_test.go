@@ -21,11 +21,15 @@ import (
 
 	"kv/node/connlimit"
 	"kv/node/server"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsched.Parallel(2)
+	goleak.VerifyTestMain(m)
+}
 
 // backend is a service KV with the methods that a test needs.
 type backend struct {

@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"errors"
-	"flag"
 	"io"
 	"net"
 	"strings"
@@ -14,11 +13,12 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/goleak"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "4") // tests mostly wait
+	testsched.Parallel(4)
 	goleak.VerifyTestMain(m)
 }
 

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/client"
+	"kv/node/testsched"
 	"kv/proto/fault"
 	"kv/repl/chaos"
 	"kv/repl/check"
@@ -23,7 +24,10 @@ import (
 	"kv/repl/script"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsched.Parallel(2)
+	goleak.VerifyTestMain(m)
+}
 
 var table = command.Table{{Title: "Checking", Commands: chaos.Commands}}
 

@@ -2,7 +2,6 @@ package lessons
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/testsched"
 	"kv/repl/chaos"
 	"kv/repl/cluster"
 	"kv/repl/command"
@@ -24,10 +24,7 @@ import (
 
 // TestMain lets more lessons run at the same time than there are processors, since they mostly wait.
 func TestMain(m *testing.M) {
-	flag.Parse()
-	if err := flag.Set("test.parallel", "10"); err != nil {
-		panic(err)
-	}
+	testsched.Parallel(10)
 	os.Exit(m.Run())
 }
 

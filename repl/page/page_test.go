@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/client"
+	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/internal/transcript"
 	"kv/repl/page"
@@ -25,7 +26,10 @@ import (
 	"kv/repl/script"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testsched.Parallel(2)
+	goleak.VerifyTestMain(m)
+}
 
 // visitor talks to a page as its scripts do.
 type visitor struct {

@@ -20,13 +20,16 @@ LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedReques
 long:
 	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page ./cmd/kv
 
-# Tests that compute for seconds on one goroutine. The race detector has nothing to find in them, and makes them ten times slower.
-SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums|EveryFlippedBit.*
+# The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
+# It does not reach the programs that a test compiles.
+SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums|.*FlippedBit.*
+COMPILING = Examples|ExamplesOf.*
+RACE = KV_LONG=1 $(GO) test -race -vet off -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine.
 race:
-	KV_LONG=1 $(GO) test -race -short ./cmd/...
-	KV_LONG=1 $(GO) test -race -short -skip '^Test($(SEQUENTIAL))$$' $$($(GO) list ./... | grep -v '^kv/cmd/')
+	$(RACE) ./cmd/...
+	$(RACE) $$($(GO) list ./... | grep -v '^kv/cmd/')
 
 # The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
 stall:

@@ -483,3 +483,15 @@ func TestCallsWhileStarting(t *testing.T) {
 		}
 	}
 }
+
+// With the vote of a dead learner, a single voter would have no majority, and could not remove it either.
+func TestDeadLearnerIsNotPromoted(t *testing.T) {
+	m, id := newLeader(t), ServerID("n2", "1")
+	if err := m.SetServer(id, "127.0.0.1:1"); err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Promote(id); !errors.Is(err, kverr.ErrNodeUnreachable) {
+		t.Fatalf("promote: %v", err)
+	}
+	m.put(t, "k")
+}

@@ -85,9 +85,14 @@ func (m *membership) SetServer(id, address string) error {
 	})
 }
 
-// Promote makes a learner a voter.
+// Promote makes a learner a voter, if it answers now: the majority may need its vote at once.
 func (m *membership) Promote(id string) error {
 	s := m.info.server(id)
+	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.ElectionTimeout)
+	defer cancel()
+	if !m.reach(ctx, s) {
+		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", Name(id))
+	}
 	return m.change(func(r *raft.Raft) raft.Future {
 		return r.AddVoter(raft.ServerID(id), raft.ServerAddress(s.Address), 0, m.cfg.ElectionTimeout)
 	})

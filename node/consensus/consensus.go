@@ -151,6 +151,7 @@ func (c *Consensus) openTransport() (err error) {
 	cfg.Log, cfg.Durable = c.cfg.Stores.Log, c.cfg.Stores.Log.DurableIndex
 	cfg.Applied = c.library.applier.applied
 	cfg.Received = c.library.received
+	cfg.Candidate = c.info.candidate
 	cfg.Observer = transportObserver{c.cfg, c.library, c.info}
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout = c.cfg.HeartbeatTimeout, c.cfg.ElectionTimeout
 	cfg.Clock, cfg.Logger = c.cfg.Clock, c.cfg.Logger

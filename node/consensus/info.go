@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -79,6 +80,17 @@ func (i *info) pace() time.Duration {
 	}
 	slices.Sort(paces)
 	return paces[len(paces)/2]
+}
+
+// lastEntry returns the end of this member's log, which may be in a snapshot.
+func (i *info) lastEntry() (index, term uint64) {
+	stats := i.library.raft().Stats()
+	index, _ = strconv.ParseUint(stats["last_log_index"], 10, 64)
+	term, _ = strconv.ParseUint(stats["last_log_term"], 10, 64)
+	if snapshot, _ := i.cfg.Stores.Snapshots.Newest(); snapshot.Index > index {
+		return snapshot.Index, snapshot.Term
+	}
+	return index, term
 }
 
 // unapplied returns how many committed entries the state machine has still to apply.

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"strconv"
 	"sync"
 	"time"
 
@@ -264,17 +263,14 @@ func (o transportObserver) VoteRequested(r transport.VoteRequest) func(transport
 // explain adds what a refused vote rests on. If the log has grown since, its end is a little
 // newer here.
 func (o transportObserver) explain(e *VoteCast, candidate string) {
-	r := o.library.raft()
-	if r == nil { // the library answers a moment before start has its node
+	if o.library.raft() == nil { // the library answers a moment before start has its node
 		e.Starting = true
 		return
 	}
-	s := o.info.server(candidate)
+	s := o.info.server(o.info.candidate(candidate, e.LastIndex, e.LastTerm))
 	e.CandidateIsMember, e.CandidateVotes = s.ID != "", s.Voter
 	e.VotedFor = o.votedFor(e.Term)
-	stats := r.Stats()
-	e.OwnTerm, _ = strconv.ParseUint(stats["last_log_term"], 10, 64)
-	e.OwnIndex, _ = strconv.ParseUint(stats["last_log_index"], 10, 64)
+	e.OwnIndex, e.OwnTerm = o.info.lastEntry()
 }
 
 // votedFor returns the member that has this one's vote in a term, "" for none. The library

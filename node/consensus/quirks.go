@@ -98,6 +98,25 @@ func (l *library) received(req *raft.AppendEntriesRequest) {
 	req.PrevLogEntry, req.PrevLogTerm, req.Entries = 0, 0, req.Entries[min(missing, uint64(len(req.Entries))):]
 }
 
+// candidate returns the ID under which the library gets a request for a vote. The library votes only for the voters of
+// its own configuration. But a member that has missed a promotion learns of it only from a leader, and there may be none
+// without its vote: a majority is up and elects nobody. Raft votes without looking at the configuration (section 4.1 of
+// Ongaro's thesis). So a candidate with a newer log, which may have a newer configuration, gets the ID of a voter. The
+// library uses the ID only for that check, and stores a vote by the candidate's address.
+func (i *info) candidate(id string, lastIndex, lastTerm uint64) string {
+	if i.library.raft() == nil || i.server(id).Voter {
+		return id
+	}
+	if index, term := i.lastEntry(); lastTerm > term || lastTerm == term && lastIndex > index {
+		for _, s := range i.Servers() {
+			if s.Voter {
+				return s.ID
+			}
+		}
+	}
+	return id
+}
+
 // replaceLog is called when the library has installed a snapshot. It removes the log, which ends
 // with entry last, unless that has what follows the snapshot.
 func (l *library) replaceLog(i *instance, last uint64) error {

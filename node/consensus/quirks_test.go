@@ -357,3 +357,22 @@ func TestLibraryVerifiesLeadersByOldAnswers(t *testing.T) {
 	close(answer)
 	_ = r.Shutdown().Error()
 }
+
+func TestLibraryVotesOnlyForItsVoters(t *testing.T) {
+	p := newPeers()
+	r := startLibrary(t, time.Hour, unblocked(), raft.NewInmemStore(), p, "n1", "n3")
+	defer func() { _ = r.Shutdown().Error() }()
+	for _, id := range []string{"n2", "n3"} {
+		header := p.header() // with the address of n2
+		header.ID = []byte(id)
+		pre := p.request(t, &raft.RequestPreVoteRequest{RPCHeader: header, Term: 2, LastLogIndex: 9, LastLogTerm: 1}, nil).(*raft.RequestPreVoteResponse)
+		vote := p.request(t, &raft.RequestVoteRequest{RPCHeader: header, Term: 2, LastLogIndex: 9, LastLogTerm: 1}, nil).(*raft.RequestVoteResponse)
+		if want := id == "n3"; pre.Granted != want || vote.Granted != want {
+			t.Errorf("%s gets the pre-vote: %t, the vote: %t", id, pre.Granted, vote.Granted)
+		}
+	}
+	other := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("n3"), Addr: []byte("n3")}
+	if p.request(t, &raft.RequestVoteRequest{RPCHeader: other, Term: 2, LastLogIndex: 9, LastLogTerm: 1}, nil).(*raft.RequestVoteResponse).Granted {
+		t.Error("two candidates with the same ID have got a vote in one term")
+	}
+}

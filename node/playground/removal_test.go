@@ -104,3 +104,21 @@ func TestRemoveSelf(t *testing.T) {
 	}
 	waitLeader(t, c, leader)
 }
+
+// A member that was down while another was replaced votes for the newcomer, which its log does not name yet.
+func TestVoteForAnUnknownMember(t *testing.T) {
+	t.Parallel()
+	ctx, c := testContext(t), newCluster(t, 3, nil)
+	cl := dial(t, c)
+	must(t, c.Kill(ctx, "n3"))
+	_, _, err := c.Add(ctx, "n4")
+	must(t, err)
+	must(t, c.Node("n4").AwaitVoter(ctx))
+	_, err = cl.RemoveMember(ctx, "n2")
+	must(t, err)
+	put(t, cl, "k", "v") // which n4 has, and so the removal
+	must(t, c.Kill(ctx, "n1"))
+	must(t, c.Start(ctx, "n3"))
+	waitLeader(t, c, "")
+	get(t, dial(t, c, "n3"), "k", "v")
+}

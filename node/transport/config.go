@@ -55,6 +55,8 @@ type Config struct {
 	Log raft.LogStore
 	// Received is called with each AppendEntries before Raft gets it, and may change it. Optional.
 	Received func(*raft.AppendEntriesRequest)
+	// Candidate returns the ID under which Raft gets the request of a candidate whose log ends with an entry. Optional.
+	Candidate func(id string, lastIndex, lastTerm uint64) string
 	// Applied returns the last index that this node has applied. Optional.
 	Applied func() uint64
 	// ClusterVersion returns the version of the cluster. Calls of members that do not support it are refused. Optional.
@@ -142,6 +144,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.Received == nil {
 		c.Received = func(*raft.AppendEntriesRequest) {}
+	}
+	if c.Candidate == nil {
+		c.Candidate = func(id string, _, _ uint64) string { return id }
 	}
 	if c.Applied == nil {
 		c.Applied = func() uint64 { return 0 }

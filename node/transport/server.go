@@ -96,6 +96,7 @@ func (s *service) RequestVote(ctx context.Context, in *kvv1.RequestVoteRequest) 
 	}
 	req := voteRequestFromProto(in)
 	answered := s.t.observeVoteRequest(VoteRequest{Incoming: true, Peer: raft.ServerID(req.ID), Transfer: req.LeadershipTransfer, Term: req.Term, LastIndex: req.LastLogIndex, LastTerm: req.LastLogTerm})
+	req.ID = []byte(s.t.cfg.Candidate(string(req.ID), req.LastLogIndex, req.LastLogTerm))
 	resp, err := deliver[raft.RequestVoteResponse](ctx, s.t, req, nil, nil)
 	if err != nil {
 		answered(VoteAnswer{Err: err})
@@ -112,6 +113,7 @@ func (s *service) RequestPreVote(ctx context.Context, in *kvv1.RequestPreVoteReq
 	}
 	req := preVoteRequestFromProto(in)
 	answered := s.t.observeVoteRequest(VoteRequest{Pre: true, Incoming: true, Peer: raft.ServerID(req.ID), Term: req.Term, LastIndex: req.LastLogIndex, LastTerm: req.LastLogTerm})
+	req.ID = []byte(s.t.cfg.Candidate(string(req.ID), req.LastLogIndex, req.LastLogTerm))
 	resp, err := deliver[raft.RequestPreVoteResponse](ctx, s.t, req, nil, nil)
 	if err != nil {
 		answered(VoteAnswer{Err: err})

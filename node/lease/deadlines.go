@@ -19,7 +19,8 @@ type deadlines struct {
 	// be in the log already.
 	expired map[uint64]struct{}
 
-	term       uint64 // of the leader
+	checked    time.Time // when expired leases were last looked for, in real time
+	term       uint64    // of the leader
 	arrivals   *arrivals
 	termsBegan []time.Time // the oldest first, and this term last
 }
@@ -31,6 +32,8 @@ type deadline struct {
 	due   time.Time // of its next checkpoint
 	// checkpointed: the lease may have a checkpoint, in the state or under way.
 	checkpointed bool
+	// spared: the lease has got time after a stall since its last renewal.
+	spared bool
 }
 
 func newDeadlines() *deadlines {
@@ -76,10 +79,26 @@ func (d *deadlines) set(next deadline) {
 func (d *deadlines) renew(grant uint64, from time.Time) (ttl time.Duration, ok bool) {
 	next, ok := d.byGrant[grant]
 	if at := from.Add(next.ttl); ok && at.After(next.at) {
-		next.at, next.due = at, from.Add(idleTime(next.ttl))
+		next.at, next.due, next.spared = at, from.Add(idleTime(next.ttl)), false
 		d.set(next)
 	}
 	return next.ttl, ok
+}
+
+// spare lets each lease last for the grace, or its TTL if that is less, so that its owner can renew it. It does that once
+// between two renewals: stalls do not keep a lease alive.
+func (d *deadlines) spare(now time.Time) {
+	var ending []deadline
+	d.byTime.Scan(func(next deadline) bool {
+		if at := now.Add(min(grace, next.ttl)); !next.spared && at.After(next.at) {
+			next.at, next.spared = at, true
+			ending = append(ending, next)
+		}
+		return next.at.Compare(now.Add(grace)) <= 0
+	})
+	for _, next := range ending {
+		d.set(next)
+	}
 }
 
 // remaining returns how much time a lease has left.

@@ -38,6 +38,9 @@ const (
 	minPause = 10 * time.Millisecond
 	// maxPause is the longest while there are leases: Config.Now may run faster than timers.
 	maxPause = 250 * time.Millisecond
+	// stall is the time between two checks from which the leader has been unable to renew leases, too: it was paused,
+	// or has applied the deletion of millions of keys.
+	stall = maxPause + time.Second
 	// Leases that are read, or revoked, at a time.
 	readAtOnce, revokeAtOnce = 1000, 512
 )
@@ -118,6 +121,7 @@ func (l *Lessor) Run(ctx context.Context) {
 func (l *Lessor) newTerm() *deadlines {
 	d := newDeadlines()
 	_, d.term = l.cfg.Machine.Applied()
+	d.checked = time.Now()
 	d.arrivals, d.termsBegan = &l.arrivals, append(l.arrivals.termsBegan(), l.cfg.Now())
 	return d
 }
@@ -146,7 +150,12 @@ func (l *Lessor) withDeadlines(fn func(*deadlines)) error {
 func (l *Lessor) revokeExpired(ctx context.Context) (pause time.Duration) {
 	var expired []uint64
 	l.withDeadlines(func(d *deadlines) { // never fails while Run runs
+		idle := len(d.byGrant) == 0 // so Run may have slept for any time
 		l.addNew(d)
+		if !idle && time.Since(d.checked) > stall {
+			d.spare(l.cfg.Now())
+		}
+		d.checked = time.Now()
 		expired = d.expire(l.cfg.Now(), revokeAtOnce)
 	})
 	var revoking sync.WaitGroup

@@ -214,6 +214,29 @@ func TestRunRevokesAtTheDeadline(t *testing.T) {
 	})
 }
 
+// While the leader stalls, nobody can renew a lease. Its owner gets time to do that afterwards, but only once.
+func TestStallSparesLeases(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := fsmtest.New(t)
+		l := newLessor(m)
+		m.Put("v", "k")
+		l.setDeadlines(l.newTerm())
+		renewed, abandoned := m.Grant(5*time.Second), m.Grant(5*time.Second)
+		l.revokeExpired(t.Context())
+		for _, survives := range []bool{true, false} {
+			time.Sleep(10 * time.Second)
+			l.revokeExpired(t.Context())
+			if _, err := l.KeepAliveLease(t.Context(), &kvv1.KeepAliveLeaseRequest{Lease: renewed}); err != nil {
+				t.Errorf("renewing after a stall: %v", err)
+			}
+			if l.exists(abandoned) != survives {
+				t.Errorf("the abandoned lease exists: %t", !survives)
+			}
+		}
+	})
+}
+
 func grantID(m *fsmtest.Machine, id, ttlMs uint64) {
 	m.Do(&kvv1.Command{Op: &kvv1.Command_GrantLease{GrantLease: &kvv1.GrantLeaseRequest{Lease: id, TtlMs: ttlMs}}})
 }

@@ -21,19 +21,23 @@ import (
 // timeout bounds a request. It is etcd's: 5 s for the disk, and time for two elections.
 func (a *api) timeout() time.Duration { return 5*time.Second + 2*a.ElectionTimeout }
 
-// retry repeats an attempt while it fails because the leader changes. When the timeout has passed, ctx ends or this
-// member has stopped, it returns the error of the last attempt.
+// retry repeats an attempt while it fails because the leader changes. When the timeout has passed since the first
+// failure, ctx ends or this member has stopped, it returns the error of the last attempt. The first attempt does not count:
+// a large deletion may take longer than the timeout.
 func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, error) {
 	var last error
+	var failed time.Time
 	pauses := &backoff.ExponentialBackOff{InitialInterval: 2 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: 50 * time.Millisecond}
 	result, err := backoff.Retry(ctx, func() (T, error) {
 		result, err := attempt()
-		last = err
-		if err != nil && (!temporary(err) || a.stopped(err)) {
+		if last = err; err != nil && failed.IsZero() {
+			failed = time.Now()
+		}
+		if err != nil && (!temporary(err) || a.stopped(err) || time.Since(failed) > a.timeout()) {
 			return result, backoff.Permanent(err)
 		}
 		return result, err
-	}, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(a.timeout()))
+	}, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(0))
 	if err != nil && ctx.Err() != nil { // err says only that the time is over
 		return result, last
 	}
@@ -42,7 +46,7 @@ func retry[T any](ctx context.Context, a *api, attempt func() (T, error)) (T, er
 
 // stopped reports whether this member has stopped. While it completes the calls in flight, it still reaches the others.
 func (a *api) stopped(err error) bool {
-	return a.Server.Stopping().Err() != nil && (errors.Is(err, kverr.ErrStopping) || errors.Is(err, kverr.ErrShutdown))
+	return (errors.Is(err, kverr.ErrStopping) || errors.Is(err, kverr.ErrShutdown)) && a.Server.Stopping().Err() != nil
 }
 
 func temporary(err error) bool {

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 func TestLiftableTimeout(t *testing.T) {
@@ -43,4 +46,19 @@ func TestDeletionOfARangeIsUntimed(t *testing.T) {
 		}
 		release()
 	}
+}
+
+func TestRetryAfterALongAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, attempts := new(api), 0
+		_, err := retry(t.Context(), a, func() (any, error) {
+			if attempts++; attempts == 1 {
+				time.Sleep(time.Minute)
+			}
+			return nil, kverr.ErrNoLeader
+		})
+		if attempts < 10 || !errors.Is(err, kverr.ErrNoLeader) {
+			t.Errorf("%d attempts: %v", attempts, err)
+		}
+	})
 }

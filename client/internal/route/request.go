@@ -110,7 +110,7 @@ func (r *Router) run(ctx context.Context, q *request) error {
 		a = attempts{}
 		e = r.try(ctx, q, &a)
 	}
-	for e != nil && r.deservesMoreTime(ctx, q, e) {
+	for e != nil && r.deservesMoreTime(ctx, q, a.outcome(e)) {
 		q.end, a = time.Now().Add(r.cfg.Timeout), attempts{unknown: true}
 		e = r.try(ctx, q, &a)
 	}

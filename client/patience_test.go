@@ -98,6 +98,20 @@ func TestLargeDeletionOutlastsTheTimeout(t *testing.T) {
 
 // A lease of a few seconds must not end because its renewal waits at a leader that is frozen.
 func TestRenewalLeavesASilentLeader(t *testing.T) {
+	leavesASilentLeader(t, func(ctx context.Context, c *client.Client) error {
+		_, err := c.KeepAlive(ctx, 1)
+		return err
+	})
+}
+
+func TestLargePutLeavesASilentLeader(t *testing.T) {
+	leavesASilentLeader(t, func(ctx context.Context, c *client.Client) error {
+		_, err := c.Put(ctx, "k", make([]byte, 1<<20)) // too large for the stream
+		return err
+	})
+}
+
+func leavesASilentLeader(t *testing.T, call func(context.Context, *client.Client) error) {
 	synctest.Test(t, func(t *testing.T) {
 		net, began := newSlowNet(t, make([]time.Duration, 2)), time.Now()
 		old, successor := net.members[0], net.members[1]
@@ -110,7 +124,7 @@ func TestRenewalLeavesASilentLeader(t *testing.T) {
 		}
 		old.script(func(m *member) {
 			m.hook = func(ctx context.Context, req any, handle func() (any, error)) (any, error) {
-				if _, renewal := req.(*kvv1.KeepAliveLeaseRequest); renewal || time.Since(began) > 0 {
+				if _, status := req.(*kvv1.StatusRequest); !status || time.Since(began) > 0 {
 					<-ctx.Done()
 					return nil, ctx.Err()
 				}
@@ -122,13 +136,15 @@ func TestRenewalLeavesASilentLeader(t *testing.T) {
 				switch req.(type) {
 				case *kvv1.StatusRequest:
 					return &kvv1.StatusResponse{Header: header()}, nil
+				case *kvv1.PutRequest:
+					return &kvv1.PutResponse{Header: header()}, nil
 				case *kvv1.KeepAliveLeaseRequest:
 					return &kvv1.KeepAliveLeaseResponse{Header: header()}, nil
 				}
 				return nil, errors.ErrUnsupported
 			}
 		})
-		_, err := newClient(t, net.addresses, withDialer(net.dial)).KeepAlive(t.Context(), 1)
+		err := call(t.Context(), newClient(t, net.addresses, withDialer(net.dial)))
 		if took := time.Since(began); err != nil || took < time.Second || took > 1200*time.Millisecond {
 			t.Errorf("after %v: %v", took, err)
 		}

@@ -22,7 +22,7 @@ type Call struct {
 	Cluster string
 	// RequestID is memory for the ID of a write.
 	RequestID kvv1.RequestID
-	// Obsolete, unless nil, is asked again and again while a call on a stream has no answer for long. If it reports
+	// Obsolete, unless nil, is asked again and again while a call has no answer for long. If it reports
 	// true, the call ends as by its timeout. It must not block.
 	Obsolete func(began time.Time) bool
 	// Response is that of the request. It is set when Do succeeds, and valid until Free.

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/kverr"
 )
 
 // Conn sends calls to one member. Its methods are safe for concurrent use.
@@ -92,22 +91,21 @@ func (c *Conn) drop(s *stream) {
 
 // invoke sends a unary call.
 func (c *Conn) invoke(ctx context.Context, timeout time.Duration, call *Call) (sent bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	ctx, mark := kverr.WithSentMark(ForCluster(ctx, call.Cluster))
 	kv := kvv1.NewKVClient(c.grpc)
 	call.unary = true
-	switch r := call.message.Request.(type) {
-	case *kvv1.Call_Put:
-		call.Response, err = kv.Put(ctx, r.Put)
-	case *kvv1.Call_Get:
-		call.Response, err = kv.Get(ctx, r.Get)
-	case *kvv1.Call_Delete:
-		call.Response, err = kv.Delete(ctx, r.Delete)
-	case *kvv1.Call_Txn:
-		call.Response, err = kv.Txn(ctx, r.Txn)
-	}
-	return mark.Sent(), err
+	return Unary(ForCluster(ctx, call.Cluster), timeout, call.Obsolete, func(ctx context.Context) (err error) {
+		switch r := call.message.Request.(type) {
+		case *kvv1.Call_Put:
+			call.Response, err = kv.Put(ctx, r.Put)
+		case *kvv1.Call_Get:
+			call.Response, err = kv.Get(ctx, r.Get)
+		case *kvv1.Call_Delete:
+			call.Response, err = kv.Delete(ctx, r.Delete)
+		case *kvv1.Call_Txn:
+			call.Response, err = kv.Txn(ctx, r.Txn)
+		}
+		return err
+	})
 }
 
 // ForCluster returns a context whose unary calls and streams are refused by members of other

@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	// suspectAfter is how long a unary call waits for its answer before the first question.
-	suspectAfter = 500 * time.Millisecond
 	// lookEvery is the least time between two questions to a member about the leader, and lookWithin bounds one.
 	lookEvery  = 100 * time.Millisecond
 	lookWithin = time.Second
@@ -49,23 +47,4 @@ func (r *Router) askForLeader(ctx context.Context, address string) {
 // followsLeader reports whether an attempt at a request should end when another leader is found.
 func (r *Router) followsLeader(q *request) bool {
 	return q.At == "" && q.Kind != Once && !q.Local && q.Attempt == 0 && !r.cfg.Anonymous
-}
-
-// untilDeposed returns a context that also ends, as by a timeout, when a new leader is found. It is for a unary call
-// what mux.Call.Obsolete is on the stream.
-func (r *Router) untilDeposed(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	sent := time.Now()
-	suspicion := time.AfterFunc(suspectAfter, func() {
-		for !r.leaderChangedSince(sent) {
-			if r.wait(ctx, time.Time{}, lookEvery/2, nil) != nil {
-				return
-			}
-		}
-		cancel(context.DeadlineExceeded)
-	})
-	return ctx, func() {
-		suspicion.Stop()
-		cancel(nil)
-	}
 }

@@ -312,26 +312,20 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 		q.id.Fill(q.ID)
 	}
 	cluster := r.members.clusterID()
+	var obsolete func(time.Time) bool
+	if r.followsLeader(q) {
+		obsolete = r.obsolete
+	}
 	if q.call != nil {
-		q.call.Cluster = cluster
-		if r.followsLeader(q) {
-			q.call.Obsolete = r.obsolete
-		}
+		q.call.Cluster, q.call.Obsolete = cluster, obsolete
 		if sent, err = r.calls(c).Do(ctx, timeout, q.call); err == nil {
 			h = q.call.Response.(Response).GetHeader()
 		}
 		return h, sent, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if r.followsLeader(q) {
-		ctx, cancel = r.untilDeposed(ctx)
-		defer cancel()
-	}
-	ctx, mark := kverr.WithSentMark(mux.ForCluster(ctx, cluster))
-	h, err = q.send(ctx, c)
-	if err != nil && ctx.Err() == context.Canceled && context.Cause(ctx) == context.DeadlineExceeded {
-		err = context.DeadlineExceeded
-	}
-	return h, mark.Sent(), err
+	sent, err = mux.Unary(mux.ForCluster(ctx, cluster), timeout, obsolete, func(ctx context.Context) (err error) {
+		h, err = q.send(ctx, c)
+		return err
+	})
+	return h, sent, err
 }

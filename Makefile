@@ -22,14 +22,15 @@ long:
 
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.
-SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums|.*FlippedBit.*
-COMPILING = Examples|ExamplesOf.*
-RACE = KV_LONG=1 $(GO) test -race -vet off -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
+SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums|.*FlippedBit.*|PowerFailureAnywhere
+SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/keyfile|repl/syntax
+COMPILING = Examples
+RACE = KV_LONG=1 $(GO) test -race -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine.
 race:
-	$(RACE) ./cmd/...
-	$(RACE) $$($(GO) list ./... | grep -v '^kv/cmd/')
+	$(RACE) ./cmd/kv
+	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
 # The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
 stall:

@@ -261,6 +261,9 @@ func TestChaos(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []string{"1", "5", "9"} {
 		t.Run(nodes, func(t *testing.T) { // one after the other: together they are 15 nodes
+			if nodes == "9" && testing.Short() {
+				t.Skip("takes half a minute with the race detector")
+			}
 			call(t, "", "playground", "-free-ports", "-nodes", nodes, "-c", "chaos -seed 5 -for 1s -faults kill,isolate,pause,delay,snapshot").
 				expect(t, 0, "PASS  ")
 		})

@@ -3,4 +3,4 @@
 package playground
 
 // The race detector makes the test about ten times slower.
-func init() { writesPerKind = 2000 }
+func init() { writesPerKind = 1000 }

@@ -179,6 +179,13 @@ func TestPasswordsOnEtcd(t *testing.T) {
 	on(t, address, "put app/a 2", "--user=app", "--password=pass:app").expect(t, 1, "permission denied", "Nothing was changed")
 	kv(t, []string{"ETCDCTL_USER=root", "ETCDCTL_PASSWORD=pass:root"}, "get", "secret", "--endpoints", "http://"+address, "-timeout", "1m").expect(t, 0, "2\n")
 
+	x := ptytest.Start(t, kvCommand(t, nil, "get", "secret", "-addr", address, "-user", "root", "-timeout", "1m"), 100)
+	x.Wait(`Password:`)
+	x.Press("pass:root\r")
+	if code := x.Exit(); code != 0 {
+		t.Errorf("with a typed password, the exit code is %d:\n%s", code, x.Screen())
+	}
+
 	// A token that etcd no longer knows is replaced, also for a write and a watch.
 	var logins atomic.Int64
 	c := dialEtcd(t, []string{address}, client.WithEtcd("root", "pass:root"), client.WithDialOptions(grpc.WithChainUnaryInterceptor(

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"kv/node"
 )
 
 // web is a client of the gateway.
@@ -74,4 +76,13 @@ func TestSilentConnectionDoesNotDelayStop(t *testing.T) {
 	if took := time.Since(began); took > 8*time.Second {
 		t.Errorf("stopping took %v", took)
 	}
+}
+
+// A supervisor must not restart a node because it has no cluster yet.
+func TestWaitingNodeIsAlive(t *testing.T) {
+	t.Parallel()
+	listen := func() net.Listener { return must(net.Listen("tcp", "127.0.0.1:0")) }
+	n := must(node.Open(node.Config{DataDir: t.TempDir(), KVListener: listen(), RaftListener: listen()}))
+	defer n.Kill()
+	web{t: t, base: "http://" + n.KVAddress()}.expect("GET /livez", "", 200, "ok")
 }

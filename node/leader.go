@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"sync"
+
+	"kv/node/internal/beat"
 )
 
 // lead runs while this member leads, after it has applied all entries of earlier terms. ctx ends with its
@@ -23,7 +25,7 @@ func (m *member) lead(ctx context.Context) {
 		if err := m.updateCluster(ctx); err != nil {
 			m.cfg.Logger.Debug("cannot update the version or the limits of the cluster", "error", err)
 		}
-		if !sleep(ctx, m.cfg.HeartbeatTimeout/4) {
+		if !sleep(ctx, beat.Until(m.cfg.HeartbeatTimeout/4)) {
 			return
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/diag"
+	"kv/node/internal/beat"
 	"kv/node/latency"
 	"kv/node/server"
 	"kv/node/storage"
@@ -424,11 +425,9 @@ func (n *Node) noteRemoved() {
 // watchHealth updates the health service: a node is healthy while it knows a leader and serves keys. It also
 // counts the stalls of the disk.
 func (n *Node) watchHealth() {
-	tick := time.NewTicker(n.cfg.HeartbeatTimeout / 4)
-	defer tick.Stop()
 	for wasMistaken := false; ; {
 		select {
-		case <-tick.C:
+		case <-time.After(beat.Until(n.cfg.HeartbeatTimeout / 4)):
 			m := n.member.Load()
 			mistaken := m != nil && m.mistaken() != nil
 			if mistaken && !wasMistaken {

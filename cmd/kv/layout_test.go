@@ -93,9 +93,11 @@ var allowed = map[string][]string{
 
 	"kv/node/internal/pace": {},
 
+	"kv/node/internal/beat": {},
+
 	"kv/node/transport": {"kv/node/internal/pace", "kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
 
-	"kv/node/consensus": {"kv/node/internal/pace", "kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
+	"kv/node/consensus": {"kv/node/internal/beat", "kv/node/internal/pace", "kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
 
 	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
@@ -115,7 +117,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/check": {"kv/client", "kv/proto/kverr", "github.com/anishathalye/porcupine"},
 
-	"kv/node": {"kv/node/internal/pace",
+	"kv/node": {"kv/node/internal/beat", "kv/node/internal/pace",
 		"kv/node/auth",
 		"kv/proto/dial",
 		"kv/proto/pki",

@@ -20,6 +20,7 @@ import (
 
 	"kv/node/clock"
 	"kv/node/fsm"
+	"kv/node/internal/beat"
 	"kv/node/storage"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
@@ -232,7 +233,7 @@ func (c *Consensus) Close() {
 
 // watchDisk fails the member when an fsync does not end.
 func (c *Consensus) watchDisk(ctx context.Context) {
-	for works := true; sleep(ctx, c.cfg.HeartbeatTimeout/2); {
+	for works := true; sleep(ctx, beat.Until(c.cfg.HeartbeatTimeout/2)); {
 		if now := c.library.diskError() == nil; now != works {
 			works = now
 			c.library.changed.notify()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/beat"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -126,7 +127,7 @@ func (f *failover) untilCheck() time.Duration {
 	case silent:
 		return checkEvery
 	case leader.ID == "":
-		return f.info.maxSilence()
+		return beat.Until(f.info.maxSilence())
 	default:
 		return max(f.info.maxSilence()-time.Since(f.info.lastHeard()), checkEvery)
 	}

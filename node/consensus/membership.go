@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
+	"kv/node/internal/beat"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -162,7 +163,7 @@ func (m *membership) reach(ctx context.Context, s Server) bool {
 // watchPeers reports which members answer this one, for as long as it leads. It must not
 // wait for anything else, or members would seem to be lost.
 func (m *membership) watchPeers(ctx context.Context) {
-	for h := newPeerHealth(); sleep(ctx, m.cfg.HeartbeatTimeout/4); {
+	for h := newPeerHealth(); sleep(ctx, beat.Until(m.cfg.HeartbeatTimeout/4)); {
 		if m.cfg.Clock.Paused() { // no messages arrive
 			clear(h.since)
 			continue

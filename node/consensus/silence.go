@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/internal/beat"
 )
 
 // wakefulness knows since when this member has been running without a pause. A member that was paused, by a signal, by
@@ -18,7 +20,7 @@ type wakefulness struct {
 }
 
 func (w *wakefulness) run(ctx context.Context) {
-	for w.look(true); sleep(ctx, w.cfg.HeartbeatTimeout/4); {
+	for w.look(true); sleep(ctx, beat.Until(w.cfg.HeartbeatTimeout/4)); {
 		w.look(true)
 	}
 }

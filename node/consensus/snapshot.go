@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/beat"
 	"kv/proto/kverr"
 )
 
@@ -41,8 +42,6 @@ type snapshotResult struct {
 const retrySnapshot = 5 * time.Second
 
 func (s *snapshots) run(ctx context.Context) {
-	tick := time.NewTicker(s.cfg.HeartbeatTimeout / 4)
-	defer tick.Stop()
 	early := rand.Float64()
 	var failed time.Time
 	for {
@@ -51,7 +50,7 @@ func (s *snapshots) run(ctx context.Context) {
 			err := s.takeNow(r.keep)
 			r.done <- snapshotResult{s.newest(), err}
 			continue
-		case <-tick.C:
+		case <-time.After(beat.Until(s.cfg.HeartbeatTimeout / 4)):
 		case <-ctx.Done():
 			return
 		}

@@ -50,9 +50,20 @@ func keepAlive(ctx context.Context, t *testing.T, n *node.Node, lease uint64) er
 	return err
 }
 
-func awaitDeleted(ctx context.Context, t *testing.T, n *node.Node, key string) {
+// await lets the clock run while it waits: a leader that has stalled, or is new, gives leases a few seconds more.
+func (c *clock) await(ctx context.Context, t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	await(ctx, t, "the deletion of "+key, func() bool { _, there := get(ctx, t, n, key); return !there })
+	last := time.Now()
+	await(ctx, t, what, func() bool {
+		c.forward(time.Since(last))
+		last = time.Now()
+		return cond()
+	})
+}
+
+func (c *clock) awaitDeleted(ctx context.Context, t *testing.T, n *node.Node, key string) {
+	t.Helper()
+	c.await(ctx, t, "the deletion of "+key, func() bool { _, there := get(ctx, t, n, key); return !there })
 }
 
 func TestLeasesExpire(t *testing.T) {
@@ -80,13 +91,13 @@ func TestLeasesExpire(t *testing.T) {
 		t.Fatal(err)
 	}
 	now.forward(30 * time.Minute)
-	awaitDeleted(ctx, t, n, "lost")
-	awaitDeleted(ctx, t, n, "alone")
+	now.awaitDeleted(ctx, t, n, "lost")
+	now.awaitDeleted(ctx, t, n, "alone")
 	if _, there := get(ctx, t, n, "kept"); !there {
 		t.Error("a key whose lease was kept alive is deleted")
 	}
 	one, err := api(t, n).ListLeases(ctx, &kvv1.ListLeasesRequest{Lease: kept})
-	if err != nil || len(one.GetLeases()) != 1 || one.GetLeases()[0].GetRemainingMs() != 1800_000 || string(one.GetLeases()[0].GetKeys()[0]) != "kept" {
+	if err != nil || len(one.GetLeases()) != 1 || (one.GetLeases()[0].GetRemainingMs()+59_999)/60_000 != 30 || string(one.GetLeases()[0].GetKeys()[0]) != "kept" {
 		t.Errorf("the lease that is left: %v, %v", one, err)
 	}
 	fails(t, "keeping an expired lease alive", keepAlive(ctx, t, n, lost), kverr.ErrLeaseNotFound)
@@ -127,12 +138,12 @@ func TestNewLeaderRestartsLeases(t *testing.T) {
 	await(ctx, t, "another leader", func() bool { return c.Leader() != "" })
 	awaitReady(ctx, t, left)
 	now.forward(45 * time.Minute) // when the short one is deleted, the leader has checked both
-	awaitDeleted(ctx, t, left, "short")
+	now.awaitDeleted(ctx, t, left, "short")
 	if _, there := get(ctx, t, left, "long"); !there {
 		t.Error("a lease of an hour has expired 45 minutes after the election")
 	}
 	now.forward(time.Hour)
-	awaitDeleted(ctx, t, left, "long")
+	now.awaitDeleted(ctx, t, left, "long")
 }
 
 // An isolated leader whose clock is fast expires no lease.
@@ -160,7 +171,7 @@ func TestDeposedLeaderExpiresNoLease(t *testing.T) {
 	before := deposed.LastIndex()
 	inject(t, c, fault.Fault{Kind: fault.Isolate, Node: old})
 	clocks[old].forward(2 * time.Hour)
-	await(ctx, t, "the old leader to propose the revocation", func() bool { return deposed.LastIndex() > before })
+	clocks[old].await(ctx, t, "the old leader to propose the revocation", func() bool { return deposed.LastIndex() > before })
 	err := keepAlive(ctx, t, deposed, lease)
 	if e := kverr.From(err); err == nil {
 		t.Error("an isolated leader keeps a lease alive")

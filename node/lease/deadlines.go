@@ -81,6 +81,9 @@ func (d *deadlines) renew(grant uint64, from time.Time) (ttl time.Duration, ok b
 	if at := from.Add(next.ttl); ok && at.After(next.at) {
 		next.at, next.due, next.spared = at, from.Add(idleTime(next.ttl)), false
 		d.set(next)
+	} else if next.spared { // the renewal has waited through the stall
+		next.spared = false
+		d.set(next)
 	}
 	return next.ttl, ok
 }

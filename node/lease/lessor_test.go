@@ -67,6 +67,18 @@ func TestDeadlines(t *testing.T) {
 	}
 }
 
+func TestRenewalThatWaitedThroughAStall(t *testing.T) {
+	t.Parallel()
+	d := newDeadlines()
+	d.add(aLease(1, 5000), at(0))
+	d.spare(at(10_000))
+	d.renew(1, at(1000))
+	d.spare(at(20_000))
+	if left := d.remaining(1, at(20_000)); left != grace {
+		t.Errorf("after the second stall it has %v", left)
+	}
+}
+
 // Random leases against a map of deadlines.
 func TestDeadlinesAgainstAModel(t *testing.T) {
 	t.Parallel()

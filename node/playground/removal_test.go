@@ -114,9 +114,11 @@ func TestVoteForAnUnknownMember(t *testing.T) {
 	_, _, err := c.Add(ctx, "n4")
 	must(t, err)
 	must(t, c.Node("n4").AwaitVoter(ctx))
-	_, err = cl.RemoveMember(ctx, "n2")
-	must(t, err)
-	put(t, cl, "k", "v") // which n4 has, and so the removal
+	waitFor(t, c, "the removal", func() bool {
+		_, err := cl.RemoveMember(ctx, "n2")
+		return (err == nil || errors.Is(err, kverr.ErrMemberNotFound)) && len(c.Node("n4").Voters()) == 3
+	})
+	put(t, cl, "k", "v")
 	must(t, c.Kill(ctx, "n1"))
 	must(t, c.Start(ctx, "n3"))
 	waitLeader(t, c, "")

@@ -96,8 +96,9 @@ func TestLeasesExpire(t *testing.T) {
 	if _, there := get(ctx, t, n, "kept"); !there {
 		t.Error("a key whose lease was kept alive is deleted")
 	}
+	remaining := uint64(time.Unix(0, 0).Add(40*time.Minute + time.Hour).Sub(now.Now()).Milliseconds())
 	one, err := api(t, n).ListLeases(ctx, &kvv1.ListLeasesRequest{Lease: kept})
-	if err != nil || len(one.GetLeases()) != 1 || (one.GetLeases()[0].GetRemainingMs()+59_999)/60_000 != 30 || string(one.GetLeases()[0].GetKeys()[0]) != "kept" {
+	if err != nil || len(one.GetLeases()) != 1 || one.GetLeases()[0].GetRemainingMs() != remaining || string(one.GetLeases()[0].GetKeys()[0]) != "kept" {
 		t.Errorf("the lease that is left: %v, %v", one, err)
 	}
 	fails(t, "keeping an expired lease alive", keepAlive(ctx, t, n, lost), kverr.ErrLeaseNotFound)

@@ -36,7 +36,7 @@ func ofKind(kind kvv1.Event_Kind) func(*kvv1.Event) bool {
 	return func(e *kvv1.Event) bool { return e.GetKind() == kind }
 }
 
-// A member counts as dead right after its last answer. The leader keeps contact with the others while it refuses removals.
+// A removal does not count on a member that has just failed. The leader keeps contact with the others while it refuses one.
 func TestRemoveAfterRefusedRemovals(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)

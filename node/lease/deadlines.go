@@ -32,7 +32,7 @@ type deadline struct {
 	due   time.Time // of its next checkpoint
 	// checkpointed: the lease may have a checkpoint, in the state or under way.
 	checkpointed bool
-	// spared: the lease has got time after a stall since its last renewal.
+	// spared: a stall has extended the lease since its last renewal.
 	spared bool
 }
 
@@ -88,8 +88,8 @@ func (d *deadlines) renew(grant uint64, from time.Time) (ttl time.Duration, ok b
 	return next.ttl, ok
 }
 
-// spare lets each lease last for the grace, or its TTL if that is less, so that its owner can renew it. It does that once
-// between two renewals: stalls do not keep a lease alive.
+// spare gives the leases that are about to expire the grace period from now, at most their TTL, so that their owners can
+// renew them. It does so once between two renewals, or repeated stalls would keep an abandoned lease alive.
 func (d *deadlines) spare(now time.Time) {
 	var ending []deadline
 	d.byTime.Scan(func(next deadline) bool {

@@ -38,8 +38,8 @@ const (
 	minPause = 10 * time.Millisecond
 	// maxPause is the longest while there are leases: Config.Now may run faster than timers.
 	maxPause = 250 * time.Millisecond
-	// stall is the time between two checks from which the leader has been unable to renew leases, too: it was paused,
-	// or has applied the deletion of millions of keys.
+	// If two checks are more than stall apart, the leader could not renew leases either: it was paused, or was applying
+	// the deletion of millions of keys.
 	stall = maxPause + time.Second
 	// Leases that are read, or revoked, at a time.
 	readAtOnce, revokeAtOnce = 1000, 512

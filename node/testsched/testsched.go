@@ -29,5 +29,5 @@ func Parallel(n int) {
 	Spread()
 }
 
-// Spread is the part of Parallel for a process that a test has started.
+// Spread raises GOMAXPROCS as Parallel does. It is for a process that a test has started.
 func Spread() { runtime.GOMAXPROCS(max(processors, runtime.GOMAXPROCS(0))) }

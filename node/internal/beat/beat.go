@@ -1,5 +1,5 @@
 // Package beat lets the periodic checks of a member wake up together. Waking a process costs far more than a check, so
-// an idle member uses processor time by the number of moments at which it wakes.
+// the processor time of an idle member depends on how often it wakes.
 package beat
 
 import "time"

@@ -260,7 +260,7 @@ func TestReleaseOpensWhole(t *testing.T) {
 				cl = c.client(order...)
 				c.check(ctx, cl, order...)
 				log := must(cl.Log(ctx, "n2", &kvv1.LogEntriesRequest{From: 3, To: 4})).GetEntries()
-				if len(log) != 2 || log[0].GetSummary() != "leader ready" || log[1].GetSummary() != "name the cluster pinned" {
+				if len(log) != 2 || log[0].GetSummary() != "leader ready" || log[1].GetSummary() != "name the cluster "+c.want.Cluster {
 					t.Errorf("the log begins with %v", log)
 				}
 			})

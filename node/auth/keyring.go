@@ -14,10 +14,10 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"kv/node/internal/lock"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"
@@ -54,7 +54,7 @@ type Keyring struct {
 	cfg KeyringConfig
 	key crypto.Signer
 
-	refreshing  sync.Mutex
+	refreshing  lock.Mutex
 	ca          atomic.Pointer[CA]              // nil with an external CA, and until SetCA
 	credentials atomic.Pointer[pki.Credentials] // nil while there is no CA
 }

@@ -5,9 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
+	"kv/node/internal/lock"
 	"kv/proto/kverr"
 )
 
@@ -52,7 +52,7 @@ func notMember(name string) error {
 // newcomers are the members that the others know and this one does not. A member that was down must accept a leader
 // that has joined meanwhile: it would otherwise never get the log that says so.
 type newcomers struct {
-	mu    sync.Mutex // guards what follows, and is held while the others are asked
+	mu    lock.Mutex // guards what follows, and is held while the others are asked
 	ids   []string
 	asked time.Time
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/internal/lock"
 )
 
 // Log is Raft's log on disk. It is safe for concurrent use: writers take turns, and readers do not
@@ -21,12 +23,12 @@ type Log struct {
 	// readers see the entries. After a failed sync it stays.
 	unsynced atomic.Pointer[unsynced]
 
-	removing     sync.Mutex // held while entries are removed; taken before all others
+	removing     lock.Mutex // held while entries are removed; taken before all others
 	removingWait stopwatch  // of a caller that waits for removing
-	metaMu       sync.Mutex // held while meta changes; taken after write
+	metaMu       lock.Mutex // held while meta changes; taken after write
 	meta         logMeta
 
-	write        sync.Mutex    // held while entries are added, guards what follows; taken before mu
+	write        lock.Mutex    // held while entries are added, guards what follows; taken before mu
 	preallocator *preallocator // nil until the log is open
 	enc          encoder
 	locations    []location // of the entries in the frame being written

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/lock"
 	"kv/node/planted"
 )
 
@@ -31,7 +31,7 @@ type segment struct {
 	size   atomic.Int64 // bytes of frames and durable zeros
 	last   int64        // offset of the last frame; only recovery uses it
 
-	grow   sync.Mutex // held while size changes; taken after every other lock
+	grow   lock.Mutex // held while size changes; taken after every other lock
 	zeros  *os.File   // guarded by grow; the same file again, nil until it first grows
 	closed bool       // guarded by grow
 }
@@ -177,7 +177,7 @@ type preallocator struct {
 	done    chan struct{}
 	failure atomic.Pointer[error]
 
-	mu      sync.Mutex // guards what follows; held while the spare is made
+	mu      lock.Mutex // guards what follows; held while the spare is made
 	current *segment
 	spare   *segment
 	ready   atomic.Bool // there is a spare

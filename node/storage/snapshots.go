@@ -10,12 +10,13 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/internal/lock"
 )
 
 // retain is how many snapshots stay on disk. Only the newest is used; the one before is for manual
@@ -43,7 +44,7 @@ type SnapshotStore struct {
 
 	moved atomic.Int64 // see Moved
 
-	mu     sync.Mutex
+	mu     lock.Mutex
 	newest *snapshotMeta // guarded by mu; nil if there is none
 }
 

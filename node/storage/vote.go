@@ -7,10 +7,10 @@ import (
 	"hash/crc32"
 	"io"
 	"os"
-	"sync"
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/lock"
 	"kv/node/planted"
 )
 
@@ -31,7 +31,7 @@ type VoteStore struct {
 	failure stickyFailure
 	timer   stopwatch // of the disk operation under way
 
-	mu      sync.Mutex // guards what follows
+	mu      lock.Mutex // guards what follows
 	file    *os.File   // nil once closed
 	vote    vote
 	pending uint64 // LastVoteTerm that waits for its candidate, 0 if none

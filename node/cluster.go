@@ -64,7 +64,7 @@ func (s *clusterService) AddMember(ctx context.Context, req *kvv1.AddMemberReque
 		}
 		return &kvv1.AddMemberResponse{Header: m.header(m.machine.Revision()), Member: moved}, nil
 	}
-	conn, err := dialKV(req.GetAddress(), m.memberTLS())
+	conn, err := dialKV(m.tcp, req.GetAddress(), m.memberTLS())
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"kv/node/fsm"
 	"kv/node/server"
 	"kv/node/storage"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"
 )
@@ -140,6 +141,8 @@ type Config struct {
 	// measures how long an fsync takes; it stands still while the node is paused. For fault injection.
 	DiskHook  storage.DiskHook
 	DiskClock func() time.Duration
+	// Network replaces the operating system's network. For tests.
+	Network dial.Network
 	// WrapListener wraps the listeners of both ports. For fault injection.
 	WrapListener func(net.Listener) net.Listener
 	// DialOptions are added to every connection to another node; the

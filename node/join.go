@@ -171,10 +171,10 @@ func (n *Node) askOneToJoin(ctx context.Context, addr string, timeout time.Durat
 	if n.guard != nil {
 		return n.enroll(ctx, addr)
 	}
-	if _, err := statusAt(ctx, addr, nil); err != nil {
+	if _, err := statusAt(ctx, n.tcp, addr, nil); err != nil {
 		return joined{}, err
 	}
-	members, err := membersAt(ctx, addr, nil)
+	members, err := membersAt(ctx, n.tcp, addr, nil)
 	if err != nil {
 		return joined{}, err
 	}
@@ -186,7 +186,8 @@ func (n *Node) askOneToJoin(ctx context.Context, addr string, timeout time.Durat
 	if leader < 0 {
 		return joined{}, kverr.ErrNoLeader.Withf("the member at %s cannot reach a leader", addr)
 	}
-	resp, err := transport.Join(ctx, rows[leader].GetRaftAddress(), &kvv1.JoinRequest{Member: n.self}, n.cfg.DialOptions...)
+	options := append((&dial.Dialer{TCP: n.tcp}).Options(), n.cfg.DialOptions...)
+	resp, err := transport.Join(ctx, rows[leader].GetRaftAddress(), &kvv1.JoinRequest{Member: n.self}, options...)
 	if err != nil {
 		return joined{}, kverr.FromStatus(err)
 	}
@@ -194,8 +195,8 @@ func (n *Node) askOneToJoin(ctx context.Context, addr string, timeout time.Durat
 }
 
 // membersAt asks the member at a client address for the members of its cluster.
-func membersAt(ctx context.Context, addr string, security *tls.Config) (*kvv1.MembersResponse, error) {
-	conn, err := dialKV(addr, security)
+func membersAt(ctx context.Context, tcp *dial.TCP, addr string, security *tls.Config) (*kvv1.MembersResponse, error) {
+	conn, err := dialKV(tcp, addr, security)
 	if err != nil {
 		return nil, err
 	}
@@ -208,8 +209,8 @@ func membersAt(ctx context.Context, addr string, security *tls.Config) (*kvv1.Me
 }
 
 // statusAt asks the node at a client address for its status. Errors include ErrVersion.
-func statusAt(ctx context.Context, addr string, security *tls.Config) (*kvv1.StatusResponse, error) {
-	conn, err := dialKV(addr, security)
+func statusAt(ctx context.Context, tcp *dial.TCP, addr string, security *tls.Config) (*kvv1.StatusResponse, error) {
+	conn, err := dialKV(tcp, addr, security)
 	if err != nil {
 		return nil, err
 	}
@@ -238,11 +239,11 @@ type kvConn struct {
 }
 
 // dialKV uses plain text if security is nil.
-func dialKV(address string, security *tls.Config) (*kvConn, error) {
+func dialKV(tcp *dial.TCP, address string, security *tls.Config) (*kvConn, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, kverr.ErrInvalid.Withf("invalid address %q: expected HOST:PORT, such as localhost:8080", address)
 	}
-	c := &kvConn{address: address, dialer: dial.Dialer{TLS: security}}
+	c := &kvConn{address: address, dialer: dial.Dialer{TLS: security, TCP: tcp}}
 	var err error
 	c.ClientConn, err = grpc.NewClient("passthrough:///"+address, c.dialer.Options()...)
 	if err != nil {

@@ -21,6 +21,7 @@ import (
 	"kv/node/storage"
 	"kv/node/transport"
 	"kv/node/watch"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -32,6 +33,7 @@ type member struct {
 	id    storage.Identity // when it was opened
 	self  *kvv1.Member
 	dir   *storage.Dir
+	tcp   *dial.TCP
 	guard *auth.Guard // nil in an open cluster
 
 	lastIndexAtStart uint64                      // of the log
@@ -76,6 +78,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		id:        id,
 		self:      n.self,
 		dir:       n.dir,
+		tcp:       n.tcp,
 		guard:     n.guard,
 		log:       stores.Log,
 		snapshots: stores.Snapshots,
@@ -93,6 +96,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 			ClusterID:         id.ClusterID,
 			Advertise:         m.self.GetRaftAddress(),
 			Listener:          n.raftListener,
+			TCP:               n.tcp,
 			Guard:             n.guard,
 			WrongPort:         cfg.wrongPort(),
 			Register:          n.server.RegisterForwarded,
@@ -130,6 +134,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		self:      m.self,
 		id:        id,
 		cfg:       cfg,
+		tcp:       n.tcp,
 		write:     m.write,
 		record:    m.record,
 		logger:    cfg.Logger,

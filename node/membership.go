@@ -5,13 +5,14 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"sync"
 
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/consensus"
 	"kv/node/fsm"
+	"kv/node/internal/lock"
 	"kv/node/storage"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -24,11 +25,12 @@ type membership struct {
 	self      *kvv1.Member
 	id        storage.Identity
 	cfg       Config
+	tcp       *dial.TCP
 	write     func(context.Context, *kvv1.Command) error // member.write
 	record    func(*kvv1.Event)                          // member.record
 	logger    *slog.Logger
 
-	changes sync.Mutex // held while the membership changes
+	changes lock.Mutex // held while the membership changes
 }
 
 func setMember(row *kvv1.Member) *kvv1.Command {

@@ -21,9 +21,11 @@ import (
 	"kv/node/consensus"
 	"kv/node/diag"
 	"kv/node/internal/beat"
+	"kv/node/internal/lock"
 	"kv/node/latency"
 	"kv/node/server"
 	"kv/node/storage"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -43,6 +45,7 @@ type Node struct {
 	self         *kvv1.Member // this node's row in the member table
 	started      time.Time
 	dir          *storage.Dir
+	tcp          *dial.TCP
 	guard        *auth.Guard // nil in an open cluster
 	created      bool        // see Created
 	server       *server.Server
@@ -53,7 +56,7 @@ type Node struct {
 	disk         diskWatch
 	refusal      atomic.Pointer[quotaRefusal] // the latest
 
-	joining      sync.Mutex    // one join at a time
+	joining      lock.Mutex    // one join at a time
 	stopRefusing func()        // guarded by joining; see refuseCalls
 	joined       chan struct{} // closed when the node has a member
 	member       atomic.Pointer[member]
@@ -62,8 +65,8 @@ type Node struct {
 	id  storage.Identity // guarded by mu
 	err error            // guarded by mu; see Err
 
-	diverging sync.Once // see markDiverged
-	ending    sync.Once
+	diverging lock.Once // see markDiverged
+	ending    lock.Once
 	ended     chan struct{} // see Done
 	done      func()        // closes ended; may be called again
 	loops     sync.WaitGroup
@@ -78,6 +81,7 @@ func Open(cfg Config) (_ *Node, err error) {
 	cfg = cfg.withoutDeprecated()
 	n := &Node{
 		started:      time.Now(),
+		tcp:          &dial.TCP{Network: cfg.Network},
 		stopRefusing: func() {},
 		joined:       make(chan struct{}),
 		ended:        make(chan struct{}),
@@ -148,10 +152,10 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if n.cfg.ExtraHosts, err = rememberExtraHosts(n.dir, n.cfg.ExtraHosts); err != nil {
 		return nil, err
 	}
-	if kv, err = listen(n.cfg.KVListener, n.cfg.Host, n.cfg.KVPort, "KV_PORT", "-kv-port"); err != nil {
+	if kv, err = n.listen(n.cfg.KVListener, n.cfg.KVPort, "KV_PORT", "-kv-port"); err != nil {
 		return nil, err
 	}
-	if n.raftListener, err = listen(n.cfg.RaftListener, n.cfg.Host, n.cfg.RaftPort, "RAFT_PORT", "-raft-port"); err != nil {
+	if n.raftListener, err = n.listen(n.cfg.RaftListener, n.cfg.RaftPort, "RAFT_PORT", "-raft-port"); err != nil {
 		kv.Close()
 		return nil, err
 	}
@@ -215,13 +219,13 @@ func portsOf(cfg Config) Config {
 	return cfg
 }
 
-func listen(bound net.Listener, host string, port int, env, flag string) (net.Listener, error) {
+func (n *Node) listen(bound net.Listener, port int, env, flag string) (net.Listener, error) {
 	if bound != nil {
 		return bound, nil
 	}
-	l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+	l, err := n.tcp.Listen(net.JoinHostPort(n.cfg.Host, strconv.Itoa(port)))
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("port %d on %s is already in use: choose another with %s or %s", port, host, flag, env)
+		return nil, fmt.Errorf("port %d on %s is already in use: choose another with %s or %s", port, n.cfg.Host, flag, env)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", env, err)

@@ -143,7 +143,7 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 			continue
 		}
 		probes.Go(func() {
-			if members, err := membersAt(ctx, m.GetKvAddress(), security); err == nil && members.GetHeader().GetClusterId() == r.ClusterID {
+			if members, err := membersAt(ctx, nil, m.GetKvAddress(), security); err == nil && members.GetHeader().GetClusterId() == r.ClusterID {
 				running <- fmt.Errorf("member %q of this cluster runs at %s: if the two are a majority, start this one with kv node; "+
 					"otherwise stop it, and recover the one with the newer log", m.GetName(), m.GetKvAddress())
 			}

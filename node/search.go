@@ -30,7 +30,7 @@ func (m *member) search(addrs []string) {
 func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*m.cfg.ElectionTimeout)
 	defer cancel()
-	conn, err := dialKV(addr, m.memberTLS())
+	conn, err := dialKV(m.tcp, addr, m.memberTLS())
 	if err != nil {
 		return nil, err
 	}

@@ -186,7 +186,7 @@ func (n *Node) enroll(ctx context.Context, addr string) (joined, error) {
 	if err != nil {
 		return joined{}, err
 	}
-	conn, err := dialKV(addr, pki.ClientTLS(nil, func(chain []*x509.Certificate) error {
+	conn, err := dialKV(n.tcp, addr, pki.ClientTLS(nil, func(chain []*x509.Certificate) error {
 		if keyring.External() {
 			_, err := pki.VerifyServer(chain, keyring.Credentials().CAs, n.cfg.Now())
 			return err

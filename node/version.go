@@ -103,7 +103,7 @@ func (m *membership) checkVersion(ctx context.Context, row *kvv1.Member, isNew b
 	if isNew && !m.id.Secured {
 		ctx, cancel := context.WithTimeout(ctx, m.cfg.ElectionTimeout)
 		defer cancel()
-		if _, err := statusAt(ctx, row.GetKvAddress(), nil); errors.Is(err, kverr.ErrVersion) {
+		if _, err := statusAt(ctx, m.tcp, row.GetKvAddress(), nil); errors.Is(err, kverr.ErrVersion) {
 			return kverr.ErrVersion.Withf("%s %s", who, cannotJoin)
 		}
 	}

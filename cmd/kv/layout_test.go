@@ -67,7 +67,7 @@ var allowed = map[string][]string{
 
 	"kv/proto/dial": {"kv/proto/kverr", grpcLib},
 
-	"kv/node/auth": {"kv/node/fsm", "kv/node/storage", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/pki", grpcLib},
+	"kv/node/auth": {"kv/node/internal/lock", "kv/node/fsm", "kv/node/storage", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/pki", grpcLib},
 
 	"kv/proto/fault": {"kv/proto/kv/v1"},
 
@@ -77,7 +77,7 @@ var allowed = map[string][]string{
 
 	"kv/node/planted": {},
 
-	"kv/node/storage": {"kv/proto/owner", "kv/node/latency", "kv/node/planted", raftLib, "github.com/gofrs/flock"},
+	"kv/node/storage": {"kv/node/internal/lock", "kv/proto/owner", "kv/node/latency", "kv/node/planted", raftLib, "github.com/gofrs/flock"},
 
 	"kv/node/latency": {},
 
@@ -95,9 +95,13 @@ var allowed = map[string][]string{
 
 	"kv/node/internal/beat": {},
 
-	"kv/node/transport": {"kv/node/internal/pace", "kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
+	"kv/node/internal/lock": {},
 
-	"kv/node/consensus": {"kv/node/internal/beat", "kv/node/internal/pace", "kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
+	"kv/node/internal/memnet": {},
+
+	"kv/node/transport": {"kv/node/internal/lock", "kv/proto/dial", "kv/node/internal/pace", "kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
+
+	"kv/node/consensus": {"kv/node/internal/lock", "kv/proto/dial", "kv/node/internal/beat", "kv/node/internal/pace", "kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
 
 	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
@@ -117,7 +121,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/check": {"kv/client", "kv/proto/kverr", "github.com/anishathalye/porcupine"},
 
-	"kv/node": {"kv/node/internal/beat", "kv/node/internal/pace",
+	"kv/node": {"kv/node/internal/lock", "kv/node/internal/beat", "kv/node/internal/pace",
 		"kv/node/auth",
 		"kv/proto/dial",
 		"kv/proto/pki",
@@ -140,7 +144,7 @@ var allowed = map[string][]string{
 		grpcLib,
 	},
 
-	"kv/node/playground": {"kv/node", "kv/node/diag", "kv/node/storage", "kv/node/playground/faultdisk", "kv/node/playground/pause", "kv/node/playground/faultnet", "kv/proto/kverr", grpcLib, "kv/proto/kv/v1", "kv/proto/fault"},
+	"kv/node/playground": {"kv/node/internal/lock", "kv/node", "kv/node/diag", "kv/node/storage", "kv/node/playground/faultdisk", "kv/node/playground/pause", "kv/node/playground/faultnet", "kv/proto/kverr", grpcLib, "kv/proto/kv/v1", "kv/proto/fault"},
 
 	"kv/repl/load": {"kv/client", "kv/proto/kverr", "kv/repl/check", grpcLib, "github.com/HdrHistogram/hdrhistogram-go"},
 
@@ -156,7 +160,7 @@ var allowed = map[string][]string{
 
 	"kv/node/playground/faultdisk": {"kv/node/storage"},
 
-	"kv/node/playground/pause": {},
+	"kv/node/playground/pause": {"kv/proto/dial"},
 
 	"kv/examples/internal/demo": {"kv/node/playground"},
 

@@ -7,6 +7,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"kv/node/internal/beat"
 	"kv/node/storage"
 	"kv/node/transport"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -37,7 +39,7 @@ type Config struct {
 	// Stores are closed by Close.
 	Stores  *storage.Stores
 	Machine *fsm.Machine
-	// Transport needs ClusterID, Advertise, Listener, Guard, Register, Watched, MaxEntryBytes and DialOptions;
+	// Transport needs ClusterID, Advertise, Listener, TCP, Guard, Register, Watched, MaxEntryBytes and DialOptions;
 	// Open sets the rest.
 	Transport transport.Config
 	// Join and Removed answer other members; see transport.Handler. They may block.
@@ -100,6 +102,7 @@ type Consensus struct {
 // New returns a member that has not started. Close must be called in any case.
 func New(config Config) *Consensus {
 	cfg, t := &config, newTasks()
+	cfg.Transport.TCP = cmp.Or(cfg.Transport.TCP, new(dial.TCP))
 	l := newLibrary(cfg, t)
 	i := &info{cfg, l, &wakefulness{cfg: cfg}}
 	c := &Consensus{

@@ -21,6 +21,7 @@ import (
 	"kv/node/storage"
 	"kv/node/testsched"
 	"kv/node/transport"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -421,15 +422,15 @@ func TestRefusedConnection(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := l.Addr().String()
-	if refuses(t.Context(), address) {
+	if refuses(t.Context(), new(dial.TCP), address) {
 		t.Error("an open port counts as refused")
 	}
 	l.Close()
-	if !refuses(t.Context(), address) {
+	if !refuses(t.Context(), new(dial.TCP), address) {
 		t.Error("a closed port does not count as refused")
 	}
 	for _, odd := range []string{"", "nowhere.invalid:1", "127.0.0.1:x"} {
-		if refuses(t.Context(), odd) {
+		if refuses(t.Context(), new(dial.TCP), odd) {
 			t.Errorf("%q counts as refused", odd)
 		}
 	}

@@ -3,7 +3,6 @@ package consensus
 import (
 	"context"
 	"errors"
-	"net"
 	"sync"
 	"syscall"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/internal/beat"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -89,7 +89,7 @@ func (f *failover) lostLeader(ctx context.Context) (Server, kvv1.Event_Cause) {
 	ctx, cancel := context.WithTimeout(ctx, max(left, checkEvery))
 	defer cancel()
 	switch {
-	case refuses(ctx, leader.Address):
+	case refuses(ctx, f.cfg.Transport.TCP, leader.Address):
 		return leader, kvv1.Event_CAUSE_LEADER_EXITED
 	case left <= 0:
 		return leader, kvv1.Event_CAUSE_ELECTION_TIMEOUT
@@ -135,8 +135,8 @@ func (f *failover) untilCheck() time.Duration {
 
 // refuses reports whether an address refuses connections: the machine answers, and no process
 // listens.
-func refuses(ctx context.Context, address string) bool {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+func refuses(ctx context.Context, tcp *dial.TCP, address string) bool {
+	conn, err := tcp.Dial(ctx, address, 0)
 	if err == nil {
 		_ = conn.Close()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/lock"
 	"kv/node/internal/pace"
 	"kv/node/transport"
 )
@@ -25,7 +26,7 @@ type library struct {
 
 	instance  atomic.Pointer[instance] // nil until start
 	replacing atomic.Bool              // instance has ended or is about to, and there is no new one yet
-	replaceMu sync.Mutex               // held while instance is replaced
+	replaceMu lock.Mutex               // held while instance is replaced
 	stuck     chan struct{}            // an instance was reported as stuck; buffered by one
 
 	epoch   epoch
@@ -39,7 +40,7 @@ type instance struct {
 	leadership chan bool
 	failure    atomic.Pointer[error]  // of a store; see exitGoroutine
 	stuck      atomic.Pointer[string] // why it must be replaced; nil while it need not
-	closing    sync.Once
+	closing    lock.Once
 	shut       chan struct{} // closed when the library's goroutines have ended
 	ended      chan struct{} // closed when the leader's work has ended, too
 }

@@ -2,11 +2,11 @@ package consensus
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/lock"
 	"kv/proto/kverr"
 )
 
@@ -30,7 +30,7 @@ type timers struct {
 	library *library
 	info    *info
 
-	mu sync.Mutex // held while the timeouts are set
+	mu lock.Mutex // held while the timeouts are set
 }
 
 func (t *timers) run(ctx context.Context) {

@@ -48,10 +48,14 @@ func (r *reservation) listen() (net.Listener, error) {
 func (c *Cluster) bindPorts(s *slot, cfg *node.Config) (err error) {
 	reserved := s.reserved
 	bind := func(nth, port int) (net.Listener, error) {
-		if len(reserved) > nth {
+		switch {
+		case cfg.Network != nil:
+			return listenOn(cfg.Network.Listen, port)
+		case len(reserved) > nth:
 			return reserved[nth].listen()
+		default:
+			return c.bind(s, port)
 		}
-		return c.bind(s, port)
 	}
 	i := slices.Index(allNames, s.name)
 	if cfg.KVListener, err = bind(0, FirstKVPort+i); err != nil {
@@ -61,6 +65,15 @@ func (c *Cluster) bindPorts(s *slot, cfg *node.Config) (err error) {
 		cfg.KVListener.Close()
 	}
 	return err
+}
+
+// listenOn listens on a port of a test's network, or on any if it is taken. No other program uses that network, so
+// nothing is reserved.
+func listenOn(listen func(address string) (net.Listener, error), port int) (net.Listener, error) {
+	if l, err := listen(net.JoinHostPort(node.DefaultHost, strconv.Itoa(port))); err == nil {
+		return l, nil
+	}
+	return listen(net.JoinHostPort(node.DefaultHost, "0"))
 }
 
 func (c *Cluster) bind(s *slot, port int) (net.Listener, error) {

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
+	"kv/node/internal/lock"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
 	"kv/node/storage"
@@ -48,7 +49,7 @@ type slot struct {
 	faults   []fault.Fault // guarded by faultsMu
 
 	// mu is held while the node starts or stops.
-	mu   sync.Mutex
+	mu   lock.Mutex
 	node *node.Node // guarded by mu; nil before the first start
 	// state is the result of the last action on the node; see is.
 	state   State
@@ -142,6 +143,7 @@ func (c *Cluster) config(s *slot) node.Config {
 	if c.cfg.Tune != nil {
 		c.cfg.Tune(&cfg)
 	}
+	s.process.TCP.Network = cfg.Network
 	return cfg
 }
 

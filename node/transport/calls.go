@@ -154,7 +154,7 @@ func (t *Transport) Conn(id raft.ServerID, addr raft.ServerAddress) grpc.ClientC
 // Transport. Without a connection it fails at once. Errors are entries of kverr.
 func Join(ctx context.Context, addr string, req *kvv1.JoinRequest, opts ...grpc.DialOption) (*kvv1.JoinResponse, error) {
 	c := call{name: "join", id: "a member", target: raft.ServerAddress(addr)}
-	conn, err := dial(addr, 2*defaultBytes, opts)
+	conn, err := newConn(addr, 2*defaultBytes, opts)
 	if err != nil {
 		return nil, kverr.ErrInvalid.WithCause(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/clock"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -30,6 +31,8 @@ type Config struct {
 	Advertise string
 	// Listener is closed by the transport, unless Open fails. Required.
 	Listener net.Listener
+	// TCP makes the connections to other nodes. Optional.
+	TCP *dial.TCP
 	// Guard checks the certificates of other nodes; Listener must be from its RaftPort. Nil in an open cluster.
 	Guard *auth.Guard
 	// Handler answers the calls that are not Raft's own. Required.
@@ -127,6 +130,9 @@ func (c Config) withDefaults() (Config, error) {
 	setDefault(&c.ElectionTimeout, defaultTimeout)
 	setDefault(&c.MaxAppendBytes, defaultBytes)
 	setDefault(&c.MaxEntryBytes, defaultBytes)
+	if c.TCP == nil {
+		c.TCP = new(dial.TCP)
+	}
 	if c.Leader == nil {
 		c.Leader = func() (uint64, raft.ServerID) { return 0, "" }
 	}

@@ -18,9 +18,9 @@ import (
 	"kv/proto/wire"
 )
 
-// dial returns a connection, which its first call opens. The passthrough scheme leaves names to the dialer: gRPC's own
+// newConn returns a connection, which its first call opens. The passthrough scheme leaves names to the dialer: gRPC's own
 // resolver would ask DNS again only after 30 s.
-func dial(address string, maxMessageBytes int, extra []grpc.DialOption) (*grpc.ClientConn, error) {
+func newConn(address string, maxMessageBytes int, extra []grpc.DialOption) (*grpc.ClientConn, error) {
 	opts := []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithNoProxy(),

@@ -110,7 +110,7 @@ func TestOnlyJoinNeedsNoCluster(t *testing.T) {
 	if err != nil || r.GetClusterId() != testCluster {
 		t.Fatalf("join: %v, %v", r, err)
 	}
-	conn, err := dial(string(b.LocalAddr()), defaultBytes, nil)
+	conn, err := newConn(string(b.LocalAddr()), defaultBytes, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"kv/node/internal/lock"
 	"kv/node/internal/pace"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -36,7 +37,7 @@ type peer struct {
 	pipeline atomic.Pointer[pipeline] // nil for none; it may have ended
 	setbacks setbacks
 
-	idle sync.Mutex // held during an AppendEntries that has a commit index and no entries
+	idle lock.Mutex // held during an AppendEntries that has a commit index and no entries
 
 	failure atomic.Pointer[dialFailure] // of the last attempt to connect; nil if it succeeded
 	checked atomic.Bool                 // see checkReceiver
@@ -126,11 +127,11 @@ func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peer
 		kvv1.ProtocolKey, protocol,
 	}}
 	// A new attempt gets through a healed partition sooner than TCP's own repetitions, whose pauses double.
-	dialer := net.Dialer{Timeout: max(ps.cfg.HeartbeatTimeout, time.Second)}
+	timeout := max(ps.cfg.HeartbeatTimeout, time.Second)
 	opts := []grpc.DialOption{
 		grpc.WithKeepaliveParams(clientKeepalive(deadAfter)),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-			conn, err := dialer.DialContext(ctx, "tcp", address)
+			conn, err := ps.cfg.TCP.Dial(ctx, address, timeout)
 			if socket, ok := conn.(*net.TCPConn); ok {
 				c.socket.Store(socket)
 			}
@@ -144,7 +145,7 @@ func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peer
 		opts = append(opts, grpc.WithTransportCredentials(credentials.NewTLS(cfg)))
 	}
 	var err error
-	c.ClientConn, err = dial(string(p.address), ps.cfg.maxMessageBytes(), append(opts, ps.cfg.DialOptions...))
+	c.ClientConn, err = newConn(string(p.address), ps.cfg.maxMessageBytes(), append(opts, ps.cfg.DialOptions...))
 	return c, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node/connlimit"
+	"kv/node/internal/lock"
 )
 
 // Transport is one node's end of all its connections to others. Its methods are safe for concurrent use.
@@ -38,7 +39,7 @@ type Transport struct {
 	calls        calls
 
 	closed    chan struct{} // closed when Close begins
-	closeOnce sync.Once
+	closeOnce lock.Once
 	wg        sync.WaitGroup
 }
 

@@ -4,6 +4,7 @@ package dial
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -30,17 +31,23 @@ type Dialer struct {
 	// Each is one round trip, unlike the whole handshake, which gRPC bounds. It doubles when it was too short, up to
 	// four times its value.
 	Patience time.Duration
+	// TCP makes the connections. Nil is one of this Dialer's own.
+	TCP *TCP
 
+	own      TCP
 	problem  atomic.Pointer[kverr.Error]
 	timeouts atomic.Int64 // how often Patience was too short
 }
+
+// patience returns how long a step may take; 0 for no bound.
+func (d *Dialer) patience() time.Duration { return d.Patience << min(d.timeouts.Load(), 2) }
 
 // deadline returns the end of the wait for a step that begins now; zero for none.
 func (d *Dialer) deadline() time.Time {
 	if d.Patience == 0 {
 		return time.Time{}
 	}
-	return time.Now().Add(d.Patience << min(d.timeouts.Load(), 2))
+	return time.Now().Add(d.patience())
 }
 
 // noteTimeout counts the error of a step if its time was over.
@@ -64,7 +71,7 @@ func (d *Dialer) Options() []grpc.DialOption {
 func (d *Dialer) Problem() *kverr.Error { return d.problem.Load() }
 
 func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
-	c, err := (&net.Dialer{Deadline: d.deadline()}).DialContext(ctx, "tcp", address)
+	c, err := cmp.Or(d.TCP, &d.own).Dial(ctx, address, d.patience())
 	if err != nil {
 		d.noteTimeout(err)
 		d.problem.Store(unreachable(err))

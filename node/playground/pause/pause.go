@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"kv/proto/dial"
 )
 
 // flushTimeout is how long Pause waits for writes under way. A write that the kernel
@@ -18,6 +20,9 @@ const flushTimeout = 100 * time.Millisecond
 // Process simulates the process of a node. It has the connections of one run. Its
 // methods are safe for concurrent use.
 type Process struct {
+	// TCP makes the connections of Dial.
+	TCP dial.TCP
+
 	resumed atomic.Pointer[chan struct{}] // closed by Resume; nil unless paused
 	writing atomic.Int64                  // writes under way
 
@@ -115,8 +120,7 @@ func (p *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if !p.Await(ctx.Done()) {
 		return nil, ctx.Err()
 	}
-	var d net.Dialer
-	inner, err := d.DialContext(ctx, "tcp", addr)
+	inner, err := p.TCP.Dial(ctx, addr, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -102,11 +102,17 @@ func FuzzServerCodec(f *testing.F) {
 		}
 		f.Add(data)
 	}
+	f.Add([]byte("\xf2\x00\x02\x18\a")) // an unknown field whose tag is longer than need be
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var got, want kvv1.StreamRequest
 		ours, theirs := (ServerCodec{}).Unmarshal(mem.BufferSlice{mem.SliceBuffer(data)}, &got), proto.Unmarshal(data, &want)
-		if ours == nil && theirs == nil && !proto.Equal(&got, &want) {
-			t.Fatalf("got  %v\nwant %v", &got, &want)
+		if ours == nil && theirs == nil {
+			// The server keeps the tag of an unknown field as it came, and protobuf keeps its shortest form.
+			var normal kvv1.StreamRequest
+			again, err := proto.Marshal(&got)
+			if err != nil || proto.Unmarshal(again, &normal) != nil || !proto.Equal(&normal, &want) {
+				t.Fatalf("got  %v\nwant %v\nerror %v", &got, &want, err)
+			}
 		}
 		if theirs != nil || kvv1.CheckKnown(&want) != nil {
 			return

@@ -36,12 +36,13 @@ race:
 stall:
 	KV_LONG=1 $(GO) test -exec 'bash $(CURDIR)/.ci/stall' $(FLAGS) ./...
 
-# Each fuzz target for a short while; FUZZTIME=10m for a long one.
+# Each fuzz target for a short while; FUZZTIME=10m for a long one. Go minimizes each input that finds new coverage, in a number
+# of runs that is quadratic in its length, and fuzzes nothing meanwhile. Its default limit for one input is a minute.
 FUZZTIME ?= 10s
 fuzz:
 	@for p in $$($(GO) list ./...); do \
 		for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
-			echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$p || exit 1; \
+			echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$p || exit 1; \
 		done; \
 	done
 

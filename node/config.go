@@ -23,7 +23,7 @@ import (
 )
 
 // Version is the version of the program.
-const Version = "0.3.0"
+const Version = "0.4.0"
 
 // The newest protocol and formats that the program knows.
 const (

@@ -12,9 +12,11 @@ import kvv1 "kv/proto/kv/v1"
 //	                                          lease a checkpoint, and writes snapshots of format 6
 
 // NeededVersion returns the lowest cluster version at which a command may be proposed. Below it
-// there may be members that would stop at the command.
+// there may be members that would stop at the command. The command that raises the version is an
+// exception: the leader proposes it once all members support the new one.
 func NeededVersion(c *kvv1.Command) uint32 {
-	if c.GetCompact().GetAdvance() || c.GetCheckpointLeases() != nil || c.GetSetHistoryLimits() != nil {
+	switch {
+	case c.GetCompact().GetAdvance(), c.GetSetCluster().GetRecovered(), c.GetCheckpointLeases() != nil, c.GetSetHistoryLimits() != nil:
 		return kvv1.Version3
 	}
 	return kvv1.Version2

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client/internal/route"
+	"kv/proto/dial"
 	"kv/proto/pki"
 )
 
@@ -36,8 +37,9 @@ type Client struct {
 }
 
 // Dial returns a client of the cluster to which the members at addresses belong. Each address is
-// the HOST:PORT of a client port. One is enough; with more, the client also starts when some
-// members are down. If the addresses turn out to belong to different clusters, all calls fail with
+// the HOST:PORT of a client port, another form that dial.Address knows, or a list of them with commas.
+// One is enough; with more, the client also starts when some members are down.
+// If the addresses turn out to belong to different clusters, all calls fail with
 // ErrClusterMismatch.
 //
 // Dial does not connect yet. It returns ErrInvalid for a malformed address or credentials file.
@@ -49,8 +51,12 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 	if len(addresses) == 0 {
 		return nil, ErrInvalid.Withf("no address given: expected HOST:PORT of a member's client port")
 	}
-	for _, a := range addresses {
+	for a := range strings.SplitSeq(strings.Join(addresses, ","), ",") {
 		a = strings.TrimSpace(a)
+		if strings.HasPrefix(a, "https://") && cfg.TLS == nil && cfg.credentialsFile == "" {
+			return nil, ErrInvalid.Withf("the address %q asks for TLS, but the client has no credentials", a)
+		}
+		a = dial.Address(a)
 		if err := route.CheckAddress(a); err != nil {
 			return nil, err
 		}

@@ -25,7 +25,7 @@ import (
 
 func TestDialChecksAddresses(t *testing.T) {
 	t.Parallel()
-	for _, a := range []string{"", "localhost", "8080", ":8080", "localhost:", "localhost:0", "localhost:65536", "localhost:http", "http://localhost:8080", "a b:1", "[::1:8080"} {
+	for _, a := range []string{"", "a:1,", "localhost:", "localhost:0", "localhost:65536", "localhost:http", "https://localhost:8080", "a b:1", "[::1:8080"} {
 		if c, err := client.Dial([]string{a}); !errors.Is(err, client.ErrInvalid) {
 			t.Errorf("%q: %v, %v", a, c, err)
 		}

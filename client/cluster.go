@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client/internal/route"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -277,6 +278,7 @@ func (c *Client) Leader(ctx context.Context) (Leader, error) {
 // Errors: ErrInvalid, ErrNodeUnreachable, ErrAlreadyMember, ErrNameTaken, ErrAddressTaken,
 // ErrNotKV, and those of an unavailable cluster.
 func (c *Client) AddMember(ctx context.Context, address string) (Member, error) {
+	address = dial.Address(address)
 	if err := route.CheckAddress(address); err != nil {
 		return Member{}, err
 	}

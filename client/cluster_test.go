@@ -52,7 +52,7 @@ func TestMembers(t *testing.T) {
 	if s, err := c.Status(within(t, 10*time.Second), "n1"); err != nil || s.Self.Name != "n1" {
 		t.Errorf("%+v, %v", s, err)
 	}
-	if _, err := c.AddMember(t.Context(), "nowhere"); !errors.Is(err, client.ErrInvalid) {
+	if _, err := c.AddMember(t.Context(), "no where"); !errors.Is(err, client.ErrInvalid) {
 		t.Errorf("no address: %v", err)
 	}
 }

@@ -53,7 +53,7 @@ func Login(ctx context.Context, addresses []string, token string, opts ...Option
 	if err := errors.Join(leafErr, caErr); err != nil {
 		return nil, ErrInternal.WithCause(err)
 	}
-	addresses = slices.Concat(addresses, missing(resp.GetAddresses(), addresses))
+	addresses = slices.Concat(c.cfg.Addresses, missing(resp.GetAddresses(), c.cfg.Addresses))
 	return &Credentials{Chain: []*x509.Certificate{leaf}, Key: key, CAs: []*x509.Certificate{ca}, Addresses: addresses}, nil
 }
 

@@ -219,7 +219,7 @@ func (c Config) defaultName(host string) string {
 	if c.Token == "" || host == DefaultHost {
 		return name
 	}
-	return fmt.Sprintf("%s-%.50s", name, strings.ReplaceAll(host, ":", "_"))
+	return fmt.Sprintf("%s-%.50s", name, strings.NewReplacer(":", "_", "%", "_").Replace(host))
 }
 
 // maxHost is the longest host name in bytes (RFC 1035).

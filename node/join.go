@@ -245,7 +245,7 @@ func dialKV(tcp *dial.TCP, address string, security *tls.Config) (*kvConn, error
 	}
 	c := &kvConn{address: address, dialer: dial.Dialer{TLS: security, TCP: tcp}}
 	var err error
-	c.ClientConn, err = grpc.NewClient("passthrough:///"+address, c.dialer.Options()...)
+	c.ClientConn, err = grpc.NewClient(dial.Target(address), c.dialer.Options()...)
 	if err != nil {
 		return nil, kverr.ErrInvalid.Withf("invalid address %q: %v", address, err)
 	}

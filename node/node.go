@@ -146,7 +146,7 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	cfg = portsOf(cfg)
 	chosen := cfg
 	n.cfg, n.given = cfg.withDefaults(n.id), limitsOf(cfg)
-	if err := n.cfg.validate(); err != nil {
+	if err := firstOf(n.cfg.validate(), chosen.checkHosts(n.id)); err != nil {
 		return nil, err
 	}
 	if n.cfg.ExtraHosts, err = rememberExtraHosts(n.dir, n.cfg.ExtraHosts); err != nil {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/proto/dial"
 	"kv/repl/command"
 	"kv/repl/script"
 )
@@ -108,7 +109,7 @@ func (s streams) piped() bool {
 func clientAddresses(lists ...string) []string {
 	addresses := splitAddresses(lists...)
 	for i, a := range addresses {
-		addresses[i] = command.Address(a)
+		addresses[i] = dial.Address(a)
 	}
 	return addresses
 }

@@ -120,7 +120,7 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 		options = append(options, client.WithUnaryCalls())
 	}
 	for range max(b.connections, 1) {
-		c, err := dial(addresses, b.timeout, options...)
+		c, err := newClient(addresses, b.timeout, options...)
 		if err != nil {
 			return load.Report{}, err
 		}

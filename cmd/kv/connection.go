@@ -98,7 +98,7 @@ func (t target) resolve() (addresses []string, credentials string) {
 	var known []string // the addresses that the credentials name
 	if credentials = cmp.Or(t.credentials, os.Getenv("KV_CREDENTIALS")); credentials != "" {
 		if c, err := pki.ReadCredentials(credentials); err == nil { // client.Dial reports the error
-			known = c.Addresses
+			known = clientAddresses(c.Addresses...)
 		}
 	} else if logins = savedLogins(); len(logins) > 0 {
 		known = logins[0].Addresses
@@ -131,7 +131,7 @@ func (t target) dial(timeout time.Duration, options ...client.Option) (*client.C
 	if err != nil {
 		return nil, err
 	}
-	c, err := dial(addresses, timeout, append(options, secure...)...)
+	c, err := newClient(addresses, timeout, append(options, secure...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (t target) dial(timeout time.Duration, options ...client.Option) (*client.C
 	return c, nil
 }
 
-func dial(addresses []string, timeout time.Duration, options ...client.Option) (*client.Client, error) {
+func newClient(addresses []string, timeout time.Duration, options ...client.Option) (*client.Client, error) {
 	if timeout > 0 {
 		options = append(options, client.WithTimeout(timeout))
 	} else {

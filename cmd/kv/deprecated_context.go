@@ -173,7 +173,7 @@ func addContext(name, addresses string, added savedContext) (err error) {
 		return err
 	}
 	added.Addresses = splitAddresses(addresses)
-	c, err := dial(added.Addresses, 0, options...) // checks the addresses, and does not connect
+	c, err := newClient(added.Addresses, 0, options...) // checks the addresses, and does not connect
 	if err != nil {
 		return err
 	}

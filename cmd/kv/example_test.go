@@ -45,7 +45,7 @@ func TestExamples(t *testing.T) {
 			}
 		})
 	}
-	runExample(t, "counter", "nowhere").expect(t, 1, "counter: ", "HOST:PORT")
+	runExample(t, "counter", "a:b:c").expect(t, 1, "counter: ", "HOST:PORT")
 	runExample(t, "counter", "").expect(t, 0, "starting a playground", "5 workers counted to 100;")
 }
 

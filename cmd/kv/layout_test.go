@@ -13,7 +13,7 @@ import (
 var allowed = map[string][]string{
 	// The shell: the frame, the commands, and what puts them together. The blank lines keep gofmt
 	// from moving all rows when one changes.
-	"kv/repl/command": {"kv/client", "kv/node/playground", "kv/repl/check", "kv/repl/syntax"},
+	"kv/repl/command": {"kv/proto/dial", "kv/client", "kv/node/playground", "kv/repl/check", "kv/repl/syntax"},
 
 	"kv/repl/print": {"kv/proto/kverr", "kv/repl/command", "kv/repl/syntax", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
 
@@ -31,7 +31,7 @@ var allowed = map[string][]string{
 
 	"kv/repl": {"kv/repl/users", "kv/client", "kv/node/playground", "kv/repl/chaos", "kv/repl/check", "kv/repl/cluster", "kv/repl/command", "kv/repl/keys", "kv/repl/lessons", "kv/repl/line", "kv/repl/page", "kv/repl/playground", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "kv/repl/trace", "github.com/fatih/color"},
 
-	"kv/cmd/kv": {"kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/chaos", "kv/repl/page", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/gofrs/flock"},
+	"kv/cmd/kv": {"kv/proto/dial", "kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/chaos", "kv/repl/page", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/gofrs/flock"},
 
 	"kv/cmd/kv/internal/compat": {},
 
@@ -105,7 +105,7 @@ var allowed = map[string][]string{
 
 	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 
-	"kv/client": {"kv/client/internal/etcd", "kv/proto/pki", "kv/proto/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
+	"kv/client": {"kv/proto/dial", "kv/client/internal/etcd", "kv/proto/pki", "kv/proto/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
 
 	"kv/proto/mux": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
 

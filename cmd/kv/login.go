@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"kv/client"
@@ -128,7 +129,10 @@ func loginFor(logins []savedLogin, addresses []string) string {
 	// An address of a login is never used without TLS, or an attacker could pose as an open cluster. On loopback,
 	// clusters of both kinds come and go.
 	for _, l := range logins {
-		if slices.ContainsFunc(addresses, func(a string) bool { return !isLoopback(a) && slices.Contains(l.Addresses, a) }) {
+		known := func(a string) bool {
+			return !isLoopback(a) && slices.ContainsFunc(l.Addresses, func(b string) bool { return strings.EqualFold(a, b) })
+		}
+		if slices.ContainsFunc(addresses, known) {
 			return l.file
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"kv/node"
 	"kv/node/metrics"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // nodeFlags are the flags of `kv node`.
@@ -73,7 +74,10 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &c.RaftPort, "raft-port", "listen for other nodes on `PORT`; $RAFT_PORT (default 9090)", port)
 	f.StringVar(&c.DataDir, "data-dir", "", "keep all data in `DIRECTORY`; $DATA_DIR (default ./data/node1)")
 	f.StringVar(&c.Name, "node-id", "", "unique `NAME` of the node; $NODE_ID (default node-RAFT_PORT)")
-	f.StringVar(&c.Host, "host", "", "listen on `ADDRESS` (default 127.0.0.1)")
+	f.Func("host", "listen on `ADDRESS` (default 127.0.0.1)", func(host string) error {
+		c.Host = strings.Trim(host, "[]")
+		return nil
+	})
 	f.StringVar(&c.Advertise, "advertise", "", "`HOST:PORT` that clients connect to (default: where the node listens)")
 	f.StringVar(&c.AdvertiseRaft, "advertise-raft", "", "`HOST:PORT` that other nodes connect to (default: host of -advertise)")
 	f.Func("extra-hosts", "also accept the host names `NAME,…`, such as a load balancer's (default: those of the last start)", func(list string) error {
@@ -188,7 +192,9 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	if cluster, _ := member.Cluster(); cluster == "" && n.cfg.Token != "" && n.join == "" {
 		return command.Misuse("-token needs -join and the client address of a member")
 	}
-	if net.ParseIP(n.cfg.Host).IsUnspecified() && n.cfg.Advertise == "" && isLoopback(member.KVAddress()) {
+	advertised, _, _ := net.SplitHostPort(member.KVAddress())
+	byDefault := net.ParseIP(n.cfg.Host).IsUnspecified() && n.cfg.Advertise == ""
+	if byDefault && isLoopback(member.KVAddress()) || net.ParseIP(advertised).IsUnspecified() {
 		log.Warn("other machines cannot reach the advertised address: pass -advertise with this machine's name or address", "advertised", member.KVAddress())
 	}
 	if n.join != "" {
@@ -242,5 +248,5 @@ func (n *nodeFlags) announce(member *node.Node) {
 		return
 	}
 	n.cfg.Logger.Info("ready", "node", member.Name(), "cluster", name, "cluster-id", id, "clients", member.KVAddress(), "raft", member.RaftAddress())
-	fmt.Fprintf(n.out, "%s is a member of cluster %s. Open a shell with: kv repl %s\n", member.Name(), name, member.KVAddress())
+	fmt.Fprintf(n.out, "%s is a member of cluster %s. Open a shell with: kv repl %s\n", member.Name(), name, print.ShellAddress(member.KVAddress()))
 }

@@ -102,7 +102,7 @@ func (p *playgroundFlags) withCluster(ctx context.Context, use func(repl.Config)
 		return err
 	}
 	defer cluster.Close()
-	c, err := dial(cluster.Addresses(), p.timeout)
+	c, err := newClient(cluster.Addresses(), p.timeout)
 	if err != nil {
 		return err
 	}

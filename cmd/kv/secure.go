@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 func securityFlags(f *flag.FlagSet, c *node.Config) {
@@ -52,10 +53,10 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 		return err
 	}
 	fmt.Fprintf(n.out, "The cluster is secured. Start the next member within an hour, and get more tokens with `kv token`:\n"+
-		"  kv node -host HOST -join %s -token %s\n", member.KVAddress(), token)
+		"  kv node -host HOST -join %s -token %s\n", print.ShellAddress(member.KVAddress()), token)
 	dir, err := makeLoginDir()
 	if err != nil || n.cfg.TLS.CA != "" { // a service has no home directory
-		fmt.Fprintf(n.out, "To act as an admin, pass -addr %s -credentials %s\n", addresses[0], member.CredentialsFile())
+		fmt.Fprintf(n.out, "To act as an admin, pass -addr %s -credentials %s\n", print.ShellAddress(addresses[0]), member.CredentialsFile())
 		return nil
 	}
 	if err := c.AddUser(ctx, firstAdmin, client.Grants{Admin: true}); err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"hash/crc32"
+	"net/url"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -49,9 +50,9 @@ func (a *api) urls(address string) []string {
 	case address == "":
 		return nil
 	case a.Secured:
-		return []string{"https://" + address}
+		return []string{(&url.URL{Scheme: "https", Host: address}).String()}
 	default:
-		return []string{"http://" + address}
+		return []string{(&url.URL{Scheme: "http", Host: address}).String()}
 	}
 }
 

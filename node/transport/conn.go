@@ -14,12 +14,12 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 
+	"kv/proto/dial"
 	"kv/proto/kverr"
 	"kv/proto/wire"
 )
 
-// newConn returns a connection, which its first call opens. The passthrough scheme leaves names to the dialer: gRPC's own
-// resolver would ask DNS again only after 30 s.
+// newConn returns a connection, which its first call opens.
 func newConn(address string, maxMessageBytes int, extra []grpc.DialOption) (*grpc.ClientConn, error) {
 	opts := []grpc.DialOption{
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -34,7 +34,7 @@ func newConn(address string, maxMessageBytes int, extra []grpc.DialOption) (*grp
 			grpc.MaxCallRecvMsgSize(maxMessageBytes),
 			grpc.MaxCallSendMsgSize(maxMessageBytes)),
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, append(opts, extra...)...)
+	conn, err := grpc.NewClient(dial.Target(address), append(opts, extra...)...)
 	if err != nil {
 		return nil, fmt.Errorf("dial %q: %w", address, err)
 	}

@@ -16,7 +16,7 @@ var join = &command.Command{
 		"learner and gets its vote once it has caught up. If all members have moved, join connects them again.",
 	Example: "join localhost:8083",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		m, err := env.Client.AddMember(ctx, command.Address(args[0]))
+		m, err := env.Client.AddMember(ctx, args[0])
 		if err != nil {
 			return nil, err
 		}

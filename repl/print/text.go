@@ -84,3 +84,12 @@ func (p Paragraphs) Draw(width int) string {
 	}
 	return Prose(strings.Join(lines, "\n")).Draw(width)
 }
+
+// ShellAddress returns HOST:PORT for a command line. The brackets of an IPv6 address are a pattern in a Unix shell, and zsh
+// refuses one that matches no file.
+func ShellAddress(address string) string {
+	if strings.HasPrefix(address, "[") {
+		return "'" + address + "'"
+	}
+	return address
+}

@@ -95,9 +95,9 @@ type created struct {
 // Draw implements print.Drawer. The command stays on one line, so that it can be copied.
 func (c created) Draw(int) string {
 	if c.User == "" {
-		return fmt.Sprintf("OK  One node can join within %s:\nkv node -host HOST -join %s -token %s", c.TTL, c.Address, c.Token)
+		return fmt.Sprintf("OK  One node can join within %s:\nkv node -host HOST -join %s -token %s", c.TTL, print.ShellAddress(c.Address), c.Token)
 	}
-	return fmt.Sprintf("OK  %s can log in once, within %s:\nkv login %s -token %s", c.User, c.TTL, c.Address, c.Token)
+	return fmt.Sprintf("OK  %s can log in once, within %s:\nkv login %s -token %s", c.User, c.TTL, print.ShellAddress(c.Address), c.Token)
 }
 
 // Plain implements print.Plainer.

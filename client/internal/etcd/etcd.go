@@ -78,7 +78,8 @@ type server struct {
 }
 
 func (s *Servers) server(conn *grpc.ClientConn) server {
-	return server{s, conn, strings.TrimPrefix(conn.Target(), "passthrough:///")}
+	address := strings.TrimPrefix(conn.Target(), "passthrough:///") // see dial.Target
+	return server{s, conn, strings.ReplaceAll(address, "%25", "%")}
 }
 
 func isKV(method string) bool { return strings.HasPrefix(method, "/kv.") }

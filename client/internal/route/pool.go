@@ -101,8 +101,7 @@ func newConn(address string, cfg *Config) (*conn, error) {
 			MinConnectTimeout: handshakeTimeout,
 		}),
 	}, cfg.DialOptions)
-	// passthrough: the dialer resolves the name, and tries IPv6 and IPv4.
-	cc, err := grpc.NewClient("passthrough:///"+address, options...)
+	cc, err := grpc.NewClient(dial.Target(address), options...)
 	if err != nil {
 		return nil, err
 	}

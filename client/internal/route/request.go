@@ -3,10 +3,12 @@ package route
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/mux"
@@ -141,6 +143,9 @@ func (r *Router) prepare(ctx context.Context, q *request) (err error) {
 			return e
 		}
 		return nil
+	}
+	if strings.Contains(q.At, ":") { // no name of a member does
+		q.At = dial.Address(q.At)
 	}
 	if q.address, err = r.resolve(ctx, q.At); err == nil && q.Kind == Write && r.members.applied.Load() == 0 {
 		err = r.Invoke(ctx, Options{At: q.address, Local: true}, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))

@@ -88,7 +88,7 @@ func (e encoder) cell(f field) (text string, err error) {
 }
 
 var (
-	formula  = regexp.MustCompile(`^([\t\r]|[\s\pZ\x{feff}]*[-+=@－＋＝＠])`)
+	formula  = regexp.MustCompile(`^([\t\r]|[\s\v\x{85}\pZ\x{feff}]*[-+=@－＋＝＠])`)
 	negative = regexp.MustCompile(`^-\d+(\.\d+)?$`)
 )
 

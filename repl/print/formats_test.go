@@ -95,7 +95,7 @@ func TestFieldsAreThoseOfPackageJSON(t *testing.T) {
 
 // FuzzCSV: a program gets the exact bytes back, and a spreadsheet gets no formula.
 func FuzzCSV(f *testing.F) {
-	for _, seed := range []string{"", "a,\"b\"\n", "a\r\n", "=1+1", " =1", "\t1", "-5", "-5+1", "@x", "'=1", "\xf8\x00"} {
+	for _, seed := range []string{"", "a,\"b\"\n", "a\r\n", "=1+1", " =1", "\t1", "\v+", "\u0085=", "-5", "-5+1", "@x", "'=1", "\xf8\x00"} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, key []byte) {

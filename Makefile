@@ -87,9 +87,8 @@ lint-page:
 node-retry:
 	GO="$(GO)" bash .ci/node-retry
 
-# Fails if a program or the data of a release no longer works. A new release adds its commit here, and its stored cluster
-# to node/testdata/releases.
-RELEASES = b749f9c
+# Fails if a program or the data of a release no longer works. CONTRIBUTING.md says how to add a release.
+RELEASES = b749f9c e9dbe03
 compat:
 	GO="$(GO)" bash .ci/compat $(RELEASES)
 

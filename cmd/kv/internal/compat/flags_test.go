@@ -39,19 +39,23 @@ func flagsOf(help string) (flags []string) {
 				flags = append(flags, flag+"="+choice)
 			}
 		default:
-			flags = append(flags, flag+"="+cmp.Or(values[placeholder], "1"))
+			flags = append(flags, flag+"="+cmp.Or(values[flag], values[placeholder], "1"))
 		}
 	}
 	return flags
 }
 
-// values are for the placeholders of flags that do not accept 1.
-var values = map[string]string{"TIME": "1s", "KINDS": "put", "MIX": "put", "FIELD": "key", "LIST": "kill", "[HOST]:PORT": ":1"}
+// values are for the flags that do not accept 1, by their name or their placeholder.
+var values = map[string]string{
+	"TIME": "1s", "KINDS": "put", "MIX": "put", "FIELD": "key", "LIST": "kill", "[HOST]:PORT": ":1", "BANDWIDTH": "2Mbit/s",
+	"-delay": "1ms", "-encoding": "macintosh", "-max-cluster-version": "2",
+}
 
 // Each command and flag in the help of the release is accepted. It need not be in the help any more: a line that
 // ends with -h succeeds only if all before it is valid.
-func TestCommandsAndFlags(t *testing.T) {
-	release, current := programs(t)
+func TestCommandsAndFlags(t *testing.T) { forEachRelease(t, testCommandsAndFlags) }
+
+func testCommandsAndFlags(t *testing.T, release, current string) {
 	p, count := newPlace(t), 0
 	for _, command := range commandsOf(p, release) {
 		flags := flagsOf(p.output(release, command+" -h"))

@@ -20,20 +20,21 @@ type facts map[string]bool
 // compare fails if a fact about the release is not one about this version. Some fields appear only with the right
 // timing. So a fact counts if it holds in each of up to three runs of the release, and in no run of this version.
 func compare(t *testing.T, observe func(p place, program string, f facts)) {
-	release, current := programs(t)
-	var lost facts
-	for run := 0; run == 0 || run < 3 && len(lost) > 0; run++ {
-		before, now := facts{}, facts{}
-		observe(newPlace(t), release, before)
-		observe(newPlace(t), current, now)
-		if run == 0 {
-			lost = maps.Clone(before)
+	forEachRelease(t, func(t *testing.T, release, current string) {
+		var lost facts
+		for run := 0; run == 0 || run < 3 && len(lost) > 0; run++ {
+			before, now := facts{}, facts{}
+			observe(newPlace(t), release, before)
+			observe(newPlace(t), current, now)
+			if run == 0 {
+				lost = maps.Clone(before)
+			}
+			maps.DeleteFunc(lost, func(fact string, _ bool) bool { return now[fact] || !before[fact] })
 		}
-		maps.DeleteFunc(lost, func(fact string, _ bool) bool { return now[fact] || !before[fact] })
-	}
-	for _, fact := range slices.Sorted(maps.Keys(lost)) {
-		t.Errorf("true only of the release: %s", fact)
-	}
+		for _, fact := range slices.Sorted(maps.Keys(lost)) {
+			t.Errorf("true only of the release: %s", fact)
+		}
+	})
 }
 
 // addJSON adds the path and the type of each field in the JSON values of an output.
@@ -92,7 +93,7 @@ func TestPlainOutput(t *testing.T) {
 	compare(t, func(p place, program string, f facts) {
 		p, m, _ := startSingle(p, program)
 		defer m.stop()
-		for i, line := range script(t, "keys.txt") {
+		for i, line := range script(p.t, "keys.txt") {
 			r := p.run(program, line)
 			f[fmt.Sprintf("command %d of keys.txt, `%s`, prints %q with exit code %d", i+1, line, r.out, r.code)] = true
 		}
@@ -108,20 +109,23 @@ func TestJSONAndMetrics(t *testing.T) {
 	compare(t, func(p place, program string, f facts) {
 		p, m, url := startSingle(p, program)
 		defer m.stop()
-		for _, line := range slices.Concat(script(t, "keys.txt"), script(t, "node.txt")) {
+		for _, line := range slices.Concat(script(p.t, "keys.txt"), script(p.t, "node.txt")) {
 			r := p.run(program, line+" -o json")
+			if r.code == 2 && p.run(program, strings.Fields(line)[0]+" -h").code != 0 {
+				continue // the command came with a later release
+			}
 			f.addJSON(line, r.out)
 			f.addJSON(line, r.err)
 			f[fmt.Sprintf("`%s -o json` has exit code %d", line, r.code)] = true
 		}
 		resp, err := http.Get(url)
 		if err != nil {
-			t.Fatal(err)
+			p.t.Fatal(err)
 		}
 		defer resp.Body.Close()
 		text, err := io.ReadAll(resp.Body)
 		if err != nil || !metricType.Match(text) {
-			t.Fatalf("no metrics: %s, %v", text, err)
+			p.t.Fatalf("no metrics: %s, %v", text, err)
 		}
 		for _, m := range metricType.FindAllStringSubmatch(string(text), -1) {
 			f[fmt.Sprintf("there is a %s %s", m[2], m[1])] = true
@@ -139,18 +143,18 @@ func TestJSONAndMetrics(t *testing.T) {
 
 func TestJSONOfPlayground(t *testing.T) {
 	compare(t, func(p place, program string, f facts) {
-		lines := script(t, "playground.txt")
+		lines := script(p.t, "playground.txt")
 		var text strings.Builder
 		for i, line := range lines {
 			fmt.Fprintf(&text, "echo @%d\n%s\n", i, line)
 		}
 		if err := os.WriteFile(filepath.Join(p.dir, "script.kv"), []byte(text.String()), 0o600); err != nil {
-			t.Fatal(err)
+			p.t.Fatal(err)
 		}
 		r := p.run(program, "playground -free-ports -heartbeat 500ms -o json -k -echo never -f script.kv")
 		answers := regexp.MustCompile(`(?m)^"?@\d+"?$`).Split(r.out, -1)[1:]
 		if len(answers) != len(lines) {
-			t.Fatalf("%d answers to %d commands:\n%s%s", len(answers), len(lines), r.out, r.err)
+			p.t.Fatalf("%d answers to %d commands:\n%s%s", len(answers), len(lines), r.out, r.err)
 		}
 		for i, line := range lines {
 			f.addJSON(line, answers[i])
@@ -159,11 +163,13 @@ func TestJSONOfPlayground(t *testing.T) {
 }
 
 // A new release may have commands that the scripts lack.
-func TestScriptsHaveAllCommands(t *testing.T) {
-	release, _ := programs(t)
+func TestScriptsHaveAllCommands(t *testing.T) { forEachRelease(t, testScriptsHaveAllCommands) }
+
+func testScriptsHaveAllCommands(t *testing.T, release, _ string) {
 	lines := slices.Concat(script(t, "keys.txt"), script(t, "node.txt"), script(t, "playground.txt"))
-	// These have no answer of their own, or need a person or another node.
-	lines = append(lines, "node", "repl", "playground", "recover", "completion", "edit", "join", "web", "every", "source", "exit", "echo")
+	// These have no answer of their own, or need a person, another node or etcd.
+	lines = append(lines, "node", "repl", "playground", "recover", "completion", "edit", "join", "web", "every", "source", "exit", "echo",
+		"clear", "migrate")
 	for _, command := range commandsOf(newPlace(t), release) {
 		if !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line+" ", command+" ") }) {
 			t.Errorf("no script in testdata runs `%s`", command)

@@ -22,15 +22,26 @@ import (
 // timeout bounds each command and each wait.
 const timeout = time.Minute
 
-// programs returns the paths of the release and of this version.
-func programs(t *testing.T) (release, current string) {
+// programs returns the paths of the releases and of this version.
+func programs(t *testing.T) (releases []string, current string) {
 	t.Helper()
-	release, current = os.Getenv("KV_RELEASE"), os.Getenv("KV_NEW")
-	if release == "" || current == "" {
+	releases, current = filepath.SplitList(os.Getenv("KV_RELEASES")), os.Getenv("KV_NEW")
+	if len(releases) == 0 || current == "" {
 		t.Skip("run by make compat")
 	}
 	t.Parallel()
-	return release, current
+	return releases, current
+}
+
+// forEachRelease runs a test for all releases at once, so that their waits overlap.
+func forEachRelease(t *testing.T, test func(t *testing.T, release, current string)) {
+	releases, current := programs(t)
+	for _, release := range releases {
+		t.Run(filepath.Base(release), func(t *testing.T) {
+			t.Parallel()
+			test(t, release, current)
+		})
+	}
 }
 
 // place is the directory in which programs run, which is also their home, and their environment.

@@ -28,8 +28,9 @@ type upgrade struct {
 
 // A cluster of the release is upgraded member by member, as docs/compatibility.md says. One run has a delay between
 // the members, at which leaders pipeline their appends.
-func TestRollingUpgrade(t *testing.T) {
-	release, current := programs(t)
+func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
+
+func testRollingUpgrade(t *testing.T, release, current string) {
 	for name, u := range map[string]*upgrade{"open, with a delay": {roundTrip: 6 * time.Millisecond}, "secured": {secured: true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -37,11 +38,21 @@ func TestRollingUpgrade(t *testing.T) {
 			u.startRelease()
 			u.startLoad()
 			n1, n2, n3 := u.members[0], u.members[1], u.members[2]
+			var newest struct {
+				Version int `json:"protocol_version"`
+			}
+			if !u.decode(current, "version -v", &newest) {
+				t.Fatal("cannot read the protocol version")
+			}
 
 			u.restart(n3, current, "")
 			old := u.clusterVersion(n3)
 			u.output(current, "transfer n3") // a new leader with old followers
-			u.restart(n2, current, fmt.Sprint("-max-cluster-version ", old))
+			hold := ""
+			if old < newest.Version {
+				hold = fmt.Sprint("-max-cluster-version ", old)
+			}
+			u.restart(n2, current, hold)
 			u.restart(n1, current, "")
 			u.output(current, "put held 1")
 			u.output(current, "snapshot n3") // for the release to read
@@ -53,14 +64,12 @@ func TestRollingUpgrade(t *testing.T) {
 			u.restart(n3, current, "")
 			u.expectVersion(old)
 
-			u.restart(n2, current, "")
-			var newest struct {
-				Version int `json:"protocol_version"`
-			}
-			u.decode(current, "version -v", &newest)
-			u.expectVersion(newest.Version)
 			if old < newest.Version {
+				u.restart(n2, current, "")
+				u.expectVersion(newest.Version)
 				u.expectRefusals(n3)
+			} else {
+				u.expectAdmission()
 			}
 			u.expectNoLoss()
 		})
@@ -183,6 +192,15 @@ func (u *upgrade) expectRefusals(m *member) {
 	} else {
 		u.t.Logf("the release as a new member: %s", r.err)
 	}
+	u.awaitVoters()
+}
+
+// expectAdmission checks that the release joins the cluster and becomes a voter.
+func (u *upgrade) expectAdmission() {
+	u.t.Helper()
+	m := u.newJoiner("n4").behind(u.roundTrip)
+	m.start(u.release, "-join "+u.members[0].address)
+	u.members = append(u.members, m)
 	u.awaitVoters()
 }
 

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"strings"
 	"sync"
 	"time"
 
@@ -273,8 +274,8 @@ func (o transportObserver) explain(e *VoteCast, candidate string) {
 	e.OwnIndex, e.OwnTerm = o.info.lastEntry()
 }
 
-// votedFor returns the member that has this one's vote in a term, "" for none. The library
-// stores the candidate's address.
+// votedFor returns the member that has this one's vote in a term, "" for none. The stored vote is the candidate's ID, a
+// space and its address; it is only the address for a member's own candidacy, and if kv 0.3.0 has stored it.
 func (o transportObserver) votedFor(term uint64) string {
 	vote := o.cfg.Stores.Vote
 	if voted, err := vote.GetUint64([]byte("LastVoteTerm")); err != nil || voted != term {
@@ -283,6 +284,12 @@ func (o transportObserver) votedFor(term uint64) string {
 	address, err := vote.Get([]byte("LastVoteCand"))
 	if err != nil {
 		return ""
+	}
+	if id, _, ok := strings.Cut(string(address), " "); ok {
+		return Name(id)
+	}
+	if string(address) == o.cfg.Transport.Advertise {
+		return Name(o.cfg.ID)
 	}
 	for _, s := range o.info.Servers() {
 		if s.Address == string(address) {

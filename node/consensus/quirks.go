@@ -102,7 +102,7 @@ func (l *library) received(req *raft.AppendEntriesRequest) {
 // its own configuration. But a member that has missed a promotion learns of it only from a leader, and there may be none
 // without its vote: a majority is up and elects nobody. Raft votes without looking at the configuration (section 4.1 of
 // Ongaro's thesis). So a candidate with a newer log, which may have a newer configuration, gets the ID of a voter. The
-// library uses the ID only for that check, and stores a vote by the candidate's address.
+// library uses the ID only for that check; the transport has it store the vote under the true one.
 func (i *info) candidate(id string, lastIndex, lastTerm uint64) string {
 	if i.library.raft() == nil || i.server(id).Voter {
 		return id

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -31,8 +32,10 @@ func (t *Transport) LocalAddr() raft.ServerAddress { return raft.ServerAddress(t
 // EncodePeer returns addr as bytes.
 func (t *Transport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { return []byte(addr) }
 
-// DecodePeer is the inverse of EncodePeer.
-func (t *Transport) DecodePeer(addr []byte) raft.ServerAddress { return raft.ServerAddress(addr) }
+// DecodePeer is the inverse of EncodePeer. It drops the ID that precedes the address in a request for a vote.
+func (t *Transport) DecodePeer(addr []byte) raft.ServerAddress {
+	return raft.ServerAddress(addr[bytes.IndexByte(addr, ' ')+1:])
+}
 
 // SetHeartbeatHandler does nothing, so that heartbeats take the way of all requests. Raft's handler races its main loop,
 // and two values could be committed at one index: https://github.com/hashicorp/raft/issues/695.

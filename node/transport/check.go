@@ -13,13 +13,13 @@ import (
 // Raft trusts its peers. It panics on some messages that no correct peer sends, and others would stop the cluster for
 // good. The checks below refuse them: a message may be damaged or forged.
 
-// maxAddress is longer than any address, and short enough for the vote file, where the address of a candidate is stored.
+// maxAddress is longer than any ID and address together, and short enough for the vote file, which has those of a candidate.
 const maxAddress = 400
 
 // checkCaller refuses a caller without a readable name or address. Both are stored with votes and shown in events.
 func checkCaller(c *kvv1.Caller) error {
 	id, addr := string(c.GetId()), string(c.GetAddr())
-	if !printable(id) || addr == "" || !utf8.ValidString(addr) || len(addr) > maxAddress {
+	if !printable(id) || addr == "" || !utf8.ValidString(addr) || len(id)+len(addr) > maxAddress {
 		return kverr.ErrInvalid.Withf("invalid caller %q at %q", id, addr)
 	}
 	return nil

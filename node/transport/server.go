@@ -96,6 +96,9 @@ func (s *service) RequestVote(ctx context.Context, in *kvv1.RequestVoteRequest) 
 	}
 	req := voteRequestFromProto(in)
 	answered := s.t.observeVoteRequest(VoteRequest{Incoming: true, Peer: raft.ServerID(req.ID), Transfer: req.LeadershipTransfer, Term: req.Term, LastIndex: req.LastLogIndex, LastTerm: req.LastLogTerm})
+	// Raft stores its vote as these bytes, and grants it again to a candidate with the same. An address alone would give
+	// two votes in a term to members that have swapped theirs.
+	req.Addr = fmt.Appendf(nil, "%s %s", req.ID, req.Addr)
 	req.ID = []byte(s.t.cfg.Candidate(string(req.ID), req.LastLogIndex, req.LastLogTerm))
 	resp, err := deliver[raft.RequestVoteResponse](ctx, s.t, req, nil, nil)
 	if err != nil {

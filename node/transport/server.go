@@ -72,6 +72,10 @@ func (s *service) appendEntries(ctx context.Context, in *kvv1.AppendEntriesReque
 	s.t.observeTerm(leader, req.Term)
 	if n := len(req.Entries); n > 0 {
 		s.t.cfg.Observer.EntriesReceived(leader, req.Entries[0].Index, req.Entries[n-1].Index)
+		if err := s.t.lockLog(ctx); err != nil {
+			return nil, err
+		}
+		defer s.t.unlockLog()
 	}
 	var busy func() *raft.AppendEntriesResponse
 	if isHeartbeat(req) {
@@ -180,6 +184,18 @@ func (s *service) Removed(ctx context.Context, in *kvv1.RemovedRequest) (*kvv1.R
 	resp, err := s.t.cfg.Handler.Removed(ctx, in)
 	return resp, kverr.ToStatus(err)
 }
+
+// lockLog takes Transport.logTurn, unless ctx ends first.
+func (t *Transport) lockLog(ctx context.Context) error {
+	select {
+	case t.logTurn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (t *Transport) unlockLog() { <-t.logTurn }
 
 // deliver passes a request to Raft's main loop and waits for the answer, until ctx or the transport ends. If Raft has
 // not answered after limits.busy, the result of busy is the answer, unless busy or its result is nil.

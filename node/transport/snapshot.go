@@ -117,6 +117,11 @@ func (s *service) InstallSnapshot(stream grpc.ClientStreamingServer[kvv1.Install
 	}
 	req := snapshotHeaderFromProto(first.GetHeader())
 	s.t.observeTerm(raft.ServerID(req.ID), req.Term)
+	// An append between hasLog and the installation could take the state beyond the snapshot, which would take it back.
+	if err := s.t.lockLog(stream.Context()); err != nil {
+		return kverr.ToStatus(err)
+	}
+	defer s.t.unlockLog()
 	if has, err := s.hasLog(stream.Context(), req); err != nil {
 		return kverr.ToStatus(err)
 	} else if has.Success {

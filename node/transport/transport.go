@@ -24,6 +24,9 @@ type Transport struct {
 
 	// requests is Raft's Consumer. It is unbuffered, so that a request whose caller has given up never reaches Raft.
 	requests chan raft.RPC
+	// logTurn is a semaphore of one, held by the incoming call that may add to the log: an append with entries, or a
+	// snapshot from the look at the log until its installation.
+	logTurn chan struct{}
 
 	server       *connlimit.Server
 	listener     *listener
@@ -73,6 +76,7 @@ func Open(cfg Config) (*Transport, error) {
 		limits:   defaultLimits(cfg),
 		listener: newListener(cfg.Listener),
 		requests: make(chan raft.RPC),
+		logTurn:  make(chan struct{}, 1),
 		commits:  make(chan struct{}, 1),
 		closed:   make(chan struct{}),
 	}

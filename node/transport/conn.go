@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -77,17 +78,42 @@ const idleTimeout = time.Minute
 // peerConn is a connection to a peer. It adds the metadata to the context of each call before any interceptor runs.
 type peerConn struct {
 	*grpc.ClientConn
-	metadata []string                    // keys and values
-	socket   atomic.Pointer[net.TCPConn] // the last one that was opened
+	metadata []string                 // keys and values
+	named    bool                     // the address has a name, not an IP address
+	socket   atomic.Pointer[net.Conn] // the last one that was opened
 }
 
 // reset closes the socket and discards what it has not sent; gRPC opens another. After a long partition TCP itself would
 // try again only after minutes.
 func (c *peerConn) reset() {
-	if socket := c.socket.Swap(nil); socket != nil {
-		_ = socket.SetLinger(0)
-		_ = socket.Close()
+	socket := c.socket.Swap(nil)
+	if socket == nil {
+		return
 	}
+	if tcp, ok := (*socket).(*net.TCPConn); ok {
+		_ = tcp.SetLinger(0)
+	}
+	_ = (*socket).Close()
+}
+
+// resetIfMisdirected resets the connection if err says that it may lead to another node than the peer. The next one
+// looks up the name again.
+func (c *peerConn) resetIfMisdirected(err error) {
+	if err == nil {
+		return
+	}
+	e := kverr.FromStatus(err)
+	if e.Is(kverr.ErrWrongReceiver) || e.Is(kverr.ErrClusterMismatch) || e.Is(kverr.ErrUntrusted) || e.Is(kverr.ErrNotKV) {
+		c.reset()
+	}
+}
+
+// prepare returns the context and the options of a call.
+func (c *peerConn) prepare(ctx context.Context, method string, opts []grpc.CallOption) (context.Context, []grpc.CallOption) {
+	if c.named && isRaftCall(method) { // the errors of a forwarded call may be about its client
+		opts = append(slices.Clip(opts), grpc.OnFinish(c.resetIfMisdirected))
+	}
+	return metadata.AppendToOutgoingContext(ctx, c.metadata...), opts
 }
 
 // resetIfLate resets the connection if err says that an answer did not come in time.
@@ -99,12 +125,14 @@ func (c *peerConn) resetIfLate(err error) {
 
 // Invoke makes a unary call.
 func (c *peerConn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
-	return c.ClientConn.Invoke(metadata.AppendToOutgoingContext(ctx, c.metadata...), method, args, reply, opts...)
+	ctx, opts = c.prepare(ctx, method, opts)
+	return c.ClientConn.Invoke(ctx, method, args, reply, opts...)
 }
 
 // NewStream begins a streaming call.
 func (c *peerConn) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	return c.ClientConn.NewStream(metadata.AppendToOutgoingContext(ctx, c.metadata...), desc, method, opts...)
+	ctx, opts = c.prepare(ctx, method, opts)
+	return c.ClientConn.NewStream(ctx, desc, method, opts...)
 }
 
 // failedConn fails every call with err.

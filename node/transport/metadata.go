@@ -28,6 +28,11 @@ func incoming(ctx context.Context, key string) string {
 	return ""
 }
 
+// raftService is the beginning of the methods of the service Raft. Other calls are those of Config.Register.
+var raftService = "/" + kvv1.Raft_ServiceDesc.ServiceName + "/"
+
+func isRaftCall(method string) bool { return strings.HasPrefix(method, raftService) }
+
 // Caller returns the member that makes a call to a Handler.
 func Caller(ctx context.Context) raft.ServerID { return raft.ServerID(incoming(ctx, keyFrom)) }
 
@@ -38,7 +43,7 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	cluster, from, to := incoming(ctx, keyCluster), incoming(ctx, keyFrom), incoming(ctx, keyTo)
 	var err error
 	switch {
-	case from == "" && t.cfg.WrongPort != nil && !strings.HasPrefix(method, "/"+kvv1.Raft_ServiceDesc.ServiceName+"/"):
+	case from == "" && t.cfg.WrongPort != nil && !isRaftCall(method):
 		err = t.cfg.WrongPort
 	case method != kvv1.Raft_Join_FullMethodName:
 		err = t.checkMember(ctx, from)

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -122,7 +123,8 @@ func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, e
 
 // dial returns a connection for calls to a peer, which breaks if a ping has no answer after a time.
 func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peerConn, error) {
-	c := &peerConn{metadata: []string{
+	_, notIP := netip.ParseAddrPort(string(p.address))
+	c := &peerConn{named: notIP != nil, metadata: []string{
 		keyCluster, ps.cfg.ClusterID, keyFrom, string(ps.cfg.LocalID), keyProcess, string(ps.process), keyTo, string(id),
 		kvv1.ProtocolKey, protocol,
 	}}
@@ -132,8 +134,8 @@ func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peer
 		grpc.WithKeepaliveParams(clientKeepalive(deadAfter)),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			conn, err := ps.cfg.TCP.Dial(ctx, address, timeout)
-			if socket, ok := conn.(*net.TCPConn); ok {
-				c.socket.Store(socket)
+			if err == nil {
+				c.socket.Store(&conn)
 			}
 			return conn, p.note(err)
 		}),

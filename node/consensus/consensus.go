@@ -137,7 +137,9 @@ func (c *Consensus) Start() error {
 	c.tasks.spawn(c.snapshots.run)
 	c.tasks.spawn(c.watchDisk)
 	c.tasks.spawn(c.info.awake.run)
-	c.tasks.spawn((&failover{c.cfg, c.library, c.info}).run)
+	failover := &failover{c.cfg, c.library, c.info}
+	c.tasks.spawn(failover.run)
+	c.tasks.spawn(failover.keepInTouch)
 	if c.cfg.Clock != nil {
 		c.tasks.spawn(c.timers.run)
 	}

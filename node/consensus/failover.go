@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"sync"
 	"syscall"
 	"time"
@@ -130,6 +131,26 @@ func (f *failover) untilCheck() time.Duration {
 		return beat.Until(f.info.maxSilence())
 	default:
 		return max(f.info.maxSilence()-time.Since(f.info.lastHeard()), checkEvery)
+	}
+}
+
+// keepInTouch calls the members that have names, until ctx ends. Followers need each other only when their leader is
+// gone, and DNS may be down then. The calls keep a connection open, and the last answer of DNS up to date.
+func (f *failover) keepInTouch(ctx context.Context) {
+	for ctx.Err() == nil {
+		_, changed := f.info.Changes()
+		for _, s := range f.info.Servers() {
+			if _, notIP := netip.ParseAddrPort(s.Address); notIP != nil && s.ID != f.cfg.ID && !f.info.IsLeader() {
+				f.library.tasks.spawn(func(ctx context.Context) {
+					_, _ = f.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), f.info.Term())
+				})
+			}
+		}
+		select {
+		case <-changed:
+		case <-time.After(beat.Until(f.cfg.ElectionTimeout)):
+		case <-ctx.Done():
+		}
 	}
 }
 

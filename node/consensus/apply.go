@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"slices"
@@ -32,9 +33,29 @@ type applier struct {
 	installed atomic.Bool
 	// exact is how many waiters want a snapshot of the state.
 	exact atomic.Int32
+	// configuration is the newest one that is applied or about to be; nil before the first.
+	configuration atomic.Pointer[configuration]
 
 	mu      sync.Mutex
 	waiters map[*waiter]struct{} // guarded by mu
+}
+
+// configuration is a committed Raft configuration, and the index of its entry.
+type configuration struct {
+	index   uint64
+	servers []Server
+}
+
+// committed returns the newest committed configuration that this member knows of.
+func (a *applier) committed() configuration {
+	return *cmp.Or(a.configuration.Load(), new(configuration))
+}
+
+// configure records a committed configuration. The library applies entries again after it was replaced.
+func (a *applier) configure(index uint64, c raft.Configuration) {
+	if index > a.committed().index {
+		a.configuration.Store(&configuration{index, serversOf(c)})
+	}
 }
 
 // waiter waits until the log is applied up to index.
@@ -71,7 +92,14 @@ func (a *applier) ApplyBatch(logs []*raft.Log) []any {
 		step(a.cfg.Observer, kvv1.TraceStep_KIND_COMMITTED, first, last, "")
 		defer step(a.cfg.Observer, kvv1.TraceStep_KIND_APPLIED, first, last, "")
 	}
-	defer a.changed(slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration }))
+	configured := false
+	for _, l := range logs {
+		if l.Type == raft.LogConfiguration {
+			a.configure(l.Index, raft.DecodeConfiguration(l.Data))
+			configured = true
+		}
+	}
+	defer a.changed(configured)
 	if a.exact.Load() == 0 {
 		results := a.machine.ApplyBatch(logs)
 		a.wake(a.applied())
@@ -106,6 +134,8 @@ func (a *applier) Restore(r io.ReadCloser) error {
 
 // restore replaces the state by that of a snapshot.
 func (a *applier) restore(r io.ReadCloser) error {
+	snapshot, _ := a.cfg.Stores.Snapshots.Newest()
+	a.configure(snapshot.ConfigurationIndex, snapshot.Configuration)
 	err := a.machine.Restore(r)
 	a.wake(a.applied())
 	a.changed(true)

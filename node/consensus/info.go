@@ -29,6 +29,12 @@ func (i *info) Servers() []Server {
 	return serversOf(f.Configuration())
 }
 
+// CommittedServers returns the newest configuration that this member knows to be committed; none after a start, until it
+// has a snapshot or a leader.
+func (i *info) CommittedServers() []Server {
+	return slices.Clone(i.library.applier.committed().servers)
+}
+
 // server returns a member of the latest configuration; the zero value if there is none.
 func (i *info) server(id string) Server {
 	for _, s := range i.Servers() {
@@ -39,9 +45,9 @@ func (i *info) server(id string) Server {
 	return Server{}
 }
 
-// address returns the address of a member, "" if there is none or the library is starting.
+// address returns the address of a member, "" if there is none, it is being removed, or the library is starting.
 func (i *info) address(id raft.ServerID) raft.ServerAddress {
-	if i.library.running() == nil {
+	if leaving := i.library.leaving.Load(); leaving != nil && *leaving == string(id) || i.library.running() == nil {
 		return ""
 	}
 	return raft.ServerAddress(i.server(string(id)).Address)

@@ -45,11 +45,15 @@ func (l *learners) received(id string, match uint64, within time.Duration, betwe
 	return p.bytes
 }
 
-// CaughtUp reports whether a learner answers, and lacks no more than it receives within a heartbeat timeout.
+// CaughtUp reports whether a learner answers, has the configuration, and lacks no more than it receives within a heartbeat
+// timeout. One that lacks anything must be making progress.
 func (m *membership) CaughtUp(id string) bool {
 	f, log, commit := m.Follower(id), m.cfg.Stores.Log, m.library.raft().CommitIndex()
 	first, err := log.FirstIndex()
-	if err != nil || !f.Answers || f.Match+1 < first {
+	if err != nil || !f.Answers || f.Match+1 < first || f.Match < m.library.applier.committed().index {
+		return false
+	}
+	if f.Match < m.library.raft().LastIndex() && !m.justStored(id) {
 		return false
 	}
 	received := m.learners.received(id, f.Match, m.cfg.HeartbeatTimeout, func(after, upTo uint64) int64 {

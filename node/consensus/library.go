@@ -29,6 +29,7 @@ type library struct {
 	replaceMu lock.Mutex               // held while instance is replaced
 	stuck     chan struct{}            // an instance was reported as stuck; buffered by one
 
+	leaving atomic.Pointer[string] // the ID of the member that this leader is removing; nil for none
 	epoch   epoch
 	changed signal // see info.Changes
 }

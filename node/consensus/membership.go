@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -86,24 +85,6 @@ func (m *membership) SetServer(id, address string) error {
 	})
 }
 
-// Promote makes a learner a voter, if it answers now: the majority may need its vote at once.
-func (m *membership) Promote(id string) error {
-	s := m.info.server(id)
-	ctx, cancel := context.WithTimeout(context.Background(), m.cfg.ElectionTimeout)
-	defer cancel()
-	if !m.reach(ctx, s) {
-		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", Name(id))
-	}
-	return m.change(func(r *raft.Raft) raft.Future {
-		return r.AddVoter(raft.ServerID(id), raft.ServerAddress(s.Address), 0, m.cfg.ElectionTimeout)
-	})
-}
-
-// Remove removes a member. See CheckRemoval.
-func (m *membership) Remove(id string) error {
-	return m.change(func(r *raft.Raft) raft.Future { return r.RemoveServer(raft.ServerID(id), 0, m.cfg.ElectionTimeout) })
-}
-
 func (m *membership) change(request func(*raft.Raft) raft.Future) error {
 	defer m.library.changed.notify()
 	return m.info.translate(m.library.ask(request))
@@ -115,49 +96,6 @@ func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.ElectionTimeout)
 	defer cancel()
 	return m.info.Await(ctx, func() bool { return m.Follower(id).Answers }) == nil || m.Follower(id).Answers
-}
-
-// CheckRemoval returns ErrUnsafeRemoval if, without a member, the voters that answer within an election timeout would
-// be no majority. Earlier answers do not count: one of them may have failed a moment ago.
-func (m *membership) CheckRemoval(ctx context.Context, id string) error {
-	if !m.info.server(id).Voter {
-		return nil
-	}
-	left := slices.DeleteFunc(m.info.Servers(), func(s Server) bool { return !s.Voter || s.ID == id })
-	if len(left) == 0 {
-		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", Name(id))
-	}
-	ctx, cancel := context.WithTimeout(ctx, m.cfg.ElectionTimeout)
-	defer cancel()
-	answers := make(chan struct{}, len(left))
-	for _, s := range left {
-		m.tasks.spawn(func(context.Context) {
-			if s.ID == m.cfg.ID || m.reach(ctx, s) {
-				answers <- struct{}{}
-			}
-		})
-	}
-	for answering := range len(left)/2 + 1 {
-		select {
-		case <-answers:
-		case <-ctx.Done():
-			return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of the other %d voters can be reached, which is no majority",
-				Name(id), answering, len(left))
-		}
-	}
-	return nil
-}
-
-// reach calls a member until it answers, and returns false if ctx ends first.
-func (m *membership) reach(ctx context.Context, s Server) bool {
-	for {
-		if _, err := m.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), m.info.Term()); err == nil {
-			return true
-		}
-		if !sleep(ctx, m.cfg.ElectionTimeout/50) {
-			return false
-		}
-	}
 }
 
 // watchPeers reports which members answer this one, for as long as it leads. It must not

@@ -110,6 +110,9 @@ func describeCommands(data []byte) (commands []*kvv1.Command, summary string) {
 	if len(data) > maxDescribedBytes {
 		return nil, "more commands than can be shown"
 	}
+	if len(data) == 0 {
+		return nil, "check which members store entries"
+	}
 	var batch kvv1.Batch
 	if err := proto.Unmarshal(data, &batch); err != nil || len(batch.GetCommands()) == 0 {
 		return nil, "unknown command"

@@ -35,6 +35,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if isHeartbeat(args) {
 		return t.heartbeat(c, args, resp)
 	}
+	if t.cfg.Log != nil && t.cfg.Address(id) == "" { // Raft would send a member the entry that removes it
+		args.Entries = nil
+	}
 	ctx := t.calls.context() // that of the whole call, so that CancelCalls ends each of its steps
 	err := t.replicate(ctx, c, args, resp)
 	if now := t.cfg.Address(id); err == nil && now != "" && now != target {

@@ -43,7 +43,8 @@ type Config struct {
 	// it no heartbeat is answered while Raft is busy.
 	Leader func() (term uint64, leader raft.ServerID)
 	// Address returns the address of a member in the latest Raft configuration, "" if it is none. Optional: without it,
-	// members are not found at new addresses, and nothing keeps two processes from running as one member.
+	// members are not found at new addresses, and nothing keeps two processes from running as one member. With Log, it
+	// is required: only members get entries.
 	Address func(raft.ServerID) raft.ServerAddress
 	// Duplicate is called when another process runs as this member, which must end then. Optional.
 	Duplicate func(error)
@@ -53,8 +54,8 @@ type Config struct {
 	// Durable returns the last index, at most upTo, up to which this node's own log is on disk. Followers learn of no
 	// commit index above it. Optional for a log that is always on disk.
 	Durable func(upTo uint64) uint64
-	// Log is this node's log, which pipelines read; see Transport.Appended. Optional: without it, or without Leader and
-	// Address, a follower gets one append at a time.
+	// Log is this node's log, which pipelines read; see Transport.Appended. Optional: without it, or without Leader,
+	// a follower gets one append at a time.
 	Log raft.LogStore
 	// Received is called with each AppendEntries before Raft gets it, and may change it. Optional.
 	Received func(*raft.AppendEntriesRequest)

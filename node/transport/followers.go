@@ -17,6 +17,9 @@ type Follower struct {
 	Contact time.Time
 	// Match is the last index up to which it has confirmed to have the leader's log.
 	Match uint64
+	// Stored is when Match last rose by entries that it was sent, zero for never in this term. A member
+	// whose disk hangs, or that gets no large packets, still answers.
+	Stored time.Time
 	// Snapshot is the last index of the snapshot that it is being sent or was sent last, 0 for none.
 	Snapshot uint64
 	// Applied is the last index that it has applied.
@@ -82,6 +85,9 @@ func (fs *followers) answered(id raft.ServerID, in *kvv1.AppendEntriesRequest, o
 	last, lastTerm := lastEntry(in)
 	if len(in.GetEntries()) > 0 {
 		f.appended = f.Contact
+	}
+	if out.GetSuccess() && last > f.Match && len(in.GetEntries()) > 0 {
+		f.Stored = f.Contact
 	}
 	if out.GetSuccess() && last >= f.Match {
 		f.Match, f.matchTerm = last, lastTerm

@@ -1,0 +1,128 @@
+package consensus
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"kv/proto/kverr"
+)
+
+// A change of the voters takes effect when the leader appends it, and only the new majority can commit or undo it. So
+// the majority must not come to depend on a member that has not just stored an entry. That it answers is no proof: its
+// disk may hang, or its link may lose large packets.
+
+// Promote makes a learner a voter, if it has just stored an entry and answers now. In an idle cluster it appends an
+// entry and waits for the learner to store it. Errors: ErrNodeUnreachable, and those of a write.
+func (m *membership) Promote(id string) error {
+	s := m.info.server(id)
+	ctx, cancel := context.WithTimeout(m.tasks.ctx, m.cfg.ElectionTimeout)
+	defer cancel()
+	if !m.reach(ctx, s) {
+		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", Name(id))
+	}
+	if !m.justStored(id) {
+		if storing, err := m.storing(m.tasks.ctx, []Server{s}, 1); storing == 0 {
+			return cmp.Or[error](err, kverr.ErrNodeUnreachable.Withf("member %q stores no log entries", Name(id)))
+		}
+	}
+	return m.change(func(r *raft.Raft) raft.Future {
+		return r.AddVoter(raft.ServerID(id), raft.ServerAddress(s.Address), 0, m.cfg.ElectionTimeout)
+	})
+}
+
+// justStored reports whether a member has confirmed new entries within a heartbeat timeout.
+func (m *membership) justStored(id string) bool {
+	return time.Since(m.library.transport.Follower(raft.ServerID(id), m.info.Term()).Stored) <= m.cfg.HeartbeatTimeout
+}
+
+// reach calls a member until it answers, and returns false if ctx ends first.
+func (m *membership) reach(ctx context.Context, s Server) bool {
+	for {
+		if _, err := m.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), m.info.Term()); err == nil {
+			return true
+		}
+		if !sleep(ctx, m.cfg.ElectionTimeout/50) {
+			return false
+		}
+	}
+}
+
+// CheckRemoval returns ErrUnsafeRemoval unless a majority of the voters that would remain store a new entry. Earlier
+// entries do not count: one of the voters may have failed a moment ago. Other errors: those of storing.
+func (m *membership) CheckRemoval(ctx context.Context, id string) error {
+	if !m.info.server(id).Voter {
+		return nil
+	}
+	left := slices.DeleteFunc(m.info.Servers(), func(s Server) bool { return !s.Voter || s.ID == id })
+	if len(left) == 0 {
+		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: it is the only voter", Name(id))
+	}
+	majority := len(left)/2 + 1
+	storing, err := m.storing(ctx, left, majority)
+	switch answering := m.answering(left); {
+	case err != nil || storing >= majority:
+		return err
+	case answering < majority:
+		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of the other %d voters can be reached, which is no majority",
+			Name(id), answering, len(left))
+	default:
+		return kverr.ErrUnsafeRemoval.Withf("cannot remove %q: only %d of the other %d voters store new log entries, which is no majority",
+			Name(id), storing, len(left))
+	}
+}
+
+// storing appends an entry without commands, and returns how many of the servers have it on disk. It waits for as many as
+// are needed: for an election timeout, and for up to three while that many answer. Errors: ErrNotLeader, ErrNoLeader,
+// ErrTransferring, and those of ctx.
+func (m *membership) storing(ctx context.Context, servers []Server, needed int) (int, error) {
+	began, term, next := time.Now(), m.info.Term(), m.library.raft().LastIndex()+1 // any entry at that index will do
+	var proposed atomic.Pointer[error]
+	m.tasks.spawn(func(context.Context) { proposed.Store(new(m.library.propose(nil).Error())) })
+	for sleep(ctx, m.cfg.ElectionTimeout/500) {
+		count, durable := 0, m.cfg.Stores.Log.DurableIndex(m.library.raft().LastIndex())
+		for _, s := range servers {
+			if s.ID == m.cfg.ID && durable >= next || m.Follower(s.ID).Match >= next {
+				count++
+			}
+		}
+		patience := m.cfg.ElectionTimeout
+		if m.answering(servers) >= needed {
+			patience *= 3
+		}
+		switch err := proposed.Load(); {
+		case !m.info.IsLeader() || m.info.Term() != term:
+			return 0, m.info.NotLeader()
+		case err != nil && errors.Is(*err, raft.ErrLeadershipTransferInProgress):
+			return 0, kverr.ErrTransferring
+		case count >= needed || time.Since(began) > patience:
+			return count, nil
+		}
+	}
+	return 0, kverr.From(ctx.Err()).WithOutcome(kverr.NotDone)
+}
+
+// answering returns how many of the servers have answered within an election timeout, including this member.
+func (m *membership) answering(servers []Server) (count int) {
+	for _, s := range servers {
+		if s.ID == m.cfg.ID || m.Follower(s.ID).Answers {
+			count++
+		}
+	}
+	return count
+}
+
+// Remove removes another member; see CheckRemoval.
+//
+// The member does not get the entry that removes it. With it, it would never be a candidate again, but its longer log
+// would make it refuse its vote to the others. If this leader fails before they have the entry, they may need that vote.
+func (m *membership) Remove(id string) error {
+	m.library.leaving.Store(&id)
+	defer m.library.leaving.Store(nil)
+	return m.change(func(r *raft.Raft) raft.Future { return r.RemoveServer(raft.ServerID(id), 0, m.cfg.ElectionTimeout) })
+}

@@ -96,9 +96,10 @@ func (s *clusterService) RemoveMember(ctx context.Context, req *kvv1.RemoveMembe
 	if err != nil {
 		return nil, err
 	}
-	if m.consensus.IsLeader() && req.GetName() == m.cfg.Name && len(s.node.Voters()) > 1 {
-		if err := m.consensus.CheckRemoval(ctx, memberID(m.self)); err != nil {
-			return nil, err
+	if m.consensus.IsLeader() {
+		row, err := m.membership.remove(ctx, req.GetName())
+		if !errors.Is(err, errLeads) {
+			return &kvv1.RemoveMemberResponse{Header: m.header(m.machine.Revision()), Member: row}, err
 		}
 		if err := m.consensus.Transfer(ctx, ""); err != nil {
 			return nil, err
@@ -108,12 +109,7 @@ func (s *clusterService) RemoveMember(ctx context.Context, req *kvv1.RemoveMembe
 		}
 	}
 	resp := new(kvv1.RemoveMemberResponse)
-	if m.consensus.IsLeader() {
-		resp.Member, err = m.membership.remove(ctx, req.GetName())
-		resp.Header = m.header(m.machine.Revision())
-	} else {
-		err = m.forward(ctx, kvv1.Cluster_RemoveMember_FullMethodName, req, resp)
-	}
+	err = m.forward(ctx, kvv1.Cluster_RemoveMember_FullMethodName, req, resp)
 	if err != nil && req.GetName() == m.cfg.Name && errors.Is(s.node.Err(), kverr.ErrRemoved) {
 		// This node was removed, which has canceled the forwarded call.
 		return &kvv1.RemoveMemberResponse{Header: m.header(m.machine.Revision()), Member: m.self}, nil

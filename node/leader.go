@@ -32,13 +32,17 @@ func (m *member) lead(ctx context.Context) {
 }
 
 // establish writes what the cluster must know from its leader: the cluster's ID, name, version and limits, and the
-// leader's addresses.
+// leader's addresses. A leader that is being removed gets no new row, unless no other voter would stay: it has then
+// created the cluster, or was recovered.
 func (m *member) establish(ctx context.Context) error {
 	if err := m.updateCluster(ctx); err != nil {
 		return err
 	}
 	m.membership.changes.Lock()
 	defer m.membership.changes.Unlock()
+	if self := serverOf(m.self); !m.membership.hasRow(self) && len(m.membership.stayingVoters(self.ID)) > 0 {
+		return nil
+	}
 	return m.membership.update(ctx, m.self)
 }
 

@@ -42,33 +42,38 @@ func setMember(row *kvv1.Member) *kvv1.Command {
 // Errors: ErrNotLeader, ErrNoLeader, ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrRemoved, ErrVersion, and
 // those of a write.
 func (m *membership) join(ctx context.Context, req *kvv1.JoinRequest, admit func() error) (*kvv1.JoinResponse, error) {
-	if !m.consensus.IsLeader() {
-		return nil, m.consensus.NotLeader()
-	}
-	row := req.GetMember()
+	row, hasCluster := req.GetMember(), req.GetClusterId() != ""
 	if err := validRow(row); err != nil {
 		return nil, err
+	}
+	if hasCluster {
+		if err := m.checkNotRemoved(ctx, row); err != nil {
+			return nil, err
+		}
+	}
+	if !m.consensus.IsLeader() {
+		return nil, m.consensus.NotLeader()
 	}
 	m.changes.Lock()
 	defer m.changes.Unlock()
 	// The member table must be up to date.
-	if err := m.consensus.AwaitReadIndex(ctx); err != nil {
+	if err := m.consensus.ConfirmLeader(ctx); err != nil {
 		return nil, err
 	}
 	clusterID, clusterName := m.machine.Cluster()
 	if clusterID == "" {
 		return nil, kverr.ErrNoLeader.Withf("the cluster is still being created")
 	}
-	if err := m.checkJoin(row, req.GetClusterId() != ""); err != nil {
+	if err := m.checkJoin(row, hasCluster); err != nil {
 		return nil, err
 	}
-	if err := m.checkVersion(ctx, row, req.GetClusterId() == ""); err != nil {
+	if err := m.checkVersion(ctx, row, !hasCluster); err != nil {
 		return nil, err
 	}
 	if err := admit(); err != nil {
 		return nil, err
 	}
-	isNew := !slices.ContainsFunc(m.consensus.Servers(), func(s consensus.Server) bool { return s.ID == memberID(row) })
+	isNew := !hasServer(m.consensus.Servers(), memberID(row))
 	if err := m.update(ctx, row); err != nil {
 		return nil, err
 	}
@@ -96,17 +101,18 @@ func validRow(row *kvv1.Member) error {
 // checkJoin returns why a node must not become or stay a member. hasCluster says that it was a member before.
 func (m *membership) checkJoin(row *kvv1.Member, hasCluster bool) error {
 	old, exists := m.machine.Member(row.GetName())
-	if !exists && hasCluster {
-		return kverr.ErrRemoved.Withf("node %q was removed from this cluster", row.GetName())
-	}
-	if exists && old.GetIncarnation() != row.GetIncarnation() {
-		if hasCluster {
-			return kverr.ErrRemoved.Withf("node %q was removed from this cluster, and another member now has its name", row.GetName())
-		}
+	_, leaving := m.leaving(row.GetName())
+	switch {
+	case exists && old.GetIncarnation() == row.GetIncarnation():
+		return nil
+	case hasCluster || leaving: // a member learns of its removal from checkNotRemoved, and a new node retries
+		return kverr.ErrNoLeader.Withf("the removal of member %q is not complete yet", row.GetName())
+	case exists:
 		return kverr.ErrNameTaken.Withf("another member is named %q, at %s: choose another name, or remove that member if its data is lost",
 			row.GetName(), old.GetKvAddress())
+	default:
+		return nil
 	}
-	return nil
 }
 
 // update writes the row of a member, and its address to the Raft configuration. Members that had one of its addresses and
@@ -138,38 +144,8 @@ func shareAddress(a, b *kvv1.Member) bool {
 	return slices.Contains(used, a.GetRaftAddress()) || slices.Contains(used, a.GetKvAddress())
 }
 
-// remove removes a member, first from the member table, by which all members learn of it, and then from the
-// Raft configuration. Errors: ErrMemberNotFound, ErrUnsafeRemoval, and those of a write.
-func (m *membership) remove(ctx context.Context, name string) (*kvv1.Member, error) {
-	m.changes.Lock()
-	defer m.changes.Unlock()
-	if err := m.consensus.AwaitReadIndex(ctx); err != nil {
-		return nil, err
-	}
-	row, ok := m.machine.Member(name)
-	if !ok {
-		return nil, kverr.ErrMemberNotFound.Withf("member %q does not exist", name)
-	}
-	if err := m.consensus.CheckRemoval(ctx, memberID(row)); err != nil {
-		return nil, err
-	}
-	remove := &kvv1.RemoveMemberCommand{Name: name, Incarnation: row.GetIncarnation()}
-	if err := m.write(ctx, &kvv1.Command{Op: &kvv1.Command_RemoveMember{RemoveMember: remove}}); err != nil {
-		return nil, err
-	}
-	// The member is removed now. If this leader cannot change the Raft configuration, align does it later, here
-	// or at the next leader.
-	if err := m.consensus.Remove(memberID(row)); err != nil {
-		m.logger.Warn("cannot remove a server from the Raft configuration, the leader will retry", "member", row.GetName(), "error", err)
-		return row, nil
-	}
-	m.record(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_REMOVED, Cause: kvv1.Event_CAUSE_REQUESTED, Peer: row.GetName()})
-	m.consensus.NotifyRemoved(consensus.Server{ID: memberID(row), Address: row.GetRaftAddress()})
-	return row, nil
-}
-
-// align updates the Raft configuration: learners that have caught up become voters, and servers that are not in
-// the member table are removed. Those are left when a leader fails while it removes a member.
+// align updates the Raft configuration: learners that have caught up become voters, and removals that have begun are
+// completed.
 func (m *membership) align(ctx context.Context) {
 	if !slices.ContainsFunc(m.consensus.Servers(), m.misplaced) {
 		return
@@ -180,29 +156,41 @@ func (m *membership) align(ctx context.Context) {
 		if ctx.Err() != nil || !m.misplaced(s) {
 			continue
 		}
-		change, ev := m.consensus.Promote, &kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_PROMOTED, Peer: s.Name()}
+		change := m.promote
 		if !m.hasRow(s) {
-			change, ev = m.consensus.Remove, &kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_REMOVED, Cause: kvv1.Event_CAUSE_BEGUN_EARLIER, Peer: s.Name()}
+			change = m.resumeRemoval
 		}
-		if err := change(s.ID); err != nil {
-			m.logger.Warn("cannot change the Raft configuration", "member", s.Name(), "error", err)
-			continue
+		if err := change(ctx, s); err != nil {
+			m.logger.Debug("cannot change the Raft configuration yet", "member", s.Name(), "error", err)
 		}
-		m.logger.Info("changed the Raft configuration", "member", s.Name(), "event", ev.GetKind())
-		m.record(ev)
 	}
 }
 
-// misplaced reports whether align must change a server: a learner that has caught up, or not a member.
+// misplaced reports whether align must change a server: a learner that has caught up, or one that is being removed.
 func (m *membership) misplaced(s consensus.Server) bool {
-	if !m.hasRow(s) {
-		return s.ID != memberID(m.self)
+	return !m.hasRow(s) || !s.Voter && m.consensus.CaughtUp(s.ID)
+}
+
+func (m *membership) promote(_ context.Context, s consensus.Server) error {
+	if err := m.consensus.Promote(s.ID); err != nil {
+		return err
 	}
-	return !s.Voter && m.consensus.CaughtUp(s.ID)
+	m.changed(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_PROMOTED, Peer: s.Name()})
+	return nil
+}
+
+// changed logs and records a change of the Raft configuration.
+func (m *membership) changed(ev *kvv1.Event) {
+	m.logger.Info("changed the Raft configuration", "member", ev.GetPeer(), "event", ev.GetKind())
+	m.record(ev)
 }
 
 // hasRow reports whether the member table has a server.
 func (m *membership) hasRow(s consensus.Server) bool {
 	row, ok := m.machine.Member(s.Name())
 	return ok && memberID(row) == s.ID
+}
+
+func hasServer(servers []consensus.Server, id string) bool {
+	return slices.ContainsFunc(servers, func(s consensus.Server) bool { return s.ID == id })
 }

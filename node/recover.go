@@ -70,8 +70,6 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 	case errors.Is(err, storage.ErrCorrupt):
 	case err != nil:
 		return nil, err
-	case r.id.Removed:
-		return nil, removedError(r.id.Name, dataDir)
 	case r.id.ClusterID == "":
 		return nil, fmt.Errorf("%s has no data to recover: its node never belonged to a cluster", dataDir)
 	case r.id.Founding:
@@ -108,9 +106,15 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 			r.Voters = append(r.Voters, server.Name())
 		}
 	}
+	_, listed := r.survivor.State.Member(r.Name)
 	switch {
 	case r.id.Recovering:
 		return r, nil
+	case r.id.Removed && !listed && slices.Equal(r.Voters, []string{r.Name}):
+		// No cluster removes its only voter. kv 0.3.0 stopped it when it applied a removal that had never been completed.
+		return r, r.probe(ctx, r.Name)
+	case r.id.Removed:
+		return nil, removedError(r.id.Name, dataDir)
 	case !slices.Contains(r.Voters, r.Name):
 		return nil, fmt.Errorf("%s does not vote and may lack most of the data; recover a voter: %q", r.Name, r.Voters)
 	case checkDiverged(r.dir) != nil: // it has what the running members lack
@@ -160,7 +164,7 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 // Run may be called once.
 func (r *Recovery) Run() error {
 	if !r.id.Recovering {
-		r.id.ClusterID, r.id.Recovering, r.id.SeedPeers = randomID(), true, nil
+		r.id.ClusterID, r.id.Recovering, r.id.Removed, r.id.SeedPeers = randomID(), true, false, nil
 		if err := r.dir.SaveIdentity(r.id); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -15,8 +16,8 @@ import (
 	"kv/proto/kverr"
 )
 
-// registration keeps this member's addresses in the member table up to date, and stops the node when the
-// cluster has removed the member.
+// registration keeps this member's addresses in the member table up to date, and stops the node when another
+// member says that the cluster has removed it.
 type registration struct {
 	consensus *consensus.Consensus
 	machine   *fsm.Machine
@@ -43,17 +44,10 @@ func removedError(name, dir string) error {
 	return kverr.ErrRemoved.Withf("node %q was removed from its cluster: to use it again, join with a new data directory instead of %s", name, dir)
 }
 
-// update is called when the member table may have changed. A member that was in the table and is not any more
-// was removed.
+// update is called when the member table may have changed.
 func (r *registration) update() {
 	if row, ok := r.machine.Member(r.self.GetName()); ok && row.GetIncarnation() == r.self.GetIncarnation() {
 		r.once.Do(func() { close(r.registered) })
-		return
-	}
-	select {
-	case <-r.registered:
-		r.removed()
-	default:
 	}
 }
 
@@ -95,12 +89,11 @@ func (r *registration) register(ctx context.Context, others []consensus.Server) 
 	for _, s := range others {
 		ctx, cancel := r.cfg.Clock.WithTimeout(ctx, r.cfg.ElectionTimeout)
 		last = r.consensus.AskToRegister(ctx, s, &kvv1.JoinRequest{Member: r.self, ClusterId: r.id.ClusterID})
-		switch {
-		case last == nil || r.consensus.Leader().ID != "":
-		case errors.Is(last, kverr.ErrWrongReceiver): // another member has moved to its address
-			_ = r.consensus.Connect(consensus.Server{ID: s.ID, Address: r.consensus.Address(s.ID)})
-		default:
-			connectToAll(ctx, r.consensus, r.consensus.Conn(s))
+		if last != nil && r.consensus.Leader().ID == "" {
+			_, err := connectToAll(ctx, r.consensus, r.consensus.Conn(s))
+			if errors.Is(err, kverr.ErrWrongReceiver) { // another member has moved to its address
+				_ = r.consensus.Connect(consensus.Server{ID: s.ID, Address: cmp.Or(r.consensus.Address(s.ID), s.Address)})
+			}
 		}
 		cancel()
 		if errors.Is(last, kverr.ErrRemoved) {

@@ -46,24 +46,29 @@ func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error)
 	if err := m.consensus.Connect(serverOf(found)); err != nil {
 		return nil, err
 	}
-	connectToAll(ctx, m.consensus, conn)
+	_, _ = connectToAll(ctx, m.consensus, conn)
 	return found, nil
 }
 
-// connectToAll asks a member where the others are, and connects to those that have moved.
-func connectToAll(ctx context.Context, c *consensus.Consensus, member grpc.ClientConnInterface) {
+// connectToAll asks a member where the others are, connects to those that have moved, and returns all.
+func connectToAll(ctx context.Context, c *consensus.Consensus, member grpc.ClientConnInterface) ([]consensus.Server, error) {
 	resp, err := kvv1.NewClusterClient(member).Members(ctx, &kvv1.MembersRequest{})
 	if err != nil {
-		return
+		return nil, kverr.FromStatus(err)
 	}
-	var calls sync.WaitGroup
+	var (
+		all   []consensus.Server
+		calls sync.WaitGroup
+	)
 	for _, s := range resp.GetMembers() {
 		found := serverOf(s.GetMember())
+		all = append(all, found)
 		if found.Address != c.Address(found.ID) {
 			calls.Go(func() { _ = c.Connect(found) }) // the address may be an old one
 		}
 	}
 	calls.Wait()
+	return all, nil
 }
 
 func serverOf(m *kvv1.Member) consensus.Server {

@@ -1,10 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	kvv1 "kv/proto/kv/v1"
@@ -131,20 +131,20 @@ func (m *member) members(leads bool) *kvv1.MembersResponse {
 	return resp
 }
 
-// table returns the member table. A member that does not lead may not have applied all of it: the members and their
-// addresses are then those that it sends Raft's calls to. Some may lack a client address.
+// table returns the member table, and the members that only the Raft configuration has: they are being removed, or this
+// member has not applied their rows yet. Those lack a client address. Unless this member leads, the Raft addresses are
+// the ones that it sends its calls to.
 func (m *member) table(leads bool) []*kvv1.Member {
 	rows := m.machine.Members()
-	if leads {
-		return rows
-	}
 	for _, s := range m.consensus.Servers() {
 		i := slices.IndexFunc(rows, func(row *kvv1.Member) bool { return memberID(row) == s.ID })
-		if i < 0 {
-			name, incarnation, _ := strings.Cut(s.ID, "@")
-			i, rows = len(rows), append(rows, &kvv1.Member{Name: name, Incarnation: incarnation})
+		switch {
+		case i < 0:
+			i, rows = len(rows), append(rows, rowOf(s))
+		case leads:
+			continue
 		}
-		rows[i].RaftAddress = m.consensus.Address(s.ID)
+		rows[i].RaftAddress = cmp.Or(m.consensus.Address(s.ID), s.Address)
 		if s.ID == memberID(m.self) {
 			rows[i] = m.self
 		}

@@ -79,7 +79,7 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 		{Op: &kvv1.Command_SetCluster{SetCluster: set}},
 	}
 	for _, m := range s.State.Members() {
-		if m.GetName() != Name(id) {
+		if ServerID(m.GetName(), m.GetIncarnation()) != id {
 			remove := &kvv1.RemoveMemberCommand{Name: m.GetName(), Incarnation: m.GetIncarnation()}
 			commands = append(commands, &kvv1.Command{Op: &kvv1.Command_RemoveMember{RemoveMember: remove}})
 		}

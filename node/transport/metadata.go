@@ -60,7 +60,7 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 		}
 		err = kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, but the request is for cluster %s", t.cfg.ClusterID, cluster)
 	case method == kvv1.Raft_Identify_FullMethodName:
-	case to != string(t.cfg.LocalID):
+	case to != string(t.cfg.LocalID) && method != kvv1.Raft_Join_FullMethodName: // any member will do
 		err = kverr.ErrWrongReceiver.Withf("this is node %s, but the request is for node %s", t.cfg.LocalID, to)
 	default:
 		if err = t.admitVersion(ctx, from); err == nil {

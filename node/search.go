@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -25,8 +26,8 @@ func (m *member) search(addrs []string) {
 	}
 }
 
-// connect connects to the member at a client address and to those that it knows. Errors: ErrNodeUnreachable, ErrNotKV,
-// ErrNoLeader for a node that belongs to no cluster, ErrClusterMismatch, ErrDuplicate.
+// connect connects to the member at a client address and to those that it knows, and registers with them. Errors:
+// ErrNodeUnreachable, ErrNotKV, ErrNoLeader for a node that belongs to no cluster, ErrClusterMismatch, ErrDuplicate.
 func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*m.cfg.ElectionTimeout)
 	defer cancel()
@@ -46,7 +47,9 @@ func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error)
 	if err := m.consensus.Connect(serverOf(found)); err != nil {
 		return nil, err
 	}
-	_, _ = connectToAll(ctx, m.consensus, conn)
+	others, _ := connectToAll(ctx, m.consensus, conn)
+	others = slices.DeleteFunc(others, func(s consensus.Server) bool { return s.ID == memberID(m.self) })
+	_ = m.registration.register(ctx, others) // a member whose log names none of them cannot keep their addresses
 	return found, nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"kv/node/consensus"
 	"kv/node/fsm"
 	"kv/node/storage"
+	"kv/proto/dial"
 )
 
 // Recovery creates a new cluster from the data directory of a member whose cluster has lost its
@@ -33,6 +34,7 @@ type Recovery struct {
 	// Voters are the names of the voters, this member's among them.
 	Voters []string
 
+	tcp      dial.TCP
 	dir      *storage.Dir
 	stores   *storage.Stores
 	survivor *consensus.Survivor
@@ -45,7 +47,13 @@ const probeWithin = time.Second
 // OpenRecovery reads a data directory and checks that a cluster can be recovered from it. It
 // refuses a directory that is in use or damaged, one of a node that waits, was removed or does not
 // vote, and one of a cluster that another member still runs for.
-func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) {
+func OpenRecovery(ctx context.Context, dataDir string) (*Recovery, error) {
+	return Config{DataDir: dataDir}.OpenRecovery(ctx)
+}
+
+// OpenRecovery is the function OpenRecovery with the DataDir, DiskHook and Network of a configuration. For tests.
+func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
+	dataDir := c.DataDir
 	if files, err := os.ReadDir(dataDir); err != nil {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	} else if len(files) == 0 {
@@ -53,13 +61,13 @@ func OpenRecovery(ctx context.Context, dataDir string) (_ *Recovery, err error) 
 	} else if _, err := os.Stat(filepath.Join(dataDir, "FORMAT")); err != nil { // OpenDir might make it a data directory
 		return nil, fmt.Errorf("%s is not a kv data directory: %w", dataDir, err)
 	}
-	r := new(Recovery)
+	r := &Recovery{tcp: dial.TCP{Network: c.Network}}
 	defer func() {
 		if err != nil {
 			r.Close()
 		}
 	}()
-	if r.dir, err = storage.OpenDir(dataDir, nil); errors.Is(err, storage.ErrLocked) {
+	if r.dir, err = storage.OpenDir(dataDir, c.DiskHook); errors.Is(err, storage.ErrLocked) {
 		return nil, fmt.Errorf("%w: stop the node first", err)
 	} else if err != nil {
 		return nil, err
@@ -138,8 +146,6 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 		}
 		security = keyring.ClientTLS(func(auth.Peer) bool { return true })
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeWithin)
-	defer cancel()
 	var probes sync.WaitGroup
 	running := make(chan error, len(r.survivor.State.Members()))
 	for _, m := range r.survivor.State.Members() {
@@ -147,7 +153,7 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 			continue
 		}
 		probes.Go(func() {
-			if members, err := membersAt(ctx, nil, m.GetKvAddress(), security); err == nil && members.GetHeader().GetClusterId() == r.ClusterID {
+			if r.runsAt(ctx, m.GetKvAddress(), security) {
 				running <- fmt.Errorf("member %q of this cluster runs at %s: if the two are a majority, start this one with kv node; "+
 					"otherwise stop it, and recover the one with the newer log", m.GetName(), m.GetKvAddress())
 			}
@@ -156,6 +162,19 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 	probes.Wait()
 	close(running)
 	return <-running
+}
+
+// runsAt reports whether a member of the cluster answers at a client address.
+func (r *Recovery) runsAt(ctx context.Context, address string, security *tls.Config) bool {
+	port, err := r.tcp.Dial(ctx, address, probeWithin) // it waits for slow DNS, and the next connection need not
+	if err != nil {
+		return false
+	}
+	_ = port.Close()
+	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	defer cancel()
+	members, err := membersAt(ctx, &r.tcp, address, security)
+	return err == nil && members.GetHeader().GetClusterId() == r.ClusterID
 }
 
 // Run creates the new cluster, with another id than the old one, so that members of the two never

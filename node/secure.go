@@ -9,7 +9,6 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
-	"sync"
 
 	"kv/node/auth"
 	"kv/node/consensus"
@@ -75,6 +74,7 @@ func (n *Node) openGuard() error {
 			return ids
 		},
 		AskMembers:    n.askMembers,
+		Newest:        n.newestView,
 		AppliedInTerm: n.appliedInTerm,
 	})
 	return nil
@@ -132,41 +132,6 @@ func (m *member) peers() []consensus.Server {
 	return slices.DeleteFunc(servers, isSelf)
 }
 
-// askMembers returns the server IDs of the voters according to a leader that is not behind this member. Other answers may
-// name a removed member, and are not needed: Raft refuses its vote to a candidate that it does not know.
-func (n *Node) askMembers() (ids []string, _ error) {
-	m, err := n.currentMember()
-	if err != nil || m.consensus.IsLeader() {
-		return nil, err
-	}
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	ctx, cancel := context.WithTimeout(m.ctx, m.cfg.ElectionTimeout/2)
-	defer cancel()
-	applied, _ := m.machine.Applied()
-	peers := m.peers()
-	answers := make(chan *kvv1.MembersResponse, len(peers))
-	for _, s := range peers {
-		calls.Go(func() {
-			resp, _ := kvv1.NewClusterClient(m.consensus.Conn(s)).Members(ctx, &kvv1.MembersRequest{})
-			answers <- resp
-		})
-	}
-	for range peers {
-		resp := <-answers
-		if !resp.GetFromLeader() || resp.GetHeader().GetAppliedIndex() < applied {
-			continue
-		}
-		for _, s := range resp.GetMembers() {
-			if s.GetVoter() { // from the Raft configuration: the member table of a new leader may be old
-				ids = append(ids, memberID(s.GetMember()))
-			}
-		}
-		return ids, nil
-	}
-	return nil, nil
-}
-
 // memberTLS returns the configuration for the client port of another member; nil in an open cluster.
 func (m *member) memberTLS() *tls.Config {
 	if m.guard == nil {
@@ -209,6 +174,9 @@ func (n *Node) enroll(ctx context.Context, addr string) (joined, error) {
 		if err != nil {
 			return joined{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
 		}
+	}
+	if err := keyring.SetAdmission(resp.GetAdmission()); err != nil {
+		return joined{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
 	}
 	return joined{id: resp.GetHeader().GetClusterId(), name: resp.GetClusterName(), members: resp.GetMembers()}, nil
 }

@@ -18,7 +18,7 @@ import (
 	"kv/proto/pki"
 )
 
-// Config connects a Guard to its node. All fields are required.
+// Config connects a Guard to its node. All fields are required unless they say otherwise.
 type Config struct {
 	Keyring *Keyring
 	// Users returns the user table as this member has applied it.
@@ -32,6 +32,9 @@ type Config struct {
 	// AskMembers returns the server IDs of the voters that the leader knows. It blocks for a short time, and
 	// fails while this member starts or stops.
 	AskMembers func() ([]string, error)
+	// Newest returns the newest view among this member's own and those that AskMembers got last. Optional: without it,
+	// admissions do not count.
+	Newest func() View
 }
 
 // Guard authenticates the calls to a node. It is safe for concurrent use.

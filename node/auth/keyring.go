@@ -57,6 +57,7 @@ type Keyring struct {
 	refreshing  lock.Mutex
 	ca          atomic.Pointer[CA]              // nil with an external CA, and until SetCA
 	credentials atomic.Pointer[pki.Credentials] // nil while there is no CA
+	admissions  atomic.Pointer[string]          // see chain
 }
 
 // NewKeyring returns the keyring of a node that has no cluster yet. It keeps the key of an earlier attempt to
@@ -93,7 +94,7 @@ func OpenKeyring(cfg KeyringConfig) (_ *Keyring, err error) {
 		}
 		k.ca.Store(ca)
 	}
-	return k, k.Refresh()
+	return k, cmp.Or(k.readAdmission(), k.Refresh())
 }
 
 func readKey(dir *storage.Dir) (crypto.Signer, error) {

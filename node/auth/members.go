@@ -33,6 +33,9 @@ func (g *Guard) CheckMember(ctx context.Context) error {
 	p, err := peerOf(ctx)
 	if err == nil && !g.knows(p) {
 		err = g.newcomers.check(g.Config, p)
+		if errors.Is(err, kverr.ErrUnauthenticated) && g.admitted(ctx, p) {
+			err = nil
+		}
 	}
 	if err == nil {
 		markAuthenticated(ctx)

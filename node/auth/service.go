@@ -171,7 +171,18 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 	if ca := k.ca.Load(); ca != nil {
 		resp.Ca = ca.Encode()
 	}
-	return resp, nil
+	resp.Admission, err = s.admit(row)
+	return resp, err
+}
+
+// admit returns the admission of a member that has joined.
+func (s *Service) admit(row *kvv1.Member) ([]byte, error) {
+	index, term := s.Machine.Applied() // first, so that it was still a member at that entry
+	if now, _ := s.Machine.Member(row.GetName()); now.GetIncarnation() != row.GetIncarnation() {
+		return nil, kverr.ErrRemoved.Withf("node %q was removed while it joined", row.GetName())
+	}
+	clusterID, _ := s.Machine.Cluster()
+	return s.Guard.Keyring.admit(clusterID, admission{Member: row.GetName() + "@" + row.GetIncarnation(), Term: term, Index: index})
 }
 
 // redemption is a token that the owner of a key may use, and the command that uses it.

@@ -88,8 +88,8 @@ func (i *info) pace() time.Duration {
 	return paces[len(paces)/2]
 }
 
-// lastEntry returns the end of this member's log, which may be in a snapshot.
-func (i *info) lastEntry() (index, term uint64) {
+// LastEntry returns the end of this member's log, which may be in a snapshot.
+func (i *info) LastEntry() (index, term uint64) {
 	stats := i.library.raft().Stats()
 	index, _ = strconv.ParseUint(stats["last_log_index"], 10, 64)
 	term, _ = strconv.ParseUint(stats["last_log_term"], 10, 64)

@@ -271,7 +271,7 @@ func (o transportObserver) explain(e *VoteCast, candidate string) {
 	s := o.info.server(o.info.candidate(candidate, e.LastIndex, e.LastTerm))
 	e.CandidateIsMember, e.CandidateVotes = s.ID != "", s.Voter
 	e.VotedFor = o.votedFor(e.Term)
-	e.OwnIndex, e.OwnTerm = o.info.lastEntry()
+	e.OwnIndex, e.OwnTerm = o.info.LastEntry()
 }
 
 // votedFor returns the member that has this one's vote in a term, "" for none. The stored vote is the candidate's ID, a

@@ -107,7 +107,7 @@ func (i *info) candidate(id string, lastIndex, lastTerm uint64) string {
 	if i.library.raft() == nil || i.server(id).Voter {
 		return id
 	}
-	if index, term := i.lastEntry(); lastTerm > term || lastTerm == term && lastIndex > index {
+	if index, term := i.LastEntry(); lastTerm > term || lastTerm == term && lastIndex > index {
 		for _, s := range i.Servers() {
 			if s.Voter {
 				return s.ID

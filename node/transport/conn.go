@@ -15,7 +15,9 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 
+	"kv/node/auth"
 	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"
 )
@@ -79,6 +81,7 @@ const idleTimeout = time.Minute
 type peerConn struct {
 	*grpc.ClientConn
 	metadata []string                 // keys and values
+	guard    *auth.Guard              // nil in an open cluster
 	named    bool                     // the address has a name, not an IP address
 	socket   atomic.Pointer[net.Conn] // the last one that was opened
 }
@@ -112,6 +115,9 @@ func (c *peerConn) resetIfMisdirected(err error) {
 func (c *peerConn) prepare(ctx context.Context, method string, opts []grpc.CallOption) (context.Context, []grpc.CallOption) {
 	if c.named && isRaftCall(method) { // the errors of a forwarded call may be about its client
 		opts = append(slices.Clip(opts), grpc.OnFinish(c.resetIfMisdirected))
+	}
+	if c.guard != nil && isRaftCall(method) && method != kvv1.Raft_ReadIndex_FullMethodName { // a leader knows all members
+		ctx = c.guard.ShowAdmission(ctx)
 	}
 	return metadata.AppendToOutgoingContext(ctx, c.metadata...), opts
 }

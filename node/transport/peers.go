@@ -124,7 +124,7 @@ func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, e
 // dial returns a connection for calls to a peer, which breaks if a ping has no answer after a time.
 func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peerConn, error) {
 	_, notIP := netip.ParseAddrPort(string(p.address))
-	c := &peerConn{named: notIP != nil, metadata: []string{
+	c := &peerConn{guard: ps.cfg.Guard, named: notIP != nil, metadata: []string{
 		keyCluster, ps.cfg.ClusterID, keyFrom, string(ps.cfg.LocalID), keyProcess, string(ps.process), keyTo, string(id),
 		kvv1.ProtocolKey, protocol,
 	}}

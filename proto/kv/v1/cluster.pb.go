@@ -816,8 +816,10 @@ type MemberStatus struct {
 	LastLogIndex   uint64 `protobuf:"varint,8,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
 	// The highest cluster version that it supports and its operator allows; 0 if that is not known.
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The term of the entry last_log_index. Only the member that answers has it, from kv 0.4.0.
+	LastLogTerm   uint64 `protobuf:"varint,10,opt,name=last_log_term,json=lastLogTerm,proto3" json:"last_log_term,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
@@ -909,6 +911,13 @@ func (x *MemberStatus) GetLastLogIndex() uint64 {
 func (x *MemberStatus) GetMaxClusterVersion() uint32 {
 	if x != nil {
 		return x.MaxClusterVersion
+	}
+	return 0
+}
+
+func (x *MemberStatus) GetLastLogTerm() uint64 {
+	if x != nil {
+		return x.LastLogTerm
 	}
 	return 0
 }
@@ -2406,7 +2415,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04txns\x18\x05 \x01(\x04R\x04txns\x12\x1f\n" +
 	"\vwrite_times\x18\x06 \x03(\x04R\n" +
 	"writeTimes\"\x10\n" +
-	"\x0eMembersRequest\"\xd6\x02\n" +
+	"\x0eMembersRequest\"\xfa\x02\n" +
 	"\fMemberStatus\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\x04role\x18\x02 \x01(\x0e2\v.kv.v1.RoleR\x04role\x12\x14\n" +
@@ -2416,7 +2425,9 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0fnever_contacted\x18\x06 \x01(\bR\x0eneverContacted\x12#\n" +
 	"\rapplied_index\x18\a \x01(\x04R\fappliedIndex\x12$\n" +
 	"\x0elast_log_index\x18\b \x01(\x04R\flastLogIndex\x12.\n" +
-	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\"\xd4\x01\n" +
+	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\x12\"\n" +
+	"\rlast_log_term\x18\n" +
+	" \x01(\x04R\vlastLogTerm\"\xd4\x01\n" +
 	"\x0fMembersResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\fcluster_name\x18\x02 \x01(\tR\vclusterName\x12-\n" +

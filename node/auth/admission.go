@@ -1,0 +1,150 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/metadata"
+
+	"kv/proto/pki"
+)
+
+// A member that was down while another one joined may have to vote for it, with nobody to ask. So the leader signs an
+// admission for each new member, which shows it together with the admissions that the leader had: a chain.
+//
+// An admission names a committed log entry at which its holder was a member. A log that is at least as up to date as that
+// entry has the joining (section 5.4.1 of the Raft paper), so its configuration decides alone: if that lacks the holder, the
+// holder was removed. For an older log, an admission counts if a member of its configuration has signed it, or the
+// holder of an admission that counts. That trusts nobody who could not have led with this member's vote anyway.
+
+const (
+	admissionFile = "admission.json"
+	admissionKey  = "kv-admission-bin" // in the metadata of a call
+	// maxChain is how many admissions a member keeps, the newest ones. They fit into the 8 KiB of a call's headers.
+	maxChain = 10
+)
+
+// View is who the members are according to one member's log.
+type View struct {
+	ClusterID string
+	// Members are the server IDs in the latest configuration.
+	Members []string
+	// Term and Index are those of the last log entry.
+	Term, Index uint64
+}
+
+// Before reports whether the log is less up to date than one that ends with an entry.
+func (v View) Before(term, index uint64) bool {
+	return cmp.Or(cmp.Compare(v.Term, term), cmp.Compare(v.Index, index)) < 0
+}
+
+// admission says that a server ID was a member at a committed log entry.
+type admission struct {
+	Member string `json:"member"`
+	Term   uint64 `json:"term"`
+	Index  uint64 `json:"index"`
+	// Signer is the public key of the member that says so (PKIX, DER). Its fingerprint is that member's incarnation.
+	Signer    []byte `json:"signer"`
+	Signature []byte `json:"signature"`
+}
+
+// digest returns what is signed. It begins with a text that nothing else does which a member's key signs.
+func (a admission) digest(clusterID string) []byte {
+	sum := sha256.Sum256(fmt.Appendf(nil, "kv admission\n%q\n%q\n%d\n%d", clusterID, a.Member, a.Term, a.Index))
+	return sum[:]
+}
+
+// signedBy reports whether one of the members has signed the admission for a cluster.
+func (a admission) signedBy(members []string, clusterID string) bool {
+	parsed, _ := x509.ParsePKIXPublicKey(a.Signer)
+	key, ok := parsed.(*ecdsa.PublicKey)
+	if !ok {
+		return false
+	}
+	incarnation := "@" + pki.Fingerprint(key)
+	return slices.ContainsFunc(members, func(id string) bool { return strings.HasSuffix(id, incarnation) }) &&
+		ecdsa.VerifyASN1(key, a.digest(clusterID), a.Signature)
+}
+
+// parseChain returns the admissions of a chain, the oldest first; none if it is invalid.
+func parseChain(data []byte) []admission {
+	var chain []admission
+	if json.Unmarshal(data, &chain) != nil || len(chain) > maxChain {
+		return nil
+	}
+	return chain
+}
+
+// with returns the members of the view, and those that a chain shows to have joined later.
+func (v View) with(chain []admission) []string {
+	members := slices.Clone(v.Members)
+	for _, a := range chain {
+		if v.Before(a.Term, a.Index) && a.signedBy(members, v.ClusterID) {
+			members = append(members, a.Member)
+		}
+	}
+	return members
+}
+
+// admit returns the chain of a new member.
+func (k *Keyring) admit(clusterID string, a admission) (_ []byte, err error) {
+	if a.Signer, err = x509.MarshalPKIXPublicKey(k.key.Public()); err != nil {
+		return nil, err
+	}
+	if a.Signature, err = k.key.Sign(rand.Reader, a.digest(clusterID), crypto.SHA256); err != nil {
+		return nil, err
+	}
+	chain := append(parseChain([]byte(k.chain())), a)
+	return json.Marshal(chain[max(0, len(chain)-maxChain):])
+}
+
+// chain returns this member's chain, "" if it has created the cluster or joined one of kv 0.3.0.
+func (k *Keyring) chain() string { return *cmp.Or(k.admissions.Load(), new("")) }
+
+// SetAdmission saves the admission with which the node has joined.
+func (k *Keyring) SetAdmission(data []byte) error {
+	if err := k.cfg.Dir.WriteFile(admissionFile, data); err != nil {
+		return fmt.Errorf("save the admission: %w", err)
+	}
+	return k.readAdmission()
+}
+
+// readAdmission reads the member's chain. A damaged one is ignored: the member rarely needs it.
+func (k *Keyring) readAdmission() error {
+	data, err := k.cfg.Dir.ReadFile(admissionFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read the admission: %w", err)
+	}
+	if parseChain(data) != nil {
+		k.admissions.Store(new(string(data)))
+	}
+	return nil
+}
+
+// ShowAdmission adds this member's admission to the calls that are made with a context.
+func (g *Guard) ShowAdmission(ctx context.Context) context.Context {
+	if chain := g.Keyring.chain(); chain != "" {
+		return metadata.AppendToOutgoingContext(ctx, admissionKey, chain)
+	}
+	return ctx
+}
+
+// admitted reports whether a caller that this member does not know has joined later than its log ends.
+func (g *Guard) admitted(ctx context.Context, p Peer) bool {
+	var chain []admission
+	if shown := metadata.ValueFromIncomingContext(ctx, admissionKey); len(shown) > 0 {
+		chain = parseChain([]byte(shown[0]))
+	}
+	return g.Newest != nil && slices.ContainsFunc(g.Newest().with(chain), p.Is)
+}

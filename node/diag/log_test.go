@@ -44,7 +44,7 @@ func TestDescribeCommands(t *testing.T) {
 		{encode(t, lease), 1, "grant a lease of 1m30s"},
 		{encode(t, gone, put("b"), put("c")), 3, "2 puts, 1 delete"},
 		{encode(t, &kvv1.Command{}), 1, "unknown command"},
-		{nil, 0, "unknown command"},
+		{nil, 0, "check which members store entries"},
 		{[]byte("\xff"), 0, "unknown command"},
 		{make([]byte, maxDescribedBytes+1), 0, "more commands than can be shown"},
 	} {
@@ -82,7 +82,7 @@ func TestLogEntries(t *testing.T) {
 		t.Errorf("an empty log has %v", resp)
 	}
 	members := raft.Configuration{Servers: []raft.Server{{ID: "n1@1", Address: "a"}, {ID: "n2@1", Address: "b", Suffrage: raft.Nonvoter}}}
-	for i, l := range []raft.Log{{Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(members)}, {Type: raft.LogNoop}, {Type: raft.LogBarrier}, {}, {}} {
+	for i, l := range []raft.Log{{Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(members)}, {Type: raft.LogNoop}, {Type: raft.LogBarrier}, {Data: []byte{0xff}}, {Data: []byte{0xff}}} {
 		l.Index, l.Term = uint64(i+1), 2
 		if err := log.StoreLog(&l); err != nil {
 			t.Fatal(err)

@@ -46,6 +46,8 @@ type exchange struct {
 
 func exchanges() []exchange {
 	vote := &raft.RequestVoteRequest{RPCHeader: header("n1"), Term: 20, LastLogIndex: 100, LastLogTerm: 19, LeadershipTransfer: true}
+	ballot := *vote
+	ballot.Addr = []byte("n1 n1:1") // Raft stores these bytes as its vote
 	preVote := &raft.RequestPreVoteRequest{RPCHeader: header("n1"), Term: 20, LastLogIndex: 100, LastLogTerm: 19}
 	timeoutNow := &raft.TimeoutNowRequest{RPCHeader: header("n1")}
 	snapshot := &raft.InstallSnapshotRequest{
@@ -65,7 +67,7 @@ func exchanges() []exchange {
 				resp := raft.AppendEntriesResponse{LastLog: 77, NoRetryBackoff: true} // Raft reuses it
 				return &resp, a.AppendEntries(id, to, heartbeat(10, "n1"), &resp)
 			}},
-		{name: "RequestVote", request: vote,
+		{name: "RequestVote", request: &ballot,
 			response: &raft.RequestVoteResponse{RPCHeader: header("n2"), Term: 100, Granted: true},
 			call: func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error) {
 				var resp raft.RequestVoteResponse

@@ -35,7 +35,9 @@ func TestCallsShareAStream(t *testing.T) {
 	first, second := make(chan error, 1), make(chan error, 1)
 	go func() { first <- appendTo() }()
 	one := receive(t, b.Consumer(), "first request")
-	go func() { second <- appendTo() }()
+	empty := appendRequest()
+	empty.Entries = nil // Raft gets appends with entries one at a time
+	go func() { second <- a.AppendEntries("n2", b.LocalAddr(), empty, &raft.AppendEntriesResponse{}) }()
 	two := receive(t, b.Consumer(), "second request")
 	for _, rpc := range []raft.RPC{one, two} {
 		rpc.Respond(succeed(rpc))

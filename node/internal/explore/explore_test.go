@@ -1,0 +1,156 @@
+package explore
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"kv/node/memdir"
+)
+
+var (
+	runs     = flag.Int("runs", 30, "how many runs to make")
+	seed     = flag.Uint64("seed", 1, "random seed of the sample")
+	only     = flag.String("only", "", "make only runs with this `name`; fields that are * or missing are random, and the step may be 'all'")
+	showLogs = flag.Bool("logs", false, "print the story of each run, with the logs of the nodes")
+)
+
+func TestMain(m *testing.M) {
+	memdir.Use()
+	debug.SetGCPercent(800) // the heap is small, and a run allocates much
+	m.Run()
+}
+
+// scenario is what a run does. Its name has the fields in this order.
+type scenario struct {
+	procedure      string
+	voters         int // at the start
+	condition      string
+	secured, named bool
+	fault, victim  string
+	step           int    // at which the fault begins; after the procedure if it has fewer
+	seed           uint64 // chooses latencies and the speed of the disks; an odd one begins with snapshots
+}
+
+const maxVoters = 5
+
+var (
+	securities  = map[bool]string{false: "open", true: "secured"}
+	addressings = map[bool]string{false: "ip", true: "names"}
+)
+
+func (s scenario) String() string {
+	return fmt.Sprintf("%s/%d/%s/%s/%s/%s/%s/%d/%d",
+		s.procedure, s.voters, s.condition, securities[s.secured], addressings[s.named], s.fault, s.victim, s.step, s.seed)
+}
+
+// weakest returns the machine that is in the scenario's condition, "" if it is healthy or none can be: the others must
+// be a majority.
+func (s scenario) weakest() string {
+	switch {
+	case s.condition == "healthy" || s.procedure == "bootstrap" || s.procedure == "recover":
+		return ""
+	case s.condition == "starved" && procedures[s.procedure].adds:
+		return nth(s.voters + 1)
+	case s.voters < 3 || s.voters < maxVoters && slices.Contains([]string{"replace", "snapshot"}, s.procedure): // n2 is down, too
+		return ""
+	default:
+		return nth(s.voters)
+	}
+}
+
+// pattern is the name of a run in which fields may be left to chance.
+type pattern struct {
+	fields []string
+	random *rand.Rand
+}
+
+// choose returns a field of the pattern, or one of the choices.
+func (p pattern) choose(field int, choices []string) string {
+	if field < len(p.fields) && p.fields[field] != "*" && p.fields[field] != "" {
+		return p.fields[field]
+	}
+	return choices[p.random.IntN(len(choices))]
+}
+
+// number returns a field of the pattern, or a number from first to last. It is 0 for a field that is no number.
+func (p pattern) number(field, first, last int) int {
+	n, _ := strconv.Atoi(p.choose(field, []string{strconv.Itoa(first + p.random.IntN(last-first+1))}))
+	return n
+}
+
+// cluster chooses a scenario without a fault, and reports whether it is valid.
+func (p pattern) cluster() (scenario, bool) {
+	s := scenario{
+		procedure: p.choose(0, slices.Sorted(maps.Keys(procedures))),
+		voters:    p.number(1, 1, maxVoters),
+		condition: p.choose(2, []string{"healthy", "healthy", "down", "down", "hung", "starved"}),
+		secured:   p.choose(3, []string{"open", "secured"}) == "secured",
+		named:     p.choose(4, []string{"ip", "names"}) == "names",
+		fault:     "none",
+		victim:    "-",
+		seed:      uint64(p.number(8, 0, 999)),
+	}
+	procedure, known := procedures[s.procedure]
+	return s, known && s.voters >= procedure.minVoters && (s.condition == "healthy" || conditions[s.condition] != nil && s.weakest() != "")
+}
+
+// interrupt adds a fault at one of the steps to a scenario.
+func (p pattern) interrupt(s scenario, steps int) scenario {
+	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(faults)), func(name string) bool { return faults[name].needsNames && !s.named })
+	victims := []string{"n1", nth(min(s.voters, 2)), nth(1 + p.random.IntN(s.voters))} // procedures are about the first two
+	if procedures[s.procedure].adds {
+		victims = append(victims, nth(s.voters+1))
+	}
+	s.fault, s.victim, s.step = p.choose(5, kinds), p.choose(6, victims), p.number(7, 1, max(steps, 1))
+	return s
+}
+
+// runsPerCluster is how many runs share the count of the steps, for which the first one has no fault.
+const runsPerCluster = 10
+
+// TestExplore makes a random sample of all runs.
+func TestExplore(t *testing.T) {
+	t.Parallel()
+	for i := 0; i*runsPerCluster < *runs; i++ {
+		p := pattern{strings.Split(*only, "/"), rand.New(rand.NewPCG(*seed, uint64(i)))}
+		cluster, valid := p.cluster()
+		for tries := 0; !valid; tries++ {
+			if cluster, valid = p.cluster(); tries == 1000 {
+				t.Fatalf("no run has the name %q", *only)
+			}
+		}
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			t.Parallel()
+			steps := explore(t, cluster)
+			count, each := min(runsPerCluster, *runs-i*runsPerCluster)-1, p.choose(7, []string{""}) == "all"
+			if each {
+				count = steps
+			}
+			for step := 1; step <= count; step++ {
+				s := p.interrupt(cluster, steps)
+				if each {
+					s.step = step
+				}
+				explore(t, s)
+			}
+		})
+	}
+}
+
+// explore makes a run, and returns how many steps came before its fault.
+func explore(t *testing.T, s scenario) (steps int) {
+	t.Run(strings.ReplaceAll(s.String(), "/", ","), func(t *testing.T) {
+		if _, known := faults[s.fault]; !known && s.fault != "none" {
+			t.Fatalf("%q is not a fault", s.fault)
+		}
+		perform(t, s, "go test ./node/internal/explore -run Explore -only "+s.String(), func(r *run) { steps = r.explore() })
+	})
+	return steps
+}

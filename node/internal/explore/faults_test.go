@@ -1,0 +1,165 @@
+package explore
+
+import (
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
+)
+
+// outage is how long a fault lasts: enough for an election.
+const outage = 4 * time.Second
+
+// fault is something that happens to a machine, the victim, or to all.
+type fault struct {
+	// final is set if the procedure may be impossible afterwards.
+	final bool
+	// needsNames is set if it has no effect on members with IP addresses.
+	needsNames bool
+	// inject returns when the fault has ended.
+	inject func(r *run, victim string)
+}
+
+// during returns a fault that lasts for an outage.
+func during(begin func(r *run, victim string) (end func())) fault {
+	return fault{inject: func(r *run, victim string) {
+		end := begin(r, victim)
+		time.Sleep(outage)
+		end()
+	}}
+}
+
+var faults = map[string]fault{
+	// Processes and machines.
+	"power-cut":     {inject: func(r *run, victim string) { r.halt(powerCut, victim)() }},
+	"power-cut-all": {inject: func(r *run, _ string) { r.halt(powerCut, r.names()...)() }},
+	"kill":          {inject: func(r *run, victim string) { r.halt(sigkill, victim)() }},
+	"exit":          during(func(r *run, victim string) func() { return r.halt(sigkill, victim) }),
+	"stop":          during(func(r *run, victim string) func() { return r.halt(sigterm, victim) }),
+	"crash": during(func(r *run, victim string) func() { // the machine is silent
+		heal, resume := r.block(victim, bothWays), r.halt(powerCut, victim)
+		return func() { heal(); resume() }
+	}),
+	"lose":  {final: true, inject: func(r *run, victim string) { r.lose(victim) }},
+	"pause": during((*run).pause),
+
+	// Disks.
+	"stall": {inject: func(r *run, victim string) { // longer than node.Config.StallTimeout
+		repair := r.slowDisk(victim, 7*time.Second)
+		time.Sleep(7 * time.Second)
+		repair()
+	}},
+	"disk-error": during((*run).failDisk),
+
+	// The network.
+	"isolate": during(func(r *run, victim string) func() { return r.block(victim, bothWays) }),
+	"deaf":    during(func(r *run, victim string) func() { return r.block(victim, inbound) }),
+	"mute":    during(func(r *run, victim string) func() { return r.block(victim, outbound) }),
+
+	// Operators.
+	"transfer": {inject: func(r *run, victim string) { r.transfer(victim) }},
+	"remove":   {final: true, inject: func(r *run, victim string) { r.remove(victim) }},
+	"join":     {inject: func(r *run, _ string) { r.add(nth(r.voters + 2)) }},
+	"snapshot": {inject: func(r *run, victim string) { r.snapshot(victim); r.halt(powerCut, victim)() }},
+
+	// Addresses.
+	"move": {inject: func(r *run, victim string) {
+		defer r.halt(sigkill, victim)()
+		r.move(victim)
+	}},
+	"move-all": {inject: func(r *run, _ string) {
+		defer r.halt(powerCut, r.names()...)()
+		r.move(r.names()...)
+	}},
+	"swap": {inject: func(r *run, victim string) {
+		defer r.halt(powerCut, r.names()...)()
+		r.swap(victim, r.next(victim))
+	}},
+	"swap-late": {inject: func(r *run, victim string) { // the victim starts after the others
+		resume := r.halt(powerCut, r.names()...)
+		defer r.halt(powerCut, victim)()
+		r.swap(victim, r.next(victim))
+		resume()
+		time.Sleep(outage)
+	}},
+
+	// DNS.
+	"dns-slow": {needsNames: true, inject: func(r *run, _ string) { // it stays slow
+		r.setDNS(dns{delay: 1500 * time.Millisecond})
+		r.halt(sigkill, r.names()...)()
+	}},
+	"dns-stale": {needsNames: true, inject: func(r *run, victim string) {
+		resume := r.halt(sigkill, r.names()...)
+		r.setDNS(dns{wrong: r.addresses()})
+		for _, name := range except(r.names(), victim) {
+			r.swap(victim, name)
+		}
+		resume()
+		time.Sleep(outage)
+		r.setDNS(dns{})
+	}},
+	"dns-wrong": {needsNames: true, inject: func(r *run, victim string) { // its name leads to another member
+		r.setDNS(dns{wrong: map[string]netip.Addr{victim: r.addresses()[r.next(victim)]}})
+		r.halt(sigkill, victim)()
+		time.Sleep(outage)
+		r.setDNS(dns{})
+	}},
+	"dns-down": {needsNames: true, inject: func(r *run, victim string) {
+		whole := r.difference() == ""
+		r.setDNS(dns{down: true})
+		defer r.halt(sigkill, victim)()
+		defer r.setDNS(dns{})
+		// Only in these procedures does no node start, which needs DNS.
+		if slices.Contains([]string{"transfer", "remove", "remove-leader"}, r.procedure) && whole && !r.writes(2*outage) {
+			r.expect(!r.hasMajority(victim, r.degraded), noWrite, "DNS and %s are down", victim)
+		}
+	}},
+}
+
+// next returns the machine after one.
+func (r *run) next(name string) string {
+	names := r.names()
+	return names[(slices.Index(names, name)+1)%len(names)]
+}
+
+func (r *run) pause(name string) (resume func()) {
+	var p *process
+	r.with(name, func(m *machine) { p = m.process })
+	if p == nil {
+		return func() {}
+	}
+	r.story.tell("%s is paused", name)
+	p.Pause()
+	return p.Resume
+}
+
+func (r *run) slowDisk(name string, sync time.Duration) (repair func()) {
+	repair = func() {}
+	r.with(name, func(m *machine) {
+		r.story.tell("a sync of %s takes %s", name, sync)
+		m.disk.Slow(sync)
+		m.badDisk, repair = true, func() { m.disk.Slow(m.syncTime) }
+	})
+	return repair
+}
+
+func (r *run) failDisk(name string) (repair func()) {
+	repair = func() {}
+	r.with(name, func(m *machine) {
+		r.story.tell("the disk of %s fails", name)
+		m.disk.Fail(syscall.EIO)
+		m.badDisk, repair = true, func() { m.disk.Fail(nil) }
+	})
+	return repair
+}
+
+// conditions are how one member is degraded from before the procedure until after its fault.
+var conditions = map[string]func(r *run, name string) (repair func()){
+	"healthy": func(*run, string) func() { return func() {} },
+	"down":    func(r *run, name string) func() { return r.halt(powerCut, name) },
+	"starved": (*run).starve,
+	"hung": func(r *run, name string) func() {
+		repair := r.slowDisk(name, time.Hour)
+		return func() { repair(); r.halt(powerCut, name)() }
+	},
+}

@@ -1,0 +1,252 @@
+package explore
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"kv/node"
+	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+	"kv/proto/pki"
+)
+
+// The actions of clients and operators. Those that return a bool do what is still missing, wait for the result, and
+// report whether it is there.
+
+// attemptTime is how long an operator waits for the result of an action.
+const attemptTime = 6 * time.Second
+
+// await reports whether a condition holds within a time. The supervisor is at work meanwhile.
+func (r *run) await(within time.Duration, cond func() bool) bool {
+	for end, pause := time.Now().Add(within), 10*time.Millisecond; !cond(); pause = min(2*pause, 250*time.Millisecond) {
+		if time.Now().After(end) {
+			return false
+		}
+		time.Sleep(pause)
+		r.supervise()
+	}
+	return true
+}
+
+// connect returns a connection to the client port of a node, with the rights of an admin.
+func (r *run) connect(name string) (conn *grpc.ClientConn, err error) {
+	err = fmt.Errorf("%q does not run", name)
+	r.with(name, func(m *machine) {
+		p := m.process
+		if p == nil || p.node == nil || p.ctx.Err() != nil {
+			return
+		}
+		if conn, err = p.conn, nil; conn == nil {
+			conn, err = r.dial(m.ip, p.node.CredentialsFile())
+			p.conn = conn
+		}
+	})
+	return conn, err
+}
+
+func (r *run) dial(ip netip.Addr, credentials string) (*grpc.ClientConn, error) {
+	d := &dial.Dialer{TCP: &dial.TCP{Network: r.network.Host(operatorIP)}}
+	if credentials != "" {
+		c, err := pki.ReadCredentials(credentials)
+		if err != nil {
+			return nil, err
+		}
+		d.TLS = &tls.Config{Certificates: []tls.Certificate{*c.TLS()}, InsecureSkipVerify: true}
+	}
+	return grpc.NewClient("passthrough:///"+netip.AddrPortFrom(ip, node.DefaultKVPort).String(), d.Options()...)
+}
+
+// invoke makes a unary call to a node.
+func (r *run) invoke(name string, timeout time.Duration, method string, req, resp any) error {
+	conn, err := r.connect(name)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, timeout)
+	defer cancel()
+	if err := conn.Invoke(ctx, method, req, resp); err != nil {
+		return kverr.FromStatus(err)
+	}
+	return nil
+}
+
+// command makes an operator's call to the leader, once there is one.
+func (r *run) command(what, method string, req, resp any) error {
+	r.await(attemptTime, func() bool { return r.leader() != "" })
+	r.story.tell("operator: %s", what)
+	err := r.invoke(r.leader(), attemptTime, method, req, resp)
+	r.story.tell("operator: %s: %v", what, err)
+	return err
+}
+
+// put writes a new key through a node.
+func (r *run) put(name string) bool {
+	r.mu.Lock()
+	r.puts++
+	key := fmt.Sprint("k", r.puts)
+	r.mu.Unlock()
+	if r.invoke(name, 2*time.Second, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, new(kvv1.PutResponse)) != nil {
+		return false
+	}
+	r.story.tell("client: %s is written", key)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.acknowledged = append(r.acknowledged, key)
+	return true
+}
+
+// writes reports whether a write commits in time.
+func (r *run) writes(within time.Duration) bool {
+	return r.await(within, func() bool { return r.put(r.leader()) })
+}
+
+// load writes through all nodes in turn, until stop is called.
+func (r *run) load(every time.Duration) (stop func()) {
+	ctx, stop := context.WithCancel(r.ctx)
+	r.tasks.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			if names := r.names(); len(names) > 0 {
+				r.tasks.Go(func() { r.put(names[i%len(names)]) })
+			}
+			time.Sleep(every)
+		}
+	})
+	return stop
+}
+
+// keys returns the keys in a node's own state.
+func (r *run) keys(name string) (keys []string, _ error) {
+	conn, err := r.connect(name)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, attemptTime)
+	defer cancel()
+	pages, err := kvv1.NewKVClient(conn).List(ctx, &kvv1.ListRequest{Consistency: kvv1.Consistency_CONSISTENCY_STALE})
+	for err == nil {
+		var page *kvv1.ListResponse
+		page, err = pages.Recv()
+		for _, kv := range page.GetKvs() {
+			keys = append(keys, string(kv.GetKey()))
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return keys, nil
+	}
+	return nil, err
+}
+
+// members returns the members according to the leader, nil if there is none.
+func (r *run) members() []*kvv1.MemberStatus {
+	resp := new(kvv1.MembersResponse)
+	if r.invoke(r.leader(), time.Second, kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest), resp) != nil || !resp.GetFromLeader() {
+		return nil
+	}
+	return resp.GetMembers()
+}
+
+// bootstrap creates the cluster at n1.
+func (r *run) bootstrap() bool {
+	if !r.is("n1", exists) {
+		r.newMachine("n1")
+		r.with("n1", func(m *machine) { m.founds = true })
+	}
+	return r.writes(attemptTime)
+}
+
+// grow creates the cluster and adds its voters.
+func (r *run) grow() bool {
+	grown := r.bootstrap()
+	for i := 2; grown && i <= r.voters; i++ {
+		grown = r.add(nth(i))
+	}
+	return grown
+}
+
+// add has a new node join, and waits until it votes. It replaces a machine of that name that is lost.
+func (r *run) add(name string) bool {
+	if !r.is(name, func(m *machine) bool { return !m.lost }) {
+		token := new(kvv1.CreateTokenResponse)
+		if r.secured && r.command("token", kvv1.Auth_CreateToken_FullMethodName, new(kvv1.CreateTokenRequest), token) != nil {
+			return false
+		}
+		r.newMachine(name)
+		r.with(name, func(m *machine) { m.seeks, m.token = true, token.GetToken() })
+	}
+	return r.await(attemptTime, func() bool {
+		r.retell(name)
+		leader, n := r.node(r.leader()), r.node(name)
+		return leader != nil && n != nil && slices.Contains(leader.Voters(), name) && slices.Contains(n.Voters(), name)
+	})
+}
+
+// retell restarts a node that has not joined yet if the addresses of its -join are no longer right.
+func (r *run) retell(name string) {
+	outdated := r.is(name, func(m *machine) bool {
+		if m.process == nil || m.process.node == nil {
+			return false
+		}
+		id, _ := m.process.node.Cluster()
+		return id == "" && !slices.Equal(m.process.told, r.clientAddresses(m))
+	})
+	if outdated {
+		r.halt(sigkill, name)()
+	}
+}
+
+// remove removes a member.
+func (r *run) remove(name string) bool {
+	r.with(name, func(m *machine) { m.dismissed = true })
+	err := r.command("remove "+name, kvv1.Cluster_RemoveMember_FullMethodName, &kvv1.RemoveMemberRequest{Name: name}, new(kvv1.RemoveMemberResponse))
+	if err == nil {
+		r.checkRemoved(name)
+	}
+	return err == nil || errors.Is(err, kverr.ErrMemberNotFound)
+}
+
+// transfer makes a member the leader.
+func (r *run) transfer(name string) bool {
+	req := &kvv1.TransferLeadershipRequest{Name: name}
+	return r.command("transfer to "+name, kvv1.Cluster_TransferLeadership_FullMethodName, req, new(kvv1.TransferLeadershipResponse)) == nil
+}
+
+// snapshot has nodes take a snapshot, and keep as little of their logs as they can.
+func (r *run) snapshot(names ...string) {
+	for _, name := range names {
+		err := r.invoke(name, attemptTime, kvv1.Cluster_Snapshot_FullMethodName, &kvv1.SnapshotRequest{KeepEntries: 1}, new(kvv1.SnapshotResponse))
+		r.story.tell("operator: snapshot of %s: %v", name, err)
+	}
+}
+
+// recoverFrom runs `kv recover` on a machine that is held down.
+func (r *run) recoverFrom(name string) (recovered bool) {
+	var p *process
+	r.with(name, func(m *machine) {
+		if m.lost {
+			return
+		}
+		p = r.spawn(m, func(p *process, cfg node.Config) error {
+			recovery, err := cfg.OpenRecovery(p.ctx)
+			if err == nil {
+				err = errors.Join(recovery.Run(), recovery.Close())
+			}
+			r.story.tell("operator: recover %s: %v", name, err)
+			recovered = err == nil || strings.Contains(err.Error(), "nothing to recover") // the advice is to start it
+			return nil
+		})
+	})
+	if p != nil {
+		<-p.ended
+	}
+	return recovered
+}

@@ -1,0 +1,197 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kv/node"
+	"kv/node/internal/memnet"
+)
+
+// run is a cluster of real nodes on a network in memory, in virtual time.
+type run struct {
+	scenario
+	ctx     context.Context
+	dir     string
+	network *memnet.Network
+	story   story
+	tasks   sync.WaitGroup
+
+	degraded   string // the machine in the scenario's condition, "" for none
+	maxVersion uint32 // of new machines
+
+	mu       sync.Mutex // guards what follows, the machines and their processes
+	random   *rand.Rand
+	machines map[string]*machine
+	replaced []string // names that a lost machine has had
+	lastIP   netip.Addr
+	dns      dns
+	starved  string
+	trigger  *trigger
+
+	commitSent   map[string]uint64 // the highest commit index by the ID of its receiver
+	puts         int
+	acknowledged []string // keys
+	facts        map[fact]string
+	violations   map[violation]string
+}
+
+// perform calls script with a new run, and fails the test with the run's story if it has broken a rule.
+func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "kv-explore-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	// A wait for a sync.Mutex whose holder sleeps stops virtual time for good; see package lock.
+	defer time.AfterFunc(5*time.Minute, func() { panic("this run hangs: " + repeat) }).Stop()
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		r := newRun(ctx, s, dir)
+		script(r)
+		r.at(func(string) bool { return false }, nil)
+		story := r.story.String()
+		r.lose(r.names()...)
+		cancel()
+		r.tasks.Wait()
+		time.Sleep(time.Minute) // a goroutine that is left then fails the test
+		if len(r.violations) > 0 || *showLogs {
+			t.Logf("%s\n%s", s, story)
+		}
+		for _, v := range slices.Sorted(maps.Keys(r.violations)) {
+			t.Errorf("%s: %s\nrepeat it with: %s", v, r.violations[v], repeat)
+		}
+	})
+}
+
+func newRun(ctx context.Context, s scenario, dir string) *run {
+	r := &run{
+		scenario: s, ctx: ctx, dir: dir, network: memnet.New(), story: story{began: time.Now()},
+		random:     rand.New(rand.NewPCG(s.seed, 0)),
+		machines:   make(map[string]*machine),
+		lastIP:     netip.MustParseAddr("127.0.0.0"),
+		commitSent: make(map[string]uint64),
+		facts:      make(map[fact]string),
+		violations: make(map[violation]string),
+	}
+	// Members that are far apart have pipelines, and near ones do not.
+	latency := []time.Duration{50 * time.Microsecond, 200 * time.Microsecond, 3 * time.Millisecond}[s.seed%3]
+	jitter := rand.New(rand.NewPCG(s.seed, 1))
+	r.network.SetLatency(func() time.Duration { return latency + time.Duration(jitter.Int64N(int64(latency))) })
+	return r
+}
+
+// explore runs the scenario's procedure with its fault, and returns how many steps came before the fault.
+func (r *run) explore() (steps int) {
+	if !r.setUp() {
+		return 0
+	}
+	r.degraded = r.weakest()
+	repair := conditions[r.condition](r, r.degraded)
+	attempt := procedures[r.procedure].begin(r)
+
+	fault := faults[r.fault]
+	faultEnded := r.at(func(string) bool { steps++; return steps == r.scenario.step }, func() {
+		if fault.inject != nil {
+			r.story.tell("FAULT %s at step %d", r.fault, steps)
+			defer r.load(outage / 5)()
+			fault.inject(r, r.victim)
+		}
+	})
+	r.story.tell("PROCEDURE %s", r.procedure)
+	r.tasks.Go(func() { r.put(r.leader()) })
+	complete := attempt()
+	if complete {
+		r.put(r.leader()) // the first write in the new state belongs to the procedure
+	}
+	r.fire("", true)
+	<-faultEnded
+
+	if r.procedure == "recover" && !complete { // nothing runs before it is
+		complete = r.repeat(attempt)
+	}
+	// No procedure may cost the majority that the others had without the degraded member.
+	if r.degraded != "" && r.fault != "lose" {
+		r.expect(r.writes(patience), noWrite, "%s is still %s", r.degraded, r.condition)
+	}
+	r.story.tell("ALL FAULTS HAVE ENDED")
+	repair()
+	r.await(outage, func() bool { return r.hasMajority() })
+	switch {
+	case r.fault == "lose" && !r.hasMajority() && !r.writes(2*outage):
+		r.recoverBest()
+	case r.checkEnd() && !fault.final && !complete:
+		_ = r.expect(r.repeat(attempt), incomplete, "five more attempts have failed") && r.checkEnd()
+	}
+	return steps
+}
+
+func (r *run) repeat(attempt func() bool) bool {
+	for range 5 {
+		if attempt() {
+			return true
+		}
+		time.Sleep(time.Second)
+	}
+	return false
+}
+
+// recoverBest does what the manual says when the majority is lost: stop all, and recover the voter with the newest log.
+func (r *run) recoverBest() {
+	voters := slices.DeleteFunc(r.running(), func(n *node.Node) bool { return !slices.Contains(n.Voters(), n.Name()) })
+	if len(voters) == 0 {
+		return
+	}
+	best := slices.MaxFunc(voters, func(a, b *node.Node) int {
+		return cmp.Compare(a.Stats().Status.GetLastLogIndex(), b.Stats().Status.GetLastLogIndex())
+	}).Name()
+	kept, _ := r.keys(best) // other writes may be lost
+	r.lose(except(r.names(), best)...)
+	resume := r.halt(sigkill, best)
+	r.mu.Lock()
+	r.acknowledged = kept
+	r.mu.Unlock()
+	if r.expect(r.recoverFrom(best), incomplete, "%s cannot be recovered", best) {
+		resume()
+		r.checkEnd()
+	}
+}
+
+// story is what has happened in a run. It is safe for concurrent use.
+type story struct {
+	began time.Time
+	mu    sync.Mutex
+	lines []string
+}
+
+func (s *story) tell(format string, args ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lines = append(s.lines, fmt.Sprintf("%8.4f ", time.Since(s.began).Seconds())+fmt.Sprintf(format, args...))
+}
+
+// Write tells a line of a node's log.
+func (s *story) Write(line []byte) (int, error) {
+	s.tell("        %s", strings.TrimSpace(string(line)))
+	return len(line), nil
+}
+
+// String returns the story from the beginning of the procedure on.
+func (s *story) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	begin := slices.IndexFunc(s.lines, func(line string) bool { return strings.Contains(line, "PROCEDURE") })
+	return strings.Join(s.lines[max(begin, 0):], "\n")
+}

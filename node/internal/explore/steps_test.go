@@ -1,0 +1,249 @@
+package explore
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	"kv/node/storage"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// A step is a message that a node sends, a response that it gets, or a sync that its disk has completed. Heartbeats and
+// other appends that tell nothing new are not steps.
+
+// trigger is a fault that waits for its step.
+type trigger struct {
+	due   func(step string) bool // called with run.mu held
+	fault func()
+	ended chan struct{}
+}
+
+// at has a fault begin at the next step that is due. The node of that step continues when the fault first waits, so it
+// has not sent the message yet, or not learned of the response or the sync. The result is closed when the fault has ended.
+func (r *run) at(due func(step string) bool, fault func()) <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.trigger = &trigger{due, fault, make(chan struct{})}
+	return r.trigger.ended
+}
+
+// fire begins the fault that waits, if there is one and it is due.
+func (r *run) fire(step string, anyway bool) {
+	r.mu.Lock()
+	t := r.trigger
+	if t == nil || !t.due(step) && !anyway {
+		r.mu.Unlock()
+		return
+	}
+	r.trigger = nil
+	r.mu.Unlock()
+	r.tasks.Go(func() {
+		defer close(t.ended)
+		t.fault()
+	})
+	time.Sleep(time.Nanosecond) // virtual time passes only when all goroutines wait
+}
+
+// step is called by a node at each of its steps.
+func (r *run) step(name, format string, args ...any) {
+	text := name + " " + fmt.Sprintf(format, args...)
+	r.story.tell("    %s", text)
+	r.checkState(name)
+	r.fire(text, false)
+}
+
+// tapDisk makes the syncs of a node steps.
+func (r *run) tapDisk(name string, hook storage.DiskHook) storage.DiskHook {
+	return func(op storage.DiskOp) (func(error) error, error) {
+		done, err := hook(op)
+		if err != nil || op.Kind != storage.Sync {
+			return done, err
+		}
+		return func(err error) error {
+			if err = done(err); err == nil {
+				r.step(name, "has synced %s", filepath.Base(op.Path))
+			}
+			return err
+		}, nil
+	}
+}
+
+// tap returns the options that make the calls of a node steps, and show them to the checks.
+func (r *run) tap(name string) []grpc.DialOption {
+	unary := func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+		c := r.newCall(ctx, name, method)
+		c.sending(req)
+		err := invoke(ctx, method, req, resp, cc, opts...)
+		if err == nil {
+			c.received(req, resp)
+		}
+		return err
+	}
+	stream := func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+		s, err := open(ctx, d, cc, method, opts...)
+		if err != nil {
+			return nil, err
+		}
+		return &tappedStream{ClientStream: s, call: r.newCall(ctx, name, method), requests: make(chan any, 1024)}, nil
+	}
+	return []grpc.DialOption{grpc.WithChainUnaryInterceptor(unary), grpc.WithChainStreamInterceptor(stream)}
+}
+
+// call is a unary call or a stream between two nodes.
+type call struct {
+	run              *run
+	method, from, to string // names
+	cluster, toID    string // "" for a node that joins
+}
+
+func (r *run) newCall(ctx context.Context, from, method string) call {
+	md, _ := metadata.FromOutgoingContext(ctx)
+	c := call{run: r, method: path.Base(method), from: from, to: "the leader"}
+	if to := md.Get("kv-to"); len(to) > 0 {
+		c.cluster, c.toID = md.Get("kv-cluster")[0], to[0]
+		c.to, _, _ = strings.Cut(c.toID, "@")
+	}
+	return c
+}
+
+// sending is called before a request is sent. It reports whether that is a step.
+func (c call) sending(req any) bool {
+	what := c.method
+	switch req := req.(type) {
+	case *kvv1.AppendEntriesRequest:
+		c.run.checkAppend(c.cluster, req)
+		if what = c.describeAppend(req); what == "" {
+			return false
+		}
+	case *kvv1.RequestVoteRequest:
+		what = fmt.Sprintf("RequestVote for term %d", req.GetTerm())
+	}
+	c.run.step(c.from, "sends %s %s", c.to, what)
+	return true
+}
+
+// describeAppend returns what an append tells its receiver, "" if that is nothing new.
+func (c call) describeAppend(req *kvv1.AppendEntriesRequest) string {
+	var entries []string
+	for _, e := range req.GetEntries() {
+		entries = append(entries, fmt.Sprintf("%d %s", e.GetIndex(), describeEntry(e)))
+	}
+	c.run.mu.Lock()
+	defer c.run.mu.Unlock()
+	news := req.GetLeaderCommitIndex() > c.run.commitSent[c.toID]
+	c.run.commitSent[c.toID] = max(c.run.commitSent[c.toID], req.GetLeaderCommitIndex())
+	switch {
+	case len(entries) > 3:
+		return fmt.Sprintf("%d entries up to %s in term %d", len(entries), entries[len(entries)-1], req.GetTerm())
+	case len(entries) > 0:
+		return fmt.Sprintf("entry %s in term %d", strings.Join(entries, ", "), req.GetTerm())
+	case news:
+		return fmt.Sprint("commit index ", req.GetLeaderCommitIndex())
+	default:
+		return ""
+	}
+}
+
+func describeEntry(e *kvv1.Entry) string {
+	var words []string
+	switch raft.LogType(e.GetType()) {
+	case raft.LogConfiguration:
+		words = append(words, "voters")
+		for _, s := range raft.DecodeConfiguration(e.GetData()).Servers {
+			if name, _, _ := strings.Cut(string(s.ID), "@"); s.Suffrage == raft.Voter {
+				words = append(words, name)
+			}
+		}
+	case raft.LogCommand:
+		batch := new(kvv1.Batch)
+		_ = proto.Unmarshal(e.GetData(), batch) // the nodes check it
+		for _, command := range batch.GetCommands() {
+			m := command.ProtoReflect()
+			words = append(words, string(m.WhichOneof(m.Descriptor().Oneofs().ByName("op")).Name()))
+		}
+	}
+	return "(" + strings.Join(words, " ") + ")"
+}
+
+// received is called with a response, before the node gets it.
+func (c call) received(req, resp any) {
+	what := "an answer to " + c.method
+	switch resp := resp.(type) {
+	case *kvv1.AppendEntriesResponse:
+		if what = "a confirmation"; !resp.GetSuccess() {
+			what = "a rejection"
+		}
+	case *kvv1.RequestVoteResponse:
+		if resp.GetGranted() {
+			what = "the vote"
+			c.run.checkVote(c.cluster, c.toID, req.(*kvv1.RequestVoteRequest))
+		}
+	}
+	c.run.step(c.from, "gets %s from %s", what, c.to)
+}
+
+// tappedStream shows the messages of a stream to its call, and withholds entries from a node that is starved.
+type tappedStream struct {
+	grpc.ClientStream
+	call
+	requests chan any // those without a response; nil for one that is not a step
+}
+
+func (s *tappedStream) SendMsg(req any) error {
+	if s.run.starves(s.to, req) {
+		<-s.Context().Done() // as with TCP, nothing gets past the lost packet
+		return s.Context().Err()
+	}
+	var step any
+	if s.sending(req) {
+		step = req
+	}
+	select {
+	case s.requests <- step:
+	default: // the chunks of a snapshot have one response
+	}
+	return s.ClientStream.SendMsg(req)
+}
+
+func (s *tappedStream) RecvMsg(resp any) error {
+	if err := s.ClientStream.RecvMsg(resp); err != nil {
+		return err
+	}
+	select {
+	case req := <-s.requests:
+		if req != nil {
+			s.received(req, resp)
+		}
+	default:
+	}
+	return nil
+}
+
+// starve loses the messages with entries or snapshots for a node, as a link that drops large packets does. Heartbeats pass.
+func (r *run) starve(name string) (heal func()) {
+	set := func(name string) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.story.tell("large packets are lost for %q", name)
+		r.starved = name
+	}
+	set(name)
+	return func() { set("") }
+}
+
+func (r *run) starves(name string, req any) bool {
+	appended, _ := req.(*kvv1.AppendEntriesRequest)
+	_, snapshot := req.(*kvv1.InstallSnapshotRequest)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return name == r.starved && (snapshot || len(appended.GetEntries()) > 0)
+}

@@ -34,7 +34,7 @@ type Dialer struct {
 	// TCP makes the connections. Nil is one of this Dialer's own.
 	TCP *TCP
 
-	own      TCP
+	own      atomic.Pointer[TCP]
 	problem  atomic.Pointer[kverr.Error]
 	timeouts atomic.Int64 // how often Patience was too short
 }
@@ -70,8 +70,13 @@ func (d *Dialer) Options() []grpc.DialOption {
 // ErrUnauthenticated if only the server uses TLS.
 func (d *Dialer) Problem() *kverr.Error { return d.problem.Load() }
 
+func (d *Dialer) tcp() *TCP {
+	d.own.CompareAndSwap(nil, cmp.Or(d.TCP, new(TCP)))
+	return d.own.Load()
+}
+
 func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
-	c, err := cmp.Or(d.TCP, &d.own).Dial(ctx, address, d.patience())
+	c, err := d.tcp().Dial(ctx, address, d.patience())
 	if err != nil {
 		d.noteTimeout(err)
 		d.problem.Store(unreachable(err))

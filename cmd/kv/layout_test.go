@@ -97,6 +97,8 @@ var allowed = map[string][]string{
 
 	"kv/node/internal/lock": {},
 
+	"kv/node/internal/explore": {},
+
 	"kv/node/internal/memnet": {},
 
 	"kv/node/transport": {"kv/node/internal/lock", "kv/proto/dial", "kv/node/internal/pace", "kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},

@@ -83,7 +83,7 @@ func (r *run) checkAppend(cluster string, req *kvv1.AppendEntriesRequest) {
 	}
 }
 
-// checkState sees the state of a node at each of its steps.
+// checkState sees the state of a node after each of its syncs, and at the end.
 func (r *run) checkState(name string) {
 	var (
 		p      *process

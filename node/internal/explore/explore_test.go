@@ -1,3 +1,6 @@
+// Post-quantum key exchanges only cost time here.
+//go:debug tlsmlkem=0
+
 package explore
 
 import (
@@ -79,9 +82,9 @@ func (p pattern) choose(field int, choices []string) string {
 	return choices[p.random.IntN(len(choices))]
 }
 
-// number returns a field of the pattern, or a number from first to last. It is 0 for a field that is no number.
-func (p pattern) number(field, first, last int) int {
-	n, _ := strconv.Atoi(p.choose(field, []string{strconv.Itoa(first + p.random.IntN(last-first+1))}))
+// number returns a field of the pattern, or the number that chance has chosen. It is 0 for a field that is no number.
+func (p pattern) number(field, chosen int) int {
+	n, _ := strconv.Atoi(p.choose(field, []string{strconv.Itoa(chosen)}))
 	return n
 }
 
@@ -89,13 +92,13 @@ func (p pattern) number(field, first, last int) int {
 func (p pattern) cluster() (scenario, bool) {
 	s := scenario{
 		procedure: p.choose(0, slices.Sorted(maps.Keys(procedures))),
-		voters:    p.number(1, 1, maxVoters),
+		voters:    p.number(1, []int{1, 2, 2, 3, 3, 3, 4, maxVoters}[p.random.IntN(8)]),
 		condition: p.choose(2, []string{"healthy", "healthy", "down", "down", "hung", "starved"}),
 		secured:   p.choose(3, []string{"open", "secured"}) == "secured",
 		named:     p.choose(4, []string{"ip", "names"}) == "names",
 		fault:     "none",
 		victim:    "-",
-		seed:      uint64(p.number(8, 0, 999)),
+		seed:      uint64(p.number(8, p.random.IntN(1000))),
 	}
 	procedure, known := procedures[s.procedure]
 	return s, known && s.voters >= procedure.minVoters && (s.condition == "healthy" || conditions[s.condition] != nil && s.weakest() != "")
@@ -108,7 +111,7 @@ func (p pattern) interrupt(s scenario, steps int) scenario {
 	if procedures[s.procedure].adds {
 		victims = append(victims, nth(s.voters+1))
 	}
-	s.fault, s.victim, s.step = p.choose(5, kinds), p.choose(6, victims), p.number(7, 1, max(steps, 1))
+	s.fault, s.victim, s.step = p.choose(5, kinds), p.choose(6, victims), p.number(7, 1+p.random.IntN(max(steps, 1)))
 	return s
 }
 

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/internal/pace"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -57,7 +58,6 @@ func (r *run) fire(step string, anyway bool) {
 func (r *run) step(name, format string, args ...any) {
 	text := name + " " + fmt.Sprintf(format, args...)
 	r.story.tell("    %s", text)
-	r.checkState(name)
 	r.fire(text, false)
 }
 
@@ -70,6 +70,7 @@ func (r *run) tapDisk(name string, hook storage.DiskHook) storage.DiskHook {
 		}
 		return func(err error) error {
 			if err = done(err); err == nil {
+				r.checkState(name)
 				r.step(name, "has synced %s", filepath.Base(op.Path))
 			}
 			return err
@@ -93,7 +94,7 @@ func (r *run) tap(name string) []grpc.DialOption {
 		if err != nil {
 			return nil, err
 		}
-		return &tappedStream{ClientStream: s, call: r.newCall(ctx, name, method), requests: make(chan any, 1024)}, nil
+		return &tappedStream{ClientStream: s, call: r.newCall(ctx, name, method), requests: make(chan any, 2*pace.MaxOverlap)}, nil
 	}
 	return []grpc.DialOption{grpc.WithChainUnaryInterceptor(unary), grpc.WithChainStreamInterceptor(stream)}
 }

@@ -44,11 +44,10 @@ type Call struct {
 	header kvv1.Header
 
 	unary    bool
-	timer    *time.Timer
+	*waiter            // only during Conn.Do
 	began    time.Time // only with Obsolete, as is deadline
 	deadline time.Time
 	err      error
-	done     chan struct{} // gets one element when the call ends; buffered by one
 
 	// What follows is guarded by stream.mu while the call is on a stream.
 	batch  *batch
@@ -57,11 +56,20 @@ type Call struct {
 	sent   bool // the member may have received it
 }
 
-var calls = sync.Pool{New: func() any {
+var calls = sync.Pool{New: func() any { return new(Call) }}
+
+// waiter is what a caller waits for. A timer or channel belongs to the bubble of testing/synctest in which it was made,
+// so each Conn has its own waiters.
+type waiter struct {
+	timer *time.Timer
+	done  chan struct{} // gets one element when the call ends; buffered by one
+}
+
+func newWaiter() *waiter {
 	t := time.NewTimer(time.Hour)
 	t.Stop()
-	return &Call{timer: t, done: make(chan struct{}, 1)}
-}}
+	return &waiter{timer: t, done: make(chan struct{}, 1)}
+}
 
 // Obsolete is asked after a call has waited for suspectAfter, and then every suspectEvery.
 const (
@@ -96,7 +104,7 @@ func (c *Call) Free() {
 	if c.unary {
 		return // an interceptor may still have the request
 	}
-	*c = Call{timer: c.timer, done: c.done}
+	*c = Call{}
 	calls.Put(c)
 }
 

@@ -17,10 +17,11 @@ import (
 
 // Conn sends calls to one member. Its methods are safe for concurrent use.
 type Conn struct {
-	grpc   grpc.ClientConnInterface
-	unary  bool
-	ctx    context.Context // of the streams; ends with Close
-	cancel context.CancelFunc
+	grpc    grpc.ClientConnInterface
+	unary   bool
+	ctx     context.Context // of the streams; ends with Close
+	cancel  context.CancelFunc
+	waiters sync.Pool // of *waiter
 
 	streams sync.WaitGroup
 	mu      sync.Mutex // guards what follows
@@ -31,7 +32,7 @@ type Conn struct {
 // sends each call as a unary one.
 func New(cc grpc.ClientConnInterface, unary bool) *Conn {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Conn{grpc: cc, unary: unary, ctx: ctx, cancel: cancel}
+	return &Conn{grpc: cc, unary: unary, ctx: ctx, cancel: cancel, waiters: sync.Pool{New: func() any { return newWaiter() }}}
 }
 
 // Close cancels the stream and waits until it has ended.
@@ -52,8 +53,13 @@ func (c *Conn) Do(ctx context.Context, timeout time.Duration, call *Call) (sent 
 	if c.unary || call.message.SizeVT() > maxBatchBytes { // a member ends the stream if a message is too large for it
 		return c.invoke(ctx, timeout, call)
 	}
+	call.waiter = c.waiters.Get().(*waiter)
 	call.startTimer(timeout)
-	defer call.timer.Stop()
+	defer func() {
+		call.timer.Stop()
+		c.waiters.Put(call.waiter)
+		call.waiter = nil
+	}()
 	for {
 		s := c.open()
 		if s == nil {

@@ -17,6 +17,7 @@ func newStream() *stream {
 func enqueue(t *testing.T, s *stream, size int) *Call {
 	t.Helper()
 	c := NewCall()
+	c.waiter = newWaiter()
 	r := c.Put()
 	r.Key, r.Value = []byte("k"), make([]byte, size)
 	if !s.add(c, time.Minute) {

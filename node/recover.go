@@ -114,12 +114,11 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 			r.Voters = append(r.Voters, server.Name())
 		}
 	}
-	_, listed := r.survivor.State.Member(r.Name)
 	switch {
 	case r.id.Recovering:
 		return r, nil
-	case r.id.Removed && !listed && slices.Equal(r.Voters, []string{r.Name}):
-		// No cluster removes its only voter. kv 0.3.0 stopped it when it applied a removal that had never been completed.
+	case r.id.Removed && r.Revision > fsm.RevisionGap && slices.Equal(r.Voters, []string{r.Name}):
+		// No cluster removes its only voter. After a recovery, kv 0.3.0 stopped at a removal that was never completed.
 		return r, r.probe(ctx, r.Name)
 	case r.id.Removed:
 		return nil, removedError(r.id.Name, dataDir)

@@ -15,17 +15,18 @@ import (
 type violation string
 
 const (
-	twoVotes       violation = "a member votes twice in a term"
-	twoLeaders     violation = "a term has two leaders"
-	logsDiffer     violation = "two entries have the same index and term"
-	statesDiffer   violation = "two states have the same applied index"
-	stateGoesBack  violation = "the applied index of a process falls"
-	lostWrite      violation = "an acknowledged write is lost"
-	stopsByItself  violation = "a node stops although it was not removed and its disk works"
-	removalIsFalse violation = "a removal has succeeded, but the member is still needed"
-	noWrite        violation = "a majority runs, but no write commits"
-	unsettled      violation = "the members do not settle"
-	incomplete     violation = "the procedure cannot be completed"
+	twoVotes        violation = "a member votes twice in a term"
+	twoLeaders      violation = "a term has two leaders"
+	logsDiffer      violation = "two entries have the same index and term"
+	statesDiffer    violation = "two states have the same applied index"
+	stateGoesBack   violation = "the applied index of a process falls"
+	lostWrite       violation = "an acknowledged write is lost"
+	stopsByItself   violation = "a node stops although it was not removed and its disk works"
+	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
+	outsiderIsHeard violation = "a member that is known to be removed gets an answer"
+	noWrite         violation = "a majority runs, but no write commits"
+	unsettled       violation = "the members do not settle"
+	incomplete      violation = "the procedure cannot be completed"
 )
 
 // patience is how long a cluster has for a write, or to settle, once the faults have ended: 30 election timeouts.

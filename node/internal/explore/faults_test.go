@@ -157,7 +157,7 @@ func (r *run) failDisk(name string) (repair func()) {
 var conditions = map[string]func(r *run, name string) (repair func()){
 	"healthy": func(*run, string) func() { return func() {} },
 	"down":    func(r *run, name string) func() { return r.halt(powerCut, name) },
-	"starved": (*run).starve,
+	"starved": func(r *run, name string) func() { return r.starve(name) },
 	"hung": func(r *run, name string) func() {
 		repair := r.slowDisk(name, time.Hour)
 		return func() { repair(); r.halt(powerCut, name)() }

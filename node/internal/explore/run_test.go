@@ -37,7 +37,7 @@ type run struct {
 	replaced []string // names that a lost machine has had
 	lastIP   netip.Addr
 	dns      dns
-	starved  string
+	loss     loss
 	trigger  *trigger
 
 	commitSent   map[string]uint64 // the highest commit index by the ID of its receiver

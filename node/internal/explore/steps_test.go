@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/internal/pace"
@@ -83,6 +85,9 @@ func (r *run) tap(name string) []grpc.DialOption {
 	unary := func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		c := r.newCall(ctx, name, method)
 		c.sending(req)
+		if err := c.lost(ctx, req); err != nil {
+			return err
+		}
 		err := invoke(ctx, method, req, resp, cc, opts...)
 		if err == nil {
 			c.received(req, resp)
@@ -192,7 +197,7 @@ func (c call) received(req, resp any) {
 	c.run.step(c.from, "gets %s from %s", what, c.to)
 }
 
-// tappedStream shows the messages of a stream to its call, and withholds entries from a node that is starved.
+// tappedStream shows the messages of a stream to its call.
 type tappedStream struct {
 	grpc.ClientStream
 	call
@@ -200,13 +205,12 @@ type tappedStream struct {
 }
 
 func (s *tappedStream) SendMsg(req any) error {
-	if s.run.starves(s.to, req) {
-		<-s.Context().Done() // as with TCP, nothing gets past the lost packet
-		return s.Context().Err()
-	}
 	var step any
 	if s.sending(req) {
 		step = req
+	}
+	if err := s.lost(s.Context(), req); err != nil {
+		return err
 	}
 	select {
 	case s.requests <- step:
@@ -229,22 +233,38 @@ func (s *tappedStream) RecvMsg(resp any) error {
 	return nil
 }
 
-// starve loses the messages with entries or snapshots for a node, as a link that drops large packets does. Heartbeats pass.
-func (r *run) starve(name string) (heal func()) {
-	set := func(name string) {
+// loss says which requests do not arrive.
+type loss func(from, to string, req any) bool
+
+// drop loses requests until heal is called. It replaces an earlier loss.
+func (r *run) drop(what string, lost loss) (heal func()) {
+	set := func(what string, lost loss) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.story.tell("large packets are lost for %q", name)
-		r.starved = name
+		r.story.tell("%s are lost", what)
+		r.loss = lost
 	}
-	set(name)
-	return func() { set("") }
+	set(what, lost)
+	return func() { set("no messages", nil) }
 }
 
-func (r *run) starves(name string, req any) bool {
-	appended, _ := req.(*kvv1.AppendEntriesRequest)
-	_, snapshot := req.(*kvv1.InstallSnapshotRequest)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return name == r.starved && (snapshot || len(appended.GetEntries()) > 0)
+// starve loses the entries and snapshots for some nodes, as links that drop large packets do. Heartbeats pass.
+func (r *run) starve(names ...string) (heal func()) {
+	return r.drop(fmt.Sprint("entries for ", names), func(_, to string, req any) bool {
+		appended, _ := req.(*kvv1.AppendEntriesRequest)
+		_, snapshot := req.(*kvv1.InstallSnapshotRequest)
+		return slices.Contains(names, to) && (snapshot || len(appended.GetEntries()) > 0)
+	})
+}
+
+// lost returns an error if a request is lost, once its call has ended. As with TCP, nothing gets past it.
+func (c call) lost(ctx context.Context, req any) error {
+	c.run.mu.Lock()
+	lost := c.run.loss
+	c.run.mu.Unlock()
+	if lost == nil || !lost(c.from, c.to, req) {
+		return nil
+	}
+	<-ctx.Done()
+	return status.FromContextError(ctx.Err()).Err()
 }

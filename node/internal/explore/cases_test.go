@@ -1,0 +1,225 @@
+package explore
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/node/storage"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// The cases are faults that a release had. A random sample finds some of them only rarely.
+
+// modes are the clusters in which a case is tried: SECURITY/ADDRESSING.
+var (
+	anyMode   = []string{"open/ip", "secured/names"}
+	withIPs   = []string{"open/ip", "secured/ip"}
+	withNames = []string{"open/names", "secured/names"}
+	secured   = []string{"secured/ip"}
+)
+
+var cases = []struct {
+	name   string
+	voters int
+	modes  []string
+	script func(*run)
+}{
+	{"SwappedCandidates", 3, withIPs, func(r *run) {
+		resume := r.halt(powerCut, "n1")
+		r.onlyCandidate("n2")
+		var resumeVoter func()
+		<-r.when("n2 gets the vote from n3", func() { resumeVoter = r.halt(powerCut, "n3") })
+		r.put("n2")
+		defer r.halt(powerCut, "n2")()
+		r.swap("n1", "n2")
+		defer r.onlyCandidate("n1")()
+		resume()
+		resumeVoter()
+		r.writes(patience)
+	}},
+	{"LeavingMemberIsElected", 2, anyMode, electLeavingMember},
+	{"LeavingMemberIsElectedByThreeOfFour", 4, anyMode[:1], func(r *run) {
+		r.lose("n4")
+		electLeavingMember(r)
+	}},
+	{"LeavingMemberIsRecovered", 2, anyMode, func(r *run) {
+		r.snapshot("n2")
+		r.interruptRemoval()
+		r.lose("n1")
+		r.with("n2", func(m *machine) { m.dismissed = false })
+		r.recoverBest()
+	}},
+	{"RecoveredMemberWasLocked", 2, anyMode, func(r *run) {
+		r.interruptRemoval()
+		r.lose("n1")
+		defer r.halt(sigkill, "n2")()
+		r.recoverFrom("n2")
+		r.with("n2", markRemoved) // as kv 0.3.0 did at the next start
+		r.recoverFrom("n2")
+	}},
+	{"LeaderIsLostWithTheEntryOfARemoval", 4, anyMode[:1], func(r *run) {
+		interrupted := r.when("(voters n1 n3 n4)", func() {
+			defer r.starve("n3", "n4")()
+			time.Sleep(100 * time.Millisecond)
+			r.lose("n1")
+		})
+		r.remove("n2")
+		<-interrupted
+	}},
+	{"RemovalBesideHungDisk", 3, anyMode[:1], func(r *run) { r.removeBeside(conditions["hung"](r, "n3")) }},
+	{"RemovalBesideStarvedVoter", 3, anyMode[1:], func(r *run) { r.removeBeside(r.starve("n3")) }},
+	{"StarvedLearner", 1, anyMode, func(r *run) {
+		defer r.starve("n2")()
+		r.add("n2")
+		r.expect(r.writes(outage), noWrite, "n2 gets no entries")
+	}},
+	{"SnapshotOvertakenByEntries", 3, anyMode[:1], func(r *run) {
+		r.network.SetLatency(func() time.Duration { return 20 * time.Millisecond })
+		time.Sleep(2 * time.Second) // the leader measures the distance
+		defer r.slowDisk("n2", 100*time.Millisecond)()
+		defer r.load(20 * time.Millisecond)()
+		for range 6 {
+			time.Sleep(700 * time.Millisecond)
+			r.snapshot("n1")
+		}
+	}},
+	{"OnlyVoterIsRemovedDuringPromotion", 1, anyMode, func(r *run) {
+		removed := r.when("n1 sends n2 Confirm", func() {
+			defer r.drop("entries after the promotion", func(_, _ string, req any) bool {
+				appended, _ := req.(*kvv1.AppendEntriesRequest)
+				return slices.ContainsFunc(appended.GetEntries(), func(e *kvv1.Entry) bool {
+					return describeEntry(e) == "(voters n2)" && appended.GetTerm() == 2 // the term of n1
+				})
+			})()
+			r.remove("n1")
+		})
+		r.add("n2")
+		<-removed
+		r.expect(r.writes(outage), noWrite, "n1 has tried to remove itself")
+	}},
+	{"VoterHasMissedAJoin", 3, secured, func(r *run) {
+		defer r.halt(powerCut, "n3")()
+		r.expect(r.add("n4") && r.remove("n2"), incomplete, "n4 does not replace n2")
+		r.lose("n1")
+	}},
+	{"VoterHasMissedAllItsPeers", 3, secured, func(r *run) { // n5 has its admission from n4, which has its own from n1
+		defer r.halt(powerCut, "n3")()
+		replaced := r.add("n4") && r.transfer("n4") && r.add("n5") && r.remove("n1") && r.remove("n2")
+		r.expect(replaced, incomplete, "n4 and n5 do not replace n1 and n2")
+		r.lose("n4")
+	}},
+	{"RemovedMemberShowsItsAdmission", 3, secured, func(r *run) { // n2 knows of its removal, and n3 not even of its joining
+		resume := r.halt(powerCut, "n3")
+		r.add("n4")
+		r.drop("notices of removal", func(_, _ string, req any) bool { _, is := req.(*kvv1.RemovedRequest); return is })
+		r.expect(r.remove("n4"), incomplete, "n4 is not removed")
+		resumeRemoved := r.halt(powerCut, "n4")
+		r.lose("n1")
+		r.halt(powerCut, "n2")()
+		defer r.onlyCandidate("n4")()
+		resume()
+		r.await(outage, func() bool { return r.node("n2") != nil && r.node("n3") != nil })
+		r.when("n4 gets an answer to RequestPreVote", func() { r.expect(false, outsiderIsHeard, "n4 has asked for votes") })
+		resumeRemoved()
+		time.Sleep(2 * outage)
+	}},
+	{"StaleDNS", 3, withNames, func(r *run) { faults["dns-stale"].inject(r, "n1") }},
+	{"SlowDNS", 3, withNames[1:], func(r *run) { faults["dns-slow"].inject(r, "n1") }},
+	{"LeaderDiesWhileDNSIsDown", 3, withNames, func(r *run) {
+		r.setDNS(dns{down: true})
+		r.lose("n1")
+	}},
+	{"EmptyLearnerMovesWithItsLeader", 1, withIPs, func(r *run) {
+		heal := r.starve("n2")
+		r.tasks.Go(func() { r.add("n2") })
+		r.await(outage, func() bool {
+			n := r.node("n2")
+			return n != nil && n.Stats().Status.GetRole() == kvv1.Role_ROLE_LEARNER
+		})
+		faults["move-all"].inject(r, "")
+		heal()
+	}},
+	{"RemovedMemberMissesTheLeader", 3, withIPs, func(r *run) {
+		defer r.halt(powerCut, "n3")()
+		r.remove("n3")
+		r.onlyCandidate("n1")
+		faults["move"].inject(r, "n1")
+		r.settles(patience)
+	}},
+}
+
+func TestCases(t *testing.T) {
+	t.Parallel()
+	for _, c := range cases {
+		for _, mode := range c.modes {
+			t.Run(c.name+"/"+mode, func(t *testing.T) {
+				t.Parallel()
+				s := scenario{procedure: c.name, voters: c.voters, secured: strings.HasPrefix(mode, "secured"), named: strings.HasSuffix(mode, "names")}
+				perform(t, s, "go test ./node/internal/explore -run "+t.Name(), func(r *run) {
+					if r.setUp() {
+						r.story.tell("PROCEDURE %s", c.name)
+						c.script(r)
+						r.checkEnd()
+					}
+				})
+			})
+		}
+	}
+}
+
+// when has a fault begin at the next step whose description has a text.
+func (r *run) when(text string, fault func()) (ended <-chan struct{}) {
+	return r.at(func(step string) bool { return strings.Contains(step, text) }, fault)
+}
+
+// onlyCandidate loses the requests for votes of all nodes but one.
+func (r *run) onlyCandidate(name string) (heal func()) {
+	return r.drop("the requests for votes of all but "+name, func(from, _ string, req any) bool {
+		switch req.(type) {
+		case *kvv1.RequestVoteRequest, *kvv1.RequestPreVoteRequest:
+			return from != name
+		default:
+			return false
+		}
+	})
+}
+
+// interruptRemoval has the followers store that n2 loses its row, and cuts the power of n1 before it learns of that.
+func (r *run) interruptRemoval() (resume func()) {
+	interrupted := r.when("(remove_member)", func() {
+		defer r.block("n1", inbound)()
+		time.Sleep(100 * time.Millisecond)
+		resume = r.halt(powerCut, "n1")
+	})
+	r.remove("n2")
+	<-interrupted
+	return resume
+}
+
+func electLeavingMember(r *run) {
+	defer r.onlyCandidate("n2")()
+	r.interruptRemoval()()
+	r.await(patience, func() bool { return r.leader() == "n2" })
+}
+
+// removeBeside tries to remove n2 while n3 stores no entries.
+func (r *run) removeBeside(repair func()) {
+	defer repair()
+	r.remove("n2")
+	r.expect(r.writes(outage), noWrite, "n3 stores no entries")
+}
+
+func markRemoved(m *machine) {
+	dir, err := storage.OpenDir(m.dir, nil)
+	if err != nil {
+		panic(err)
+	}
+	defer dir.Close()
+	id, err := dir.Identity()
+	if id.Removed = true; err != nil || dir.SaveIdentity(id) != nil {
+		panic("cannot change the identity")
+	}
+	m.dismissed = false
+}

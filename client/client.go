@@ -103,6 +103,10 @@ func (c *Client) Close() error {
 // them. The caller owns the slice.
 func (c *Client) Addresses() []string { return slices.Clone(c.router.Addresses()) }
 
+// Resolve waits until DNS has answered for all known members, for the client's timeout at most. Calls with a short
+// deadline then do not spend it on a lookup. No other call needs it.
+func (c *Client) Resolve(ctx context.Context) { c.router.Resolve(ctx) }
+
 // String names the client by its addresses, for logs.
 func (c *Client) String() string {
 	return fmt.Sprintf("kv client of %s", strings.Join(c.Addresses(), ", "))

@@ -70,12 +70,10 @@ func (s *clusterService) AddMember(ctx context.Context, req *kvv1.AddMemberReque
 	}
 	defer conn.Close()
 	// The outcome of an invitation without an answer is unknown, so none is sent to what does not answer.
-	probe, cancel := context.WithTimeout(ctx, 3*m.cfg.ElectionTimeout)
-	defer cancel()
-	if _, err := conn.status(probe); errors.Is(err, kverr.ErrVersion) {
+	if err := conn.probe(ctx, 3*m.cfg.ElectionTimeout); errors.Is(err, kverr.ErrVersion) {
 		return nil, kverr.ErrVersion.Withf("the node at %s %s", req.GetAddress(), cannotJoin)
-	} else if err != nil && errors.Is(kverr.FromStatus(err), kverr.ErrTimeout) {
-		return nil, kverr.ErrNodeUnreachable.Withf("%s does not answer as the client port of a kv node", req.GetAddress())
+	} else if errors.Is(err, kverr.ErrNodeUnreachable) {
+		return nil, err
 	}
 	clusterID, name := m.machine.Cluster()
 	invite := &kvv1.InviteRequest{ClusterId: clusterID, ClusterName: name, Addresses: []string{m.self.GetKvAddress()}}

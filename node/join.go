@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"slices"
 	"time"
@@ -257,7 +256,7 @@ func (c *kvConn) explain(err error) error {
 	switch e := kverr.FromStatus(err); {
 	case e.Is(kverr.ErrWaiting):
 		return kverr.ErrWaiting.Withf("the node at %s does not belong to a cluster yet: start one node with -bootstrap first", c.address)
-	case e.Is(kverr.ErrLostConnection):
+	case e.Is(kverr.ErrLostConnection), e.Is(kverr.ErrTimeout) && c.dialer.Problem() != nil:
 		unreachable := kverr.ErrNodeUnreachable.Withf("cannot reach the client port of a kv node at %s", c.address)
 		switch problem := c.dialer.Problem(); {
 		case problem == nil:
@@ -267,7 +266,7 @@ func (c *kvConn) explain(err error) error {
 		case problem.Is(kverr.ErrUnauthenticated):
 			return kverr.ErrInvalidToken.Withf("the cluster at %s is secured, so a node needs -token to join it", c.address)
 		default:
-			return unreachable.WithCause(errors.New(problem.Text))
+			return unreachable.Withf("%s: %s", unreachable.Text, problem.Text)
 		}
 	case e.Is(kverr.ErrNotKV) && e != kverr.ErrNotKV: // a node says which port is
 		return e.Withf("%s is not the client port (KV_PORT) of a kv node: %s", c.address, e.Text)

@@ -93,7 +93,7 @@ func (t *target) defineCredentials(f *flag.FlagSet) {
 
 // resolve returns the addresses, and the credentials file or "". Flags come first, then the environment, and then
 // the logins.
-func (t target) resolve() (addresses []string, credentials string) {
+func (t target) resolve(timeout time.Duration) (addresses []string, credentials string) {
 	var logins []savedLogin
 	var known []string // the addresses that the credentials name
 	if credentials = cmp.Or(t.credentials, os.Getenv("KV_CREDENTIALS")); credentials != "" {
@@ -108,7 +108,7 @@ func (t target) resolve() (addresses []string, credentials string) {
 			break
 		}
 	}
-	return addresses, cmp.Or(credentials, loginFor(logins, addresses))
+	return addresses, cmp.Or(credentials, loginFor(logins, addresses, timeout))
 }
 
 func splitAddresses(lists ...string) []string {
@@ -117,7 +117,7 @@ func splitAddresses(lists ...string) []string {
 
 // options returns the addresses, and the options that secure the connections to them. timeout is that of dial.
 func (t target) options(timeout time.Duration) ([]string, []client.Option, error) {
-	addresses, credentials := t.resolve()
+	addresses, credentials := t.resolve(timeout)
 	if credentials != "" && !t.foreign && t.old.tls == (tlsFiles{}) && t.etcd == (etcdAccess{}) {
 		return addresses, append(t.old.waiting(), client.WithCredentials(credentials)), nil
 	}
@@ -145,11 +145,19 @@ func (t target) dial(timeout time.Duration, options ...client.Option) (*client.C
 	return c, nil
 }
 
-func newClient(addresses []string, timeout time.Duration, options ...client.Option) (*client.Client, error) {
+// patience returns the option for the value of -timeout, which is 0 if it is not given.
+func patience(timeout time.Duration) client.Option {
 	if timeout > 0 {
-		options = append(options, client.WithTimeout(timeout))
+		return client.WithTimeout(timeout)
+	}
+	return client.WithConnectTimeout(connectTimeout)
+}
+
+func newClient(addresses []string, timeout time.Duration, options ...client.Option) (*client.Client, error) {
+	if timeout > 0 { // it overrides the options, and the default does not
+		options = append(options, patience(timeout))
 	} else {
-		options = append([]client.Option{client.WithConnectTimeout(connectTimeout)}, options...)
+		options = append([]client.Option{patience(0)}, options...)
 	}
 	c, err := client.Dial(addresses, options...)
 	if errors.Is(err, client.ErrInvalid) {

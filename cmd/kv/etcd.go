@@ -3,11 +3,8 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"errors"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -17,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"kv/client"
+	"kv/proto/dial"
 	"kv/repl/command"
 )
 
@@ -58,7 +56,9 @@ func (t target) etcdOptions(addresses []string, timeout time.Duration) ([]client
 		config.InsecureSkipVerify = t.etcd.skipVerify || skipVerify && t.old.tls.CA == ""
 	}
 	if !secure && wantsTLS && !strings.Contains(given, "http://") {
-		secure = given != "" && speaksTLS(addresses, config, cmp.Or(timeout, connectTimeout))
+		if given != "" {
+			_, secure = probeTLS(new(dial.TCP), addresses, config, timeout, cmp.Or(timeout, connectTimeout))
+		}
 		if !secure && t.etcd.user != "" {
 			return nil, command.Misuse("the ETCDCTL variables ask for TLS, but no server has answered with it; "+
 				"to send the password of -user unencrypted, write the address as http://%s", addresses[0])
@@ -73,33 +73,6 @@ func (t target) etcdOptions(addresses []string, timeout time.Duration) ([]client
 		options = append(options, client.WithTLS(config))
 	}
 	return options, err
-}
-
-// speaksTLS offers all servers a handshake at once, and reports whether the first answer within timeout is TLS. config
-// may be nil.
-func speaksTLS(addresses []string, config *tls.Config, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	probe := tls.Dialer{Config: cmp.Or(config, new(tls.Config)).Clone()}
-	probe.Config.InsecureSkipVerify, probe.Config.NextProtos = true, []string{"h2"} // nothing is sent over it
-	results := make(chan error, len(addresses))
-	for _, address := range addresses {
-		go func() {
-			conn, err := probe.DialContext(ctx, "tcp", address)
-			if results <- err; err == nil {
-				conn.Close()
-			}
-		}()
-	}
-	for range addresses {
-		err := <-results
-		if alert, _ := errors.AsType[*net.OpError](err); err == nil || alert != nil && alert.Op == "remote error" {
-			return true
-		} else if errors.As(err, new(tls.RecordHeaderError)) {
-			return false
-		}
-	}
-	return false
 }
 
 // withoutPasswords returns arguments as a message may repeat them.

@@ -25,6 +25,7 @@ import (
 	"kv/client"
 	"kv/node/etcd/etcdtest"
 	"kv/node/playground"
+	"kv/proto/dial"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/ptytest"
@@ -246,10 +247,14 @@ func TestProbeForTLS(t *testing.T) {
 	web := httptest.NewTLSServer(nil)
 	defer web.Close()
 	silent := paused.Addr().String()
-	if speaksTLS([]string{silent}, nil, time.Millisecond) || speaksTLS(splitAddresses(silent, sharedCluster(t)), nil, time.Hour) {
+	speaksTLS := func(addresses []string, patience time.Duration) bool {
+		_, speaks := probeTLS(new(dial.TCP), addresses, nil, time.Hour, patience)
+		return speaks
+	}
+	if speaksTLS([]string{silent}, time.Millisecond) || speaksTLS(splitAddresses(silent, sharedCluster(t)), time.Hour) {
 		t.Error("a silent server or kv speaks TLS")
 	}
-	if !speaksTLS([]string{silent, web.Listener.Addr().String()}, nil, time.Hour) {
+	if !speaksTLS([]string{silent, web.Listener.Addr().String()}, time.Hour) {
 		t.Error("a silent server hides one that speaks TLS")
 	}
 }

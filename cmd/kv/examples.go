@@ -44,6 +44,7 @@ var moreExamples = map[string][]string{
 		"kv repl -f checks.kv -k -echo always -color never -timeout 30s",
 		"kv repl localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
 	},
+	"login": {"kv login db1:8080 -token kvu1.… -timeout 30s"},
 	"migrate": {
 		"kv migrate localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user root",
 		"kv migrate localhost:2379 -credentials admin.pem -timeout 1m",

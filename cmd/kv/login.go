@@ -3,8 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
@@ -17,6 +15,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/proto/dial"
 	"kv/proto/pki"
 	"kv/repl/command"
 )
@@ -28,6 +27,8 @@ var login = &command.Command{
 	Example: "kv login 10.0.0.1:8080 -token kvu1.…",
 	New: func(f *flag.FlagSet) command.Run {
 		token := f.String("token", "", "log in with `TOKEN`; $KV_TOKEN")
+		var o options
+		o.defineTimeout(f)
 		return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 			token := cmp.Or(*token, os.Getenv("KV_TOKEN"))
 			if token == "" {
@@ -37,7 +38,7 @@ var login = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			l, err := logIn(ctx, dir, clientAddresses(args...), token)
+			l, err := logIn(ctx, dir, clientAddresses(args...), token, o.timeout)
 			if err != nil {
 				return nil, err
 			}
@@ -93,8 +94,8 @@ func makeLoginDir() (string, error) {
 
 // logIn exchanges a token for credentials, and saves them in dir. Many clusters have the same name, so the name of
 // the file has a part of the CA's fingerprint, too.
-func logIn(ctx context.Context, dir string, addresses []string, token string) (savedLogin, error) {
-	c, err := client.Login(ctx, addresses, token, client.WithConnectTimeout(connectTimeout))
+func logIn(ctx context.Context, dir string, addresses []string, token string, timeout time.Duration) (savedLogin, error) {
+	c, err := client.Login(ctx, addresses, token, patience(timeout))
 	if err != nil {
 		return savedLogin{}, err
 	}
@@ -121,8 +122,9 @@ func savedLogins() (all []savedLogin) {
 	return all
 }
 
-// loginFor returns the file of the latest login to the cluster at the addresses, "" if there is none.
-func loginFor(logins []savedLogin, addresses []string) string {
+// loginFor returns the file of the latest login to the cluster at the addresses, "" if there is none. timeout is that
+// of a command.
+func loginFor(logins []savedLogin, addresses []string, timeout time.Duration) string {
 	if len(logins) == 0 {
 		return ""
 	}
@@ -136,7 +138,7 @@ func loginFor(logins []savedLogin, addresses []string) string {
 			return l.file
 		}
 	}
-	chain := serverCertificates(addresses)
+	chain, _ := probeTLS(new(dial.TCP), addresses, nil, timeout, connectTimeout)
 	for _, l := range logins {
 		if slices.ContainsFunc(chain, l.CAs[0].Equal) {
 			return l.file
@@ -148,29 +150,4 @@ func loginFor(logins []savedLogin, addresses []string) string {
 func isLoopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
-}
-
-// serverCertificates returns the unverified certificates of the first address that answers; nil if it uses no TLS.
-func serverCertificates(addresses []string) []*x509.Certificate {
-	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
-	defer cancel()
-	chains := make(chan []*x509.Certificate, len(addresses))
-	for _, address := range addresses {
-		go func() {
-			var chain []*x509.Certificate
-			dialer := tls.Dialer{Config: pki.ClientTLS(nil, func(c []*x509.Certificate) error { chain = c; return nil })}
-			if conn, err := dialer.DialContext(ctx, "tcp", address); err == nil {
-				conn.Close()
-			} else if errors.As(err, new(tls.RecordHeaderError)) {
-				cancel()
-			}
-			chains <- chain
-		}()
-	}
-	for range addresses {
-		if chain := <-chains; chain != nil {
-			return chain
-		}
-	}
-	return nil
 }

@@ -65,7 +65,7 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 	if token, err = c.CreateToken(ctx, client.TokenRequest{User: firstAdmin}); err != nil {
 		return err
 	}
-	if _, err := logIn(ctx, dir, addresses, token); err != nil {
+	if _, err := logIn(ctx, dir, addresses, token, 0); err != nil {
 		return err
 	}
 	fmt.Fprintf(n.out, "You are logged in as %s. Commands without an address now use this cluster.\n", firstAdmin)

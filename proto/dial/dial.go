@@ -10,7 +10,10 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -36,7 +39,9 @@ type Dialer struct {
 
 	own      atomic.Pointer[TCP]
 	problem  atomic.Pointer[kverr.Error]
-	timeouts atomic.Int64 // how often Patience was too short
+	timeouts atomic.Int64                 // how often Patience was too short
+	name     atomic.Pointer[string]       // of the host; nil before the first dial, and for an IP address
+	conn     atomic.Pointer[observedConn] // the last one
 }
 
 // patience returns how long a step may take; 0 for no bound.
@@ -67,8 +72,36 @@ func (d *Dialer) Options() []grpc.DialOption {
 }
 
 // Problem returns why the last connection cannot be used, or nil: ErrUnreachable, ErrNotKV, ErrUntrusted, or
-// ErrUnauthenticated if only the server uses TLS.
-func (d *Dialer) Problem() *kverr.Error { return d.problem.Load() }
+// ErrUnauthenticated if only the server uses TLS. While the first one waits for DNS, it is ErrTimeout.
+func (d *Dialer) Problem() *kverr.Error {
+	problem := d.problem.Load()
+	if name := d.name.Load(); problem == nil && name != nil && d.tcp().lastAnswer(*name) == nil {
+		return kverr.ErrTimeout.Withf("timed out waiting for DNS to resolve %s", *name)
+	}
+	return problem
+}
+
+// Resolve looks up the name that was dialed, as for a new connection. If the last connection is to an IP address that
+// the name no longer has, Resolve closes it and reports true.
+func (d *Dialer) Resolve(ctx context.Context) (closed bool) {
+	name, c := d.name.Load(), d.conn.Load()
+	if name == nil {
+		return false
+	}
+	ips, err := d.tcp().resolve(ctx, *name)
+	if err != nil || c == nil {
+		return false
+	}
+	remote, ok := c.RemoteAddr().(*net.TCPAddr)
+	if !ok || slices.ContainsFunc(ips, func(ip string) bool {
+		ip, _, _ = strings.Cut(ip, "%")
+		return remote.IP.Equal(net.ParseIP(ip))
+	}) {
+		return false
+	}
+	_ = c.Close() // it may have broken before
+	return true
+}
 
 func (d *Dialer) tcp() *TCP {
 	d.own.CompareAndSwap(nil, cmp.Or(d.TCP, new(TCP)))
@@ -76,6 +109,10 @@ func (d *Dialer) tcp() *TCP {
 }
 
 func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
+	host, _, _ := net.SplitHostPort(address)
+	if _, err := netip.ParseAddr(host); err != nil && host != "" {
+		d.name.Store(&host)
+	}
 	c, err := d.tcp().Dial(ctx, address, d.patience())
 	if err != nil {
 		d.noteTimeout(err)
@@ -83,7 +120,9 @@ func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	_ = c.SetReadDeadline(d.deadline()) // Read has the error of a broken connection
-	return &observedConn{Conn: c, dialer: d}, nil
+	observed := &observedConn{Conn: c, dialer: d}
+	d.conn.Store(observed)
+	return observed, nil
 }
 
 // unreachable has the innermost reason of a failure, such as "connection refused".
@@ -94,7 +133,7 @@ func unreachable(err error) *kverr.Error {
 	case errors.As(err, &number):
 		return kverr.ErrUnreachable.Withf("%v", number)
 	case errors.As(err, &dns):
-		return kverr.ErrUnreachable.Withf("%s", dns.Err)
+		return kverr.ErrUnreachable.Withf("DNS lookup failed: %s", dns.Err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return kverr.ErrUnreachable.Withf("connection timed out")
 	default:

@@ -67,7 +67,7 @@ func TestNameIsLookedUpForEachConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := new(fakeNetwork)
 		tcp := &TCP{Network: network}
-		if _, err := tcp.Dial(t.Context(), "kv:1", time.Second); unreachable(err).Text != "server misbehaving" {
+		if _, err := tcp.Dial(t.Context(), "kv:1", time.Second); unreachable(err).Text != "DNS lookup failed: server misbehaving" {
 			t.Errorf("without an answer so far: %v", err)
 		}
 		network.set(5*time.Second, "192.0.2.1")
@@ -91,7 +91,7 @@ func TestSlowLookupOutlastsItsCaller(t *testing.T) {
 		tcp := &TCP{Network: &fakeNetwork{ips: []string{"192.0.2.1"}, delay: 3 * time.Second}}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		if _, err := tcp.Dial(ctx, "kv:1", 0); unreachable(err).Text != "no answer from DNS" {
+		if _, err := tcp.Dial(ctx, "kv:1", 0); unreachable(err).Text != "DNS lookup failed: no answer from DNS" {
 			t.Errorf("got %v", err)
 		}
 		expectDial(t, tcp, "192.0.2.1:1", time.Second)

@@ -35,6 +35,7 @@ func look(ctx context.Context, env *command.Env) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
+	env.Client.Resolve(ctx)
 	return view{Membership: m, etcd: env.Client.IsEtcd(ctx), own: command.AskMembers(ctx, m.Names(), func(ctx context.Context, member string) (client.Status, error) {
 		return env.Client.Status(ctx, member)
 	})}, nil

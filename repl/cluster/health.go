@@ -21,6 +21,10 @@ var health = &command.Command{
 		"also with warnings, 5 if the cluster cannot commit, and 1 if it can. On etcd it only reads.",
 	Example: "health",
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
+		_, err := env.Client.Status(ctx, "") // the lookup and the connection get the client's timeout, not commitWait
+		if errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnreachable) {
+			return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
+		}
 		took, failed := commit(ctx, env)
 		if env.Client.IsEtcd(ctx) {
 			return etcdHealth(ctx, env)

@@ -34,6 +34,7 @@ var ping = &command.Command{
 				}
 				members = m.Names()
 			}
+			env.Client.Resolve(ctx)
 			var all []roundTrips
 			var failed error
 			for _, member := range members { // one at a time, so that none slows down another

@@ -121,6 +121,7 @@ func countEach(ctx context.Context, env *command.Env, keys client.Range, r read)
 	quiet := *env
 	quiet.Note = func(string, ...any) {}
 	var all []counted
+	env.Client.Resolve(ctx)
 	for _, a := range command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (*client.Listing, error) {
 		return countKeys(ctx, &quiet, keys, read{revision: r.revision, stale: true, at: member})
 	}) {

@@ -131,6 +131,7 @@ func getAll(ctx context.Context, env *command.Env, key string, r read) (any, err
 	if err != nil {
 		return nil, err
 	}
+	env.Client.Resolve(ctx)
 	answers := command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (client.GetResult, error) {
 		return env.Client.Get(ctx, key, read{revision: r.revision, stale: true, at: member}.options()...)
 	})

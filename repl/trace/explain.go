@@ -47,6 +47,7 @@ func explainWrite(ctx context.Context, env *command.Env, args []string) (any, er
 	if err != nil {
 		return nil, err
 	}
+	env.Client.Resolve(ctx)
 	w := write{key: args[0], deletes: len(args) == 1, voters: members.Voters()}
 	trace := func(record time.Duration) []command.Answer[recording] {
 		return command.AskMembers(context.WithoutCancel(ctx), members.Names(), func(ctx context.Context, member string) (recording, error) {

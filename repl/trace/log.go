@@ -113,6 +113,7 @@ func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, erro
 	if err != nil {
 		return nil, err
 	}
+	c.Resolve(ctx)
 	answers := command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (*kvv1.LogEntriesResponse, error) {
 		return c.Log(ctx, member, &kvv1.LogEntriesRequest{To: until, Limit: compared})
 	})

@@ -39,6 +39,7 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 		}
 		r.members, r.voters = members.Names(), len(members.Voters())
 	}
+	c.Resolve(ctx)
 	answers := command.AskMembers(ctx, r.members, func(ctx context.Context, member string) ([]client.EventPage, error) {
 		return readEvents(ctx, c, member, within)
 	})

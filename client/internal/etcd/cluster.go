@@ -146,6 +146,7 @@ func (s *Servers) store(address string, st *state, list *pb.MemberListResponse) 
 		}
 	}
 	s.states[address] = st
+	delete(s.left, address)
 }
 
 // hostOf returns HOST:PORT of the first URL that has them.

@@ -26,6 +26,7 @@ type Servers struct {
 
 	mu     sync.Mutex
 	states map[string]*state   // by address; guarded by mu
+	left   map[string]bool     // the addresses whose state is that of a server that is no longer there; guarded by mu
 	first  map[identity]string // the address at which a member has answered first; guarded by mu
 }
 
@@ -35,11 +36,18 @@ type identity struct{ cluster, member uint64 }
 // New returns Servers that log in as a user, unless that is "".
 func New(user, password string) *Servers {
 	return &Servers{login: login{user: user, password: password, turn: make(chan struct{}, 1)},
-		states: make(map[string]*state), first: make(map[identity]string)}
+		states: make(map[string]*state), left: make(map[string]bool), first: make(map[identity]string)}
 }
 
 // Has reports whether etcd has answered at an address.
-func (s *Servers) Has(address string) bool { return s != nil && s.state(address) != nil }
+func (s *Servers) Has(address string) bool {
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.states[address] != nil && !s.left[address]
+}
 
 // HasCluster reports whether the cluster with an ID is etcd; for "", whether any is.
 func (s *Servers) HasCluster(id string) bool {
@@ -54,6 +62,18 @@ func (s *Servers) HasCluster(id string) bool {
 		}
 	}
 	return false
+}
+
+// ForgetOther forgets that etcd has answered at an address, unless it was the cluster with an ID.
+func (s *Servers) ForgetOther(address, id string) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if st := s.states[address]; st != nil && hexID(st.cluster) != id {
+		s.left[address] = true // calls under way still need the state
+	}
 }
 
 func (s *Servers) state(address string) *state {

@@ -66,6 +66,9 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	a.tried = append(a.tried, address)
 	a.count++
 	if i := slices.IndexFunc(a.failures, func(f failure) bool { return f.address == address }); i >= 0 {
+		if a.best == a.failures[i].err && errors.Is(a.best, slowDNS{}) { // the lookup has ended, or e says the same
+			a.best = nil
+		}
 		a.failures[i].err = e
 	} else {
 		a.failures = append(a.failures, failure{address, e})

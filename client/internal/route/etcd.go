@@ -9,6 +9,7 @@ import (
 // IsEtcd reports whether the cluster is etcd. It asks the seeds once if none has answered yet.
 func (r *Router) IsEtcd(ctx context.Context) bool {
 	if r.cfg.Etcd != nil && r.members.clusterID() == "" {
+		r.Resolve(ctx)
 		if i := r.identification(); i != nil {
 			select {
 			case <-i.done:

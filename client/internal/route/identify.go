@@ -54,6 +54,9 @@ func (r *Router) identify(ctx context.Context, q *request) *kverr.Error {
 			return r.members.mismatchError()
 		}
 		if err := r.await(ctx, q.end, i.done); err != nil {
+			if problem := r.lookupProblem(); problem != nil && len(a.failures) == 0 && err != ErrClosed {
+				return neverSent(kverr.From(err), problem)
+			}
 			return a.gaveUp(err)
 		}
 		if i.answered {
@@ -144,10 +147,13 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 	if e != nil {
 		return nil, e
 	}
+	if r.members.mismatchError() != nil {
+		r.followDNS(ctx, c)
+	}
 	ctx, mark := kverr.WithSentMark(mux.ForCluster(ctx, ""))
 	h, err := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))(ctx, c)
 	if err != nil {
-		return nil, judge(err, true, mark.Sent(), c.dialer.Problem())
+		return nil, r.unlessMoved(ctx, c, judge(err, true, mark.Sent(), c.dialer.Problem()))
 	}
 	return h, nil
 }

@@ -52,6 +52,7 @@ type conn struct {
 	grpc    *grpc.ClientConn
 	mux     *mux.Conn
 	dialer  *dial.Dialer
+	created time.Time
 	checked atomic.Bool // see version.go
 }
 
@@ -86,7 +87,7 @@ func (p *pool) close() {
 }
 
 func newConn(address string, cfg *Config) (*conn, error) {
-	d := &dial.Dialer{TLS: cfg.TLS, Patience: dialPatience}
+	d := &dial.Dialer{TLS: cfg.TLS, Patience: dialPatience, TCP: cfg.TCP}
 	options := slices.Concat(d.Options(), []grpc.DialOption{
 		grpc.WithStatsHandler(kverr.SentHandler{}),
 		grpc.WithNoProxy(),              // proxies are for the web
@@ -105,7 +106,7 @@ func newConn(address string, cfg *Config) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{address: address, grpc: cc, mux: mux.New(cc, cfg.UnaryCalls), dialer: d}, nil
+	return &conn{address: address, grpc: cc, mux: mux.New(cc, cfg.UnaryCalls), dialer: d, created: time.Now()}, nil
 }
 
 // redial dials again now if the last dial has failed. Until its back-off is over, gRPC would return
@@ -176,9 +177,19 @@ func (p *pool) race(ctx context.Context, end time.Time, addresses []string) stri
 	}
 }
 
-// Connect waits until the connection to an address is open or has failed, or ctx ends. A short timeout
-// of the next request then need not cover the handshake.
-func (r *Router) Connect(ctx context.Context, address string) { r.pool.connect(ctx, address) }
+// Connect waits until the connection to an address is open or has failed, or the time of a request is over. A short
+// timeout of the next request then need not cover the lookup and the handshake.
+func (r *Router) Connect(ctx context.Context, address string) {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.cfg.Timeout)
+		defer cancel()
+	}
+	if c, e := r.pool.get(address); e == nil && r.members.mismatchError() != nil {
+		r.followDNS(ctx, c)
+	}
+	r.pool.connect(ctx, address)
+}
 
 // connect waits until the connection to address is open. It reports false if that fails or ctx
 // ends.

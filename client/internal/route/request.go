@@ -294,7 +294,7 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, timeou
 	if r.ctx.Err() != nil && !sent {
 		return errClosed()
 	}
-	e = judge(err, q.Kind == Read, sent, r.problem(c))
+	e = r.unlessMoved(ctx, c, judge(err, q.Kind == Read, sent, r.problem(c)))
 	if e.Leader != nil {
 		r.members.noteLeader(*e.Leader)
 	}

@@ -95,6 +95,8 @@ func judge(err error, read, sent bool, problem *kverr.Error) *kverr.Error {
 // neverSent is the error of a request that no member has received.
 func neverSent(e *kverr.Error, problem *kverr.Error) *kverr.Error {
 	switch {
+	case errors.Is(e, kverr.ErrTimeout) && isLookup(problem):
+		e = problem.WithCause(slowDNS{})
 	case errors.Is(e, kverr.ErrTimeout):
 		e = e.Withf("timed out before the request was sent")
 	case errors.Is(e, kverr.ErrCanceled):

@@ -4,6 +4,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client/internal/etcd"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/session"
@@ -38,6 +40,8 @@ type Config struct {
 	DialOptions []grpc.DialOption
 	// Etcd, if not nil, translates the requests for addresses at which etcd answers.
 	Etcd *etcd.Servers
+	// TCP makes the connections, and remembers the answers of DNS. Nil is a new one.
+	TCP *dial.TCP
 	// TLS is nil for plain text.
 	TLS *tls.Config
 	// Anonymous: the client has no certificate, so it must not ask for the status or the members.
@@ -67,6 +71,7 @@ type Router struct {
 // New returns a Router. It does no I/O.
 func New(cfg Config) *Router {
 	cfg.DialOptions = slices.Concat(cfg.DialOptions, cfg.Etcd.DialOptions())
+	cfg.TCP = cmp.Or(cfg.TCP, new(dial.TCP))
 	r := &Router{cfg: cfg, sessions: session.NewTable()}
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)
@@ -78,7 +83,7 @@ func New(cfg Config) *Router {
 
 // Clone returns another Router to the same cluster.
 func (r *Router) Clone(cfg Config) *Router {
-	cfg.Addresses = r.Addresses()
+	cfg.Addresses, cfg.TCP = r.Addresses(), r.cfg.TCP
 	clone := New(cfg)
 	clone.members.join(&r.members)
 	return clone

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"time"
+
+	"kv/proto/dial"
+)
+
+// defaultTimeout is that of a command without -timeout.
+const defaultTimeout = 5 * time.Second
+
+// probeTLS offers all servers a handshake at once. It reports whether the first answer is TLS, and returns its unverified
+// certificates. config may be nil. timeout is that of a command, and bounds the wait for DNS. patience bounds that for the
+// connection, and then that for the handshake.
+func probeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, bool) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	type answer struct {
+		chain []*x509.Certificate
+		err   error
+	}
+	handshake := func(address string) (a answer) {
+		dialing, stop := context.WithTimeout(ctx, cmp.Or(timeout, defaultTimeout))
+		defer stop()
+		conn, err := tcp.Dial(dialing, address, patience)
+		if err != nil {
+			return answer{err: err}
+		}
+		defer conn.Close()
+		probe := cmp.Or(config, new(tls.Config)).Clone()
+		host, _, _ := net.SplitHostPort(address)
+		probe.ServerName = cmp.Or(probe.ServerName, host)
+		probe.InsecureSkipVerify, probe.NextProtos = true, []string{"h2"} // nothing is sent over it
+		probe.VerifyConnection = func(s tls.ConnectionState) error {
+			a.chain = s.PeerCertificates
+			return nil
+		}
+		_ = conn.SetDeadline(time.Now().Add(patience)) // the handshake has the error of a broken connection
+		secure := tls.Client(conn, probe)
+		defer secure.Close()
+		a.err = secure.HandshakeContext(ctx)
+		return a
+	}
+	answers := make(chan answer, len(addresses))
+	for _, address := range addresses {
+		go func() { answers <- handshake(address) }()
+	}
+	for range addresses {
+		a := <-answers
+		if alert, _ := errors.AsType[*net.OpError](a.err); a.chain != nil || alert != nil && alert.Op == "remote error" {
+			return a.chain, true
+		} else if errors.As(a.err, new(tls.RecordHeaderError)) {
+			break
+		}
+	}
+	return nil, false
+}

@@ -2,11 +2,14 @@ package node
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
+	"kv/node/auth"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -36,8 +39,11 @@ func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error)
 		return nil, err
 	}
 	defer conn.Close()
-	status, err := conn.status(ctx)
+	status, err := conn.status(metadata.AppendToOutgoingContext(ctx, seekerKey, m.id.ClusterID, seekerKey, memberID(m.self)))
 	if err != nil {
+		if kverr.FromStatus(err).Is(kverr.ErrRemoved) {
+			m.registration.removed()
+		}
 		return nil, conn.explain(err)
 	}
 	found := status.GetSelf()
@@ -51,6 +57,17 @@ func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error)
 	others = slices.DeleteFunc(others, func(s consensus.Server) bool { return s.ID == memberID(m.self) })
 	_ = m.registration.register(ctx, others) // a member whose log names none of them cannot keep their addresses
 	return found, nil
+}
+
+// seekerKey in the metadata has two values: the cluster ID and the server ID of a member that looks for the others. A
+// secured cluster tells a removed member nothing else, not even where its Raft ports are.
+const seekerKey = "kv-seeker"
+
+// isRemovedSeeker reports whether a call is from a former member of this cluster that looks for the others.
+func (n *Node) isRemovedSeeker(ctx context.Context, p auth.Peer) bool {
+	m, seeker := n.member.Load(), metadata.ValueFromIncomingContext(ctx, seekerKey)
+	return m != nil && len(seeker) == 2 && seeker[0] == m.id.ClusterID && p.Is(seeker[1]) &&
+		errors.Is(m.membership.checkNotRemoved(ctx, rowOf(consensus.Server{ID: seeker[1]})), kverr.ErrRemoved)
 }
 
 // connectToAll asks a member where the others are, connects to those that have moved, and returns all.

@@ -75,6 +75,7 @@ func (n *Node) openGuard() error {
 		},
 		AskMembers:    n.askMembers,
 		Newest:        n.newestView,
+		Removed:       n.isRemovedSeeker,
 		AppliedInTerm: n.appliedInTerm,
 	})
 	return nil

@@ -35,6 +35,9 @@ type Config struct {
 	// Newest returns the newest view among this member's own and those that AskMembers got last. Optional: without it,
 	// admissions do not count.
 	Newest func() View
+	// Removed reports whether a call to the client port is from a former member that should learn of its removal. It
+	// may block. Optional.
+	Removed func(context.Context, Peer) bool
 }
 
 // Guard authenticates the calls to a node. It is safe for concurrent use.
@@ -84,7 +87,7 @@ func (g *Guard) endStreams() {
 }
 
 // Authenticate returns the caller of a call. On the Raft port, CheckMember must have accepted the call.
-// Errors: ErrUnauthenticated, and those of CatchUp.
+// Errors: ErrUnauthenticated, ErrRemoved, and those of CatchUp.
 func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 	if c := connOf(ctx); c != nil && c.listener.membersOnly {
 		return g.forwarded(ctx)
@@ -97,6 +100,9 @@ func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 		return nil, err
 	}
 	if p.Kind == pki.Member {
+		if !g.knows(p) && g.Removed != nil && g.Removed(ctx, p) {
+			return nil, kverr.ErrRemoved.Withf("node %q was removed from this cluster", p.Name)
+		}
 		c := &Caller{guard: g, peer: p}
 		return c, c.Err()
 	}

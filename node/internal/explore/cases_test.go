@@ -113,7 +113,7 @@ var cases = []struct {
 	{"RemovedMemberShowsItsAdmission", 3, secured, func(r *run) { // n2 knows of its removal, and n3 not even of its joining
 		resume := r.halt(powerCut, "n3")
 		r.add("n4")
-		r.drop("notices of removal", func(_, _ string, req any) bool { _, is := req.(*kvv1.RemovedRequest); return is })
+		r.drop("notices of removal", isNotice)
 		r.expect(r.remove("n4"), incomplete, "n4 is not removed")
 		resumeRemoved := r.halt(powerCut, "n4")
 		r.lose("n1")
@@ -147,6 +147,11 @@ var cases = []struct {
 		r.onlyCandidate("n1")
 		faults["move"].inject(r, "n1")
 		r.settles(patience)
+	}},
+	{"RemovedMemberIsToldWhereTheLeaderIs", 2, withIPs, func(r *run) {
+		r.drop("notices of removal", isNotice)
+		r.remove("n2")
+		faults["move-all"].inject(r, "")
 	}},
 }
 
@@ -184,6 +189,11 @@ func (r *run) onlyCandidate(name string) (heal func()) {
 			return false
 		}
 	})
+}
+
+func isNotice(_, _ string, req any) bool {
+	_, is := req.(*kvv1.RemovedRequest)
+	return is
 }
 
 // interruptRemoval has the followers store that n2 loses its row, and cuts the power of n1 before it learns of that.

@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz chaos bench versus etcd on-etcd lint lint-page node-retry compat alerts vuln gen picture check
+.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd lint lint-page node-retry compat alerts vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -45,6 +45,12 @@ fuzz:
 			echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$p || exit 1; \
 		done; \
 	done
+
+# Interrupts the procedures of a cluster at random steps; node/internal/explore/DESIGN.md explains ONLY.
+RUNS ?= 2000
+SEED ?= $(shell date +%s)
+explore:
+	$(GO) test -timeout 0 ./node/internal/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
 # The bugs of node/planted are found, and then none in a build without them. CHAOS_SEEDS=200
 # for many seeds; .ci/chaos has the other settings.

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -260,7 +261,7 @@ func (s *stopwatch) now() time.Duration {
 
 func (s *stopwatch) start() {
 	if s != nil {
-		s.since.Store(max(1, int64(s.now())))
+		s.since.Store(cmp.Or(int64(s.now()), 1))
 	}
 }
 

@@ -101,7 +101,14 @@ func newConn(address string, cfg *Config) (*conn, error) {
 			Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1.6, Jitter: 0.2, MaxDelay: time.Second},
 			MinConnectTimeout: handshakeTimeout,
 		}),
-	}, cfg.DialOptions)
+	})
+	for _, option := range cfg.DialOptions {
+		if network, ok := option.(dial.Network); ok {
+			d.TCP = &dial.TCP{Network: network}
+		} else {
+			options = append(options, option)
+		}
+	}
 	cc, err := grpc.NewClient(dial.Target(address), options...)
 	if err != nil {
 		return nil, err

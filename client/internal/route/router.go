@@ -36,7 +36,8 @@ type Config struct {
 	MaxAttempts int
 	// UnaryCalls sends each Put, Get, Delete and Txn as a unary gRPC call.
 	UnaryCalls bool
-	// DialOptions are added to those of every connection.
+	// DialOptions are added to those of every connection. One that is a dial.Network replaces that of the operating
+	// system instead, for tests: a dialer of gRPC would lose the reasons of failures.
 	DialOptions []grpc.DialOption
 	// Etcd, if not nil, translates the requests for addresses at which etcd answers.
 	Etcd *etcd.Servers

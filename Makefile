@@ -15,21 +15,23 @@ release:
 test:
 	$(GO) test ./...
 
-# The tests that would take `make test` beyond two minutes.
-LONG = EveryFlippedBit|PowerFailureAnywhere|ManyClients|MemoryOfUnfinishedRequests|MemoryOfLargeRevision|Page.*|Scenarios|ReleaseSurvivesAKillAtEachStep|JoinOutlastsItsTimeout
+# The tests that call testsched.Long, in the packages that have them. They mostly wait.
+LONG_FILES = $(shell grep -rl --include='*_test.go' '^.testsched\.Long' .)
+LONG = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /^.testsched\.Long/ { print test }' $(LONG_FILES) | paste -sd '|' -)
 long:
-	KV_LONG=1 $(GO) test -run '^Test($(LONG))$$' ./node ./node/etcd ./node/storage ./repl/page ./cmd/kv
+	KV_LONG=1 $(GO) test -parallel 8 -run '^($(LONG))$$' $(sort $(dir $(LONG_FILES)))
 
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums|.*FlippedBit.*|PowerFailureAnywhere
 SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/keyfile|repl/syntax
 COMPILING = Examples
-RACE = KV_LONG=1 $(GO) test -race -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
+RACE = $(GO) test -race -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
-# cmd runs apart: beside package node, the two would starve each other's clusters on a small machine.
+# cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. Its tests
+# mostly wait for processes.
 race:
-	$(RACE) ./cmd/kv
+	$(RACE) -parallel 4 ./cmd/kv
 	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
 # The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
@@ -56,7 +58,7 @@ explore:
 # for many seeds; .ci/chaos has the other settings.
 chaos:
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
-	KV_LONG=1 $(GO) test -count 1 -run '^TestOldChaosLine$$' ./cmd/kv & GO="$(GO)" bash .ci/chaos; seeds=$$?; wait $$! && exit $$seeds
+	GO="$(GO)" bash .ci/chaos
 
 bench:
 	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	"kv/client"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -97,14 +98,14 @@ func TestHealthSkipsPausedFollower(t *testing.T) {
 // failures.
 func TestReconnectAfterRestart(t *testing.T) {
 	t.Parallel()
-	for _, opts := range [][]client.Option{nil, {client.WithUnaryCalls()}} {
-		m := newMember(t, "n1")
-		c := newClient(t, []string{m.address}, opts...)
-		ctx := within(t, 30*time.Second)
-		if _, err := c.Get(ctx, "k", client.At(m.address)); err != nil {
-			t.Fatal(err)
-		}
-		restart := func() error {
+	testsched.Virtual(t, func(t *testing.T) {
+		for _, opts := range [][]client.Option{nil, {client.WithUnaryCalls()}} {
+			m := newMember(t, "n1")
+			c := newClient(t, []string{m.address}, opts...)
+			ctx := within(t, 30*time.Second)
+			if _, err := c.Get(ctx, "k", client.At(m.address)); err != nil {
+				t.Fatal(err)
+			}
 			m.stop()
 			for range 4 { // the back-off grows
 				if _, err := c.Get(within(t, 300*time.Millisecond), "k", client.At(m.address)); err == nil {
@@ -112,17 +113,11 @@ func TestReconnectAfterRestart(t *testing.T) {
 				}
 			}
 			m = newMemberAt(t, "n1", m.address)
-			_, err := c.Get(ctx, "k", client.At(m.address))
-			return err
+			if _, err := c.Get(ctx, "k", client.At(m.address)); err != nil {
+				t.Errorf("a member that has started again: %v", err)
+			}
 		}
-		err := restart()
-		for tries := 1; err != nil && tries < 5; tries++ { // a busy machine misses the 100 ms that the client waits
-			err = restart()
-		}
-		if err != nil {
-			t.Errorf("a member that has started again: %v", err)
-		}
-	}
+	})
 }
 
 func TestConnectTimeout(t *testing.T) {

@@ -9,25 +9,28 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
 func TestMaxAttempts(t *testing.T) {
 	t.Parallel()
-	ctx := within(t, time.Minute)
-	for _, attempts := range []int{1, 3} {
-		m := newMember(t, "n1")
-		m.script(refusing(client.ErrNoLeader))
-		c := newClient(t, []string{m.address}, client.WithMaxAttempts(attempts), client.WithoutStream(), client.WithLogger(nil))
-		if _, err := c.Put(ctx, "k", nil); !errors.Is(err, client.ErrNoLeader) || m.puts.Load() != int64(attempts) || m.streams.Load() != 0 {
-			t.Errorf("%d attempts of %d, %d streams: %v", m.puts.Load(), attempts, m.streams.Load(), err)
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := within(t, time.Minute)
+		for _, attempts := range []int{1, 3} {
+			m := newMember(t, "n1")
+			m.script(refusing(client.ErrNoLeader))
+			c := newClient(t, []string{m.address}, client.WithMaxAttempts(attempts), client.WithoutStream(), client.WithLogger(nil))
+			if _, err := c.Put(ctx, "k", nil); !errors.Is(err, client.ErrNoLeader) || m.puts.Load() != int64(attempts) || m.streams.Load() != 0 {
+				t.Errorf("%d attempts of %d, %d streams: %v", m.puts.Load(), attempts, m.streams.Load(), err)
+			}
 		}
-	}
-	for _, option := range []client.Option{client.WithMaxAttempts(2), client.WithPatience(time.Millisecond)} {
-		if _, err := newClient(t, []string{deadAddress(t)}, option).Get(ctx, "k"); !errors.Is(err, client.ErrUnreachable) || ctx.Err() != nil {
-			t.Errorf("a dead address: %v, %v", err, ctx.Err())
+		for _, option := range []client.Option{client.WithMaxAttempts(2), client.WithPatience(time.Millisecond)} {
+			if _, err := newClient(t, []string{deadAddress(t)}, option).Get(ctx, "k"); !errors.Is(err, client.ErrUnreachable) || ctx.Err() != nil {
+				t.Errorf("a dead address: %v, %v", err, ctx.Err())
+			}
 		}
-	}
+	})
 }
 
 func TestTLSFiles(t *testing.T) {
@@ -48,16 +51,18 @@ func TestTLSFiles(t *testing.T) {
 
 func TestWatchStale(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	scriptWatches(m, func(r *kvv1.WatchRequest) ([]*kvv1.WatchResponse, error) {
-		if r.GetConsistency() != kvv1.Consistency_CONSISTENCY_STALE {
-			return nil, client.ErrInvalid
-		}
-		return []*kvv1.WatchResponse{{Header: m.header()}}, nil
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		scriptWatches(m, func(r *kvv1.WatchRequest) ([]*kvv1.WatchResponse, error) {
+			if r.GetConsistency() != kvv1.Consistency_CONSISTENCY_STALE {
+				return nil, client.ErrInvalid
+			}
+			return []*kvv1.WatchResponse{{Header: m.header()}}, nil
+		})
+		w, err := newClient(t, []string{m.address}).WatchKey(within(t, time.Minute), "k", client.WatchStale())
+		must(t, err)
+		w.Close()
 	})
-	w, err := newClient(t, []string{m.address}).WatchKey(within(t, time.Minute), "k", client.WatchStale())
-	must(t, err)
-	w.Close()
 }
 
 func TestListFieldsOfOp(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -58,74 +59,80 @@ func TestLostWriteIsRetriedAndExecutedOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			st, ms := newCluster(t, "n1", "n2")
-			ms[0].script(func(m *member) {
-				m.hook = func(ctx context.Context, req any, handle func() (any, error)) (any, error) {
-					resp, err := handle() // executed, but the response is lost
-					if _, write := req.(*kvv1.PutRequest); !write {
-						return resp, err
+			testsched.Virtual(t, func(t *testing.T) {
+				st, ms := newCluster(t, "n1", "n2")
+				ms[0].script(func(m *member) {
+					m.hook = func(ctx context.Context, req any, handle func() (any, error)) (any, error) {
+						resp, err := handle() // executed, but the response is lost
+						if _, write := req.(*kvv1.PutRequest); !write {
+							return resp, err
+						}
+						return nil, lose(ms[0], ctx)
 					}
-					return nil, lose(ms[0], ctx)
+				})
+				c := newClient(t, []string{ms[0].address, ms[1].address})
+				r, err := c.Put(within(t, 3*time.Second), "k", nil)
+				if err != nil || r.Revision != 1 {
+					t.Errorf("%+v, %v", r, err)
+				}
+				if st.executed != 1 {
+					t.Errorf("executed %d times", st.executed)
 				}
 			})
-			c := newClient(t, []string{ms[0].address, ms[1].address})
-			r, err := c.Put(within(t, 3*time.Second), "k", nil)
-			if err != nil || r.Revision != 1 {
-				t.Errorf("%+v, %v", r, err)
-			}
-			if st.executed != 1 {
-				t.Errorf("executed %d times", st.executed)
-			}
 		})
 	}
 }
 
 func TestRequestIDsOfAttempts(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	var log putLog
-	log.record(m, func(_ context.Context, n int) error {
-		if n%2 == 1 {
-			return kverr.ErrNoLeader
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		var log putLog
+		log.record(m, func(_ context.Context, n int) error {
+			if n%2 == 1 {
+				return kverr.ErrNoLeader
+			}
+			return nil
+		})
+		c := newClient(t, []string{m.address})
+		for range 3 {
+			if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
+				t.Fatal(err)
+			}
 		}
-		return nil
+		for i, got := range log.all() {
+			if want := uint64(i/2 + 1); got.Sequence != want || got.Acknowledged != want || got.Session == 0 || got.Session != log.all()[0].Session {
+				t.Errorf("attempt %d: %v", i, got)
+			}
+		}
 	})
-	c := newClient(t, []string{m.address})
-	for range 3 {
-		if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
-			t.Fatal(err)
-		}
-	}
-	for i, got := range log.all() {
-		if want := uint64(i/2 + 1); got.Sequence != want || got.Acknowledged != want || got.Session == 0 || got.Session != log.all()[0].Session {
-			t.Errorf("attempt %d: %v", i, got)
-		}
-	}
 }
 
 func TestAbandonedWriteIsAcknowledged(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	first, giveUp := context.WithCancel(within(t, 10*time.Second))
-	var log putLog
-	log.record(m, func(ctx context.Context, n int) error {
-		if n == 1 {
-			giveUp()
-			<-ctx.Done()
-			return ctx.Err()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		first, giveUp := context.WithCancel(within(t, 10*time.Second))
+		var log putLog
+		log.record(m, func(ctx context.Context, n int) error {
+			if n == 1 {
+				giveUp()
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			return nil
+		})
+		c := newClient(t, []string{m.address})
+		if _, err := c.Put(first, "k", nil); client.OutcomeOf(err) != client.Unknown {
+			t.Errorf("%v", err)
 		}
-		return nil
+		if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
+			t.Error(err)
+		}
+		if got := log.all()[1]; got.Sequence != 2 || got.Acknowledged != 2 {
+			t.Errorf("%v", got)
+		}
 	})
-	c := newClient(t, []string{m.address})
-	if _, err := c.Put(first, "k", nil); client.OutcomeOf(err) != client.Unknown {
-		t.Errorf("%v", err)
-	}
-	if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
-		t.Error(err)
-	}
-	if got := log.all()[1]; got.Sequence != 2 || got.Acknowledged != 2 {
-		t.Errorf("%v", got)
-	}
 }
 
 func TestOutcomeAfterLostAttempt(t *testing.T) {
@@ -147,163 +154,173 @@ func TestOutcomeAfterLostAttempt(t *testing.T) {
 	} {
 		t.Run(later.Reason, func(t *testing.T) {
 			t.Parallel()
-			m := newMember(t, "n1")
-			var log putLog
-			log.record(m, func(_ context.Context, n int) error {
-				if n == 1 {
-					return kverr.ErrLostLeadership
+			testsched.Virtual(t, func(t *testing.T) {
+				m := newMember(t, "n1")
+				var log putLog
+				log.record(m, func(_ context.Context, n int) error {
+					if n == 1 {
+						return kverr.ErrLostLeadership
+					}
+					return later
+				})
+				c := newClient(t, []string{m.address})
+				_, err := c.Put(within(t, 20*time.Second), "k", nil)
+				if !errors.Is(err, later) || client.OutcomeOf(err) != want {
+					t.Errorf("%v, %v", err, client.OutcomeOf(err))
 				}
-				return later
+				if unknown := strings.Contains(err.Error(), "an earlier attempt may have succeeded"); unknown != (want == client.Unknown) || !strings.Contains(err.Error(), later.Text) {
+					t.Errorf("text %q", err)
+				}
+				for _, got := range log.all() {
+					if got.Session != log.all()[0].Session || got.Sequence != 1 {
+						t.Errorf("sent again as %v", got)
+					}
+				}
 			})
-			c := newClient(t, []string{m.address})
-			_, err := c.Put(within(t, 20*time.Second), "k", nil)
-			if !errors.Is(err, later) || client.OutcomeOf(err) != want {
-				t.Errorf("%v, %v", err, client.OutcomeOf(err))
-			}
-			if unknown := strings.Contains(err.Error(), "an earlier attempt may have succeeded"); unknown != (want == client.Unknown) || !strings.Contains(err.Error(), later.Text) {
-				t.Errorf("text %q", err)
-			}
-			for _, got := range log.all() {
-				if got.Session != log.all()[0].Session || got.Sequence != 1 {
-					t.Errorf("sent again as %v", got)
-				}
-			}
 		})
 	}
 }
 
 func TestTimeoutAfterLostAttempt(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	var log putLog
-	log.record(m, func(_ context.Context, n int) error {
-		switch n {
-		case 1:
-			return kverr.ErrShutdown
-		case 2, 3:
-			return kverr.ErrNoLeader
-		default: // later than the call may wait
-			return kverr.ErrNoLeader.WithRetryAfter(time.Minute)
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		var log putLog
+		log.record(m, func(_ context.Context, n int) error {
+			switch n {
+			case 1:
+				return kverr.ErrShutdown
+			case 2, 3:
+				return kverr.ErrNoLeader
+			default: // later than the call may wait
+				return kverr.ErrNoLeader.WithRetryAfter(time.Minute)
+			}
+		})
+		c := newClient(t, []string{m.address})
+		_, err := c.Put(within(t, 20*time.Second), "k", nil)
+		if client.OutcomeOf(err) != client.Unknown || !errors.Is(err, client.ErrNoLeader) {
+			t.Errorf("%v, %v", err, client.OutcomeOf(err))
+		}
+		if len(log.all()) != 4 {
+			t.Errorf("%d attempts", len(log.all()))
 		}
 	})
-	c := newClient(t, []string{m.address})
-	_, err := c.Put(within(t, 20*time.Second), "k", nil)
-	if client.OutcomeOf(err) != client.Unknown || !errors.Is(err, client.ErrNoLeader) {
-		t.Errorf("%v, %v", err, client.OutcomeOf(err))
-	}
-	if len(log.all()) != 4 {
-		t.Errorf("%d attempts", len(log.all()))
-	}
 }
 
 func TestExpiredSessionIsReplaced(t *testing.T) {
 	t.Parallel()
-	st, ms := newCluster(t, "n1")
-	var log putLog
-	var forgotten atomic.Uint64
-	log.record(ms[0], func(_ context.Context, n int) error {
-		log.mu.Lock()
-		defer log.mu.Unlock()
-		if n == 2 {
-			forgotten.Store(log.seen[0].Session)
+	testsched.Virtual(t, func(t *testing.T) {
+		st, ms := newCluster(t, "n1")
+		var log putLog
+		var forgotten atomic.Uint64
+		log.record(ms[0], func(_ context.Context, n int) error {
+			log.mu.Lock()
+			defer log.mu.Unlock()
+			if n == 2 {
+				forgotten.Store(log.seen[0].Session)
+			}
+			if log.seen[n-1].Session == forgotten.Load() {
+				return kverr.ErrSessionUnknown.WithAppliedIndex(77)
+			}
+			return nil
+		})
+		c := newClient(t, []string{ms[0].address})
+		for range 2 {
+			if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
+				t.Fatal(err)
+			}
 		}
-		if log.seen[n-1].Session == forgotten.Load() {
-			return kverr.ErrSessionUnknown.WithAppliedIndex(77)
+		seen := log.all()
+		if got := seen[len(seen)-1]; got.Opened != 77 || got.Sequence != 1 || got.Session == seen[0].Session {
+			t.Errorf("%v", got)
 		}
-		return nil
+		if st.executed != 2 {
+			t.Errorf("executed %d times", st.executed)
+		}
 	})
-	c := newClient(t, []string{ms[0].address})
-	for range 2 {
-		if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
-			t.Fatal(err)
-		}
-	}
-	seen := log.all()
-	if got := seen[len(seen)-1]; got.Opened != 77 || got.Sequence != 1 || got.Session == seen[0].Session {
-		t.Errorf("%v", got)
-	}
-	if st.executed != 2 {
-		t.Errorf("executed %d times", st.executed)
-	}
 }
 
 // A store that has forgotten sessions knows a new one by the index at which it was opened. The
 // first write of a client must show one: once an attempt is lost, a refusal proves nothing.
 func TestFirstWriteOfNewSession(t *testing.T) {
 	t.Parallel()
-	for name, write := range map[string]func(context.Context, *client.Client, string) error{
-		"any": func(ctx context.Context, c *client.Client, _ string) error {
-			_, err := c.Put(ctx, "k", nil)
-			return err
-		},
-		"via": func(ctx context.Context, c *client.Client, member string) error {
-			_, err := c.Put(ctx, "k", nil, client.Via(member))
-			return err
-		},
-	} {
-		m := newMember(t, "n1")
-		m.script(func(m *member) {
-			m.status = func() (*kvv1.StatusResponse, error) {
-				h := m.header()
-				h.AppliedIndex = 50
-				return &kvv1.StatusResponse{Header: h}, nil
+	testsched.Virtual(t, func(t *testing.T) {
+		for name, write := range map[string]func(context.Context, *client.Client, string) error{
+			"any": func(ctx context.Context, c *client.Client, _ string) error {
+				_, err := c.Put(ctx, "k", nil)
+				return err
+			},
+			"via": func(ctx context.Context, c *client.Client, member string) error {
+				_, err := c.Put(ctx, "k", nil, client.Via(member))
+				return err
+			},
+		} {
+			m := newMember(t, "n1")
+			m.script(func(m *member) {
+				m.status = func() (*kvv1.StatusResponse, error) {
+					h := m.header()
+					h.AppliedIndex = 50
+					return &kvv1.StatusResponse{Header: h}, nil
+				}
+			})
+			var log putLog
+			log.record(m, func(ctx context.Context, n int) error {
+				if n == 1 {
+					m.cut()
+					<-ctx.Done()
+					return ctx.Err()
+				}
+				if log.all()[n-1].Opened < 40 {
+					return kverr.ErrSessionUnknown.WithAppliedIndex(50)
+				}
+				return nil
+			})
+			addresses := []string{m.address}
+			if name == "via" {
+				addresses = []string{deadAddress(t)}
 			}
-		})
-		var log putLog
-		log.record(m, func(ctx context.Context, n int) error {
-			if n == 1 {
-				m.cut()
-				<-ctx.Done()
-				return ctx.Err()
+			if err := write(within(t, 20*time.Second), newClient(t, addresses), m.address); err != nil {
+				t.Errorf("%s: %v, %v", name, err, client.OutcomeOf(err))
 			}
-			if log.all()[n-1].Opened < 40 {
-				return kverr.ErrSessionUnknown.WithAppliedIndex(50)
-			}
-			return nil
-		})
-		addresses := []string{m.address}
-		if name == "via" {
-			addresses = []string{deadAddress(t)}
 		}
-		if err := write(within(t, 20*time.Second), newClient(t, addresses), m.address); err != nil {
-			t.Errorf("%s: %v, %v", name, err, client.OutcomeOf(err))
-		}
-	}
+	})
 }
 
 func TestConcurrentWritesExecuteOnce(t *testing.T) {
 	t.Parallel()
-	st, ms := newCluster(t, "n1", "n2")
-	var n, lost atomic.Int64
-	for _, m := range ms {
-		m.script(func(m *member) {
-			m.hook = func(_ context.Context, req any, handle func() (any, error)) (any, error) {
-				resp, err := handle()
-				if _, ok := req.(*kvv1.PutRequest); ok && n.Add(1)%50 == 0 {
-					lost.Add(1)
-					m.cut()
+	testsched.Virtual(t, func(t *testing.T) {
+		st, ms := newCluster(t, "n1", "n2")
+		var n, lost atomic.Int64
+		for _, m := range ms {
+			m.script(func(m *member) {
+				m.hook = func(_ context.Context, req any, handle func() (any, error)) (any, error) {
+					resp, err := handle()
+					if _, ok := req.(*kvv1.PutRequest); ok && n.Add(1)%50 == 0 {
+						lost.Add(1)
+						m.cut()
+					}
+					return resp, err
 				}
-				return resp, err
-			}
-		})
-	}
-	c := newClient(t, []string{ms[0].address, ms[1].address})
-	const workers, each = 8, 100
-	var wg sync.WaitGroup
-	for range workers {
-		wg.Go(func() {
-			for range each {
-				if _, err := c.Put(within(t, 20*time.Second), "k", []byte("v")); err != nil {
-					t.Error(err)
+			})
+		}
+		c := newClient(t, []string{ms[0].address, ms[1].address})
+		const workers, each = 8, 100
+		var wg sync.WaitGroup
+		for range workers {
+			wg.Go(func() {
+				for range each {
+					if _, err := c.Put(within(t, 20*time.Second), "k", []byte("v")); err != nil {
+						t.Error(err)
+					}
 				}
-			}
-		})
-	}
-	wg.Wait()
-	if lost.Load() == 0 || n.Load() <= workers*each {
-		t.Errorf("%d connections broken, %d attempts: the test shows nothing", lost.Load(), n.Load())
-	}
-	if st.executed != workers*each || st.keys["k"].Version != workers*each {
-		t.Errorf("%d writes were executed %d times", workers*each, st.executed)
-	}
+			})
+		}
+		wg.Wait()
+		if lost.Load() == 0 || n.Load() <= workers*each {
+			t.Errorf("%d connections broken, %d attempts: the test shows nothing", lost.Load(), n.Load())
+		}
+		if st.executed != workers*each || st.keys["k"].Version != workers*each {
+			t.Errorf("%d writes were executed %d times", workers*each, st.executed)
+		}
+	})
 }

@@ -12,11 +12,9 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
-	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
-	testsched.Parallel(8)
 	goleak.VerifyTestMain(closing{m})
 }
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -56,7 +57,7 @@ func newMember(t testing.TB, name string) *member {
 // newMemberAt is a member that listens on an address, as after a restart.
 func newMemberAt(t testing.TB, name, address string) *member {
 	t.Helper()
-	l, err := net.Listen("tcp", address)
+	l, err := testsched.TCP(t).Listen(address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,7 +235,7 @@ func table(ms ...*member) *kvv1.MembersResponse {
 
 func newClient(t testing.TB, addresses []string, opts ...client.Option) *client.Client {
 	t.Helper()
-	c, err := client.Dial(addresses, opts...)
+	c, err := client.Dial(addresses, append([]client.Option{client.WithDialOptions(testsched.DialOption(t))}, opts...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -249,7 +250,7 @@ func newClient(t testing.TB, addresses []string, opts ...client.Option) *client.
 // deadAddress returns an address without a listener.
 func deadAddress(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

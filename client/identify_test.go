@@ -14,6 +14,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 // secondCluster is a cluster of one node beside the one of the examples.
@@ -128,7 +129,7 @@ type proxy struct {
 
 func newProxy(t *testing.T, target string) *proxy {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

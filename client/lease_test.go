@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -60,35 +61,37 @@ func TestLeases(t *testing.T) {
 
 func TestLeaseRetries(t *testing.T) {
 	t.Parallel()
-	lost, m := newMember(t, "n1"), newMember(t, "n2")
-	grants := make(chan *kvv1.GrantLeaseRequest, 2)
-	for _, m := range []*member{lost, m} {
-		m.script(func(m *member) {
-			m.hook = func(_ context.Context, req any, handle func() (any, error)) (any, error) {
-				var resp any = &kvv1.KeepAliveLeaseResponse{Header: m.header()}
-				switch r := req.(type) {
-				case *kvv1.GrantLeaseRequest:
-					grants <- r
-					resp = &kvv1.GrantLeaseResponse{Header: m.header(), Lease: 1}
-				case *kvv1.KeepAliveLeaseRequest:
-				default:
-					return handle()
+	testsched.Virtual(t, func(t *testing.T) {
+		lost, m := newMember(t, "n1"), newMember(t, "n2")
+		grants := make(chan *kvv1.GrantLeaseRequest, 2)
+		for _, m := range []*member{lost, m} {
+			m.script(func(m *member) {
+				m.hook = func(_ context.Context, req any, handle func() (any, error)) (any, error) {
+					var resp any = &kvv1.KeepAliveLeaseResponse{Header: m.header()}
+					switch r := req.(type) {
+					case *kvv1.GrantLeaseRequest:
+						grants <- r
+						resp = &kvv1.GrantLeaseResponse{Header: m.header(), Lease: 1}
+					case *kvv1.KeepAliveLeaseRequest:
+					default:
+						return handle()
+					}
+					if m == lost {
+						return nil, kverr.ErrLostLeadership
+					}
+					return resp, nil
 				}
-				if m == lost {
-					return nil, kverr.ErrLostLeadership
-				}
-				return resp, nil
-			}
-		})
-	}
-	addresses := []string{lost.address, m.address}
-	if g, err := newClient(t, addresses).Grant(within(t, 10*time.Second), time.Minute); err != nil || g.ID != 1 {
-		t.Errorf("%+v, %v", g, err)
-	}
-	if a, b := <-grants, <-grants; a.RequestId.GetSequence() == 0 || !proto.Equal(a, b) {
-		t.Errorf("the second attempt differs: %v, %v", a, b)
-	}
-	if k, err := newClient(t, addresses).KeepAlive(within(t, 10*time.Second), 1); err != nil || k.Member != "n2" {
-		t.Errorf("%+v, %v", k, err)
-	}
+			})
+		}
+		addresses := []string{lost.address, m.address}
+		if g, err := newClient(t, addresses).Grant(within(t, 10*time.Second), time.Minute); err != nil || g.ID != 1 {
+			t.Errorf("%+v, %v", g, err)
+		}
+		if a, b := <-grants, <-grants; a.RequestId.GetSequence() == 0 || !proto.Equal(a, b) {
+			t.Errorf("the second attempt differs: %v, %v", a, b)
+		}
+		if k, err := newClient(t, addresses).KeepAlive(within(t, 10*time.Second), 1); err != nil || k.Member != "n2" {
+			t.Errorf("%+v, %v", k, err)
+		}
+	})
 }

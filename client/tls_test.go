@@ -22,6 +22,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground/slowlink"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -81,7 +82,7 @@ func newTLSMember(t *testing.T, a *authority) *member {
 	must(t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(a.cert)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	must(t, err)
 	m := &member{name: "n1", address: l.Addr().String(), cluster: "c", served: make(chan error, 1)}
 	m.server = grpc.NewServer(grpc.Creds(credentials.NewTLS(&tls.Config{Certificates: []tls.Certificate{pair}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert})))

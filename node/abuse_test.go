@@ -26,6 +26,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -129,13 +130,6 @@ func onBothPorts(t *testing.T, do func(t *testing.T, n *node.Node, address strin
 	t.Run("members", func(t *testing.T) { do(t, n, n.RaftAddress()) })
 }
 
-func skipUnlessLong(t *testing.T) {
-	t.Helper()
-	if os.Getenv("KV_LONG") == "" || testing.Short() {
-		t.Skip("`make long` runs it")
-	}
-}
-
 // skipInShort leaves out a test whose many requests take the race detector a minute.
 func skipInShort(t *testing.T) {
 	t.Helper()
@@ -181,7 +175,7 @@ const limit = 600 << 20
 
 // A request counts from its first byte.
 func TestMemoryOfUnfinishedRequests(t *testing.T) {
-	skipUnlessLong(t)
+	testsched.Long(t)
 	onBothPorts(t, func(t *testing.T, n *node.Node, address string) {
 		before, highest := heap(), int64(0)
 		a := attack(t, address, tlsOf(t, n))
@@ -232,7 +226,7 @@ func TestMemoryOfUnreadWatches(t *testing.T) {
 
 // The limits allow 16,384 watches and 1000 connections.
 func TestManyClients(t *testing.T) {
-	skipUnlessLong(t)
+	testsched.Long(t)
 	ctx := testContext(t)
 	n := openNode(ctx, t, nil)
 	kv := func() kvv1.KVClient {

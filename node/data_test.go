@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"kv/node"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -33,66 +34,70 @@ func refused(t *testing.T, file, what string, cfg node.Config) {
 // A node refuses a directory that has the data of another member, or data without an identity.
 func TestDataOfAnotherMember(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	var used string
-	n := openNode(ctx, t, func(cfg *node.Config) { used = cfg.DataDir })
-	put(ctx, t, n, "k", "v")
-	n.Kill()
-	identity := filepath.Join(used, "member.json")
-	if err := os.Rename(identity, identity+".bak"); err != nil {
-		t.Fatal(err)
-	}
-	refused(t, used, "start without an identity", node.Config{DataDir: used})
-	refused(t, used, "bootstrap without an identity", node.Config{DataDir: used, Bootstrap: true})
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var used string
+		n := openNode(ctx, t, func(cfg *node.Config) { used = cfg.DataDir })
+		put(ctx, t, n, "k", "v")
+		n.Kill()
+		identity := filepath.Join(used, "member.json")
+		if err := os.Rename(identity, identity+".bak"); err != nil {
+			t.Fatal(err)
+		}
+		refused(t, used, "start without an identity", node.Config{DataDir: used})
+		refused(t, used, "bootstrap without an identity", node.Config{DataDir: used, Bootstrap: true})
 
-	// The identity of a node without a cluster does not match the log either.
-	waiting := node.Config{DataDir: t.TempDir()}
-	bind(t, &waiting)
-	w, err := node.Open(waiting)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.Kill()
-	data, err := os.ReadFile(filepath.Join(waiting.DataDir, "member.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(identity, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	refused(t, used, "bootstrap with the identity of another node", node.Config{DataDir: used, Bootstrap: true})
+		// The identity of a node without a cluster does not match the log either.
+		waiting := node.Config{DataDir: t.TempDir()}
+		bind(t, &waiting)
+		w, err := node.Open(waiting)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Kill()
+		data, err := os.ReadFile(filepath.Join(waiting.DataDir, "member.json"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(identity, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		refused(t, used, "bootstrap with the identity of another node", node.Config{DataDir: used, Bootstrap: true})
+	})
 }
 
 func TestDamagedSnapshot(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	dir := t.TempDir()
-	n := openNode(ctx, t, func(cfg *node.Config) { cfg.DataDir = dir })
-	put(ctx, t, n, "k", "v")
-	if _, err := api(t, n).Snapshot(ctx, &kvv1.SnapshotRequest{KeepEntries: 1}); err != nil {
-		t.Fatal(err)
-	}
-	n.Kill()
-	states, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
-	if err != nil || len(states) != 1 {
-		t.Fatal(states, err)
-	}
-	state, err := os.ReadFile(states[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	flipped := bytes.Clone(state)
-	flipped[len(flipped)/2] ^= 1
-	for what, damaged := range map[string][]byte{"a flipped bit": flipped, "an empty file": nil, "a missing end": state[:len(state)-1]} {
-		if err := os.WriteFile(states[0], damaged, 0o600); err != nil {
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		dir := t.TempDir()
+		n := openNode(ctx, t, func(cfg *node.Config) { cfg.DataDir = dir })
+		put(ctx, t, n, "k", "v")
+		if _, err := api(t, n).Snapshot(ctx, &kvv1.SnapshotRequest{KeepEntries: 1}); err != nil {
 			t.Fatal(err)
 		}
-		refused(t, filepath.Dir(states[0]), what, node.Config{DataDir: dir})
-	}
-	if err := os.Remove(states[0]); err != nil {
-		t.Fatal(err)
-	}
-	refused(t, filepath.Dir(states[0]), "no file", node.Config{DataDir: dir})
+		n.Kill()
+		states, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
+		if err != nil || len(states) != 1 {
+			t.Fatal(states, err)
+		}
+		state, err := os.ReadFile(states[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		flipped := bytes.Clone(state)
+		flipped[len(flipped)/2] ^= 1
+		for what, damaged := range map[string][]byte{"a flipped bit": flipped, "an empty file": nil, "a missing end": state[:len(state)-1]} {
+			if err := os.WriteFile(states[0], damaged, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			refused(t, filepath.Dir(states[0]), what, node.Config{DataDir: dir})
+		}
+		if err := os.Remove(states[0]); err != nil {
+			t.Fatal(err)
+		}
+		refused(t, filepath.Dir(states[0]), "no file", node.Config{DataDir: dir})
+	})
 }
 
 // A new -host changes the addresses that depend on it.

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"
@@ -86,7 +87,7 @@ func TestRequestsOfE01555d(t *testing.T) {
 	ctx := testContext(t)
 	c := newCluster(ctx, t, nil)
 	follower := c.Node(otherThan(c, c.Leader()))
-	conn, err := grpc.NewClient(follower.KVAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(follower.KVAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"kv/node"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/proto/dial"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
@@ -21,11 +22,12 @@ import (
 	"kv/proto/pki"
 )
 
-// bind opens the two listeners of a configuration on free ports.
+// bind opens the two listeners of a configuration on free ports of the test's network.
 func bind(t *testing.T, cfg *node.Config) {
 	t.Helper()
+	cfg.Network = testsched.TCP(t).Network
 	for _, l := range []*net.Listener{&cfg.KVListener, &cfg.RaftListener} {
-		bound, err := net.Listen("tcp", "127.0.0.1:0")
+		bound, err := testsched.TCP(t).Listen("127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,12 +69,22 @@ func openNode(ctx context.Context, t *testing.T, tune func(*node.Config)) *node.
 // newCluster starts three nodes.
 func newCluster(ctx context.Context, t *testing.T, tune func(*node.Config)) *playground.Cluster {
 	t.Helper()
-	c, err := playground.Open(ctx, playground.Config{Nodes: 3, Dir: t.TempDir(), FreePorts: true, Tune: tune})
+	c, err := playground.Open(ctx, playground.Config{Nodes: 3, Dir: t.TempDir(), FreePorts: true, Tune: onNetwork(t, tune)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
 	return c
+}
+
+// onNetwork returns a Tune function that sets the test's network, and calls tune unless it is nil.
+func onNetwork(t *testing.T, tune func(*node.Config)) func(*node.Config) {
+	return func(cfg *node.Config) {
+		cfg.Network = testsched.TCP(t).Network
+		if tune != nil {
+			tune(cfg)
+		}
+	}
 }
 
 // keepLeader is for a test that needs the leader to stay, also on a busy machine.
@@ -119,7 +131,7 @@ func api(t *testing.T, n *node.Node) apiClient {
 	if c, ok := clients.Load(n); ok {
 		return c.(apiClient)
 	}
-	conn, err := grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: tlsOf(t, n)}).Options()...)
+	conn, err := grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: tlsOf(t, n), TCP: testsched.TCP(t)}).Options()...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,12 +3,12 @@ package node_test
 import (
 	"context"
 	"errors"
-	"net"
 	"testing"
 	"time"
 
 	"kv/node"
 	"kv/node/storage"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -46,54 +46,58 @@ func awaitUnlocked(ctx context.Context, t *testing.T, dir string) {
 // until the disk results.
 func TestHungDiskStopsNode(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	var d disks
-	n, dir, result := openHungNode(ctx, t, &d, 500*time.Millisecond)
-	select {
-	case <-n.Done():
-	case <-ctx.Done():
-		t.Fatal("the node waits for its disk")
-	}
-	if n.Err() == nil {
-		t.Error("the node stopped without an error")
-	}
-	for _, addr := range []string{n.KVAddress(), n.RaftAddress()} {
-		if conn, err := net.Dial("tcp", addr); err == nil {
-			conn.Close()
-			t.Errorf("%s is still served", addr)
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var d disks
+		n, dir, result := openHungNode(ctx, t, &d, 500*time.Millisecond)
+		select {
+		case <-n.Done():
+		case <-ctx.Done():
+			t.Fatal("the node waits for its disk")
 		}
-	}
-	n.Stop(ctx)
-	n.Kill()
-	if held, err := storage.OpenDir(dir, nil); !errors.Is(err, storage.ErrLocked) {
-		t.Errorf("the directory of a node that waits for its disk: %v", err)
-		if err == nil {
-			held.Close()
+		if n.Err() == nil {
+			t.Error("the node stopped without an error")
 		}
-	}
-	d.free("n1", nil)
-	if err := <-result; err == nil {
-		t.Error("a put succeeds after the node has stopped")
-	}
-	awaitUnlocked(ctx, t, dir)
+		for _, addr := range []string{n.KVAddress(), n.RaftAddress()} {
+			if conn, err := testsched.TCP(t).Dial(t.Context(), addr, 0); err == nil {
+				conn.Close()
+				t.Errorf("%s is still served", addr)
+			}
+		}
+		n.Stop(ctx)
+		n.Kill()
+		if held, err := storage.OpenDir(dir, nil); !errors.Is(err, storage.ErrLocked) {
+			t.Errorf("the directory of a node that waits for its disk: %v", err)
+			if err == nil {
+				held.Close()
+			}
+		}
+		d.free("n1", nil)
+		if err := <-result; err == nil {
+			t.Error("a put succeeds after the node has stopped")
+		}
+		awaitUnlocked(ctx, t, dir)
+	})
 }
 
 // Stop returns at its deadline, also if the disk still hangs.
 func TestStopWithHungDisk(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	var d disks
-	n, dir, result := openHungNode(ctx, t, &d, time.Hour)
-	stopping, cancel := context.WithCancel(ctx)
-	cancel()
-	n.Stop(stopping)
-	select {
-	case <-n.Done():
-		t.Error("the node has stopped before its disk resulted")
-	default:
-	}
-	d.free("n1", nil)
-	<-result
-	<-n.Done()
-	awaitUnlocked(ctx, t, dir)
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var d disks
+		n, dir, result := openHungNode(ctx, t, &d, time.Hour)
+		stopping, cancel := context.WithCancel(ctx)
+		cancel()
+		n.Stop(stopping)
+		select {
+		case <-n.Done():
+			t.Error("the node has stopped before its disk resulted")
+		default:
+		}
+		d.free("n1", nil)
+		<-result
+		<-n.Done()
+		awaitUnlocked(ctx, t, dir)
+	})
 }

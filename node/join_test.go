@@ -2,46 +2,45 @@ package node_test
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"kv/node"
 	"kv/node/storage"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
 // A join may take longer than its timeout while the snapshot keeps arriving.
 func TestJoinOutlastsItsTimeout(t *testing.T) {
-	if os.Getenv("KV_LONG") == "" || testing.Short() {
-		t.Skip("it takes 12 s; set KV_LONG=1")
-	}
 	t.Parallel()
-	const timeout, values, valueBytes = 10 * time.Second, 22, 256 << 10
-	ctx := testContext(t)
-	first := openNode(ctx, t, func(cfg *node.Config) { cfg.HeartbeatTimeout = time.Second })
-	for i := range values {
-		put(ctx, t, first, fmt.Sprint(i), strings.Repeat("v", valueBytes))
-	}
-	if _, err := api(t, first).Snapshot(ctx, &kvv1.SnapshotRequest{KeepEntries: 1}); err != nil {
-		t.Fatal(err)
-	}
-	cfg := node.Config{Name: "n2", DataDir: t.TempDir(), JoinTimeout: timeout, StallTimeout: time.Minute}
-	cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
-		if strings.Contains(op.Path, "snapshots") {
-			time.Sleep(time.Second / 2 * time.Duration(len(op.Data)) / valueBytes)
+	testsched.Virtual(t, func(t *testing.T) {
+		const timeout, values, valueBytes = 10 * time.Second, 22, 256 << 10
+		ctx := testContext(t)
+		first := openNode(ctx, t, func(cfg *node.Config) { cfg.HeartbeatTimeout = time.Second })
+		for i := range values {
+			put(ctx, t, first, fmt.Sprint(i), strings.Repeat("v", valueBytes))
 		}
-		return nil
+		if _, err := api(t, first).Snapshot(ctx, &kvv1.SnapshotRequest{KeepEntries: 1}); err != nil {
+			t.Fatal(err)
+		}
+		cfg := node.Config{Name: "n2", DataDir: t.TempDir(), JoinTimeout: timeout, StallTimeout: time.Minute}
+		cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
+			if strings.Contains(op.Path, "snapshots") {
+				time.Sleep(time.Second / 2 * time.Duration(len(op.Data)) / valueBytes)
+			}
+			return nil
+		})
+		bind(t, &cfg)
+		second, err := node.Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer second.Kill()
+		began := time.Now()
+		if err := second.Join(ctx, []string{first.KVAddress()}); err != nil || time.Since(began) < timeout {
+			t.Errorf("the join ends after %s: %v", time.Since(began), err)
+		}
 	})
-	bind(t, &cfg)
-	second, err := node.Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer second.Kill()
-	began := time.Now()
-	if err := second.Join(ctx, []string{first.KVAddress()}); err != nil || time.Since(began) < timeout {
-		t.Errorf("the join ends after %s: %v", time.Since(began), err)
-	}
 }

@@ -13,6 +13,7 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/storage"
+	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -39,75 +40,71 @@ func ofKind(kind kvv1.Event_Kind) func(*kvv1.Event) bool {
 // A removal does not count on a member that has just failed. The leader keeps contact with the others while it refuses one.
 func TestRemoveAfterRefusedRemovals(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	c := newCluster(ctx, t, func(cfg *node.Config) { cfg.HeartbeatTimeout = 4 * time.Second })
-	const leader, alive, dead = "n1", "n2", "n3"
-	if err := c.Kill(ctx, dead); err != nil {
-		t.Fatal(err)
-	}
-	remove := func(name string) error {
-		if _, err := api(t, c.Node(leader)).RemoveMember(ctx, &kvv1.RemoveMemberRequest{Name: name}); err != nil {
-			return kverr.FromStatus(err)
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		c := newCluster(ctx, t, func(cfg *node.Config) { cfg.HeartbeatTimeout = 4 * time.Second })
+		const leader, alive, dead = "n1", "n2", "n3"
+		if err := c.Kill(ctx, dead); err != nil {
+			t.Fatal(err)
 		}
-		return nil
-	}
-	var refused sync.WaitGroup
-	for range 2 { // each takes an election timeout, because the last voter has no majority
-		refused.Go(func() {
-			if err := remove(alive); !errors.Is(err, kverr.ErrUnsafeRemoval) {
-				t.Errorf("remove the other living member: %v", err)
+		remove := func(name string) error {
+			if _, err := api(t, c.Node(leader)).RemoveMember(ctx, &kvv1.RemoveMemberRequest{Name: name}); err != nil {
+				return kverr.FromStatus(err)
 			}
-		})
-	}
-	refused.Wait()
-	if err := remove(dead); err != nil {
-		t.Errorf("remove the dead member: %v", err)
-	}
-	if hasEvent(ctx, t, c, leader, ofKind(kvv1.Event_KIND_QUORUM_LOST)) {
-		t.Error("the leader recorded that it lost the quorum")
-	}
+			return nil
+		}
+		var refused sync.WaitGroup
+		for range 2 { // each takes an election timeout, because the last voter has no majority
+			refused.Go(func() {
+				if err := remove(alive); !errors.Is(err, kverr.ErrUnsafeRemoval) {
+					t.Errorf("remove the other living member: %v", err)
+				}
+			})
+		}
+		refused.Wait()
+		if err := remove(dead); err != nil {
+			t.Errorf("remove the dead member: %v", err)
+		}
+		if hasEvent(ctx, t, c, leader, ofKind(kvv1.Event_KIND_QUORUM_LOST)) {
+			t.Error("the leader recorded that it lost the quorum")
+		}
+	})
 }
 
 // A firewall may reject connections to a leader, as if its process had exited. A follower behind it does
 // not replace the leader while the others still have contact.
 func TestRejectedConnectionKeepsLeader(t *testing.T) {
 	t.Parallel()
-	for range 5 { // on a busy machine the third member may miss heartbeats, too, and then the election is right
-		if !campaignsBehindFirewall(t) {
-			return
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var mu sync.Mutex
+		listeners := make(map[string][]net.Listener)
+		c := newCluster(ctx, t, func(cfg *node.Config) {
+			name, wrap := cfg.Name, cfg.WrapListener
+			cfg.WrapListener = func(l net.Listener) net.Listener {
+				mu.Lock()
+				defer mu.Unlock()
+				listeners[name] = append(listeners[name], l)
+				return wrap(l)
+			}
+		})
+		awaitApplied(ctx, t, c)
+		leader := c.Leader()
+		term := status(t, c, leader).GetHeader().GetTerm()
+		cut := otherThan(c, leader)
+		mu.Lock()
+		listeners[leader][1].Close() // new connections are refused, those of the third member stay
+		mu.Unlock()
+		inject(t, c, fault.Fault{Kind: fault.Cut, From: leader, To: cut})
+		// Its ordinary election comes later than the one that a leader's exit would cause.
+		await(ctx, t, "the others to refuse a pre-vote", func() bool {
+			return hasEvent(ctx, t, c, cut, ofKind(kvv1.Event_KIND_VOTE_DENIED)) || status(t, c, cut).GetHeader().GetTerm() != term
+		})
+		if hasEvent(ctx, t, c, cut, func(e *kvv1.Event) bool {
+			return e.GetRole() == kvv1.Role_ROLE_CANDIDATE && e.GetCause() == kvv1.Event_CAUSE_LEADER_EXITED
+		}) {
+			t.Error("the follower took the leader for a process that has exited")
 		}
-	}
-	t.Error("the follower took the leader for a process that has exited")
-}
-
-func campaignsBehindFirewall(t *testing.T) bool {
-	ctx := testContext(t)
-	var mu sync.Mutex
-	listeners := make(map[string][]net.Listener)
-	c := newCluster(ctx, t, func(cfg *node.Config) {
-		name, wrap := cfg.Name, cfg.WrapListener
-		cfg.WrapListener = func(l net.Listener) net.Listener {
-			mu.Lock()
-			defer mu.Unlock()
-			listeners[name] = append(listeners[name], l)
-			return wrap(l)
-		}
-	})
-	awaitApplied(ctx, t, c)
-	leader := c.Leader()
-	term := status(t, c, leader).GetHeader().GetTerm()
-	cut := otherThan(c, leader)
-	mu.Lock()
-	listeners[leader][1].Close() // new connections are refused, those of the third member stay
-	mu.Unlock()
-	inject(t, c, fault.Fault{Kind: fault.Cut, From: leader, To: cut})
-	// Its ordinary election comes later than the one that a leader's exit would cause. On a busy machine another
-	// member may become leader meanwhile.
-	await(ctx, t, "the others to refuse a pre-vote", func() bool {
-		return hasEvent(ctx, t, c, cut, ofKind(kvv1.Event_KIND_VOTE_DENIED)) || status(t, c, cut).GetHeader().GetTerm() != term
-	})
-	return hasEvent(ctx, t, c, cut, func(e *kvv1.Event) bool {
-		return e.GetRole() == kvv1.Role_ROLE_CANDIDATE && e.GetCause() == kvv1.Event_CAUSE_LEADER_EXITED
 	})
 }
 
@@ -115,35 +112,37 @@ func campaignsBehindFirewall(t *testing.T) bool {
 // become ready all the same.
 func TestLeaderAfterFailedTransfer(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	var slow atomic.Bool
-	c := newCluster(ctx, t, func(cfg *node.Config) {
-		cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
-			if slow.Load() && op.Kind == storage.Sync {
-				time.Sleep(20 * time.Millisecond) // simulates a slow disk
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		var slow atomic.Bool
+		c := newCluster(ctx, t, func(cfg *node.Config) {
+			cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
+				if slow.Load() && op.Kind == storage.Sync {
+					time.Sleep(20 * time.Millisecond) // simulates a slow disk
+				}
+				return nil
+			})
+		})
+		for range 4 { // whether the transfer comes first is random
+			stopped, leader := c.Leader(), ""
+			if err := c.Kill(ctx, stopped); err != nil {
+				t.Fatal(err)
 			}
-			return nil
-		})
+			slow.Store(true)
+			await(ctx, t, "another leader", func() bool { leader = c.Leader(); return leader != "" })
+			api(t, c.Node(leader)).TransferLeadership(ctx, &kvv1.TransferLeadershipRequest{Name: stopped})
+			slow.Store(false)
+			await(ctx, t, "the leader to be ready", func() bool {
+				attempt, cancel := context.WithTimeout(ctx, time.Second)
+				defer cancel()
+				_, err := api(t, c.Node(leader)).Get(attempt, &kvv1.GetRequest{Key: []byte("k")})
+				return err == nil
+			})
+			if err := c.Start(ctx, stopped); err != nil {
+				t.Fatal(err)
+			}
+			await(ctx, t, "one leader", func() bool { return c.Leader() != "" })
+		}
 	})
-	for range 4 { // whether the transfer comes first is random
-		stopped, leader := c.Leader(), ""
-		if err := c.Kill(ctx, stopped); err != nil {
-			t.Fatal(err)
-		}
-		slow.Store(true)
-		await(ctx, t, "another leader", func() bool { leader = c.Leader(); return leader != "" })
-		api(t, c.Node(leader)).TransferLeadership(ctx, &kvv1.TransferLeadershipRequest{Name: stopped})
-		slow.Store(false)
-		await(ctx, t, "the leader to be ready", func() bool {
-			attempt, cancel := context.WithTimeout(ctx, time.Second)
-			defer cancel()
-			_, err := api(t, c.Node(leader)).Get(attempt, &kvv1.GetRequest{Key: []byte("k")})
-			return err == nil
-		})
-		if err := c.Start(ctx, stopped); err != nil {
-			t.Fatal(err)
-		}
-		await(ctx, t, "one leader", func() bool { return c.Leader() != "" })
-	}
 }

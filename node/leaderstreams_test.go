@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"kv/node"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -21,57 +22,59 @@ func TestForwardOnStream(t *testing.T) {
 	for name, method := range map[string]string{"this release": kvv1.KV_Stream_FullMethodName, "b749f9c": "/kv.v1.KV/Unknown"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx := testContext(t)
-			opened, noteOpened := context.WithCancel(ctx)
-			defer noteOpened()
-			c := newCluster(ctx, t, func(cfg *node.Config) {
-				cfg.DialOptions = append(cfg.DialOptions,
-					grpc.WithChainUnaryInterceptor(func(ctx context.Context, m string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-						if m == kvv1.KV_Put_FullMethodName {
-							select { // so that the others overlap with this one
-							case <-opened.Done():
-							case <-ctx.Done():
+			testsched.Virtual(t, func(t *testing.T) {
+				ctx := testContext(t)
+				opened, noteOpened := context.WithCancel(ctx)
+				defer noteOpened()
+				c := newCluster(ctx, t, func(cfg *node.Config) {
+					cfg.DialOptions = append(cfg.DialOptions,
+						grpc.WithChainUnaryInterceptor(func(ctx context.Context, m string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+							if m == kvv1.KV_Put_FullMethodName {
+								select { // so that the others overlap with this one
+								case <-opened.Done():
+								case <-ctx.Done():
+								}
 							}
-						}
-						return invoke(ctx, m, req, resp, cc, opts...)
-					}),
-					grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, m string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-						if m == kvv1.KV_Stream_FullMethodName {
-							m = method
-							noteOpened()
-						}
-						return open(ctx, d, cc, m, opts...)
-					}))
-			})
-			name, term := otherThan(c, c.Leader()), termOf(c.Node(c.Leader()))
-			follower := api(t, c.Node(name))
-			var running sync.WaitGroup
-			for session := range uint64(50) {
-				running.Go(func() {
-					key := fmt.Append(nil, "k", session)
-					id := func(sequence uint64) *kvv1.RequestID {
-						return &kvv1.RequestID{Session: session + 1, Sequence: sequence}
-					}
-					create := &kvv1.PutRequest{Key: key, Value: key, IfModRevision: new(uint64(0)), RequestId: id(1)}
-					created, err := settled(ctx, follower.Put, create)
-					if err != nil {
-						t.Errorf("create %s: %v", key, err)
-					}
-					create.RequestId = id(2)
-					_, err = settled(ctx, follower.Put, create)
-					if e := fails(t, "create again", err, kverr.ErrConflict); e.Revision != created.GetHeader().GetRevision() {
-						t.Errorf("%s was created at revision %d, but the conflict names %d", key, created.GetHeader().GetRevision(), e.Revision)
-					}
-					deleted, err := settled(ctx, follower.Delete, &kvv1.DeleteRequest{Key: key, Prev: true, RequestId: id(3)})
-					if string(deleted.GetPrev().GetValue()) != string(key) {
-						t.Errorf("delete %s: %v, %v", key, deleted, err)
-					}
+							return invoke(ctx, m, req, resp, cc, opts...)
+						}),
+						grpc.WithChainStreamInterceptor(func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, m string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+							if m == kvv1.KV_Stream_FullMethodName {
+								m = method
+								noteOpened()
+							}
+							return open(ctx, d, cc, m, opts...)
+						}))
 				})
-			}
-			running.Wait()
-			if opened.Err() == nil && termOf(c.Node(name)) == term {
-				t.Error("no stream was opened")
-			}
+				name, term := otherThan(c, c.Leader()), termOf(c.Node(c.Leader()))
+				follower := api(t, c.Node(name))
+				var running sync.WaitGroup
+				for session := range uint64(50) {
+					running.Go(func() {
+						key := fmt.Append(nil, "k", session)
+						id := func(sequence uint64) *kvv1.RequestID {
+							return &kvv1.RequestID{Session: session + 1, Sequence: sequence}
+						}
+						create := &kvv1.PutRequest{Key: key, Value: key, IfModRevision: new(uint64(0)), RequestId: id(1)}
+						created, err := settled(ctx, follower.Put, create)
+						if err != nil {
+							t.Errorf("create %s: %v", key, err)
+						}
+						create.RequestId = id(2)
+						_, err = settled(ctx, follower.Put, create)
+						if e := fails(t, "create again", err, kverr.ErrConflict); e.Revision != created.GetHeader().GetRevision() {
+							t.Errorf("%s was created at revision %d, but the conflict names %d", key, created.GetHeader().GetRevision(), e.Revision)
+						}
+						deleted, err := settled(ctx, follower.Delete, &kvv1.DeleteRequest{Key: key, Prev: true, RequestId: id(3)})
+						if string(deleted.GetPrev().GetValue()) != string(key) {
+							t.Errorf("delete %s: %v, %v", key, deleted, err)
+						}
+					})
+				}
+				running.Wait()
+				if opened.Err() == nil && termOf(c.Node(name)) == term {
+					t.Error("no stream was opened")
+				}
+			})
 		})
 	}
 }

@@ -9,6 +9,6 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	testsched.Parallel(8)
+	testsched.Spread()
 	m.Run()
 }

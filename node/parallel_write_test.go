@@ -11,6 +11,7 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/storage"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -113,23 +114,25 @@ func awaitApplied(ctx context.Context, t *testing.T, c *playground.Cluster) (las
 // it, no commit index includes it, and the client gets no response.
 func TestApplyWaitsForLeaderDisk(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	var d disks
-	c := newCluster(ctx, t, d.tune)
-	leader := c.Leader()
-	before := awaitApplied(ctx, t, c)
-	hung := d.hang(t, leader)
-	done := startPut(ctx, t, c, leader, "k")
-	<-hung.reached
-	for _, name := range c.Names() {
-		await(ctx, t, name+" to have the entry", func() bool { return status(t, c, name).GetLastLogIndex() > before })
-	}
-	checkNotCommitted(t, c, done, before)
-	d.free(leader, nil)
-	if err := <-done; err != nil {
-		t.Errorf("put: %v", err)
-	}
-	awaitApplied(ctx, t, c)
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var d disks
+		c := newCluster(ctx, t, d.tune)
+		leader := c.Leader()
+		before := awaitApplied(ctx, t, c)
+		hung := d.hang(t, leader)
+		done := startPut(ctx, t, c, leader, "k")
+		<-hung.reached
+		for _, name := range c.Names() {
+			await(ctx, t, name+" to have the entry", func() bool { return status(t, c, name).GetLastLogIndex() > before })
+		}
+		checkNotCommitted(t, c, done, before)
+		d.free(leader, nil)
+		if err := <-done; err != nil {
+			t.Errorf("put: %v", err)
+		}
+		awaitApplied(ctx, t, c)
+	})
 }
 
 // checkNotCommitted checks for a while that no member counts entries after last as committed.
@@ -157,49 +160,51 @@ func TestLeaderDiskFailsAfterReplication(t *testing.T) {
 	for name, both := range map[string]bool{"one follower has it": false, "both followers have it": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx := testContext(t)
-			var d disks
-			c := newCluster(ctx, t, d.tune)
-			leader := c.Leader()
-			fast := otherThan(c, leader)
-			before := awaitApplied(ctx, t, c)
-			hung := d.hang(t, leader)
-			for _, other := range c.Names() {
-				if !both && other != leader && other != fast {
-					d.hang(t, other)
+			testsched.Virtual(t, func(t *testing.T) {
+				ctx := testContext(t)
+				var d disks
+				c := newCluster(ctx, t, d.tune)
+				leader := c.Leader()
+				fast := otherThan(c, leader)
+				before := awaitApplied(ctx, t, c)
+				hung := d.hang(t, leader)
+				for _, other := range c.Names() {
+					if !both && other != leader && other != fast {
+						d.hang(t, other)
+					}
 				}
-			}
-			done := startPut(ctx, t, c, leader, "k")
-			<-hung.reached
-			await(ctx, t, fast+" to have the entry", func() bool { return status(t, c, fast).GetLastLogIndex() > before })
-			checkNotCommitted(t, c, done, before)
-			ended := c.Node(leader)
-			d.free(leader, errors.New("input/output error"))
-			<-ended.Done()
-			if ended.Err() == nil {
-				t.Error("the leader stopped without an error")
-			}
-			if err := <-done; err == nil || kverr.From(err).Outcome != kverr.Unknown {
-				t.Errorf("put: %v, want an unknown outcome", err)
-			}
-			for _, other := range c.Names() {
-				d.free(other, nil)
-			}
-			if err := c.Start(ctx, leader); err != nil {
-				t.Fatal(err)
-			}
-			await(ctx, t, "a leader", func() bool { return c.Leader() != "" })
-			awaitReady(ctx, t, c.Node(c.Leader()))
-			awaitApplied(ctx, t, c)
-			_, found := get(ctx, t, c.Node(c.Leader()), "k")
-			if both && !found {
-				t.Error("an entry that a majority had is lost")
-			}
-			for _, other := range c.Names() {
-				if _, same := get(ctx, t, c.Node(other), "k"); same != found {
-					t.Errorf("%s has the entry: %v, the leader: %v", other, same, found)
+				done := startPut(ctx, t, c, leader, "k")
+				<-hung.reached
+				await(ctx, t, fast+" to have the entry", func() bool { return status(t, c, fast).GetLastLogIndex() > before })
+				checkNotCommitted(t, c, done, before)
+				ended := c.Node(leader)
+				d.free(leader, errors.New("input/output error"))
+				<-ended.Done()
+				if ended.Err() == nil {
+					t.Error("the leader stopped without an error")
 				}
-			}
+				if err := <-done; err == nil || kverr.From(err).Outcome != kverr.Unknown {
+					t.Errorf("put: %v, want an unknown outcome", err)
+				}
+				for _, other := range c.Names() {
+					d.free(other, nil)
+				}
+				if err := c.Start(ctx, leader); err != nil {
+					t.Fatal(err)
+				}
+				await(ctx, t, "a leader", func() bool { return c.Leader() != "" })
+				awaitReady(ctx, t, c.Node(c.Leader()))
+				awaitApplied(ctx, t, c)
+				_, found := get(ctx, t, c.Node(c.Leader()), "k")
+				if both && !found {
+					t.Error("an entry that a majority had is lost")
+				}
+				for _, other := range c.Names() {
+					if _, same := get(ctx, t, c.Node(other), "k"); same != found {
+						t.Errorf("%s has the entry: %v, the leader: %v", other, same, found)
+					}
+				}
+			})
 		})
 	}
 }
@@ -208,31 +213,33 @@ func TestLeaderDiskFailsAfterReplication(t *testing.T) {
 // has the entries that it has replicated.
 func TestDeposedLeaderWithHungDisk(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	var d disks
-	c := newCluster(ctx, t, func(cfg *node.Config) {
-		d.tune(cfg)
-		cfg.StallTimeout = 2 * time.Second // it steps down after this time, and stops after four times as long
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var d disks
+		c := newCluster(ctx, t, func(cfg *node.Config) {
+			d.tune(cfg)
+			cfg.StallTimeout = 2 * time.Second // it steps down after this time, and stops after four times as long
+		})
+		leader := c.Leader()
+		awaitApplied(ctx, t, c)
+		term := status(t, c, leader).GetHeader().GetTerm()
+		hung := d.hang(t, leader)
+		done := startPut(ctx, t, c, leader, "k")
+		<-hung.reached
+		other := otherThan(c, leader)
+		await(ctx, t, "another leader", func() bool {
+			name := status(t, c, other).GetHeader().GetLeader().GetName()
+			return name != "" && name != leader
+		})
+		if now := status(t, c, leader).GetHeader().GetTerm(); now != term {
+			t.Errorf("the hanging member went from term %d to %d", term, now)
+		}
+		d.free(leader, nil)
+		<-done
+		await(ctx, t, "the old leader to follow", func() bool { return status(t, c, leader).GetHeader().GetTerm() > term })
+		awaitApplied(ctx, t, c)
+		if _, found := get(ctx, t, c.Node(leader), "k"); !found {
+			t.Error("an entry that all members had is lost")
+		}
 	})
-	leader := c.Leader()
-	awaitApplied(ctx, t, c)
-	term := status(t, c, leader).GetHeader().GetTerm()
-	hung := d.hang(t, leader)
-	done := startPut(ctx, t, c, leader, "k")
-	<-hung.reached
-	other := otherThan(c, leader)
-	await(ctx, t, "another leader", func() bool {
-		name := status(t, c, other).GetHeader().GetLeader().GetName()
-		return name != "" && name != leader
-	})
-	if now := status(t, c, leader).GetHeader().GetTerm(); now != term {
-		t.Errorf("the hanging member went from term %d to %d", term, now)
-	}
-	d.free(leader, nil)
-	<-done
-	await(ctx, t, "the old leader to follow", func() bool { return status(t, c, leader).GetHeader().GetTerm() > term })
-	awaitApplied(ctx, t, c)
-	if _, found := get(ctx, t, c.Node(leader), "k"); !found {
-		t.Error("an entry that all members had is lost")
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -27,7 +28,7 @@ func dialRaftPort(ctx context.Context, t *testing.T, n *node.Node) (context.Cont
 		t.Fatal(err)
 	}
 	self := status.GetSelf()
-	conn, err := grpc.NewClient("passthrough:///"+self.GetRaftAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+self.GetRaftAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,14 +160,16 @@ func FuzzRaftPort(f *testing.F) {
 // A forged message with the highest possible term must not prevent later elections.
 func TestForgedTerm(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	n := openNode(ctx, t, nil)
-	to, conn := dialRaftPort(ctx, t, n)
-	caller := &kvv1.Caller{ProtocolVersion: 3, Id: []byte("n9@1"), Addr: []byte("127.0.0.1:9")}
-	sendMessages(to, conn, 0, encodeMessages(t,
-		&kvv1.RequestVoteRequest{Caller: caller, Term: math.MaxUint64, LeadershipTransfer: true},
-		&kvv1.AppendEntriesRequest{Caller: caller, Term: math.MaxUint64}))
-	put(ctx, t, n, "k", "v")
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		n := openNode(ctx, t, nil)
+		to, conn := dialRaftPort(ctx, t, n)
+		caller := &kvv1.Caller{ProtocolVersion: 3, Id: []byte("n9@1"), Addr: []byte("127.0.0.1:9")}
+		sendMessages(to, conn, 0, encodeMessages(t,
+			&kvv1.RequestVoteRequest{Caller: caller, Term: math.MaxUint64, LeadershipTransfer: true},
+			&kvv1.AppendEntriesRequest{Caller: caller, Term: math.MaxUint64}))
+		put(ctx, t, n, "k", "v")
+	})
 }
 
 // A vote for a candidate without a readable name is refused: events could not show it.
@@ -180,19 +183,21 @@ func TestVoteForInvalidCandidate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx := testContext(t)
-			n := openNode(ctx, t, nil)
-			to, conn := dialRaftPort(ctx, t, n)
-			_, err := kvv1.NewRaftClient(conn).RequestVote(to, &kvv1.RequestVoteRequest{Caller: caller, Term: 100, LastLogIndex: 1 << 40, LastLogTerm: 100, LeadershipTransfer: true})
-			fails(t, "the vote", kverr.FromStatus(err), kverr.ErrInvalid)
-			put(ctx, t, n, "k", "v")
-			events, err := api(t, n).Events(ctx, &kvv1.EventsRequest{})
-			if err == nil {
-				_, err = events.Recv()
-			}
-			if err != nil {
-				t.Errorf("its events: %v", err)
-			}
+			testsched.Virtual(t, func(t *testing.T) {
+				ctx := testContext(t)
+				n := openNode(ctx, t, nil)
+				to, conn := dialRaftPort(ctx, t, n)
+				_, err := kvv1.NewRaftClient(conn).RequestVote(to, &kvv1.RequestVoteRequest{Caller: caller, Term: 100, LastLogIndex: 1 << 40, LastLogTerm: 100, LeadershipTransfer: true})
+				fails(t, "the vote", kverr.FromStatus(err), kverr.ErrInvalid)
+				put(ctx, t, n, "k", "v")
+				events, err := api(t, n).Events(ctx, &kvv1.EventsRequest{})
+				if err == nil {
+					_, err = events.Recv()
+				}
+				if err != nil {
+					t.Errorf("its events: %v", err)
+				}
+			})
 		})
 	}
 }

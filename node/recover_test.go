@@ -13,6 +13,7 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/storage"
+	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -23,7 +24,7 @@ func survivorDir(t *testing.T) string {
 	t.Helper()
 	ctx := testContext(t)
 	dir := t.TempDir()
-	c, err := playground.Open(ctx, playground.Config{Nodes: 3, Dir: dir, FreePorts: true})
+	c, err := playground.Open(ctx, playground.Config{Nodes: 3, Dir: dir, FreePorts: true, Tune: onNetwork(t, nil)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,126 +95,132 @@ func TestRecovery(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx := testContext(t)
-			dir := filepath.Join(t.TempDir(), "data")
-			if err := os.CopyFS(dir, os.DirFS(survivor)); err != nil {
-				t.Fatal(err)
-			}
-			prepare(t, dir)
-			cfg := node.Config{DataDir: dir, HeartbeatTimeout: 100 * time.Millisecond, StallTimeout: time.Minute}
-			bind(t, &cfg)
-			if name != "at once" {
-				if _, err := node.Open(cfg); err == nil || !strings.Contains(err.Error(), "kv recover") {
-					t.Fatalf("a member starts after an interrupted recovery: %v", err)
+			testsched.Virtual(t, func(t *testing.T) {
+				ctx := testContext(t)
+				dir := filepath.Join(t.TempDir(), "data")
+				if err := os.CopyFS(dir, os.DirFS(survivor)); err != nil {
+					t.Fatal(err)
 				}
-			}
-			r := runRecovery(t, dir)
-			n, err := node.Open(cfg)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer n.Kill()
-			awaitReady(ctx, t, n)
-			for _, key := range []string{"in the snapshot", "in the log", "not committed"} {
-				if _, ok := get(ctx, t, n, key); !ok {
-					t.Errorf("the key %q is lost", key)
+				prepare(t, dir)
+				cfg := node.Config{DataDir: dir, HeartbeatTimeout: 100 * time.Millisecond, StallTimeout: time.Minute}
+				bind(t, &cfg)
+				if name != "at once" {
+					if _, err := node.Open(cfg); err == nil || !strings.Contains(err.Error(), "kv recover") {
+						t.Fatalf("a member starts after an interrupted recovery: %v", err)
+					}
 				}
-			}
-			if id, _ := n.Cluster(); id != r.ClusterID || r.Keys != 3 || fmt.Sprint(n.Voters()) != fmt.Sprint([]string{r.Name}) {
-				t.Errorf("cluster %s with the voters %v, recovered %+v", id, n.Voters(), r)
-			}
-			members, err := api(t, n).Members(ctx, &kvv1.MembersRequest{})
-			if err != nil || len(members.GetMembers()) != 1 {
-				t.Errorf("the members are %v, %v", members, err)
-			}
+				r := runRecovery(t, dir)
+				n, err := node.Open(cfg)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer n.Kill()
+				awaitReady(ctx, t, n)
+				for _, key := range []string{"in the snapshot", "in the log", "not committed"} {
+					if _, ok := get(ctx, t, n, key); !ok {
+						t.Errorf("the key %q is lost", key)
+					}
+				}
+				if id, _ := n.Cluster(); id != r.ClusterID || r.Keys != 3 || fmt.Sprint(n.Voters()) != fmt.Sprint([]string{r.Name}) {
+					t.Errorf("cluster %s with the voters %v, recovered %+v", id, n.Voters(), r)
+				}
+				members, err := api(t, n).Members(ctx, &kvv1.MembersRequest{})
+				if err != nil || len(members.GetMembers()) != 1 {
+					t.Errorf("the members are %v, %v", members, err)
+				}
+			})
 		})
 	}
 }
 
 func TestInvalidRecovery(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	var dir string
-	n := openNode(ctx, t, func(cfg *node.Config) { dir = cfg.DataDir })
-	refused := func(dir, want string) {
-		t.Helper()
-		r, err := node.OpenRecovery(ctx, dir)
-		if err == nil {
-			r.Close()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var dir string
+		n := openNode(ctx, t, func(cfg *node.Config) { dir = cfg.DataDir })
+		refused := func(dir, want string) {
+			t.Helper()
+			r, err := node.OpenRecovery(ctx, dir)
+			if err == nil {
+				r.Close()
+			}
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v, want %q", err, want)
+			}
 		}
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
-		}
-	}
-	refused(dir, "stop the node first")
-	n.Kill()
-	refused(dir, "the only voter")
-	refused(filepath.Join(dir, "nowhere"), "no such file")
-	editIdentity(t, dir, func(id *storage.Identity) { id.Removed = true })
-	refused(dir, "was removed")
-	editIdentity(t, dir, func(id *storage.Identity) { id.Removed, id.Name = false, "learner" })
-	refused(dir, "does not vote")
+		refused(dir, "stop the node first")
+		n.Kill()
+		refused(dir, "the only voter")
+		refused(filepath.Join(dir, "nowhere"), "no such file")
+		editIdentity(t, dir, func(id *storage.Identity) { id.Removed = true })
+		refused(dir, "was removed")
+		editIdentity(t, dir, func(id *storage.Identity) { id.Removed, id.Name = false, "learner" })
+		refused(dir, "does not vote")
 
-	for _, pattern := range []string{"log/*.seg", "snapshots/*/state.bin"} {
-		damaged := survivorDir(t)
-		found, err := filepath.Glob(filepath.Join(damaged, pattern))
-		if err != nil || len(found) == 0 {
-			t.Fatal(found, err)
+		for _, pattern := range []string{"log/*.seg", "snapshots/*/state.bin"} {
+			damaged := survivorDir(t)
+			found, err := filepath.Glob(filepath.Join(damaged, pattern))
+			if err != nil || len(found) == 0 {
+				t.Fatal(found, err)
+			}
+			data, err := os.ReadFile(found[0])
+			if err != nil {
+				t.Fatal(err)
+			}
+			data[len(bytes.TrimRight(data, "\x00"))/2] ^= 1
+			if err := os.WriteFile(found[0], data, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			refused(damaged, found[0])
 		}
-		data, err := os.ReadFile(found[0])
+
+		waiting := node.Config{DataDir: t.TempDir()}
+		bind(t, &waiting)
+		w, err := node.Open(waiting)
 		if err != nil {
 			t.Fatal(err)
 		}
-		data[len(bytes.TrimRight(data, "\x00"))/2] ^= 1
-		if err := os.WriteFile(found[0], data, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		refused(damaged, found[0])
-	}
-
-	waiting := node.Config{DataDir: t.TempDir()}
-	bind(t, &waiting)
-	w, err := node.Open(waiting)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.Kill()
-	refused(waiting.DataDir, "never belonged")
-	refused(t.TempDir(), "is empty")
+		w.Kill()
+		refused(waiting.DataDir, "never belonged")
+		refused(t.TempDir(), "is empty")
+	})
 }
 
 // A cluster of one member can be recovered without its identity.
 func TestRecoveryWithoutIdentity(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	var cfg node.Config
-	n := openNode(ctx, t, func(c *node.Config) { cfg = *c })
-	put(ctx, t, n, "k", "v")
-	n.Kill()
-	if err := os.WriteFile(filepath.Join(cfg.DataDir, "member.json"), []byte("{"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	bind(t, &cfg)
-	if _, err := node.Open(cfg); err == nil || !strings.Contains(err.Error(), "kv recover") {
-		t.Fatalf("without an identity: %v", err)
-	}
-	runRecovery(t, cfg.DataDir)
-	n, err := node.Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Kill()
-	awaitReady(ctx, t, n)
-	if value, _ := get(ctx, t, n, "k"); value != "v" {
-		t.Errorf("the key has the value %q", value)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		var cfg node.Config
+		n := openNode(ctx, t, func(c *node.Config) { cfg = *c })
+		put(ctx, t, n, "k", "v")
+		n.Kill()
+		if err := os.WriteFile(filepath.Join(cfg.DataDir, "member.json"), []byte("{"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		bind(t, &cfg)
+		if _, err := node.Open(cfg); err == nil || !strings.Contains(err.Error(), "kv recover") {
+			t.Fatalf("without an identity: %v", err)
+		}
+		runRecovery(t, cfg.DataDir)
+		n, err := node.Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer n.Kill()
+		awaitReady(ctx, t, n)
+		if value, _ := get(ctx, t, n, "k"); value != "v" {
+			t.Errorf("the key has the value %q", value)
+		}
 
-	// With several members the log does not show to which one it belongs.
-	several := survivorDir(t)
-	if err := os.Remove(filepath.Join(several, "member.json")); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := node.OpenRecovery(ctx, several); !errors.Is(err, storage.ErrCorrupt) {
-		t.Errorf("one of several members without an identity: %v", err)
-	}
+		// With several members the log does not show to which one it belongs.
+		several := survivorDir(t)
+		if err := os.Remove(filepath.Join(several, "member.json")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := node.OpenRecovery(ctx, several); !errors.Is(err, storage.ErrCorrupt) {
+			t.Errorf("one of several members without an identity: %v", err)
+		}
+	})
 }

@@ -31,6 +31,7 @@ import (
 	"kv/node"
 	"kv/node/fsm"
 	"kv/node/storage"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -115,12 +116,13 @@ func unpack(t *testing.T, release string) *storedCluster {
 }
 
 func (c *storedCluster) dialer() grpc.DialOption {
+	tcp := testsched.TCP(c.t)
 	return grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 		listener, ok := c.ports.Load(address)
 		if !ok {
 			return nil, errors.New("the member has not started")
 		}
-		return new(net.Dialer).DialContext(ctx, "tcp", listener.(string))
+		return tcp.Dial(ctx, listener.(string), 0)
 	})
 }
 
@@ -228,41 +230,44 @@ func format(dir string) string {
 }
 
 func TestReleaseOpensWhole(t *testing.T) {
+	t.Parallel()
 	forEachRelease(t, func(t *testing.T, release string) {
 		for _, order := range [][]string{{"n2", "n3", "n1"}, {"n1", "n3", "n2"}} {
 			t.Run(order[0]+" leads", func(t *testing.T) {
 				t.Parallel()
-				ctx, c := testContext(t), unpack(t, release)
-				if order[0] == "n1" {
-					c.want.commitUndecided()
-				}
-				nodes := []*node.Node{must(c.open(order[0], nil)), must(c.open(order[1], nil))}
-				cl := c.client(order[:2]...)
-				must(cl.Delete(ctx, "a write that waits for the first leader"))
-				c.check(ctx, cl, order[:2]...)
-				nodes = append(nodes, must(c.open(order[2], nil)))
-				for _, n := range nodes {
-					await(ctx, t, "the newest format", func() bool { return format(filepath.Join(c.dir, n.Name())) == "kv data format 6" })
-				}
-				c.check(ctx, cl, order...)
-				if quota := must(cl.Status(ctx, order[0])).QuotaBytes; quota != 100_000 {
-					t.Errorf("the quota is %d", quota)
-				}
-				for _, n := range nodes {
-					must(cl.Snapshot(ctx, n.KVAddress(), 0))
-				}
-				for _, n := range nodes {
-					c.kill(n)
-				}
-				for _, name := range order {
-					must(c.open(name, nil))
-				}
-				cl = c.client(order...)
-				c.check(ctx, cl, order...)
-				log := must(cl.Log(ctx, "n2", &kvv1.LogEntriesRequest{From: 3, To: 4})).GetEntries()
-				if len(log) != 2 || log[0].GetSummary() != "leader ready" || log[1].GetSummary() != "name the cluster "+c.want.Cluster {
-					t.Errorf("the log begins with %v", log)
-				}
+				testsched.Virtual(t, func(t *testing.T) {
+					ctx, c := testContext(t), unpack(t, release)
+					if order[0] == "n1" {
+						c.want.commitUndecided()
+					}
+					nodes := []*node.Node{must(c.open(order[0], nil)), must(c.open(order[1], nil))}
+					cl := c.client(order[:2]...)
+					must(cl.Delete(ctx, "a write that waits for the first leader"))
+					c.check(ctx, cl, order[:2]...)
+					nodes = append(nodes, must(c.open(order[2], nil)))
+					for _, n := range nodes {
+						await(ctx, t, "the newest format", func() bool { return format(filepath.Join(c.dir, n.Name())) == "kv data format 6" })
+					}
+					c.check(ctx, cl, order...)
+					if quota := must(cl.Status(ctx, order[0])).QuotaBytes; quota != 100_000 {
+						t.Errorf("the quota is %d", quota)
+					}
+					for _, n := range nodes {
+						must(cl.Snapshot(ctx, n.KVAddress(), 0))
+					}
+					for _, n := range nodes {
+						c.kill(n)
+					}
+					for _, name := range order {
+						must(c.open(name, nil))
+					}
+					cl = c.client(order...)
+					c.check(ctx, cl, order...)
+					log := must(cl.Log(ctx, "n2", &kvv1.LogEntriesRequest{From: 3, To: 4})).GetEntries()
+					if len(log) != 2 || log[0].GetSummary() != "leader ready" || log[1].GetSummary() != "name the cluster "+c.want.Cluster {
+						t.Errorf("the log begins with %v", log)
+					}
+				})
 			})
 		}
 	})
@@ -270,62 +275,66 @@ func TestReleaseOpensWhole(t *testing.T) {
 
 // A new member gets the old entries, or an old snapshot, from the leader.
 func TestReleaseAcceptsANewMember(t *testing.T) {
+	t.Parallel()
 	forEachRelease(t, func(t *testing.T, release string) {
-		ctx, c := testContext(t), unpack(t, release)
-		leader := must(c.open("n2", nil))
-		must(c.open("n3", nil))
-		cl := c.client("n2", "n3")
-		must(cl.Leader(ctx))
-		c.want.Members = append(c.want.Members, storedMember{Name: "n4", Address: "127.0.0.1:1", RaftAddress: "127.0.0.1:2"})
-		n := must(c.open("n4", func(cfg *node.Config) { cfg.Name = "n4" }))
-		address, _ := c.ports.Load(leader.KVAddress())
-		if err := cmp.Or(n.Join(ctx, []string{address.(string)}), n.AwaitVoter(ctx)); err != nil {
-			t.Fatal(err)
-		}
-		c.want.Members[3].Incarnation = must(cl.Status(ctx, n.KVAddress())).Self.Incarnation
-		c.check(ctx, cl, "n4")
+		testsched.Virtual(t, func(t *testing.T) {
+			ctx, c := testContext(t), unpack(t, release)
+			leader := must(c.open("n2", nil))
+			must(c.open("n3", nil))
+			cl := c.client("n2", "n3")
+			must(cl.Leader(ctx))
+			c.want.Members = append(c.want.Members, storedMember{Name: "n4", Address: "127.0.0.1:1", RaftAddress: "127.0.0.1:2"})
+			n := must(c.open("n4", func(cfg *node.Config) { cfg.Name = "n4" }))
+			address, _ := c.ports.Load(leader.KVAddress())
+			if err := cmp.Or(n.Join(ctx, []string{address.(string)}), n.AwaitVoter(ctx)); err != nil {
+				t.Fatal(err)
+			}
+			c.want.Members[3].Incarnation = must(cl.Status(ctx, n.KVAddress())).Self.Incarnation
+			c.check(ctx, cl, "n4")
+		})
 	})
 }
 
 // Both members fail at the same operation of their disks, and do none after it.
 func TestReleaseSurvivesAKillAtEachStep(t *testing.T) {
-	if os.Getenv("KV_LONG") == "" || testing.Short() {
-		t.Skip("set KV_LONG=1")
-	}
+	testsched.Long(t)
+	t.Parallel()
 	forEachRelease(t, func(t *testing.T, release string) {
 		for steps, killed := int64(0), true; killed; steps++ {
 			t.Run(fmt.Sprint(steps), func(t *testing.T) {
-				ctx, c := testContext(t), unpack(t, release)
-				var failed atomic.Bool
-				var nodes []*node.Node
-				for _, name := range []string{"n2", "n3"} {
-					var done atomic.Int64
-					n, err := c.open(name, func(cfg *node.Config) {
-						cfg.HeartbeatTimeout = 100 * time.Millisecond
-						cfg.DiskHook = cfg.DiskHook.Before(func(storage.DiskOp) error {
-							if done.Add(1) <= steps {
-								return nil
-							}
-							failed.Store(true)
-							return errors.New("killed")
+				testsched.Virtual(t, func(t *testing.T) {
+					ctx, c := testContext(t), unpack(t, release)
+					var failed atomic.Bool
+					var nodes []*node.Node
+					for _, name := range []string{"n2", "n3"} {
+						var done atomic.Int64
+						n, err := c.open(name, func(cfg *node.Config) {
+							cfg.HeartbeatTimeout = 100 * time.Millisecond
+							cfg.DiskHook = cfg.DiskHook.Before(func(storage.DiskOp) error {
+								if done.Add(1) <= steps {
+									return nil
+								}
+								failed.Store(true)
+								return errors.New("killed")
+							})
 						})
-					})
-					if err == nil {
-						nodes = append(nodes, n)
+						if err == nil {
+							nodes = append(nodes, n)
+						}
 					}
-				}
-				await(ctx, t, "the kill or the upgrade", func() bool {
-					ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // Ready may wait for a member that is killed meanwhile
-					defer cancel()
-					return failed.Load() || !slices.ContainsFunc(nodes, func(n *node.Node) bool { return n.Ready(ctx) != nil })
+					await(ctx, t, "the kill or the upgrade", func() bool {
+						ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // Ready may wait for a member that is killed meanwhile
+						defer cancel()
+						return failed.Load() || !slices.ContainsFunc(nodes, func(n *node.Node) bool { return n.Ready(ctx) != nil })
+					})
+					for _, n := range nodes {
+						c.kill(n)
+					}
+					killed = failed.Load()
+					must(c.open("n2", nil))
+					must(c.open("n3", nil))
+					c.check(ctx, c.client("n2", "n3"), "n2", "n3")
 				})
-				for _, n := range nodes {
-					c.kill(n)
-				}
-				killed = failed.Load()
-				must(c.open("n2", nil))
-				must(c.open("n3", nil))
-				c.check(ctx, c.client("n2", "n3"), "n2", "n3")
 			})
 			killed = killed && !t.Failed()
 		}
@@ -333,32 +342,35 @@ func TestReleaseSurvivesAKillAtEachStep(t *testing.T) {
 }
 
 func TestReleaseIsRecovered(t *testing.T) {
+	t.Parallel()
 	forEachRelease(t, func(t *testing.T, release string) {
-		ctx, c := testContext(t), unpack(t, release)
-		dir := filepath.Join(c.dir, "n1")
-		// Nothing of the old cluster runs, and its ports may be those of others.
-		before := format(dir)
-		r := must(node.OpenRecovery(canceled(), dir))
-		if r.Close(); format(dir) != before {
-			t.Errorf("a dry run has changed the directory to %s", format(dir))
-		}
-		r = must(node.OpenRecovery(canceled(), dir))
-		if err := errors.Join(r.Run(), r.Close()); err != nil || format(dir) != "kv data format 6" {
-			t.Fatalf("%s: %v", format(dir), err)
-		}
-		must(c.open("n1", nil))
-		if id := must(c.client("n1").Status(ctx, "")).ClusterID; id != r.ClusterID {
-			t.Errorf("before its election the member names cluster %s, not %s", id, r.ClusterID)
-		}
-		c.want.commitUndecided()
-		var keys []storedKey
-		list := must(c.client("n1").List(ctx, ""))
-		for kv, err := range list.All() {
-			keys = append(keys, storedKeyOf(must(kv, err)))
-		}
-		if !slices.Equal(keys, c.want.Keys) || list.Revision != c.want.Revision+fsm.RevisionGap {
-			t.Errorf("at revision %d the keys are\n%+v, want\n%+v", list.Revision, keys, c.want.Keys)
-		}
+		testsched.Virtual(t, func(t *testing.T) {
+			ctx, c := testContext(t), unpack(t, release)
+			dir := filepath.Join(c.dir, "n1")
+			// Nothing of the old cluster runs, and its ports may be those of others.
+			before := format(dir)
+			r := must(node.OpenRecovery(canceled(), dir))
+			if r.Close(); format(dir) != before {
+				t.Errorf("a dry run has changed the directory to %s", format(dir))
+			}
+			r = must(node.OpenRecovery(canceled(), dir))
+			if err := errors.Join(r.Run(), r.Close()); err != nil || format(dir) != "kv data format 6" {
+				t.Fatalf("%s: %v", format(dir), err)
+			}
+			must(c.open("n1", nil))
+			if id := must(c.client("n1").Status(ctx, "")).ClusterID; id != r.ClusterID {
+				t.Errorf("before its election the member names cluster %s, not %s", id, r.ClusterID)
+			}
+			c.want.commitUndecided()
+			var keys []storedKey
+			list := must(c.client("n1").List(ctx, ""))
+			for kv, err := range list.All() {
+				keys = append(keys, storedKeyOf(must(kv, err)))
+			}
+			if !slices.Equal(keys, c.want.Keys) || list.Revision != c.want.Revision+fsm.RevisionGap {
+				t.Errorf("at revision %d the keys are\n%+v, want\n%+v", list.Revision, keys, c.want.Keys)
+			}
+		})
 	})
 }
 

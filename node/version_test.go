@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"errors"
-	"net"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/fsm"
+	"kv/node/testsched"
 	"kv/node/transport"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -24,52 +24,56 @@ import (
 
 func TestVersionIsHeldBackAndRises(t *testing.T) {
 	t.Parallel()
-	ctx, c := testContext(t), unpack(t, "b749f9c")
-	held := must(c.open("n2", func(cfg *node.Config) { cfg.MaxClusterVersion = kvv1.Version2 }))
-	must(c.open("n3", nil))
-	cl := c.client("n2", "n3")
-	refused := func(want string) {
-		t.Helper()
-		await(ctx, t, want, func() bool {
-			_, err := cl.AdvanceRevision(ctx, 5)
-			if !errors.Is(err, client.ErrUpgrading) {
-				t.Fatalf("got %v", err)
-			}
-			return strings.HasSuffix(err.Error(), want)
-		})
-	}
-	refused("the cluster has version 2: upgrade n1; restart n2 without -max-cluster-version")
-	must(c.open("n1", nil))
-	refused("the cluster has version 2: restart n2 without -max-cluster-version")
-	must(cl.Snapshot(ctx, "n3", 1))
-	if got := format(filepath.Join(c.dir, "n3")); got != "kv data format 5" {
-		t.Errorf("held back: %s", got)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, c := testContext(t), unpack(t, "b749f9c")
+		held := must(c.open("n2", func(cfg *node.Config) { cfg.MaxClusterVersion = kvv1.Version2 }))
+		must(c.open("n3", nil))
+		cl := c.client("n2", "n3")
+		refused := func(want string) {
+			t.Helper()
+			await(ctx, t, want, func() bool {
+				_, err := cl.AdvanceRevision(ctx, 5)
+				if !errors.Is(err, client.ErrUpgrading) {
+					t.Fatalf("got %v", err)
+				}
+				return strings.HasSuffix(err.Error(), want)
+			})
+		}
+		refused("the cluster has version 2: upgrade n1; restart n2 without -max-cluster-version")
+		must(c.open("n1", nil))
+		refused("the cluster has version 2: restart n2 without -max-cluster-version")
+		must(cl.Snapshot(ctx, "n3", 1))
+		if got := format(filepath.Join(c.dir, "n3")); got != "kv data format 5" {
+			t.Errorf("held back: %s", got)
+		}
 
-	c.kill(held)
-	refused("the cluster has version 2: start or remove n2")
-	must(c.open("n2", nil))
-	for _, name := range []string{"n1", "n2", "n3"} {
-		await(ctx, t, "the newest format", func() bool { return format(filepath.Join(c.dir, name)) == "kv data format 6" })
-	}
-	if h, err := cl.AdvanceRevision(ctx, 5); err != nil || h.Revision != c.want.Revision {
-		t.Errorf("a store in use is at revision %d: %v", h.Revision, err)
-	}
+		c.kill(held)
+		refused("the cluster has version 2: start or remove n2")
+		must(c.open("n2", nil))
+		for _, name := range []string{"n1", "n2", "n3"} {
+			await(ctx, t, "the newest format", func() bool { return format(filepath.Join(c.dir, name)) == "kv data format 6" })
+		}
+		if h, err := cl.AdvanceRevision(ctx, 5); err != nil || h.Revision != c.want.Revision {
+			t.Errorf("a store in use is at revision %d: %v", h.Revision, err)
+		}
+	})
 }
 
 func TestNewClusterHasTheNewestVersion(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	n := openNode(ctx, t, nil)
-	cl := must(client.Dial([]string{n.KVAddress()}))
-	defer cl.Close()
-	if s := must(cl.Status(ctx, "")); s.ProtocolVersion != kvv1.ProtocolVersion || s.ClusterVersion != kvv1.ProtocolVersion {
-		t.Errorf("got %+v", s)
-	}
-	must(cl.AdvanceRevision(ctx, 21))
-	if got := put(ctx, t, n, "a", "1"); got != 21+fsm.RevisionGap+1 {
-		t.Errorf("the first put has revision %d", got)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		n := openNode(ctx, t, nil)
+		cl := must(client.Dial([]string{n.KVAddress()}, client.WithDialOptions(testsched.DialOption(t))))
+		defer cl.Close()
+		if s := must(cl.Status(ctx, "")); s.ProtocolVersion != kvv1.ProtocolVersion || s.ClusterVersion != kvv1.ProtocolVersion {
+			t.Errorf("got %+v", s)
+		}
+		must(cl.AdvanceRevision(ctx, 21))
+		if got := put(ctx, t, n, "a", "1"); got != 21+fsm.RevisionGap+1 {
+			t.Errorf("the first put has revision %d", got)
+		}
+	})
 }
 
 // oldNode answers Status as release e01555d does, and counts all other calls, and those with entries or snapshots.
@@ -84,7 +88,7 @@ func (*oldNode) Status(context.Context, *kvv1.StatusRequest) (*kvv1.StatusRespon
 }
 
 func startOldNode(t *testing.T) *oldNode {
-	l, old := must(net.Listen("tcp", "127.0.0.1:0")), new(oldNode)
+	l, old := must(testsched.TCP(t).Listen("127.0.0.1:0")), new(oldNode)
 	s := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		old.calls.Add(1)
 		if method, _ := grpc.MethodFromServerStream(stream); method == kvv1.Raft_AppendEntries_FullMethodName || method == kvv1.Raft_InstallSnapshot_FullMethodName {
@@ -102,99 +106,108 @@ func startOldNode(t *testing.T) *oldNode {
 
 func TestReleaseE01555dIsRefusedByName(t *testing.T) {
 	t.Parallel()
-	ctx, old := testContext(t), startOldNode(t)
-	n := openNode(ctx, t, func(cfg *node.Config) { cfg.MaxClusterVersion, cfg.ElectionTimeout = kvv1.Version2, 5*time.Second })
-	alone, member := must(client.Dial([]string{old.address})), must(client.Dial([]string{n.KVAddress()}))
-	defer alone.Close()
-	defer member.Close()
-	cfg := node.Config{DataDir: t.TempDir()}
-	bind(t, &cfg)
-	joiner := must(node.Open(cfg))
-	defer joiner.Kill()
-	errOf := func(_ any, err error) error { return err }
-	row := &kvv1.Member{Name: "old", Incarnation: "i", KvAddress: old.address, RaftAddress: "127.0.0.1:1", Version: "0.2.0"}
-	for what, err := range map[string]error{
-		"delete":          errOf(alone.Delete(ctx, "k", client.IfRevision(5))),
-		"list":            errOf(alone.List(ctx, "")),
-		"health":          errOf(alone.Health(ctx)),
-		"status":          errOf(member.Status(ctx, old.address)),
-		"list at it":      errOf(member.List(ctx, "", client.At(old.address))),
-		"join it":         joiner.Join(ctx, []string{old.address}),
-		"invite it":       errOf(member.AddMember(ctx, old.address)),
-		"it asks to join": errOf(transport.Join(ctx, n.RaftAddress(), &kvv1.JoinRequest{Member: row})),
-	} {
-		if !errors.Is(err, kverr.ErrVersion) || !strings.Contains(err.Error(), "e01555d") {
-			t.Errorf("%s: %v", what, err)
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, old := testContext(t), startOldNode(t)
+		n := openNode(ctx, t, func(cfg *node.Config) { cfg.MaxClusterVersion, cfg.ElectionTimeout = kvv1.Version2, 5*time.Second })
+		alone := must(client.Dial([]string{old.address}, client.WithDialOptions(testsched.DialOption(t))))
+		member := must(client.Dial([]string{n.KVAddress()}, client.WithDialOptions(testsched.DialOption(t))))
+		defer alone.Close()
+		defer member.Close()
+		cfg := node.Config{DataDir: t.TempDir()}
+		bind(t, &cfg)
+		joiner := must(node.Open(cfg))
+		defer joiner.Kill()
+		errOf := func(_ any, err error) error { return err }
+		row := &kvv1.Member{Name: "old", Incarnation: "i", KvAddress: old.address, RaftAddress: "127.0.0.1:1", Version: "0.2.0"}
+		for what, err := range map[string]error{
+			"delete":          errOf(alone.Delete(ctx, "k", client.IfRevision(5))),
+			"list":            errOf(alone.List(ctx, "")),
+			"health":          errOf(alone.Health(ctx)),
+			"status":          errOf(member.Status(ctx, old.address)),
+			"list at it":      errOf(member.List(ctx, "", client.At(old.address))),
+			"join it":         joiner.Join(ctx, []string{old.address}),
+			"invite it":       errOf(member.AddMember(ctx, old.address)),
+			"it asks to join": errOf(transport.Join(ctx, n.RaftAddress(), &kvv1.JoinRequest{Member: row}, testsched.DialOption(t))),
+		} {
+			if !errors.Is(err, kverr.ErrVersion) || !strings.Contains(err.Error(), "e01555d") {
+				t.Errorf("%s: %v", what, err)
+			}
 		}
-	}
-	if old.calls.Load() != 0 || n.Members() != 1 {
-		t.Errorf("it got %d calls, and the cluster has %d members", old.calls.Load(), n.Members())
-	}
+		if old.calls.Load() != 0 || n.Members() != 1 {
+			t.Errorf("it got %d calls, and the cluster has %d members", old.calls.Load(), n.Members())
+		}
+	})
 }
 
 // A member of e01555d would confirm entries that it has not stored.
 func TestMemberOfE01555dGetsNoEntries(t *testing.T) {
 	t.Parallel()
-	ctx, c, old := testContext(t), unpack(t, "e01555d"), startOldNode(t)
-	c.ports.Store(c.member("n1").RaftAddress, old.address)
-	must(c.open("n2", nil))
-	must(c.open("n3", nil))
-	cl := c.client("n2", "n3")
-	await(ctx, t, "the leader's attempt", func() bool {
-		unreachable := must(cl.Status(ctx, must(cl.Leader(ctx)).Name)).Unreachable
-		return len(unreachable) == 1 && strings.Contains(unreachable[0].Reason, "e01555d")
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, c, old := testContext(t), unpack(t, "e01555d"), startOldNode(t)
+		c.ports.Store(c.member("n1").RaftAddress, old.address)
+		must(c.open("n2", nil))
+		must(c.open("n3", nil))
+		cl := c.client("n2", "n3")
+		await(ctx, t, "the leader's attempt", func() bool {
+			unreachable := must(cl.Status(ctx, must(cl.Leader(ctx)).Name)).Unreachable
+			return len(unreachable) == 1 && strings.Contains(unreachable[0].Reason, "e01555d")
+		})
+		if n := old.replicated.Load(); n != 0 {
+			t.Errorf("it got %d calls", n)
+		}
 	})
-	if n := old.replicated.Load(); n != 0 {
-		t.Errorf("it got %d calls", n)
-	}
 }
 
 func TestOlderMembersAreRefused(t *testing.T) {
 	t.Parallel()
-	ctx := testContext(t)
-	for version, wantB749f9c := range map[uint32]error{kvv1.Version2: nil, kvv1.Version3: kverr.ErrVersion} {
-		n := openNode(ctx, t, func(cfg *node.Config) { cfg.MaxClusterVersion = version })
-		conn := must(grpc.NewClient(n.RaftAddress(), grpc.WithTransportCredentials(insecure.NewCredentials())))
-		defer conn.Close()
-		self := must(api(t, n).Status(ctx, new(kvv1.StatusRequest)))
-		e01555d := metadata.AppendToOutgoingContext(ctx, "kv-cluster", self.GetHeader().GetClusterId(), "kv-from", "n2@i", "kv-to", "n1@"+self.GetSelf().GetIncarnation())
-		b749f9c := metadata.AppendToOutgoingContext(e01555d, "kv-process", "p@127.0.0.1:1")
-		for caller, want := range map[context.Context]error{e01555d: kverr.ErrVersion, b749f9c: wantB749f9c} {
-			_, err := kvv1.NewRaftClient(conn).ReadIndex(caller, new(kvv1.ReadIndexRequest))
-			if (err == nil) != (want == nil) || err != nil && !errors.Is(kverr.FromStatus(err), want) {
-				t.Errorf("version %d, %v: got %v, want %v", version, caller, err, want)
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		for version, wantB749f9c := range map[uint32]error{kvv1.Version2: nil, kvv1.Version3: kverr.ErrVersion} {
+			n := openNode(ctx, t, func(cfg *node.Config) { cfg.MaxClusterVersion = version })
+			conn := must(grpc.NewClient(n.RaftAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t)))
+			defer conn.Close()
+			self := must(api(t, n).Status(ctx, new(kvv1.StatusRequest)))
+			e01555d := metadata.AppendToOutgoingContext(ctx, "kv-cluster", self.GetHeader().GetClusterId(), "kv-from", "n2@i", "kv-to", "n1@"+self.GetSelf().GetIncarnation())
+			b749f9c := metadata.AppendToOutgoingContext(e01555d, "kv-process", "p@127.0.0.1:1")
+			for caller, want := range map[context.Context]error{e01555d: kverr.ErrVersion, b749f9c: wantB749f9c} {
+				_, err := kvv1.NewRaftClient(conn).ReadIndex(caller, new(kvv1.ReadIndexRequest))
+				if (err == nil) != (want == nil) || err != nil && !errors.Is(kverr.FromStatus(err), want) {
+					t.Errorf("version %d, %v: got %v, want %v", version, caller, err, want)
+				}
+			}
+			row := &kvv1.Member{Name: "n2", Incarnation: "i", KvAddress: "127.0.0.1:1", RaftAddress: "127.0.0.1:2", Version: "0.2.0"}
+			if _, err := transport.Join(ctx, n.RaftAddress(), &kvv1.JoinRequest{Member: row}, testsched.DialOption(t)); !errors.Is(err, wantB749f9c) {
+				t.Errorf("version %d, join: %v", version, err)
 			}
 		}
-		row := &kvv1.Member{Name: "n2", Incarnation: "i", KvAddress: "127.0.0.1:1", RaftAddress: "127.0.0.1:2", Version: "0.2.0"}
-		if _, err := transport.Join(ctx, n.RaftAddress(), &kvv1.JoinRequest{Member: row}); !errors.Is(err, wantB749f9c) {
-			t.Errorf("version %d, join: %v", version, err)
-		}
-	}
+	})
 }
 
 func TestLimitsOutlastTheirFlags(t *testing.T) {
 	t.Parallel()
-	ctx, dir := testContext(t), t.TempDir()
-	for i, step := range []struct {
-		given          node.Config
-		quota, history string
-	}{
-		{node.Config{QuotaBytes: 3 << 30, HistoryRevisions: 500_000}, "3 GiB", "500000 changes, 256 MiB, 1h0m0s"},
-		{node.Config{}, "3 GiB", "500000 changes, 256 MiB, 1h0m0s"},
-		{node.Config{QuotaBytes: 1 << 20, HistoryAge: time.Minute}, "1 MiB", "500000 changes, 1 MiB, 1m0s"},
-		{node.Config{}, "1 MiB", "500000 changes, 1 MiB, 1m0s"},
-	} {
-		n := openNode(ctx, t, func(cfg *node.Config) {
-			cfg.DataDir, cfg.QuotaBytes, cfg.HistoryRevisions, cfg.HistoryAge = dir, step.given.QuotaBytes, step.given.HistoryRevisions, step.given.HistoryAge
-		})
-		got := make(map[string]string)
-		for _, s := range must(api(t, n).Settings(ctx, new(kvv1.SettingsRequest))).GetSettings() {
-			got[s.GetName()] = s.GetValue()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, dir := testContext(t), t.TempDir()
+		for i, step := range []struct {
+			given          node.Config
+			quota, history string
+		}{
+			{node.Config{QuotaBytes: 3 << 30, HistoryRevisions: 500_000}, "3 GiB", "500000 changes, 256 MiB, 1h0m0s"},
+			{node.Config{}, "3 GiB", "500000 changes, 256 MiB, 1h0m0s"},
+			{node.Config{QuotaBytes: 1 << 20, HistoryAge: time.Minute}, "1 MiB", "500000 changes, 1 MiB, 1m0s"},
+			{node.Config{}, "1 MiB", "500000 changes, 1 MiB, 1m0s"},
+		} {
+			n := openNode(ctx, t, func(cfg *node.Config) {
+				cfg.DataDir, cfg.QuotaBytes, cfg.HistoryRevisions, cfg.HistoryAge = dir, step.given.QuotaBytes, step.given.HistoryRevisions, step.given.HistoryAge
+			})
+			got := make(map[string]string)
+			for _, s := range must(api(t, n).Settings(ctx, new(kvv1.SettingsRequest))).GetSettings() {
+				got[s.GetName()] = s.GetValue()
+			}
+			quota := must(api(t, n).Status(ctx, new(kvv1.StatusRequest))).GetQuotaBytes()
+			if got["quota"] != step.quota || got["history"] != step.history || (quota == 3<<30) != (step.quota == "3 GiB") {
+				t.Errorf("start %d: quota %s (%d), history %s", i+1, got["quota"], quota, got["history"])
+			}
+			n.Kill()
 		}
-		quota := must(api(t, n).Status(ctx, new(kvv1.StatusRequest))).GetQuotaBytes()
-		if got["quota"] != step.quota || got["history"] != step.history || (quota == 3<<30) != (step.quota == "3 GiB") {
-			t.Errorf("start %d: quota %s (%d), history %s", i+1, got["quota"], quota, got["history"])
-		}
-		n.Kill()
-	}
+	})
 }

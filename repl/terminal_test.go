@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 		testsched.Spread()
 		os.Exit(shell())
 	}
-	testsched.Parallel(2)
+	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }
 

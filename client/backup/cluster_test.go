@@ -15,6 +15,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/node"
 	"kv/node/memdir"
 	"kv/node/playground"
 	"kv/node/testsched"
@@ -22,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	testsched.Parallel(2)
+	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }
 
@@ -31,12 +32,14 @@ func cluster(t *testing.T) (*playground.Cluster, *client.Client) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	nodes, err := playground.Open(ctx, playground.Config{Dir: t.TempDir(), FreePorts: true})
+	nodes, err := playground.Open(ctx, playground.Config{Dir: t.TempDir(), FreePorts: true, Tune: func(c *node.Config) {
+		c.Network = testsched.TCP(t).Network
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { nodes.Close() })
-	c, err := client.Dial(nodes.Addresses(), client.WithTimeout(20*time.Second))
+	c, err := client.Dial(nodes.Addresses(), client.WithTimeout(20*time.Second), client.WithDialOptions(testsched.DialOption(t)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,71 +81,75 @@ func valuesOf(t *testing.T, c *client.Client, prefix string) map[string]string {
 // A new cluster has the keys of the old one after a restore.
 func TestRestoreIntoNewCluster(t *testing.T) {
 	t.Parallel()
-	_, old := cluster(t)
-	fill(t, old, "a/", 1000, "1")
-	fill(t, old, "b/", 10, "\xff\x00")
-	fill(t, old, "a/", 10, strings.Repeat("long", 1000))
-	if _, err := old.Put(t.Context(), "lock", nil, client.WithTTL(time.Hour)); err != nil {
-		t.Fatal(err)
-	}
-	var file bytes.Buffer
-	s, err := backup.Write(t.Context(), backup.Of(old), &file, backup.Options{})
-	if err != nil || s.Count != 1010 || s.Leased != 1 || s.Cluster == "" || s.Revision == 0 || time.Since(s.Time) > time.Minute {
-		t.Errorf("%+v, %v", s, err)
-	}
-	_, fresh := cluster(t)
-	r := restored(t, backup.Of(fresh), file.Bytes())
-	want := valuesOf(t, old, "")
-	delete(want, "lock")
-	if got := valuesOf(t, fresh, ""); fmt.Sprint(got) != fmt.Sprint(want) || r.Put != 1010 || r.Changed != 0 {
-		t.Errorf("%+v, %d keys instead of %d", r, len(got), len(want))
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		_, old := cluster(t)
+		fill(t, old, "a/", 1000, "1")
+		fill(t, old, "b/", 10, "\xff\x00")
+		fill(t, old, "a/", 10, strings.Repeat("long", 1000))
+		if _, err := old.Put(t.Context(), "lock", nil, client.WithTTL(time.Hour)); err != nil {
+			t.Fatal(err)
+		}
+		var file bytes.Buffer
+		s, err := backup.Write(t.Context(), backup.Of(old), &file, backup.Options{})
+		if err != nil || s.Count != 1010 || s.Leased != 1 || s.Cluster == "" || s.Revision == 0 || time.Since(s.Time) > time.Minute {
+			t.Errorf("%+v, %v", s, err)
+		}
+		_, fresh := cluster(t)
+		r := restored(t, backup.Of(fresh), file.Bytes())
+		want := valuesOf(t, old, "")
+		delete(want, "lock")
+		if got := valuesOf(t, fresh, ""); fmt.Sprint(got) != fmt.Sprint(want) || r.Put != 1010 || r.Changed != 0 {
+			t.Errorf("%+v, %d keys instead of %d", r, len(got), len(want))
+		}
+	})
 }
 
 // Other clients write during a restore, and the leader is killed. The restore undoes no write that was
 // acknowledged after the plan, and all other keys have the values of the backup.
 func TestRestoreDuringWritesAndLeaderLoss(t *testing.T) {
 	t.Parallel()
-	nodes, c := cluster(t)
-	const keys = 4000
-	fill(t, c, "k/", keys, "backup")
-	file := written(t, backup.Of(c), client.Prefix("k/"))
-	fill(t, c, "k/", keys, "later")
-	fill(t, c, "other/", 10, "stays")
-	p, err := backup.NewPlan(t.Context(), backup.Of(c), bytes.NewReader(file), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
+	testsched.Virtual(t, func(t *testing.T) {
+		nodes, c := cluster(t)
+		const keys = 4000
+		fill(t, c, "k/", keys, "backup")
+		file := written(t, backup.Of(c), client.Prefix("k/"))
+		fill(t, c, "k/", keys, "later")
+		fill(t, c, "other/", 10, "stays")
+		p, err := backup.NewPlan(t.Context(), backup.Of(c), bytes.NewReader(file), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.Close()
 
-	var kill sync.Once
-	var killed atomic.Bool
-	ctx, stop := context.WithCancel(t.Context())
-	others := writers(t, ctx, c, keys)
-	r, err := p.Apply(t.Context(), backup.Of(c), func(now backup.Result) {
-		if now.Done() > keys/3 {
-			kill.Do(func() { killed.Store(nodes.Kill(ctx, nodes.Leader()) == nil) })
+		var kill sync.Once
+		var killed atomic.Bool
+		ctx, stop := context.WithCancel(t.Context())
+		others := writers(t, ctx, c, keys)
+		r, err := p.Apply(t.Context(), backup.Of(c), func(now backup.Result) {
+			if now.Done() > keys/3 {
+				kill.Do(func() { killed.Store(nodes.Kill(ctx, nodes.Leader()) == nil) })
+			}
+		})
+		stop()
+		written := others()
+		if err != nil || r.Done() != keys || r.Unknown != 0 || !killed.Load() {
+			t.Errorf("%+v, %v, leader killed: %t", r, err, killed.Load())
+		}
+		t.Logf("%d keys were written by others, %d of them before their turn: %v", len(written), r.Changed, r.Named)
+		now := valuesOf(t, c, "k/")
+		for i := range keys {
+			k, want := fmt.Sprintf("k/%05d", i), "backup"
+			if w := written[k]; w != "" {
+				want = w
+			}
+			if now[k] != want {
+				t.Errorf("%s is %q instead of %q", k, now[k], want)
+			}
+		}
+		if got := valuesOf(t, c, "other/"); len(got) != 10 || r.Changed == 0 {
+			t.Errorf("%d keys outside the range are left, %d changed", len(got), r.Changed)
 		}
 	})
-	stop()
-	written := others()
-	if err != nil || r.Done() != keys || r.Unknown != 0 || !killed.Load() {
-		t.Errorf("%+v, %v, leader killed: %t", r, err, killed.Load())
-	}
-	t.Logf("%d keys were written by others, %d of them before their turn: %v", len(written), r.Changed, r.Named)
-	now := valuesOf(t, c, "k/")
-	for i := range keys {
-		k, want := fmt.Sprintf("k/%05d", i), "backup"
-		if w := written[k]; w != "" {
-			want = w
-		}
-		if now[k] != want {
-			t.Errorf("%s is %q instead of %q", k, now[k], want)
-		}
-	}
-	if got := valuesOf(t, c, "other/"); len(got) != 10 || r.Changed == 0 {
-		t.Errorf("%d keys outside the range are left, %d changed", len(got), r.Changed)
-	}
 }
 
 // writers put different keys until ctx ends, and then return the last acknowledged value of each.
@@ -182,63 +189,67 @@ func writers(t *testing.T, ctx context.Context, c *client.Client, keys int) func
 // A backup continues on another member, at the same revision, if the first one fails.
 func TestBackupOutlivesMember(t *testing.T) {
 	t.Parallel()
-	nodes, c := cluster(t)
-	fill(t, c, "k/", 400, strings.Repeat("v", 20<<10)) // more than the buffers of a connection hold
-	m := &meeting{lose: func() {
-		if err := nodes.Kill(t.Context(), nodes.Leader()); err != nil {
-			t.Error(err)
+	testsched.Virtual(t, func(t *testing.T) {
+		nodes, c := cluster(t)
+		fill(t, c, "k/", 400, strings.Repeat("v", 20<<10)) // more than the buffers of a connection hold
+		m := &meeting{lose: func() {
+			if err := nodes.Kill(t.Context(), nodes.Leader()); err != nil {
+				t.Error(err)
+			}
+			fill(t, c, "k/", 10, "later")
+		}}
+		s, err := backup.Write(t.Context(), backup.Of(c), m, backup.Options{})
+		if err != nil || s.Count != 400 {
+			t.Fatalf("%+v, %v", s, err)
 		}
-		fill(t, c, "k/", 10, "later")
-	}}
-	s, err := backup.Write(t.Context(), backup.Of(c), m, backup.Options{})
-	if err != nil || s.Count != 400 {
-		t.Fatalf("%+v, %v", s, err)
-	}
-	if _, all, err := keysOf(m.Bytes()); err != nil || len(all) != 400 || len(all[0].Value) != 20<<10 {
-		t.Errorf("%d keys, %v", len(all), err)
-	}
+		if _, all, err := keysOf(m.Bytes()); err != nil || len(all) != 400 || len(all[0].Value) != 20<<10 {
+			t.Errorf("%d keys, %v", len(all), err)
+		}
+	})
 }
 
 // A new cluster can be created from the last member after the majority is lost.
 func TestBackupFromOneSurvivor(t *testing.T) {
 	t.Parallel()
-	nodes, c := cluster(t)
-	fill(t, c, "k/", 300, "v")
-	before := c.Addresses()
-	leader := nodes.Leader()
-	var survivor string
-	for _, name := range nodes.Names() {
-		if name == leader || survivor != "" {
-			if err := nodes.Kill(t.Context(), name); err != nil {
-				t.Fatal(err)
+	testsched.Virtual(t, func(t *testing.T) {
+		nodes, c := cluster(t)
+		fill(t, c, "k/", 300, "v")
+		before := c.Addresses()
+		leader := nodes.Leader()
+		var survivor string
+		for _, name := range nodes.Names() {
+			if name == leader || survivor != "" {
+				if err := nodes.Kill(t.Context(), name); err != nil {
+					t.Fatal(err)
+				}
+				continue
 			}
-			continue
+			survivor = name
 		}
-		survivor = name
-	}
-	var file bytes.Buffer
-	if _, err := backup.Write(t.Context(), backup.Of(shortTimeoutClient(t, before)), &file, backup.Options{}); err == nil {
-		t.Error("a linearizable backup succeeds without a majority")
-	}
-	file.Reset()
-	s, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Read: backup.Read{Stale: true, At: survivor}})
-	if err != nil || s.StaleAt != survivor {
-		t.Fatalf("%+v, %v", s, err)
-	}
-	head, all, err := keysOf(file.Bytes())
-	if err != nil || head.StaleAt != survivor || len(all) == 0 || uint64(len(all)) != s.Count {
-		t.Fatalf("%+v, %v", head, err)
-	}
-	_, fresh := cluster(t)
-	if r := restored(t, backup.Of(fresh), file.Bytes()); r.Put != s.Count {
-		t.Errorf("%+v", r)
-	}
+		var file bytes.Buffer
+		if _, err := backup.Write(t.Context(), backup.Of(shortTimeoutClient(t, before)), &file, backup.Options{}); err == nil {
+			t.Error("a linearizable backup succeeds without a majority")
+		}
+		file.Reset()
+		s, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Read: backup.Read{Stale: true, At: survivor}})
+		if err != nil || s.StaleAt != survivor {
+			t.Fatalf("%+v, %v", s, err)
+		}
+		head, all, err := keysOf(file.Bytes())
+		if err != nil || head.StaleAt != survivor || len(all) == 0 || uint64(len(all)) != s.Count {
+			t.Fatalf("%+v, %v", head, err)
+		}
+		_, fresh := cluster(t)
+		if r := restored(t, backup.Of(fresh), file.Bytes()); r.Put != s.Count {
+			t.Errorf("%+v", r)
+		}
+	})
 }
 
 // shortTimeoutClient returns a client with a short timeout.
 func shortTimeoutClient(t *testing.T, addresses []string) *client.Client {
 	t.Helper()
-	c, err := client.Dial(addresses, client.WithTimeout(time.Second))
+	c, err := client.Dial(addresses, client.WithTimeout(time.Second), client.WithDialOptions(testsched.DialOption(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"kv/client/backup"
 	"kv/node"
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 // lone returns the client of a single node.
@@ -186,39 +187,41 @@ func TestRestoreIntoSlowCluster(t *testing.T) {
 // A member that was restarted alone has applied nothing. Its backup must not even begin.
 func TestBackupOfRestartedMember(t *testing.T) {
 	t.Parallel()
-	nodes, c := cluster(t)
-	fill(t, c, "k/", 10, "v")
-	member := nodes.Leader()
-	for _, name := range nodes.Names() {
-		if err := nodes.Kill(t.Context(), name); err != nil {
-			t.Fatal(err)
+	testsched.Virtual(t, func(t *testing.T) {
+		nodes, c := cluster(t)
+		fill(t, c, "k/", 10, "v")
+		member := nodes.Leader()
+		for _, name := range nodes.Names() {
+			if err := nodes.Kill(t.Context(), name); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	start := func(name string) {
-		if err := nodes.Start(t.Context(), name); err != nil {
-			t.Fatal(err)
+		start := func(name string) {
+			if err := nodes.Start(t.Context(), name); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	start(member)
-	var file bytes.Buffer
-	stale := backup.Options{Read: backup.Read{Stale: true}}
-	if _, err := backup.Write(t.Context(), backup.Of(c), &file, stale); err == nil || !strings.Contains(err.Error(), "has not loaded its keys") || file.Len() > 0 {
-		t.Fatalf("%v, %q", err, file.String())
-	}
-	for _, name := range nodes.Names() {
-		if name != member {
-			start(name)
+		start(member)
+		var file bytes.Buffer
+		stale := backup.Options{Read: backup.Read{Stale: true}}
+		if _, err := backup.Write(t.Context(), backup.Of(c), &file, stale); err == nil || !strings.Contains(err.Error(), "has not loaded its keys") || file.Len() > 0 {
+			t.Fatalf("%v, %q", err, file.String())
 		}
-	}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) { // the first one that succeeds is whole
-		s, err := backup.Write(t.Context(), backup.Of(c), &file, stale)
-		if err == nil && s.Count == 10 {
-			return
+		for _, name := range nodes.Names() {
+			if name != member {
+				start(name)
+			}
 		}
-		if err == nil || time.Now().After(deadline) {
-			t.Fatalf("%+v, %v", s, err)
+		for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) { // the first one that succeeds is whole
+			s, err := backup.Write(t.Context(), backup.Of(c), &file, stale)
+			if err == nil && s.Count == 10 {
+				return
+			}
+			if err == nil || time.Now().After(deadline) {
+				t.Fatalf("%+v, %v", s, err)
+			}
 		}
-	}
+	})
 }
 
 // refounded is a member that has lost its data and was started with -bootstrap.

@@ -27,7 +27,7 @@ var cluster *playground.Cluster
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	testsched.Parallel(2)
+	testsched.Spread()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var err error

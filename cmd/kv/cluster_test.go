@@ -98,8 +98,8 @@ func TestExitCodes(t *testing.T) {
 		st, err := c.Status(t.Context(), leader.address())
 		return err == nil && st.Role != client.RoleLeader, st.Role
 	})
-	certain(func() result { return kv(t, at, "put", "k", "v", "-timeout", "2s", "-o", "json") }).
-		expect(t, 5, `"outcome":"not done"`, `"exit_code":5}`)
+	// TestWriteWithoutMajority in package repl has the write, whose outcome depends on time.
+	kv(t, at, "get", "k", "-timeout", "2s", "-o", "json").expect(t, 5, `"exit_code":5}`)
 }
 
 func TestAddAndRemoveNode(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 // reworded are the parts of the scenarios of e01555d that compare plain output which b749f9c has changed: tabs between
@@ -23,40 +25,39 @@ var reworded = map[string][]string{
 	},
 }
 
-// TestScenarios plays the scripts that e01555d came with. Only the one of its README is quick.
+// TestScenarios plays the scripts that e01555d came with.
 func TestScenarios(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
 	files, err := filepath.Glob("testdata/e01555d/*.kv")
 	if err != nil || len(files) != 14 {
 		t.Fatal(files, err)
 	}
 	for _, file := range files {
-		name := filepath.Base(file)
-		t.Run(name, func(t *testing.T) {
-			if name != "failover.kv" {
-				needsLong(t)
-			}
-			t.Parallel()
-			text, err := os.ReadFile(file)
-			must(t, err)
-			script := filepath.Join(t.TempDir(), name)
-			must(t, os.WriteFile(script, []byte(strings.NewReplacer(reworded[name]...).Replace(string(text))), 0o600))
-			call(t, "", "playground", "-free-ports", "-f", script).expect(t, 0, "PASS  "+name)
-		})
+		t.Run(filepath.Base(file), func(t *testing.T) { playScenario(t, file) })
 	}
+}
+
+// TestScenarioOfTheOldReadme plays the only script that is quick.
+func TestScenarioOfTheOldReadme(t *testing.T) { playScenario(t, "testdata/e01555d/failover.kv") }
+
+func playScenario(t *testing.T, file string) {
+	t.Parallel()
+	name := filepath.Base(file)
+	text, err := os.ReadFile(file)
+	must(t, err)
+	script := filepath.Join(t.TempDir(), name)
+	must(t, os.WriteFile(script, []byte(strings.NewReplacer(reworded[name]...).Replace(string(text))), 0o600))
+	call(t, "", "playground", "-free-ports", "-f", script).expect(t, 0, "PASS  "+name)
 }
 
 // TestOldChaosLine runs the line of the README of e01555d, which takes 45 s.
 func TestOldChaosLine(t *testing.T) {
-	needsLong(t)
+	testsched.Long(t)
+	t.Parallel()
 	var out strings.Builder
 	args := []string{"playground", "-free-ports", "-nodes", "5", "-c", "chaos -seed 42 -for 40s -rate 500/s -clients 16"}
 	result{code: run(t.Context(), args, streams{nil, &out, &out}), out: out.String()}.expect(t, 0, "PASS")
-}
-
-func needsLong(t *testing.T) {
-	if os.Getenv("KV_LONG") == "" || testing.Short() {
-		t.Skip("needs KV_LONG=1")
-	}
 }
 
 // TestOldFlags: the arguments and flags that a line of e01555d comes to.

@@ -2,9 +2,16 @@ package main
 
 import (
 	"encoding/json"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -21,7 +28,7 @@ var allowed = map[string][]string{
 
 	"kv/repl/ptytest": {"github.com/creack/pty", "github.com/hinshun/vt10x"},
 
-	"kv/repl/internal/transcript": {"kv/node/etcd/etcdtest", "go.etcd.io/etcd/api/v3", grpcLib, "kv/node/memdir", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
+	"kv/repl/internal/transcript": {"kv/node/etcd/etcdtest", "go.etcd.io/etcd/api/v3", grpcLib, "kv/node/memdir", "kv/node/testsched", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
 
 	"kv/repl/cluster": {"kv/client", "kv/proto/kverr", "kv/proto/pki", "kv/repl/command", "kv/repl/print", "github.com/fatih/color"},
 
@@ -85,7 +92,7 @@ var allowed = map[string][]string{
 
 	"kv/node/memdir": {},
 
-	"kv/node/testsched": {},
+	"kv/node/testsched": {"kv/node/internal/memnet", "kv/proto/dial", grpcLib},
 
 	"kv/node/clock": {},
 
@@ -199,14 +206,19 @@ const (
 var everywhere = []string{"google.golang.org/protobuf", "golang.org/x", "kv/proto/textfile"}
 
 type goPackage struct {
-	ImportPath, Doc string
-	Imports         []string
-	Standard        bool
+	ImportPath, Doc                        string
+	Dir                                    string
+	Imports, Deps, GoFiles, IgnoredGoFiles []string
+	Standard                               bool
 }
+
+var listPackages = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "list", "-json=ImportPath,Doc,Dir,Imports,Deps,GoFiles,IgnoredGoFiles", "kv/...").Output()
+})
 
 func packages(t *testing.T) []goPackage {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-json=ImportPath,Doc,Imports", "kv/...").Output()
+	out, err := listPackages()
 	if err != nil {
 		t.Fatalf("list packages: %v", err)
 	}
@@ -258,6 +270,64 @@ func TestCommandsUseTheHost(t *testing.T) {
 			if slices.Contains(commands, p.ImportPath) && slices.Contains([]string{"os", "os/exec", "net", "net/http"}, path) {
 				t.Errorf("%s may not import %s", p.ImportPath, path)
 			}
+		}
+	}
+}
+
+// opensSockets matches what listens, dials or asks DNS.
+var opensSockets = regexp.MustCompile(`^(net\.(Dial.*|Listen|Listen(Config|Packet|TCP|UDP)|Lookup.*|Resolve.*|DefaultResolver)|` +
+	`tls\.(Dial.*|Listen)|http\.(Get|Head|Post.*|ListenAndServe.*|(Default)?(Client|Transport))|` +
+	`grpc\.(Dial|DialContext|NewClient)|(syscall|unix)\.Socket)$`)
+
+// ownSockets are the files that may use something of opensSockets.
+var ownSockets = map[string][]string{
+	// The operating system's dial.Network.
+	"kv/proto/dial/tcp.go": {"net.Listen", "net.Dialer", "net.DefaultResolver"},
+	// They give gRPC a dialer that uses package dial.
+	"kv/client/internal/route/pool.go": {"grpc.NewClient"},
+	"kv/node/join.go":                  {"grpc.NewClient"},
+	"kv/node/transport/conn.go":        {"grpc.NewClient"},
+	// A playground reserves real ports unless it has a dial.Network.
+	"kv/node/playground/ports.go":          {"net.Listen", "net.ListenPacket"},
+	"kv/node/playground/bindport_linux.go": {"unix.Socket"},
+	"kv/node/playground/bindport_other.go": {"net.Listen"},
+	// They serve tests of real processes.
+	"kv/node/playground/slowlink/slowlink.go": {"net.Listen", "net.Dial"},
+	"kv/node/etcd/etcdtest/etcdtest.go":       {"net.Listen"},
+}
+
+// TestSocketsComeFromDial: in a test with a network in memory, any other socket would reach a real port.
+func TestSocketsComeFromDial(t *testing.T) {
+	t.Parallel()
+	for _, p := range packages(t) {
+		if top := strings.Split(p.ImportPath, "/")[1]; !slices.Contains([]string{"node", "client", "proto"}, top) {
+			continue
+		}
+		for _, name := range slices.Concat(p.GoFiles, p.IgnoredGoFiles) {
+			if strings.HasSuffix(name, "_test.go") {
+				continue
+			}
+			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
+			must(t, err)
+			for n := range ast.Preorder(file) {
+				if s, ok := n.(*ast.SelectorExpr); ok {
+					used, path := types.ExprString(s), p.ImportPath+"/"+name
+					if _, qualified := s.X.(*ast.Ident); qualified && opensSockets.MatchString(used) && !slices.Contains(ownSockets[path], used) {
+						t.Errorf("%s uses %s instead of package dial", path, used)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestProgramHasNoTestCode(t *testing.T) {
+	t.Parallel()
+	all := packages(t)
+	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
+	for _, path := range []string{"kv/node/internal/memnet", "kv/node/testsched", "testing/synctest"} {
+		if slices.Contains(program.Deps, path) {
+			t.Errorf("the program imports %s", path)
 		}
 	}
 }

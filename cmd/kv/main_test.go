@@ -16,7 +16,6 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
-	"kv/repl/print"
 )
 
 const (
@@ -52,7 +51,7 @@ func TestMain(m *testing.M) {
 		os.Setenv("GOENV", strings.TrimSpace(string(file)))
 	}
 	os.Setenv("XDG_CONFIG_HOME", os.DevNull) // the developer's logins are not for tests
-	testsched.Parallel(8)
+	testsched.Spread()
 	code := m.Run()
 	if shared.cluster != nil {
 		shared.cluster.Close()
@@ -132,17 +131,6 @@ func call(t testing.TB, stdin string, args ...string) result {
 func kv(t testing.TB, env []string, args ...string) result {
 	t.Helper()
 	return finish(t, kvCommand(t, env, args...))
-}
-
-// certain repeats a write until its outcome is known: its time can be over while the last attempt is on its
-// way.
-func certain(write func() result) (r result) {
-	for range 5 {
-		if r = write(); r.code != print.ExitUnknown {
-			break
-		}
-	}
-	return r
 }
 
 // kvCommand makes a process of kv in a directory of its own.

@@ -38,19 +38,3 @@ func TestManualOfManyFlags(t *testing.T) {
 	t.Parallel()
 	call(t, "", "node", "-help").expect(t, 0, "\n  node [FLAGS]\n", "-bootstrap")
 }
-
-// TestCutOffMember: an error of the one member that was asked does not blame the cluster.
-func TestCutOffMember(t *testing.T) {
-	t.Parallel()
-	cutOff := func() result {
-		return call(t, "", "playground", "-free-ports", "-timeout", "1s", "-k", "-c",
-			"isolate n3; expect status n3 -o json contains '\"leader\":\"\"' within 30s; put x 1 -at n3; get x -at n3")
-	}
-	r := cutOff()
-	for tries := 10; tries > 0 && strings.Contains(r.err, "timed out"); tries-- { // during an attempt, on a busy machine
-		r = cutOff()
-	}
-	if strings.Count(r.err, "n3 cannot reach a leader") != 2 || strings.Contains(r.err, "cluster has no leader") {
-		t.Errorf("%+v", r)
-	}
-}

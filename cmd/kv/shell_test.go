@@ -152,6 +152,7 @@ func TestHelp(t *testing.T) {
 	}
 }
 
+// TestWriteWithoutMajority in package repl has the write, whose outcome depends on time.
 func TestWithoutMajority(t *testing.T) {
 	t.Parallel()
 	c, err := playground.Open(t.Context(), playground.Config{FreePorts: true})
@@ -169,15 +170,14 @@ func TestWithoutMajority(t *testing.T) {
 		code int
 		text string
 	}{
-		"put a 1 -timeout 2s -addr": {5, "Nothing was changed."},
-		"get a -timeout 2s -addr":   {5, "no leader"},
-		"get a -stale -addr":        {3, "not found"},
-		"bench -timeout 2s":         {5, "no leader"},
+		"get a -timeout 2s -addr": {5, "no leader"},
+		"get a -stale -addr":      {3, "not found"},
+		"bench -timeout 2s":       {5, "no leader"},
 		"bench -timeout 2s -mix get -stale -warmup 0 -duration 100ms": {0, "get"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
-			certain(func() result { return call(t, "", append(strings.Fields(args), addr)...) }).expect(t, want.code, want.text)
+			call(t, "", append(strings.Fields(args), addr)...).expect(t, want.code, want.text)
 		})
 	}
 }

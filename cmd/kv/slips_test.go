@@ -115,10 +115,9 @@ func expectNoKeysServed(t *testing.T, m *member, probes string) {
 		health, _ := healthpb.NewHealthClient(conn).Check(t.Context(), new(healthpb.HealthCheckRequest))
 		return status.Code(err) == codes.Unavailable && strings.Contains(err.Error(), why) && health.GetStatus() == healthpb.HealthCheckResponse_NOT_SERVING, err
 	})
-	for _, line := range []string{"get k", "get k -stale", "list", "lease list"} {
+	for _, line := range []string{"get k", "get k -stale", "list", "lease list", "put k v"} {
 		call(t, "", append(strings.Fields(line), "-addr", m.address())...).expect(t, 1, why)
 	}
-	certain(func() result { return call(t, "", "put", "k", "v", "-addr", m.address()) }).expect(t, 1, why)
 	for _, probe := range [][2]string{{probes, "/readyz"}, {m.address(), "/health"}, {m.address(), "/health?serializable=true"}} {
 		if code, body := httpGet(t, probe[0], probe[1]); code != http.StatusServiceUnavailable || !strings.Contains(body, why) {
 			t.Errorf("%s answers %d %s", probe[1], code, body)

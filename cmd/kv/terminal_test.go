@@ -45,26 +45,22 @@ func TestReadmeConversation(t *testing.T) {
 		return reader.ReplaceAllString(times.ReplaceAllString(text, "TIME"), "from a member  ")
 	}
 	want = plain(want)
-	var got string
-	for range 3 { // on a busy machine an election can take another course
-		x := open(t, nil, "playground", "-free-ports", "-color", "never")
-		for line := range strings.Lines(want) {
-			if prompt, command, ok := strings.Cut(strings.TrimSpace(line), "> "); ok && strings.HasPrefix(prompt, "playground ") {
-				x.Wait(`^playground n\d\[leader\] .*` + regexp.QuoteMeta(prompt[len(prompt)-3:]) + `>$`)
-				x.Press(command + "\r")
-			}
-		}
-		x.Wait(`(?s)> why\n.*\nplayground .*>$`)
-		_, got, _ = strings.Cut(x.Screen(), "\nplayground ")
-		got = plain("playground " + got[:strings.LastIndex(got, "\nplayground ")])
-		if strings.Contains(got, "playground n3[leader]") { // either of the two may win
-			got = strings.NewReplacer("n2 and n3", "n2 and n3", "n2", "n3", "n3", "n2").Replace(got)
-		}
-		if got == want {
-			return
+	x := open(t, nil, "playground", "-free-ports", "-color", "never", "-heartbeat", "10s") // only the kill causes an election
+	for line := range strings.Lines(want) {
+		if prompt, command, ok := strings.Cut(strings.TrimSpace(line), "> "); ok && strings.HasPrefix(prompt, "playground ") {
+			x.Wait(`^playground n\d\[leader\] .*` + regexp.QuoteMeta(prompt[len(prompt)-3:]) + `>$`)
+			x.Press(command + "\r")
 		}
 	}
-	t.Errorf("the README shows\n%s\nand kv\n%s", want, got)
+	x.Wait(`(?s)> why\n.*\nplayground .*>$`)
+	_, got, _ := strings.Cut(x.Screen(), "\nplayground ")
+	got = plain("playground " + got[:strings.LastIndex(got, "\nplayground ")])
+	if strings.Contains(got, "playground n3[leader]") { // either of the two may win
+		got = strings.NewReplacer("n2 and n3", "n2 and n3", "n2", "n3", "n3", "n2").Replace(got)
+	}
+	if got != want {
+		t.Errorf("the README shows\n%s\nand kv\n%s", want, got)
+	}
 }
 
 // TestPromptComesBack: while no member answers, the prompt says so, and it comes back by itself.

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -64,7 +65,7 @@ func presenting(own *pki.Credentials) *tls.Config {
 }
 
 func connect(t *testing.T, address string, own *pki.Credentials) conn {
-	c := must(grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(credentials.NewTLS(presenting(own)))))
+	c := must(grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(credentials.NewTLS(presenting(own))), testsched.DialOption(t)))
 	t.Cleanup(func() { c.Close() })
 	return conn{c, t, testContext(t)}
 }

@@ -2,7 +2,6 @@ package auth_test
 
 import (
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/auth"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -23,62 +23,69 @@ import (
 func newClient(t *testing.T, own *pki.Credentials, address string) *client.Client {
 	file := filepath.Join(t.TempDir(), "user.pem")
 	expect(t, own.Write(file, time.Now()), nil)
-	c := must(client.Dial([]string{address}, client.WithCredentials(file), client.WithTimeout(timeout)))
+	c := must(client.Dial([]string{address}, client.WithCredentials(file), client.WithTimeout(timeout), client.WithDialOptions(testsched.DialOption(t))))
 	t.Cleanup(func() { c.Close() })
 	return c
 }
 
 // served returns the certificate that a member presents.
-func (m *member) served() *x509.Certificate {
-	conn := must(tls.Dial("tcp", m.KVAddress(), presenting(nil)))
+func (m *member) served(t *testing.T) *x509.Certificate {
+	conn := must(dialTLS(t, m.KVAddress(), presenting(nil)))
 	defer conn.Close()
 	return conn.ConnectionState().PeerCertificates[0]
 }
 
 func TestRenewalUnderLoad(t *testing.T) {
-	const age = 30 * time.Minute // more than a third of the lifetime
-	c := newCluster(t, func(cfg *node.Config) {
-		now := cfg.Now
-		cfg.CertificateLifetime, cfg.Now = time.Hour, func() time.Time { return now().Add(-age) }
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const age = 30 * time.Minute // more than a third of the lifetime
+		c := newCluster(t, func(cfg *node.Config) {
+			now := cfg.Now
+			cfg.CertificateLifetime, cfg.Now = time.Hour, func() time.Time { return now().Add(-age) }
+		})
+		alice := c.user("alice", readWrite("app/"))
+		c.skew.Store(int64(age))
+		user, ctx := newClient(t, alice, c.leader().KVAddress()), testContext(t)
+		due := func(leaf *x509.Certificate) bool { return time.Now().After(pki.RenewAt(leaf)) }
+		if !due(alice.Leaf()) {
+			t.Fatal("the first certificate needs no renewal")
+		}
+		await(t, "all renewals", func() bool {
+			_, err := user.Put(ctx, "app/k", nil)
+			expect(t, err, nil)
+			return !due(user.Credentials().Leaf()) && !slices.ContainsFunc(c.members, func(m *member) bool { return due(m.served(t)) })
+		})
+		c.skew.Add(int64(40 * time.Minute))
+		for _, m := range c.members {
+			m.as(t, alice).expect(put("app/k"), kverr.ErrUnauthenticated)
+			m.as(t, user.Credentials()).expect(put("app/k"), nil)
+		}
 	})
-	alice := c.user("alice", readWrite("app/"))
-	c.skew.Store(int64(age))
-	user, ctx := newClient(t, alice, c.leader().KVAddress()), testContext(t)
-	due := func(leaf *x509.Certificate) bool { return time.Now().After(pki.RenewAt(leaf)) }
-	if !due(alice.Leaf()) {
-		t.Fatal("the first certificate needs no renewal")
-	}
-	await(t, "all renewals", func() bool {
-		_, err := user.Put(ctx, "app/k", nil)
-		expect(t, err, nil)
-		return !due(user.Credentials().Leaf()) && !slices.ContainsFunc(c.members, func(m *member) bool { return due(m.served()) })
-	})
-	c.skew.Add(int64(40 * time.Minute))
-	for _, m := range c.members {
-		m.as(t, alice).expect(put("app/k"), kverr.ErrUnauthenticated)
-		m.as(t, user.Credentials()).expect(put("app/k"), nil)
-	}
 }
 
 func TestValidity(t *testing.T) {
-	c := newCluster(t, nil)
-	alice, m := c.user("alice", readWrite("app/")), c.leader()
-	t.Run("clock skew", func(t *testing.T) {
-		for _, skew := range []time.Duration{10 * time.Minute, -10 * time.Minute} {
-			m.as(t, reissue(m.ca(), alice, time.Now().Add(skew))).expect(put("app/k"), nil)
-		}
-		for _, skew := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
-			err := m.as(t, reissue(m.ca(), alice, time.Now().Add(skew))).err(put("app/k"))
-			if expect(t, err, kverr.ErrUnauthenticated); !strings.Contains(err.Error(), "the clock of "+m.Name()) {
-				t.Errorf("the error does not name the clock: %v", err)
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, nil)
+		alice, m := c.user("alice", readWrite("app/")), c.leader()
+		part(t, "clock skew", func(t *testing.T) {
+			for _, skew := range []time.Duration{10 * time.Minute, -10 * time.Minute} {
+				m.as(t, reissue(m.ca(), alice, time.Now().Add(skew))).expect(put("app/k"), nil)
 			}
-		}
-	})
-	t.Run("fixed lifetime", func(t *testing.T) {
-		token := c.do(&kvv1.CreateTokenRequest{User: "alice", ValidMs: hourMs}).(*kvv1.CreateTokenResponse).GetToken()
-		fixed := must(client.Login(testContext(t), []string{m.KVAddress()}, token, client.WithTimeout(timeout)))
-		m.as(t, fixed).expect(new(kvv1.RenewRequest), kverr.ErrPermissionDenied)
-		m.as(t, alice).expect(new(kvv1.RenewRequest), nil)
+			for _, skew := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
+				err := m.as(t, reissue(m.ca(), alice, time.Now().Add(skew))).err(put("app/k"))
+				if expect(t, err, kverr.ErrUnauthenticated); !strings.Contains(err.Error(), "the clock of "+m.Name()) {
+					t.Errorf("the error does not name the clock: %v", err)
+				}
+			}
+		})
+		part(t, "fixed lifetime", func(t *testing.T) {
+			token := c.do(&kvv1.CreateTokenRequest{User: "alice", ValidMs: hourMs}).(*kvv1.CreateTokenResponse).GetToken()
+			fixed := must(client.Login(testContext(t), []string{m.KVAddress()}, token, client.WithTimeout(timeout),
+				client.WithDialOptions(testsched.DialOption(t))))
+			m.as(t, fixed).expect(new(kvv1.RenewRequest), kverr.ErrPermissionDenied)
+			m.as(t, alice).expect(new(kvv1.RenewRequest), nil)
+		})
 	})
 }
 
@@ -94,44 +101,47 @@ func companyCA() (*x509.Certificate, *auth.CA) {
 }
 
 func TestExternalCA(t *testing.T) {
-	root, ca := companyCA()
-	issue := func(kind pki.Kind, name string) *pki.Credentials {
-		key := pki.NewKey()
-		leaf := must(ca.Issue(auth.Subject{Identity: pki.Identity{Kind: kind, Name: name}, Key: key.Public(), Lifetime: time.Hour}, time.Now()))
-		return &pki.Credentials{Chain: []*x509.Certificate{leaf, ca.Certificate}, Key: key, CAs: []*x509.Certificate{root}}
-	}
-	install := func(files node.TLSFiles, name string) *x509.Certificate {
-		own := issue(pki.Member, name)
-		expect(t, os.WriteFile(files.CA, pki.EncodeCertificates(root), 0o600), nil)
-		expect(t, os.WriteFile(files.Cert, pki.EncodeCertificates(own.Chain...), 0o600), nil)
-		expect(t, os.WriteFile(files.Key, pki.EncodeKey(own.Key), 0o600), nil)
-		return own.Leaf()
-	}
-	c := newCluster(t, func(cfg *node.Config) {
-		dir := t.TempDir()
-		cfg.TLS = node.TLSFiles{CA: filepath.Join(dir, "ca"), Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}
-		install(cfg.TLS, cfg.Name)
-	})
-	n1, n2, n3, alice := c.members[0], c.members[1], c.members[2], issue(pki.User, "alice")
-	n2.as(t, alice).expect(put("app/k"), kverr.ErrUnauthenticated)
-	c.do(&kvv1.AddUserRequest{Name: "alice", Grants: readWrite("app/")})
-	n2.as(t, alice).expect(put("app/k"), nil)
-	n2.as(t, alice).expect(put("other"), kverr.ErrPermissionDenied)
-	n2.as(t, forge(foreignCA(), alice)).expect(put("app/k"), kverr.ErrUnauthenticated)
-	n2.as(t, issue(pki.Member, "n9")).expect(put("app/k"), kverr.ErrUnauthenticated)
-	n2.raft(t, issue(pki.Member, "n9"), "n9@0").expect(new(kvv1.IdentifyRequest), kverr.ErrUntrusted)
-	n2.admin(t).expect(&kvv1.CreateTokenRequest{User: "alice"}, kverr.ErrExternalCA)
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		root, ca := companyCA()
+		issue := func(kind pki.Kind, name string) *pki.Credentials {
+			key := pki.NewKey()
+			leaf := must(ca.Issue(auth.Subject{Identity: pki.Identity{Kind: kind, Name: name}, Key: key.Public(), Lifetime: time.Hour}, time.Now()))
+			return &pki.Credentials{Chain: []*x509.Certificate{leaf, ca.Certificate}, Key: key, CAs: []*x509.Certificate{root}}
+		}
+		install := func(files node.TLSFiles, name string) *x509.Certificate {
+			own := issue(pki.Member, name)
+			expect(t, os.WriteFile(files.CA, pki.EncodeCertificates(root), 0o600), nil)
+			expect(t, os.WriteFile(files.Cert, pki.EncodeCertificates(own.Chain...), 0o600), nil)
+			expect(t, os.WriteFile(files.Key, pki.EncodeKey(own.Key), 0o600), nil)
+			return own.Leaf()
+		}
+		c := newCluster(t, func(cfg *node.Config) {
+			dir := t.TempDir()
+			cfg.TLS = node.TLSFiles{CA: filepath.Join(dir, "ca"), Cert: filepath.Join(dir, "cert"), Key: filepath.Join(dir, "key")}
+			install(cfg.TLS, cfg.Name)
+		})
+		n1, n2, n3, alice := c.members[0], c.members[1], c.members[2], issue(pki.User, "alice")
+		n2.as(t, alice).expect(put("app/k"), kverr.ErrUnauthenticated)
+		c.do(&kvv1.AddUserRequest{Name: "alice", Grants: readWrite("app/")})
+		n2.as(t, alice).expect(put("app/k"), nil)
+		n2.as(t, alice).expect(put("other"), kverr.ErrPermissionDenied)
+		n2.as(t, forge(foreignCA(), alice)).expect(put("app/k"), kverr.ErrUnauthenticated)
+		n2.as(t, issue(pki.Member, "n9")).expect(put("app/k"), kverr.ErrUnauthenticated)
+		n2.raft(t, issue(pki.Member, "n9"), "n9@0").expect(new(kvv1.IdentifyRequest), kverr.ErrUntrusted)
+		n2.admin(t).expect(&kvv1.CreateTokenRequest{User: "alice"}, kverr.ErrExternalCA)
 
-	old, next := n2.served(), install(n1.cfg.TLS, "n1")
-	install(n2.cfg.TLS, "another-name")
-	await(t, "the files to be read", func() bool { return n1.served().Equal(next) && len(c.log.lines("cannot renew")) > 0 })
-	if !n2.served().Equal(old) {
-		t.Error("n2 uses the certificate of another member")
-	}
-	c.kill(n3)
-	n3.cfg.TLS = node.TLSFiles{} // the data directory has the paths
-	c.start(n3)
-	c.catchUp()
-	_, err := newClient(t, alice, n3.KVAddress()).Put(testContext(t), "app/k", nil)
-	expect(t, err, nil)
+		old, next := n2.served(t), install(n1.cfg.TLS, "n1")
+		install(n2.cfg.TLS, "another-name")
+		await(t, "the files to be read", func() bool { return n1.served(t).Equal(next) && len(c.log.lines("cannot renew")) > 0 })
+		if !n2.served(t).Equal(old) {
+			t.Error("n2 uses the certificate of another member")
+		}
+		c.kill(n3)
+		n3.cfg.TLS = node.TLSFiles{} // the data directory has the paths
+		c.start(n3)
+		c.catchUp()
+		_, err := newClient(t, alice, n3.KVAddress()).Put(testContext(t), "app/k", nil)
+		expect(t, err, nil)
+	})
 }

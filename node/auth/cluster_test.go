@@ -3,6 +3,7 @@ package auth_test
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"log/slog"
@@ -30,7 +31,6 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	testsched.Parallel(4)
 	m.Run()
 }
 
@@ -51,6 +51,23 @@ func expect(t *testing.T, err, want error) {
 	if !errors.Is(err, want) {
 		t.Fatalf("got error %v, want %v", err, want)
 	}
+}
+
+// part runs a part of a test. There are no subtests in virtual time.
+func part(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Log(name)
+	test(t)
+}
+
+// dialTLS is tls.Dial on the test's network.
+func dialTLS(t *testing.T, address string, cfg *tls.Config) (*tls.Conn, error) {
+	conn := tls.Client(must(testsched.TCP(t).Dial(t.Context(), address, 0)), cfg)
+	if err := conn.Handshake(); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
 }
 
 func testContext(t *testing.T) context.Context {
@@ -79,13 +96,11 @@ type cluster struct {
 
 type member struct {
 	*node.Node
-	cfg   node.Config
-	ports [2]*os.File // stay bound while the member is down, so that no other test gets them
+	cfg node.Config
 }
 
-// newCluster marks the test as parallel and starts n1, n2 and n3. tune may be nil.
+// newCluster starts n1, n2 and n3. tune may be nil.
 func newCluster(t *testing.T, tune func(*node.Config)) *cluster {
-	t.Parallel()
 	c := &cluster{t: t, tune: tune}
 	c.open("n1", "")
 	c.join("n2", "n3")
@@ -95,15 +110,10 @@ func newCluster(t *testing.T, tune func(*node.Config)) *cluster {
 func (c *cluster) open(name, token string) *member {
 	m := &member{cfg: node.Config{
 		Name: name, DataDir: c.t.TempDir(), Secure: true, Bootstrap: token == "", Token: token,
-		StallTimeout: timeout, SegmentBytes: 1 << 20,
+		StallTimeout: timeout, SegmentBytes: 1 << 20, Network: testsched.TCP(c.t).Network,
 		Logger: slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		Now:    func() time.Time { return time.Now().Add(time.Duration(c.skew.Load())) },
 	}}
-	for i := range m.ports {
-		l := listen(c.t)
-		m.ports[i] = must(l.(*net.TCPListener).File())
-		c.t.Cleanup(func() { m.ports[i].Close() })
-	}
 	if c.tune != nil {
 		c.tune(&m.cfg)
 	}
@@ -112,14 +122,19 @@ func (c *cluster) open(name, token string) *member {
 }
 
 func listen(t *testing.T) net.Listener {
-	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	l := must(testsched.TCP(t).Listen("127.0.0.1:0"))
 	t.Cleanup(func() { l.Close() })
 	return l
 }
 
 func (c *cluster) start(members ...*member) {
+	tcp := testsched.TCP(c.t)
 	for _, m := range members {
-		m.cfg.KVListener, m.cfg.RaftListener = must(net.FileListener(m.ports[0])), must(net.FileListener(m.ports[1]))
+		if m.Node == nil {
+			m.cfg.KVListener, m.cfg.RaftListener = listen(c.t), listen(c.t)
+		} else {
+			m.cfg.KVListener, m.cfg.RaftListener = must(tcp.Listen(m.KVAddress())), must(tcp.Listen(m.RaftAddress()))
+		}
 		m.Node = must(node.Open(m.cfg))
 		c.t.Cleanup(m.Kill)
 		c.members = append(c.members, m)
@@ -231,7 +246,8 @@ func (c *cluster) token(user string) string {
 func (c *cluster) user(name string, grants *kvv1.Grants) *pki.Credentials {
 	c.do(&kvv1.AddUserRequest{Name: name, Grants: grants})
 	defer c.catchUp()
-	return must(client.Login(testContext(c.t), []string{c.follower().KVAddress()}, c.token(name), client.WithTimeout(timeout)))
+	return must(client.Login(testContext(c.t), []string{c.follower().KVAddress()}, c.token(name), client.WithTimeout(timeout),
+		client.WithDialOptions(testsched.DialOption(c.t))))
 }
 
 func readWrite(prefix string) *kvv1.Grants {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"kv/client"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -40,73 +41,77 @@ func impostor(t *testing.T, own *pki.Credentials) (address string, calls *atomic
 }
 
 func TestTokens(t *testing.T) {
-	c := newCluster(t, nil)
-	alice, n2 := c.user("alice", readWrite("app/")), c.members[1]
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, nil)
+		alice, n2 := c.user("alice", readWrite("app/")), c.members[1]
 
-	t.Run("used twice", func(t *testing.T) {
-		conn, token := n2.as(t, nil), c.token("alice")
-		first := login(token)
-		conn.expect(first, nil)
-		conn.expect(first, nil) // the response may have been lost
-		c.unchanged(t, func() {
-			conn.expect(login(token), kverr.ErrInvalidToken)
-			conn.expect(enroll(n2.cfg.Token, "n9", pki.NewKey()), kverr.ErrInvalidToken)
-			conn.expect(enroll(n2.cfg.Token, "n9", n2.credentials().Key), kverr.ErrInvalidToken)
+		part(t, "used twice", func(t *testing.T) {
+			conn, token := n2.as(t, nil), c.token("alice")
+			first := login(token)
+			conn.expect(first, nil)
+			conn.expect(first, nil) // the response may have been lost
+			c.unchanged(t, func() {
+				conn.expect(login(token), kverr.ErrInvalidToken)
+				conn.expect(enroll(n2.cfg.Token, "n9", pki.NewKey()), kverr.ErrInvalidToken)
+				conn.expect(enroll(n2.cfg.Token, "n9", n2.credentials().Key), kverr.ErrInvalidToken)
+			})
 		})
-	})
-	t.Run("in parallel", func(t *testing.T) {
-		token, results, logins := c.token("alice"), make(chan error, 9), 0
-		for i := range cap(results) {
-			conn, req := c.members[i%3].as(t, nil), login(token)
-			go func() { results <- conn.err(req) }()
-		}
-		for range cap(results) {
-			if err := <-results; err == nil {
-				logins++
-			} else {
-				expect(t, err, kverr.ErrInvalidToken)
+		part(t, "in parallel", func(t *testing.T) {
+			token, results, logins := c.token("alice"), make(chan error, 9), 0
+			for i := range cap(results) {
+				conn, req := c.members[i%3].as(t, nil), login(token)
+				go func() { results <- conn.err(req) }()
 			}
-		}
-		if logins != 1 {
-			t.Errorf("%d logins with one token", logins)
-		}
-	})
-	t.Run("wrong purpose, guessed or expired", func(t *testing.T) {
-		conn, forUser, forMember := n2.as(t, nil), c.token("alice"), c.token("")
-		c.unchanged(t, func() {
-			conn.expect(login(forMember), kverr.ErrInvalidToken)
-			conn.expect(enroll(forUser, "n9", pki.NewKey()), kverr.ErrInvalidToken)
-			conn.expect(login("guessed"), kverr.ErrInvalidToken)
-			conn.expect(enroll(forMember, "n2", pki.NewKey()), kverr.ErrNameTaken)
-			c.skew.Store(int64(2 * time.Hour))
-			defer c.skew.Store(0)
-			conn.expect(login(forUser), kverr.ErrInvalidToken)
-			conn.expect(enroll(forMember, "n9", pki.NewKey()), kverr.ErrInvalidToken)
+			for range cap(results) {
+				if err := <-results; err == nil {
+					logins++
+				} else {
+					expect(t, err, kverr.ErrInvalidToken)
+				}
+			}
+			if logins != 1 {
+				t.Errorf("%d logins with one token", logins)
+			}
 		})
-		conn.expect(login(forUser), nil)
-	})
-	t.Run("false server", func(t *testing.T) {
-		foreign, disguised := forge(foreignCA(), n2.credentials()), forge(foreignCA(), n2.credentials())
-		disguised.CAs = []*x509.Certificate{alice.CAs[0], disguised.CAs[0]}
-		token, joining := c.token("alice"), c.open("n9", c.token(""))
-		for name, own := range map[string]*pki.Credentials{"member": n2.credentials(), "user": alice, "foreign CA": foreign, "both CAs": disguised} {
-			address, calls := impostor(t, own)
-			want := kverr.ErrUntrusted
-			if name == "member" {
-				want = kverr.ErrUnauthenticated
+		part(t, "wrong purpose, guessed or expired", func(t *testing.T) {
+			conn, forUser, forMember := n2.as(t, nil), c.token("alice"), c.token("")
+			c.unchanged(t, func() {
+				conn.expect(login(forMember), kverr.ErrInvalidToken)
+				conn.expect(enroll(forUser, "n9", pki.NewKey()), kverr.ErrInvalidToken)
+				conn.expect(login("guessed"), kverr.ErrInvalidToken)
+				conn.expect(enroll(forMember, "n2", pki.NewKey()), kverr.ErrNameTaken)
+				c.skew.Store(int64(2 * time.Hour))
+				defer c.skew.Store(0)
+				conn.expect(login(forUser), kverr.ErrInvalidToken)
+				conn.expect(enroll(forMember, "n9", pki.NewKey()), kverr.ErrInvalidToken)
+			})
+			conn.expect(login(forUser), nil)
+		})
+		part(t, "false server", func(t *testing.T) {
+			foreign, disguised := forge(foreignCA(), n2.credentials()), forge(foreignCA(), n2.credentials())
+			disguised.CAs = []*x509.Certificate{alice.CAs[0], disguised.CAs[0]}
+			token, joining := c.token("alice"), c.open("n9", c.token(""))
+			for name, own := range map[string]*pki.Credentials{"member": n2.credentials(), "user": alice, "foreign CA": foreign, "both CAs": disguised} {
+				address, calls := impostor(t, own)
+				want := kverr.ErrUntrusted
+				if name == "member" {
+					want = kverr.ErrUnauthenticated
+				}
+				_, err := client.Login(testContext(t), []string{address}, token, client.WithTimeout(timeout),
+					client.WithDialOptions(testsched.DialOption(t)))
+				expect(t, err, want)
+				expect(t, joining.Join(testContext(t), []string{address}), want)
+				_, err = newClient(t, alice, address).Members(testContext(t))
+				expect(t, err, want)
+				if calls.Load() > 0 != (name == "member") {
+					t.Errorf("%s: the server has received %d calls", name, calls.Load())
+				}
 			}
-			_, err := client.Login(testContext(t), []string{address}, token, client.WithTimeout(timeout))
-			expect(t, err, want)
-			expect(t, joining.Join(testContext(t), []string{address}), want)
-			_, err = newClient(t, alice, address).Members(testContext(t))
-			expect(t, err, want)
-			if calls.Load() > 0 != (name == "member") {
-				t.Errorf("%s: the server has received %d calls", name, calls.Load())
+			address, calls := impostor(t, forge(n2.ca(), n2.credentials()))
+			if err := n2.admin(t).err(&kvv1.AddMemberRequest{Address: address}); err == nil || calls.Load() > 0 {
+				t.Errorf("a member has called a server with a forged certificate: %v", err)
 			}
-		}
-		address, calls := impostor(t, forge(n2.ca(), n2.credentials()))
-		if err := n2.admin(t).err(&kvv1.AddMemberRequest{Address: address}); err == nil || calls.Load() > 0 {
-			t.Errorf("a member has called a server with a forged certificate: %v", err)
-		}
+		})
 	})
 }

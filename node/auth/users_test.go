@@ -14,6 +14,7 @@ import (
 
 	"kv/node"
 	"kv/node/auth"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -42,49 +43,52 @@ func validRequests() map[string]proto.Message {
 }
 
 func TestEveryRPC(t *testing.T) {
-	c := newCluster(t, nil)
-	admin := &kvv1.Grants{Admin: true}
-	root, removed, replaced := c.user("root", admin), c.user("removed", admin), c.user("alice", admin)
-	c.do(&kvv1.RemoveUserRequest{Name: "removed"})
-	c.do(&kvv1.RemoveUserRequest{Name: "alice"})
-	alice, ca := c.user("alice", readWrite("app/")), c.leader().ca()
-	c.leader().as(t, reissue(ca, root, time.Now())).expect(put("k"), nil)
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, nil)
+		admin := &kvv1.Grants{Admin: true}
+		root, removed, replaced := c.user("root", admin), c.user("removed", admin), c.user("alice", admin)
+		c.do(&kvv1.RemoveUserRequest{Name: "removed"})
+		c.do(&kvv1.RemoveUserRequest{Name: "alice"})
+		alice, ca := c.user("alice", readWrite("app/")), c.leader().ca()
+		c.leader().as(t, reissue(ca, root, time.Now())).expect(put("k"), nil)
 
-	for name, own := range map[string]*pki.Credentials{
-		"no certificate": nil, "foreign CA": reissue(foreignCA(), root, time.Now()), "expired": reissue(ca, root, time.Now().Add(-2*time.Hour)),
-		"removed user": removed, "earlier user of the name": replaced,
-		"forged user": forge(ca, root), "forged member": forge(ca, c.leader().credentials()),
-	} {
-		t.Run(name, func(t *testing.T) {
-			c.unchanged(t, func() {
-				for _, conn := range []conn{c.leader().as(t, own), c.follower().as(t, own)} {
-					for name, req := range validRequests() {
-						if name == "Login" || name == "Enroll" { // see TestTokens
-							conn.expect(req, kverr.ErrInvalid)
-						} else {
-							conn.expect(req, kverr.ErrUnauthenticated)
+		for name, own := range map[string]*pki.Credentials{
+			"no certificate": nil, "foreign CA": reissue(foreignCA(), root, time.Now()), "expired": reissue(ca, root, time.Now().Add(-2*time.Hour)),
+			"removed user": removed, "earlier user of the name": replaced,
+			"forged user": forge(ca, root), "forged member": forge(ca, c.leader().credentials()),
+		} {
+			part(t, name, func(t *testing.T) {
+				c.unchanged(t, func() {
+					for _, conn := range []conn{c.leader().as(t, own), c.follower().as(t, own)} {
+						for name, req := range validRequests() {
+							if name == "Login" || name == "Enroll" { // see TestTokens
+								conn.expect(req, kverr.ErrInvalid)
+							} else {
+								conn.expect(req, kverr.ErrUnauthenticated)
+							}
 						}
 					}
-				}
+				})
 			})
-		})
-	}
+		}
 
-	t.Run("rules", func(t *testing.T) {
-		expect(t, new(auth.Caller).Authorize(new(kvv1.Header)), kverr.ErrPermissionDenied)
-		anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members Renew RevokeLease Status")
-		withGrants := strings.Fields("Delete Get GrantLease History List Put Revert Stream Txn Watch")
-		for own, allowed := range map[*pki.Credentials][]string{root: nil, alice: slices.Concat(anyUser, withGrants), c.user("guest", nil): anyUser} {
-			conn := c.follower().as(t, own)
-			for name, req := range validRequests() {
-				// An RPC without a rule is denied to an admin, too.
-				if own != root && !slices.Contains(allowed, name) {
-					conn.expect(req, kverr.ErrPermissionDenied)
-				} else if err := conn.err(req); errors.Is(err, kverr.ErrPermissionDenied) || errors.Is(err, kverr.ErrUnauthenticated) || errors.Is(err, kverr.ErrInternal) {
-					t.Errorf("%s by %s: %v", name, own.Identity(), err)
+		part(t, "rules", func(t *testing.T) {
+			expect(t, new(auth.Caller).Authorize(new(kvv1.Header)), kverr.ErrPermissionDenied)
+			anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members Renew RevokeLease Status")
+			withGrants := strings.Fields("Delete Get GrantLease History List Put Revert Stream Txn Watch")
+			for own, allowed := range map[*pki.Credentials][]string{root: nil, alice: slices.Concat(anyUser, withGrants), c.user("guest", nil): anyUser} {
+				conn := c.follower().as(t, own)
+				for name, req := range validRequests() {
+					// An RPC without a rule is denied to an admin, too.
+					if own != root && !slices.Contains(allowed, name) {
+						conn.expect(req, kverr.ErrPermissionDenied)
+					} else if err := conn.err(req); errors.Is(err, kverr.ErrPermissionDenied) || errors.Is(err, kverr.ErrUnauthenticated) || errors.Is(err, kverr.ErrInternal) {
+						t.Errorf("%s by %s: %v", name, own.Identity(), err)
+					}
 				}
 			}
-		}
+		})
 	})
 }
 
@@ -139,134 +143,137 @@ func revealing(key string) []proto.Message {
 }
 
 func TestGrants(t *testing.T) {
-	const quota = 64 << 10
-	c := newCluster(t, func(cfg *node.Config) { cfg.QuotaBytes = quota })
-	grants := readWrite("app/")
-	grants.Read, grants.Write = append(grants.Read, []byte("read/")), append(grants.Write, []byte("write/"))
-	alice, bob := c.user("alice", grants), c.user("bob", readWrite("app/"))
-	c.do(put("other"))
-	lease := c.follower().as(t, bob).expect(&kvv1.GrantLeaseRequest{TtlMs: hourMs}, nil).(*kvv1.GrantLeaseResponse).GetLease()
-	attach := &kvv1.PutRequest{Key: []byte("app/leased"), Lease: lease}
-	onLease := []proto.Message{attach, &kvv1.TxnRequest{Success: ops(attach)}, &kvv1.KeepAliveLeaseRequest{Lease: lease}, &kvv1.ListLeasesRequest{Lease: lease}}
-	foreign := slices.Concat(revealing("other"), revealing("write/k"), writing("read/k"), writing("app0"), writing("ap"))
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const quota = 64 << 10
+		c := newCluster(t, func(cfg *node.Config) { cfg.QuotaBytes = quota })
+		grants := readWrite("app/")
+		grants.Read, grants.Write = append(grants.Read, []byte("read/")), append(grants.Write, []byte("write/"))
+		alice, bob := c.user("alice", grants), c.user("bob", readWrite("app/"))
+		c.do(put("other"))
+		lease := c.follower().as(t, bob).expect(&kvv1.GrantLeaseRequest{TtlMs: hourMs}, nil).(*kvv1.GrantLeaseResponse).GetLease()
+		attach := &kvv1.PutRequest{Key: []byte("app/leased"), Lease: lease}
+		onLease := []proto.Message{attach, &kvv1.TxnRequest{Success: ops(attach)}, &kvv1.KeepAliveLeaseRequest{Lease: lease}, &kvv1.ListLeasesRequest{Lease: lease}}
+		foreign := slices.Concat(revealing("other"), revealing("write/k"), writing("read/k"), writing("app0"), writing("ap"))
 
-	// send tries each path: unary and on the stream, at the leader and through a follower.
-	send := func(t *testing.T, own *pki.Credentials, want error, requests ...proto.Message) {
-		t.Helper()
-		for _, conn := range []conn{c.leader().as(t, own), c.follower().as(t, own)} {
-			for _, req := range requests {
-				conn.expect(req, want)
-				conn.expect(streamed(req), want)
+		// send tries each path: unary and on the stream, at the leader and through a follower.
+		send := func(t *testing.T, own *pki.Credentials, want error, requests ...proto.Message) {
+			t.Helper()
+			for _, conn := range []conn{c.leader().as(t, own), c.follower().as(t, own)} {
+				for _, req := range requests {
+					conn.expect(req, want)
+					conn.expect(streamed(req), want)
+				}
 			}
 		}
-	}
-	denied := func(t *testing.T, requests ...proto.Message) {
-		c.unchanged(t, func() { send(t, alice, kverr.ErrPermissionDenied, requests...) })
-	}
+		denied := func(t *testing.T, requests ...proto.Message) {
+			c.unchanged(t, func() { send(t, alice, kverr.ErrPermissionDenied, requests...) })
+		}
 
-	t.Run("ranges", func(t *testing.T) {
-		send(t, alice, nil, onRange(between("app/", "app0"))...)
-		denied(t, new(kvv1.ListRequest), new(kvv1.WatchRequest))
-		for _, r := range [][2]string{{"app/", ""}, {"app0", "app1"}, {"ap", "aq"}, {"", ""}, {"", "app0"}, {"app/k", "app0\x00"}, {"app/", "read0"}} {
-			denied(t, onRange(between(r[0], r[1]))...)
-		}
-		send(t, alice, nil, onRange(between("app/k", "app/k"))...)
-		writeOnly := between("write/", "write0")
-		send(t, alice, nil, &kvv1.DeleteRequest{Range: writeOnly})
-		denied(t, inBranches(&kvv1.DeleteRequest{Range: writeOnly, Prev: true}, comparing(nil, writeOnly))...)
-		key, own := []byte("other"), between("app/", "app0")
-		send(t, alice, kverr.ErrInvalid, append(inBranches(&kvv1.DeleteRequest{Key: key, Range: own}, comparing(key, own)), &kvv1.WatchRequest{Key: key, Range: own})...)
-	})
-	t.Run("keys and transactions", func(t *testing.T) {
-		send(t, alice, nil, slices.Concat(revealing("app/k"), writing("write/k"), inBranches(get("read/k")))...)
-		denied(t, foreign...)
-		denied(t, &kvv1.PutRequest{Key: []byte("write/k"), IfModRevision: new(uint64)})
-	})
-	t.Run("lease of another user", func(t *testing.T) {
-		send(t, alice, kverr.ErrPermissionDenied, append(onLease, &kvv1.RevokeLeaseRequest{Lease: lease})...)
-		send(t, bob, nil, onLease...)
-		for own, want := range map[*pki.Credentials]bool{alice: false, bob: true} {
-			got := c.follower().as(t, own).expect(new(kvv1.ListLeasesRequest), nil).(*kvv1.ListLeasesResponse).GetLeases()
-			if len(got) > 0 != want {
-				t.Errorf("%s sees the leases %v", own.Identity(), got)
+		part(t, "ranges", func(t *testing.T) {
+			send(t, alice, nil, onRange(between("app/", "app0"))...)
+			denied(t, new(kvv1.ListRequest), new(kvv1.WatchRequest))
+			for _, r := range [][2]string{{"app/", ""}, {"app0", "app1"}, {"ap", "aq"}, {"", ""}, {"", "app0"}, {"app/k", "app0\x00"}, {"app/", "read0"}} {
+				denied(t, onRange(between(r[0], r[1]))...)
 			}
-		}
-	})
-	t.Run("writes of two users that a follower forwards together", func(t *testing.T) {
-		follower := c.follower()
-		var running sync.WaitGroup
-		for own, want := range map[*pki.Credentials]error{alice: kverr.ErrPermissionDenied, bob: nil} {
-			conn := follower.as(t, own)
-			for range 20 {
-				running.Go(func() {
-					if err := conn.err(attach); !errors.Is(err, want) { // only the leader knows the owner of the lease
-						t.Errorf("%s: got error %v, want %v", own.Identity(), err, want)
-					}
-				})
+			send(t, alice, nil, onRange(between("app/k", "app/k"))...)
+			writeOnly := between("write/", "write0")
+			send(t, alice, nil, &kvv1.DeleteRequest{Range: writeOnly})
+			denied(t, inBranches(&kvv1.DeleteRequest{Range: writeOnly, Prev: true}, comparing(nil, writeOnly))...)
+			key, own := []byte("other"), between("app/", "app0")
+			send(t, alice, kverr.ErrInvalid, append(inBranches(&kvv1.DeleteRequest{Key: key, Range: own}, comparing(key, own)), &kvv1.WatchRequest{Key: key, Range: own})...)
+		})
+		part(t, "keys and transactions", func(t *testing.T) {
+			send(t, alice, nil, slices.Concat(revealing("app/k"), writing("write/k"), inBranches(get("read/k")))...)
+			denied(t, foreign...)
+			denied(t, &kvv1.PutRequest{Key: []byte("write/k"), IfModRevision: new(uint64)})
+		})
+		part(t, "lease of another user", func(t *testing.T) {
+			send(t, alice, kverr.ErrPermissionDenied, append(onLease, &kvv1.RevokeLeaseRequest{Lease: lease})...)
+			send(t, bob, nil, onLease...)
+			for own, want := range map[*pki.Credentials]bool{alice: false, bob: true} {
+				got := c.follower().as(t, own).expect(new(kvv1.ListLeasesRequest), nil).(*kvv1.ListLeasesResponse).GetLeases()
+				if len(got) > 0 != want {
+					t.Errorf("%s sees the leases %v", own.Identity(), got)
+				}
 			}
-		}
-		running.Wait()
-	})
-	t.Run("request ID of another user", func(t *testing.T) {
-		revision := func(own *pki.Credentials, sequence uint64) uint64 {
-			req := &kvv1.PutRequest{Key: []byte("app/once"), RequestId: &kvv1.RequestID{Session: 7, Sequence: sequence, Acknowledged: sequence}}
-			return c.follower().as(t, own).expect(req, nil).(*kvv1.PutResponse).GetHeader().GetRevision()
-		}
-		first := revision(bob, 1)
-		if revision(alice, 1) == first {
-			t.Error("alice got the result of bob's request")
-		}
-		revision(alice, 9)
-		if revision(bob, 1) != first {
-			t.Error("bob's request was applied twice")
-		}
-	})
-	t.Run("metadata of a forwarded call", func(t *testing.T) {
-		users := c.leader().as(t, bob).expect(new(kvv1.ListUsersRequest), nil).(*kvv1.ListUsersResponse).GetUsers()
-		if len(users) != 1 {
-			t.Fatalf("bob sees the users %v", users)
-		}
-		for _, m := range c.members {
-			m.as(t, alice).with("kv-user", fmt.Sprintf("bob@%x", users[0].GetId())).expect(attach, kverr.ErrPermissionDenied)
-			m.as(t, alice).with("kv-forwarded", "1").expect(put("other"), kverr.ErrPermissionDenied)
-		}
-	})
-	t.Run("open streams", func(t *testing.T) {
-		carol := c.user("carol", readWrite("app/"))
-		ends := func(change proto.Message, want error) {
-			streams := make(map[grpc.ClientStream]proto.Message)
+		})
+		part(t, "writes of two users that a follower forwards together", func(t *testing.T) {
+			follower := c.follower()
+			var running sync.WaitGroup
+			for own, want := range map[*pki.Credentials]error{alice: kverr.ErrPermissionDenied, bob: nil} {
+				conn := follower.as(t, own)
+				for range 20 {
+					running.Go(func() {
+						if err := conn.err(attach); !errors.Is(err, want) { // only the leader knows the owner of the lease
+							t.Errorf("%s: got error %v, want %v", own.Identity(), err, want)
+						}
+					})
+				}
+			}
+			running.Wait()
+		})
+		part(t, "request ID of another user", func(t *testing.T) {
+			revision := func(own *pki.Credentials, sequence uint64) uint64 {
+				req := &kvv1.PutRequest{Key: []byte("app/once"), RequestId: &kvv1.RequestID{Session: 7, Sequence: sequence, Acknowledged: sequence}}
+				return c.follower().as(t, own).expect(req, nil).(*kvv1.PutResponse).GetHeader().GetRevision()
+			}
+			first := revision(bob, 1)
+			if revision(alice, 1) == first {
+				t.Error("alice got the result of bob's request")
+			}
+			revision(alice, 9)
+			if revision(bob, 1) != first {
+				t.Error("bob's request was applied twice")
+			}
+		})
+		part(t, "metadata of a forwarded call", func(t *testing.T) {
+			users := c.leader().as(t, bob).expect(new(kvv1.ListUsersRequest), nil).(*kvv1.ListUsersResponse).GetUsers()
+			if len(users) != 1 {
+				t.Fatalf("bob sees the users %v", users)
+			}
 			for _, m := range c.members {
-				for _, req := range []proto.Message{
-					&kvv1.WatchRequest{Key: []byte("app/idle"), Consistency: kvv1.Consistency_CONSISTENCY_STALE},
-					&kvv1.WatchRequest{Key: []byte("app/later"), Consistency: kvv1.Consistency_CONSISTENCY_STALE},
-					streamed(&kvv1.GetRequest{Key: []byte("app/k"), Consistency: kvv1.Consistency_CONSISTENCY_STALE}),
-				} {
-					stream, resp, err := m.as(t, carol).open(req)
-					expect(t, err, nil)
-					streams[stream] = resp
+				m.as(t, alice).with("kv-user", fmt.Sprintf("bob@%x", users[0].GetId())).expect(attach, kverr.ErrPermissionDenied)
+				m.as(t, alice).with("kv-forwarded", "1").expect(put("other"), kverr.ErrPermissionDenied)
+			}
+		})
+		part(t, "open streams", func(t *testing.T) {
+			carol := c.user("carol", readWrite("app/"))
+			ends := func(change proto.Message, want error) {
+				streams := make(map[grpc.ClientStream]proto.Message)
+				for _, m := range c.members {
+					for _, req := range []proto.Message{
+						&kvv1.WatchRequest{Key: []byte("app/idle"), Consistency: kvv1.Consistency_CONSISTENCY_STALE},
+						&kvv1.WatchRequest{Key: []byte("app/later"), Consistency: kvv1.Consistency_CONSISTENCY_STALE},
+						streamed(&kvv1.GetRequest{Key: []byte("app/k"), Consistency: kvv1.Consistency_CONSISTENCY_STALE}),
+					} {
+						stream, resp, err := m.as(t, carol).open(req)
+						expect(t, err, nil)
+						streams[stream] = resp
+					}
+				}
+				c.do(change)
+				c.do(put("app/later"))
+				for stream, resp := range streams {
+					err := stream.RecvMsg(resp)
+					if err == nil {
+						t.Fatalf("received %v after %T", resp, change)
+					}
+					expect(t, kverr.FromStatus(err), want)
 				}
 			}
-			c.do(change)
-			c.do(put("app/later"))
-			for stream, resp := range streams {
-				err := stream.RecvMsg(resp)
-				if err == nil {
-					t.Fatalf("received %v after %T", resp, change)
+			ends(&kvv1.SetGrantsRequest{Name: "carol", Grants: readWrite("app")}, kverr.ErrGrantsChanged)
+			ends(&kvv1.RemoveUserRequest{Name: "carol"}, kverr.ErrUnauthenticated)
+		})
+		part(t, "quota exhausted", func(t *testing.T) {
+			admin := c.leader().admin(t)
+			for i, size := 0, quota; size > 0; i++ {
+				if admin.err(&kvv1.PutRequest{Key: fmt.Append(nil, i), Value: make([]byte, size)}) != nil {
+					size /= 2
 				}
-				expect(t, kverr.FromStatus(err), want)
 			}
-		}
-		ends(&kvv1.SetGrantsRequest{Name: "carol", Grants: readWrite("app")}, kverr.ErrGrantsChanged)
-		ends(&kvv1.RemoveUserRequest{Name: "carol"}, kverr.ErrUnauthenticated)
-	})
-	t.Run("quota exhausted", func(t *testing.T) {
-		admin := c.leader().admin(t)
-		for i, size := 0, quota; size > 0; i++ {
-			if admin.err(&kvv1.PutRequest{Key: fmt.Append(nil, i), Value: make([]byte, size)}) != nil {
-				size /= 2
-			}
-		}
-		send(t, alice, kverr.ErrQuota, put("app/new"))
-		send(t, alice, kverr.ErrPermissionDenied, slices.Concat(foreign, onLease)...)
+			send(t, alice, kverr.ErrQuota, put("app/new"))
+			send(t, alice, kverr.ErrPermissionDenied, slices.Concat(foreign, onLease)...)
+		})
 	})
 }

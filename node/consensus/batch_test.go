@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -108,26 +109,28 @@ func batchOf(commands ...byte) (*Batch, chan []uint64) {
 // is not proposed.
 func TestWaitingBatchesShareEntry(t *testing.T) {
 	t.Parallel()
-	e := newEntries()
-	b := newBatcher(e.propose, same, none, new(steps))
-	one, first := batchOf(1)
-	two, second := batchOf(2, 3, 4)
-	two.Claim = func(i int) bool { return i != 1 }
-	three, third := batchOf(5)
-	three.Claim = func(int) bool { return false }
-	for _, batch := range []*Batch{one, two, three} {
-		b.ProposeBatch(batch)
-	}
-	start(t, b)
-	if got := <-e.proposed; !slices.Equal(got, []byte{1, 2, 4}) {
-		t.Errorf("the entry is %v", got)
-	}
-	close(e.release)
-	for i, want := range [][]uint64{{1}, {2, 0, 4}, {0}} {
-		if got := <-[]chan []uint64{first, second, third}[i]; !slices.Equal(got, want) {
-			t.Errorf("batch %d has the results %v, want %v", i, got, want)
+	testsched.Virtual(t, func(t *testing.T) {
+		e := newEntries()
+		b := newBatcher(e.propose, same, none, new(steps))
+		one, first := batchOf(1)
+		two, second := batchOf(2, 3, 4)
+		two.Claim = func(i int) bool { return i != 1 }
+		three, third := batchOf(5)
+		three.Claim = func(int) bool { return false }
+		for _, batch := range []*Batch{one, two, three} {
+			b.ProposeBatch(batch)
 		}
-	}
+		start(t, b)
+		if got := <-e.proposed; !slices.Equal(got, []byte{1, 2, 4}) {
+			t.Errorf("the entry is %v", got)
+		}
+		close(e.release)
+		for i, want := range [][]uint64{{1}, {2, 0, 4}, {0}} {
+			if got := <-[]chan []uint64{first, second, third}[i]; !slices.Equal(got, want) {
+				t.Errorf("batch %d has the results %v, want %v", i, got, want)
+			}
+		}
+	})
 }
 
 func overloaded(err error) bool {
@@ -139,103 +142,113 @@ func overloaded(err error) bool {
 // waiting commands are executed.
 func TestFullQueue(t *testing.T) {
 	t.Parallel()
-	e := newEntries()
-	close(e.release)
-	b := newBatcher(e.propose, same, none, new(steps))
-	full, done := batchOf(make([]byte, maxWaiting)...)
-	b.ProposeBatch(full)
-	if _, err := b.Propose(t.Context(), []byte{1}); !overloaded(err) {
-		t.Errorf("a command too many: %v", err)
-	}
-	own := make(chan error, 1)
-	go func() {
-		_, err := b.ProposeOwn(t.Context(), []byte{1})
-		own <- err
-	}()
-	stop := start(t, b)
-	if got := <-done; len(got) != maxWaiting {
-		t.Errorf("%d results, want %d", len(got), maxWaiting)
-	}
-	if err := <-own; err != nil {
-		t.Errorf("the leader's own command: %v", err)
-	}
-	stop()
-	<-b.idle
-	if _, err := b.ProposeOwn(t.Context(), []byte{1}); !errors.Is(err, kverr.ErrStopping) {
-		t.Errorf("after the end: %v", err)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		e := newEntries()
+		close(e.release)
+		b := newBatcher(e.propose, same, none, new(steps))
+		full, done := batchOf(make([]byte, maxWaiting)...)
+		b.ProposeBatch(full)
+		if _, err := b.Propose(t.Context(), []byte{1}); !overloaded(err) {
+			t.Errorf("a command too many: %v", err)
+		}
+		own := make(chan error, 1)
+		go func() {
+			_, err := b.ProposeOwn(t.Context(), []byte{1})
+			own <- err
+		}()
+		stop := start(t, b)
+		if got := <-done; len(got) != maxWaiting {
+			t.Errorf("%d results, want %d", len(got), maxWaiting)
+		}
+		if err := <-own; err != nil {
+			t.Errorf("the leader's own command: %v", err)
+		}
+		stop()
+		<-b.idle
+		if _, err := b.ProposeOwn(t.Context(), []byte{1}); !errors.Is(err, kverr.ErrStopping) {
+			t.Errorf("after the end: %v", err)
+		}
+	})
 }
 
 // While the state machine is far behind the log, clients' commands are refused.
 func TestLaggingStateMachine(t *testing.T) {
 	t.Parallel()
-	var unapplied uint64
-	b := newBatcher(nil, same, func() uint64 { return unapplied }, new(steps))
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel() // ends the wait at once
-	for n, refused := range map[uint64]bool{0: false, maxUnapplied: false, maxUnapplied + 1: true} {
-		unapplied = n
-		if _, err := b.Propose(ctx, []byte{1}); overloaded(err) != refused {
-			t.Errorf("%d entries unapplied: %v", n, err)
+	testsched.Virtual(t, func(t *testing.T) {
+		var unapplied uint64
+		b := newBatcher(nil, same, func() uint64 { return unapplied }, new(steps))
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // ends the wait at once
+		for n, refused := range map[uint64]bool{0: false, maxUnapplied: false, maxUnapplied + 1: true} {
+			unapplied = n
+			if _, err := b.Propose(ctx, []byte{1}); overloaded(err) != refused {
+				t.Errorf("%d entries unapplied: %v", n, err)
+			}
 		}
-	}
-	if _, err := b.ProposeOwn(ctx, []byte{1}); errors.Is(err, kverr.ErrOverloaded) {
-		t.Errorf("the leader's own command: %v", err)
-	}
+		if _, err := b.ProposeOwn(ctx, []byte{1}); errors.Is(err, kverr.ErrOverloaded) {
+			t.Errorf("the leader's own command: %v", err)
+		}
+	})
 }
 
 // A command that is canceled before it is proposed is not done. Afterwards the outcome is unknown.
 func TestCanceledCommand(t *testing.T) {
 	t.Parallel()
-	e := newEntries()
-	b := newBatcher(e.propose, same, none, new(steps))
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := b.Propose(ctx, []byte{1}); kverr.From(err).Outcome != kverr.NotDone {
-		t.Errorf("before it was proposed: %v", err)
-	}
-	start(t, b)
-	ctx, cancel = context.WithCancel(t.Context())
-	go func() { <-e.proposed; cancel() }()
-	if _, err := b.Propose(ctx, []byte{2}); !errors.Is(err, kverr.ErrCanceled) || kverr.From(err).Outcome != kverr.Unknown {
-		t.Errorf("after it was proposed: %v", err)
-	}
-	close(e.release)
+	testsched.Virtual(t, func(t *testing.T) {
+		e := newEntries()
+		b := newBatcher(e.propose, same, none, new(steps))
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := b.Propose(ctx, []byte{1}); kverr.From(err).Outcome != kverr.NotDone {
+			t.Errorf("before it was proposed: %v", err)
+		}
+		start(t, b)
+		ctx, cancel = context.WithCancel(t.Context())
+		go func() { <-e.proposed; cancel() }()
+		if _, err := b.Propose(ctx, []byte{2}); !errors.Is(err, kverr.ErrCanceled) || kverr.From(err).Outcome != kverr.Unknown {
+			t.Errorf("after it was proposed: %v", err)
+		}
+		close(e.release)
+	})
 }
 
 // A failed entry fails all its batches.
 func TestFailedEntry(t *testing.T) {
 	t.Parallel()
-	b := newBatcher(func(data []byte) raft.ApplyFuture { return future{err: raft.ErrLeadershipLost} }, same, none, new(steps))
-	start(t, b)
-	if _, err := b.Propose(t.Context(), []byte{1}); !errors.Is(err, raft.ErrLeadershipLost) {
-		t.Errorf("error %v", err)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		b := newBatcher(func(data []byte) raft.ApplyFuture { return future{err: raft.ErrLeadershipLost} }, same, none, new(steps))
+		start(t, b)
+		if _, err := b.Propose(t.Context(), []byte{1}); !errors.Is(err, raft.ErrLeadershipLost) {
+			t.Errorf("error %v", err)
+		}
+	})
 }
 
 // A trace of a write begins when it was queued.
 func TestTraceOfWrite(t *testing.T) {
 	t.Parallel()
-	var trace steps
-	b := newBatcher(func(data []byte) raft.ApplyFuture { return future{command: data} }, same, none, &trace)
-	start(t, b)
-	before := time.Now().UnixNano()
-	if _, err := b.Propose(t.Context(), []byte{3}); err != nil {
-		t.Fatal(err)
-	}
-	trace.mu.Lock() // the steps are written before the answer
-	defer trace.mu.Unlock()
-	at := before
-	for i, kind := range []kvv1.TraceStep_Kind{kvv1.TraceStep_KIND_QUEUED, kvv1.TraceStep_KIND_PROPOSED, kvv1.TraceStep_KIND_ANSWERED} {
-		if len(trace.all) != 3 {
-			t.Fatalf("steps %v", trace.all)
+	testsched.Virtual(t, func(t *testing.T) {
+		var trace steps
+		b := newBatcher(func(data []byte) raft.ApplyFuture { return future{command: data} }, same, none, &trace)
+		start(t, b)
+		before := time.Now().UnixNano()
+		if _, err := b.Propose(t.Context(), []byte{3}); err != nil {
+			t.Fatal(err)
 		}
-		s := trace.all[i]
-		if s.GetKind() != kind || s.GetWallNs() < at || s.GetFirstIndex() != 7 || s.GetLastRevision() != 3 {
-			t.Errorf("step %d is %v", i, s)
+		trace.mu.Lock() // the steps are written before the answer
+		defer trace.mu.Unlock()
+		at := before
+		for i, kind := range []kvv1.TraceStep_Kind{kvv1.TraceStep_KIND_QUEUED, kvv1.TraceStep_KIND_PROPOSED, kvv1.TraceStep_KIND_ANSWERED} {
+			if len(trace.all) != 3 {
+				t.Fatalf("steps %v", trace.all)
+			}
+			s := trace.all[i]
+			if s.GetKind() != kind || s.GetWallNs() < at || s.GetFirstIndex() != 7 || s.GetLastRevision() != 3 {
+				t.Errorf("step %d is %v", i, s)
+			}
+			at = s.GetWallNs()
 		}
-		at = s.GetWallNs()
-	}
+	})
 }
 
 // Propose proposes a batch of one command and returns its result.

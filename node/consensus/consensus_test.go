@@ -28,7 +28,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	testsched.Parallel(2)
+	testsched.Spread()
 	// Two goroutines of the library never end after TestLibraryTransferMayNeverEnd.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/hashicorp/raft.(*Raft).leadershipTransfer"),
 		goleak.IgnoreAnyFunction("github.com/hashicorp/raft.(*Raft).leaderLoop.func2"))
@@ -71,14 +71,14 @@ func newMember(t *testing.T, name string) *testMember {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := &testMember{failed: make(chan error, 1)}
 	m.Consensus = New(Config{
 		ID: ServerID(name, "1"), Stores: stores, Machine: fsm.New(fsm.Options{}),
-		Transport:        transport.Config{ClusterID: "c", Advertise: l.Addr().String(), Listener: l},
+		Transport:        transport.Config{ClusterID: "c", Advertise: l.Addr().String(), Listener: l, TCP: testsched.TCP(t)},
 		HeartbeatTimeout: 100 * time.Millisecond, ElectionTimeout: 100 * time.Millisecond,
 		StallTimeout:  time.Minute,
 		SnapshotBytes: 1 << 30, TrailingEntries: 1000,
@@ -141,11 +141,12 @@ type noHandler struct{ transport.Handler }
 
 func leaderOf(t *testing.T, m *testMember) remoteLeader {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tr, err := transport.Open(transport.Config{ClusterID: "c", LocalID: "n9@1", Advertise: l.Addr().String(), Listener: l, Handler: noHandler{}})
+	tr, err := transport.Open(transport.Config{ClusterID: "c", LocalID: "n9@1", Advertise: l.Addr().String(), Listener: l, TCP: testsched.TCP(t),
+		Handler: noHandler{}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,35 +197,39 @@ func (l remoteLeader) install(t *testing.T, term, index, state uint64) {
 // library alone would not (TestLibraryRejectsEntriesAfterASnapshot).
 func TestEntriesAfterConflictingSnapshot(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start(t)
-	leader := leaderOf(t, m)
-	waitUntil(t, "the first entries", func() bool { return leader.append(t, 1, 0, 0, 10, 0) })
-	leader.install(t, 2, 5, 5)
-	waitUntil(t, "the entries after the snapshot", func() bool { return leader.append(t, 2, 5, 2, 8, 8) })
-	waitUntil(t, "them to be applied", func() bool { return m.library.applier.applied() == 8 })
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.start(t)
+		leader := leaderOf(t, m)
+		waitUntil(t, "the first entries", func() bool { return leader.append(t, 1, 0, 0, 10, 0) })
+		leader.install(t, 2, 5, 5)
+		waitUntil(t, "the entries after the snapshot", func() bool { return leader.append(t, 2, 5, 2, 8, 8) })
+		waitUntil(t, "them to be applied", func() bool { return m.library.applier.applied() == 8 })
+	})
 }
 
 // Entries that are applied must not be replaced, others may be.
 func TestOverwritingAppliedEntries(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.start(t)
-	leader := leaderOf(t, m)
-	waitUntil(t, "the first entries", func() bool { return leader.append(t, 1, 0, 0, 10, 6) })
-	waitUntil(t, "six of them to be applied", func() bool { return m.library.applier.applied() == 6 })
-	if !leader.append(t, 2, 6, 1, 8, 0) {
-		t.Error("entries that are not committed cannot be replaced")
-	}
-	if leader.append(t, 3, 4, 1, 5, 0) {
-		t.Error("applied entries were replaced")
-	}
-	if err := <-m.failed; !errors.Is(err, ErrDiverged) {
-		t.Errorf("the member failed with %v", err)
-	}
-	if _, last := mustBounds(t, m); last != 8 {
-		t.Errorf("the log ends at %d, want 8", last)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.start(t)
+		leader := leaderOf(t, m)
+		waitUntil(t, "the first entries", func() bool { return leader.append(t, 1, 0, 0, 10, 6) })
+		waitUntil(t, "six of them to be applied", func() bool { return m.library.applier.applied() == 6 })
+		if !leader.append(t, 2, 6, 1, 8, 0) {
+			t.Error("entries that are not committed cannot be replaced")
+		}
+		if leader.append(t, 3, 4, 1, 5, 0) {
+			t.Error("applied entries were replaced")
+		}
+		if err := <-m.failed; !errors.Is(err, ErrDiverged) {
+			t.Errorf("the member failed with %v", err)
+		}
+		if _, last := mustBounds(t, m); last != 8 {
+			t.Errorf("the log ends at %d, want 8", last)
+		}
+	})
 }
 
 func mustBounds(t *testing.T, m *testMember) (first, last uint64) {
@@ -241,156 +246,168 @@ func mustBounds(t *testing.T, m *testMember) (first, last uint64) {
 // readers and watchers have seen more.
 func TestRestartKeepsState(t *testing.T) {
 	t.Parallel()
-	m := newLeader(t)
-	m.put(t, "before")
-	if _, err := m.TakeSnapshot(t.Context(), 0); err != nil {
-		t.Fatal(err)
-	}
-	m.put(t, "after")
-	applied := m.library.applier.applied()
-	var lowest atomic.Uint64
-	lowest.Store(applied)
-	m.cfg.Applied = func() { lowest.Store(min(lowest.Load(), m.library.applier.applied())) }
-	if err := m.library.replace(); err != nil {
-		t.Fatal(err)
-	}
-	waitUntil(t, "the leader to be ready", func() bool { return m.AwaitReadIndex(t.Context()) == nil })
-	if lowest.Load() < applied {
-		t.Errorf("the state went back from index %d to %d", applied, lowest.Load())
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newLeader(t)
+		m.put(t, "before")
+		if _, err := m.TakeSnapshot(t.Context(), 0); err != nil {
+			t.Fatal(err)
+		}
+		m.put(t, "after")
+		applied := m.library.applier.applied()
+		var lowest atomic.Uint64
+		lowest.Store(applied)
+		m.cfg.Applied = func() { lowest.Store(min(lowest.Load(), m.library.applier.applied())) }
+		if err := m.library.replace(); err != nil {
+			t.Fatal(err)
+		}
+		waitUntil(t, "the leader to be ready", func() bool { return m.AwaitReadIndex(t.Context()) == nil })
+		if lowest.Load() < applied {
+			t.Errorf("the state went back from index %d to %d", applied, lowest.Load())
+		}
+	})
 }
 
 // A leader writes its log ahead of its disk, but not while its instance is replaced: the old
 // role says nothing of what the new one stores.
 func TestNoParallelWriteDuringRestart(t *testing.T) {
 	t.Parallel()
-	m := newLeader(t)
-	if !m.library.writesAhead(nil) {
-		t.Error("a leader does not write ahead")
-	}
-	m.library.replacing.Store(true)
-	defer m.library.replacing.Store(false)
-	if m.library.writesAhead(nil) {
-		t.Error("it writes ahead while its instance is replaced")
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newLeader(t)
+		if !m.library.writesAhead(nil) {
+			t.Error("a leader does not write ahead")
+		}
+		m.library.replacing.Store(true)
+		defer m.library.replacing.Store(false)
+		if m.library.writesAhead(nil) {
+			t.Error("it writes ahead while its instance is replaced")
+		}
+	})
 }
 
 // The library answers votes as soon as it runs, a moment before the member has it.
 func TestVoteDuringStart(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	transportObserver{m.cfg, m.library, m.info}.VoteRequested(transport.VoteRequest{Incoming: true, Peer: "n2@1", Term: 3})(transport.VoteAnswer{Term: 4})
-	e, ok := m.events.all[0].(VoteCast)
-	if !ok || !e.Starting || e.Candidate != "n2" || e.Voter != "n1" || e.VoterTerm != 4 {
-		t.Errorf("observed %+v", m.events.all)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		transportObserver{m.cfg, m.library, m.info}.VoteRequested(transport.VoteRequest{Incoming: true, Peer: "n2@1", Term: 3})(transport.VoteAnswer{Term: 4})
+		e, ok := m.events.all[0].(VoteCast)
+		if !ok || !e.Starting || e.Candidate != "n2" || e.Voter != "n1" || e.VoterTerm != 4 {
+			t.Errorf("observed %+v", m.events.all)
+		}
+	})
 }
 
 // A member that has not applied much of its log would take much the same snapshot again.
 func TestSnapshotIsDue(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.cfg.SnapshotBytes = 4 << 10
-	stores := m.cfg.Stores
-	sink, err := stores.Snapshots.Create(1, 10, 1, raft.Configuration{}, 1, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := sink.Write(make([]byte, 100)); err != nil {
-		t.Fatal(err)
-	}
-	if err := sink.Close(); err != nil {
-		t.Fatal(err)
-	}
-	for i := range uint64(40) {
-		entry := &raft.Log{Index: 1 + i, Term: 1, Data: putCommand(t, "k")}
-		if err := stores.Log.StoreLog(entry); err != nil {
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.cfg.SnapshotBytes = 4 << 10
+		stores := m.cfg.Stores
+		sink, err := stores.Snapshots.Create(1, 10, 1, raft.Configuration{}, 1, nil)
+		if err != nil {
 			t.Fatal(err)
 		}
-		m.cfg.Machine.Apply(entry)
-		if due, want := m.snapshots.due(0), i+1 >= 18; due != want {
-			t.Errorf("%d entries, 10 in the snapshot: due %v", i+1, due)
+		if _, err := sink.Write(make([]byte, 100)); err != nil {
+			t.Fatal(err)
 		}
-	}
-	m.library.applier.machine = fsm.New(fsm.Options{})
-	if m.snapshots.due(0) {
-		t.Error("a snapshot is due although nothing is applied")
-	}
+		if err := sink.Close(); err != nil {
+			t.Fatal(err)
+		}
+		for i := range uint64(40) {
+			entry := &raft.Log{Index: 1 + i, Term: 1, Data: putCommand(t, "k")}
+			if err := stores.Log.StoreLog(entry); err != nil {
+				t.Fatal(err)
+			}
+			m.cfg.Machine.Apply(entry)
+			if due, want := m.snapshots.due(0), i+1 >= 18; due != want {
+				t.Errorf("%d entries, 10 in the snapshot: due %v", i+1, due)
+			}
+		}
+		m.library.applier.machine = fsm.New(fsm.Options{})
+		if m.snapshots.due(0) {
+			t.Error("a snapshot is due although nothing is applied")
+		}
+	})
 }
 
 // A result is final as soon as a majority determines it.
 func TestAcknowledged(t *testing.T) {
 	t.Parallel()
-	for _, tc := range []struct {
-		says   []string
-		needed int
-		want   bool
-	}{
-		{nil, 0, true},
-		{nil, 1, false},
-		{[]string{"yes", "yes"}, 1, true},
-		{[]string{"no", "yes"}, 1, true},
-		{[]string{"silent", "yes"}, 1, true},
-		{[]string{"silent", "silent"}, 1, false},
-		{[]string{"no", "no"}, 1, false},
-		{[]string{"no", "silent"}, 1, false},
-		{[]string{"no", "silent", "yes", "yes"}, 2, true},
-		{[]string{"no", "yes", "silent", "no"}, 2, false},
-		{[]string{"yes", "no", "no", "no"}, 2, false},
-		{[]string{"yes", "yes"}, 3, false},
-	} {
-		var voters []Server
-		for _, s := range tc.says {
-			voters = append(voters, Server{ID: s})
-		}
-		var asking sync.WaitGroup
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		spawn := func(do func(context.Context)) { asking.Go(func() { do(ctx) }) }
-		got := acknowledged(ctx, cancel, spawn, voters, tc.needed, func(s Server) bool {
-			if s.ID == "silent" {
-				<-ctx.Done()
+	testsched.Virtual(t, func(t *testing.T) {
+		for _, tc := range []struct {
+			says   []string
+			needed int
+			want   bool
+		}{
+			{nil, 0, true},
+			{nil, 1, false},
+			{[]string{"yes", "yes"}, 1, true},
+			{[]string{"no", "yes"}, 1, true},
+			{[]string{"silent", "yes"}, 1, true},
+			{[]string{"silent", "silent"}, 1, false},
+			{[]string{"no", "no"}, 1, false},
+			{[]string{"no", "silent"}, 1, false},
+			{[]string{"no", "silent", "yes", "yes"}, 2, true},
+			{[]string{"no", "yes", "silent", "no"}, 2, false},
+			{[]string{"yes", "no", "no", "no"}, 2, false},
+			{[]string{"yes", "yes"}, 3, false},
+		} {
+			var voters []Server
+			for _, s := range tc.says {
+				voters = append(voters, Server{ID: s})
 			}
-			return s.ID == "yes"
-		})
-		if got != tc.want {
-			t.Errorf("%d of %v: %v", tc.needed, tc.says, got)
+			var asking sync.WaitGroup
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			spawn := func(do func(context.Context)) { asking.Go(func() { do(ctx) }) }
+			got := acknowledged(ctx, cancel, spawn, voters, tc.needed, func(s Server) bool {
+				if s.ID == "silent" {
+					<-ctx.Done()
+				}
+				return s.ID == "yes"
+			})
+			if got != tc.want {
+				t.Errorf("%d of %v: %v", tc.needed, tc.says, got)
+			}
+			asking.Wait()
+			cancel()
 		}
-		asking.Wait()
-		cancel()
-	}
+	})
 }
 
 // A member is lost once it had the time to answer and did not; not while it is new or messages
 // are held.
 func TestPeerHealth(t *testing.T) {
 	t.Parallel()
-	h, began := newPeerHealth(), time.Now()
-	for _, step := range []struct {
-		at      time.Duration
-		answers bool
-		held    bool // messages were held until now
-		want    bool
-	}{
-		{at: 0},
-		{at: 10},
-		{at: 11, want: true},
-		{at: 12, held: true, want: true}, // it was lost before
-		{at: 13, answers: true},
-		{at: 14},
-		{at: 23, want: true},
-		{at: 24, answers: true},
-		{at: 30, held: true},
-		{at: 40},
-		{at: 41, want: true},
-	} {
-		if step.held {
-			clear(h.since)
+	testsched.Virtual(t, func(t *testing.T) {
+		h, began := newPeerHealth(), time.Now()
+		for _, step := range []struct {
+			at      time.Duration
+			answers bool
+			held    bool // messages were held until now
+			want    bool
+		}{
+			{at: 0},
+			{at: 10},
+			{at: 11, want: true},
+			{at: 12, held: true, want: true}, // it was lost before
+			{at: 13, answers: true},
+			{at: 14},
+			{at: 23, want: true},
+			{at: 24, answers: true},
+			{at: 30, held: true},
+			{at: 40},
+			{at: 41, want: true},
+		} {
+			if step.held {
+				clear(h.since)
+			}
+			h.lost["n2"] = h.isLost("n2", step.answers, began.Add(step.at), 10)
+			if h.lost["n2"] != step.want {
+				t.Errorf("at %d: lost %v, want %v", step.at, h.lost["n2"], step.want)
+			}
 		}
-		h.lost["n2"] = h.isLost("n2", step.answers, began.Add(step.at), 10)
-		if h.lost["n2"] != step.want {
-			t.Errorf("at %d: lost %v, want %v", step.at, h.lost["n2"], step.want)
-		}
-	}
+	})
 }
 
 func TestBestCandidate(t *testing.T) {
@@ -439,60 +456,68 @@ func TestRefusedConnection(t *testing.T) {
 // A waiting append may reach the library as soon as it starts.
 func TestLeaderBeforeObserver(t *testing.T) {
 	t.Parallel()
-	p := newPeers()
-	r := startLibrary(t, time.Hour, unblocked(), raft.NewInmemStore(), p, "n1", "n2")
-	defer func() { _ = r.Shutdown().Error() }()
-	p.request(t, &raft.AppendEntriesRequest{RPCHeader: p.header(), Term: 2}, nil)
-	m := newMember(t, "n1")
-	m.library.observe(r)
-	if seen := m.events.all; len(seen) != 1 || seen[0] != (LeaderChanged{Leader: "n2", Term: 2}) {
-		t.Errorf("observed %+v", seen)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		p := newPeers()
+		r := startLibrary(t, time.Hour, unblocked(), raft.NewInmemStore(), p, "n1", "n2")
+		defer func() { _ = r.Shutdown().Error() }()
+		p.request(t, &raft.AppendEntriesRequest{RPCHeader: p.header(), Term: 2}, nil)
+		m := newMember(t, "n1")
+		m.library.observe(r)
+		if seen := m.events.all; len(seen) != 1 || seen[0] != (LeaderChanged{Leader: "n2", Term: 2}) {
+			t.Errorf("observed %+v", seen)
+		}
+	})
 }
 
 // Two goroutines may find the same instance stuck, the second one after it was replaced.
 func TestStuckInstanceIsReplacedOnce(t *testing.T) {
 	t.Parallel()
-	l := newLeader(t).library
-	stuck := l.instance.Load()
-	l.reportStuck(stuck, "first")
-	waitUntil(t, "another instance", func() bool { return l.instance.Load() != stuck })
-	next := l.instance.Load()
-	for range 2 { // the second report is taken when the first has been handled
-		l.reportStuck(stuck, "late")
-		waitUntil(t, "the report to be taken", func() bool { return len(l.stuck) == 0 })
-	}
-	if l.instance.Load() != next {
-		t.Error("a late report has replaced the new instance")
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		l := newLeader(t).library
+		stuck := l.instance.Load()
+		l.reportStuck(stuck, "first")
+		waitUntil(t, "another instance", func() bool { return l.instance.Load() != stuck })
+		next := l.instance.Load()
+		for range 2 { // the second report is taken when the first has been handled
+			l.reportStuck(stuck, "late")
+			waitUntil(t, "the report to be taken", func() bool { return len(l.stuck) == 0 })
+		}
+		if l.instance.Load() != next {
+			t.Error("a late report has replaced the new instance")
+		}
+	})
 }
 
 // The port is open before the library runs, so calls of other members can arrive first.
 func TestCallsWhileStarting(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	if err := m.openTransport(); err != nil {
-		t.Fatal(err)
-	}
-	h := handler{m.Consensus}
-	_, confirm := h.Confirm(t.Context(), new(kvv1.ConfirmRequest))
-	_, read := h.ReadIndex(t.Context(), &kvv1.ReadIndexRequest{Term: 1})
-	_, join := h.Join(t.Context(), new(kvv1.JoinRequest))
-	for call, err := range map[string]error{"Confirm": confirm, "ReadIndex": read, "Join": join} {
-		if !errors.Is(err, kverr.ErrNoLeader) {
-			t.Errorf("%s: %v, want ErrNoLeader", call, err)
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		if err := m.openTransport(); err != nil {
+			t.Fatal(err)
 		}
-	}
+		h := handler{m.Consensus}
+		_, confirm := h.Confirm(t.Context(), new(kvv1.ConfirmRequest))
+		_, read := h.ReadIndex(t.Context(), &kvv1.ReadIndexRequest{Term: 1})
+		_, join := h.Join(t.Context(), new(kvv1.JoinRequest))
+		for call, err := range map[string]error{"Confirm": confirm, "ReadIndex": read, "Join": join} {
+			if !errors.Is(err, kverr.ErrNoLeader) {
+				t.Errorf("%s: %v, want ErrNoLeader", call, err)
+			}
+		}
+	})
 }
 
 // With the vote of a dead learner, a single voter would have no majority, and could not remove it either.
 func TestDeadLearnerIsNotPromoted(t *testing.T) {
-	m, id := newLeader(t), ServerID("n2", "1")
-	if err := m.SetServer(id, "127.0.0.1:1"); err != nil {
-		t.Fatal(err)
-	}
-	if err := m.Promote(id); !errors.Is(err, kverr.ErrNodeUnreachable) {
-		t.Fatalf("promote: %v", err)
-	}
-	m.put(t, "k")
+	testsched.Virtual(t, func(t *testing.T) {
+		m, id := newLeader(t), ServerID("n2", "1")
+		if err := m.SetServer(id, "127.0.0.1:1"); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Promote(id); !errors.Is(err, kverr.ErrNodeUnreachable) {
+			t.Fatalf("promote: %v", err)
+		}
+		m.put(t, "k")
+	})
 }

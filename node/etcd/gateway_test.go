@@ -2,6 +2,7 @@ package etcd_test
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/testsched"
 )
 
 // web is a client of the gateway.
@@ -26,7 +28,12 @@ func (w web) expect(request, body string, status int, contains string) *bufio.Re
 	method, path, _ := strings.Cut(request, " ")
 	req := must(http.NewRequestWithContext(testContext(w.t), method, w.base+path, strings.NewReader(body)))
 	req.Header, req.Host = w.header, w.header.Get("Host")
-	c := http.Client{Transport: &http.Transport{TLSClientConfig: w.security.Clone(), ForceAttemptHTTP2: true, DisableKeepAlives: true}}
+	c := http.Client{Transport: &http.Transport{
+		TLSClientConfig: w.security.Clone(), ForceAttemptHTTP2: true, DisableKeepAlives: true,
+		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
+			return testsched.TCP(w.t).Dial(ctx, address, 0)
+		},
+	}}
 	resp := must(c.Do(req))
 	w.t.Cleanup(func() { resp.Body.Close() })
 	lines := bufio.NewReader(resp.Body)
@@ -37,6 +44,7 @@ func (w web) expect(request, body string, status int, contains string) *bufio.Re
 }
 
 func TestGateway(t *testing.T) {
+	t.Parallel()
 	cluster := newCluster(t, 1)
 	w := web{t: t, base: "http://" + cluster.Addresses()[0]}
 	w.expect("GET /version", "", 200, `"etcdserver":"3.`)
@@ -68,6 +76,7 @@ func TestGateway(t *testing.T) {
 
 // HTTP clients open connections before they need them. The handshake would time out after 10 s.
 func TestSilentConnectionDoesNotDelayStop(t *testing.T) {
+	t.Parallel()
 	cluster := newCluster(t, 1)
 	defer must(net.Dial("tcp", cluster.Addresses()[0])).Close()
 	web{t: t, base: "http://" + cluster.Addresses()[0]}.expect("GET /version", "", 200, "") // both are accepted now

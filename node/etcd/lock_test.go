@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"kv/node/etcd/internal/lockpb"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -41,29 +42,33 @@ func (c etcdClient) awaitVersion(key string, version int64) {
 
 // A client repeats its call before the member has noticed that it gave up the first.
 func TestAbandonedCallKeepsTheKeyOfItsRepetition(t *testing.T) {
-	c := single(t)
-	for id := range int64(3) {
-		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: id + 1, TTL: 3600}))
-	}
-	must(0, <-c.lock(c.ctx, "l", 1))
-	first, abandon := context.WithCancel(c.ctx)
-	c.lock(first, "l", 2)
-	c.awaitVersion("l/2", 1)
-	repeated := c.lock(c.ctx, "l", 2)
-	c.awaitVersion("l/2", 2)
-	c.lock(first, "l", 3)
-	for must(kvv1.NewClusterClient(c.conn).Status(c.ctx, new(kvv1.StatusRequest))).GetWatches() < 3 {
-		time.Sleep(time.Millisecond)
-	}
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := single(t)
+		for id := range int64(3) {
+			must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: id + 1, TTL: 3600}))
+		}
+		must(0, <-c.lock(c.ctx, "l", 1))
+		first, abandon := context.WithCancel(c.ctx)
+		c.lock(first, "l", 2)
+		c.awaitVersion("l/2", 1)
+		repeated := c.lock(c.ctx, "l", 2)
+		c.awaitVersion("l/2", 2)
+		c.lock(first, "l", 3)
+		for must(kvv1.NewClusterClient(c.conn).Status(c.ctx, new(kvv1.StatusRequest))).GetWatches() < 3 {
+			time.Sleep(time.Millisecond)
+		}
 
-	abandon()
-	c.awaitVersion("l/3", 0)
-	must(c.LeaseRevoke(c.ctx, &pb.LeaseRevokeRequest{ID: 1}))
-	expect(t, "the repetition", <-repeated, nil)
-	expect(t, "the version of its key", c.version("l/2"), 2)
+		abandon()
+		c.awaitVersion("l/3", 0)
+		must(c.LeaseRevoke(c.ctx, &pb.LeaseRevokeRequest{ID: 1}))
+		expect(t, "the repetition", <-repeated, nil)
+		expect(t, "the version of its key", c.version("l/2"), 2)
+	})
 }
 
 func TestLocksOverHTTP(t *testing.T) {
+	t.Parallel()
 	w := web{t: t, base: "http://" + newCluster(t, 1).Addresses()[0]}
 	w.expect("POST /v3beta/lease/grant", `{"TTL":3600,"ID":7}`, 200, `"ID":"7"`)
 	w.expect("POST /v3/lock/lock", `{"name":"bA==","lease":7}`, 200, `"key":"bC83"`)

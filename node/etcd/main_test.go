@@ -23,7 +23,6 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
-	testsched.Parallel(8)
 	goleak.VerifyTestMain(m)
 }
 
@@ -51,9 +50,8 @@ func testContext(t testing.TB) context.Context {
 }
 
 func newCluster(t *testing.T, nodes int, options ...grpc.DialOption) *playground.Cluster {
-	t.Parallel()
 	c := must(playground.Open(testContext(t), playground.Config{Nodes: nodes, Dir: t.TempDir(), FreePorts: true, Tune: func(c *node.Config) {
-		c.StallTimeout = time.Minute
+		c.StallTimeout, c.Network = time.Minute, testsched.TCP(t).Network
 		c.DialOptions = append(c.DialOptions, options...)
 	}}))
 	t.Cleanup(func() { c.Close() })
@@ -72,7 +70,7 @@ type etcdClient struct {
 }
 
 func connect(t testing.TB, n *node.Node, security *tls.Config) etcdClient {
-	c := must(grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: security}).Options()...))
+	c := must(grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: security, TCP: testsched.TCP(t)}).Options()...))
 	t.Cleanup(func() { c.Close() })
 	return etcdClient{pb.NewKVClient(c), pb.NewWatchClient(c), pb.NewLeaseClient(c), pb.NewClusterClient(c), pb.NewMaintenanceClient(c), c, testContext(t)}
 }

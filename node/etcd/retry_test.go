@@ -9,39 +9,43 @@ import (
 
 	"kv/node"
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 func TestInterruptedWritesFailAndSomeHappen(t *testing.T) {
 	t.Parallel()
-	cluster := must(playground.Open(testContext(t), playground.Config{FreePorts: true, LikeEtcd: true, Tune: func(c *node.Config) {
-		c.ElectionTimeout, c.StallTimeout = 3*time.Second, time.Minute // a call has 11 s
-	}}))
-	defer cluster.Close()
-	var done, failed, happened int64
-	// On a busy machine the election may be over before the writes arrive, or last until they have timed out.
-	for ctx := testContext(t); happened == 0 || happened == failed; {
-		must(0, ctx.Err())
-		leader := cluster.Leader()
-		if leader == "" {
-			time.Sleep(time.Millisecond)
-			continue
-		}
-		c := connect(t, cluster.Node(map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]), nil)
-		must(0, cluster.Kill(c.ctx, leader))
-		const writes = 4
-		errs := make(chan error, writes)
-		for range writes {
-			go func() { errs <- errOf(c.Put(c.ctx, &pb.PutRequest{Key: []byte("k")})) }()
-		}
-		for range writes {
-			if err := <-errs; err == nil {
-				done++
-			} else {
-				failed++
-				expect(t, err.Error(), strings.Contains(err.Error(), "Unavailable desc = etcdserver: request timed out"), true)
+	testsched.Virtual(t, func(t *testing.T) {
+		cluster := must(playground.Open(testContext(t), playground.Config{FreePorts: true, LikeEtcd: true, Tune: func(c *node.Config) {
+			c.ElectionTimeout, c.StallTimeout = 3*time.Second, time.Minute // a call has 11 s
+			c.Network = testsched.TCP(t).Network
+		}}))
+		defer cluster.Close()
+		var done, failed, happened int64
+		// On a busy machine the election may be over before the writes arrive, or last until they have timed out.
+		for ctx := testContext(t); happened == 0 || happened == failed; {
+			must(0, ctx.Err())
+			leader := cluster.Leader()
+			if leader == "" {
+				time.Sleep(time.Millisecond)
+				continue
 			}
+			c := connect(t, cluster.Node(map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]), nil)
+			must(0, cluster.Kill(c.ctx, leader))
+			const writes = 4
+			errs := make(chan error, writes)
+			for range writes {
+				go func() { errs <- errOf(c.Put(c.ctx, &pb.PutRequest{Key: []byte("k")})) }()
+			}
+			for range writes {
+				if err := <-errs; err == nil {
+					done++
+				} else {
+					failed++
+					expect(t, err.Error(), strings.Contains(err.Error(), "Unavailable desc = etcdserver: request timed out"), true)
+				}
+			}
+			must(0, cluster.Start(c.ctx, leader))
+			happened = c.version("k") - done
 		}
-		must(0, cluster.Start(c.ctx, leader))
-		happened = c.version("k") - done
-	}
+	})
 }

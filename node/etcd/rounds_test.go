@@ -9,46 +9,50 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
+	"kv/node/testsched"
 	"kv/proto/fault"
 )
 
 // With a quorum round for each, the renewals and the watches would take a minute.
 func TestRenewalsAndWatchesShareQuorumRounds(t *testing.T) {
-	const requests, oneWay, limit = 400, 75 * time.Millisecond, 50 * time.Second
-	cluster := newCluster(t, 3)
-	first := connect(t, cluster.Node("n1"), nil)
-	for id := int64(2); id < 10; id += 2 {
-		must(first.LeaseGrant(first.ctx, &pb.LeaseGrantRequest{ID: id, TTL: 100 * id}))
-	}
-	for _, link := range [][2]string{{"n1", "n2"}, {"n1", "n3"}, {"n2", "n3"}} {
-		must(0, cluster.Break(fault.Fault{Kind: fault.Delay, From: link[0], To: link[1], Delay: oneWay}))
-	}
-	var running sync.WaitGroup
-	for _, name := range []string{"n1", "n2"} {
-		c := connect(t, cluster.Node(name), nil)
-		var cancel context.CancelFunc
-		c.ctx, cancel = context.WithTimeout(c.ctx, limit)
-		defer cancel()
-		running.Go(func() {
-			renewals := must(c.LeaseKeepAlive(c.ctx))
-			for i := range int64(requests) {
-				_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: i % 10}) // Recv has the error
-			}
-			_ = renewals.CloseSend()
-			for i := range int64(requests) {
-				id := i % 10
-				resp := must(renewals.Recv())
-				expect(t, "ID and TTL", []int64{resp.GetID(), resp.GetTTL()}, []int64{id, 100 * id * (1 - id%2)})
-			}
-			expect(t, "the end", errOf(renewals.Recv()), "EOF")
-		})
-		running.Go(func() {
-			watches := c.watch()
-			for i := range requests { // one after the other, as etcd's client does
-				created := watches.create(&pb.WatchCreateRequest{Key: fmt.Append(nil, "k", i)}).next()
-				expect(t, "created", []any{created.GetWatchId(), created.GetCreated(), created.GetCanceled()}, []any{i, true, false})
-			}
-		})
-	}
-	running.Wait()
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const requests, oneWay, limit = 400, 75 * time.Millisecond, 50 * time.Second
+		cluster := newCluster(t, 3)
+		first := connect(t, cluster.Node("n1"), nil)
+		for id := int64(2); id < 10; id += 2 {
+			must(first.LeaseGrant(first.ctx, &pb.LeaseGrantRequest{ID: id, TTL: 100 * id}))
+		}
+		for _, link := range [][2]string{{"n1", "n2"}, {"n1", "n3"}, {"n2", "n3"}} {
+			must(0, cluster.Break(fault.Fault{Kind: fault.Delay, From: link[0], To: link[1], Delay: oneWay}))
+		}
+		var running sync.WaitGroup
+		for _, name := range []string{"n1", "n2"} {
+			c := connect(t, cluster.Node(name), nil)
+			var cancel context.CancelFunc
+			c.ctx, cancel = context.WithTimeout(c.ctx, limit)
+			defer cancel()
+			running.Go(func() {
+				renewals := must(c.LeaseKeepAlive(c.ctx))
+				for i := range int64(requests) {
+					_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: i % 10}) // Recv has the error
+				}
+				_ = renewals.CloseSend()
+				for i := range int64(requests) {
+					id := i % 10
+					resp := must(renewals.Recv())
+					expect(t, "ID and TTL", []int64{resp.GetID(), resp.GetTTL()}, []int64{id, 100 * id * (1 - id%2)})
+				}
+				expect(t, "the end", errOf(renewals.Recv()), "EOF")
+			})
+			running.Go(func() {
+				watches := c.watch()
+				for i := range requests { // one after the other, as etcd's client does
+					created := watches.create(&pb.WatchCreateRequest{Key: fmt.Append(nil, "k", i)}).next()
+					expect(t, "created", []any{created.GetWatchId(), created.GetCreated(), created.GetCanceled()}, []any{i, true, false})
+				}
+			})
+		}
+		running.Wait()
+	})
 }

@@ -2,7 +2,6 @@ package etcd_test
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -10,110 +9,120 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/connectivity"
+
+	"kv/node/testsched"
 )
 
 func TestWatchIDs(t *testing.T) {
-	c, key := single(t), []byte("k")
-	c.put("k", "1")
-	must(c.Compact(c.ctx, &pb.CompactionRequest{Revision: c.put("k", "2")}))
-	s := c.watch()
-	next := func(what, want string) {
-		t.Helper()
-		r := s.next()
-		expect(t, what, fmt.Sprint(r.GetWatchId(), r.GetCreated(), r.GetCanceled(), r.GetCompactRevision(), len(r.GetEvents())), want)
-	}
-	s.create(&pb.WatchCreateRequest{Key: key, WatchId: 1})
-	next("a chosen ID", "1 true false 0 0")
-	s.create(&pb.WatchCreateRequest{Key: key, WatchId: 1})
-	next("the same ID", "-1 true true 0 0")
-	s.create(&pb.WatchCreateRequest{Key: key, RangeEnd: []byte("a")})
-	next("an empty range", "-1 true true 0 0")
-	s.create(&pb.WatchCreateRequest{Key: key, StartRevision: 2})
-	next("a compacted revision", "0 true false 0 0")
-	next("its end", "0 false true 3 0")
-	s.create(&pb.WatchCreateRequest{Key: key})
-	next("the next free ID", "2 true false 0 0")
-	must(0, s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: 1}}}))
-	next("a cancellation", "1 false true 0 0")
-	c.put("k", "3")
-	next("the other watch", "2 false false 0 1")
-	s.create(&pb.WatchCreateRequest{Key: key, ProgressNotify: true})
-	s.next()
-	expect(t, "the progress of a quiet watch", s.next().GetHeader().GetRevision(), 4)
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, key := single(t), []byte("k")
+		c.put("k", "1")
+		must(c.Compact(c.ctx, &pb.CompactionRequest{Revision: c.put("k", "2")}))
+		s := c.watch()
+		next := func(what, want string) {
+			t.Helper()
+			r := s.next()
+			expect(t, what, fmt.Sprint(r.GetWatchId(), r.GetCreated(), r.GetCanceled(), r.GetCompactRevision(), len(r.GetEvents())), want)
+		}
+		s.create(&pb.WatchCreateRequest{Key: key, WatchId: 1})
+		next("a chosen ID", "1 true false 0 0")
+		s.create(&pb.WatchCreateRequest{Key: key, WatchId: 1})
+		next("the same ID", "-1 true true 0 0")
+		s.create(&pb.WatchCreateRequest{Key: key, RangeEnd: []byte("a")})
+		next("an empty range", "-1 true true 0 0")
+		s.create(&pb.WatchCreateRequest{Key: key, StartRevision: 2})
+		next("a compacted revision", "0 true false 0 0")
+		next("its end", "0 false true 3 0")
+		s.create(&pb.WatchCreateRequest{Key: key})
+		next("the next free ID", "2 true false 0 0")
+		must(0, s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{CancelRequest: &pb.WatchCancelRequest{WatchId: 1}}}))
+		next("a cancellation", "1 false true 0 0")
+		c.put("k", "3")
+		next("the other watch", "2 false false 0 1")
+		s.create(&pb.WatchCreateRequest{Key: key, ProgressNotify: true})
+		s.next()
+		expect(t, "the progress of a quiet watch", s.next().GetHeader().GetRevision(), 4)
+	})
 }
 
 // Watches start in the past while clients write. At each progress message, every watch has exactly the events up to it.
 func TestProgressIsExact(t *testing.T) {
-	c := single(t)
-	const writers, writes, watches = 4, 150, 8
-	const last = 1 + writers*writes
-	s, done := c.watch(), make(chan struct{})
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer close(done)
-	for range writers {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := single(t)
+		const writers, writes, watches = 4, 150, 8
+		const last = 1 + writers*writes
+		s, done := c.watch(), make(chan struct{})
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer close(done)
+		for range writers {
+			running.Go(func() {
+				for range writes {
+					c.put("k", strings.Repeat("v", 4<<10)) // the history has several pages
+				}
+			})
+		}
 		running.Go(func() {
-			for range writes {
-				c.put("k", strings.Repeat("v", 4<<10)) // the history has several pages
+			for i := 0; ; i++ {
+				if i%20 == 0 && i/20 < watches {
+					s.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2})
+				}
+				select {
+				case <-time.After(time.Millisecond):
+					s.requestProgress()
+				case <-done:
+					return
+				}
 			}
 		})
-	}
-	running.Go(func() {
-		for i := 0; ; i++ {
-			if i%20 == 0 && i/20 < watches {
-				s.create(&pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2})
+		seen := make(map[int64]int64) // the last revision by watch
+		for !t.Failed() {
+			r := s.next()
+			if r.GetCreated() {
+				seen[r.GetWatchId()] = 1
 			}
-			select {
-			case <-time.After(time.Millisecond):
-				s.requestProgress()
-			case <-done:
+			for _, event := range r.GetEvents() {
+				seen[r.GetWatchId()]++
+				expect(t, "the next event", event.GetKv().GetModRevision(), seen[r.GetWatchId()])
+			}
+			if r.GetWatchId() != -1 {
+				continue
+			}
+			for _, revision := range seen {
+				expect(t, "the progress", r.GetHeader().GetRevision(), revision)
+			}
+			if len(seen) == watches && r.GetHeader().GetRevision() == last {
 				return
 			}
 		}
 	})
-	seen := make(map[int64]int64) // the last revision by watch
-	for !t.Failed() {
-		r := s.next()
-		if r.GetCreated() {
-			seen[r.GetWatchId()] = 1
-		}
-		for _, event := range r.GetEvents() {
-			seen[r.GetWatchId()]++
-			expect(t, "the next event", event.GetKv().GetModRevision(), seen[r.GetWatchId()])
-		}
-		if r.GetWatchId() != -1 {
-			continue
-		}
-		for _, revision := range seen {
-			expect(t, "the progress", r.GetHeader().GetRevision(), revision)
-		}
-		if len(seen) == watches && r.GetHeader().GetRevision() == last {
-			return
-		}
-	}
 }
 
 func TestLargeRevision(t *testing.T) {
-	c := single(t)
-	for _, key := range []string{"a", "b", "c"} {
-		c.put(key, strings.Repeat("v", 700<<10))
-	}
-	deleted := must(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})).GetHeader().GetRevision()
-	for fragment, responses := range map[bool][]string{false: {"3 false"}, true: {"1 true", "1 true", "1 false"}} {
-		s := c.watch().create(&pb.WatchCreateRequest{RangeEnd: []byte{0}, StartRevision: deleted, PrevKv: true, Fragment: fragment})
-		s.next()
-		for _, want := range responses {
-			r := s.next()
-			expect(t, "events, and whether more follow", fmt.Sprint(len(r.GetEvents()), r.GetFragment()), want)
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := single(t)
+		for _, key := range []string{"a", "b", "c"} {
+			c.put(key, strings.Repeat("v", 700<<10))
 		}
-	}
+		deleted := must(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: []byte("a"), RangeEnd: []byte("z")})).GetHeader().GetRevision()
+		for fragment, responses := range map[bool][]string{false: {"3 false"}, true: {"1 true", "1 true", "1 false"}} {
+			s := c.watch().create(&pb.WatchCreateRequest{RangeEnd: []byte{0}, StartRevision: deleted, PrevKv: true, Fragment: fragment})
+			s.next()
+			for _, want := range responses {
+				r := s.next()
+				expect(t, "events, and whether more follow", fmt.Sprint(len(r.GetEvents()), r.GetFragment()), want)
+			}
+		}
+	})
 }
 
 // Each watch collects a whole revision before it sends it. A client that reads none of them loses its connection.
 func TestMemoryOfLargeRevision(t *testing.T) {
-	if os.Getenv("KV_LONG") == "" || testing.Short() {
-		t.Skip("`make long` runs it")
-	}
+	testsched.Long(t)
+	t.Parallel()
 	n := newCluster(t, 1).Node("n1")
 	c, attacker := connect(t, n, nil), connect(t, n, nil)
 	const keys = 8000

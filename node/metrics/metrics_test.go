@@ -22,6 +22,7 @@ import (
 
 	"kv/node"
 	"kv/node/storage"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -38,10 +39,11 @@ func open(t *testing.T, cfg node.Config) *node.Node {
 	}
 	for _, l := range []*net.Listener{&cfg.KVListener, &cfg.RaftListener} {
 		var err error
-		if *l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
+		if *l, err = testsched.TCP(t).Listen("127.0.0.1:0"); err != nil {
 			t.Fatal(err)
 		}
 	}
+	cfg.Network = testsched.TCP(t).Network
 	n, err := node.Open(cfg)
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +79,7 @@ func awaitReady(t *testing.T, n *node.Node) context.Context {
 
 func connect(t *testing.T, n *node.Node) kvv1.KVClient {
 	t.Helper()
-	conn, err := grpc.NewClient("passthrough:///"+n.KVAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+n.KVAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,47 +157,49 @@ func TestProbes(t *testing.T) {
 // TestHungDisk: while the disk hangs, and after the node has stopped for that, the metrics are still served.
 func TestHungDisk(t *testing.T) {
 	t.Parallel()
-	var hangs atomic.Bool
-	release := make(chan struct{})
-	n := openNode(t, true, func(op storage.DiskOp) (func(error) error, error) {
-		if hangs.Load() && op.Kind == storage.Sync {
-			<-release
-		}
-		return nil, nil
-	})
-	defer close(release) // before the node is closed
-	ctx := awaitReady(t, n)
-	hangs.Store(true)
-	go connect(t, n).Put(ctx, &kvv1.PutRequest{Key: []byte("k")})
-	await := func(what, path string, found func(status int, body string) bool) {
-		t.Helper()
-		for {
-			status, body := fetch(t, n, path)
-			if found(status, body) {
-				return
+	testsched.Virtual(t, func(t *testing.T) {
+		var hangs atomic.Bool
+		release := make(chan struct{})
+		n := openNode(t, true, func(op storage.DiskOp) (func(error) error, error) {
+			if hangs.Load() && op.Kind == storage.Sync {
+				<-release
 			}
-			if ctx.Err() != nil {
-				t.Fatalf("no %s: %d %s", what, status, body)
+			return nil, nil
+		})
+		defer close(release) // before the node is closed
+		ctx := awaitReady(t, n)
+		hangs.Store(true)
+		go connect(t, n).Put(ctx, &kvv1.PutRequest{Key: []byte("k")})
+		await := func(what, path string, found func(status int, body string) bool) {
+			t.Helper()
+			for {
+				status, body := fetch(t, n, path)
+				if found(status, body) {
+					return
+				}
+				if ctx.Err() != nil {
+					t.Fatalf("no %s: %d %s", what, status, body)
+				}
+				time.Sleep(time.Millisecond)
 			}
-			time.Sleep(time.Millisecond)
 		}
-	}
-	await("stalled disk", "/metrics", func(status int, body string) bool {
-		return status == 200 && !strings.Contains(body, "\nkv_disk_stalled_seconds 0\n")
-	})
-	await("failed probe", "/livez", func(status int, body string) bool {
-		return status == 503 && strings.Contains(body, "fsync") && strings.Count(body, "\n") == 1
-	})
-	select {
-	case <-n.Done():
-	case <-ctx.Done():
-		t.Fatal("the node does not stop")
-	}
-	for path, want := range map[string]int{"/metrics": 200, "/livez": 503, "/readyz": 503} {
-		if status, body := fetch(t, n, path); status != want || want == 503 && strings.Count(body, "\n") != 1 {
-			t.Errorf("%s of a stopped node: %d %s", path, status, body)
+		await("stalled disk", "/metrics", func(status int, body string) bool {
+			return status == 200 && !strings.Contains(body, "\nkv_disk_stalled_seconds 0\n")
+		})
+		await("failed probe", "/livez", func(status int, body string) bool {
+			return status == 503 && strings.Contains(body, "fsync") && strings.Count(body, "\n") == 1
+		})
+		select {
+		case <-n.Done():
+		case <-ctx.Done():
+			t.Fatal("the node does not stop")
 		}
-	}
+		for path, want := range map[string]int{"/metrics": 200, "/livez": 503, "/readyz": 503} {
+			if status, body := fetch(t, n, path); status != want || want == 503 && strings.Count(body, "\n") != 1 {
+				t.Errorf("%s of a stopped node: %d %s", path, status, body)
+			}
+		}
+	})
 }
 
 // names returns the metrics of a leader as queries name them.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kv/node/playground/faultnet"
+	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -79,74 +80,78 @@ func (h holding) term(name string) uint64 { term, _ := h.c.Node(name).Leads(); r
 // out meanwhile.
 func TestManualElection(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
-	cl := dial(t, c)
-	put(t, cl, "k", "v")
-	waitAgree(t, c)
-	old := waitLeader(t, c, "")
-	rest := others(c, old)
-	a, b := rest[0], rest[1]
-	h := hold(t, c)
-	term := h.term(a)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		cl := dial(t, c)
+		put(t, cl, "k", "v")
+		waitAgree(t, c)
+		old := waitLeader(t, c, "")
+		rest := others(c, old)
+		a, b := rest[0], rest[1]
+		h := hold(t, c)
+		term := h.term(a)
 
-	if _, err := dial(t, c, b).Members(testContext(t)); err != nil {
-		t.Errorf("the list of members is held, too: %v", err)
-	}
-	h.expireElectionTimer(a)
-	h.expect("pre-vote rejected", h.call(a, b, "pre-vote")) // it has a leader
-	h.expireElectionTimer(b)                                // it has no leader any more
-	h.expireElectionTimer(a)                                // it tries again after the rejection
-	h.expect("pre-vote granted", h.call(a, b, "pre-vote"))
-	vote := h.await(a, b, "vote", false)
-	if vote.Term != term+1 || h.term(a) != term+1 || h.term(b) != term {
-		t.Errorf("the vote is requested in term %d, %s is in %d and %s in %d", vote.Term, a, h.term(a), b, h.term(b))
-	}
-	h.expect("vote granted", h.call(a, b, "vote"))
-	h.leads(a)
-	if _, leads := c.Node(old).Leads(); !leads {
-		t.Errorf("%s has received nothing and should still lead", old)
-	}
-	h.call(a, b, "append")
-	h.release()
-	waitLeader(t, c, old)
-	if got := c.Leader(); got != a {
-		t.Errorf("%s leads after the release, want %s", got, a)
-	}
-	put(t, cl, "k", "w")
-	waitAgree(t, c)
+		if _, err := dial(t, c, b).Members(testContext(t)); err != nil {
+			t.Errorf("the list of members is held, too: %v", err)
+		}
+		h.expireElectionTimer(a)
+		h.expect("pre-vote rejected", h.call(a, b, "pre-vote")) // it has a leader
+		h.expireElectionTimer(b)                                // it has no leader any more
+		h.expireElectionTimer(a)                                // it tries again after the rejection
+		h.expect("pre-vote granted", h.call(a, b, "pre-vote"))
+		vote := h.await(a, b, "vote", false)
+		if vote.Term != term+1 || h.term(a) != term+1 || h.term(b) != term {
+			t.Errorf("the vote is requested in term %d, %s is in %d and %s in %d", vote.Term, a, h.term(a), b, h.term(b))
+		}
+		h.expect("vote granted", h.call(a, b, "vote"))
+		h.leads(a)
+		if _, leads := c.Node(old).Leads(); !leads {
+			t.Errorf("%s has received nothing and should still lead", old)
+		}
+		h.call(a, b, "append")
+		h.release()
+		waitLeader(t, c, old)
+		if got := c.Leader(); got != a {
+			t.Errorf("%s leads after the release, want %s", got, a)
+		}
+		put(t, cl, "k", "w")
+		waitAgree(t, c)
+	})
 }
 
 // Two candidates in the same term vote for themselves, so neither gets a majority. The next timer that
 // expires decides.
 func TestManualSplitVote(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
-	put(t, dial(t, c), "k", "v")
-	waitAgree(t, c)
-	old := waitLeader(t, c, "")
-	rest := others(c, old)
-	a, b := rest[0], rest[1]
-	h := hold(t, c)
-	term := h.term(old)
-	h.expireElectionTimer(a)
-	h.expireElectionTimer(b)
-	h.expect("pre-vote granted", h.call(a, b, "pre-vote"))
-	h.await(a, b, "vote", false) // it is a candidate and votes for itself
-	h.expect("pre-vote granted", h.call(b, a, "pre-vote"))
-	h.await(b, a, "vote", false)
-	for _, e := range [][2]string{{a, b}, {b, a}, {a, old}, {b, old}} {
-		h.expect("vote rejected", h.call(e[0], e[1], "vote"))
-	}
-	if h.term(a) != term+1 || h.term(b) != term+1 {
-		t.Errorf("the terms are %d and %d, want %d", h.term(a), h.term(b), term+1)
-	}
-	h.expireElectionTimer(b)
-	h.expect("pre-vote granted", h.call(b, a, "pre-vote"))
-	h.expect("vote granted", h.call(b, a, "vote"))
-	h.leads(b)
-	h.release()
-	waitFor(t, c, b+" to lead alone", func() bool { _, still := c.Node(old).Leads(); return !still && c.Leader() == b })
-	waitAgree(t, c)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		put(t, dial(t, c), "k", "v")
+		waitAgree(t, c)
+		old := waitLeader(t, c, "")
+		rest := others(c, old)
+		a, b := rest[0], rest[1]
+		h := hold(t, c)
+		term := h.term(old)
+		h.expireElectionTimer(a)
+		h.expireElectionTimer(b)
+		h.expect("pre-vote granted", h.call(a, b, "pre-vote"))
+		h.await(a, b, "vote", false) // it is a candidate and votes for itself
+		h.expect("pre-vote granted", h.call(b, a, "pre-vote"))
+		h.await(b, a, "vote", false)
+		for _, e := range [][2]string{{a, b}, {b, a}, {a, old}, {b, old}} {
+			h.expect("vote rejected", h.call(e[0], e[1], "vote"))
+		}
+		if h.term(a) != term+1 || h.term(b) != term+1 {
+			t.Errorf("the terms are %d and %d, want %d", h.term(a), h.term(b), term+1)
+		}
+		h.expireElectionTimer(b)
+		h.expect("pre-vote granted", h.call(b, a, "pre-vote"))
+		h.expect("vote granted", h.call(b, a, "vote"))
+		h.leads(b)
+		h.release()
+		waitFor(t, c, b+" to lead alone", func() bool { _, still := c.Node(old).Leads(); return !still && c.Leader() == b })
+		waitAgree(t, c)
+	})
 }
 
 func (h holding) expect(text string, m faultnet.Message) {
@@ -172,62 +177,68 @@ func (h holding) release() {
 // After a release the timers run again: an isolated leader steps down, and another is elected.
 func TestTimersAfterRelease(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
-	h := hold(t, c)
-	old := waitLeader(t, c, "")
-	h.release()
-	waitAgree(t, c)
-	if err := c.ExpireElectionTimer(testContext(t), others(c, old)[0]); err == nil {
-		t.Error("a running timer was made to expire")
-	}
-	isolate(t, c, old)
-	waitLeader(t, c, old)
-	waitFor(t, c, old+" to step down", func() bool { _, leads := c.Node(old).Leads(); return !leads })
-	heal(t, c)
-	waitAgree(t, c)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		h := hold(t, c)
+		old := waitLeader(t, c, "")
+		h.release()
+		waitAgree(t, c)
+		if err := c.ExpireElectionTimer(testContext(t), others(c, old)[0]); err == nil {
+			t.Error("a running timer was made to expire")
+		}
+		isolate(t, c, old)
+		waitLeader(t, c, old)
+		waitFor(t, c, old+" to step down", func() bool { _, leads := c.Node(old).Leads(); return !leads })
+		heal(t, c)
+		waitAgree(t, c)
+	})
 }
 
 // A leader whose messages are held stays the leader and records no lost peers.
 func TestHoldKeepsQuorum(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
-	waitAgree(t, c)
-	leader := waitLeader(t, c, "")
-	h := hold(t, c)
-	time.Sleep(2 * time.Second) // a peer counts as lost after one
-	h.release()
-	waitAgree(t, c)
-	if now := c.Leader(); now != leader {
-		t.Errorf("%s led, and %s does now", leader, now)
-	}
-	for _, e := range eventsOf(t, c, dial(t, c, leader), leader) {
-		if e.Kind == kvv1.Event_KIND_QUORUM_LOST || e.Kind == kvv1.Event_KIND_PEER_LOST {
-			t.Errorf("recorded %+v", e)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		waitAgree(t, c)
+		leader := waitLeader(t, c, "")
+		h := hold(t, c)
+		time.Sleep(2 * time.Second) // a peer counts as lost after one
+		h.release()
+		waitAgree(t, c)
+		if now := c.Leader(); now != leader {
+			t.Errorf("%s led, and %s does now", leader, now)
 		}
-	}
+		for _, e := range eventsOf(t, c, dial(t, c, leader), leader) {
+			if e.Kind == kvv1.Event_KIND_QUORUM_LOST || e.Kind == kvv1.Event_KIND_PEER_LOST {
+				t.Errorf("recorded %+v", e)
+			}
+		}
+	})
 }
 
 // The nodes can be stopped and started while messages are held.
 func TestRestartDuringHold(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, nil)
-	put(t, dial(t, c), "k", "v")
-	h := hold(t, c)
-	for _, name := range c.Names() {
-		must(t, c.Kill(testContext(t), name))
-		must(t, c.Start(testContext(t), name))
-		if err := c.ExpireElectionTimer(testContext(t), name); err != nil {
-			t.Errorf("%s: %v", name, err)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		put(t, dial(t, c), "k", "v")
+		h := hold(t, c)
+		for _, name := range c.Names() {
+			must(t, c.Kill(testContext(t), name))
+			must(t, c.Start(testContext(t), name))
+			if err := c.ExpireElectionTimer(testContext(t), name); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
-	}
-	if f := c.Network().Faults(); len(f) != 1 {
-		t.Errorf("the faults are %v", f)
-	}
-	if err := c.ExpireElectionTimer(testContext(t), "n9"); err == nil {
-		t.Error("a node that does not exist has a timer")
-	}
-	h.release()
-	waitLeader(t, c, "")
-	get(t, dial(t, c), "k", "v")
-	waitAgree(t, c)
+		if f := c.Network().Faults(); len(f) != 1 {
+			t.Errorf("the faults are %v", f)
+		}
+		if err := c.ExpireElectionTimer(testContext(t), "n9"); err == nil {
+			t.Error("a node that does not exist has a timer")
+		}
+		h.release()
+		waitLeader(t, c, "")
+		get(t, dial(t, c), "k", "v")
+		waitAgree(t, c)
+	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"kv/client/backup"
 	"kv/node"
+	"kv/node/testsched"
 )
 
 // A leader may accept larger values than the other members, for example during a restart with new
@@ -14,25 +15,20 @@ func TestReplicateAboveOwnLimits(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the race detector takes long for 15 MB")
 	}
-	// Not parallel: such large values can delay the heartbeats of other tests.
-	c := newCluster(t, 3, func(cfg *node.Config) {
-		if cfg.Name == "n1" {
-			cfg.Limits.MaxValueBytes = 15 << 20
-		}
-	})
-	cl, ctx := dial(t, c), testContext(t)
-	for {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, func(cfg *node.Config) {
+			if cfg.Name == "n1" {
+				cfg.Limits.MaxValueBytes = 15 << 20
+			}
+		})
+		cl, ctx := dial(t, c), testContext(t)
 		_, err := cl.Put(ctx, "small", nil) // finds the leader
 		must(t, err)
-		if _, err = cl.Put(ctx, "large", make([]byte, 15<<20)); err == nil {
-			break
-		}
-		if ctx.Err() != nil {
-			t.Fatal(err)
-		}
-		_, _ = cl.TransferLeadership(ctx, "n1") // it was the first leader, but a busy machine may cause elections
-	}
-	waitAgree(t, c)
+		_, err = cl.Put(ctx, "large", make([]byte, 15<<20))
+		must(t, err)
+		waitAgree(t, c)
+	})
 }
 
 // A value that fits into a put also fits into the transaction of a restore.
@@ -40,24 +36,26 @@ func TestRestoreLargeValue(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the race detector takes long for 15 MB")
 	}
-	// Not parallel: such large values can delay the heartbeats of other tests.
-	c := newCluster(t, 1, func(cfg *node.Config) { cfg.Limits.MaxKeyBytes, cfg.Limits.MaxValueBytes = 8, 15<<20 })
-	cl, ctx := dial(t, c), testContext(t)
-	_, err := cl.Put(ctx, "largekey", make([]byte, 15<<20))
-	must(t, err)
-	var file bytes.Buffer
-	_, err = backup.Write(ctx, backup.Of(cl), &file, backup.Options{})
-	must(t, err)
-	_, err = cl.Delete(ctx, "largekey")
-	must(t, err)
-	p, err := backup.NewPlan(ctx, backup.Of(cl), &file, nil)
-	must(t, err)
-	defer p.Close()
-	r, err := p.Apply(ctx, backup.Of(cl), nil)
-	must(t, err)
-	got, err := cl.Get(ctx, "largekey")
-	must(t, err)
-	if r.Put != 1 || got.KV == nil || len(got.KV.Value) != 15<<20 {
-		t.Errorf("%+v", r)
-	}
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 1, func(cfg *node.Config) { cfg.Limits.MaxKeyBytes, cfg.Limits.MaxValueBytes = 8, 15<<20 })
+		cl, ctx := dial(t, c), testContext(t)
+		_, err := cl.Put(ctx, "largekey", make([]byte, 15<<20))
+		must(t, err)
+		var file bytes.Buffer
+		_, err = backup.Write(ctx, backup.Of(cl), &file, backup.Options{})
+		must(t, err)
+		_, err = cl.Delete(ctx, "largekey")
+		must(t, err)
+		p, err := backup.NewPlan(ctx, backup.Of(cl), &file, nil)
+		must(t, err)
+		defer p.Close()
+		r, err := p.Apply(ctx, backup.Of(cl), nil)
+		must(t, err)
+		got, err := cl.Get(ctx, "largekey")
+		must(t, err)
+		if r.Put != 1 || got.KV == nil || len(got.KV.Value) != 15<<20 {
+			t.Errorf("%+v", r)
+		}
+	})
 }

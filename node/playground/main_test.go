@@ -16,12 +16,9 @@ import (
 	"kv/proto/fault"
 )
 
-// parallel is how many tests run at the same time.
-var parallel = 4
-
 func TestMain(m *testing.M) {
 	memdir.Use()
-	testsched.Parallel(parallel)
+	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }
 
@@ -44,11 +41,11 @@ func (w testWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// withSmallSegments returns a Tune function; tune may change single nodes further. Timeouts keep their
-// defaults: with shorter ones, a busy machine causes elections that no test expects.
-func withSmallSegments(tune func(*node.Config)) func(*node.Config) {
+// forTest returns a Tune function that sets small segments and the test's network; tune may change single nodes
+// further. Timeouts keep their defaults: with shorter ones, a busy machine causes elections that no test expects.
+func forTest(t *testing.T, tune func(*node.Config)) func(*node.Config) {
 	return func(c *node.Config) {
-		c.SegmentBytes = 256 << 10
+		c.SegmentBytes, c.Network = 256<<10, testsched.TCP(t).Network
 		if tune != nil {
 			tune(c)
 		}
@@ -58,7 +55,7 @@ func withSmallSegments(tune func(*node.Config)) func(*node.Config) {
 // newCluster starts n nodes on free ports.
 func newCluster(t *testing.T, n int, tune func(*node.Config)) *Cluster {
 	t.Helper()
-	cfg := Config{Nodes: n, Dir: t.TempDir(), FreePorts: true, Tune: withSmallSegments(tune)}
+	cfg := Config{Nodes: n, Dir: t.TempDir(), FreePorts: true, Tune: forTest(t, tune)}
 	if testing.Verbose() {
 		cfg.Logger = func(name string) *slog.Logger {
 			return slog.New(slog.NewTextHandler(testWriter{t}, nil)).With("node", name)
@@ -101,7 +98,7 @@ func dial(t *testing.T, c *Cluster, names ...string) *client.Client {
 			addrs = append(addrs, kv)
 		}
 	}
-	cl, err := client.Dial(addrs, client.WithTimeout(20*time.Second))
+	cl, err := client.Dial(addrs, client.WithTimeout(20*time.Second), client.WithDialOptions(testsched.DialOption(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/node"
+	"kv/node/testsched"
 	"kv/proto/kverr"
 )
 
@@ -50,42 +51,44 @@ func TestRemoveUnreachableLearner(t *testing.T) {
 	for name, restarts := range map[string]bool{"while it runs": false, "after a restart": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var filter callFilter
-			c := newCluster(t, 3, func(cfg *node.Config) {
-				if cfg.Name != "n4" {
-					cfg.DialOptions = append(cfg.DialOptions, filter.dialOptions()...)
+			testsched.Virtual(t, func(t *testing.T) {
+				var filter callFilter
+				c := newCluster(t, 3, func(cfg *node.Config) {
+					if cfg.Name != "n4" {
+						cfg.DialOptions = append(cfg.DialOptions, filter.dialOptions()...)
+					}
+				})
+				addresses := make([]string, 0, 3)
+				for _, name := range c.Names() {
+					addr := info(c, name).RaftAddress
+					addresses = append(addresses, addr)
+				}
+				filter.allowed.Store(&addresses)
+
+				soon, cancel := context.WithTimeout(testContext(t), 3*time.Second)
+				defer cancel()
+				if _, votes, err := c.Add(soon, "n4"); err != nil || votes {
+					t.Fatalf("add n4: votes %t, %v; want a learner that receives nothing", votes, err)
+				}
+				n4 := c.Node("n4")
+				if restarts {
+					must(t, c.Kill(testContext(t), "n4"))
+				}
+				if _, err := dial(t, c, "n1", "n2", "n3").RemoveMember(testContext(t), "n4"); err != nil {
+					t.Fatal(err)
+				}
+				if restarts {
+					must(t, c.Start(testContext(t), "n4"))
+					n4 = c.Node("n4")
+				}
+				waitFor(t, c, "n4 to learn that it was removed", func() bool { return n4.Err() != nil })
+				if !errors.Is(n4.Err(), kverr.ErrRemoved) {
+					t.Fatalf("n4 ended with %v, want ErrRemoved", n4.Err())
+				}
+				if state := info(c, "n4").State; state != Removed {
+					t.Errorf("n4 is %s", state)
 				}
 			})
-			addresses := make([]string, 0, 3)
-			for _, name := range c.Names() {
-				addr := info(c, name).RaftAddress
-				addresses = append(addresses, addr)
-			}
-			filter.allowed.Store(&addresses)
-
-			soon, cancel := context.WithTimeout(testContext(t), 3*time.Second)
-			defer cancel()
-			if _, votes, err := c.Add(soon, "n4"); err != nil || votes {
-				t.Fatalf("add n4: votes %t, %v; want a learner that receives nothing", votes, err)
-			}
-			n4 := c.Node("n4")
-			if restarts {
-				must(t, c.Kill(testContext(t), "n4"))
-			}
-			if _, err := dial(t, c, "n1", "n2", "n3").RemoveMember(testContext(t), "n4"); err != nil {
-				t.Fatal(err)
-			}
-			if restarts {
-				must(t, c.Start(testContext(t), "n4"))
-				n4 = c.Node("n4")
-			}
-			waitFor(t, c, "n4 to learn that it was removed", func() bool { return n4.Err() != nil })
-			if !errors.Is(n4.Err(), kverr.ErrRemoved) {
-				t.Fatalf("n4 ended with %v, want ErrRemoved", n4.Err())
-			}
-			if state := info(c, "n4").State; state != Removed {
-				t.Errorf("n4 is %s", state)
-			}
 		})
 	}
 }
@@ -93,34 +96,38 @@ func TestRemoveUnreachableLearner(t *testing.T) {
 // A member can be asked to remove itself. It answers before it stops, as the leader and as a follower.
 func TestRemoveSelf(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 5, nil)
-	leader := waitLeader(t, c, "")
-	for _, name := range []string{others(c, leader)[0], leader} {
-		cl := dial(t, c, name)
-		put(t, cl, "k", "v")
-		if _, err := cl.RemoveMember(testContext(t), name); err != nil {
-			t.Fatalf("%s removes itself: %v", name, err)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 5, nil)
+		leader := waitLeader(t, c, "")
+		for _, name := range []string{others(c, leader)[0], leader} {
+			cl := dial(t, c, name)
+			put(t, cl, "k", "v")
+			if _, err := cl.RemoveMember(testContext(t), name); err != nil {
+				t.Fatalf("%s removes itself: %v", name, err)
+			}
 		}
-	}
-	waitLeader(t, c, leader)
+		waitLeader(t, c, leader)
+	})
 }
 
 // A member that was down while another was replaced votes for the newcomer, which its log does not name yet.
 func TestVoteForAnUnknownMember(t *testing.T) {
 	t.Parallel()
-	ctx, c := testContext(t), newCluster(t, 3, nil)
-	cl := dial(t, c)
-	must(t, c.Kill(ctx, "n3"))
-	_, _, err := c.Add(ctx, "n4")
-	must(t, err)
-	must(t, c.Node("n4").AwaitVoter(ctx))
-	waitFor(t, c, "the removal", func() bool {
-		_, err := cl.RemoveMember(ctx, "n2")
-		return (err == nil || errors.Is(err, kverr.ErrMemberNotFound)) && len(c.Node("n4").Voters()) == 3
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, c := testContext(t), newCluster(t, 3, nil)
+		cl := dial(t, c)
+		must(t, c.Kill(ctx, "n3"))
+		_, _, err := c.Add(ctx, "n4")
+		must(t, err)
+		must(t, c.Node("n4").AwaitVoter(ctx))
+		waitFor(t, c, "the removal", func() bool {
+			_, err := cl.RemoveMember(ctx, "n2")
+			return (err == nil || errors.Is(err, kverr.ErrMemberNotFound)) && len(c.Node("n4").Voters()) == 3
+		})
+		put(t, cl, "k", "v")
+		must(t, c.Kill(ctx, "n1"))
+		must(t, c.Start(ctx, "n3"))
+		waitLeader(t, c, "")
+		get(t, dial(t, c, "n3"), "k", "v")
 	})
-	put(t, cl, "k", "v")
-	must(t, c.Kill(ctx, "n1"))
-	must(t, c.Start(ctx, "n3"))
-	waitLeader(t, c, "")
-	get(t, dial(t, c, "n3"), "k", "v")
 }

@@ -9,6 +9,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground/faultnet"
+	"kv/node/testsched"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -45,39 +46,43 @@ func add(t *testing.T, c *Cluster) <-chan struct{} {
 // A learner that lacks few entries but many bytes does not vote yet: writes would stop until it has them.
 func TestLearnerLagsInBytes(t *testing.T) {
 	t.Parallel()
-	c, cl := withSlowNewcomer(t)
-	_, loaded := c.Hash("n1")
-	added := add(t, c)
-	waitFor(t, c, "n2 to get a part of the log", func() bool {
-		members, err := cl.Members(testContext(t))
-		must(t, err)
-		i := slices.IndexFunc(members.Members, func(m client.MemberStatus) bool { return m.Name == "n2" })
-		if i >= 0 && members.Members[i].Voter && members.Members[i].LastLogIndex+10 < loaded {
-			t.Fatalf("it votes with %d of %d entries", members.Members[i].LastLogIndex, loaded)
-		}
-		return i >= 0 && members.Members[i].LastLogIndex+10 >= loaded
+	testsched.Virtual(t, func(t *testing.T) {
+		c, cl := withSlowNewcomer(t)
+		_, loaded := c.Hash("n1")
+		added := add(t, c)
+		waitFor(t, c, "n2 to get a part of the log", func() bool {
+			members, err := cl.Members(testContext(t))
+			must(t, err)
+			i := slices.IndexFunc(members.Members, func(m client.MemberStatus) bool { return m.Name == "n2" })
+			if i >= 0 && members.Members[i].Voter && members.Members[i].LastLogIndex+10 < loaded {
+				t.Fatalf("it votes with %d of %d entries", members.Members[i].LastLogIndex, loaded)
+			}
+			return i >= 0 && members.Members[i].LastLogIndex+10 >= loaded
+		})
+		heal(t, c)
+		<-added
 	})
-	heal(t, c)
-	<-added
 }
 
 // The leader keeps the entries that follow a snapshot which is on its way. Otherwise it would have to send the next.
 func TestLogIsKeptForALearner(t *testing.T) {
 	t.Parallel()
-	c, cl := withSlowNewcomer(t)
-	_, err := cl.Snapshot(testContext(t), "n1", 0)
-	must(t, err)
-	added := add(t, c)
-	waitFor(t, c, "a snapshot on its way", func() bool {
-		return slices.ContainsFunc(c.Network().InFlight(), func(m faultnet.Message) bool { return m.Kind == faultnet.Snapshot })
+	testsched.Virtual(t, func(t *testing.T) {
+		c, cl := withSlowNewcomer(t)
+		_, err := cl.Snapshot(testContext(t), "n1", 0)
+		must(t, err)
+		added := add(t, c)
+		waitFor(t, c, "a snapshot on its way", func() bool {
+			return slices.ContainsFunc(c.Network().InFlight(), func(m faultnet.Message) bool { return m.Kind == faultnet.Snapshot })
+		})
+		putMany(t, cl, "later", 5)
+		_, err = cl.Snapshot(testContext(t), "n1", 0)
+		must(t, err)
+		heal(t, c)
+		<-added
+		sent := slices.DeleteFunc(eventsOf(t, c, cl, "n1"), func(e client.Event) bool { return e.Kind != kvv1.Event_KIND_SNAPSHOT_SENT || e.Err != nil })
+		if len(sent) != 1 {
+			t.Errorf("snapshots sent: %v", sent)
+		}
 	})
-	putMany(t, cl, "later", 5)
-	_, err = cl.Snapshot(testContext(t), "n1", 0)
-	must(t, err)
-	heal(t, c)
-	<-added
-	sent := slices.DeleteFunc(eventsOf(t, c, cl, "n1"), func(e client.Event) bool { return e.Kind != kvv1.Event_KIND_SNAPSHOT_SENT || e.Err != nil })
-	if len(sent) != 1 {
-		t.Errorf("snapshots sent: %v", sent)
-	}
 }

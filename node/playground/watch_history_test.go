@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/testsched"
 )
 
 // seenChange is a watched change as a string, for comparison.
@@ -66,47 +67,49 @@ func follow(ctx context.Context, t *testing.T, cl *client.Client, r client.Range
 // members are killed.
 func TestWatchesWithKills(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 0))
-	c := newCluster(t, 3, nil)
-	ctx, cancel := context.WithCancel(testContext(t))
-	defer cancel()
-	ranges := []client.Range{{}, client.Prefix("a/"), {From: "a/3", To: "b/2"}, {From: "b/1", To: "b/1\x00"}}
-	var watchers []*watcher
-	for _, name := range c.Names() {
-		for _, r := range ranges {
-			watchers = append(watchers, follow(ctx, t, dial(t, c, name), r, client.FromRevision(1)))
+	testsched.Virtual(t, func(t *testing.T) {
+		seed := rand.Uint64()
+		t.Logf("seed %d", seed)
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		c := newCluster(t, 3, nil)
+		ctx, cancel := context.WithCancel(testContext(t))
+		defer cancel()
+		ranges := []client.Range{{}, client.Prefix("a/"), {From: "a/3", To: "b/2"}, {From: "b/1", To: "b/1\x00"}}
+		var watchers []*watcher
+		for _, name := range c.Names() {
+			for _, r := range ranges {
+				watchers = append(watchers, follow(ctx, t, dial(t, c, name), r, client.FromRevision(1)))
+			}
 		}
-	}
-	writing, stop := context.WithCancel(ctx)
-	var writers sync.WaitGroup
-	done := new(acknowledged)
-	for id := range 3 {
-		cl := dial(t, c)
-		random := rand.New(rand.NewPCG(seed, uint64(id)+1))
-		writers.Go(func() { writeRandomly(ctx, writing.Done(), cl, random, done) })
-	}
-	probe := dial(t, c)
-	for range 4 {
-		waitFor(t, c, "some writes", progressed(ctx, t, probe, 100))
-		victim := c.Names()[rnd.IntN(3)]
-		if rnd.IntN(2) == 0 {
-			victim = waitLeader(t, c, "")
+		writing, stop := context.WithCancel(ctx)
+		var writers sync.WaitGroup
+		done := new(acknowledged)
+		for id := range 3 {
+			cl := dial(t, c)
+			random := rand.New(rand.NewPCG(seed, uint64(id)+1))
+			writers.Go(func() { writeRandomly(ctx, writing.Done(), cl, random, done) })
 		}
-		must(t, c.Kill(testContext(t), victim))
-		waitLeader(t, c, victim)
-		waitFor(t, c, "some writes without "+victim, progressed(ctx, t, probe, 30))
-		must(t, c.Start(testContext(t), victim))
-	}
-	stop()
-	writers.Wait()
-	if got, err := probe.Get(ctx, "a/0"); err != nil || got.Revision < done.last() {
-		t.Fatalf("read revision %d after an acknowledged write at %d, %v", got.Revision, done.last(), err)
-	}
-	facts := compareWatches(ctx, t, c, probe, watchers, ranges)
-	done.compare(t, facts)
-	compareHistories(ctx, t, probe, facts)
+		probe := dial(t, c)
+		for range 4 {
+			waitFor(t, c, "some writes", progressed(ctx, t, probe, 100))
+			victim := c.Names()[rnd.IntN(3)]
+			if rnd.IntN(2) == 0 {
+				victim = waitLeader(t, c, "")
+			}
+			must(t, c.Kill(testContext(t), victim))
+			waitLeader(t, c, victim)
+			waitFor(t, c, "some writes without "+victim, progressed(ctx, t, probe, 30))
+			must(t, c.Start(testContext(t), victim))
+		}
+		stop()
+		writers.Wait()
+		if got, err := probe.Get(ctx, "a/0"); err != nil || got.Revision < done.last() {
+			t.Fatalf("read revision %d after an acknowledged write at %d, %v", got.Revision, done.last(), err)
+		}
+		facts := compareWatches(ctx, t, c, probe, watchers, ranges)
+		done.compare(t, facts)
+		compareHistories(ctx, t, probe, facts)
+	})
 }
 
 // writeRandomly writes random keys until stop is closed. It waits for the last response, because a

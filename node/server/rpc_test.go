@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -27,7 +26,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testsched.Parallel(2)
+	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }
 
@@ -83,7 +82,7 @@ type config struct {
 
 func newServer(t *testing.T, cfg config) (*server.Server, *grpc.ClientConn) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +111,7 @@ func newServer(t *testing.T, cfg config) (*server.Server, *grpc.ClientConn) {
 	}, connlimit.Limits{SendTimeout: cfg.SendTimeout})
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(l) }()
-	cc, err := grpc.NewClient("passthrough:///"+l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	cc, err := grpc.NewClient("passthrough:///"+l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t))
 	if err != nil {
 		t.Fatal(err)
 	}

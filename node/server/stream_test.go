@@ -14,6 +14,7 @@ import (
 
 	"kv/node/consensus"
 	"kv/node/server"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -227,23 +228,25 @@ func TestStreamCallsEndByTheirDeadline(t *testing.T) {
 // A put that was proposed when its deadline passes may still be done.
 func TestStreamProposedCallTimesOut(t *testing.T) {
 	t.Parallel()
-	_, cfg, held := holding()
-	_, stream := openStream(t, config{KV: cfg})
-	call := putCall(1, "k")
-	call.TimeoutMs = 50
-	sendCalls(t, stream, call)
-	b := <-held
-	if !b.Claim(0) {
-		t.Skip("the call was too slow to be proposed")
-	}
-	if e := failure(answers(t, stream, 1)[1]); !errors.Is(e, kverr.ErrTimeout) || e.Outcome != kverr.Unknown {
-		t.Errorf("%v, %v", e, e.Outcome)
-	}
-	b.Done(nil, kverr.ErrLostLeadership) // too late: the call has an answer
-	sendCalls(t, stream, getCall(1, "k", 0))
-	if a := answers(t, stream, 1)[1]; a.GetGet() == nil {
-		t.Errorf("%v", a)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		_, cfg, held := holding()
+		_, stream := openStream(t, config{KV: cfg})
+		call := putCall(1, "k")
+		call.TimeoutMs = 50
+		sendCalls(t, stream, call)
+		b := <-held
+		if !b.Claim(0) {
+			t.Fatal("the call was given up before its deadline")
+		}
+		if e := failure(answers(t, stream, 1)[1]); !errors.Is(e, kverr.ErrTimeout) || e.Outcome != kverr.Unknown {
+			t.Errorf("%v, %v", e, e.Outcome)
+		}
+		b.Done(nil, kverr.ErrLostLeadership) // too late: the call has an answer
+		sendCalls(t, stream, getCall(1, "k", 0))
+		if a := answers(t, stream, 1)[1]; a.GetGet() == nil {
+			t.Errorf("%v", a)
+		}
+	})
 }
 
 func TestStreamCancel(t *testing.T) {

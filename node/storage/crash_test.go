@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/testsched"
 )
 
 var errKilled = errors.New("killed")
@@ -148,10 +149,16 @@ func span(logs []*raft.Log) string {
 // histories with kills, and again at every point of the recovery.
 func TestPowerFailureAnywhere(t *testing.T) {
 	t.Parallel()
-	histories := 3
-	if testing.Short() || os.Getenv("KV_LONG") == "" {
-		histories = 1
-	}
+	failPowerAnywhere(t, 1)
+}
+
+func TestPowerFailureInMoreHistories(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	failPowerAnywhere(t, 3)
+}
+
+func failPowerAnywhere(t *testing.T, histories int) {
 	for range histories {
 		seed := rand.Uint64()
 		t.Run("", func(t *testing.T) {

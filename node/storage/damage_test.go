@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/testsched"
 )
 
 // sweepLog returns the files of a log with two segments, a truncation and a compaction, and its
@@ -32,19 +34,28 @@ func sweepLog(t *testing.T) (map[string][]byte, []*raft.Log) {
 	return files(t, dir), want
 }
 
-// TestEveryFlippedBit flips each bit that was written to a log, and some of the zeros after it:
-// the log must refuse to open and change nothing, or have the same entries.
 func TestEveryFlippedBit(t *testing.T) {
+	testsched.Long(t)
 	t.Parallel()
+	flipBits(t, 1)
+}
+
+func TestSomeFlippedBits(t *testing.T) {
+	t.Parallel()
+	flipBits(t, 13)
+}
+
+// flipBits flips every nth bit that was written to a log, and some of the zeros after it:
+// the log must refuse to open and change nothing, or have the same entries.
+func flipBits(t *testing.T, nth int) {
 	image, want := sweepLog(t)
 	dir := filepath.Join(t.TempDir(), "log")
 	put(t, dir, image)
 	refused := map[string]int{}
-	sample := testing.Short() || os.Getenv("KV_LONG") == "" // `make long` flips all
 	for name, data := range image {
 		used := len(bytes.TrimRight(data, "\x00"))
 		for bit := range len(data) * 8 {
-			if bit >= used*8 && bit%251 > 0 || sample && bit%13 > 0 {
+			if bit >= used*8 && bit%251 > 0 || bit%nth > 0 {
 				continue // zeros behind the frames are all alike
 			}
 			if flipLog(t, dir, name, bit, image, want) {

@@ -1,33 +1,81 @@
-// Package testsched sets up the scheduling of tests that run whole clusters in one process.
+// Package testsched decides how kv's own tests run: in virtual time, or only in `make long`.
 package testsched
 
 import (
-	"flag"
+	"context"
+	"net"
+	"net/netip"
+	"os"
 	"runtime"
-	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"kv/node/internal/memnet"
+	"kv/proto/dial"
 )
 
-// processors is more than the goroutines that such tests keep busy at a time.
-//
-// Go runs goroutines in turn, so with two processors a heartbeat waits behind the load of all parallel tests, at each
-// of its steps. On a busy machine and with the race detector that takes seconds, and clusters lose their leaders. With
-// a thread for each goroutine the kernel decides, and it prefers a thread that has slept.
-const processors = 16
+// linger is longer than any goroutine of a stopped node or a closed client sleeps.
+const linger = 5 * time.Minute
 
-// Parallel lets n tests run at a time without delaying each other's timers and messages. Tests of clusters mostly
-// wait, so n may exceed the number of cores. A TestMain calls it. Benchmarks and fuzzing keep Go's defaults.
-func Parallel(n int) {
-	flag.Parse()
-	for _, mode := range []string{"test.bench", "test.fuzz"} {
-		if flag.Lookup(mode).Value.String() != "" {
-			return
-		}
-	}
-	if err := flag.Set("test.parallel", strconv.Itoa(n)); err != nil {
-		panic(err)
-	}
-	Spread()
+var networks sync.Map // the testing.TB of a running Virtual to its dial.Network
+
+// Virtual runs a test in virtual time, as synctest.Test does, with a network in memory whose only host is 127.0.0.1.
+// The test must make all its connections through TCP or DialOption. It fails if it leaves a goroutine behind.
+func Virtual(t *testing.T, test func(t *testing.T)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		networks.Store(t, memnet.New().Host(netip.MustParseAddr("127.0.0.1")))
+		t.Cleanup(func() {
+			time.Sleep(linger) // the clock stops when the last clean-up returns
+			networks.Delete(t)
+		})
+		test(t)
+	})
 }
 
-// Spread raises GOMAXPROCS as Parallel does. It is for a process that a test has started.
+// TCP listens and dials on the network of a test: the one in memory within Virtual, else that of the operating system.
+// Its Network is for node.Config.
+func TCP(t testing.TB) *dial.TCP {
+	found, _ := networks.Load(t)
+	network, _ := found.(dial.Network)
+	return &dial.TCP{Network: network}
+}
+
+// DialOption makes gRPC dial on the network of a test. Outside Virtual it has no effect.
+func DialOption(t testing.TB) grpc.DialOption {
+	tcp := TCP(t)
+	if tcp.Network == nil {
+		return grpc.EmptyDialOption{}
+	}
+	dialer := func(ctx context.Context, address string) (net.Conn, error) { return tcp.Dial(ctx, address, 0) }
+	return struct {
+		grpc.DialOption
+		dial.Network // with it, package client keeps its own dialer
+	}{grpc.WithContextDialer(dialer), tcp.Network}
+}
+
+// Long skips a test unless KV_LONG is set. `make long` finds its tests by this call, which is the first statement
+// of the Test function.
+func Long(t *testing.T) {
+	t.Helper()
+	caller, _, _, _ := runtime.Caller(1)
+	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
+		t.Fatal("`make long` would not find this test: call testsched.Long in the Test function itself")
+	}
+	if os.Getenv("KV_LONG") == "" {
+		t.Skip("`make long` runs it")
+	}
+}
+
+// processors is more than the goroutines that tests of clusters keep busy at a time.
+const processors = 16
+
+// Spread raises GOMAXPROCS, for a process whose clusters run under load in real time. Go runs goroutines in turn, so with
+// two processors a heartbeat waits behind the load at each of its steps. On a busy machine and with the race detector that
+// takes seconds. With a thread for each goroutine the kernel decides, and it prefers a thread that has slept.
 func Spread() { runtime.GOMAXPROCS(max(processors, runtime.GOMAXPROCS(0))) }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/status"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -172,27 +173,29 @@ func TestPreVoteError(t *testing.T) {
 // Calls to a node whose Raft does not answer end at their deadline, and Raft does not receive them later.
 func TestCallsWithoutResponse(t *testing.T) {
 	t.Parallel()
-	short := func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 100*time.Millisecond, 100*time.Millisecond }
-	a, b := mustOpen(t, "n1", short), mustOpen(t, "n2", short)
-	a.limits.append = 100 * time.Millisecond
-	a.limits.snapshotIdle, a.limits.snapshotAnswer = 100*time.Millisecond, 100*time.Millisecond
-	for _, e := range exchanges() {
-		_, err := e.call(a, "n2", b.LocalAddr())
-		if e.name == "InstallSnapshot" {
-			mustErrorIs(t, err, errSnapshotStalled)
-			continue
+	testsched.Virtual(t, func(t *testing.T) {
+		short := func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 100*time.Millisecond, 100*time.Millisecond }
+		a, b := mustOpen(t, "n1", short), mustOpen(t, "n2", short)
+		a.limits.append = 100 * time.Millisecond
+		a.limits.snapshotIdle, a.limits.snapshotAnswer = 100*time.Millisecond, 100*time.Millisecond
+		for _, e := range exchanges() {
+			_, err := e.call(a, "n2", b.LocalAddr())
+			if e.name == "InstallSnapshot" {
+				mustErrorIs(t, err, errSnapshotStalled)
+				continue
+			}
+			mustErrorIs(t, err, kverr.ErrTimeout)
+			mustContain(t, err.Error(), "n2", "no answer in time")
 		}
-		mustErrorIs(t, err, kverr.ErrTimeout)
-		mustContain(t, err.Error(), "n2", "no answer in time")
-	}
-	waitFor(t, func() string {
-		select {
-		case rpc := <-b.Consumer():
-			rpc.Respond(nil, errors.New("late"))
-			return "a request of a caller that has gone was still there"
-		default:
-			return ""
-		}
+		waitFor(t, func() string {
+			select {
+			case rpc := <-b.Consumer():
+				rpc.Respond(nil, errors.New("late"))
+				return "a request of a caller that has gone was still there"
+			default:
+				return ""
+			}
+		})
 	})
 }
 

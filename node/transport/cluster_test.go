@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc"
 
 	kvv1 "kv/proto/kv/v1"
+
+	"kv/node/testsched"
 )
 
 // counterFSM counts the commands it applied and their bytes.
@@ -247,121 +249,135 @@ const never = time.Hour
 // A burst commits without a wait between its batches, and each entry is sent about once to each follower.
 func TestBurstDoesNotStall(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, never, nil)
-	leader := c.leader(t)
-	write(t, leader, 3000, 300)
-	messages, entries := leader.messages.Load(), leader.entries.Load()
-	t.Logf("%d messages carried %d entries", messages, entries)
-	// One follower may lag behind the majority when the last write commits.
-	if messages < 3000/64 || messages > 2*3001 {
-		t.Fatalf("%d messages for 2 × 3000 entries", messages)
-	}
-	if entries > 2*3100 {
-		t.Fatalf("%d entries were sent, the same ones repeatedly", entries)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, never, nil)
+		leader := c.leader(t)
+		write(t, leader, 3000, 300)
+		messages, entries := leader.messages.Load(), leader.entries.Load()
+		t.Logf("%d messages carried %d entries", messages, entries)
+		// One follower may lag behind the majority when the last write commits.
+		if messages < 3000/64 || messages > 2*3001 {
+			t.Fatalf("%d messages for 2 × 3000 entries", messages)
+		}
+		if entries > 2*3100 {
+			t.Fatalf("%d entries were sent, the same ones repeatedly", entries)
+		}
+	})
 }
 
 // The size of a message is limited, and Raft continues with the next entry.
 func TestByteCapWithLargeEntries(t *testing.T) {
 	t.Parallel()
-	const mib = 1 << 20
-	c := newCluster(t, 10*time.Millisecond, func(cfg *Config) { cfg.MaxAppendBytes, cfg.MaxEntryBytes = 2*mib+1000, mib })
-	leader := c.leader(t)
-	write(t, leader, 64, mib)
-	c.waitApplied(t, 64)
-	for _, m := range c {
-		if n := m.fsm.bytes.Load(); n != 64*mib {
-			t.Fatalf("%s applied %d bytes", m.id, n)
+	testsched.Virtual(t, func(t *testing.T) {
+		const mib = 1 << 20
+		c := newCluster(t, 10*time.Millisecond, func(cfg *Config) { cfg.MaxAppendBytes, cfg.MaxEntryBytes = 2*mib+1000, mib })
+		leader := c.leader(t)
+		write(t, leader, 64, mib)
+		c.waitApplied(t, 64)
+		for _, m := range c {
+			if n := m.fsm.bytes.Load(); n != 64*mib {
+				t.Fatalf("%s applied %d bytes", m.id, n)
+			}
 		}
-	}
-	if largest := leader.largest.Load(); largest > 2*mib {
-		t.Fatalf("a message of %d bytes went out", largest)
-	}
+		if largest := leader.largest.Load(); largest > 2*mib {
+			t.Fatalf("a message of %d bytes went out", largest)
+		}
+	})
 }
 
 // An entry above the limit is sent alone.
 func TestByteCapSendsAtLeastOneEntry(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 10*time.Millisecond, func(cfg *Config) { cfg.MaxAppendBytes = 1 })
-	leader := c.leader(t)
-	write(t, leader, 64, 1000)
-	c.waitApplied(t, 64)
-	if m, e := leader.messages.Load(), leader.entries.Load(); m != e {
-		t.Fatalf("%d messages for %d entries", m, e)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 10*time.Millisecond, func(cfg *Config) { cfg.MaxAppendBytes = 1 })
+		leader := c.leader(t)
+		write(t, leader, 64, 1000)
+		c.waitApplied(t, 64)
+		if m, e := leader.messages.Load(), leader.entries.Load(); m != e {
+			t.Fatalf("%d messages for %d entries", m, e)
+		}
+	})
 }
 
 // A follower catches up after it was disconnected.
 func TestFollowerCatchesUp(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 10*time.Millisecond, nil)
-	away := c.follower(t)
-	away.cut.Store(true)
-	write(t, c.leader(t), 2000, 300)
-	away.cut.Store(false)
-	c.waitApplied(t, 2000)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 10*time.Millisecond, nil)
+		away := c.follower(t)
+		away.cut.Store(true)
+		write(t, c.leader(t), 2000, 300)
+		away.cut.Store(false)
+		c.waitApplied(t, 2000)
+	})
 }
 
 // With Raft's pipeline a follower whose store fails once would never catch up.
 func TestFollowerSurvivesStoreErrors(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 10*time.Millisecond, nil)
-	leader := c.leader(t)
-	follower := c.follower(t)
-	write(t, leader, 200, 300)
-	follower.store.fail.Store(5)
-	write(t, leader, 800, 300)
-	waitFor(t, func() string {
-		if n := follower.store.fail.Load(); n > 0 {
-			return fmt.Sprintf("%d appends are still to fail", n)
-		}
-		return ""
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 10*time.Millisecond, nil)
+		leader := c.leader(t)
+		follower := c.follower(t)
+		write(t, leader, 200, 300)
+		follower.store.fail.Store(5)
+		write(t, leader, 800, 300)
+		waitFor(t, func() string {
+			if n := follower.store.fail.Load(); n > 0 {
+				return fmt.Sprintf("%d appends are still to fail", n)
+			}
+			return ""
+		})
+		c.waitApplied(t, 1000)
 	})
-	c.waitApplied(t, 1000)
 }
 
 // Leadership moves over the transport: TimeoutNow, pre-vote and vote.
 func TestLeadershipTransfer(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 10*time.Millisecond, nil)
-	old, next := c.leader(t), c.follower(t)
-	write(t, old, 80, 10)
-	if err := old.LeadershipTransferToServer(next.id, next.trans.LocalAddr()).Error(); err != nil {
-		t.Fatal(err)
-	}
-	waitFor(t, func() string {
-		if next.State() != raft.Leader {
-			return fmt.Sprintf("%s is a %v", next.id, next.State())
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 10*time.Millisecond, nil)
+		old, next := c.leader(t), c.follower(t)
+		write(t, old, 80, 10)
+		if err := old.LeadershipTransferToServer(next.id, next.trans.LocalAddr()).Error(); err != nil {
+			t.Fatal(err)
 		}
-		return ""
+		waitFor(t, func() string {
+			if next.State() != raft.Leader {
+				return fmt.Sprintf("%s is a %v", next.id, next.State())
+			}
+			return ""
+		})
+		write(t, next, 80, 10)
+		c.waitApplied(t, 160)
 	})
-	write(t, next, 80, 10)
-	c.waitApplied(t, 160)
 }
 
 // A follower whose log has entries beyond a message must not commit them, even if the leader's commit index is higher:
 // they may be those of an earlier leader, which were never committed. Raft's own minimum is the end of its log.
 func TestCommitIndexIsLimitedToTheMessage(t *testing.T) {
 	t.Parallel()
-	a, b := mustOpen(t, "n1", nil), &member{id: "n2", store: &faultyStore{InmemStore: raft.NewInmemStore()}, fsm: &counterFSM{}}
-	b.trans = mustOpen(t, "n2", nil)
-	b.start(t, time.Second, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: a.LocalAddr()}, {ID: "n2", Address: b.trans.LocalAddr()}}})
-	send := func(term, prev, prevTerm, commit uint64, entries ...*raft.Log) {
-		t.Helper()
-		var resp raft.AppendEntriesResponse
-		req := &raft.AppendEntriesRequest{RPCHeader: header("n1"), Term: term, PrevLogEntry: prev, PrevLogTerm: prevTerm, LeaderCommitIndex: commit, Entries: entries}
-		if err := a.AppendEntries("n2", b.trans.LocalAddr(), req, &resp); err != nil || !resp.Success {
-			t.Fatalf("answer %+v, %v", resp, err)
+	testsched.Virtual(t, func(t *testing.T) {
+		a, b := mustOpen(t, "n1", nil), &member{id: "n2", store: &faultyStore{InmemStore: raft.NewInmemStore()}, fsm: &counterFSM{}}
+		b.trans = mustOpen(t, "n2", nil)
+		b.start(t, time.Second, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: a.LocalAddr()}, {ID: "n2", Address: b.trans.LocalAddr()}}})
+		send := func(term, prev, prevTerm, commit uint64, entries ...*raft.Log) {
+			t.Helper()
+			var resp raft.AppendEntriesResponse
+			req := &raft.AppendEntriesRequest{RPCHeader: header("n1"), Term: term, PrevLogEntry: prev, PrevLogTerm: prevTerm, LeaderCommitIndex: commit, Entries: entries}
+			if err := a.AppendEntries("n2", b.trans.LocalAddr(), req, &resp); err != nil || !resp.Success {
+				t.Fatalf("answer %+v, %v", resp, err)
+			}
 		}
-	}
-	command := func(index, term uint64) *raft.Log { return &raft.Log{Index: index, Term: term, Type: raft.LogCommand} }
-	send(2, 1, 1, 0, command(2, 2), command(3, 2)) // entry 3 is not committed
-	send(4, 1, 1, 3, command(2, 2))                // the leader of term 4 has another entry 3
-	if n := b.CommitIndex(); n != 2 {
-		t.Fatalf("the follower committed entry %d", n)
-	}
-	send(4, 2, 2, 3, command(3, 4))
-	if n := b.CommitIndex(); n != 3 {
-		t.Fatalf("commit index %d after the leader's entry 3", n)
-	}
+		command := func(index, term uint64) *raft.Log { return &raft.Log{Index: index, Term: term, Type: raft.LogCommand} }
+		send(2, 1, 1, 0, command(2, 2), command(3, 2)) // entry 3 is not committed
+		send(4, 1, 1, 3, command(2, 2))                // the leader of term 4 has another entry 3
+		if n := b.CommitIndex(); n != 2 {
+			t.Fatalf("the follower committed entry %d", n)
+		}
+		send(4, 2, 2, 3, command(3, 4))
+		if n := b.CommitIndex(); n != 3 {
+			t.Fatalf("commit index %d after the leader's entry 3", n)
+		}
+	})
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	kvv1 "kv/proto/kv/v1"
+
+	"kv/node/testsched"
 )
 
 // What followers have answered counts for the term in which they were asked.
@@ -39,11 +41,13 @@ func TestFollowersByTerm(t *testing.T) {
 // index.
 func TestFollowersLearnTheLastCommit(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, never, nil)
-	leader := c.leader(t)
-	write(t, leader, 8, 10)
-	leader.trans.Committed(leader.CommitIndex())
-	c.waitApplied(t, 8)
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, never, nil)
+		leader := c.leader(t)
+		write(t, leader, 8, 10)
+		leader.trans.Committed(leader.CommitIndex())
+		c.waitApplied(t, 8)
+	})
 }
 
 // Only the leader of the term in which a follower confirmed its log may send it a commit index, and only of entries that
@@ -62,48 +66,52 @@ func TestOnlyTheLeaderSendsCommits(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := mustOpen(t, "n1", func(c *Config) {
-				c.Leader = func() (uint64, raft.ServerID) { return tc.term, tc.leader }
-			})
-			b := mustOpen(t, "n2", nil)
-			received := make(chan *raft.AppendEntriesRequest, 2)
-			answer(t, b, func(rpc raft.RPC) (any, error) {
-				received <- rpc.Command.(*raft.AppendEntriesRequest)
-				return &raft.AppendEntriesResponse{Term: 10, Success: true}, nil
-			})
-			if err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), &raft.AppendEntriesResponse{}); err != nil {
-				t.Fatal(err)
-			}
-			<-received
-			a.Committed(200)
-			if tc.sent == 0 {
-				if receiveWithin(5*commitDelay, received) {
-					t.Error("a commit index was sent")
+			testsched.Virtual(t, func(t *testing.T) {
+				a := mustOpen(t, "n1", func(c *Config) {
+					c.Leader = func() (uint64, raft.ServerID) { return tc.term, tc.leader }
+				})
+				b := mustOpen(t, "n2", nil)
+				received := make(chan *raft.AppendEntriesRequest, 2)
+				answer(t, b, func(rpc raft.RPC) (any, error) {
+					received <- rpc.Command.(*raft.AppendEntriesRequest)
+					return &raft.AppendEntriesResponse{Term: 10, Success: true}, nil
+				})
+				if err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), &raft.AppendEntriesResponse{}); err != nil {
+					t.Fatal(err)
 				}
-				return
-			}
-			r := receive(t, received, "commit index")
-			if r.LeaderCommitIndex != tc.sent || r.PrevLogEntry != 101 || r.PrevLogTerm != 4 || r.Term != 10 || len(r.Entries) > 0 {
-				t.Errorf("sent %+v", r)
-			}
+				<-received
+				a.Committed(200)
+				if tc.sent == 0 {
+					if receiveWithin(5*commitDelay, received) {
+						t.Error("a commit index was sent")
+					}
+					return
+				}
+				r := receive(t, received, "commit index")
+				if r.LeaderCommitIndex != tc.sent || r.PrevLogEntry != 101 || r.PrevLogTerm != 4 || r.Term != 10 || len(r.Entries) > 0 {
+					t.Errorf("sent %+v", r)
+				}
+			})
 		})
 	}
 }
 
 func TestCommitIndexIsAwaited(t *testing.T) {
 	t.Parallel()
-	var fs followers
-	answer := func(commit uint64, out *kvv1.AppendEntriesResponse) bool {
-		return fs.answered("b", &kvv1.AppendEntriesRequest{Term: 1, PrevLogIndex: 5, LeaderCommitIndex: commit}, out).awaited()
-	}
-	plain := &kvv1.AppendEntriesResponse{Success: true}
-	if answer(4, plain) || fs.reads("b", 4) {
-		t.Error("awaited without a client that waits")
-	}
-	if !fs.reads("b", 5) || !answer(4, plain) || answer(5, plain) {
-		t.Error("a read must count until the follower has its index")
-	}
-	if !answer(5, &kvv1.AppendEntriesResponse{Success: true, Watched: true}) || answer(5, &kvv1.AppendEntriesResponse{Watched: true}) {
-		t.Error("a watch must count unless the follower refuses the message")
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		var fs followers
+		answer := func(commit uint64, out *kvv1.AppendEntriesResponse) bool {
+			return fs.answered("b", &kvv1.AppendEntriesRequest{Term: 1, PrevLogIndex: 5, LeaderCommitIndex: commit}, out).awaited()
+		}
+		plain := &kvv1.AppendEntriesResponse{Success: true}
+		if answer(4, plain) || fs.reads("b", 4) {
+			t.Error("awaited without a client that waits")
+		}
+		if !fs.reads("b", 5) || !answer(4, plain) || answer(5, plain) {
+			t.Error("a read must count until the follower has its index")
+		}
+		if !answer(5, &kvv1.AppendEntriesResponse{Success: true, Watched: true}) || answer(5, &kvv1.AppendEntriesResponse{Watched: true}) {
+			t.Error("a watch must count unless the follower refuses the message")
+		}
+	})
 }

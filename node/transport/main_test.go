@@ -18,7 +18,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testsched.Parallel(4)
 	goleak.VerifyTestMain(m)
 }
 
@@ -61,7 +60,7 @@ func receive[T any](t *testing.T, ch <-chan T, what string) T {
 
 func mustListen(t testing.TB, address string) net.Listener {
 	t.Helper()
-	lis, err := net.Listen("tcp", address)
+	lis, err := testsched.TCP(t).Listen(address)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,6 +77,7 @@ func mustOpen(t testing.TB, id raft.ServerID, change func(*Config)) *Transport {
 		LocalID:   id,
 		Advertise: lis.Addr().String(),
 		Listener:  lis,
+		TCP:       testsched.TCP(t),
 		Handler:   &fakeHandler{},
 		// A test that expects a timeout sets a short one.
 		HeartbeatTimeout: limit, ElectionTimeout: limit,

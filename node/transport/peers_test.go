@@ -7,6 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/connectivity"
+
+	"kv/node/testsched"
 )
 
 func confirms(a *Transport, id raft.ServerID, addr raft.ServerAddress) func() string {
@@ -23,50 +25,54 @@ func confirms(a *Transport, id raft.ServerID, addr raft.ServerAddress) func() st
 // When a peer starts again on the same port, heartbeats and a waiting append reach it.
 func TestReconnect(t *testing.T) {
 	t.Parallel()
-	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-	address := b.LocalAddr()
-	waitFor(t, confirms(a, "n2", address))
-	b.Close()
-	waitFor(t, func() string {
-		if confirms(a, "n2", address)() == "" {
-			return "the closed peer still answers"
-		}
-		return ""
-	})
-	a.limits.append = limit
-	errCh := make(chan error, 1)
-	go func() { errCh <- a.AppendEntries("n2", address, appendRequest(), &raft.AppendEntriesResponse{}) }()
+	testsched.Virtual(t, func(t *testing.T) {
+		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
+		address := b.LocalAddr()
+		waitFor(t, confirms(a, "n2", address))
+		b.Close()
+		waitFor(t, func() string {
+			if confirms(a, "n2", address)() == "" {
+				return "the closed peer still answers"
+			}
+			return ""
+		})
+		a.limits.append = limit
+		errCh := make(chan error, 1)
+		go func() { errCh <- a.AppendEntries("n2", address, appendRequest(), &raft.AppendEntriesResponse{}) }()
 
-	b = mustOpen(t, "n2", func(c *Config) {
-		_ = c.Listener.Close()
-		c.Listener, c.Advertise = mustListen(t, string(address)), string(address)
+		b = mustOpen(t, "n2", func(c *Config) {
+			_ = c.Listener.Close()
+			c.Listener, c.Advertise = mustListen(t, string(address)), string(address)
+		})
+		answer(t, b, func(raft.RPC) (any, error) { return &raft.AppendEntriesResponse{}, nil })
+		if err := receive(t, errCh, "answer to the append that waited"); err != nil {
+			t.Fatal(err)
+		}
+		waitFor(t, confirms(a, "n2", address))
 	})
-	answer(t, b, func(raft.RPC) (any, error) { return &raft.AppendEntriesResponse{}, nil })
-	if err := receive(t, errCh, "answer to the append that waited"); err != nil {
-		t.Fatal(err)
-	}
-	waitFor(t, confirms(a, "n2", address))
 }
 
 // A new address takes the place of the old one, whose connections are closed.
 func TestAddressChange(t *testing.T) {
 	t.Parallel()
-	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-	waitFor(t, confirms(a, "n2", b.LocalAddr()))
-	old, err := a.peers.get("n2", b.LocalAddr())
-	if err != nil {
-		t.Fatal(err)
-	}
-	moved := mustOpen(t, "n2", nil)
-	waitFor(t, confirms(a, "n2", moved.LocalAddr()))
-	for _, conn := range []*peerConn{old.control, old.bulk} {
-		if state := conn.GetState(); state != connectivity.Shutdown {
-			t.Fatalf("a connection to the old address is in state %v", state)
+	testsched.Virtual(t, func(t *testing.T) {
+		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
+		waitFor(t, confirms(a, "n2", b.LocalAddr()))
+		old, err := a.peers.get("n2", b.LocalAddr())
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if same, err := a.peers.get("n2", moved.LocalAddr()); err != nil || same.address != moved.LocalAddr() {
-		t.Fatalf("get: %v, %v", same, err)
-	}
+		moved := mustOpen(t, "n2", nil)
+		waitFor(t, confirms(a, "n2", moved.LocalAddr()))
+		for _, conn := range []*peerConn{old.control, old.bulk} {
+			if state := conn.GetState(); state != connectivity.Shutdown {
+				t.Fatalf("a connection to the old address is in state %v", state)
+			}
+		}
+		if same, err := a.peers.get("n2", moved.LocalAddr()); err != nil || same.address != moved.LocalAddr() {
+			t.Fatalf("get: %v, %v", same, err)
+		}
+	})
 }
 
 // gRPC tries to connect at least once a second, however long a peer was down.

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc"
 
 	kvv1 "kv/proto/kv/v1"
+
+	"kv/node/testsched"
 )
 
 func snapshotRequest(size int) *raft.InstallSnapshotRequest {
@@ -90,36 +92,38 @@ func TestLargeSnapshot(t *testing.T) {
 // A slow receiver may take any time, as long as it makes progress.
 func TestSlowReceiver(t *testing.T) {
 	t.Parallel()
-	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-	a.limits.snapshotIdle, b.limits.snapshotIdle = time.Second, time.Second
-	const size = 16 * chunkBytes
-	began := time.Now()
-	tick := time.NewTicker(150 * time.Millisecond)
-	defer tick.Stop()
-	gotCh := restore(t, b, func(r io.Reader) io.Reader {
-		moved := 0
-		return readerFunc(func(p []byte) (int, error) {
-			if moved >= chunkBytes {
-				moved = 0
-				select {
-				case <-tick.C:
-				case <-t.Context().Done():
+	testsched.Virtual(t, func(t *testing.T) {
+		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
+		a.limits.snapshotIdle, b.limits.snapshotIdle = time.Second, time.Second
+		const size = 16 * chunkBytes
+		began := time.Now()
+		tick := time.NewTicker(150 * time.Millisecond)
+		defer tick.Stop()
+		gotCh := restore(t, b, func(r io.Reader) io.Reader {
+			moved := 0
+			return readerFunc(func(p []byte) (int, error) {
+				if moved >= chunkBytes {
+					moved = 0
+					select {
+					case <-tick.C:
+					case <-t.Context().Done():
+					}
 				}
-			}
-			n, err := r.Read(p)
-			moved += n
-			return n, err
+				n, err := r.Read(p)
+				moved += n
+				return n, err
+			})
 		})
+		if err := a.InstallSnapshot("n2", b.LocalAddr(), snapshotRequest(size), &raft.InstallSnapshotResponse{}, bytes.NewReader(make([]byte, size))); err != nil {
+			t.Fatal(err)
+		}
+		if got := receive(t, gotCh, "snapshot"); got.err != nil || len(got.data) != size {
+			t.Fatalf("read %d bytes, %v", len(got.data), got.err)
+		}
+		if took := time.Since(began); took < a.limits.snapshotIdle {
+			t.Fatalf("took %v only: the test shows nothing", took)
+		}
 	})
-	if err := a.InstallSnapshot("n2", b.LocalAddr(), snapshotRequest(size), &raft.InstallSnapshotResponse{}, bytes.NewReader(make([]byte, size))); err != nil {
-		t.Fatal(err)
-	}
-	if got := receive(t, gotCh, "snapshot"); got.err != nil || len(got.data) != size {
-		t.Fatalf("read %d bytes, %v", len(got.data), got.err)
-	}
-	if took := time.Since(began); took < a.limits.snapshotIdle {
-		t.Fatalf("took %v only: the test shows nothing", took)
-	}
 }
 
 // A follower whose log has the last entry of a snapshot does not install it: Raft would remove the entries after it.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"kv/node"
+	"kv/node/testsched"
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/transcript"
@@ -34,7 +35,7 @@ func TestTranscripts(t *testing.T) { transcript.Run(t, table()) }
 // listen returns a free port.
 func listen(t *testing.T) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,38 +44,40 @@ func listen(t *testing.T) net.Listener {
 
 func TestJoinAndRemove(t *testing.T) {
 	t.Parallel()
-	kv := listen(t)
-	n, err := node.Open(node.Config{Name: "n2", DataDir: t.TempDir(), KVListener: kv, RaftListener: listen(t)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { n.Kill() })
-	s := transcript.Start(t, table(), 1)
-	asked, agree := "", false
-	s.Env.Confirm = func(question string) bool {
-		asked = question
-		return agree
-	}
-	run := func(line string) {
-		t.Helper()
-		var failed strings.Builder
-		s.Err.Out = &failed
-		if code, _ := s.Run(t.Context(), line); code != print.ExitOK {
-			t.Fatalf("%s: %s", line, failed.String())
+	testsched.Virtual(t, func(t *testing.T) {
+		kv := listen(t)
+		n, err := node.Open(node.Config{Name: "n2", DataDir: t.TempDir(), KVListener: kv, RaftListener: listen(t), Network: testsched.TCP(t).Network})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	run("expect status " + kv.Addr().String() + " contains waiting")
-	run("expect join " + kv.Addr().String() + " == n2")
-	run("expect members matches 'n2\tfollower' within 20s")
+		t.Cleanup(func() { n.Kill() })
+		s := transcript.Start(t, table(), 1)
+		asked, agree := "", false
+		s.Env.Confirm = func(question string) bool {
+			asked = question
+			return agree
+		}
+		run := func(line string) {
+			t.Helper()
+			var failed strings.Builder
+			s.Err.Out = &failed
+			if code, _ := s.Run(t.Context(), line); code != print.ExitOK {
+				t.Fatalf("%s: %s", line, failed.String())
+			}
+		}
+		run("expect status " + kv.Addr().String() + " contains waiting")
+		run("expect join " + kv.Addr().String() + " == n2")
+		run("expect members matches 'n2\tfollower' within 20s")
 
-	run("remove n2")
-	if want := "1 of 1 voter would be reachable, 1 is needed. Remove n2 for good?"; asked != want {
-		t.Errorf("asked %q\nwant  %q", asked, want)
-	}
-	run("expect members contains n2") // not removed, as the answer was no
-	agree = true
-	run("remove n2")
-	if m, err := s.Env.Client.Members(t.Context()); err != nil || strings.Join(m.Names(), " ") != "n1" {
-		t.Errorf("the members are %v, %v", m.Names(), err)
-	}
+		run("remove n2")
+		if want := "1 of 1 voter would be reachable, 1 is needed. Remove n2 for good?"; asked != want {
+			t.Errorf("asked %q\nwant  %q", asked, want)
+		}
+		run("expect members contains n2") // not removed, as the answer was no
+		agree = true
+		run("remove n2")
+		if m, err := s.Env.Client.Members(t.Context()); err != nil || strings.Join(m.Names(), " ") != "n1" {
+			t.Errorf("the members are %v, %v", m.Names(), err)
+		}
+	})
 }

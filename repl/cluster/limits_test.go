@@ -10,6 +10,7 @@ import (
 
 	"kv/node"
 	"kv/node/storage"
+	"kv/node/testsched"
 	"kv/repl/internal/transcript"
 	"kv/repl/script"
 )
@@ -36,48 +37,54 @@ func expectHealth(t *testing.T, s *script.Session, code int, texts ...string) {
 
 func TestHealthOfFullQuota(t *testing.T) {
 	t.Parallel()
-	s := transcript.Start(t, table(), 1, func(cfg *node.Config) { cfg.QuotaBytes = 20_000 })
-	put := func(key string, bytes int) error {
-		_, err := s.Env.Client.Put(t.Context(), key, make([]byte, bytes))
-		return err
-	}
-	if put("huge", 30_000) == nil {
-		t.Fatal("the quota is not in force")
-	}
-	expectHealth(t, s, 0, "a write took", "0%")
-	for i := 0; put(fmt.Sprint(i), 1000) == nil; i++ {
-	}
-	expectHealth(t, s, 1, "the quota refuses", "96%") // a small key would still fit
-	if _, err := s.Env.Client.Delete(t.Context(), "0"); err != nil {
-		t.Fatal(err)
-	}
-	expectHealth(t, s, 0, "a write took", "90%", "Delete keys")
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table(), 1, func(cfg *node.Config) { cfg.QuotaBytes = 20_000 })
+		put := func(key string, bytes int) error {
+			_, err := s.Env.Client.Put(t.Context(), key, make([]byte, bytes))
+			return err
+		}
+		if put("huge", 30_000) == nil {
+			t.Fatal("the quota is not in force")
+		}
+		expectHealth(t, s, 0, "a write took", "0%")
+		for i := 0; put(fmt.Sprint(i), 1000) == nil; i++ {
+		}
+		expectHealth(t, s, 1, "the quota refuses", "96%") // a small key would still fit
+		if _, err := s.Env.Client.Delete(t.Context(), "0"); err != nil {
+			t.Fatal(err)
+		}
+		expectHealth(t, s, 0, "a write took", "90%", "Delete keys")
+	})
 }
 
 func TestHealthOfSmallDisk(t *testing.T) {
 	t.Parallel()
-	s := transcript.Start(t, table(), 1, func(cfg *node.Config) { cfg.SnapshotBytes = 1 << 60 })
-	expectHealth(t, s, 0, "its log and snapshots may need")
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table(), 1, func(cfg *node.Config) { cfg.SnapshotBytes = 1 << 60 })
+		expectHealth(t, s, 0, "its log and snapshots may need")
+	})
 }
 
 // The follower answers the leader and the client, but a failure of another voter would stop the cluster.
 func TestHealthOfStuckFollower(t *testing.T) {
 	t.Parallel()
-	var hangs atomic.Bool
-	ctx, release := context.WithCancel(t.Context())
-	defer release()
-	s := transcript.Start(t, table(), 3, func(cfg *node.Config) {
-		name := cfg.Name
-		cfg.StallTimeout = time.Hour
-		cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
-			if name == "n3" && hangs.Load() && op.Kind == storage.Sync {
-				<-ctx.Done()
-			}
-			return nil
+	testsched.Virtual(t, func(t *testing.T) {
+		var hangs atomic.Bool
+		ctx, release := context.WithCancel(t.Context())
+		defer release()
+		s := transcript.Start(t, table(), 3, func(cfg *node.Config) {
+			name := cfg.Name
+			cfg.StallTimeout = time.Hour
+			cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
+				if name == "n3" && hangs.Load() && op.Kind == storage.Sync {
+					<-ctx.Done()
+				}
+				return nil
+			})
 		})
+		hangs.Store(true)
+		expectHealth(t, s, 0, "the next failure stops the cluster", "stored none")
+		release()
+		expectHealth(t, s, 0, "1 more failure tolerated")
 	})
-	hangs.Store(true)
-	expectHealth(t, s, 0, "the next failure stops the cluster", "stored none")
-	release()
-	expectHealth(t, s, 0, "1 more failure tolerated")
 }

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/transcript"
 	"kv/repl/keys"
@@ -401,95 +402,99 @@ func TestBackupFails(t *testing.T) {
 // TestBackupOfASurvivor: a member that was restarted alone has applied only its newest snapshot, so
 // its backup would be empty. It must fail, and leave an earlier backup alone.
 func TestBackupOfASurvivor(t *testing.T) {
-	s := transcript.Start(t, table, 3)
-	p := s.Env.Playground
-	file := filepath.Join(t.TempDir(), "all.kv")
-	must(t, s, "put a 1; expect get a -all == 1 within 20s; backup "+file)
-	before, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range p.Names() {
-		if err := p.Kill(t.Context(), name); err != nil {
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, 3)
+		p := s.Env.Playground
+		file := filepath.Join(t.TempDir(), "all.kv")
+		must(t, s, "put a 1; expect get a -all == 1 within 20s; backup "+file)
+		before, err := os.ReadFile(file)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := p.Start(t.Context(), "n1"); err != nil {
-		t.Fatal(err)
-	}
-	must(t, s, "expect get a -stale -at n1 fails with not-found within 20s")
-	if code, text := run(t, s, "backup "+file+" -force -stale -at n1"); code != print.ExitFailed || !strings.Contains(text, "n1 has no leader") {
-		t.Errorf("exit code %d\n%s", code, text)
-	}
-	if after, err := os.ReadFile(file); err != nil || !bytes.Equal(before, after) {
-		t.Errorf("the earlier backup was changed: %v", err)
-	}
+		for _, name := range p.Names() {
+			if err := p.Kill(t.Context(), name); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := p.Start(t.Context(), "n1"); err != nil {
+			t.Fatal(err)
+		}
+		must(t, s, "expect get a -stale -at n1 fails with not-found within 20s")
+		if code, text := run(t, s, "backup "+file+" -force -stale -at n1"); code != print.ExitFailed || !strings.Contains(text, "n1 has no leader") {
+			t.Errorf("exit code %d\n%s", code, text)
+		}
+		if after, err := os.ReadFile(file); err != nil || !bytes.Equal(before, after) {
+			t.Errorf("the earlier backup was changed: %v", err)
+		}
+	})
 }
 
 // TestThreeMembers: a watch goes on while leaders fail, and -all shows each member's own state.
 func TestThreeMembers(t *testing.T) {
-	s := transcript.Start(t, table, 3)
-	p := s.Env.Playground
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	must(t, s, "put k 0; expect get k -all == 0 within 20s")
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, 3)
+		p := s.Env.Playground
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		must(t, s, "put k 0; expect get k -all == 0 within 20s")
 
-	watching, stop := context.WithCancel(ctx)
-	lines, out := io.Pipe()
-	ended := make(chan int, 1)
-	watcher := script.New(&command.Env{Client: s.Env.Client}, table, &print.Printer{Out: out, Format: print.JSON}, &print.Printer{Out: io.Discard})
-	go func() {
-		code, _ := watcher.Run(watching, "watch k -from-rev 1")
-		out.Close()
-		ended <- code
-	}()
-	changes, killed := json.NewDecoder(lines), ""
-	for i := range 4 {
-		if i > 0 {
-			if _, err := s.Env.Client.Put(ctx, "k", fmt.Append(nil, i)); err != nil {
-				t.Fatal(err)
+		watching, stop := context.WithCancel(ctx)
+		lines, out := io.Pipe()
+		ended := make(chan int, 1)
+		watcher := script.New(&command.Env{Client: s.Env.Client}, table, &print.Printer{Out: out, Format: print.JSON}, &print.Printer{Out: io.Discard})
+		go func() {
+			code, _ := watcher.Run(watching, "watch k -from-rev 1")
+			out.Close()
+			ended <- code
+		}()
+		changes, killed := json.NewDecoder(lines), ""
+		for i := range 4 {
+			if i > 0 {
+				if _, err := s.Env.Client.Put(ctx, "k", fmt.Append(nil, i)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			var got struct{ Type, Value string }
+			if err := changes.Decode(&got); err != nil || got.Type != "put" || got.Value != strconv.Itoa(i) {
+				t.Fatalf("change %d: %+v, %v", i, got, err)
+			}
+			if i == 1 {
+				must(t, s, "expect get k -all == 1 within 20s")
+				if killed = p.Leader(); p.Kill(ctx, killed) != nil {
+					t.Fatalf("cannot kill %q", killed)
+				}
 			}
 		}
-		var got struct{ Type, Value string }
-		if err := changes.Decode(&got); err != nil || got.Type != "put" || got.Value != strconv.Itoa(i) {
-			t.Fatalf("change %d: %+v, %v", i, got, err)
+		stop()
+		if code := <-ended; code != print.ExitOK {
+			t.Errorf("Ctrl-C ends the watch with exit code %d", code)
 		}
-		if i == 1 {
-			must(t, s, "expect get k -all == 1 within 20s")
-			if killed = p.Leader(); p.Kill(ctx, killed) != nil {
-				t.Fatalf("cannot kill %q", killed)
+
+		for _, name := range p.Names() {
+			if name != killed {
+				must(t, s, "expect get k -stale -at "+name+" == 3 within 20s")
 			}
 		}
-	}
-	stop()
-	if code := <-ended; code != print.ExitOK {
-		t.Errorf("Ctrl-C ends the watch with exit code %d", code)
-	}
-
-	for _, name := range p.Names() {
-		if name != killed {
-			must(t, s, "expect get k -stale -at "+name+" == 3 within 20s")
+		text := must(t, s, "get k -all")
+		if !regexp.MustCompile(`(?m)^`+killed+` +- +- +- +\S`).MatchString(text) || strings.Count(text, " 3 ") != 2 {
+			t.Errorf("%s is down, and the others have 3:\n%s", killed, text)
 		}
-	}
-	text := must(t, s, "get k -all")
-	if !regexp.MustCompile(`(?m)^`+killed+` +- +- +- +\S`).MatchString(text) || strings.Count(text, " 3 ") != 2 {
-		t.Errorf("%s is down, and the others have 3:\n%s", killed, text)
-	}
-	if code, _ := run(t, s, "expect get k -all == 3"); code != print.ExitFailed {
-		t.Errorf("all agree although %s is down: exit code %d", killed, code)
-	}
+		if code, _ := run(t, s, "expect get k -all == 3"); code != print.ExitFailed {
+			t.Errorf("all agree although %s is down: exit code %d", killed, code)
+		}
 
-	if err := p.Kill(ctx, p.Leader()); err != nil {
-		t.Fatal(err)
-	}
-	impatient := s.Env.Client.Clone(client.WithTimeout(100 * time.Millisecond))
-	defer impatient.Close()
-	s.Env.Client = impatient
-	waiting, giveUp := context.WithCancel(t.Context()) // a deadline would replace the timeout of the client
-	defer time.AfterFunc(20*time.Second, giveUp).Stop()
-	if code, _ := s.Run(waiting, "watch"); code == print.ExitOK || waiting.Err() != nil {
-		t.Errorf("a watch without a leader: exit code %d, %v", code, waiting.Err())
-	}
+		if err := p.Kill(ctx, p.Leader()); err != nil {
+			t.Fatal(err)
+		}
+		impatient := s.Env.Client.Clone(client.WithTimeout(100 * time.Millisecond))
+		defer impatient.Close()
+		s.Env.Client = impatient
+		waiting, giveUp := context.WithCancel(t.Context()) // a deadline would replace the timeout of the client
+		defer time.AfterFunc(20*time.Second, giveUp).Stop()
+		if code, _ := s.Run(waiting, "watch"); code == print.ExitOK || waiting.Err() != nil {
+			t.Errorf("a watch without a leader: exit code %d, %v", code, waiting.Err())
+		}
+	})
 }
 
 func TestMoreKeysThanAPage(t *testing.T) {

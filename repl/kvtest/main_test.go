@@ -7,6 +7,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testsched.Parallel(2)
+	testsched.Spread()
 	m.Run()
 }

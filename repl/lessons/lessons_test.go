@@ -3,7 +3,6 @@ package lessons
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -22,12 +21,6 @@ import (
 	"kv/repl/trace"
 )
 
-// TestMain lets more lessons run at the same time than there are processors, since they mostly wait.
-func TestMain(m *testing.M) {
-	testsched.Parallel(10)
-	os.Exit(m.Run())
-}
-
 var table = command.Table{{Commands: keys.Commands}, {Commands: cluster.Commands}, {Commands: trace.Commands},
 	{Commands: playground.Commands}, {Commands: chaos.Commands}, {Commands: Commands}}
 
@@ -40,7 +33,6 @@ type student struct {
 }
 
 func newStudent(t *testing.T) *student {
-	t.Parallel()
 	s := &student{t: t, session: transcript.Start(t, table, 3)}
 	s.session.Out.Out, s.session.Err.Out = &s.printed, &s.printed
 	c := s.session.Env.Client.Clone(client.WithTimeout(4 * time.Second)) // some writes wait in vain
@@ -74,25 +66,29 @@ func TestLessons(t *testing.T) {
 	t.Parallel()
 	for _, l := range all() {
 		t.Run(l.name, func(t *testing.T) {
-			s := newStudent(t)
-			for _, st := range l.prepare {
-				s.types(st.Text)
+			t.Parallel()
+			run := testsched.Virtual
+			if strings.Contains(l.text, "expect check") { // times tie in virtual time, so a stale read could pass
+				run = func(t *testing.T, test func(*testing.T)) { test(t) }
 			}
-			for i, step := range l.steps {
-				if len(step.checks) > 0 && s.sees(step.checks) {
-					t.Errorf("step %d is done before its commands have run: %s", i+1, step.task)
-				}
-				for _, st := range step.commands {
-					if strings.HasPrefix(st.Text, "expect explain ") { // on a busy machine the slow node may be the first
-						st.Text += " within 30s"
-					}
+			run(t, func(t *testing.T) {
+				s := newStudent(t)
+				for _, st := range l.prepare {
 					s.types(st.Text)
 				}
-			}
-			s.types("learn " + l.name) // once more
-			if first := l.steps[0]; len(first.checks) > 0 && s.sees(first.checks) {
-				t.Error("the second time, the first step is done before its commands have run")
-			}
+				for i, step := range l.steps {
+					if len(step.checks) > 0 && s.sees(step.checks) {
+						t.Errorf("step %d is done before its commands have run: %s", i+1, step.task)
+					}
+					for _, st := range step.commands {
+						s.types(st.Text)
+					}
+				}
+				s.types("learn " + l.name) // once more
+				if first := l.steps[0]; len(first.checks) > 0 && s.sees(first.checks) {
+					t.Error("the second time, the first step is done before its commands have run")
+				}
+			})
 		})
 	}
 }
@@ -133,77 +129,92 @@ func TestPerson(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"election", "race", "unknown"} {
 		t.Run(name, func(t *testing.T) {
-			s := newStudent(t)
-			s.atPrompt()
-			s.types("learn " + name)
-			l, _ := command.Of[course](s.session.Env.State).current()
-			for i, step := range l.steps {
-				s.awaits(l.task(i))
-				s.types("members; learn hint") // neither does the step
-				if got, want := strings.Join(s.session.Env.State.Status(), " "), fmt.Sprintf("learn %d/%d", i+1, len(l.steps)); got != want {
-					t.Fatalf("the prompt shows %q, want %q", got, want)
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				s := newStudent(t)
+				s.atPrompt()
+				s.types("learn " + name)
+				l, _ := command.Of[course](s.session.Env.State).current()
+				for i, step := range l.steps {
+					s.awaits(l.task(i))
+					s.types("members; learn hint") // neither does the step
+					if got, want := strings.Join(s.session.Env.State.Status(), " "), fmt.Sprintf("learn %d/%d", i+1, len(l.steps)); got != want {
+						t.Fatalf("the prompt shows %q, want %q", got, want)
+					}
+					s.follows(step)
 				}
-				s.follows(step)
-			}
-			s.awaits(l.closing())
+				s.awaits(l.closing())
+			})
 		})
 	}
 }
 
 // TestTypedAhead: a command that is typed before its step has begun does the step.
 func TestTypedAhead(t *testing.T) {
-	s := newStudent(t)
-	s.atPrompt()
-	s.types("learn race")
-	l, _ := find(nil, "race")
-	for i, step := range l.steps {
-		if i < len(l.steps)-1 {
-			s.awaits(fmt.Sprintf("%d/%d", i+1, len(l.steps)))
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.atPrompt()
+		s.types("learn race")
+		l, _ := find(nil, "race")
+		for i, step := range l.steps {
+			if i < len(l.steps)-1 {
+				s.awaits(fmt.Sprintf("%d/%d", i+1, len(l.steps)))
+			}
+			s.follows(step)
 		}
-		s.follows(step)
-	}
-	s.awaits(l.closing())
+		s.awaits(l.closing())
+	})
 }
 
 // TestStop ends a lesson in a script at its worst moment: there is no majority, a node has no data, and
 // another one is new.
 func TestStop(t *testing.T) {
-	s := newStudent(t)
-	s.types("learn members; learn skip; learn skip; learn skip; learn skip; learn stop")
-	s.types("expect leader == n1; expect faults == ''; expect members matches '\\An1\\s.*\\nn2\\s.*\\nn3\\s.*\\z'")
-	s.types("expect learn hint fails; expect get nothing fails with not-found")
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.types("learn members; learn skip; learn skip; learn skip; learn skip; learn stop")
+		s.types("expect leader == n1; expect faults == ''; expect members matches '\\An1\\s.*\\nn2\\s.*\\nn3\\s.*\\z'")
+		s.types("expect learn hint fails; expect get nothing fails with not-found")
+	})
 }
 
 // TestNext: a lesson ends on the cluster that its last step describes, and the next one repairs it.
 func TestNext(t *testing.T) {
-	s := newStudent(t)
-	s.types("learn next; learn skip; learn skip; learn skip; learn skip; expect leader != n1 within 30s")
-	for _, want := range []string{"Lesson 1 of 18: The leader fails", "`learn next` starts lesson 2: Two of three"} {
-		if !strings.Contains(s.printed.String(), want) {
-			t.Errorf("not printed: %s\n%s", want, &s.printed)
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.types("learn next; learn skip; learn skip; learn skip; learn skip; expect leader != n1 within 30s")
+		for _, want := range []string{"Lesson 1 of 18: The leader fails", "`learn next` starts lesson 2: Two of three"} {
+			if !strings.Contains(s.printed.String(), want) {
+				t.Errorf("not printed: %s\n%s", want, &s.printed)
+			}
 		}
-	}
-	for _, c := range [][2]string{{"next", "no-quorum"}, {"05", "split-brain"}, {"next", "power-cut"}, {"18", "snapshot"}} {
-		s.types("learn " + c[0] + "; expect leader == n1")
-		if p := ProgressOf(s.session.Env.State); p.Name != c[1] {
-			t.Errorf("learn %s starts %s, want %s", c[0], p.Name, c[1])
+		for _, c := range [][2]string{{"next", "no-quorum"}, {"05", "split-brain"}, {"next", "power-cut"}, {"18", "snapshot"}} {
+			s.types("learn " + c[0] + "; expect leader == n1")
+			if p := ProgressOf(s.session.Env.State); p.Name != c[1] {
+				t.Errorf("learn %s starts %s, want %s", c[0], p.Name, c[1])
+			}
 		}
-	}
-	s.types("expect learn next fails with not-found; expect learn 0 fails with not-found; expect learn 19 fails with not-found")
-	s.types(`expect learn matches '\Aelection\tThe leader fails'`)
+		s.types("expect learn next fails with not-found; expect learn 0 fails with not-found; expect learn 19 fails with not-found")
+		s.types(`expect learn matches '\Aelection\tThe leader fails'`)
+	})
 }
 
 // TestGoOnElsewhere: a lesson that was begun in the shell can be continued on the page, which has other variables and
 // gets the answers.
 func TestGoOnElsewhere(t *testing.T) {
-	s := newStudent(t)
-	s.types("learn race")
-	var answers bytes.Buffer
-	guest := command.Guest{Out: &answers, Confirm: func(string) bool { return true }}
-	if code := s.session.Env.Serve(t.Context(), guest, "learn skip; learn skip"); code != print.ExitOK ||
-		!regexp.MustCompile(`^> put stock 9 -if-rev \d+\nOK`).Match(answers.Bytes()) {
-		t.Errorf("exit code %d\n%s", code, &answers)
-	}
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.types("learn race")
+		var answers bytes.Buffer
+		guest := command.Guest{Out: &answers, Confirm: func(string) bool { return true }}
+		if code := s.session.Env.Serve(t.Context(), guest, "learn skip; learn skip"); code != print.ExitOK ||
+			!regexp.MustCompile(`^> put stock 9 -if-rev \d+\nOK`).Match(answers.Bytes()) {
+			t.Errorf("exit code %d\n%s", code, &answers)
+		}
+	})
 }
 
 // TestTasks: a step shows each command that it needs, and no verb in it is the name of the command for variables.

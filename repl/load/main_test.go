@@ -9,6 +9,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testsched.Parallel(2)
+	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }

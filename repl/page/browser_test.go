@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/internal/browse"
 	"kv/repl/internal/transcript"
@@ -92,19 +93,17 @@ func (w window) cutOff(name string) {
 	w.Drag(x[0]-dx, y[0]-dy, x[1]+dx, y[1]+dy)
 }
 
-// openLong opens the page of three nodes for a test that only `make long` runs.
-func openLong(t *testing.T) window {
+// openThree opens the page of three nodes, and waits until it shows their leader.
+func openThree(t *testing.T) window {
 	t.Helper()
-	if os.Getenv("KV_LONG") == "" || testing.Short() {
-		t.Skip("`make long` runs it")
-	}
 	w := open(t, 3)
 	w.leader(w.names, 2)
 	return w
 }
 
 func TestPage(t *testing.T) {
-	w := openLong(t)
+	testsched.Long(t)
+	w := openThree(t)
 	first := w.leader(w.names, 2)
 	w.says(first)
 
@@ -159,7 +158,8 @@ func TestPage(t *testing.T) {
 
 // TestPageLesson: a lesson shows the commands that it runs, and ends on the cluster that it describes.
 func TestPageLesson(t *testing.T) {
-	w := openLong(t)
+	testsched.Long(t)
+	w := openThree(t)
 	w.Click(button("#tools", "Lessons"))
 	w.Click(button("#menu", "1. "))
 	w.shows("#lesson h2", `step\s1\s`)
@@ -190,7 +190,8 @@ func TestPageLesson(t *testing.T) {
 
 // TestPageWithoutMajority: commands and numbers while nothing can be written.
 func TestPageWithoutMajority(t *testing.T) {
-	w := openLong(t)
+	testsched.Long(t)
+	w := openThree(t)
 	w.enter("watch color")
 	w.shows("#answer", "Watching")
 	w.enter("put color red; load 200 -keys 50")
@@ -213,7 +214,8 @@ func TestPageWithoutMajority(t *testing.T) {
 
 // TestPageMechanism: heartbeats, each node's own value, and the entries of the logs.
 func TestPageMechanism(t *testing.T) {
-	w := openLong(t)
+	testsched.Long(t)
+	w := openThree(t)
 	w.enter("put color <i>red")
 	w.Click(button("#keys", "color"))
 	w.shows("[data-member=n3] .own text", "^<i>red$")

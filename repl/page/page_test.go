@@ -27,7 +27,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testsched.Parallel(2)
+	testsched.Spread()
 	goleak.VerifyTestMain(m)
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/transcript"
 	"kv/repl/keys"
@@ -21,44 +22,46 @@ func TestTranscripts(t *testing.T) { transcript.Run(t, table) }
 
 // TestFailover kills the leader of three nodes while the events are followed, and asks what happened.
 func TestFailover(t *testing.T) {
-	s := transcript.Start(t, table, 3)
-	p := s.Env.Playground
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	expect := func(lines ...string) {
-		t.Helper()
-		for _, line := range lines {
-			var b strings.Builder
-			s.Err.Out = &b
-			if code, _ := s.Run(ctx, "expect "+line+" within 10s"); code != print.ExitOK {
-				t.Fatal(b.String())
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, 3)
+		p := s.Env.Playground
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		expect := func(lines ...string) {
+			t.Helper()
+			for _, line := range lines {
+				var b strings.Builder
+				s.Err.Out = &b
+				if code, _ := s.Run(ctx, "expect "+line+" within 10s"); code != print.ExitOK {
+					t.Fatal(b.String())
+				}
 			}
 		}
-	}
-	expect("put a 1", "events -o plain contains 'made n3 a voter'")
-	leader := p.Leader()
+		expect("put a 1", "events -o plain contains 'made n3 a voter'")
+		leader := p.Leader()
 
-	follow, stop := context.WithCancel(ctx)
-	defer stop()
-	events, ended := startFollowing(t, follow, s.Env)
-	if err := p.Kill(ctx, leader); err != nil {
-		t.Fatal(err)
-	}
-	await(t, events, leader+" was killed", " became a candidate for term ", " became leader of term ")
-	expect("why matches 'because "+leader+", the leader of term [0-9]+, was killed.$'",
-		"why contains '"+leader+" did not answer, so its own events are missing.'",
-		"timeline matches '^a .* "+leader+" was killed'", "log matches '^"+leader+" +no answer'",
-		"explain b 2 contains ' had it on disk: a majority of the 3 voters.'")
-	if err := p.Start(ctx, leader); err != nil {
-		t.Fatal(err)
-	}
-	await(t, events, leader+" started kv")
-	stop()
-	for events.Scan() { // lets the printer go on
-	}
-	if err := <-ended; err != nil {
-		t.Errorf("following ended with %v", err)
-	}
+		follow, stop := context.WithCancel(ctx)
+		defer stop()
+		events, ended := startFollowing(t, follow, s.Env)
+		if err := p.Kill(ctx, leader); err != nil {
+			t.Fatal(err)
+		}
+		await(t, events, leader+" was killed", " became a candidate for term ", " became leader of term ")
+		expect("why matches 'because "+leader+", the leader of term [0-9]+, was killed.$'",
+			"why contains '"+leader+" did not answer, so its own events are missing.'",
+			"timeline matches '^a .* "+leader+" was killed'", "log matches '^"+leader+" +no answer'",
+			"explain b 2 contains ' had it on disk: a majority of the 3 voters.'")
+		if err := p.Start(ctx, leader); err != nil {
+			t.Fatal(err)
+		}
+		await(t, events, leader+" started kv")
+		stop()
+		for events.Scan() { // lets the printer go on
+		}
+		if err := <-ended; err != nil {
+			t.Errorf("following ended with %v", err)
+		}
+	})
 }
 
 // startFollowing runs `events -follow` and returns its lines.

@@ -27,6 +27,7 @@ import (
 	"kv/node"
 	"kv/node/memdir"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -38,8 +39,8 @@ func init() { memdir.Use() }
 var rewrite = flag.Bool("rewrite", false, "accept the output of the transcripts")
 
 // Run plays each file of testdata/*.txt on a playground of its own. It has one node, or as many as a first line such
-// as `# 3 nodes` says. Transcripts of several nodes run one at a time, because elections depend on time. The variable
-// $dir is an empty directory.
+// as `# 3 nodes` says. It runs in virtual time, unless the first line is `# real time: REASON`. The variable $dir is an
+// empty directory.
 func Run(t *testing.T, table command.Table) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -47,6 +48,7 @@ func Run(t *testing.T, table command.Table) {
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+			t.Parallel()
 			want, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
@@ -55,21 +57,24 @@ func Run(t *testing.T, table command.Table) {
 			if _, err := fmt.Sscanf(string(want), "# %d nodes\n", &nodes); err == nil {
 				head = fmt.Sprintf("# %d nodes\n", nodes)
 			}
-			if nodes == 1 {
-				t.Parallel()
+			run := testsched.Virtual
+			if first, _, _ := strings.Cut(string(want), "\n"); strings.HasPrefix(first, "# real time: ") {
+				head, run = first+"\n", func(t *testing.T, test func(*testing.T)) { test(t) }
 			}
-			s := Start(t, table, nodes)
-			if err := s.Set("dir", t.TempDir()); err != nil {
-				t.Fatal(err)
-			}
-			got := head + play(t, s, string(want))
-			if *rewrite {
-				if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+			run(t, func(t *testing.T) {
+				s := Start(t, table, nodes)
+				if err := s.Set("dir", t.TempDir()); err != nil {
 					t.Fatal(err)
 				}
-				return
-			}
-			compare(t, file, got, string(want))
+				got := head + play(t, s, string(want))
+				if *rewrite {
+					if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+						t.Fatal(err)
+					}
+					return
+				}
+				compare(t, file, got, string(want))
+			})
 		})
 	}
 }
@@ -79,7 +84,7 @@ func Run(t *testing.T, table command.Table) {
 func Start(t testing.TB, table command.Table, nodes int, tune ...func(*node.Config)) *script.Session {
 	t.Helper()
 	p, err := playground.Open(t.Context(), playground.Config{Nodes: nodes, FreePorts: true, Dir: t.TempDir(), Seed: 1, Tune: func(c *node.Config) {
-		c.HeartbeatTimeout = time.Second
+		c.HeartbeatTimeout, c.Network = time.Second, testsched.TCP(t).Network
 		for _, change := range tune {
 			change(c)
 		}
@@ -88,7 +93,7 @@ func Start(t testing.TB, table command.Table, nodes int, tune ...func(*node.Conf
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Close() })
-	c, err := client.Dial(p.Addresses())
+	c, err := client.Dial(p.Addresses(), client.WithDialOptions(testsched.DialOption(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

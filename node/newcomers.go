@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"kv/node/auth"
@@ -31,54 +32,59 @@ func (n *Node) askMembers() ([]string, error) {
 			answers <- resp
 		})
 	}
-	var newest auth.View
-	defer func() { m.othersView.Store(&newest) }()
 	for range peers {
 		resp := <-answers
 		view := viewOf(resp)
-		if newest.Before(view.Term, view.Index) {
-			newest = view
+		if known := m.othersView.Load(); known == nil || known.Before(view.Term, view.Index) { // calls do not overlap
+			m.othersView.Store(&view)
 		}
 		if resp.GetFromLeader() && resp.GetHeader().GetAppliedIndex() >= applied {
-			return view.Members, nil
+			return votersOf(resp), nil
 		}
 	}
 	return nil, nil
 }
 
-// viewOf returns the voters according to the member that has answered. They come from its Raft configuration: the member
-// table of a new leader may be old.
-func viewOf(resp *kvv1.MembersResponse) auth.View {
-	header := resp.GetHeader()
-	var view auth.View
-	if resp.GetFromLeader() { // kv 0.3.0 does not send the term of its last entry
-		view.Term, view.Index = header.GetTerm(), header.GetAppliedIndex()
-	}
+// votersOf returns the server IDs of the voters. They are from the Raft configuration: the member table of a new leader
+// may be old.
+func votersOf(resp *kvv1.MembersResponse) (ids []string) {
 	for _, s := range resp.GetMembers() {
 		if s.GetVoter() {
-			view.Members = append(view.Members, memberID(s.GetMember()))
+			ids = append(ids, memberID(s.GetMember()))
 		}
-		if view.Before(s.GetLastLogTerm(), s.GetLastLogIndex()) && s.GetLastLogTerm() != 0 {
-			view.Term, view.Index = s.GetLastLogTerm(), s.GetLastLogIndex()
-		}
+	}
+	return ids
+}
+
+// viewOf returns the view of the member that has answered. Of kv 0.3.0, only a leader says enough.
+func viewOf(resp *kvv1.MembersResponse) auth.View {
+	if header := resp.GetHeader(); resp.GetLastLogTerm() == 0 && resp.GetFromLeader() {
+		return auth.View{Members: votersOf(resp), Term: header.GetTerm(), Index: header.GetAppliedIndex()}
+	}
+	return auth.View{Members: resp.GetConfiguration(), Term: resp.GetLastLogTerm(), Index: resp.GetLastLogIndex()}
+}
+
+// view returns who the members are according to this one's log. It is empty until the log has this member's own joining:
+// an older one may name members that were removed before that.
+func (m *member) view() auth.View {
+	var view auth.View
+	view.Index, view.Term = m.consensus.LastEntry() // first, so that the members are no older
+	for _, s := range m.consensus.Servers() {
+		view.Members = append(view.Members, s.ID)
+	}
+	if !slices.Contains(view.Members, memberID(m.self)) {
+		return auth.View{}
 	}
 	return view
 }
 
-// newestView returns this member's view, or the last one that it has got from others if that is newer.
+// newestView returns this member's view, or the newest that it has got from others if that is newer.
 func (n *Node) newestView() auth.View {
 	m := n.member.Load()
 	if m == nil {
 		return auth.View{}
 	}
-	var view auth.View
-	view.Index, view.Term = m.consensus.LastEntry() // first, so that the members are no older
-	// A log without this member's own joining is of no use: it may name members that were removed before that.
-	if servers := m.consensus.Servers(); hasServer(servers, memberID(m.self)) {
-		for _, s := range servers {
-			view.Members = append(view.Members, s.ID)
-		}
-	}
+	view := m.view()
 	if other := m.othersView.Load(); other != nil && view.Before(other.Term, other.Index) {
 		view = *other
 	}

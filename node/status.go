@@ -111,16 +111,18 @@ func (s *clusterService) Members(ctx context.Context, req *kvv1.MembersRequest) 
 func (m *member) members(leads bool) *kvv1.MembersResponse {
 	_, name := m.machine.Cluster()
 	resp := &kvv1.MembersResponse{Header: m.header(m.machine.Revision()), ClusterName: name, FromLeader: leads, ClusterVersion: m.machine.Version()}
-	lastIndex, lastTerm := m.consensus.LastEntry() // first, so that the members are no older; see auth.View
+	view := m.view()
+	resp.LastLogIndex, resp.LastLogTerm, resp.Configuration = view.Index, view.Term, view.Members
 	votes := make(map[string]bool)
 	for _, s := range m.consensus.Servers() {
 		votes[s.ID] = s.Voter
 	}
+	status := m.consensus.Status()
 	for _, row := range m.table(leads) {
 		s := &kvv1.MemberStatus{Member: row, Voter: votes[memberID(row)]}
 		switch {
 		case memberID(row) == memberID(m.self):
-			s.Role, s.Reachable, s.LastLogIndex, s.LastLogTerm = m.consensus.Status().Role, true, lastIndex, lastTerm
+			s.Role, s.Reachable, s.LastLogIndex = status.Role, true, status.LastIndex
 			s.AppliedIndex, _ = m.machine.Applied()
 			s.MaxClusterVersion = m.cfg.MaxClusterVersion
 		case leads:

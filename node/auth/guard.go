@@ -32,7 +32,7 @@ type Config struct {
 	// AskMembers returns the server IDs of the voters that the leader knows. It blocks for a short time, and
 	// fails while this member starts or stops.
 	AskMembers func() ([]string, error)
-	// Newest returns the newest view among this member's own and those that AskMembers got last. Optional: without it,
+	// Newest returns the newest view among this member's own and those that AskMembers has got. Optional: without it,
 	// admissions do not count.
 	Newest func() View
 	// Removed reports whether a call to the client port is from a former member that should learn of its removal. It

@@ -51,6 +51,10 @@ var cases = []struct {
 		r.with("n2", func(m *machine) { m.dismissed = false })
 		r.recoverBest()
 	}},
+	{"LeavingMemberPreventsRecovery", 2, anyMode, func(r *run) { // it runs, and may have newer data
+		defer r.interruptRemoval()()
+		r.expect(!r.recoverFrom("n1"), twoClusters, "n1 is recovered beside n2")
+	}},
 	{"RecoveredMemberWasLocked", 2, anyMode, func(r *run) {
 		r.interruptRemoval()
 		r.lose("n1")
@@ -110,6 +114,16 @@ var cases = []struct {
 		r.expect(replaced, incomplete, "n4 and n5 do not replace n1 and n2")
 		r.lose("n4")
 	}},
+	{"VoterHasMissedAJoinAndAnotherThePromotion", 4, secured, func(r *run) {
+		defer r.halt(powerCut, "n4")()
+		heal := func() {}
+		promoted := r.when("(voters n1 n2 n3 n4 n5)", func() { heal = r.starve("n3") })
+		r.add("n5")
+		<-promoted
+		r.put("n1")
+		r.lose("n1", "n2")
+		heal()
+	}},
 	{"RemovedMemberShowsItsAdmission", 3, secured, func(r *run) { // n2 knows of its removal, and n3 not even of its joining
 		resume := r.halt(powerCut, "n3")
 		r.add("n4")
@@ -123,7 +137,9 @@ var cases = []struct {
 		r.await(outage, func() bool { return r.node("n2") != nil && r.node("n3") != nil })
 		r.when("n4 gets an answer to RequestPreVote", func() { r.expect(false, outsiderIsHeard, "n4 has asked for votes") })
 		resumeRemoved()
-		time.Sleep(2 * outage)
+		time.Sleep(outage)
+		defer r.halt(powerCut, "n2")() // n3 must remember what n2 has said
+		time.Sleep(outage)
 	}},
 	{"StaleDNS", 3, withNames, func(r *run) { faults["dns-stale"].inject(r, "n1") }},
 	{"SlowDNS", 3, withNames[1:], func(r *run) { faults["dns-slow"].inject(r, "n1") }},

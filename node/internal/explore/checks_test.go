@@ -24,6 +24,7 @@ const (
 	stopsByItself   violation = "a node stops although it was not removed and its disk works"
 	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
 	outsiderIsHeard violation = "a member that is known to be removed gets an answer"
+	twoClusters     violation = "a member is recovered while another one runs"
 	noWrite         violation = "a majority runs, but no write commits"
 	unsettled       violation = "the members do not settle"
 	incomplete      violation = "the procedure cannot be completed"

@@ -816,10 +816,8 @@ type MemberStatus struct {
 	LastLogIndex   uint64 `protobuf:"varint,8,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
 	// The highest cluster version that it supports and its operator allows; 0 if that is not known.
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
-	// The term of the entry last_log_index. Only the member that answers has it, from kv 0.4.0.
-	LastLogTerm   uint64 `protobuf:"varint,10,opt,name=last_log_term,json=lastLogTerm,proto3" json:"last_log_term,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
@@ -915,13 +913,6 @@ func (x *MemberStatus) GetMaxClusterVersion() uint32 {
 	return 0
 }
 
-func (x *MemberStatus) GetLastLogTerm() uint64 {
-	if x != nil {
-		return x.LastLogTerm
-	}
-	return 0
-}
-
 type MembersResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Header      *Header                `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`
@@ -931,8 +922,13 @@ type MembersResponse struct {
 	FromLeader bool `protobuf:"varint,4,opt,name=from_leader,json=fromLeader,proto3" json:"from_leader,omitempty"`
 	// 0 before kv 0.3.0, which means 2.
 	ClusterVersion uint32 `protobuf:"varint,5,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The last log entry of the member that has answered, and the server IDs (NAME@INCARNATION) in the latest Raft
+	// configuration of that log. For other members, from kv 0.4.0.
+	LastLogIndex  uint64   `protobuf:"varint,6,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
+	LastLogTerm   uint64   `protobuf:"varint,7,opt,name=last_log_term,json=lastLogTerm,proto3" json:"last_log_term,omitempty"`
+	Configuration []string `protobuf:"bytes,8,rep,name=configuration,proto3" json:"configuration,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MembersResponse) Reset() {
@@ -998,6 +994,27 @@ func (x *MembersResponse) GetClusterVersion() uint32 {
 		return x.ClusterVersion
 	}
 	return 0
+}
+
+func (x *MembersResponse) GetLastLogIndex() uint64 {
+	if x != nil {
+		return x.LastLogIndex
+	}
+	return 0
+}
+
+func (x *MembersResponse) GetLastLogTerm() uint64 {
+	if x != nil {
+		return x.LastLogTerm
+	}
+	return 0
+}
+
+func (x *MembersResponse) GetConfiguration() []string {
+	if x != nil {
+		return x.Configuration
+	}
+	return nil
 }
 
 type AddMemberRequest struct {
@@ -2415,7 +2432,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04txns\x18\x05 \x01(\x04R\x04txns\x12\x1f\n" +
 	"\vwrite_times\x18\x06 \x03(\x04R\n" +
 	"writeTimes\"\x10\n" +
-	"\x0eMembersRequest\"\xfa\x02\n" +
+	"\x0eMembersRequest\"\xd6\x02\n" +
 	"\fMemberStatus\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\x04role\x18\x02 \x01(\x0e2\v.kv.v1.RoleR\x04role\x12\x14\n" +
@@ -2425,16 +2442,17 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0fnever_contacted\x18\x06 \x01(\bR\x0eneverContacted\x12#\n" +
 	"\rapplied_index\x18\a \x01(\x04R\fappliedIndex\x12$\n" +
 	"\x0elast_log_index\x18\b \x01(\x04R\flastLogIndex\x12.\n" +
-	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\x12\"\n" +
-	"\rlast_log_term\x18\n" +
-	" \x01(\x04R\vlastLogTerm\"\xd4\x01\n" +
+	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\"\xc4\x02\n" +
 	"\x0fMembersResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\fcluster_name\x18\x02 \x01(\tR\vclusterName\x12-\n" +
 	"\amembers\x18\x03 \x03(\v2\x13.kv.v1.MemberStatusR\amembers\x12\x1f\n" +
 	"\vfrom_leader\x18\x04 \x01(\bR\n" +
 	"fromLeader\x12'\n" +
-	"\x0fcluster_version\x18\x05 \x01(\rR\x0eclusterVersion\",\n" +
+	"\x0fcluster_version\x18\x05 \x01(\rR\x0eclusterVersion\x12$\n" +
+	"\x0elast_log_index\x18\x06 \x01(\x04R\flastLogIndex\x12\"\n" +
+	"\rlast_log_term\x18\a \x01(\x04R\vlastLogTerm\x12$\n" +
+	"\rconfiguration\x18\b \x03(\tR\rconfiguration\",\n" +
 	"\x10AddMemberRequest\x12\x18\n" +
 	"\aaddress\x18\x01 \x01(\tR\aaddress\"a\n" +
 	"\x11AddMemberResponse\x12%\n" +

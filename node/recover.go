@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"kv/node/consensus"
 	"kv/node/fsm"
 	"kv/node/storage"
+	"kv/node/transport"
 	"kv/proto/dial"
 )
 
@@ -146,15 +148,16 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 		security = keyring.ClientTLS(func(auth.Peer) bool { return true })
 	}
 	var probes sync.WaitGroup
-	running := make(chan error, len(r.survivor.State.Members()))
-	for _, m := range r.survivor.State.Members() {
-		if m.GetName() == self {
+	running := make(chan error, len(r.survivor.Servers))
+	for _, s := range r.survivor.Servers { // not the member table: a member that is being removed is not in it
+		if s.Name() == self {
 			continue
 		}
 		probes.Go(func() {
-			if r.runsAt(ctx, m.GetKvAddress(), security) {
+			if r.runsAt(ctx, s.Address, security) {
+				row, _ := r.survivor.State.Member(s.Name())
 				running <- fmt.Errorf("member %q of this cluster runs at %s: if the two are a majority, start this one with kv node; "+
-					"otherwise stop it, and recover the one with the newer log", m.GetName(), m.GetKvAddress())
+					"otherwise stop it, and recover the one with the newer log", s.Name(), cmp.Or(row.GetKvAddress(), s.Address))
 			}
 		})
 	}
@@ -163,7 +166,7 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 	return <-running
 }
 
-// runsAt reports whether a member of the cluster answers at a client address.
+// runsAt reports whether a member of the cluster answers at a Raft address.
 func (r *Recovery) runsAt(ctx context.Context, address string, security *tls.Config) bool {
 	port, err := r.tcp.Dial(ctx, address, probeWithin) // it waits for slow DNS, and the next connection need not
 	if err != nil {
@@ -172,8 +175,8 @@ func (r *Recovery) runsAt(ctx context.Context, address string, security *tls.Con
 	_ = port.Close()
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
-	members, err := membersAt(ctx, &r.tcp, address, security)
-	return err == nil && members.GetHeader().GetClusterId() == r.ClusterID
+	self, dialer := consensus.ServerID(r.id.Name, r.id.Incarnation), dial.Dialer{TLS: security, TCP: &r.tcp}
+	return transport.Probe(ctx, address, r.ClusterID, self, dialer.Options()...) == nil
 }
 
 // Run creates the new cluster, with another id than the old one, so that members of the two never

@@ -173,6 +173,19 @@ func Join(ctx context.Context, addr string, req *kvv1.JoinRequest, opts ...grpc.
 	return resp, nil
 }
 
+// Probe returns nil if a member of a cluster answers at addr. It is for a member that does not run, and so has no
+// Transport.
+func Probe(ctx context.Context, addr, clusterID, from string, opts ...grpc.DialOption) error {
+	conn, err := newConn(addr, defaultBytes, opts)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	ctx = metadata.AppendToOutgoingContext(ctx, keyCluster, clusterID, keyFrom, from)
+	_, err = kvv1.NewRaftClient(conn).Identify(ctx, new(kvv1.IdentifyRequest))
+	return err
+}
+
 // call describes an outgoing call.
 type call struct {
 	name    string // for errors

@@ -67,6 +67,19 @@ func (h files) Mkdir(path string) error {
 	return h.do(storage.DiskOp{Kind: storage.Mkdir, Path: path}, func() error { return os.Mkdir(path, 0o700) })
 }
 
+// A process that ends while it writes a snapshot leaves changes that the next one removes with their directory.
+func TestRemovedDirectoryTakesItsChangesAlong(t *testing.T) {
+	dir, disk := t.TempDir(), New(filepath.Join(t.TempDir(), "trash"))
+	h, snapshot := files(disk.On(nil).Hook), filepath.Join(dir, "snapshot")
+	mkdirErr := h.Mkdir(snapshot)
+	f, createErr := h.Create(filepath.Join(snapshot, "a"))
+	err := errors.Join(mkdirErr, createErr, f.Close(), h.Rename(f.Name(), filepath.Join(snapshot, "b")),
+		h.RemoveAll(snapshot), h.SyncDir(dir), disk.Lose())
+	if left, _ := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("the power cut has left %v: %v", left, err)
+	}
+}
+
 // bench is a directory on a disk with faults.
 type bench struct {
 	t     *testing.T

@@ -66,7 +66,8 @@ func (d *Disk) add(c *nameChange, then func()) (ended func(error)) {
 
 func (d *Disk) drop(c *nameChange) {
 	d.names = slices.DeleteFunc(d.names, func(o *nameChange) bool { return o == c })
-	if c.kept != "" {
+	if c.kept != "" { // what was not durable in a directory ends with it
+		d.names = slices.DeleteFunc(d.names, func(o *nameChange) bool { _, inside := below(o.dir, c.kept); return inside })
 		d.eachBelow(c.kept, func(f *file) { delete(d.files, f.path) })
 		_ = os.RemoveAll(c.kept) // it only takes space
 	}

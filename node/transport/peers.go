@@ -51,7 +51,12 @@ type dialFailure struct {
 
 func newDialFailure(reason string) *dialFailure { return &dialFailure{at: time.Now(), reason: reason} }
 
+// close closes the connections of a peer, which may be nil. gRPC waits for seconds if it cannot write, so peers.mu must
+// not be held: the heartbeats to all others need it.
 func (p *peer) close() {
+	if p == nil {
+		return
+	}
 	if pl := p.pipeline.Load(); pl != nil {
 		p.dropPipeline(pl)
 	}
@@ -78,6 +83,8 @@ type peers struct {
 // the old one. The error is raft.ErrTransportShutdown after close.
 func (ps *peers) get(id raft.ServerID, address raft.ServerAddress) (*peer, error) {
 	address = ps.contacts.address(id, address)
+	var replaced *peer
+	defer func() { replaced.close() }()
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if ps.closed {
@@ -91,9 +98,7 @@ func (ps *peers) get(id raft.ServerID, address raft.ServerAddress) (*peer, error
 	if err != nil {
 		return nil, err
 	}
-	if old != nil {
-		old.close()
-	}
+	replaced = old
 	if ps.byID == nil {
 		ps.byID = make(map[raft.ServerID]*peer)
 	}
@@ -180,12 +185,12 @@ func (t *Transport) Unreachable() (all []*kvv1.UnreachableMember) {
 
 func (ps *peers) close() {
 	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	ps.closed = true
-	for _, p := range ps.byID {
+	all := ps.byID
+	ps.closed, ps.byID = true, nil
+	ps.mu.Unlock()
+	for _, p := range all {
 		p.close()
 	}
-	ps.byID = nil
 }
 
 // notConnected turns the error of get into one of the dictionary.

@@ -76,7 +76,7 @@ func (r *run) swap(first, second string) {
 func (r *run) setDNS(d dns) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.story.tell("DNS: %+v", d)
+	r.story.tell("DNS has the delay %s, is down: %t, and has %d wrong answers", d.delay, d.down, len(d.wrong))
 	r.dns = d
 }
 

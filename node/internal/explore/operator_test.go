@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 
 	"kv/node"
 	"kv/proto/dial"
@@ -63,7 +64,8 @@ func (r *run) dial(ip netip.Addr, credentials string) (*grpc.ClientConn, error) 
 		}
 		d.TLS = &tls.Config{Certificates: []tls.Certificate{*c.TLS()}, InsecureSkipVerify: true}
 	}
-	return grpc.NewClient("passthrough:///"+netip.AddrPortFrom(ip, node.DefaultKVPort).String(), d.Options()...)
+	soon := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 4, MaxDelay: time.Second / 4}, MinConnectTimeout: patience}
+	return grpc.NewClient(dial.Target(netip.AddrPortFrom(ip, node.DefaultKVPort).String()), append(d.Options(), grpc.WithConnectParams(soon))...)
 }
 
 // invoke makes a unary call to a node.
@@ -132,7 +134,7 @@ func (r *run) keys(name string) (keys []string, _ error) {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, attemptTime)
 	defer cancel()
-	pages, err := kvv1.NewKVClient(conn).List(ctx, &kvv1.ListRequest{Consistency: kvv1.Consistency_CONSISTENCY_STALE})
+	pages, err := kvv1.NewKVClient(conn).List(ctx, &kvv1.ListRequest{Consistency: kvv1.Consistency_CONSISTENCY_STALE}, grpc.WaitForReady(true))
 	for err == nil {
 		var page *kvv1.ListResponse
 		page, err = pages.Recv()

@@ -1,11 +1,13 @@
 package explore
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"kv/node/internal/memnet"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -31,6 +33,7 @@ var cases = []struct {
 		r.onlyCandidate("n2")
 		var resumeVoter func()
 		<-r.when("n2 gets the vote from n3", func() { resumeVoter = r.halt(powerCut, "n3") })
+		time.Sleep(100 * time.Millisecond)
 		r.put("n2")
 		defer r.halt(powerCut, "n2")()
 		r.swap("n1", "n2")
@@ -80,13 +83,22 @@ var cases = []struct {
 		r.expect(r.writes(outage), noWrite, "n2 gets no entries")
 	}},
 	{"SnapshotOvertakenByEntries", 3, anyMode[:1], func(r *run) {
-		r.network.SetLatency(func() time.Duration { return 20 * time.Millisecond })
+		far := r.addresses()["n2"]
+		r.network.SetLatency(func(from, to netip.Addr) time.Duration {
+			if from == far || to == far {
+				return 40 * time.Millisecond
+			}
+			return memnet.Latency
+		})
 		time.Sleep(2 * time.Second) // the leader measures the distance
 		defer r.slowDisk("n2", 100*time.Millisecond)()
-		defer r.load(20 * time.Millisecond)()
-		for range 6 {
-			time.Sleep(700 * time.Millisecond)
-			r.snapshot("n1")
+		defer r.load(10 * time.Millisecond)()
+		for range 4 { // as n2 confirms entries, it begins to store the next ones, and n1 finds that it has removed those
+			time.Sleep(time.Second)
+			<-r.when("n2 has synced", func() {
+				time.Sleep(15 * time.Millisecond)
+				r.snapshot("n1")
+			})
 		}
 	}},
 	{"OnlyVoterIsRemovedDuringPromotion", 1, anyMode, func(r *run) {

@@ -89,7 +89,9 @@ func newRun(ctx context.Context, s scenario, dir string) *run {
 	// Members that are far apart have pipelines, and near ones do not.
 	latency := []time.Duration{50 * time.Microsecond, 200 * time.Microsecond, 3 * time.Millisecond}[s.seed%3]
 	jitter := rand.New(rand.NewPCG(s.seed, 1))
-	r.network.SetLatency(func() time.Duration { return latency + time.Duration(jitter.Int64N(int64(latency))) })
+	r.network.SetLatency(func(_, _ netip.Addr) time.Duration {
+		return latency + time.Duration(jitter.Int64N(int64(latency)))
+	})
 	return r
 }
 

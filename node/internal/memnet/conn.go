@@ -107,7 +107,8 @@ func (c *conn) Write(b []byte) (int, error) {
 
 func (c *conn) send(data []byte) {
 	if !c.peer.closed {
-		c.peer.incoming = append(c.peer.incoming, segment{data, time.Now().Add(c.network.latency())})
+		latency := c.network.latency(c.address.Addr(), c.peer.address.Addr())
+		c.peer.incoming = append(c.peer.incoming, segment{data, time.Now().Add(latency)})
 		c.peer.nudge()
 	}
 }

@@ -20,7 +20,7 @@ type Network struct {
 	mu        sync.Mutex // guards all below, and the connections
 	listeners map[netip.AddrPort]*listener
 	lastPort  uint16
-	latency   func() time.Duration
+	latency   func(from, to netip.Addr) time.Duration
 	blocked   func(from, to netip.Addr) bool
 	changed   chan struct{} // closed when blocked is replaced
 }
@@ -30,14 +30,14 @@ func New() *Network {
 	return &Network{
 		listeners: make(map[netip.AddrPort]*listener),
 		lastPort:  20000,
-		latency:   func() time.Duration { return Latency },
+		latency:   func(_, _ netip.Addr) time.Duration { return Latency },
 		blocked:   func(_, _ netip.Addr) bool { return false },
 		changed:   make(chan struct{}),
 	}
 }
 
 // SetLatency sets the function that says how long each write is on its way. Calls of it do not overlap.
-func (n *Network) SetLatency(latency func() time.Duration) {
+func (n *Network) SetLatency(latency func(from, to netip.Addr) time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.latency = latency
@@ -130,7 +130,7 @@ func (n *Network) roundTrip(ctx context.Context, a, b netip.Addr) error {
 		var passed <-chan time.Time
 		n.mu.Lock()
 		if !n.blocked(a, b) && !n.blocked(b, a) {
-			passed = time.After(2 * n.latency())
+			passed = time.After(n.latency(a, b) + n.latency(b, a))
 		}
 		changed := n.changed
 		n.mu.Unlock()

@@ -34,7 +34,7 @@ func TestDataArrivesInOrderAndThenTheEnd(t *testing.T) {
 		n := New()
 		_, client, server := connect(t, n)
 		latency := 3 * time.Second
-		n.SetLatency(func() time.Duration { latency -= time.Second; return latency })
+		n.SetLatency(func(_, _ netip.Addr) time.Duration { latency -= time.Second; return latency })
 		began := time.Now()
 		client.Write([]byte("first "))
 		client.Write([]byte("second"))

@@ -78,7 +78,8 @@ func (r *run) checkVote(cluster, voter string, req *kvv1.RequestVoteRequest) {
 
 // checkAppend sees every append and heartbeat that is sent.
 func (r *run) checkAppend(cluster string, req *kvv1.AppendEntriesRequest) {
-	r.note(fact{kind: twoLeaders, cluster: cluster, term: req.GetTerm()}, string(req.GetCaller().GetId()))
+	leader, _, _ := strings.Cut(string(req.GetCaller().GetId()), "@")
+	r.note(fact{kind: twoLeaders, cluster: cluster, term: req.GetTerm()}, leader)
 	for _, e := range req.GetEntries() {
 		content := fmt.Sprintf("%x (%d bytes)", crc32.ChecksumIEEE(e.GetData()), len(e.GetData()))
 		r.note(fact{kind: logsDiffer, cluster: cluster, term: e.GetTerm(), index: e.GetIndex()}, content)
@@ -100,8 +101,12 @@ func (r *run) checkState(name string) {
 	if n == nil {
 		return
 	}
+	cluster, _ := n.Cluster()
+	if term, leads := n.Leads(); leads { // it may reach nobody
+		r.note(fact{kind: twoLeaders, cluster: cluster, term: term}, name)
+	}
 	hash, applied := n.Hash()
-	if cluster, _ := n.Cluster(); applied > 0 {
+	if applied > 0 {
 		r.note(fact{kind: statesDiffer, cluster: cluster, index: applied}, hash)
 	}
 	r.mu.Lock()

@@ -12,70 +12,67 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/node/testsched"
 )
 
 // writesPerKind is the number of increments and that of unconditional puts.
 var writesPerKind = int64(10_000)
 
 // While leaders are killed, every increment and every unconditional put is applied once. The version
-// of a key shows a put that was applied twice.
+// of a key shows a put that was applied twice. It runs in real time, where its load is cheaper.
 func TestExactlyOnceWithLeaderKills(t *testing.T) {
 	t.Parallel()
-	testsched.Virtual(t, func(t *testing.T) {
-		seed := rand.Uint64()
-		t.Logf("seed %d", seed)
-		c := newCluster(t, 3, nil)
-		ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
-		defer cancel()
-		var increments, puts atomic.Int64
-		var workers sync.WaitGroup
-		for id := range 16 {
-			cl := dial(t, c)
-			rnd := rand.New(rand.NewPCG(seed, uint64(id)))
-			workers.Go(func() {
-				for ctx.Err() == nil && increments.Add(1) <= writesPerKind {
-					if err := increment(ctx, cl, fmt.Sprintf("count/%d", rnd.IntN(8))); err != nil {
-						t.Errorf("increment: %v (%v)", err, client.OutcomeOf(err))
-						cancel()
-					}
-				}
-				for ctx.Err() == nil && puts.Add(1) <= writesPerKind {
-					if _, err := cl.Put(ctx, fmt.Sprintf("put/%d", rnd.IntN(8)), []byte("x")); err != nil {
-						t.Errorf("put: %v (%v)", err, client.OutcomeOf(err))
-						cancel()
-					}
-				}
-			})
-		}
-		kills := killLeaders(t, c, func() int { return int(increments.Load() + puts.Load()) },
-			func() bool { return puts.Load() > writesPerKind || ctx.Err() != nil })
-		workers.Wait()
-		if t.Failed() || ctx.Err() != nil {
-			t.Fatalf("not done in time: %d increments, %d puts", increments.Load(), puts.Load())
-		}
-		t.Logf("%d leaders were killed", kills)
-		if kills < 3 {
-			t.Errorf("only %d leaders were killed, which is too few for this test", kills)
-		}
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	c := newCluster(t, 3, nil)
+	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
+	defer cancel()
+	var increments, puts atomic.Int64
+	var workers sync.WaitGroup
+	for id := range 16 {
 		cl := dial(t, c)
-		var sum, versions uint64
-		for kv := range listed(t, cl, "count/") {
-			n, err := strconv.ParseUint(string(kv.Value), 10, 64)
-			must(t, err)
-			if n != kv.Version {
-				t.Errorf("%s is %d after %d puts", kv.Key, n, kv.Version)
+		rnd := rand.New(rand.NewPCG(seed, uint64(id)))
+		workers.Go(func() {
+			for ctx.Err() == nil && increments.Add(1) <= writesPerKind {
+				if err := increment(ctx, cl, fmt.Sprintf("count/%d", rnd.IntN(8))); err != nil {
+					t.Errorf("increment: %v (%v)", err, client.OutcomeOf(err))
+					cancel()
+				}
 			}
-			sum += n
+			for ctx.Err() == nil && puts.Add(1) <= writesPerKind {
+				if _, err := cl.Put(ctx, fmt.Sprintf("put/%d", rnd.IntN(8)), []byte("x")); err != nil {
+					t.Errorf("put: %v (%v)", err, client.OutcomeOf(err))
+					cancel()
+				}
+			}
+		})
+	}
+	kills := killLeaders(t, c, func() int { return int(increments.Load() + puts.Load()) },
+		func() bool { return puts.Load() > writesPerKind || ctx.Err() != nil })
+	workers.Wait()
+	if t.Failed() || ctx.Err() != nil {
+		t.Fatalf("not done in time: %d increments, %d puts", increments.Load(), puts.Load())
+	}
+	t.Logf("%d leaders were killed", kills)
+	if kills < 3 {
+		t.Errorf("only %d leaders were killed, which is too few for this test", kills)
+	}
+	cl := dial(t, c)
+	var sum, versions uint64
+	for kv := range listed(t, cl, "count/") {
+		n, err := strconv.ParseUint(string(kv.Value), 10, 64)
+		must(t, err)
+		if n != kv.Version {
+			t.Errorf("%s is %d after %d puts", kv.Key, n, kv.Version)
 		}
-		for kv := range listed(t, cl, "put/") {
-			versions += kv.Version
-		}
-		if sum != uint64(writesPerKind) || versions != uint64(writesPerKind) {
-			t.Errorf("%d increments and %d puts were applied, want %d of each", sum, versions, writesPerKind)
-		}
-		waitAgree(t, c)
-	})
+		sum += n
+	}
+	for kv := range listed(t, cl, "put/") {
+		versions += kv.Version
+	}
+	if sum != uint64(writesPerKind) || versions != uint64(writesPerKind) {
+		t.Errorf("%d increments and %d puts were applied, want %d of each", sum, versions, writesPerKind)
+	}
+	waitAgree(t, c)
 }
 
 // increment adds one to the number under key, by compare-and-set.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -83,7 +84,9 @@ func (m *membership) CheckRemoval(ctx context.Context, id string) error {
 func (m *membership) storing(ctx context.Context, servers []Server, needed int) (int, error) {
 	began, term, next := time.Now(), m.info.Term(), m.library.raft().LastIndex()+1 // any entry at that index will do
 	var proposed atomic.Pointer[error]
-	m.tasks.spawn(func(context.Context) { proposed.Store(new(m.library.propose(nil).Error())) })
+	propose := sync.OnceFunc(func() {
+		m.tasks.spawn(func(context.Context) { proposed.Store(new(m.library.propose(nil).Error())) })
+	})
 	for sleep(ctx, m.cfg.ElectionTimeout/500) {
 		count, durable := 0, m.cfg.Stores.Log.DurableIndex(m.library.raft().LastIndex())
 		for _, s := range servers {
@@ -92,7 +95,8 @@ func (m *membership) storing(ctx context.Context, servers []Server, needed int) 
 			}
 		}
 		patience := m.cfg.ElectionTimeout
-		if m.answering(servers) >= needed {
+		if m.answering(servers) >= needed { // otherwise a removal that waits for a member would fill the log
+			propose()
 			patience *= 3
 		}
 		switch err := proposed.Load(); {

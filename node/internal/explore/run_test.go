@@ -131,10 +131,14 @@ func (r *run) explore() (steps int) {
 	r.story.tell("ALL FAULTS HAVE ENDED")
 	repair()
 	r.await(outage, func() bool { return r.hasMajority() })
-	switch {
-	case r.fault == "lose" && !r.hasMajority() && !r.writes(2*outage):
-		r.recoverBest()
-	case r.checkEnd() && !fault.final && !complete:
+	if r.fault == "lose" {
+		if !r.hasMajority() && !r.writes(2*outage) {
+			r.recoverBest()
+			return steps
+		}
+		r.repeat(func() bool { return r.remove(r.victim) }) // another removal may have to wait for that
+	}
+	if r.checkEnd() && !fault.final && !complete {
 		_ = r.expect(r.repeat(attempt), incomplete, "five more attempts have failed") && r.checkEnd()
 	}
 	return steps

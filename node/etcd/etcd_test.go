@@ -197,23 +197,25 @@ func TestInvalidRequests(t *testing.T) {
 func TestRangeTooLarge(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()
-	n := newCluster(t, 1).Node("n1")
-	c := connect(t, n, nil)
-	for i := range 350 {
-		c.put(fmt.Sprintf("k%03d", i), strings.Repeat("v", 1536<<10))
-	}
-	watch := c.watch().create(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), PrevKv: true})
-	watch.next()
-	all := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}
-	large := grpc.MaxCallRecvMsgSize(1 << 30)
-	expect(t, "all keys", status.Code(errOf(c.Range(c.ctx, all, large))), codes.ResourceExhausted)
-	web{t: t, base: "http://" + n.KVAddress()}.expect("POST /v3/kv/range", `{"key":"aw==","range_end":"bA==","limit":100}`, 429, "maximum of 128 MiB")
-	all.Limit = 50
-	expect(t, "a part", len(must(c.Range(c.ctx, all, large)).GetKvs()), 50)
+	testsched.Virtual(t, func(t *testing.T) {
+		n := newCluster(t, 1).Node("n1")
+		c := connect(t, n, nil)
+		for i := range 350 {
+			c.put(fmt.Sprintf("k%03d", i), strings.Repeat("v", 1536<<10))
+		}
+		watch := c.watch().create(&pb.WatchCreateRequest{Key: []byte("k"), RangeEnd: []byte("l"), PrevKv: true})
+		watch.next()
+		all := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l")}
+		large := grpc.MaxCallRecvMsgSize(1 << 30)
+		expect(t, "all keys", status.Code(errOf(c.Range(c.ctx, all, large))), codes.ResourceExhausted)
+		web{t: t, base: "http://" + n.KVAddress()}.expect("POST /v3/kv/range", `{"key":"aw==","range_end":"bA==","limit":100}`, 429, "maximum of 128 MiB")
+		all.Limit = 50
+		expect(t, "a part", len(must(c.Range(c.ctx, all, large)).GetKvs()), 50)
 
-	deleted := must(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd})).GetHeader().GetRevision()
-	end := watch.next()
-	expect(t, "a watch of too large a revision", fmt.Sprint(end.GetCanceled(), end.GetCompactRevision(), end.GetCancelReason() != ""), fmt.Sprint(true, deleted+1, true))
+		deleted := must(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd})).GetHeader().GetRevision()
+		end := watch.next()
+		expect(t, "a watch of too large a revision", fmt.Sprint(end.GetCanceled(), end.GetCompactRevision(), end.GetCancelReason() != ""), fmt.Sprint(true, deleted+1, true))
+	})
 }
 
 // Each method works or names a command of kv.

@@ -121,8 +121,7 @@ func TestLargeRevision(t *testing.T) {
 
 // Each watch collects a whole revision before it sends it. A client that reads none of them loses its connection.
 func TestMemoryOfLargeRevision(t *testing.T) {
-	testsched.Long(t)
-	t.Parallel()
+	testsched.Long(t) // not parallel: it measures the whole process
 	n := newCluster(t, 1).Node("n1")
 	c, attacker := connect(t, n, nil), connect(t, n, nil)
 	const keys = 8000

@@ -19,7 +19,7 @@ var (
 	anyMode   = []string{"open/ip", "secured/names"}
 	withIPs   = []string{"open/ip", "secured/ip"}
 	withNames = []string{"open/names", "secured/names"}
-	secured   = []string{"secured/ip"}
+	secured   = []string{"secured/ip", "external/names"}
 )
 
 var cases = []struct {
@@ -120,13 +120,13 @@ var cases = []struct {
 		r.expect(r.add("n4") && r.remove("n2"), incomplete, "n4 does not replace n2")
 		r.lose("n1")
 	}},
-	{"VoterHasMissedAllItsPeers", 3, secured, func(r *run) { // n5 has its admission from n4, which has its own from n1
+	{"VoterHasMissedAllItsPeers", 3, secured[:1], func(r *run) { // n5 has its admission from n4, which has its own from n1
 		defer r.halt(powerCut, "n3")()
 		replaced := r.add("n4") && r.transfer("n4") && r.add("n5") && r.remove("n1") && r.remove("n2")
 		r.expect(replaced, incomplete, "n4 and n5 do not replace n1 and n2")
 		r.lose("n4")
 	}},
-	{"VoterHasMissedAJoinAndAnotherThePromotion", 4, secured, func(r *run) {
+	{"VoterHasMissedAJoinAndAnotherThePromotion", 4, secured[:1], func(r *run) {
 		defer r.halt(powerCut, "n4")()
 		heal := func() {}
 		promoted := r.when("(voters n1 n2 n3 n4 n5)", func() { heal = r.starve("n3") })
@@ -189,7 +189,8 @@ func TestCases(t *testing.T) {
 		for _, mode := range c.modes {
 			t.Run(c.name+"/"+mode, func(t *testing.T) {
 				t.Parallel()
-				s := scenario{procedure: c.name, voters: c.voters, secured: strings.HasPrefix(mode, "secured"), named: strings.HasSuffix(mode, "names")}
+				s := scenario{procedure: c.name, voters: c.voters}
+				s.security, s.addressing, _ = strings.Cut(mode, "/")
 				perform(t, s, "go test ./node/internal/explore -run "+t.Name(), func(r *run) {
 					if r.setUp() {
 						r.story.tell("PROCEDURE %s", c.name)
@@ -250,14 +251,9 @@ func (r *run) removeBeside(repair func()) {
 }
 
 func markRemoved(m *machine) {
-	dir, err := storage.OpenDir(m.dir, nil)
-	if err != nil {
-		panic(err)
-	}
+	dir := must(storage.OpenDir(m.dir, nil))
 	defer dir.Close()
-	id, err := dir.Identity()
-	if id.Removed = true; err != nil || dir.SaveIdentity(id) != nil {
-		panic("cannot change the identity")
-	}
-	m.dismissed = false
+	id := must(dir.Identity())
+	id.Removed, m.dismissed = true, false
+	must(id, dir.SaveIdentity(id))
 }

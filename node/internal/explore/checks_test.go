@@ -159,7 +159,7 @@ func (r *run) difference() string {
 		case r.is(name, func(m *machine) bool { return m.lost || m.holds > 0 || m.removed && i < 0 }):
 		case n == nil:
 			return name + " does not run"
-		case i < 0 && r.excused(name, members):
+		case i < 0 && r.excused(name):
 		case i < 0:
 			return name + " runs, but is not a member"
 		case !members[i].GetVoter():
@@ -176,8 +176,8 @@ func (r *run) difference() string {
 }
 
 // excused reports whether a node that is not a member cannot know that. Its token is void if it was removed before it
-// had the answer to its request to join. And it can only ask members that it knows, at addresses that it knows.
-func (r *run) excused(name string, members []*kvv1.MemberStatus) bool {
+// had the answer to its request to join.
+func (r *run) excused(name string) bool {
 	return r.is(name, func(m *machine) bool {
 		if m.process == nil || m.process.node == nil || !m.dismissed {
 			return false

@@ -33,25 +33,24 @@ func TestMain(m *testing.M) {
 
 // scenario is what a run does. Its name has the fields in this order.
 type scenario struct {
-	procedure      string
-	voters         int // at the start
-	condition      string
-	secured, named bool
-	fault, victim  string
-	step           int    // at which the fault begins; after the procedure if it has fewer
-	seed           uint64 // chooses latencies and the speed of the disks; an odd one begins with snapshots
+	procedure     string
+	voters        int // at the start
+	condition     string
+	security      string // open, secured or external, which is secured with an external CA
+	addressing    string // ip or names
+	fault, victim string
+	step          int    // at which the fault begins; after the procedure if it has fewer
+	seed          uint64 // chooses latencies and the speed of the disks; an odd one begins with snapshots
 }
 
 const maxVoters = 5
 
-var (
-	securities  = map[bool]string{false: "open", true: "secured"}
-	addressings = map[bool]string{false: "ip", true: "names"}
-)
+func (s scenario) secured() bool { return s.security != "open" }
+func (s scenario) named() bool   { return s.addressing == "names" }
 
 func (s scenario) String() string {
 	return fmt.Sprintf("%s/%d/%s/%s/%s/%s/%s/%d/%d",
-		s.procedure, s.voters, s.condition, securities[s.secured], addressings[s.named], s.fault, s.victim, s.step, s.seed)
+		s.procedure, s.voters, s.condition, s.security, s.addressing, s.fault, s.victim, s.step, s.seed)
 }
 
 // weakest returns the machine that is in the scenario's condition, "" if it is healthy or none can be: the others must
@@ -92,14 +91,14 @@ func (p pattern) number(field, chosen int) int {
 // cluster chooses a scenario without a fault, and reports whether it is valid.
 func (p pattern) cluster() (scenario, bool) {
 	s := scenario{
-		procedure: p.choose(0, slices.Sorted(maps.Keys(procedures))),
-		voters:    p.number(1, []int{1, 2, 2, 3, 3, 3, 4, maxVoters}[p.random.IntN(8)]),
-		condition: p.choose(2, []string{"healthy", "healthy", "down", "down", "hung", "starved"}),
-		secured:   p.choose(3, []string{"open", "secured"}) == "secured",
-		named:     p.choose(4, []string{"ip", "names"}) == "names",
-		fault:     "none",
-		victim:    "-",
-		seed:      uint64(p.number(8, p.random.IntN(1000))),
+		procedure:  p.choose(0, slices.Sorted(maps.Keys(procedures))),
+		voters:     p.number(1, []int{1, 2, 2, 3, 3, 3, 4, maxVoters}[p.random.IntN(8)]),
+		condition:  p.choose(2, []string{"healthy", "healthy", "down", "down", "hung", "starved"}),
+		security:   p.choose(3, []string{"open", "open", "secured", "secured", "external"}),
+		addressing: p.choose(4, []string{"ip", "names"}),
+		fault:      "none",
+		victim:     "-",
+		seed:       uint64(p.number(8, p.random.IntN(1000))),
 	}
 	procedure, known := procedures[s.procedure]
 	return s, known && s.voters >= procedure.minVoters && (s.condition == "healthy" || conditions[s.condition] != nil && s.weakest() != "")
@@ -107,7 +106,7 @@ func (p pattern) cluster() (scenario, bool) {
 
 // interrupt adds a fault at one of the steps to a scenario.
 func (p pattern) interrupt(s scenario, steps int) scenario {
-	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(faults)), func(name string) bool { return faults[name].needsNames && !s.named })
+	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(faults)), func(name string) bool { return faults[name].needsNames && !s.named() })
 	victims := []string{"n1", nth(min(s.voters, 2)), nth(1 + p.random.IntN(s.voters))} // procedures are about the first two
 	if procedures[s.procedure].adds {
 		victims = append(victims, nth(s.voters+1))

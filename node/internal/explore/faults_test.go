@@ -85,7 +85,7 @@ var faults = map[string]fault{
 
 	// DNS.
 	"dns-slow": {needsNames: true, inject: func(r *run, _ string) { // it stays slow
-		r.setDNS(dns{delay: 1500 * time.Millisecond})
+		r.setDNS(dns{delay: []time.Duration{1500 * time.Millisecond, 5 * time.Second}[r.seed/2%2]})
 		r.halt(sigkill, r.names()...)()
 	}},
 	"dns-stale": {needsNames: true, inject: func(r *run, victim string) {

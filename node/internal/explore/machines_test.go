@@ -15,10 +15,12 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
+	"kv/node/auth"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
 	"kv/node/storage"
 	"kv/proto/kverr"
+	"kv/proto/pki"
 )
 
 // machine is what a node keeps over its processes. run.mu guards the fields that change.
@@ -28,6 +30,7 @@ type machine struct {
 	syncTime  time.Duration // of a healthy disk
 	ip        netip.Addr
 	token     string
+	tls       node.TLSFiles // with an external CA
 
 	founds     bool   // it starts with -bootstrap
 	seeks      bool   // it starts with -join and the addresses of all others: it is new, or it has moved
@@ -56,12 +59,9 @@ type process struct {
 	applied  uint64   // the highest index that it was seen to have applied
 }
 
-// newMachine returns a machine with an empty disk. It gets the IP address of an earlier one with that name.
-func (r *run) newMachine(name string) *machine {
-	dir, err := os.MkdirTemp(r.dir, name)
-	if err != nil {
-		panic(err)
-	}
+// newMachine adds a machine with an empty disk. It gets the IP address of an earlier one with that name.
+func (r *run) newMachine(name string) {
+	dir := must(os.MkdirTemp(r.dir, name))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := &machine{name: name, dir: filepath.Join(dir, "data"), disk: faultdisk.New(filepath.Join(dir, "trash")), maxVersion: r.maxVersion}
@@ -73,8 +73,36 @@ func (r *run) newMachine(name string) *machine {
 	} else {
 		m.ip = r.freeIP()
 	}
+	if r.security == "external" {
+		m.tls = r.issue(name, dir)
+	}
 	r.machines[name] = m
-	return m
+}
+
+// issue writes the files of a member with a certificate of the external CA. r.mu is held.
+func (r *run) issue(name, dir string) node.TLSFiles {
+	if r.ca == nil {
+		r.ca = must(auth.NewCA("company", time.Now()))
+	}
+	key := pki.NewKey()
+	subject := auth.Subject{Identity: pki.Identity{Kind: pki.Member, Name: name}, Key: key.Public(), Lifetime: time.Hour}
+	write := func(file string, data []byte) string {
+		path := filepath.Join(dir, file)
+		return must(path, os.WriteFile(path, data, 0o600))
+	}
+	return node.TLSFiles{
+		CA:   write("ca.crt", pki.EncodeCertificates(r.ca.Certificate)),
+		Cert: write("node.crt", pki.EncodeCertificates(must(r.ca.Issue(subject, time.Now())))),
+		Key:  write("node.key", pki.EncodeKey(key)),
+	}
+}
+
+// must is for what fails only if the explorer itself is broken.
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }
 
 // with calls do with the machine of a name, if there is one. r.mu is held meanwhile.
@@ -160,7 +188,7 @@ func (r *run) spawn(m *machine, program func(*process, node.Config) error) *proc
 func (r *run) config(m *machine, p *process) node.Config {
 	cfg := node.Config{
 		Name: m.name, DataDir: m.dir, Host: m.ip.String(), Advertise: r.host(m),
-		Bootstrap: m.founds, Secure: m.founds && r.secured, Token: m.token, MaxClusterVersion: m.maxVersion,
+		Bootstrap: m.founds, Secure: m.founds && r.secured(), TLS: m.tls, Token: m.token, MaxClusterVersion: m.maxVersion,
 		SegmentBytes: 64 << 10,
 		Network:      link{r.network.Host(m.ip), r, p},
 		WrapListener: p.Listener,
@@ -216,9 +244,7 @@ func (r *run) ended(m *machine, p *process, err error) {
 		conn.Close()
 	}
 	if powerCut {
-		if err := m.disk.Lose(); err != nil {
-			panic(err)
-		}
+		must(m, m.disk.Lose())
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -32,7 +32,7 @@ func (r *run) freeIP() netip.Addr {
 
 // host returns the host that a machine advertises. r.mu is held.
 func (r *run) host(m *machine) string {
-	if r.named {
+	if r.named() {
 		return m.name + ".test"
 	}
 	return m.ip.String()
@@ -51,7 +51,7 @@ func (r *run) clientAddresses(but *machine) (all []string) {
 // readdress gives a machine that is down another IP address. Without names, its operator tells it where the others are.
 func (r *run) readdress(m *machine, ip netip.Addr) {
 	r.story.tell("%s moves to %s", m.name, ip)
-	m.ip, m.seeks = ip, m.seeks || !r.named
+	m.ip, m.seeks = ip, m.seeks || !r.named()
 }
 
 // move gives machines that are down new IP addresses.

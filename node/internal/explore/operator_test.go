@@ -179,7 +179,7 @@ func (r *run) grow() bool {
 func (r *run) add(name string) bool {
 	if !r.is(name, func(m *machine) bool { return !m.lost }) {
 		token := new(kvv1.CreateTokenResponse)
-		if r.secured && r.command("token", kvv1.Auth_CreateToken_FullMethodName, new(kvv1.CreateTokenRequest), token) != nil {
+		if r.secured() && r.command("token", kvv1.Auth_CreateToken_FullMethodName, new(kvv1.CreateTokenRequest), token) != nil {
 			return false
 		}
 		r.newMachine(name)

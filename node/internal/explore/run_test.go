@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/auth"
 	"kv/node/internal/memnet"
 )
 
@@ -35,6 +36,7 @@ type run struct {
 	random   *rand.Rand
 	machines map[string]*machine
 	replaced []string // names that a lost machine has had
+	ca       *auth.CA // the external one
 	lastIP   netip.Addr
 	dns      dns
 	loss     loss

@@ -45,12 +45,12 @@ func (l *learners) received(id string, match uint64, within time.Duration, betwe
 	return p.bytes
 }
 
-// CaughtUp reports whether a learner answers, has the configuration, and lacks no more than it receives within a heartbeat
-// timeout. One that lacks anything must be making progress.
+// CaughtUp reports whether a learner answers, and lacks no more than it receives within a heartbeat timeout. One
+// that lacks anything must be making progress.
 func (m *membership) CaughtUp(id string) bool {
 	f, log, commit := m.Follower(id), m.cfg.Stores.Log, m.library.raft().CommitIndex()
 	first, err := log.FirstIndex()
-	if err != nil || !f.Answers || f.Match+1 < first || f.Match < m.library.applier.committed().index {
+	if err != nil || !f.Answers || f.Match+1 < first {
 		return false
 	}
 	if f.Match < m.library.raft().LastIndex() && !m.justStored(id) {

@@ -18,14 +18,20 @@ import (
 // the majority must not come to depend on a member that has not just stored an entry. That it answers is no proof: its
 // disk may hang, or its link may lose large packets.
 
-// Promote makes a learner a voter, if it has just stored an entry and answers now. In an idle cluster it appends an
-// entry and waits for the learner to store it. Errors: ErrNodeUnreachable, and those of a write.
+// Promote makes a learner a voter, if it answers now, has the configuration, and has just stored an entry. In an idle
+// cluster it appends an entry and waits for the learner to store it.
+// Errors: ErrNodeUnreachable, and those of a write.
 func (m *membership) Promote(id string) error {
 	s := m.info.server(id)
 	ctx, cancel := context.WithTimeout(m.tasks.ctx, m.cfg.ElectionTimeout)
 	defer cancel()
 	if !m.reach(ctx, s) {
 		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", Name(id))
+	}
+	for m.Follower(id).Match < m.library.applier.committed().index { // another learner may just have been promoted
+		if !sleep(ctx, m.cfg.ElectionTimeout/500) {
+			return kverr.ErrNodeUnreachable.Withf("member %q lacks the configuration", Name(id))
+		}
 	}
 	if !m.justStored(id) {
 		if storing, err := m.storing(m.tasks.ctx, []Server{s}, 1); storing == 0 {

@@ -63,11 +63,21 @@ func (m *member) connect(ctx context.Context, addr string) (*kvv1.Member, error)
 // secured cluster tells a removed member nothing else, not even where its Raft ports are.
 const seekerKey = "kv-seeker"
 
-// isRemovedSeeker reports whether a call is from a former member of this cluster that looks for the others.
-func (n *Node) isRemovedSeeker(ctx context.Context, p auth.Peer) bool {
-	m, seeker := n.member.Load(), metadata.ValueFromIncomingContext(ctx, seekerKey)
-	return m != nil && len(seeker) == 2 && seeker[0] == m.id.ClusterID && p.Is(seeker[1]) &&
-		errors.Is(m.membership.checkNotRemoved(ctx, rowOf(consensus.Server{ID: seeker[1]})), kverr.ErrRemoved)
+// refuseStranger returns ErrRemoved for a former member of this cluster that looks for the others, and ErrNoLeader while
+// this member starts and knows nobody yet.
+func (n *Node) refuseStranger(ctx context.Context, p auth.Peer) error {
+	m, err := n.currentMember()
+	if errors.Is(err, kverr.ErrNoLeader) {
+		return err
+	}
+	seeker := metadata.ValueFromIncomingContext(ctx, seekerKey)
+	if m == nil || len(seeker) != 2 || seeker[0] != m.id.ClusterID || !p.Is(seeker[1]) {
+		return nil
+	}
+	if err := m.membership.checkNotRemoved(ctx, rowOf(consensus.Server{ID: seeker[1]})); errors.Is(err, kverr.ErrRemoved) {
+		return err
+	}
+	return nil
 }
 
 // connectToAll asks a member where the others are, connects to those that have moved, and returns all.

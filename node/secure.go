@@ -75,7 +75,7 @@ func (n *Node) openGuard() error {
 		},
 		AskMembers:    n.askMembers,
 		Newest:        n.newestView,
-		Removed:       n.isRemovedSeeker,
+		Refusal:       n.refuseStranger,
 		AppliedInTerm: n.appliedInTerm,
 	})
 	return nil

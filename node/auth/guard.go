@@ -3,6 +3,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -35,9 +36,9 @@ type Config struct {
 	// Newest returns the newest view among this member's own and those that AskMembers has got. Optional: without it,
 	// admissions do not count.
 	Newest func() View
-	// Removed reports whether a call to the client port is from a former member that should learn of its removal. It
-	// may block. Optional.
-	Removed func(context.Context, Peer) bool
+	// Refusal returns the error for a call to the client port from a member that this one does not know, or nil for
+	// ErrUnauthenticated. It may block. Optional.
+	Refusal func(context.Context, Peer) error
 }
 
 // Guard authenticates the calls to a node. It is safe for concurrent use.
@@ -87,7 +88,7 @@ func (g *Guard) endStreams() {
 }
 
 // Authenticate returns the caller of a call. On the Raft port, CheckMember must have accepted the call.
-// Errors: ErrUnauthenticated, ErrRemoved, and those of CatchUp.
+// Errors: ErrUnauthenticated, and those of CatchUp and Refusal.
 func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 	if c := connOf(ctx); c != nil && c.listener.membersOnly {
 		return g.forwarded(ctx)
@@ -100,11 +101,12 @@ func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 		return nil, err
 	}
 	if p.Kind == pki.Member {
-		if !g.knows(p) && g.Removed != nil && g.Removed(ctx, p) {
-			return nil, kverr.ErrRemoved.Withf("node %q was removed from this cluster", p.Name)
-		}
 		c := &Caller{guard: g, peer: p}
-		return c, c.Err()
+		err := c.Err()
+		if err != nil && g.Refusal != nil {
+			err = cmp.Or(g.Refusal(ctx, p), err)
+		}
+		return c, err
 	}
 	return g.user(ctx, p, p.isUser)
 }

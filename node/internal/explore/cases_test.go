@@ -10,6 +10,7 @@ import (
 	"kv/node/internal/memnet"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // The cases are faults that a release had. A random sample finds some of them only rarely.
@@ -155,6 +156,16 @@ var cases = []struct {
 	}},
 	{"StaleDNS", 3, withNames, func(r *run) { faults["dns-stale"].inject(r, "n1") }},
 	{"SlowDNS", 3, withNames[1:], func(r *run) { faults["dns-slow"].inject(r, "n1") }},
+	{"StartingMemberKnowsNobody", 2, withNames[1:], func(r *run) { // slow DNS draws out the start
+		r.setDNS(dns{delay: outage})
+		credentials := r.node("n2").CredentialsFile()
+		r.halt(sigkill, "n1")()
+		time.Sleep(time.Second / 2)
+		conn := must(r.dial(r.addresses()["n1"], credentials))
+		defer conn.Close()
+		_, err := kvv1.NewClusterClient(conn).Status(r.ctx, new(kvv1.StatusRequest))
+		r.expect(kverr.FromStatus(err).Is(kverr.ErrNoLeader), unsettled, "n1 does not ask n2 to try again: %v", err)
+	}},
 	{"LeaderDiesWhileDNSIsDown", 3, withNames, func(r *run) {
 		r.setDNS(dns{down: true})
 		r.lose("n1")

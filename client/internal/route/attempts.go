@@ -80,6 +80,9 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	}
 }
 
+// answered reports whether a member has answered an attempt.
+func (a *attempts) answered() bool { return a.best != nil && !errors.Is(a.best, slowDNS{}) }
+
 // unreachableFor is called after a round. It reports whether no member was reached for so long; 0
 // is for ever.
 func (a *attempts) unreachableFor(timeout time.Duration) bool {

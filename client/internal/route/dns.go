@@ -38,6 +38,17 @@ func (r *Router) Resolve(ctx context.Context) {
 	}
 }
 
+// lateLookup connects to an address, and reports whether DNS has not answered for it after a moment.
+func (r *Router) lateLookup(ctx context.Context, address string) bool {
+	c, e := r.pool.get(address)
+	if _, err := netip.ParseAddrPort(address); e != nil || err == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, redialTimeout)
+	defer cancel()
+	return !r.pool.connect(ctx, address) && c.awaitsDNS()
+}
+
 func (c *conn) awaitsDNS() bool { return isLookup(c.dialer.Problem()) }
 
 // isLookup reports whether the problem of a connection, which may be nil, is that DNS has not answered yet.

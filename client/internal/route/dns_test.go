@@ -133,6 +133,34 @@ func TestSlowDNS(t *testing.T) {
 	}
 }
 
+// electing is a member that has no leader until a time.
+type electing struct {
+	statusServer
+	until time.Time
+}
+
+func (s electing) Members(context.Context, *kvv1.MembersRequest) (*kvv1.MembersResponse, error) {
+	if time.Now().Before(s.until) {
+		return nil, kverr.ToStatus(kverr.ErrNoLeader)
+	}
+	return &kvv1.MembersResponse{Header: &kvv1.Header{ClusterId: s.cluster}}, nil
+}
+
+func TestLookupOfOneMemberDoesNotDelayAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, s, l, began := newNetwork(t, time.Minute), grpc.NewServer(), bufconn.Listen(1<<16), time.Now()
+		kvv1.RegisterClusterServer(s, electing{statusServer{cluster: "a"}, began.Add(2 * time.Second)})
+		n.listeners["10.0.0.5:1"] = l
+		go s.Serve(l)
+		defer s.Stop()
+		r := n.router(t, 30*time.Second, "10.0.0.5:1", "db1:1")
+		err := r.Invoke(t.Context(), Options{}, kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest), new(kvv1.MembersResponse))
+		if took := time.Since(began); err != nil || took > 3*time.Second {
+			t.Errorf("after %s: %v", took, err)
+		}
+	})
+}
+
 func TestResolve(t *testing.T) {
 	for delay, want := range map[time.Duration]time.Duration{10 * time.Second: 10 * time.Second, time.Minute: 15 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {

@@ -165,6 +165,13 @@ func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error 
 			continue
 		}
 		address := left[0]
+		if a.answered() && r.lateLookup(ctx, address) { // that member may serve it in the next round
+			a.fail(address, kverr.ErrUnreachable.Withf("no answer from DNS"), tryNext)
+			if err := q.over(ctx); err != nil {
+				return a.gaveUp(err)
+			}
+			continue
+		}
 		if len(left) > 1 && r.pool.isConnecting(address) {
 			address = r.pool.race(ctx, q.end, left)
 		}

@@ -212,8 +212,7 @@ func (c *cluster) snapshot() {
 	}
 }
 
-// unchanged fails the test if an attack changes the state or stops a member. An election writes to the log, too, so
-// the attack is then repeated.
+// unchanged fails the test if an attack changes the state, causes an election, or stops a member.
 func (c *cluster) unchanged(t *testing.T, attack func()) {
 	t.Helper()
 	state := func() (term uint64, hashes []string) {
@@ -225,16 +224,11 @@ func (c *cluster) unchanged(t *testing.T, attack func()) {
 		term, _ = c.leader().Leads()
 		return term, hashes
 	}
-	await(t, "an attack without an election", func() bool {
-		first, _ := c.leader().Leads()
-		_, before := state()
-		attack()
-		last, after := state()
-		if first == last && !slices.Equal(before, after) {
-			t.Errorf("the state hashes changed from %v to %v", before, after)
-		}
-		return first == last
-	})
+	first, before := state()
+	attack()
+	if last, after := state(); first != last || !slices.Equal(before, after) {
+		t.Errorf("the term and the state hashes changed from %d %v to %d %v", first, before, last, after)
+	}
 }
 
 // token returns a token for a user, or for a member if user is "".

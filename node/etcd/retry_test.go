@@ -1,6 +1,7 @@
 package etcd_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -20,32 +21,18 @@ func TestInterruptedWritesFailAndSomeHappen(t *testing.T) {
 			c.Network = testsched.TCP(t).Network
 		}}))
 		defer cluster.Close()
-		var done, failed, happened int64
-		// On a busy machine the election may be over before the writes arrive, or last until they have timed out.
-		for ctx := testContext(t); happened == 0 || happened == failed; {
-			must(0, ctx.Err())
-			leader := cluster.Leader()
-			if leader == "" {
-				time.Sleep(time.Millisecond)
-				continue
-			}
-			c := connect(t, cluster.Node(map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]), nil)
-			must(0, cluster.Kill(c.ctx, leader))
-			const writes = 4
-			errs := make(chan error, writes)
-			for range writes {
-				go func() { errs <- errOf(c.Put(c.ctx, &pb.PutRequest{Key: []byte("k")})) }()
-			}
-			for range writes {
-				if err := <-errs; err == nil {
-					done++
-				} else {
-					failed++
-					expect(t, err.Error(), strings.Contains(err.Error(), "Unavailable desc = etcdserver: request timed out"), true)
-				}
-			}
-			must(0, cluster.Start(c.ctx, leader))
-			happened = c.version("k") - done
+		leader := cluster.Leader()
+		c := connect(t, cluster.Node(map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]), nil)
+		must(0, cluster.Kill(c.ctx, leader))
+		const writes = 4
+		errs := make(chan error, writes)
+		for range writes {
+			go func() { errs <- errOf(c.Put(c.ctx, &pb.PutRequest{Key: []byte("k")})) }()
 		}
+		for range writes {
+			got := fmt.Sprint(<-errs)
+			expect(t, got, strings.Contains(got, "Unavailable desc = etcdserver: request timed out"), true)
+		}
+		expect(t, "the writes that happened", c.version("k"), writes/2)
 	})
 }

@@ -153,7 +153,7 @@ func explore(t *testing.T, s scenario) (steps int) {
 		if _, known := faults[s.fault]; !known && s.fault != "none" {
 			t.Fatalf("%q is not a fault", s.fault)
 		}
-		perform(t, s, "go test ./node/internal/explore -run Explore -only "+s.String(), func(r *run) { steps = r.explore() })
+		perform(t, s, "go test ./node/internal/explore -run Explore -runs 10 -only "+s.String(), func(r *run) { steps = r.explore() })
 	})
 	return steps
 }

@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -87,9 +88,12 @@ func (r *run) command(what, method string, req, resp any) error {
 	r.await(attemptTime, func() bool { return r.leader() != "" })
 	r.story.tell("operator: %s", what)
 	err := r.invoke(r.leader(), attemptTime, method, req, resp)
-	r.story.tell("operator: %s: %v", what, err)
+	r.story.tell("operator: %s: %v", what, outcome(err))
 	return err
 }
+
+// outcome is how a story tells the result of an action.
+func outcome(err error) any { return cmp.Or[any](err, "done") }
 
 // put writes a new key through a node.
 func (r *run) put(name string) bool {
@@ -226,7 +230,7 @@ func (r *run) transfer(name string) bool {
 func (r *run) snapshot(names ...string) {
 	for _, name := range names {
 		err := r.invoke(name, attemptTime, kvv1.Cluster_Snapshot_FullMethodName, &kvv1.SnapshotRequest{KeepEntries: 1}, new(kvv1.SnapshotResponse))
-		r.story.tell("operator: snapshot of %s: %v", name, err)
+		r.story.tell("operator: snapshot of %s: %v", name, outcome(err))
 	}
 }
 
@@ -242,7 +246,7 @@ func (r *run) recoverFrom(name string) (recovered bool) {
 			if err == nil {
 				err = errors.Join(recovery.Run(), recovery.Close())
 			}
-			r.story.tell("operator: recover %s: %v", name, err)
+			r.story.tell("operator: recover %s: %v", name, outcome(err))
 			recovered = err == nil || strings.Contains(err.Error(), "nothing to recover") // the advice is to start it
 			return nil
 		})

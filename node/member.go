@@ -39,7 +39,7 @@ type member struct {
 	lastIndexAtStart uint64                      // of the log
 	deleted          atomic.Pointer[kverr.Error] // see deletion
 	lookedAt         atomic.Pointer[time.Time]   // when deletion last looked at the directory
-	othersView       atomic.Pointer[auth.View]   // see askMembers
+	heard            atomic.Pointer[hearsay]     // see heardView
 	newestVersion    atomic.Bool                 // the cluster has it; a write then needs no lock of the machine to be allowed
 
 	log          *storage.Log

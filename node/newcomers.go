@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"kv/node/auth"
+	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -35,14 +36,30 @@ func (n *Node) askMembers() ([]string, error) {
 	for range peers {
 		resp := <-answers
 		view := viewOf(resp)
-		if known := m.othersView.Load(); known == nil || known.Before(view.Term, view.Index) { // calls do not overlap
-			m.othersView.Store(&view)
+		if m.heardView().Before(view.Term, view.Index) { // calls do not overlap
+			m.heard.Store(&hearsay{view, peers})
 		}
 		if resp.GetFromLeader() && resp.GetHeader().GetAppliedIndex() >= applied {
 			return votersOf(resp), nil
 		}
 	}
 	return nil, nil
+}
+
+// hearsay is a view from another member, one of sources.
+type hearsay struct {
+	auth.View
+	sources []consensus.Server
+}
+
+// heardView returns the newest view that this member has got from others. It is empty if this member has since learned of
+// the removal of one of them, which may have lied.
+func (m *member) heardView() auth.View {
+	h, peers := m.heard.Load(), m.peers()
+	if h == nil || slices.ContainsFunc(h.sources, func(s consensus.Server) bool { return !hasServer(peers, s.ID) }) {
+		return auth.View{}
+	}
+	return h.View
 }
 
 // votersOf returns the server IDs of the voters. They are from the Raft configuration: the member table of a new leader
@@ -85,8 +102,8 @@ func (n *Node) newestView() auth.View {
 		return auth.View{}
 	}
 	view := m.view()
-	if other := m.othersView.Load(); other != nil && view.Before(other.Term, other.Index) {
-		view = *other
+	if heard := m.heardView(); view.Before(heard.Term, heard.Index) {
+		view = heard
 	}
 	view.ClusterID = m.id.ClusterID
 	return view

@@ -145,7 +145,7 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 		if err != nil {
 			return err
 		}
-		security = keyring.ClientTLS(func(auth.Peer) bool { return true })
+		ctx, security = keyring.ShowAdmission(ctx), keyring.ClientTLS(func(auth.Peer) bool { return true })
 	}
 	var probes sync.WaitGroup
 	running := make(chan error, len(r.survivor.Servers))

@@ -133,8 +133,8 @@ func (k *Keyring) readAdmission() error {
 }
 
 // ShowAdmission adds this member's admission to the calls that are made with a context.
-func (g *Guard) ShowAdmission(ctx context.Context) context.Context {
-	if chain := g.Keyring.chain(); chain != "" {
+func (k *Keyring) ShowAdmission(ctx context.Context) context.Context {
+	if chain := k.chain(); chain != "" {
 		return metadata.AppendToOutgoingContext(ctx, admissionKey, chain)
 	}
 	return ctx
@@ -146,5 +146,12 @@ func (g *Guard) admitted(ctx context.Context, p Peer) bool {
 	if shown := metadata.ValueFromIncomingContext(ctx, admissionKey); len(shown) > 0 {
 		chain = parseChain([]byte(shown[0]))
 	}
-	return g.Newest != nil && slices.ContainsFunc(g.Newest().with(chain), p.Is)
+	if g.Newest == nil {
+		return false
+	}
+	view := g.Newest()
+	if own := parseChain([]byte(g.Keyring.chain())); len(own) > 0 && view.Before(own[len(own)-1].Term, own[len(own)-1].Index) {
+		return false // it may name members that were removed before this one joined
+	}
+	return slices.ContainsFunc(view.with(chain), p.Is)
 }

@@ -117,7 +117,7 @@ func (c *peerConn) prepare(ctx context.Context, method string, opts []grpc.CallO
 		opts = append(slices.Clip(opts), grpc.OnFinish(c.resetIfMisdirected))
 	}
 	if c.guard != nil && isRaftCall(method) && method != kvv1.Raft_ReadIndex_FullMethodName { // a leader knows all members
-		ctx = c.guard.ShowAdmission(ctx)
+		ctx = c.guard.Keyring.ShowAdmission(ctx)
 	}
 	return metadata.AppendToOutgoingContext(ctx, c.metadata...), opts
 }

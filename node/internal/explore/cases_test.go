@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -153,6 +154,38 @@ var cases = []struct {
 		time.Sleep(outage)
 		defer r.halt(powerCut, "n2")() // n3 must remember what n2 has said
 		time.Sleep(outage)
+	}},
+	{"RemovedMemberLiesAboutItsLog", 3, secured[:1], func(r *run) { // n3 asks it about n4, and then learns of its removal
+		resume := r.halt(powerCut, "n3")
+		r.add("n4")
+		defer r.drop("the messages by which n2 would learn of its removal", func(from, to string, req any) bool {
+			_, asks := req.(*kvv1.JoinRequest)
+			return isNotice(from, to, req) || asks && from == "n2"
+		})()
+		r.with("n2", func(m *machine) {
+			m.forge = func(resp any) {
+				if members, ok := resp.(*kvv1.MembersResponse); ok {
+					members.LastLogTerm = math.MaxInt64
+				}
+			}
+		})
+		r.expect(r.remove("n2"), incomplete, "n2 is not removed")
+		resumeWitness := r.halt(powerCut, "n1")
+		resume()
+		time.Sleep(outage)
+		resumeWitness()
+		r.expect(r.await(patience, func() bool { return !slices.Contains(r.node("n3").Voters(), "n2") }), unsettled, "n3 is behind")
+		r.when("n2 gets an answer to RequestPreVote", func() { r.expect(false, outsiderIsHeard, "n2 has asked for votes") })
+		time.Sleep(outage)
+	}},
+	{"VoterThatHasMissedAJoinPreventsRecovery", 3, secured[:1], func(r *run) {
+		resume := r.halt(powerCut, "n3")
+		r.expect(r.add("n4") && r.remove("n2"), incomplete, "n4 does not replace n2")
+		r.lose("n1")
+		defer r.halt(sigkill, "n4")()
+		resume()
+		r.await(outage, func() bool { return r.node("n3") != nil })
+		r.expect(!r.recoverFrom("n4"), twoClusters, "n4 is recovered beside n3")
 	}},
 	{"StaleDNS", 3, withNames, func(r *run) { faults["dns-stale"].inject(r, "n1") }},
 	{"SlowDNS", 3, withNames[1:], func(r *run) { faults["dns-slow"].inject(r, "n1") }},

@@ -32,14 +32,15 @@ type machine struct {
 	token     string
 	tls       node.TLSFiles // with an external CA
 
-	founds     bool   // it starts with -bootstrap
-	seeks      bool   // it starts with -join and the addresses of all others: it is new, or it has moved
-	maxVersion uint32 // its -max-cluster-version
-	holds      int    // how many faults and procedures keep it down
-	lost       bool   // it is down for good
-	dismissed  bool   // an operator has asked for its removal
-	removed    bool   // it has stopped because of that
-	badDisk    bool   // it may stop because of its disk
+	founds     bool           // it starts with -bootstrap
+	seeks      bool           // it starts with -join and the addresses of all others: it is new, or it has moved
+	maxVersion uint32         // its -max-cluster-version
+	holds      int            // how many faults and procedures keep it down
+	lost       bool           // it is down for good
+	dismissed  bool           // an operator has asked for its removal
+	removed    bool           // it has stopped because of that
+	badDisk    bool           // it may stop because of its disk
+	forge      func(resp any) // changes its responses to other nodes; nil if it is honest
 
 	process *process // nil while none runs
 }

@@ -182,6 +182,11 @@ func describeEntry(e *kvv1.Entry) string {
 
 // received is called with a response, before the node gets it.
 func (c call) received(req, resp any) {
+	c.run.with(c.to, func(m *machine) {
+		if m.forge != nil {
+			m.forge(resp)
+		}
+	})
 	what := "an answer to " + c.method
 	switch resp := resp.(type) {
 	case *kvv1.AppendEntriesResponse:

@@ -196,10 +196,16 @@ func (s *story) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// String returns the story from the beginning of the procedure on.
+// String returns the story from the beginning of the procedure on, or all of it if a rule was broken before.
 func (s *story) String() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	begin := slices.IndexFunc(s.lines, func(line string) bool { return strings.Contains(line, "PROCEDURE") })
-	return strings.Join(s.lines[max(begin, 0):], "\n")
+	has := func(word string) func(string) bool {
+		return func(line string) bool { return strings.Contains(line, word) }
+	}
+	begin := slices.IndexFunc(s.lines, has("PROCEDURE"))
+	if begin < 0 || slices.ContainsFunc(s.lines[:begin], has("VIOLATION")) {
+		begin = 0
+	}
+	return strings.Join(s.lines[begin:], "\n")
 }

@@ -132,9 +132,8 @@ func (r *run) explore() (steps int) {
 	}
 	r.story.tell("ALL FAULTS HAVE ENDED")
 	repair()
-	r.await(outage, func() bool { return r.hasMajority() })
 	if r.fault == "lose" {
-		if !r.hasMajority() && !r.writes(2*outage) {
+		if !r.writes(2*outage) && !r.hasMajority() { // in this order, since a new configuration may be on its way
 			r.recoverBest()
 			return steps
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/playground"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
 )
@@ -42,6 +43,21 @@ func addTypes(types map[string][]string, path string, v any) {
 	types[path] = append(types[path], kind)
 }
 
+// awaitApplied waits until all nodes have applied what one of them has.
+func awaitApplied(t *testing.T, c *playground.Cluster) {
+	var applied []uint64
+	for end := time.Now().Add(time.Minute); len(slices.Compact(applied)) != 1; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the nodes do not apply the same entries")
+		}
+		applied = nil
+		for _, name := range c.Names() {
+			_, index := c.Node(name).Hash()
+			applied = append(applied, index)
+		}
+	}
+}
+
 // TestFieldsOfOldRelease: each field that e01555d printed is there, with its type. Which values are null depends on the run.
 func TestFieldsOfOldRelease(t *testing.T) {
 	recorded, err := os.ReadFile("testdata/fields-e01555d.golden")
@@ -57,6 +73,9 @@ func TestFieldsOfOldRelease(t *testing.T) {
 		line, fields, _ := strings.Cut(record, "\n")
 		var out bytes.Buffer
 		s.Out.Out, s.Err.Out = &out, &out
+		if strings.Contains(line, "-stale") || strings.Contains(line, "@all") { // a later check would find an old value
+			awaitApplied(t, s.Env.Playground)
+		}
 		// An answer may not be there yet: a member lags, a message is not sent, an election runs.
 		for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 			code, _ := s.Run(t.Context(), line)

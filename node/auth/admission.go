@@ -67,9 +67,9 @@ func (a admission) digest(clusterID string) []byte {
 
 // signedBy reports whether one of the members has signed the admission for a cluster.
 func (a admission) signedBy(members []string, clusterID string) bool {
-	parsed, _ := x509.ParsePKIXPublicKey(a.Signer)
+	parsed, err := x509.ParsePKIXPublicKey(a.Signer)
 	key, ok := parsed.(*ecdsa.PublicKey)
-	if !ok {
+	if err != nil || !ok {
 		return false
 	}
 	incarnation := "@" + pki.Fingerprint(key)

@@ -94,7 +94,9 @@ func (r *run) tap(name string) []grpc.DialOption {
 		}
 		return err
 	}
-	stream := func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	stream := func(ctx context.Context, d *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer,
+		opts ...grpc.CallOption,
+	) (grpc.ClientStream, error) {
 		s, err := open(ctx, d, cc, method, opts...)
 		if err != nil {
 			return nil, err

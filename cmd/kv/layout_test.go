@@ -15,195 +15,56 @@ import (
 	"testing"
 )
 
-// allowed says what each package may import of the project and of the libraries
-// that shape it. Every package is listed; a new one needs a row, and a thought.
-var allowed = map[string][]string{
-	// The shell: the frame, the commands, and what puts them together. The blank lines keep gofmt
-	// from moving all rows when one changes.
-	"kv/repl/command": {"kv/proto/dial", "kv/client", "kv/node/playground", "kv/repl/check", "kv/repl/syntax"},
-
-	"kv/repl/print": {"kv/proto/kverr", "kv/repl/command", "kv/repl/syntax", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
-
-	"kv/repl/script": {"kv/repl/command", "kv/repl/print", "kv/repl/syntax", "github.com/fatih/color"},
-
-	"kv/repl/ptytest": {"github.com/creack/pty", "github.com/hinshun/vt10x"},
-
-	"kv/repl/internal/transcript": {"kv/node/etcd/etcdtest", "go.etcd.io/etcd/api/v3", grpcLib, "kv/node/memdir", "kv/node/testsched", "kv/client", "kv/repl/check", "kv/node", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script"},
-
-	"kv/repl/cluster": {"kv/client", "kv/proto/kverr", "kv/proto/pki", "kv/repl/command", "kv/repl/print", "github.com/fatih/color"},
-
-	"kv/repl/trace": {"kv/client", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/repl/command", "kv/repl/print", "kv/repl/syntax", "github.com/fatih/color", "github.com/mattn/go-runewidth"},
-
-	"kv/repl/users": {"kv/client", "kv/proto/pki", "kv/repl/command", "kv/repl/print"},
-
-	"kv/repl": {"kv/repl/users", "kv/client", "kv/node/playground", "kv/repl/chaos", "kv/repl/check", "kv/repl/cluster", "kv/repl/command", "kv/repl/keys", "kv/repl/lessons", "kv/repl/line", "kv/repl/page", "kv/repl/playground", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "kv/repl/trace", "github.com/fatih/color"},
-
-	"kv/cmd/kv": {"kv/proto/dial", "kv/proto/pki", "kv/client", "kv/client/backup", "kv/node", "kv/node/metrics", "kv/node/playground", "kv/proto/kverr", "kv/repl", "kv/repl/chaos", "kv/repl/page", "kv/repl/command", "kv/repl/load", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/gofrs/flock"},
-
-	"kv/cmd/kv/internal/compat": {},
-
-	"kv/node/playground/slowlink": {},
-
-	"kv/repl/playground": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/repl/cluster", "kv/repl/command", "kv/repl/print", "kv/proto/fault"},
-
-	"kv/repl/page": {"kv/client", "kv/node/playground", "kv/node/playground/faultnet", "kv/proto/kv/v1", "kv/repl/cluster", "kv/repl/command", "kv/repl/lessons", "kv/repl/print", "kv/repl/trace"},
-
-	"kv/repl/chaos": {"kv/client", "kv/node/playground", "kv/proto/fault", "kv/repl/check", "kv/repl/command", "kv/repl/load", "kv/repl/print", "github.com/fatih/color"},
-
-	"kv/repl/lessons": {"kv/client", "kv/node/playground", "kv/repl/command", "kv/repl/print", "kv/repl/script", "kv/repl/syntax", "github.com/fatih/color"},
-
-	"kv/repl/internal/keyfile": {"kv/client/backup", "github.com/go-json-experiment/json", "go.yaml.in/yaml/v3"},
-
-	"kv/repl/keys": {"kv/repl/internal/keyfile", "kv/client", "kv/client/backup", "kv/repl/check", "kv/repl/command", "kv/repl/print", "kv/repl/syntax"},
-
-	"kv/proto/kv/v1": {grpcLib, "github.com/planetscale/vtprotobuf"},
-
-	"kv/proto/kverr": {"kv/proto/kv/v1", grpcLib},
-
-	"kv/proto/textfile": {},
-
-	"kv/proto/pki": {"kv/proto/kverr", "kv/proto/owner"},
-
-	"kv/proto/owner": {},
-
-	"kv/proto/session": {"kv/proto/kv/v1", "kv/proto/kverr"},
-
-	"kv/node/etcd/internal/lockpb": {grpcLib},
-
-	"kv/node/etcd": {"kv/node/etcd/internal/lockpb", "kv/node/auth", "kv/node/connlimit", "kv/node/fsm", "kv/node/server", "kv/node/watch", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/session", "kv/proto/wire", backoffLib, grpcLib, "go.etcd.io/etcd/api/v3", "google.golang.org/genproto/googleapis/api"},
-
-	"kv/proto/dial": {"kv/proto/kverr", grpcLib},
-
-	"kv/node/auth": {"kv/node/internal/lock", "kv/node/fsm", "kv/node/storage", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/pki", grpcLib},
-
-	"kv/proto/fault": {"kv/proto/kv/v1"},
-
-	"kv/proto/wire": {"kv/proto/kv/v1", grpcLib},
-
-	"kv/node/fsm": {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire", raftLib, "github.com/tidwall/btree"},
-
-	"kv/node/planted": {},
-
-	"kv/node/storage": {"kv/node/internal/lock", "kv/proto/owner", "kv/node/latency", "kv/node/planted", raftLib, "github.com/gofrs/flock"},
-
-	"kv/node/latency": {},
-
-	"kv/node/metrics": {"kv/node", "kv/node/latency", "kv/proto/kv/v1", "github.com/prometheus/client_golang"},
-
-	"kv/node/memdir": {},
-
-	"kv/node/testsched": {"kv/node/internal/memnet", "kv/proto/dial", grpcLib},
-
-	"kv/node/clock": {},
-
-	"kv/node/connlimit": {"kv/proto/kverr", grpcLib},
-
-	"kv/node/internal/pace": {},
-
-	"kv/node/internal/beat": {},
-
-	"kv/node/internal/lock": {},
-
-	"kv/node/internal/explore": {},
-
-	"kv/node/internal/memnet": {},
-
-	"kv/node/transport": {"kv/node/internal/lock", "kv/proto/dial", "kv/node/internal/pace", "kv/node/auth", "kv/node/connlimit", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", "kv/node/clock", raftLib, grpcLib},
-
-	"kv/node/consensus": {"kv/node/internal/lock", "kv/proto/dial", "kv/node/internal/beat", "kv/node/internal/pace", "kv/proto/kv/v1", "kv/proto/kverr", "kv/node/fsm", "kv/node/storage", "kv/node/clock", "kv/node/planted", "kv/node/transport", raftLib, grpcLib, "github.com/hashicorp/go-hclog"},
-
-	"kv/node/server": {"kv/node/auth", "kv/node/connlimit", "kv/node/consensus", "kv/node/fsm", "kv/node/latency", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
-
-	"kv/client": {"kv/proto/dial", "kv/client/internal/etcd", "kv/proto/pki", "kv/proto/mux", "kv/client/internal/route", "kv/proto/fault", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
-
-	"kv/proto/mux": {"kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib},
-
-	"kv/client/internal/route": {"kv/client/internal/etcd", "kv/proto/session", "kv/proto/dial", "kv/proto/mux", "kv/proto/kv/v1", "kv/proto/kverr", "kv/proto/wire", grpcLib, backoffLib},
-
-	"kv/client/internal/etcd": {"kv/proto/kv/v1", "kv/proto/kverr", grpcLib, "go.etcd.io/etcd/api/v3"},
-
-	"kv/node/etcd/etcdtest": {"kv/client"},
-
-	"kv/client/concurrency": {"kv/client", "kv/proto/kverr", backoffLib},
-
-	"kv/client/backup": {"kv/client", "kv/proto/kverr"},
-
-	"kv/repl/check": {"kv/client", "kv/proto/kverr", "github.com/anishathalye/porcupine"},
-
-	"kv/node": {"kv/node/internal/lock", "kv/node/internal/beat", "kv/node/internal/pace",
-		"kv/node/auth",
-		"kv/proto/dial",
-		"kv/proto/pki",
-		"kv/node/connlimit",
-		"kv/node/clock",
-		"kv/node/compactor",
-		"kv/node/consensus",
-		"kv/node/diag", "kv/node/fsm",
-		"kv/node/etcd",
-		"kv/node/latency",
-		"kv/node/lease",
-		"kv/node/server",
-		"kv/node/storage",
-		"kv/node/transport",
-		"kv/node/watch",
-		"kv/proto/kv/v1",
-		"kv/proto/kverr",
-		"kv/proto/mux",
-		backoffLib,
-		grpcLib,
-	},
-
-	"kv/node/playground": {"kv/node/internal/lock", "kv/node", "kv/node/diag", "kv/node/storage", "kv/node/playground/faultdisk", "kv/node/playground/pause", "kv/node/playground/faultnet", "kv/proto/kverr", grpcLib, "kv/proto/kv/v1", "kv/proto/fault"},
-
-	"kv/repl/load": {"kv/client", "kv/proto/kverr", "kv/repl/check", grpcLib, "github.com/HdrHistogram/hdrhistogram-go"},
-
-	"kv/repl/syntax": {},
-
-	"kv/repl/kvtest": {"kv/client", "kv/node/playground", "kv/repl"},
-
-	"kv/repl/line": {"github.com/chzyer/readline", "github.com/mattn/go-runewidth"},
-
-	"kv/repl/internal/browse": {"github.com/chromedp/cdproto/runtime", "github.com/chromedp/chromedp"},
-
-	"kv/node/playground/faultnet": {"kv/proto/kv/v1", "kv/node/clock", grpcLib, "kv/proto/fault"},
-
-	"kv/node/playground/faultdisk": {"kv/node/storage"},
-
-	"kv/node/playground/pause": {"kv/proto/dial"},
-
-	"kv/examples/internal/demo": {"kv/node/playground"},
-
-	"kv/examples/config-watch": {"kv/client", "kv/examples/internal/demo"},
-
-	"kv/examples/counter": {"kv/client", "kv/examples/internal/demo"},
-
-	"kv/examples/leader-election": {"kv/client", "kv/client/concurrency", "kv/examples/internal/demo"},
-
-	"kv/examples/lock": {"kv/client", "kv/client/concurrency", "kv/examples/internal/demo"},
-
-	"kv/examples/queue": {"kv/client", "kv/examples/internal/demo"},
-
-	"kv/examples/quickstart": {"kv/client", "kv/examples/internal/demo"},
-
-	"kv/node/compactor": {"kv/node/fsm"},
-
-	"kv/node/fsm/fsmtest": {"kv/node/fsm", "kv/proto/kv/v1", raftLib},
-
-	"kv/node/diag": {raftLib, "kv/node/storage", "kv/node/consensus", "kv/proto/kv/v1", "kv/proto/kverr"},
-
-	"kv/node/watch": {"kv/node/fsm", "kv/proto/kv/v1", "kv/proto/kverr"},
-
-	"kv/node/lease": {"kv/node/auth", "github.com/tidwall/btree", "kv/node/fsm", "kv/proto/kv/v1", "kv/proto/kverr"},
+// layers has the top-level folders, each with the others that it may import.
+var layers = map[string][]string{
+	"proto":    {},
+	"client":   {"proto"},
+	"node":     {"proto"},
+	"repl":     {"proto", "client", "node"},
+	"cmd":      {"proto", "client", "node", "repl"},
+	"examples": {"client", "node"},
 }
 
-const (
-	raftLib    = "github.com/hashicorp/raft"
-	grpcLib    = "google.golang.org/grpc"
-	backoffLib = "github.com/cenkalti/backoff/v5"
-)
+// exceptions are the imports that go against the layers.
+var exceptions = map[string]string{
+	"kv/node/etcd/etcdtest": "kv/client", // it serves tests of the client and the shell
+}
 
-// everywhere may be imported by all.
-var everywhere = []string{"google.golang.org/protobuf", "golang.org/x", "kv/proto/textfile"}
+// restrictions say who may import what. A name that ends in "/..." stands for a package and all below it.
+var restrictions = []struct {
+	imported  string
+	importers []string
+	reason    string
+}{
+	{"github.com/hashicorp/raft", []string{
+		"kv/node/consensus", "kv/node/internal/replication", "kv/node/transport", "kv/node/storage", "kv/node/fsm/...", "kv/node/diag",
+	}, "the library's traps stay behind package consensus"},
+	{"google.golang.org/grpc/...", []string{"kv/proto/...", "kv/client/...", "kv/node/...", "kv/repl/load", "kv/repl/internal/transcript"},
+		"the shell reaches a cluster through the client"},
+	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", "kv/repl/internal/transcript"},
+		"etcd's API is translated at the edge"},
+	{"github.com/prometheus/...", []string{"kv/node/metrics"}, "a program that embeds a node need not link Prometheus"},
+	{"github.com/chzyer/readline", []string{"kv/repl/line"}, "the terminal is an argument"},
+	{"github.com/fatih/color", []string{"kv/repl/..."}, "only the shell draws"},
+	{"github.com/chromedp/...", []string{"kv/repl/internal/browse"}, "a browser is for tests"},
+	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", "kv/repl/internal/transcript", "kv/cmd/..."},
+		"the parts of a member do not know the whole"},
+	{"kv/node/consensus", []string{"kv/node", "kv/node/internal/...", "kv/node/server", "kv/node/diag"},
+		"other parts get what they need of Raft as an argument"},
+	{"kv/node/server", []string{"kv/node", "kv/node/internal/...", "kv/node/etcd"}, "the gate calls the parts, not the reverse"},
+	{"kv/node/playground/...", []string{"kv/node/playground/...", "kv/repl/...", "kv/cmd/...", "kv/examples/..."},
+		"faults are injected from outside a node"},
+	{"kv/repl", []string{"kv/repl/kvtest", "kv/cmd/..."}, "commands do not know the shell that lists them"},
+	{"kv/repl/line", []string{"kv/repl"}, "commands ask through command.Env, which also serves scripts and the page"},
+}
+
+// pure has the packages that must stay small, each with all that it may import of the project.
+var pure = map[string][]string{
+	"kv/node/fsm":                  {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
+	"kv/node/internal/replication": {"kv/node/clock", "kv/node/internal/lock", "kv/node/internal/pace", "kv/proto/kv/v1"},
+	"kv/repl/line":                 {"kv/proto/..."},
+	"kv/repl/syntax":               {},
+}
 
 type goPackage struct {
 	ImportPath, Doc                        string
@@ -236,27 +97,42 @@ func packages(t *testing.T) []goPackage {
 func TestLayout(t *testing.T) {
 	t.Parallel()
 	for _, p := range packages(t) {
-		may, listed := allowed[p.ImportPath]
-		if !listed {
-			t.Errorf("%s has no row in the layout table", p.ImportPath)
-			continue
-		}
 		for _, path := range p.Imports {
-			if first, _, _ := strings.Cut(path, "/"); !strings.Contains(first, ".") && first != "kv" {
-				continue // the standard library
-			}
-			if !within(path, may) && !within(path, everywhere) {
-				t.Errorf("%s may not import %s", p.ImportPath, path)
+			if reason := forbidden(p.ImportPath, path); reason != "" {
+				t.Errorf("%s may not import %s: %s", p.ImportPath, path, reason)
 			}
 		}
 	}
 }
 
-// within reports whether path is one of the packages or, outside the project,
-// below one of them.
-func within(path string, packages []string) bool {
-	return slices.ContainsFunc(packages, func(p string) bool {
-		return path == p || !strings.HasPrefix(p, "kv/") && strings.HasPrefix(path, p+"/")
+// forbidden returns why importer may not import path, or "".
+func forbidden(importer, path string) string {
+	for _, r := range restrictions {
+		if within(path, r.imported) && !within(importer, r.importers...) {
+			return r.reason
+		}
+	}
+	if !strings.HasPrefix(path, "kv/") || exceptions[importer] == path {
+		return ""
+	}
+	if may, listed := pure[importer]; listed && !within(path, may...) {
+		return "it must stay small"
+	}
+	if from, to := layerOf(importer), layerOf(path); from != to && !slices.Contains(layers[from], to) {
+		return "it is not in a layer below"
+	}
+	if layerOf(importer) == "repl" && layerOf(path) == "node" && !within(path, "kv/node/playground/...") && importer != "kv/repl/internal/transcript" {
+		return "the shell knows nodes only through the client and the playground"
+	}
+	return ""
+}
+
+func layerOf(path string) string { return strings.Split(path, "/")[1] }
+
+func within(path string, patterns ...string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		root, below := strings.CutSuffix(pattern, "/...")
+		return path == root || below && strings.HasPrefix(path, root+"/")
 	})
 }
 
@@ -300,7 +176,7 @@ var ownSockets = map[string][]string{
 func TestSocketsComeFromDial(t *testing.T) {
 	t.Parallel()
 	for _, p := range packages(t) {
-		if top := strings.Split(p.ImportPath, "/")[1]; !slices.Contains([]string{"node", "client", "proto"}, top) {
+		if !within(p.ImportPath, "kv/node/...", "kv/client/...", "kv/proto/...") {
 			continue
 		}
 		for _, name := range slices.Concat(p.GoFiles, p.IgnoredGoFiles) {

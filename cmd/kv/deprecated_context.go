@@ -81,7 +81,10 @@ func (c *contexts) chosen() (time.Time, bool) {
 // use makes a context current; "" makes none.
 func (c *contexts) use(name string) error {
 	c.Current = name
-	return os.WriteFile(c.file+".current", []byte(name), 0o600)
+	return new(command.Host).WriteFile(c.file+".current", true, func(w io.Writer) error {
+		_, err := io.WriteString(w, name)
+		return err
+	})
 }
 
 // changeContexts changes the file, as one step for all processes.

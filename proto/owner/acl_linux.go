@@ -10,7 +10,10 @@ import (
 func copyACL(f, model *os.File) {
 	const name = "system.posix_acl_access"
 	list := make([]byte, 4<<10)
-	if n, err := unix.Fgetxattr(int(model.Fd()), name, list); err == nil {
+	switch n, err := unix.Fgetxattr(int(model.Fd()), name, list); err {
+	case nil:
 		_ = unix.Fsetxattr(int(f.Fd()), name, list[:n], 0)
+	case unix.ENODATA:
+		_ = unix.Fremovexattr(int(f.Fd()), name) // a new file has the default list of its directory
 	}
 }

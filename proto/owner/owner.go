@@ -1,6 +1,5 @@
 //go:build unix
 
-// Package owner keeps a file usable by its owner when another user replaces it, as root does with sudo.
 package owner
 
 import (

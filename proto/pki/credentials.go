@@ -8,8 +8,8 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -112,22 +112,10 @@ func (c *Credentials) Encode() []byte {
 // Write saves the credentials atomically to a file, and sets its modification time. Only the owner can read a new file.
 // An existing one keeps its owner, its permissions and the symbolic links to it, or is not replaced.
 func (c *Credentials) Write(file string, modified time.Time) error {
-	if target, err := filepath.EvalSymlinks(file); err == nil {
-		file = target
-	}
-	f, err := os.CreateTemp(filepath.Dir(file), ".kv-*")
-	if err != nil {
+	return owner.WriteFile(file, owner.WriteOptions{ModTime: modified, SameOwner: true}, func(w io.Writer) error {
+		_, err := w.Write(c.Encode())
 		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(c.Encode())
-	if old, openErr := os.Open(file); openErr == nil {
-		err = errors.Join(err, owner.Copy(f, old), old.Close())
-	}
-	if err := errors.Join(err, f.Sync(), f.Close(), os.Chtimes(f.Name(), modified, modified)); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), file)
+	})
 }
 
 // EncodeCertificates returns certificates as PEM.

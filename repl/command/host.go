@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"kv/proto/owner"
 )
 
 // Host is the machine that the shell runs on. Commands reach its files and programs through
@@ -38,46 +40,18 @@ func (h *Host) ReadFile(name string) ([]byte, error) {
 	return io.ReadAll(f)
 }
 
-// WriteFile writes a file with mode 0600, all of it or nothing: the new file takes its place
-// once write has succeeded and the data is on disk. An existing file is an fs.ErrExist unless
-// replace is set.
+// WriteFile writes all of a file or nothing, as owner.WriteFile does: a new file has mode 0600, and an existing one
+// keeps its owner and permissions. An existing file is an fs.ErrExist unless replace is set. A pipe or a device such
+// as a terminal holds no data that could be lost, so it needs no replace.
 func (h *Host) WriteFile(name string, replace bool, write func(io.Writer) error) error {
 	if h == nil {
 		return errNoHost
 	}
-	if real, err := filepath.EvalSymlinks(name); err == nil {
-		name = real
-	}
-	switch info, err := os.Stat(name); {
-	case err != nil: // the file does not exist, or CreateTemp says what is wrong
-	case !info.Mode().IsRegular():
-		return fmt.Errorf("%q is not a regular file", name)
-	case !replace:
+	info, err := os.Stat(name)
+	if err == nil && !replace && (info.Mode().IsRegular() || info.Mode().Type() == fs.ModeDevice) { // a disk holds data
 		return fmt.Errorf("%s: %w", name, fs.ErrExist)
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), ".kv-*")
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("directory %q does not exist", filepath.Dir(name))
-	}
-	if err != nil {
-		return plain(err)
-	}
-	defer os.Remove(f.Name())
-	err = write(f)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), name); err != nil {
-		return plain(err)
-	}
-	if dir, err := os.Open(filepath.Dir(name)); err == nil { // a crash must not undo the rename
-		_ = dir.Sync() // some file systems cannot, and the file is complete
-		dir.Close()
-	}
-	return nil
+	return owner.WriteFile(name, owner.WriteOptions{}, write)
 }
 
 // Shell returns a call of the operating system's shell, which the caller runs. args are the $1, $2 … of line.

@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"kv/proto/owner"
 )
 
 const (
@@ -26,17 +28,35 @@ type history struct {
 	entries []string
 }
 
-// openHistory reads a history file. Only its owner can read it, because people type secrets.
+// openHistory reads a history file. Only its owner can read it, because people type secrets. What is no regular file,
+// such as a link to the null device, is left alone.
 func openHistory(file string) history {
-	h := history{file: file}
-	_ = os.MkdirAll(filepath.Dir(file), 0o700)
-	if text, err := os.ReadFile(file); err == nil && len(text) > maxHistory {
-		text = text[len(text)-maxHistory/2:]
-		_ = os.WriteFile(file, text[bytes.IndexByte(text, '\n')+1:], 0o600)
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() {
+		return history{}
 	}
+	_ = os.MkdirAll(filepath.Dir(file), 0o700)
 	_ = os.Chmod(file, 0o600)
+	shorten(file)
+	h := history{file: file}
 	h.load()
 	return h
+}
+
+// shorten deletes the older half of a history file that is too large.
+func shorten(file string) {
+	text, err := os.ReadFile(file)
+	if err != nil || len(text) <= maxHistory {
+		return
+	}
+	text = text[len(text)-maxHistory/2:]
+	text = text[bytes.IndexByte(text, '\n')+1:]
+	err = owner.WriteFile(file, owner.WriteOptions{SameOwner: true}, func(w io.Writer) error {
+		_, err := w.Write(text)
+		return err
+	})
+	if err != nil { // a file that cannot be replaced, as one mounted into a container, must not grow for ever
+		_ = os.WriteFile(file, text, 0o600)
+	}
 }
 
 // load reads what was appended to the file since the last time.

@@ -1,0 +1,137 @@
+package owner
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+// WriteOptions are the options of WriteFile.
+type WriteOptions struct {
+	// ModTime is the modification time of the file; zero is the time of writing.
+	ModTime time.Time
+	// SameOwner makes WriteFile fail if the process may not give the new file to the owner of the old one. Otherwise
+	// the file then belongs to the user of the process.
+	SameOwner bool
+}
+
+// WriteFile creates or replaces a file with what write writes. After any failure, also of write, the old file is
+// unchanged and no other file is left. After a crash, the name has the old contents or the new ones.
+//
+// Only the user of the process can read the data until it is complete, and a new file stays that way. The replacement
+// of a file that the process can read gets what Copy copies. Symbolic links are followed and stay, even if their target
+// does not exist yet. A device or a pipe is not replaced or changed: write writes into it.
+//
+// write is called only once the file has been created, so it may do what cannot be repeated. Its error is returned as it is.
+func WriteFile(name string, o WriteOptions, write func(io.Writer) error) error {
+	old, err := os.Stat(name) // also applies the system's rules for links in shared directories
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && name != "":
+		return replace(followLinks(name), o, write)
+	case err != nil:
+		return about(name, err)
+	case old.IsDir(), old.Mode()&fs.ModeSocket != 0:
+		return fmt.Errorf("%q is not a regular file", name)
+	case old.Mode().IsRegular():
+		return replace(followLinks(name), o, write)
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY, 0)
+	if err != nil {
+		return about(name, err)
+	}
+	return cmp.Or(write(namedWriter{f, name}), about(name, f.Close()))
+}
+
+// followLinks returns the name that a chain of symbolic links ends in. It does not clean the path, because ".." after a
+// link to a directory is not the directory of the link.
+func followLinks(name string) string {
+	for range 255 { // more than any system follows
+		target, err := os.Readlink(name)
+		if err != nil {
+			break
+		}
+		if !filepath.IsAbs(target) {
+			dir, _ := filepath.Split(name)
+			target = dir + target
+		}
+		name = target
+	}
+	return name
+}
+
+// replace writes a temporary file beside name, which is no link, and renames it.
+func replace(name string, o WriteOptions, write func(io.Writer) error) error {
+	dir, _ := filepath.Split(name)
+	dir = cmp.Or(dir, ".")
+	f, err := os.CreateTemp(dir, ".kv-*")
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("directory %q does not exist", filepath.Dir(name))
+	}
+	if err != nil {
+		return fmt.Errorf("%s: cannot create a file in its directory: %w", name, cause(err))
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	if err := write(namedWriter{f, name}); err != nil {
+		return err
+	}
+	if err := os.Chtimes(f.Name(), o.ModTime, o.ModTime); err != nil {
+		return about(name, err)
+	}
+	if err := inherit(f, name); err != nil && o.SameOwner {
+		return fmt.Errorf("%s: cannot keep its owner and permissions: %w", name, cause(err))
+	}
+	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
+		return about(name, err)
+	}
+	err = os.Rename(f.Name(), name)
+	if errors.Is(err, syscall.EBUSY) {
+		return fmt.Errorf("%w: a file that is mounted by itself cannot be replaced; mount its directory instead", about(name, err))
+	}
+	if err != nil {
+		return about(name, err)
+	}
+	if d, err := os.Open(dir); err == nil { // a crash must not undo the rename
+		_ = d.Sync() // some file systems cannot, and the file is complete
+		d.Close()
+	}
+	return nil
+}
+
+// inherit gives f the owner and the permissions of the file that it will replace, if there is one that can be read.
+func inherit(f *os.File, name string) error {
+	old, err := os.Open(name)
+	if err != nil {
+		return nil
+	}
+	defer old.Close()
+	return Copy(f, old)
+}
+
+// namedWriter writes to a file, and has another name for it in errors.
+type namedWriter struct {
+	file *os.File
+	name string
+}
+
+func (w namedWriter) Write(b []byte) (int, error) {
+	n, err := w.file.Write(b)
+	return n, about(w.name, err)
+}
+
+// about returns err with a name in place of those of the system call and the temporary file; nil for nil.
+func about(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", name, cause(err))
+}
+
+// cause returns what the system has answered to a function of package os.
+func cause(err error) error { return cmp.Or(errors.Unwrap(err), err) }

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"context"
 
 	"kv/client"
@@ -13,7 +14,8 @@ const (
 	noHash    = "use `etcdctl endpoint hashkv --cluster`"
 )
 
-// notOnEtcd has the commands without a counterpart on etcd, with what to use instead.
+// notOnEtcd has the commands without a counterpart on etcd, with what to use instead. Command.NotOnEtcd
+// overrides it, and is where new entries go.
 var notOnEtcd = map[string]string{
 	"events": noRaftLog, "log": noRaftLog, "timeline": noRaftLog, "why": noRaftLog, "explain": noRaftLog, "web": noRaftLog,
 	"user add": noUsers, "user set": noUsers, "user remove": noUsers, "user list": noUsers, "token": noUsers, "whoami": noUsers,
@@ -29,7 +31,7 @@ var notOnEtcd = map[string]string{
 
 // checkOnEtcd refuses a command that has no counterpart, before it has done a part of its work.
 func checkOnEtcd(ctx context.Context, env *command.Env, c *command.Command) error {
-	if instead, listed := notOnEtcd[c.Name]; listed && env.Client != nil && env.Client.IsEtcd(ctx) {
+	if instead := cmp.Or(c.NotOnEtcd, notOnEtcd[c.Name]); instead != "" && env.Client != nil && env.Client.IsEtcd(ctx) {
 		return client.ErrUnsupported.Withf("`%s` has no counterpart on etcd: %s", c.Name, instead)
 	}
 	return nil

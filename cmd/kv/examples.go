@@ -8,10 +8,14 @@ import (
 
 // examplesOf returns the example that help shows for a command, and those that the reference and the man page add.
 func examplesOf(c *command.Command) []string {
+	if c.MoreExamples != nil {
+		return append([]string{cmp.Or(c.Example, c.Name)}, c.MoreExamples...)
+	}
 	return append([]string{cmp.Or(c.Example, c.Name)}, moreExamples[c.Name]...)
 }
 
-// moreExamples has, by command, an example of each flag that the command's own example lacks.
+// moreExamples has, by command, an example of each flag that the command's own example lacks. Command.MoreExamples
+// overrides it, and is where new entries go.
 var moreExamples = map[string][]string{
 	commonFlagsName: {
 		"kv members -credentials admin.pem -color never -timeout 30s",

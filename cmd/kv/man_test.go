@@ -23,10 +23,10 @@ func TestEveryFlagHasAnExample(t *testing.T) {
 		}
 		for _, f := range flagsOf(c) {
 			if !slices.Contains(words, "-"+f.Name) {
-				t.Errorf("%s -%s has no example; add one to examples.go", c.Name, f.Name)
+				t.Errorf("%s -%s has no example; add one to its MoreExamples", c.Name, f.Name)
 			}
 		}
-		for _, example := range moreExamples[c.Name] {
+		for _, example := range examplesOf(c)[1:] {
 			var shared func(*flag.FlagSet)
 			if c == common {
 				shared = func(f *flag.FlagSet) { common.New(f) }
@@ -34,11 +34,6 @@ func TestEveryFlagHasAnExample(t *testing.T) {
 			if err := parseExample(groups, example, shared); err != nil {
 				t.Errorf("%s: %v", example, err)
 			}
-		}
-	}
-	for name := range moreExamples {
-		if !slices.ContainsFunc(commands, func(c *command.Command) bool { return c.Name == name }) {
-			t.Errorf("there are examples of %q, which is not a command", name)
 		}
 	}
 }

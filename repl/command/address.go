@@ -3,7 +3,8 @@ package command
 import (
 	"context"
 	"flag"
-	"strings"
+
+	"kv/repl/internal/signature"
 )
 
 // On returns the command as if @member followed its arguments, or nil if it does not take that. A command takes it if
@@ -22,7 +23,10 @@ func (c *Command) addressable(f *flag.FlagSet) bool {
 	return c.takesMember() || f.Lookup("at") != nil && f.Lookup("stale") != nil
 }
 
-func (c *Command) takesMember() bool { return c.Args == "[MEMBER]" && !c.Writes }
+func (c *Command) takesMember() bool {
+	params := c.signature()
+	return len(params) == 1 && params[0].Name == signature.Member && params[0].Optional && !params[0].Repeated && !c.Writes
+}
 
 // address turns @MEMBER and @all after the arguments into flags and arguments. @all stands for the flag -all.
 func (c *Command) address(f *flag.FlagSet, call *Call) error {
@@ -67,12 +71,12 @@ func (c *Command) endsWithAddress(f *flag.FlagSet, args []string) bool {
 	if last < 0 || len(args[last]) < 2 || args[last][0] != '@' {
 		return false
 	}
-	names := c.args()
-	if c.takesMember() || last >= len(names) {
+	params := c.signature().Counted()
+	if c.takesMember() || last >= len(params) {
 		return true
 	}
 	own, _ := c.flags(nil)
 	hidden := false
 	f.Visit(func(f *flag.Flag) { hidden = hidden || f.Usage == Hidden && own.Lookup(f.Name) != nil })
-	return hidden && strings.HasPrefix(names[last], "[")
+	return hidden && params[last].Optional
 }

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"kv/repl/internal/signature"
 )
 
 // Command is something a person can type.
@@ -18,16 +20,25 @@ type Command struct {
 	Name string
 	// Aliases are other names, which the manual page mentions: "del".
 	Aliases []string
-	// Args are the arguments as the usage shows them. [X] is optional, X… takes one or more words. The names tell the
-	// Tab key what to offer: KEY, PREFIX, MEMBER, NODE, FILE, COMMAND, or a choice such as on|off. The command runs a
-	// last argument COMMAND…, so Run gets the rest of the line as it was written.
+	// Args is the signature, from which the usage, the count of arguments and completion follow. Its words are:
+	//
+	//	NAME       an argument. The types KEY, PREFIX, MEMBER, NODE, FILE and COMMAND tell the Tab key what to offer
+	//	on|off     one of several; those in lower case are typed as they are
+	//	[X]        X may be left out
+	//	X…         one or more words
+	//	|          an argument that is a bar, so the answer cannot be redirected
+	//	COMMAND…   at the end: a command that this one runs. Run gets the rest of the line as it was written
+	//
+	// The value of a flag has such a name, too. It stands in backquotes, as package flag defines.
 	Args string
 	// Help is one imperative sentence of at most 60 characters.
 	Help string
 	// More is the rest of the manual page; may be empty.
 	More string
-	// Example is a line that works.
+	// Example is a line that works. Help shows it.
 	Example string
+	// MoreExamples follow Example in the reference and in the man page. Together they use each flag.
+	MoreExamples []string
 	// New defines the flags and returns the function that runs once they are parsed.
 	New func(f *flag.FlagSet) Run
 	// Run is for a command without flags, in place of New.
@@ -37,6 +48,9 @@ type Command struct {
 	Writes bool
 	// Playground marks a command that needs one.
 	Playground bool
+	// NotOnEtcd says what to use instead if the cluster is an etcd, where the shell then refuses the command. It is empty
+	// for a command that works there.
+	NotOnEtcd string
 	// Words returns what Tab offers for an argument name that only this command knows; may
 	// be nil.
 	Words func(ctx context.Context, env *Env, name string) []string
@@ -70,36 +84,25 @@ func (c *Command) flags(common func(*flag.FlagSet)) (*flag.FlagSet, Run) {
 	return f, run
 }
 
-// args returns the names of the arguments. The bar of `partition n1 | n2` is none.
-func (c *Command) args() []string {
-	var names []string
-	for _, name := range strings.Fields(c.Args) {
-		if name != "|" {
-			names = append(names, name)
-		}
-	}
-	return names
-}
+func (c *Command) signature() signature.Signature { return signature.Parse(c.Args) }
 
 // Wraps reports whether the last argument is another command that this one runs.
-func (c *Command) Wraps() bool {
-	return strings.HasSuffix(strings.TrimSuffix(c.Args, "]"), "COMMAND…")
-}
+func (c *Command) Wraps() bool { return c.signature().Wraps() }
 
 // OwnArgs returns how many arguments stand before the command that this one wraps.
-func (c *Command) OwnArgs() int { return len(c.args()) - 1 }
+func (c *Command) OwnArgs() int { return len(c.signature().Counted()) - 1 }
 
 // Redirects reports whether `|` and `>` hand the answer of the command to a program or a file. For a command
 // that wraps another one they belong to that, and in `partition n1 | n2` they separate arguments.
-func (c *Command) Redirects() bool { return !c.Wraps() && !strings.Contains(c.Args, " | ") }
+func (c *Command) Redirects() bool { return !c.Wraps() && !c.signature().HasBar() }
 
 // Usage returns the line that says how to write the command.
 func (c *Command) Usage() string {
-	return strings.TrimSpace(c.Name + " " + c.synopsis(strings.Fields(c.Args), func(string) bool { return true }))
+	return strings.TrimSpace(c.Name + " " + c.synopsis(c.signature(), func(string) bool { return true }))
 }
 
 // synopsis returns arguments and flags in the order in which they are typed.
-func (c *Command) synopsis(args []string, includes func(flag string) bool) string {
+func (c *Command) synopsis(args signature.Signature, includes func(flag string) bool) string {
 	var flags []string
 	all, _ := c.flags(nil)
 	visible(all, func(f *flag.Flag) {
@@ -108,9 +111,9 @@ func (c *Command) synopsis(args []string, includes func(flag string) bool) strin
 		}
 	})
 	if c.Wraps() { // flags after an argument belong to the other command
-		return strings.Join(append(flags, args...), " ")
+		return strings.Join(append(flags, args.Words()...), " ")
 	}
-	return strings.Join(append(args, flags...), " ")
+	return strings.Join(append(args.Words(), flags...), " ")
 }
 
 // mostInUsage is how many flags the usage line of a manual page names. The list below it has all.

@@ -20,9 +20,10 @@ func Value[V any](f *flag.FlagSet, to *V, name, help string, parse func(string) 
 	})
 }
 
-// Choice defines a flag whose value is one of the words in the backquotes of help, as in `table|plain|json`.
-func Choice[S ~string](f *flag.FlagSet, to *S, name, help string) {
-	words := strings.Split(strings.Split(help, "`")[1], "|")
+// OneOf defines a flag whose value is one of choices, such as "auto|always|never". Help shows them in place of its %s.
+func OneOf[S ~string](f *flag.FlagSet, to *S, name, choices, help string) {
+	words := strings.Split(choices, "|")
+	help = strings.Replace(help, "%s", "`"+choices+"`", 1)
 	Value(f, to, name, help, func(text string) (S, error) {
 		if !slices.Contains(words, text) {
 			return "", errors.New("not one of " + strings.Join(words, ", "))

@@ -34,12 +34,12 @@ func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, ar
 
 // checkCount returns an error if the command does not take so many arguments.
 func (c *Command) checkCount(args []string) error {
-	names := c.args()
-	if len(args) < len(names) && !strings.HasPrefix(names[len(args)], "[") {
-		return Misuse("%s is missing", strings.Trim(names[len(args)], "…"))
+	params := c.signature().Counted()
+	if len(args) < len(params) && !params[len(args)].Optional {
+		return Misuse("%s is missing", params[len(args)].Name)
 	}
-	if len(args) > len(names) && !strings.Contains(c.Args, "…") {
-		return Misuse("unexpected argument %q", args[len(names)])
+	if len(args) > len(params) && !params.Repeats() {
+		return Misuse("unexpected argument %q", args[len(params)])
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/repl/internal/signature"
 )
 
 // Table is all commands of a shell, in groups.
@@ -99,9 +100,9 @@ func (t Table) family(first string) []string {
 type place struct {
 	command *Command
 	flags   *flag.FlagSet
-	given   []string // names of the flags that were given
-	args    []string // names of the arguments that may follow
-	value   string   // the name of the value that the last flag waits for, "" if none does
+	given   []string            // names of the flags that were given
+	args    signature.Signature // the arguments that may follow
+	value   string              // the name of the value that the last flag waits for, "" if none does
 }
 
 // place returns the place after words. common defines the flags that all commands share; it may be nil.
@@ -113,7 +114,7 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 			c, n = &Command{Args: strings.Join(t.family(words[0]), "|")}, len(words)
 		}
 	}
-	p := place{command: c, args: strings.Fields(c.Args)}
+	p := place{command: c, args: c.signature()}
 	p.flags, _ = c.flags(common)
 	for words = words[n:]; len(words) > 0; words = words[1:] {
 		switch word := words[0]; {
@@ -128,9 +129,9 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 				p.value, _ = flag.UnquoteUsage(f)
 				return p
 			}
-		case len(p.args) > 0 && strings.Trim(p.args[0], "[…") == "COMMAND":
+		case len(p.args) > 0 && p.args[0].BeginsCommand():
 			return t.place(words, common)
-		case len(p.args) > 0 && !strings.Contains(p.args[0], "…"):
+		case len(p.args) > 0 && !p.args[0].Repeated:
 			p.args = p.args[1:]
 			if c.Wraps() { // its flags end here
 				p.flags = new(flag.FlagSet)
@@ -155,7 +156,7 @@ func (t Table) Hint(words []string, common func(*flag.FlagSet)) string {
 func (t Table) Expects(words []string, common func(*flag.FlagSet)) string {
 	p := t.place(words, common)
 	if p.value == "" && len(p.args) > 0 {
-		return strings.Trim(p.args[0], "[]…")
+		return p.args[0].Name
 	}
 	return p.value
 }
@@ -174,7 +175,7 @@ func (t Table) Complete(ctx context.Context, env *Env, words []string, part stri
 		dashes := part[:len(part)-len(flagName(part))]
 		visible(p.flags, func(f *flag.Flag) { found = append(found, dashes+f.Name) })
 	case p.value == "" && len(p.args) > 0:
-		p.value = strings.Trim(p.args[0], "[]…")
+		p.value = p.args[0].Name
 		fallthrough
 	default:
 		ctx, cancel := context.WithTimeout(ctx, completeWait)
@@ -195,28 +196,25 @@ func (t Table) words(ctx context.Context, env *Env, c *Command, name, part strin
 		}
 	}
 	switch name {
-	case "COMMAND":
+	case signature.Command:
 		return t.names()
-	case "KEY", "PREFIX":
+	case signature.Key, signature.Prefix:
 		return keys(ctx, env, part)
-	case "MEMBER":
+	case signature.Member:
 		if env.Client == nil {
 			return nil
 		}
 		m, _ := env.Client.Members(ctx) // without an answer there is nothing to offer
 		return m.Names()
-	case "NODE":
+	case signature.Node:
 		if env.Playground == nil {
 			return nil
 		}
 		return env.Playground.Names()
-	case "FILE":
+	case signature.File:
 		return env.Host.Paths(part)
 	}
-	if strings.Contains(name, "|") { // a choice: the words in lower case are typed as they are
-		return slices.DeleteFunc(strings.Split(name, "|"), func(word string) bool { return word != strings.ToLower(word) })
-	}
-	return nil
+	return signature.Choices(name)
 }
 
 // keys returns keys that begin with prefix, from whichever member answers first.

@@ -193,7 +193,7 @@ func (w *oldWatch) trim(e event) event {
 
 // progressUpTo is the event which says that all changes up to a revision have been shown.
 func progressUpTo(revision uint64) event {
-	return event{change{Type: print.State{Word: "progress"}, pair: pair{Revision: revision}}}
+	return event{change{Type: print.State{Word: "progress"}, pair: pair{Revision: revision}, revisions: revisions{Modified: revision}}}
 }
 
 // listOp is the line `list` of a transaction.

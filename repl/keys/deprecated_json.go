@@ -16,43 +16,8 @@ const (
 	writeFields = " revision leader took_ms"
 )
 
-func (p pair) DeprecatedFields() (string, map[string]any) {
-	return keyFields, map[string]any{"create_revision": p.created}
-}
-
-func (c change) DeprecatedFields() (string, map[string]any) {
-	_, values := c.pair.DeprecatedFields()
-	return "type " + keyFields, values
-}
-
 func (e event) DeprecatedFields() (string, map[string]any) {
-	names, values := e.change.DeprecatedFields()
-	return names + " prev=previous", values
-}
-
-type oldValue struct {
-	value
-	read client.GetResult
-}
-
-func (v oldValue) DeprecatedFields() (string, map[string]any) {
-	names, values := v.pair.DeprecatedFields()
-	f := v.read.Freshness
-	if values["stale"] = f != nil; v.read.AppliedIndex > 0 { // etcd does not report it
-		values["applied_index"] = v.read.AppliedIndex
-	}
-	if f != nil && !f.NeverContacted {
-		values["last_contact_ms"] = print.Duration(f.LastContact)
-	}
-	return names + " member applied_index stale last_contact_ms", values
-}
-
-func (r replica) DeprecatedFields() (string, map[string]any) {
-	values := map[string]any{"version": r.version}
-	if r.answered {
-		values["found"] = r.version > 0
-	}
-	return "member found value mod_revision=revision version? applied_index error", values
+	return "type " + keyFields + " prev=previous", nil
 }
 
 // oldCount is a number in JSON, and an object in JSON Lines and CSV.
@@ -66,28 +31,12 @@ func (c oldCount) DeprecatedFields() (string, map[string]any) {
 	return "count revision", map[string]any{"count": c.keys, "revision": c.revision}
 }
 
-func (written) DeprecatedFields() (string, map[string]any) { return writeFields, nil }
-
 // prevField is there with -prev, so that null means that the key did not exist.
 func prevField(asked bool) string {
 	if asked {
 		return " prev=previous"
 	}
 	return ""
-}
-
-type oldPut struct {
-	written
-	key  string
-	prev bool
-}
-
-func (p oldPut) DeprecatedFields() (string, map[string]any) {
-	names := "key"
-	if p.Lease != 0 {
-		names += " lease"
-	}
-	return names + prevField(p.prev) + writeFields, map[string]any{"key": print.Bytes(p.key)}
 }
 
 func (d deleted) DeprecatedFields() (string, map[string]any) {

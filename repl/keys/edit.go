@@ -47,8 +47,14 @@ var edit = &command.Command{
 		if err != nil {
 			texts.Store(args[0], edited)
 		}
-		return writtenOf(answer.Header), err
+		return saved{written: writtenOf(answer.Header)}, err
 	},
+}
+
+// saved is the answer to an edit that was stored.
+type saved struct {
+	written
+	timed
 }
 
 // drafts keeps edited texts that were not stored, by key.

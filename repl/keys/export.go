@@ -24,7 +24,7 @@ var exportCommand = &command.Command{
 		var r read
 		r.define(f)
 		var given keyfile.Format
-		command.Choice(f, &given, "format", "write the file as `"+keyfile.Formats+"`, whatever its name")
+		command.OneOf(f, &given, "format", keyfile.Formats, "write the file as %s, whatever its name")
 		force := f.Bool("force", false, "replace an existing file")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			name, prefix := args[0], command.First(args[1:])

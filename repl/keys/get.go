@@ -37,7 +37,8 @@ var get = &command.Command{
 	Name: "get", Args: "KEY", Help: "Read a key.",
 	More: "A read is linearizable: it sees every write that was confirmed before it began. With -stale, one\n" +
 		"member answers from its own state, which also works without a leader; with -all, every member does.",
-	Example: "get greeting",
+	Example:      "get greeting",
+	MoreExamples: []string{"get greeting -rev 12", "get greeting -stale -at n2", "get greeting -all", "get logo -raw > logo.png"},
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
 		r.define(f)
@@ -61,7 +62,7 @@ var get = &command.Command{
 			case *raw:
 				return print.Raw(result.KV.Value), nil
 			}
-			return oldValue{value{*pairOf(result.KV), result.Member}, result}, nil
+			return valueOf(result), nil
 		}
 	},
 }
@@ -71,7 +72,21 @@ var errKeyNotFound = command.NotFound("key not found")
 // value is the answer to a read of one key.
 type value struct {
 	pair
-	Member string `json:"member"`
+	Member string `json:"member" csv:"8"`
+	revisions
+	Applied     uint64          `json:"applied_index" csv:"9" print:"null"` // etcd does not report it
+	Stale       bool            `json:"stale" csv:"10"`
+	LastContact *print.Duration `json:"last_contact_ms" csv:"11"` // with a leader; only for a stale read
+}
+
+// valueOf converts the result of a read that found the key.
+func valueOf(r client.GetResult) value {
+	v := value{pair: *pairOf(r.KV), Member: r.Member, Applied: r.AppliedIndex, Stale: r.Freshness != nil}
+	v.revisions = v.pair.revisions
+	if v.Stale && !r.Freshness.NeverContacted {
+		v.LastContact = new(print.Duration(r.Freshness.LastContact))
+	}
+	return v
 }
 
 // Text implements print.Texter.
@@ -107,14 +122,14 @@ func noteAge(ctx context.Context, env *command.Env, h client.Header, f *client.F
 
 // replica is a key in the state of one member.
 type replica struct {
-	Member   string      `json:"member"`
-	Value    print.Bytes `json:"value,omitzero"`
-	Revision uint64      `json:"revision,omitempty" head:",omitempty"`
-	Applied  uint64      `json:"applied_index,omitempty" head:",omitempty"`
-	Error    string      `json:"error,omitempty" head:",omitempty"`
-
-	answered bool
-	version  uint64 // 0 if the member does not have the key
+	Member      string      `json:"member" csv:"1"`
+	Value       print.Bytes `json:"value" csv:"3" print:"null"`
+	Revision    uint64      `json:"revision,omitempty" head:",omitempty"`
+	Applied     uint64      `json:"applied_index" csv:"6" print:"null" head:",omitempty"`
+	Error       string      `json:"error" csv:"7" print:"null" head:",omitempty"`
+	Found       *bool       `json:"found" csv:"2" head:"-"` // nil if the member did not answer
+	ModRevision uint64      `json:"mod_revision" csv:"4" print:"null" head:"-"`
+	Version     uint64      `json:"version" csv:"5" print:"null" head:"-"`
 }
 
 // Plain implements print.Plainer: `expect get KEY -all == VALUE` holds if all members agree.
@@ -137,7 +152,10 @@ func getAll(ctx context.Context, env *command.Env, key string, r read) (any, err
 	})
 	replicas, found := make([]replica, len(answers)), false
 	for i, a := range answers {
-		replicas[i] = replica{Member: a.Member, Applied: a.Value.AppliedIndex, answered: a.Err == nil}
+		replicas[i] = replica{Member: a.Member, Applied: a.Value.AppliedIndex}
+		if a.Err == nil {
+			replicas[i].Found = new(a.Value.KV != nil)
+		}
 		switch kv := a.Value.KV; {
 		case a.Err != nil:
 			replicas[i].Error = print.Describe(a.Err).Error
@@ -146,7 +164,8 @@ func getAll(ctx context.Context, env *command.Env, key string, r read) (any, err
 			replicas[i].Error = errKeyNotFound.Error()
 			err = errKeyNotFound // says more than that others are unreachable
 		default:
-			replicas[i].Value, replicas[i].Revision, replicas[i].version = pairOf(kv).Value, kv.ModRevision, kv.Version
+			replicas[i].Value, replicas[i].Version = pairOf(kv).Value, kv.Version
+			replicas[i].Revision, replicas[i].ModRevision = kv.ModRevision, kv.ModRevision
 			found = true
 		}
 	}

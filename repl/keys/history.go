@@ -13,9 +13,10 @@ import (
 
 // change is what one revision did to a key.
 type change struct {
-	Type print.State `json:"type"`
+	Type print.State `json:"type" csv:"1"`
 	pair
-	Previous *pair `json:"previous,omitempty" head:"-"`
+	Previous  *pair `json:"previous,omitempty" head:"-"`
+	revisions `head:"-"`
 }
 
 // The types of changes.
@@ -25,7 +26,8 @@ var (
 )
 
 func changeOf(c client.Change) change {
-	result := change{typePut, *pairOf(&c.KV), pairOf(c.Prev)}
+	p := pairOf(&c.KV)
+	result := change{typePut, *p, pairOf(c.Prev), p.revisions}
 	if c.Deleted {
 		result.Type, result.Value = typeDelete, nil
 	}

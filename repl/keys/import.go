@@ -33,7 +33,7 @@ var importCommand = &command.Command{
 	Example: "import config.yaml app/ -dry-run",
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
-		command.Choice(f, &file.format, "format", "read the file as `"+keyfile.Formats+"`, whatever its name and content")
+		command.OneOf(f, &file.format, "format", keyfile.Formats, "read the file as %s, whatever its name and content")
 		command.Value(f, &file.encoding, "encoding", "`NAME` of an encoding other than UTF-8 or UTF-16, such as windows-1252", parseEncoding)
 		dryRun := f.Bool("dry-run", false, "only show what would be added and changed")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {

@@ -23,13 +23,18 @@ var Commands = []*command.Command{
 
 // pair is a key with its value.
 type pair struct {
-	Key      print.Bytes    `json:"key"`
-	Value    print.Bytes    `json:"value,omitzero"` // nil for a deleted key
-	Revision uint64         `json:"revision"`
-	Version  uint64         `json:"version,omitempty" head:",omitempty"`
-	Lease    client.LeaseID `json:"lease,omitempty" head:",omitempty"`
+	Key       print.Bytes    `json:"key" csv:"2"`
+	Value     print.Bytes    `json:"value" csv:"3" print:"null"` // nil for a deleted key
+	Revision  uint64         `json:"revision"`
+	Version   uint64         `json:"version" csv:"6" print:"null" head:",omitempty"`
+	Lease     client.LeaseID `json:"lease" csv:"7" print:"null" head:",omitempty"`
+	revisions `head:"-"`
+}
 
-	created uint64 // the revision
+// revisions end the fields of a key in JSON. An answer that adds fields to a pair repeats them after those.
+type revisions struct {
+	Created  uint64 `json:"create_revision" csv:"4" print:"null"`
+	Modified uint64 `json:"mod_revision" csv:"5"`
 }
 
 // pairOf converts a key; nil if it does not exist.
@@ -41,7 +46,10 @@ func pairOf(kv *client.KeyValue) *pair {
 	if value == nil {
 		value = print.Bytes{}
 	}
-	return &pair{print.Bytes(kv.Key), value, kv.ModRevision, kv.Version, kv.Lease, kv.CreateRevision}
+	return &pair{
+		Key: print.Bytes(kv.Key), Value: value, Version: kv.Version, Lease: kv.Lease,
+		Revision: kv.ModRevision, revisions: revisions{kv.CreateRevision, kv.ModRevision},
+	}
 }
 
 // facts describes a key without its value.
@@ -69,12 +77,22 @@ func (p pair) line(quote func(string) string) string {
 
 func unquoted(text string) string { return text }
 
-// written is the answer to a write.
+// written is what the answers to all writes have. Their own columns come before its columns.
 type written struct {
-	Revision uint64         `json:"revision"`
+	Revision uint64         `json:"revision" csv:"10"`
 	Lease    client.LeaseID `json:"lease,omitempty"`
-	Leader   string         `json:"leader"`
+	Leader   string         `json:"leader" csv:"11"`
 	Previous *pair          `json:"previous,omitempty"`
+}
+
+// replaced is a part of the answer to a write with -prev.
+type replaced struct {
+	Prev *pair `json:"prev" csv:"3"` // nil if the key did not exist
+}
+
+// timed ends an answer with the time that its command took.
+type timed struct {
+	Took print.Duration `json:"took_ms" csv:"12" print:"took" head:"-"`
 }
 
 func writtenOf(h client.Header) written {

@@ -11,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // maxValue is an upper bound for values: a key and its value have at most 16 MiB in any cluster. The
@@ -21,6 +22,14 @@ var put = &command.Command{
 	Name: "put", Args: "KEY [VALUE]", Help: "Set a key.", Writes: true,
 	More:    "The command succeeds once a majority of the voters has the write on disk.",
 	Example: "put greeting 'hello world' -ttl 30s", Words: leaseIDs,
+	MoreExamples: []string{
+		"put job ada -if-absent -lease 1",
+		"put stock 9 -if-rev 12 -prev -at n2",
+		"put job grace -keep-lease",
+		"put job -keep-value -ttl 1m",
+		"put logo -file logo.png",
+		"kv put logo - < logo.png",
+	},
 	New: func(f *flag.FlagSet) command.Run {
 		var w write
 		w.define(f)
@@ -45,11 +54,36 @@ var put = &command.Command{
 			}
 			r, err := w.put(ctx, env, args[0], value)
 			grantedTTL(ctx, env, r.Lease, w.ttl)
-			answer := writtenOf(r.Header)
-			answer.Lease, answer.Previous = r.Lease, pairOf(r.Prev)
-			return oldPut{answer, args[0], w.prev}, err
+			return storedOf(args[0], r, w.prev), err
 		}
 	},
+}
+
+// stored is the answer to a put.
+type stored struct {
+	written
+	Key       print.Bytes `json:"key" csv:"1"`
+	*leased   `head:"-"`
+	*replaced `head:"-"`
+	timed
+}
+
+// leased is a part of an answer about a key that has a lease.
+type leased struct {
+	Lease client.LeaseID `json:"lease" csv:"2"`
+}
+
+// storedOf converts the result of a put; prev says whether the previous value was asked for.
+func storedOf(key string, r client.PutResult, prev bool) stored {
+	s := stored{written: writtenOf(r.Header), Key: print.Bytes(key)}
+	s.written.Lease, s.Previous = r.Lease, pairOf(r.Prev)
+	if r.Lease != 0 {
+		s.leased = &leased{r.Lease}
+	}
+	if prev {
+		s.replaced = &replaced{s.Previous}
+	}
+	return s
 }
 
 // write says how a key is written.

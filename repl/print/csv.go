@@ -2,10 +2,12 @@ package print
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/csv"
 	"encoding/hex"
 	"encoding/json"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -45,7 +47,8 @@ func (p *Printer) csv(v any, e encoder) error {
 // cells returns the columns of a row. A key or value has two, since the header is printed before the data is seen:
 // NAME for text, and NAME_base64 for the exact bytes if NAME does not have them.
 func (e encoder) cells(row []field) (names, cells []string, err error) {
-	for _, f := range inDeprecatedOrder(row) {
+	slices.SortStableFunc(row, func(a, b field) int { return cmp.Compare(cmp.Or(a.rank, math.MaxInt), cmp.Or(b.rank, math.MaxInt)) })
+	for _, f := range row {
 		data, isBytes := f.bytes()
 		switch {
 		case isBytes && e.hex:

@@ -48,41 +48,12 @@ func (e encoder) withDeprecated(answer any, fields []field) []field {
 			f = field{value: Duration(e.took), absent: e.took == 0}
 		}
 		column++
-		f.name, f.column = name, column
+		f.name, f.rank, f.null = name, column, true
 		if i := find(name); i >= 0 {
 			fields[i] = f
-		} else if i := find("exit_code"); i >= 0 { // it ends an error, and scripts may match the brace after it
-			fields = slices.Insert(fields, i, f)
 		} else {
 			fields = append(fields, f)
 		}
 	}
 	return fields
-}
-
-// inDeprecatedOrder sorts fields so that the columns of CSV keep their places, and newer ones follow them.
-func inDeprecatedOrder(fields []field) []field {
-	slices.SortStableFunc(fields, func(a, b field) int {
-		return cmp.Compare(cmp.Or(a.column, len(fields)+1), cmp.Or(b.column, len(fields)+1))
-	})
-	return fields
-}
-
-// placedFailure is a failure with the place in a script, "FILE:LINE: " or "".
-type placedFailure struct {
-	Failure
-	place string
-}
-
-func (f placedFailure) DeprecatedFields() (names string, _ map[string]any) {
-	if f.place != "" {
-		names = "at "
-	}
-	switch {
-	case f.Outcome == partlyDone:
-		names += "note=advice"
-	case f.Advice != "":
-		names += "next=advice"
-	}
-	return names, map[string]any{"at": strings.TrimSuffix(f.place, ": ")}
 }

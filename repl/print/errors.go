@@ -181,6 +181,23 @@ func HasName(err error, name string) bool {
 	return f.Reason == name || exitNames[f.ExitCode] == name
 }
 
+// report is a Failure in JSON.
+type report struct {
+	Failure
+	At       string `json:"at,omitempty"`   // FILE:LINE in a script
+	Note     string `json:"note,omitempty"` // the advice, if it says what was partly done
+	Next     string `json:"next,omitempty"` // any other advice
+	ExitCode int    `json:"exit_code"`      // stays last: scripts may match the brace after it
+}
+
+func reportOf(f Failure, place string) report {
+	r := report{Failure: f, At: strings.TrimSuffix(place, ": "), Next: f.Advice, ExitCode: f.ExitCode}
+	if f.Outcome == partlyDone {
+		r.Note, r.Next = f.Advice, ""
+	}
+	return r
+}
+
 // Error prints an error: in JSON as an object, else in lines. place, such as "FILE:LINE: ",
 // goes before each line. It returns the exit code.
 func (p *Printer) Error(err error, place string) int {
@@ -189,7 +206,7 @@ func (p *Printer) Error(err error, place string) int {
 		return f.ExitCode
 	}
 	if p.Format == JSON || p.Format == JSONLines {
-		_ = p.object(placedFailure{f, place}, encoder{}, "\n") // standard error is the last place that could report it
+		_ = p.object(reportOf(f, place), encoder{}, "\n") // standard error is the last place that could report it
 		return f.ExitCode
 	}
 	lines := []string{color.RedString("error: ") + Visible(f.Error)}

@@ -11,15 +11,27 @@ import (
 	"time"
 )
 
-// aged is a thing with deprecated fields.
+// aged has the tags of this package.
 type aged struct {
-	thing
-	Before *aged `json:"before,omitempty" head:"-"`
+	Key    Bytes    `json:"key" csv:"2"`
+	Note   string   `json:"note" print:"null"`
+	Total  int      `json:"total" head:"-" csv:"1"`
+	Took   Duration `json:"took_ms" head:"-" print:"took"`
+	*since `head:"-"`
 }
 
-func (a aged) DeprecatedFields() (string, map[string]any) {
-	return "total=count key note size? prev=before", map[string]any{"size": len(a.Key)}
+// since is what only some answers have.
+type since struct {
+	Note   string `json:"note" csv:"3"`
+	Before *aged  `json:"before"`
 }
+
+// total is a number in JSON, and a row elsewhere.
+type total struct {
+	Count int `json:"count" csv:"1"`
+}
+
+func (n total) MarshalJSON() ([]byte, error) { return json.Marshal(n.Count) }
 
 func printed(t testing.TB, p Printer, answer any) string {
 	t.Helper()
@@ -34,7 +46,8 @@ func printed(t testing.TB, p Printer, answer any) string {
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	spaced, binary := thing{Key: Bytes("a b"), Note: `say "hi"`, Count: 1}, thing{Key: Bytes("\xff")}
-	old := aged{thing: thing{Key: Bytes("a"), Count: 2}}
+	old := aged{Key: Bytes("a"), Total: 2}
+	newer := aged{Key: Bytes("b"), since: &since{Before: &old}}
 	for _, c := range []struct {
 		format Format
 		hex    bool
@@ -53,9 +66,15 @@ func TestFormats(t *testing.T) {
 		{Plain, true, Raw("a"), "61"},
 		{CSV, true, binary, "key_hex,note,count,took_ms\nff,,0,0\n"},
 		{JSON, true, []thing{binary}, "[\n" + `{"key_hex":"ff","count":0,"took_ms":0}` + "\n]\n"},
-		{JSON, false, old, `{"key":"a","note":null,"count":2,"took_ms":0,"total":2,"size":1,"prev":null}` + "\n"},
-		{JSON, false, aged{}, `{"key":"","note":null,"count":0,"took_ms":0,"total":0,"size":null,"prev":null}` + "\n"},
-		{CSV, false, old, "total,key,key_base64,note,size,prev,count,took_ms,before\n2,a,,,1,,2,0,\n"},
+		{JSON, false, old, `{"key":"a","note":null,"total":2,"took_ms":null}` + "\n"},
+		{JSON, false, newer, `{"key":"b","note":"","total":0,"took_ms":null,"before":{"key":"a","note":null,"total":2,"took_ms":null}}` + "\n"},
+		{JSON, false, struct{ All []*aged }{[]*aged{&old, nil}}, `{"All":[{"key":"a","note":null,"total":2,"took_ms":null},null]}` + "\n"},
+		{CSV, false, old, "total,key,key_base64,note,took_ms\n2,a,,,\n"},
+		{CSV, false, aged{since: &since{Note: "x"}}, "total,key,key_base64,note,took_ms,before\n0,,,x,,\n"},
+		{Plain, false, old, "a\t-\n"},
+		{Plain, true, newer, "62\t-\n"},
+		{JSON, false, total{7}, "7\n"},
+		{JSONLines, false, total{7}, `{"count":7}` + "\n"},
 	} {
 		if got := printed(t, Printer{Format: c.format, Hex: c.hex}, c.answer); got != c.want {
 			t.Errorf("%+v as %s, hex %t:\n%q, want\n%q", c.answer, c.format, c.hex, got, c.want)
@@ -121,7 +140,7 @@ func FuzzCSV(f *testing.F) {
 func BenchmarkList(b *testing.B) {
 	rows := make([]aged, 1000)
 	for i := range rows {
-		rows[i].thing = thing{Key: Bytes("user/0123456789"), Note: "a short note", Count: i}
+		rows[i] = aged{Key: Bytes("user/0123456789"), Note: "a short note", Total: i}
 	}
 	for _, format := range []Format{Plain, JSON, CSV} {
 		b.Run(string(format), func(b *testing.B) {

@@ -62,8 +62,11 @@ type encoder struct {
 
 // row returns an element of an answer as fields. One that is no record has a single field.
 func (e encoder) row(v any) []field {
-	if _, ok := v.(deprecated); ok || isRecord(v) {
-		return e.withDeprecated(v, fieldsOf(v))
+	if isRecord(v) || hasRanks(v) {
+		return e.withDeprecated(v, fieldsOf(v, Duration(e.took)))
+	}
+	if _, ok := v.(deprecated); ok {
+		return e.withDeprecated(v, nil)
 	}
 	if v != nil && reflect.TypeOf(v).Kind() == reflect.String {
 		return []field{{name: "text", value: Bytes(reflect.ValueOf(v).String())}}
@@ -71,7 +74,7 @@ func (e encoder) row(v any) []field {
 	return []field{{name: "value", value: v}}
 }
 
-// append appends a value as JSON. Package json does that, except where fields are added or renamed.
+// append appends a value as JSON. Package json does that, except where it does not know the tags.
 func (e encoder) append(b []byte, v any) ([]byte, error) {
 	switch v := v.(type) {
 	case []field:
@@ -86,7 +89,7 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 		return append(b, text...), err
 	}
 	switch rv := reflect.ValueOf(v); {
-	case v == nil || !e.hex && !hasDeprecated(rv.Type()):
+	case v == nil || !e.hex && isOrdinary(rv.Type()):
 	case rv.Kind() == reflect.Pointer && !rv.IsNil():
 		return e.append(b, rv.Elem().Interface())
 	case isRecord(v):
@@ -102,7 +105,7 @@ func (e encoder) appendObject(b []byte, fields []field) (_ []byte, err error) {
 	b = append(b, '{')
 	separator := ""
 	for _, f := range fields {
-		if f.absent && f.column == 0 {
+		if f.absent && !f.null {
 			continue
 		}
 		if _, isBytes := f.bytes(); isBytes && e.hex {

@@ -1,6 +1,24 @@
 // Package print shows the answers of commands: tables for people, plain lines for scripts, JSON
 // and CSV for programs. An answer is a struct, a slice or a sequence of structs, or a text. The
 // package also turns errors into words and exit codes; nothing else in the shell does.
+//
+// # Fields
+//
+// All formats follow from the exported fields of a struct, and from their tags:
+//
+//	json:"name"        the name in JSON and CSV, with the options omitempty and omitzero
+//	head:"name"        the title in a table; ",omitempty" leaves out a column that has no values
+//	head:"-"           for JSON and CSV only; on an embedded struct, this holds for all its fields
+//	print:"null"       null in JSON, and an empty cell in CSV, if the field is zero
+//	print:"took"       the time that the command took, null if it is not known; for a Duration that is left zero
+//	csv:"3"            the rank of the column: those with a rank come first, lowest first, then the others
+//
+// JSON has the fields in the order of their declaration. Fields that only some answers have go into a struct that is
+// embedded as a pointer, with head:"-". While it is nil, they are neither fields nor columns. Otherwise each takes the
+// place of an earlier field with its name, if there is one.
+//
+// A struct with a method MarshalJSON and with ranks is what the method says in JSON, such as a number, and its fields
+// in JSON Lines and CSV.
 package print
 
 import (

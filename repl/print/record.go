@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -14,8 +15,9 @@ import (
 type field struct {
 	name   string
 	value  any
-	absent bool // JSON leaves it out; value still has its type
-	column int  // its place among the deprecated fields, which are null if they are absent; 0 for none
+	absent bool // it has no value; value still has its type
+	null   bool // if it is absent, JSON has null instead of leaving it out
+	rank   int  // of its column in CSV; 0 for none
 }
 
 // bytes returns the key or value in a field, and whether fields of its type hold one.
@@ -40,17 +42,36 @@ func encodesItself(v any) bool {
 	return false
 }
 
-// fieldsOf returns the fields of a record as package json names them; nil for other values.
-func fieldsOf(v any) []field {
-	if !isRecord(v) {
-		return nil
-	}
+// hasRanks reports whether a value is a struct that orders its columns.
+func hasRanks(v any) bool {
+	t := reflect.TypeOf(v)
+	return v != nil && t.Kind() == reflect.Struct && slices.ContainsFunc(tagsOf(t), func(t tag) bool { return t.rank > 0 })
+}
+
+// fieldsOf returns the fields of a struct. took is the time that its command took, 0 if that is not known.
+func fieldsOf(v any, took Duration) []field {
 	rv := reflect.ValueOf(v)
 	tags := tagsOf(rv.Type())
-	fields := make([]field, len(tags))
-	for i, t := range tags {
-		value := rv.FieldByIndex(t.index)
-		fields[i] = field{name: t.name, value: value.Interface(), absent: t.omitZero && value.IsZero() || t.omitEmpty && isEmpty(value)}
+	fields := make([]field, 0, len(tags))
+	for _, t := range tags {
+		value, err := rv.FieldByIndexErr(t.index)
+		if err != nil { // an embedded pointer is nil
+			continue
+		}
+		if t.took {
+			value = reflect.ValueOf(took)
+		}
+		f := field{name: t.name, value: value.Interface(), null: t.null, rank: t.rank}
+		f.absent = (t.omitZero || t.null) && value.IsZero() || t.omitEmpty && isEmpty(value)
+		earlier := -1
+		if t.optional {
+			earlier = slices.IndexFunc(fields, func(f field) bool { return f.name == t.name })
+		}
+		if earlier >= 0 {
+			fields[earlier] = f
+		} else {
+			fields = append(fields, f)
+		}
 	}
 	return fields
 }
@@ -65,11 +86,14 @@ func isEmpty(v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// tag is what the tag json says about a field of a struct.
+// tag is what the tags json, print and csv say about a field of a struct.
 type tag struct {
 	name                string
 	index               []int
 	omitEmpty, omitZero bool
+	null, took          bool
+	rank                int
+	optional            bool // it is reached through an embedded pointer
 }
 
 var knownTags sync.Map // []tag by reflect.Type
@@ -79,25 +103,65 @@ func tagsOf(t reflect.Type) []tag {
 	if known, ok := knownTags.Load(t); ok {
 		return known.([]tag)
 	}
-	all := appendTags(nil, t, nil)
+	all := appendTags(nil, t, tag{})
 	tags := slices.DeleteFunc(slices.Clone(all), func(inner tag) bool {
-		return slices.ContainsFunc(all, func(outer tag) bool { return outer.name == inner.name && len(outer.index) < len(inner.index) })
+		return !inner.optional && slices.ContainsFunc(all, func(outer tag) bool {
+			return !outer.optional && outer.name == inner.name && len(outer.index) < len(inner.index)
+		})
 	})
 	knownTags.Store(t, tags)
 	return tags
 }
 
-func appendTags(tags []tag, t reflect.Type, path []int) []tag {
+// appendTags appends the tags of a struct, which is embedded as the field parent.
+func appendTags(tags []tag, t reflect.Type, parent tag) []tag {
 	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		index := slices.Concat(path, f.Index)
+		own := tag{name: cmp.Or(name, f.Name), index: slices.Concat(parent.index, f.Index), optional: parent.optional}
+		embedded := f.Anonymous && name == ""
 		switch {
 		case name == "-":
-		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct:
-			tags = appendTags(tags, f.Type, index)
+		case embedded && f.Type.Kind() == reflect.Struct:
+			tags = appendTags(tags, f.Type, own)
+		case embedded && f.Type.Kind() == reflect.Pointer && f.Type.Elem().Kind() == reflect.Struct && f.Tag.Get("head") == "-":
+			own.optional = true
+			tags = appendTags(tags, f.Type.Elem(), own)
 		case f.IsExported():
-			tags = append(tags, tag{cmp.Or(name, f.Name), index, strings.Contains(options, "omitempty"), strings.Contains(options, "omitzero")})
+			own.omitEmpty, own.omitZero = strings.Contains(options, "omitempty"), strings.Contains(options, "omitzero")
+			own.took = f.Tag.Get("print") == "took"
+			own.null = f.Tag.Get("print") == "null" || own.took
+			own.rank, _ = strconv.Atoi(f.Tag.Get("csv")) // other packages put names there
+			tags = append(tags, own)
 		}
 	}
 	return tags
+}
+
+var knownOrdinary sync.Map // bool by reflect.Type
+
+// isOrdinary reports whether package json encodes the values of a type as their tags say.
+func isOrdinary(t reflect.Type) bool {
+	known, ok := knownOrdinary.Load(t)
+	if !ok {
+		known = !reachesOwnTag(t, make(map[reflect.Type]bool))
+		knownOrdinary.Store(t, known)
+	}
+	return known.(bool)
+}
+
+// reachesOwnTag reports whether a type, or a part of it that was not seen yet, has a tag that package json ignores.
+func reachesOwnTag(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice:
+		return reachesOwnTag(t.Elem(), seen)
+	case reflect.Struct:
+		return hasDeprecated(t) || slices.ContainsFunc(tagsOf(t), func(f tag) bool {
+			return f.null || f.optional || reachesOwnTag(t.FieldByIndex(f.index).Type, seen)
+		})
+	}
+	return false
 }

@@ -60,13 +60,17 @@ type column struct {
 	optional bool // left out if no row has a value; zero is none
 }
 
-// columns returns the fields of a struct that tables show. The tag head gives a field another name than its own,
-// "-" hides it, and ",omitempty" leaves a column out that has no values.
+// columns returns the fields of a struct that tables show; see the tag head.
 func columns(t reflect.Type) []column {
 	var all []column
+	var hidden []int // the index of the last field that was hidden; the fields that it embeds follow it
 	for _, f := range reflect.VisibleFields(t) {
 		name, option, _ := strings.Cut(f.Tag.Get("head"), ",")
-		if !f.Anonymous && f.IsExported() && name != "-" {
+		switch {
+		case hidden != nil && len(f.Index) > len(hidden) && slices.Equal(f.Index[:len(hidden)], hidden):
+		case name == "-":
+			hidden = f.Index
+		case !f.Anonymous && f.IsExported():
 			all = append(all, column{strings.ToUpper(cmp.Or(name, f.Name)), f.Index, option == "omitempty"})
 		}
 	}

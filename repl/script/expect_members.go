@@ -3,10 +3,10 @@ package script
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/signature"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -31,7 +31,7 @@ func (s *Session) address(env *command.Env, e *expectation) error {
 	case e.address == "" && err == nil && addressable && !slices.Contains(c.args, "@all"):
 		e.command, e.address = st.Text[:last.At], "@all"
 	case e.address == "" || addressable || c.Command == nil:
-	case strings.Contains(c.Args, "@all"): // the command compares the members itself
+	case signature.Parse(c.Args).Offers("@all"): // the command compares the members itself
 		e.command, e.address = e.command+" "+e.address, ""
 	default:
 		return command.Misuse("%s does not work with %s", c.Name, e.address)

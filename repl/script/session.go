@@ -300,7 +300,7 @@ func (c *call) render(answer any) (string, error) {
 func (s *Session) flags(c *call) func(*flag.FlagSet) {
 	return func(f *flag.FlagSet) {
 		if f.Lookup("o") == nil { // `kv repl` has its own, for all answers of the shell
-			command.Choice(f, &c.format, "o", "print the answer as `"+print.AllFormats()+"`")
+			command.OneOf(f, &c.format, "o", print.AllFormats(), "print the answer as %s")
 		}
 		hexFlag(f, &c.hex)
 		if s.Global != nil {

@@ -22,7 +22,8 @@ var backupCommand = &command.Command{
 		"checksum. Only you can read it, and an existing file is replaced only once the backup is complete.\n" +
 		"Keys with a lease are skipped. With -stale, a backup also works without a majority. If FILE is -,\n" +
 		"the backup goes to standard output.",
-	Example: "backup users.kv user/",
+	Example:      "backup users.kv user/",
+	MoreExamples: []string{"backup all.kv -rev 12 -force", "backup n2.kv -stale -at n2"},
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
 		r.define(f)
@@ -53,17 +54,32 @@ var backupCommand = &command.Command{
 				return print.Stream(write), nil
 			}
 			err = writeFile(env, args[0], *force, write)
-			return oldBackup{savedKeys{args[0], saved.Count, saved.Leased, saved.Revision}, size, saved.StaleAt}, err
+			return savedKeys{
+				File: args[0], Keys: saved.Count, Skipped: saved.Leased, LeftOut: saved.Leased,
+				Revision: saved.Revision, Bytes: size, StaleAt: saved.StaleAt,
+			}, err
 		}
 	},
 }
 
+// byteCount counts what is written to it.
+type byteCount uint64
+
+func (n *byteCount) Write(data []byte) (int, error) {
+	*n += byteCount(len(data))
+	return len(data), nil
+}
+
 // savedKeys is the answer to a backup.
 type savedKeys struct {
-	File     string `json:"file"`
-	Keys     uint64 `json:"keys"`
-	Skipped  uint64 `json:"skipped"` // keys with a lease
-	Revision uint64 `json:"revision"`
+	File     string    `json:"file" csv:"1"`
+	Keys     uint64    `json:"keys" csv:"2"`
+	Skipped  uint64    `json:"skipped"` // keys with a lease
+	Revision uint64    `json:"revision" csv:"6"`
+	LeftOut  uint64    `json:"left_out" csv:"3"` // the same as Skipped
+	Bytes    byteCount `json:"bytes" csv:"4"`
+	StaleAt  string    `json:"stale_at" csv:"5" print:"null"` // the member whose own state was read
+	timed
 }
 
 // Text implements print.Texter.
@@ -80,7 +96,8 @@ var restore = &command.Command{
 		"skipped, and a backup of a PREFIX changes only keys with that prefix. Each transaction makes up to 64\n" +
 		"changes, so other clients may see a part of a larger restore. If FILE is -, the backup comes from\n" +
 		"standard input.",
-	Example: "restore users.kv -dry-run",
+	Example:      "restore users.kv -dry-run",
+	MoreExamples: []string{"restore users.kv -y"},
 	New: func(f *flag.FlagSet) command.Run {
 		dryRun := f.Bool("dry-run", false, "only show what would change")
 		yes := f.Bool("y", false, "do not ask")
@@ -99,7 +116,10 @@ var restore = &command.Command{
 			}
 			r, err := apply(ctx, env, plan)
 			noteRestored(env, plan, r)
-			return restored{r.Put, r.Delete, plan.Same, plan.Leased, writtenOf(r.Header)}, err
+			return restored{
+				Put: r.Put, Deleted: r.Delete, written: writtenOf(r.Header),
+				Unchanged: plan.Same, Same: plan.Same, Skipped: plan.Leased, LeftAlone: plan.Leased,
+			}, err
 		}
 	},
 }
@@ -142,11 +162,10 @@ func summary(p *backup.Plan) string {
 
 // difference is a key that a restore changes.
 type difference struct {
-	Change print.State `json:"change"`
-	Key    print.Bytes `json:"key"`
-	Value  print.Bytes `json:"value,omitzero"`
-
-	revision uint64 // of the key in the cluster
+	Change   print.State `json:"change" csv:"1"`
+	Key      print.Bytes `json:"key" csv:"2"`
+	Value    print.Bytes `json:"value" csv:"3" print:"null"`
+	Revision uint64      `json:"mod_revision" csv:"4" print:"null" head:"-"` // of the key in the cluster
 }
 
 // differences yields what a plan changes, and closes it.
@@ -167,11 +186,15 @@ func differences(p *backup.Plan) iter.Seq2[difference, error] {
 
 // restored is the answer to a restore.
 type restored struct {
-	Put       uint64 `json:"put"`
-	Deleted   uint64 `json:"deleted"`
+	Put       uint64 `json:"put" csv:"1"`
+	Deleted   uint64 `json:"deleted" csv:"2"`
 	Unchanged uint64 `json:"unchanged"`
 	Skipped   uint64 `json:"skipped"` // keys with a lease
 	written
+	Same      uint64 `json:"same" csv:"3"`              // the same as Unchanged
+	LeftAlone uint64 `json:"left_alone" csv:"4"`        // the same as Skipped
+	Meanwhile uint64 `json:"changed_meanwhile" csv:"5"` // always 0: a restore that others interfere with fails
+	timed
 }
 
 // Text implements print.Texter.

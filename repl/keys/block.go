@@ -30,7 +30,7 @@ var blockLines = command.Table{{Commands: []*command.Command{
 		return operation(func(args []string) client.Op { return client.OpPut(args[0], []byte(args[1]), w.options()...) })
 	}},
 	{Name: "get", Args: "KEY", Run: operation(func(args []string) client.Op { return client.OpGet(args[0]) })},
-	{Name: "delete", Aliases: []string{"del"}, Args: "KEY", Translate: oldDelete, New: func(f *flag.FlagSet) command.Run {
+	{Name: "delete", Aliases: []string{"del"}, Args: "KEY", Translate: rangeForKey, New: func(f *flag.FlagSet) command.Run {
 		prefix := f.Bool("prefix", false, "delete all keys that begin with KEY")
 		prev, rangeOf := f.Bool("prev", false, command.Hidden), rangeFlags(f)
 		return func(_ context.Context, _ *command.Env, args []string) (any, error) {
@@ -154,4 +154,43 @@ func parseLine(words []syntax.Word, value func(name string) (string, error)) (an
 		return nil, err
 	}
 	return run(context.Background(), nil, args)
+}
+
+// listOp is the line `list` of a transaction.
+type listOp struct {
+	client.Op
+	countOnly, keysOnly bool
+}
+
+// listLine defines the flags of the line `list`.
+func listLine(f *flag.FlagSet) command.Run {
+	var l listOp
+	f.BoolVar(&l.countOnly, "count", false, command.Hidden)
+	f.BoolVar(&l.keysOnly, "keys", false, command.Hidden)
+	limit, reverse, rangeOf := f.Uint("limit", 0, command.Hidden), f.Bool("reverse", false, command.Hidden), rangeFlags(f)
+	return func(_ context.Context, _ *command.Env, args []string) (any, error) {
+		var options []client.ReadOption
+		add := func(set bool, option client.ReadOption) {
+			if set {
+				options = append(options, option)
+			}
+		}
+		add(l.countOnly, client.CountOnly())
+		add(l.keysOnly, client.KeysOnly())
+		add(*reverse, client.Reverse())
+		add(*limit > 0, client.Limit(int(*limit)))
+		keys, err := rangeOf(command.First(args))
+		l.Op = client.OpList(keys, options...)
+		return l, err
+	}
+}
+
+// trim leaves in a result what the line has asked for.
+func (l listOp) trim(r *result, answer client.OpResult) {
+	if l.countOnly {
+		r.Count = &answer.Count
+	}
+	for i := 0; l.keysOnly && i < len(r.Found); i++ {
+		r.Found[i].Value = nil
+	}
 }

@@ -12,7 +12,9 @@ var deleteKeys = &command.Command{
 	Name: "delete", Aliases: []string{"del"}, Args: "KEY", Help: "Delete a key, or all keys with a prefix.", Writes: true,
 	More: "With -prefix, all keys are deleted at one revision. Deleting a key that does not exist is not an\n" +
 		"error. `revert` restores a deleted key until the history is compacted.",
-	Example: "delete user/ -prefix",
+	Example:      "delete user/ -prefix",
+	MoreExamples: []string{"delete stock -if-rev 12 -prev -at n2", "delete user/ -prefix -y"},
+	Translate:    rangeForKey,
 	New: func(f *flag.FlagSet) command.Run {
 		var w write
 		w.define(f)
@@ -31,8 +33,11 @@ var deleteKeys = &command.Command{
 				return w.deleteRange(ctx, env, keys, *yes)
 			}
 			r, err := w.delete(ctx, env, args[0])
-			answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header), prev: w.prev}
+			answer := deleted{Deleted: r.Deleted, written: writtenOf(r.Header)}
 			answer.Previous = pairOf(r.Prev)
+			if w.prev {
+				answer.replaced = &replaced{answer.Previous}
+			}
 			return answer, err
 		}
 	},

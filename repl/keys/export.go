@@ -19,7 +19,8 @@ var exportCommand = &command.Command{
 	More: "The file has all keys as of one revision, or those that begin with PREFIX, without it. `import FILE\n" +
 		"PREFIX` gives them the same values again. If the format cannot hold a key, nothing is written; JSON\n" +
 		"Lines and CSV hold any. Keys with a lease are skipped. If FILE is -, JSON Lines go to standard output.",
-	Example: "export app.env app/",
+	Example:      "export app.env app/",
+	MoreExamples: []string{"export - app/ -format yaml -rev 12", "export all.json -force -stale -at n2"},
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
 		r.define(f)

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"iter"
 	"regexp"
-	"slices"
 	"strings"
 
 	"kv/client"
@@ -15,46 +14,51 @@ import (
 
 // This file has what users of etcdctl, consul and redis-cli type to list keys.
 
-func init() { Commands = slices.Clip(append(Commands, keysCommand)) }
+// ignorePrefix lets `list` take -prefix, which says what it does anyway.
+func ignorePrefix(f *flag.FlagSet) func(*command.Call) error {
+	f.Bool("prefix", false, command.Hidden)
+	return nil
+}
 
-// getPrefix runs `get -prefix u` as `list u`.
-func getPrefix(f *flag.FlagSet) func(*command.Call) error {
-	prefix := f.Bool("prefix", false, command.Hidden)
+// getPrefix returns the translation that runs `get -prefix u` as `list u`.
+func getPrefix(list *command.Command) command.Translation {
+	return func(f *flag.FlagSet) func(*command.Call) error {
+		prefix := prefixFlags(f)
+		return func(c *command.Call) (err error) {
+			if !*prefix && command.Given(f, "keys", "count", "limit") {
+				return command.Misuse("-keys, -count and -limit are about several keys; write `list PREFIX`")
+			}
+			if !*prefix {
+				return nil
+			}
+			c.Run, c.Args, err = list.Parse(c.Words, func(to *flag.FlagSet) { copyCommonFlags(to, f) })
+			if len(c.Args) == 0 {
+				c.Args = []string{""}
+			}
+			return err
+		}
+	}
+}
+
+// prefixFlags defines -prefix for `get`, and the flags that go with it.
+func prefixFlags(f *flag.FlagSet) (prefix *bool) {
 	f.Bool("print-value-only", false, command.Hidden) // which is what a script gets anyway
 	f.Bool("keys", false, command.Hidden)
 	f.Bool("count", false, command.Hidden)
 	f.String("limit", "", command.Hidden)
-	return func(c *command.Call) (err error) {
-		if !*prefix && command.Given(f, "keys", "count", "limit") {
-			return command.Misuse("-keys, -count and -limit are about several keys; write `list PREFIX`")
-		}
-		if !*prefix {
-			return nil
-		}
-		c.Run, c.Args, err = list.Parse(c.Words, func(to *flag.FlagSet) {
-			for _, name := range commonFlags(f) { // their values are set once more
-				known := f.Lookup(name)
-				to.Var(known.Value, name, known.Usage)
-			}
-		})
-		if len(c.Args) == 0 {
-			c.Args = []string{""}
-		}
-		return err
-	}
+	return f.Bool("prefix", false, command.Hidden)
 }
 
-// commonFlags returns the names of those flags of a line of `get` that all commands take.
-func commonFlags(f *flag.FlagSet) (names []string) {
+// copyCommonFlags defines those flags of a line of `get` that all commands take. Their values are set once more.
+func copyCommonFlags(to, from *flag.FlagSet) {
 	own := new(flag.FlagSet)
-	get.New(own)
-	getPrefix(own)
-	f.VisitAll(func(f *flag.Flag) {
+	newGet(own)
+	prefixFlags(own)
+	from.VisitAll(func(f *flag.Flag) {
 		if own.Lookup(f.Name) == nil {
-			names = append(names, f.Name)
+			to.Var(f.Value, f.Name, f.Usage)
 		}
 	})
-	return names
 }
 
 // globs turns a pattern that regexp.QuoteMeta has quoted into the regular expression with the same meaning.

@@ -39,32 +39,35 @@ var get = &command.Command{
 		"member answers from its own state, which also works without a leader; with -all, every member does.",
 	Example:      "get greeting",
 	MoreExamples: []string{"get greeting -rev 12", "get greeting -stale -at n2", "get greeting -all", "get logo -raw > logo.png"},
-	New: func(f *flag.FlagSet) command.Run {
-		var r read
-		r.define(f)
-		all := f.Bool("all", false, "read the key from each member's own state")
-		raw := f.Bool("raw", false, "print only the value, without a newline")
-		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			if *all {
-				if r.at != "" || *raw {
-					return nil, command.Misuse("-all does not work with -at or -raw")
-				}
-				return getAll(ctx, env, args[0], r)
+	New:          newGet,
+	Translate:    getPrefix(list),
+}
+
+func newGet(f *flag.FlagSet) command.Run {
+	var r read
+	r.define(f)
+	all := f.Bool("all", false, "read the key from each member's own state")
+	raw := f.Bool("raw", false, "print only the value, without a newline")
+	return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		if *all {
+			if r.at != "" || *raw {
+				return nil, command.Misuse("-all does not work with -at or -raw")
 			}
-			result, err := r.get(ctx, env, args[0])
-			if err != nil {
-				return nil, err
-			}
-			noteAge(ctx, env, result.Header, result.Freshness)
-			switch {
-			case result.KV == nil:
-				return nil, errKeyNotFound
-			case *raw:
-				return print.Raw(result.KV.Value), nil
-			}
-			return valueOf(result), nil
+			return getAll(ctx, env, args[0], r)
 		}
-	},
+		result, err := r.get(ctx, env, args[0])
+		if err != nil {
+			return nil, err
+		}
+		noteAge(ctx, env, result.Header, result.Freshness)
+		switch {
+		case result.KV == nil:
+			return nil, errKeyNotFound
+		case *raw:
+			return print.Raw(result.KV.Value), nil
+		}
+		return valueOf(result), nil
+	}
 }
 
 var errKeyNotFound = command.NotFound("key not found")

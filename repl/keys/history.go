@@ -53,7 +53,10 @@ var history = &command.Command{
 		"delete REV KEY, separated by tabs.",
 	Example: "history greeting -limit 10",
 	New: func(f *flag.FlagSet) command.Run {
-		limit, r := limitFlag(f), staleFlags(f)
+		var r read
+		f.BoolVar(&r.stale, "stale", false, command.Hidden)
+		f.StringVar(&r.at, "at", "", command.Hidden)
+		limit := limitFlag(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			h, err := env.Client.History(ctx, args[0], r.options(client.Limit(limit(env)))...)
 			if err != nil {
@@ -89,18 +92,35 @@ var revert = &command.Command{
 			return nil, err
 		}
 		r, err := unrecorded(env, only(args[0])).Revert(ctx, args[0], revision)
-		if err == nil && r.KV == nil {
+		answer := reverted{written: writtenOf(r.Header), There: r.KV != nil}
+		if answer.There {
+			answer.versioned = &versioned{r.KV.Version}
+		} else if err == nil {
 			env.Note("The key did not exist at revision %d, so it does not exist now.", revision)
 		}
-		return oldRevert{writtenOf(r.Header), r.KV}, err
+		return answer, err
 	},
+}
+
+// reverted is the answer to a revert.
+type reverted struct {
+	written
+	There      bool `json:"there" csv:"1"` // the key exists afterwards
+	*versioned `head:"-"`
+	timed
+}
+
+// versioned is a part of an answer about a key that exists.
+type versioned struct {
+	Version uint64 `json:"version" csv:"2"`
 }
 
 var compact = &command.Command{
 	Name: "compact", Args: "REV", Help: "Discard the history before a revision.", Writes: true,
 	More: "Keys keep their current values, but older changes can no longer be read, watched or reverted to.\n" +
 		"Members also compact automatically; see `settings`.",
-	Example: "compact 1000",
+	Example:      "compact 1000",
+	MoreExamples: []string{"compact 1000 -y"},
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -112,7 +132,14 @@ var compact = &command.Command{
 				return command.Unchanged, nil
 			}
 			h, err := env.Client.Compact(ctx, revision)
-			return oldCompact{writtenOf(h), revision}, err
+			return compacted{written: writtenOf(h), Oldest: revision}, err
 		}
 	},
+}
+
+// compacted is the answer to a compaction.
+type compacted struct {
+	written
+	Oldest uint64 `json:"oldest_revision" csv:"1"`
+	timed
 }

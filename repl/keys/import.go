@@ -30,7 +30,8 @@ var importCommand = &command.Command{
 		"written. CSV needs a header with the columns key and value. Nothing is deleted, and nothing is\n" +
 		"written if the file has an error. Up to 128 changes and 4 MiB are one transaction. If FILE is -, the\n" +
 		"keys come from standard input.",
-	Example: "import config.yaml app/ -dry-run",
+	Example:      "import config.yaml app/ -dry-run",
+	MoreExamples: []string{"import prices.txt -format csv -encoding windows-1252"},
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
 		command.OneOf(f, &file.format, "format", keyfile.Formats, "read the file as %s, whatever its name and content")

@@ -15,11 +15,12 @@ import (
 )
 
 // Commands are the commands of this package.
-var Commands = []*command.Command{
+var Commands = withOldForms(
 	put, get, deleteKeys, list, history, watch, txn, edit, revert, compact, backupCommand, restore,
 	importCommand, exportCommand,
 	leaseGrant, leaseRenew, leaseRevoke, leaseList,
-}
+	keysCommand,
+)
 
 // pair is a key with its value.
 type pair struct {
@@ -79,9 +80,9 @@ func unquoted(text string) string { return text }
 
 // written is what the answers to all writes have. Their own columns come before its columns.
 type written struct {
-	Revision uint64         `json:"revision" csv:"10"`
+	Revision uint64         `json:"revision" csv:"20"`
 	Lease    client.LeaseID `json:"lease,omitempty"`
-	Leader   string         `json:"leader" csv:"11"`
+	Leader   string         `json:"leader" csv:"30"`
 	Previous *pair          `json:"previous,omitempty"`
 }
 
@@ -92,7 +93,7 @@ type replaced struct {
 
 // timed ends an answer with the time that its command took.
 type timed struct {
-	Took print.Duration `json:"took_ms" csv:"12" print:"took" head:"-"`
+	Took print.Duration `json:"took_ms" csv:"40" print:"took" head:"-"`
 }
 
 func writtenOf(h client.Header) written {
@@ -118,11 +119,11 @@ func (w written) Plain() string { return fmt.Sprint(w.Revision) }
 
 // deleted is the answer to a write that deletes keys.
 type deleted struct {
-	Deleted uint64 `json:"deleted"`
+	Deleted uint64 `json:"deleted" csv:"1"`
 	written
-	Keys []*pair `json:"keys,omitempty"` // as they were, for -prefix with -prev
-
-	prev bool // Previous was asked for
+	Keys      []*pair `json:"keys,omitempty"` // as they were, for -prefix with -prev
+	*replaced `head:"-"`
+	timed
 }
 
 // Text implements print.Texter.

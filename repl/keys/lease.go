@@ -13,16 +13,19 @@ import (
 
 // lease is an element of the list of leases.
 type lease struct {
-	ID        client.LeaseID `json:"lease"`
-	TTL       print.Duration `json:"ttl_ms"`
-	Remaining print.Duration `json:"remaining_ms"`
+	ID        client.LeaseID `json:"lease" csv:"1"`
+	TTL       print.Duration `json:"ttl_ms" csv:"2"`
+	Remaining print.Duration `json:"remaining_ms" csv:"3"`
 	Keys      uint64         `json:"keys"`
+	KeyCount  uint64         `json:"key_count" csv:"4" head:"-"` // the same as Keys
 }
 
 // renewed is the answer to a grant or a renewal.
 type renewed struct {
-	Lease client.LeaseID `json:"lease"`
-	TTL   print.Duration `json:"ttl_ms"`
+	Lease  client.LeaseID `json:"lease" csv:"1"`
+	TTL    print.Duration `json:"ttl_ms" csv:"2"`
+	Leader string         `json:"leader" csv:"3" print:"null"`
+	timed
 }
 
 // Text implements print.Texter.
@@ -35,7 +38,8 @@ var leaseGrant = &command.Command{
 	Name: "lease grant", Args: "TTL", Help: "Create a lease.", Writes: true,
 	More: "A lease ends after TTL unless it is renewed. Keys that were put with -lease ID are deleted with it.\n" +
 		"A TTL without a unit is in seconds.",
-	Example: "lease grant 30s",
+	Example:      "lease grant 30s",
+	MoreExamples: []string{"lease grant 1m -id 42"},
 	New: func(f *flag.FlagSet) command.Run {
 		var id client.LeaseID
 		command.Value(f, &id, "id", "give the lease the ID `N`", nonzero(command.Uint[client.LeaseID]))
@@ -45,7 +49,7 @@ var leaseGrant = &command.Command{
 				return nil, err
 			}
 			r, err := env.Client.GrantID(ctx, id, ttl)
-			return oldRenewed{renewed{r.ID, print.Duration(grantedTTL(ctx, env, r.ID, ttl))}, r.Leader.Name}, err
+			return renewed{Lease: r.ID, TTL: print.Duration(grantedTTL(ctx, env, r.ID, ttl)), Leader: r.Leader.Name}, err
 		}
 	},
 }
@@ -67,12 +71,13 @@ var leaseRenew = &command.Command{
 	Name: "lease renew", Args: "ID", Help: "Renew a lease.", Writes: true, Example: "lease renew 1", Words: leaseIDs,
 	Run: withID(func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error) {
 		r, err := env.Client.KeepAlive(ctx, id)
-		return oldRenewed{renewed{id, print.Duration(r.TTL)}, r.Leader.Name}, err
+		return renewed{Lease: id, TTL: print.Duration(r.TTL), Leader: r.Leader.Name}, err
 	}),
 }
 
 var leaseRevoke = &command.Command{
-	Name: "lease revoke", Args: "ID", Help: "End a lease and delete its keys.", Writes: true, Example: "lease revoke 1", Words: leaseIDs,
+	Name: "lease revoke", Args: "ID", Help: "End a lease and delete its keys.", Writes: true,
+	Example: "lease revoke 1", MoreExamples: []string{"lease revoke 42 -y"}, Words: leaseIDs,
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask before deleting several keys")
 		return withID(func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error) {
@@ -100,7 +105,7 @@ var leaseList = &command.Command{
 		}
 		all := []lease{}
 		for _, l := range leases {
-			all = append(all, lease{l.ID, print.Duration(l.TTL), print.Duration(l.Remaining), l.KeyCount})
+			all = append(all, lease{l.ID, print.Duration(l.TTL), print.Duration(l.Remaining), l.KeyCount, l.KeyCount})
 		}
 		return all, nil
 	},

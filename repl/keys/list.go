@@ -23,7 +23,9 @@ var list = &command.Command{
 	Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", Help: "List keys and their values.",
 	More: "All keys are read at one revision. In a script, each line is a key and its value, separated by a\n" +
 		"tab and quoted where the shell needs it.",
-	Example: "list user/ -limit 10",
+	Example:      "list user/ -limit 10",
+	MoreExamples: []string{"list user/ -count -rev 12", "list -sort mod -reverse", "list -stale -at n2"},
+	Translate:    ignorePrefix,
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
 		r.define(f)
@@ -48,7 +50,7 @@ var list = &command.Command{
 				if err != nil {
 					return nil, err
 				}
-				return oldCount{found.Count, found.Revision}, nil
+				return keyCount{found.Count, found.Revision}, nil
 			}
 			l := &listing{read: r, rest: keys, reverse: *reverse, order: order, keysOnly: *keysOnly}
 			return l.all(ctx, env, limit(env)), nil
@@ -171,15 +173,4 @@ func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page [
 		}
 	}
 	return page, answer.More(), nil
-}
-
-// countKeys counts the keys of a range; see Count of the result.
-func countKeys(ctx context.Context, env *command.Env, keys client.Range, r read) (*client.Listing, error) {
-	l, err := env.Client.List(ctx, "", r.options(client.Within(keys), client.CountOnly())...)
-	if err != nil {
-		return nil, err
-	}
-	l.Close()
-	noteAge(ctx, env, l.Header, l.Freshness)
-	return l, nil
 }

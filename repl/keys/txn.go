@@ -31,7 +31,8 @@ are 0, and no condition on its value holds.
 
 In a script, the first line is true if all conditions held, otherwise false. A line follows for each
 key that was read: the key and its value, separated by a tab.`,
-	Example: "txn 'if absent job; put job ada -ttl 30s; else; get job'",
+	Example:      "txn 'if absent job; put job ada -ttl 30s; else; get job'",
+	MoreExamples: []string{"txn 'delete cache/ -prefix; put generation 2' -y"},
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask before deleting several keys by a prefix")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -61,8 +62,8 @@ key that was read: the key and its value, separated by a tab.`,
 
 // outcome is the answer to a transaction.
 type outcome struct {
-	Succeeded bool     `json:"succeeded"`
-	Results   []result `json:"results"`
+	Succeeded bool     `json:"succeeded" csv:"1"`
+	Results   []result `json:"results" csv:"25"` // between revision and leader
 	written
 }
 
@@ -74,8 +75,25 @@ type result struct {
 	Deleted   *uint64        `json:"deleted,omitempty"`
 	Lease     client.LeaseID `json:"lease,omitempty"`
 	Previous  *pair          `json:"previous,omitempty"`
+	Op        string         `json:"op"`
+	Key       print.Bytes    `json:"key" print:"null"` // nil for a range
+	From      print.Bytes    `json:"from" print:"null"`
+	To        print.Bytes    `json:"to" print:"null"`
+	*attached `head:"-"`
+	*replaced `head:"-"`
+	*listed   `head:"-"`
+}
 
-	old oldResult
+// attached is a part of the result of a put.
+type attached struct {
+	Lease client.LeaseID `json:"lease" print:"null"`
+}
+
+// listed is a part of the result of a list.
+type listed struct {
+	Total uint64 `json:"count"`
+	More  bool   `json:"more"`
+	Keys  []pair `json:"keys"` // the same as Found
 }
 
 func outcomeOf(b *block, r client.TxnResult) outcome {
@@ -85,28 +103,42 @@ func outcomeOf(b *block, r client.TxnResult) outcome {
 		ops, texts = b.Else, b.elseText
 	}
 	for i, answer := range r.Results {
-		o.Results = append(o.Results, resultOf(texts[i], answer))
+		o.Results = append(o.Results, resultOf(texts[i], ops[i], answer))
 		b.lists[texts[i]].trim(&o.Results[i], answer)
-		o.Results[i].old = oldResult{ops[i], answer}
 	}
 	return o
 }
 
-func resultOf(operation string, r client.OpResult) result {
-	answer := result{Operation: operation, Lease: r.Lease, Previous: pairOf(r.Prev)}
-	switch r.Kind {
+// resultOf converts the result of an operation, which was written as text.
+func resultOf(text string, op client.Op, r client.OpResult) result {
+	answer := result{Operation: text, Key: print.Bytes(op.Key), Lease: r.Lease, Previous: pairOf(r.Prev)}
+	if op.Range != nil {
+		answer.Key, answer.From, answer.To = nil, print.Bytes(op.Range.From), print.Bytes(op.Range.To)
+	}
+	switch op.Kind {
+	case client.KindPut:
+		answer.Op, answer.attached, answer.replaced = "put", &attached{r.Lease}, &replaced{answer.Previous}
 	case client.KindDelete:
-		answer.Deleted = &r.Deleted
-	case client.KindGet, client.KindList:
-		answer.Found = []pair{}
-		if r.KV != nil {
-			r.KVs = append(r.KVs, *r.KV)
-		}
-		for i := range r.KVs {
-			answer.Found = append(answer.Found, *pairOf(&r.KVs[i]))
-		}
+		answer.Op, answer.Deleted, answer.replaced = "delete", &r.Deleted, &replaced{answer.Previous}
+	case client.KindGet:
+		answer.Op, answer.Found = "get", foundBy(r)
+	case client.KindList:
+		answer.Op, answer.Found = "list", foundBy(r)
+		answer.listed = &listed{max(r.Count, uint64(len(r.KVs))), r.More, answer.Found}
 	}
 	return answer
+}
+
+// foundBy returns the keys that an operation has read; never nil.
+func foundBy(r client.OpResult) []pair {
+	found := []pair{}
+	if r.KV != nil {
+		found = append(found, *pairOf(r.KV))
+	}
+	for i := range r.KVs {
+		found = append(found, *pairOf(&r.KVs[i]))
+	}
+	return found
 }
 
 // Text implements print.Texter.

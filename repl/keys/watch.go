@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"time"
 
 	"kv/client"
 	"kv/repl/command"
@@ -16,25 +17,26 @@ var watch = &command.Command{
 	Name: "watch", Args: "[PREFIX]", Help: "Show changes as they happen.",
 	More: "Shows every change once and in order, until Ctrl-C. If a member fails, the watch continues at another\n" +
 		"one. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs.",
-	Example: "watch user/ -from-rev 1 -count 10",
+	Example:      "watch user/ -from-rev 1 -count 10",
+	MoreExamples: []string{"watch user/ -prev -at n2"},
 	New: func(f *flag.FlagSet) command.Run {
 		var from, count uint64
 		command.Value(f, &from, "from-rev", "start with the changes of revision `REV`", command.Uint)
 		command.Value(f, &count, "count", "stop after `N` changes", command.Uint)
 		previous := f.Bool("prev", false, "also show the previous values")
 		at := f.String("at", "", "watch at `MEMBER`")
-		old := defineOldWatch(f)
+		chosen := filterFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			keys, err := old.keys(command.First(args))
+			keys, err := chosen.keys(command.First(args))
 			if err != nil {
 				return nil, err
 			}
 			// A watch waits for a leader without a limit; this call fails if there is none.
-			now, err := countKeys(ctx, env, keys, read{at: *at, stale: old.stale})
+			now, err := countKeys(ctx, env, keys, read{at: *at, stale: chosen.stale})
 			if err != nil {
 				return nil, err
 			}
-			options := append(old.options(), client.FromRevision(cmp.Or(from, now.Revision+1)), client.WatchAt(*at))
+			options := append(chosen.options(), client.FromRevision(cmp.Or(from, now.Revision+1)), client.WatchAt(*at))
 			if *previous {
 				options = append(options, client.WatchPrev())
 			}
@@ -52,11 +54,11 @@ var watch = &command.Command{
 						yield(event{}, err)
 						return
 					}
-					if len(changes.Changes) == 0 && old.progress > 0 && !yield(progressUpTo(changes.Revision), nil) {
+					if len(changes.Changes) == 0 && chosen.progress > 0 && !yield(progressUpTo(changes.Revision), nil) {
 						return
 					}
 					for _, c := range changes.Changes {
-						if shown++; !yield(old.trim(event{changeOf(c)}), nil) || shown == count {
+						if shown++; !yield(chosen.trim(eventOf(c)), nil) || shown == count {
 							return
 						}
 					}
@@ -67,7 +69,16 @@ var watch = &command.Command{
 }
 
 // event is a change that is shown when it happens.
-type event struct{ change }
+type event struct {
+	change
+	Prev *pair `json:"prev" csv:"8"` // the same as Previous
+}
+
+func eventOf(c client.Change) event {
+	e := event{change: changeOf(c)}
+	e.Prev = e.Previous
+	return e
+}
 
 // Text implements print.Texter.
 func (e event) Text() string {
@@ -83,4 +94,65 @@ func (e event) Text() string {
 		text += "  " + print.Dim("was "+brief(syntax.Quote(string(e.Previous.Value)), longValue))
 	}
 	return text
+}
+
+// filter has the flags of `watch` that choose keys and changes. Help does not show them.
+type filter struct {
+	flags                                      *flag.FlagSet
+	rangeOf                                    func(prefix string) (client.Range, error)
+	prefix, keysOnly, noPuts, noDeletes, stale bool
+	progress                                   time.Duration
+}
+
+func filterFlags(f *flag.FlagSet) *filter {
+	w := &filter{flags: f, rangeOf: rangeFlags(f)}
+	f.BoolVar(&w.prefix, "prefix", false, command.Hidden)
+	f.BoolVar(&w.keysOnly, "keys", false, command.Hidden)
+	f.BoolVar(&w.noPuts, "no-puts", false, command.Hidden)
+	f.BoolVar(&w.noDeletes, "no-deletes", false, command.Hidden)
+	f.BoolVar(&w.stale, "stale", false, command.Hidden)
+	command.Value(f, &w.progress, "progress", command.Hidden, command.Duration)
+	return w
+}
+
+// keys returns the range to watch. With one of these flags the argument is one key, unless -prefix is true.
+func (w *filter) keys(arg string) (client.Range, error) {
+	keys, err := w.rangeOf(arg)
+	switch {
+	case w.noPuts && w.noDeletes:
+		return keys, command.Misuse("-no-puts and -no-deletes leave nothing to show")
+	case arg != "" && !w.prefix && command.Given(w.flags, "prefix", "keys", "no-puts", "no-deletes", "stale", "progress"):
+		return only(arg), err
+	}
+	return keys, err
+}
+
+func (w *filter) options() []client.WatchOption {
+	var options []client.WatchOption
+	add := func(set bool, option client.WatchOption) {
+		if set {
+			options = append(options, option)
+		}
+	}
+	add(w.keysOnly, client.WatchKeysOnly())
+	add(w.noPuts, client.WithoutPuts())
+	add(w.noDeletes, client.WithoutDeletes())
+	add(w.progress > 0, client.Progress(w.progress))
+	return options
+}
+
+// trim removes the values for -keys.
+func (w *filter) trim(e event) event {
+	if w.keysOnly {
+		e.Value = nil
+		if e.Previous != nil {
+			e.Previous.Value = nil
+		}
+	}
+	return e
+}
+
+// progressUpTo is the event which says that all changes up to a revision have been shown.
+func progressUpTo(revision uint64) event {
+	return event{change: change{Type: print.State{Word: "progress"}, pair: pair{Revision: revision}, revisions: revisions{Modified: revision}}}
 }

@@ -96,7 +96,7 @@ type Printer struct {
 	// Size returns the columns and rows of the terminal, 0 where there is no limit; nil sets
 	// none.
 	Size func() (columns, rows int)
-	// Hex shows keys and values in hexadecimal, for the old flag -hex.
+	// Hex shows keys and values in hexadecimal.
 	Hex bool
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -36,7 +35,7 @@ func (s *Session) commands() []*command.Command {
 		},
 		{
 			Name: "every", Args: "TIME COMMAND…", Help: "Repeat a command until Ctrl-C.",
-			Example: "every 1s members", New: s.every,
+			Example: "every 1s members", MoreExamples: []string{"every -n 3 1s leader"}, New: s.every,
 		},
 		{
 			Name: "source", Args: "FILE [ARGUMENT…]", Help: "Run the commands of a file.",
@@ -52,7 +51,6 @@ func (s *Session) commands() []*command.Command {
 		{
 			Name: "help", Aliases: []string{"?"}, Args: "[COMMAND [NAME]]", Help: "List the commands, or explain one.", Example: "help put", Run: s.help,
 		},
-		s.formatCommand(),
 		{
 			Name: "clear", Help: "Clear the screen.",
 			Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
@@ -173,56 +171,4 @@ func (s *Session) source(ctx context.Context, env *command.Env, args []string) (
 		return nil, &command.ScriptError{ExitCode: code, Exit: exit}
 	}
 	return nil, nil
-}
-
-func (s *Session) help(_ context.Context, _ *command.Env, args []string) (any, error) {
-	if len(args) == 0 {
-		return s.overview(), nil
-	}
-	c, _, err := s.table.Find(args)
-	if err != nil {
-		family := slices.DeleteFunc(s.overview(), func(t topic) bool { return !strings.HasPrefix(t.Usage, args[0]+" ") })
-		if len(args) == 1 && len(family) > 0 {
-			return family, nil
-		}
-		return nil, err
-	}
-	return print.Prose(c.Manual()), nil
-}
-
-// topic is a command in the list of `help`.
-type topic struct {
-	Group string `json:"group"`
-	Usage string `json:"usage"`
-	Help  string `json:"help"`
-
-	command *command.Command
-}
-
-// overview is the answer of `help`.
-type overview []topic
-
-// overview lists the commands, without those that need a playground where there is none.
-func (s *Session) overview() overview {
-	var all overview
-	for _, g := range s.table {
-		for _, c := range g.Commands {
-			if !c.Hidden && (!c.Playground || s.Env.Playground != nil) {
-				all = append(all, topic{g.Title, strings.TrimSpace(c.Name + " " + c.Args), c.Help, c})
-			}
-		}
-	}
-	return all
-}
-
-// Draw implements print.Drawer.
-func (o overview) Draw(width int) string {
-	var b strings.Builder
-	for i, t := range o {
-		if i == 0 || t.Group != o[i-1].Group {
-			fmt.Fprintln(&b, color.New(color.Bold).Sprint(t.Group))
-		}
-		fmt.Fprintf(&b, "  %-26s  %s\n", t.Usage, t.Help)
-	}
-	return print.Prose(b.String() + "`help COMMAND` has details. Every command takes -o " + print.AllFormats() + ".").Draw(width)
 }

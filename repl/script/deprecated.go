@@ -13,7 +13,16 @@ import (
 	"kv/repl/syntax"
 )
 
-// This file translates the commands and forms of release e01555d.
+// This file translates the commands and forms of the release with protocol 1.
+
+// rewriteOld returns a statement in today's syntax: `5 put a 1` is `repeat 5 put a 1`.
+func rewriteOld(st syntax.Statement) syntax.Statement {
+	first := st.Words[0]
+	if _, err := command.Uint[uint64](first.Text); err == nil && !first.Literal && len(st.Words) > 1 {
+		return replaceStart(st, 0, "repeat ")
+	}
+	return st
+}
 
 // withOldCommands adds the old commands and flags to the commands of this package.
 func (s *Session) withOldCommands(all []*command.Command) []*command.Command {
@@ -29,6 +38,7 @@ func (s *Session) withOldCommands(all []*command.Command) []*command.Command {
 		all = append(all, &command.Command{Name: name, Args: "[on|off]", Hidden: true, Help: "Do nothing.", Run: ignore})
 	}
 	return append(all,
+		s.formatCommand(),
 		&command.Command{Name: "repeat", Args: "N COMMAND…", Hidden: true, Help: "Run a command several times.", Translate: s.repeat},
 		&command.Command{Name: "unset", Args: "NAME", Hidden: true, Help: "Remove a variable.", Run: s.unset})
 }
@@ -69,26 +79,6 @@ func oldHelp(*flag.FlagSet) func(*command.Call) error {
 	}
 }
 
-// parseOld is parse for a statement that may be `5 put a 1` or `commit`.
-func (s *Session) parseOld(env *command.Env, st syntax.Statement) (*call, error) {
-	first := st.Words[0]
-	if _, err := command.Uint[uint64](first.Text); err == nil && !first.Literal && len(st.Words) > 1 {
-		st = replaceStart(st, 0, "repeat ")
-	}
-	if b := s.block.Load(); b != nil && first.Keyword("commit") {
-		return s.parseCommit(env, st, b)
-	}
-	c, err := s.parse(env, st)
-	if err == nil && c.Name == "repeat" { // `|` and `>` take all its answers, not each of them
-		inner := replaceStart(st, len(st.Text)-len(c.args[1]), "")
-		found, _, _ := s.table.Find(syntax.Texts(inner.Words))
-		if i := slices.IndexFunc(inner.Words, func(w syntax.Word) bool { return w.Operator }); i > 0 && found != nil && found.Redirects() {
-			c.args[1], c.reader = inner.Text[:inner.Words[i].At], inner.Text[inner.Words[i].At:]
-		}
-	}
-	return c, err
-}
-
 // repeat runs a command N times, or until it fails. Its answer is theirs, one after the other.
 func (s *Session) repeat(f *flag.FlagSet) func(*command.Call) error {
 	var given print.Format
@@ -101,23 +91,12 @@ func (s *Session) repeat(f *flag.FlagSet) func(*command.Call) error {
 		if err != nil || n == 0 {
 			return nil, command.Misuse("N is %q, but must be a whole number from 1", args[0])
 		}
-		format := cmp.Or(given, s.Out.Format)
-		if format == print.Table && !env.Screen {
-			format = print.Plain
+		st, reader := s.cutReader(args[1])
+		all := s.repeated(n, st, given)
+		if reader == "" {
+			return all(ctx, env, nil)
 		}
-		statements, _ := syntax.Parse(args[1]) // it is the end of a statement
-		return print.Stream(func(w io.Writer) error {
-			for ; n > 0 && err == nil; n-- {
-				var c *call
-				once := *env
-				if c, err = s.parseOld(&once, statements[0]); err == nil {
-					err = cmp.Or(s.run(ctx, &once, c, func(answer any) error {
-						return c.print(print.Printer{Out: w, Format: cmp.Or(c.format, format), Hex: s.Out.Hex}, answer)
-					}), ctx.Err())
-				}
-			}
-			return err
-		}), nil
+		return nil, s.run(ctx, env, &call{Command: new(command.Command), run: all, reader: reader}, nil)
 	}
 	return func(c *command.Call) error {
 		c.Run = run
@@ -125,13 +104,79 @@ func (s *Session) repeat(f *flag.FlagSet) func(*command.Call) error {
 	}
 }
 
-// oldSubject returns the text that `expect $a > $b` compares: a variable or a quoted word in the place of the command.
-func (s *Session) oldSubject(e *expectation) (text string, ok bool, err error) {
-	statements, _ := syntax.Parse(e.command) // it is a part of a statement
-	words := statements[0].Words
-	if _, _, unknown := s.table.Find([]string{words[0].Text}); unknown == nil || len(words) > 1 || !words[0].Literal || comparisons[e.operator] == nil {
-		return "", false, nil
+// cutReader parses the command that is repeated, without its `|` or `>`, which takes all the answers and not each.
+func (s *Session) cutReader(text string) (st syntax.Statement, reader string) {
+	statements, _ := syntax.Parse(text) // it is the end of a statement
+	st = statements[0]
+	found, _, _ := s.table.Find(syntax.Texts(st.Words))
+	i := slices.IndexFunc(st.Words, func(w syntax.Word) bool { return w.Operator })
+	if i <= 0 || found == nil || !found.Redirects() {
+		return st, ""
 	}
-	text, err = words[0].Expand(s.Value)
-	return text, true, err
+	statements, _ = syntax.Parse(st.Text[:st.Words[i].At])
+	return statements[0], st.Text[st.Words[i].At:]
+}
+
+// repeated returns what runs a statement n times. given is the format of its answers, "" for that of the session.
+func (s *Session) repeated(n uint64, st syntax.Statement, given print.Format) command.Run {
+	return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
+		format := cmp.Or(given, s.Out.Format)
+		if format == print.Table && !env.Screen {
+			format = print.Plain
+		}
+		return print.Stream(func(w io.Writer) error {
+			for range n {
+				once := *env
+				c, err := s.parse(&once, st)
+				if err != nil {
+					return err
+				}
+				err = s.run(ctx, &once, c, func(answer any) error {
+					return c.print(print.Printer{Out: w, Format: cmp.Or(c.format, format), Hex: s.Out.Hex}, answer)
+				})
+				if err != nil || ctx.Err() != nil {
+					return cmp.Or(err, ctx.Err())
+				}
+			}
+			return nil
+		}), nil
+	}
+}
+
+// formatCommand sets the format of the following answers, or shows it.
+func (s *Session) formatCommand() *command.Command {
+	return &command.Command{Name: "format", Args: "[FORMAT]", Hidden: true, Help: "Set the format of the following answers.", New: func(f *flag.FlagSet) command.Run {
+		hex := f.Bool("hex", false, command.Hidden)
+		return func(_ context.Context, _ *command.Env, args []string) (any, error) {
+			if len(args) == 0 && !*hex {
+				return chosenFormat{s.Out.Format, s.Out.Hex}, nil
+			}
+			if len(args) > 0 {
+				var format print.Format
+				parser := new(flag.FlagSet)
+				command.OneOf(parser, &format, "o", print.AllFormats(), "")
+				if err := parser.Set("o", args[0]); err != nil {
+					return nil, command.Misuse("%q is %v", args[0], err)
+				}
+				s.Out.Format, s.Err.Format = format, format
+				s.formatted.Store(true)
+			}
+			s.Out.Hex = *hex
+			return nil, nil
+		}
+	}}
+}
+
+// chosenFormat is the answer of `format`.
+type chosenFormat struct {
+	Format print.Format `json:"format"`
+	Hex    bool         `json:"hex"`
+}
+
+// Draw implements print.Drawer.
+func (c chosenFormat) Draw(int) string {
+	if c.Hex {
+		return string(c.Format) + " -hex"
+	}
+	return string(c.Format)
 }

@@ -25,7 +25,7 @@ func (s *Session) address(env *command.Env, e *expectation) error {
 	if e.address == "" && !last.Keyword("@all") {
 		return nil
 	}
-	c, err := s.parse(new(*env), st)
+	c, err := s.parseCommand(new(*env), st)
 	addressable := c.Command != nil && c.On("") != nil
 	switch {
 	case e.address == "" && err == nil && addressable && !slices.Contains(c.args, "@all"):
@@ -42,7 +42,7 @@ func (s *Session) address(env *command.Env, e *expectation) error {
 // look runs the command of an expectation once, and returns its answer as a script sees it. If it is about several
 // members, that is the first answer that does not meet it, and member is who gave it.
 func (s *Session) look(ctx context.Context, env *command.Env, e *expectation, want string) (member, found string, err error) {
-	if text, ok, err := s.oldSubject(e); ok {
+	if text, ok, err := s.subject(e); ok {
 		return "", text, err
 	}
 	if e.address == "" {
@@ -76,4 +76,15 @@ func (s *Session) plain(ctx context.Context, text string) (string, error) {
 		return "", err
 	}
 	return print.Render(answer, print.Plain)
+}
+
+// subject returns the text that `expect $a > $b` compares: a variable or a quoted word in the place of the command.
+func (s *Session) subject(e *expectation) (text string, ok bool, err error) {
+	statements, _ := syntax.Parse(e.command) // it is a part of a statement
+	words := statements[0].Words
+	if _, _, unknown := s.table.Find([]string{words[0].Text}); unknown == nil || len(words) > 1 || !words[0].Literal || comparisons[e.operator] == nil {
+		return "", false, nil
+	}
+	text, err = words[0].Expand(s.Value)
+	return text, true, err
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,6 +33,15 @@ func (s *Session) redirect(ctx context.Context, c *call, exited func()) (show fu
 		}
 		return err
 	}, nil
+}
+
+// pipeFormat returns the format of an answer behind | or >: that of the call, or else that of the session. In place of
+// table and json it is plain text, unless a command has chosen them.
+func (s *Session) pipeFormat(c *call) print.Format {
+	if f := s.Out.Format; f != print.Table && f != print.JSON || s.formatted.Load() {
+		return cmp.Or(c.format, f, print.Plain)
+	}
+	return cmp.Or(c.format, print.Plain)
 }
 
 // reader is a program that reads an answer. It starts with the first byte, so that a command that fails

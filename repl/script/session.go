@@ -145,7 +145,11 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 		return yes
 	}
 	env.Screen = s.Out.Format == print.Table
-	c, err := s.parseLine(&env, st)
+	read := s.parse
+	if s.collects(st) {
+		read = s.collect
+	}
+	c, err := read(&env, st)
 	if err == nil {
 		remarks := *s.Err
 		remarks.Format = cmp.Or(c.format, remarks.Format)
@@ -205,7 +209,7 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	env := inner.Env
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
 	env.Confirm = func(string) bool { return true }
-	c, err := inner.parseOld(env, statements[0])
+	c, err := inner.parse(env, statements[0])
 	if err != nil {
 		return nil, err
 	}
@@ -302,15 +306,26 @@ func (s *Session) flags(c *call) func(*flag.FlagSet) {
 		if f.Lookup("o") == nil { // `kv repl` has its own, for all answers of the shell
 			command.OneOf(f, &c.format, "o", print.AllFormats(), "print the answer as %s")
 		}
-		hexFlag(f, &c.hex)
+		if f.Lookup("hex") == nil {
+			f.BoolVar(&c.hex, "hex", false, command.Hidden)
+		}
 		if s.Global != nil {
 			c.prepare = s.Global(f)
 		}
 	}
 }
 
-// parse finds the command of a statement and reads its arguments. With an error, the call has what was read.
+// parse turns a statement into a call. With an error, the call has what was read.
 func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
+	st = rewriteOld(st)
+	if b := s.block.Load(); b != nil && st.Words[0].Keyword("commit") {
+		return s.parseCommit(env, st, b)
+	}
+	return s.parseCommand(env, st)
+}
+
+// parseCommand finds the command of a statement in the table, and reads its arguments.
+func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, error) {
 	found, words, err := s.find(st.Words)
 	c := &call{Command: found, text: st.Text, began: time.Now()}
 	if err != nil {

@@ -19,7 +19,7 @@ type memory struct {
 	exitCode  int // of the last command
 	met       int // how many expectations were met
 
-	formatted atomic.Bool           // `format` has set the format
+	formatted atomic.Bool           // a command has chosen the format of the session
 	block     atomic.Pointer[block] // the open transaction, nil for none
 }
 

@@ -5,11 +5,6 @@ import (
 	"reflect"
 )
 
-// Formats lists the first three formats as the value of a flag.
-//
-// Deprecated: Use AllFormats.
-const Formats = "table|plain|json"
-
 // hexSuffix ends the names of keys and values in hexadecimal.
 const hexSuffix = "_hex"
 

@@ -10,7 +10,8 @@ import (
 	"kv/repl/syntax"
 )
 
-// This file translates a transaction of release e01555d, which is `txn`, its lines and `commit`, to `txn BLOCK`.
+// This file collects a transaction that is written line by line. `txn` alone opens it, and `commit` runs `txn BLOCK` with
+// the lines. In between, `show`, `drop N`, `edit N LINE` and `abort` work on them.
 
 // block is a transaction that is being written. It is replaced, never changed.
 type block struct {
@@ -25,21 +26,25 @@ var (
 	besidesBlock = []string{"commit", "echo", "exit", "expect", "help", "quit", "set", "source", "unset"}
 )
 
-// parseLine is parseOld for a statement that may open a transaction or belong to one.
-func (s *Session) parseLine(env *command.Env, st syntax.Statement) (*call, error) {
-	b, name := s.block.Load(), st.Words[0].Text
-	opens := b == nil && st.Text == "txn" && !s.Single
-	if !opens && (b == nil || slices.Contains(besidesBlock, name)) {
-		return s.parseOld(env, st)
+// collects reports whether a statement opens a transaction or belongs to the open one.
+func (s *Session) collects(st syntax.Statement) bool {
+	if s.block.Load() == nil {
+		return st.Text == "txn" && !s.Single
 	}
+	return !slices.Contains(besidesBlock, st.Words[0].Text)
+}
+
+// collect applies such a statement. It returns a call that only answers.
+func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) {
 	next, answer := new(block), any(nil)
-	if !opens {
+	if open := s.block.Load(); open != nil {
 		var err error
-		if next, answer, err = s.editBlock(*b, st.Words); err != nil {
+		if next, answer, err = s.editBlock(*open, st.Words); err != nil {
 			return new(call), err
 		}
 	}
-	if s.block.Store(next); next != nil && env.Person() {
+	s.block.Store(next)
+	if next != nil && env.Person() {
 		env.Note("The transaction is open: `commit` sends its lines, `abort` discards them.")
 	}
 	return &call{Command: new(command.Command), run: func(context.Context, *command.Env, []string) (any, error) { return answer, nil }}, nil
@@ -85,7 +90,7 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 		s.block.Store(nil)
 		return new(call), command.Misuse("a line of the transaction has failed, so nothing was sent")
 	}
-	c, err := s.parse(env, replaceStart(st, len("commit"), "txn "+syntax.Quote(strings.Join(b.lines, "\n"))))
+	c, err := s.parseCommand(env, replaceStart(st, len("commit"), "txn "+syntax.Quote(strings.Join(b.lines, "\n"))))
 	run := c.run
 	c.run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		answer, err := run(ctx, env, args)

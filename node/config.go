@@ -1,12 +1,8 @@
 package node
 
 import (
-	"errors"
-	"fmt"
 	"log/slog"
 	"net"
-	"strconv"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc"
@@ -19,7 +15,6 @@ import (
 	"kv/node/storage"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/pki"
 )
 
 // Version is the version of the program.
@@ -49,7 +44,7 @@ type Config struct {
 	Name string
 	// DataDir is the data directory. Only one process can use it at a time.
 	DataDir string
-	// Host is the address on which both ports listen. Default: 127.0.0.1.
+	// Host is the address on which both ports listen. Default: DefaultHost.
 	Host string
 	// Advertise is where clients connect, and AdvertiseRaft where other nodes do, if that is not where this node listens,
 	// as behind port mapping: HOST:PORT, HOST or :PORT. Default: Host, unless that means "all interfaces", with KVPort and
@@ -67,7 +62,7 @@ type Config struct {
 
 	// Bootstrap creates a cluster with this node as its only member, unless DataDir belongs to one already.
 	Bootstrap bool
-	// ClusterName is the name of a cluster that Bootstrap creates. Default: kv.
+	// ClusterName is the name of a cluster that Bootstrap creates. Default: DefaultCluster.
 	ClusterName string
 	// MaxClusterVersion keeps the cluster from rising above a version while this node is a member, so that
 	// members can go back to an older release. It cannot lower the version. Default: ProtocolVersion.
@@ -174,134 +169,3 @@ var maxLimits = server.Limits{MaxKeyBytes: fsm.MaxItemBytes, MaxValueBytes: fsm.
 // maxEntryBytes is the size of the largest log entry: without its last batch, an entry has less than
 // consensus.MaxEntryBytes, and so has a batch without its last command.
 func maxEntryBytes() int { return maxLimits.CommandBytes() + 2*consensus.MaxEntryBytes }
-
-// withDefaults returns the configuration with its zero fields filled in, from the identity if that has them.
-func (c Config) withDefaults(id storage.Identity) Config {
-	c.Host = firstOf(c.Host, id.Host, DefaultHost)
-	c.KVPort = firstOf(c.KVPort, id.KVPort, DefaultKVPort)
-	c.RaftPort = firstOf(c.RaftPort, id.RaftPort, DefaultRaftPort)
-	c.Advertise = completeAddress(firstOf(c.Advertise, id.Advertise), advertisable(c.Host), c.KVPort)
-	host, _, _ := net.SplitHostPort(c.Advertise)
-	c.AdvertiseRaft = completeAddress(firstOf(c.AdvertiseRaft, id.AdvertiseRaft), host, c.RaftPort)
-	c.Name = firstOf(c.Name, id.Name, c.defaultName(host))
-	c.ClusterName = firstOf(c.ClusterName, DefaultCluster)
-	if id.ClusterID != "" {
-		c.TLS = TLSFiles{CA: firstOf(c.TLS.CA, id.TLS.CA), Cert: firstOf(c.TLS.Cert, id.TLS.Cert), Key: firstOf(c.TLS.Key, id.TLS.Key)}
-	}
-	c.CertificateLifetime = firstOf(c.CertificateLifetime, 90*24*time.Hour)
-	c.Limits, c.Bounds = c.Limits.WithDefaults(), c.Bounds.WithDefaults()
-	c.HistoryRevisions = firstOf(c.HistoryRevisions, 100_000)
-	c.HistoryAge = firstOf(c.HistoryAge, time.Hour)
-	c.QuotaBytes = firstOf(c.QuotaBytes, 2<<30)
-	c.HistoryBytes = firstOf(c.HistoryBytes, defaultHistoryBytes(c.MemoryBytes))
-	c.MaxClusterVersion = min(firstOf(c.MaxClusterVersion, ProtocolVersion), ProtocolVersion)
-	c.HeartbeatTimeout = firstOf(c.HeartbeatTimeout, time.Second)
-	c.ElectionTimeout = firstOf(c.ElectionTimeout, c.HeartbeatTimeout)
-	c.StallTimeout = firstOf(c.StallTimeout, 5*c.HeartbeatTimeout)
-	c.SnapshotBytes = firstOf(c.SnapshotBytes, 128<<20)
-	c.TrailingEntries = firstOf(c.TrailingEntries, 131_072)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	if c.Events == nil {
-		c.Events = diag.NewEvents(c.Name)
-	}
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-	return c
-}
-
-// defaultName returns the name of a node that advertises a host. A node that joins from another machine has the
-// same ports as the first member, so its name has the host, too.
-func (c Config) defaultName(host string) string {
-	name := fmt.Sprintf("node-%d", c.RaftPort)
-	if c.Token == "" || host == DefaultHost {
-		return name
-	}
-	return fmt.Sprintf("%s-%.50s", name, strings.NewReplacer(":", "_", "%", "_").Replace(host))
-}
-
-// maxHost is the longest host name in bytes (RFC 1035).
-const maxHost = 253
-
-// validate checks what a user can set.
-func (c Config) validate() error {
-	if err := validName(c.Name); err != nil {
-		return err
-	}
-	for flag, address := range map[string]string{"-advertise": c.Advertise, "-advertise-raft": c.AdvertiseRaft} {
-		host, port, err := net.SplitHostPort(address)
-		if n, numErr := strconv.Atoi(port); err != nil || numErr != nil || n < 1 || n > 65535 {
-			return fmt.Errorf("%s %q is not HOST:PORT", flag, address)
-		}
-		if len(host) > maxHost {
-			return fmt.Errorf("the host of %s has %d bytes, but a host name has at most %d", flag, len(host), maxHost)
-		}
-	}
-	for _, host := range c.ExtraHosts {
-		if err := validExtraHost(host); err != nil {
-			return err
-		}
-	}
-	for what, port := range map[string]int{"KV_PORT": c.KVPort, "RAFT_PORT": c.RaftPort} {
-		if port < 1 || port > 65535 {
-			return fmt.Errorf("%s is %d, but must be between 1 and 65535", what, port)
-		}
-	}
-	if c.MaxClusterVersion < kvv1.Version2 {
-		return fmt.Errorf("-max-cluster-version is %d, but this version of kv needs at least %d", c.MaxClusterVersion, kvv1.Version2)
-	}
-	if c.HistoryRevisions < 0 || c.HistoryAge < 0 {
-		return fmt.Errorf("the history limits must not be negative: %d changes, %s", c.HistoryRevisions, c.HistoryAge)
-	}
-	if l := c.Limits; int64(l.MaxKeyBytes)+int64(l.MaxValueBytes) > fsm.MaxItemBytes {
-		return fmt.Errorf("-max-key-bytes (%d) and -max-value-bytes (%d) must not exceed %d together", l.MaxKeyBytes, l.MaxValueBytes, fsm.MaxItemBytes)
-	}
-	if n := c.Limits.MaxTxnBytes; n > maxLimits.MaxTxnBytes {
-		return fmt.Errorf("the limit for transactions is %d bytes, but must not exceed %d", n, maxLimits.MaxTxnBytes)
-	}
-	if f := c.TLS; f != (TLSFiles{}) && (f.CA == "" || f.Cert == "" || f.Key == "") {
-		return errors.New("an external CA needs all of -tls-ca, -tls-cert and -tls-key")
-	}
-	if c.KVPort == c.RaftPort && c.KVListener == nil {
-		return fmt.Errorf("KV_PORT and RAFT_PORT must differ, but both are %d", c.KVPort)
-	}
-	return nil
-}
-
-func validName(name string) error {
-	if err := pki.CheckName(name); err != nil {
-		return fmt.Errorf("invalid NODE_ID %q: %w", name, err)
-	}
-	return nil
-}
-
-// advertisable returns a host that others can dial: for an address that means "all interfaces", the loopback
-// address.
-func advertisable(host string) string {
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-		return DefaultHost
-	}
-	return host
-}
-
-// completeAddress returns HOST:PORT for an address given as HOST:PORT, HOST or :PORT.
-func completeAddress(given, host string, port int) string {
-	givenHost, givenPort, err := net.SplitHostPort(given)
-	if err != nil {
-		givenHost, givenPort = strings.Trim(given, "[]"), ""
-	}
-	return net.JoinHostPort(firstOf(givenHost, host), firstOf(givenPort, strconv.Itoa(port)))
-}
-
-// firstOf returns the first of its arguments that is not zero.
-func firstOf[T comparable](values ...T) T {
-	var zero T
-	for _, v := range values {
-		if v != zero {
-			return v
-		}
-	}
-	return zero
-}

@@ -10,9 +10,9 @@ import (
 func (n *Node) LastIndex() uint64 { return n.member.Load().consensus.Status().LastIndex }
 
 // SendsProgress reports whether the node sends progress messages to watches.
-func (n *Node) SendsProgress() bool { return n.member.Load().fresh() }
+func (n *Node) SendsProgress() bool { return n.member.Load().replica.Fresh() }
 
 // ForwardPut sends a put to the leader.
 func (n *Node) ForwardPut(ctx context.Context, req *kvv1.PutRequest) error {
-	return n.member.Load().forward(ctx, kvv1.KV_Put_FullMethodName, req, new(kvv1.PutResponse))
+	return n.member.Load().forwarder.Call(ctx, kvv1.KV_Put_FullMethodName, req, new(kvv1.PutResponse))
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +14,9 @@ import (
 
 	"kv/node/storage"
 )
+
+// maxHost is the longest host name in bytes (RFC 1035).
+const maxHost = 253
 
 // extraHostsFile has Config.ExtraHosts of the last start, one per line.
 const extraHostsFile = "extra-hosts"
@@ -92,4 +96,22 @@ func (c Config) hosts() []string {
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
+}
+
+// advertisable returns a host that others can dial: for an address that means "all interfaces", the loopback
+// address.
+func advertisable(host string) string {
+	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+		return DefaultHost
+	}
+	return host
+}
+
+// completeAddress returns HOST:PORT for an address given as HOST:PORT, HOST or :PORT.
+func completeAddress(given, host string, port int) string {
+	givenHost, givenPort, err := net.SplitHostPort(given)
+	if err != nil {
+		givenHost, givenPort = strings.Trim(given, "[]"), ""
+	}
+	return net.JoinHostPort(cmp.Or(givenHost, host), cmp.Or(givenPort, strconv.Itoa(port)))
 }

@@ -5,13 +5,14 @@ import (
 	"sync"
 
 	"kv/node/internal/beat"
+	"kv/node/internal/wait"
 )
 
 // lead runs while this member leads, after it has applied all entries of earlier terms. ctx ends with its
 // leadership.
 func (m *member) lead(ctx context.Context) {
 	for m.establish(ctx) != nil {
-		if !sleep(ctx, m.cfg.HeartbeatTimeout/4) {
+		if !wait.Sleep(ctx, m.cfg.HeartbeatTimeout/4) {
 			return
 		}
 	}
@@ -21,34 +22,28 @@ func (m *member) lead(ctx context.Context) {
 	loops.Go(func() { m.lessor.Run(ctx) })
 	loops.Go(func() { m.compactor.Run(ctx) })
 	for {
-		m.membership.align(ctx)
+		m.manager.Align(ctx)
 		if err := m.updateCluster(ctx); err != nil {
 			m.cfg.Logger.Debug("cannot update the version or the limits of the cluster", "error", err)
 		}
-		if !sleep(ctx, beat.Until(m.cfg.HeartbeatTimeout/4)) {
+		if !wait.Sleep(ctx, beat.Until(m.cfg.HeartbeatTimeout/4)) {
 			return
 		}
 	}
 }
 
 // establish writes what the cluster must know from its leader: the cluster's ID, name, version and limits, and the
-// leader's addresses. A leader that is being removed gets no new row, unless no other voter would stay: it has then
-// created the cluster, or was recovered.
+// leader's addresses.
 func (m *member) establish(ctx context.Context) error {
 	if err := m.updateCluster(ctx); err != nil {
 		return err
 	}
-	m.membership.changes.Lock()
-	defer m.membership.changes.Unlock()
-	if self := serverOf(m.self); !m.membership.hasRow(self) && len(m.membership.stayingVoters(self.ID)) > 0 {
-		return nil
-	}
-	return m.membership.update(ctx, m.self)
+	return m.manager.RegisterSelf(ctx)
 }
 
 func (m *member) updateCluster(ctx context.Context) error {
-	if err := m.raiseVersion(ctx); err != nil {
+	if err := m.manager.RaiseVersion(ctx); err != nil {
 		return err
 	}
-	return m.storeLimits(ctx)
+	return m.storeLimits(ctx, m.write)
 }

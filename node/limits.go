@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"kv/node/compactor"
 	"kv/node/fsm"
+	"kv/node/internal/admin"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -26,50 +28,58 @@ func limitsOf(c Config) givenLimits {
 	return givenLimits{c.QuotaBytes, history}
 }
 
+// limits are the quota and the limits of the history, as one member sees them.
+type limits struct {
+	given   givenLimits
+	cfg     *Config // has the defaults
+	machine *fsm.Machine
+}
+
 // quota returns the quota that applies while this member leads.
-func (m *member) quota() uint64 {
-	return firstOf(m.given.quota, m.machine.Stats().Quota, m.cfg.QuotaBytes)
+func (l *limits) quota() uint64 {
+	return cmp.Or(l.given.quota, l.machine.Stats().Quota, l.cfg.QuotaBytes)
 }
 
 // chosenHistory returns the limits of the history that an operator has set, here or at an earlier leader.
-func (m *member) chosenHistory() fsm.HistoryLimits {
-	given, stored := m.given.history, m.machine.HistoryLimits()
+func (l *limits) chosenHistory() fsm.HistoryLimits {
+	given, stored := l.given.history, l.machine.HistoryLimits()
 	return fsm.HistoryLimits{
-		Changes: firstOf(given.Changes, stored.Changes),
-		Bytes:   firstOf(given.Bytes, stored.Bytes),
-		Age:     firstOf(given.Age, stored.Age),
+		Changes: cmp.Or(given.Changes, stored.Changes),
+		Bytes:   cmp.Or(given.Bytes, stored.Bytes),
+		Age:     cmp.Or(given.Age, stored.Age),
 	}
 }
 
 // historyLimits returns the limits of the history that apply while this member leads.
-func (m *member) historyLimits() compactor.Limits {
-	chosen := m.chosenHistory()
+func (l *limits) historyLimits() compactor.Limits {
+	chosen := l.chosenHistory()
 	return compactor.Limits{
-		Changes: firstOf(int(chosen.Changes), m.cfg.HistoryRevisions),
-		Bytes:   min(firstOf(chosen.Bytes, m.cfg.HistoryBytes), m.quota()),
-		Age:     firstOf(chosen.Age, m.cfg.HistoryAge),
+		Changes: cmp.Or(int(chosen.Changes), l.cfg.HistoryRevisions),
+		Bytes:   min(cmp.Or(chosen.Bytes, l.cfg.HistoryBytes), l.quota()),
+		Age:     cmp.Or(chosen.Age, l.cfg.HistoryAge),
 	}
 }
 
 // storeLimits writes the limits that differ from the cluster's.
-func (m *member) storeLimits(ctx context.Context) error {
-	if old, quota := m.machine.Stats().Quota, m.quota(); quota != old {
-		if err := m.write(ctx, &kvv1.Command{Op: &kvv1.Command_SetQuota{SetQuota: &kvv1.SetQuotaCommand{Bytes: quota}}}); err != nil {
+func (l *limits) storeLimits(ctx context.Context, write func(context.Context, *kvv1.Command) error) error {
+	if old, quota := l.machine.Stats().Quota, l.quota(); quota != old {
+		if err := write(ctx, &kvv1.Command{Op: &kvv1.Command_SetQuota{SetQuota: &kvv1.SetQuotaCommand{Bytes: quota}}}); err != nil {
 			return err
 		}
 		if old != 0 {
-			m.cfg.Logger.Warn("changed the quota of the cluster to this member's -quota-bytes", "from", size(int64(old)), "to", size(int64(quota)))
+			l.cfg.Logger.Warn("changed the quota of the cluster to this member's -quota-bytes",
+				"from", admin.Size(int64(old)), "to", admin.Size(int64(quota)))
 		}
 	}
-	old, chosen := m.machine.HistoryLimits(), m.chosenHistory()
-	if chosen == old || m.machine.Version() < kvv1.Version3 {
+	old, chosen := l.machine.HistoryLimits(), l.chosenHistory()
+	if chosen == old || l.machine.Version() < kvv1.Version3 {
 		return nil
 	}
-	if err := m.write(ctx, &kvv1.Command{Op: &kvv1.Command_SetHistoryLimits{SetHistoryLimits: chosen.Message()}}); err != nil {
+	if err := write(ctx, &kvv1.Command{Op: &kvv1.Command_SetHistoryLimits{SetHistoryLimits: chosen.Message()}}); err != nil {
 		return err
 	}
-	limits := m.historyLimits()
-	m.cfg.Logger.Info("set the history limits of the cluster to this member's flags",
-		"changes", limits.Changes, "size", size(int64(limits.Bytes)), "age", limits.Age)
+	history := l.historyLimits()
+	l.cfg.Logger.Info("set the history limits of the cluster to this member's flags",
+		"changes", history.Changes, "size", admin.Size(int64(history.Bytes)), "age", history.Age)
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
+	"kv/node/internal/safeguard"
 	"kv/node/storage"
 	"kv/node/transport"
 	"kv/proto/dial"
@@ -89,7 +90,7 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		return nil, err
 	}
 	r.survivor, err = consensus.ReadSurvivor(r.stores)
-	if damaged != nil && errors.Is(err, fsm.ErrStopped) { // the identity would have said that the log is one of e01555d
+	if damaged != nil && errors.Is(err, fsm.ErrStopped) { // the identity would have said that the log has protocol 1
 		r.stores.Migrated = true
 		r.survivor, err = consensus.ReadSurvivor(r.stores)
 	}
@@ -126,7 +127,7 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		return nil, removedError(r.id.Name, dataDir)
 	case !slices.Contains(r.Voters, r.Name):
 		return nil, fmt.Errorf("%s does not vote and may lack most of the data; recover a voter: %q", r.Name, r.Voters)
-	case checkDiverged(r.dir) != nil: // it has what the running members lack
+	case safeguard.CheckDiverged(r.dir) != nil: // it has what the running members lack
 		return r, nil
 	case damaged != nil:
 		return r, r.probe(ctx, "")
@@ -196,7 +197,7 @@ func (r *Recovery) Run() error {
 	if err := r.survivor.Recover(consensus.ServerID(r.id.Name, r.id.Incarnation), r.id.ClusterID, r.id.ClusterName); err != nil {
 		return fmt.Errorf("recover cluster: %w", err)
 	}
-	if err := r.dir.RemoveFile(divergedFile); err != nil {
+	if err := safeguard.ClearDiverged(r.dir); err != nil {
 		return err
 	}
 	r.ClusterID, r.id.Recovering = r.id.ClusterID, false

@@ -2,21 +2,16 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
-	"slices"
 
 	"kv/node/auth"
-	"kv/node/consensus"
 	"kv/node/fsm"
+	"kv/node/internal/membership"
 	"kv/node/storage"
-	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
-	"kv/proto/pki"
 )
 
 // secured decides whether the node belongs to a secured cluster, or will. exposed says that it listens beyond loopback.
@@ -35,7 +30,8 @@ func (c Config) secured(id storage.Identity, exposed bool) (bool, error) {
 	case !asked && (!exposed || c.AllowAnyone):
 		return false, nil
 	case !c.Bootstrap && c.Token == "":
-		return false, errors.New("a node that is secured or listens beyond loopback needs -bootstrap, or -join with -token: run `kv token` as an admin to get one")
+		return false, errors.New("a node that is secured or listens beyond loopback needs -bootstrap, or -join with -token: " +
+			"run `kv token` as an admin to get one")
 	}
 	return true, nil
 }
@@ -65,9 +61,9 @@ func (n *Node) openGuard() error {
 			return users
 		},
 		Members: func() []string {
-			ids := []string{memberID(n.self)}
+			ids := []string{membership.ServerID(n.self)}
 			if m := n.member.Load(); m != nil {
-				for _, s := range m.peers() {
+				for _, s := range m.roster.Peers() {
 					ids = append(ids, s.ID)
 				}
 			}
@@ -81,15 +77,40 @@ func (n *Node) openGuard() error {
 	return nil
 }
 
-func (n *Node) appliedInTerm() bool {
-	m := n.member.Load()
-	return m != nil && m.appliedInTerm()
+// askMembers is auth.Config.AskMembers.
+func (n *Node) askMembers() ([]string, error) {
+	m, err := n.currentMember()
+	if err != nil {
+		return nil, err
+	}
+	return m.newcomers.AskVoters(m.ctx), nil
 }
 
-// appliedInTerm reports whether this member has applied an entry of its current term, and so all earlier ones.
-func (m *member) appliedInTerm() bool {
-	_, term := m.machine.Applied()
-	return term == m.consensus.Term()
+// newestView is auth.Config.Newest.
+func (n *Node) newestView() auth.View {
+	m := n.member.Load()
+	if m == nil {
+		return auth.View{}
+	}
+	return m.newcomers.NewestView()
+}
+
+// refuseStranger returns ErrRemoved for a former member of this cluster that looks for the others, and ErrNoLeader while
+// this member starts and knows nobody yet.
+func (n *Node) refuseStranger(ctx context.Context, p auth.Peer) error {
+	m, err := n.currentMember()
+	if errors.Is(err, kverr.ErrNoLeader) {
+		return err
+	}
+	if m == nil {
+		return nil
+	}
+	return m.roster.RefuseRemoved(ctx, p)
+}
+
+func (n *Node) appliedInTerm() bool {
+	m := n.member.Load()
+	return m != nil && m.replica.AppliedInTerm()
 }
 
 func (c Config) keyring(dir *storage.Dir) auth.KeyringConfig {
@@ -97,6 +118,14 @@ func (c Config) keyring(dir *storage.Dir) auth.KeyringConfig {
 		Dir: dir, Name: c.Name, Address: c.Advertise, Hosts: c.hosts(),
 		External: c.TLS, Lifetime: c.CertificateLifetime, Now: c.Now, Logger: c.Logger,
 	}
+}
+
+// keyring returns the node's keys; nil in an open cluster.
+func (n *Node) keyring() *auth.Keyring {
+	if n.guard == nil {
+		return nil
+	}
+	return n.guard.Keyring
 }
 
 // createCA creates the CA of a new cluster, if that needs one.
@@ -117,88 +146,4 @@ func (n *Node) CredentialsFile() string {
 		return ""
 	}
 	return filepath.Join(n.dir.Path(), auth.CredentialsFile)
-}
-
-// peers returns the other members. Until the log has the entry that added this one, they are the seed peers:
-// older entries name members that may have been removed since.
-func (m *member) peers() []consensus.Server {
-	servers, self := m.consensus.Servers(), memberID(m.self)
-	isSelf := func(s consensus.Server) bool { return s.ID == self }
-	if !slices.ContainsFunc(servers, isSelf) && len(m.id.SeedPeers) > 0 {
-		servers = nil
-		for _, p := range m.id.SeedPeers {
-			servers = append(servers, consensus.Server{ID: p.ID, Address: p.Address})
-		}
-	}
-	return slices.DeleteFunc(servers, isSelf)
-}
-
-// memberTLS returns the configuration for the client port of another member; nil in an open cluster.
-func (m *member) memberTLS() *tls.Config {
-	if m.guard == nil {
-		return nil
-	}
-	return m.guard.DialTLS("")
-}
-
-// enroll asks the member at a client address to add this node, with its token.
-func (n *Node) enroll(ctx context.Context, addr string) (joined, error) {
-	keyring := n.guard.Keyring
-	token, err := pki.ParseToken(n.cfg.Token, pki.Member)
-	if err != nil {
-		return joined{}, err
-	}
-	req, err := keyring.EnrollRequest(token, n.self)
-	if err != nil {
-		return joined{}, err
-	}
-	conn, err := dialKV(n.tcp, addr, pki.ClientTLS(nil, func(chain []*x509.Certificate) error {
-		if keyring.External() {
-			_, err := pki.VerifyServer(chain, keyring.Credentials().CAs, n.cfg.Now())
-			return err
-		}
-		return token.VerifyServer(chain, n.cfg.Now())
-	}))
-	if err != nil {
-		return joined{}, err
-	}
-	defer conn.Close()
-	resp, err := kvv1.NewAuthClient(conn).Enroll(ctx, req)
-	if err != nil {
-		return joined{}, conn.explain(err)
-	}
-	if !keyring.External() {
-		ca, err := auth.ParseCA(resp.GetCa())
-		if err == nil {
-			err = keyring.SetCA(ca)
-		}
-		if err != nil {
-			return joined{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
-		}
-	}
-	if err := keyring.SetAdmission(resp.GetAdmission()); err != nil {
-		return joined{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
-	}
-	return joined{id: resp.GetHeader().GetClusterId(), name: resp.GetClusterName(), members: resp.GetMembers()}, nil
-}
-
-// authService returns the service Auth. Errors: ErrNotSecured, and those of currentMember.
-func (n *Node) authService() (any, error) {
-	if n.guard == nil {
-		return nil, kverr.ErrNotSecured
-	}
-	m, err := n.currentMember()
-	if err != nil {
-		return nil, err
-	}
-	return &auth.Service{
-		Guard:   n.guard,
-		Machine: m.machine,
-		Write:   m.write,
-		Header:  func() *kvv1.Header { return m.header(m.machine.Revision()) },
-		Join: func(ctx context.Context, row *kvv1.Member, admit func() error) error {
-			_, err := m.membership.join(ctx, &kvv1.JoinRequest{Member: row}, admit)
-			return err
-		},
-	}, nil
 }

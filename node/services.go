@@ -2,11 +2,15 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/auth"
+	"kv/node/compactor"
 	"kv/node/connlimit"
 	"kv/node/etcd"
+	"kv/node/internal/admin"
 	"kv/node/lease"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
@@ -17,30 +21,6 @@ import (
 // for the member.
 func (n *Node) newServer() {
 	counts := server.NewCounts()
-	gate := &server.Gate{
-		ClusterID: func() string { return n.identity().ClusterID },
-		Leads: func() bool {
-			m := n.member.Load()
-			return m != nil && m.consensus.IsLeader()
-		},
-		Forward: func(ctx context.Context, method string, req, resp proto.Message) error {
-			m, err := n.currentMember()
-			if err != nil {
-				return err
-			}
-			return m.forward(ctx, method, req, resp)
-		},
-		WriteFailed: func(err error) {
-			term, _ := n.Leads()
-			n.cfg.Events.AddFailedWrites(err, term, 1)
-			n.noteFailedWrite(err)
-		},
-		Guard:     n.guard,
-		Limits:    n.cfg.Limits,
-		Admission: server.NewAdmission(n.cfg.Bounds, nil),
-		Counts:    counts,
-		Logger:    n.cfg.Logger,
-	}
 	ofMember := func(service func(*member) any) func() (any, error) {
 		return func() (any, error) {
 			m, err := n.servingMember()
@@ -50,8 +30,8 @@ func (n *Node) newServer() {
 			return service(m), nil
 		}
 	}
-	n.cluster = &clusterService{node: n, counts: counts, hashing: make(chan struct{}, 1)}
-	n.server = server.New(gate, []server.Service{
+	n.cluster = n.newClusterService(counts)
+	n.server = server.New(n.newGate(counts), []server.Service{
 		{Desc: &kvv1.KV_ServiceDesc, Implementation: ofMember(func(m *member) any { return m.kv })},
 		{Desc: &kvv1.Leases_ServiceDesc, Implementation: ofMember(func(m *member) any { return leaseService{m.kv, m.lessor} })},
 		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: func() (any, error) { return n.cluster, nil }},
@@ -78,19 +58,104 @@ func (n *Node) newServer() {
 	})
 }
 
-// currentMember returns the member, or the reason why there is none: the node has stopped, is still
-// starting (ErrNoLeader, as this passes), or belongs to no cluster (ErrWaiting).
-func (n *Node) currentMember() (*member, error) {
-	if err := n.Err(); err != nil {
-		return nil, kverr.ErrStopping.Withf("node %q stopped: %v", n.cfg.Name, err)
+// newGate returns the gate that each call passes.
+func (n *Node) newGate(counts *server.Counts) *server.Gate {
+	return &server.Gate{
+		ClusterID: func() string { return n.identity().ClusterID },
+		Leads: func() bool {
+			m := n.member.Load()
+			return m != nil && m.consensus.IsLeader()
+		},
+		Forward: func(ctx context.Context, method string, req, resp proto.Message) error {
+			m, err := n.currentMember()
+			if err != nil {
+				return err
+			}
+			return m.forwarder.Call(ctx, method, req, resp)
+		},
+		WriteFailed: func(err error) {
+			term, _ := n.Leads()
+			n.cfg.Events.AddFailedWrites(err, term, 1)
+			if m := n.member.Load(); m != nil && errors.Is(err, kverr.ErrQuota) {
+				n.monitor.QuotaRefused(m.machine.Stats().LiveBytes)
+			}
+		},
+		Guard:     n.guard,
+		Limits:    n.cfg.Limits,
+		Admission: server.NewAdmission(n.cfg.Bounds, nil),
+		Counts:    counts,
+		Logger:    n.cfg.Logger,
 	}
-	if m := n.member.Load(); m != nil {
-		return m, nil
+}
+
+// newClusterService returns the service Cluster.
+func (n *Node) newClusterService(counts *server.Counts) *admin.Service {
+	c := n.cfg
+	return admin.New(admin.Config{
+		Node: n,
+		Self: n.self,
+		Settings: admin.Settings{
+			HeartbeatTimeout: c.HeartbeatTimeout,
+			ElectionTimeout:  c.ElectionTimeout,
+			StallTimeout:     c.StallTimeout,
+			SnapshotBytes:    c.SnapshotBytes,
+			TrailingEntries:  c.TrailingEntries,
+			QuotaBytes:       c.QuotaBytes,
+			History:          compactor.Limits{Changes: c.HistoryRevisions, Bytes: c.HistoryBytes, Age: c.HistoryAge},
+			Limits:           c.Limits,
+			Bounds:           c.Bounds,
+		},
+		Events:   c.Events,
+		Counts:   counts,
+		Started:  n.started,
+		Joined:   n.joined,
+		Stopping: n.ctx.Done(),
+		Member:   func() *admin.Member { return adminParts(n.member.Load()) },
+		Running: func() (*admin.Member, error) {
+			m, err := n.currentMember()
+			return adminParts(m), err
+		},
+		Resources: n.resources,
+	})
+}
+
+// adminParts returns the parts of a member that the service Cluster uses; nil for no member.
+func adminParts(m *member) *admin.Member {
+	if m == nil {
+		return nil
 	}
-	if n.cfg.Bootstrap || n.identity().ClusterID != "" {
-		return nil, kverr.ErrNoLeader.Withf("node %q is starting", n.cfg.Name)
+	return &admin.Member{
+		Replica:      m.replica,
+		Roster:       m.roster,
+		Manager:      m.manager,
+		Registration: m.registration,
+		Forwarder:    m.forwarder,
+		Log:          m.stores.Log,
+		Recorder:     m.recorder,
+		Watches:      m.watches,
+		Limits:       func() (uint64, compactor.Limits) { return m.quota(), m.historyLimits() },
 	}
-	return nil, kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet", n.cfg.Name)
+}
+
+// authService returns the service Auth. Errors: ErrNotSecured, and those of currentMember.
+func (n *Node) authService() (any, error) {
+	if n.guard == nil {
+		return nil, kverr.ErrNotSecured
+	}
+	m, err := n.currentMember()
+	if err != nil {
+		return nil, err
+	}
+	return &auth.Service{
+		Guard:   n.guard,
+		Machine: m.machine,
+		Write:   m.write,
+		Header:  m.replica.CurrentHeader,
+		Join: func(ctx context.Context, row *kvv1.Member, admit func() error) error {
+			_, err := m.manager.Add(ctx, &kvv1.JoinRequest{Member: row}, admit)
+			return err
+		},
+	}, nil
 }
 
 // leaseService is the service Leases. Leases are granted and revoked like keys are written.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"kv/node/fsm"
 	"kv/node/latency"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -36,7 +37,7 @@ func (n *Node) Stats() Stats {
 	counts := n.server.Gate().Counts
 	s := Stats{
 		Status:      status,
-		Stalls:      n.disk.stalls.Load(),
+		Stalls:      n.monitor.Stalls(),
 		Syncs:       &n.syncs,
 		Writes:      counts.Writes(),
 		Failures:    counts.Failures(),
@@ -46,20 +47,28 @@ func (n *Node) Stats() Stats {
 	if m == nil {
 		return s
 	}
-	if n.guard != nil {
-		s.CertificateExpiry = firstToExpire(certificatePath(n.guard.Keyring.Credentials())).NotAfter
-	}
+	s.CertificateExpiry = n.monitor.CertificateExpiry()
 	s.LeaderChanges = m.recorder.LeaderChanges()
 	for _, server := range m.consensus.Servers() {
 		if !server.Voter {
 			continue
 		}
 		s.Voters++
-		if status.GetRole() == kvv1.Role_ROLE_LEADER && (server.ID == memberID(m.self) || m.consensus.Follower(server.ID).Answers) {
+		if status.GetRole() == kvv1.Role_ROLE_LEADER && (server.ID == m.replica.ID || m.consensus.Follower(server.ID).Answers) {
 			s.ReachableVoters++
 		}
 	}
 	return s
+}
+
+// resources returns what a member with a state can run out of.
+func (n *Node) resources(state fsm.Stats) *kvv1.Resources {
+	r := n.monitor.Report(state)
+	r.Connections, r.MaxConnections = uint64(n.server.Connections()), uint64(n.server.MaxConnections())
+	if err := n.Live(); err != nil {
+		r.Failure = err.Error()
+	}
+	return r
 }
 
 // Live returns why the node does not work: it has stopped, its disk fails or hangs, or its files were deleted. A node
@@ -69,7 +78,7 @@ func (n *Node) Live() error {
 		return err
 	}
 	if m := n.member.Load(); m != nil {
-		return cmp.Or(m.consensus.Status().DiskErr, m.deletion())
+		return cmp.Or(m.consensus.Status().DiskErr, m.files.Err())
 	}
 	return nil
 }

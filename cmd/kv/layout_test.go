@@ -160,9 +160,9 @@ var ownSockets = map[string][]string{
 	// The operating system's dial.Network.
 	"kv/proto/dial/tcp.go": {"net.Listen", "net.Dialer", "net.DefaultResolver"},
 	// They give gRPC a dialer that uses package dial.
-	"kv/client/internal/route/pool.go": {"grpc.NewClient"},
-	"kv/node/join.go":                  {"grpc.NewClient"},
-	"kv/node/transport/conn.go":        {"grpc.NewClient"},
+	"kv/client/internal/route/pool.go":          {"grpc.NewClient"},
+	"kv/node/internal/clientport/clientport.go": {"grpc.NewClient"},
+	"kv/node/transport/conn.go":                 {"grpc.NewClient"},
 	// A playground reserves real ports unless it has a dial.Network.
 	"kv/node/playground/ports.go":          {"net.Listen", "net.ListenPacket"},
 	"kv/node/playground/bindport_linux.go": {"unix.Socket"},

@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// maxStatusWait bounds how long a Status waits for a change.
+const maxStatusWait = time.Minute
+
+// awaitChange returns the state version. If the request has seen it and has a wait time, it first waits for a
+// change until that time, ctx or the node ends.
+func (s *Service) awaitChange(ctx context.Context, req *kvv1.StatusRequest) uint64 {
+	version, changed := s.stateVersion()
+	if req.GetWaitMs() == 0 {
+		return version
+	}
+	timeout := time.NewTimer(time.Duration(min(req.GetWaitMs(), uint64(maxStatusWait.Milliseconds()))) * time.Millisecond)
+	defer timeout.Stop()
+	for version == req.GetSeenVersion() {
+		select {
+		case <-changed:
+			version, changed = s.stateVersion()
+		case <-timeout.C:
+			return version
+		case <-s.cfg.Stopping:
+			return version
+		case <-ctx.Done():
+			return version
+		}
+	}
+	return version
+}
+
+// stateVersion returns a number that changes with the role, the leader and the membership, and a channel that
+// the next change closes. Each run of a node has other numbers.
+func (s *Service) stateVersion() (version uint64, changed <-chan struct{}) {
+	version = uint64(s.cfg.Started.UnixNano())
+	m := s.cfg.Member()
+	if m == nil {
+		return version, s.cfg.Joined
+	}
+	changes, changed := m.Consensus.Changes()
+	return version + 1 + changes, changed
+}
+
+// Status implements kvv1.ClusterServer. It never fails.
+func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.StatusResponse, error) {
+	version := s.awaitChange(ctx, req) // read before the state, so that no change is missed
+	_, cluster := s.cfg.Node.Cluster()
+	resp := &kvv1.StatusResponse{
+		StateVersion:    version,
+		ProtocolVersion: kvv1.ProtocolVersion,
+		Self:            s.cfg.Self,
+		ClusterName:     cluster,
+		UptimeMs:        uint64(time.Since(s.cfg.Started).Milliseconds()),
+		Requests:        s.cfg.Counts.Message(),
+	}
+	m := s.cfg.Member()
+	if m == nil {
+		resp.Header = &kvv1.Header{Member: s.cfg.Self.GetName()}
+		resp.Role = kvv1.Role_ROLE_WAITING
+		return resp, nil
+	}
+	resp.Header = m.CurrentHeader()
+	status := m.Consensus.Status()
+	resp.Role, resp.ClusterVersion = status.Role, m.Machine.Version()
+	if errors.Is(s.cfg.Node.Err(), kverr.ErrRemoved) {
+		resp.Role = kvv1.Role_ROLE_REMOVED
+	}
+	resp.CommitIndex, resp.LastLogIndex, resp.LastSnapshotIndex = status.CommitIndex, status.LastIndex, status.SnapshotIndex
+	resp.Freshness = m.Freshness()
+	resp.StalledMs = uint64(status.Stalled.Milliseconds())
+	resp.Unreachable, resp.WantedBy = m.Consensus.Unreachable(), m.Consensus.WantedBy()
+	state := m.Machine.Stats()
+	resp.Keys, resp.LiveBytes, resp.QuotaBytes = uint64(state.Keys), state.LiveBytes, state.Quota
+	resp.OldestRevision, resp.HistoryChanges, resp.HistoryBytes = state.Oldest, uint64(state.HistoryChanges), state.HistoryBytes
+	resp.Leases, resp.Sessions = uint64(state.Leases), uint64(state.Sessions)
+	resp.Resources = s.cfg.Resources(state)
+	resp.Watches = uint64(m.Watches.Watches())
+	return resp, nil
+}
+
+// Members implements kvv1.ClusterServer. The leader answers it, or this member from its own state if no leader
+// can be reached. Errors: ErrWaiting, ErrStopping, and ErrNoLeader while the node starts.
+func (s *Service) Members(ctx context.Context, req *kvv1.MembersRequest) (*kvv1.MembersResponse, error) {
+	m, err := s.cfg.Running()
+	if err != nil {
+		return nil, err
+	}
+	if m.Consensus.IsLeader() {
+		return m.Roster.List(true), nil
+	}
+	resp := new(kvv1.MembersResponse)
+	if m.Forwarder.Call(ctx, kvv1.Cluster_Members_FullMethodName, req, resp) == nil {
+		return resp, nil
+	}
+	if _, err := s.cfg.Running(); err != nil { // it may have stopped meanwhile
+		return nil, err
+	}
+	return m.Roster.List(false), nil
+}

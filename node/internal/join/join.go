@@ -1,0 +1,173 @@
+// Package join asks a cluster to add a node that has none. Package membership answers at the leader.
+package join
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+
+	"kv/node/auth"
+	"kv/node/internal/clientport"
+	"kv/node/transport"
+	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+	"kv/proto/pki"
+)
+
+// Request is a node's request to become a member.
+type Request struct {
+	Self *kvv1.Member
+
+	// Keyring and Token are for a secured cluster. Keyring gets the CA and the admission; nil asks an open cluster.
+	Keyring *auth.Keyring
+	Token   string
+	Now     func() time.Time // the clock for certificates
+
+	TCP         *dial.TCP
+	DialOptions []grpc.DialOption // for the leader's Raft port
+
+	ElectionTimeout time.Duration // the unit of time for one attempt
+	Timeout         time.Duration // for all attempts; 0 for none
+	Logger          *slog.Logger
+}
+
+// Cluster is the cluster that has added a node.
+type Cluster struct {
+	ID, Name string
+	Members  []*kvv1.Member
+	Migrated bool // see storage.Identity
+}
+
+// Send tries the client addresses in turn until a leader has added the node.
+func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
+	if r.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.Timeout)
+		defer cancel()
+	}
+	var last error
+	rounds := 0
+	attempt := func() (Cluster, error) {
+		var passing, wrong error
+		rounds++ // each has more time: a join takes about ten round trips
+		for _, addr := range addrs {
+			resp, err := r.askOne(ctx, addr, time.Duration(3*min(rounds, 4))*r.ElectionTimeout)
+			if err == nil {
+				return resp, nil
+			}
+			switch e := kverr.FromStatus(err); {
+			case temporary(e):
+				passing = err
+			case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrUntrusted): // another address may be right
+				wrong = err
+			default:
+				last = err
+				return Cluster{}, backoff.Permanent(err)
+			}
+		}
+		if passing == nil {
+			last = cmp.Or[error](wrong, kverr.ErrInvalid.Withf("no address to join"))
+			return Cluster{}, backoff.Permanent(last)
+		}
+		if last == nil || ctx.Err() == nil { // the error of an ended ctx says nothing about the node
+			last = cmp.Or(wrong, passing)
+		}
+		return Cluster{}, last
+	}
+	schedule := backoff.NewExponentialBackOff()
+	schedule.InitialInterval, schedule.MaxInterval = 100*time.Millisecond, 2*time.Second
+	resp, err := backoff.Retry(ctx, attempt, backoff.WithBackOff(schedule), backoff.WithMaxElapsedTime(0),
+		backoff.WithNotify(func(err error, wait time.Duration) {
+			r.Logger.Warn("cannot join yet, retrying", "error", err, "retry-in", wait.Round(time.Millisecond))
+		}))
+	if err != nil && last != nil {
+		err = last
+	}
+	return resp, err
+}
+
+// temporary reports whether a join may succeed when it is retried.
+func temporary(e *kverr.Error) bool {
+	return e.Code == codes.Unavailable || e.Outcome == kverr.Unknown ||
+		e.Is(kverr.ErrNodeUnreachable) || e.Is(kverr.ErrWaiting) || e.Is(kverr.ErrOverloaded)
+}
+
+// askOne asks the member at a client address for the leader, and the leader to add this node. A join may
+// be repeated, so an unknown outcome does no harm.
+func (r Request) askOne(ctx context.Context, addr string, timeout time.Duration) (Cluster, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if r.Keyring != nil {
+		return r.enroll(ctx, addr)
+	}
+	if _, err := clientport.Status(ctx, r.TCP, addr, nil); err != nil {
+		return Cluster{}, err
+	}
+	members, err := clientport.Members(ctx, r.TCP, addr, nil)
+	if err != nil {
+		return Cluster{}, err
+	}
+	var rows []*kvv1.Member
+	for _, s := range members.GetMembers() {
+		rows = append(rows, s.GetMember())
+	}
+	leader := slices.IndexFunc(rows, func(m *kvv1.Member) bool { return m.GetName() == members.GetHeader().GetLeader().GetName() })
+	if leader < 0 {
+		return Cluster{}, kverr.ErrNoLeader.Withf("the member at %s cannot reach a leader", addr)
+	}
+	options := append((&dial.Dialer{TCP: r.TCP}).Options(), r.DialOptions...)
+	resp, err := transport.Join(ctx, rows[leader].GetRaftAddress(), &kvv1.JoinRequest{Member: r.Self}, options...)
+	if err != nil {
+		return Cluster{}, kverr.FromStatus(err)
+	}
+	return Cluster{ID: resp.GetClusterId(), Name: resp.GetClusterName(), Members: rows, Migrated: resp.GetMigrated()}, nil
+}
+
+// enroll asks the member at a client address to add this node, with its token.
+func (r Request) enroll(ctx context.Context, addr string) (Cluster, error) {
+	keyring := r.Keyring
+	token, err := pki.ParseToken(r.Token, pki.Member)
+	if err != nil {
+		return Cluster{}, err
+	}
+	req, err := keyring.EnrollRequest(token, r.Self)
+	if err != nil {
+		return Cluster{}, err
+	}
+	conn, err := clientport.Dial(r.TCP, addr, pki.ClientTLS(nil, func(chain []*x509.Certificate) error {
+		if keyring.External() {
+			_, err := pki.VerifyServer(chain, keyring.Credentials().CAs, r.Now())
+			return err
+		}
+		return token.VerifyServer(chain, r.Now())
+	}))
+	if err != nil {
+		return Cluster{}, err
+	}
+	defer conn.Close()
+	resp, err := kvv1.NewAuthClient(conn).Enroll(ctx, req)
+	if err != nil {
+		return Cluster{}, conn.Explain(err)
+	}
+	if !keyring.External() {
+		ca, err := auth.ParseCA(resp.GetCa())
+		if err == nil {
+			err = keyring.SetCA(ca)
+		}
+		if err != nil {
+			return Cluster{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
+		}
+	}
+	if err := keyring.SetAdmission(resp.GetAdmission()); err != nil {
+		return Cluster{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
+	}
+	return Cluster{ID: resp.GetHeader().GetClusterId(), Name: resp.GetClusterName(), Members: resp.GetMembers()}, nil
+}

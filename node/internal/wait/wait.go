@@ -1,0 +1,19 @@
+// Package wait has the pause of a loop that ends with its context.
+package wait
+
+import (
+	"context"
+	"time"
+)
+
+// Sleep waits for d and reports false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

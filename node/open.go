@@ -1,0 +1,222 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"syscall"
+	"time"
+
+	"kv/node/auth"
+	"kv/node/diag"
+	"kv/node/internal/beat"
+	"kv/node/internal/resources"
+	"kv/node/internal/safeguard"
+	"kv/node/storage"
+	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// Open starts a node from its data directory. If the directory belongs to a cluster, the node is a member
+// again. If not, the node creates a cluster if cfg.Bootstrap is set, and otherwise waits for Join. Errors: a
+// port or the directory is in use, the directory is damaged or has another format, the member was removed.
+func Open(cfg Config) (_ *Node, err error) {
+	cfg = cfg.withoutDeprecated()
+	n := &Node{
+		started:      time.Now(),
+		tcp:          &dial.TCP{Network: cfg.Network},
+		stopRefusing: func() {},
+		joined:       make(chan struct{}),
+		ended:        make(chan struct{}),
+	}
+	n.done = sync.OnceFunc(func() { close(n.ended) })
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	if cfg.DataDir == "" {
+		cfg.DataDir = DefaultDataDir
+	}
+	if n.dir, err = storage.OpenDir(cfg.DataDir, cfg.DiskHook); errors.Is(err, storage.ErrLocked) {
+		return nil, fmt.Errorf("%w: choose another with -data-dir or DATA_DIR", err)
+	} else if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			n.dir.Close()
+		}
+	}()
+	if n.id, err = n.dir.Identity(); err != nil {
+		return nil, err
+	}
+	kv, err := n.configure(cfg)
+	if err != nil {
+		return nil, err
+	}
+	path, _ := filepath.Abs(cfg.DataDir) // fails only without a working directory
+	n.cfg.Logger.Info("using the data directory", "data-dir", cmp.Or(path, cfg.DataDir), "new", n.id.ClusterID == "")
+	n.cfg.Events.Add(&kvv1.Event{Kind: kvv1.Event_KIND_STARTED, Version: Version})
+	n.monitor = resources.NewMonitor(resources.Config{
+		DataDir:       n.cfg.DataDir,
+		SnapshotBytes: n.cfg.SnapshotBytes,
+		SegmentBytes:  n.cfg.SegmentBytes,
+		Keyring:       n.keyring(),
+	})
+	n.newServer()
+	n.loops.Go(func() {
+		if err := n.server.Serve(kv); err != nil {
+			n.fail(err)
+		}
+	})
+	n.loops.Go(n.watchHealth)
+	if n.guard != nil {
+		n.loops.Go(func() { n.guard.Run(n.ctx) })
+	}
+	if err := n.start(); err != nil {
+		n.end(&kvv1.Event{Failure: diag.Failure(err)}, func(m *member) { m.close() })
+		return nil, err
+	}
+	return n, nil
+}
+
+// configure completes the configuration, binds the ports and saves the identity.
+func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
+	if n.id.Removed {
+		return nil, removedError(n.id.Name, cfg.DataDir)
+	}
+	if n.id.Recovering {
+		return nil, fmt.Errorf("the recovery of %s was interrupted: run kv recover again", cfg.DataDir)
+	}
+	if err := safeguard.CheckDiverged(n.dir); err != nil {
+		return nil, err
+	}
+	if cfg.Name != "" && n.id.ClusterID != "" && cfg.Name != n.id.Name {
+		return nil, fmt.Errorf("data directory %s belongs to node %q, not %q: start that node without -node-id and NODE_ID, "+
+			"or give a new node another directory with -data-dir or DATA_DIR", cfg.DataDir, n.id.Name, cfg.Name)
+	}
+	cfg = portsOf(cfg)
+	chosen := cfg
+	n.cfg, n.given = cfg.withDefaults(n.id), limitsOf(cfg)
+	if err := cmp.Or(n.cfg.validate(), chosen.checkHosts(n.id)); err != nil {
+		return nil, err
+	}
+	if n.cfg.ExtraHosts, err = rememberExtraHosts(n.dir, n.cfg.ExtraHosts); err != nil {
+		return nil, err
+	}
+	if kv, err = n.listen(n.cfg.KVListener, n.cfg.KVPort, "KV_PORT", "-kv-port"); err != nil {
+		return nil, err
+	}
+	if n.raftListener, err = n.listen(n.cfg.RaftListener, n.cfg.RaftPort, "RAFT_PORT", "-raft-port"); err != nil {
+		kv.Close()
+		return nil, err
+	}
+	n.plainRaft = n.raftListener
+	if wrap := n.cfg.WrapListener; wrap != nil {
+		kv, n.raftListener = wrap(kv), wrap(n.raftListener)
+	}
+	if err := n.identify(chosen, exposed(kv) || exposed(n.raftListener)); err != nil {
+		kv.Close()
+		n.raftListener.Close()
+		return nil, err
+	}
+	if n.guard != nil {
+		kv, n.raftListener = n.guard.ClientPort(kv), n.guard.RaftPort(n.raftListener)
+	}
+	return kv, nil
+}
+
+// identify completes and saves the node's identity. chosen is the configuration without defaults.
+func (n *Node) identify(chosen Config, exposed bool) (err error) {
+	id := n.id
+	id.Name, id.Incarnation = n.cfg.Name, cmp.Or(id.Incarnation, randomID())
+	if id.Secured, err = n.cfg.secured(id, exposed); err != nil {
+		return err
+	}
+	if id.Secured {
+		if err := n.openGuard(); err != nil {
+			return err
+		}
+		id.TLS, id.Incarnation = n.cfg.TLS, n.guard.Keyring.Incarnation()
+		if id.ClusterID != "" && id.Incarnation != n.id.Incarnation {
+			return fmt.Errorf("%s in %s is not the key of this member; %s", auth.KeyFile, n.cfg.DataDir, storage.ReplaceMember)
+		}
+	} else if exposed {
+		n.cfg.Logger.Warn("the cluster is open: anyone who reaches its ports can read, change and destroy all data", "host", n.cfg.Host)
+	}
+	// Not the defaults: an advertised address that follows from -host must change with it.
+	id.Host = cmp.Or(chosen.Host, id.Host)
+	id.Advertise, id.AdvertiseRaft = cmp.Or(chosen.Advertise, id.Advertise), cmp.Or(chosen.AdvertiseRaft, id.AdvertiseRaft)
+	id.KVPort, id.RaftPort = cmp.Or(chosen.KVPort, id.KVPort), cmp.Or(chosen.RaftPort, id.RaftPort)
+	n.self = &kvv1.Member{
+		Name:        id.Name,
+		Incarnation: id.Incarnation,
+		RaftAddress: n.cfg.AdvertiseRaft,
+		KvAddress:   n.cfg.Advertise,
+		Version:     Version,
+	}
+	return n.saveIdentity(id)
+}
+
+func (n *Node) listen(bound net.Listener, port int, env, flag string) (net.Listener, error) {
+	if bound != nil {
+		return bound, nil
+	}
+	l, err := n.tcp.Listen(net.JoinHostPort(n.cfg.Host, strconv.Itoa(port)))
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return nil, fmt.Errorf("port %d on %s is already in use: choose another with %s or %s", port, n.cfg.Host, flag, env)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("listen on %s: %w", env, err)
+	}
+	return l, nil
+}
+
+// start makes the node a member if it has a cluster or should create one. Clients are served already: an
+// Invite that arrives now waits for n.joining.
+func (n *Node) start() error {
+	n.joining.Lock()
+	defer n.joining.Unlock()
+	id := n.identity()
+	switch {
+	case id.ClusterID != "":
+		if n.cfg.Bootstrap {
+			n.cfg.Logger.Info("ignoring -bootstrap: the data directory already belongs to a cluster", "data-dir", n.cfg.DataDir, "cluster", id.ClusterName)
+		}
+		return n.becomeMember(id)
+	case n.cfg.Bootstrap:
+		id.ClusterID, id.ClusterName, id.Founding = randomID(), n.cfg.ClusterName, true
+		if err := n.createCA(); err != nil {
+			return err
+		}
+		n.created = true
+		return n.becomeMember(id)
+	default:
+		n.wait()
+		return nil
+	}
+}
+
+// watchHealth updates the health service: a node is healthy while it knows a leader and serves keys. It also
+// counts the stalls of the disk.
+func (n *Node) watchHealth() {
+	for wasMistaken := false; ; {
+		select {
+		case <-time.After(beat.Until(n.cfg.HeartbeatTimeout / 4)):
+			m := n.member.Load()
+			mistaken := m != nil && safeguard.CheckMistaken(m.replica) != nil
+			if mistaken && !wasMistaken {
+				n.server.CloseConnections() // their streams and watches were admitted before
+			}
+			wasMistaken = mistaken
+			n.server.SetServing(m != nil && !mistaken && m.consensus.LeaderHint().Name != "")
+			if m != nil {
+				n.monitor.ObserveDisk(m.consensus.Status().Stalled)
+			}
+		case <-n.ctx.Done():
+			return
+		}
+	}
+}

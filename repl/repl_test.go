@@ -1,7 +1,9 @@
 package repl
 
 import (
+	"flag"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -161,6 +163,29 @@ func TestCommandsExplainThemselves(t *testing.T) {
 				t.Errorf("%s: example %q: %v", c.Name, c.Example, err)
 			}
 		}
+	}
+}
+
+// TestValuesHaveNames: the usage and the Tab key take the name of a flag's value from the first backquotes of its help,
+// as package flag does. A help text that is reworded must keep it there.
+func TestValuesHaveNames(t *testing.T) {
+	t.Parallel()
+	s := New(Config{Out: io.Discard, Err: io.Discard})
+	defer s.Close()
+	name := regexp.MustCompile(`^([A-Z][A-Z_:]*|\w+(\|\w+)+)$`)
+	for _, c := range s.Table().All() {
+		flags := new(flag.FlagSet)
+		if c.New != nil {
+			c.New(flags)
+		}
+		flags.VisitAll(func(f *flag.Flag) {
+			value, _ := flag.UnquoteUsage(f)
+			b, ok := f.Value.(interface{ IsBoolFlag() bool })
+			isSwitch := ok && b.IsBoolFlag()
+			if f.Usage != command.Hidden && (isSwitch && value != "" || !isSwitch && !name.MatchString(value)) {
+				t.Errorf("%s -%s: its value has the name %q", c.Name, f.Name, value)
+			}
+		})
 	}
 }
 

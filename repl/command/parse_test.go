@@ -20,7 +20,7 @@ func TestParse(t *testing.T) {
 		)
 		f.BoolFunc("prev", "", func(string) error { set.WriteString("prev "); return nil })
 		Value(f, &ttl, "ttl", "end after this `TIME`", func(text string) (time.Duration, error) { set.WriteString("ttl " + text + " "); return Duration(text) })
-		Choice(f, &sort, "sort", "sort by `key|value`")
+		OneOf(f, &sort, "sort", "key|value", "sort by %s")
 		return nil
 	}}
 	for line, want := range map[string]string{

@@ -154,7 +154,7 @@ func TestMemberOfE01555dGetsNoEntries(t *testing.T) {
 		cl := c.client("n2", "n3")
 		await(ctx, t, "the leader's attempt", func() bool {
 			unreachable := must(cl.Status(ctx, must(cl.Leader(ctx)).Name)).Unreachable
-			return len(unreachable) == 1 && strings.Contains(unreachable[0].Reason, "e01555d")
+			return len(unreachable) == 1 && strings.Contains(unreachable[0].Reason, "protocol 1")
 		})
 		if n := old.replicated.Load(); n != 0 {
 			t.Errorf("it got %d calls", n)

@@ -92,7 +92,7 @@ type Consensus struct {
 
 	cfg     *Config
 	tasks   *tasks   // tasks.go: the goroutines
-	library *library // library.go: the running raft.Raft, with its transport and state machine
+	library *library // library.go: the running raft.Raft, with its replicator, transport and state machine
 
 	proposing     context.Context // of the batcher
 	stopProposing context.CancelFunc
@@ -113,6 +113,7 @@ func New(config Config) *Consensus {
 		snapshots:  &snapshots{cfg, t, l, i, make(chan snapshotRequest)},
 		timers:     &timers{cfg: cfg, library: l, info: i},
 	}
+	l.replicator = newReplicator(cfg, l, i)
 	l.lead, c.batcher.pace = c.lead, i.pace
 	c.proposing, c.stopProposing = context.WithCancel(t.ctx)
 	return c
@@ -150,15 +151,9 @@ func (c *Consensus) openTransport() (err error) {
 	cfg := c.cfg.Transport
 	cfg.LocalID = raft.ServerID(c.cfg.ID)
 	cfg.Handler = handler{c}
-	cfg.Leader = c.library.termAndLeader
+	cfg.Replicator = c.library.replicator
 	cfg.Address = c.info.address
 	cfg.Duplicate = c.cfg.Fatal
-	cfg.Gate = c.library.diskError
-	cfg.Log, cfg.Durable = c.cfg.Stores.Log, c.cfg.Stores.Log.DurableIndex
-	cfg.Applied = c.library.applier.applied
-	cfg.Received = c.library.received
-	cfg.Candidate = c.info.candidate
-	cfg.Observer = transportObserver{c.cfg, c.library, c.info}
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout = c.cfg.HeartbeatTimeout, c.cfg.ElectionTimeout
 	cfg.Clock, cfg.Logger = c.cfg.Clock, c.cfg.Logger
 	if c.library.transport, err = transport.Open(cfg); err != nil {

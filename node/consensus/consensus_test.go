@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/node/fsm"
+	"kv/node/internal/replication"
 	"kv/node/memdir"
 	"kv/node/storage"
 	"kv/node/testsched"
@@ -289,7 +290,7 @@ func TestVoteDuringStart(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "n1")
-		transportObserver{m.cfg, m.library, m.info}.VoteRequested(transport.VoteRequest{Incoming: true, Peer: "n2@1", Term: 3})(transport.VoteAnswer{Term: 4})
+		replicationObserver{m.cfg, m.library, m.info}.VoteRequested(replication.VoteRequest{Incoming: true, Peer: "n2@1", Term: 3})(replication.VoteAnswer{Term: 4})
 		e, ok := m.events.all[0].(VoteCast)
 		if !ok || !e.Starting || e.Candidate != "n2" || e.Voter != "n1" || e.VoterTerm != 4 {
 			t.Errorf("observed %+v", m.events.all)

@@ -102,7 +102,7 @@ func (f *failover) lostLeader(ctx context.Context) (Server, kvv1.Event_Cause) {
 // campaign starts an election at once.
 func (f *failover) campaign(ctx context.Context, cause kvv1.Event_Cause, leader string) {
 	f.cfg.Observer.Observe(ElectionForced{Cause: cause, Peer: leader})
-	if err := f.library.transport.Campaign(ctx); err != nil {
+	if err := f.library.replicator.Campaign(ctx); err != nil {
 		f.cfg.Observer.Observe(ElectionNotStarted{})
 		f.cfg.Logger.Debug("cannot start an election", "error", err)
 	}
@@ -213,7 +213,7 @@ func (c candidate) best(rivals []candidate, late bool) bool {
 type voterAnswer struct {
 	candidate
 	hasLeader bool
-	silence   time.Duration // zero from a member of release b749f9c
+	silence   time.Duration // zero from a member with protocol 2
 }
 
 // askVoters returns the answers of those voters that give one in time. Once it has as many as needed, it hardly waits for

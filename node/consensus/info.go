@@ -82,7 +82,7 @@ func (i *info) otherVoters() []Server {
 func (i *info) pace() time.Duration {
 	paces := []time.Duration{0} // to this member
 	for _, s := range i.otherVoters() {
-		paces = append(paces, i.library.transport.Pace(raft.ServerID(s.ID)))
+		paces = append(paces, i.library.replicator.Pace(raft.ServerID(s.ID)))
 	}
 	slices.Sort(paces)
 	return paces[len(paces)/2]

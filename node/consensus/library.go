@@ -12,17 +12,19 @@ import (
 
 	"kv/node/internal/lock"
 	"kv/node/internal/pace"
+	"kv/node/internal/replication"
 	"kv/node/transport"
 )
 
 // library runs hashicorp/raft on the stores, the state machine and the transport of a member. If a
 // bug of the library has stopped an instance for good, a new one replaces it.
 type library struct {
-	cfg       *Config
-	tasks     *tasks
-	applier   *applier                  // the state machine; see apply.go
-	transport *transport.Transport      // nil until openTransport
-	lead      func(ctx context.Context) // called on a goroutine of its own
+	cfg        *Config
+	tasks      *tasks
+	applier    *applier                  // the state machine; see apply.go
+	replicator *replication.Replicator   // its raft.Transport; see replicator.go
+	transport  *transport.Transport      // nil until openTransport
+	lead       func(ctx context.Context) // called on a goroutine of its own
 
 	instance  atomic.Pointer[instance] // nil until start
 	replacing atomic.Bool              // instance has ended or is about to, and there is no new one yet
@@ -55,7 +57,7 @@ func newLibrary(cfg *Config, t *tasks) *library {
 
 // stateChanged is called after entries were applied or a snapshot was installed.
 func (l *library) stateChanged(configured bool) {
-	l.transport.Committed(l.applier.applied())
+	l.replicator.Committed(l.applier.applied())
 	if configured {
 		l.changed.notify()
 	}
@@ -100,7 +102,7 @@ func (l *library) newRaft(i *instance) error {
 			}
 			started <- err
 		}()
-		i.raft, err = raft.NewRaft(l.raftConfig(i.leadership), l.applier, logStore{l.cfg.Stores.Log, l, i}, voteStore{l.cfg.Stores.Vote, l, i}, l.cfg.Stores.Snapshots, l.transport)
+		i.raft, err = raft.NewRaft(l.raftConfig(i.leadership), l.applier, logStore{l.cfg.Stores.Log, l, i}, voteStore{l.cfg.Stores.Vote, l, i}, l.cfg.Stores.Snapshots, l.replicator)
 	}()
 	return <-started
 }
@@ -111,13 +113,13 @@ func (l *library) raftConfig(leadership chan<- bool) *raft.Config {
 	conf.LocalID = raft.ServerID(l.cfg.ID)
 	conf.HeartbeatTimeout, conf.ElectionTimeout = l.cfg.HeartbeatTimeout, l.cfg.ElectionTimeout
 	// The library's default is half as long. But without its unsafe heartbeat handler
-	// (transport.SetHeartbeatHandler) a follower that syncs its disk answers late.
+	// (Replicator.SetHeartbeatHandler) a follower that syncs its disk answers late.
 	conf.LeaderLeaseTimeout = l.cfg.HeartbeatTimeout
 	// The library repeats the commit index that often, for followers that have restarted. Others
-	// learn it from transport.Committed.
+	// learn it from Replicator.Committed.
 	conf.CommitTimeout = l.cfg.HeartbeatTimeout / 4
 	// Entries are batches already, and the library reads as many from the disk for an append, whatever their size. A
-	// follower that lacks more gets them from the transport's pipeline.
+	// follower that lacks more gets them from the replicator's pipeline.
 	conf.MaxAppendEntries = pace.MaxOverlap
 	conf.ShutdownOnRemove = false
 	conf.SnapshotThreshold, conf.SnapshotInterval = math.MaxUint64, time.Hour // see snapshots
@@ -258,8 +260,7 @@ func (l *library) ask(request func(*raft.Raft) raft.Future) error {
 	return answered(request(i.raft), i.shut).Error()
 }
 
-// diskError returns an error while the disk fails or hangs. Then this member must not lead. Raft would
-// still send heartbeats and keep its leadership: https://github.com/hashicorp/raft/issues/503.
+// diskError returns an error while the disk fails or hangs. Then this member must not lead.
 func (l *library) diskError() error {
 	if err := l.cfg.Stores.Log.Err(); err != nil {
 		return err

@@ -57,7 +57,7 @@ type Follower struct {
 
 // Follower returns what this member, as the leader, knows of another.
 func (m *membership) Follower(id string) Follower {
-	f := m.library.transport.Follower(raft.ServerID(id), m.info.Term())
+	f := m.library.replicator.Progress(raft.ServerID(id), m.info.Term())
 	answers := time.Since(f.Contact) <= m.cfg.ElectionTimeout
 	return Follower{Contact: f.Contact, Answers: answers, Match: f.Match, Applied: f.Applied, MaxVersion: f.MaxVersion}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/transport"
+	"kv/node/internal/replication"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -214,42 +214,42 @@ func (l *library) roleChanged(state raft.RaftState, r *raft.Raft) {
 	l.cfg.Observer.Observe(e)
 }
 
-// transportObserver reports what the transport does to Config.Observer. It implements
-// transport.Observer.
-type transportObserver struct {
+// replicationObserver reports what the replicator does to Config.Observer. It implements
+// replication.Observer.
+type replicationObserver struct {
 	cfg     *Config
 	library *library
 	info    *info
 }
 
-// HigherTerm implements transport.Observer.
-func (o transportObserver) HigherTerm(peer raft.ServerID, term uint64) {
+// HigherTerm implements replication.Observer.
+func (o replicationObserver) HigherTerm(peer raft.ServerID, term uint64) {
 	o.cfg.Observer.Observe(HigherTerm{Peer: Name(string(peer)), Term: term})
 }
 
-// TimeoutNow implements transport.Observer.
-func (o transportObserver) TimeoutNow(leader raft.ServerID) {
+// TimeoutNow implements replication.Observer.
+func (o replicationObserver) TimeoutNow(leader raft.ServerID) {
 	o.cfg.Observer.Observe(ElectionForced{Cause: kvv1.Event_CAUSE_TRANSFER, Peer: Name(string(leader))})
 }
 
-// SnapshotMoved implements transport.Observer.
-func (o transportObserver) SnapshotMoved(s transport.SnapshotMove) {
+// SnapshotMoved implements replication.Observer.
+func (o replicationObserver) SnapshotMoved(s replication.SnapshotMove) {
 	o.cfg.Observer.Observe(SnapshotMoved{Peer: Name(string(s.Peer)), Sent: s.Sent, Index: s.Index, Term: s.Term, Bytes: s.Bytes, Err: s.Err})
 }
 
-// VoteRequested implements transport.Observer.
-func (o transportObserver) VoteRequested(r transport.VoteRequest) func(transport.VoteAnswer) {
+// VoteRequested implements replication.Observer.
+func (o replicationObserver) VoteRequested(r replication.VoteRequest) func(replication.VoteAnswer) {
 	self, peer := Name(o.cfg.ID), Name(string(r.Peer))
 	vote := Vote{Candidate: self, Voter: peer, Pre: r.Pre, Transfer: r.Transfer, Term: r.Term, LastIndex: r.LastIndex, LastTerm: r.LastTerm}
 	if !r.Incoming {
 		o.cfg.Observer.Observe(VoteRequested{vote})
-		return func(a transport.VoteAnswer) {
+		return func(a replication.VoteAnswer) {
 			o.cfg.Observer.Observe(VoteAnswered{Vote: vote, Granted: a.Granted, VoterTerm: a.Term, Err: a.Err})
 		}
 	}
 	vote.Candidate, vote.Voter = peer, self
 	_, leader := o.library.termAndLeader() // before the vote
-	return func(a transport.VoteAnswer) {
+	return func(a replication.VoteAnswer) {
 		if a.Err != nil {
 			return // there was no decision
 		}
@@ -263,7 +263,7 @@ func (o transportObserver) VoteRequested(r transport.VoteRequest) func(transport
 
 // explain adds what a refused vote rests on. If the log has grown since, its end is a little
 // newer here.
-func (o transportObserver) explain(e *VoteCast, candidate string) {
+func (o replicationObserver) explain(e *VoteCast, candidate string) {
 	if o.library.raft() == nil { // the library answers a moment before start has its node
 		e.Starting = true
 		return
@@ -276,7 +276,7 @@ func (o transportObserver) explain(e *VoteCast, candidate string) {
 
 // votedFor returns the member that has this one's vote in a term, "" for none. The stored vote is the candidate's ID, a
 // space and its address; it is only the address for a member's own candidacy, and if kv 0.3.0 has stored it.
-func (o transportObserver) votedFor(term uint64) string {
+func (o replicationObserver) votedFor(term uint64) string {
 	vote := o.cfg.Stores.Vote
 	if voted, err := vote.GetUint64([]byte("LastVoteTerm")); err != nil || voted != term {
 		return ""
@@ -299,8 +299,8 @@ func (o transportObserver) votedFor(term uint64) string {
 	return string(address)
 }
 
-// EntriesSent implements transport.Observer.
-func (o transportObserver) EntriesSent(peer raft.ServerID, first, last uint64) func(error) {
+// EntriesSent implements replication.Observer.
+func (o replicationObserver) EntriesSent(peer raft.ServerID, first, last uint64) func(error) {
 	if !o.cfg.Observer.Tracing() {
 		return nil
 	}
@@ -312,8 +312,8 @@ func (o transportObserver) EntriesSent(peer raft.ServerID, first, last uint64) f
 	}
 }
 
-// EntriesReceived implements transport.Observer.
-func (o transportObserver) EntriesReceived(peer raft.ServerID, first, last uint64) {
+// EntriesReceived implements replication.Observer.
+func (o replicationObserver) EntriesReceived(peer raft.ServerID, first, last uint64) {
 	if o.cfg.Observer.Tracing() {
 		step(o.cfg.Observer, kvv1.TraceStep_KIND_RECEIVED, first, last, peer)
 	}

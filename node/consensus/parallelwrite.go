@@ -7,8 +7,7 @@ import (
 )
 
 // A leader writes its own log in parallel with the followers (Ongaro's thesis, section 10.2.1). Its
-// fsync overlaps with theirs, so a write waits for about one fsync instead of two. Without that a lone
-// write takes a fifth longer.
+// fsync overlaps with theirs, so a write waits for about one fsync instead of two.
 //
 // The library has no notion of that. It counts the leader for the majority when StoreLogs
 // returns, so its commit index may be ahead of the leader's disk. Let D be the last entry up
@@ -19,7 +18,7 @@ import (
 //     for its own fsync, and so for all entries before it.
 //   - The leader applies nothing beyond D (applier). So it answers no client, serves no read
 //     and takes no snapshot of it, and the log is removed only below what is applied.
-//   - The commit index that it sends is at most D (transport.Config.Durable): a follower
+//   - The commit index that it sends is at most D (replication.Member.Durable): a follower
 //     would otherwise apply an entry that only its own disk has. The index that it gives to
 //     reads may be beyond D; it only makes them wait.
 //   - A deposed leader confirms entries that it has without storing them again, and votes.
@@ -29,7 +28,7 @@ import (
 //     on a minority of the disks. It cannot be overwritten while this process lives, since a
 //     majority has it in memory or on disk and refuses candidates without it. If the process
 //     ends, no client has learned of the entry: like every unanswered write it may be lost.
-//   - After a failed fsync D stays. The log refuses all further use, the transport sends
+//   - After a failed fsync D stays. The log refuses all further use, the replicator sends
 //     nothing (library.diskError), and the node ends. The term can still be stored, because the
 //     library panics otherwise; it says nothing about the log.
 //   - While an fsync hangs the leader applies nothing, and its next append and a later term

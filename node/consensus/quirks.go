@@ -10,10 +10,8 @@ import (
 	"kv/node/storage"
 )
 
-// This file works around the library's bugs and gaps, as of v1.8.0. Each has a test in
-// quirks_test.go that fails when a new version of the library behaves differently. Others
-// are avoided where they would occur: VerifyLeader (readindex.go), a transfer that never ends
-// (commitMarker), and the heartbeat handler and the pipeline (package transport).
+// This file works around bugs and gaps of the library, as of v1.8.0. ../internal/replication/DESIGN.md lists them with
+// those that are avoided elsewhere, and their tests.
 
 // answered makes a future fail with ErrRaftShutdown when shut is closed, if it has no answer
 // by then. When the library shuts down it forgets what it has handed to the state machine,
@@ -102,7 +100,7 @@ func (l *library) received(req *raft.AppendEntriesRequest) {
 // its own configuration. But a member that has missed a promotion learns of it only from a leader, and there may be none
 // without its vote: a majority is up and elects nobody. Raft votes without looking at the configuration (section 4.1 of
 // Ongaro's thesis). So a candidate with a newer log, which may have a newer configuration, gets the ID of a voter. The
-// library uses the ID only for that check; the transport has it store the vote under the true one.
+// library uses the ID only for that check; the replicator has it store the vote under the true one.
 func (i *info) candidate(id string, lastIndex, lastTerm uint64) string {
 	if i.library.raft() == nil || i.server(id).Voter {
 		return id

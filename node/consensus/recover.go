@@ -75,7 +75,7 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(id), Address: raft.ServerAddress(s.Servers[i].Address)}}}
 	set := &kvv1.SetClusterCommand{Id: clusterID, Name: clusterName, Version: kvv1.ProtocolVersion, Recovered: true}
 	commands := []*kvv1.Command{
-		{Op: &kvv1.Command_TermMarker{TermMarker: &kvv1.TermMarkerCommand{}}}, // ends the entries of e01555d
+		{Op: &kvv1.Command_TermMarker{TermMarker: &kvv1.TermMarkerCommand{}}}, // ends the entries of format 1
 		{Op: &kvv1.Command_SetCluster{SetCluster: set}},
 	}
 	for _, m := range s.State.Members() {

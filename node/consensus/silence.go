@@ -41,7 +41,7 @@ func (w *wakefulness) look(tick bool) time.Time {
 
 // lastHeard returns when the last message of a leader arrived, zero for never.
 func (i *info) lastHeard() time.Time {
-	return latest(i.library.raft().LastContact(), i.library.transport.LastHeartbeat())
+	return latest(i.library.raft().LastContact(), i.library.replicator.LastHeartbeat())
 }
 
 // silence returns how long this member has been running without a message from a leader, zero if it leads.

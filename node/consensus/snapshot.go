@@ -90,7 +90,7 @@ func (s *snapshots) trailing(last uint64) uint64 {
 	log, due := s.cfg.Stores.Log, s.SnapshotDueBytes()
 	keep, most := min(s.cfg.TrailingEntries, log.EntriesIn(due/2)), log.EntriesIn(2*due)
 	for _, server := range s.info.Servers() {
-		f := s.library.transport.Follower(raft.ServerID(server.ID), s.info.Term())
+		f := s.library.replicator.Progress(raft.ServerID(server.ID), s.info.Term())
 		has := min(max(f.Match, f.Snapshot, 1), last) // the next append names this entry
 		if needs := last - has + 1; time.Since(f.Contact) <= s.cfg.ElectionTimeout && needs <= most {
 			keep = max(keep, needs)

@@ -32,7 +32,7 @@ func (s logStore) StoreLogs(logs []*raft.Log) error {
 		store = s.StoreLogsAsync
 	}
 	err := store(logs)
-	s.library.transport.Appended()
+	s.library.replicator.Appended()
 	if err == nil && s.library.cfg.Observer.Tracing() && len(logs) > 0 {
 		s.trace(logs[0].Index, logs[len(logs)-1].Index)
 	}

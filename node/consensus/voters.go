@@ -45,7 +45,7 @@ func (m *membership) Promote(id string) error {
 
 // justStored reports whether a member has confirmed new entries within a heartbeat timeout.
 func (m *membership) justStored(id string) bool {
-	return time.Since(m.library.transport.Follower(raft.ServerID(id), m.info.Term()).Stored) <= m.cfg.HeartbeatTimeout
+	return time.Since(m.library.replicator.Progress(raft.ServerID(id), m.info.Term()).Stored) <= m.cfg.HeartbeatTimeout
 }
 
 // reach calls a member until it answers, and returns false if ctx ends first.

@@ -1,11 +1,9 @@
 package transport
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,107 +12,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"kv/node/internal/replication"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
-
-var (
-	_ raft.Transport   = (*Transport)(nil)
-	_ raft.WithPreVote = (*Transport)(nil)
-)
-
-// Consumer returns the channel on which Raft receives the requests of other nodes. It is never closed.
-func (t *Transport) Consumer() <-chan raft.RPC { return t.requests }
-
-// LocalAddr returns Config.Advertise.
-func (t *Transport) LocalAddr() raft.ServerAddress { return raft.ServerAddress(t.cfg.Advertise) }
-
-// EncodePeer returns addr as bytes.
-func (t *Transport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { return []byte(addr) }
-
-// DecodePeer is the inverse of EncodePeer. It drops the ID that precedes the address in a request for a vote.
-func (t *Transport) DecodePeer(addr []byte) raft.ServerAddress {
-	return raft.ServerAddress(addr[bytes.IndexByte(addr, ' ')+1:])
-}
-
-// SetHeartbeatHandler does nothing, so that heartbeats take the way of all requests. Raft's handler races its main loop,
-// and two values could be committed at one index: https://github.com/hashicorp/raft/issues/695.
-func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
-
-// RequestVote requests a vote, within Config.ElectionTimeout.
-func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	c := call{name: "request vote", id: id, target: target, timeout: t.cfg.ElectionTimeout}
-	if err := t.gate(c); err != nil {
-		return err
-	}
-	answered := t.cfg.Observer.VoteRequested(VoteRequest{Peer: id, Transfer: args.LeadershipTransfer, Term: args.Term, LastIndex: args.LastLogIndex, LastTerm: args.LastLogTerm})
-	out, err := invoke(t, c, kvv1.RaftClient.RequestVote, voteRequestToProto(args))
-	if err == nil {
-		err = t.checkTerm(out.GetTerm())
-	}
-	answered(VoteAnswer{Granted: out.GetGranted(), Term: out.GetTerm(), Err: err})
-	if err != nil {
-		return err
-	}
-	*resp = voteResponseFromProto(out)
-	t.observeTerm(id, resp.Term)
-	return nil
-}
-
-// RequestPreVote asks whether a vote would be granted, within Config.ElectionTimeout.
-func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	c := call{name: "request pre-vote", id: id, target: target, timeout: t.cfg.ElectionTimeout}
-	if err := t.gate(c); err != nil {
-		return err
-	}
-	answered := t.cfg.Observer.VoteRequested(VoteRequest{Pre: true, Peer: id, Term: args.Term, LastIndex: args.LastLogIndex, LastTerm: args.LastLogTerm})
-	out, err := invoke(t, c, kvv1.RaftClient.RequestPreVote, preVoteRequestToProto(args))
-	if err == nil {
-		err = t.checkTerm(out.GetTerm())
-	}
-	answered(VoteAnswer{Granted: out.GetGranted(), Term: out.GetTerm(), Err: err})
-	if err != nil {
-		return neverGrant(err)
-	}
-	*resp = preVoteResponseFromProto(out)
-	if resp.Term > args.Term { // an equal one may be our own, which the voter repeats
-		t.observeTerm(id, resp.Term)
-	}
-	return nil
-}
-
-// unexpectedCommand is the text by which Raft recognizes a peer without pre-votes, whose error it then counts as a
-// granted one: https://github.com/hashicorp/raft/blob/v1.8.0/raft.go#L2107.
-const unexpectedCommand = "unexpected command"
-
-// neverGrant replaces an error that Raft would count as a granted pre-vote. Every kv node knows pre-votes.
-func neverGrant(err error) error {
-	if strings.Contains(err.Error(), unexpectedCommand) {
-		return errors.New("request pre-vote: the peer returned an error that raft would count as a granted vote")
-	}
-	return err
-}
-
-// TimeoutNow asks a follower to start an election, within Config.ElectionTimeout.
-func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
-	c := call{name: "timeout now", id: id, target: target, timeout: t.cfg.ElectionTimeout}
-	out, err := invoke(t, c, kvv1.RaftClient.TimeoutNow, &kvv1.TimeoutNowRequest{Caller: callerToProto(args.RPCHeader)})
-	if err != nil {
-		return err
-	}
-	*resp = raft.TimeoutNowResponse{RPCHeader: callerFromProto(out.GetCaller())}
-	return nil
-}
-
-// Campaign makes the local Raft start an election at once, as if the leader had asked for it. It returns when Raft has
-// the request, or with the error of ctx or Config.Gate.
-func (t *Transport) Campaign(ctx context.Context) error {
-	if err := t.gate(call{name: "start election"}); err != nil {
-		return err
-	}
-	_, err := deliver[raft.TimeoutNowResponse](ctx, t, &raft.TimeoutNowRequest{RPCHeader: t.header()}, nil, nil)
-	return err
-}
 
 // Confirm asks a node for its current term. Without a connection it fails at once, as do the calls below. Their errors
 // are entries of kverr, kverr.ErrStopping after Close.
@@ -129,8 +30,7 @@ func (t *Transport) Confirm(ctx context.Context, id raft.ServerID, addr raft.Ser
 
 // ReadIndex asks the leader for an index at which a linearizable read may be served. It tells this node's term.
 func (t *Transport) ReadIndex(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) (*kvv1.ReadIndexResponse, error) {
-	term, _ := t.cfg.Leader()
-	return ask(ctx, t, call{name: "read index", id: id, target: addr}, kvv1.RaftClient.ReadIndex, &kvv1.ReadIndexRequest{Term: term})
+	return ask(ctx, t, call{name: "read index", id: id, target: addr}, kvv1.RaftClient.ReadIndex, &kvv1.ReadIndexRequest{Term: t.replicator.Term()})
 }
 
 // Join sends a member's own request to join, or to record its addresses, to the leader.
@@ -195,14 +95,6 @@ type call struct {
 	wait    bool // for a connection, instead of failing at once
 }
 
-// gate returns an error if the call must not be sent; see Config.Gate.
-func (t *Transport) gate(c call) error {
-	if err := t.cfg.Gate(); err != nil {
-		return fmt.Errorf("%s to %s not sent: %w", c.name, c.id, err)
-	}
-	return nil
-}
-
 // invoke makes one of Raft's unary calls, within c.timeout.
 func invoke[Req, Resp any](t *Transport, c call, method func(kvv1.RaftClient, context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) (Resp, error) {
 	var none Resp
@@ -246,7 +138,7 @@ func (t *Transport) refused(err error) error {
 func callError(ctx context.Context, c call, err error) error {
 	cause := context.Cause(ctx)
 	switch {
-	case errors.Is(cause, errCanceled), errors.Is(cause, errSnapshotStalled), errors.Is(cause, raft.ErrTransportShutdown):
+	case errors.Is(cause, errCanceled), errors.Is(cause, replication.ErrSnapshotStalled), errors.Is(cause, raft.ErrTransportShutdown):
 		return fmt.Errorf("%s to %s at %s: %w", c.name, c.id, c.target, cause) // says more than gRPC's "canceled"
 	case errors.Is(cause, context.DeadlineExceeded) && status.Code(err) == codes.Canceled:
 		err = status.FromContextError(cause).Err() // Config.Clock cancels instead

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"reflect"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/status"
 
+	"kv/node/internal/replication"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -163,9 +165,9 @@ func TestErrorsOfRaftComeBack(t *testing.T) {
 func TestPreVoteError(t *testing.T) {
 	t.Parallel()
 	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-	answer(t, b, func(raft.RPC) (any, error) { return nil, errors.New(unexpectedCommand) })
+	answer(t, b, func(raft.RPC) (any, error) { return nil, errors.New("unexpected command") })
 	err := a.RequestPreVote("n2", b.LocalAddr(), &raft.RequestPreVoteRequest{Term: 2}, &raft.RequestPreVoteResponse{})
-	if err == nil || strings.Contains(err.Error(), unexpectedCommand) {
+	if err == nil || strings.Contains(err.Error(), "unexpected command") {
 		t.Fatalf("got %v", err)
 	}
 }
@@ -176,12 +178,12 @@ func TestCallsWithoutResponse(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		short := func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 100*time.Millisecond, 100*time.Millisecond }
 		a, b := mustOpen(t, "n1", short), mustOpen(t, "n2", short)
-		a.limits.append = 100 * time.Millisecond
-		a.limits.snapshotIdle, a.limits.snapshotAnswer = 100*time.Millisecond, 100*time.Millisecond
+		a.replicator.Timeouts.Append = 100 * time.Millisecond
+		a.replicator.Timeouts.Snapshot = 100 * time.Millisecond
 		for _, e := range exchanges() {
 			_, err := e.call(a, "n2", b.LocalAddr())
 			if e.name == "InstallSnapshot" {
-				mustErrorIs(t, err, errSnapshotStalled)
+				mustErrorIs(t, err, replication.ErrSnapshotStalled)
 				continue
 			}
 			mustErrorIs(t, err, kverr.ErrTimeout)
@@ -208,7 +210,7 @@ func TestCallsWithoutPeer(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := mustOpen(t, "n1", func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit })
-	a.limits.append = 50 * time.Millisecond
+	a.replicator.Timeouts.Append = 50 * time.Millisecond
 	for _, e := range exchanges() {
 		_, err := e.call(a, "n2", closed)
 		if e.name == "AppendEntries" {
@@ -361,8 +363,10 @@ func TestReceivedEntriesAreOwned(t *testing.T) {
 // raft.Shutdown must not close a transport that the node will use again.
 func TestIsNoWithClose(t *testing.T) {
 	t.Parallel()
-	if _, ok := any((*Transport)(nil)).(raft.WithClose); ok {
-		t.Fatal("raft.Shutdown would close the transport")
+	for _, transport := range []raft.Transport{(*replication.Replicator)(nil), (*Transport)(nil)} {
+		if _, ok := transport.(raft.WithClose); ok {
+			t.Errorf("raft.Shutdown would close a %T", transport)
+		}
 	}
 }
 
@@ -379,4 +383,29 @@ func TestDeadlineSeenByEitherSide(t *testing.T) {
 			t.Errorf("seen by the %s: %v", who, got)
 		}
 	}
+}
+
+// No later term exists after the highest number, so it is refused in requests and in responses.
+func TestInvalidTerms(t *testing.T) {
+	t.Parallel()
+	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
+	answer(t, b, func(rpc raft.RPC) (any, error) {
+		switch rpc.Command.(type) {
+		case *raft.RequestVoteRequest:
+			return &raft.RequestVoteResponse{Term: math.MaxUint64}, nil
+		case *raft.RequestPreVoteRequest:
+			return &raft.RequestPreVoteResponse{Term: math.MaxUint64}, nil
+		default:
+			return &raft.AppendEntriesResponse{Term: math.MaxUint64}, nil
+		}
+	})
+	for _, e := range exchanges() {
+		if e.name == "TimeoutNow" || e.name == "InstallSnapshot" {
+			continue
+		}
+		_, err := e.call(a, "n2", b.LocalAddr())
+		mustErrorIs(t, err, kverr.ErrInvalid)
+	}
+	vote := &raft.RequestVoteRequest{RPCHeader: header("n1"), Term: math.MaxUint64, LeadershipTransfer: true}
+	mustErrorIs(t, a.RequestVote("n2", b.LocalAddr(), vote, &raft.RequestVoteResponse{}), kverr.ErrInvalid)
 }

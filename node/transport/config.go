@@ -13,6 +13,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/clock"
+	"kv/node/internal/replication"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -39,15 +40,41 @@ type Config struct {
 	Handler Handler
 	// Register adds services to the port. Their calls pass the same checks of cluster and receiver. Optional.
 	Register func(grpc.ServiceRegistrar)
-	// Leader returns the current term of the local Raft and the leader that it follows, "" for none. Optional: without
-	// it no heartbeat is answered while Raft is busy.
-	Leader func() (term uint64, leader raft.ServerID)
+	// Replicator sends and answers Raft's messages. The transport starts and stops it. Programs outside this module leave it
+	// nil, and use the transport as their raft.Transport; see the last fields.
+	Replicator *replication.Replicator
 	// Address returns the address of a member in the latest Raft configuration, "" if it is none. Optional: without it,
 	// members are not found at new addresses, and nothing keeps two processes from running as one member. With Log, it
 	// is required: only members get entries.
 	Address func(raft.ServerID) raft.ServerAddress
 	// Duplicate is called when another process runs as this member, which must end then. Optional.
 	Duplicate func(error)
+	// ClusterVersion returns the version of the cluster. Calls of members that do not support it are refused. Optional.
+	ClusterVersion func() uint32
+	// MaxClusterVersion is the highest cluster version that this node supports, as it tells the leader. Optional.
+	MaxClusterVersion uint32
+	// Watched reports whether clients watch at this node. Optional.
+	Watched func() bool
+	// HeartbeatTimeout and ElectionTimeout are Raft's; deadlines of calls derive from them. Default: 1 s.
+	HeartbeatTimeout, ElectionTimeout time.Duration
+	// Clock measures deadlines. Nil is the ordinary time.
+	Clock *clock.Clock
+	// MaxAppendBytes bounds the entries of one AppendEntries, which has at least one entry of any size, and those that a
+	// pipeline has sent without an answer. Default: 4 MiB.
+	MaxAppendBytes int
+	// MaxEntryBytes is the size of the largest entry. Messages above MaxAppendBytes + MaxEntryBytes + 1 MiB are
+	// refused. Default: 4 MiB.
+	MaxEntryBytes int
+	// DialOptions are added to those of every connection. Interceptors find kv-from and kv-to in the metadata.
+	DialOptions []grpc.DialOption
+	// Logger is optional.
+	Logger *slog.Logger
+
+	// The remaining fields are read only if Replicator is nil.
+
+	// Leader returns the current term of the local Raft and the leader that it follows, "" for none. Optional: without
+	// it no heartbeat is answered while Raft is busy.
+	Leader func() (term uint64, leader raft.ServerID)
 	// Gate returns an error while this node must not lead, as when its disk hangs: AppendEntries, votes and pre-votes
 	// are not sent then. Optional.
 	Gate func() error
@@ -63,28 +90,8 @@ type Config struct {
 	Candidate func(id string, lastIndex, lastTerm uint64) string
 	// Applied returns the last index that this node has applied. Optional.
 	Applied func() uint64
-	// ClusterVersion returns the version of the cluster. Calls of members that do not support it are refused. Optional.
-	ClusterVersion func() uint32
-	// MaxClusterVersion is the highest cluster version that this node supports, as it tells the leader. Optional.
-	MaxClusterVersion uint32
-	// Watched reports whether clients watch at this node. Optional.
-	Watched func() bool
-	// HeartbeatTimeout and ElectionTimeout are Raft's; deadlines of calls derive from them. Default: 1 s.
-	HeartbeatTimeout, ElectionTimeout time.Duration
-	// Clock measures deadlines. Nil is the ordinary time.
-	Clock *clock.Clock
 	// Observer receives what nodes say to each other. Optional.
-	Observer Observer
-	// MaxAppendBytes bounds the entries of one AppendEntries, which has at least one entry of any size, and those that a
-	// pipeline has sent without an answer. Default: 4 MiB.
-	MaxAppendBytes int
-	// MaxEntryBytes is the size of the largest entry. Messages above MaxAppendBytes + MaxEntryBytes + 1 MiB are
-	// refused. Default: 4 MiB.
-	MaxEntryBytes int
-	// DialOptions are added to those of every connection. Interceptors find kv-from and kv-to in the metadata.
-	DialOptions []grpc.DialOption
-	// Logger is optional.
-	Logger *slog.Logger
+	Observer replication.Observer
 }
 
 // Handler answers the calls between nodes that are not Raft's own. Its methods are called from many goroutines, with a
@@ -129,13 +136,10 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	setDefault(&c.HeartbeatTimeout, defaultTimeout)
 	setDefault(&c.ElectionTimeout, defaultTimeout)
-	setDefault(&c.MaxAppendBytes, defaultBytes)
+	setDefault(&c.MaxAppendBytes, replication.DefaultAppendBytes)
 	setDefault(&c.MaxEntryBytes, defaultBytes)
 	if c.TCP == nil {
 		c.TCP = new(dial.TCP)
-	}
-	if c.Leader == nil {
-		c.Leader = func() (uint64, raft.ServerID) { return 0, "" }
 	}
 	if c.Address == nil {
 		c.Address = func(raft.ServerID) raft.ServerAddress { return "" }
@@ -143,26 +147,8 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Duplicate == nil {
 		c.Duplicate = func(error) {}
 	}
-	if c.Gate == nil {
-		c.Gate = func() error { return nil }
-	}
-	if c.Durable == nil {
-		c.Durable = func(upTo uint64) uint64 { return upTo }
-	}
-	if c.Received == nil {
-		c.Received = func(*raft.AppendEntriesRequest) {}
-	}
-	if c.Candidate == nil {
-		c.Candidate = func(id string, _, _ uint64) string { return id }
-	}
-	if c.Applied == nil {
-		c.Applied = func() uint64 { return 0 }
-	}
 	if c.ClusterVersion == nil {
 		c.ClusterVersion = func() uint32 { return kvv1.Version2 }
-	}
-	if c.Observer == nil {
-		c.Observer = noObserver{}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"kv/node/auth"
+	"kv/node/internal/replication"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -66,7 +66,7 @@ func (c Config) deadAfter() time.Duration { return 2 * max(c.HeartbeatTimeout, t
 
 // bulkDeadAfter is that time for the connection of entries and snapshots, where a ping may wait behind a full window. Its
 // calls notice a dead connection sooner, and reset it.
-var bulkDeadAfter = timeToSend(window)
+var bulkDeadAfter = replication.TimeToSend(window)
 
 // keepalivePolicy allows the pings of clientKeepalive.
 var keepalivePolicy = keepalive.EnforcementPolicy{
@@ -86,8 +86,7 @@ type peerConn struct {
 	socket   atomic.Pointer[net.Conn] // the last one that was opened
 }
 
-// reset closes the socket and discards what it has not sent; gRPC opens another. After a long partition TCP itself would
-// try again only after minutes.
+// reset closes the socket and discards what it has not sent; gRPC opens another.
 func (c *peerConn) reset() {
 	socket := c.socket.Swap(nil)
 	if socket == nil {
@@ -120,13 +119,6 @@ func (c *peerConn) prepare(ctx context.Context, method string, opts []grpc.CallO
 		ctx = c.guard.Keyring.ShowAdmission(ctx)
 	}
 	return metadata.AppendToOutgoingContext(ctx, c.metadata...), opts
-}
-
-// resetIfLate resets the connection if err says that an answer did not come in time.
-func (c *peerConn) resetIfLate(err error) {
-	if errors.Is(err, errNoAnswer) || errors.Is(err, context.DeadlineExceeded) {
-		c.reset()
-	}
 }
 
 // Invoke makes a unary call.

@@ -2,40 +2,12 @@ package transport
 
 import (
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
-	kvv1 "kv/proto/kv/v1"
-
 	"kv/node/testsched"
 )
-
-// What followers have answered counts for the term in which they were asked.
-func TestFollowersByTerm(t *testing.T) {
-	t.Parallel()
-	tr := mustOpen(t, "n1", nil)
-	answered := func(term, prev uint64, entries int, success bool, applied uint64) {
-		r := &kvv1.AppendEntriesRequest{Term: term, PrevLogIndex: prev}
-		for i := range entries {
-			r.Entries = append(r.Entries, entry(prev+uint64(i)+1, term, raft.LogCommand, nil))
-		}
-		tr.answered("n2", r, &kvv1.AppendEntriesResponse{Success: success, AppliedIndex: applied})
-	}
-	answered(3, 10, 5, true, 12)
-	answered(3, 0, 0, true, 0)   // a heartbeat
-	answered(3, 30, 5, false, 0) // rejected
-	if f := tr.Follower("n2", 3); f.Match != 15 || f.Applied != 12 || f.Contact.IsZero() {
-		t.Errorf("in term 3: %+v", f)
-	}
-	answered(4, 0, 0, false, 12)
-	answered(3, 20, 0, true, 20) // late
-	if f := tr.Follower("n2", 4); f.Match != 0 || f.Applied != 12 {
-		t.Errorf("in term 4: %+v", f)
-	}
-	if f := tr.Follower("n2", 3); !f.Contact.IsZero() {
-		t.Errorf("of term 3, in term 4: %+v", f)
-	}
-}
 
 // A follower learns that its last entries are committed without another entry, and long before Raft repeats the commit
 // index.
@@ -82,7 +54,7 @@ func TestOnlyTheLeaderSendsCommits(t *testing.T) {
 				<-received
 				a.Committed(200)
 				if tc.sent == 0 {
-					if receiveWithin(5*commitDelay, received) {
+					if receiveWithin(time.Second, received) {
 						t.Error("a commit index was sent")
 					}
 					return
@@ -94,24 +66,4 @@ func TestOnlyTheLeaderSendsCommits(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestCommitIndexIsAwaited(t *testing.T) {
-	t.Parallel()
-	testsched.Virtual(t, func(t *testing.T) {
-		var fs followers
-		answer := func(commit uint64, out *kvv1.AppendEntriesResponse) bool {
-			return fs.answered("b", &kvv1.AppendEntriesRequest{Term: 1, PrevLogIndex: 5, LeaderCommitIndex: commit}, out).awaited()
-		}
-		plain := &kvv1.AppendEntriesResponse{Success: true}
-		if answer(4, plain) || fs.reads("b", 4) {
-			t.Error("awaited without a client that waits")
-		}
-		if !fs.reads("b", 5) || !answer(4, plain) || answer(5, plain) {
-			t.Error("a read must count until the follower has its index")
-		}
-		if !answer(5, &kvv1.AppendEntriesResponse{Success: true, Watched: true}) || answer(5, &kvv1.AppendEntriesResponse{Watched: true}) {
-			t.Error("a watch must count unless the follower refuses the message")
-		}
-	})
 }

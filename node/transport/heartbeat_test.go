@@ -75,7 +75,7 @@ func TestAppendsAreNotAnsweredForRaft(t *testing.T) {
 		b := mustOpen(t, "n2", func(c *Config) {
 			c.Leader = func() (uint64, raft.ServerID) { return 10, "n1" }
 		})
-		a.limits.append = 200 * time.Millisecond
+		a.replicator.Timeouts.Append = 200 * time.Millisecond
 		commit := heartbeat(10, "n1")
 		commit.PrevLogEntry, commit.PrevLogTerm, commit.LeaderCommitIndex = 9, 9, 9
 		for _, req := range []*raft.AppendEntriesRequest{appendRequest(), commit} {
@@ -113,7 +113,7 @@ func TestRaftAnswersFirst(t *testing.T) {
 		b := mustOpen(t, "n2", func(c *Config) {
 			c.Leader = func() (uint64, raft.ServerID) { return 10, "n1" }
 		})
-		b.limits.busy = limit
+		b.replicator.Timeouts.Busy = limit
 		answer(t, b, func(raft.RPC) (any, error) { return &raft.AppendEntriesResponse{Term: 11}, nil })
 		var resp raft.AppendEntriesResponse
 		if err := a.AppendEntries("n2", b.LocalAddr(), heartbeat(10, "n1"), &resp); err != nil || resp.Term != 11 || resp.Success {

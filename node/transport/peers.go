@@ -16,8 +16,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
-	"kv/node/internal/lock"
-	"kv/node/internal/pace"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -33,12 +31,6 @@ type peer struct {
 	appends  streamPool[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse] // on bulk
 	signals  streamPool[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse] // heartbeats and commit indexes
 	confirms streamPool[kvv1.ConfirmRequest, kvv1.ConfirmResponse]
-
-	distance pace.Gauge               // of heartbeats
-	pipeline atomic.Pointer[pipeline] // nil for none; it may have ended
-	setbacks setbacks
-
-	idle lock.Mutex // held during an AppendEntries that has a commit index and no entries
 
 	failure atomic.Pointer[dialFailure] // of the last attempt to connect; nil if it succeeded
 	checked atomic.Bool                 // see checkReceiver
@@ -56,9 +48,6 @@ func newDialFailure(reason string) *dialFailure { return &dialFailure{at: time.N
 func (p *peer) close() {
 	if p == nil {
 		return
-	}
-	if pl := p.pipeline.Load(); pl != nil {
-		p.dropPipeline(pl)
 	}
 	p.appends.close()
 	p.signals.close()
@@ -104,13 +93,6 @@ func (ps *peers) get(id raft.ServerID, address raft.ServerAddress) (*peer, error
 	}
 	ps.byID[id] = p
 	return p, nil
-}
-
-// connected returns the connections to a peer if there are any, or nil.
-func (ps *peers) connected(id raft.ServerID) *peer {
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	return ps.byID[id]
 }
 
 func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, error) {

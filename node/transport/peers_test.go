@@ -36,7 +36,7 @@ func TestReconnect(t *testing.T) {
 			}
 			return ""
 		})
-		a.limits.append = limit
+		a.replicator.Timeouts.Append = limit
 		errCh := make(chan error, 1)
 		go func() { errCh <- a.AppendEntries("n2", address, appendRequest(), &raft.AppendEntriesResponse{}) }()
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/node/clock"
+	"kv/node/internal/replication"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -38,9 +39,6 @@ type pooledStream[Req, Resp any] struct {
 
 // maxRest is how long a stream may stay in the pool without a call, so that connections to removed members close.
 const maxRest = time.Minute
-
-// errNoAnswer is the cause of a stream's end when its timer has expired.
-var errNoAnswer = errors.New("no answer in time")
 
 // call makes a call, which ctx may cancel. Streams that it opens last until parent ends. If a stream turns out to have
 // broken while it rested, the call takes another one, so a request may arrive twice.
@@ -77,7 +75,7 @@ func (p *streamPool[Req, Resp]) take(parent context.Context, deadline time.Time)
 	}
 	s = &pooledStream[Req, Resp]{}
 	s.ctx, s.cancel = context.WithCancelCause(parent)
-	s.timer = p.clock.AfterFunc(time.Until(deadline), func() { s.cancel(errNoAnswer) })
+	s.timer = p.clock.AfterFunc(time.Until(deadline), func() { s.cancel(replication.ErrNoAnswer) })
 	return s, false
 }
 
@@ -143,7 +141,7 @@ func (s *pooledStream[Req, Resp]) callError(ctx context.Context, c call, err err
 	switch {
 	case errors.Is(err, io.EOF):
 		err = kverr.ToStatus(kverr.ErrLostConnection)
-	case errors.Is(context.Cause(s.ctx), errNoAnswer):
+	case errors.Is(context.Cause(s.ctx), replication.ErrNoAnswer):
 		err = status.FromContextError(context.DeadlineExceeded).Err()
 	case ctx.Err() != nil:
 		err = status.FromContextError(ctx.Err()).Err()

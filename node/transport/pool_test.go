@@ -67,7 +67,7 @@ func TestBrokenStreamIsReplaced(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-		a.limits.append = limit
+		a.replicator.Timeouts.Append = limit
 		address := b.LocalAddr()
 		for range 3 {
 			answer(t, b, succeed)
@@ -112,11 +112,11 @@ func TestStreamOfACanceledCallIsNotReused(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-		a.limits.append = 50 * time.Millisecond
+		a.replicator.Timeouts.Append = 50 * time.Millisecond
 		err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), &raft.AppendEntriesResponse{})
 		mustErrorIs(t, err, kverr.ErrTimeout)
 		synctest.Wait() // until gRPC has seen that the timeout has reset the connection
-		a.limits.append = limit
+		a.replicator.Timeouts.Append = limit
 		answer(t, b, func(raft.RPC) (any, error) { return &raft.AppendEntriesResponse{Term: 7}, nil })
 		var resp raft.AppendEntriesResponse
 		if err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), &resp); err != nil || resp.Term != 7 {
@@ -138,7 +138,7 @@ func TestPooledStreamsDoNotDelayClose(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-		b.limits.drain = limit
+		b.drain = limit
 		answer(t, b, succeed)
 		for range 3 {
 			if err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), &raft.AppendEntriesResponse{}); err != nil {

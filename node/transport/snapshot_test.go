@@ -94,7 +94,7 @@ func TestSlowReceiver(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-		a.limits.snapshotIdle, b.limits.snapshotIdle = time.Second, time.Second
+		b.replicator.Timeouts.Snapshot = time.Second
 		const size = 16 * chunkBytes
 		began := time.Now()
 		tick := time.NewTicker(150 * time.Millisecond)
@@ -120,7 +120,7 @@ func TestSlowReceiver(t *testing.T) {
 		if got := receive(t, gotCh, "snapshot"); got.err != nil || len(got.data) != size {
 			t.Fatalf("read %d bytes, %v", len(got.data), got.err)
 		}
-		if took := time.Since(began); took < a.limits.snapshotIdle {
+		if took := time.Since(began); took < b.replicator.Timeouts.Snapshot {
 			t.Fatalf("took %v only: the test shows nothing", took)
 		}
 	})
@@ -196,7 +196,7 @@ func TestCanceledSnapshot(t *testing.T) {
 			t.Parallel()
 			a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
 			if name == "idle" {
-				a.limits.snapshotIdle, b.limits.snapshotIdle = limit, 100*time.Millisecond
+				a.replicator.Timeouts.Snapshot, b.replicator.Timeouts.Snapshot = limit, 100*time.Millisecond
 			}
 			begun := make(chan struct{})
 			gotCh := restore(t, b, func(r io.Reader) io.Reader { close(begun); return r })
@@ -224,6 +224,13 @@ func TestCanceledSnapshot(t *testing.T) {
 	}
 }
 
+func snapshotHeader(size int64) *kvv1.SnapshotHeader {
+	return &kvv1.SnapshotHeader{
+		Caller: &kvv1.Caller{Id: []byte("n1"), Addr: []byte("n1:1")}, SnapshotVersion: 1, Term: 10,
+		LastLogIndex: 100, LastLogTerm: 9, Configuration: oneVoter, Size: size,
+	}
+}
+
 // Invalid messages on the stream cause a read error.
 func TestFaultyStreams(t *testing.T) {
 	t.Parallel()
@@ -233,7 +240,7 @@ func TestFaultyStreams(t *testing.T) {
 	}
 	corrupt := chunk("world", 5)
 	corrupt.GetChunk().Data[0] ^= 1
-	head := &kvv1.InstallSnapshotRequest{Part: &kvv1.InstallSnapshotRequest_Header{Header: snapshotHeaderToProto(snapshotRequest(10))}}
+	head := &kvv1.InstallSnapshotRequest{Part: &kvv1.InstallSnapshotRequest_Header{Header: snapshotHeader(10)}}
 	for name, tc := range map[string]struct {
 		rest []*kvv1.InstallSnapshotRequest
 		says string
@@ -281,13 +288,13 @@ func TestFaultyHeaders(t *testing.T) {
 		t.Errorf("%+v passed", rpc.Command)
 		return nil, errors.New("unwanted")
 	})
-	negative, garbled := snapshotRequest(-1), snapshotRequest(0)
+	negative, garbled := snapshotHeader(-1), snapshotHeader(0)
 	garbled.Configuration = []byte("\x81\xa7Serv")
 	for _, m := range []*kvv1.InstallSnapshotRequest{
 		{},
 		{Part: &kvv1.InstallSnapshotRequest_Chunk{Chunk: &kvv1.SnapshotChunk{}}},
-		{Part: &kvv1.InstallSnapshotRequest_Header{Header: snapshotHeaderToProto(negative)}},
-		{Part: &kvv1.InstallSnapshotRequest_Header{Header: snapshotHeaderToProto(garbled)}},
+		{Part: &kvv1.InstallSnapshotRequest_Header{Header: negative}},
+		{Part: &kvv1.InstallSnapshotRequest_Header{Header: garbled}},
 	} {
 		stream := mustStream(t, a, b)
 		if err := stream.Send(m); err != nil && !errors.Is(err, io.EOF) {

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +13,9 @@ import (
 	"kv/proto/kverr"
 )
 
-// The messages of release e01555d have the same routes as ours, but other field numbers, so either side would misread
+// The messages of protocol 1 have the same routes as ours, but other field numbers, so either side would misread
 // the other. Such a member sends no process, and does not know Identify. Once its data directory is migrated, it cannot
-// go back to that release, so each member needs to be checked only once.
+// go back to that protocol, so each member needs to be checked only once.
 
 // protocol is the value of kvv1.ProtocolKey in this node's calls.
 var protocol = strconv.Itoa(kvv1.ProtocolVersion)
@@ -36,27 +35,21 @@ func (t *Transport) admitVersion(ctx context.Context, from string) error {
 	return nil
 }
 
-// understands reports whether a member is known to understand log entries and snapshots.
-func (t *Transport) understands(id raft.ServerID, p *peer) bool {
-	return p.checked.Load() || t.contacts.get(id).process != ""
-}
-
 // checkReceiver returns an error unless a member understands log entries and snapshots. It asks the member if necessary.
 func (t *Transport) checkReceiver(c call, p *peer) error {
-	if t.understands(c.id, p) {
+	if p.checked.Load() || t.contacts.get(c.id).process != "" {
 		return nil
 	}
-	c.timeout = cmp.Or(c.timeout, t.cfg.HeartbeatTimeout/2)
 	_, err := invoke(t, c, kvv1.RaftClient.Identify, new(kvv1.IdentifyRequest))
 	if errors.Is(err, kverr.ErrNotKV) { // the route is unknown
 		err = t.refuseOldRelease(c.id)
-		p.failure.Store(newDialFailure("it runs release e01555d, or is not a kv node"))
+		p.failure.Store(newDialFailure("it runs protocol 1, or is not a kv node"))
 	}
 	p.checked.Store(err == nil)
 	return err
 }
 
-// refuseOldRelease returns the error for a member that runs e01555d, and logs the first one.
+// refuseOldRelease returns the error for a member with protocol 1, and logs the first one.
 func (t *Transport) refuseOldRelease(id raft.ServerID) error {
 	err := kverr.OldRelease(fmt.Sprintf("member %q", nameOf(id)))
 	if t.cfg.Address(id) == "" {

@@ -1,6 +1,7 @@
-package transport
+package replication
 
 import (
+	"errors"
 	"math"
 	"testing"
 
@@ -17,10 +18,12 @@ func entry(index, term uint64, kind raft.LogType, data []byte) *kvv1.Entry {
 	return &kvv1.Entry{Index: index, Term: term, Type: uint32(kind), Data: data}
 }
 
-// checker returns a transport that has seen term 5 and does nothing but check.
-func checker() *Transport {
-	t := &Transport{cfg: Config{Leader: func() (uint64, raft.ServerID) { return 5, "" }}}
-	return t
+// oneVoter is a configuration that passes the checks.
+var oneVoter = raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a:1"}}})
+
+// checker returns a replicator that has seen term 5 and does nothing but check.
+func checker() *Replicator {
+	return New(Config{Member: fakeMember{leader: func() (uint64, raft.ServerID) { return 5, "" }}})
 }
 
 func TestCheckAppend(t *testing.T) {
@@ -53,35 +56,10 @@ func TestCheckAppend(t *testing.T) {
 		if tc.ok && err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if !tc.ok {
-			mustErrorIs(t, err, kverr.ErrInvalid)
+		if !tc.ok && !errors.Is(err, kverr.ErrInvalid) {
+			t.Errorf("%s: error %v", name, err)
 		}
 	}
-}
-
-// No later term exists after the highest number, so it is refused in requests and in responses.
-func TestInvalidTerms(t *testing.T) {
-	t.Parallel()
-	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-	answer(t, b, func(rpc raft.RPC) (any, error) {
-		switch rpc.Command.(type) {
-		case *raft.RequestVoteRequest:
-			return &raft.RequestVoteResponse{Term: math.MaxUint64}, nil
-		case *raft.RequestPreVoteRequest:
-			return &raft.RequestPreVoteResponse{Term: math.MaxUint64}, nil
-		default:
-			return &raft.AppendEntriesResponse{Term: math.MaxUint64}, nil
-		}
-	})
-	for _, e := range exchanges() {
-		if e.name == "TimeoutNow" || e.name == "InstallSnapshot" {
-			continue
-		}
-		_, err := e.call(a, "n2", b.LocalAddr())
-		mustErrorIs(t, err, kverr.ErrInvalid)
-	}
-	vote := &raft.RequestVoteRequest{RPCHeader: header("n1"), Term: math.MaxUint64, LeadershipTransfer: true}
-	mustErrorIs(t, a.RequestVote("n2", b.LocalAddr(), vote, &raft.RequestVoteResponse{}), kverr.ErrInvalid)
 }
 
 // FuzzChecks checks that Raft can decode every message that passes the checks.

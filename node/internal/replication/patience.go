@@ -1,12 +1,11 @@
-package transport
+package replication
 
 import (
 	"context"
+	"errors"
 	"math"
 	"sync"
 	"time"
-
-	"github.com/hashicorp/raft"
 
 	"kv/node/clock"
 )
@@ -17,13 +16,24 @@ import (
 // slowestLink is the lowest bandwidth that the timeouts allow for, in bytes a second: 128 kbit/s.
 const slowestLink = 16 << 10
 
-// timeToSend returns how long a message takes on the slowest link.
-func timeToSend(bytes int) time.Duration { return time.Duration(bytes) * time.Second / slowestLink }
+// TimeToSend returns how long a message takes on the slowest link.
+func TimeToSend(bytes int) time.Duration { return time.Duration(bytes) * time.Second / slowestLink }
+
+// ErrNoAnswer is the cause of a call that was given up.
+var ErrNoAnswer = errors.New("no answer in time")
+
+// resetIfLate resets a link if err says that an answer did not come in time. After a long partition TCP itself would try
+// again only after minutes.
+func resetIfLate(link Link, err error) {
+	if errors.Is(err, ErrNoAnswer) || errors.Is(err, context.DeadlineExceeded) {
+		link.Reset()
+	}
+}
 
 // forever is the patience with work whose size is not limited.
 const forever = time.Duration(math.MaxInt64)
 
-// setbacks counts the calls to a peer that were given up lately. Where a call fills the queues of a slow link, heartbeats
+// setbacks counts the calls to a follower that were given up lately. Where a call fills the queues of a slow link, heartbeats
 // are late, too, and the follower seems silent. So after each setback the next call waits twice as long for a silent one.
 type setbacks struct {
 	mu    sync.Mutex
@@ -54,10 +64,8 @@ func (s *setbacks) recent() int {
 
 // watchdog gives up a call to a follower that is overdue.
 type watchdog struct {
-	t      *Transport
-	to     *peer
-	id     raft.ServerID
-	term   uint64
+	r      *Replicator
+	to     *follower
 	giveUp func()
 
 	mu       sync.Mutex    // guards all below
@@ -67,8 +75,8 @@ type watchdog struct {
 	silent   int           // steps at whose end the follower was silent
 }
 
-func (t *Transport) newWatchdog(to *peer, id raft.ServerID, term uint64, giveUp func()) *watchdog {
-	return &watchdog{t: t, to: to, id: id, term: term, giveUp: giveUp}
+func (r *Replicator) newWatchdog(to *follower, giveUp func()) *watchdog {
+	return &watchdog{r: r, to: to, giveUp: giveUp}
 }
 
 // expect gives the follower a time to answer, and more in steps of that time, up to patience, as long as this node
@@ -78,7 +86,7 @@ func (w *watchdog) expect(within, patience time.Duration) {
 	defer w.mu.Unlock()
 	w.step, w.patience, w.silent = within, patience, 0
 	if w.timer == nil {
-		w.timer = w.t.cfg.Clock.AfterFunc(within, w.expire)
+		w.timer = w.r.cfg.Clock.AfterFunc(within, w.expire)
 	} else {
 		w.timer.Reset(within)
 	}
@@ -96,12 +104,12 @@ func (w *watchdog) stop() {
 func (w *watchdog) expire() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.t.answers(w.id, w.term) {
+	if !w.r.answers(w.to) {
 		w.silent++
 	}
 	switch {
 	case w.step == 0:
-	case w.patience > 0 && w.t.leads(w.term) && w.silent < 1<<w.to.setbacks.recent():
+	case w.patience > 0 && w.r.leads(w.to.term) && w.silent < 1<<w.to.setbacks.recent():
 		more := min(w.step, w.patience)
 		w.patience -= more
 		w.timer.Reset(more)
@@ -111,33 +119,33 @@ func (w *watchdog) expire() {
 	}
 }
 
-// leads reports whether this node is the leader of a term.
-func (t *Transport) leads(term uint64) bool {
-	current, leader := t.cfg.Leader()
-	return current == term && leader == t.cfg.LocalID
+// leads reports whether this member is the leader of a term.
+func (r *Replicator) leads(term uint64) bool {
+	current, leader := r.member.Leader()
+	return current == term && leader == r.cfg.ID
 }
 
-// replicatesTo reports whether this node is the leader of a term, and the follower still a member.
-func (t *Transport) replicatesTo(id raft.ServerID, term uint64) bool {
-	return t.leads(term) && t.cfg.Address(id) != ""
+// replicatesTo reports whether this member is the leader of the follower's term, and the follower still a member.
+func (r *Replicator) replicatesTo(f *follower) bool {
+	return r.leads(f.term) && r.member.Address(f.id) != ""
 }
 
 // answers reports whether a follower has answered within a heartbeat timeout.
-func (t *Transport) answers(id raft.ServerID, term uint64) bool {
-	return time.Since(t.Follower(id, term).Contact) <= t.cfg.HeartbeatTimeout
+func (r *Replicator) answers(f *follower) bool {
+	return time.Since(f.progress().Contact) <= r.cfg.HeartbeatTimeout
 }
 
 // awaitReturn holds back the error of a call until the follower answers heartbeats. With each failure Raft doubles its
 // pause before the next attempt, up to 10 s, and a follower that is back would wait that long for its entries.
 // Meanwhile it calls resend as often as an append would time out.
-func (t *Transport) awaitReturn(ctx context.Context, id raft.ServerID, term uint64, resend func()) {
-	for resent := (time.Time{}); t.replicatesTo(id, term) && !t.answers(id, term); {
-		if time.Since(resent) > t.limits.append {
+func (r *Replicator) awaitReturn(ctx context.Context, f *follower, resend func()) {
+	for resent := (time.Time{}); r.replicatesTo(f) && !r.answers(f); {
+		if time.Since(resent) > r.Timeouts.Append {
 			resent = time.Now()
 			resend()
 		}
 		select {
-		case <-time.After(t.cfg.HeartbeatTimeout / 20):
+		case <-time.After(r.cfg.HeartbeatTimeout / 20):
 		case <-ctx.Done():
 			return
 		}

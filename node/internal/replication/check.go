@@ -1,8 +1,7 @@
-package transport
+package replication
 
 import (
 	"fmt"
-	"unicode/utf8"
 
 	"github.com/hashicorp/raft"
 
@@ -13,25 +12,12 @@ import (
 // Raft trusts its peers. It panics on some messages that no correct peer sends, and others would stop the cluster for
 // good. The checks below refuse them: a message may be damaged or forged.
 
-// maxAddress is longer than any ID and address together, and short enough for the vote file, which has those of a candidate.
-const maxAddress = 400
-
-// checkCaller refuses a caller without a readable name or address. Both are stored with votes and shown in events.
-func checkCaller(c *kvv1.Caller) error {
-	id, addr := string(c.GetId()), string(c.GetAddr())
-	if !printable(id) || addr == "" || !utf8.ValidString(addr) || len(id)+len(addr) > maxAddress {
-		return kverr.ErrInvalid.Withf("invalid caller %q at %q", id, addr)
-	}
-	return nil
-}
-
 // maxTermJump is how far a term may exceed all that this node has seen. An election raises it by one. Above a term near
 // 2^64 there is no next one, and the cluster could never elect a leader again.
 const maxTermJump = 1 << 32
 
-func (t *Transport) checkTerm(term uint64) error {
-	own, _ := t.cfg.Leader()
-	if seen := max(own, t.highest.Load()); term > seen && term-seen > maxTermJump {
+func (r *Replicator) checkTerm(term uint64) error {
+	if seen := max(r.Term(), r.highest.Load()); term > seen && term-seen > maxTermJump {
 		return kverr.ErrInvalid.Withf("invalid term %d: the highest term so far is %d", term, seen)
 	}
 	return nil
@@ -39,21 +25,18 @@ func (t *Transport) checkTerm(term uint64) error {
 
 // checkAppend refuses entries that are not the log's continuation after the previous entry. Raft would remove its own
 // entries from a conflict on, store the new ones with a gap, and panic when it applies them.
-func (t *Transport) checkAppend(r *kvv1.AppendEntriesRequest) error {
-	if err := checkCaller(r.GetCaller()); err != nil {
+func (r *Replicator) checkAppend(in *kvv1.AppendEntriesRequest) error {
+	if err := r.checkTerm(in.GetTerm()); err != nil {
 		return err
 	}
-	if err := t.checkTerm(r.GetTerm()); err != nil {
-		return err
-	}
-	index, term := r.GetPrevLogIndex(), r.GetPrevLogTerm()
-	for _, e := range r.GetEntries() {
+	index, term := in.GetPrevLogIndex(), in.GetPrevLogTerm()
+	for _, e := range in.GetEntries() {
 		index++
 		switch {
 		case e.GetIndex() != index || index == 0:
 			return kverr.ErrInvalid.Withf("entry %d follows entry %d", e.GetIndex(), index-1)
-		case e.GetTerm() < term || e.GetTerm() > r.GetTerm():
-			return kverr.ErrInvalid.Withf("entry %d has term %d, after term %d and in a message of term %d", index, e.GetTerm(), term, r.GetTerm())
+		case e.GetTerm() < term || e.GetTerm() > in.GetTerm():
+			return kverr.ErrInvalid.Withf("entry %d has term %d, after term %d and in a message of term %d", index, e.GetTerm(), term, in.GetTerm())
 		}
 		term = e.GetTerm()
 		if err := checkEntry(e); err != nil {
@@ -76,11 +59,8 @@ func checkEntry(e *kvv1.Entry) error {
 	return nil
 }
 
-func (t *Transport) checkSnapshot(h *kvv1.SnapshotHeader) error {
-	if err := checkCaller(h.GetCaller()); err != nil {
-		return err
-	}
-	if err := t.checkTerm(h.GetTerm()); err != nil {
+func (r *Replicator) checkSnapshot(h *kvv1.SnapshotHeader) error {
+	if err := r.checkTerm(h.GetTerm()); err != nil {
 		return err
 	}
 	switch {

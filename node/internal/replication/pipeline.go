@@ -1,4 +1,4 @@
-package transport
+package replication
 
 import (
 	"context"
@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 
 	"kv/node/internal/pace"
 	kvv1 "kv/proto/kv/v1"
@@ -51,14 +49,11 @@ var (
 	errCaughtUp = errors.New("the follower is near and has all entries")
 )
 
-type appendStream = grpc.BidiStreamingClient[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse]
-
 // pipeline sends the log to one follower in one term, without waiting for answers.
 type pipeline struct {
-	t        *Transport
-	to       *peer
-	call     call
-	term     uint64
+	r        *Replicator
+	to       *follower
+	link     Link
 	cancel   context.CancelCauseFunc
 	watchdog *watchdog
 
@@ -80,78 +75,50 @@ type message struct {
 	answered func(error)
 }
 
-// startPipeline starts a pipeline after an append that succeeded, if the follower is far away or lacks committed entries.
-func (t *Transport) startPipeline(c call, to *peer, after *kvv1.AppendEntriesRequest) {
-	index, term := lastEntry(after)
-	if t.far(to) || index < after.GetLeaderCommitIndex() {
-		t.openPipeline(c, to, after.GetTerm(), index, term)
-	}
-}
-
-// openPipeline has the leader of a term send what follows an entry, unless a pipeline does that already.
-func (t *Transport) openPipeline(c call, to *peer, leaderTerm, index, term uint64) {
-	old := to.pipeline.Load()
-	if t.cfg.Log == nil || old != nil && old.continues(leaderTerm, index) && !old.hasEnded() {
+// openPipeline sends a follower what follows an entry, unless a pipeline does that already.
+func (r *Replicator) openPipeline(f *follower, link Link, index, term uint64) {
+	if _, old := f.current(); r.cfg.Log == nil || old != nil && old.continues(index) && !isClosed(old.ended) {
 		return
 	}
 	p := &pipeline{
-		t: t, to: to, call: c, term: leaderTerm, confirmed: index, reported: index,
+		r: r, to: f, link: link, confirmed: index, reported: index,
 		wake: make(chan struct{}, 1), progress: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
-	ctx, cancel := context.WithCancelCause(t.calls.context())
-	p.cancel, p.watchdog = cancel, t.newWatchdog(to, c.id, p.term, func() { cancel(errNoAnswer) })
-	if old := to.pipeline.Swap(p); old != nil {
-		old.cancel(nil)
-	}
-	if !t.spawn(func() { p.run(ctx, index, term) }) {
+	ctx, cancel := context.WithCancelCause(r.network.Context())
+	p.cancel, p.watchdog = cancel, r.newWatchdog(f, func() { cancel(ErrNoAnswer) })
+	f.pipelineBegan(p)
+	if !r.spawn(func() { p.run(ctx, index, term) }) {
 		cancel(nil)
 		close(p.ended)
 	}
 }
 
-// dropPipeline ends a pipeline that Raft has no use for.
-func (p *peer) dropPipeline(pl *pipeline) {
-	pl.cancel(nil)
-	p.pipeline.CompareAndSwap(pl, nil)
-}
-
 // far reports whether appends to a follower should overlap. While the clock is paused a user delivers them one by one.
-func (t *Transport) far(p *peer) bool { return p.distance.Interval() > 0 && !t.cfg.Clock.Paused() }
+func (r *Replicator) far(f *follower) bool { return f.distance.Interval() > 0 && !r.cfg.Clock.Paused() }
 
 // Pace returns how closely log entries may follow each other on their way to a follower. It is zero if one message waits
 // for the answer to the last.
-func (t *Transport) Pace(id raft.ServerID) time.Duration {
-	if p := t.peers.connected(id); p != nil && t.far(p) {
-		return p.distance.Interval()
+func (r *Replicator) Pace(id raft.ServerID) time.Duration {
+	if f := r.followers.get(id); f != nil && r.far(f) {
+		return f.distance.Interval()
 	}
 	return 0
 }
 
 // Appended tells the pipelines that Config.Log has new entries.
-func (t *Transport) Appended() {
-	t.peers.mu.Lock()
-	defer t.peers.mu.Unlock()
-	for _, to := range t.peers.byID {
-		if p := to.pipeline.Load(); p != nil {
+func (r *Replicator) Appended() {
+	r.followers.each(func(f *follower) {
+		if _, p := f.current(); p != nil {
 			nudge(p.wake)
 		}
-	}
+	})
 }
 
 // continues reports whether Raft is where the pipeline has left it.
-func (p *pipeline) continues(term, index uint64) bool {
+func (p *pipeline) continues(index uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return term == p.term && index == p.reported
-}
-
-func (p *pipeline) hasEnded() bool {
-	select {
-	case <-p.ended:
-		return true
-	default:
-		return false
-	}
+	return index == p.reported
 }
 
 // confirm waits until the follower has confirmed the first of args.Entries, and answers in its place. It reports false if
@@ -160,7 +127,7 @@ func (p *pipeline) hasEnded() bool {
 // If that entry is committed, nothing waits for this follower. Then the call lasts until it has all committed entries,
 // because Raft reads entries from the disk for each call.
 func (p *pipeline) confirm(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
-	if !p.continues(args.Term, args.PrevLogEntry) {
+	if !p.continues(args.PrevLogEntry) {
 		return false
 	}
 	nudge(p.wake)
@@ -173,14 +140,14 @@ func (p *pipeline) confirm(args *raft.AppendEntriesRequest, resp *raft.AppendEnt
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.reported = last
-	*resp = raft.AppendEntriesResponse{Term: p.term, LastLog: last, Success: true}
+	*resp = raft.AppendEntriesResponse{Term: p.to.term, LastLog: last, Success: true}
 	return true
 }
 
 // await returns the last confirmed index once it has reached an index, or the pipeline has ended.
 func (p *pipeline) await(index uint64) uint64 {
 	for {
-		ended := p.hasEnded()
+		ended := isClosed(p.ended)
 		p.mu.Lock()
 		confirmed := p.confirmed
 		p.mu.Unlock()
@@ -199,8 +166,8 @@ func (p *pipeline) run(ctx context.Context, index, term uint64) {
 	defer close(p.ended)
 	defer p.watchdog.stop()
 	defer p.cancel(nil)
-	p.watchdog.expect(p.call.timeout, 0)
-	stream, err := kvv1.NewRaftClient(p.to.bulk).AppendEntries(metadata.AppendToOutgoingContext(ctx, kvv1.PipelineKey, "1"))
+	p.watchdog.expect(p.r.Timeouts.Append, 0)
+	stream, err := p.link.Pipeline(ctx)
 	if err != nil {
 		return
 	}
@@ -214,34 +181,34 @@ func (p *pipeline) run(ctx context.Context, index, term uint64) {
 		m.answered(err)
 	}
 	p.sent = nil
-	p.to.bulk.resetIfLate(context.Cause(ctx))
+	resetIfLate(p.link, context.Cause(ctx))
 }
 
 // send sends the entries after one. It ends the pipeline when a follower that is near has been sent all.
-func (p *pipeline) send(ctx context.Context, stream appendStream, index, term uint64) error {
+func (p *pipeline) send(ctx context.Context, stream Stream, index, term uint64) error {
 	for p.awaitRoom(ctx, maxPipelined) {
-		committed := p.t.committed.Load()
+		committed := p.r.committed.Load()
 		entries, err := p.read(index + 1)
 		switch {
 		case err != nil:
 			return err
-		case !p.t.replicatesTo(p.call.id, p.term): // after the log and the commit index were read
+		case !p.r.replicatesTo(p.to): // after the log and the commit index were read
 			return raft.ErrLeadershipLost
-		case len(entries) == 0 && !p.t.far(p.to):
+		case len(entries) == 0 && !p.r.far(p.to):
 			p.awaitRoom(ctx, 1)
 			return errCaughtUp
 		case len(entries) == 0:
 			p.sleep(ctx)
 			continue
 		}
-		if err := p.t.gate(p.call); err != nil {
+		if err := p.r.member.DiskError(); err != nil {
 			return err
 		}
 		request := &kvv1.AppendEntriesRequest{
-			Caller: callerToProto(p.t.header()), Term: p.term, PrevLogIndex: index, PrevLogTerm: term,
+			Caller: callerToProto(p.r.header()), Term: p.to.term, PrevLogIndex: index, PrevLogTerm: term,
 			Entries: entriesToProto(entries), LeaderCommitIndex: committed,
 		}
-		p.push(message{request, entryBytes(entries...), p.t.observeSent(p.call.id, entries)})
+		p.push(message{request, entryBytes(entries...), p.r.observeSent(p.to.id, entries)})
 		if err := stream.Send(request); err != nil {
 			return err
 		}
@@ -257,7 +224,7 @@ func (p *pipeline) awaitRoom(ctx context.Context, limit int) bool {
 		p.mu.Lock()
 		count, bytes := len(p.sent), p.bytes
 		p.mu.Unlock()
-		if count == 0 || count < limit && bytes < p.t.cfg.MaxAppendBytes && !p.t.cfg.Clock.Paused() {
+		if count == 0 || count < limit && bytes < p.r.cfg.MaxAppendBytes && !p.r.cfg.Clock.Paused() {
 			return true
 		}
 		p.sleep(ctx)
@@ -274,10 +241,10 @@ func (p *pipeline) sleep(ctx context.Context) {
 
 // read returns the entries for one message, from an index on; none if the log ends before it.
 func (p *pipeline) read(index uint64) (entries []*raft.Log, err error) {
-	end, err := p.t.cfg.Log.LastIndex()
-	for size := 0; err == nil && index <= end && size <= p.t.cfg.MaxAppendBytes/messagesPerWindow; index++ {
+	end, err := p.r.cfg.Log.LastIndex()
+	for size := 0; err == nil && index <= end && size <= p.r.cfg.MaxAppendBytes/messagesPerWindow; index++ {
 		e := new(raft.Log)
-		err = p.t.cfg.Log.GetLog(index, e)
+		err = p.r.cfg.Log.GetLog(index, e)
 		entries, size = append(entries, e), size+entryBytes(e)
 	}
 	return entries, err
@@ -289,12 +256,12 @@ func (p *pipeline) push(m message) {
 	defer p.mu.Unlock()
 	p.sent, p.bytes = append(p.sent, m), p.bytes+m.bytes
 	if len(p.sent) == 1 {
-		p.watchdog.expect(p.call.timeout, timeToSend(p.bytes))
+		p.watchdog.expect(p.r.Timeouts.Append, TimeToSend(p.bytes))
 	}
 }
 
 // receive takes the answers until the stream ends or one is no success, and returns why.
-func (p *pipeline) receive(stream appendStream) error {
+func (p *pipeline) receive(stream Stream) error {
 	for {
 		out, err := stream.Recv()
 		if err != nil {
@@ -304,10 +271,10 @@ func (p *pipeline) receive(stream appendStream) error {
 		if !ok {
 			return errors.New("the follower answered an append that was not sent")
 		}
-		if err := p.t.accept(p.call.id, m.request, out); err != nil {
+		if err := p.r.accept(p.to, m.request, out); err != nil {
 			return err
 		}
-		if !out.GetSuccess() || out.GetTerm() != p.term {
+		if !out.GetSuccess() || out.GetTerm() != p.to.term {
 			return errRejected
 		}
 		m.answered(nil)
@@ -333,16 +300,8 @@ func (p *pipeline) pop() {
 	if p.sent = slices.Delete(p.sent, 0, 1); len(p.sent) == 0 {
 		p.watchdog.stop()
 	} else {
-		p.watchdog.expect(p.call.timeout, timeToSend(p.bytes))
+		p.watchdog.expect(p.r.Timeouts.Append, TimeToSend(p.bytes))
 	}
 	nudge(p.progress)
 	nudge(p.wake)
-}
-
-// nudge wakes the goroutine that waits on a channel with a buffer of one, now or when it waits next.
-func nudge(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }

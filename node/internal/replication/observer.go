@@ -1,4 +1,4 @@
-package transport
+package replication
 
 import (
 	"github.com/hashicorp/raft"
@@ -60,9 +60,9 @@ func (noObserver) EntriesReceived(raft.ServerID, uint64, uint64)         {}
 func (noObserver) SnapshotMoved(SnapshotMove)                            {}
 
 // observeSent notes entries that are about to be sent, and returns the function for the outcome.
-func (t *Transport) observeSent(peer raft.ServerID, entries []*raft.Log) (answered func(error)) {
+func (r *Replicator) observeSent(peer raft.ServerID, entries []*raft.Log) (answered func(error)) {
 	if n := len(entries); n > 0 {
-		answered = t.cfg.Observer.EntriesSent(peer, entries[0].Index, entries[n-1].Index)
+		answered = r.cfg.Observer.EntriesSent(peer, entries[0].Index, entries[n-1].Index)
 	}
 	if answered == nil {
 		return func(error) {}
@@ -71,14 +71,14 @@ func (t *Transport) observeSent(peer raft.ServerID, entries []*raft.Log) (answer
 }
 
 // observeTerm notes the term of a message.
-func (t *Transport) observeTerm(peer raft.ServerID, term uint64) {
+func (r *Replicator) observeTerm(peer raft.ServerID, term uint64) {
 	for {
-		highest := t.highest.Load()
+		highest := r.highest.Load()
 		if term <= highest {
 			return
 		}
-		if t.highest.CompareAndSwap(highest, term) {
-			t.cfg.Observer.HigherTerm(peer, term)
+		if r.highest.CompareAndSwap(highest, term) {
+			r.cfg.Observer.HigherTerm(peer, term)
 			return
 		}
 	}
@@ -86,9 +86,9 @@ func (t *Transport) observeTerm(peer raft.ServerID, term uint64) {
 
 // observeVoteRequest notes a vote that a peer requests. Raft adopts the term of the request unless it follows another
 // leader.
-func (t *Transport) observeVoteRequest(r VoteRequest) func(VoteAnswer) {
-	if _, leader := t.cfg.Leader(); !r.Pre && (leader == "" || leader == r.Peer || r.Transfer) {
-		t.observeTerm(r.Peer, r.Term)
+func (r *Replicator) observeVoteRequest(v VoteRequest) func(VoteAnswer) {
+	if _, leader := r.member.Leader(); !v.Pre && (leader == "" || leader == v.Peer || v.Transfer) {
+		r.observeTerm(v.Peer, v.Term)
 	}
-	return t.cfg.Observer.VoteRequested(r)
+	return r.cfg.Observer.VoteRequested(v)
 }

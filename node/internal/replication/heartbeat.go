@@ -1,4 +1,4 @@
-package transport
+package replication
 
 import (
 	"time"
@@ -13,39 +13,38 @@ func isHeartbeat(r *raft.AppendEntriesRequest) bool {
 		r.PrevLogEntry == 0 && r.PrevLogTerm == 0 && r.LeaderCommitIndex == 0
 }
 
+// SetHeartbeatHandler does nothing, so that heartbeats take the way of all requests. Raft's handler races its main loop,
+// and two values could be committed at one index: https://github.com/hashicorp/raft/issues/695.
+func (r *Replicator) SetHeartbeatHandler(func(raft.RPC)) {}
+
 // noteHeartbeat records the arrival of a heartbeat, unless its leader is deposed.
-func (t *Transport) noteHeartbeat(req *raft.AppendEntriesRequest) {
-	if term, _ := t.cfg.Leader(); req.Term >= term {
-		t.heartbeatAt.Store(new(time.Now()))
+func (r *Replicator) noteHeartbeat(req *raft.AppendEntriesRequest) {
+	if req.Term >= r.Term() {
+		r.heartbeatAt.Store(new(time.Now()))
 	}
 }
 
 // LastHeartbeat returns when the last heartbeat of a current leader arrived, zero for never. Raft learns of it later or
 // not at all while it is busy with its disk or a snapshot.
-func (t *Transport) LastHeartbeat() time.Time {
-	if at := t.heartbeatAt.Load(); at != nil {
+func (r *Replicator) LastHeartbeat() time.Time {
+	if at := r.heartbeatAt.Load(); at != nil {
 		return *at
 	}
 	return time.Time{}
 }
 
 // answerForRaft answers a heartbeat while Raft's main loop is busy with a slow disk or a snapshot, so that a leader that
-// needs this node for its majority does not step down. It returns nil if the sender is not the leader that this node
+// needs this member for its majority does not step down. It returns nil if the sender is not the leader that this member
 // follows.
 //
-// This is safe. The leader concludes that this node was still in its term after the heartbeat was sent, and Config.Leader
+// This is safe. The leader concludes that this member was still in its term after the heartbeat was sent, and Member.Leader
 // has just said so: Raft raises its term before it grants a vote in a later one. The answer changes nothing here and
 // says nothing about the log. Raft may get the heartbeat later or never: all it does is to record contact with the
 // leader, as do the append or the snapshot that keep Raft busy.
-func (t *Transport) answerForRaft(req *raft.AppendEntriesRequest) *raft.AppendEntriesResponse {
-	term, leader := t.cfg.Leader()
+func (r *Replicator) answerForRaft(req *raft.AppendEntriesRequest) *raft.AppendEntriesResponse {
+	term, leader := r.member.Leader()
 	if term != req.Term || leader == "" || leader != raft.ServerID(req.ID) {
 		return nil
 	}
-	return &raft.AppendEntriesResponse{RPCHeader: t.header(), Term: term, Success: true}
-}
-
-// header is what Raft puts into its own messages.
-func (t *Transport) header() raft.RPCHeader {
-	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.cfg.LocalID), Addr: []byte(t.cfg.Advertise)}
+	return &raft.AppendEntriesResponse{RPCHeader: r.header(), Term: term, Success: true}
 }

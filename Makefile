@@ -54,7 +54,7 @@ SEED ?= $(shell date +%s)
 explore:
 	$(GO) test -timeout 0 ./node/internal/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
-# The bugs of node/planted are found, and then none in a build without them. CHAOS_SEEDS=200
+# Checks that chaos finds the bugs of node/planted, and none in a build without them. CHAOS_SEEDS=200
 # for many seeds; .ci/chaos has the other settings.
 chaos:
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
@@ -96,6 +96,7 @@ node-retry:
 	GO="$(GO)" bash .ci/node-retry
 
 # Fails if a program or the data of a release no longer works. CONTRIBUTING.md says how to add a release.
+# The release with protocol 1 is not listed, because later ones conflict with it; its data and examples are checked.
 RELEASES = b749f9c e9dbe03
 compat:
 	GO="$(GO)" bash .ci/compat $(RELEASES)
@@ -113,7 +114,7 @@ vuln:
 		*) $(TOOL) govulncheck -db $(VULNDB) ./... ;; \
 	esac
 
-# Writes the code in proto/kv/v1 and node/etcd/internal/lockpb anew.
+# Regenerates the code in proto/kv/v1 and node/etcd/internal/lockpb.
 gen:
 	cd proto && $(TOOL) buf lint && $(TOOL) buf generate && $(TOOL) buf generate --template buf.gen.vtproto.yaml
 	cd proto && $(TOOL) buf generate ../node/etcd/internal/lockpb -o ../node/etcd/internal/lockpb

@@ -104,6 +104,76 @@ func TestArchitectureLinksEachDesign(t *testing.T) {
 	}
 }
 
+// misplacedCommits returns the places in the manual that name the commit of a release outside the table of formats, as
+// FILE:LINE: COMMIT, and the commits that the table lacks.
+func misplacedCommits(t *testing.T, root fs.FS, commits []string) (faults []string) {
+	const tablePage, tableHeading = "docs/compatibility.md", "## Versions and formats"
+	pages, err := fs.Glob(root, "docs/*.md")
+	must(t, err)
+	inTable := make(map[string]bool)
+	for _, page := range append(pages, "README.md") {
+		text, err := fs.ReadFile(root, page)
+		must(t, err)
+		section := ""
+		for i, line := range strings.Split(string(text), "\n") {
+			if heading.MatchString(line) {
+				section = line
+			}
+			isRow := page == tablePage && section == tableHeading && strings.HasPrefix(line, "|")
+			for _, commit := range commits {
+				switch {
+				case !strings.Contains(line, commit):
+				case isRow:
+					inTable[commit] = true
+				default:
+					faults = append(faults, fmt.Sprintf("%s:%d: %s", page, i+1, commit))
+				}
+			}
+		}
+	}
+	for _, commit := range commits {
+		if !inTable[commit] {
+			faults = append(faults, tablePage+": the table lacks "+commit)
+		}
+	}
+	return faults
+}
+
+// Users know no commits. Each release has a stored cluster that is named after its commit.
+func TestManualNamesCommitsOnlyInTheTableOfFormats(t *testing.T) {
+	t.Parallel()
+	root := os.DirFS("../..")
+	archives, err := fs.Glob(root, "node/testdata/releases/*.tar.gz")
+	must(t, err)
+	if len(archives) == 0 {
+		t.Fatal("found no stored cluster of a release")
+	}
+	var commits []string
+	for _, archive := range archives {
+		commits = append(commits, strings.TrimSuffix(path.Base(archive), ".tar.gz"))
+	}
+	for _, fault := range misplacedCommits(t, root, commits) {
+		t.Errorf("%s; give a commit only in the table of formats, and elsewhere the version or protocol", fault)
+	}
+}
+
+func TestMisplacedCommitsAreFound(t *testing.T) {
+	t.Parallel()
+	got := misplacedCommits(t, fstest.MapFS{
+		"README.md":             {Data: []byte("## Versions and formats\n| aaa1111 |")},
+		"docs/compatibility.md": {Data: []byte("## Versions and formats\n| aaa1111 |\nsee aaa1111\n## Upgrade\n| bbb2222 |")},
+	}, []string{"aaa1111", "bbb2222"})
+	want := []string{
+		"docs/compatibility.md:3: aaa1111",
+		"docs/compatibility.md:5: bbb2222",
+		"README.md:2: aaa1111",
+		"docs/compatibility.md: the table lacks bbb2222",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestBrokenLinksAreFound(t *testing.T) {
 	t.Parallel()
 	got := brokenLinks(t, fstest.MapFS{

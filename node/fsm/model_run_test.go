@@ -144,6 +144,7 @@ func TestAgainstModel(t *testing.T) {
 			},
 			"view":    func(*rapid.T) { r.keep() },
 			"release": r.release,
+			"pack":    r.pack,
 			"restore": r.restore,
 			"restart": func(t *rapid.T) { r.m = restarted(t, r.m) },
 			"twin":    r.catchUp,
@@ -206,6 +207,21 @@ func (r *rig) burst(t *rapid.T) {
 	}, rapid.SampledFrom([]int{1, 20, 255, 256, 257}).Draw(t, "burst"))
 }
 
+// pack moves some keys to other slots, as a table does that shrinks. Then the open views are read and
+// an entry is applied, before a purge can move the others.
+func (r *rig) pack(t *rapid.T) {
+	table := r.m.state.table
+	if table.packing == nil {
+		table.beginPacking()
+	}
+	table.pack(rapid.IntRange(0, len(table.items)).Draw(t, "slots"))
+	checkState(t, r.m.state)
+	for _, old := range r.kept {
+		old.model.checkView(t, old.view.View)
+	}
+	r.apply(t)
+}
+
 // compactTo applies a compaction, often of nearly the whole history.
 func (r *rig) compactTo(t *rapid.T) {
 	revision := rapid.Uint64Range(r.model.oldest, r.model.revision+1).Draw(t, "revision")
@@ -226,7 +242,7 @@ func TestManyAgainstModel(t *testing.T) {
 			if rapid.Bool().Draw(t, "compact") {
 				r.compactTo(t)
 			}
-			switch rapid.IntRange(0, 4).Draw(t, "then") {
+			switch rapid.IntRange(0, 5).Draw(t, "then") {
 			case 0:
 				r.m = restarted(t, r.m)
 			case 1:
@@ -235,6 +251,8 @@ func TestManyAgainstModel(t *testing.T) {
 				r.keep()
 			case 3:
 				r.release(t)
+			case 4:
+				r.pack(t)
 			}
 			r.check(t)
 		}

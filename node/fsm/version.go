@@ -6,8 +6,8 @@ import kvv1 "kv/proto/kv/v1"
 // index, and an entry has the same result in every later release.
 //
 //	version  the log has                      the state machine
-//	1        entries of release e01555d       see format1.go
-//	2        what release b749f9c can apply   writes snapshots of format 5
+//	1        entries of protocol 1            see format1.go
+//	2        what protocol 2 can apply        writes snapshots of format 5
 //	3        see NeededVersion                limits the work of a transaction (work.go), gives a new
 //	                                          lease a checkpoint, and writes snapshots of format 6
 
@@ -25,7 +25,7 @@ func NeededVersion(c *kvv1.Command) uint32 {
 // Version returns the cluster version.
 func (m *Machine) Version() uint32 { return m.head.Load().version }
 
-// Migrated reports whether release e01555d created the cluster.
+// Migrated reports whether a release with protocol 1 created the cluster.
 func (m *Machine) Migrated() bool {
 	return read(m, func(s *state) bool { return s.format1 != nil || s.migration != 0 })
 }

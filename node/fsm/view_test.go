@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"sync"
@@ -187,6 +188,7 @@ func TestOverwrittenValuesAreFreed(t *testing.T) {
 		do(t, m, put(string(ordered(i)), ""))
 	}
 	do(t, m, encoded(t, compactCommand(m.Revision())))
+	m.purge(math.MaxInt)
 	if held := int64(heap()) - int64(before); held > n*size/8 {
 		t.Errorf("%d KiB are held after %d KiB were overwritten", held>>10, n*size>>10)
 	}

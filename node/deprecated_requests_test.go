@@ -187,7 +187,7 @@ func TestRequestsOfE01555d(t *testing.T) {
 				"put and list":     fields(2, write, 2, list),
 			} {
 				err := call(streamed, "Txn", txn, new(kvv1.TxnResponse), goClient)
-				if !errors.Is(err, kverr.ErrInvalid) || !strings.Contains(err.Error(), "e01555d") {
+				if !errors.Is(err, kverr.ErrInvalid) || !strings.Contains(err.Error(), "protocol 1") {
 					t.Errorf("%s: %v", name, err)
 				}
 			}

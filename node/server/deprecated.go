@@ -8,18 +8,18 @@ import (
 	"strings"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/emptypb"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"
 )
 
-// This file translates the requests of release e01555d, which have other field numbers on the same routes. It does
+// This file translates the requests of protocol 1, which have other field numbers on the same routes. It does
 // so before they are checked, authorized or forwarded. A request counts as old only if no current client can
 // have sent it:
 //
@@ -49,12 +49,19 @@ var (
 	}
 )
 
-// oldCodec recognizes the old requests whose bytes are invalid or lose a value as current ones. Other requests
-// are decoded only once.
+// oldCodec adds the old requests to the current codec. Each request is decoded as a current one first. Only if that
+// fails or may have lost a value are its bytes looked at again.
 type oldCodec struct{ wire.ServerCodec }
+
+// withProtocol1 returns a codec that also accepts the requests of protocol 1. It needs registerProtocol1.
+func withProtocol1(current wire.ServerCodec) encoding.CodecV2 { return oldCodec{current} }
 
 // Unmarshal implements encoding.CodecV2.
 func (c oldCodec) Unmarshal(data mem.BufferSlice, v any) error {
+	if list, ok := v.(*anyList); ok {
+		list.decode(c.ServerCodec, data)
+		return nil
+	}
 	err := c.ServerCodec.Unmarshal(data, v)
 	if errors.Is(err, wire.ErrTooManyElements) || errors.Is(err, wire.ErrTooDeep) {
 		return err
@@ -116,12 +123,12 @@ var oldOp = protowire.AppendVarint(protowire.AppendTag(nil, protowire.MaxValidNu
 // whole transaction.
 func checkOldOp(op *kvv1.RequestOp) error {
 	if bytes.Equal(op.ProtoReflect().GetUnknown(), oldOp) {
-		return kverr.ErrInvalid.Withf("the transaction is in the format of kv e01555d, which this version cannot serve: upgrade the client")
+		return kverr.ErrInvalid.Withf("the transaction has the format of protocol 1, which this version cannot serve: upgrade the client")
 	}
 	return nil
 }
 
-// markOldLists replaces the lists without sort_by in a request of package client, which sets it since e01555d.
+// markOldLists replaces the lists without sort_by in a request of package client, which sets it since protocol 2.
 func markOldLists(ctx context.Context, req any) {
 	eachOp(req, func(op *kvv1.RequestOp) {
 		if list := op.GetList(); list != nil && list.GetSortBy() == kvv1.SortBy_SORT_BY_UNSPECIFIED && isGoClient(ctx) {
@@ -131,7 +138,7 @@ func markOldLists(ctx context.Context, req any) {
 	})
 }
 
-// eachOp calls f with the operations of the outermost transactions in a request. e01555d had no nested ones.
+// eachOp calls f with the operations of the outermost transactions in a request. Protocol 1 had no nested ones.
 func eachOp(req any, f func(*kvv1.RequestOp)) {
 	switch req := req.(type) {
 	case *kvv1.TxnRequest:
@@ -157,6 +164,9 @@ func isGoClient(ctx context.Context) bool {
 
 // oldRegistrar adds the translations that need the context of a call to the service KV.
 type oldRegistrar struct{ grpc.ServiceRegistrar }
+
+// registerProtocol1 returns a registrar for a server that has the codec of withProtocol1.
+func registerProtocol1(r grpc.ServiceRegistrar) grpc.ServiceRegistrar { return oldRegistrar{r} }
 
 // RegisterService implements grpc.ServiceRegistrar.
 func (r oldRegistrar) RegisterService(d *grpc.ServiceDesc, implementation any) {
@@ -200,15 +210,17 @@ func (s *oldStream) RecvMsg(m any) error {
 		markOldLists(s.Context(), m)
 		return err
 	}
-	var raw emptypb.Empty // keeps all fields as unknown ones
-	if err := s.ServerStream.RecvMsg(&raw); err != nil {
+	received := anyList{current: list}
+	if err := s.ServerStream.RecvMsg(&received); err != nil || received.doubtful == nil {
 		return err
 	}
-	data := []byte(raw.ProtoReflect().GetUnknown())
+	data := received.doubtful
 	old, ok := parseOld(data, oldList)
-	if s.oldList = ok && isOldList(s.Context(), old); s.oldList {
+	s.oldList = ok && isOldList(s.Context(), old)
+	if s.oldList {
 		data = old.renumber(oldList)
 	}
+	list.Reset()
 	if err := wire.Unmarshal(data, list); err != nil {
 		return kverr.ErrInvalid.Withf("cannot decode the request: %v", err)
 	}
@@ -235,6 +247,22 @@ func (s *oldStream) SendMsg(m any) error {
 	old := &kvv1.ListResponse{Header: page.GetHeader(), Kvs: page.GetKvs(), More: page.GetMore()}
 	old.ProtoReflect().SetUnknown(swapped)
 	return s.ServerStream.SendMsg(old)
+}
+
+// anyList is a ListRequest of any protocol. The codec cannot always tell which, because it does not know the caller.
+type anyList struct {
+	current  *kvv1.ListRequest
+	doubtful []byte // the encoded request, if it may be an old one
+}
+
+// decode decodes a current request. Each one for which isOldList holds is invalid as such, has an unknown field in its
+// range, or has one of the fields 4 and 9.
+func (l *anyList) decode(c wire.ServerCodec, data mem.BufferSlice) {
+	err := c.Unmarshal(data, l.current)
+	unknown := l.current.GetRange().ProtoReflect().GetUnknown()
+	if err != nil || len(unknown) > 0 || l.current.GetCountOnly() || l.current.GetCount() {
+		l.doubtful = data.Materialize()
+	}
 }
 
 // isOldList reports whether a ListRequest is an old one. It has a range where there is a bool now, a prefix that

@@ -41,3 +41,25 @@ func FuzzOldRequests(f *testing.F) {
 		}
 	})
 }
+
+// A list that the codec passes as a current one is not an old one, and most current ones pass.
+func FuzzOldLists(f *testing.F) {
+	for _, request := range []string{"", "\n\x02a/", "\n\x02(x", "\n\x03\n\x01a", "\x2a\x00", "\x20\x02", "\x48\x02", "\x30\x01\x38\x01"} {
+		f.Add([]byte(request))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		list := anyList{current: new(kvv1.ListRequest)}
+		list.decode(wire.ServerCodec{}, mem.BufferSlice{mem.SliceBuffer(data)})
+		if old, ok := parseOld(data, oldList); ok && isOldList(t.Context(), old) && list.doubtful == nil {
+			t.Errorf("the old request %q is taken for %v", data, list.current)
+		}
+
+		current := &kvv1.ListRequest{Range: &kvv1.Range{From: data}, Limit: 5, Reverse: true, SortBy: kvv1.SortBy_SORT_BY_KEY}
+		encoded, _ := proto.Marshal(current)
+		list = anyList{current: new(kvv1.ListRequest)}
+		list.decode(wire.ServerCodec{}, mem.BufferSlice{mem.SliceBuffer(encoded)})
+		if list.doubtful != nil || !proto.Equal(list.current, current) {
+			t.Errorf("%v is decoded as %v, or twice", current, list.current)
+		}
+	})
+}

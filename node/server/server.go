@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"kv/node/connlimit"
+	"kv/proto/wire"
 )
 
 const (
@@ -62,7 +63,7 @@ func New(g *Gate, services []Service, limits connlimit.Limits) *Server {
 	http := newHTTPPort(g.Logger)
 	s := &Server{
 		http: http,
-		grpc: connlimit.NewServer(limits, oldCodec{}, g.Limits.MessageBytes(),
+		grpc: connlimit.NewServer(limits, withProtocol1(wire.ServerCodec{}), g.Limits.MessageBytes(),
 			grpc.Creds(http),
 			grpc.NumStreamWorkers(workers),
 			grpc.ConnectionTimeout(connectionTimeout),
@@ -78,7 +79,7 @@ func New(g *Gate, services []Service, limits connlimit.Limits) *Server {
 	}
 	g.Stopping, s.stop = context.WithCancel(context.Background())
 	for _, service := range services {
-		g.Register(oldRegistrar{s.grpc}, service)
+		g.Register(registerProtocol1(s.grpc), service)
 	}
 	healthpb.RegisterHealthServer(s.grpc, s.health)
 	if g.Guard == nil { // it would answer without a certificate

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"sync"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -27,11 +24,11 @@ func (g *Guard) Audit(ctx context.Context, req any, err error) {
 	action := actionOf(req)
 	switch {
 	case errors.Is(err, kverr.ErrPermissionDenied): // its text may quote a key
-		g.refusals.log(append(origin(ctx), "reason", kverr.ErrPermissionDenied.Text)...)
+		g.logRefusal(append(origin(ctx), "reason", kverr.ErrPermissionDenied.Text)...)
 	case errors.Is(err, kverr.ErrUnauthenticated), errors.Is(err, kverr.ErrInvalidToken):
-		g.refusals.log(append(origin(ctx), "reason", reasonOf(err))...)
+		g.logRefusal(append(origin(ctx), "reason", reasonOf(err))...)
 	case action != nil && err != nil && !CallerOf(ctx).Admin(): // it failed before it was authorized
-		g.refusals.log(append(origin(ctx), "reason", kverr.From(err).Reason)...)
+		g.logRefusal(append(origin(ctx), "reason", kverr.From(err).Reason)...)
 	case action != nil && err != nil:
 		g.audit(ctx, append(action, "error", kverr.From(err).Reason)...)
 	case action != nil:
@@ -107,31 +104,7 @@ func origin(ctx context.Context) (attributes []any) {
 // reasonOf bounds the text of an error. Those of TLS and X.509 quote what the peer has sent.
 func reasonOf(err error) string { return fmt.Sprintf("%.200s", err) }
 
-// maxRefusals is how many refusals are logged in a second: anyone can cause them.
-const maxRefusals = 10
-
-// refusalLog logs refusals, and how many it has left out before each.
-type refusalLog struct {
-	logger *slog.Logger
-
-	mu              sync.Mutex // guards what follows
-	since           time.Time
-	logged, omitted int
-}
-
-func (l *refusalLog) log(attributes ...any) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if time.Since(l.since) > time.Second {
-		l.since, l.logged = time.Now(), 0
-	}
-	if l.logged == maxRefusals {
-		l.omitted++
-		return
-	}
-	if l.omitted > 0 {
-		attributes = append(attributes, "omitted-before", l.omitted)
-	}
-	l.logged, l.omitted = l.logged+1, 0
-	l.logger.Warn(auditMessage, append([]any{"action", "refuse"}, attributes...)...)
+// logRefusal logs a refusal, at a limited rate: anyone can cause them.
+func (g *Guard) logRefusal(attributes ...any) {
+	g.refusals.Warn(auditMessage, append([]any{"action", "refuse"}, attributes...)...)
 }

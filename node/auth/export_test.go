@@ -1,6 +1,8 @@
 package auth
 
+import "kv/node/internal/loglimit"
+
 const (
 	MaxAnonymous = maxAnonymous
-	MaxRefusals  = maxRefusals
+	MaxRefusals  = loglimit.PerSecond
 )

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"kv/node/fsm"
+	"kv/node/internal/loglimit"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -44,14 +45,14 @@ type Config struct {
 // Guard authenticates the calls to a node. It is safe for concurrent use.
 type Guard struct {
 	Config
-	refusals  refusalLog
+	refusals  *loglimit.Logger
 	newcomers newcomers
 	streams   sync.Map // *Caller to the context.CancelCauseFunc of its stream
 }
 
 // NewGuard returns a Guard. Run must be called, too.
 func NewGuard(cfg Config) *Guard {
-	return &Guard{Config: cfg, refusals: refusalLog{logger: cfg.Keyring.cfg.Logger}}
+	return &Guard{Config: cfg, refusals: loglimit.New(cfg.Keyring.cfg.Logger)}
 }
 
 // Run renews the member's certificate and ends the idle streams of removed callers, until ctx ends.

@@ -90,7 +90,7 @@ func (c *conn) shakeHands() error {
 		c.listener.anonymous.add(c)
 	}
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) { // not a probe of the port
-		c.listener.guard.refusals.log("from", c.RemoteAddr().String(), "port", c.Conn.LocalAddr().String(), "reason", reasonOf(err))
+		c.listener.guard.logRefusal("from", c.RemoteAddr().String(), "port", c.Conn.LocalAddr().String(), "reason", reasonOf(err))
 	}
 	return err
 }

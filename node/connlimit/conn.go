@@ -8,11 +8,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc/peer"
-)
 
-// callBytes is what an open call holds besides its messages: the stacks of its goroutines, gRPC's
-// stream and up to maxHeaderBytes of headers.
-const callBytes = 16 << 10
+	"kv/node/internal/bounds"
+)
 
 // conn is a connection of a server.
 type conn struct {
@@ -148,7 +146,7 @@ func (c *conn) progress() progress {
 func (c *conn) hold(change func()) {
 	c.mu.Lock()
 	change()
-	now := int64(c.calls)*callBytes + c.arrived + c.small + c.extra
+	now := int64(c.calls)*bounds.Call + c.arrived + c.small + c.extra
 	if c.closed {
 		now = 0
 	}

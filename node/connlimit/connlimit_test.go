@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
 
+	"kv/node/internal/bounds"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -159,7 +160,7 @@ func TestNewConnectionsReplaceIdleOnes(t *testing.T) {
 func TestHeaviestConnectionIsClosed(t *testing.T) {
 	t.Parallel()
 	log := new(logBuffer)
-	_, _, address := serve(t, Limits{Bytes: 40 * callBytes, Logger: log.logger()})
+	_, _, address := serve(t, Limits{Bytes: 40 * bounds.Call, Logger: log.logger()})
 	_, light := dial(t, address)
 	if err := get(t, light, 1); err != nil {
 		t.Fatal(err)

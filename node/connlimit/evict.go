@@ -1,10 +1,6 @@
 package connlimit
 
-import (
-	"log/slog"
-	"sync"
-	"time"
-)
+import "time"
 
 // The server closes a connection for one of the three reasons in this file, and logs each.
 
@@ -47,7 +43,7 @@ func (s *Server) closeWorst(reason string, rank func(*conn) uint64) bool {
 
 // evict closes a connection. s.mu is held.
 func (s *Server) evict(c *conn, reason string) {
-	s.log.warn("closed a connection", "from", c.address.String(), "port", c.LocalAddr().String(), "reason", reason)
+	s.log.Warn("closed a connection", "from", c.address.String(), "port", c.LocalAddr().String(), "reason", reason)
 	delete(s.conns, c)
 	c.forget()
 	_ = c.Conn.Close() // gRPC notices when it reads
@@ -96,33 +92,4 @@ func (s *Server) closeStalled() {
 		}
 	}
 	s.observe()
-}
-
-// maxWarnings is how many warnings are logged in a second: anyone can cause them.
-const maxWarnings = 10
-
-// warnings logs warnings, and how many it has left out before each.
-type warnings struct {
-	logger *slog.Logger
-
-	mu              sync.Mutex // guards what follows
-	since           time.Time
-	logged, omitted int
-}
-
-func (w *warnings) warn(message string, attributes ...any) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if time.Since(w.since) > time.Second {
-		w.since, w.logged = time.Now(), 0
-	}
-	if w.logged == maxWarnings {
-		w.omitted++
-		return
-	}
-	if w.omitted > 0 {
-		attributes = append(attributes, "omitted-before", w.omitted)
-	}
-	w.logged, w.omitted = w.logged+1, 0
-	w.logger.Warn(message, attributes...)
 }

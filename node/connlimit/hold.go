@@ -3,6 +3,7 @@ package connlimit
 import (
 	"context"
 
+	"kv/node/internal/bounds"
 	"kv/proto/kverr"
 )
 
@@ -10,7 +11,7 @@ import (
 // that is not one of a Server.
 func Hold(ctx context.Context, bytes int) (release func()) {
 	c := connOf(ctx)
-	if c == nil || bytes < smallBytes { // covered by callBytes
+	if c == nil || bytes < smallBytes { // covered by bounds.Call
 		return func() {}
 	}
 	c.hold(func() { c.extra += int64(bytes) })
@@ -33,7 +34,7 @@ func Reserve(ctx context.Context, bytes int) (release func(), err error) {
 	s := c.server
 	s.reserving.Lock()
 	defer s.reserving.Unlock()
-	if s.held.Load()+int64(bytes) > s.limits.Bytes/8*7 {
+	if s.held.Load()+int64(bytes) > bounds.Reservable(s.limits.Bytes) {
 		s.noteShortage()
 		return nil, kverr.Overloaded("too many large responses are in flight on this member")
 	}

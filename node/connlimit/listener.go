@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"kv/node/internal/bounds"
 	"kv/proto/kverr"
 )
 
@@ -22,7 +23,7 @@ type listener struct {
 func (l *listener) Accept() (net.Conn, error) {
 	plain, err := l.Listener.Accept()
 	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) { // gRPC tries again, silently
-		l.server.log.warn("cannot accept a connection: raise the limit of open files (ulimit -n)", "error", err)
+		l.server.log.Warn("cannot accept a connection: raise the limit of open files (ulimit -n)", "error", err)
 	}
 	if err != nil {
 		return nil, err
@@ -34,7 +35,7 @@ func (l *listener) Accept() (net.Conn, error) {
 func (s *Server) add(plain net.Conn) *conn {
 	c := &conn{
 		Conn: plain, server: s, frames: frames{left: prefaceBytes}, lastUse: s.uses.Add(1),
-		answers: newBudget(maxConnUnsent), unsent: make(map[*reservation]struct{}),
+		answers: newBudget(bounds.ConnUnsent), unsent: make(map[*reservation]struct{}),
 	}
 	c.address = address{plain.RemoteAddr(), c}
 	if !s.tryAdd(c) {
@@ -74,7 +75,7 @@ func (s *Server) refuse(c *conn) {
 	if files := maxFiles(); s.limits.Conns == connsOf(files) {
 		reason += fmt.Sprintf(", and it may open only %d files: raise that limit (ulimit -n)", files)
 	}
-	s.log.warn("refused a connection", "from", c.address.String(), "port", c.LocalAddr().String(), "reason", reason)
+	s.log.Warn("refused a connection", "from", c.address.String(), "port", c.LocalAddr().String(), "reason", reason)
 	s.awaitPlace()
 	timer := time.AfterFunc(time.Hour, func() { _ = c.Close() })
 	c.refusal = &refusal{

@@ -9,17 +9,8 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/internal/bounds"
 	"kv/proto/kverr"
-)
-
-const (
-	// maxUnsent is how many bytes of a stream may wait to be sent, and a message. gRPC's own bound is
-	// 64 KiB, beyond which SendMsg would wait without a deadline.
-	maxUnsent = 32 << 10
-	// maxConnUnsent bounds the same for all calls of a connection.
-	maxConnUnsent = 64 << 20
-	// hugeBytes is the size from which messages have a budget of their own: others must not wait for them.
-	hugeBytes = 16 << 20
 )
 
 // reservation is the part of the limits that a message uses until it is sent.
@@ -95,7 +86,7 @@ func (r *reservation) awaitServer(ctx context.Context) error {
 	case r.size <= smallBytes:
 		c.hold(func() { c.small += r.own })
 		return nil
-	case r.size < hugeBytes:
+	case r.size < bounds.Huge:
 		r.server = s.large
 	default:
 		r.server = s.huge
@@ -118,7 +109,7 @@ func (r *reservation) explain(err error) error {
 	return err
 }
 
-func (r *reservation) ofStream() int64 { return min(max(r.size, smallBytes), maxUnsent) }
+func (r *reservation) ofStream() int64 { return min(max(r.size, smallBytes), bounds.StreamUnsent) }
 
 func (r *reservation) releaseStream() {
 	if r.stream != nil {

@@ -22,6 +22,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/tap"
 
+	"kv/node/internal/bounds"
+	"kv/node/internal/loglimit"
 	"kv/proto/kverr"
 )
 
@@ -48,7 +50,7 @@ type Limits struct {
 
 func (l Limits) withDefaults() Limits {
 	l.Conns = min(cmp.Or(l.Conns, 8192), connsOf(maxFiles()))
-	l.Bytes = cmp.Or(l.Bytes, 512<<20)
+	l.Bytes = cmp.Or(l.Bytes, bounds.Held)
 	l.CallRate = cmp.Or(l.CallRate, 20_000)
 	l.SendTimeout = cmp.Or(l.SendTimeout, 30*time.Second)
 	l.Logger = cmp.Or(l.Logger, slog.New(slog.DiscardHandler))
@@ -71,7 +73,7 @@ type Server struct {
 	limits     Limits
 	maxMessage int64
 	protobuf   bool // the codec's format
-	log        warnings
+	log        *loglimit.Logger
 
 	held        atomic.Int64     // bytes of all connections
 	reserving   sync.Mutex       // makes Reserve atomic
@@ -92,8 +94,8 @@ func NewServer(l Limits, codec encoding.CodecV2, maxMessage int, options ...grpc
 	l = l.withDefaults()
 	places := min(max(l.Conns/8, 2), 64)
 	s := &Server{
-		limits: l, maxMessage: int64(maxMessage), protobuf: codec.Name() == "proto", log: warnings{logger: l.Logger},
-		large: newBudget(l.Bytes / 4), huge: newBudget(l.Bytes / 4),
+		limits: l, maxMessage: int64(maxMessage), protobuf: codec.Name() == "proto", log: loglimit.New(l.Logger),
+		large: newBudget(bounds.Unsent(l.Bytes)), huge: newBudget(bounds.Unsent(l.Bytes)),
 		refused: make(chan struct{}, places), told: make(chan *time.Timer, 2*places), conns: make(map[*conn]struct{}),
 	}
 	s.Server = grpc.NewServer(append(slices.Clip(options),
@@ -184,7 +186,8 @@ func streaming(handle grpc.StreamHandler, clientStreams bool) grpc.StreamHandler
 		}
 		c := connOf(to.Context()).begin()
 		defer c.end()
-		return toStatus(handle(service, &stream{ServerStream: to, call: c, clientStreams: clientStreams, answers: semaphore.NewWeighted(maxUnsent)}))
+		answers := semaphore.NewWeighted(bounds.StreamUnsent)
+		return toStatus(handle(service, &stream{ServerStream: to, call: c, clientStreams: clientStreams, answers: answers}))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"kv/node/connlimit"
 	"kv/node/fsm"
+	"kv/node/internal/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -18,9 +19,9 @@ const (
 	// fragmentBytes bounds the events of a fragment. A single event may be larger.
 	fragmentBytes = 1 << 20
 	// eventBytes is about the memory of an event beside its keys and values.
-	eventBytes = 80 + elementBytes
+	eventBytes = 80 + bounds.KeyValue
 	// Events wait for their memory from minWaitBytes on. They wait for maxWaitBytes at most, since more may never be free.
-	minWaitBytes, maxWaitBytes = 32 << 10, maxResponseBytes / 2
+	minWaitBytes, maxWaitBytes = 32 << 10, bounds.EtcdResponse / 2
 )
 
 var errRevisionTooLarge = errors.New("the events of one revision do not fit into a response: read the keys again")
@@ -28,7 +29,7 @@ var errRevisionTooLarge = errors.New("the events of one revision do not fit into
 // pending is the events of a watch that are not sent yet. A revision may delete millions of keys.
 type pending struct {
 	events  []*mvccpb.Event
-	bytes   int    // what they count towards maxResponseBytes
+	bytes   int    // what they count towards bounds.EtcdResponse
 	release func() // of their memory; may be nil
 }
 
@@ -82,7 +83,7 @@ func (s *watchStream) collect(w *watcher, resp *kvv1.WatchResponse) (err error) 
 			p.bytes += sizeOf(event.Kv, event.PrevKv)
 		}
 	}
-	if p.bytes > maxResponseBytes {
+	if p.bytes > bounds.EtcdResponse {
 		return kverr.ErrCompacted.WithRevision(resp.GetHeader().GetRevision() + 1).WithCause(errRevisionTooLarge)
 	}
 	return s.to.Context().Err()
@@ -100,7 +101,7 @@ func (s *watchStream) expectedBytes(resp *kvv1.WatchResponse) (bytes int) {
 	view.Changes(revision, func(c fsm.Change) bool {
 		bytes += eventBytes + len(c.Item.Key)
 		if withPrev {
-			bytes += elementBytes + len(c.Item.Key)
+			bytes += bounds.KeyValue + len(c.Item.Key)
 		}
 		return c.Item.ModRevision == revision && bytes < maxWaitBytes
 	})

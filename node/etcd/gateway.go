@@ -29,15 +29,13 @@ import (
 
 	"kv/node/auth"
 	"kv/node/connlimit"
+	"kv/node/internal/bounds"
 	"kv/node/server"
 	"kv/proto/kverr"
 	"kv/proto/wire"
 )
 
 const (
-	// maxHeldBytes bounds the total size of the responses that are being sent, and that of one as protobuf. Its JSON is
-	// made in memory, twice.
-	maxHeldBytes = 128 << 20
 	// transferTimeout is how long a client may take to send a body, or to read a response.
 	transferTimeout = 30 * time.Second
 
@@ -53,7 +51,7 @@ type gateway struct {
 }
 
 func newGateway(a *api) *gateway {
-	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(maxHeldBytes), make(chan struct{}, runtime.GOMAXPROCS(0))}
+	g := &gateway{a, http.NewServeMux(), semaphore.NewWeighted(bounds.JSONResponses), make(chan struct{}, runtime.GOMAXPROCS(0))}
 	g.mux.HandleFunc(healthPattern, g.health)
 	g.registerProbes()
 	g.mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
@@ -237,11 +235,11 @@ func (x *exchange) receive(m any) error {
 
 func (x *exchange) send(m any) error {
 	size := int64(proto.Size(m.(proto.Message)))
-	if size > maxHeldBytes {
-		return errTooLarge(maxHeldBytes, "use gRPC, or "+rangeAdvice)
+	if size > bounds.JSONResponses {
+		return errTooLarge(bounds.JSONResponses, "use gRPC, or "+rangeAdvice)
 	}
 	if size > 16<<10 { // a small response must not wait for large ones
-		size = min(2*size, maxHeldBytes) // about that of the JSON
+		size = min(2*size, bounds.JSONResponses) // about that of the JSON
 		if err := x.responses.Acquire(x.r.Context(), size); err != nil {
 			return err
 		}

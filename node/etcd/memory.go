@@ -10,22 +10,17 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/connlimit"
+	"kv/node/internal/bounds"
 )
 
 // etcd's API has one response where kv's has pages, and its requests wait here between attempts. The gate sees neither,
 // so this file counts their memory.
 
 const (
-	// maxResponseBytes bounds a response that is collected from pages: its size as encoded, and its memory before.
-	maxResponseBytes = 512 << 20
-	// elementBytes is the memory of a KeyValue and the pointer to it.
-	elementBytes = 136
 	// numbersBytes is about what the revisions, tags and lengths of an encoded KeyValue take.
 	numbersBytes = 24
 	// leaseItemBytes is about the memory of a lease in a list, or of a key of a lease beside its contents.
 	leaseItemBytes = 64
-	// partBytes is about the memory of a condition or an operation, and of its translation.
-	partBytes = 512
 )
 
 func errTooLarge(limit int, advice string) error {
@@ -52,8 +47,8 @@ func newCollector(ctx context.Context, advice string) *collector {
 // large.
 func (c *collector) add(memory, size int) error {
 	c.bytes += memory + size
-	if c.bytes > maxResponseBytes {
-		return errTooLarge(maxResponseBytes, c.advice)
+	if c.bytes > bounds.EtcdResponse {
+		return errTooLarge(bounds.EtcdResponse, c.advice)
 	}
 	_, err := connlimit.Reserve(c.call, memory)
 	return err
@@ -63,7 +58,7 @@ func (c *collector) add(memory, size int) error {
 func memoryOf(kvs ...*mvccpb.KeyValue) (bytes int) {
 	for _, kv := range kvs {
 		if kv != nil {
-			bytes += elementBytes + len(kv.GetKey())
+			bytes += bounds.KeyValue + len(kv.GetKey())
 		}
 	}
 	return bytes
@@ -82,7 +77,7 @@ func sizeOf(kvs ...*mvccpb.KeyValue) (bytes int) {
 // resultBytes is memoryOf for the results of a transaction.
 func resultBytes(r *pb.TxnResponse) (bytes int) {
 	for _, op := range r.GetResponses() {
-		bytes += elementBytes + resultBytes(op.GetResponseTxn())
+		bytes += bounds.KeyValue + resultBytes(op.GetResponseTxn())
 		bytes += memoryOf(op.GetResponseRange().GetKvs()...) + memoryOf(op.GetResponseDeleteRange().GetPrevKvs()...)
 	}
 	return bytes
@@ -102,7 +97,7 @@ func counted(ctx context.Context, decode func(any) error) func(any) error {
 			return err
 		}
 		txn, _ := m.(*pb.TxnRequest)
-		release = connlimit.Hold(ctx, proto.Size(m.(proto.Message))+partsOf(txn)*partBytes)
+		release = connlimit.Hold(ctx, proto.Size(m.(proto.Message))+partsOf(txn)*bounds.EtcdPart)
 		return nil
 	}
 }

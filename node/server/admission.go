@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/peer"
 
+	"kv/node/internal/bounds"
 	"kv/proto/kverr"
 )
 
@@ -27,8 +28,8 @@ func (b Bounds) WithDefaults() Bounds {
 	return Bounds{
 		Requests:     cmp.Or(b.Requests, 16_384),
 		ConnRequests: cmp.Or(b.ConnRequests, 4096),
-		Bytes:        cmp.Or(b.Bytes, 256<<20),
-		ConnBytes:    cmp.Or(b.ConnBytes, 64<<20),
+		Bytes:        cmp.Or(b.Bytes, bounds.Requests),
+		ConnBytes:    cmp.Or(b.ConnBytes, bounds.ConnRequests),
 	}
 }
 
@@ -64,8 +65,8 @@ func (l *load) fits(c class, bytes, maxRequests, maxBytes int) bool {
 	case longLived:
 		requests, size = l.requests[longLived], l.bytes[longLived]
 	case priority:
-		maxRequests += maxRequests/8 + 1
-		maxBytes += maxBytes / 8
+		maxRequests += maxRequests/bounds.PriorityShare + 1
+		maxBytes += maxBytes / bounds.PriorityShare
 	}
 	return requests < maxRequests && (size == 0 || size+bytes <= maxBytes)
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/auth"
+	"kv/node/internal/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"
@@ -54,7 +55,7 @@ func sizeOf(m proto.Message) int {
 func (c *call) resultBytes() int {
 	switch {
 	case !c.admitted:
-		return c.memory + 2*elementBytes // the call and its error
+		return c.memory + 2*bounds.Element // the call and its error
 	case c.err != nil:
 		return 0
 	case c.forward: // the values are copies, too

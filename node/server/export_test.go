@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc"
 
 	kvv1 "kv/proto/kv/v1"
+
+	"kv/node/internal/bounds"
 )
 
 // exchange is a stream on which one message comes in.
@@ -47,10 +49,10 @@ func Exchange(cfg *KVConfig, m *kvv1.StreamRequest) ([]*kvv1.Answer, error) {
 
 // Idle reports whether no request is counted, by the admission control or as a scan.
 func Idle(s *Server, kv *KV) bool {
-	if !kv.scans.TryAcquire(scanBytes) {
+	if !kv.scans.TryAcquire(bounds.Scans) {
 		return false
 	}
-	kv.scans.Release(scanBytes)
+	kv.scans.Release(bounds.Scans)
 	a := s.gate.Admission
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/connlimit"
+	"kv/node/internal/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -112,7 +113,7 @@ func (g *Gate) check(c *call) (err error) {
 	defer g.Recover(&err)
 	txn, _ := c.request.(*kvv1.TxnRequest)
 	c.size = sizeOf(c.request)
-	c.memory = c.size + partsOf(txn)*elementBytes
+	c.memory = c.size + partsOf(txn)*bounds.Element
 	if c.rule, err = g.Limits.rule(c.request); err != nil {
 		return err
 	}

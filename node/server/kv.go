@@ -11,6 +11,7 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
+	"kv/node/internal/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"
@@ -46,7 +47,7 @@ var _ kvv1.KVServer = (*KV)(nil)
 
 // NewKV returns the service KV. The calls on its streams pass g one by one.
 func NewKV(cfg KVConfig, g *Gate) *KV {
-	return &KV{KVConfig: cfg, gate: g, scans: semaphore.NewWeighted(scanBytes)}
+	return &KV{KVConfig: cfg, gate: g, scans: semaphore.NewWeighted(bounds.Scans)}
 }
 
 // Put implements kvv1.KVServer.

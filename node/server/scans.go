@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/internal/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -12,16 +13,8 @@ import (
 // The work and the result of a request about a range do not follow from its size, which is all that Admission sees.
 // So such requests wait for each other, by an estimate from the number of keys that they visit.
 
-const (
-	// scanBytes bounds the estimates of all requests that are being executed.
-	scanBytes = 256 << 20
-	// maxScanBytes is the highest estimate: the largest requests leave room for others.
-	maxScanBytes = scanBytes / 4
-	// maxResultBytes is what the state machine lets a transaction or a deletion return.
-	maxResultBytes = 4 << 20
-	// elementBytes is about the memory of a decoded key, condition or operation beside its contents.
-	elementBytes = 200
-)
+// maxResultBytes is what the state machine lets a transaction or a deletion return.
+const maxResultBytes = 4 << 20
 
 // beginScan waits until the member has room to execute a request.
 func (s *KV) beginScan(ctx context.Context, req proto.Message) (end func(), err error) {
@@ -30,7 +23,7 @@ func (s *KV) beginScan(ctx context.Context, req proto.Message) (end func(), err 
 		return func() {}, nil
 	}
 	// A result has copies of its keys, but shares its values with the store.
-	bytes := min(keys*elementBytes+min(keys*int64(s.gate.Limits.MaxKeyBytes), maxResultBytes), maxScanBytes)
+	bytes := min(keys*bounds.Element+min(keys*int64(s.gate.Limits.MaxKeyBytes), maxResultBytes), bounds.Scan)
 	if err := s.scans.Acquire(ctx, bytes); err != nil {
 		return nil, notStarted(kverr.From(err))
 	}
@@ -54,7 +47,7 @@ func (s *KV) keysVisited(req proto.Message) (keys int64) {
 			n += s.Machine.Stats().HistoryChanges
 		}
 		keys += atMost(scanLimit(r), n)
-		return keys*elementBytes < maxScanBytes
+		return keys*bounds.Element < bounds.Scan
 	})
 	return keys
 }
@@ -129,11 +122,11 @@ func resultBytes(resp proto.Message) (bytes int) {
 		kvs = r.GetPrevs()
 	case *kvv1.TxnResponse:
 		for _, op := range r.GetResponses() {
-			bytes += elementBytes + resultBytes(op.GetList()) + resultBytes(op.GetDelete()) + resultBytes(op.GetTxn())
+			bytes += bounds.Element + resultBytes(op.GetList()) + resultBytes(op.GetDelete()) + resultBytes(op.GetTxn())
 		}
 	}
 	for _, kv := range kvs {
-		bytes += elementBytes + len(kv.GetKey())
+		bytes += bounds.Element + len(kv.GetKey())
 	}
 	return bytes
 }

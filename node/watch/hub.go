@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"kv/node/fsm"
+	"kv/node/internal/bounds"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -226,11 +227,8 @@ func (h *Hub) resume(w *watcher, at position) {
 	signal(w.wake)
 }
 
-// Bounds of a watcher's buffer. A single change may have more bytes.
-const (
-	bufferChanges = 1024
-	bufferBytes   = 256 << 10
-)
+// bufferChanges bounds a watcher's buffer, as bounds.WatchBuffer does in bytes.
+const bufferChanges = 1024
 
 // watcher is the hub's side of a watch. The hub's mu guards its fields except filter and
 // wake.
@@ -257,7 +255,7 @@ func (w *watcher) offer(c fsm.Change) {
 		return
 	}
 	size := w.filter.size(c)
-	if n := len(w.buffer); n == bufferChanges || n > 0 && w.bytes+size > bufferBytes {
+	if n := len(w.buffer); n == bufferChanges || n > 0 && w.bytes+size > bounds.WatchBuffer {
 		w.fallBehind(revision)
 		return
 	}

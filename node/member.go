@@ -69,6 +69,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	m.wg.Go(func() { m.registration.Run(m.ctx) })
 	m.wg.Go(func() { m.files.Run(m.ctx) })
 	m.wg.Go(m.watchMemory)
+	m.wg.Go(func() { m.machine.Purge(m.ctx) })
 	return m, nil
 }
 

@@ -13,7 +13,7 @@
 // cluster. A line that begins with ## says what to do; the commands below it are the hint. The step
 // is done when the expectations are met, however the person got there. If a step has expectations
 // only, or none, it is about its commands, and done when they have been typed. The other comments
-// are printed then.
+// are printed then. An expectation that decides a step compares values or fields, never a sentence.
 package lessons
 
 import (

@@ -23,7 +23,7 @@ import (
 )
 
 // Commands are the commands of this package.
-var Commands = []*command.Command{loadCommand, checkCommand, chaosCommand}
+var Commands = withOldForms(loadCommand, checkCommand, chaosCommand)
 
 var chaosCommand = &command.Command{
 	Name: "chaos", Playground: true, Help: "Inject random faults under load, then check.",
@@ -33,6 +33,10 @@ var chaosCommand = &command.Command{
 		"same faults in the same order; -delay, -throttle and -large-values add to them. The keys, which begin\n" +
 		"with chaos/, stay until you delete them.\n\n" + kindHelp(),
 	Example: "chaos -seed 42 -for 30s -faults kill,partition",
+	MoreExamples: []string{
+		"chaos -clients 16 -keys 3 -rate 500 -mix put=50,cas=50 -html result.html",
+		"chaos -delay 2ms -throttle 2Mbit/s -large-values 16KiB",
+	},
 	Words: func(_ context.Context, _ *command.Env, name string) []string {
 		if name == "LIST" {
 			return namesOf(kinds)
@@ -56,6 +60,15 @@ var chaosCommand = &command.Command{
 			return r.answers(ctx, env, *page), nil
 		}
 	},
+}
+
+// parsePace bounds the pace from below, because the number of faults in a plan grows with its inverse.
+func parsePace(text string) (time.Duration, error) {
+	pace, err := command.Duration(text)
+	if err == nil && (pace < 10*time.Millisecond || pace > time.Hour) {
+		err = errors.New("not between 10ms and 1h")
+	}
+	return pace, err
 }
 
 // String is the command that repeats the run.
@@ -126,7 +139,7 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 		}
 		return r.verdict(err)
 	}
-	r.emit(oldPassedOf(passed{r.String(), r.faults, answer, results}, r.cluster))
+	r.emit(r.passed(answer, results))
 	return nil
 }
 
@@ -152,10 +165,27 @@ func (s started) Draw(width int) string {
 
 // passed is the summary of a run that found nothing wrong.
 type passed struct {
-	Command string  `json:"command"` // that repeats the run
-	Faults  int     `json:"faults"`
-	Check   any     `json:"check"`
-	Load    results `json:"load"`
+	Command  string  `json:"command"` // that repeats the run
+	Faults   int     `json:"faults" csv:"3"`
+	Check    any     `json:"check"`
+	Load     results `json:"load" csv:"4"`
+	Verdict  string  `json:"verdict" csv:"1"` // pass
+	Again    string  `json:"again" csv:"2"`   // the same as Command
+	History  any     `json:"history" csv:"5"` // the same as Check
+	Agreed   bool    `json:"agreed" csv:"6"`
+	Diverged bool    `json:"diverged" csv:"7"`
+	Members  int     `json:"members" csv:"8"`
+	Hash     string  `json:"hash" csv:"9"` // of the data, on which the members agree
+	Applied  uint64  `json:"applied_index" csv:"10"`
+}
+
+func (r *run) passed(check any, load results) passed {
+	names := r.cluster.Names()
+	hash, applied := r.cluster.Hash(names[0])
+	return passed{
+		Command: r.String(), Faults: r.faults, Check: check, Load: load, Verdict: "pass", Again: r.String(), History: check,
+		Agreed: true, Members: len(names), Hash: hash, Applied: applied,
+	}
 }
 
 // Draw implements print.Drawer.

@@ -21,7 +21,8 @@ var checkCommand = &command.Command{
 		"takes effect between its start and its end. `check` covers the operations of `load`, and this\n" +
 		"session's reads and writes of single keys. If there is no such order, it shows a few operations that\n" +
 		"prove it, and the exit code is 6. To start over, end the load and run `check -reset`.",
-	Example: "check -html result.html",
+	Example:      "check -html result.html",
+	MoreExamples: []string{"check -without-stale -reset"},
 	New: func(f *flag.FlagSet) command.Run {
 		withoutStale := f.Bool("without-stale", false, "ignore stale reads")
 		reset := f.Bool("reset", false, "discard all results after the check")
@@ -66,7 +67,7 @@ func drawPage(env *command.Env, file string, r check.Report) error {
 // verdictOf returns the answer to a check: what was checked or, with an error, the operations that
 // prove a violation.
 func verdictOf(r check.Report) (any, error) {
-	all := checked{r.Operations, r.Keys, r.Unknown, print.Duration(r.Took)}
+	all := checked{Operations: r.Operations, Keys: r.Keys, Unknown: r.Unknown, Took: print.Duration(r.Took), Verdict: "linearizable"}
 	if r.Linearizable {
 		return all, nil
 	}
@@ -79,10 +80,17 @@ func verdictOf(r check.Report) (any, error) {
 
 // checked is what was checked.
 type checked struct {
-	Operations int            `json:"operations"`
-	Keys       int            `json:"keys"`
-	Unknown    int            `json:"unknown"` // outcomes
-	Took       print.Duration `json:"took_ms"`
+	Operations int            `json:"operations" csv:"2"`
+	Keys       int            `json:"keys" csv:"3"`
+	Unknown    int            `json:"unknown" csv:"4"` // outcomes
+	Took       print.Duration `json:"took_ms" csv:"9"`
+	Verdict    string         `json:"verdict" csv:"1"`
+
+	// These are always false or null, because the answer to a violation is its proof.
+	StaleOnly bool    `json:"stale_only" csv:"5"`
+	Key       *string `json:"key" csv:"6"`
+	Before    proof   `json:"before" csv:"7"`
+	Offending proof   `json:"offending" csv:"8"`
 }
 
 // String implements fmt.Stringer.
@@ -111,13 +119,14 @@ func (p proof) Draw(int) string {
 
 // operation is an operation as its client saw it. Times count from the start of the first one.
 type operation struct {
-	Number int            `json:"number" head:"#"`
-	Client string         `json:"client"`
-	Began  offset         `json:"began_ms"`
-	Ended  print.Duration `json:"ended_ms,omitempty"` // 0 without an answer
-	Asked  string         `json:"request" head:"request"`
-	Answer string         `json:"answer"`
-	Member string         `json:"member,omitempty" head:"from"`
+	Number    int            `json:"number" head:"#"`
+	Client    string         `json:"client" csv:"1"`
+	Began     offset         `json:"began_ms" csv:"2"`
+	Ended     print.Duration `json:"ended_ms" csv:"3" print:"null"` // 0 without an answer
+	Asked     string         `json:"request" head:"request"`
+	Answer    string         `json:"answer" csv:"5"`
+	Member    string         `json:"member" csv:"6" print:"null" head:"from"`
+	Operation string         `json:"operation" csv:"4" head:"-"` // the same as Asked
 }
 
 // offset is a Duration that is shown even if it is 0.
@@ -128,6 +137,7 @@ func proofOf(r check.Report) proof {
 	for i, o := range r.Violation {
 		since := func(at time.Duration) print.Duration { return print.Duration(at - r.Violation[0].Call) }
 		op := operation{Number: i + 1, Client: "you", Began: offset{since(o.Call)}, Asked: o.Request(), Answer: o.Answer(), Member: o.Member}
+		op.Operation = op.Asked
 		if o.Client > 0 {
 			op.Client = "client " + strconv.Itoa(o.Client)
 		}

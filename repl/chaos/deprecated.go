@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"cmp"
-	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -13,28 +12,31 @@ import (
 	"kv/repl/command"
 )
 
-// This file translates the flags and forms of release e01555d.
+// This file has the flags and forms of protocol 1.
 
-func init() {
+// withOldForms lets the commands take their old forms.
+func withOldForms(commands ...*command.Command) []*command.Command {
 	checkCommand.Translate = oldCheck
 	chaosCommand.Translate = func(f *flag.FlagSet) func(*command.Call) error {
 		command.Reword(f, "rate", perSecond)
 		command.Reword(f, "faults", renameKinds)
 		return oldCheck(f)
 	}
-	loadCommand.Translate = func(*flag.FlagSet) func(*command.Call) error {
-		return func(c *command.Call) error {
-			if len(c.Args) != 1 {
-				return nil
-			}
-			rate, err := perSecond(c.Args[0])
-			if err != nil {
-				return command.Misuse("invalid RATE %q: %v", c.Args[0], err)
-			}
-			c.Args[0] = rate
-			return nil
-		}
+	loadCommand.Translate = func(*flag.FlagSet) func(*command.Call) error { return oldLoad }
+	return commands
+}
+
+// oldLoad translates a RATE with a unit.
+func oldLoad(c *command.Call) error {
+	if len(c.Args) != 1 {
+		return nil
 	}
+	rate, err := perSecond(c.Args[0])
+	if err != nil {
+		return command.Misuse("invalid RATE %q: %v", c.Args[0], err)
+	}
+	c.Args[0] = rate
+	return nil
 }
 
 // oldCheck translates -o FILE to -html FILE. -within, the limit of a check's time, is ignored: a check always
@@ -67,13 +69,4 @@ func renameKinds(list string) (string, error) {
 		names[i] = cmp.Or(oldKinds[name], name)
 	}
 	return strings.Join(names, ","), nil
-}
-
-// parsePace bounds the pace from below, because the number of faults in a plan grows with its inverse.
-func parsePace(text string) (time.Duration, error) {
-	pace, err := command.Duration(text)
-	if err == nil && (pace < 10*time.Millisecond || pace > time.Hour) {
-		err = errors.New("not between 10ms and 1h")
-	}
-	return pace, err
 }

@@ -21,7 +21,7 @@ func TestOldRates(t *testing.T) {
 
 func TestOldChaosFlags(t *testing.T) {
 	t.Parallel()
-	format := func(f *flag.FlagSet) { command.Choice(f, new(string), "o", "`plain|json`") }
+	format := func(f *flag.FlagSet) { command.OneOf(f, new(string), "o", "plain|json", "%s") }
 	for line, works := range map[string]bool{
 		"-rate 500/s -faults blackout,turn,shift,deaf,kill -pace 200ms -within 1m -o out.html": true,
 		"-o json": true, "-o jsno": false, "-pace 1ns": false, "-rate 1/m": false, "-faults eclipse": false,

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -22,7 +23,8 @@ var loadCommand = &command.Command{
 	More: "Runs RATE operations per second on a few keys that begin with load/, until `load stop`. `load` alone\n" +
 		"shows the results so far. A third of the reads, or all with -stale, go to a random member. All\n" +
 		"answers are recorded for `check`. The keys stay until you delete them: `delete load/ -prefix`.",
-	Example: "load 500 -clients 8",
+	Example:      "load 500 -clients 8",
+	MoreExamples: []string{"load 100 -keys 20 -mix put=50,get=50 -stale"},
 	New: func(f *flag.FlagSet) command.Run {
 		flags := defineLoad(f, 8)
 		f.BoolVar(&flags.stale, "stale", false, "allow stale reads")
@@ -107,7 +109,7 @@ func startClients(ctx context.Context, c *client.Client, flags *loadFlags, cfg l
 func (c *clients) stop() results {
 	report := c.Stop()
 	c.close()
-	return results{Report: report}
+	return resultsOf(report, nil)
 }
 
 func (c *clients) close() {
@@ -134,10 +136,27 @@ func (b *background) start(ctx context.Context, env *command.Env, flags *loadFla
 	cfg := load.Config{Prefix: fmt.Sprintf("load/%06x/", rand.Uint32N(1<<24)), Seed: rand.Uint64(), History: env.History}
 	var err error
 	b.clients, err = startClients(ctx, env.Client, flags, cfg)
-	text := fmt.Sprintf("Started %s on %s, %d operations a second. `load` shows the results, `load stop` ends it.",
-		print.Count(flags.clients, "client"), print.Count(flags.keys, "key"), flags.rate)
-	return oldStarted{text, flags.rate, flags.clients, cfg.Prefix}, err
+	return loadStarted{Rate: flags.rate, Clients: flags.clients, Prefix: cfg.Prefix, keys: flags.keys}, err
 }
+
+// loadStarted is the answer to `load RATE`.
+type loadStarted struct {
+	Rate    int            `json:"rate_per_second" csv:"1"`
+	Clients int            `json:"clients" csv:"2"`
+	Prefix  string         `json:"prefix" csv:"3"`
+	Took    print.Duration `json:"took_ms" csv:"4" print:"took"`
+
+	keys int
+}
+
+// Draw implements print.Drawer.
+func (s loadStarted) Draw(int) string {
+	return fmt.Sprintf("Started %s on %s, %d operations a second. `load` shows the results, `load stop` ends it.",
+		print.Count(s.Clients, "client"), print.Count(s.keys, "key"), s.Rate)
+}
+
+// MarshalJSON implements json.Marshaler: JSON has the sentence, and JSON Lines and CSV have the fields.
+func (s loadStarted) MarshalJSON() ([]byte, error) { return json.Marshal(s.Draw(0)) }
 
 func (b *background) show() (any, error) {
 	b.mu.Lock()
@@ -145,7 +164,7 @@ func (b *background) show() (any, error) {
 	if b.clients == nil {
 		return nil, errNoLoad
 	}
-	return results{b.clients.Report(), b.clients.Progress().Recent}, nil
+	return resultsOf(b.clients.Report(), b.clients.Progress().Recent), nil
 }
 
 func (b *background) stop() (any, error) {
@@ -192,8 +211,29 @@ func (b *background) Status() string {
 // results are those of a load so far.
 type results struct {
 	load.Report
+	Errors []load.ErrorCount `json:"errors" csv:"6"` // those of the Report, with the rank of their column
 	// Recent are the operations in each of the last seconds; nil after the end.
 	Recent []float64 `json:"recent,omitempty"`
+
+	// The main figures of the Report.
+	Time          print.Duration `json:"time_ms" csv:"1"`
+	Done          uint64         `json:"done" csv:"2"`
+	Rate          float64        `json:"rate_per_second" csv:"3"`
+	P50           *float64       `json:"p50_ms" csv:"4"` // nil if nothing was done, as P99
+	P99           *float64       `json:"p99_ms" csv:"5"`
+	Unknown       uint64         `json:"unknown" csv:"7"`
+	LongestOutage *float64       `json:"longest_outage_ms" csv:"8"`
+}
+
+func resultsOf(report load.Report, recent []float64) results {
+	r := results{
+		Report: report, Errors: report.Errors, Recent: recent, Time: millis(report.Seconds * 1000),
+		Done: report.All.OK, Rate: report.All.Throughput, Unknown: report.All.Unknown, LongestOutage: report.LongestWriteGap,
+	}
+	if l := report.All.Latency; l != nil {
+		r.P50, r.P99 = &l.P50, &l.P99
+	}
+	return r
 }
 
 // Draw implements print.Drawer.

@@ -13,7 +13,7 @@ import (
 	"kv/proto/fault"
 )
 
-// The checksum is that of the plans of release b749f9c.
+// The checksum is that of the plans of the release with protocol 2.
 func TestSeedsKeepTheirFaults(t *testing.T) {
 	t.Parallel()
 	const want = "eca048ccd8b4448b"

@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"flag"
 	"fmt"
 	"strconv"
 
+	"kv/client"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -14,20 +16,24 @@ var join = &command.Command{
 	Name: "join", Args: "ADDRESS", Help: "Add the waiting node at an address to the cluster.", Writes: true,
 	More: "ADDRESS is the client address of a running node that belongs to no cluster. The node starts as a\n" +
 		"learner and gets its vote once it has caught up. If all members have moved, join connects them again.",
-	Example: "join localhost:8083",
+	Example:   "join localhost:8083",
+	NotOnEtcd: "use `etcdctl member add`",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		m, err := env.Client.AddMember(ctx, args[0])
 		if err != nil {
 			return nil, err
 		}
-		return joined{m.Name, m.KVAddress}, nil
+		return joined{Name: m.Name, Address: m.KVAddress, Joined: m.Name, Role: client.RoleLearner}, nil
 	},
 }
 
 // joined is the answer to `join`.
 type joined struct {
-	Name    string `json:"name"`
-	Address string `json:"address"`
+	Name    string         `json:"name"`
+	Address string         `json:"address"`
+	Joined  string         `json:"joined" csv:"1"` // the same as Name
+	Role    client.Role    `json:"role" csv:"2"`
+	Took    print.Duration `json:"took_ms" csv:"3" print:"took"`
 }
 
 // Text implements print.Texter.
@@ -42,7 +48,9 @@ var remove = &command.Command{
 	Name: "remove", Args: "MEMBER", Help: "Remove a member from the cluster.", Writes: true,
 	More: "The member stops and cannot return with its data. The cluster refuses a removal that would leave\n" +
 		"it without a majority.",
-	Example: "remove n3",
+	Example:      "remove n3",
+	MoreExamples: []string{"remove n3 -y"},
+	NotOnEtcd:    "use `etcdctl member remove`",
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -55,16 +63,29 @@ var remove = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			return oldRemoved{"OK  " + m.Name + " is no longer a member", m.Name}, nil
+			return removed{Name: m.Name}, nil
 		}
 	},
 }
+
+// removed is the answer to `remove`.
+type removed struct {
+	Name string         `json:"removed" csv:"1"`
+	Took print.Duration `json:"took_ms" csv:"2" print:"took"`
+}
+
+// Draw implements print.Drawer.
+func (r removed) Draw(int) string { return "OK  " + r.Name + " is no longer a member" }
+
+// MarshalJSON implements json.Marshaler: JSON has the sentence, and JSON Lines and CSV have the fields.
+func (r removed) MarshalJSON() ([]byte, error) { return json.Marshal(r.Draw(0)) }
 
 var snapshot = &command.Command{
 	Name: "snapshot", Args: "[MEMBER]", Help: "Take a snapshot and truncate the log.",
 	More: "Members do this automatically when their log has grown enough; see `settings`. A member that lacks\n" +
 		"truncated entries gets the snapshot. To save keys in a file, use `backup`.",
-	Example: "snapshot n1 -keep 100",
+	Example:   "snapshot n1 -keep 100",
+	NotOnEtcd: "`backup` saves the keys, and `etcdctl snapshot save` the database",
 	New: func(f *flag.FlagSet) command.Run {
 		var keep uint64
 		command.Value(f, &keep, "keep", "leave the newest `N` entries in the log", command.Uint)
@@ -89,6 +110,7 @@ type taken struct {
 	Term    uint64     `json:"term"`
 	Size    print.Size `json:"bytes"`
 	Entries uint64     `json:"log_entries"` // left in the log
+	Note    *string    `json:"note"`        // always null
 }
 
 // Text implements print.Texter.

@@ -10,7 +10,7 @@ import (
 )
 
 // Commands are the commands of this package.
-var Commands = []*command.Command{leader, members, status, health, ping, diff, join, transfer, remove, snapshot, settings, stat}
+var Commands = withOldForms(leader, members, status, health, ping, diff, join, transfer, remove, snapshot, settings)
 
 // view is the cluster as its members describe it.
 type view struct {

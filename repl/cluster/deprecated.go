@@ -11,15 +11,16 @@ import (
 	"kv/repl/print"
 )
 
-// This file translates the commands and flags of release e01555d.
+// This file has the commands and flags of protocol 1.
 
-func init() {
+// withOldForms lets the commands take their old forms, and adds the old commands.
+func withOldForms(commands ...*command.Command) []*command.Command {
 	health.Translate, snapshot.Translate = oldHealth, oldSnapshot
 	transfer.Translate = func(f *flag.FlagSet) func(*command.Call) error {
 		f.Bool("y", false, command.Hidden) // transfer does not ask
 		return nil
 	}
-	Commands = slices.Clip(append(Commands, settings.Formerly("raft"), lag, hash))
+	return slices.Clip(append(commands, stat, settings.Formerly("raft"), lag, hash))
 }
 
 // oldHealth defines -quiet, which leaves out the findings that are ok.
@@ -29,8 +30,8 @@ func oldHealth(f *flag.FlagSet) func(*command.Call) error {
 		run := c.Run
 		c.Run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			answer, err := run(ctx, env, args)
-			if findings, found := answer.([]oldFinding); found && *quiet {
-				answer = slices.DeleteFunc(findings, func(f oldFinding) bool { return f.Severity == ok })
+			if findings, found := answer.([]result); found && *quiet {
+				answer = slices.DeleteFunc(findings, func(f result) bool { return f.Severity == ok })
 			}
 			return answer, err
 		}
@@ -88,6 +89,7 @@ type lagging struct {
 
 var lag = &command.Command{
 	Name: "lag", Hidden: true, Help: "Show how far each member is behind.",
+	NotOnEtcd: "use `members`",
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		v, err := look(ctx, env)
 		if err != nil {
@@ -126,6 +128,7 @@ func (h oneHash) Plain() string { return aligned[hashRow]{h.hashRow}.Plain() }
 
 var hash = &command.Command{
 	Name: "hash", Args: "[MEMBER|@all]", Hidden: true, Help: "Show the hash of a member's data, or compare all.",
+	NotOnEtcd: diff.NotOnEtcd,
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		if member := command.First(args); member != "@all" {
 			h, err := env.Client.StateHash(ctx, strings.TrimPrefix(member, "@"), 0)

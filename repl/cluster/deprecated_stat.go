@@ -14,9 +14,10 @@ import (
 	"kv/repl/print"
 )
 
-// stat is a command of release e01555d. The metrics of the members replace it.
+// stat is a command of protocol 1. The metrics of the members replace it.
 var stat = &command.Command{
 	Name: "stat", Hidden: true, Help: "Show the requests per second, until Ctrl-C.",
+	NotOnEtcd: "see etcd's /metrics",
 	New: func(f *flag.FlagSet) command.Run {
 		var every time.Duration
 		var n uint64

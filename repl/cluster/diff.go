@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -19,7 +20,8 @@ var diff = &command.Command{
 	More: "Compares the members by a hash of all their data after the same log entry. If they differ, it\n" +
 		"lists the first 20 keys that do, or only those with PREFIX. The exit code is 6 then, and 7 if a\n" +
 		"member cannot be compared.",
-	Example: "expect diff succeeds",
+	Example:   "expect diff succeeds",
+	NotOnEtcd: "use `etcdctl endpoint hashkv --cluster`",
 	New: func(f *flag.FlagSet) command.Run {
 		most := uint64(mostDifferences)
 		command.Value(f, &most, "limit", command.Hidden, command.Uint)
@@ -35,22 +37,49 @@ var diff = &command.Command{
 			case err != nil:
 				return nil, err
 			}
-			return oldSameOf(ctx, env, groups[0], command.First(args)), nil
+			return agreementOf(ctx, env, groups[0], command.First(args)), nil
 		}
 	},
 }
 
 // same is a group of members with the same data.
 type same struct {
-	Members  []string `json:"members"`
+	Members  []string `json:"members" csv:"3"`
 	Index    uint64   `json:"index"` // of the log entry after which they were compared
-	Revision uint64   `json:"revision"`
+	Revision uint64   `json:"revision" csv:"2"`
 	Hash     string   `json:"hash"`
 }
 
 // Text implements print.Texter.
 func (s same) Text() string {
 	return fmt.Sprintf("OK  the same data on %s at revision %d, log entry %d", strings.Join(s.Members, ", "), s.Revision, s.Index)
+}
+
+// agreement is the answer to `diff` if all members have the same data.
+type agreement struct {
+	same
+	Agree       bool         `json:"agree" csv:"1" head:"-"`
+	Keys        keyCount     `json:"keys" csv:"4" head:"-"`
+	Differences []difference `json:"differences" csv:"5" head:"-"` // empty
+}
+
+// keyCount counts the keys that were compared; nil if that fails. It is a function because only JSON and CSV are
+// worth the request.
+type keyCount func() *uint64
+
+// MarshalJSON implements json.Marshaler.
+func (count keyCount) MarshalJSON() ([]byte, error) { return json.Marshal(count()) }
+
+func agreementOf(ctx context.Context, env *command.Env, s same, prefix string) agreement {
+	count := func() *uint64 {
+		l, err := env.Client.List(ctx, prefix, client.CountOnly(), client.Stale(), client.At(s.Members[0]), client.AtRevision(s.Revision))
+		if err != nil {
+			return nil
+		}
+		l.Close()
+		return &l.Count
+	}
+	return agreement{same: s, Agree: true, Keys: count, Differences: []difference{}}
 }
 
 // hashed is the hash of a member's data, or why there is none.

@@ -71,11 +71,7 @@ func etcdHealth(ctx context.Context, env *command.Env) (any, error) {
 	case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
 		err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
 	}
-	all := make([]oldFinding, len(findings))
-	for i, f := range findings {
-		all[i].finding = f
-	}
-	return all, err
+	return resultsOf(findings, nil), err
 }
 
 // judgeEtcd returns the findings about an etcd cluster in which a read took some time, or failed.

@@ -46,7 +46,7 @@ var health = &command.Command{
 		case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
 		}
-		return oldFindings(findings, v, took, failed), err
+		return resultsOf(findings, v.facts(took, failed)), err
 	},
 }
 
@@ -71,9 +71,9 @@ func commit(ctx context.Context, env *command.Env) (time.Duration, error) {
 // finding is the result of one check.
 type finding struct {
 	Severity print.State `json:"severity"`
-	Check    string      `json:"check"` // what was checked: the name of a member, or of a property
-	Detail   string      `json:"detail"`
-	Advice   string      `json:"advice,omitempty"` // what to do
+	Check    string      `json:"check" csv:"1"` // what was checked: the name of a member, or of a property
+	Detail   string      `json:"detail" csv:"3"`
+	Advice   string      `json:"advice" csv:"5" print:"null"` // what to do
 }
 
 // The severities.

@@ -32,23 +32,30 @@ var leader = &command.Command{
 		if !h.Quorum {
 			env.Note("%s has no contact with a majority: %s.", h.Leader.Name, Quorum{h.Voters, h.Reachable})
 		}
-		return oldLeader{leaderOf(h.Leader), h}, nil
+		return leading{
+			Name: h.Leader.Name, Address: h.Leader.Address, Term: h.Leader.Term, Leader: h.Leader.Name,
+			Quorum: h.Quorum, Reachable: h.Reachable, Voters: h.Voters,
+		}, nil
 	},
 }
 
-// leading is a member that leads.
+// leading is the answer to `leader`.
 type leading struct {
-	Name    string `json:"name"`
-	Address string `json:"address"`
-	Term    uint64 `json:"term"`
+	Name      string `json:"name"`
+	Address   string `json:"address" csv:"2"`
+	Term      uint64 `json:"term" csv:"3"`
+	Leader    string `json:"leader" csv:"1"` // the same as Name
+	Quorum    bool   `json:"quorum" csv:"4"` // it is in contact with a majority
+	Reachable int    `json:"reachable_voters" csv:"5"`
+	Voters    int    `json:"voters" csv:"6"`
 }
 
-func leaderOf(l client.Leader) leading { return leading{l.Name, l.Address, l.Term} }
+func leaderText(name, address string, term uint64) string {
+	return fmt.Sprintf("%s  %s  term %d", color.GreenString("%s", name), address, term)
+}
 
 // Text implements print.Texter.
-func (l leading) Text() string {
-	return fmt.Sprintf("%s  %s  term %d", color.GreenString("%s", l.Name), l.Address, l.Term)
-}
+func (l leading) Text() string { return leaderText(l.Name, l.Address, l.Term) }
 
 // Plain implements print.Plainer.
 func (l leading) Plain() string { return l.Name }
@@ -69,6 +76,21 @@ var transfer = &command.Command{
 		if err != nil {
 			return nil, err
 		}
-		return leaderOf(l), nil
+		return transferred{Name: l.Name, Address: l.Address, Term: l.Term, Leader: l.Name}, nil
 	},
 }
+
+// transferred is the answer to `transfer`: the new leader.
+type transferred struct {
+	Name    string         `json:"name"`
+	Address string         `json:"address"`
+	Term    uint64         `json:"term" csv:"2"`
+	Leader  string         `json:"leader" csv:"1"` // the same as Name
+	Took    print.Duration `json:"took_ms" csv:"3" print:"took"`
+}
+
+// Text implements print.Texter.
+func (t transferred) Text() string { return leaderText(t.Name, t.Address, t.Term) }
+
+// Plain implements print.Plainer.
+func (t transferred) Plain() string { return t.Name }

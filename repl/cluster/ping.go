@@ -20,7 +20,8 @@ var ping = &command.Command{
 	Name: "ping", Args: "[MEMBER]", Help: "Measure the round trip to each member.",
 	More: "MEMBER is a name or a client address. The first round trip may include opening a connection. The\n" +
 		"command fails only if no member answers.",
-	Example: "ping n2 -n 5",
+	Example:      "ping n2 -n 5",
+	MoreExamples: []string{"ping -write"},
 	New: func(f *flag.FlagSet) command.Run {
 		n := uint64(3)
 		command.Value(f, &n, "n", "send `N` requests to each member (default 3)", positive)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"flag"
 
@@ -11,8 +12,9 @@ import (
 
 var status = &command.Command{
 	Name: "status", Args: "[MEMBER]", Help: "Show the state of a member.",
-	More:    "MEMBER is a name or a client address; without it any member answers.",
-	Example: "status n2",
+	More:         "MEMBER is a name or a client address; without it any member answers.",
+	Example:      "status n2",
+	MoreExamples: []string{"status -all"},
 	New: func(f *flag.FlagSet) command.Run {
 		all := f.Bool("all", false, "show all members in a table")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -34,59 +36,119 @@ var status = &command.Command{
 	},
 }
 
-// summary is a row of `status -all`.
-type summary struct {
-	Member   string      `json:"member"`
-	Role     print.State `json:"role"`
-	Leader   string      `json:"leader"` // as far as the member knows
-	Term     uint64      `json:"term"`
-	Last     uint64      `json:"last_index"`
-	Commit   uint64      `json:"commit_index"`
-	Applied  uint64      `json:"applied_index"`
-	Snapshot uint64      `json:"snapshot_index"`
-	Revision uint64      `json:"revision"`
-	Keys     uint64      `json:"keys"`
-	Size     print.Size  `json:"live_bytes"`
+// position is how far a member is. It begins both answers of `status`.
+type position struct {
+	Member   string      `json:"member" csv:"1"`
+	Role     print.State `json:"role" csv:"2"`
+	Leader   string      `json:"leader" csv:"5"` // as far as the member knows
+	Term     uint64      `json:"term" csv:"6"`
+	Last     uint64      `json:"last_index" csv:"7"`
+	Commit   uint64      `json:"commit_index" csv:"8"`
+	Applied  uint64      `json:"applied_index" csv:"9"`
+	Snapshot uint64      `json:"snapshot_index" csv:"10"`
+	Revision uint64      `json:"revision" csv:"11"`
+	Keys     uint64      `json:"keys" csv:"12"`
+	Size     print.Size  `json:"live_bytes" csv:"13"`
+}
 
-	status client.Status
+func positionOf(s client.Status) position {
+	return position{
+		Member: s.Self.Name, Role: roleState(s.Role), Leader: s.Leader.Name, Term: s.Term,
+		Last: s.LastLogIndex, Commit: s.CommitIndex, Applied: s.AppliedIndex, Snapshot: s.LastSnapshotIndex,
+		Revision: s.Revision, Keys: s.Keys, Size: print.Size(s.LiveBytes),
+	}
+}
+
+// requests are those that a member has served. They end both answers of `status`.
+type requests struct {
+	Gets    uint64  `json:"gets" csv:"27"`
+	Lists   uint64  `json:"lists" csv:"28"`
+	Puts    uint64  `json:"puts" csv:"29"`
+	Deletes uint64  `json:"deletes" csv:"30"`
+	Txns    uint64  `json:"txns" csv:"31"`
+	Error   *string `json:"error" csv:"32"` // always null: a member that does not answer has no row
+}
+
+func requestsOf(r client.Requests) requests {
+	return requests{Gets: r.Gets, Lists: r.Lists, Puts: r.Puts, Deletes: r.Deletes, Txns: r.Txns}
+}
+
+// contactOf returns the time since a member heard from a leader; nil if it never did, or leads itself.
+func contactOf(s client.Status) *print.Duration {
+	if s.Role == client.RoleLeader || s.Freshness.NeverContacted {
+		return nil
+	}
+	return new(print.Duration(s.Freshness.LastContact))
+}
+
+// summary is a row of `status -all`. Its table shows the position only.
+type summary struct {
+	position
+	Cluster     string          `json:"cluster" csv:"3" head:"-"`
+	ClusterID   string          `json:"cluster_id" csv:"4" head:"-"`
+	Address     string          `json:"address" csv:"14" head:"-"`
+	RaftAddress string          `json:"raft_address" csv:"15" head:"-"`
+	Version     string          `json:"version" csv:"16" head:"-"`
+	Uptime      print.Duration  `json:"uptime_ms" csv:"17" head:"-"`
+	LastContact *print.Duration `json:"last_contact_ms" csv:"18" head:"-"`
+	Stalled     print.Duration  `json:"disk_stalled_ms" csv:"19" head:"-" print:"null"`
+	Oldest      uint64          `json:"oldest_revision" csv:"20" head:"-"`
+	Changes     uint64          `json:"history_changes" csv:"21" head:"-"`
+	History     print.Size      `json:"history_bytes" csv:"22" head:"-"`
+	Quota       print.Size      `json:"quota_bytes" csv:"23" head:"-"`
+	Leases      uint64          `json:"leases" csv:"24" head:"-"`
+	Sessions    uint64          `json:"sessions" csv:"25" head:"-"`
+	Watches     uint64          `json:"watches" csv:"26" head:"-"`
+	requests    `head:"-"`
 }
 
 func summaryOf(s client.Status) summary {
-	return summary{s.Self.Name, roleState(s.Role), s.Leader.Name, s.Term, s.LastLogIndex, s.CommitIndex, s.AppliedIndex, s.LastSnapshotIndex,
-		s.Revision, s.Keys, print.Size(s.LiveBytes), s}
+	d := detailsOf(s)
+	return summary{
+		position: d.position, requests: d.requests,
+		Cluster: d.Cluster, ClusterID: d.ClusterID, Address: d.Address, RaftAddress: d.RaftAddress, Version: d.Version,
+		Uptime: d.Uptime, LastContact: contactOf(s), Stalled: d.Stalled,
+		Oldest: d.Oldest, Changes: d.Changes, History: d.History, Quota: d.Quota,
+		Leases: d.Leases, Sessions: d.Sessions, Watches: d.Watches,
+	}
 }
 
 // details are all that a member says about itself.
 type details struct {
-	summary
-	Quota          print.Size     `json:"quota_bytes"`
-	Oldest         uint64         `json:"oldest_revision" head:"oldest revision"`
-	Changes        uint64         `json:"history_changes" head:"history changes"`
-	History        print.Size     `json:"history_bytes" head:"history size"`
-	Leases         uint64         `json:"leases"`
-	Sessions       uint64         `json:"sessions" head:"client sessions"`
-	Watches        uint64         `json:"watches"`
-	Reads          uint64         `json:"reads"`
-	Writes         uint64         `json:"writes"`
-	Stalled        print.Duration `json:"disk_stalled_ms,omitempty" head:"disk stalled"`
-	Contact        print.Duration `json:"last_contact_ms,omitempty" head:"leader contact"`
-	Address        string         `json:"address"`
-	RaftAddress    string         `json:"raft_address" head:"raft address"`
-	Cluster        string         `json:"cluster"`
-	ClusterID      string         `json:"cluster_id" head:"cluster id"`
-	Version        string         `json:"version"`
-	Protocol       uint32         `json:"protocol_version" head:"-"`
-	ClusterVersion uint32         `json:"cluster_version" head:"-"`
-	Uptime         print.Duration `json:"uptime_ms"`
+	position
+	Quota          print.Size      `json:"quota_bytes" csv:"23"`
+	Oldest         uint64          `json:"oldest_revision" csv:"20" head:"oldest revision"`
+	Changes        uint64          `json:"history_changes" csv:"21" head:"history changes"`
+	History        print.Size      `json:"history_bytes" csv:"22" head:"history size"`
+	Leases         uint64          `json:"leases" csv:"24"`
+	Sessions       uint64          `json:"sessions" csv:"25" head:"client sessions"`
+	Watches        uint64          `json:"watches" csv:"26"`
+	Reads          uint64          `json:"reads"`
+	Writes         uint64          `json:"writes"`
+	Stalled        print.Duration  `json:"disk_stalled_ms" csv:"19" head:"disk stalled" print:"null"`
+	Contact        print.Duration  `json:"-" head:"leader contact"` // plain output has 0s for none
+	LastContact    *print.Duration `json:"last_contact_ms" csv:"18" head:"-"`
+	Address        string          `json:"address" csv:"14"`
+	RaftAddress    string          `json:"raft_address" csv:"15" head:"raft address"`
+	Cluster        string          `json:"cluster" csv:"3"`
+	ClusterID      string          `json:"cluster_id" csv:"4" head:"cluster id"`
+	Version        string          `json:"version" csv:"16"`
+	Protocol       uint32          `json:"protocol_version" head:"-"`
+	ClusterVersion uint32          `json:"cluster_version" head:"-"`
+	Uptime         print.Duration  `json:"uptime_ms" csv:"17"`
+	requests       `head:"-"`
 }
 
 func detailsOf(s client.Status) details {
-	return details{summary: summaryOf(s), Quota: print.Size(s.QuotaBytes), Oldest: s.OldestRevision, Changes: s.HistoryChanges,
-		History: print.Size(s.HistoryBytes), Leases: s.Leases, Sessions: s.Sessions, Watches: s.Watches, Stalled: print.Duration(s.Stalled),
-		Reads: s.Requests.Reads(), Writes: s.Requests.Writes(),
-		Contact: print.Duration(s.Freshness.LastContact), Address: s.Self.KVAddress, RaftAddress: s.Self.RaftAddress,
-		Cluster: s.ClusterName, ClusterID: s.ClusterID, Version: s.Self.Version, Uptime: print.Duration(s.Uptime),
-		Protocol: s.ProtocolVersion, ClusterVersion: s.ClusterVersion}
+	contact := print.Duration(s.Freshness.LastContact)
+	return details{
+		position: positionOf(s), requests: requestsOf(s.Requests),
+		Quota: print.Size(s.QuotaBytes), Oldest: s.OldestRevision, Changes: s.HistoryChanges, History: print.Size(s.HistoryBytes),
+		Leases: s.Leases, Sessions: s.Sessions, Watches: s.Watches, Reads: s.Requests.Reads(), Writes: s.Requests.Writes(),
+		Stalled: print.Duration(s.Stalled), Contact: contact, LastContact: cmp.Or(contactOf(s), known(contact)),
+		Address: s.Self.KVAddress, RaftAddress: s.Self.RaftAddress, Cluster: s.ClusterName, ClusterID: s.ClusterID,
+		Version: s.Self.Version, Protocol: s.ProtocolVersion, ClusterVersion: s.ClusterVersion, Uptime: print.Duration(s.Uptime),
+	}
 }
 
 // statuses returns a row for each member that answers, and says which do not.
@@ -95,38 +157,44 @@ func statuses(ctx context.Context, env *command.Env) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []summary
+	var all []client.Status
 	for i, own := range v.own {
 		if own.Err != nil {
 			env.Note("%s: %s", v.Members[i].Name, print.Describe(own.Err).Error)
 			err = own.Err
 			continue
 		}
-		all = append(all, summaryOf(own.Value))
+		all = append(all, own.Value)
 	}
-	if all == nil {
+	switch {
+	case all == nil:
 		return nil, err
+	case v.etcd:
+		return rows(all, etcdStatusOf), nil
+	default:
+		return rows(all, summaryOf), nil
 	}
-	if v.etcd {
-		rows := make([]etcdStatus, len(all))
-		for i, row := range all {
-			rows[i] = etcdStatusOf(row.status)
-		}
-		return rows, nil
+}
+
+func rows[R any](all []client.Status, rowOf func(client.Status) R) []R {
+	rows := make([]R, len(all))
+	for i, s := range all {
+		rows[i] = rowOf(s)
 	}
-	return all, nil
+	return rows
 }
 
 var settings = &command.Command{
 	Name: "settings", Args: "[MEMBER]", Help: "Show the settings of a member.", Example: "settings n2",
+	NotOnEtcd: "see the flags of the etcd process",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		s, err := env.Client.Settings(ctx, command.First(args))
 		if err != nil {
 			return nil, err
 		}
-		all := []setting{{"member", s.Self.GetName(), ""}}
+		all := []setting{settingOf("member", s.Self.GetName(), "")}
 		for _, one := range s.Settings {
-			all = append(all, setting{one.Name, one.Value, one.Note})
+			all = append(all, settingOf(one.Name, one.Value, one.Note))
 		}
 		return all, nil
 	},
@@ -134,7 +202,10 @@ var settings = &command.Command{
 
 // setting is a setting of a member.
 type setting struct {
-	Name  string `json:"name" head:"setting"`
-	Value string `json:"value"`
-	Note  string `json:"note"`
+	Name    string `json:"name" head:"setting"`
+	Value   string `json:"value" csv:"2"`
+	Note    string `json:"note" csv:"3"`
+	Setting string `json:"setting" csv:"1" head:"-"` // the same as Name
 }
+
+func settingOf(name, value, note string) setting { return setting{name, value, note, name} }

@@ -7,11 +7,15 @@ import (
 	"kv/repl/command"
 )
 
-// This file translates the forms of release e01555d.
+// This file has the forms of protocol 1.
 
-func init() { learn.Translate = oldLearn }
+// withOldForms lets the commands take their old forms.
+func withOldForms(commands ...*command.Command) []*command.Command {
+	learn.Translate = oldLearn
+	return commands
+}
 
-// oldNames are lessons of that release, with those that teach the same today.
+// oldNames are lessons of protocol 1, with those that teach the same today.
 var oldNames = map[string]string{"minority": "split-brain", "repair": "split-brain", "stale": "stale-read", "lease": "lock",
 	"slow": "slow-network", "hand-over": "rolling-restart"}
 

@@ -33,7 +33,7 @@ import (
 )
 
 // Commands are the commands of this package.
-var Commands = []*command.Command{learn}
+var Commands = withOldForms(learn)
 
 var learn = &command.Command{
 	Name: "learn", Args: "[LESSON|next|hint|skip|stop]", Playground: true, Help: "Take a lesson, or list the lessons.",
@@ -88,9 +88,11 @@ var learn = &command.Command{
 
 // summary is a lesson in the list.
 type summary struct {
-	Number int    `json:"number" head:"#"`
+	Number int    `json:"number" csv:"1" head:"#"`
 	Lesson string `json:"lesson"`
-	Title  string `json:"title"`
+	Title  string `json:"title" csv:"3"`
+	Name   string `json:"name" csv:"2" head:"-"` // the same as Lesson
+	Steps  int    `json:"steps" csv:"4" head:"-"`
 }
 
 // Plain implements print.Plainer. Scripts expect the name in the first field.
@@ -99,7 +101,7 @@ func (s summary) Plain() string { return s.Lesson + "\t" + s.Title }
 func list() []summary {
 	var lessons []summary
 	for _, l := range all() {
-		lessons = append(lessons, summary{l.number, l.name, l.title})
+		lessons = append(lessons, summary{Number: l.number, Lesson: l.name, Title: l.title, Name: l.name, Steps: len(l.steps)})
 	}
 	return lessons
 }

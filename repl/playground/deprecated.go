@@ -9,20 +9,22 @@ import (
 	"slices"
 	"strings"
 
+	"kv/node/playground/faultnet"
 	"kv/proto/fault"
 	"kv/repl/command"
 )
 
-// This file translates the commands and forms of release e01555d.
+// This file has the commands and forms of protocol 1.
 
-func init() {
+// withOldForms lets the commands take their old forms, and adds the old commands.
+func withOldForms(commands ...*command.Command) []*command.Command {
 	cut.Translate, hold.Translate, drop.Translate, delay.Translate = oldLink(0), oldLink(0), oldLink(1), oldLink(1)
 	heal.Translate, release.Translate = oldRepair(healOneWay), oldRepair(releaseOneWay)
-	partition.Translate, failDisk.Translate = oldPartition, oldFailDisk
+	partition.Translate, failDisk.Translate, throttle.Translate = oldPartition, oldFailDisk, oldThrottle
 
 	step := deliver.Formerly("step")
 	step.Args, step.Words, step.Translate = "[COUNT]", nil, oldStep
-	Commands = slices.Clip(append(Commands, step, healDisk, messages.Formerly("inflight"), discard.Formerly("lose"), elect.Formerly("timeout")))
+	return slices.Clip(append(commands, step, healDisk, messages.Formerly("inflight"), discard.Formerly("lose"), elect.Formerly("timeout")))
 }
 
 // cutArrow removes the arrow of `n1 -> n2` or `n1->n2`, and reports whether there was one.
@@ -62,6 +64,17 @@ func oldLink(more int) command.Translation {
 	}
 }
 
+// oldThrottle lets throttle name its nodes as delay does.
+func oldThrottle(f *flag.FlagSet) func(*command.Call) error {
+	likeDelay := oldLink(1)(f)
+	return func(c *command.Call) error {
+		if err := likeDelay(c); err != nil {
+			return err
+		}
+		return joinUnit(c)
+	}
+}
+
 // oldRepair translates `all`, and runs oneWay for `n1 -> n2`.
 func oldRepair(oneWay command.Run) command.Translation {
 	return func(*flag.FlagSet) func(*command.Call) error {
@@ -95,7 +108,7 @@ func healOneWay(ctx context.Context, env *command.Env, args []string) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	return afterHealing(ctx, env, env.Playground.Network().Heal(args[0], args[1]) || healed), nil
+	return afterHealing(ctx, env, env.Playground.Network().Heal(args[0], args[1]) || healed, healing(args)), nil
 }
 
 func releaseOneWay(_ context.Context, env *command.Env, args []string) (any, error) {
@@ -105,7 +118,7 @@ func releaseOneWay(_ context.Context, env *command.Env, args []string) (any, err
 	if err == nil && !env.Playground.Network().Release(args[0], args[1]) && !released {
 		err = errors.New("no message is held")
 	}
-	return done{}, err
+	return repairedOf("released", args, done{}), err
 }
 
 var healDisk = &command.Command{
@@ -117,7 +130,7 @@ var healDisk = &command.Command{
 		if err != nil {
 			return nil, err
 		}
-		return afterHealing(ctx, env, healed), nil
+		return afterHealing(ctx, env, healed, func(d done) any { return diskChanged{Node: args[0], done: d, Disk: "sound"} }), nil
 	},
 }
 
@@ -174,7 +187,11 @@ func oldStep(f *flag.FlagSet) func(*command.Call) error {
 // stepped is a message that `step` has delivered.
 type stepped struct{ message }
 
-// Plain implements print.Plainer, in the words that scripts of that release look for.
+// Plain implements print.Plainer, in the words that scripts for protocol 1 look for.
 func (s stepped) Plain() string {
-	return fmt.Sprintf("OK  delivered %d  %s -> %s  %s", s.ID, s.From, s.To, strings.Replace(s.Says, "vote rejected", "vote refused", 1))
+	says := s.Says
+	if (s.Kind == faultnet.Vote || s.Kind == faultnet.PreVote) && s.Response && !s.granted {
+		says = string(s.Kind) + " refused"
+	}
+	return fmt.Sprintf("OK  delivered %d  %s -> %s  %s", s.ID, s.From, s.To, says)
 }

@@ -17,10 +17,7 @@ func describe(f fault.Fault) string {
 	}
 	switch f.Kind {
 	case fault.Partition:
-		var sides []string
-		for _, side := range f.Groups {
-			sides = append(sides, strings.Join(side, " "))
-		}
+		sides := sides(f)
 		if len(sides) == 1 {
 			sides = append(sides, "the others")
 		}
@@ -45,4 +42,13 @@ func describe(f fault.Fault) string {
 		return fmt.Sprintf("The clock of %s runs at speed %g", f.Node, f.Speed)
 	}
 	return ""
+}
+
+// sides returns each side of a partition as a text.
+func sides(f fault.Fault) []string {
+	all := []string{}
+	for _, side := range f.Groups {
+		all = append(all, strings.Join(side, " "))
+	}
+	return all
 }

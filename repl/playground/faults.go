@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -13,6 +14,7 @@ import (
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // effect returns what a fault does to the majority.
@@ -46,11 +48,11 @@ func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.Fla
 				return nil, err
 			}
 			inject := func() error { return env.Playground.Break(*f) }
-			answer := done{what: describe(*f), fault: *f}
+			answer := func(q cluster.Quorum) any { return injected(*f, q) }
 			if on == nil {
-				return answer, inject()
+				return answer(cluster.Quorum{}), inject()
 			}
-			return change(ctx, env, on(env, f), *yes, answer, inject)
+			return change(ctx, env, on(env, f), *yes, inject, answer)
 		}
 	}
 	return &c
@@ -101,7 +103,8 @@ func number(text string) (float64, error) {
 
 var partition = breaks(fault.Partition, blocks, command.Command{
 	Args: "NODE… | NODE…", Help: "Split the network, as in `partition n1 | n2 n3`.", Example: "partition n1 | n2 n3",
-	More: "Messages pass within each side only. Nodes that are not named form one more side. A new\npartition replaces the old one.",
+	MoreExamples: []string{"partition n1 | n2 -y"},
+	More:         "Messages pass within each side only. Nodes that are not named form one more side. A new\npartition replaces the old one.",
 }, func(_ *flag.FlagSet, f *fault.Fault) reader {
 	return func(args []string) error {
 		for side := range strings.SplitSeq(strings.Join(args, " "), "|") {
@@ -116,14 +119,17 @@ var partition = breaks(fault.Partition, blocks, command.Command{
 
 var isolate = breaks(fault.Isolate, blocks, command.Command{
 	Args: "NODE", Help: "Cut a node off from all others.", Example: "isolate n1",
+	MoreExamples: []string{"isolate leader -y"},
 }, ofNode)
 
 var cut = breaks(fault.Cut, blocks, command.Command{
 	Args: "NODE NODE", Help: "Block messages between two nodes.", Example: "cut n1 n2",
+	MoreExamples: []string{"cut leader follower -one-way -y"},
 }, between)
 
 var delay = breaks(fault.Delay, nil, command.Command{
 	Args: "NODE NODE TIME", Help: "Delay messages between two nodes.", Example: "delay n1 n2 50ms -jitter 20ms",
+	MoreExamples: []string{"delay n1 n2 200ms -one-way"},
 }, func(flags *flag.FlagSet, f *fault.Fault) reader {
 	command.Value(flags, &f.Jitter, "jitter", "vary the delay by up to `TIME` in either direction", command.Duration)
 	return amount(between(flags, f), &f.Delay, command.Duration)
@@ -131,11 +137,13 @@ var delay = breaks(fault.Delay, nil, command.Command{
 
 var drop = breaks(fault.Drop, nil, command.Command{
 	Args: "NODE NODE PERCENT", Help: "Lose some of the messages between two nodes.", Example: "drop n1 n2 30",
+	MoreExamples: []string{"drop n1 n2 30 -one-way"},
 }, func(flags *flag.FlagSet, f *fault.Fault) reader { return amount(between(flags, f), &f.Percent, number) })
 
 var hold = breaks(fault.Hold, nil, command.Command{
 	Args: "[NODE] [NODE]", Help: "Hold back messages until you deliver them.", Example: "hold n1 n2",
-	More: "Without nodes it holds all messages. No node starts an election by itself meanwhile: use `elect`.",
+	MoreExamples: []string{"hold n1 n2 -one-way"},
+	More:         "Without nodes it holds all messages. No node starts an election by itself meanwhile: use `elect`.",
 }, between)
 
 var slowDisk = breaks(fault.SlowDisk, nil, command.Command{
@@ -146,7 +154,8 @@ var slowDisk = breaks(fault.SlowDisk, nil, command.Command{
 
 var failDisk = breaks(fault.FailDisk, stops, command.Command{
 	Args: "NODE", Help: "Make the disk of a node fail.", Example: "fail-disk n1 -full",
-	More: "The node stops with its next write. `heal` repairs the disk, then `start` the node.",
+	MoreExamples: []string{"fail-disk leader -y"},
+	More:         "The node stops with its next write. `heal` repairs the disk, then `start` the node.",
 }, func(flags *flag.FlagSet, f *fault.Fault) reader {
 	flags.BoolVar(&f.Full, "full", false, "fail because no space is left")
 	return ofNode(flags, f)
@@ -169,12 +178,17 @@ var heal = &command.Command{
 		if err != nil {
 			return nil, err
 		}
-		return afterHealing(ctx, env, healed), nil
+		return afterHealing(ctx, env, healed, healing(args)), nil
 	},
 }
 
+// healing returns the answer to `heal` with these nodes.
+func healing(nodes []string) func(done) any {
+	return func(d done) any { return repairedOf("healed", nodes, d) }
+}
+
 // afterHealing returns the answer to a repair, and tells a person which nodes still do not run.
-func afterHealing(ctx context.Context, env *command.Env, healed bool) any {
+func afterHealing(ctx context.Context, env *command.Env, healed bool, answer func(done) any) any {
 	for _, n := range env.Playground.Nodes() {
 		if env.Screen && slices.Contains(down, n.State) {
 			state := n.State
@@ -187,21 +201,51 @@ func afterHealing(ctx context.Context, env *command.Env, healed bool) any {
 	if !healed {
 		return "There was nothing to heal."
 	}
-	return done{Quorum: cluster.QuorumNow(ctx, env)}
+	return answer(done{Quorum: cluster.QuorumNow(ctx, env)})
 }
 
 // broken is a fault in the list of `faults`.
-type broken struct{ fault.Fault }
+type broken struct {
+	Kind     fault.Kind      `json:"kind" csv:"2"`
+	Groups   [][]string      `json:"groups" csv:"6"`
+	Node     string          `json:"node,omitempty"`
+	From     string          `json:"from" csv:"3" print:"null"` // or the node of a fault that concerns a single one
+	To       string          `json:"to" csv:"4" print:"null"`
+	OneWay   bool            `json:"one_way" csv:"5"`
+	DelayNs  time.Duration   `json:"delay_ns,omitempty"`
+	JitterNs time.Duration   `json:"jitter_ns,omitempty"`
+	Percent  float64         `json:"percent" csv:"9" print:"null"`
+	Speed    float64         `json:"speed,omitempty"`
+	Full     bool            `json:"full,omitempty"`
+	Rate     fault.Rate      `json:"bits_per_second,omitempty"`
+	Fault    string          `json:"fault" csv:"1"`   // the command that injects it
+	Mean     *print.Duration `json:"mean_ms" csv:"7"` // nil unless the fault delays something, as Jitter
+	Jitter   *print.Duration `json:"jitter_ms" csv:"8"`
+	Effect   string          `json:"effect" csv:"10"`
+}
+
+func brokenOf(f fault.Fault) broken {
+	b := broken{
+		Kind: f.Kind, Groups: append([][]string{}, f.Groups...), Node: f.Node, From: cmp.Or(f.From, f.Node), To: f.To, OneWay: f.OneWay,
+		DelayNs: f.Delay, JitterNs: f.Jitter, Percent: f.Percent, Speed: f.Speed, Full: f.Full, Rate: f.Rate,
+		Fault: f.String(), Effect: describe(f),
+	}
+	if f.Kind == fault.Delay || f.Kind == fault.SlowDisk {
+		b.Mean, b.Jitter = new(print.Duration(f.Delay)), new(print.Duration(f.Jitter))
+	}
+	return b
+}
 
 // Text implements print.Texter.
-func (b broken) Text() string { return b.String() }
+func (b broken) Text() string { return b.Fault }
 
 // Plain implements print.Plainer.
-func (b broken) Plain() string { return b.String() }
+func (b broken) Plain() string { return b.Fault }
 
 var faults = &command.Command{
 	Name: "faults", Playground: true, Help: "List the current faults.",
-	More: "Each line is the command that injects the fault.",
+	More:         "Each line is the command that injects the fault.",
+	MoreExamples: []string{"faults -all"},
 	New: func(f *flag.FlagSet) command.Run {
 		past := f.Bool("all", false, "list all faults, repairs, stops and starts so far, with their times")
 		return func(_ context.Context, env *command.Env, _ []string) (any, error) {
@@ -210,7 +254,7 @@ var faults = &command.Command{
 			}
 			all := []broken{}
 			for _, f := range env.Playground.Faults() {
-				all = append(all, broken{f})
+				all = append(all, brokenOf(f))
 			}
 			if len(all) == 0 && env.Screen {
 				return "There are no faults.", nil

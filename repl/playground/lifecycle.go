@@ -21,25 +21,26 @@ var (
 
 // action is something that starts or ends nodes.
 type action struct {
-	done string             // as in "n1 was killed"
-	from []playground.State // of the nodes that it applies to
-	ends bool               // the nodes no longer count for the majority
-	do   func(c *playground.Cluster, ctx context.Context, node string) error
+	done    string             // as in "n1 was killed"
+	outcome string             // for programs
+	from    []playground.State // of the nodes that it applies to
+	ends    bool               // the nodes no longer count for the majority
+	do      func(c *playground.Cluster, ctx context.Context, node string) error
 }
 
 var (
 	stop = onNodes("stop", "Shut nodes down cleanly.", "A leader hands over leadership first.",
-		action{"stopped", up, true, (*playground.Cluster).Stop})
+		action{"stopped", "stopped", up, true, (*playground.Cluster).Stop}, "stop all -y")
 	kill = onNodes("kill", "Stop nodes at once, as a power cut does.", "Data that is not synced to disk is lost.",
-		action{"killed", append(slices.Clip(up), playground.Paused), true, (*playground.Cluster).Kill})
+		action{"killed", "killed", append(slices.Clip(up), playground.Paused), true, (*playground.Cluster).Kill}, "kill leader follower -y")
 	start = onNodes("start", "Start stopped nodes.", "",
-		action{"started", down, false, (*playground.Cluster).Start})
+		action{"started", "started", down, false, (*playground.Cluster).Start})
 	restart = onNodes("restart", "Shut nodes down cleanly and start them again.", "A node that does not run is only started.",
-		action{"restarted", slices.Concat(up, down), false, restartNode})
+		action{"restarted", "restarted", slices.Concat(up, down), false, restartNode})
 	pause = onNodes("pause", "Freeze nodes.", "A node neither answers nor writes, but its connections stay open, as after SIGSTOP.",
-		action{"paused", up, true, pauseNode})
+		action{"paused", "paused", up, true, pauseNode}, "pause n1 n2 -y")
 	resume = onNodes("resume", "Resume paused nodes.", "",
-		action{"resumed", []playground.State{playground.Paused}, false, (*playground.Cluster).Resume})
+		action{"resumed", "goes on", []playground.State{playground.Paused}, false, (*playground.Cluster).Resume})
 )
 
 func restartNode(c *playground.Cluster, ctx context.Context, node string) error {
@@ -56,9 +57,9 @@ func pauseNode(c *playground.Cluster, _ context.Context, node string) error {
 }
 
 // onNodes returns the command for an action.
-func onNodes(name, help, more string, a action) *command.Command {
+func onNodes(name, help, more string, a action, examples ...string) *command.Command {
 	return &command.Command{
-		Name: name, Args: "NODE…", Playground: true, Help: help, Example: name + " n1",
+		Name: name, Args: "NODE…", Playground: true, Help: help, Example: name + " n1", MoreExamples: examples,
 		More: more + "\nNODE is a name, `leader`, `follower` or `all`.",
 		New: func(f *flag.FlagSet) command.Run {
 			yes := new(true)
@@ -66,21 +67,31 @@ func onNodes(name, help, more string, a action) *command.Command {
 				yes = yesFlag(f)
 			}
 			return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+				args, err := byRole(env, args)
+				if err != nil {
+					return nil, err
+				}
 				names, err := a.nodes(env, args)
 				if err != nil {
 					return nil, err
 				}
-				return change(ctx, env, forEach(names, cluster.Down), *yes, done{what: a.sentence(names)}, func() error {
-					for _, name := range names {
-						if err := a.do(env.Playground, ctx, name); err != nil {
-							return err
-						}
-					}
-					return nil
+				do := func() error { return a.doAll(ctx, env.Playground, names) }
+				return change(ctx, env, forEach(names, cluster.Down), *yes, do, func(q cluster.Quorum) any {
+					return acted{Node: strings.Join(args, " "), done: done{Quorum: q, what: a.sentence(names)}, Outcome: a.outcome}
 				})
 			}
 		},
 	}
+}
+
+// doAll applies the action to one node after the other, until it fails.
+func (a action) doAll(ctx context.Context, c *playground.Cluster, names []string) error {
+	for _, name := range names {
+		if err := a.do(c, ctx, name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // forEach returns the change that consists of one change for each node.
@@ -95,12 +106,8 @@ func forEach[C ~func(T), T any](names []string, change func(name string) C) C {
 // nodes returns the nodes that arguments name, each once. A node in the wrong state comes first, so that the action
 // fails before it has changed another one.
 func (a action) nodes(env *command.Env, args []string) ([]string, error) {
-	args, err := byRole(env, args)
-	if err != nil {
-		return nil, err
-	}
 	if i := slices.Index(args, "all"); i >= 0 {
-		args = slices.Delete(args, i, i+1)
+		args = slices.Concat(args[:i], args[i+1:])
 		for _, n := range env.Playground.Nodes() {
 			if slices.Contains(a.from, n.State) {
 				args = append(args, n.Name)

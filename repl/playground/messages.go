@@ -15,18 +15,40 @@ import (
 
 // message is a message between two nodes.
 type message struct {
-	ID    uint64         `json:"id"`
-	From  string         `json:"from"`
-	To    string         `json:"to"`
-	Says  string         `json:"text"`
-	Age   print.Duration `json:"age_ms"`
-	State faultnet.State `json:"state"`
+	ID       uint64         `json:"id"`
+	From     string         `json:"from" csv:"3"`
+	To       string         `json:"to" csv:"4"`
+	Says     string         `json:"text"`
+	Age      print.Duration `json:"age_ms" csv:"11"`
+	State    faultnet.State `json:"state" csv:"12"`
+	*ended   `head:"-"`
+	Number   uint64        `json:"number" csv:"2" head:"-"` // the same as ID
+	Response bool          `json:"answer" csv:"5" head:"-"`
+	Kind     faultnet.Kind `json:"kind" csv:"6" head:"-"`
+	Message  string        `json:"message" csv:"7" head:"-"` // the same as Says
+	Term     uint64        `json:"term" csv:"8" head:"-" print:"null"`
+	Index    uint64        `json:"index" csv:"9" head:"-" print:"null"`
+	Entries  int           `json:"entries" csv:"10" head:"-"`
+	*timed   `head:"-"`    // with ended
 
-	raw faultnet.Message
+	granted bool // the response grants a vote
+}
+
+// ended is a part of a message that the command has delivered or discarded.
+type ended struct {
+	Outcome faultnet.State `json:"done" csv:"1"`
 }
 
 func messageOf(m faultnet.Message) message {
-	return message{m.ID, m.From, m.To, m.Text, print.Duration(time.Since(m.Sent)), m.State, m}
+	shown := message{
+		ID: m.ID, From: m.From, To: m.To, Says: m.Text, Age: print.Duration(time.Since(m.Sent)), State: m.State,
+		Number: m.ID, Response: m.Response, Kind: m.Kind, Message: m.Text, Term: m.Term, Index: m.Index, Entries: m.Entries,
+		granted: m.Granted,
+	}
+	if m.State == faultnet.Delivered || m.State == faultnet.Lost {
+		shown.ended, shown.timed = &ended{m.State}, &timed{}
+	}
+	return shown
 }
 
 var messages = &command.Command{
@@ -51,7 +73,7 @@ var release = &command.Command{
 		if err == nil && !released {
 			err = errors.New("no message is held")
 		}
-		return done{}, err
+		return repairedOf("released", args, done{}), err
 	},
 }
 
@@ -138,6 +160,6 @@ var elect = &command.Command{
 		if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			err = fmt.Errorf("%s is in contact with a leader, so it starts no election: hold or cut that connection, too", args[0])
 		}
-		return done{}, err
+		return acted{Node: args[0], Outcome: "timed out"}, err
 	},
 }

@@ -12,12 +12,13 @@ import (
 
 // node is a node in the list of `nodes`.
 type node struct {
-	Name    string      `json:"name"`
-	State   print.State `json:"state"`
-	Reason  string      `json:"reason,omitempty" head:"-"` // why it failed or was removed
+	Name    string      `json:"name" csv:"1"`
+	State   print.State `json:"state" csv:"2"`
+	Reason  string      `json:"reason" csv:"3" print:"null" head:"-"` // why it failed or was removed
 	Clients string      `json:"kv_address"`
-	Raft    string      `json:"raft_address"`
-	Data    string      `json:"data_dir"`
+	Raft    string      `json:"raft_address" csv:"5"`
+	Data    string      `json:"data_dir" csv:"6"`
+	Address string      `json:"address" csv:"4" head:"-"` // the same as Clients
 }
 
 var moods = map[playground.State]print.Mood{playground.Running: print.Good, playground.Paused: print.Warning, playground.Joining: print.Warning,
@@ -28,7 +29,7 @@ var nodes = &command.Command{
 	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
 		var all []node
 		for _, n := range env.Playground.Nodes() {
-			row := node{n.Name, print.State{Word: string(n.State), Mood: moods[n.State]}, "", n.KVAddress, n.RaftAddress, n.DataDir}
+			row := node{n.Name, print.State{Word: string(n.State), Mood: moods[n.State]}, "", n.KVAddress, n.RaftAddress, n.DataDir, n.KVAddress}
 			if n.Err != nil {
 				row.Reason = n.Err.Error()
 				env.Note("%s: %v", n.Name, n.Err)
@@ -41,15 +42,16 @@ var nodes = &command.Command{
 
 var wipe = &command.Command{
 	Name: "wipe", Args: "NODE", Playground: true, Help: "Delete the data of a stopped node.",
-	More:    "The node is a new one afterwards: `remove` the old one, then `add` it again.",
-	Example: "wipe n3",
+	More:         "The node is a new one afterwards: `remove` the old one, then `add` it again.",
+	Example:      "wipe n3",
+	MoreExamples: []string{"kill n3; wipe n3 -y"},
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			if !*yes && !env.Confirm("Delete the data of "+args[0]+"?") {
 				return command.Unchanged, nil
 			}
-			return done{}, env.Playground.Wipe(ctx, args[0])
+			return acted{Node: args[0], Outcome: "wiped"}, env.Playground.Wipe(ctx, args[0])
 		}
 	},
 }
@@ -66,6 +68,7 @@ var add = &command.Command{
 		if !votes {
 			env.Note("%s gets its vote once it has caught up.", name)
 		}
-		return done{Node: name, Quorum: cluster.QuorumNow(ctx, env), votes: votes}, nil
+		d := done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}
+		return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: votes}, nil
 	},
 }

@@ -16,10 +16,12 @@ import (
 	"kv/repl/syntax"
 )
 
-// This file translates the flags and forms of release e01555d.
+// This file has the flags and forms of protocol 1.
 
-func init() {
+// withOldForms lets the commands take their old forms.
+func withOldForms(commands ...*command.Command) []*command.Command {
 	listEvents.Translate, showLog.Translate, explain.Translate = oldEvents, oldLog, oldExplain
+	return commands
 }
 
 // oldEvents defines -limit, the number of past events, and -count, the number of new ones after which -follow ends.
@@ -95,7 +97,7 @@ func oldLog(f *flag.FlagSet) func(*command.Call) error {
 }
 
 // oldExplain translates `explain put KEY VALUE` and -o FILE. `explain delete KEY` deletes only with -o FILE: without
-// it, the line is a write of the key "delete" in b749f9c.
+// it, the line is a write of the key "delete", as it is with protocol 2.
 func oldExplain(f *flag.FlagSet) func(*command.Call) error {
 	file := f.String("to-file", "", command.Hidden)
 	command.OutputFile(f, "to-file")
@@ -127,7 +129,7 @@ func oldExplain(f *flag.FlagSet) func(*command.Call) error {
 			}
 			answer, err = run(ctx, env, args)
 			if all, ok := answer.(writeSteps); ok && puts && len(all.stored) >= all.needed() {
-				all.Summary = append(all.Summary, "quorum: "+strings.Join(all.stored[:all.needed()], " "))
+				all.say("quorum: %s", strings.Join(all.stored[:all.needed()], " "))
 				answer = all
 			}
 			return answer, err
@@ -145,7 +147,7 @@ var fileFormats = map[string]func(writeSteps) string{
 	},
 	".html": func(all writeSteps) string {
 		return fmt.Sprintf("<!doctype html>\n<meta charset=\"utf-8\">\n<title>%s</title>\n<pre>%s</pre>",
-			html.EscapeString(all.title), html.EscapeString(print.Uncolored(all.Draw(0))))
+			html.EscapeString(all.Title), html.EscapeString(print.Uncolored(all.Draw(0))))
 	},
 }
 
@@ -155,7 +157,7 @@ var mermaidText = strings.NewReplacer("\n", " ", "\r", " ", ";", "#59;", "#", "#
 // mermaid writes the steps as a sequence diagram.
 func mermaid(all writeSteps) string {
 	var names, steps []string
-	lines := []string{"%% " + mermaidText(all.title), "sequenceDiagram"}
+	lines := []string{"%% " + mermaidText(all.Title), "sequenceDiagram"}
 	participant := func(name string) int {
 		if !slices.Contains(names, name) {
 			lines, names = append(lines, fmt.Sprintf("    participant p%d as %s", len(names), name)), append(names, name)

@@ -20,8 +20,10 @@ const newestEvents = 50
 
 var listEvents = &command.Command{
 	Name: "events", Args: "[MEMBER]", Help: "Show elections, votes, snapshots and faults.",
-	More:    "The members record their newest events, a few thousand each.",
-	Example: "events -since 30s",
+	More:         "The members record their newest events, a few thousand each.",
+	Example:      "events -since 30s",
+	MoreExamples: []string{"events n1 -follow"},
+	NotOnEtcd:    noRaftLog,
 	New: func(f *flag.FlagSet) command.Run {
 		follow := f.Bool("follow", false, "keep showing new events until Ctrl-C")
 		since := sinceFlag(f)
@@ -63,32 +65,34 @@ func missing(silent []string) string {
 
 // event is an event as it is shown.
 type event struct {
-	Time     time.Time      `json:"time"`
-	Member   string         `json:"member,omitempty"` // none for what was done to a playground
-	Kind     string         `json:"kind"`
+	Time     time.Time      `json:"time" csv:"1"`
+	Member   string         `json:"member" csv:"2" print:"null"` // none for what was done to a playground
+	Kind     string         `json:"kind" csv:"4"`
 	Cause    string         `json:"cause,omitempty"`
-	Term     uint64         `json:"term,omitempty"`
-	Role     client.Role    `json:"role,omitempty"`
-	Peer     string         `json:"peer,omitempty"`
-	Index    uint64         `json:"index,omitempty"`
-	Count    uint64         `json:"count,omitempty"`
-	PreVote  bool           `json:"pre_vote,omitempty"`
+	Term     uint64         `json:"term" csv:"3" print:"null"`
+	Role     client.Role    `json:"role" csv:"5" print:"null"`
+	Peer     string         `json:"peer" csv:"6" print:"null"`
+	Index    uint64         `json:"index" csv:"7" print:"null"`
+	Count    uint64         `json:"count" csv:"8" print:"null"`
+	PreVote  bool           `json:"pre_vote" csv:"9"`
 	Votes    []string       `json:"votes,omitempty"`
 	Duration print.Duration `json:"duration_ms,omitempty"`
 	Action   string         `json:"action,omitempty"`
 	Fault    *fault.Fault   `json:"fault,omitempty"`
 	Error    string         `json:"error,omitempty"`
-	Text     string         `json:"text"`
+	Text     string         `json:"text" csv:"11"`
+	Reason   string         `json:"reason" csv:"10" print:"null"`
 
 	kind   kvv1.Event_Kind
-	reason string
 	undone bool // it explains nothing; see markUndone
 }
 
 func eventOf(e client.Event) event {
-	shown := event{Time: e.Time, Member: e.Member, Kind: enumName(e.Kind), Cause: enumName(e.Cause), Term: e.Term, Role: e.Role, Peer: e.Peer, Index: e.Index,
-		Count: e.Count, PreVote: e.PreVote, Votes: e.Votes, Duration: print.Duration(e.Duration), Action: enumName(e.Action), Fault: e.Fault, Text: sentence(e),
-		kind: e.Kind, reason: oldReason(e)}
+	shown := event{
+		Time: e.Time, Member: e.Member, Kind: enumName(e.Kind), Cause: enumName(e.Cause), Term: e.Term, Role: e.Role,
+		Peer: e.Peer, Index: e.Index, Count: e.Count, PreVote: e.PreVote, Votes: e.Votes, Duration: print.Duration(e.Duration),
+		Action: enumName(e.Action), Fault: e.Fault, Text: sentence(e), Reason: reasonOrDeed(e), kind: e.Kind,
+	}
 	if isPlayground(e) {
 		shown.Member = ""
 	}
@@ -96,6 +100,21 @@ func eventOf(e client.Event) event {
 		shown.Error = e.Err.Text
 	}
 	return shown
+}
+
+// reasonOrDeed says why an event happened or, if it needs no reason, what was done.
+func reasonOrDeed(e client.Event) string {
+	switch {
+	case e.Fault != nil:
+		return e.Fault.String()
+	case e.Kind == kvv1.Event_KIND_ACTION:
+		return sentence(e)
+	case e.Kind == kvv1.Event_KIND_STARTED:
+		return "kv " + e.Version
+	case e.Kind == kvv1.Event_KIND_STOPPED && e.Err == nil:
+		return verbPhrase(e)
+	}
+	return reason(e)
 }
 
 func eventsOf(events []client.Event) []event {

@@ -26,7 +26,9 @@ var explain = &command.Command{
 	Name: "explain", Args: "KEY [VALUE]", Help: "Write a key and show each step of the write.", Writes: true,
 	More: "Each column is a participant, an arrow is a message, and time runs down. It counts from the moment\n" +
 		"the client sent the request.",
-	Example: "explain color blue",
+	Example:      "explain color blue",
+	MoreExamples: []string{"explain color -delete"},
+	NotOnEtcd:    noRaftLog,
 	New: func(f *flag.FlagSet) command.Run {
 		deletes := f.Bool("delete", false, "delete the key")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -163,12 +165,13 @@ func (w *write) applied() bool {
 type writeSteps struct {
 	Key     print.Bytes `json:"key"`
 	Index   uint64      `json:"index"` // of its log entry
-	Leader  string      `json:"leader"`
+	Leader  string      `json:"leader" csv:"2"`
 	Members []string    `json:"members"`
-	Steps   []step      `json:"steps"`
+	Steps   []step      `json:"steps" csv:"3"`
 	Summary []string    `json:"summary"`
+	Title   string      `json:"title" csv:"1"` // the request
+	Notes   []string    `json:"notes" csv:"4"` // the same as Summary
 
-	title    string // the request
 	began    time.Time
 	voters   []string
 	stored   []string       // the voters that had the entry on disk, as the leader learned of it
@@ -181,7 +184,9 @@ type step struct {
 	At       string         `json:"at"`
 	To       string         `json:"to,omitempty"` // the receiver of a message
 	Text     string         `json:"text"`
-	Decisive bool           `json:"-"`
+	Offset   print.Duration `json:"offset_ms"`         // the same as After
+	From     string         `json:"from" print:"null"` // the sender of a message
+	Decisive bool           `json:"decides"`
 }
 
 // steps puts the steps of all members in order. It reports false if no member recorded the write.
@@ -191,11 +196,11 @@ func (w *write) steps() (writeSteps, bool) {
 		return writeSteps{}, false
 	}
 	all := writeSteps{Key: print.Bytes(w.key), Index: index, Leader: leader, began: w.began, voters: w.voters}
-	all.title = "put " + print.Visible(w.key)
+	all.Title = "put " + print.Visible(w.key)
 	if w.deletes {
-		all.title = "delete " + print.Visible(w.key)
+		all.Title = "delete " + print.Visible(w.key)
 	}
-	all.add(w.began, clientName, leader, all.title, false)
+	all.add(w.began, clientName, leader, all.Title, false)
 	for _, t := range w.traces {
 		all.Members = append(all.Members, t.Member)
 		steps := slices.Clone(t.Value.steps)
@@ -217,7 +222,12 @@ func (w *write) steps() (writeSteps, bool) {
 }
 
 func (all *writeSteps) add(at time.Time, from, to, text string, decisive bool) {
-	all.Steps = append(all.Steps, step{print.Duration(max(at.Sub(all.began), 0)), from, to, text, decisive})
+	after := print.Duration(max(at.Sub(all.began), 0))
+	s := step{After: after, Offset: after, At: from, To: to, Text: text, Decisive: decisive}
+	if to != "" {
+		s.From = from
+	}
+	all.Steps = append(all.Steps, s)
 }
 
 // addStep adds what a member recorded. Of followers, some steps are left out.
@@ -273,28 +283,33 @@ func (all *writeSteps) addStored(at time.Time, member string) {
 // needed is how many voters are a majority.
 func (all *writeSteps) needed() int { return len(all.voters)/2 + 1 }
 
+// say adds a sentence to the summary.
+func (all *writeSteps) say(format string, args ...any) {
+	all.Summary = append(all.Summary, fmt.Sprintf(format, args...))
+	all.Notes = all.Summary
+}
+
 // summarize says in words what became of the write.
 func (all *writeSteps) summarize(w *write) {
-	say := func(format string, args ...any) { all.Summary = append(all.Summary, fmt.Sprintf(format, args...)) }
 	switch n := all.needed(); {
 	case len(all.stored) < n:
-		say("Entry %d is not committed: it is on disk at %d of %d voters, and a majority is %d.", all.Index, len(all.stored), len(all.voters), n)
+		all.say("Entry %d is not committed: it is on disk at %d of %d voters, and a majority is %d.", all.Index, len(all.stored), len(all.voters), n)
 	case len(all.voters) == 1:
-		say("Entry %d was committed as soon as %s, the only voter, had it on disk.", all.Index, all.Leader)
+		all.say("Entry %d was committed as soon as %s, the only voter, had it on disk.", all.Index, all.Leader)
 	default:
-		say("Entry %d was committed after %s, when %s had it on disk: a majority of the %d voters.", all.Index, all.majority, join(all.stored[:n]), len(all.voters))
+		all.say("Entry %d was committed after %s, when %s had it on disk: a majority of the %d voters.", all.Index, all.majority, join(all.stored[:n]), len(all.voters))
 	}
 	if w.err == nil {
-		say("The client had its answer after %s.", print.Duration(w.ended.Sub(w.began)))
+		all.say("The client had its answer after %s.", print.Duration(w.ended.Sub(w.began)))
 	}
 	for _, t := range w.traces {
 		switch {
 		case t.Err != nil:
-			say("%s did not answer; its steps are missing.", t.Member)
+			all.say("%s did not answer; its steps are missing.", t.Member)
 		case t.Value.ahead != 0:
-			say("The clock of %s is off by %s; the times shown are corrected.", t.Member, print.Duration(t.Value.ahead.Abs()))
+			all.say("The clock of %s is off by %s; the times shown are corrected.", t.Member, print.Duration(t.Value.ahead.Abs()))
 		case t.Value.dropped > 0:
-			say("%s was too busy to record all its steps.", t.Member)
+			all.say("%s was too busy to record all its steps.", t.Member)
 		}
 	}
 }

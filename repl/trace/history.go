@@ -33,9 +33,9 @@ const lateNews = time.Second
 type span struct {
 	Member string    `json:"member"`
 	State  state     `json:"state"`
-	Term   uint64    `json:"term,omitempty"` // of a leader
-	From   time.Time `json:"from,omitzero"`
-	To     time.Time `json:"to,omitzero"`
+	Term   uint64    `json:"term" print:"null"` // of a leader
+	From   time.Time `json:"from" print:"null"`
+	To     time.Time `json:"to" print:"null"`
 }
 
 // within reports whether some of a span lies between two times.

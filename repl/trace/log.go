@@ -22,7 +22,8 @@ var showLog = &command.Command{
 	More: "Without arguments, the logs of all members are drawn as rows, with a column for each index. The\n" +
 		"numbers are terms. With MEMBER, the newest entries of its log are listed, or those with an index\n" +
 		"between FROM and TO.",
-	Example: "log n2 40 60",
+	Example:   "log n2 40 60",
+	NotOnEtcd: noRaftLog,
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		if len(args) == 0 {
 			return compareLogs(ctx, env.Client, 0)
@@ -58,13 +59,13 @@ var showLog = &command.Command{
 
 // entry is an entry of a log.
 type entry struct {
-	Index    uint64      `json:"index"`
-	Term     term        `json:"term"`
-	State    print.State `json:"state"`
-	Kind     string      `json:"kind" head:"-"`
-	Commands uint32      `json:"commands" head:"-"`
-	Size     print.Size  `json:"size"`
-	Summary  string      `json:"summary" head:"entry"`
+	Index    uint64      `json:"index" csv:"1"`
+	Term     term        `json:"term" csv:"2"`
+	State    print.State `json:"state" csv:"7"`
+	Kind     string      `json:"kind" csv:"3" head:"-"`
+	Commands uint32      `json:"commands" csv:"5" head:"-"`
+	Size     print.Size  `json:"size" csv:"4"`
+	Summary  string      `json:"summary" csv:"6" head:"entry"`
 }
 
 // term is a term with its color.
@@ -90,21 +91,39 @@ func entriesOf(l *kvv1.LogEntriesResponse) []entry {
 
 // memberLog is the end of a member's log.
 type memberLog struct {
-	Member   string      `json:"member"`
-	Answered bool        `json:"answered"`
-	Role     client.Role `json:"role,omitempty"`
-	Term     uint64      `json:"term,omitempty"`
-	First    uint64      `json:"first_index,omitempty"`
-	Last     uint64      `json:"last_index,omitempty"`
-	Commit   uint64      `json:"commit_index,omitempty"`
-	Applied  uint64      `json:"applied_index,omitempty"`
-	Snapshot uint64      `json:"snapshot_index,omitempty"`
-	Entries  []entry     `json:"entries" head:"-"`
+	Member    string      `json:"member" csv:"1"`
+	Answered  bool        `json:"answered"`
+	Role      client.Role `json:"role" csv:"3" print:"null"`
+	Term      uint64      `json:"term" csv:"4" print:"null"`
+	First     uint64      `json:"first_index" csv:"5" print:"null"`
+	Last      uint64      `json:"last_index" csv:"6" print:"null"`
+	Commit    uint64      `json:"commit_index" csv:"7" print:"null"`
+	Applied   uint64      `json:"applied_index" csv:"8" print:"null"`
+	Snapshot  uint64      `json:"snapshot_index" csv:"9" print:"null"`
+	*reported `head:"-"`
+	Entries   []entry `json:"entries" csv:"11"`
 	// Overwritten are the events in which the member replaced entries by those of a leader.
-	Overwritten []event `json:"overwritten,omitempty" head:"-"`
+	Overwritten []event `json:"overwritten" csv:"12"`
+	Answers     bool    `json:"answers" csv:"2"` // the same as Answered
+	Match       []match `json:"match" csv:"10"`  // of the followers, if the member leads
 
-	progress []*kvv1.Progress // of the followers, if the member leads
-	until    uint64           // the index after which Entries are left out; 0 for none
+	until uint64 // the index after which Entries are left out; 0 for none
+}
+
+// reported replaces the numbers of a memberLog if the member has answered, so that 0 is not taken for null.
+type reported struct {
+	Term     uint64 `json:"term" csv:"4"`
+	First    uint64 `json:"first_index" csv:"5"`
+	Last     uint64 `json:"last_index" csv:"6"`
+	Commit   uint64 `json:"commit_index" csv:"7"`
+	Applied  uint64 `json:"applied_index" csv:"8"`
+	Snapshot uint64 `json:"snapshot_index" csv:"9"`
+}
+
+// match is the last entry that a follower is known to have.
+type match struct {
+	Index  uint64 `json:"index"`
+	Member string `json:"member"`
 }
 
 // compareLogs reads the ends of all logs, or their entries up to an index if until is not 0.
@@ -120,7 +139,7 @@ func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, erro
 	logs := make(logs, len(answers))
 	for i, a := range answers {
 		logs[i] = logOf(a.Member, a.Value)
-		logs[i].Answered, logs[i].until, err = a.Err == nil, until, a.Err
+		logs[i].until, err = until, a.Err
 	}
 	if logs.leader() == nil {
 		return nil, err
@@ -135,8 +154,20 @@ func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, erro
 	return logs, nil
 }
 
+// logOf returns the log in the answer of a member, which is nil if it gave none.
 func logOf(member string, l *kvv1.LogEntriesResponse) memberLog {
-	return memberLog{Member: member, Answered: true, Role: client.RoleOf(l.GetRole()), Term: l.GetHeader().GetTerm(), First: l.GetFirstIndex(),
-		Last: max(l.GetLastIndex(), l.GetSnapshotIndex()), Commit: l.GetCommitIndex(), Applied: l.GetAppliedIndex(), Snapshot: l.GetSnapshotIndex(), Entries: entriesOf(l),
-		progress: l.GetProgress()}
+	m := memberLog{
+		Member: member, Role: client.RoleOf(l.GetRole()), Term: l.GetHeader().GetTerm(), Entries: entriesOf(l),
+		First: l.GetFirstIndex(), Last: max(l.GetLastIndex(), l.GetSnapshotIndex()),
+		Commit: l.GetCommitIndex(), Applied: l.GetAppliedIndex(), Snapshot: l.GetSnapshotIndex(),
+	}
+	if l == nil {
+		return m
+	}
+	m.Answered, m.Answers, m.Overwritten = true, true, []event{}
+	m.reported = &reported{m.Term, m.First, m.Last, m.Commit, m.Applied, m.Snapshot}
+	for _, p := range l.Progress {
+		m.Match = append(m.Match, match{p.MatchIndex, p.Member})
+	}
+	return m
 }

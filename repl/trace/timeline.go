@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"flag"
+	"fmt"
 	"slices"
 	"time"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 )
 
@@ -18,7 +20,8 @@ var showTimeline = &command.Command{
 	Name: "timeline", Help: "Show who was leader, and when.",
 	More: "Each member has a row, in which time runs to the right. Below are the times without a leader and, in\n" +
 		"a playground, what was done to it.",
-	Example: "timeline -since 5m",
+	Example:   "timeline -since 5m",
+	NotOnEtcd: noRaftLog,
 	New: func(f *flag.FlagSet) command.Run {
 		since := sinceFlag(f)
 		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
@@ -36,20 +39,31 @@ var showTimeline = &command.Command{
 
 // timeline is what happened between two moments.
 type timeline struct {
-	From    time.Time `json:"from"`
-	To      time.Time `json:"to"`
-	Members []string  `json:"members"`
-	Spans   []span    `json:"spans"`   // what the members were
-	Leaders []span    `json:"leaders"` // those with contact to a majority
-	Gaps    []span    `json:"gaps"`    // the times without a leader
-	Marks   []event   `json:"marks"`   // what was done to a playground
+	From          time.Time   `json:"from" csv:"1"`
+	To            time.Time   `json:"to" csv:"2"`
+	Members       []string    `json:"members" csv:"3"`
+	Spans         []span      `json:"spans"`                  // what the members were
+	Leaders       []span      `json:"leaders"`                // those with contact to a majority
+	Gaps          []span      `json:"gaps"`                   // the times without a leader
+	Marks         []event     `json:"marks"`                  // what was done to a playground
+	Led           []span      `json:"led" csv:"4"`            // the same as Leaders
+	WithoutQuorum []span      `json:"without_quorum" csv:"5"` // the same as Gaps
+	Faults        []faultSpan `json:"faults" csv:"6"`
+	Votes         []event     `json:"votes" csv:"7"`   // that were granted, without pre-votes
+	Refused       []event     `json:"refused" csv:"8"` // writes that failed
+	Done          []event     `json:"done" csv:"9"`    // what was done to the nodes of a playground
+}
 
-	events []client.Event // all that were recorded
+// faultSpan is the time of a fault.
+type faultSpan struct {
+	Fault string    `json:"fault"`
+	From  time.Time `json:"from"`
+	To    time.Time `json:"to" print:"null"` // zero while it lasts
 }
 
 // timelineOf draws the last part of a record, or all of it if it is shorter.
 func timelineOf(r record, since time.Duration) timeline {
-	t := timeline{From: r.now.Add(-since), To: r.now, Members: r.members, Marks: []event{}, events: r.events}
+	t := timeline{From: r.now.Add(-since), To: r.now, Members: r.members}
 	if len(r.events) > 0 && r.dropped == 0 && r.events[0].Time.After(t.From) {
 		t.From = r.events[0].Time
 	}
@@ -61,10 +75,32 @@ func timelineOf(r record, since time.Duration) timeline {
 		t.Spans = append(t.Spans, visible(h.spans[m])...)
 	}
 	t.Leaders, t.Gaps = visible(h.leaders()), visible(h.gaps())
-	for _, e := range r.events {
-		if isPlayground(e) && !e.Time.Before(t.From) {
-			t.Marks = append(t.Marks, eventOf(e))
+	t.Led, t.WithoutQuorum, t.Faults = t.Leaders, t.Gaps, faultsSince(r.events, t.From)
+	events := func(wanted func(client.Event) bool) []event {
+		return eventsOf(slices.DeleteFunc(slices.Clone(r.events), func(e client.Event) bool { return e.Time.Before(t.From) || !wanted(e) }))
+	}
+	t.Marks = events(isPlayground)
+	t.Votes = events(func(e client.Event) bool { return e.Kind == kvv1.Event_KIND_VOTE_GRANTED && !e.PreVote })
+	t.Refused = events(func(e client.Event) bool { return e.Kind == kvv1.Event_KIND_WRITE_FAILED })
+	t.Done = events(func(e client.Event) bool { return e.Kind == kvv1.Event_KIND_ACTION })
+	return t
+}
+
+// faultsSince returns the faults that had not ended before a time.
+func faultsSince(events []client.Event, from time.Time) []faultSpan {
+	all := []faultSpan{}
+	active := make(map[string]int) // by fault, its index in all
+	for _, e := range events {
+		fault := fmt.Sprint(e.Fault)
+		i, began := active[fault]
+		switch {
+		case e.Kind == kvv1.Event_KIND_FAULT_BEGAN:
+			active[fault] = len(all)
+			all = append(all, faultSpan{Fault: fault, From: e.Time})
+		case e.Kind == kvv1.Event_KIND_FAULT_ENDED && began:
+			all[i].To = e.Time
+			delete(active, fault)
 		}
 	}
-	return t
+	return slices.DeleteFunc(all, func(f faultSpan) bool { return !f.To.IsZero() && f.To.Before(from) })
 }

@@ -4,14 +4,13 @@
 // them into sentences and drawings.
 package trace
 
-import (
-	"github.com/fatih/color"
-
-	"kv/repl/command"
-)
+import "github.com/fatih/color"
 
 // Commands are the commands of this package.
-var Commands = []*command.Command{listEvents, showLog, showTimeline, why, explain}
+var Commands = withOldForms(listEvents, showLog, showTimeline, why, explain)
+
+// noRaftLog is what all of them say on etcd.
+const noRaftLog = "etcd does not show its Raft log or its elections; `every 1s members` shows the leader and the indexes"
 
 // unlimited is how wide a drawing is where nothing limits it, as in a file.
 const unlimited = 100

@@ -22,8 +22,9 @@ const (
 
 var why = &command.Command{
 	Name: "why", Args: "[election|write]", Help: "Explain the last election or failed write.",
-	More:    "Without an argument it explains whichever is newer. It knows the writes of this session only.",
-	Example: "why election",
+	More:      "Without an argument it explains whichever is newer. It knows the writes of this session only.",
+	Example:   "why election",
+	NotOnEtcd: noRaftLog,
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		about := command.First(args)
 		failed := env.State.FailedWrite.Load()
@@ -47,18 +48,36 @@ var why = &command.Command{
 
 // explanation answers why.
 type explanation struct {
-	About   string   `json:"about"`
-	Summary []string `json:"summary"`
-	Events  []event  `json:"events"`
-	Silent  []string `json:"silent,omitempty"` // members that did not answer
+	About        string   `json:"about" csv:"1"`
+	Summary      []string `json:"summary"`
+	Events       []event  `json:"events" csv:"10"`
+	Silent       []string `json:"silent" csv:"9"` // members that did not answer
+	*succession  `head:"-"`
+	*failedWrite `head:"-"`
+	Sentences    []string `json:"sentences" csv:"8"` // the same as Summary
 
-	at  time.Time // when the last leader was elected or lost
-	old oldSubject
+	at time.Time // when the last leader was elected or lost
+}
+
+// succession is a part of the explanation of an election: the leader, and the one before.
+type succession struct {
+	Leader          string    `json:"leader" csv:"2" print:"null"`
+	Term            uint64    `json:"term" csv:"3" print:"null"`
+	Elected         time.Time `json:"elected" csv:"4" print:"null"`
+	LeaderBefore    string    `json:"leader_before" csv:"5" print:"null"`
+	TermBefore      uint64    `json:"term_before" csv:"6" print:"null"`
+	LeaderlessSince time.Time `json:"leaderless_since" csv:"7" print:"null"`
+}
+
+// explanationOf begins an explanation that rests on a record.
+func explanationOf(about string, r record) explanation {
+	return explanation{About: about, Events: []event{}, Silent: append([]string{}, r.silent...)}
 }
 
 // say adds a sentence to the summary.
 func (x *explanation) say(format string, args ...any) {
 	x.Summary = append(x.Summary, fmt.Sprintf(format, args...))
+	x.Sentences = x.Summary
 }
 
 // Draw implements print.Drawer.
@@ -109,8 +128,11 @@ func (h *history) lastLeaders() (previous, now span) {
 // whyElection explains how the present leader was elected, or why there is none.
 func whyElection(r record) explanation {
 	previous, now := historyOf(r).lastLeaders()
-	x := explanation{About: "election", Silent: r.silent, at: latest(now.From, previous.To), old: oldSubject{previous: previous, now: now}}
+	x := explanationOf("election", r)
+	x.at = latest(now.From, previous.To)
+	x.succession = &succession{Leader: now.Member, Term: now.Term, Elected: now.From, LeaderBefore: previous.Member, TermBefore: previous.Term}
 	if now.Term == 0 {
+		x.LeaderlessSince = previous.To
 		now.From = r.now
 	}
 	ended := howItEnded(r, previous, now.From)

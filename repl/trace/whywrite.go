@@ -3,6 +3,7 @@ package trace
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
@@ -15,10 +16,21 @@ import (
 var aboutCluster = []*kverr.Error{kverr.ErrNoLeader, kverr.ErrNotLeader, kverr.ErrNoQuorum, kverr.ErrTransferring, kverr.ErrStopping, kverr.ErrOverloaded,
 	kverr.ErrUnreachable, kverr.ErrTimeout, kverr.ErrCanceled, kverr.ErrLostLeadership, kverr.ErrLostConnection, kverr.ErrShutdown}
 
+// failedWrite is a part of the explanation of a write.
+type failedWrite struct {
+	Command string         `json:"command" csv:"2"`
+	Began   time.Time      `json:"began" csv:"3"`
+	Took    print.Duration `json:"took_ms" csv:"4"`
+	Error   string         `json:"error" csv:"5"`
+	Outcome string         `json:"outcome" csv:"6" print:"null"`
+}
+
 // whyWrite explains why a write failed. Its times are by the clock of this process, those of the
 // record by the members'.
 func whyWrite(r record, w *command.FailedWrite) explanation {
-	x := explanation{About: "write", Silent: r.silent, Events: []event{}, old: oldSubject{write: w}}
+	x := explanationOf("write", r)
+	failure := print.Describe(&command.WriteError{Err: w.Err})
+	x.failedWrite = &failedWrite{w.Line, w.Began, print.Duration(w.Ended.Sub(w.Began)), failure.Error, failure.Outcome}
 	reason := print.Describe(w.Err).Error
 	known := slices.IndexFunc(aboutCluster, func(e *kverr.Error) bool { return errors.Is(w.Err, e) })
 	h := historyOf(r)
@@ -29,7 +41,7 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 	if known >= 0 && !oneMember {
 		reason = aboutCluster[known].Text // without the addresses and what each of them answered
 	}
-	x.say("`%s` failed at %s after %s: %s.", w.Line, w.Ended.Format(clock), print.Duration(w.Ended.Sub(w.Began)), reason)
+	x.say("`%s` failed at %s after %s: %s.", w.Line, w.Ended.Format(clock), x.Took, reason)
 	switch {
 	case client.OutcomeOf(w.Err) == client.NotDone:
 		x.say("Nothing was changed.")

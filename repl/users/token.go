@@ -15,8 +15,10 @@ import (
 
 var token = &command.Command{
 	Name: "token", Args: "[USER]", Help: "Create a token for a new member, or for a user's login.", Writes: true, Words: names,
-	More:    "A token works once. Keep it secret: a member has all data and all rights.",
-	Example: "token alice -ttl 24h",
+	More:         "A token works once. Keep it secret: a member has all data and all rights.",
+	Example:      "token alice -ttl 24h",
+	MoreExamples: []string{"token billing -out billing.pem -valid 720h"},
+	NotOnEtcd:    noUsers,
 	New: func(f *flag.FlagSet) command.Run {
 		t := tokenFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {

@@ -18,6 +18,9 @@ import (
 // Commands are the commands of this package.
 var Commands = []*command.Command{add, set, remove, list, token, whoami}
 
+// noUsers is what all of them say on etcd.
+const noUsers = "use `etcdctl user` and `etcdctl role`"
+
 const aboutGrants = "-read and -write may be repeated, and '' means all keys. -write does not include -read. Conditions\n" +
 	"and previous values need -read."
 
@@ -31,8 +34,10 @@ func grantFlags(f *flag.FlagSet) *client.Grants {
 
 var add = &command.Command{
 	Name: "user add", Args: "NAME", Help: "Add a user to a secured cluster.", Writes: true,
-	More:    "A person gets a token for `kv login`. A program gets a credentials file, with -out.\n" + aboutGrants,
-	Example: "user add alice -read app/ -write app/",
+	More:         "A person gets a token for `kv login`. A program gets a credentials file, with -out.\n" + aboutGrants,
+	Example:      "user add alice -read app/ -write app/",
+	MoreExamples: []string{"user add carol -admin -ttl 24h", "user add billing -write billing/ -out billing.pem -valid 720h"},
+	NotOnEtcd:    noUsers,
 	New: func(f *flag.FlagSet) command.Run {
 		grants, t := grantFlags(f), tokenFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -56,8 +61,10 @@ var add = &command.Command{
 
 var set = &command.Command{
 	Name: "user set", Args: "USER", Help: "Replace the grants of a user.", Writes: true, Words: names,
-	More:    "The user loses every grant that you do not repeat.\n" + aboutGrants,
-	Example: "user set alice -read app/",
+	More:         "The user loses every grant that you do not repeat.\n" + aboutGrants,
+	Example:      "user set alice -read app/",
+	MoreExamples: []string{"user set alice -read '' -write app/", "user set alice -admin"},
+	NotOnEtcd:    noUsers,
 	New: func(f *flag.FlagSet) command.Run {
 		grants := grantFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -71,8 +78,10 @@ var set = &command.Command{
 
 var remove = &command.Command{
 	Name: "user remove", Args: "USER", Help: "Remove a user and revoke their certificates.", Writes: true, Words: names,
-	More:    "The user's watches end at once. The keys stay, and the leases expire as usual.",
-	Example: "user remove alice",
+	More:         "The user's watches end at once. The keys stay, and the leases expire as usual.",
+	Example:      "user remove alice",
+	MoreExamples: []string{"user remove alice -y"},
+	NotOnEtcd:    noUsers,
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -93,7 +102,8 @@ var remove = &command.Command{
 
 var list = &command.Command{
 	Name: "user list", Help: "List the users and their grants.", Example: "user list",
-	More: "Only an admin sees the other users.",
+	More:      "Only an admin sees the other users.",
+	NotOnEtcd: noUsers,
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		users, err := env.Client.Users(ctx)
 		if err != nil {

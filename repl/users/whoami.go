@@ -15,6 +15,8 @@ import (
 
 var whoami = &command.Command{
 	Name: "whoami", Help: "Show which credentials are in use.", Example: "whoami",
+	MoreExamples: []string{"whoami -ca > ca.crt"},
+	NotOnEtcd:    noUsers,
 	New: func(f *flag.FlagSet) command.Run {
 		ca := f.Bool("ca", false, "print the certificate of the CA, for other programs")
 		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {

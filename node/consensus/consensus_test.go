@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"strings"
 	"bytes"
 	"context"
 	"errors"
@@ -264,6 +265,30 @@ func TestRestartKeepsState(t *testing.T) {
 		waitUntil(t, "the leader to be ready", func() bool { return m.AwaitReadIndex(t.Context()) == nil })
 		if lowest.Load() < applied {
 			t.Errorf("the state went back from index %d to %d", applied, lowest.Load())
+		}
+	})
+}
+
+func TestNoSnapshotAfterUnappliedEntry(t *testing.T) {
+	t.Parallel()
+	cfg := &Config{Machine: fsm.New(fsm.Options{}), Observer: new(events)}
+	a := newApplier(cfg, func(uint64) bool { return false }, func(bool) {})
+	a.Apply(&raft.Log{Index: 1, Term: 1}) // the disk fails before it has the entry
+	if _, err := a.Snapshot(); !errors.Is(err, raft.ErrRaftShutdown) || a.applied() != 0 {
+		t.Errorf("snapshot at index %d: error %v", a.applied(), err)
+	}
+}
+
+func TestStartWithMissingEntries(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.cfg.Create = false
+		if err := m.cfg.Stores.Log.StoreLog(&raft.Log{Index: 5, Term: 1}); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Start(); err == nil || !strings.Contains(err.Error(), raft.ErrLogNotFound.Error()) {
+			t.Errorf("start: %v", err)
 		}
 	})
 }

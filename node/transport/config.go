@@ -44,8 +44,7 @@ type Config struct {
 	// nil, and use the transport as their raft.Transport; see the last fields.
 	Replicator *replication.Replicator
 	// Address returns the address of a member in the latest Raft configuration, "" if it is none. Optional: without it,
-	// members are not found at new addresses, and nothing keeps two processes from running as one member. With Log, it
-	// is required: only members get entries.
+	// members are not found at new addresses, and nothing keeps two processes from running as one member.
 	Address func(raft.ServerID) raft.ServerAddress
 	// Duplicate is called when another process runs as this member, which must end then. Optional.
 	Duplicate func(error)
@@ -81,7 +80,7 @@ type Config struct {
 	// Durable returns the last index, at most upTo, up to which this node's own log is on disk. Followers learn of no
 	// commit index above it. Optional for a log that is always on disk.
 	Durable func(upTo uint64) uint64
-	// Log is this node's log, which pipelines read; see Transport.Appended. Optional: without it, or without Leader,
+	// Log is this node's log, which pipelines read; see Transport.Appended. Optional: without it, or without Leader and Address,
 	// a follower gets one append at a time.
 	Log raft.LogStore
 	// Received is called with each AppendEntries before Raft gets it, and may change it. Optional.
@@ -143,6 +142,7 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.Address == nil {
 		c.Address = func(raft.ServerID) raft.ServerAddress { return "" }
+		c.Log = nil // with it, only members would get entries
 	}
 	if c.Duplicate == nil {
 		c.Duplicate = func(error) {}

@@ -168,8 +168,7 @@ func (s *stream) send(stream grpc.ClientStream, mark *kverr.SentMark, broken <-c
 }
 
 // gather lets goroutines run that are about to call, such as those that have just received their
-// answers: their calls go into the same message. With 64 callers this brings half as much again. A
-// lone call does not wait.
+// answers: their calls go into the same message. A lone call does not wait.
 func (s *stream) gather() {
 	added := func() uint64 {
 		s.mu.Lock()

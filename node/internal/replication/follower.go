@@ -12,10 +12,10 @@ import (
 )
 
 // state says how a follower gets its entries. Raft chooses where to continue, and calls for one append or snapshot at a
-// time. Only those calls change the state; heartbeats and commit indexes are sent in all states.
+// time. Within a term only those calls change the state; heartbeats and commit indexes are sent in all states.
 //
 //	from       event                                                         to
-//	any        the follower rejects an append                                probe
+//	any        it rejects the append of such a call                          probe
 //	any        Raft's log no longer has the next entry                       snapshot
 //	snapshot   the snapshot has ended, in whatever way                       probe
 //	probe      the follower accepts an append                                replicate
@@ -55,7 +55,7 @@ type Progress struct {
 }
 
 // follower is another member as the leader of one term sees it. The next term has a new one, so that a late answer
-// cannot count there.
+// cannot count there; it measures the distance anew.
 type follower struct {
 	id   raft.ServerID
 	term uint64

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/dial"
+	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
 	"kv/repl/script"
 )
@@ -38,7 +38,7 @@ func (s streams) commandLine(args []string) ([]string, error) {
 	}
 	var lines []string
 	for _, start := range s.startsFor(args) {
-		lines = append(lines, "\n  kv "+start+" "+script.Quote(withoutPasswords(args)))
+		lines = append(lines, "\n  kv "+start+" "+script.Quote(target.WithoutPasswords(args)))
 	}
 	if len(lines) == 0 {
 		return ordered, nil
@@ -103,13 +103,4 @@ func (s streams) piped() bool {
 	}
 	info, err := file.Stat()
 	return err == nil && (info.Mode().IsRegular() || info.Mode()&fs.ModeNamedPipe != 0)
-}
-
-// clientAddresses returns the addresses in lists as HOST:PORT.
-func clientAddresses(lists ...string) []string {
-	addresses := splitAddresses(lists...)
-	for i, a := range addresses {
-		addresses[i] = dial.Address(a)
-	}
-	return addresses
 }

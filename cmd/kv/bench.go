@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/cmd/kv/internal/target"
 	"kv/node/playground"
 	"kv/proto/kverr"
 	"kv/repl"
@@ -25,7 +26,7 @@ import (
 type benchFlags struct {
 	streams
 	cfg         load.Config
-	target      target
+	target      target.Target
 	playground  bool
 	connections int
 	unary       bool
@@ -37,7 +38,7 @@ func (b *benchFlags) define(f *flag.FlagSet) {
 	*c = load.Config{Mix: load.Mix{load.Put: 60, load.Get: 30, load.Txn: 10}, Clients: 64, Keys: 10_000, KeyBytes: 16, ValueBytes: 256,
 		Prefix: "bench/", Warmup: time.Second, Duration: 10 * time.Second, Seed: 1}
 	b.connections, b.timeout = 1, 5*time.Second
-	b.target.define(f)
+	b.target.Define(f)
 	f.BoolVar(&b.playground, "playground", false, "start three nodes in this process, and measure them")
 	command.Value(f, &c.Mix, "mix", "`KINDS` of operations with their weights: put, get, cas, txn, delete, list (default put=60,get=30,txn=10)", load.ParseMix)
 	command.Value(f, &c.Clients, "clients", "run `N` clients (default 64)", count)
@@ -65,6 +66,12 @@ func (s streams) bench() *command.Command {
 			"have no latency and do not count as throughput. The keys stay in the cluster; remove them with\n" +
 			"`kv delete bench/ -prefix -y`. On etcd, each run takes a new prefix below bench/.",
 		Example: "kv bench -playground -mix put -clients 256",
+		MoreExamples: []string{
+			"kv bench localhost:8080 -rate 5000 -backlog 100 -warmup 5s -duration 1m -timeout 1s",
+			"kv bench -keys 100000 -key-bytes 32 -value-bytes 1KiB -preload -skew 1.1 -seed 7",
+			"kv bench -mix get -stale -connections 8 -unary -credentials admin.pem",
+			"kv bench localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
+		},
 		New: func(f *flag.FlagSet) command.Run {
 			b := &benchFlags{streams: s}
 			b.define(f)
@@ -72,7 +79,7 @@ func (s streams) bench() *command.Command {
 				if b.playground && len(args) > 0 {
 					return nil, command.Misuse("-playground starts its own nodes; leave out %s", strings.Join(args, " "))
 				}
-				b.target.addr = strings.Join(args, ",")
+				b.target.Addr = strings.Join(args, ",")
 				report, err := b.run(ctx)
 				if errors.Is(err, load.ErrConfig) {
 					return nil, command.Misuse("%v", err)
@@ -91,8 +98,7 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the results
-	var addresses []string
-	var options []client.Option
+	var measured target.Cluster
 	var note string
 	if b.playground {
 		cluster, err := playground.Open(ctx, playground.Config{FreePorts: true})
@@ -100,35 +106,30 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 			return load.Report{}, err
 		}
 		defer cluster.Close()
-		addresses = cluster.Addresses()
+		measured = target.Cluster{Addresses: cluster.Addresses(), Timeout: b.timeout, Target: b.target}
 		note = fmt.Sprintf("clients and %d nodes shared this process and its %d processors; the data was in %s",
-			len(addresses), runtime.GOMAXPROCS(0), os.TempDir())
+			len(measured.Addresses), runtime.GOMAXPROCS(0), os.TempDir())
 	} else {
-		t, err := b.target.withContext(b.err)
-		if err == nil {
-			addresses, options, err = t.options(b.timeout)
-		}
-		if err != nil {
+		var err error
+		if measured, err = b.target.Resolve(b.timeout, b.err); err != nil {
 			return load.Report{}, err
 		}
 		if os.Getenv("GOGC") == "" {
 			// Clients produce little garbage; collecting it rarely leaves more of the machine to the members.
-			defer debug.SetGCPercent(debug.SetGCPercent(mostPercent))
+			defer debug.SetGCPercent(debug.SetGCPercent(400))
 		}
 	}
+	var options []client.Option
 	if b.unary {
 		options = append(options, client.WithUnaryCalls())
 	}
 	for range max(b.connections, 1) {
-		c, err := newClient(addresses, b.timeout, options...)
+		c, err := measured.Dial(options...)
 		if err != nil {
 			return load.Report{}, err
 		}
 		defer c.Close()
 		b.cfg.KV = append(b.cfg.KV, c)
-	}
-	if err := b.target.etcd.check(b.cfg.KV[0]); err != nil {
-		return load.Report{}, err
 	}
 	if b.cfg.KV[0].IsEtcd(ctx) { // the load refuses a prefix that is in use
 		b.cfg.Prefix += strings.ToLower(rand.Text()[:3]) + "/"

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
 	"kv/repl/syntax"
 )
@@ -44,11 +45,8 @@ func (s streams) completion() *command.Command {
 // complete returns what may follow the words after kv.
 func (s streams) complete(ctx context.Context, words []string, part string) []string {
 	words, _ = s.nameFirst(words)
-	t, err := target{addr: flagValue(words, "addr"), credentials: flagValue(words, "credentials")}.withContext(io.Discard)
-	if err != nil {
-		return nil
-	}
-	c, err := t.dial(0)
+	t := target.Target{Addr: flagValue(words, "addr"), Credentials: flagValue(words, "credentials")}
+	c, err := t.Dial(0, io.Discard)
 	if err != nil {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 	"kv/repl/command"
 )
 
-// This file translates the flags of release e01555d.
+// This file translates the flags of the release with protocol 1.
 
 // addOldFlags adds the old flags to programs.
 func addOldFlags(programs []*command.Command) {
@@ -61,8 +61,7 @@ func oldRepl(f *flag.FlagSet) func(*command.Call) error {
 
 func oldBench(f *flag.FlagSet) func(*command.Call) error {
 	var distribution string
-	command.Choice(f, &distribution, "dist", "`uniform|zipf`")
-	f.Lookup("dist").Usage = command.Hidden
+	command.OneOf(f, &distribution, "dist", "uniform|zipf", command.Hidden)
 	addr := f.String("addr", "", command.Hidden)
 	command.Reword(f, "o", func(format string) (string, error) { return strings.Replace(format, "text", "table", 1), nil })
 	return func(c *command.Call) error {

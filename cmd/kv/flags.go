@@ -68,7 +68,7 @@ func heartbeat(text string) (time.Duration, error) {
 func clusterVersion(text string) (uint32, error) {
 	n, err := strconv.ParseUint(text, 10, 32)
 	if err != nil || n < 2 {
-		return 0, fmt.Errorf("not a cluster version: that of release b749f9c is 2, and that of this one %d", node.ProtocolVersion)
+		return 0, fmt.Errorf("not a cluster version: the lowest is 2, and that of this release is %d", node.ProtocolVersion)
 	}
 	return uint32(n), nil
 }

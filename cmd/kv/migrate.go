@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"kv/client/backup"
+	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -21,35 +22,36 @@ var migrate = &command.Command{
 		"The new cluster continues far above etcd's revision, so that old watchers are told to read again.\n" +
 		"The new cluster must have no other data. etcd is only read; its history, users and roles are not copied.",
 	Example: "kv migrate localhost:2379 -addr localhost:8080",
+	MoreExamples: []string{
+		"kv migrate localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user root",
+		"kv migrate localhost:2379 -credentials admin.pem -timeout 1m",
+	},
 	New: func(f *flag.FlagSet) command.Run {
-		var from, to target
+		from, to := target.Target{Foreign: true}, target.Target{}
 		var o options
-		f.StringVar(&to.addr, "addr", "", "copy to the members at `HOST:PORT,…` (default: $KV_ADDR, the latest login, or localhost:8080)")
-		to.defineCredentials(f)
-		from.etcd.define(f, &from.old.tls)
+		f.StringVar(&to.Addr, "addr", "", "copy to the members at `HOST:PORT,…` (default: $KV_ADDR, the latest login, or localhost:8080)")
+		to.DefineCredentials(f)
+		from.DefineEtcd(f)
 		o.defineTimeout(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			from.addr, from.foreign = strings.Join(args, ","), true
-			if len(clientAddresses(from.addr)) == 0 {
+			from.Addr = strings.Join(args, ",")
+			if len(target.Addresses(from.Addr)) == 0 {
 				return nil, command.Misuse("ETCD_ADDRESS is empty")
 			}
-			source, err := from.dial(o.timeout)
+			source, err := from.Dial(o.timeout, os.Stderr)
 			if err != nil {
 				return nil, err
 			}
 			defer source.Close()
-			if to, err = to.withContext(os.Stderr); err != nil {
-				return nil, err
-			}
-			target, err := to.dial(o.timeout)
+			destination, err := to.Dial(o.timeout, os.Stderr)
 			if err != nil {
 				return nil, err
 			}
-			defer target.Close()
+			defer destination.Close()
 			ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 			defer stop()
 			defer env.Progress("")
-			r, err := backup.Migrate(ctx, source, target, func(step string, keys uint64) { env.Progress(print.Count(keys, "key") + " " + step) })
+			r, err := backup.Migrate(ctx, source, destination, func(step string, keys uint64) { env.Progress(print.Count(keys, "key") + " " + step) })
 			return migrated(r), migrationError(r, err)
 		}
 	},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -15,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"kv/cmd/kv/internal/memory"
+	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/node/metrics"
 	"kv/repl/command"
@@ -47,6 +50,18 @@ func (s streams) node() *command.Command {
 			"either, a new node waits for `join ADDRESS` in the shell of a member.\n" +
 			"With a -host beyond loopback the cluster is secured, and a node needs a -token to join it.",
 		Example: "kv node -join localhost:8080",
+		MoreExamples: []string{
+			"kv node -bootstrap -secure -cluster shop -node-id n1 -data-dir data/n1",
+			"kv node -host 10.0.0.2 -join 10.0.0.1:8080 -token kvm1.… -join-timeout 5m",
+			"kv node -kv-port 8081 -raft-port 9091 -metrics-addr :8181 -pprof-addr :6060 -log-format json -log-level warn",
+			"kv node -host 0.0.0.0 -advertise db1:8080 -advertise-raft db1:9090 -extra-hosts kv.example.com",
+			"kv node -bootstrap -node-id x1 -tls-ca ca.crt -tls-cert x1.crt -tls-key x1.key",
+			"kv node -bootstrap -host 10.0.0.1 -insecure-allow-anyone",
+			"kv node -heartbeat-timeout 2s -stop-timeout 20s -max-cluster-version 2",
+			"kv node -quota-bytes 8GiB -history-age 24h -history-bytes 1GiB -history-revisions 1000000",
+			"kv node -max-key-bytes 1KiB -max-value-bytes 64KiB -max-txn-ops 512",
+			"kv node -max-requests 4096 -max-request-bytes 64MiB -max-conn-requests 256 -max-conn-request-bytes 16MiB",
+		},
 		New: func(f *flag.FlagSet) command.Run {
 			n := &nodeFlags{streams: s}
 			n.define(f)
@@ -81,7 +96,7 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	f.StringVar(&c.Advertise, "advertise", "", "`HOST:PORT` that clients connect to (default: where the node listens)")
 	f.StringVar(&c.AdvertiseRaft, "advertise-raft", "", "`HOST:PORT` that other nodes connect to (default: host of -advertise)")
 	f.Func("extra-hosts", "also accept the host names `NAME,…`, such as a load balancer's (default: those of the last start)", func(list string) error {
-		c.ExtraHosts = append(append([]string{}, c.ExtraHosts...), splitAddresses(list)...) // not nil, even without names
+		c.ExtraHosts = append(append([]string{}, c.ExtraHosts...), target.Split(list)...) // not nil, even without names
 		return nil
 	})
 	command.Value(f, &c.HeartbeatTimeout, "heartbeat-timeout", "start an election after `TIME` without a heartbeat (default 1s)", heartbeat)
@@ -99,8 +114,8 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.Value(f, &n.metricsAddr, "metrics-addr", "serve metrics and probes over HTTP at `[HOST]:PORT` (default: off)", metricsAddress)
 	command.Value(f, &n.pprofAddr, "pprof-addr", "serve Go's profiles over HTTP at `[HOST]:PORT`, on loopback only (default: off)", pprofAddress)
 	n.logLevel, n.logFormat, n.cfg.JoinTimeout, n.stopTimeout = "info", "text", 30*time.Second, 5*time.Second
-	command.Choice(f, &n.logLevel, "log-level", "log at this level and above: `debug|info|warn|error` (default info)")
-	command.Choice(f, &n.logFormat, "log-format", "write the log as `text|json` (default text)")
+	command.OneOf(f, &n.logLevel, "log-level", "debug|info|warn|error", "log at this level and above: %s (default info)")
+	command.OneOf(f, &n.logFormat, "log-format", "text|json", "write the log as %s (default text)")
 	command.Value(f, &n.cfg.JoinTimeout, "join-timeout", "give up joining after `TIME` without progress (default 30s)", command.Duration)
 	command.Value(f, &n.stopTimeout, "stop-timeout", "when stopping, wait up to `TIME` to transfer leadership (default 5s)", command.Duration)
 }
@@ -141,19 +156,10 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the transfer of leadership
-	ignoreTerminal()
-	out, errs := newOutput(n.out), newOutput(n.err)
-	defer errs.flush()
-	defer out.flush()
-	n.out, n.err = out, errs
-	log := n.logger()
-	n.cfg.Logger = log
-	errs.report = func(lines int) { log.Warn("dropped log lines, because standard error was not read", "lines", lines) }
-	for _, variable := range n.links {
-		log.Info("ignoring $"+variable+": it is the address of a Kubernetes Service, not a port", "value", os.Getenv(variable))
-	}
-	limit := limitMemory() // before the data is loaded
-	n.cfg.MemoryBytes = limit.bytes
+	log, flush := n.startLog()
+	defer flush()
+	limit := memory.SetLimit() // before the data is loaded
+	n.cfg.Logger, n.cfg.MemoryBytes = log, limit.Bytes
 	var monitoring net.Listener
 	if n.metricsAddr != "" {
 		var err error
@@ -173,29 +179,64 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	if err != nil {
 		return advised(err)
 	}
-	limit.log(log)
+	limit.Log(log)
 	if monitoring != nil {
-		server := metrics.NewServer(member)
-		defer server.Close()
-		go func() {
-			if err := server.Serve(monitoring); !errors.Is(err, http.ErrServerClosed) {
-				log.Error("cannot serve metrics any more", "error", err)
-			}
-		}()
-		log.Info("serving metrics", "address", monitoring.Addr().String())
+		defer serveMetrics(monitoring, member, log).Close()
 	}
-	defer func() {
-		ctx, cancel := context.WithTimeout(context.Background(), n.stopTimeout)
-		defer cancel()
-		member.Stop(ctx)
+	defer n.stop(member)
+	if err := n.enter(ctx, member); err != nil {
+		return err
+	}
+	go memory.Tune(ctx)
+	select {
+	case <-ctx.Done():
+		log.Info("stopping", "node", member.Name())
+		return nil
+	case <-member.Done():
+		return advised(member.Err())
+	}
+}
+
+// startLog makes the node independent of its terminal and of the readers of its output, and returns its logger. flush
+// writes what is left.
+func (n *nodeFlags) startLog() (log *slog.Logger, flush func()) {
+	ignoreTerminal()
+	out, errs := newOutput(n.out), newOutput(n.err)
+	n.out, n.err = out, errs
+	log = n.logger()
+	errs.report = func(lines int) { log.Warn("dropped log lines, because standard error was not read", "lines", lines) }
+	for _, variable := range n.links {
+		log.Info("ignoring $"+variable+": it is the address of a Kubernetes Service, not a port", "value", os.Getenv(variable))
+	}
+	return log, func() {
+		out.flush()
+		errs.flush()
+	}
+}
+
+// serveMetrics serves the metrics and the probes of a member until the result is closed.
+func serveMetrics(l net.Listener, member *node.Node, log *slog.Logger) io.Closer {
+	server := metrics.NewServer(member)
+	go func() {
+		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			log.Error("cannot serve metrics any more", "error", err)
+		}
 	}()
+	log.Info("serving metrics", "address", l.Addr().String())
+	return server
+}
+
+// enter brings an open node into its cluster as the flags say, and announces it.
+func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
+	log := n.cfg.Logger
 	if cluster, _ := member.Cluster(); cluster == "" && n.cfg.Token != "" && n.join == "" {
 		return command.Misuse("-token needs -join and the client address of a member")
 	}
 	advertised, _, _ := net.SplitHostPort(member.KVAddress())
 	byDefault := net.ParseIP(n.cfg.Host).IsUnspecified() && n.cfg.Advertise == ""
-	if byDefault && isLoopback(member.KVAddress()) || net.ParseIP(advertised).IsUnspecified() {
-		log.Warn("other machines cannot reach the advertised address: pass -advertise with this machine's name or address", "advertised", member.KVAddress())
+	if byDefault && target.IsLoopback(member.KVAddress()) || net.ParseIP(advertised).IsUnspecified() {
+		log.Warn("other machines cannot reach the advertised address: pass -advertise with this machine's name or address",
+			"advertised", member.KVAddress())
 	}
 	if n.join != "" {
 		if err := n.joinCluster(ctx, member); err != nil {
@@ -204,18 +245,18 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	}
 	if member.Created() && member.CredentialsFile() != "" {
 		if err := n.welcome(ctx, member); err != nil {
-			log.Warn("cannot create the first token and user: run kv token and kv user add with -credentials", "credentials", member.CredentialsFile(), "error", err)
+			log.Warn("cannot create the first token and user: run kv token and kv user add with -credentials",
+				"credentials", member.CredentialsFile(), "error", err)
 		}
 	}
 	n.announce(member)
-	go tuneMemory(ctx)
-	select {
-	case <-ctx.Done():
-		log.Info("stopping", "node", member.Name())
-		return nil
-	case <-member.Done():
-		return advised(member.Err())
-	}
+	return nil
+}
+
+func (n *nodeFlags) stop(member *node.Node) {
+	ctx, cancel := context.WithTimeout(context.Background(), n.stopTimeout)
+	defer cancel()
+	member.Stop(ctx)
 }
 
 // advised adds what to do about an error that a person can fix.
@@ -229,7 +270,7 @@ func advised(err error) error {
 // joinCluster joins and waits for a vote, so that the next node can be started, or another one
 // stopped, at once.
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
-	if err := member.Join(ctx, clientAddresses(n.join)); err != nil && ctx.Err() == nil {
+	if err := member.Join(ctx, target.Addresses(n.join)); err != nil && ctx.Err() == nil {
 		return fmt.Errorf("join %s: %w", n.join, err)
 	}
 	promoting, cancel := context.WithTimeout(ctx, n.cfg.JoinTimeout)

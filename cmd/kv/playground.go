@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/node/playground"
 	"kv/proto/textfile"
@@ -57,6 +58,14 @@ func (s streams) playground() *command.Command {
 			"fault commands work from another process. If the program fails, -run prints the faults, the timeline\n" +
 			"and the seed.",
 		Example: "kv playground -nodes 5",
+		MoreExamples: []string{
+			"kv playground -data ./lab -v -color never",
+			"kv playground -free-ports -c 'put a 1; get a' -o json",
+			"kv playground -f failover.kv -k -echo always -seed 7 -timeout 10s",
+			"kv playground -heartbeat 300ms -snapshot-bytes 1MiB -trailing 100",
+			"kv playground -run 'npm test' -chaos -like-etcd",
+			"kv playground -serve > kv.env",
+		},
 		New: func(f *flag.FlagSet) command.Run {
 			p := &playgroundFlags{shellFlags: shellFlags{streams: s}}
 			p.define(f)
@@ -102,7 +111,7 @@ func (p *playgroundFlags) withCluster(ctx context.Context, use func(repl.Config)
 		return err
 	}
 	defer cluster.Close()
-	c, err := newClient(cluster.Addresses(), p.timeout)
+	c, err := target.Cluster{Addresses: cluster.Addresses(), Timeout: p.timeout}.Dial()
 	if err != nil {
 		return err
 	}

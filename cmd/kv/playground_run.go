@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -102,7 +103,7 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 		if p.serve {
 			return serve(ctx, session, v, signals)
 		}
-		code, err := work.run(p.program, p.streams, v.environment(), signals)
+		code, err := p.runProgram(ctx, work, v, signals)
 		stopChaos()
 		if err != nil || code == 0 {
 			return err
@@ -112,6 +113,19 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 		}
 		return &command.ScriptError{ExitCode: code}
 	})
+}
+
+// runProgram runs the line of -run, and returns its exit code.
+func (p *playgroundFlags) runProgram(ctx context.Context, work *workspace, v variables, signals <-chan os.Signal) (int, error) {
+	env, err := work.environment(v.environment())
+	if err != nil {
+		return 0, err
+	}
+	cmd := exec.Command("/bin/sh", "-c", p.program)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = p.in, p.out, p.err, env
+	defer ignoreTerminal() // the report and the cleaning up follow, whatever has ended the program
+	// A signal that ends ctx is passed on, and the program decides how long it takes to end.
+	return new(command.Host).Run(context.WithoutCancel(ctx), cmd, signals)
 }
 
 // serve prints the variables, and waits for a signal.

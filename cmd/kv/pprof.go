@@ -10,6 +10,8 @@ import (
 	"net/http/pprof"
 	"strings"
 	"time"
+
+	"kv/cmd/kv/internal/target"
 )
 
 // pprofAddress reads the address for profiles. They need no credentials, so it must be on loopback.
@@ -25,7 +27,7 @@ func pprofAddress(text string) (string, error) {
 		host = ""
 	}
 	address := net.JoinHostPort(cmp.Or(host, "127.0.0.1"), number)
-	if !isLoopback(address) {
+	if !target.IsLoopback(address) {
 		return "", fmt.Errorf("not on loopback, and profiles need no credentials; give :%s, and reach it through ssh", number)
 	}
 	return address, nil
@@ -56,7 +58,7 @@ func pprofHandler() http.Handler {
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if host := strings.ToLower(r.Host); !isLoopback(host) && !isLoopback(host+":80") {
+		if host := strings.ToLower(r.Host); !target.IsLoopback(host) && !target.IsLoopback(host+":80") {
 			http.Error(w, "profiles are served to localhost only", http.StatusForbidden)
 			return
 		}

@@ -23,7 +23,8 @@ func (s streams) recover() *command.Command {
 			"has this member only, with every entry of its log. Start it with `kv node` and the same directory. Then\n" +
 			"start the others with -join and new data directories. If several voters are left, recover\n" +
 			"the one with the newest last entry: -dry-run shows it.",
-		Example: "kv recover -data-dir ./data/node1",
+		Example:      "kv recover -data-dir ./data/node1",
+		MoreExamples: []string{"kv recover -dry-run", "kv recover -y"},
 		New: func(f *flag.FlagSet) command.Run {
 			dir := f.String("data-dir", os.Getenv("DATA_DIR"), "the `DIRECTORY` of the member; $DATA_DIR (default "+node.DefaultDataDir+")")
 			dryRun := f.Bool("dry-run", false, "only show what would be recovered")

@@ -10,6 +10,8 @@ import (
 	"strconv"
 
 	"kv/client"
+	"kv/cmd/kv/internal/profile"
+	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -54,7 +56,7 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 	}
 	fmt.Fprintf(n.out, "The cluster is secured. Start the next member within an hour, and get more tokens with `kv token`:\n"+
 		"  kv node -host HOST -join %s -token %s\n", print.ShellAddress(member.KVAddress()), token)
-	dir, err := makeLoginDir()
+	dir, err := profile.MakeLoginDir()
 	if err != nil || n.cfg.TLS.CA != "" { // a service has no home directory
 		fmt.Fprintf(n.out, "To act as an admin, pass -addr %s -credentials %s\n", print.ShellAddress(addresses[0]), member.CredentialsFile())
 		return nil
@@ -65,7 +67,7 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 	if token, err = c.CreateToken(ctx, client.TokenRequest{User: firstAdmin}); err != nil {
 		return err
 	}
-	if _, err := logIn(ctx, dir, addresses, token, 0); err != nil {
+	if _, err := target.LogIn(ctx, dir, addresses, token, 0); err != nil {
 		return err
 	}
 	fmt.Fprintf(n.out, "You are logged in as %s. Commands without an address now use this cluster.\n", firstAdmin)

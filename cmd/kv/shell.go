@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/cmd/kv/internal/target"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -26,7 +27,7 @@ type shellFlags struct {
 	keepGoing bool
 	format    print.Format
 	hex       bool
-	connector *connector // nil in a playground
+	global    func(*flag.FlagSet) func(*command.Env) error // see script.Session.Global; may be nil
 }
 
 func (sf *shellFlags) define(f *flag.FlagSet) {
@@ -36,8 +37,8 @@ func (sf *shellFlags) define(f *flag.FlagSet) {
 	})
 	f.StringVar(&sf.file, "f", "", "run the script in `FILE`; further arguments become $1, $2 …")
 	f.BoolVar(&sf.keepGoing, "k", false, "continue after a command fails")
-	command.Choice(f, &sf.echo, "echo", "show the lines of a file before they run: `auto|always|never`")
-	command.Choice(f, &sf.format, "o", "print answers as `"+print.AllFormats()+"`")
+	command.OneOf(f, &sf.echo, "echo", "auto|always|never", "show the lines of a file before they run: %s")
+	command.OneOf(f, &sf.format, "o", print.AllFormats(), "print answers as %s")
 	f.BoolVar(&sf.hex, "hex", false, command.Hidden)
 	sf.options.define(f)
 }
@@ -57,11 +58,16 @@ func (s streams) repl() *command.Command {
 			"localhost:8080. The cluster may also be etcd, with etcdctl's flags and variables for TLS and passwords.\n" +
 			"Commands may also come from a pipe, -c or -f; the exit code is then that of the first that failed.",
 		Example: "kv repl localhost:8080",
+		MoreExamples: []string{
+			"kv repl -c 'list app/' -o csv -credentials app.pem",
+			"kv repl -f checks.kv -k -echo always -color never -timeout 30s",
+			"kv repl localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
+		},
 		New: func(f *flag.FlagSet) command.Run {
 			sf := &shellFlags{streams: s}
 			sf.define(f)
-			var t target
-			t.define(f)
+			var t target.Target
+			t.Define(f)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 				if err := sf.check(); err != nil {
 					return nil, err
@@ -70,19 +76,21 @@ func (s streams) repl() *command.Command {
 				if sf.file != "" && len(args) > 1 {
 					args, scriptArgs = args[:1], args[1:]
 				}
-				t.addr = strings.Join(args, ",")
-				t, err := t.withContext(s.err)
+				t.Addr = strings.Join(args, ",")
+				cluster, err := t.Resolve(sf.timeout, s.err)
 				if err != nil {
 					return nil, err
 				}
-				c, err := t.dial(sf.timeout)
+				c, err := cluster.Dial()
 				if err != nil {
 					return nil, err
 				}
 				defer c.Close()
-				sf.format, sf.connector = cmp.Or(sf.format, t.old.format), &connector{target: t, timeout: sf.timeout}
-				defer sf.connector.close()
-				return nil, sf.run(ctx, repl.Config{Client: c, Programs: sf.connector.commands()}, scriptArgs)
+				sf.format = cmp.Or(sf.format, cluster.Format)
+				cfg := repl.Config{Client: c}
+				done := addConnect(&cfg, sf, cluster)
+				defer done()
+				return nil, sf.run(ctx, cfg, scriptArgs)
 			}
 		},
 	}
@@ -94,8 +102,8 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	session := repl.New(cfg)
 	defer session.Close()
 	session.KeepGoing, session.Out.Hex = sf.keepGoing, sf.hex
-	if sf.connector != nil {
-		session.Global = sf.connector.flags
+	if sf.global != nil {
+		session.Global = sf.global
 	}
 	if sf.file == "" && sf.lines == "" {
 		session.Env.In = nil // standard input has the commands

@@ -2,4 +2,8 @@
 
 package main
 
+import "os"
+
 func ignoreTerminal() {}
+
+func endingSignals() []os.Signal { return []os.Signal{os.Interrupt} }

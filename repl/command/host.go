@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"strings"
 
 	"kv/proto/owner"
+	"kv/repl/internal/job"
 )
 
 // Host is the machine that the shell runs on. Commands reach its files and programs through
@@ -60,6 +62,16 @@ func (h *Host) Shell(line string, args ...string) (*exec.Cmd, error) {
 		return nil, errNoHost
 	}
 	return exec.Command("sh", append([]string{"-c", line, "sh"}, args...)...), nil
+}
+
+// Run runs a program in a process group of its own and returns its exit code, as a shell reports it. The program gets the
+// terminal when it needs it, and the signals that arrive on the channel, which may be nil. When the program or ctx ends,
+// the group gets SIGTERM, and SIGKILL after 2 s. It does not outlive this process. Run needs Unix.
+func (h *Host) Run(ctx context.Context, program *exec.Cmd, signals <-chan os.Signal) (code int, err error) {
+	if h == nil {
+		return 0, errNoHost
+	}
+	return job.Run(ctx, program, signals)
 }
 
 // Paths returns the files and directories whose path begins with part, at most 100.

@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"context"
@@ -26,22 +26,22 @@ func gcPercent(live uint64) int {
 	return int(min(max(garbageBytes*100/max(live, 1), defaultPercent), mostPercent))
 }
 
-// tuneMemory adapts the garbage collector to the size of the data, unless GOGC is set, and
+// Tune adapts the garbage collector to the size of the data, unless GOGC is set, and
 // returns unused memory to the system while the process is idle, until ctx ends.
-func tuneMemory(ctx context.Context) {
+func Tune(ctx context.Context) {
 	if os.Getenv("GOGC") == "" {
 		tuneCollector(ctx)
 	}
 	tick := time.NewTicker(idleEvery)
 	defer tick.Stop()
-	before, freedAt := readMemory(), uint64(0)
+	before, freedAt := readAccount(), uint64(0)
 	for {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return
 		}
-		now := readMemory()
+		now := readAccount()
 		// Fragments remain after one call; another one would not free them.
 		if now.idleSince(before) && now.allocated-freedAt > spareBytes {
 			debug.FreeOSMemory()
@@ -60,7 +60,7 @@ func tuneCollector(ctx context.Context) {
 			return false
 		}
 		// Setting it stops all goroutines for a moment, so small changes are not worth it.
-		if want := gcPercent(readMemory().live); want > percent*5/4 || want < percent {
+		if want := gcPercent(readAccount().live); want > percent*5/4 || want < percent {
 			percent = want
 			debug.SetGCPercent(want)
 		}
@@ -78,23 +78,23 @@ func afterCollection(do func() bool) {
 	}, do)
 }
 
-// memory is the runtime's account, in bytes.
-type memory struct {
+// account is what the runtime says of its memory, in bytes.
+type account struct {
 	allocated uint64 // since the start
 	live      uint64 // after the last collection
 	resident  uint64
 }
 
 // idleSince reports whether the process was idle and holds memory that it does not use.
-func (m memory) idleSince(before memory) bool {
+func (m account) idleSince(before account) bool {
 	return m.allocated-before.allocated < idleBytes && m.resident > m.live+max(spareBytes, m.live/4)
 }
 
-func readMemory() memory {
+func readAccount() account {
 	s := []metrics.Sample{
 		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
 	}
 	metrics.Read(s)
-	return memory{allocated: s[0].Value.Uint64(), live: s[1].Value.Uint64(), resident: s[2].Value.Uint64() - s[3].Value.Uint64()}
+	return account{allocated: s[0].Value.Uint64(), live: s[1].Value.Uint64(), resident: s[2].Value.Uint64() - s[3].Value.Uint64()}
 }

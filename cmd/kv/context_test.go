@@ -39,7 +39,7 @@ func TestContexts(t *testing.T) {
 	}
 }
 
-// TestContextOfOldRelease: b749f9c ignored the current context of e01555d, so it counts only once it is chosen again.
+// TestContextOfOldRelease: the current context of the release with protocol 1 counts only once it is chosen again.
 func TestContextOfOldRelease(t *testing.T) {
 	t.Parallel()
 	a, file := settings(t)

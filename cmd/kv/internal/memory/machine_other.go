@@ -1,5 +1,5 @@
 //go:build !linux && !darwin
 
-package main
+package memory
 
 func machineMemory() uint64 { return 0 }

@@ -1,8 +1,9 @@
-package main
+package target
 
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"flag"
 	"fmt"
 	"os"
@@ -14,50 +15,49 @@ import (
 	"golang.org/x/term"
 
 	"kv/client"
+	"kv/cmd/kv/internal/profile"
 	"kv/proto/dial"
 	"kv/repl/command"
 )
 
-// etcdAccess has etcdctl's flags, except for the files, which are those of tlsFiles.
+// etcdAccess has the flags of etcdctl that name no file.
 type etcdAccess struct {
 	user, password string
 	skipVerify     bool
 }
 
-// define leaves out a flag that the command has itself.
-func (e *etcdAccess) define(f *flag.FlagSet, files *tlsFiles) {
-	text := func(value *string, name, help string) {
-		if f.Lookup(name) == nil {
-			f.StringVar(value, name, *value, help)
-		}
-	}
-	text(&files.CA, "cacert", "etcd: trust the CA in `FILE`")
-	text(&files.Cert, "cert", "etcd: use the client certificate in `FILE`")
-	text(&files.Key, "key", "etcd: use the private key in `FILE`")
-	text(&e.user, "user", "etcd: log in as `NAME[:PASSWORD]`")
-	text(&e.password, "password", command.Hidden)
-	f.BoolVar(&e.skipVerify, "insecure-skip-tls-verify", e.skipVerify, command.Hidden)
+// DefineEtcd defines only the flags of etcdctl. It leaves out one that the command has itself.
+func (t *Target) DefineEtcd(f *flag.FlagSet) {
+	defineText(f, &t.tls.CA, "cacert", "etcd: trust the CA in `FILE`")
+	defineText(f, &t.tls.Cert, "cert", "etcd: use the client certificate in `FILE`")
+	defineText(f, &t.tls.Key, "key", "etcd: use the private key in `FILE`")
+	defineText(f, &t.etcd.user, "user", "etcd: log in as `NAME[:PASSWORD]`")
+	defineText(f, &t.etcd.password, "password", command.Hidden)
+	f.BoolVar(&t.etcd.skipVerify, "insecure-skip-tls-verify", t.etcd.skipVerify, command.Hidden)
 }
+
+func loadTLS(files profile.TLSFiles) (*tls.Config, error) { return client.TLSFiles(files).Load() }
 
 // etcdOptions returns the options for addresses without credentials of kv. etcdctl's variables stand in for its flags,
 // but must not keep a command from a kv node. So those for TLS count only if the address is https, or if the server
 // speaks TLS. If it does not, they are for another server, and so is their password; that of -user then needs http.
-func (t target) etcdOptions(addresses []string, timeout time.Duration) ([]client.Option, error) {
-	given, files := cmp.Or(t.addr, os.Getenv("KV_ADDR")), t.old.tls
-	secure := strings.Contains(given, "https://") || files != tlsFiles{} || t.etcd.skipVerify
+func (t Target) etcdOptions(addresses []string, timeout time.Duration) ([]client.Option, error) {
+	given, files := cmp.Or(t.Addr, os.Getenv("KV_ADDR")), t.tls
+	secure := strings.Contains(given, "https://") || t.hasTLSFiles() || t.etcd.skipVerify
 	skipVerify, _ := strconv.ParseBool(os.Getenv("ETCDCTL_INSECURE_SKIP_TLS_VERIFY")) // anything else is false
-	variables := tlsFiles{CA: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY")}
-	wantsTLS := variables != tlsFiles{} || skipVerify
-	if files.CA = cmp.Or(files.CA, variables.CA); files.Cert == "" && files.Key == "" {
+	variables := profile.TLSFiles{CA: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY")}
+	wantsTLS := variables != profile.TLSFiles{} || skipVerify
+	files.CA = cmp.Or(files.CA, variables.CA)
+	if files.Cert == "" && files.Key == "" {
 		files.Cert, files.Key = variables.Cert, variables.Key
 	}
-	config, err := client.TLSFiles(files).Load()
+	config, err := loadTLS(files)
 	if err == nil {
-		config.InsecureSkipVerify = t.etcd.skipVerify || skipVerify && t.old.tls.CA == ""
+		config.InsecureSkipVerify = t.etcd.skipVerify || skipVerify && t.tls.CA == ""
 	}
 	if !secure && wantsTLS && !strings.Contains(given, "http://") {
 		if given != "" {
-			_, secure = probeTLS(new(dial.TCP), addresses, config, timeout, cmp.Or(timeout, connectTimeout))
+			_, secure = ProbeTLS(&dial.TCP{Network: t.network}, addresses, config, timeout, cmp.Or(timeout, connectTimeout))
 		}
 		if !secure && t.etcd.user != "" {
 			return nil, command.Misuse("the ETCDCTL variables ask for TLS, but no server has answered with it; "+
@@ -75,8 +75,8 @@ func (t target) etcdOptions(addresses []string, timeout time.Duration) ([]client
 	return options, err
 }
 
-// withoutPasswords returns arguments as a message may repeat them.
-func withoutPasswords(args []string) []string {
+// WithoutPasswords returns arguments as a message may repeat them.
+func WithoutPasswords(args []string) []string {
 	masked := slices.Clone(args)
 	for i, arg := range args {
 		name, value, joined := strings.Cut(arg, "=")

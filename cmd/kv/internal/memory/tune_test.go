@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"runtime"
@@ -25,7 +25,9 @@ func TestAfterCollection(t *testing.T) {
 		calls <- n
 		return n < 3
 	})
-	waitFor(t, "3 calls", func() (bool, any) { runtime.GC(); return len(calls) >= 3, len(calls) })
+	for end := time.Now().Add(time.Minute); len(calls) < 3 && time.Now().Before(end); {
+		runtime.GC()
+	}
 	for range 3 {
 		runtime.GC()
 		time.Sleep(time.Millisecond)
@@ -39,20 +41,20 @@ func TestIdle(t *testing.T) {
 	t.Parallel()
 	const mib = 1 << 20
 	for name, c := range map[string]struct {
-		before, now memory
+		before, now account
 		want        bool
 	}{
-		"busy":                {memory{}, memory{allocated: 100 * mib, live: 100 * mib, resident: 300 * mib}, false},
-		"much spare memory":   {memory{allocated: 100 * mib}, memory{allocated: 101 * mib, live: 100 * mib, resident: 300 * mib}, true},
-		"little spare":        {memory{allocated: 100 * mib}, memory{allocated: 101 * mib, live: 10 * mib, resident: 40 * mib}, false},
-		"a fifth of the heap": {memory{allocated: 100 * mib}, memory{allocated: 101 * mib, live: 1000 * mib, resident: 1200 * mib}, false},
+		"busy":                {account{}, account{allocated: 100 * mib, live: 100 * mib, resident: 300 * mib}, false},
+		"much spare memory":   {account{allocated: 100 * mib}, account{allocated: 101 * mib, live: 100 * mib, resident: 300 * mib}, true},
+		"little spare":        {account{allocated: 100 * mib}, account{allocated: 101 * mib, live: 10 * mib, resident: 40 * mib}, false},
+		"a fifth of the heap": {account{allocated: 100 * mib}, account{allocated: 101 * mib, live: 1000 * mib, resident: 1200 * mib}, false},
 	} {
 		if got := c.now.idleSince(c.before); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
 	}
 	kept := make([]byte, mib) // a wrong name of a metric would panic only in use
-	if m := readMemory(); m.allocated < uint64(len(kept)) || m.resident < m.live {
+	if m := readAccount(); m.allocated < uint64(len(kept)) || m.resident < m.live {
 		t.Errorf("%+v", m)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package memory
 
 import (
 	"testing"
@@ -39,7 +39,7 @@ func TestCgroupLimit(t *testing.T) {
 			map[string]string{"memory/memory.limit_in_bytes": "400"}, 400},
 		"mount of another group": {"0::/docker/ab\n", "35 24 0:30 /docker/a /sys/fs/cgroup rw - cgroup2 cgroup2 rw", map[string]string{"memory.max": "1"}, 0},
 	} {
-		if got := cgroupLimit(cgroupFiles(c.groups, c.mounts, c.files)); got.bytes != c.want {
+		if got := cgroupLimit(cgroupFiles(c.groups, c.mounts, c.files)); got.Bytes != c.want {
 			t.Errorf("%s: %+v, want %d", name, got, c.want)
 		}
 	}
@@ -49,7 +49,7 @@ func FuzzCgroupLimit(f *testing.F) {
 	f.Add("0::/a\n", mountV2)
 	f.Add("4:memory:/../a\n", mountV1)
 	f.Fuzz(func(t *testing.T, groups, mounts string) {
-		if got := cgroupLimit(cgroupFiles(groups, mounts, map[string]string{"a/memory.max": "400"})); got.bytes != 0 && got.bytes != 400 {
+		if got := cgroupLimit(cgroupFiles(groups, mounts, map[string]string{"a/memory.max": "400"})); got.Bytes != 0 && got.Bytes != 400 {
 			t.Errorf("no file has the limit %+v", got)
 		}
 	})

@@ -1,4 +1,4 @@
-package main
+package target
 
 import (
 	"cmp"
@@ -15,10 +15,10 @@ import (
 // defaultTimeout is that of a command without -timeout.
 const defaultTimeout = 5 * time.Second
 
-// probeTLS offers all servers a handshake at once. It reports whether the first answer is TLS, and returns its unverified
+// ProbeTLS offers all servers a handshake at once. It reports whether the first answer is TLS, and returns its unverified
 // certificates. config may be nil. timeout is that of a command, and bounds the wait for DNS. patience bounds that for the
 // connection, and then that for the handshake.
-func probeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, bool) {
+func ProbeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	type answer struct {

@@ -1,4 +1,5 @@
-package main
+// Package memory fits the garbage collector of a node to its machine or container, and to the size of its data.
+package memory
 
 import (
 	"io/fs"
@@ -11,41 +12,41 @@ import (
 	"strings"
 )
 
-// memoryLimit is how much memory the process may use, and what says so.
-type memoryLimit struct {
-	bytes  uint64 // 0 if it is unknown
+// Limit is how much memory the process may use, and what says so.
+type Limit struct {
+	Bytes  uint64 // 0 if it is unknown
 	source string
 }
 
-func (l memoryLimit) lower(other memoryLimit) memoryLimit {
-	if l.bytes == 0 || other.bytes != 0 && other.bytes < l.bytes {
+func (l Limit) lower(other Limit) Limit {
+	if l.Bytes == 0 || other.Bytes != 0 && other.Bytes < l.Bytes {
 		return other
 	}
 	return l
 }
 
-// limitMemory makes the garbage collector keep the process within the memory of its cgroup or machine, unless
+// SetLimit makes the garbage collector keep the process within the memory of its cgroup or machine, unless
 // GOMEMLIMIT is set. It returns the memory that the node can count on.
-func limitMemory() memoryLimit {
+func SetLimit() Limit {
 	// A fifth is left for the program's code, the kernel's buffers, and what is allocated during a collection.
-	limit := memoryLimit{machineMemory(), "the machine"}.lower(cgroupLimit(os.DirFS("/")))
+	limit := Limit{machineMemory(), "the machine"}.lower(cgroupLimit(os.DirFS("/")))
 	if os.Getenv("GOMEMLIMIT") != "" {
-		return limit.lower(memoryLimit{uint64(debug.SetMemoryLimit(-1)) / 4 * 5, "GOMEMLIMIT"})
+		return limit.lower(Limit{uint64(debug.SetMemoryLimit(-1)) / 4 * 5, "GOMEMLIMIT"})
 	}
-	if limit.bytes != 0 {
-		debug.SetMemoryLimit(int64(limit.bytes / 5 * 4))
+	if limit.Bytes != 0 {
+		debug.SetMemoryLimit(int64(limit.Bytes / 5 * 4))
 	}
 	return limit
 }
 
-// log logs the limit, and that of the garbage collector.
-func (l memoryLimit) log(to *slog.Logger) {
-	to.Info("memory", "available-mib", l.bytes>>20, "source", l.source, "soft-limit-mib", debug.SetMemoryLimit(-1)>>20)
+// Log logs the limit, and that of the garbage collector.
+func (l Limit) Log(to *slog.Logger) {
+	to.Info("memory", "available-mib", l.Bytes>>20, "source", l.source, "soft-limit-mib", debug.SetMemoryLimit(-1)>>20)
 }
 
 // cgroupLimit returns the lowest memory limit of the process's cgroups, v1 or v2, and of those above them. See
 // cgroups(7), and proc_pid_mountinfo(5).
-func cgroupLimit(root fs.FS) (limit memoryLimit) {
+func cgroupLimit(root fs.FS) (limit Limit) {
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
 	mounts, _ := fs.ReadFile(root, "proc/self/mountinfo")
 	for line := range strings.Lines(string(groups)) {
@@ -65,7 +66,7 @@ func cgroupLimit(root fs.FS) (limit memoryLimit) {
 				text, _ := fs.ReadFile(root, file[1:])
 				// No limit is "max" in v2, and a number near 2^63 in v1.
 				if bytes, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 62); err == nil {
-					limit = limit.lower(memoryLimit{bytes, file})
+					limit = limit.lower(Limit{bytes, file})
 				}
 			}
 		}

@@ -1,0 +1,170 @@
+package profile
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"kv/proto/owner"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+// Contexts is the content of kv/contexts.json.
+type Contexts struct {
+	// Current is the name of the context for commands that name no cluster; see Chosen.
+	Current string             `json:"current,omitempty"`
+	All     map[string]Context `json:"contexts"`
+
+	file string
+}
+
+// Context is a cluster with a name.
+type Context struct {
+	Addresses []string `json:"addresses"`
+	TLSFiles
+	Output print.Format `json:"output,omitempty"`
+	Prompt string       `json:"prompt,omitempty"` // has no effect
+}
+
+// TLSFiles are the settings of TLS for a cluster that is reached without a credentials file. All may be empty.
+type TLSFiles struct {
+	CA         string `json:"ca,omitempty"`
+	Cert       string `json:"cert,omitempty"`
+	Key        string `json:"key,omitempty"`
+	ServerName string `json:"server_name,omitempty"`
+}
+
+// ReadContexts reads the file, which need not exist.
+func ReadContexts() (*Contexts, error) {
+	dir, err := os.UserConfigDir()
+	if err != nil {
+		return nil, err
+	}
+	c := &Contexts{file: filepath.Join(dir, "kv", "contexts.json")}
+	data, err := os.ReadFile(c.file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return c, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, c)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the contexts in %s: %w", c.file, err)
+	}
+	return c, nil
+}
+
+// Find returns the context with a name, or an error of command.NotFound.
+func (c *Contexts) Find(name string) (Context, error) {
+	saved, ok := c.All[name]
+	if !ok {
+		return saved, command.NotFound("there is no context %q; `kv context list` lists them", name)
+	}
+	return saved, nil
+}
+
+// Chosen returns when the current context was chosen, which a second file records. The release with protocol 1 wrote no
+// such file, and Chosen returns false. Its choice does not count: the release with protocol 2 ignored contexts, and
+// scripts for that one must not begin to write to another cluster.
+func (c *Contexts) Chosen() (time.Time, bool) {
+	name, _ := os.ReadFile(c.choiceFile())
+	info, err := os.Stat(c.choiceFile())
+	if err != nil || string(name) != c.Current {
+		return time.Time{}, false
+	}
+	return info.ModTime(), true
+}
+
+func (c *Contexts) choiceFile() string { return c.file + ".current" }
+
+// choose makes a context current; "" makes none.
+func (c *Contexts) choose(name string) error {
+	c.Current = name
+	return owner.WriteFile(c.choiceFile(), owner.WriteOptions{}, func(w io.Writer) error {
+		_, err := io.WriteString(w, name)
+		return err
+	})
+}
+
+var contextName = regexp.MustCompile(`^[A-Za-z0-9][-\w.]{0,63}$`)
+
+// CheckName returns an error of command.Misuse unless a context may have the name.
+func CheckName(name string) error {
+	if !contextName.MatchString(name) {
+		return command.Misuse("%q is not a name: use at most 64 letters, digits, dots, dashes and underscores", name)
+	}
+	return nil
+}
+
+// AddContext saves or replaces a context, whose name has passed CheckName. It becomes current if no other is.
+func AddContext(name string, added Context) error {
+	return change(func(c *Contexts) error {
+		c.All[name] = added
+		if c.Current == "" || c.Current == name {
+			return c.choose(name)
+		}
+		return nil
+	})
+}
+
+// UseContext makes a context current.
+func UseContext(name string) error {
+	return change(func(c *Contexts) error {
+		if _, err := c.Find(name); err != nil {
+			return err
+		}
+		return c.choose(name)
+	})
+}
+
+// UseNoContext makes no context current.
+func UseNoContext() error { return change(func(c *Contexts) error { return c.choose("") }) }
+
+// RemoveContext deletes a context.
+func RemoveContext(name string) error {
+	return change(func(c *Contexts) error {
+		if _, err := c.Find(name); err != nil {
+			return err
+		}
+		delete(c.All, name)
+		if c.Current == name {
+			c.Current = ""
+		}
+		return nil
+	})
+}
+
+// change changes the file, as one step for all processes.
+func change(edit func(*Contexts) error) error {
+	c, err := ReadContexts()
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(c.file), 0o700); err != nil {
+		return err
+	}
+	lock := flock.New(c.file + ".lock")
+	if err := lock.Lock(); err != nil {
+		return err
+	}
+	defer lock.Close()
+	if c, err = ReadContexts(); err != nil {
+		return err
+	}
+	if c.All == nil {
+		c.All = make(map[string]Context)
+	}
+	if err := edit(c); err != nil {
+		return err
+	}
+	return owner.WriteFile(c.file, owner.WriteOptions{}, func(w io.Writer) error { return json.NewEncoder(w).Encode(c) })
+}

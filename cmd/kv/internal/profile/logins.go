@@ -1,0 +1,71 @@
+// Package profile keeps what a user has saved about clusters, in the configuration directory: logins, which are
+// credentials files, and contexts, which are clusters by name. It connects to nothing; package target chooses among them.
+package profile
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"kv/proto/pki"
+	"kv/repl/command"
+)
+
+// Login is a credentials file in the configuration directory.
+type Login struct {
+	*pki.Credentials
+	// File is its path.
+	File string
+	// At is when the user logged in.
+	At time.Time
+}
+
+// String returns the user and the first address.
+func (l Login) String() string { return l.Identity().Name + " at " + command.First(l.Addresses) }
+
+func loginDir() (string, error) {
+	dir, err := os.UserConfigDir()
+	if xdg := os.Getenv("XDG_CONFIG_HOME"); filepath.IsAbs(xdg) { // also on macOS
+		dir, err = xdg, nil
+	}
+	return filepath.Join(dir, "kv", "credentials"), err
+}
+
+// MakeLoginDir creates the directory of the logins, and returns it. A token works once, so this comes before its use.
+func MakeLoginDir() (string, error) {
+	dir, err := loginDir()
+	if err != nil {
+		return "", err
+	}
+	return dir, os.MkdirAll(dir, 0o700)
+}
+
+// SaveLogin saves credentials in the directory from MakeLoginDir. Many clusters have the same name, so the name of the
+// file has a part of the CA's fingerprint, too.
+func SaveLogin(dir string, c *pki.Credentials, at time.Time) (Login, error) {
+	ca := c.CAs[0]
+	name := fmt.Sprintf("%.64s-%.16s-%s.pem", url.PathEscape(ca.Subject.CommonName), pki.Fingerprint(ca.PublicKey), c.Identity().Name)
+	l := Login{c, filepath.Join(dir, name), at}
+	return l, c.Write(l.File, l.At)
+}
+
+// Logins returns the logins that can be read, the latest first.
+func Logins() (all []Login) {
+	dir, err := loginDir()
+	if err != nil {
+		return nil
+	}
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		file := filepath.Join(dir, e.Name())
+		c, err := pki.ReadCredentials(file)
+		if info, statErr := e.Info(); err == nil && statErr == nil && filepath.Ext(file) == ".pem" {
+			all = append(all, Login{c, file, info.ModTime()})
+		}
+	}
+	slices.SortFunc(all, func(a, b Login) int { return b.At.Compare(a.At) })
+	return all
+}

@@ -1,0 +1,200 @@
+// Package target chooses the cluster that a command talks to, and its credentials, and connects to it.
+//
+// The first of these that is there gives the addresses:
+//
+//  1. the command line
+//  2. the context that -context names
+//  3. $KV_ADDR
+//  4. the context that $KV_CONTEXT names
+//  5. the credentials file of -credentials or $KV_CREDENTIALS
+//  6. the current context or the latest login, whichever was chosen later
+//  7. localhost:8080
+//
+// Files for TLS and the flags for etcd then secure the connection. Without them, the credentials file does, or else the
+// latest login to that cluster, or else the variables of etcdctl.
+package target
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"kv/client"
+	"kv/cmd/kv/internal/profile"
+	"kv/proto/dial"
+	"kv/proto/pki"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+// Target is a cluster as the command line names it. All fields may be empty.
+type Target struct {
+	// Addr has addresses in any form that Addresses takes.
+	Addr string
+	// Context is the name of a saved context.
+	Context string
+	// Credentials is the path of a credentials file.
+	Credentials string
+	// Foreign means that it is no kv cluster, so kv's credentials are for another one.
+	Foreign bool
+
+	tls     profile.TLSFiles
+	etcd    etcdAccess
+	old     oldFlags
+	network dial.Network // for probes; nil is that of the operating system
+}
+
+// Define defines the flags of a target, except for the addresses, which each command takes in its own way.
+func (t *Target) Define(f *flag.FlagSet) {
+	t.DefineCredentials(f)
+	t.DefineEtcd(f)
+	f.StringVar(&t.Context, "context", t.Context, command.Hidden)
+	t.old.define(f, &t.tls)
+}
+
+// DefineCredentials defines only -credentials.
+func (t *Target) DefineCredentials(f *flag.FlagSet) {
+	f.StringVar(&t.Credentials, "credentials", t.Credentials, "use the credentials in `FILE` (default: $KV_CREDENTIALS, or those of a login)")
+}
+
+// defineText defines a flag, unless the command has one with that name itself.
+func defineText(f *flag.FlagSet, value *string, name, help string) {
+	if f.Lookup(name) == nil {
+		f.StringVar(value, name, *value, help)
+	}
+}
+
+// Resolve makes the choice. It may ask the addresses whether they speak TLS, and the terminal for a password. timeout is
+// that of a command, 0 for the client's own. Remarks go to warn.
+func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) {
+	if t.Credentials != "" && t.hasTLSFiles() {
+		return Cluster{}, command.Misuse("give -credentials or -cacert, -cert and -key, not both")
+	}
+	if t.Credentials != "" && t.etcd != (etcdAccess{}) {
+		return Cluster{}, command.Misuse("-credentials is for kv, and -user for etcd: give one of them")
+	}
+	c := Cluster{Timeout: timeout}
+	if name := t.contextName(warn); name != "" {
+		saved, err := findContext(name)
+		if err != nil {
+			return Cluster{}, err
+		}
+		t, c.Format = t.within(saved), saved.Output
+	}
+	c.Target = t
+	c.Addresses, c.Credentials = t.choose(timeout)
+	var err error
+	if c.Credentials != "" {
+		c.options = []client.Option{client.WithCredentials(c.Credentials)}
+	} else {
+		c.options, err = t.etcdOptions(c.Addresses, timeout)
+	}
+	c.options = append(c.options, t.old.options()...)
+	return c, err
+}
+
+func (t Target) hasTLSFiles() bool { return t.tls != profile.TLSFiles{} }
+
+// namedCredentials returns the credentials file that the flag or the environment names, "" if they name none.
+func (t Target) namedCredentials() string { return cmp.Or(t.Credentials, os.Getenv("KV_CREDENTIALS")) }
+
+// contextName returns the context that gives the addresses, "" if something else does.
+func (t Target) contextName(warn io.Writer) string {
+	if t.Addr != "" || t.Context == "" && os.Getenv("KV_ADDR") != "" {
+		return ""
+	}
+	if name := cmp.Or(t.Context, os.Getenv("KV_CONTEXT")); name != "" || t.namedCredentials() != "" {
+		return name
+	}
+	all, err := profile.ReadContexts()
+	if err != nil || all.Current == "" {
+		return "" // a command that names no context does not depend on the file
+	}
+	at, chosen := all.Chosen()
+	if logins := profile.Logins(); len(logins) > 0 && logins[0].At.After(at) {
+		return ""
+	}
+	if !chosen {
+		fmt.Fprintf(warn, "The context %q of an earlier release is not in use. Select it with `kv context use %s`, or none with `kv context use -`.\n",
+			all.Current, print.Visible(all.Current))
+		return ""
+	}
+	return all.Current
+}
+
+func findContext(name string) (profile.Context, error) {
+	all, err := profile.ReadContexts()
+	if err != nil {
+		return profile.Context{}, err
+	}
+	saved, err := all.Find(name)
+	if err == nil && len(saved.Addresses) == 0 {
+		err = fmt.Errorf("the context %q has no address", name)
+	}
+	return saved, err
+}
+
+// within returns the target with the addresses of a context, and with its settings for TLS where no flag gives them.
+func (t Target) within(saved profile.Context) Target {
+	t.Addr = strings.Join(saved.Addresses, ",")
+	t.tls = profile.TLSFiles{
+		CA:         cmp.Or(t.tls.CA, saved.CA),
+		Cert:       cmp.Or(t.tls.Cert, saved.Cert),
+		Key:        cmp.Or(t.tls.Key, saved.Key),
+		ServerName: cmp.Or(t.tls.ServerName, saved.ServerName),
+	}
+	return t
+}
+
+// choose returns the addresses, and the credentials file or "".
+func (t Target) choose(timeout time.Duration) (addresses []string, credentials string) {
+	var logins []profile.Login
+	var known []string // the addresses that the credentials name
+	credentials = t.namedCredentials()
+	if credentials == "" {
+		logins = profile.Logins()
+	} else if c, err := pki.ReadCredentials(credentials); err == nil { // client.Dial reports the error
+		known = Addresses(c.Addresses...)
+	}
+	if len(logins) > 0 {
+		known = logins[0].Addresses
+	}
+	for _, addresses = range [][]string{Addresses(t.Addr), Addresses(os.Getenv("KV_ADDR")), known, {"localhost:8080"}} {
+		if len(addresses) > 0 {
+			break
+		}
+	}
+	if t.Foreign || t.hasTLSFiles() || t.etcd != (etcdAccess{}) {
+		return addresses, ""
+	}
+	return addresses, cmp.Or(credentials, t.loginFor(logins, addresses, timeout))
+}
+
+// loginFor returns the file of the latest login to the cluster at the addresses, "" if there is none.
+func (t Target) loginFor(logins []profile.Login, addresses []string, timeout time.Duration) string {
+	if len(logins) == 0 {
+		return ""
+	}
+	// An address of a login is never used without TLS, or an attacker could pose as an open cluster. On loopback,
+	// clusters of both kinds come and go.
+	for _, l := range logins {
+		known := func(a string) bool {
+			return !IsLoopback(a) && slices.ContainsFunc(l.Addresses, func(b string) bool { return strings.EqualFold(a, b) })
+		}
+		if slices.ContainsFunc(addresses, known) {
+			return l.File
+		}
+	}
+	chain, _ := ProbeTLS(&dial.TCP{Network: t.network}, addresses, nil, timeout, connectTimeout)
+	for _, l := range logins {
+		if slices.ContainsFunc(chain, l.CAs[0].Equal) {
+			return l.File
+		}
+	}
+	return ""
+}

@@ -1,0 +1,60 @@
+//go:build unix
+
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// workspace is the temporary directory of -run and -serve. It does not outlive this process, even after SIGKILL: a
+// script removes it when its input ends.
+type workspace struct {
+	dir     string
+	remover *exec.Cmd
+	alive   io.Closer // the input of the remover
+}
+
+func newWorkspace() (*workspace, error) {
+	dir, err := os.MkdirTemp("", "kv-playground-")
+	if err != nil {
+		return nil, fmt.Errorf("create the directory of the playground: %w", err)
+	}
+	w := &workspace{dir: dir, remover: exec.Command("/bin/sh", "-c", `read -r line; rm -rf -- "$1"`, "kv-watchdog", dir)}
+	w.remover.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // signals for our group must not reach it
+	if w.alive, err = w.remover.StdinPipe(); err == nil {
+		err = w.remover.Start()
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.Remove(dir))
+	}
+	return w, nil
+}
+
+func (w *workspace) close() {
+	_ = os.RemoveAll(w.dir) // the remover tries again
+	w.alive.Close()
+	_ = w.remover.Wait()
+}
+
+// environment returns that of the program. In it, `kv` is this very program, and has no credentials for another cluster.
+func (w *workspace) environment(variables []string) ([]string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	bin, err := filepath.Abs(filepath.Join(w.dir, "bin"))
+	if err := cmp.Or(err, os.Mkdir(bin, 0o700), os.Symlink(self, filepath.Join(bin, "kv"))); err != nil {
+		return nil, err
+	}
+	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "KV_CREDENTIALS=") })
+	return slices.Concat(inherited, variables, []string{"PATH=" + bin + ":" + cmp.Or(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin")}), nil
+}

@@ -1,0 +1,106 @@
+//go:build unix
+
+package job
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+
+	"kv/repl/ptytest"
+)
+
+// start runs a line until it has printed something. end returns the exit code once all its processes have ended, which
+// closes their output.
+func start(ctx context.Context, t *testing.T, line string, signals <-chan os.Signal) (end func() int) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd, ended := exec.Command("/bin/sh", "-c", line), make(chan int)
+	cmd.Stdout = w
+	go func() {
+		code, err := Run(ctx, cmd, signals)
+		if err != nil {
+			t.Error(err)
+		}
+		w.Close()
+		ended <- code
+	}()
+	_, _ = r.Read(make([]byte, 1))
+	return func() int {
+		_, _ = io.Copy(io.Discard, r)
+		r.Close()
+		return <-ended
+	}
+}
+
+func TestExitCode(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]int{"true": 0, "exit 42": 42, "kill -s KILL $$": 137, "sleep 3600 & exit 3": 3} {
+		if code := start(t.Context(), t, line, nil)(); code != want {
+			t.Errorf("%s: exit code %d, want %d", line, code, want)
+		}
+	}
+}
+
+func TestSignalIsPassedOn(t *testing.T) {
+	t.Parallel()
+	signals := make(chan os.Signal)
+	end := start(t.Context(), t, `trap 'exit 7' TERM; (echo; exec sleep 3600) & while :; do wait; done`, signals)
+	signals <- syscall.SIGTERM
+	if code := end(); code != 7 {
+		t.Errorf("exit code %d", code)
+	}
+}
+
+func TestContextEndsTheGroup(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]int{"echo; exec sleep 3600": 143, "trap '' TERM; sleep 3600 & echo; wait": 137} {
+		ctx, cancel := context.WithCancel(t.Context())
+		end := start(ctx, t, line, nil)
+		cancel()
+		if code := end(); code != want {
+			t.Errorf("%s: exit code %d, want %d", line, code, want)
+		}
+	}
+}
+
+func TestProgramThatCannotStart(t *testing.T) {
+	t.Parallel()
+	if _, err := Run(t.Context(), exec.Command(t.TempDir()+"/none"), nil); !os.IsNotExist(err) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// Two programs read the terminal, one after the other, and then the process that has run them does.
+func TestTerminalComesBack(t *testing.T) {
+	if os.Getenv("KV_TEST_JOBS") != "" {
+		for range 2 {
+			cmd := exec.Command("/bin/sh", "-c", `read -r word; echo "job: $word"`)
+			cmd.Stdin, cmd.Stdout = os.Stdin, os.Stdout
+			if code, err := Run(t.Context(), cmd, nil); code != 0 || err != nil {
+				t.Fatalf("exit code %d: %v", code, err)
+			}
+		}
+		word, err := bufio.NewReader(os.Stdin).ReadString('\n')
+		fmt.Println("parent:", word, err)
+		return
+	}
+	t.Parallel()
+	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), "KV_TEST_JOBS=1")
+	x := ptytest.Start(t, cmd, 80)
+	for _, step := range [][2]string{{"one", "job: one"}, {"two", "job: two"}, {"three", "parent: three"}} {
+		x.Press(step[0] + "\n")
+		x.Wait(step[1])
+	}
+	if code := x.Exit(); code != 0 {
+		t.Errorf("exit code %d:\n%s", code, x.Screen())
+	}
+}

@@ -24,8 +24,7 @@ contents:
   - {src: LICENSE, dst: /usr/share/doc/kv/copyright, packager: deb}
   - {src: LICENSE, dst: /usr/share/licenses/kv/LICENSE, packager: rpm, type: license}
   - {dst: /usr/share/licenses/kv, packager: rpm, type: dir}
-  - {dst: /usr/share/doc/kv, type: dir}
-  - {src: docs/*.md, dst: /usr/share/doc/kv/}
+  - {src: docs, dst: /usr/share/doc/kv, type: tree}
 
 scripts:
   postinstall: ../postinstall

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// TestShippedManual checks the manual that a release would carry. .ci/install sets KV_TEST_MANUALS to the directories
+// that it has unpacked from a release instead.
+func TestShippedManual(t *testing.T) {
+	t.Parallel()
+	dirs := filepath.SplitList(os.Getenv("KV_TEST_MANUALS"))
+	if len(dirs) == 0 {
+		dirs = []string{t.TempDir()}
+		if out, err := exec.Command("go", "run", "./internal/manual", "../..", dirs[0]).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+	}
+	pages, err := fs.Glob(os.DirFS("../../docs"), "*.md")
+	must(t, err)
+	for _, dir := range dirs {
+		for _, file := range append(pages, "examples/operate/alerts.yml", "examples/operate/dashboard.json") {
+			if info, err := os.Stat(filepath.Join(dir, file)); err != nil || info.Size() == 0 {
+				t.Errorf("%s lacks %s", dir, file)
+			}
+		}
+		for _, link := range brokenLinks(t, os.DirFS(dir)) {
+			t.Errorf("%s: the link in %s is dead", dir, link)
+		}
+	}
+}

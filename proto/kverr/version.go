@@ -7,9 +7,9 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// OldRelease returns ErrVersion for a node that runs release e01555d. who names it, as in "the node at HOST:PORT".
+// OldRelease returns ErrVersion for a node with protocol 1. who names it, as in "the node at HOST:PORT".
 func OldRelease(who string) *Error {
-	return ErrVersion.Withf("%s runs release e01555d of kv, which this version cannot talk to: "+
+	return ErrVersion.Withf("%s runs a release of kv with protocol 1, which this version cannot talk to: "+
 		"stop all members of its cluster, and start them with this version", who)
 }
 

@@ -9,11 +9,11 @@ import (
 	"kv/proto/mux"
 )
 
-// A node of release e01555d has the same routes as ours but other field numbers: it would delete a key whatever its
+// A node with protocol 1 has the same routes as ours but other field numbers: it would delete a key whatever its
 // expected revision is. So the first request to each address is for the status, which tells the releases apart. Once
 // is enough. A migrated node cannot go back, and one of another cluster refuses our requests.
 
-// checkStatus returns ErrVersion if a status is that of release e01555d.
+// checkStatus returns ErrVersion if a status is that of a node with protocol 1.
 func (c *conn) checkStatus(status *kvv1.StatusResponse) error {
 	if status.Protocol() == kvv1.Version1 {
 		return kverr.OldRelease("the node")

@@ -56,53 +56,80 @@ func etcdAPI(t *testing.T, address string) *grpc.ClientConn {
 
 func errOf[T any](_ T, err error) error { return err }
 
-// Each command of the table works on etcd with each of its flags, or says that it has no counterpart.
+// etcdValues stand for arguments and for the values of flags, by their names.
+var etcdValues = map[string]string{
+	"KEY": "k", "PREFIX": "k", "VALUE": "v", "MEMBER": "n1", "REV": "$rev", "ID": "$id", "TIME": "1h", "TTL": "1h", "N": "1",
+	"FIELD": "value", "NAME": "utf-8", "MIX": "put=1,txn=1", "FILE": "$dir/in.json",
+}
+
+// etcdLines are the exceptions to lineOnEtcd: by command, or by command and flag. An empty one is not run.
+var etcdLines = map[string]string{
+	"put": "put k v", "put -": "", "put -file": "put k", "put -keep-value": "put k", "put -if-absent": "put new v",
+	"watch": "watch -from-rev $rev -count 1", "backup": "backup $dir/$id.kv", "restore": "restore $dir/in.kv",
+	"export": "export $dir/$id.json", "txn": "txn 'if present k; put k 4'", "transfer": "transfer n1", "load": "load 100",
+	"check": "get k; check",
+	"edit":  "", // needs a terminal; see TestPromptOnEtcd
+}
+
+// lineOnEtcd returns a command with the arguments that it needs, or its example if their names say too little.
+func lineOnEtcd(c *command.Command) string {
+	if line, listed := etcdLines[c.Name]; listed {
+		return line
+	}
+	line := c.Name
+	required, _, _ := strings.Cut(c.Args, "[")
+	for name := range strings.FieldsSeq(required) {
+		value, known := etcdValues[strings.TrimSuffix(name, "…")]
+		if !known {
+			return c.Example
+		}
+		line += " " + value
+	}
+	return line
+}
+
+// linesOnEtcd returns a command alone, and with each of its flags.
+func linesOnEtcd(c *command.Command) []string {
+	line := lineOnEtcd(c)
+	if line == "" {
+		return nil
+	}
+	lines := []string{line}
+	for _, f := range flagsOf(c) {
+		name, _ := flag.UnquoteUsage(f)
+		value, known := etcdValues[name]
+		if !known {
+			value, _, _ = strings.Cut(name, "|")
+		}
+		if f.Name == "html" {
+			value = "$dir/check.html"
+		}
+		base, special := etcdLines[c.Name+" -"+f.Name]
+		if !special {
+			base = line
+		}
+		if base != "" {
+			lines = append(lines, base+" -"+f.Name+" "+value)
+		}
+	}
+	return lines
+}
+
+// Each command of the table works on etcd with each of its flags, or declares why it does not.
 func TestEveryCommandOnEtcd(t *testing.T) {
 	t.Parallel()
 	address := etcdtest.Start(t, 1, nil).Addresses[0]
-	const prepare = "delete '' -prefix -y; put k 1; put k 2; set rev = put k 3; set id = lease grant 1h; backup $dir/in.kv -force; export $dir/in.json -force; "
-	works := map[string]string{
-		"put": "put k v", "get": "get k", "delete": "delete k", "list": "list", "history": "history k", "watch": "watch -from-rev $rev -count 1",
-		"txn": "txn 'if present k; put k 4'", "revert": "revert k $rev", "compact": "compact $rev", "backup": "backup $dir/$id.kv",
-		"restore": "restore $dir/in.kv", "import": "import $dir/in.json", "export": "export $dir/$id.json", "lease grant": "lease grant 1h",
-		"lease renew": "lease renew $id", "lease revoke": "lease revoke $id", "lease list": "lease list", "leader": "leader", "members": "members",
-		"status": "status", "health": "health", "ping": "ping", "transfer": "transfer n1", "load": "load 100", "check": "get k; check",
-		"edit": "", // needs a terminal; see TestPromptOnEtcd
-		// Flags that need other arguments.
-		"put -": "", "put -file": "put k", "put -keep-value": "put k", "put -if-absent": "put new v",
-	}
-	values := map[string]string{"MEMBER": "n1", "REV": "$rev", "ID": "$id", "TIME": "1h", "N": "1", "FIELD": "value", "NAME": "utf-8",
-		"MIX": "put=1,txn=1", "FILE": "$dir/in.json"}
+	const prepare = "delete '' -prefix -y; put k 1; put k 2; set rev = put k 3; set id = lease grant 1h; " +
+		"backup $dir/in.kv -force; export $dir/in.json -force; "
 	for _, c := range repl.Commands.All() {
-		line, listed := works[c.Name]
-		if !listed {
-			if r := on(t, address, "list -count; "+cmp.Or(c.Example, c.Name)); r.code != 1 || !strings.Contains(r.err, "no counterpart on etcd") && !strings.Contains(r.err, "playground") {
-				t.Errorf("%s neither is tested, nor says that it has no counterpart: %+v", c.Name, r)
+		if c.NotOnEtcd != "" || c.Playground {
+			r := on(t, address, "list -count; "+cmp.Or(c.Example, c.Name))
+			if r.code != 1 || !strings.Contains(r.err, "no counterpart on etcd") && !strings.Contains(r.err, "playground") {
+				t.Errorf("%s is not refused: %+v", c.Name, r)
 			}
 			continue
 		}
-		lines := []string{line}
-		if f := flag.NewFlagSet(c.Name, flag.ContinueOnError); c.New != nil {
-			c.New(f)
-			f.VisitAll(func(f *flag.Flag) {
-				name, _ := flag.UnquoteUsage(f)
-				value, known := values[name]
-				if !known {
-					value, _, _ = strings.Cut(name, "|")
-				}
-				base, special := works[c.Name+" -"+f.Name]
-				if !special {
-					base = line
-				}
-				if f.Name == "html" {
-					value = "$dir/check.html"
-				}
-				if f.Usage != command.Hidden && base != "" {
-					lines = append(lines, base+" -"+f.Name+" "+value)
-				}
-			})
-		}
-		for _, line := range lines {
+		for _, line := range linesOnEtcd(c) {
 			waitFor(t, line, func() (bool, any) { // some commands have short timeouts of their own
 				r := on(t, address, "set dir "+t.TempDir()+"; "+prepare+line)
 				return r.code == 0, r

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"flag"
@@ -27,7 +28,10 @@ func (s streams) man() *command.Command {
 	}
 }
 
-const commonFlagsName = "COMMAND"
+// examplesOf returns the example that help shows for a command, and those that the reference and the man page add.
+func examplesOf(c *command.Command) []string {
+	return append([]string{cmp.Or(c.Example, c.Name)}, c.MoreExamples...)
+}
 
 // documented returns the commands that the reference and the man page describe, and one that stands for their common flags.
 func documented() (groups command.Table, common *command.Command) {
@@ -39,8 +43,12 @@ func documented() (groups command.Table, common *command.Command) {
 		}
 	}
 	return groups, &command.Command{
-		Name: commonFlagsName, Help: "Every command takes -o. As arguments of kv, the commands of the shell also take the other flags.",
+		Name: "COMMAND", Help: "Every command takes -o. As arguments of kv, the commands of the shell also take the other flags.",
 		Example: "kv get greeting -addr localhost:8081 -o json",
+		MoreExamples: []string{
+			"kv members -credentials admin.pem -color never -timeout 30s",
+			"kv list -addr localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
+		},
 		New: func(f *flag.FlagSet) command.Run {
 			f.String("o", "", "print the answer as `"+print.AllFormats()+"`")
 			session.Global(f)

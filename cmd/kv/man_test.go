@@ -26,7 +26,7 @@ func TestEveryFlagHasAnExample(t *testing.T) {
 				t.Errorf("%s -%s has no example; add one to its MoreExamples", c.Name, f.Name)
 			}
 		}
-		for _, example := range examplesOf(c)[1:] {
+		for _, example := range c.MoreExamples {
 			var shared func(*flag.FlagSet)
 			if c == common {
 				shared = func(f *flag.FlagSet) { common.New(f) }

@@ -63,10 +63,7 @@ type encoder struct {
 // row returns an element of an answer as fields. One that is no record has a single field.
 func (e encoder) row(v any) []field {
 	if isRecord(v) || hasRanks(v) {
-		return e.withDeprecated(v, fieldsOf(v, Duration(e.took)))
-	}
-	if _, ok := v.(deprecated); ok {
-		return e.withDeprecated(v, nil)
+		return fieldsOf(v, Duration(e.took))
 	}
 	if v != nil && reflect.TypeOf(v).Kind() == reflect.String {
 		return []field{{name: "text", value: Bytes(reflect.ValueOf(v).String())}}

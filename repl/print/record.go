@@ -159,7 +159,7 @@ func reachesOwnTag(t reflect.Type, seen map[reflect.Type]bool) bool {
 	case reflect.Pointer, reflect.Slice:
 		return reachesOwnTag(t.Elem(), seen)
 	case reflect.Struct:
-		return hasDeprecated(t) || slices.ContainsFunc(tagsOf(t), func(f tag) bool {
+		return slices.ContainsFunc(tagsOf(t), func(f tag) bool {
 			return f.null || f.optional || reachesOwnTag(t.FieldByIndex(f.index).Type, seen)
 		})
 	}

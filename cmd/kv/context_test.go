@@ -4,23 +4,15 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// settings returns an account and its file of contexts, on Linux and macOS.
-func settings(t *testing.T) (account, string) {
-	home := t.TempDir()
-	a := account{"HOME=" + home, "XDG_CONFIG_HOME=" + filepath.Join(home, "Library", "Application Support")}
-	return a, filepath.Join(home, "Library", "Application Support", "kv", "contexts.json")
-}
-
 func TestContexts(t *testing.T) {
 	t.Parallel()
 	address, dead := sharedCluster(t), fmt.Sprintf("127.0.0.1:%d", freePort(t))
-	a, _ := settings(t)
+	a := newAccount(t).with("HOME=" + t.TempDir()) // which has the contexts on macOS
 	a.prints(t, "OK  one is added", "context add one "+address)
 	a.prints(t, `{"name":"two","done":"added"}`, "context add two -o json "+address)
 	a.kv(t, "put context/a 1").expect(t, 0)
@@ -36,20 +28,6 @@ func TestContexts(t *testing.T) {
 	a.kv(t, "context show").expect(t, 2, "no context is in use")
 	if help := a.kv(t, "help").out + a.kv(t, "help repl").out; strings.Contains(help, "context") || strings.Contains(help, "-server-name") {
 		t.Errorf("help shows old forms:\n%s", help)
-	}
-}
-
-// TestContextOfOldRelease: the current context of the release with protocol 1 counts only once it is chosen again.
-func TestContextOfOldRelease(t *testing.T) {
-	t.Parallel()
-	a, file := settings(t)
-	must(t, os.MkdirAll(filepath.Dir(file), 0o700))
-	must(t, os.WriteFile(file, fmt.Appendf(nil, `{"current": "old", "contexts": {"old": {"addresses": [%q], "prompt": "> "}}}`, sharedCluster(t)), 0o600))
-	a.kv(t, "echo hi").expect(t, 0, "kv context use old")
-	a.kv(t, "leader -context old").expect(t, 0)
-	a.kv(t, "context use old").expect(t, 0)
-	if r := a.kv(t, "leader"); r.code != 0 || r.err != "" {
-		t.Errorf("leader: %+v", r)
 	}
 }
 

@@ -76,6 +76,12 @@ func TestProgramThatCannotStart(t *testing.T) {
 	if _, err := Run(t.Context(), exec.Command(t.TempDir()+"/none"), nil); !os.IsNotExist(err) {
 		t.Errorf("got %v", err)
 	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	cmd := exec.Command("/bin/sh", "-c", ":")
+	if _, err := Run(ctx, cmd, nil); err != context.Canceled || cmd.Process != nil {
+		t.Errorf("after the end of the context: %v, and the process %v", err, cmd.Process)
+	}
 }
 
 // Two programs read the terminal, one after the other, and then the process that has run them does.

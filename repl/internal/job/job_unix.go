@@ -24,6 +24,9 @@ const watchdogScript = `while read -r line; do group=$line; done; [ -z "$group" 
 // Run starts cmd and returns its exit code, which is 128 plus the number of the signal that has killed it. It passes on
 // signals, and also SIGTSTP, SIGUSR1 and SIGUSR2. When the program or ctx ends, Run ends all processes of the group.
 func Run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal) (code int, err error) {
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
 	watchdog := exec.Command("/bin/sh", "-c", watchdogScript, "kv-watchdog")
 	watchdog.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // signals for our group must not reach it
 	groups, err := watchdog.StdinPipe()

@@ -129,6 +129,28 @@ func TestOrderOfAddresses(t *testing.T) {
 	none.expect(t, "-context flag -addr http://c:1,8081 -credentials other.pem", "c:1 localhost:8081", "other.pem")
 }
 
+// The current context of the release with protocol 1 counts only once it is chosen again.
+func TestContextOfOldRelease(t *testing.T) {
+	newAccount(t)
+	dir, err := os.UserConfigDir()
+	const text = `{"current": "old", "contexts": {"old": {"addresses": ["old:1"], "prompt": "> "}}}`
+	must(t, err, os.MkdirAll(filepath.Join(dir, "kv"), 0o700), os.WriteFile(filepath.Join(dir, "kv", "contexts.json"), []byte(text), 0o600))
+	resolve := func() (address, warning string) {
+		var warn strings.Builder
+		c, err := Target{network: servers{}}.Resolve(0, &warn)
+		must(t, err)
+		return c.Addresses[0], warn.String()
+	}
+	if address, warning := resolve(); address != "localhost:8080" || !strings.Contains(warning, "kv context use old") {
+		t.Errorf("before the choice: %s, %q", address, warning)
+	}
+	servers{}.expect(t, "-context old", "old:1", "")
+	must(t, profile.UseContext("old"))
+	if address, warning := resolve(); address != "old:1" || warning != "" {
+		t.Errorf("after the choice: %s, %q", address, warning)
+	}
+}
+
 func TestLoginForAddress(t *testing.T) {
 	newAccount(t)
 	remote, local := logIn(t, time.Hour, "db1:1"), logIn(t, time.Minute, "127.0.0.1:1")

@@ -3,16 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/textfile"
 )
 
 // WithPatience ends a call if no member can be reached for this long.
@@ -29,49 +25,6 @@ func WithoutStream() Option { return WithUnaryCalls() }
 //
 // Deprecated: Use WithTimeout. A few attempts are used up long before an election has ended.
 func WithMaxAttempts(n int) Option { return func(c *config) { c.MaxAttempts = max(n, 0) } }
-
-// TLSFiles are the PEM files of a TLS configuration for WithTLS.
-//
-// Deprecated: Use WithCredentials, or make a tls.Config.
-type TLSFiles struct {
-	// CA has the trusted certificates; "" means those of the operating system.
-	CA string
-	// Cert and Key are the client's certificate and its key; both or neither.
-	Cert, Key string
-	// ServerName is the name in the server's certificate, if that is not the host of its address.
-	ServerName string
-}
-
-// Empty reports whether no field is set.
-func (f TLSFiles) Empty() bool { return f == TLSFiles{} }
-
-// Load reads the files.
-func (f TLSFiles) Load() (*tls.Config, error) {
-	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.ServerName}
-	if f.CA != "" {
-		pem, err := textfile.ReadFile(f.CA)
-		if err != nil {
-			return nil, fmt.Errorf("read the CA certificates: %w", err)
-		}
-		cfg.RootCAs = x509.NewCertPool()
-		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%s has no certificate in PEM", f.CA)
-		}
-	}
-	if (f.Cert == "") != (f.Key == "") {
-		return nil, errors.New("a client certificate needs its key: give both or neither")
-	}
-	if f.Cert != "" {
-		cert, certErr := textfile.ReadFile(f.Cert)
-		key, keyErr := textfile.ReadFile(f.Key)
-		pair, invalid := tls.X509KeyPair(cert, key)
-		if err := cmp.Or(certErr, keyErr, invalid); err != nil {
-			return nil, fmt.Errorf("read the client certificate: %w", err)
-		}
-		cfg.Certificates = []tls.Certificate{pair}
-	}
-	return cfg, nil
-}
 
 // Commit makes the cluster commit a log entry that changes nothing, through a member that is named as in Status.
 // Errors: those of Put.

@@ -1,11 +1,17 @@
 package node
 
-import "kv/node/internal/bounds"
+import (
+	"cmp"
+
+	"kv/node/internal/admin"
+	"kv/node/internal/bounds"
+	"kv/node/internal/wait"
+)
 
 // defaultHistoryBytes returns the size of the history that nobody has chosen: 256 MiB, or an eighth of a small memory.
 func defaultHistoryBytes(memory uint64) uint64 {
 	const most = 256 << 20
-	return min(firstOf(memory/8, most), most)
+	return min(cmp.Or(memory/8, most), most)
 }
 
 // memoryNeed is the sizing rule of the manual, in bytes.
@@ -35,7 +41,7 @@ func (m *member) watchMemory() {
 			reported = need
 			m.reportMemory(need)
 		}
-		if !sleep(m.ctx, m.cfg.HeartbeatTimeout/4) {
+		if !wait.Sleep(m.ctx, m.cfg.HeartbeatTimeout/4) {
 			return
 		}
 	}
@@ -45,7 +51,7 @@ func (m *member) watchMemory() {
 // about them could not be heeded. They do not shrink with the memory either: that would refuse requests that fit.
 func (m *member) reportMemory(need memoryNeed) {
 	figures := []any{
-		"quota", size(int64(m.quota())), "needed-mib", need.store >> 20, "available-mib", m.cfg.MemoryBytes >> 20,
+		"quota", admin.Size(int64(m.quota())), "needed-mib", need.store >> 20, "available-mib", m.cfg.MemoryBytes >> 20,
 		"needed-under-overload-mib", need.overload >> 20,
 	}
 	switch {

@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/client"
+	"kv/cmd/kv/internal/target"
 	"kv/node/etcd/etcdtest"
 	"kv/node/playground"
 	"kv/proto/dial"
@@ -275,10 +276,10 @@ func TestProbeForTLS(t *testing.T) {
 	defer web.Close()
 	silent := paused.Addr().String()
 	speaksTLS := func(addresses []string, patience time.Duration) bool {
-		_, speaks := probeTLS(new(dial.TCP), addresses, nil, time.Hour, patience)
+		_, speaks := target.ProbeTLS(new(dial.TCP), addresses, nil, time.Hour, patience)
 		return speaks
 	}
-	if speaksTLS([]string{silent}, time.Millisecond) || speaksTLS(splitAddresses(silent, sharedCluster(t)), time.Hour) {
+	if speaksTLS([]string{silent}, time.Millisecond) || speaksTLS(target.Split(silent, sharedCluster(t)), time.Hour) {
 		t.Error("a silent server or kv speaks TLS")
 	}
 	if !speaksTLS([]string{silent, web.Listener.Addr().String()}, time.Hour) {
@@ -342,7 +343,7 @@ func TestLeasePagesOnEtcd(t *testing.T) {
 func TestEtcdCostsNoRequest(t *testing.T) {
 	t.Parallel()
 	var foreign atomic.Int64
-	c := dialEtcd(t, splitAddresses(sharedCluster(t)), client.WithDialOptions(grpc.WithChainUnaryInterceptor(
+	c := dialEtcd(t, target.Split(sharedCluster(t)), client.WithDialOptions(grpc.WithChainUnaryInterceptor(
 		func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 			if !strings.HasPrefix(method, "/kv.") {
 				foreign.Add(1)

@@ -13,13 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
 )
-
-var probeTLS, splitAddresses = target.ProbeTLS, target.Split // for etcd_test.go
 
 const (
 	// actAsKV in the environment makes the test binary kv itself: its processes need no build, and

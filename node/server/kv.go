@@ -22,7 +22,7 @@ type KVConfig struct {
 	Machine *fsm.Machine
 	// Propose proposes clients' writes. The errors that Batch.Done gets are of package kverr.
 	Propose func(*consensus.Batch)
-	// Allow returns an error if a command must not be proposed at the cluster's version. It may be nil.
+	// Allow returns an error if a command must not be proposed now. It may be nil.
 	Allow func(*kvv1.Command) error
 	// AwaitReadIndex returns when the state has all that a linearizable read must see.
 	AwaitReadIndex func(context.Context) error

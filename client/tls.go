@@ -1,0 +1,52 @@
+package client
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+
+	"kv/proto/textfile"
+)
+
+// TLSFiles are the PEM files of a TLS configuration for WithTLS, as for etcd or an external CA.
+type TLSFiles struct {
+	// CA has the trusted certificates; "" means those of the operating system.
+	CA string
+	// Cert and Key are the client's certificate and its key; both or neither.
+	Cert, Key string
+	// ServerName is the name in the server's certificate, if that is not the host of its address.
+	ServerName string
+}
+
+// Empty reports whether no field is set.
+func (f TLSFiles) Empty() bool { return f == TLSFiles{} }
+
+// Load reads the files.
+func (f TLSFiles) Load() (*tls.Config, error) {
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.ServerName}
+	if f.CA != "" {
+		pem, err := textfile.ReadFile(f.CA)
+		if err != nil {
+			return nil, fmt.Errorf("read the CA certificates: %w", err)
+		}
+		cfg.RootCAs = x509.NewCertPool()
+		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s has no certificate in PEM", f.CA)
+		}
+	}
+	if (f.Cert == "") != (f.Key == "") {
+		return nil, errors.New("a client certificate needs its key: give both or neither")
+	}
+	if f.Cert != "" {
+		cert, certErr := textfile.ReadFile(f.Cert)
+		key, keyErr := textfile.ReadFile(f.Key)
+		pair, invalid := tls.X509KeyPair(cert, key)
+		if err := cmp.Or(certErr, keyErr, invalid); err != nil {
+			return nil, fmt.Errorf("read the client certificate: %w", err)
+		}
+		cfg.Certificates = []tls.Certificate{pair}
+	}
+	return cfg, nil
+}

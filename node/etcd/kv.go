@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/cenkalti/backoff/v5"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -22,16 +23,16 @@ func (a *api) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 		resp, err := call(ctx, a, kvv1.KVServer.Get, &kvv1.GetRequest{Key: r.GetKey(), Consistency: a.consistency(ctx, r)})
 		return getResponse(resp, a.header(resp.GetHeader())), err
 	}
-	var kvs []*mvccpb.KeyValue
+	var pages [][]*mvccpb.KeyValue
 	response := newCollector(ctx, rangeAdvice)
 	collect := func(page []*mvccpb.KeyValue) error {
-		kvs = append(kvs, page...)
+		pages = append(pages, page)
 		return response.add(memoryOf(page...), sizeOf(page...))
 	}
 	last, err := a.list(ctx, r, collect)
 	if err == nil {
 		err = collect(last.Kvs)
-		last.Kvs = kvs
+		last.Kvs = slices.Concat(pages...)
 	}
 	return last, err
 }

@@ -14,15 +14,25 @@ func keyValue(kv *kvv1.KeyValue) *mvccpb.KeyValue {
 	if kv == nil {
 		return nil
 	}
-	return &mvccpb.KeyValue{
-		Key: kv.GetKey(), Value: kv.GetValue(), Lease: int64(kv.GetLease()),
-		CreateRevision: int64(kv.GetCreateRevision()), ModRevision: int64(kv.GetModRevision()), Version: int64(kv.GetVersion()),
-	}
+	out := new(mvccpb.KeyValue)
+	setKeyValue(out, kv)
+	return out
 }
 
-func keyValues(kvs []*kvv1.KeyValue) (out []*mvccpb.KeyValue) {
-	for _, kv := range kvs {
-		out = append(out, keyValue(kv))
+func setKeyValue(to *mvccpb.KeyValue, kv *kvv1.KeyValue) {
+	to.Key, to.Value, to.Lease = kv.GetKey(), kv.GetValue(), int64(kv.GetLease())
+	to.CreateRevision, to.ModRevision, to.Version = int64(kv.GetCreateRevision()), int64(kv.GetModRevision()), int64(kv.GetVersion())
+}
+
+// keyValues takes two allocations, not one for each key: a range may have millions.
+func keyValues(kvs []*kvv1.KeyValue) []*mvccpb.KeyValue {
+	if len(kvs) == 0 {
+		return nil
+	}
+	out, block := make([]*mvccpb.KeyValue, len(kvs)), make([]mvccpb.KeyValue, len(kvs))
+	for i, kv := range kvs {
+		out[i] = &block[i]
+		setKeyValue(out[i], kv)
 	}
 	return out
 }

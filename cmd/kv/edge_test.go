@@ -36,6 +36,7 @@ var registrations = []string{
 	"client/events.go reasonOf",
 	"client/txn.go listConfig",
 	"node/open.go withoutDeprecated",
+	"node/transport/config.go Observer",
 	"node/transport/transport.go ownReplicator",
 
 	// Requests of protocol 1.

@@ -90,7 +90,7 @@ type Config struct {
 	// Applied returns the last index that this node has applied. Optional.
 	Applied func() uint64
 	// Observer receives what nodes say to each other. Optional.
-	Observer replication.Observer
+	Observer Observer
 }
 
 // Handler answers the calls between nodes that are not Raft's own. Its methods are called from many goroutines, with a

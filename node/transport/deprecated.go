@@ -17,24 +17,14 @@ var (
 	_ raft.WithPreVote = (*Transport)(nil)
 )
 
-type (
-	// Observer receives what nodes say to each other, before Raft acts on it.
-	Observer = replication.Observer
-	// VoteRequest is a request for a vote or a pre-vote.
-	VoteRequest = replication.VoteRequest
-	// VoteAnswer is the answer to a VoteRequest.
-	VoteAnswer = replication.VoteAnswer
-	// SnapshotMove is a snapshot that was sent or received.
-	SnapshotMove = replication.SnapshotMove
-	// Follower is what the leader of a term knows of another node.
-	Follower = replication.Progress
-)
+// Follower is what the leader of a term knows of another node.
+type Follower replication.Progress
 
 // ownReplicator returns the replicator for a Config without one.
 func ownReplicator(c *Config) *replication.Replicator {
 	return replication.New(replication.Config{
 		ID: c.LocalID, Address: raft.ServerAddress(c.Advertise), Member: configMember{c}, Log: c.Log,
-		HeartbeatTimeout: c.HeartbeatTimeout, MaxAppendBytes: c.MaxAppendBytes, Clock: c.Clock, Observer: c.Observer,
+		HeartbeatTimeout: c.HeartbeatTimeout, MaxAppendBytes: c.MaxAppendBytes, Clock: c.Clock, Observer: observerOf(c.Observer),
 	})
 }
 
@@ -144,7 +134,7 @@ func (t *Transport) Committed(index uint64) { t.replicator.Committed(index) }
 
 // Follower returns what the leader of term, this node, knows of another node.
 func (t *Transport) Follower(id raft.ServerID, term uint64) Follower {
-	return t.replicator.Progress(id, term)
+	return Follower(t.replicator.Progress(id, term))
 }
 
 // Pace returns how closely log entries may follow each other on their way to a follower. It is zero if one message waits

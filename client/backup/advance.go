@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 
 	"kv/client"
 )
@@ -10,27 +11,46 @@ import (
 // its version is too low, the caller is not an admin, the revision is too high, or it is etcd.
 var cannotAdvance = []error{client.ErrUpgrading, client.ErrPermissionDenied, client.ErrInvalid, client.ErrUnsupported}
 
+// errInUse is why a cluster that could advance has not.
+var errInUse = errors.New("the cluster has had keys before")
+
+// revisionGap is how far client.AdvanceRevision jumps.
+const revisionGap = 1_000_000_000_000
+
 // advance makes a cluster that never had a key continue far above the revision of the backup, which the clients of the
-// old cluster may know. It leaves any other cluster as it is.
+// old cluster may know. It leaves any other cluster as it is, and says so if that may mislead those clients.
 func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 	c, ok := st.store.(fullStore)
-	if !ok || p.Present.Revision >= p.Backup.Revision {
+	if !ok || !p.reusesRevisions(p.Present.Revision) {
 		return nil
 	}
-	done, err := st.repeat(ctx, unsteady, func(ctx context.Context) error {
-		h, err := c.AdvanceRevision(ctx, p.Backup.Revision)
-		if err == nil {
-			r.Header = h
+	why := errInUse
+	if p.Present.Revision < p.Backup.Revision {
+		done, err := st.repeat(ctx, unsteady, func(ctx context.Context) error {
+			h, err := c.AdvanceRevision(ctx, p.Backup.Revision)
+			if err == nil {
+				r.Header = h
+			}
+			return err
+		})
+		done()
+		if err != nil && !isOneOf(err, cannotAdvance) {
+			return notDone(err)
 		}
-		return err
-	})
-	done()
-	switch {
-	case err == nil:
-	case !isOneOf(err, cannotAdvance):
-		return notDone(err)
-	case p.Present.Revision == emptyRevision:
-		r.NotAdvanced = err
+		if err != nil && p.Present.Revision == emptyRevision {
+			why = err
+		}
+	}
+	if p.reusesRevisions(r.Revision) {
+		r.NotAdvanced = why
 	}
 	return nil
+}
+
+// reusesRevisions reports whether the cluster, at a revision, may give its changes numbers that the cluster of the backup
+// has used. That one went on after the backup. But a range from another cluster is a copy rather than its succession.
+func (p *Plan) reusesRevisions(revision uint64) bool {
+	b := p.Backup
+	succeeds := b.ClusterID != p.Present.ClusterID && b.Keys == client.Range{} && b.Revision > emptyRevision
+	return revision < b.Revision || succeeds && revision-b.Revision < revisionGap
 }

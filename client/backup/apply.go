@@ -41,8 +41,8 @@ type Result struct {
 	// Unknown is the number of keys in transactions with an unknown outcome. It is 0 without an
 	// error.
 	Unknown uint64
-	// NotAdvanced is why a new cluster does not continue above the revision of the backup, and so uses
-	// revisions again that clients of the old cluster may know; usually nil.
+	// NotAdvanced is why another cluster than that of the backup does not continue far above its
+	// revision, and so has revisions that clients of the old cluster may know; usually nil.
 	NotAdvanced error
 }
 

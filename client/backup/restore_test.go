@@ -79,7 +79,8 @@ func backupAt(t *testing.T, revision int, key string) []byte {
 	return written(t, m, client.Range{})
 }
 
-// A new cluster continues far above the revision of the backup. One in use keeps its history and its watchers.
+// A new cluster continues far above the revision of the backup. One in use keeps its history and its watchers, and
+// the result says that it has not advanced.
 func TestRevisionsAfterRestore(t *testing.T) {
 	t.Parallel()
 	fresh := lone(t, nil)
@@ -97,7 +98,7 @@ func TestRevisionsAfterRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	if r := restored(t, backup.Of(used), backupAt(t, 21, "a")); r.Revision != 3 || r.NotAdvanced != nil {
+	if r := restored(t, backup.Of(used), backupAt(t, 21, "a")); r.Revision != 3 || r.NotAdvanced == nil {
 		t.Errorf("a cluster in use: %+v", r)
 	}
 	if r, err := used.Get(t.Context(), "old00000", client.AtRevision(2)); err != nil || r.KV == nil {
@@ -108,6 +109,12 @@ func TestRevisionsAfterRestore(t *testing.T) {
 			t.Errorf("its watcher: %+v, %v", changes, err)
 		}
 		break
+	}
+	if r := restored(t, backup.Of(used), backupAt(t, 2, "b")); r.NotAdvanced == nil {
+		t.Errorf("a cluster that is above the backup, but perhaps not above the last write of the old cluster: %+v", r)
+	}
+	if r := restored(t, backup.Of(fresh), backupAt(t, 21, "b")); r.NotAdvanced != nil {
+		t.Errorf("a cluster that has advanced before: %+v", r)
 	}
 }
 

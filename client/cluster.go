@@ -172,6 +172,8 @@ type Status struct {
 	Resources Resources
 	// ProtocolVersion is that of the member's program, and ClusterVersion the one that it has applied.
 	ProtocolVersion, ClusterVersion uint32
+	// LastBackup is when this member was last told of a full backup; zero for never. Other members may know a later one.
+	LastBackup time.Time
 }
 
 // UnreachableMember is a member that another one cannot connect to.
@@ -249,6 +251,9 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		Resources:         resourcesOf(r.GetResources()),
 		ProtocolVersion:   r.Protocol(),
 		ClusterVersion:    r.GetClusterVersion(),
+	}
+	if ms := r.GetLastBackupMs(); ms != 0 {
+		out.LastBackup = time.UnixMilli(ms)
 	}
 	if out.ProtocolVersion == kvv1.Version2 {
 		out.ClusterVersion = kvv1.Version2

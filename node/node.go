@@ -13,6 +13,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/internal/admin"
+	"kv/node/internal/backups"
 	"kv/node/internal/lock"
 	"kv/node/internal/resources"
 	"kv/node/internal/safeguard"
@@ -40,6 +41,7 @@ type Node struct {
 	plainRaft    net.Listener      // raftListener without TLS and injected faults
 	syncs        latency.Histogram // of the log and the vote
 	monitor      *resources.Monitor
+	lastBackup   *backups.Record
 
 	joining      lock.Mutex    // one join at a time
 	stopRefusing func()        // guarded by joining; see refuseCalls

@@ -11,6 +11,7 @@ import (
 	"kv/node/connlimit"
 	"kv/node/etcd"
 	"kv/node/internal/admin"
+	"kv/node/internal/backups"
 	"kv/node/lease"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
@@ -30,12 +31,16 @@ func (n *Node) newServer() {
 			return service(m), nil
 		}
 	}
+	n.lastBackup = backups.OpenRecord(n.dir)
 	n.cluster = n.newClusterService(counts)
 	n.server = server.New(n.newGate(counts), []server.Service{
 		{Desc: &kvv1.KV_ServiceDesc, Implementation: ofMember(func(m *member) any { return m.kv })},
 		{Desc: &kvv1.Leases_ServiceDesc, Implementation: ofMember(func(m *member) any { return leaseService{m.kv, m.lessor} })},
 		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: func() (any, error) { return n.cluster, nil }},
 		{Desc: &kvv1.Auth_ServiceDesc, Implementation: n.authService},
+		{Desc: &kvv1.Backups_ServiceDesc, Implementation: ofMember(func(m *member) any {
+			return backups.Service{Replica: m.replica, Last: n.lastBackup}
+		})},
 	}, connlimit.Limits{})
 	etcd.Register(etcd.Config{
 		Server: n.server,
@@ -115,7 +120,8 @@ func (n *Node) newClusterService(counts *server.Counts) *admin.Service {
 			m, err := n.currentMember()
 			return adminParts(m), err
 		},
-		Resources: n.resources,
+		Resources:  n.resources,
+		LastBackup: n.lastBackup.UnixMilli,
 	})
 }
 

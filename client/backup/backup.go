@@ -4,6 +4,9 @@
 // checksum. To restore it, NewPlan compares it with the keys of a cluster, and Plan.Apply writes
 // the differences. It never overwrites a change that another client has made since the comparison.
 //
+// A full backup also has the leases with their keys, the users and the limits; `kv init -from` makes a
+// new cluster of it.
+//
 // NewCopy and NewImportPlan do the same for files of other formats, whose parsers are the caller's.
 package backup
 
@@ -16,6 +19,7 @@ import (
 	"time"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // Head is the first line of a backup.
@@ -31,6 +35,8 @@ type Head struct {
 	// StaleAt is the member whose own state was read, which may have been old; "" for a
 	// linearizable backup.
 	StaleAt string
+	// Full: the backup also has the leases with their keys, the users and the limits of the cluster.
+	Full bool
 }
 
 // Summary describes a backup.
@@ -38,9 +44,11 @@ type Summary struct {
 	Head
 	// Count is the number of keys in it.
 	Count uint64
-	// Leased is the number of keys that were left out because they are attached to a lease.
-	// Restored without it, they would never be deleted.
+	// Leased is the number of keys that are attached to a lease. Only a full backup has them and
+	// counts them in Count: restored without their lease, they would never be deleted.
 	Leased uint64
+	// Users and Leases are their numbers in a full backup.
+	Users, Leases uint64
 }
 
 // Options say what to save. The zero value is all keys as they are now.
@@ -48,6 +56,9 @@ type Options struct {
 	Read
 	// Keys is the range to save; the zero Range is all keys.
 	Keys client.Range
+	// Full makes a full backup, which needs an admin and the Store of a client. It excludes Keys, Revision
+	// and Stale. Call client.RecordBackup once the file is safe.
+	Full bool
 	// Time is the time in the backup; the zero Time is now.
 	Time time.Time
 	// Progress is called from time to time with the number of keys so far; may be nil.
@@ -62,13 +73,13 @@ const progressEvery = 1000
 func Write(ctx context.Context, st Store, w io.Writer, o Options) (Summary, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, keys, err := save(ctx, st, o)
+	s, state, keys, err := save(ctx, st, o)
 	if err != nil {
 		return Summary{}, err
 	}
 	buffered := bufio.NewWriterSize(w, 64<<10)
 	out := newWriter(buffered)
-	out.head(s.Head)
+	out.beforeKeys(s.Head, state)
 	for kv, err := range keys {
 		if err != nil {
 			return Summary{}, err
@@ -87,18 +98,24 @@ func Write(ctx context.Context, st Store, w io.Writer, o Options) (Summary, erro
 	return *s, nil
 }
 
-// save returns the keys to save. The summary counts them while they are iterated.
-func save(ctx context.Context, st Store, o Options) (*Summary, iter.Seq2[client.KeyValue, error], error) {
+// save returns the keys to save and, for a full backup, the rest of the state. The summary counts the keys while they
+// are iterated.
+func save(ctx context.Context, st Store, o Options) (_ *Summary, state *kvv1.BackupPart, keys iter.Seq2[client.KeyValue, error], _ error) {
 	m, err := st.Members(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
-	h, keys, err := newPatient(st).scan(ctx, o.Keys, o.Read, true)
+	var h client.Header
+	if o.Full {
+		h, state, keys, err = scanFull(ctx, st, o)
+	} else {
+		h, keys, err = newPatient(st).scan(ctx, o.Keys, o.Read, true)
+	}
+	if err == nil {
+		err = checkEmpty(ctx, st, h)
+	}
 	if err != nil {
-		return nil, nil, err
-	}
-	if err := checkEmpty(ctx, st, h); err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	if o.Time.IsZero() {
 		o.Time = time.Now()
@@ -107,18 +124,26 @@ func save(ctx context.Context, st Store, o Options) (*Summary, iter.Seq2[client.
 	if o.Stale {
 		s.StaleAt = h.Member
 	}
-	return s, func(yield func(client.KeyValue, error) bool) {
+	s.Full, s.Users, s.Leases = o.Full, uint64(len(state.GetUsers())), uint64(len(state.GetLeases()))
+	return s, state, s.counting(keys, o.Progress), nil
+}
+
+// counting yields the keys that belong in the backup, and counts them.
+func (s *Summary) counting(keys iter.Seq2[client.KeyValue, error], progress func(keys uint64)) iter.Seq2[client.KeyValue, error] {
+	return func(yield func(client.KeyValue, error) bool) {
 		for kv, err := range keys {
 			if kv.Lease != 0 {
 				s.Leased++
+			}
+			if kv.Lease != 0 && !s.Full {
 				continue
 			}
 			if !yield(kv, err) || err != nil {
 				return
 			}
-			if s.Count++; o.Progress != nil && s.Count%progressEvery == 0 {
-				o.Progress(s.Count)
+			if s.Count++; progress != nil && s.Count%progressEvery == 0 {
+				progress(s.Count)
 			}
 		}
-	}, nil
+	}
 }

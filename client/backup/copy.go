@@ -16,7 +16,8 @@ type Copy struct {
 func NewCopy(ctx context.Context, st Store, o Options) (*Copy, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, keys, err := save(ctx, st, o)
+	o.Full = false // other formats have only keys
+	s, _, keys, err := save(ctx, st, o)
 	if err != nil {
 		return nil, err
 	}

@@ -6,11 +6,13 @@ import (
 	"encoding/hex"
 	"hash"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // A backup is text: a header, a line for each key, a line with their number, and the checksum of
@@ -25,12 +27,27 @@ import (
 // The header of a backup of a range has "from", "to" or both, and that of a stale one "stale_at".
 // Data that is not UTF-8 is in base64, with a name that ends in "_base64". `head -n -1 FILE |
 // sha256sum` computes the checksum.
+//
+// A full backup has format 2. Its header has the limits, of which 0 is the default. Users by name and
+// leases by ID come before the keys. IDs are strings, because many programs round numbers of 64 bits.
+//
+//	{"kv_backup":2,"cluster":"kv",…,"quota_bytes":2147483648,"history_changes":0,"history_bytes":0,"history_age_ms":0}
+//	{"user":"billing","id":"8127…","version":0,"read":["billing/"],"write":["billing/"],"fingerprints":["4be1…"]}
+//	{"lease":"7","ttl_ms":60000,"owner":"8127…"}
+//	{"key":"billing/lock","value":"","create_revision":6,"mod_revision":6,"version":1,"lease":"7"}
+//	{"keys":1,"leased":1,"users":1,"leases":1}
+//	{"sha256":"0d…"}
+//
+// An admin has "admin":true, and a lease that ends with its key "ephemeral":true.
 
-// formatNumber is the format that is written, and the newest one that can be read.
-const formatNumber = 1
+// The formats.
+const (
+	formatKeys = 1
+	formatFull = 2
+)
 
-// Format is the newest format of backups.
-const Format = formatNumber
+// Format is the newest format of backups. Only full backups have it.
+const Format = formatFull
 
 // writer writes the lines of a backup. After an error it writes nothing more.
 type writer struct {
@@ -42,9 +59,24 @@ type writer struct {
 
 func newWriter(w io.Writer) *writer { return &writer{w: w, sum: sha256.New()} }
 
-func (w *writer) head(h Head) {
+// beforeKeys writes the header and, for a full backup, the state.
+func (w *writer) beforeKeys(h Head, state *kvv1.BackupPart) {
+	w.head(h, state.GetHead())
+	for _, u := range state.GetUsers() {
+		w.user(u)
+	}
+	for _, l := range state.GetLeases() {
+		w.lease(l)
+	}
+}
+
+func (w *writer) head(h Head, limits *kvv1.BackupHead) {
 	w.begin()
-	w.number("kv_backup", formatNumber)
+	if h.Full {
+		w.number("kv_backup", formatFull)
+	} else {
+		w.number("kv_backup", formatKeys)
+	}
 	w.data("cluster", h.Cluster)
 	w.data("cluster_id", h.ClusterID)
 	w.number("revision", h.Revision)
@@ -58,6 +90,33 @@ func (w *writer) head(h Head) {
 	if h.StaleAt != "" {
 		w.data("stale_at", h.StaleAt)
 	}
+	if h.Full {
+		w.number("quota_bytes", limits.GetQuotaBytes())
+		w.number("history_changes", limits.GetHistoryLimits().GetChanges())
+		w.number("history_bytes", limits.GetHistoryLimits().GetBytes())
+		w.number("history_age_ms", limits.GetHistoryLimits().GetAgeMs())
+	}
+	w.end()
+}
+
+func (w *writer) user(u *kvv1.User) {
+	w.begin()
+	w.data("user", u.GetName())
+	w.id("id", u.GetId())
+	w.number("version", u.GetVersion())
+	w.flag("admin", u.GetGrants().GetAdmin())
+	w.list("read", u.GetGrants().GetRead())
+	w.list("write", u.GetGrants().GetWrite())
+	w.list("fingerprints", eitherList(u.GetKeys(), nil))
+	w.end()
+}
+
+func (w *writer) lease(l *kvv1.BackupLease) {
+	w.begin()
+	w.id("lease", l.GetLease())
+	w.number("ttl_ms", l.GetTtlMs())
+	w.id("owner", l.GetOwner())
+	w.flag("ephemeral", l.GetEphemeral())
 	w.end()
 }
 
@@ -68,6 +127,7 @@ func (w *writer) key(kv client.KeyValue) {
 	w.number("create_revision", kv.CreateRevision)
 	w.number("mod_revision", kv.ModRevision)
 	w.number("version", kv.Version)
+	w.id("lease", uint64(kv.Lease))
 	w.end()
 }
 
@@ -75,6 +135,10 @@ func (w *writer) foot(s Summary) {
 	w.begin()
 	w.number("keys", s.Count)
 	w.number("leased", s.Leased)
+	if s.Full {
+		w.number("users", s.Users)
+		w.number("leases", s.Leases)
+	}
 	w.end()
 	w.checksum()
 }
@@ -99,6 +163,38 @@ func (w *writer) name(name string) {
 func (w *writer) number(name string, n uint64) {
 	w.name(name)
 	w.line = strconv.AppendUint(w.line, n, 10)
+}
+
+// id writes an ID, unless it is 0.
+func (w *writer) id(name string, id uint64) {
+	if id != 0 {
+		w.data(name, strconv.FormatUint(id, 10))
+	}
+}
+
+// flag writes true, or nothing.
+func (w *writer) flag(name string, set bool) {
+	if set {
+		w.name(name)
+		w.line = append(w.line, "true"...)
+	}
+}
+
+// list writes a list that is not empty: as texts or, if one element is not UTF-8, all in base64.
+func (w *writer) list(name string, elements [][]byte) {
+	if len(elements) == 0 {
+		return
+	}
+	encode := func(b []byte) string { return string(b) }
+	if slices.ContainsFunc(elements, func(b []byte) bool { return !utf8.Valid(b) }) {
+		name, encode = name+"_base64", base64.StdEncoding.EncodeToString
+	}
+	w.name(name)
+	separator := byte('[')
+	for _, e := range elements {
+		w.line, separator = appendText(append(w.line, separator), encode(e)), ','
+	}
+	w.line = append(w.line, ']')
 }
 
 // data writes bytes as text or, if they are not UTF-8, in base64.

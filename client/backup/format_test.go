@@ -182,7 +182,7 @@ func TestReaderErrors(t *testing.T) {
 	const a = `{"key":"a","value":""}` + "\n"
 	for text, want := range map[string]string{
 		"":                                     "the file is not a kv backup",
-		`{"kv_backup":2}` + "\n":               "by a newer version of kv: it has format 2, and this version reads formats up to 1",
+		`{"kv_backup":3}` + "\n":               "by a newer version of kv: it has format 3, and this version reads formats up to 2",
 		`{"kv_backup":"x"}` + "\n":             "line 1 is not a valid header",
 		`{"kv_backup":1`:                       "line 1 is truncated",
 		head:                                   "line 2 is missing: the file is truncated",

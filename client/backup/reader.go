@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/textfile"
 )
 
@@ -41,6 +42,7 @@ type Reader struct {
 	n        int // lines read
 	last     string
 	summary  Summary
+	full     *fullState // nil unless the backup is full
 	ended    bool
 }
 
@@ -59,6 +61,18 @@ func NewReader(r io.Reader) (*Reader, error) {
 	rd.in.Buffer(make([]byte, 64<<10), maxLine)
 	rd.in.Split(rd.split)
 	return rd, rd.readHead()
+}
+
+// Verify reads a whole backup, and describes it. Errors: those of a Reader.
+func Verify(file io.Reader) (Summary, error) {
+	r, err := NewReader(file)
+	for err == nil && !r.ended {
+		_, err = r.next()
+	}
+	if err != nil {
+		return Summary{}, err
+	}
+	return r.summary, nil
 }
 
 // split is the bufio.SplitFunc of the file.
@@ -127,8 +141,8 @@ func (r *Reader) Head() Head { return r.summary.Head }
 // Summary describes the backup. It is complete after All has ended.
 func (r *Reader) Summary() Summary { return r.summary }
 
-// All yields the keys in order. It can be used once. If the backup is damaged, an error that wraps
-// ErrDamaged comes last.
+// All yields the keys in order, except for those that have a lease. It can be used once. If the
+// backup is damaged, an error that wraps ErrDamaged comes last.
 func (r *Reader) All() iter.Seq2[client.KeyValue, error] {
 	return func(yield func(client.KeyValue, error) bool) {
 		for !r.ended {
@@ -136,7 +150,7 @@ func (r *Reader) All() iter.Seq2[client.KeyValue, error] {
 			if r.ended = r.ended || err != nil; r.ended && err == nil {
 				return
 			}
-			if !yield(kv, err) {
+			if kv.Lease == 0 && !yield(kv, err) {
 				return
 			}
 		}
@@ -157,6 +171,11 @@ type headLine struct {
 	To         string    `json:"to"`
 	ToBase64   []byte    `json:"to_base64"`
 	StaleAt    string    `json:"stale_at"`
+
+	QuotaBytes     uint64 `json:"quota_bytes"`
+	HistoryChanges uint64 `json:"history_changes"`
+	HistoryBytes   uint64 `json:"history_bytes"`
+	HistoryAge     uint64 `json:"history_age_ms"`
 }
 
 func (r *Reader) readHead() error {
@@ -176,8 +195,8 @@ func (r *Reader) readHead() error {
 	if err := json.Unmarshal(line, &number); err != nil || number.Format == 0 {
 		return r.damaged("is not a valid header")
 	}
-	if number.Format > formatNumber {
-		return fmt.Errorf("%w: it has format %d, and this version reads formats up to %d", ErrNewer, number.Format, formatNumber)
+	if number.Format > Format {
+		return fmt.Errorf("%w: it has format %d, and this version reads formats up to %d", ErrNewer, number.Format, Format)
 	}
 	var h headLine
 	if err := json.Unmarshal(line, &h); err != nil {
@@ -186,6 +205,15 @@ func (r *Reader) readHead() error {
 	r.confirm(line)
 	r.summary.Head = Head{Cluster: h.Cluster, ClusterID: h.ClusterID, Revision: h.Revision, Time: h.Time, StaleAt: h.StaleAt,
 		Keys: client.Range{From: either(h.From, h.FromBase64), To: either(h.To, h.ToBase64)}}
+	if number.Format != formatFull {
+		return nil
+	}
+	if h.Revision == 0 || r.summary.Keys != (client.Range{}) {
+		return r.damaged("is not a valid header")
+	}
+	history := &kvv1.HistoryLimits{Changes: h.HistoryChanges, Bytes: h.HistoryBytes, AgeMs: h.HistoryAge}
+	head := &kvv1.BackupHead{Revision: h.Revision, QuotaBytes: h.QuotaBytes, HistoryLimits: history}
+	r.summary.Full, r.full = true, &fullState{head: head, used: make(map[uint64]bool)}
 	return nil
 }
 
@@ -196,7 +224,7 @@ func either(text string, data []byte) string {
 	return text
 }
 
-// bodyLine is a line with a key, or the line with their number.
+// bodyLine is a line with a user, a lease or a key, or the line with their numbers.
 type bodyLine struct {
 	Key            *string `json:"key"`
 	KeyBase64      []byte  `json:"key_base64"`
@@ -208,24 +236,37 @@ type bodyLine struct {
 
 	Keys   *uint64 `json:"keys"`
 	Leased uint64  `json:"leased"`
+
+	fullLine
 }
 
 // next reads a key. After the last one it checks the end of the backup and sets r.ended.
 func (r *Reader) next() (client.KeyValue, error) {
-	text, err := r.needLine()
-	if err != nil {
-		return client.KeyValue{}, err
+	for {
+		text, err := r.needLine()
+		if err != nil {
+			return client.KeyValue{}, err
+		}
+		var l bodyLine
+		if err := json.Unmarshal(text, &l); err != nil {
+			return client.KeyValue{}, r.invalid("is not valid")
+		}
+		r.confirm(text)
+		switch {
+		case l.Keys != nil:
+			r.ended = true
+			return client.KeyValue{}, r.readFoot(&l)
+		case r.full != nil && l.User != nil:
+			err = r.readUser(&l)
+		case r.full != nil && l.TTL != nil:
+			err = r.readLease(&l)
+		default:
+			return r.keyOf(&l)
+		}
+		if err != nil {
+			return client.KeyValue{}, err
+		}
 	}
-	var l bodyLine
-	if err := json.Unmarshal(text, &l); err != nil {
-		return client.KeyValue{}, r.invalid("is not valid")
-	}
-	r.confirm(text)
-	if l.Keys == nil {
-		return r.keyOf(&l)
-	}
-	r.ended = true
-	return client.KeyValue{}, r.readFoot(&l)
 }
 
 func (r *Reader) keyOf(l *bodyLine) (client.KeyValue, error) {
@@ -244,6 +285,12 @@ func (r *Reader) keyOf(l *bodyLine) (client.KeyValue, error) {
 	case !r.summary.Keys.Contains(kv.Key):
 		return client.KeyValue{}, r.damaged("has a key outside the range of the backup")
 	}
+	if r.full != nil {
+		kv.Lease = client.LeaseID(l.Lease)
+		if err := r.checkFullKey(kv); err != nil {
+			return client.KeyValue{}, err
+		}
+	}
 	r.last = kv.Key
 	r.summary.Count++
 	return kv, nil
@@ -253,6 +300,11 @@ func (r *Reader) keyOf(l *bodyLine) (client.KeyValue, error) {
 func (r *Reader) readFoot(l *bodyLine) error {
 	if *l.Keys != r.summary.Count {
 		return r.damaged("says that there are %d keys, but there are %d", *l.Keys, r.summary.Count)
+	}
+	if r.full != nil {
+		if err := r.checkFullFoot(l); err != nil {
+			return err
+		}
 	}
 	r.summary.Leased = l.Leased
 	var want bytes.Buffer

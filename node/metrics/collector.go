@@ -56,12 +56,13 @@ var numbers = []number{
 }
 
 var (
-	info = describe("member_info", "Always 1. The labels name the member, its cluster and its version.", "member", "cluster", "version")
+	info = describe("member_info", "Always 1. The labels name the member, its cluster and its version.", "member", "cluster", "cluster_id", "version")
 	// reachable is missing on members that do not lead: they do not know.
 	reachable = describe("raft_reachable_voters", "Voters that answer the leader, with itself. Only the leader has it.")
 	expiry    = describe("certificate_expiration_timestamp_seconds", "When the member's certificate, or the first of its CAs, expires. Only a secured member has it.")
 	diskFree  = describe("disk_free_bytes", "Free space for the data directory; missing if it is not known.")
 	memory    = describe("memory_limit_bytes", "Memory limit of the garbage collector; missing if there is none.")
+	backup    = describe("last_backup_timestamp_seconds", "When the member was last told of a full backup; missing if it never was.")
 	requests  = describe("requests_total", "Requests from clients.", "method")
 	failures  = describe("request_failures_total", "Requests from clients that failed or were refused.", "reason")
 	syncs     = describe("disk_sync_duration_seconds", "Time of an fsync of Raft's log or vote.")
@@ -73,7 +74,7 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 	for _, n := range numbers {
 		to <- n.desc
 	}
-	for _, d := range []*prometheus.Desc{info, reachable, expiry, diskFree, memory, requests, failures, syncs, writes} {
+	for _, d := range []*prometheus.Desc{info, reachable, expiry, diskFree, memory, backup, requests, failures, syncs, writes} {
 		to <- d
 	}
 }
@@ -87,7 +88,11 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	for _, n := range numbers {
 		send(n.desc, n.kind, n.value(&s))
 	}
-	send(info, prometheus.GaugeValue, 1, c.node.Name(), s.Status.GetClusterName(), node.Version)
+	clusterID, clusterName := c.node.Cluster()
+	send(info, prometheus.GaugeValue, 1, c.node.Name(), clusterName, clusterID, node.Version)
+	if ms := s.Status.GetLastBackupMs(); ms != 0 {
+		send(backup, prometheus.GaugeValue, float64(ms)/1000)
+	}
 	if leads(&s) {
 		send(reachable, prometheus.GaugeValue, float64(s.ReachableVoters))
 	}

@@ -3,6 +3,7 @@ package metrics
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http/httptest"
@@ -77,14 +78,35 @@ func awaitReady(t *testing.T, n *node.Node) context.Context {
 	return ctx
 }
 
-func connect(t *testing.T, n *node.Node) kvv1.KVClient {
+func connect(t *testing.T, n *node.Node) kvv1.KVClient { return kvv1.NewKVClient(dial(t, n)) }
+
+func dial(t *testing.T, n *node.Node) *grpc.ClientConn {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:///"+n.KVAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	return kvv1.NewKVClient(conn)
+	return conn
+}
+
+func TestLastBackup(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		n := openNode(t, true, nil)
+		ctx := awaitReady(t, n)
+		if _, page := fetch(t, n, "/metrics"); strings.Contains(page, "kv_last_backup") {
+			t.Error("the metric exists before the first backup")
+		}
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
+		if _, err := kvv1.NewBackupsClient(dial(t, n)).RecordBackup(ctx, &kvv1.RecordBackupRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		want := fmt.Sprintf("\nkv_last_backup_timestamp_seconds %g\n", float64(time.Now().Unix()))
+		if _, page := fetch(t, n, "/metrics"); !strings.Contains(page, want) {
+			t.Errorf("no %q in\n%s", want, page)
+		}
+	})
 }
 
 func TestValues(t *testing.T) {
@@ -111,12 +133,13 @@ func TestValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, page := fetch(t, n, "/metrics")
+	clusterID, _ := n.Cluster()
 	for _, line := range []string{
 		"kv_raft_is_leader 1", "kv_raft_has_leader 1", "kv_raft_voters 1", "kv_raft_reachable_voters 1", "kv_raft_leader_changes_total 1",
 		"kv_keys 2", "kv_connections 1", `kv_requests_total{method="put"} 4`, `kv_request_failures_total{reason="EMPTY_KEY"} 2`,
 		`kv_request_failures_total{reason="QUOTA"} 0`, "kv_leases_limit 1e+06",
 		"kv_write_duration_seconds_count 3", `kv_write_duration_seconds_bucket{le="+Inf"} 3`,
-		`kv_member_info{cluster="kv",member="n1",version="` + node.Version + `"} 1`,
+		`kv_member_info{cluster="kv",cluster_id="` + clusterID + `",member="n1",version="` + node.Version + `"} 1`,
 	} {
 		if !strings.Contains(page, "\n"+line+"\n") {
 			t.Errorf("the metrics lack %s", line)
@@ -218,7 +241,7 @@ func names(t *testing.T) map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := make(map[string]bool)
+	names := map[string]bool{"kv_last_backup_timestamp_seconds": true} // see TestLastBackup
 	for _, f := range families {
 		if f.GetMetric()[0].GetHistogram() == nil {
 			names[f.GetName()] = true

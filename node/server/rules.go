@@ -65,6 +65,9 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 	case *kvv1.ListUsersRequest, *kvv1.RenewRequest:
 		return rule{class: normal}, nil
 
+	case *kvv1.BackupRequest, *kvv1.RecordBackupRequest:
+		return rule{class: normal}, nil
+
 	case *kvv1.StatusRequest:
 		if r.GetWaitMs() > 0 {
 			return rule{class: longLived, waits: true}, nil

@@ -99,6 +99,7 @@ const (
 	manyBehind = 1000                   // entries
 	slowCommit = 500 * time.Millisecond // of a write to the disks of a majority
 	longStall  = 500 * time.Millisecond // of one disk operation
+	oldBackup  = 26 * time.Hour         // a day, and time for a late start and the backup itself
 )
 
 // judge returns the findings about a cluster in which a commit took some time, or failed.
@@ -107,7 +108,27 @@ func judge(v view, took time.Duration, failed error) []finding {
 	for i := range v.Members {
 		findings = append(findings, v.judgeMember(i)...)
 	}
-	return slices.Concat(findings, v.judgeLimits(), v.judgeVersions())
+	return slices.Concat(findings, v.judgeLimits(), v.judgeBackups(), v.judgeVersions())
+}
+
+// judgeBackups returns the finding about the last full backup, none if there never was one.
+func (v view) judgeBackups() []finding {
+	var last time.Time
+	for _, own := range v.own {
+		if own.Err == nil && own.Value.LastBackup.After(last) {
+			last = own.Value.LastBackup
+		}
+	}
+	detail := "the last full one was at " + last.UTC().Format(time.RFC3339)
+	switch age := time.Since(last); {
+	case last.IsZero():
+		return nil
+	case age > oldBackup:
+		detail += fmt.Sprintf(", %d hours ago", int(age.Hours()))
+		return []finding{{warning, "backups", detail, "Run `kv backup -dir DIR -keep N` every day. If a job does that, check its log."}}
+	default:
+		return []finding{{ok, "backups", detail, ""}}
+	}
 }
 
 func (v view) judgeCommit(took time.Duration, failed error) finding {

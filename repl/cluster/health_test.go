@@ -47,8 +47,12 @@ func TestJudge(t *testing.T) {
 		failed error
 		want   []string // all findings that are not ok, by their beginning
 	}{
-		"healthy":   {want: nil},
-		"one fails": {change: func(v *view) { fail(v, 2, false) }, want: []string{"warning majority: 2 of 3 voters are reachable, 2 are needed; the next failure", "warning n3: connection refused; last contact 2.0 ms ago"}},
+		"healthy":              {want: nil},
+		"one fails":            {change: func(v *view) { fail(v, 2, false) }, want: []string{"warning majority: 2 of 3 voters are reachable, 2 are needed; the next failure", "warning n3: connection refused; last contact 2.0 ms ago"}},
+		"backups have stopped": {change: func(v *view) { v.own[1].Value.LastBackup = inDays(-2) }, want: []string{"warning backups: the last full one was at"}},
+		"one member has missed the last backup": {change: func(v *view) {
+			v.own[0].Value.LastBackup, v.own[1].Value.LastBackup = inDays(-1), inDays(-2)
+		}},
 		"no majority": {change: func(v *view) { fail(v, 1, false); fail(v, 2, false) }, failed: client.ErrNoQuorum,
 			want: []string{"bad writes: refused, since the leader has no majority", "bad majority: 1 of 3", "warning n2: connection refused", "warning n3: connection refused"}},
 		"no leader": {change: func(v *view) {

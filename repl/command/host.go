@@ -56,6 +56,39 @@ func (h *Host) WriteFile(name string, replace bool, write func(io.Writer) error)
 	return owner.WriteFile(name, owner.WriteOptions{}, write)
 }
 
+// EnsureDir returns the names of the regular files in a directory, in order. It creates a missing directory, with mode 0700.
+func (h *Host) EnsureDir(dir string) (files []string, err error) {
+	if h == nil {
+		return nil, errNoHost
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, plain(err)
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.Type().IsRegular() {
+			files = append(files, e.Name())
+		}
+	}
+	return files, plain(err)
+}
+
+// Remove deletes a file.
+func (h *Host) Remove(name string) error {
+	if h == nil {
+		return errNoHost
+	}
+	return plain(os.Remove(name))
+}
+
+// OpenRegular is Open for a file that must not be a pipe or a device, which may block or lose what is read.
+func (h *Host) OpenRegular(name string) (*os.File, error) {
+	if info, err := os.Stat(name); h != nil && err == nil && !info.Mode().IsRegular() {
+		return nil, fmt.Errorf("%q is not a regular file", name)
+	}
+	return h.Open(name)
+}
+
 // Shell returns a call of the operating system's shell, which the caller runs. args are the $1, $2 … of line.
 func (h *Host) Shell(line string, args ...string) (*exec.Cmd, error) {
 	if h == nil {

@@ -6,60 +6,190 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"iter"
 	"time"
 
+	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
-	"kv/repl/internal/keyfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
 var backupCommand = &command.Command{
-	Name: "backup", Args: "FILE [PREFIX]", Help: "Save keys to a file.",
+	Name: "backup", Args: "[FILE] [PREFIX]", Help: "Save keys, or a whole cluster, to a file.",
 	More: "The file contains all keys, or those that begin with PREFIX, as of one revision: lines of JSON and a\n" +
 		"checksum. Only you can read it, and an existing file is replaced only once the backup is complete.\n" +
 		"Keys with a lease are skipped. With -stale, a backup also works without a majority. If FILE is -,\n" +
-		"the backup goes to standard output.",
-	Example:      "backup users.kv user/",
-	MoreExamples: []string{"backup all.kv -rev 12 -force", "backup n2.kv -stale -at n2"},
+		"the backup goes to standard output.\n\n" +
+		"A full backup needs an admin, and `kv init -from` makes a new cluster of it. From the first one on,\n" +
+		"`health` warns if there is none for 26 hours.",
+	Example: "backup users.kv user/",
+	MoreExamples: []string{
+		"backup all.kv -rev 12 -force", "backup n2.kv -stale -at n2", "backup full.kv -full", "backup full.kv -verify", "backup -dir backups -keep 7",
+	},
 	New: func(f *flag.FlagSet) command.Run {
-		var r read
-		r.define(f)
-		force := f.Bool("force", false, "replace an existing file")
+		var b saver
+		b.define(f)
+		f.BoolVar(&b.force, "force", false, "replace an existing file")
+		f.BoolVar(&b.full, "full", false, "also save leases with their keys, users and limits")
+		dir := f.String("dir", "", "save a full backup in `DIR`, named for the cluster and the time")
+		var keep uint64
+		command.Value(f, &keep, "keep", "with -dir, delete all but the newest `N` backups of this cluster", command.Uint)
+		verify := f.Bool("verify", false, "only check FILE; needs no cluster")
 		rangeOf := rangeFlags(f)
-		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			keys, err := rangeOf(command.First(args[1:]))
-			if err != nil {
+		return func(ctx context.Context, env *command.Env, args []string) (_ any, err error) {
+			if err := checkBackupLine(f, args, *verify, b.full, *dir, keep); err != nil {
 				return nil, err
 			}
-			var saved backup.Summary
-			var size byteCount
-			write := func(w io.Writer) error {
-				o, err := r.saving(ctx, env, keys)
-				if err != nil {
-					return err
-				}
-				if env.Screen && args[0] != "-" { // a scheduled backup that succeeds prints no remarks
-					o.Progress = progress(env, "saved")
-					defer endProgress(env)
-				}
-				if saved, err = backup.Write(ctx, backup.Of(env.Client), io.MultiWriter(w, &size), o); err == nil {
-					noteSaved(env, saved)
-				}
-				return err
+			switch {
+			case *verify:
+				return verifyBackup(ctx, env, args[0])
+			case *dir != "":
+				b.full = true
+				return b.toDir(ctx, env, *dir, keep)
+			}
+			if b.keys, err = rangeOf(command.First(args[1:])); err != nil {
+				return nil, err
 			}
 			if args[0] == "-" {
-				return print.Stream(write), nil
+				return b.toStream(ctx, env), nil
 			}
-			err = writeFile(env, args[0], *force, write)
-			return savedKeys{
-				File: args[0], Keys: saved.Count, Skipped: saved.Leased, LeftOut: saved.Leased,
-				Revision: saved.Revision, Bytes: size, StaleAt: saved.StaleAt,
-			}, err
+			return b.toFile(ctx, env, args[0])
 		}
 	},
+}
+
+// checkBackupLine returns an error for flags and arguments that exclude each other.
+func checkBackupLine(f *flag.FlagSet, args []string, verify, full bool, dir string, keep uint64) error {
+	partial := len(args) > 1 || command.Given(f, "from", "to", "rev", "stale")
+	switch {
+	case verify && (len(args) != 1 || partial || full || command.Given(f, "dir", "keep", "force", "at")):
+		return command.Misuse("-verify takes one FILE and nothing else")
+	case (len(args) == 0) == (dir == ""):
+		return command.Misuse("give either FILE or -dir DIR")
+	case command.Given(f, "keep") && (dir == "" || keep == 0):
+		return command.Misuse("-keep needs -dir, and a number of at least 1")
+	case partial && (full || dir != ""):
+		return command.Misuse("a full backup has all keys as they are now, so it takes no PREFIX, -rev or -stale")
+	}
+	return nil
+}
+
+// saver makes one backup.
+type saver struct {
+	read
+	keys        client.Range
+	full, force bool
+	began       time.Time // zero is when the keys are read
+
+	// The result of write.
+	saved backup.Summary
+	size  byteCount
+}
+
+func (b *saver) write(ctx context.Context, env *command.Env, w io.Writer, showProgress bool) error {
+	o, err := b.saving(ctx, env, b.keys)
+	if err != nil {
+		return err
+	}
+	o.Full, o.Time = b.full, b.began
+	if showProgress {
+		o.Progress = progress(env, "saved")
+		defer endProgress(env)
+	}
+	b.saved, err = backup.Write(ctx, backup.Of(env.Client), io.MultiWriter(w, &b.size), o)
+	switch {
+	case b.full && errors.Is(err, client.ErrUnsupported):
+		return client.ErrUnsupported.Withf("etcd has no full backup; `backup FILE` saves its keys, and `etcdctl snapshot save` all")
+	case b.full && errors.Is(err, client.ErrPermissionDenied):
+		return client.ErrPermissionDenied.Withf("a full backup has the users, so it needs an admin; `backup FILE PREFIX` saves keys that you may read")
+	}
+	return err
+}
+
+// finish ends a backup that is safe. A scheduled one that succeeds prints no remarks.
+func (b *saver) finish(ctx context.Context, env *command.Env) {
+	noteSaved(env, b.saved)
+	if !b.full {
+		return
+	}
+	if err := env.Client.RecordBackup(ctx); err != nil {
+		env.Note("warning: the backup is complete, but no member has recorded that for `health`: %v", err)
+	}
+}
+
+func (b *saver) toStream(ctx context.Context, env *command.Env) print.Stream {
+	return func(w io.Writer) error {
+		err := b.write(ctx, env, w, false)
+		if err == nil {
+			b.finish(ctx, env)
+		}
+		return err
+	}
+}
+
+func (b *saver) toFile(ctx context.Context, env *command.Env, name string) (any, error) {
+	err := writeFile(env, name, b.force, func(w io.Writer) error {
+		if err := b.write(ctx, env, w, env.Screen); err != nil {
+			return err
+		}
+		return b.mayReplace(env.Host, name)
+	})
+	if err == nil {
+		b.finish(ctx, env)
+	}
+	if b.full {
+		return b.fullAnswer(name), err
+	}
+	s := b.saved
+	return savedKeys{File: name, Keys: s.Count, Skipped: s.Leased, LeftOut: s.Leased, Revision: s.Revision, Bytes: b.size, StaleAt: s.StaleAt}, err
+}
+
+// mayReplace returns an error if a file is a good backup, and the new one looks like that of a member that has lost data.
+// Such a member cannot always know: it may have founded a new cluster, which its old one has not called yet.
+func (b *saver) mayReplace(host *command.Host, name string) error {
+	now := b.saved
+	head, err := readHead(host, name)
+	if err != nil || head.ClusterID == now.ClusterID && b.revision != 0 {
+		return nil
+	}
+	behind, same := now.Revision < head.Revision, now.ClusterID == head.ClusterID
+	if !behind && (same || now.Count > 0) { // the successor of a cluster continues above its revision
+		return nil
+	}
+	old, err := verifyFile(host, name)
+	if err != nil || !same && 2*now.Count >= old.Count {
+		return nil
+	}
+	return fmt.Errorf("%s has %s, but the new backup only %s; if the member has lost data, read from another one, and otherwise move that file away",
+		name, describe(old), describe(now))
+}
+
+func describe(s backup.Summary) string {
+	return fmt.Sprintf("%s of cluster %s at revision %d", print.Count(s.Count, "key"), syntax.Quote(s.ClusterID), s.Revision)
+}
+
+// readHead returns the header of a backup, without checking the rest.
+func readHead(host *command.Host, name string) (backup.Head, error) {
+	f, err := host.OpenRegular(name)
+	if err != nil {
+		return backup.Head{}, err
+	}
+	defer f.Close()
+	r, err := backup.NewReader(f)
+	if err != nil {
+		return backup.Head{}, err
+	}
+	return r.Head(), nil
+}
+
+func verifyFile(host *command.Host, name string) (backup.Summary, error) {
+	f, err := host.OpenRegular(name)
+	if err != nil {
+		return backup.Summary{}, err
+	}
+	defer f.Close()
+	return backup.Verify(f)
 }
 
 // byteCount counts what is written to it.
@@ -70,7 +200,12 @@ func (n *byteCount) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// savedKeys is the answer to a backup.
+func (b *saver) fullAnswer(name string) savedCluster {
+	s := b.saved
+	return savedCluster{File: name, Keys: s.Count, Leases: s.Leases, Users: s.Users, Revision: s.Revision, Bytes: b.size}
+}
+
+// savedKeys is the answer to a backup of keys.
 type savedKeys struct {
 	File     string    `json:"file" csv:"1"`
 	Keys     uint64    `json:"keys" csv:"2"`
@@ -90,114 +225,71 @@ func (s savedKeys) Text() string {
 // Plain implements print.Plainer.
 func (s savedKeys) Plain() string { return fmt.Sprint(s.Keys) }
 
-var restore = &command.Command{
-	Name: "restore", Args: "FILE", Help: "Load keys from a backup.", Writes: true,
-	More: "Puts the keys that differ from the backup, and deletes those that are not in it. Keys with a lease are\n" +
-		"skipped, and a backup of a PREFIX changes only keys with that prefix. Each transaction makes up to 64\n" +
-		"changes, so other clients may see a part of a larger restore. If FILE is -, the backup comes from\n" +
-		"standard input.",
-	Example:      "restore users.kv -dry-run",
-	MoreExamples: []string{"restore users.kv -y"},
-	New: func(f *flag.FlagSet) command.Run {
-		dryRun := f.Bool("dry-run", false, "only show what would change")
-		yes := f.Bool("y", false, "do not ask")
-		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			plan, err := planOf(ctx, env, args[0])
-			if err != nil {
-				return nil, err
-			}
-			if *dryRun {
-				env.Note("%s", summary(plan))
-				return differences(plan), nil
-			}
-			defer plan.Close() // an error concerns a temporary file that was deleted already
-			if plan.Changes() > 0 && !*yes && !env.Confirm(summary(plan)+" Restore?") {
-				return command.Unchanged, nil
-			}
-			r, err := apply(ctx, env, plan)
-			noteRestored(env, plan, r)
-			return restored{
-				Put: r.Put, Deleted: r.Delete, written: writtenOf(r.Header),
-				Unchanged: plan.Same, Same: plan.Same, Skipped: plan.Leased, LeftAlone: plan.Leased,
-			}, err
-		}
-	},
+// savedCluster is the answer to a full backup.
+type savedCluster struct {
+	File     string    `json:"file"`
+	Keys     uint64    `json:"keys"`
+	Leases   uint64    `json:"leases"`
+	Users    uint64    `json:"users"`
+	Revision uint64    `json:"revision"`
+	Bytes    byteCount `json:"bytes"`
+	Deleted  uint64    `json:"deleted"` // older files
+	timed
 }
 
-// planOf compares a backup with the keys of the cluster.
-func planOf(ctx context.Context, env *command.Env, name string) (*backup.Plan, error) {
+// Text implements print.Texter.
+func (s savedCluster) Text() string {
+	text := fmt.Sprintf("OK  %s saved in %s  revision %d", contents(s.Keys, s.Leases, s.Users), syntax.Quote(s.File), s.Revision)
+	if s.Deleted > 0 {
+		text += "  " + print.Count(s.Deleted, "older file") + " deleted"
+	}
+	return text
+}
+
+// Plain implements print.Plainer.
+func (s savedCluster) Plain() string { return fmt.Sprint(s.Keys) }
+
+func contents(keys, leases, users uint64) string {
+	return print.Count(keys, "key") + ", " + print.Count(leases, "lease") + " and " + print.Count(users, "user")
+}
+
+func verifyBackup(ctx context.Context, env *command.Env, name string) (any, error) {
 	in, err := open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
-	defer endProgress(env)
-	var head firstBytes
-	plan, err := backup.NewPlan(ctx, backup.Of(env.Client), io.TeeReader(in, &head), progress(env, "compared"))
-	if errors.Is(err, backup.ErrNoBackup) && keyfile.Recognizes(name, head) {
-		err = fmt.Errorf("%w; `import %s` puts its keys", err, syntax.Quote(name))
+	s, err := backup.Verify(in)
+	if err != nil {
+		return nil, err
 	}
-	return plan, err
+	return verified{
+		File: name, Full: s.Full, Cluster: s.Cluster, ClusterID: s.ClusterID, Time: s.Time.Format(time.RFC3339),
+		Revision: s.Revision, Keys: s.Count, Leases: s.Leases, Users: s.Users,
+	}, nil
 }
 
-// firstBytes keeps the beginning of what is written to it.
-type firstBytes []byte
-
-// Write implements io.Writer.
-func (f *firstBytes) Write(p []byte) (int, error) {
-	const most = 4 << 10
-	*f = append(*f, p[:min(len(p), most-len(*f))]...)
-	return len(p), nil
-}
-
-// summary says what a restore changes.
-func summary(p *backup.Plan) string {
-	b := p.Backup
-	text := fmt.Sprintf("The backup has %s of cluster %s at revision %d, from %s.", print.Count(b.Count, "key"), syntax.Quote(b.Cluster), b.Revision, b.Time.Format(time.RFC3339))
-	if b.ClusterID != p.Present.ClusterID {
-		text += " This is another cluster."
-	}
-	return text + fmt.Sprintf(" %s to put, %d to delete, %d unchanged, %d skipped because of a lease.", print.Count(p.Put, "key"), p.Delete, p.Same, p.Leased)
-}
-
-// difference is a key that a restore changes.
-type difference struct {
-	Change   print.State `json:"change" csv:"1"`
-	Key      print.Bytes `json:"key" csv:"2"`
-	Value    print.Bytes `json:"value" csv:"3" print:"null"`
-	Revision uint64      `json:"mod_revision" csv:"4" print:"null" head:"-"` // of the key in the cluster
-}
-
-// differences yields what a plan changes, and closes it.
-func differences(p *backup.Plan) iter.Seq2[difference, error] {
-	return func(yield func(difference, error) bool) {
-		defer p.Close()
-		for d, err := range p.All() {
-			next := difference{typePut, print.Bytes(d.Key), d.Value, d.ModRevision}
-			if d.Kind == backup.Delete {
-				next.Change, next.Value = typeDelete, nil
-			}
-			if !yield(next, err) || err != nil {
-				return
-			}
-		}
-	}
-}
-
-// restored is the answer to a restore.
-type restored struct {
-	Put       uint64 `json:"put" csv:"1"`
-	Deleted   uint64 `json:"deleted" csv:"2"`
-	Unchanged uint64 `json:"unchanged"`
-	Skipped   uint64 `json:"skipped"` // keys with a lease
-	written
-	Same      uint64 `json:"same" csv:"3"`              // the same as Unchanged
-	LeftAlone uint64 `json:"left_alone" csv:"4"`        // the same as Skipped
-	Meanwhile uint64 `json:"changed_meanwhile" csv:"5"` // always 0: a restore that others interfere with fails
-	timed
+// verified is the answer to the check of a backup.
+type verified struct {
+	File      string `json:"file"`
+	Full      bool   `json:"full"`
+	Cluster   string `json:"cluster"`
+	ClusterID string `json:"cluster_id"`
+	Time      string `json:"time"`
+	Revision  uint64 `json:"revision"`
+	Keys      uint64 `json:"keys"`
+	Leases    uint64 `json:"leases"`
+	Users     uint64 `json:"users"`
 }
 
 // Text implements print.Texter.
-func (r restored) Text() string {
-	return r.text(fmt.Sprintf("OK  %s put  %d deleted  %d unchanged  %d skipped", print.Count(r.Put, "key"), r.Deleted, r.Unchanged, r.Skipped))
+func (v verified) Text() string {
+	what := "a backup of " + print.Count(v.Keys, "key")
+	if v.Full {
+		what = "a full backup of " + contents(v.Keys, v.Leases, v.Users)
+	}
+	return fmt.Sprintf("OK  %s  cluster %s  revision %d  %s", what, syntax.Quote(v.Cluster), v.Revision, v.Time)
 }
+
+// Plain implements print.Plainer.
+func (v verified) Plain() string { return fmt.Sprint(v.Keys) }

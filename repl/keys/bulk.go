@@ -52,7 +52,7 @@ func noteSaved(env *command.Env, s backup.Summary) {
 	if s.StaleAt != "" {
 		env.Note("%s answered from its own state, which may be old.", s.StaleAt)
 	}
-	if s.Leased > 0 {
+	if s.Leased > 0 && !s.Full {
 		env.Note("Skipped %s with a lease.", print.Count(s.Leased, "key"))
 	}
 }

@@ -46,6 +46,8 @@ type Config struct {
 	Running func() (*Member, error)
 	// Resources returns what a member with a state can run out of.
 	Resources func(fsm.Stats) *kvv1.Resources
+	// LastBackup returns the Unix time of the last full backup in milliseconds, 0 for none.
+	LastBackup func() int64
 }
 
 // Member has the parts of a member that operators inspect or control.

@@ -81,6 +81,7 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	resp.OldestRevision, resp.HistoryChanges, resp.HistoryBytes = state.Oldest, uint64(state.HistoryChanges), state.HistoryBytes
 	resp.Leases, resp.Sessions = uint64(state.Leases), uint64(state.Sessions)
 	resp.Resources = s.cfg.Resources(state)
+	resp.LastBackupMs = s.cfg.LastBackup()
 	resp.Watches = uint64(m.Watches.Watches())
 	return resp, nil
 }

@@ -255,7 +255,9 @@ type StatusResponse struct {
 	ProtocolVersion uint32 `protobuf:"varint,24,opt,name=protocol_version,json=protocolVersion,proto3" json:"protocol_version,omitempty"`
 	ClusterVersion  uint32 `protobuf:"varint,25,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	// Absent before kv 0.3.0, and while the node has no cluster.
-	Resources     *Resources `protobuf:"bytes,26,opt,name=resources,proto3" json:"resources,omitempty"`
+	Resources *Resources `protobuf:"bytes,26,opt,name=resources,proto3" json:"resources,omitempty"`
+	// Unix time of the last full backup that this member was told of; 0 for none.
+	LastBackupMs  int64 `protobuf:"varint,30,opt,name=last_backup_ms,json=lastBackupMs,proto3" json:"last_backup_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -470,6 +472,13 @@ func (x *StatusResponse) GetResources() *Resources {
 		return x.Resources
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetLastBackupMs() int64 {
+	if x != nil {
+		return x.LastBackupMs
+	}
+	return 0
 }
 
 // Resources is what a member can run out of.
@@ -2372,7 +2381,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x13kv/v1/cluster.proto\x12\x05kv.v1\x1a\x11kv/v1/event.proto\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"K\n" +
 	"\rStatusRequest\x12\x17\n" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
-	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xd0\a\n" +
+	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xf6\a\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2403,7 +2412,8 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\twanted_by\x18\x17 \x01(\tR\bwantedBy\x12)\n" +
 	"\x10protocol_version\x18\x18 \x01(\rR\x0fprotocolVersion\x12'\n" +
 	"\x0fcluster_version\x18\x19 \x01(\rR\x0eclusterVersion\x12.\n" +
-	"\tresources\x18\x1a \x01(\v2\x10.kv.v1.ResourcesR\tresources\"\xef\x03\n" +
+	"\tresources\x18\x1a \x01(\v2\x10.kv.v1.ResourcesR\tresources\x12$\n" +
+	"\x0elast_backup_ms\x18\x1e \x01(\x03R\flastBackupMs\"\xef\x03\n" +
 	"\tResources\x12+\n" +
 	"\x0fdisk_free_bytes\x18\x01 \x01(\x04H\x00R\rdiskFreeBytes\x88\x01\x01\x12*\n" +
 	"\x11disk_needed_bytes\x18\x02 \x01(\x04R\x0fdiskNeededBytes\x12!\n" +

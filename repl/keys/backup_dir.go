@@ -1,0 +1,113 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"kv/repl/command"
+)
+
+// A directory of backups has files NAME-ID-TIME.kv, of any number of clusters. Those of one cluster sort by their time.
+const (
+	stampLayout  = "20060102T150405.000Z"
+	stampPattern = `-\d{8}T\d{6}\.\d{3}Z\.kv$`
+)
+
+var unsafeInName = regexp.MustCompile(`^-|[^\w-]`)
+
+// fileSafe returns the name or ID of a cluster as a part of a file name.
+func fileSafe(text string) string {
+	text = unsafeInName.ReplaceAllString(text, "_")
+	return text[:min(len(text), 64)]
+}
+
+// matching returns the paths of the files whose names are a pattern and a time, the newest first.
+func matching(dir string, files []string, pattern string) (paths []string) {
+	name := regexp.MustCompile("^" + pattern + stampPattern)
+	for _, file := range files {
+		if name.MatchString(file) {
+			paths = append(paths, filepath.Join(dir, file))
+		}
+	}
+	stamp := func(path string) string { return path[strings.LastIndexByte(path, '-'):] }
+	slices.SortFunc(paths, func(a, b string) int { return strings.Compare(stamp(b), stamp(a)) })
+	return paths
+}
+
+// toDir saves a new file, and reads it back. Only then it deletes the cluster's files beyond the newest keep; 0 keeps all.
+func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep uint64) (any, error) {
+	files, err := env.Host.EnsureDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	m, err := env.Client.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	b.began = time.Now()
+	cluster := fileSafe(m.ClusterName) + "-" + fileSafe(m.ClusterID)
+	name := filepath.Join(dir, cluster+"-"+b.began.UTC().Format(stampLayout)+".kv")
+	own, namesakes := matching(dir, files, cluster), matching(dir, files, fileSafe(m.ClusterName)+`-\w+`)
+	err = env.Host.WriteFile(name, false, func(w io.Writer) error {
+		switch err := b.write(ctx, env, w, env.Screen); {
+		case err != nil:
+			return err
+		case b.saved.ClusterID != m.ClusterID: // a member knows it only once it has applied its log
+			return errors.New("the cluster has just started; try again")
+		case len(own) > 0:
+			return b.mayReplace(env.Host, own[0])
+		case len(namesakes) > 0 && b.saved.Count == 0: // with keys it may be a second cluster, and deletes none of their files
+			return b.mayReplace(env.Host, namesakes[0])
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := verifyFile(env.Host, name); err != nil {
+		return nil, errors.Join(fmt.Errorf("cannot read %s back: %w", name, err), env.Host.Remove(name))
+	}
+	b.finish(ctx, env)
+	answer := b.fullAnswer(name)
+	if keep > 0 {
+		answer.Deleted, err = b.prune(env.Host, own, keep-1)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s is complete, but an older backup cannot be deleted: %w", name, err)
+	}
+	return answer, err
+}
+
+// prune deletes older backups of the cluster except for the first keep. A file that only has the name of one stays. So does
+// the last backup that has keys: all keys may have been deleted by mistake.
+func (b *saver) prune(host *command.Host, older []string, keep uint64) (deleted uint64, _ error) {
+	hasKeys := b.saved.Count > 0
+	for _, name := range older {
+		if head, err := readHead(host, name); err != nil || !head.Full || head.ClusterID != b.saved.ClusterID {
+			continue
+		}
+		needed := false
+		if !hasKeys {
+			s, _ := verifyFile(host, name) // a damaged one has no keys
+			hasKeys, needed = s.Count > 0, s.Count > 0
+		}
+		switch {
+		case keep > 0:
+			keep--
+		case !needed:
+			if err := host.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return deleted, err
+			}
+			deleted++
+		}
+	}
+	return deleted, nil
+}

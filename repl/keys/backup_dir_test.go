@@ -1,0 +1,86 @@
+package keys_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/node/testsched"
+	"kv/repl/internal/transcript"
+	"kv/repl/print"
+	"kv/repl/script"
+)
+
+func TestBackupDirectory(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		dir := filepath.Join(t.TempDir(), "new")
+		files := func() []string {
+			all, _ := filepath.Glob(filepath.Join(dir, "*"))
+			return all
+		}
+		save := func(s *script.Session) (added string) {
+			t.Helper()
+			time.Sleep(time.Second)
+			before := files()
+			must(t, s, "backup -keep 2 -dir "+dir)
+			return slices.DeleteFunc(files(), func(name string) bool { return slices.Contains(before, name) })[0]
+		}
+		expect := func(want ...string) {
+			t.Helper()
+			if slices.Sort(want); !slices.Equal(files(), want) {
+				t.Fatalf("the directory has\n%q, want\n%q", files(), want)
+			}
+		}
+		s, other := transcript.Start(t, table, 3), transcript.Start(t, table, 1)
+		must(t, s, "put a 1; put b 2")
+		first := save(s)
+		for _, member := range []string{"n1", "n2", "n3"} {
+			if status, err := s.Env.Client.Status(t.Context(), member); err != nil || time.Since(status.LastBackup) > time.Second {
+				t.Errorf("%s has the last backup at %v, %v", member, status.LastBackup, err)
+			}
+		}
+		notes := strings.Replace(first, "-2000", "-1999", 1)
+		if err := os.WriteFile(notes, []byte("no backup"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		save(s)
+		third, fourth := save(s), save(s)
+		expect(notes, third, fourth)
+
+		if code, text := run(t, other, "backup -keep 1 -dir "+dir); code != print.ExitFailed || !strings.Contains(text, "has 2 keys") {
+			t.Errorf("an empty cluster with the same name: exit code %d, %s", code, text)
+		}
+		must(t, other, "put c 3")
+		foreign := save(other)
+		expect(notes, third, fourth, foreign)
+
+		must(t, s, "delete a; delete b")
+		save(s)
+		sixth, seventh := save(s), save(s)
+		expect(notes, foreign, fourth, sixth, seventh) // the fourth is the last one with keys
+	})
+}
+
+// The member that a job reads from has lost its data and founded a new cluster, which has got a key since.
+func TestGoodBackupIsNotReplaced(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		name := filepath.Join(t.TempDir(), "nightly.kv")
+		old, wiped := transcript.Start(t, table, 1), transcript.Start(t, table, 1)
+		must(t, old, "put a 1; put b 2; put c 3; backup "+name)
+		good, _ := os.ReadFile(name)
+		for _, line := range []string{"backup -force ", "backup -full -force ", "backup -stale -force ", "put x 1; backup -force "} {
+			code, text := run(t, wiped, line+name)
+			if now, _ := os.ReadFile(name); code != print.ExitFailed || !strings.Contains(text, "has 3 keys") || !bytes.Equal(now, good) {
+				t.Errorf("%s: exit code %d, %s", line, code, text)
+			}
+		}
+		must(t, old, "backup -force -rev 3 "+name)
+		must(t, wiped, "restore -y "+name+"; backup -force "+name)
+	})
+}

@@ -1,4 +1,5 @@
-# Alert rules for Prometheus. Each member of a cluster is one target of the job "kv".
+# Alert rules for Prometheus. Each member is one target of the job "kv", which may have several clusters.
+# A rule that compares members gets their cluster from kv_member_info.
 # `make alerts` tests them with alerts_test.yml.
 groups:
   - name: kv
@@ -10,11 +11,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer."
       - alert: KVClusterDown
-        expr: absent(kv_raft_has_leader{job="kv"} == 1)
+        # A target that is down belongs to the cluster that it had last, for a day. The last line needs no such memory.
+        expr: |
+          (
+            group by (job, cluster, cluster_id) (
+              kv_member_info{cluster_id!=""}
+              or topk by (job, instance) (1, max_over_time(timestamp(kv_member_info{cluster_id!=""})[1d:1m])) and on (job, instance) up == 0
+            )
+            unless group by (job, cluster, cluster_id) (kv_member_info and on (job, instance) kv_raft_has_leader == 1)
+          )
+          or on () absent(kv_raft_has_leader{job="kv"} == 1)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No member answers and knows a leader. The cluster accepts no writes."
+          summary: "No member {{ with $labels.cluster }}of {{ . }} {{ end }}answers and knows a leader. The cluster accepts no writes."
       - alert: KVNoLeader
         expr: kv_raft_has_leader == 0
         for: 30s
@@ -36,8 +46,13 @@ groups:
         # A follower's own commit index ends with its log, so it is compared with the others. They are scraped at other
         # moments, which under load are thousands of entries apart: it must only have what they had a minute ago.
         expr: |
-          max by (job) (kv_raft_applied_index offset 1m) - on (job) group_right kv_raft_applied_index > 0 and kv_raft_voters > 0
-          or kv_raft_commit_index - kv_raft_applied_index > 10000
+          max by (job, cluster, cluster_id) (
+            kv_raft_applied_index offset 1m * on (job, instance) group_left (cluster, cluster_id) kv_member_info offset 1m
+          )
+          - on (job, cluster, cluster_id) group_right ()
+          (kv_raft_applied_index * on (job, instance) group_left (cluster, cluster_id) kv_member_info) > 0
+          and on (job, instance) kv_raft_voters > 0
+          or on (job, instance) kv_raft_commit_index - kv_raft_applied_index > 10000
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -107,3 +122,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }}, or of one of its CAs, expires in {{ $value | humanizeDuration }}."
+      - alert: KVBackupsStopped
+        # A member that was down or has joined since lacks the last backup. A cluster that never had one has no such metric.
+        expr: |
+          time() - max by (job, cluster, cluster_id) (
+            kv_last_backup_timestamp_seconds * on (job, instance) group_left (cluster, cluster_id) kv_member_info
+          ) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last full backup of {{ $labels.cluster }} was {{ $value | humanizeDuration }} ago."

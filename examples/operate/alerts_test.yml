@@ -60,7 +60,7 @@ tests:
           - exp_labels: {severity: warning, job: kv, instance: n1}
             exp_annotations: {summary: "n1 saw 6 new leaders in 15 minutes. Check the disks, the network and the load."}
 
-  - name: n1 stops to follow; n2 is scraped earlier than the leader n3; n4 has no cluster yet
+  - name: n1 stops to follow; n2 is scraped earlier than the leader n3; n4 has no cluster yet; m1 is of another cluster
     interval: 15s
     input_series:
       - {series: 'kv_raft_applied_index{job="kv", instance="n1"}', values: 0+50000x20 1000000x20}
@@ -72,12 +72,19 @@ tests:
       - {series: 'kv_raft_voters{job="kv", instance="n2"}', values: 3x40}
       - {series: 'kv_raft_voters{job="kv", instance="n3"}', values: 3x40}
       - {series: 'kv_raft_voters{job="kv", instance="n4"}', values: 0x40}
+      - {series: 'kv_raft_applied_index{job="kv", instance="m1"}', values: 7x40}
+      - {series: 'kv_raft_voters{job="kv", instance="m1"}', values: 1x40}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="kv", cluster_id="a"}', values: 1x40}
+      - {series: 'kv_member_info{job="kv", instance="n2", cluster="kv", cluster_id="a"}', values: 1x40}
+      - {series: 'kv_member_info{job="kv", instance="n3", cluster="kv", cluster_id="a"}', values: 1x40}
+      - {series: 'kv_member_info{job="kv", instance="n4", cluster="", cluster_id=""}', values: 1x40}
+      - {series: 'kv_member_info{job="kv", instance="m1", cluster="kv", cluster_id="b"}', values: 1x40}
     alert_rule_test:
       - {eval_time: 5m, alertname: KVApplyLag}
       - eval_time: 9m
         alertname: KVApplyLag
         exp_alerts:
-          - exp_labels: {severity: warning, job: kv, instance: n1}
+          - exp_labels: {severity: warning, job: kv, instance: n1, cluster: kv, cluster_id: a}
             exp_annotations: {summary: "n1 lacks 645000 committed entries or more."}
 
   - name: a member applies slowly
@@ -230,3 +237,40 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: kv, instance: n1}
             exp_annotations: {summary: "The certificate of n1, or of one of its CAs, expires in 13d 23h 50m 0s."}
+
+  - name: one of two clusters goes down; its target returns with a restored cluster
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kv", instance="m1"}', values: 1x60}
+      - {series: 'kv_raft_has_leader{job="kv", instance="m1"}', values: 1x60}
+      - {series: 'kv_member_info{job="kv", instance="m1", cluster="shop", cluster_id="b"}', values: 1x60}
+      - {series: 'up{job="kv", instance="n1"}', values: 1x8 0x20 1x30}
+      - {series: 'kv_raft_has_leader{job="kv", instance="n1"}', values: 1x8 stale _x20 1x30}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="billing", cluster_id="a"}', values: 1x8 stale}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="billing", cluster_id="c"}', values: _x30 1x30}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: KVClusterDown}
+      - eval_time: 5m
+        alertname: KVClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kv, cluster: billing, cluster_id: a}
+            exp_annotations: {summary: "No member of billing answers and knows a leader. The cluster accepts no writes."}
+      - {eval_time: 10m, alertname: KVClusterDown}
+
+  - name: the backups of billing stop; m2 has missed the last one of shop; test never had one
+    interval: 4m
+    input_series:
+      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="n1"}', values: 0x420}
+      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="m1"}', values: 0x359 86400x60}
+      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="m2"}', values: 0x420}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="billing", cluster_id="a"}', values: 1x420}
+      - {series: 'kv_member_info{job="kv", instance="m1", cluster="shop", cluster_id="b"}', values: 1x420}
+      - {series: 'kv_member_info{job="kv", instance="m2", cluster="shop", cluster_id="b"}', values: 1x420}
+      - {series: 'kv_member_info{job="kv", instance="t1", cluster="test", cluster_id="c"}', values: 1x420}
+    alert_rule_test:
+      - {eval_time: 26h, alertname: KVBackupsStopped}
+      - eval_time: 27h
+        alertname: KVBackupsStopped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kv, cluster: billing, cluster_id: a}
+            exp_annotations: {summary: "The last full backup of billing was 1d 3h 0m 0s ago."}

@@ -40,7 +40,7 @@ const (
 // the ports and the addresses are those of the last start with the same data directory, if there was one.
 type Config struct {
 	// Name is the member's unique name, NODE_ID. Letters, digits and ._- only.
-	// Default: node-<RAFT_PORT>, and node-<RAFT_PORT>-<HOST> for a node that joins from another host with a token.
+	// Default: node-<RAFT_PORT>, and node-<RAFT_PORT>-<HOST> for a node that joins from another host with a token or Peers.
 	Name string
 	// DataDir is the data directory. Only one process can use it at a time.
 	DataDir string
@@ -62,7 +62,13 @@ type Config struct {
 
 	// Bootstrap creates a cluster with this node as its only member, unless DataDir belongs to one already.
 	Bootstrap bool
-	// ClusterName is the name of a cluster that Bootstrap creates. Default: DefaultCluster.
+	// Peers are the client addresses that some or all nodes of the cluster advertise: HOST:PORT, or HOST for KVPort. A node
+	// without a cluster joins theirs by itself, in place of the member with its name and address. If they have none, it waits
+	// for Init. Peers excludes Bootstrap and Token.
+	Peers []string
+	// SecretFile has the output of NewSecret. A secured cluster needs it with Peers. It is read once.
+	SecretFile string
+	// ClusterName is the name of a cluster that Bootstrap or Init creates. Default: DefaultCluster.
 	ClusterName string
 	// MaxClusterVersion keeps the cluster from rising above a version while this node is a member, so that
 	// members can go back to an older release. It cannot lower the version. Default: ProtocolVersion.

@@ -58,7 +58,7 @@ func (c Config) withDefaults(id storage.Identity) Config {
 // same ports as the first member, so its name has the host, too.
 func (c Config) defaultName(host string) string {
 	name := fmt.Sprintf("node-%d", c.RaftPort)
-	if c.Token == "" || host == DefaultHost {
+	if c.Token == "" && len(c.Peers) == 0 || host == DefaultHost {
 		return name
 	}
 	return fmt.Sprintf("%s-%.50s", name, strings.NewReplacer(":", "_", "%", "_").Replace(host))

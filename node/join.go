@@ -38,9 +38,39 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 		n.wait()
 		return err
 	}
+	if err := n.adopt(cluster); err != nil {
+		return err
+	}
+	m := n.member.Load()
+	if err := m.registration.Await(ctx, m.stores.Snapshots, n.cfg.JoinTimeout); err != nil {
+		return kverr.From(err).Withf("joined cluster %q, but its log has not been replicated to this node yet", cluster.Name)
+	}
+	return nil
+}
+
+// enter is peers.Enter.
+func (n *Node) enter(get func() (join.Cluster, error)) error {
+	n.joining.Lock()
+	defer n.joining.Unlock()
+	if n.ctx.Err() != nil || n.Err() != nil {
+		return kverr.ErrStopping
+	}
+	if n.member.Load() != nil {
+		return kverr.ErrAlreadyMember
+	}
+	cluster, err := get()
+	if err != nil {
+		return err
+	}
+	n.stopRefusing()
+	return n.adopt(cluster)
+}
+
+// adopt makes a waiting node a member of a cluster that has added it, or that it founds. n.joining is held.
+func (n *Node) adopt(cluster join.Cluster) error {
 	id := n.identity()
 	id.ClusterID, id.ClusterName = cluster.ID, cluster.Name
-	id.Migrated = cluster.Migrated
+	id.Migrated, id.Founding, id.Founders = cluster.Migrated, cluster.Founding, cluster.Founders
 	for _, m := range cluster.Members {
 		id.SeedPeers = append(id.SeedPeers, storage.Peer{ID: membership.ServerID(m), Address: m.GetRaftAddress()})
 	}
@@ -48,10 +78,10 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 		n.fail(err)
 		return err
 	}
-	n.cfg.Logger.Info("joined cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID)
-	m := n.member.Load()
-	if err := m.registration.Await(ctx, m.stores.Snapshots, n.cfg.JoinTimeout); err != nil {
-		return kverr.From(err).Withf("joined cluster %q, but its log has not been replicated to this node yet", id.ClusterName)
+	if cluster.Founding {
+		n.cfg.Logger.Info("founded cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID, "peers", cluster.Founders)
+	} else {
+		n.cfg.Logger.Info("joined cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID)
 	}
 	return nil
 }
@@ -88,14 +118,38 @@ func (n *Node) becomeMember(id storage.Identity) error {
 	close(n.joined)
 	if id.Founding {
 		id.Founding = false
-		return n.saveIdentity(id)
+		if err := n.saveIdentity(id); err != nil {
+			return err
+		}
+	}
+	if len(id.Founders) > 0 {
+		m.wg.Go(func() { n.awaitFounders(m) })
 	}
 	return nil
 }
 
-// AwaitVoter returns when the node has become a voter, which happens soon after it has joined. Errors:
-// ErrWaiting, and that of ctx.
+// awaitFounders lets a member of a new cluster serve clients when a majority of its founders vote, and from then on.
+func (n *Node) awaitFounders(m *member) {
+	if !m.opening.Await(m.ctx) {
+		return
+	}
+	id := n.identity()
+	id.Founders = nil
+	if err := n.saveIdentity(id); err != nil {
+		n.failDisk(err)
+	}
+}
+
+// AwaitVoter returns when the node has become a voter, which happens soon after it has joined. A node with Peers
+// waits for its cluster first. Errors: ErrWaiting, and that of ctx.
 func (n *Node) AwaitVoter(ctx context.Context) error {
+	if n.seeker != nil {
+		select {
+		case <-n.joined:
+		case <-n.ctx.Done():
+		case <-ctx.Done():
+		}
+	}
 	m := n.member.Load()
 	if m == nil {
 		return kverr.ErrWaiting

@@ -21,6 +21,7 @@ func (m *member) lead(ctx context.Context) {
 	defer loops.Wait()
 	loops.Go(func() { m.lessor.Run(ctx) })
 	loops.Go(func() { m.compactor.Run(ctx) })
+	loops.Go(func() { m.peers.Invite(ctx, m.replica) })
 	for {
 		m.manager.Align(ctx)
 		if err := m.updateCluster(ctx); err != nil {

@@ -12,6 +12,7 @@ import (
 	"kv/node/fsm"
 	"kv/node/internal/forward"
 	"kv/node/internal/membership"
+	"kv/node/internal/peers"
 	"kv/node/internal/replica"
 	"kv/node/internal/safeguard"
 	"kv/node/lease"
@@ -90,6 +91,7 @@ func (n *Node) newConsensus(m *member, id storage.Identity) *consensus.Consensus
 			WrongPort:         cfg.wrongPort(),
 			Register:          n.server.RegisterForwarded,
 			Watched:           func() bool { return m.watches.Watches() > 0 },
+			Unused:            func() bool { return m.replica.Unused() },
 			ClusterVersion:    m.machine.Version,
 			MaxClusterVersion: cfg.MaxClusterVersion,
 			MaxEntryBytes:     maxEntryBytes(),
@@ -129,6 +131,7 @@ func (n *Node) connectMembership(m *member) {
 	m.registration = membership.NewRegistration(m.roster, dialer, n.cfg.Clock, removed)
 	m.newcomers = membership.NewNewcomers(m.roster)
 	m.version = membership.NewVersionGate(m.roster, n.dir)
+	m.peers, m.opening = n.peers, peers.NewOpening(m.replica)
 }
 
 // connectStore makes the parts that serve keys, watches and leases.

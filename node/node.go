@@ -3,6 +3,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -15,6 +16,7 @@ import (
 	"kv/node/internal/admin"
 	"kv/node/internal/backups"
 	"kv/node/internal/lock"
+	"kv/node/internal/peers"
 	"kv/node/internal/resources"
 	"kv/node/internal/safeguard"
 	"kv/node/latency"
@@ -34,7 +36,9 @@ type Node struct {
 	dir          *storage.Dir
 	tcp          *dial.TCP
 	guard        *auth.Guard // nil in an open cluster
-	created      bool        // see Created
+	peers        *peers.Peers
+	seeker       *peers.Seeker // nil unless the node has Peers and has started without a cluster
+	created      bool          // see Created
 	server       *server.Server
 	cluster      *admin.Service
 	raftListener net.Listener
@@ -96,6 +100,9 @@ func (n *Node) currentMember() (*member, error) {
 	if n.cfg.Bootstrap || n.identity().ClusterID != "" {
 		return nil, kverr.ErrNoLeader.Withf("node %q is starting", n.cfg.Name)
 	}
+	if n.seeker != nil {
+		return nil, kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet: %s", n.cfg.Name, n.seeker.Waiting())
+	}
 	return nil, kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet", n.cfg.Name)
 }
 
@@ -106,7 +113,7 @@ func (n *Node) servingMember() (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m, safeguard.CheckMistaken(m.replica)
+	return m, cmp.Or(safeguard.CheckMistaken(m.replica), m.opening.Check())
 }
 
 // Done returns a channel that is closed when the node has stopped, by Stop, by Kill, or because of Err. If the

@@ -15,6 +15,7 @@ import (
 	"kv/node/auth"
 	"kv/node/diag"
 	"kv/node/internal/beat"
+	"kv/node/internal/peers"
 	"kv/node/internal/resources"
 	"kv/node/internal/safeguard"
 	"kv/node/storage"
@@ -23,8 +24,9 @@ import (
 )
 
 // Open starts a node from its data directory. If the directory belongs to a cluster, the node is a member
-// again. If not, the node creates a cluster if cfg.Bootstrap is set, and otherwise waits for Join. Errors: a
-// port or the directory is in use, the directory is damaged or has another format, the member was removed.
+// again. If not, the node creates a cluster if cfg.Bootstrap is set, and otherwise waits for Join, or looks
+// for one at cfg.Peers. Errors: a port or the directory is in use, the directory is damaged or has another format,
+// ErrRemoved.
 func Open(cfg Config) (_ *Node, err error) {
 	cfg = cfg.withoutDeprecated()
 	n := &Node{
@@ -65,6 +67,9 @@ func Open(cfg Config) (_ *Node, err error) {
 		SegmentBytes:  n.cfg.SegmentBytes,
 		Keyring:       n.keyring(),
 	})
+	if len(n.cfg.Peers) > 0 && n.id.ClusterID == "" {
+		n.seeker = peers.NewSeeker(n.peers, n.keyring(), n.enter)
+	}
 	n.newServer()
 	n.loops.Go(func() {
 		if err := n.server.Serve(kv); err != nil {
@@ -85,6 +90,7 @@ func Open(cfg Config) (_ *Node, err error) {
 // configure completes the configuration, binds the ports and saves the identity.
 func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if n.id.Removed {
+		_ = markRemoved(n.dir) // kv 0.3.0 has not; without the mark, the next start ends here again
 		return nil, removedError(n.id.Name, cfg.DataDir)
 	}
 	if n.id.Recovering {
@@ -100,7 +106,12 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	cfg = portsOf(cfg)
 	chosen := cfg
 	n.cfg, n.given = cfg.withDefaults(n.id), limitsOf(cfg)
-	if err := cmp.Or(n.cfg.validate(), chosen.checkHosts(n.id)); err != nil {
+	if err := cmp.Or(n.cfg.validate(), chosen.checkHosts(n.id), n.cfg.checkPeers()); err != nil {
+		return nil, err
+	}
+	n.peers = &peers.Peers{List: n.cfg.peerList(), ElectionTimeout: n.cfg.ElectionTimeout, Logger: n.cfg.Logger}
+	n.peers.TCP, n.peers.Options = n.tcp, n.cfg.DialOptions
+	if n.peers.Secret, err = n.cfg.readSecret(); err != nil {
 		return nil, err
 	}
 	if n.cfg.ExtraHosts, err = rememberExtraHosts(n.dir, n.cfg.ExtraHosts); err != nil {
@@ -131,6 +142,13 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 // identify completes and saves the node's identity. chosen is the configuration without defaults.
 func (n *Node) identify(chosen Config, exposed bool) (err error) {
 	id := n.id
+	if len(n.cfg.Peers) > 0 && id.ClusterID == "" {
+		// The directory may be an old copy, or half deleted, and its incarnation that of a voter. Nobody checks that by hand.
+		id.Incarnation = ""
+		if err := n.dir.RemoveFile(auth.KeyFile); err != nil {
+			return err
+		}
+	}
 	id.Name, id.Incarnation = n.cfg.Name, cmp.Or(id.Incarnation, randomID())
 	if id.Secured, err = n.cfg.secured(id, exposed); err != nil {
 		return err
@@ -157,6 +175,7 @@ func (n *Node) identify(chosen Config, exposed bool) (err error) {
 		KvAddress:   n.cfg.Advertise,
 		Version:     Version,
 	}
+	n.peers.Self = n.self
 	return n.saveIdentity(id)
 }
 
@@ -195,6 +214,9 @@ func (n *Node) start() error {
 		return n.becomeMember(id)
 	default:
 		n.wait()
+		if n.seeker != nil {
+			n.loops.Go(func() { n.seeker.Run(n.ctx, n.joined) })
+		}
 		return nil
 	}
 }
@@ -211,7 +233,7 @@ func (n *Node) watchHealth() {
 				n.server.CloseConnections() // their streams and watches were admitted before
 			}
 			wasMistaken = mistaken
-			n.server.SetServing(m != nil && !mistaken && m.consensus.LeaderHint().Name != "")
+			n.server.SetServing(m != nil && !mistaken && m.opening.Check() == nil && m.consensus.LeaderHint().Name != "")
 			if m != nil {
 				n.monitor.ObserveDisk(m.consensus.Status().Stalled)
 			}

@@ -11,6 +11,7 @@ import (
 	"kv/node/fsm"
 	"kv/node/internal/forward"
 	"kv/node/internal/membership"
+	"kv/node/internal/peers"
 	"kv/node/internal/replica"
 	"kv/node/internal/safeguard"
 	"kv/node/lease"
@@ -39,6 +40,8 @@ type member struct {
 	registration *membership.Registration
 	newcomers    *membership.Newcomers
 	version      *membership.VersionGate
+	peers        *peers.Peers
+	opening      *peers.Opening
 
 	watches   *watch.Hub
 	compactor *compactor.Compactor

@@ -187,6 +187,7 @@ func (r *Recovery) runsAt(ctx context.Context, address string, security *tls.Con
 func (r *Recovery) Run() error {
 	if !r.id.Recovering {
 		r.id.ClusterID, r.id.Recovering, r.id.Removed, r.id.SeedPeers = randomID(), true, false, nil
+		r.id.Founders = nil
 		if err := r.dir.SaveIdentity(r.id); err != nil {
 			return err
 		}
@@ -197,7 +198,7 @@ func (r *Recovery) Run() error {
 	if err := r.survivor.Recover(consensus.ServerID(r.id.Name, r.id.Incarnation), r.id.ClusterID, r.id.ClusterName); err != nil {
 		return fmt.Errorf("recover cluster: %w", err)
 	}
-	if err := safeguard.ClearDiverged(r.dir); err != nil {
+	if err := errors.Join(safeguard.ClearDiverged(r.dir), r.dir.RemoveFile(removedFile)); err != nil {
 		return err
 	}
 	r.ClusterID, r.id.Recovering = r.id.ClusterID, false

@@ -16,20 +16,23 @@ import (
 
 // secured decides whether the node belongs to a secured cluster, or will. exposed says that it listens beyond loopback.
 func (c Config) secured(id storage.Identity, exposed bool) (bool, error) {
-	asked := c.Secure || c.Token != "" || c.TLS != storage.TLSFiles{}
+	asked := c.Secure || c.Token != "" || c.SecretFile != "" || c.TLS != storage.TLSFiles{}
 	switch member := id.ClusterID != ""; {
 	case member && id.Secured && id.TLS == storage.TLSFiles{} && c.TLS != id.TLS:
 		return false, errors.New("the cluster has its own CA: to use another one, restore a backup into a new cluster")
+	case len(c.Peers) > 0 && c.SecretFile == "" && (member && id.Secured || !member && (asked || exposed && !c.AllowAnyone)):
+		return false, errors.New("with -peers, a node that is secured or listens beyond loopback needs -secret: " +
+			"make the file with `kv secret`, or for an existing cluster with `kv secret -from DATA_DIR`")
 	case member && id.Secured:
 		return true, nil
 	case member && (asked || exposed && !c.AllowAnyone):
 		return false, fmt.Errorf("the cluster in %s is open, so it runs only on loopback (-host 127.0.0.1) and without certificates: "+
 			"to secure it, restore a backup into a new cluster; to open it to the network, add -insecure-allow-anyone", c.DataDir)
 	case asked && c.AllowAnyone:
-		return false, errors.New("-insecure-allow-anyone excludes -secure, -token and -tls-ca")
+		return false, errors.New("-insecure-allow-anyone excludes -secure, -secret, -token and -tls-ca")
 	case !asked && (!exposed || c.AllowAnyone):
 		return false, nil
-	case !c.Bootstrap && c.Token == "":
+	case !c.Bootstrap && c.Token == "" && c.SecretFile == "":
 		return false, errors.New("a node that is secured or listens beyond loopback needs -bootstrap, or -join with -token: " +
 			"run `kv token` as an admin to get one")
 	}
@@ -51,9 +54,13 @@ func (n *Node) openGuard() error {
 	if err != nil {
 		return err
 	}
+	if err := n.cfg.adoptCA(n.peers.Secret, keyring, n.id.ClusterID != ""); err != nil {
+		return err
+	}
 	n.guard = auth.NewGuard(auth.Config{
 		Keyring: keyring,
-		CatchUp: n.Ready,
+		Secret:  n.peers.Secret,
+		CatchUp: n.catchUp,
 		Users: func() (users fsm.Users) {
 			if m := n.member.Load(); m != nil {
 				users = m.machine.Users()

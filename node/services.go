@@ -12,6 +12,7 @@ import (
 	"kv/node/etcd"
 	"kv/node/internal/admin"
 	"kv/node/internal/backups"
+	"kv/node/internal/peers"
 	"kv/node/lease"
 	"kv/node/server"
 	kvv1 "kv/proto/kv/v1"
@@ -33,6 +34,7 @@ func (n *Node) newServer() {
 	}
 	n.lastBackup = backups.OpenRecord(n.dir)
 	n.cluster = n.newClusterService(counts)
+	peerService := n.newPeersService()
 	n.server = server.New(n.newGate(counts), []server.Service{
 		{Desc: &kvv1.KV_ServiceDesc, Implementation: ofMember(func(m *member) any { return m.kv })},
 		{Desc: &kvv1.Leases_ServiceDesc, Implementation: ofMember(func(m *member) any { return leaseService{m.kv, m.lessor} })},
@@ -41,6 +43,7 @@ func (n *Node) newServer() {
 		{Desc: &kvv1.Backups_ServiceDesc, Implementation: ofMember(func(m *member) any {
 			return backups.Service{Replica: m.replica, Last: n.lastBackup}
 		})},
+		{Desc: &kvv1.Peers_ServiceDesc, Implementation: func() (any, error) { return peerService, nil }},
 	}, connlimit.Limits{})
 	etcd.Register(etcd.Config{
 		Server: n.server,
@@ -152,6 +155,14 @@ func (n *Node) authService() (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	return n.authOf(m), nil
+}
+
+// authOf returns the service Auth of a member; nil in an open cluster.
+func (n *Node) authOf(m *member) *auth.Service {
+	if n.guard == nil {
+		return nil
+	}
 	return &auth.Service{
 		Guard:   n.guard,
 		Machine: m.machine,
@@ -161,7 +172,24 @@ func (n *Node) authService() (any, error) {
 			_, err := m.manager.Add(ctx, &kvv1.JoinRequest{Member: row}, admit)
 			return err
 		},
-	}, nil
+	}
+}
+
+// newPeersService returns the service Peers.
+func (n *Node) newPeersService() *peers.Service {
+	return &peers.Service{
+		Peers:      n.peers,
+		Node:       n,
+		Seeker:     n.seeker,
+		NewCluster: func() (id, name string) { return randomID(), n.cfg.ClusterName },
+		Member: func() (peers.Member, error) {
+			m, err := n.currentMember()
+			if err != nil {
+				return peers.Member{}, err
+			}
+			return peers.Member{Manager: m.manager, Opening: m.opening, Auth: n.authOf(m)}, nil
+		},
+	}
 }
 
 // leaseService is the service Leases. Leases are granted and revoked like keys are written.

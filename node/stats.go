@@ -3,11 +3,13 @@ package node
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"kv/node/fsm"
 	"kv/node/latency"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // Stats is what a node measures, for monitoring. All counters begin at 0 when the node starts.
@@ -84,9 +86,20 @@ func (n *Node) Live() error {
 }
 
 // Ready returns nil if the node can serve linearizable reads: it reaches a leader that has a majority, and has applied
-// what was committed before the call. Errors: ErrWaiting, ErrNoLeader, ErrNoQuorum, ErrStopping, ErrClusterMismatch,
-// and those of ctx.
+// what was committed before the call. A node with Peers must also vote, so that a rolling restart waits for that.
+// Errors: ErrWaiting, ErrNoLeader, ErrNoQuorum, ErrStopping, ErrClusterMismatch, ErrNotVoter, and those of ctx.
 func (n *Node) Ready(ctx context.Context) error {
+	if err := n.catchUp(ctx); err != nil {
+		return err
+	}
+	if len(n.cfg.Peers) > 0 && !slices.Contains(n.Voters(), n.cfg.Name) {
+		return kverr.ErrNotVoter.Withf("node %q is still a learner", n.cfg.Name)
+	}
+	return nil
+}
+
+// catchUp returns when the node has applied what was committed before the call.
+func (n *Node) catchUp(ctx context.Context) error {
 	m, err := n.servingMember()
 	if err != nil {
 		return err

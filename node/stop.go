@@ -10,6 +10,7 @@ import (
 	"kv/node/consensus"
 	"kv/node/diag"
 	"kv/node/internal/safeguard"
+	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -88,12 +89,13 @@ func (n *Node) end(why *kvv1.Event, closeMember func(*member)) {
 		n.cfg.Events.Add(why)
 		n.cancel()
 		n.joining.Lock() // a join in progress ends with n.ctx
-		defer n.joining.Unlock()
+		m, stopRefusing := n.member.Load(), n.stopRefusing
+		n.joining.Unlock() // later ones see that it has ended, and are waited for below
 		n.server.SetServing(false)
-		if m := n.member.Load(); m != nil {
+		if m != nil {
 			closeMember(m)
 		} else {
-			n.stopRefusing()
+			stopRefusing()
 			n.raftListener.Close()
 		}
 		n.noteRemoved()
@@ -136,9 +138,17 @@ func (n *Node) noteRemoved() {
 	}
 	id := n.identity()
 	id.Removed = true
-	if err := n.saveIdentity(id); err != nil {
+	if err := errors.Join(n.saveIdentity(id), markRemoved(n.dir)); err != nil {
 		n.cfg.Logger.Error("cannot record that this node was removed", "error", err)
 	}
+}
+
+// removedFile exists in the data directory of a removed member. It is for an init system, which cannot tell from the exit
+// code that a restart is in vain. The node goes by its identity.
+const removedFile = "REMOVED"
+
+func markRemoved(dir *storage.Dir) error {
+	return dir.WriteFile(removedFile, []byte("This member was removed from its cluster.\n"))
 }
 
 func removedError(name, dir string) error {

@@ -1,11 +1,16 @@
 package node
 
 import (
+	"crypto/tls"
+	"fmt"
 	"net"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
 
+	"kv/node/internal/hello"
 	"kv/proto/kverr"
 )
 
@@ -17,22 +22,38 @@ func (c Config) wrongPort() error {
 }
 
 // wait answers at the Raft port of a node without a cluster, until n.stopRefusing is called. A client that has the wrong
-// port would otherwise get no answer at all. n.joining is held.
+// port would otherwise get no answer at all, and a node with Peers must know whether a cluster calls it. n.joining is held.
 func (n *Node) wait() {
+	called := func(string) {}
+	if n.seeker != nil {
+		called = n.seeker.Contacted
+	}
+	refuse := grpc.UnknownServiceHandler(func(_ any, call grpc.ServerStream) error {
+		if cluster := metadata.ValueFromIncomingContext(call.Context(), "kv-cluster"); len(cluster) > 0 {
+			called(fmt.Sprintf("%.64s", cluster[0]))
+		}
+		return kverr.ToStatus(n.cfg.wrongPort())
+	})
+	refuseHandshake := grpc.Creds(credentials.NewTLS(&tls.Config{GetConfigForClient: func(info *tls.ClientHelloInfo) (*tls.Config, error) {
+		cluster, _ := hello.Addressee(info)
+		called(cluster)
+		return nil, kverr.ErrWaiting
+	}}))
 	if n.guard == nil {
-		n.stopRefusing = refuseCalls(n.plainRaft, n.cfg.wrongPort())
+		n.stopRefusing = refuseCalls(n.plainRaft, refuse)
+	} else if n.seeker != nil {
+		n.stopRefusing = refuseCalls(n.plainRaft, refuseHandshake)
 	}
 }
 
-// refuseCalls answers all calls at a listener with refusal, until stop is called.
+// refuseCalls answers all calls at a listener as an option says, until stop is called.
 // stop leaves the listener open, and may be called again.
-func refuseCalls(l net.Listener, refusal error) (stop func()) {
-	tcp, ok := l.(*net.TCPListener)
+func refuseCalls(l net.Listener, refuse grpc.ServerOption) (stop func()) {
+	tcp, ok := l.(deadlineListener)
 	if !ok {
 		return func() {}
 	}
-	server := grpc.NewServer(grpc.ConnectionTimeout(time.Second), grpc.MaxConcurrentStreams(16),
-		grpc.UnknownServiceHandler(func(any, grpc.ServerStream) error { return kverr.ToStatus(refusal) }))
+	server := grpc.NewServer(grpc.ConnectionTimeout(time.Second), grpc.MaxConcurrentStreams(16), refuse)
 	served := make(chan struct{})
 	go func() {
 		defer close(served)
@@ -45,8 +66,14 @@ func refuseCalls(l net.Listener, refusal error) (stop func()) {
 	}
 }
 
+// deadlineListener is a listener whose Accept can be interrupted, such as net.TCPListener.
+type deadlineListener interface {
+	net.Listener
+	SetDeadline(time.Time) error
+}
+
 // lentListener is a listener whose Close only ends the calls of Accept.
-type lentListener struct{ *net.TCPListener }
+type lentListener struct{ deadlineListener }
 
 // Close implements net.Listener.
 func (l lentListener) Close() error { return l.SetDeadline(time.Now()) }

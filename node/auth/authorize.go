@@ -41,6 +41,11 @@ func (c *Caller) Authorize(req any) error {
 		return c.require(c.user != nil, "is not a user")
 	case *kvv1.LoginRequest, *kvv1.EnrollRequest: // the token decides
 		return nil
+	case *kvv1.DescribeRequest, *kvv1.AdmitRequest, *kvv1.FoundRequest:
+		if c.peer.Identity != secretHolder {
+			return kverr.ErrPermissionDenied.Withf("%s has not proved the join secret", c.peer.Identity)
+		}
+		return nil
 
 	case *kvv1.CompactRequest, *kvv1.SnapshotRequest, *kvv1.StateHashRequest,
 		*kvv1.AddMemberRequest, *kvv1.RemoveMemberRequest, *kvv1.InviteRequest, *kvv1.TransferLeadershipRequest,

@@ -5,9 +5,11 @@ package auth
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -15,6 +17,7 @@ import (
 
 	"kv/node/fsm"
 	"kv/node/internal/loglimit"
+	"kv/node/internal/secret"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -23,6 +26,8 @@ import (
 // Config connects a Guard to its node. All fields are required unless they say otherwise.
 type Config struct {
 	Keyring *Keyring
+	// Secret makes those who prove it admins. Optional.
+	Secret *secret.Secret
 	// Users returns the user table as this member has applied it.
 	Users func() fsm.Users
 	// CatchUp returns when this member has applied all that is committed.
@@ -48,6 +53,7 @@ type Guard struct {
 	refusals  *loglimit.Logger
 	newcomers newcomers
 	streams   sync.Map // *Caller to the context.CancelCauseFunc of its stream
+	onHello   atomic.Pointer[func(*tls.ClientHelloInfo)]
 }
 
 // NewGuard returns a Guard. Run must be called, too.
@@ -100,6 +106,9 @@ func (g *Guard) Authenticate(ctx context.Context) (*Caller, error) {
 	p, err := peerOf(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if p.Identity == secretHolder {
+		return &Caller{guard: g, peer: p}, nil
 	}
 	if p.Kind == pki.Member {
 		c := &Caller{guard: g, peer: p}
@@ -162,7 +171,7 @@ func (g *Guard) user(ctx context.Context, p Peer, matches func(*kvv1.User) bool)
 	return &Caller{guard: g, peer: p, user: u}, nil
 }
 
-// Caller is the sender of a call: a user, a member, or the holder of a token. A nil Caller, as in an open cluster,
+// Caller is the sender of a call: a user, a member, or the holder of a token or of the secret. A nil Caller, as in an open cluster,
 // may do everything. It is safe for concurrent use.
 type Caller struct {
 	guard *Guard
@@ -238,7 +247,7 @@ func (c *Caller) ID() uint64 {
 
 // Admin reports whether the caller may do everything.
 func (c *Caller) Admin() bool {
-	return c == nil || c.peer.Kind == pki.Member || c.user.GetGrants().GetAdmin()
+	return c == nil || c.peer.Kind == pki.Member || c.peer.Identity == secretHolder || c.user.GetGrants().GetAdmin()
 }
 
 // MayUse reports whether the caller may use a lease.

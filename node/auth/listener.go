@@ -30,6 +30,12 @@ func (g *Guard) RaftPort(l net.Listener) net.Listener {
 	return &listener{Listener: l, guard: g, membersOnly: true}
 }
 
+// OnHello sets a function that sees the first message of each handshake on the Raft port. It must not block.
+func (g *Guard) OnHello(see func(*tls.ClientHelloInfo)) { g.onHello.Store(&see) }
+
+// secretHolder is a peer that has proved the join secret. No certificate can name its kind.
+var secretHolder = pki.Identity{Kind: "secret", Name: "holder"}
+
 // listener is used in place of gRPC's credentials, so that package connlimit reads plain text.
 type listener struct {
 	net.Listener
@@ -57,7 +63,13 @@ func (l *listener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-func (l *listener) certificate(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (l *listener) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if see := l.guard.onHello.Load(); see != nil && l.membersOnly {
+		(*see)(hello)
+	}
+	if proof := l.guard.Secret.ServerCertificate(hello); proof != nil && !l.membersOnly {
+		return proof, nil
+	}
 	if c := l.guard.Keyring.Credentials(); c != nil {
 		return c.TLS(), nil
 	}
@@ -86,7 +98,7 @@ func (c *conn) shakeHands() error {
 	if err == nil {
 		err = c.identify(c.tls.ConnectionState().PeerCertificates)
 	}
-	if g := c.listener.guard; err == nil && !c.peer.isUser(g.Users().User(c.peer.Name)) && !g.knows(c.peer) {
+	if g := c.listener.guard; err == nil && c.peer.Identity != secretHolder && !c.peer.isUser(g.Users().User(c.peer.Name)) && !g.knows(c.peer) {
 		c.listener.anonymous.add(c)
 	}
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) { // not a probe of the port
@@ -97,6 +109,11 @@ func (c *conn) shakeHands() error {
 
 // identify verifies the peer's certificates. It returns an error if the connection must not be used.
 func (c *conn) identify(chain []*x509.Certificate) error {
+	if !c.listener.membersOnly && c.listener.guard.Secret.ProvedBy(chain) {
+		c.expiry.Stop()
+		c.peer, c.err = Peer{Identity: secretHolder}, nil
+		return nil
+	}
 	k := c.listener.guard.Keyring
 	now := k.cfg.Now()
 	id, err := pki.Verify(chain, k.Credentials().CAs, x509.ExtKeyUsageClientAuth, now, k.cfg.Name)

@@ -149,10 +149,8 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 		return nil, err
 	case row.GetIncarnation() != pki.Fingerprint(r.key):
 		return nil, kverr.ErrInvalid.Withf("the incarnation is not the fingerprint of the key")
-	case k.External() && !req.GetExternalCa():
-		return nil, kverr.ErrInvalid.Withf("the cluster uses an external CA: start the node with -tls-ca, -tls-cert and -tls-key")
-	case !k.External() && req.GetExternalCa():
-		return nil, kverr.ErrInvalid.Withf("the cluster has its own CA: start the node without -tls-ca, -tls-cert and -tls-key")
+	case k.External() != req.GetExternalCa():
+		return nil, otherKindOfCA(k)
 	}
 	err = s.Join(ctx, row, func() error {
 		for _, m := range s.Machine.Members() {
@@ -173,6 +171,27 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 	}
 	resp.Admission, err = s.admit(row)
 	return resp, err
+}
+
+// Admit is Enroll for a node that has proved the join secret, and so has the CA. It calls add, and returns the node's admission.
+// Errors: ErrInvalid, and those of add.
+func (s *Service) Admit(ctx context.Context, req *kvv1.AdmitRequest, add func() error) ([]byte, error) {
+	k, row := s.Guard.Keyring, req.GetMember()
+	if k.External() != req.GetExternalCa() {
+		return nil, otherKindOfCA(k)
+	}
+	if err := add(); err != nil {
+		return nil, err
+	}
+	s.Guard.audit(ctx, "action", "join", "member", row.GetName(), "address", row.GetRaftAddress(), "fingerprint", row.GetIncarnation())
+	return s.admit(row)
+}
+
+func otherKindOfCA(k *Keyring) error {
+	if k.External() {
+		return kverr.ErrInvalid.Withf("the cluster uses an external CA: start the node with -tls-ca, -tls-cert and -tls-key")
+	}
+	return kverr.ErrInvalid.Withf("the cluster has its own CA: start the node without -tls-ca, -tls-cert and -tls-key")
 }
 
 // admit returns the admission of a member that has joined.

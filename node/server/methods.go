@@ -25,6 +25,7 @@ var methods = sync.OnceValue(func() map[protoreflect.MessageDescriptor]method {
 	for _, name := range []string{
 		kvv1.KV_ServiceDesc.ServiceName, kvv1.Leases_ServiceDesc.ServiceName, kvv1.Cluster_ServiceDesc.ServiceName, kvv1.Auth_ServiceDesc.ServiceName,
 		kvv1.Backups_ServiceDesc.ServiceName,
+		kvv1.Peers_ServiceDesc.ServiceName,
 	} {
 		service, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(name)) // package kvv1 registers all of these
 		list := service.(protoreflect.ServiceDescriptor).Methods()

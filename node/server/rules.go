@@ -67,6 +67,10 @@ func (l Limits) ruleOfType(req any) (rule, error) {
 
 	case *kvv1.BackupRequest, *kvv1.RecordBackupRequest:
 		return rule{class: normal}, nil
+	case *kvv1.AdmitRequest:
+		return rule{class: priority, leader: true, waits: true}, nil
+	case *kvv1.DescribeRequest:
+		return rule{}, nil
 
 	case *kvv1.StatusRequest:
 		if r.GetWaitMs() > 0 {

@@ -22,6 +22,9 @@ type Identity struct {
 	// Founding is true from the decision to create a cluster until its first configuration is in
 	// the log.
 	Founding bool `json:"founding,omitempty"`
+	// Founders are the names of the peers of a new cluster, until a majority of them vote. The member
+	// serves no clients before that.
+	Founders []string `json:"founders,omitempty"`
 	// Recovering is true while a new cluster is made from what is left of the member's old one. No
 	// node starts then.
 	Recovering bool `json:"recovering,omitempty"`

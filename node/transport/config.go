@@ -52,6 +52,9 @@ type Config struct {
 	ClusterVersion func() uint32
 	// MaxClusterVersion is the highest cluster version that this node supports, as it tells the leader. Optional.
 	MaxClusterVersion uint32
+	// Unused reports whether no key was ever written. Only then does WantedBy believe a caller without a certificate of this
+	// cluster. Optional.
+	Unused func() bool
 	// Watched reports whether clients watch at this node. Optional.
 	Watched func() bool
 	// HeartbeatTimeout and ElectionTimeout are Raft's; deadlines of calls derive from them. Default: 1 s.

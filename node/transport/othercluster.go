@@ -1,8 +1,11 @@
 package transport
 
 import (
+	"crypto/tls"
 	"strings"
 	"time"
+
+	"kv/node/internal/hello"
 )
 
 // otherCluster is a call of another cluster for a member with this node's name. There are such calls if this node was that
@@ -27,6 +30,14 @@ func (t *Transport) noteOtherCluster(cluster, to string) {
 		t.cfg.Logger.Error("members of another cluster take this node for one of theirs: if it lost its data and was started with -bootstrap, "+
 			"stop it, remove it from the other cluster, and start it with -join and a new data directory",
 			"name", name, "cluster", t.cfg.ClusterID, "other-cluster", cluster)
+	}
+}
+
+// noteHello is noteOtherCluster for a secured cluster, where the other one gets no further than the handshake. Nothing proves
+// what it says there, so it counts only while there is no data that it could make unavailable.
+func (t *Transport) noteHello(info *tls.ClientHelloInfo) {
+	if cluster, to := hello.Addressee(info); cluster != "" && cluster != t.cfg.ClusterID && t.cfg.Unused() {
+		t.noteOtherCluster(cluster, to)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 
+	"kv/node/internal/hello"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -129,6 +130,7 @@ func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peer
 	}
 	if ps.cfg.Guard != nil {
 		cfg := ps.cfg.Guard.DialTLS(string(id))
+		hello.Address(cfg, ps.cfg.ClusterID, string(id))
 		verify := cfg.VerifyConnection
 		cfg.VerifyConnection = func(s tls.ConnectionState) error { return p.note(verify(s)) }
 		opts = append(opts, grpc.WithTransportCredentials(credentials.NewTLS(cfg)))

@@ -49,6 +49,9 @@ func Open(cfg Config) (*Transport, error) {
 	}
 	t.peers.cfg, t.peers.contacts, t.peers.process = cfg, &t.contacts, newProcess(cfg.Advertise)
 	t.calls.renew()
+	if cfg.Guard != nil && cfg.Unused != nil {
+		cfg.Guard.OnHello(t.noteHello)
+	}
 	t.server = newServer(t)
 	t.replicator.Start(network{t})
 	t.wg.Go(func() {

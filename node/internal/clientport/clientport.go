@@ -22,13 +22,13 @@ type Conn struct {
 }
 
 // Dial returns a connection to HOST:PORT. It uses plain text if security is nil.
-func Dial(tcp *dial.TCP, address string, security *tls.Config) (*Conn, error) {
+func Dial(tcp *dial.TCP, address string, security *tls.Config, options ...grpc.DialOption) (*Conn, error) {
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, kverr.ErrInvalid.Withf("invalid address %q: expected HOST:PORT, such as localhost:8080", address)
 	}
 	c := &Conn{address: address, dialer: dial.Dialer{TLS: security, TCP: tcp}}
 	var err error
-	c.ClientConn, err = grpc.NewClient(dial.Target(address), c.dialer.Options()...)
+	c.ClientConn, err = grpc.NewClient(dial.Target(address), append(c.dialer.Options(), options...)...)
 	if err != nil {
 		return nil, kverr.ErrInvalid.Withf("invalid address %q: %v", address, err)
 	}

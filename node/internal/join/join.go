@@ -39,11 +39,14 @@ type Request struct {
 	Logger          *slog.Logger
 }
 
-// Cluster is the cluster that has added a node.
+// Cluster is the cluster that has added a node, or that the node founds.
 type Cluster struct {
 	ID, Name string
 	Members  []*kvv1.Member
-	Migrated bool // see storage.Identity
+
+	// See storage.Identity.
+	Migrated, Founding bool
+	Founders           []string
 }
 
 // Send tries the client addresses in turn until a leader has added the node.

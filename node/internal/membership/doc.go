@@ -1,7 +1,7 @@
 // Package membership says who the members of a cluster are, and changes that.
 //
 //   - Roster is what one member knows of the members.
-//   - Manager adds, promotes and removes members, and raises the cluster version, while this member leads.
+//   - Manager adds, promotes, replaces and removes members, and raises the cluster version, while this member leads.
 //   - Registration keeps this member's own row up to date, and finds members that have moved.
 //   - VersionGate refuses the commands that the cluster version does not allow yet.
 //

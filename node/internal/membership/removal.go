@@ -26,6 +26,11 @@ func (m *Manager) Remove(ctx context.Context, name string) (*kvv1.Member, error)
 	if err := m.Consensus.ConfirmLeader(ctx); err != nil {
 		return nil, err
 	}
+	return m.remove(ctx, name)
+}
+
+// remove is Remove for a leader that is confirmed. m.changes is held.
+func (m *Manager) remove(ctx context.Context, name string) (*kvv1.Member, error) {
 	row, listed := m.Machine.Member(name)
 	if !listed {
 		s, leaving := m.roster.leaving(name)

@@ -150,6 +150,16 @@ type listener struct {
 	arrived *sync.Cond // of network.mu; the backlog has grown, or the listener is closed
 	backlog []*conn
 	closed  bool
+	expired bool // see SetDeadline
+}
+
+// SetDeadline interrupts Accept at once, whatever the time, until it is called with the zero time.
+func (l *listener) SetDeadline(t time.Time) error {
+	l.network.mu.Lock()
+	defer l.network.mu.Unlock()
+	l.expired = !t.IsZero()
+	l.arrived.Broadcast()
+	return nil
 }
 
 func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.address) }
@@ -157,9 +167,12 @@ func (l *listener) Addr() net.Addr { return net.TCPAddrFromAddrPort(l.address) }
 func (l *listener) Accept() (net.Conn, error) {
 	l.network.mu.Lock()
 	defer l.network.mu.Unlock()
-	for len(l.backlog) == 0 {
+	for len(l.backlog) == 0 || l.expired {
 		if l.closed {
 			return nil, net.ErrClosed
+		}
+		if l.expired {
+			return nil, os.ErrDeadlineExceeded
 		}
 		l.arrived.Wait()
 	}

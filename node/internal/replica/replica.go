@@ -82,6 +82,12 @@ func (r *Replica) AppliedInTerm() bool {
 	return term == r.Consensus.Term()
 }
 
+// Unused reports whether this member knows that no key was ever written.
+func (r *Replica) Unused() bool {
+	applied, _ := r.Machine.Applied()
+	return applied > 0 && r.AppliedInTerm() && r.Machine.Revision() <= 1 && r.Machine.Stats().Keys == 0
+}
+
 // Record adds an event of the current term.
 func (r *Replica) Record(ev *kvv1.Event) {
 	ev.Term = r.Consensus.Term()

@@ -37,7 +37,10 @@ type streams struct {
 
 // programs returns the subcommands that are no commands of the shell.
 func (s streams) programs() command.Group {
-	return command.Group{Title: "Programs", Commands: []*command.Command{s.playground(), s.node(), s.recover(), s.repl(), login, logout, migrate, s.bench(), s.completion(), s.man(), version, contextCommand}}
+	return command.Group{Title: "Programs", Commands: []*command.Command{
+		s.playground(), s.node(), s.secret(), s.init(), s.recover(), s.repl(), login, logout, migrate, s.bench(), s.completion(), s.man(),
+		version, contextCommand,
+	}}
 }
 
 // session returns the session that runs a subcommand. It takes the flags of a connection unless it has

@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -20,8 +21,10 @@ import (
 	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/node/metrics"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
+	"kv/repl/syntax"
 )
 
 // nodeFlags are the flags of `kv node`.
@@ -34,10 +37,16 @@ type nodeFlags struct {
 	pprofAddr           string
 	stopTimeout         time.Duration
 	links               []string // variables that are ignored; see serviceLink
+
+	opened  atomic.Pointer[node.Node] // nil while the data is loaded
+	removal atomic.Pointer[error]     // see waitsAfter
 }
 
 // environment is the variables that flags of `kv node` default to.
-var environment = map[string]string{"kv-port": "KV_PORT", "raft-port": "RAFT_PORT", "data-dir": "DATA_DIR", "node-id": "NODE_ID", "token": "KV_TOKEN"}
+var environment = map[string]string{
+	"kv-port": "KV_PORT", "raft-port": "RAFT_PORT", "data-dir": "DATA_DIR", "node-id": "NODE_ID", "token": "KV_TOKEN",
+	"peers": "KV_PEERS", "secret": "KV_SECRET_FILE",
+}
 
 // serviceLink matches what Kubernetes and Docker put into NAME_PORT for a Service or a link called NAME.
 var serviceLink = regexp.MustCompile(`^(tcp|udp|sctp)://`)
@@ -48,11 +57,14 @@ func (s streams) node() *command.Command {
 		More: "Start the first node with -bootstrap, and each further one with -join and the client address of\n" +
 			"any member. A node that is started again needs neither: its data directory remembers. Without\n" +
 			"either, a new node waits for `join ADDRESS` in the shell of a member.\n" +
-			"With a -host beyond loopback the cluster is secured, and a node needs a -token to join it.",
+			"With a -host beyond loopback the cluster is secured, and a node needs a -token to join it.\n" +
+			"Or start all nodes alike, with -peers and a -secret from `kv secret`, and run `kv init` once. A member\n" +
+			"that returns with an empty data directory then replaces itself.",
 		Example: "kv node -join localhost:8080",
 		MoreExamples: []string{
 			"kv node -bootstrap -secure -cluster shop -node-id n1 -data-dir data/n1",
 			"kv node -host 10.0.0.2 -join 10.0.0.1:8080 -token kvm1.… -join-timeout 5m",
+			"kv node -peers db1,db2,db3 -secret kv.secret -node-id db1 -host 0.0.0.0 -advertise db1",
 			"kv node -kv-port 8081 -raft-port 9091 -metrics-addr :8181 -pprof-addr :6060 -log-format json -log-level warn",
 			"kv node -host 0.0.0.0 -advertise db1:8080 -advertise-raft db1:9090 -extra-hosts kv.example.com",
 			"kv node -bootstrap -node-id x1 -tls-ca ca.crt -tls-cert x1.crt -tls-key x1.key",
@@ -72,6 +84,9 @@ func (s streams) node() *command.Command {
 				if n.cfg.Bootstrap && n.join != "" {
 					return nil, command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
 				}
+				if len(n.cfg.Peers) > 0 && (n.cfg.Bootstrap || n.join != "" || n.cfg.Token != "") {
+					return nil, command.Misuse("-peers excludes -bootstrap, -join and -token: `kv init` creates the cluster, and nodes join it by themselves")
+				}
 				return nil, n.run(ctx)
 			}
 		},
@@ -82,8 +97,12 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	c := &n.cfg
 	f.BoolVar(&c.Bootstrap, "bootstrap", false, "create a new cluster with this node as its first member")
 	f.StringVar(&n.join, "join", "", "join the cluster of the members at `HOST:PORT,…`")
+	f.Func("peers", "join the nodes that advertise `HOST:PORT,…`, or wait with them for kv init; $KV_PEERS", func(list string) error {
+		c.Peers = append(c.Peers, target.Split(list)...)
+		return nil
+	})
 	securityFlags(f, c)
-	f.StringVar(&c.ClusterName, "cluster", "", "`NAME` of the cluster that -bootstrap creates (default kv)")
+	f.StringVar(&c.ClusterName, "cluster", "", "`NAME` of the cluster that -bootstrap or kv init creates (default kv)")
 	command.Value(f, &c.MaxClusterVersion, "max-cluster-version", "keep the cluster at version `N` or below, so that members can go back to an older release", clusterVersion)
 	command.Value(f, &c.KVPort, "kv-port", "listen for clients on `PORT`; $KV_PORT (default 8080)", port)
 	command.Value(f, &c.RaftPort, "raft-port", "listen for other nodes on `PORT`; $RAFT_PORT (default 9090)", port)
@@ -160,13 +179,12 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	defer flush()
 	limit := memory.SetLimit() // before the data is loaded
 	n.cfg.Logger, n.cfg.MemoryBytes = log, limit.Bytes
-	var monitoring net.Listener
-	if n.metricsAddr != "" {
-		var err error
-		if monitoring, err = net.Listen("tcp", n.metricsAddr); err != nil {
-			return fmt.Errorf("serve metrics: %w; choose another address with -metrics-addr", err)
+	if n.metricsAddr != "" { // before the data is loaded: a large store must not fail its liveness probe
+		server, err := n.serveMetrics()
+		if err != nil {
+			return err
 		}
-		defer monitoring.Close()
+		defer server.Close()
 	}
 	if n.pprofAddr != "" {
 		stop, err := servePprof(n.pprofAddr, log)
@@ -175,14 +193,30 @@ func (n *nodeFlags) run(ctx context.Context) error {
 		}
 		defer stop()
 	}
+	limit.Log(log)
+	err := n.serve(ctx)
+	if !n.waitsAfter(err) {
+		return err
+	}
+	n.removal.Store(&err)
+	log.Warn("waiting until this process is stopped", "why", err)
+	<-ctx.Done()
+	return nil
+}
+
+// waitsAfter reports whether the process stays after its node has ended with an error. Whatever runs nodes with -peers
+// restarts them without end, and would report a removal as a crash.
+func (n *nodeFlags) waitsAfter(err error) bool {
+	return len(n.cfg.Peers) > 0 && errors.Is(err, kverr.ErrRemoved)
+}
+
+// serve opens the node, and returns when ctx ends or the node does.
+func (n *nodeFlags) serve(ctx context.Context) error {
 	member, err := node.Open(n.cfg)
 	if err != nil {
 		return advised(err)
 	}
-	limit.Log(log)
-	if monitoring != nil {
-		defer serveMetrics(monitoring, member, log).Close()
-	}
+	n.opened.Store(member)
 	defer n.stop(member)
 	if err := n.enter(ctx, member); err != nil {
 		return err
@@ -190,7 +224,7 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	go memory.Tune(ctx)
 	select {
 	case <-ctx.Done():
-		log.Info("stopping", "node", member.Name())
+		n.cfg.Logger.Info("stopping", "node", member.Name())
 		return nil
 	case <-member.Done():
 		return advised(member.Err())
@@ -214,16 +248,34 @@ func (n *nodeFlags) startLog() (log *slog.Logger, flush func()) {
 	}
 }
 
-// serveMetrics serves the metrics and the probes of a member until the result is closed.
-func serveMetrics(l net.Listener, member *node.Node, log *slog.Logger) io.Closer {
-	server := metrics.NewServer(member)
+// serveMetrics serves the metrics and the probes until the result is closed.
+func (n *nodeFlags) serveMetrics() (io.Closer, error) {
+	l, err := net.Listen("tcp", n.metricsAddr)
+	if err != nil {
+		return nil, fmt.Errorf("serve metrics: %w; choose another address with -metrics-addr", err)
+	}
+	server, log := metrics.NewProcessServer(n.current), n.cfg.Logger
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("cannot serve metrics any more", "error", err)
 		}
 	}()
 	log.Info("serving metrics", "address", l.Addr().String())
-	return server
+	return server, nil
+}
+
+// current returns the node of the process, or why the process lives without one.
+func (n *nodeFlags) current() (*node.Node, error) {
+	switch member, removal := n.opened.Load(), n.removal.Load(); {
+	case removal != nil:
+		return nil, *removal
+	case member == nil:
+		return nil, errors.New("the node is loading its data")
+	case n.waitsAfter(member.Err()):
+		return nil, member.Err()
+	default:
+		return member, nil
+	}
 }
 
 // enter brings an open node into its cluster as the flags say, and announces it.
@@ -249,8 +301,27 @@ func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 				"credentials", member.CredentialsFile(), "error", err)
 		}
 	}
-	n.announce(member)
+	if cluster, _ := member.Cluster(); cluster == "" && len(n.cfg.Peers) > 0 {
+		n.awaitPeers(ctx, member)
+	} else {
+		n.announce(member)
+	}
 	return nil
+}
+
+// awaitPeers announces a node with -peers once it votes.
+func (n *nodeFlags) awaitPeers(ctx context.Context, member *node.Node) {
+	secret := ""
+	if n.cfg.SecretFile != "" {
+		secret = " -secret " + syntax.Quote(n.cfg.SecretFile)
+	}
+	fmt.Fprintf(n.out, "%s joins the cluster of its peers. If there is none yet, start them all, and run: kv init %s%s\n",
+		member.Name(), print.ShellAddress(member.KVAddress()), secret)
+	go func() {
+		if member.AwaitVoter(ctx) == nil {
+			n.announce(member)
+		}
+	}()
 }
 
 func (n *nodeFlags) stop(member *node.Node) {

@@ -19,6 +19,7 @@ import (
 
 func securityFlags(f *flag.FlagSet, c *node.Config) {
 	f.StringVar(&c.Token, "token", "", "join a secured cluster with `TOKEN`; $KV_TOKEN")
+	f.StringVar(&c.SecretFile, "secret", "", "with -peers, secure the cluster with the secret in `FILE`; $KV_SECRET_FILE")
 	f.BoolVar(&c.Secure, "secure", false, "with -bootstrap, secure the cluster even on loopback")
 	f.BoolVar(&c.AllowAnyone, "insecure-allow-anyone", false, "run an open cluster beyond loopback: anyone who reaches it can read and change all data")
 	command.Value(f, &c.TLS.CA, "tls-ca", "trust the external CA in `FILE` instead of creating one", filepath.Abs)

@@ -77,11 +77,12 @@ func TestEveryRPC(t *testing.T) {
 			expect(t, new(auth.Caller).Authorize(new(kvv1.Header)), kverr.ErrPermissionDenied)
 			anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members Renew RevokeLease Status")
 			withGrants := strings.Fields("Delete Get GrantLease History List Put Revert Stream Txn Watch")
+			withSecret := strings.Fields("Admit Describe Found")
 			for own, allowed := range map[*pki.Credentials][]string{root: nil, alice: slices.Concat(anyUser, withGrants), c.user("guest", nil): anyUser} {
 				conn := c.follower().as(t, own)
 				for name, req := range validRequests() {
 					// An RPC without a rule is denied to an admin, too.
-					if own != root && !slices.Contains(allowed, name) {
+					if own != root && !slices.Contains(allowed, name) || slices.Contains(withSecret, name) {
 						conn.expect(req, kverr.ErrPermissionDenied)
 					} else if err := conn.err(req); errors.Is(err, kverr.ErrPermissionDenied) || errors.Is(err, kverr.ErrUnauthenticated) || errors.Is(err, kverr.ErrInternal) {
 						t.Errorf("%s by %s: %v", name, own.Identity(), err)

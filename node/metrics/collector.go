@@ -11,7 +11,7 @@ import (
 )
 
 // collector reads the state of a node at each scrape. It implements prometheus.Collector.
-type collector struct{ node *node.Node }
+type collector struct{ current func() (*node.Node, error) }
 
 // number is a metric without labels.
 type number struct {
@@ -81,15 +81,19 @@ func (c collector) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(to chan<- prometheus.Metric) {
-	s := c.node.Stats()
+	n, err := c.current()
+	if err != nil {
+		return
+	}
+	s := n.Stats()
 	send := func(d *prometheus.Desc, kind prometheus.ValueType, value float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, kind, value, labels...)
 	}
 	for _, n := range numbers {
 		send(n.desc, n.kind, n.value(&s))
 	}
-	clusterID, clusterName := c.node.Cluster()
-	send(info, prometheus.GaugeValue, 1, c.node.Name(), clusterName, clusterID, node.Version)
+	clusterID, clusterName := n.Cluster()
+	send(info, prometheus.GaugeValue, 1, n.Name(), clusterName, clusterID, node.Version)
 	if ms := s.Status.GetLastBackupMs(); ms != 0 {
 		send(backup, prometheus.GaugeValue, float64(ms)/1000)
 	}

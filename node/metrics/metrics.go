@@ -30,12 +30,29 @@ const (
 //
 // A probe that fails has the status 503 and one line that says why.
 func NewServer(n *node.Node) *http.Server {
+	return NewProcessServer(func() (*node.Node, error) { return n, nil })
+}
+
+// NewProcessServer is NewServer for a process that does not have a node all the time, as while it loads the data. current
+// returns the node, or why there is none. The process is then live but not ready, and has only Go's own metrics.
+func NewProcessServer(current func() (*node.Node, error)) *http.Server {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collector{n}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(collector{current}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: maxScrapes}))
-	mux.Handle("GET /livez", probe(func(context.Context) error { return n.Live() }))
-	mux.Handle("GET /readyz", probe(n.Ready))
+	mux.Handle("GET /livez", probe(func(context.Context) error {
+		if n, err := current(); err == nil {
+			return n.Live()
+		}
+		return nil
+	}))
+	mux.Handle("GET /readyz", probe(func(ctx context.Context) error {
+		n, err := current()
+		if err != nil {
+			return err
+		}
+		return n.Ready(ctx)
+	}))
 	return &http.Server{
 		Handler:        mux,
 		ReadTimeout:    5 * time.Second,

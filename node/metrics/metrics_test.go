@@ -232,7 +232,7 @@ func names(t *testing.T) map[string]bool {
 	n := open(t, node.Config{Bootstrap: true, Secure: true})
 	awaitReady(t, n)
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(collector{n})
+	registry.MustRegister(collector{func() (*node.Node, error) { return n, nil }})
 	problems, err := testutil.GatherAndLint(registry)
 	if err != nil || len(problems) > 0 {
 		t.Errorf("lint: %v, %v", problems, err)

@@ -3,6 +3,7 @@ package explore
 import (
 	"fmt"
 	"hash/crc32"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,8 @@ const (
 	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
 	outsiderIsHeard violation = "a member that is known to be removed gets an answer"
 	twoClusters     violation = "a member is recovered while another one runs"
+	twoServe        violation = "two clusters serve"
+	formerSelf      violation = "a member has the server ID that it had with another disk"
 	noWrite         violation = "a majority runs, but no write commits"
 	unsettled       violation = "the members do not settle"
 	incomplete      violation = "the procedure cannot be completed"
@@ -86,22 +89,33 @@ func (r *run) checkAppend(cluster string, req *kvv1.AppendEntriesRequest) {
 	}
 }
 
+// checkServes sees the cluster of each acknowledged write, and of each `kv init` that succeeds.
+func (r *run) checkServes(cluster string) {
+	if r.peers != nil {
+		r.note(fact{kind: twoServe}, cluster)
+	}
+}
+
 // checkState sees the state of a node after each of its syncs, and at the end.
 func (r *run) checkState(name string) {
 	var (
 		p      *process
 		n      *node.Node
 		before uint64
+		disk   string
 	)
 	r.with(name, func(m *machine) {
 		if p = m.process; p != nil && p.ctx.Err() == nil {
-			n, before = p.node, p.applied
+			n, before, disk = p.node, p.applied, filepath.Base(filepath.Dir(m.dir))
 		}
 	})
 	if n == nil {
 		return
 	}
 	cluster, _ := n.Cluster()
+	if r.peers != nil && cluster != "" { // Raft counts votes and confirmations by that ID
+		r.note(fact{kind: formerSelf, member: name + "@" + n.Stats().Status.GetSelf().GetIncarnation()}, disk)
+	}
 	if term, leads := n.Leads(); leads { // it may reach nobody
 		r.note(fact{kind: twoLeaders, cluster: cluster, term: term}, name)
 	}

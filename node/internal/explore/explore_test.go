@@ -57,11 +57,11 @@ func (s scenario) String() string {
 // be a majority.
 func (s scenario) weakest() string {
 	switch {
-	case s.condition == "healthy" || s.procedure == "bootstrap" || s.procedure == "recover":
+	case s.condition == "healthy" || procedures[s.procedure].founds || s.procedure == "recover":
 		return ""
 	case s.condition == "starved" && procedures[s.procedure].adds:
 		return nth(s.voters + 1)
-	case s.voters < 3 || s.voters < maxVoters && slices.Contains([]string{"replace", "snapshot"}, s.procedure): // n2 is down, too
+	case s.voters < 3 || s.voters < maxVoters && slices.Contains([]string{"replace", "snapshot", "return-empty", "first-returns-empty"}, s.procedure): // another is down, too
 		return ""
 	default:
 		return nth(s.voters)
@@ -101,12 +101,16 @@ func (p pattern) cluster() (scenario, bool) {
 		seed:       uint64(p.number(8, p.random.IntN(1000))),
 	}
 	procedure, known := procedures[s.procedure]
+	known = known && (s.named() || !procedure.peers)
 	return s, known && s.voters >= procedure.minVoters && (s.condition == "healthy" || conditions[s.condition] != nil && s.weakest() != "")
 }
 
 // interrupt adds a fault at one of the steps to a scenario.
 func (p pattern) interrupt(s scenario, steps int) scenario {
-	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(faults)), func(name string) bool { return faults[name].needsNames && !s.named() })
+	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(faults)), func(name string) bool {
+		f, peers := faults[name], procedures[s.procedure].peers
+		return f.needsNames && !s.named() || f.needsPeers && !peers || f.excludesPeers && peers
+	})
 	victims := []string{"n1", nth(min(s.voters, 2)), nth(1 + p.random.IntN(s.voters))} // procedures are about the first two
 	if procedures[s.procedure].adds {
 		victims = append(victims, nth(s.voters+1))

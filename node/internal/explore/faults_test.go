@@ -16,6 +16,8 @@ type fault struct {
 	final bool
 	// needsNames is set if it has no effect on members with IP addresses.
 	needsNames bool
+	// needsPeers is set if it is only for nodes with -peers, and excludesPeers if it is not for those.
+	needsPeers, excludesPeers bool
 	// inject returns when the fault has ended.
 	inject func(r *run, victim string)
 }
@@ -40,7 +42,8 @@ var faults = map[string]fault{
 		heal, resume := r.block(victim, bothWays), r.halt(powerCut, victim)
 		return func() { heal(); resume() }
 	}),
-	"lose":  {final: true, inject: func(r *run, victim string) { r.lose(victim) }},
+	"lose":  {final: true, excludesPeers: true, inject: func(r *run, victim string) { r.lose(victim) }},
+	"wipe":  {needsPeers: true, inject: func(r *run, victim string) { r.wipe(victim) }},
 	"pause": during((*run).pause),
 
 	// Disks.

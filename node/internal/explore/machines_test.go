@@ -190,6 +190,7 @@ func (r *run) config(m *machine, p *process) node.Config {
 	cfg := node.Config{
 		Name: m.name, DataDir: m.dir, Host: m.ip.String(), Advertise: r.host(m),
 		Bootstrap: m.founds, Secure: m.founds && r.secured(), TLS: m.tls, Token: m.token, MaxClusterVersion: m.maxVersion,
+		Peers: r.peers, SecretFile: r.secret,
 		SegmentBytes: 64 << 10,
 		Network:      link{r.network.Host(m.ip), r, p},
 		WrapListener: p.Listener,

@@ -101,9 +101,11 @@ func (r *run) put(name string) bool {
 	r.puts++
 	key := fmt.Sprint("k", r.puts)
 	r.mu.Unlock()
-	if r.invoke(name, 2*time.Second, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, new(kvv1.PutResponse)) != nil {
+	resp := new(kvv1.PutResponse)
+	if r.invoke(name, 2*time.Second, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, resp) != nil {
 		return false
 	}
+	r.checkServes(resp.GetHeader().GetClusterId())
 	r.story.tell("client: %s is written", key)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -181,7 +183,9 @@ func (r *run) grow() bool {
 
 // add has a new node join, and waits until it votes. It replaces a machine of that name that is lost.
 func (r *run) add(name string) bool {
-	if !r.is(name, func(m *machine) bool { return !m.lost }) {
+	if missing := !r.is(name, func(m *machine) bool { return !m.lost }); missing && r.peers != nil {
+		r.newMachine(name)
+	} else if missing {
 		token := new(kvv1.CreateTokenResponse)
 		if r.secured() && r.command("token", kvv1.Auth_CreateToken_FullMethodName, new(kvv1.CreateTokenRequest), token) != nil {
 			return false
@@ -199,7 +203,7 @@ func (r *run) add(name string) bool {
 // retell restarts a node that has not joined yet if the addresses of its -join are no longer right.
 func (r *run) retell(name string) {
 	outdated := r.is(name, func(m *machine) bool {
-		if m.process == nil || m.process.node == nil {
+		if m.process == nil || m.process.node == nil || r.peers != nil {
 			return false
 		}
 		id, _ := m.process.node.Cluster()

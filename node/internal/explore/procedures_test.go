@@ -13,13 +13,31 @@ type procedure struct {
 	minVoters int
 	// adds is set if it adds a machine, the newcomer.
 	adds bool
+	// founds is set if it begins without a cluster, and peers if the nodes run with -peers.
+	founds, peers bool
 	// begin prepares the procedure. Its result makes an attempt, and reports whether the procedure is complete. Only the
 	// steps of the first attempt are interrupted; it is repeated after the fault.
 	begin func(r *run) (attempt func() bool)
 }
 
 var procedures = map[string]procedure{
-	"bootstrap": {minVoters: 1, begin: func(r *run) func() bool { return r.grow }},
+	"bootstrap": {minVoters: 1, founds: true, begin: func(r *run) func() bool { return r.grow }},
+	"init": {minVoters: 1, founds: true, peers: true, begin: func(r *run) func() bool {
+		r.waitsForInit()
+		return func() bool { return r.init(nth(r.voters)) && r.settles(attemptTime) }
+	}},
+	"init-twice": {minVoters: 1, founds: true, peers: true, begin: func(r *run) func() bool {
+		r.waitsForInit()
+		return func() bool { return r.initTwice() && r.settles(attemptTime) }
+	}},
+	"return-empty": {minVoters: 3, peers: true, begin: func(r *run) func() bool {
+		wipe := sync.OnceFunc(func() { r.wipe("n2") })
+		return func() bool { wipe(); return r.settles(attemptTime) }
+	}},
+	"first-returns-empty": {minVoters: 3, peers: true, begin: func(r *run) func() bool { // while a job runs `kv init`
+		wipe := sync.OnceFunc(func() { r.wipe("n1") })
+		return func() bool { wipe(); return r.init("n1") && r.settles(attemptTime) }
+	}},
 	"join": {minVoters: 1, adds: true, begin: func(r *run) func() bool {
 		return func() bool { return r.add(r.newcomer()) }
 	}},
@@ -101,14 +119,18 @@ var procedures = map[string]procedure{
 
 // setUp builds the cluster that the procedure of a run begins with.
 func (r *run) setUp() bool {
-	switch r.procedure {
-	case "bootstrap":
+	grow := r.grow
+	switch {
+	case procedures[r.procedure].founds:
 		return true
-	case "upgrade":
+	case procedures[r.procedure].peers:
+		r.startPeers()
+		grow = func() bool { return r.init("n1") }
+	case r.procedure == "upgrade":
 		r.maxVersion = kvv1.Version2
 		defer func() { r.maxVersion = 0 }()
 	}
-	if !r.expect(r.grow() && r.put("n1") && r.settles(patience), incomplete, "the cluster does not come up") {
+	if !r.expect(grow() && r.put("n1") && r.settles(patience), incomplete, "the cluster does not come up") {
 		return false
 	}
 	for _, name := range r.names() {

@@ -29,8 +29,10 @@ type run struct {
 	story   story
 	tasks   sync.WaitGroup
 
-	degraded   string // the machine in the scenario's condition, "" for none
-	maxVersion uint32 // of new machines
+	degraded   string   // the machine in the scenario's condition, "" for none
+	maxVersion uint32   // of new machines
+	peers      []string // the -peers of all machines; nil for none
+	secret     string   // the file of their -secret
 
 	mu       sync.Mutex // guards what follows, the machines and their processes
 	random   *rand.Rand
@@ -123,11 +125,14 @@ func (r *run) explore() (steps int) {
 	r.fire("", true)
 	<-faultEnded
 
-	if r.procedure == "recover" && !complete { // nothing runs before it is
+	if r.peers != nil && r.fault == "remove" && r.remove(r.victim) { // a founder is needed even so
+		r.wipe(r.victim)
+	}
+	if (r.procedure == "recover" || procedures[r.procedure].founds) && !complete { // nothing runs before it is
 		complete = r.repeat(attempt)
 	}
 	// No procedure may cost the majority that the others had without the degraded member.
-	if r.degraded != "" && r.fault != "lose" {
+	if r.degraded != "" && r.fault != "lose" && r.fault != "wipe" {
 		r.expect(r.writes(patience), noWrite, "%s is still %s", r.degraded, r.condition)
 	}
 	r.story.tell("ALL FAULTS HAVE ENDED")
@@ -138,6 +143,10 @@ func (r *run) explore() (steps int) {
 			return steps
 		}
 		r.repeat(func() bool { return r.remove(r.victim) }) // another removal may have to wait for that
+	}
+	if r.fault == "wipe" && !r.repeat(func() bool { return r.init(r.names()...) }) && !r.hasMajority() {
+		r.recoverBest()
+		return steps
 	}
 	if r.checkEnd() && !fault.final && !complete {
 		_ = r.expect(r.repeat(attempt), incomplete, "five more attempts have failed") && r.checkEnd()
@@ -158,20 +167,28 @@ func (r *run) repeat(attempt func() bool) bool {
 // recoverBest does what the manual says when the majority is lost: stop all, and recover the voter with the newest log.
 func (r *run) recoverBest() {
 	voters := slices.DeleteFunc(r.running(), func(n *node.Node) bool { return !slices.Contains(n.Voters(), n.Name()) })
+	r.mu.Lock()
+	kept := slices.Clone(r.acknowledged)
+	r.mu.Unlock()
 	if len(voters) == 0 {
+		r.expect(len(kept) == 0 || !r.keepsMajority(), lostWrite, "no voter is left")
 		return
 	}
 	best := slices.MaxFunc(voters, func(a, b *node.Node) int {
 		return cmp.Compare(a.Stats().Status.GetLastLogIndex(), b.Stats().Status.GetLastLogIndex())
 	}).Name()
-	kept, _ := r.keys(best) // other writes may be lost
-	r.lose(except(r.names(), best)...)
+	if !r.keepsMajority() {
+		kept, _ = r.keys(best) // other writes may be lost
+	}
+	others := except(r.names(), best)
+	r.lose(others...)
 	resume := r.halt(sigkill, best)
-	r.mu.Lock()
-	r.acknowledged = kept
-	r.mu.Unlock()
+	r.forgetCluster(kept)
 	if r.expect(r.recoverFrom(best), incomplete, "%s cannot be recovered", best) {
 		resume()
+		for i := 0; r.peers != nil && i < len(others); i++ {
+			r.newMachine(others[i]) // it joins by itself
+		}
 		r.checkEnd()
 	}
 }

@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"time"
+
+	"kv/client"
+	"kv/cmd/kv/internal/profile"
+	"kv/cmd/kv/internal/target"
+	"kv/node"
+	"kv/proto/kverr"
+	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+func (s streams) init() *command.Command {
+	return &command.Command{
+		Name: "init", Args: "HOST:PORT…", Help: "Create the cluster of nodes that run with -peers.",
+		More: "Give the client address of any of them. The cluster is created only if all their peers answer and are empty.\n" +
+			"If it exists, nothing changes, so the command may be repeated. It ends when the cluster serves clients.\n" +
+			"In a secured cluster it logs you in as admin, if it can save the credentials in your configuration directory.",
+		Example:      "kv init db1:8080 -secret kv.secret",
+		MoreExamples: []string{"kv init localhost:8080 -timeout 30s"},
+		New: func(f *flag.FlagSet) command.Run {
+			secret := f.String("secret", os.Getenv(environment["secret"]), "prove the nodes' secret in `FILE`; $KV_SECRET_FILE")
+			timeout := 5 * time.Minute
+			command.Value(f, &timeout, "timeout", "wait up to `TIME` for the nodes (default 5m)", command.Duration)
+			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
+				return s.initialize(ctx, node.Init{Addresses: target.Addresses(args...), SecretFile: *secret}, timeout)
+			}
+		},
+	}
+}
+
+// initialize runs `kv init`.
+func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Duration) (any, error) {
+	running, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	run.Waiting = func(why error) { fmt.Fprintln(s.err, "waiting:", why) }
+	cluster, err := run.Run(running)
+	if err != nil && running.Err() != nil && ctx.Err() == nil {
+		return nil, fmt.Errorf("no cluster serves clients after %s: %v", timeout, err)
+	} else if err != nil {
+		return nil, err
+	}
+	result := initialized{Cluster: cluster.ClusterName, ClusterID: cluster.ClusterID, Founded: cluster.Founded, Address: cluster.Address}
+	if run.SecretFile == "" {
+		return result, nil
+	}
+	switch result.Credentials, err = logInAsAdmin(ctx, cluster); {
+	case errors.Is(err, kverr.ErrExternalCA):
+		fmt.Fprintln(s.err, "To act as an admin, pass -credentials with member.pem from the data directory of a member.")
+	case err != nil: // the cluster runs, which is all that a job asks for
+		fmt.Fprintf(s.err, "You are not logged in: %v. To log in, run this command again.\n", err)
+	}
+	return result, nil
+}
+
+// logInAsAdmin returns the file of an admin's login. It makes none that is not needed or cannot be saved: a user has a limited
+// number of logins, so a job that runs again and again would end those of people.
+func logInAsAdmin(ctx context.Context, cluster *node.Initialized) (file string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if logins := profile.Logins(); len(logins) > 0 && logins[0].Identity().Name == firstAdmin && accepts(ctx, cluster.Address, logins[0].File) {
+		return logins[0].File, nil
+	}
+	dir, err := profile.MakeLoginDir()
+	if err != nil {
+		return "", err
+	}
+	probe, err := os.CreateTemp(dir, "")
+	if err != nil {
+		return "", err
+	}
+	if err := errors.Join(probe.Close(), os.Remove(probe.Name())); err != nil {
+		return "", err
+	}
+	credentials, err := cluster.Login(ctx, firstAdmin)
+	if err != nil {
+		return "", err
+	}
+	login, err := profile.SaveLogin(dir, credentials, time.Now())
+	if err != nil {
+		return "", err
+	}
+	return login.File, nil
+}
+
+// accepts reports whether the member at an address knows the user in a credentials file.
+func accepts(ctx context.Context, address, credentials string) bool {
+	c, err := client.Dial([]string{address}, client.WithCredentials(credentials))
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	_, err = c.Users(ctx)
+	return err == nil
+}
+
+// initialized is the answer of `kv init`.
+type initialized struct {
+	Cluster     string `json:"cluster"`
+	ClusterID   string `json:"cluster_id"`
+	Founded     bool   `json:"founded"`
+	Address     string `json:"address"`
+	Credentials string `json:"credentials,omitempty"`
+}
+
+// Text implements print.Texter.
+func (i initialized) Text() string {
+	text := fmt.Sprintf("OK  cluster %s exists already, and serves clients.", syntax.Quote(i.Cluster))
+	if i.Founded {
+		text = fmt.Sprintf("OK  created cluster %s.", syntax.Quote(i.Cluster))
+	}
+	if i.Credentials != "" {
+		text += fmt.Sprintf(" You are logged in as %s.", firstAdmin)
+	}
+	return text + " Open a shell with: kv repl " + print.ShellAddress(i.Address)
+}

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"context"
+	"flag"
+
+	"kv/node"
+	"kv/repl/command"
+)
+
+func (s streams) secret() *command.Command {
+	return &command.Command{
+		Name: "secret", Help: "Print a secret for nodes that run with -peers.",
+		More: "It has a CA for the cluster and a join secret, and needs no cluster. Give the same file to each `kv node`\n" +
+			"and to `kv init`. Whoever has it is an admin. To replace it, make another file with -from, and restart the\n" +
+			"members with that one, one at a time.",
+		Example:      "kv secret > kv.secret",
+		MoreExamples: []string{"kv secret -from kv.secret > new.secret", "kv secret -from /var/lib/kv > kv.secret", "kv secret -external-ca > kv.secret"},
+		New: func(f *flag.FlagSet) command.Run {
+			from := f.String("from", "", "keep the CA of `FILE`, which is a secret or the data directory of a member")
+			external := f.Bool("external-ca", false, "leave out the CA, for nodes that run with -tls-ca")
+			return func(context.Context, *command.Env, []string) (any, error) {
+				file, err := node.NewSecret(*from, *external)
+				if err != nil {
+					return nil, err
+				}
+				_, err = s.out.Write(file)
+				return nil, err
+			}
+		},
+	}
+}

@@ -1,0 +1,138 @@
+package auth_test
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/protobuf/proto"
+
+	"kv/node"
+	"kv/node/internal/hello"
+	"kv/node/internal/secret"
+	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+func newSecret(t *testing.T, from string) string {
+	file := filepath.Join(t.TempDir(), "kv.secret")
+	expect(t, os.WriteFile(file, must(node.NewSecret(from, false)), 0o600), nil)
+	return file
+}
+
+// peer starts a node with a secret, whose peers are n1 to n3.
+func (c *cluster) peer(number int, secretFile, dir string) *member {
+	m := &member{cfg: node.Config{
+		Name: fmt.Sprint("n", number), DataDir: dir, KVPort: 8080 + number, RaftPort: 9090 + number,
+		Peers: []string{"localhost:8081", "localhost:8082", "localhost:8083"}, SecretFile: secretFile,
+		SegmentBytes: 1 << 20, Network: testsched.TCP(c.t).Network, Logger: slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
+	}}
+	m.Node = must(node.Open(m.cfg))
+	c.t.Cleanup(m.Kill)
+	return m
+}
+
+func (c *cluster) init(secretFile string) (*node.Initialized, error) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 15*time.Second)
+	defer cancel()
+	return node.Init{Addresses: []string{"127.0.0.1:8081"}, SecretFile: secretFile, Network: testsched.TCP(c.t).Network}.Run(ctx)
+}
+
+// proving connects with the key of a secret, whatever the server presents.
+func (m *member) proving(t *testing.T, secretFile string) conn {
+	cfg := must(secret.Read(secretFile)).ClientTLS()
+	cfg.VerifyConnection = nil
+	c := must(grpc.NewClient("passthrough:///"+m.KVAddress(), grpc.WithTransportCredentials(credentials.NewTLS(cfg)), testsched.DialOption(t)))
+	t.Cleanup(func() { c.Close() })
+	return conn{c, t, testContext(t)}
+}
+
+func TestOnlyTheSecretAdmits(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, old := &cluster{t: t}, newSecret(t, "")
+		for number := 1; number <= 4; number++ {
+			c.members = append(c.members, c.peer(number, old, t.TempDir()))
+		}
+		removed, admit := c.members[3], &kvv1.AdmitRequest{Member: row("n3", "0")}
+		fromData := newSecret(t, removed.cfg.DataDir) // it has the CA
+		_, err := c.init(fromData)
+		expect(t, err, kverr.ErrUntrusted)
+		c.members[0].proving(t, fromData).expect(new(kvv1.FoundRequest), kverr.ErrUnauthenticated)
+		c.members[0].admin(t).expect(new(kvv1.FoundRequest), kverr.ErrPermissionDenied)
+		admin := must(must(c.init(old)).Login(testContext(t), "admin"))
+		c.join()
+		c.remove(removed)
+
+		current := newSecret(t, old)
+		for i, m := range c.members {
+			m.Kill()
+			c.members[i] = c.peer(i+1, current, m.cfg.DataDir)
+			await(t, "the restart", func() bool { return c.members[i].Ready(testContext(t)) == nil })
+		}
+		lost := c.members[2]
+		c.kill(lost)
+		c.members[0].as(t, admin).expect(put("k"), nil)
+		for name, wrong := range map[string]string{"wrong": newSecret(t, ""), "replaced": old, "from a removed member": fromData} {
+			part(t, name, func(t *testing.T) {
+				c.unchanged(t, func() {
+					_, err := c.init(wrong)
+					expect(t, err, kverr.ErrUntrusted)
+					for _, req := range []proto.Message{admit, new(kvv1.DescribeRequest), new(kvv1.CreateTokenRequest), get("k")} {
+						c.members[0].proving(t, wrong).expect(req, kverr.ErrUnauthenticated)
+						c.members[0].as(t, removed.credentials()).expect(req, kverr.ErrUnauthenticated)
+					}
+					impostor := c.peer(3, wrong, t.TempDir())
+					defer impostor.Kill()
+					time.Sleep(3 * time.Second)
+					if err := impostor.Ready(t.Context()); !errors.Is(err, kverr.ErrWaiting) || !strings.Contains(err.Error(), "another -secret") {
+						t.Errorf("a node with the name and the address of a lost member: %v", err)
+					}
+				})
+			})
+		}
+		c.members = append(c.members, c.peer(3, current, t.TempDir()))
+		c.join()
+		c.members[2].as(t, admin).expect(get("k"), nil)
+
+		for _, file := range []string{old, current} {
+			_, join, _ := bytes.Cut(bytes.TrimSpace(must(os.ReadFile(file))), []byte("kvs1."))
+			if len(c.log.lines(string(join)))+len(c.log.lines("kvu1."))+len(c.log.lines("kvm1.")) > 0 {
+				t.Error("the log has a secret or a token")
+			}
+			for _, m := range append(c.members, removed) {
+				expect(t, filepath.WalkDir(m.cfg.DataDir, func(path string, _ fs.DirEntry, err error) error {
+					if data, _ := os.ReadFile(path); bytes.Contains(data, join) {
+						t.Errorf("%s has the join secret", path)
+					}
+					return err
+				}), nil)
+			}
+		}
+	})
+}
+
+// Anyone can claim in a handshake that a member belongs to another cluster.
+func TestHandshakeCannotStopClusterWithData(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := (&cluster{t: t}).open("n1", "")
+		m.admin(t).expect(put("k"), nil)
+		cfg := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}
+		hello.Address(cfg, "other", "n1@0")
+		must(dialTLS(t, m.RaftAddress(), cfg)).Close()
+		expect(t, m.Ready(testContext(t)), nil)
+	})
+}

@@ -1,0 +1,79 @@
+package secret_test
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/node/auth"
+	"kv/node/internal/secret"
+)
+
+func newFile(t testing.TB) string {
+	ca, err := auth.NewCA("kv", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(secret.New(ca.Encode()))
+}
+
+// same reports whether two secrets have the same CA and prove each other.
+func same(a, b *secret.Secret) bool {
+	leaf, err := x509.ParseCertificate(b.ServerCertificate(&tls.ClientHelloInfo{SupportedProtos: a.ClientTLS().NextProtos}).Certificate[0])
+	return err == nil && a.ProvedBy([]*x509.Certificate{leaf}) && bytes.Equal(a.CA, b.CA)
+}
+
+func TestFilesAsPeopleSaveThem(t *testing.T) {
+	file := newFile(t)
+	want, err := secret.Parse([]byte(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, saved := range map[string]string{
+		"CRLF":             strings.ReplaceAll(file, "\n", "\r\n"),
+		"BOM":              "\ufeff" + file,
+		"blanks":           strings.ReplaceAll(file, "\n", " \t\n\n  "),
+		"no final newline": strings.TrimSpace(file),
+		"UTF-16":           "\xff\xfe" + strings.Join(strings.Split(file, ""), "\x00") + "\x00",
+	} {
+		if got, err := secret.Parse([]byte(saved)); err != nil || !same(got, want) {
+			t.Errorf("%s: not the same secret: %v", name, err)
+		}
+	}
+	if replaced, err := secret.Parse(secret.New(want.CA)); err != nil || same(replaced, want) {
+		t.Errorf("a new file with the same CA has the same join secret: %v", err)
+	}
+}
+
+func TestDamagedFiles(t *testing.T) {
+	file := strings.TrimSpace(newFile(t))
+	damaged := []string{file + "0", file + "\n" + file, strings.Replace(file, "MII", "", 1), strings.Replace(file, "PRIVATE KEY", "", 2)}
+	for length := range len(file) {
+		damaged = append(damaged, file[:length])
+	}
+	for _, text := range damaged {
+		if _, err := secret.Parse([]byte(text)); err == nil || strings.Contains(err.Error(), file[len(file)-64:][:8]) {
+			t.Fatalf("got error %v for\n%s", err, text)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add([]byte(newFile(f)))
+	f.Add(secret.New(nil))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		s, err := secret.Parse(data)
+		if err != nil {
+			return
+		}
+		if next, err := secret.Parse(secret.New(s.CA)); err != nil || !bytes.Equal(next.CA, s.CA) {
+			t.Errorf("its CA cannot be kept: %v", err)
+		}
+		if _, err := auth.ParseCA(s.CA); s.CA != nil && err != nil {
+			t.Errorf("a node cannot use its CA: %v", err)
+		}
+	})
+}

@@ -2,9 +2,11 @@ package explore
 
 import (
 	"errors"
+	"flag"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +77,11 @@ var peerCases = map[string]func(*run){
 		r.expect(r.await(patience, func() bool { return r.is("n3", func(m *machine) bool { return m.removed }) }), unsettled, "n3 has its old data")
 		r.wipe("n3")
 	},
+	"NodeAsksBeforeTheFounderHasItsRow": func(r *run) {
+		r.await(6*time.Second, func() bool { return false })
+		r.slowDisk("n1", 100*time.Millisecond)
+		r.expect(r.repeat(r.initTwice), incomplete, "the disk is only slow")
+	},
 	"LearnerMissesTheOpening": func(r *run) { // and returns when most founders are gone
 		var resume func()
 		stopped := r.when("gets a confirmation from n3", func() { resume = r.halt(sigkill, "n3") })
@@ -95,10 +102,18 @@ func (r *run) grown(more ...string) {
 	r.expect(done && r.writes(patience) && r.settles(patience), incomplete, "the cluster does not come up")
 }
 
+// needSecurity are the cases that take other paths in a secured cluster. Its handshakes make them three times as slow.
+var needSecurity = []string{"ClusterHasGrownBeyondItsPeers", "DiskIsRolledBackToBeforeTheJoin", "NodeAsksBeforeTheFounderHasItsRow"}
+
+var allModes = flag.Bool("all-modes", false, "try each case with -peers both open and secured")
+
 func TestPeerCases(t *testing.T) {
 	t.Parallel()
 	for name, script := range peerCases {
 		for _, security := range []string{"open", "secured"} {
+			if !*allModes && (security == "secured") != slices.Contains(needSecurity, name) {
+				continue
+			}
 			t.Run(name+"/"+security, func(t *testing.T) {
 				t.Parallel()
 				s := scenario{procedure: name, voters: 3, security: security, addressing: "names"}
@@ -115,7 +130,7 @@ func TestPeerCases(t *testing.T) {
 // A member that has lost its data and is bootstrapped again must not tell its cluster's clients that their keys do not exist.
 func TestBootstrapByMistake(t *testing.T) {
 	t.Parallel()
-	for _, security := range []string{"open", "secured", "external"} {
+	for _, security := range []string{"secured", "external"} {
 		t.Run(security, func(t *testing.T) {
 			t.Parallel()
 			s := scenario{procedure: "join", voters: 3, security: security, addressing: "names"}

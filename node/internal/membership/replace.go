@@ -33,6 +33,9 @@ func (m *Manager) removePredecessor(ctx context.Context, row *kvv1.Member, confi
 	if err := m.Consensus.ConfirmLeader(ctx); err != nil {
 		return err
 	}
+	if !m.roster.hasRow(serverOf(m.Self)) { // at first the node trusts only those in the member table
+		return kverr.ErrTransferring.Withf("the leader %q is not in the member table yet, or is being removed", m.Self.GetName())
+	}
 	old, exists := m.Machine.Member(row.GetName())
 	if !exists || old.GetIncarnation() == row.GetIncarnation() {
 		return nil

@@ -20,7 +20,7 @@ const (
 	// describeTimeout bounds how long Init waits for a node to describe itself.
 	describeTimeout = 10 * time.Second
 	// retryAfter is the time between the attempts of Init.
-	retryAfter = 250 * time.Millisecond
+	retryAfter = 500 * time.Millisecond
 )
 
 // Init is one run of `kv init`.

@@ -117,6 +117,9 @@ func (d Dialer) call(address string, calls func(grpc.ClientConnInterface) error)
 	if err = calls(conn); err == nil {
 		return nil
 	}
+	if e := kverr.FromStatus(err); e.Is(kverr.ErrClusterMismatch) { // the answer of Found, not a sign of the wrong port
+		return e
+	}
 	switch err = conn.Explain(err); {
 	case errors.Is(err, kverr.ErrInvalidToken) && d.Secret == nil:
 		return kverr.ErrUnauthenticated.Withf("the node at %s is secured, so this needs -secret", address)

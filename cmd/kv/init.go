@@ -48,17 +48,22 @@ func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Dur
 	} else if err != nil {
 		return nil, err
 	}
-	result := initialized{Cluster: cluster.ClusterName, ClusterID: cluster.ClusterID, Founded: cluster.Founded, Address: cluster.Address}
+	done := fmt.Sprintf("OK  cluster %s exists already, and serves clients.\n", syntax.Quote(cluster.ClusterName))
+	if cluster.Founded {
+		done = fmt.Sprintf("OK  created cluster %s.\n", syntax.Quote(cluster.ClusterName))
+	}
+	shell := "Open a shell with: kv repl " + print.ShellAddress(cluster.Address)
 	if run.SecretFile == "" {
-		return result, nil
+		return done + shell, nil
 	}
-	switch result.Credentials, err = logInAsAdmin(ctx, cluster); {
+	switch file, err := logInAsAdmin(ctx, cluster); {
 	case errors.Is(err, kverr.ErrExternalCA):
-		fmt.Fprintln(s.err, "To act as an admin, pass -credentials with member.pem from the data directory of a member.")
+		return done + "To act as an admin, pass -credentials with member.pem from the data directory of a member.", nil
 	case err != nil: // the cluster runs, which is all that a job asks for
-		fmt.Fprintf(s.err, "You are not logged in: %v. To log in, run this command again.\n", err)
+		return done + fmt.Sprintf("You are not logged in: %v. To log in, run this command again, with a home directory.", err), nil
+	default:
+		return done + fmt.Sprintf("You are logged in as %s. The credentials are in %s\n", firstAdmin, file) + shell, nil
 	}
-	return result, nil
 }
 
 // logInAsAdmin returns the file of an admin's login. It makes none that is not needed or cannot be saved: a user has a limited
@@ -100,25 +105,4 @@ func accepts(ctx context.Context, address, credentials string) bool {
 	defer c.Close()
 	_, err = c.Users(ctx)
 	return err == nil
-}
-
-// initialized is the answer of `kv init`.
-type initialized struct {
-	Cluster     string `json:"cluster"`
-	ClusterID   string `json:"cluster_id"`
-	Founded     bool   `json:"founded"`
-	Address     string `json:"address"`
-	Credentials string `json:"credentials,omitempty"`
-}
-
-// Text implements print.Texter.
-func (i initialized) Text() string {
-	text := fmt.Sprintf("OK  cluster %s exists already, and serves clients.", syntax.Quote(i.Cluster))
-	if i.Founded {
-		text = fmt.Sprintf("OK  created cluster %s.", syntax.Quote(i.Cluster))
-	}
-	if i.Credentials != "" {
-		text += fmt.Sprintf(" You are logged in as %s.", firstAdmin)
-	}
-	return text + " Open a shell with: kv repl " + print.ShellAddress(i.Address)
 }

@@ -40,9 +40,9 @@ func TestPeers(t *testing.T) {
 	awaitProbe(t, probes, "/livez", http.StatusOK, "ok")
 
 	call(t, "", "init", n2.address()).expect(t, 1, "needs -secret")
-	kv(t, append(env, "HOME="+secret), "init", n2.address()).expect(t, 0, "created cluster kv", "not logged in")
+	kv(t, append(env, "XDG_CONFIG_HOME="+secret), "init", n2.address()).expect(t, 0, "created cluster kv", "not logged in")
 	kv(t, nil, "user", "list", "-o", "json", "-credentials", filepath.Join(n1.dir, "member.pem")).expect(t, 0, "[]")
-	home := append(env, "HOME="+t.TempDir())
+	home := append(env, "XDG_CONFIG_HOME="+t.TempDir())
 	kv(t, home, "init", n1.address()).expect(t, 0, "exists already", "logged in as admin")
 
 	kv(t, home, "remove", "n2", "-y").expect(t, 0)

@@ -100,7 +100,7 @@ func (i *Init) attempt(ctx context.Context, address string) (Result, error) {
 	if err := i.found(ctx, founder); err != nil {
 		return Result{}, err
 	}
-	return Result{}, kverr.ErrWaiting.Withf("the nodes are joining their cluster")
+	return Result{}, kverr.ErrWaiting.Withf("%s has not joined the cluster of its peers yet", address)
 }
 
 // found asks the first of the peers to found the cluster.

@@ -84,6 +84,9 @@ func (s streams) node() *command.Command {
 				if n.cfg.Bootstrap && n.join != "" {
 					return nil, command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
 				}
+				if len(n.cfg.Peers) > 0 && n.cfg.Token == os.Getenv(environment["token"]) {
+					n.cfg.Token = "" // left over from the member's join, or meant for `kv login`
+				}
 				if len(n.cfg.Peers) > 0 && (n.cfg.Bootstrap || n.join != "" || n.cfg.Token != "") {
 					return nil, command.Misuse("-peers excludes -bootstrap, -join and -token: `kv init` creates the cluster, and nodes join it by themselves")
 				}

@@ -91,7 +91,7 @@ func (r *run) checkAppend(cluster string, req *kvv1.AppendEntriesRequest) {
 
 // checkServes sees the cluster of each acknowledged write, and of each `kv init` that succeeds.
 func (r *run) checkServes(cluster string) {
-	if r.peers != nil {
+	if r.peers != nil && cluster != "" {
 		r.note(fact{kind: twoServe}, cluster)
 	}
 }

@@ -101,11 +101,15 @@ func (r *run) put(name string) bool {
 	r.puts++
 	key := fmt.Sprint("k", r.puts)
 	r.mu.Unlock()
-	resp := new(kvv1.PutResponse)
+	n, resp := r.node(name), new(kvv1.PutResponse)
 	if r.invoke(name, 2*time.Second, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, resp) != nil {
 		return false
 	}
-	r.checkServes(resp.GetHeader().GetClusterId())
+	cluster := resp.GetHeader().GetClusterId()
+	if cluster == "" && n != nil { // the write has come before the entry that names the cluster
+		cluster, _ = n.Cluster()
+	}
+	r.checkServes(cluster)
 	r.story.tell("client: %s is written", key)
 	r.mu.Lock()
 	defer r.mu.Unlock()

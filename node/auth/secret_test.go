@@ -136,3 +136,26 @@ func TestHandshakeCannotStopClusterWithData(t *testing.T) {
 		expect(t, m.Ready(testContext(t)), nil)
 	})
 }
+
+// A member that is silent may only be cut off.
+func TestNamesakeElsewhereReplacesNobody(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, file := &cluster{t: t}, newSecret(t, "")
+		for number := 1; number <= 3; number++ {
+			c.members = append(c.members, c.peer(number, file, t.TempDir()))
+		}
+		must(c.init(file))
+		c.join()
+		cfg := c.members[2].cfg
+		cfg.DataDir, cfg.KVPort, cfg.RaftPort = t.TempDir(), 8084, 9094
+		namesake := must(node.Open(cfg))
+		defer namesake.Kill()
+		says := func(text string) bool { return strings.Contains(fmt.Sprint(namesake.Ready(t.Context())), text) }
+		await(t, "the refusal", func() bool { return says(`another member is named "n3", and runs`) })
+		c.kill(c.members[2])
+		await(t, "the advice", func() bool { return says("remove that member if its data is lost") })
+		c.do(&kvv1.RemoveMemberRequest{Name: "n3"})
+		expect(t, namesake.AwaitVoter(testContext(t)), nil)
+	})
+}

@@ -196,8 +196,7 @@ func (n *nodeFlags) run(ctx context.Context) error {
 		}
 		defer stop()
 	}
-	limit.Log(log)
-	err := n.serve(ctx)
+	err := n.serve(ctx, func() { limit.Log(log) })
 	if !n.waitsAfter(err) {
 		return err
 	}
@@ -213,13 +212,15 @@ func (n *nodeFlags) waitsAfter(err error) bool {
 	return len(n.cfg.Peers) > 0 && errors.Is(err, kverr.ErrRemoved)
 }
 
-// serve opens the node, and returns when ctx ends or the node does.
-func (n *nodeFlags) serve(ctx context.Context) error {
+// serve opens the node, and returns when ctx ends or the node does. It calls opened once the node is open: the error for
+// a mistake in the flags should be the first line of the output.
+func (n *nodeFlags) serve(ctx context.Context, opened func()) error {
 	member, err := node.Open(n.cfg)
 	if err != nil {
 		return advised(err)
 	}
 	n.opened.Store(member)
+	opened()
 	defer n.stop(member)
 	if err := n.enter(ctx, member); err != nil {
 		return err

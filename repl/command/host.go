@@ -32,6 +32,15 @@ func (h *Host) Open(name string) (*os.File, error) {
 	return f, plain(err)
 }
 
+// OpenFolder opens a folder, out of which no name or link leads. The caller closes it.
+func (h *Host) OpenFolder(name string) (*os.Root, error) {
+	if h == nil {
+		return nil, errNoHost
+	}
+	root, err := os.OpenRoot(name)
+	return root, plain(err)
+}
+
 // ReadFile reads a whole file.
 func (h *Host) ReadFile(name string) ([]byte, error) {
 	f, err := h.Open(name)

@@ -1,12 +1,12 @@
 package keys
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"iter"
 	"strings"
 	"unicode"
@@ -24,21 +24,26 @@ import (
 )
 
 var importCommand = &command.Command{
-	Name: "import", Args: "FILE [PREFIX]", Help: "Put the keys of a JSON, YAML, CSV or .env file.", Writes: true,
-	More: "Also reads JSON Lines, and the output of `list -o json`, `consul kv export` and `etcdctl get -w json`.\n" +
-		"PREFIX is put before each key, and nested names are joined with /. Values are stored as they are\n" +
-		"written. CSV needs a header with the columns key and value. Nothing is deleted, and nothing is\n" +
-		"written if the file has an error. Up to 128 changes and 4 MiB are one transaction. If FILE is -, the\n" +
-		"keys come from standard input.",
-	Example:      "import config.yaml app/ -dry-run",
-	MoreExamples: []string{"import prices.txt -format csv -encoding windows-1252"},
+	Name: "import", Args: "FILE [PREFIX]", Help: "Put the keys of a file, or the files of a folder.", Writes: true,
+	More: "Reads JSON, JSON Lines, YAML, TOML, CSV, .env, .properties, and the output of `list -o json`, `consul\n" +
+		"kv export` and `etcdctl get -w json`. PREFIX is put before each key, and nested names are joined with\n" +
+		"/. Values are stored as they are written. CSV needs a header such as key,value, or -key-field. In a\n" +
+		"folder, each file that is not hidden is a key. Nothing is deleted, and nothing is written if the file\n" +
+		"has an error. Up to 128 changes and 4 MiB are one transaction. If FILE is -, the keys come from\n" +
+		"standard input.",
+	Example: "import config.yaml app/ -dry-run",
+	MoreExamples: []string{
+		"import users.csv users/ -key-field id", "import application.yml prod/ -document 2", "import prices.txt -format csv -encoding windows-1252",
+	},
 	New: func(f *flag.FlagSet) command.Run {
 		var file importFile
-		command.OneOf(f, &file.format, "format", keyfile.Formats, "read the file as %s, whatever its name and content")
+		command.OneOf(f, &file.Format, "format", keyfile.ReadFormats, "read the file as %s, whatever its name and content")
+		command.Value(f, &file.KeyField, "key-field", "store each row or object as JSON, under the value of its field `NAME`", parseField)
+		command.Value(f, &file.Document, "document", "read document `N` of several in YAML; the first is 1", parseDocument)
 		command.Value(f, &file.encoding, "encoding", "`NAME` of an encoding other than UTF-8 or UTF-16, such as windows-1252", parseEncoding)
 		dryRun := f.Bool("dry-run", false, "only show what would be added and changed")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			file.name, file.prefix = args[0], command.First(args[1:])
+			file.Name, file.prefix = args[0], command.First(args[1:])
 			plan, err := file.plan(ctx, env)
 			if err != nil {
 				return nil, err
@@ -69,47 +74,98 @@ func parseEncoding(name string) (encoding.Encoding, error) {
 	return e, nil
 }
 
-// importFile is a file to import.
+func parseField(name string) (string, error) {
+	if name == "" {
+		return "", errors.New("not the name of a field or column")
+	}
+	return name, nil
+}
+
+func parseDocument(text string) (uint64, error) {
+	n, err := command.Uint[uint64](text)
+	if err == nil && n == 0 {
+		err = errors.New("the first document is 1")
+	}
+	return n, err
+}
+
+// importFile is a file or a folder to import.
 type importFile struct {
-	name, prefix string
-	format       keyfile.Format    // "" if none was given
-	encoding     encoding.Encoding // nil for Unicode
+	keyfile.Options
+	prefix   string
+	encoding encoding.Encoding // nil for Unicode
 }
 
 // plan compares the file with the keys of the cluster.
 func (f importFile) plan(ctx context.Context, env *command.Env) (*backup.Plan, error) {
-	in, err := open(ctx, env, f.name)
+	in, err := open(ctx, env, f.Name)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
+	what, records := "file", f.ofFile(env, in)
+	if isFolder(in) {
+		if f != (importFile{Options: keyfile.Options{Name: f.Name}, prefix: f.prefix}) {
+			return nil, command.Misuse("the files of a folder are stored as they are, so -format, -encoding, -key-field and -document do not apply")
+		}
+		folder, err := env.Host.OpenFolder(f.Name)
+		if err != nil {
+			return nil, err
+		}
+		defer folder.Close()
+		what, records = "folder", keyfile.ReadFolder(folder.FS(), noteOf(env))
+	}
 	defer endProgress(env)
-	plan, err := backup.NewImportPlan(ctx, backup.Of(env.Client), f.records(env, in), progress(env, "compared"))
+	plan, err := backup.NewImportPlan(ctx, backup.Of(env.Client), f.withPrefix(env, records), progress(env, "compared"))
 	if err == nil && plan.Backup.Count == 0 {
-		env.Note("The file has no keys.")
+		env.Note("The %s has no keys.", what)
 	}
 	return plan, err
 }
 
-// records yields the keys of the file, each with the prefix.
-func (f importFile) records(env *command.Env, in io.Reader) keyfile.Records {
+func isFolder(in io.Reader) bool {
+	file, ok := in.(fs.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.IsDir()
+}
+
+// noteOf returns the function that takes the remarks of package keyfile.
+func noteOf(env *command.Env) func(string) {
+	return func(text string) { env.Note("%s", text) }
+}
+
+// ofFile yields the keys of a file.
+func (f importFile) ofFile(env *command.Env, in io.Reader) keyfile.Records {
 	if f.encoding != nil {
 		in = transform.NewReader(in, xunicode.BOMOverride(f.encoding.NewDecoder())) // the mark is surer than the flag
 	}
-	format := cmp.Or(f.format, keyfile.FormatOf(f.name))
 	return func(yield func(backup.Record, error) bool) {
-		read, n := progress(env, "read"), uint64(0)
-		for r, err := range keyfile.Read(in, format, func(text string) { env.Note("%s", text) }) {
-			if n++; n == 1 && err == nil && runTogether(f.prefix, r.Key) {
-				env.Note("PREFIX does not end with /, so the first key is %s.", syntax.Quote(brief(f.prefix+r.Key, longValue)))
-			}
+		for r, err := range keyfile.Read(in, f.Options, noteOf(env)) {
 			if f.encoding != nil && strings.Contains(r.Key+string(r.Value), "\ufffd") { // which a decoder puts for an invalid byte
 				err = fmt.Errorf("line %d: the text is not valid in the encoding that -encoding names", r.Line)
+			}
+			if !yield(r, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// withPrefix puts the prefix before each key, and shows the progress.
+func (f importFile) withPrefix(env *command.Env, records keyfile.Records) keyfile.Records {
+	return func(yield func(backup.Record, error) bool) {
+		read, n := progress(env, "read"), uint64(0)
+		for r, err := range records {
+			if n++; n == 1 && err == nil && runTogether(f.prefix, r.Key) {
+				env.Note("PREFIX does not end with /, so the first key is %s.", syntax.Quote(brief(f.prefix+r.Key, longValue)))
 			}
 			if n%1000 == 0 {
 				read(n)
 			}
-			if r.Key = f.prefix + r.Key; !yield(r, err) || err != nil {
+			if r.Key = f.prefix + r.Key; !yield(r, err) {
 				return
 			}
 		}

@@ -15,22 +15,36 @@ import (
 type header struct {
 	line, offset int // where it begins
 	separator    rune
-	padded       bool // a space follows each separator
-	names        []string
-	key, value   int // columns
+	padded       bool     // a space follows each separator
+	titles       []string // of the columns, as they are written
+	names        []string // the same in lower case
+	key, value   int      // columns
 	escaped      bool
+	sure         bool // the line can hardly be anything else than a header
 }
 
 // separatorHint is a first line that tells Excel the separator.
 var separatorHint = regexp.MustCompile(`^"?sep=.?"?$`)
 
-// findHeader returns the first line with a column for keys and one for values.
-func findHeader(head []byte) (h header, found bool) {
+// findHeader returns the first line with a column for keys and one for values or, with a keyField, with that column.
+func findHeader(head []byte, keyField string) (h header, found bool) {
+	if keyField != "" {
+		return firstHeader(head, keyField, func(h *header) bool { return h.chooseField(keyField) })
+	}
+	if h, found = firstHeader(head, "value", (*header).chooseKey); found {
+		return h, true
+	}
+	return firstHeader(head, "value", (*header).chooseOtherKey)
+}
+
+// firstHeader returns the first line with a word in which choose finds its columns.
+func firstHeader(head []byte, word string, choose func(*header) bool) (h header, found bool) {
+	lower := bytes.ToLower([]byte(word))
 	for line := range bytes.Lines(head) {
 		h.line++
-		if bytes.Contains(bytes.ToLower(line), []byte("value")) && !isComment(line) {
-			for _, h.separator = range ",;\t|" {
-				if h.parse(line) {
+		if bytes.Contains(bytes.ToLower(line), lower) && !isComment(line) {
+			for _, h.separator = range separators {
+				if h.parse(line) && choose(&h) {
 					return h, true
 				}
 			}
@@ -40,29 +54,54 @@ func findHeader(head []byte) (h header, found bool) {
 	return h, false
 }
 
+const separators = ",;\t|"
+
+// chooseKey chooses the columns "key", or else "name", and "value".
+func (h *header) chooseKey() bool {
+	h.key, h.value, h.sure = slices.Index(h.names, "key"), slices.Index(h.names, "value"), true
+	if h.key < 0 {
+		h.key = slices.Index(h.names, "name")
+	}
+	return h.key >= 0 && h.value >= 0
+}
+
+var (
+	// keyTitle matches other usual names of the column of keys.
+	keyTitle = regexp.MustCompile(`^(parameter|param|setting|property|variable|option|attribute|field|path|config)s?([ _-]?(name|key))?$`)
+	// plainTitle matches what may name any column.
+	plainTitle = regexp.MustCompile(`^[\pL\pN _.-]+$`)
+)
+
+// chooseOtherKey chooses the column "value", and one that keyTitle matches or the only other one, if that comes first.
+func (h *header) chooseOtherKey() bool {
+	h.key, h.value = slices.IndexFunc(h.names, keyTitle.MatchString), slices.Index(h.names, "value")
+	if h.key < 0 && len(h.names) == 2 && h.value == 1 && plainTitle.MatchString(h.names[0]) {
+		h.key = 0
+	}
+	return h.key >= 0 && h.value >= 0
+}
+
 // isComment reports whether a line above the header is a comment. "#" alone may name a column of row numbers.
 func isComment(line []byte) bool { return bytes.HasPrefix(line, []byte("# ")) }
 
-// parse reports whether a line is a header with h.separator.
+// parse reports whether a line is a row with h.separator, and takes its cells for the names of the columns.
 func (h *header) parse(line []byte) bool {
 	h.padded = h.separator != '\t' && bytes.Count(line, []byte{byte(h.separator)}) == bytes.Count(line, []byte{byte(h.separator), ' '})
 	cells, err := h.reader(bytes.NewReader(line)).Read()
 	if err != nil {
 		return false
 	}
-	h.names, h.escaped = nil, false
+	h.titles, h.names, h.escaped = nil, nil, false
 	for _, cell := range cells {
+		h.titles = append(h.titles, strings.TrimSpace(cell))
 		name, escaped := columnName(cell)
 		h.names, h.escaped = append(h.names, name), h.escaped || escaped && name == "value"
 	}
 	for len(h.names) > 0 && h.names[len(h.names)-1] == "" {
 		h.names = h.names[:len(h.names)-1]
 	}
-	h.key, h.value = slices.Index(h.names, "key"), slices.Index(h.names, "value")
-	if h.key < 0 {
-		h.key = slices.Index(h.names, "name")
-	}
-	return h.key >= 0 && h.value >= 0
+	h.titles = h.titles[:len(h.names)]
+	return true
 }
 
 // columnName returns the name in a cell of a header, and whether the cell announces escapes.
@@ -77,14 +116,34 @@ func (h *header) reader(in io.Reader) *csv.Reader {
 }
 
 func readCSV(s *source) error {
-	h, found := findHeader(s.head)
+	h, found := findHeader(s.head, "")
 	switch {
 	case len(bytes.TrimSpace(s.head)) == 0:
 		return errors.New("the file is empty")
 	case !found:
-		return errorAt(s.firstLine(), `no header names the columns "key" and "value"; add one, such as key,value`)
+		return errorAt(s.firstLine(), `no header names the columns "key" and "value"; add one, such as key,value, `+
+			"or give -key-field NAME to store each row as JSON under its cell in that column; the first row has %s", some(firstRow(s.head)))
 	}
-	if err := h.check(s); err != nil {
+	if err := h.checkColumns(s); err != nil {
+		return err
+	}
+	return h.rows(s, h.row)
+}
+
+// firstRow returns the cells of the first line, divided by the separator that gives the most.
+func firstRow(head []byte) (cells []string) {
+	var h header
+	for _, h.separator = range separators {
+		if h.parse(firstContent(head)) && len(h.titles) > len(cells) {
+			cells = h.titles
+		}
+	}
+	return cells
+}
+
+// rows calls row for each one below the header that is not empty.
+func (h *header) rows(s *source, row func(s *source, line int, cells []string) error) error {
+	if err := h.checkAbove(s); err != nil {
 		return err
 	}
 	_, _ = s.in.Discard(h.offset) // they are in the buffer
@@ -105,7 +164,7 @@ func readCSV(s *source) error {
 		}
 		l.at(rows.InputOffset())
 		if line, _ := rows.FieldPos(0); !first && !allBlank(cells) {
-			if err := h.row(s, h.line-1+line, cells); err != nil {
+			if err := row(s, h.line-1+line, cells); err != nil {
 				return err
 			}
 		}
@@ -116,8 +175,8 @@ func allBlank(cells []string) bool {
 	return !slices.ContainsFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
 }
 
-// check returns an error if the header is ambiguous, or may be a row of a table without one.
-func (h *header) check(s *source) error {
+// checkColumns returns an error if the header is ambiguous.
+func (h *header) checkColumns(s *source) error {
 	var others []string
 	for i, name := range h.names {
 		switch {
@@ -131,6 +190,14 @@ func (h *header) check(s *source) error {
 	if len(others) > 0 {
 		s.note("Only keys and values are imported, not the other columns: %.200s.", strings.Join(others, ", "))
 	}
+	if !h.sure && !keyTitle.MatchString(h.names[h.key]) {
+		s.note("Line %d is read as the header, with the keys in column %.100q.", h.line, h.titles[h.key])
+	}
+	return nil
+}
+
+// checkAbove returns an error if the header may be a row of a table without one.
+func (h *header) checkAbove(s *source) error {
 	above := bytes.Split(s.head[:h.offset], []byte("\n"))
 	for i, line := range above {
 		cells, err := h.reader(bytes.NewReader(line)).Read()
@@ -157,7 +224,7 @@ func (h *header) row(s *source, line int, cells []string) error {
 	case len(cells) <= max(h.key, h.value):
 		return errorAt(line, "expected a key and a value, separated by %q", h.separator)
 	case !allBlank(cells[min(len(cells), len(h.names)):]):
-		return errorAt(line, "the row has more cells than the header; put a value with %q in quotes", h.separator)
+		return h.errLongRow(line)
 	}
 	key, badKey := h.cell(cells, h.key, "key_base64")
 	value, badValue := h.cell(cells, h.value, "value_base64")
@@ -167,8 +234,8 @@ func (h *header) row(s *source, line int, cells []string) error {
 	switch {
 	case strings.TrimSpace(key) == "":
 		return errorAt(line, "the key is empty")
-	case isHeaderRow(key, value):
-		return errorAt(line, "the row is a second header; import one table at a time")
+	case isHeaderRow(key, value), !h.sure && slices.Equal(cells, h.titles):
+		return errSecondHeader(line)
 	case h.escaped:
 		key, badKey = unescape(key)
 		value, badValue = unescape(value)
@@ -177,6 +244,14 @@ func (h *header) row(s *source, line int, cells []string) error {
 		}
 	}
 	return s.emit(line, key, []byte(value))
+}
+
+func (h *header) errLongRow(line int) error {
+	return errorAt(line, "the row has more cells than the header; put a value with %q in quotes", h.separator)
+}
+
+func errSecondHeader(line int) error {
+	return errorAt(line, "the row is a second header; import one table at a time")
 }
 
 // cell returns the cell in a column, unless the row has it in the column that `list -o csv` adds for bytes that are

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"regexp"
 	"slices"
@@ -46,9 +47,12 @@ func readEnv(s *source) error {
 		}
 		line, match := e.line, assignment.FindStringSubmatch(e.rest)
 		if match == nil {
-			return errorAt(line, "expected NAME=value, but found %.40q", strings.TrimSpace(e.rest))
+			return noAssignment{line, strings.TrimSpace(e.rest)}
 		}
 		e.rest = e.rest[len(match[0]):]
+		if err := s.checkNotProperties(line, match[1], e.rest); err != nil {
+			return err
+		}
 		value, err := e.value()
 		if err == nil {
 			err = s.emit(line, match[1], value)
@@ -57,6 +61,34 @@ func readEnv(s *source) error {
 			return err
 		}
 	}
+}
+
+// noAssignment is the error for a line that is something else.
+type noAssignment struct {
+	line int
+	text string
+}
+
+func (e noAssignment) Error() string {
+	return errorAt(e.line, "expected NAME=value, but found %.40q", e.text).Error()
+}
+
+// javaEscape matches what Java writes in .properties, and hardly anyone in .env.
+var javaEscape = regexp.MustCompile(`\\([:=]|u[[:xdigit:]]{4})`)
+
+// checkNotProperties looks at an assignment in a file that only its content tells from .properties.
+func (s *source) checkNotProperties(line int, name, value string) error {
+	if !s.guessed {
+		return nil
+	}
+	switch text := strings.TrimSpace(value); {
+	case strings.HasPrefix(text, `'`), strings.HasPrefix(text, `"`):
+	case javaEscape.MatchString(text):
+		return errorAt(line, "%s is an escape in .properties, but text in .env; give -format properties or -format env", javaEscape.FindString(text))
+	case strings.Contains(name, ".") && (strings.Contains(text, `\`) || comment.MatchString(value)):
+		s.note("The file is read as .env. With -format properties, line %d has another value.", line)
+	}
+	return nil
 }
 
 func isBlankOrComment(text string) bool {
@@ -144,10 +176,45 @@ func refuseEnv(r backup.Record) string {
 	return refuseBinary(r)
 }
 
-// writeEnv puts each value in single quotes, in which a shell expands nothing.
+// The usual readers of .env have this much in common. In single quotes, all take text as it is, but python-dotenv
+// expands ${x} and unescapes \\, and it and Docker Compose take \' for an apostrophe. In double quotes, all take text
+// as it is that has none of "$`\. No escape has the same meaning in a shell and in Node.js.
+
+var escapeInQuotes = strings.NewReplacer(`"`, `\"`, `$`, `\$`, "`", "\\`", `\`, `\\`)
+
+// quoteEnv returns a value as all of them read it or, if there is no such form, as a shell does.
+func quoteEnv(value string) string {
+	if strings.Contains(value, `'`) {
+		return `"` + escapeInQuotes.Replace(value) + `"`
+	}
+	return `'` + value + `'`
+}
+
+// misreadsEnv names those that get the result of quoteEnv wrong.
+func misreadsEnv(r backup.Record) string {
+	value := string(r.Value)
+	var node, compose, python bool
+	last := strings.HasSuffix(value, `\`) // it hides the closing quote
+	if strings.Contains(value, `'`) {
+		node, compose, python = strings.ContainsAny(value, "\"$`\\"), strings.Contains(value, "`"), last || strings.ContainsAny(value, "$`")
+	} else {
+		compose, python = last, last || strings.Contains(value, `\\`) || strings.Contains(value, "${")
+	}
+	var readers []string
+	if node {
+		readers = append(readers, "Node.js")
+	}
+	if compose {
+		readers = append(readers, "Docker Compose")
+	}
+	if python {
+		readers = append(readers, "python-dotenv")
+	}
+	return strings.Join(readers, ", ")
+}
+
 func writeEnv(w io.Writer, records Records) error {
 	return writeEach(w, records, func(b []byte, r backup.Record) []byte {
-		b = append(append(b, r.Key...), `='`...)
-		return append(append(b, bytes.ReplaceAll(r.Value, []byte(`'`), []byte(`'\''`))...), "'\n"...)
+		return fmt.Appendf(b, "%s=%s\n", r.Key, quoteEnv(string(r.Value)))
 	})
 }

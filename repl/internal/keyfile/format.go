@@ -1,11 +1,14 @@
 package keyfile
 
 import (
+	"bufio"
 	"bytes"
+	"encoding/json"
 	"errors"
 	"io"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"kv/client/backup"
@@ -15,39 +18,59 @@ import (
 // Format is a kind of file.
 type Format string
 
-// The formats. CSV and TSV differ only in what is written.
+// The formats. CSV and TSV differ only in what is written. Consul is JSON whose values are base64.
 const (
-	JSON      Format = "json"
-	JSONLines Format = "jsonl"
-	YAML      Format = "yaml"
-	CSV       Format = "csv"
-	TSV       Format = "tsv"
-	Env       Format = "env"
+	JSON       Format = "json"
+	JSONLines  Format = "jsonl"
+	YAML       Format = "yaml"
+	CSV        Format = "csv"
+	TSV        Format = "tsv"
+	Env        Format = "env"
+	TOML       Format = "toml"
+	Properties Format = "properties"
+	Consul     Format = "consul"
 )
 
-// Formats lists the formats as the value of a flag.
-const Formats = "json|jsonl|yaml|csv|tsv|env"
+// The formats as the value of a flag.
+const (
+	WriteFormats = "json|jsonl|yaml|csv|tsv|env"
+	ReadFormats  = WriteFormats + "|toml|properties|consul"
+)
 
-// codec reads and writes a format.
+// Writable reports whether Write writes the format.
+func (f Format) Writable() bool { return codecs[f].write != nil }
+
+// Nestable reports whether WriteNested writes the format.
+func (f Format) Nestable() bool { return codecs[f].nest != nil }
+
+// codec reads and writes a format. A function is nil if the format has no such use.
 type codec struct {
-	title string
-	read  func(s *source) error
+	title       string
+	read        func(s *source) error
+	readObjects func(s *source) error // with Options.KeyField
 	// refuse says why the format cannot hold a record, or returns "".
 	refuse func(r backup.Record) string
-	write  func(w io.Writer, records Records) error
+	// misreads names usual readers of the format that may get a record wrong, or returns "".
+	misreads func(r backup.Record) string
+	write    func(w io.Writer, records Records) error
+	nest     func(root *branch) ([]byte, error)
 }
 
 var codecs = map[Format]codec{
-	JSON:      {"JSON", readJSON, refuseBinary, writeJSON},
-	JSONLines: {"JSON Lines", readJSONLines, refuseNothing, writeJSONLines},
-	YAML:      {"YAML", readYAML, refuseNothing, writeYAML},
-	CSV:       {"CSV", readCSV, refuseNothing, csvWriter(',')},
-	TSV:       {"TSV", readCSV, refuseNothing, csvWriter('\t')},
-	Env:       {".env", readEnv, refuseEnv, writeEnv},
+	JSON:       {title: "JSON", read: readJSON, readObjects: readJSONObjects, refuse: refuseBinary, write: writeJSON, nest: nestJSON},
+	JSONLines:  {title: "JSON Lines", read: readJSONLines, readObjects: readJSONObjects, refuse: refuseNothing, write: writeJSONLines},
+	YAML:       {title: "YAML", read: readYAML, readObjects: readYAMLObjects, refuse: refuseNothing, write: writeYAML, nest: nestYAML},
+	CSV:        {title: "CSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter(',')},
+	TSV:        {title: "TSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter('\t')},
+	Env:        {title: ".env", read: readEnv, refuse: refuseEnv, misreads: misreadsEnv, write: writeEnv},
+	TOML:       {title: "TOML", read: readTOML},
+	Properties: {title: ".properties", read: readProperties},
+	Consul:     {title: "an export of Consul", read: readJSONLines},
 }
 
 var extensions = map[string]Format{
-	".json": JSON, ".jsonl": JSONLines, ".ndjson": JSONLines, ".yaml": YAML, ".yml": YAML, ".csv": CSV, ".tsv": TSV, ".tab": TSV, ".env": Env,
+	".json": JSON, ".jsonl": JSONLines, ".ndjson": JSONLines, ".yaml": YAML, ".yml": YAML, ".csv": CSV, ".tsv": TSV, ".tab": TSV,
+	".env": Env, ".toml": TOML, ".properties": Properties,
 }
 
 // FormatOf returns the format that the name of a file stands for, or "".
@@ -69,7 +92,7 @@ func Recognizes(name string, head []byte) bool {
 	if err != nil || len(text) == 0 || bytes.Contains(text, []byte(`"kv_backup"`)) {
 		return false
 	}
-	_, err = sniff(text)
+	_, err = sniff(text, "")
 	return err == nil || FormatOf(name) != ""
 }
 
@@ -77,31 +100,62 @@ func Recognizes(name string, head []byte) bool {
 var (
 	envLine  = regexp.MustCompile(`^(export[ \t]+)?[\w./-]+[ \t]*=`)
 	yamlLine = regexp.MustCompile(`^(---|%YAML|\? |("([^"\\]|\\.)*"|'[^']*'|[\w./-]+):([ \t]|$)|!!binary )`)
+	yamlItem = regexp.MustCompile(`^-([ \t]|$)`)
 )
 
-// sniff tells the format of a file from its first bytes.
-func sniff(head []byte) (Format, error) {
-	var first []byte
+// firstContent returns the first line that is neither blank nor a comment.
+func firstContent(head []byte) []byte {
 	for line := range bytes.Lines(head) {
 		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
-			first = line
-			break
+			return line
 		}
 	}
-	_, isTable := findHeader(head)
+	return nil
+}
+
+// sniff tells the format of a file from its first bytes. keyField is that of Options.
+func sniff(head []byte, keyField string) (Format, error) {
+	first := firstContent(head)
+	h, hasHeader := findHeader(head, keyField)
+	isTable := hasHeader && h.sure
 	switch {
 	case isRecordLine(head):
 		return JSONLines, nil
+	case hasSection(head):
+		return TOML, nil
 	case bytes.HasPrefix(first, []byte("{")), bytes.HasPrefix(first, []byte("[")):
 		return JSON, nil
 	case isTable && yamlLine.Match(first):
 		return "", errors.New("the file may be CSV or YAML; name its format with -format")
-	case envLine.Match(first) && !(isTable && separatorHint.Match(first)):
+	case envLine.Match(first) && !(hasHeader && separatorHint.Match(first)):
 		return Env, nil
 	case isTable:
 		return CSV, nil
-	case yamlLine.Match(first):
+	case yamlLine.Match(first), yamlItem.Match(first):
 		return YAML, nil
+	case hasHeader, keyField != "":
+		return CSV, nil
 	}
-	return "", errors.New("the file is not recognized as JSON, JSON Lines, YAML, .env, or CSV with the header key,value; -format names its format")
+	return "", errors.New("the file is not recognized as JSON, JSON Lines, YAML, TOML, .env, or CSV with the header key,value; " +
+		"-format names its format, and -key-field NAME stores each row of a table as JSON")
+}
+
+// section matches the header of a table of TOML or a section of INI.
+var section = regexp.MustCompile(`^\[\[?[^\[\]{},]+\]\]?\s*([#;].*)?$`)
+
+// hasSection reports whether a file begins with a section, or with assignments that one follows. A line within
+// quotes of .env is none, nor is a list of JSON such as ["a"].
+func hasSection(head []byte) bool {
+	first := firstContent(head)
+	if !envLine.Match(first) || separatorHint.Match(first) {
+		return section.Match(first) && !json.Valid(first)
+	}
+	ignore := func(int, string, []byte) error { return nil }
+	var other noAssignment
+	if err := readEnv(&source{in: bufio.NewReader(bytes.NewReader(head)), emit: ignore}); !errors.As(err, &other) {
+		return false
+	}
+	return slices.ContainsFunc(strings.Split(string(head), "\n")[other.line-1:], func(line string) bool {
+		return section.MatchString(strings.TrimSpace(line))
+	})
 }

@@ -56,7 +56,7 @@ func readJSON(s *source) error {
 		return j.explain(err)
 	}
 	if _, err = j.dec.ReadToken(); err == nil {
-		return errorAt(j.line(), "more follows the object; -format jsonl reads a series of %s", recordForm)
+		return errorAt(j.line(), "more follows the object; -format jsonl reads a series of %s, and %s", recordForm, keyFieldAdvice)
 	}
 	if errors.Is(err, io.EOF) {
 		return nil
@@ -99,7 +99,7 @@ func (j *jsonReader) nested(path string, depth int) error {
 		return err
 	}
 	isList, n := open.Kind() == '[', 0
-	if err := checkParent(j.line(), depth+1, path); err != nil {
+	if err := checkParent(j.line(), depth+1, len(path)); err != nil {
 		return err
 	}
 	for ; j.more(); n++ {
@@ -189,7 +189,7 @@ func hasSecondLine(head []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(rest), []byte("{"))
 }
 
-// writeJSON writes one object with a line for each key. It does not nest them: a key may be the parent of another.
+// writeJSON writes one object with a line for each key. WriteNested writes a tree.
 func writeJSON(w io.Writer, records Records) error {
 	before := "{\n  "
 	err := writeEach(w, records, func(b []byte, r backup.Record) []byte {

@@ -1,4 +1,5 @@
-// Package keyfile reads and writes the files of import and export: JSON, JSON Lines, YAML, CSV and .env.
+// Package keyfile reads and writes the files of import and export: JSON, JSON Lines, YAML, CSV and .env. It also
+// reads TOML, .properties and folders.
 //
 // A value is the text that the file has; nothing is converted, computed or expanded. A file that can be understood in
 // two ways is an error that names the line. What Write writes, Read reads as the same bytes, and Write refuses
@@ -8,10 +9,12 @@ package keyfile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"strings"
 	"unicode/utf8"
 
 	"kv/client/backup"
@@ -24,10 +27,15 @@ const (
 	maxValue = 16 << 20
 	// maxRecord bounds the text of one key and its value, in which an escape takes up to six bytes.
 	maxRecord = 100 << 20
-	// maxDepth bounds the nesting of JSON and YAML.
+	// maxDepth bounds the nesting of objects, lists and folders.
 	maxDepth = 100
 	// maxParent bounds the path of a nested object or list, which is copied into each of its keys.
 	maxParent = 4 << 10
+	// maxWhole bounds YAML and TOML, which are parsed as a whole. Their trees take up to a hundred times as much memory.
+	maxWhole = 4 << 20
+	// maxAliased and maxAliasedBytes bound what aliases add to YAML and links to a folder: nodes or files, and their bytes.
+	maxAliased      = 100_000
+	maxAliasedBytes = 64 << 20
 	// headBytes is how much of a file is searched for its format and its header.
 	headBytes = 64 << 10
 )
@@ -35,30 +43,48 @@ const (
 // Records are the keys of a file. An error comes last.
 type Records = iter.Seq2[backup.Record, error]
 
+// Options say how a file is read.
+type Options struct {
+	// Name is that of the file, if it has one.
+	Name string
+	// Format overrides what the name, or else the content, tells.
+	Format Format
+	// KeyField makes each row or object one value in JSON. Its key is in the field with this name.
+	KeyField string
+	// Document chooses one of several in YAML, counted from 1.
+	Document uint64
+}
+
 // source is a file that is being read.
 type source struct {
-	in   *bufio.Reader
-	head []byte // its first bytes, at most headBytes
+	Options
+	in      *bufio.Reader
+	head    []byte // its first bytes, at most headBytes
+	guessed bool   // only the content tells the format
 	// emit takes a key. Its error ends the reading.
 	emit func(line int, key string, value []byte) error
-	// note takes a remark about what is left out.
+	// note takes a remark about what is left out, or may be meant otherwise.
 	note func(format string, args ...any)
 }
 
 var errStopped = errors.New("the caller wants no more keys")
 
-// Read yields the keys of a file in its order. Without a format, the content decides. note gets remarks about parts of
-// the file that are left out, each once.
-func Read(r io.Reader, format Format, note func(text string)) Records {
-	return func(yield func(backup.Record, error) bool) {
-		noted := map[string]bool{}
-		s := &source{in: bufio.NewReaderSize(textfile.NewReader(r), headBytes)}
-		s.note = func(format string, args ...any) {
-			if !noted[format] {
-				noted[format] = true
-				note(fmt.Sprintf(format, args...))
-			}
+// Read yields the keys of a file in its order. note gets remarks about the file, each once.
+func Read(r io.Reader, o Options, note func(text string)) Records {
+	return collect(note, func(s *source) error {
+		s.Options, s.in = o, bufio.NewReaderSize(textfile.NewReader(r), headBytes)
+		err := s.read()
+		if err == nil || errors.Is(err, errStopped) {
+			return err
 		}
+		return cmp.Or(s.refusal(), err)
+	})
+}
+
+// collect yields what read emits.
+func collect(note func(text string), read func(s *source) error) Records {
+	return func(yield func(backup.Record, error) bool) {
+		s := &source{note: once(note)}
 		s.emit = func(line int, key string, value []byte) error {
 			if len(key)+len(value) > maxValue {
 				return errorAt(line, "the key and its value are larger than %d MiB, more than a cluster can store", maxValue>>20)
@@ -68,18 +94,30 @@ func Read(r io.Reader, format Format, note func(text string)) Records {
 			}
 			return nil
 		}
-		if err := s.read(format); err != nil && !errors.Is(err, errStopped) {
+		if err := read(s); err != nil && !errors.Is(err, errStopped) {
 			yield(backup.Record{}, err)
 		}
 	}
 }
 
-func (s *source) read(format Format) error {
+// once passes the first remark of each kind to note.
+func once(note func(text string)) func(format string, args ...any) {
+	noted := map[string]bool{}
+	return func(format string, args ...any) {
+		if !noted[format] {
+			noted[format] = true
+			note(fmt.Sprintf(format, args...))
+		}
+	}
+}
+
+func (s *source) read() error {
 	head, err := s.in.Peek(headBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	s.head = bytes.Clone(head)
+	format := cmp.Or(s.Format, FormatOf(s.Name))
 	switch text := bytes.TrimSpace(head); {
 	case bytes.HasPrefix(text, []byte(`{"kv_backup":`)) && bytes.Contains(text, []byte(`"cluster_id":`)):
 		return errors.New("the file is a backup; `restore` loads it")
@@ -88,11 +126,40 @@ func (s *source) read(format Format) error {
 	case len(text) == 0 && format == "":
 		format = JSONLines
 	case format == "":
-		if format, err = sniff(s.head); err != nil {
+		s.guessed = true
+		if format, err = sniff(s.head, s.KeyField); err != nil {
 			return err
 		}
 	}
-	return codecs[format].read(s)
+	c := codecs[format]
+	if other := s.namedAs(); other != nil {
+		if format == TOML { // it has sections, but values by other rules
+			return other.refusal()
+		}
+		s.note("The file is named like %s, but is read as %s.", other.title, c.title)
+	}
+	switch {
+	case s.Document > 0 && format != YAML:
+		return fmt.Errorf("-document is for YAML, but the file is read as %s", c.title)
+	case s.KeyField == "":
+		return c.read(s)
+	case c.readObjects == nil:
+		return fmt.Errorf("-key-field is for CSV, JSON, JSON Lines and YAML, but the file is read as %s", c.title)
+	}
+	return c.readObjects(s)
+}
+
+// whole returns all of a file in a format that is parsed as a whole.
+func (s *source) whole(title string) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(newLines(s.in, 1), maxWhole+1))
+	if err == nil && len(text) > maxWhole {
+		err = errTooLarge(title)
+	}
+	return text, err
+}
+
+func errTooLarge(title string) error {
+	return fmt.Errorf("%s is limited to %d MiB; JSON, JSON Lines and CSV have no limit", title, maxWhole>>20)
 }
 
 // firstLine returns the number of the first line that is not blank.
@@ -102,8 +169,23 @@ func (s *source) firstLine() int {
 }
 
 // Write writes records, which it iterates several times. If the format cannot hold one of them, it writes nothing.
-func Write(w io.Writer, format Format, records Records) error {
+// note gets remarks about what other programs may misread.
+func Write(w io.Writer, format Format, records Records, note func(text string)) error {
 	c := codecs[format]
+	if err := c.check(records, note); err != nil {
+		return err
+	}
+	out := bufio.NewWriterSize(w, 64<<10)
+	if err := c.write(out, records); err != nil {
+		return err
+	}
+	return out.Flush()
+}
+
+// check returns an error if the format cannot hold a record.
+func (c codec) check(records Records, note func(text string)) error {
+	var doubts []string
+	doubtful := 0
 	for r, err := range records {
 		if err != nil {
 			return err
@@ -111,12 +193,38 @@ func Write(w io.Writer, format Format, records Records) error {
 		if why := c.refuse(r); why != "" {
 			return fmt.Errorf("%s cannot hold key %.100q: %s; JSON Lines and CSV hold any key", c.title, r.Key, why)
 		}
+		if c.misreads == nil {
+			continue
+		}
+		if readers := c.misreads(r); readers != "" {
+			if doubtful++; doubtful <= mostNamed {
+				doubts = append(doubts, fmt.Sprintf("%.100s (%s)", r.Key, readers))
+			}
+		}
 	}
-	out := bufio.NewWriterSize(w, 64<<10)
-	if err := c.write(out, records); err != nil {
-		return err
+	if doubtful > mostNamed {
+		doubts = append(doubts, fmt.Sprintf("and %d more", doubtful-mostNamed))
 	}
-	return out.Flush()
+	if doubtful > 0 {
+		note(fmt.Sprintf("warning: %s has no form of these values that all programs read alike. Shells and `import` read them rightly; "+
+			"others may misread them and the lines after them: %s.", c.title, strings.Join(doubts, ", ")))
+	}
+	return nil
+}
+
+// mostNamed is how many keys or fields a message lists.
+const mostNamed = 10
+
+// some lists the first names.
+func some(names []string) string {
+	var quoted []string
+	for _, name := range names[:min(len(names), mostNamed)] {
+		quoted = append(quoted, fmt.Sprintf("%.40q", name))
+	}
+	if len(names) > mostNamed {
+		quoted = append(quoted, "…")
+	}
+	return strings.Join(quoted, ", ")
 }
 
 // writeEach writes the text that encode appends for each record.
@@ -149,12 +257,12 @@ func errorAt(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %s", line, fmt.Sprintf(format, args...))
 }
 
-// checkParent returns an error if an object or a list is nested too deeply. path begins its keys.
-func checkParent(line, depth int, path string) error {
+// checkParent returns an error if an object or a list is nested too deeply. Its keys begin with a path of pathBytes.
+func checkParent(line, depth, pathBytes int) error {
 	switch {
 	case depth > maxDepth:
 		return errorAt(line, "the nesting is deeper than %d levels", maxDepth)
-	case len(path) > maxParent:
+	case pathBytes > maxParent:
 		return errorAt(line, "the names above this level are longer than %d KiB together", maxParent>>10)
 	}
 	return nil

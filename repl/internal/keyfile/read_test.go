@@ -2,16 +2,21 @@ package keyfile_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
 	"kv/repl/internal/keyfile"
 )
 
-// read returns the keys of a file as "KEY=VALUE KEY=VALUE", followed by the notes and the error.
-func read(format keyfile.Format, file string) string {
+// read returns the keys of a file as "KEY=VALUE KEY=VALUE", followed by the notes, or the error.
+func read(o keyfile.Options, file string) string {
+	return show(func(note func(string)) keyfile.Records { return keyfile.Read(strings.NewReader(file), o, note) })
+}
+
+func show(read func(note func(string)) keyfile.Records) string {
 	var all, notes []string
-	for r, err := range keyfile.Read(strings.NewReader(file), format, func(text string) { notes = append(notes, "note: "+text) }) {
+	for r, err := range read(func(text string) { notes = append(notes, "note: "+text) }) {
 		if err != nil {
 			return "error: " + err.Error()
 		}
@@ -20,20 +25,34 @@ func read(format keyfile.Format, file string) string {
 	return strings.Join(append(all, notes...), " ")
 }
 
-// check reads files with their format and, unless that is an error, without it. A result that ends with … is a prefix.
-func check(t *testing.T, format keyfile.Format, files map[string]string) {
+// matches compares a result. A want that ends with … is a prefix.
+func matches(got, want string) bool {
+	prefix, cut := strings.CutSuffix(want, "…")
+	return got == want || cut && strings.HasPrefix(got, prefix)
+}
+
+// checkAs reads files with options.
+func checkAs(t *testing.T, o keyfile.Options, files map[string]string) {
 	t.Helper()
 	for file, want := range files {
-		for _, format := range []keyfile.Format{format, ""} {
-			got := read(format, file)
-			if prefix, cut := strings.CutSuffix(want, "…"); got != want && !(cut && strings.HasPrefix(got, prefix)) {
-				t.Errorf("%.200q as %q\n got %.200s\nwant %s", file, format, got, want)
-			}
-			if strings.HasPrefix(want, "error: ") {
-				break
-			}
+		if got := read(o, file); !matches(got, want) {
+			t.Errorf("%.200q as %+v\n got %.300s\nwant %.300s", file, o, got, want)
 		}
 	}
+}
+
+// checkBoth reads files with options and, unless that is an error, also without their format.
+func checkBoth(t *testing.T, o keyfile.Options, files map[string]string) {
+	t.Helper()
+	checkAs(t, o, files)
+	maps.DeleteFunc(files, func(_, want string) bool { return strings.HasPrefix(want, "error: ") })
+	o.Format = ""
+	checkAs(t, o, files)
+}
+
+func check(t *testing.T, format keyfile.Format, files map[string]string) {
+	t.Helper()
+	checkBoth(t, keyfile.Options{Format: format}, files)
 }
 
 func TestJSON(t *testing.T) {
@@ -53,7 +72,7 @@ func TestJSON(t *testing.T) {
 		`{"more":true,"kvs":[{"mod_revision":2,"key":"YQ==","value":"MQ=="}]}`:            "a=1 note: etcd has more keys…",
 		`{"header":{"cluster_id":1,"member_id":2,"revision":1,"raft_term":2}}`:            "",
 		`{"header":{"revision":2},"kvs":[{"key":"YQ=="},{"key":"Yg=="}]}`:                 "error: line 1: no key has a value…",
-		`[{"key":"a","flags":0,"value":"not base64"}]`:                                    "error: line 1: the record has \"flags\"…",
+		`[{"key":"a","flags":0,"value":"not base64"}]`:                                    "error: line 1: the file has \"flags\"…",
 		`[{"key":"a","flags":"0","value":"MQ=="}]`:                                        "error: line 1: \"flags\" is not a number…",
 		`{"key":"a","value":"b"}`:                                                         "error: line 1: the object may be one key…",
 		"{\"a\":{\"x\":1},\n\"a\":{\"y\":2}}":                                             `error: line 2: duplicate name "a"`,
@@ -133,21 +152,28 @@ func TestCSV(t *testing.T) {
 		"key,name,value\na,b,1":                       `a=1 note: Only keys and values are imported, not the other columns: name.`,
 		"key,value (escaped)\n'=a,'\\\\\\xff\nb,c\\d": "=a=\\\xff b=c\\d",
 		"key,key_base64,value,value_base64\na,,,/w==": "a=\xff",
-		"key,value\n":                       "",
-		"":                                  "error: the file is empty",
-		"a,1\nb,2":                          "error: line 1: no header names the columns…",
-		"a,1\nkey,value\nb,2":               "error: line 1: this may be a key or a title…",
-		"key,value,Value\na,1,2":            `error: line 1: two columns are named "value"`,
-		"title\nkey,value\na,1,5":           "error: line 3: the row has more cells than the header…",
-		"key,value\na,\"1\n2\"\nb;2":        "error: line 4: expected a key and a value, separated by ','",
-		"key,value\n,1":                     "error: line 2: the key is empty",
-		"key,value\na,1\nKey,Value":         "error: line 3: the row is a second header…",
-		"title\nkey,value\na,\"1\nb,2\nc,3": "error: line 3: extraneous or missing \"…",
-		"key,value\na,5\" disk":             "error: line 2: bare \"…",
-		"key,value\na,1\nb,Z\xfcrich":       "error: line 3: byte 0xfc is not UTF-8…",
-		"key,value\na,\xc3":                 "error: line 2: byte 0xc3 is not UTF-8…",
-		"key,value (escaped)\na,'C:\\dir":   "error: line 2: a cell that begins with ' has an invalid escape…",
-		"PK\x03\x04":                        "error: the file is not text…",
+		"Parameter,Value,Unit\na,1,s":                 "a=1 note: Only keys and values are imported, not the other columns: unit.",
+		"value;setting_name\n1;a":                     "a=1",
+		"sep=;\nparameter;value\na;1":                 "a=1",
+		"Setting,Value\n\nkey,value\na,1":             "a=1 note: What is above…",
+		"flag,value\na,1":                             `a=1 note: Line 1 is read as the header, with the keys in column "flag".`,
+		"time,host,value\n1,a,2":                      "error: line 1: no header names the columns…",
+		"parameter,value\na,1\nparameter,value":       "error: line 3: the row is a second header…",
+		"key,value\n":                                 "",
+		"":                                            "error: the file is empty",
+		"a,1\nb,2":                                    "error: line 1: no header names the columns…",
+		"a,1\nkey,value\nb,2":                         "error: line 1: this may be a key or a title…",
+		"key,value,Value\na,1,2":                      `error: line 1: two columns are named "value"`,
+		"title\nkey,value\na,1,5":                     "error: line 3: the row has more cells than the header…",
+		"key,value\na,\"1\n2\"\nb;2":                  "error: line 4: expected a key and a value, separated by ','",
+		"key,value\n,1":                               "error: line 2: the key is empty",
+		"key,value\na,1\nKey,Value":                   "error: line 3: the row is a second header…",
+		"title\nkey,value\na,\"1\nb,2\nc,3":           "error: line 3: extraneous or missing \"…",
+		"key,value\na,5\" disk":                       "error: line 2: bare \"…",
+		"key,value\na,1\nb,Z\xfcrich":                 "error: line 3: byte 0xfc is not UTF-8…",
+		"key,value\na,\xc3":                           "error: line 2: byte 0xc3 is not UTF-8…",
+		"key,value (escaped)\na,'C:\\dir":             "error: line 2: a cell that begins with ' has an invalid escape…",
+		"PK\x03\x04":                                  "error: the file is not text…",
 	})
 }
 
@@ -186,6 +212,11 @@ func TestUnknownFormat(t *testing.T) {
 	check(t, "", map[string]string{
 		"put a 1\n":                  "error: the file is not recognized…",
 		"a: |\n  key,value\n  x,1\n": "error: the file may be CSV or YAML…",
+		`["a"]`:                      "error: line 1: expected {…",
+		"a: |\n  setting,value\n":    "a=setting,value\n",
+		"A='\n[section]\n'\n":        "A=\n[section]\n",
+		"db.url=jdbc\\:h2":           `error: line 1: \: is an escape in .properties, but text in .env; give -format properties or -format env`,
+		"ui.color=dark #102030":      "ui.color=dark note: The file is read as .env. With -format properties, line 1 has another value.",
 	})
 	for name, want := range map[string]keyfile.Format{"a/B.CSV": keyfile.CSV, ".env": keyfile.Env, "x/.env.local": keyfile.Env, "a.yml": keyfile.YAML, "a.txt": "", "-": ""} {
 		if got := keyfile.FormatOf(name); got != want {
@@ -198,17 +229,69 @@ func TestUnknownFormat(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	for _, seed := range []string{
 		`{"a":{"b":[1,null]}}`, `[{"key":"a","flags":0,"value":"MQ=="}]`, `{"header":{},"kvs":[{"key":"YQ=="}]}`, `{"key":"a","value":{"base64":""}}`,
+		"a.b = [1, {c = 0x1F}]\n[[d.e]]\nf = '''\n'''\n[d.e.g]", "! c\na\\ b : \\u00e9\\\n  x\xe9", "- id: 1\n  b: &b [~]\n- {id: x, c: *b}\n---\na: 1",
 		"a: &a {x: !!binary MQ==}\nb: {<<: [*a]}", "title\n\nkey;value (escaped)\n'a\\x00;\"1\n\"", "export A='a'\\''\n' # c\nB=\"\\n\"",
 	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, file string) {
-		for _, format := range append(formats, "") {
-			for r, err := range keyfile.Read(strings.NewReader(file), format, func(string) {}) {
+		for format := range strings.SplitSeq(keyfile.ReadFormats+"|", "|") {
+			for r, err := range keyfile.Read(strings.NewReader(file), keyfile.Options{Format: keyfile.Format(format)}, func(string) {}) {
 				if err == nil && (r.Line < 1 || r.Line > len(file)) {
 					t.Errorf("%q: key %q is in line %d", format, r.Key, r.Line)
 				}
 			}
 		}
 	})
+}
+
+func TestConsul(t *testing.T) {
+	t.Parallel()
+	const noFlags = `[{"key":"greeting","value":"aGVsbG8="},{"key":"port","value":"ODA4MA=="}]`
+	many := strings.Repeat(`{"key":"a","value":"AAAA"}`+"\n", 10_000)
+	check(t, keyfile.JSON, map[string]string{
+		noFlags:                           "greeting=aGVsbG8= port=ODA4MA== note: The values look like base64…",
+		`[{"key":"port","value":"8080"}]`: "port=8080",
+		`[{"key":"a","value":"MQ=="},{"key":"b","flags":0,"value":"Mg=="},{"key":"c","value":"Mw=="}]`: "a=1 b=2 c=3",
+		`[{"key":"a","value":"x"},` + "\n" + `{"key":"b","flags":0,"value":"Mg=="}]`:                   `error: line 1: the file has "flags"…`,
+	})
+	check(t, keyfile.JSONLines, map[string]string{many + `{"key":"b","flags":0,"value":""}`: `error: line 10001: the record has "flags"…`})
+	checkAs(t, keyfile.Options{Format: keyfile.Consul}, map[string]string{
+		noFlags:                       "greeting=hello port=8080",
+		`[{"key":"a/","value":null}]`: "a/=",
+		`[{"key":"a","value":"x"}]`:   "error: line 1: the value is not base64…",
+	})
+}
+
+func TestDocument(t *testing.T) {
+	t.Parallel()
+	const file = "---\n# empty\n---\na: 1\n---\n- b\n---\nc: 3\n---\n"
+	for document, want := range []string{
+		"error: line 6: a second document begins; the file has 3, so choose one with -document 1 to -document 3",
+		"a=1", "error: line 6: expected a mapping…", "c=3", "error: there is no document 4; the file has 3",
+	} {
+		checkAs(t, keyfile.Options{Document: uint64(document)}, map[string]string{file: want})
+	}
+	checkAs(t, keyfile.Options{Document: 1}, map[string]string{"{}": "error: -document is for YAML, but the file is read as JSON"})
+}
+
+func TestForeignFormats(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, file, want string }{
+		{"a.ini", "[db]\nport=1", "error: the file is INI, which `import` does not read; put its values in quotes…"},
+		{"", "; settings\n[db]\nhost=a", "error: the file is INI…"},
+		{"", "[db]\nhost=a", "error: line 2: invalid TOML…"},
+		{"a.ini", "a=1", "a=1 note: The file is named like INI, but is read as .env."},
+		{"", `<?xml version="1.0"?><a/>`, "error: the file is XML or HTML…"},
+		{"a.tfvars", "a = {\n}", "error: the file is HCL…"},
+		{"", "# c\njob \"a\" {\n}", "error: the file is HCL…"},
+		{"a.jsonc", "// c\n{}", "error: the file is JSON5…"},
+		{"a.json", "SQLite format 3\x00\x10", "error: the file is an SQLite database…"},
+		{"a.db", strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed", "error: the file is an etcd snapshot…"},
+		{"", "a.csv" + strings.Repeat("\x00", 252) + "ustar\x00", "error: the file is a tar archive…"},
+		{"a.xlsx", "PK\x03\x04", "error: the file is not text in UTF-8 or UTF-16: it is a ZIP archive or a document such as .xlsx…"},
+		{"", "REDIS0011=1", "REDIS0011=1"},
+	} {
+		checkAs(t, keyfile.Options{Name: c.name}, map[string]string{c.file: c.want})
+	}
 }

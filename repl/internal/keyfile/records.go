@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -29,14 +30,33 @@ var decoders = map[string]func(string) ([]byte, error){"base64": base64.StdEncod
 
 const recordForm = `{"key": …, "value": …}`
 
-// records reads records and lists of records up to the end of the file.
+// records reads the records of kv or Consul up to the end of the file.
 func (j *jsonReader) records() error {
+	values := newValueDecoder(j.source, j.dec.PeekKind() == '[')
+	err := j.series(func() error {
+		r, err := j.record()
+		if err != nil {
+			return err
+		}
+		if r.value.kind == 0 {
+			return errorAt(r.line, "key %.100q has no value; expected %s; %s", r.key.data, recordForm, keyFieldAdvice)
+		}
+		return values.add(r)
+	})
+	if err != nil {
+		return err
+	}
+	return values.end()
+}
+
+// series calls element for each value up to the end of the file, or for its elements if it is a list.
+func (j *jsonReader) series(element func() error) error {
 	for {
 		var err error
 		if j.dec.PeekKind() == '[' {
-			err = j.list(j.plainRecord)
+			err = j.list(element)
 		} else {
-			err = j.plainRecord()
+			err = element()
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -68,23 +88,8 @@ type field struct {
 type record struct {
 	line       int
 	key, value field
-	ofConsul   bool
-}
-
-// plainRecord reads a record of kv or Consul.
-func (j *jsonReader) plainRecord() error {
-	r, err := j.record()
-	switch {
-	case err != nil:
-		return err
-	case r.value.kind == 0:
-		return errorAt(r.line, "key %.100q has no value; expected %s", r.key.data, recordForm)
-	case r.ofConsul:
-		if r.value.data, err = fromBase64(r.value); err != nil {
-			return errorAt(r.line, `the record has "flags" like one of Consul, but its value is not base64`)
-		}
-	}
-	return j.emit(r.line, string(r.key.data), r.value.data)
+	hasFlags   bool
+	other      string // the first name that is not known, in quotes
 }
 
 func fromBase64(f field) ([]byte, error) {
@@ -113,7 +118,10 @@ func (j *jsonReader) record() (r record, err error) {
 		_, err = j.dec.ReadToken()
 	}
 	if err == nil && (r.key.kind == 0 || r.key.kind == 'n') {
-		err = errorAt(r.line, "the object has no key; expected %s", recordForm)
+		err = errorAt(r.line, "the object has no key; expected %s; %s", recordForm, keyFieldAdvice)
+	}
+	if err == nil && r.other != "" {
+		j.note("Only keys and values are imported, not %.100s in line %d.", r.other, r.line)
 	}
 	return r, err
 }
@@ -145,15 +153,16 @@ func (j *jsonReader) member(r *record) error {
 		if raw.Kind() != '0' {
 			return errorAt(r.line, `"flags" is not a number as in Consul, so the value may be base64 or text`)
 		}
-		if r.ofConsul = true; string(raw) != "0" {
+		r.hasFlags = true
+		if string(raw) != "0" {
 			j.note("Flags, as in line %d, are left out.", r.line)
 		}
 	case name == "lease":
 		if string(raw) != "0" && raw.Kind() != 'n' {
 			j.note("Keys with a lease, as in line %d, are imported without it and do not expire.", r.line)
 		}
-	case !metadata[name]:
-		j.note("Only keys and values are imported, not %.100q in line %d.", written, r.line)
+	case !metadata[name] && r.other == "":
+		r.other = strconv.Quote(written)
 	}
 	if err != nil {
 		return errorAt(r.line, "the %s is not valid: %v", written, err)

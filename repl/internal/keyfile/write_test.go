@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/csv"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"os/exec"
@@ -20,33 +21,47 @@ import (
 
 var formats = []keyfile.Format{keyfile.JSON, keyfile.JSONLines, keyfile.YAML, keyfile.CSV, keyfile.TSV, keyfile.Env}
 
-func write(format keyfile.Format, keys map[string]string) (string, error) {
-	var file strings.Builder
-	err := keyfile.Write(&file, format, func(yield func(backup.Record, error) bool) {
+func sorted(keys map[string]string) keyfile.Records {
+	return func(yield func(backup.Record, error) bool) {
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
 			if !yield(backup.Record{Key: key, Value: []byte(keys[key])}, nil) {
 				return
 			}
 		}
-	})
-	return file.String(), err
+	}
+}
+
+// writer is keyfile.Write or keyfile.WriteNested.
+type writer func(io.Writer, keyfile.Format, keyfile.Records, func(string)) error
+
+func (w writer) file(format keyfile.Format, keys map[string]string) (file, notes string, err error) {
+	var text strings.Builder
+	err = w(&text, format, sorted(keys), func(note string) { notes += note })
+	return text.String(), notes, err
+}
+
+func write(format keyfile.Format, keys map[string]string) (string, error) {
+	file, _, err := writer(keyfile.Write).file(format, keys)
+	return file, err
 }
 
 // roundTrip checks that keys are read as they were written, with and without the format. It reports whether the format
 // holds them.
-func roundTrip(t *testing.T, format keyfile.Format, keys map[string]string) bool {
+func roundTrip(t *testing.T, w writer, format keyfile.Format, keys map[string]string) bool {
 	t.Helper()
-	file, err := write(format, keys)
+	file, _, err := w.file(format, keys)
 	if err != nil {
-		binary := !utf8.ValidString(strings.Join(slices.Concat(slices.Collect(maps.Keys(keys)), slices.Collect(maps.Values(keys))), " "))
-		if mayRefuse := format == keyfile.Env || format == keyfile.JSON && binary; !mayRefuse || file != "" || !strings.Contains(err.Error(), "cannot hold key") {
+		all := strings.Join(slices.Concat(slices.Collect(maps.Keys(keys)), slices.Collect(maps.Values(keys))), " ")
+		mayRefuse := format == keyfile.Env || format == keyfile.JSON && !utf8.ValidString(all)
+		refused := mayRefuse && strings.Contains(err.Error(), "cannot hold key") || strings.Contains(err.Error(), "output of etcdctl")
+		if !refused || file != "" {
 			t.Fatalf("%s of %q: %v after %q", format, keys, err, file)
 		}
 		return false
 	}
 	for _, as := range []keyfile.Format{format, ""} {
 		got := map[string]string{}
-		for r, err := range keyfile.Read(strings.NewReader(file), as, func(note string) { t.Errorf("%q: %s", file, note) }) {
+		for r, err := range keyfile.Read(strings.NewReader(file), keyfile.Options{Format: as}, func(note string) { t.Errorf("%q: %s", file, note) }) {
 			if err != nil {
 				t.Fatalf("%s as %q: %v\n%q", format, as, err, file)
 			}
@@ -91,7 +106,7 @@ func TestRoundTrip(t *testing.T) {
 				}
 				keys[key] = randomText(random)
 			}
-			if roundTrip(t, format, keys) {
+			if roundTrip(t, keyfile.Write, format, keys) {
 				held++
 			}
 		}
@@ -107,7 +122,7 @@ func FuzzRoundTrip(f *testing.F) {
 	f.Add("A", "'\\\n", "kv_backup", "cluster_id")
 	f.Fuzz(func(t *testing.T, k1, v1, k2, v2 string) {
 		for _, format := range formats {
-			roundTrip(t, format, map[string]string{k1: v1, k2: v2})
+			roundTrip(t, keyfile.Write, format, map[string]string{k1: v1, k2: v2})
 		}
 	})
 }
@@ -168,6 +183,24 @@ func TestEnvInShell(t *testing.T) {
 	for key, value := range map[string]string{"db/host": "a", "1A": "a", "A;id": "a", "A": "\r", "RANDOM": "a[$(id)]", "PS4": "$(id)"} {
 		if file, err := write(keyfile.Env, map[string]string{key: value}); err == nil {
 			t.Errorf("%q is written", file)
+		}
+	}
+}
+
+// Each value has a form that shells, Node.js, Docker Compose and python-dotenv read alike, or a warning.
+func TestEnvForms(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ value, want, misled string }{
+		{"O'Neill", `"O'Neill"`, ""},
+		{`a "b" $c #d \n`, `'a "b" $c #d \n'`, ""},
+		{"it's $5", `"it's \$5"`, "A (Node.js, python-dotenv)"},
+		{`it's "so"`, `"it's \"so\""`, "A (Node.js)"},
+		{`C:\`, `'C:\'`, "A (Docker Compose, python-dotenv)"},
+		{"${x}", `'${x}'`, "A (python-dotenv)"},
+	} {
+		file, notes, err := writer(keyfile.Write).file(keyfile.Env, map[string]string{"A": c.value})
+		if err != nil || file != "A="+c.want+"\n" || !strings.Contains(notes, c.misled) || (notes == "") != (c.misled == "") {
+			t.Errorf("%s is written as %s with the note %q; %v", c.value, file, notes, err)
 		}
 	}
 }

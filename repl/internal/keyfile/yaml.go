@@ -12,20 +12,7 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-
-	"kv/client/backup"
 )
-
-// The limits of YAML, which is parsed as a whole.
-const (
-	// maxYAML bounds the file. Its tree takes up to a hundred times as much memory.
-	maxYAML = 4 << 20
-	// maxAliased and maxAliasedBytes bound what aliases add to it: nodes, and bytes of their keys and values.
-	maxAliased      = 100_000
-	maxAliasedBytes = 64 << 20
-)
-
-var errLargeYAML = fmt.Errorf("YAML is limited to %d MiB; JSON, JSON Lines and CSV have no limit", maxYAML>>20)
 
 // yamlReader walks the tree of a document. It takes the text of scalars, so `no` and `1.10` are not converted.
 type yamlReader struct {
@@ -34,35 +21,47 @@ type yamlReader struct {
 }
 
 func readYAML(s *source) error {
-	text, err := io.ReadAll(io.LimitReader(newLines(s.in, 1), maxYAML+1))
-	if err != nil {
+	root, err := s.document()
+	switch {
+	case err != nil || root == nil:
 		return err
+	case root.Kind == yaml.SequenceNode:
+		return errorAt(root.Line, "expected a mapping, such as `name: value`, not a list; %s", keyFieldAdvice)
+	case root.Kind != yaml.MappingNode:
+		return errorAt(root.Line, "expected a mapping, such as `name: value`")
 	}
-	if len(text) > maxYAML {
-		return errLargeYAML
+	return (&yamlReader{source: s}).nested(root, place{})
+}
+
+// document returns the only document of a file or the chosen one, or nil if there is none. Empty ones do not count.
+func (s *source) document() (*yaml.Node, error) {
+	text, err := s.whole("YAML")
+	if err != nil {
+		return nil, err
 	}
-	var root *yaml.Node
+	var all []*yaml.Node
 	for dec := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document yaml.Node
 		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return explainYAML(err, text)
+			return nil, explainYAML(err, text)
 		}
-		switch n := document.Content[0]; {
-		case n.Kind == yaml.ScalarNode && n.Value == "": // the document is empty
-		case root != nil:
-			return errorAt(n.Line, "a second document begins; import one at a time")
-		case n.Kind != yaml.MappingNode:
-			return errorAt(n.Line, "expected a mapping, such as `name: value`")
-		default:
-			root = n
+		if n := document.Content[0]; n.Kind != yaml.ScalarNode || n.Value != "" {
+			all = append(all, n)
 		}
 	}
-	if root == nil {
-		return nil
+	switch {
+	case s.Document > uint64(len(all)):
+		return nil, fmt.Errorf("there is no document %d; the file has %d", s.Document, len(all))
+	case s.Document > 0:
+		return all[s.Document-1], nil
+	case len(all) > 1:
+		return nil, errorAt(all[1].Line, "a second document begins; the file has %d, so choose one with -document 1 to -document %[1]d", len(all))
+	case len(all) == 1:
+		return all[0], nil
 	}
-	return (&yamlReader{source: s}).nested(root, place{})
+	return nil, nil
 }
 
 // invisible are mistakes that one does not see in a file, and that the parser does not name.
@@ -151,7 +150,7 @@ func (y *yamlReader) nested(n *yaml.Node, at place) error {
 
 // pairs returns the elements of a sequence, numbered from 0, or those of a mapping with what it merges (<<).
 func (y *yamlReader) pairs(n *yaml.Node, at place) (pairs []pair, err error) {
-	if err := checkParent(n.Line, at.depth+1, at.path); err != nil {
+	if err := checkParent(n.Line, at.depth+1, len(at.path)); err != nil {
 		return nil, err
 	}
 	if n.Kind == yaml.SequenceNode {
@@ -240,8 +239,9 @@ func writeYAML(w io.Writer, records Records) error {
 		if err != nil {
 			return err
 		}
-		if text.Write(appendYAML(text.AvailableBuffer(), r)); text.Len() > maxYAML {
-			return errLargeYAML
+		fmt.Fprintf(&text, "%s %s\n", appendYAMLName(nil, r.Key, ""), yamlScalar(string(r.Value)))
+		if text.Len() > maxWhole {
+			return errTooLarge("YAML")
 		}
 	}
 	if text.Len() == 0 {
@@ -251,13 +251,14 @@ func writeYAML(w io.Writer, records Records) error {
 	return err
 }
 
-func appendYAML(b []byte, r backup.Record) []byte {
+// appendYAMLName appends a name of a mapping and its colon. indent is that of the mapping.
+func appendYAMLName(b []byte, name, indent string) []byte {
 	const longestImplicitKey = 1024 // by the specification
-	key := yamlScalar(r.Key)
-	if len(key) >= longestImplicitKey {
-		key = "? " + key + "\n"
+	name = yamlScalar(name)
+	if len(name) >= longestImplicitKey {
+		name = "? " + name + "\n" + indent
 	}
-	return fmt.Appendf(b, "%s: %s\n", key, yamlScalar(string(r.Value)))
+	return append(append(b, name...), ':')
 }
 
 // yamlScalar relies on Go's escapes for valid UTF-8 having the same meaning in YAML.

@@ -160,7 +160,7 @@ func (p *Printer) Value(v any, took time.Duration) error {
 	case isRaw:
 		return p.raw(v.(Raw))
 	case p.Format != Plain && p.Format != Unquoted:
-		return p.table(v, took)
+		return p.table(p.withDocuments(v), took)
 	}
 	switch v.(type) {
 	case Plainer, Drawer: // also of a list

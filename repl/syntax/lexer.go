@@ -14,6 +14,7 @@ type Lexer struct {
 
 	words   []Word // of the statement that has begun; their At counts from text
 	end     int    // where the last of them ends in text
+	piped   bool   // one of them begins with the operator |
 	inWord  bool   // another word has begun, though it may be empty, as in ''
 	word    Word
 	buffer  []byte // word.Text so far
@@ -196,6 +197,7 @@ func (l *Lexer) endWord() {
 	l.word.Text = string(l.buffer)
 	l.word.Literal = len(l.word.variables) > 0 || string(written) != l.word.Text
 	l.word.Operator = operator(written[0])
+	l.piped = l.piped || written[0] == '|'
 	l.words, l.end, l.inWord, l.buffer = append(l.words, l.word), l.at, false, l.buffer[:0]
 }
 
@@ -209,7 +211,7 @@ func (l *Lexer) endStatement(done []Statement) []Statement {
 		done = append(done, Statement{Words: l.words, Text: string(l.text[begin:l.end]), Line: l.line(begin)})
 	}
 	l.lines = l.line(l.at) - 1
-	l.text, l.at, l.words = l.text[l.at:], 0, nil
+	l.text, l.at, l.words, l.piped = l.text[l.at:], 0, nil, false
 	return done
 }
 

@@ -67,7 +67,7 @@ func (e *Editor) kill(before, after string) {
 // follows anyway.
 func (e *Editor) insert(text string) {
 	e.before += text
-	if trimmed := strings.TrimRight(e.before, "\n"); e.after == "" && !e.cfg.Unfinished(trimmed) {
+	if trimmed := strings.TrimRight(e.before, "\n"); trimmed != e.before && e.after == "" && !e.cfg.Unfinished(trimmed) {
 		e.before = trimmed
 	}
 }

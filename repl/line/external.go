@@ -6,12 +6,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 )
 
+// beginsJSON matches a JSON object or array, also a broken one, but neither a template nor a section of an INI file.
+var beginsJSON = regexp.MustCompile(`^\s*(\{\s*["}\n]|\[[\s[]*([]"{\n\d-]|(true|false|null)\b))`)
+
 // Edit opens text in the editor that $VISUAL or $EDITOR names, or in vi, and returns the edited text. It
-// removes the newline that editors add at the end. Call it between two calls of Read.
+// removes the newline that editors add at the end. The file of JSON ends in .json. Call Edit between two calls of Read.
 func (e *Editor) Edit(text []byte) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "kv-edit-") // removed with all that the editor leaves in it
 	if err != nil {
@@ -19,6 +23,9 @@ func (e *Editor) Edit(text []byte) ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "value")
+	if beginsJSON.Match(text) {
+		file += ".json"
+	}
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		return nil, fmt.Errorf("write temporary file: %w", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"unicode/utf8"
 
@@ -37,6 +38,7 @@ var keys = map[string]rune{
 	"\x1b[3~": keyDelete, "\x1b[Z": keyBackTab, "\x1b\r": keyNewline, "\x18\x05": keyEditor,
 	"\x1b": readline.CharBell,  // the Esc key
 	"\n":   readline.CharEnter, // pressed while a command ran: the terminal has translated it
+	"\r\n": readline.CharEnter, // in a paste that is not bracketed
 }
 
 // controls are the control characters that readline may get. It would insert most others, takes Ctrl-Space
@@ -53,12 +55,13 @@ var (
 	escapeSequence = `\x1b\[\[?[0-9;?]*[@-~]`
 	colors         = regexp.MustCompile(escapeSequence)
 	// input matches a paste, the keys that send several characters, text that came at once, or another key.
-	input = regexp.MustCompile(`(?s)\x1b\[200~.*?\x1b\[201~|` + escapeSequence + `|\x1bO.|\x1b[bfd\r\x7f]|\x18\x05|[^\x00-\x1f\x7f]+|.`)
+	input = regexp.MustCompile(`(?s)\x1b\[200~.*?\x1b\[201~|` + escapeSequence + `|\x1bO.|\x1b[bfd\r\x7f]|\x18\x05|\r\n|[^\x00-\x1f\x7f]+|.`)
 )
 
 // keyReader is what readline reads: the terminal with one character for each key.
 type keyReader struct {
 	in      *bufio.Reader
+	mu      sync.Mutex  // guards sent and ready; Read holds it while it waits
 	sent    []rune      // read, but not yet translated
 	ready   string      // translated
 	waiting atomic.Bool // more keys are ready
@@ -66,6 +69,8 @@ type keyReader struct {
 
 // Read implements io.Reader.
 func (k *keyReader) Read(p []byte) (int, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	for k.ready == "" {
 		r, _, err := k.in.ReadRune()
 		if err != nil {
@@ -83,6 +88,30 @@ func (k *keyReader) Read(p []byte) (int, error) {
 	k.ready = k.ready[n:]
 	k.waiting.Store(k.ready != "")
 	return n, nil
+}
+
+// takeRow removes the keys up to the next Enter and returns their text, if they have come and are only text. Call it
+// while readline does not read.
+func (k *keyReader) takeRow() (text string, ok bool) {
+	if !k.mu.TryLock() {
+		return "", false
+	}
+	defer k.mu.Unlock()
+	row, _, ok := strings.Cut(k.ready, "\r")
+	text = strings.ReplaceAll(row, string(keyText), "")
+	if !ok || clean(text) != text {
+		return "", false
+	}
+	k.ready = k.ready[len(row)+1:]
+	k.waiting.Store(k.ready != "")
+	return text, true
+}
+
+// pressEnter puts an Enter before the keys that wait.
+func (k *keyReader) pressEnter() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.ready = "\r" + k.ready
 }
 
 // translate returns what readline gets for a match of input.

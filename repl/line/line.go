@@ -21,7 +21,7 @@ import (
 // ErrInterrupted means that Ctrl-C was pressed.
 var ErrInterrupted = errors.New("interrupted")
 
-// Config configures an Editor. Complete, Hint and Unfinished are required. They are called while a line
+// Config configures an Editor. Read requires Complete, Hint and Unfinished. They are called while a line
 // is being typed, by one goroutine at a time, and must not call the Editor.
 type Config struct {
 	// In and Out are the terminal.

@@ -81,9 +81,12 @@ func (e *Editor) filter(key rune) (rune, bool) {
 		return key, true
 	case e.question != "" && slices.Contains(notInQuestions, key):
 		return readline.CharBell, true
+	case key == readline.CharTab && e.tabIsText():
+		change = func(e *Editor) { e.before += "\t" }
 	case key == readline.CharEnter && !e.external && e.question == "" && e.cfg.Unfinished(text):
+		rows := e.nextRows()
 		e.readline.Terminal.KickRead() // readline stops reading after Enter
-		change = changes[keyNewline]
+		change = func(e *Editor) { e.before += rows }
 	case key == readline.CharEnter, key == readline.CharInterrupt, key == readline.CharDelete && text == "", key == endOfInput:
 		e.finish(key)
 	case key == keyText:
@@ -98,6 +101,31 @@ func (e *Editor) filter(key rune) (rune, bool) {
 		return readline.CharBell, true
 	}
 	return key, true
+}
+
+// nextRows returns a newline, and the rows of an unfinished text that have come with it, as in a paste that is not
+// bracketed. Readline would copy the whole text for each of their keys.
+func (e *Editor) nextRows() string {
+	rows := "\n"
+	for e.after == "" {
+		row, ok := e.keys.takeRow()
+		if !ok {
+			break
+		}
+		rows += row
+		if !e.cfg.Unfinished(e.before + rows) {
+			e.keys.pressEnter()
+			break
+		}
+		rows += "\n"
+	}
+	return rows
+}
+
+// tabIsText reports whether a tab is a part of an unfinished text, as in a paste that is not bracketed. In the first row,
+// only the keys that wait behind it tell it from the Tab key.
+func (e *Editor) tabIsText() bool {
+	return (strings.Contains(e.before, "\n") || e.keys.waiting.Load()) && e.cfg.Unfinished(e.before)
 }
 
 // readText reads what follows keyText.

@@ -91,6 +91,16 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	}
 }
 
+// Edit lets a person change a text in their editor, on a terminal that has no prompt.
+func Edit(in, out *os.File, text []byte) ([]byte, error) {
+	editor, err := line.Open(line.Config{In: in, Out: out})
+	if err != nil {
+		return nil, err
+	}
+	defer editor.Close()
+	return editor.Edit(text)
+}
+
 // handleInterrupts calls what running holds at each Ctrl-C, until stop is called.
 func handleInterrupts(running *atomic.Pointer[context.CancelFunc]) (stop func()) {
 	interrupts := make(chan os.Signal, 1)
@@ -108,8 +118,12 @@ func handleInterrupts(running *atomic.Pointer[context.CancelFunc]) (stop func())
 	}
 }
 
-// unfinished reports whether a text continues in the next line, as inside quotes and after a backslash.
+// unfinished reports whether a text continues in the next line, as inside JSON or quotes and after a backslash.
 func unfinished(text string) bool {
+	text, open, err := syntax.QuoteJSON(text)
+	if err != nil {
+		return open
+	}
 	var lexer syntax.Lexer
 	lexer.Feed(text)
 	return lexer.Open()
@@ -145,6 +159,7 @@ type completer struct {
 }
 
 func (c *completer) complete(text string) line.Completion {
+	text, _, _ = syntax.QuoteJSON(text) // what is no JSON yet may be the beginning of a key
 	var lexer syntax.Lexer
 	lexer.Feed(text)
 	begun, part := lexer.Begun()
@@ -187,6 +202,10 @@ func (c *completer) redirected(words []syntax.Word) bool {
 }
 
 func (c *completer) hint(text string) string {
+	text, _, err := syntax.QuoteJSON(text)
+	if err != nil {
+		return ""
+	}
 	var lexer syntax.Lexer
 	lexer.Feed(text + " ") // which ends the last word
 	words, _ := lexer.Begun()

@@ -123,6 +123,36 @@ func TestConversation(t *testing.T) {
 	}
 }
 
+// TestDocuments: JSON survives a paste, bracketed or not, the history, and a transaction that is typed line by line.
+func TestDocuments(t *testing.T) {
+	t.Parallel()
+	const document = "{\n\t\"a\":\t\"it's; # $x | >\",\n\n\t\"b\": [1.10]\n}"
+	dir := t.TempDir()
+	x := newTerminal(t, 1)
+	for i, keys := range []string{
+		"put k " + strings.ReplaceAll(document, "\n", "\r") + "\r",
+		"put k " + strings.ReplaceAll(document, "\n", "\r\n") + "\r",
+		"put k \x1b[200~" + document + "\n\x1b[201~\r",
+		"put k\x1b[A\r",
+	} {
+		file := filepath.Join(dir, strconv.Itoa(i))
+		x.Press("clear; delete k; echo ready " + strconv.Itoa(i) + "\r")
+		x.Wait(fmt.Sprintf(`^ready %d\n.*>$`, i))
+		x.Press(keys + fmt.Sprintf("get k -raw > %s; echo saved\r", file))
+		x.Wait(`^saved$`)
+		if got, err := os.ReadFile(file); err != nil || string(got) != document {
+			t.Errorf("%q stores %q, %v", keys, got, err)
+		}
+	}
+	x.Press("put k [\r1,\r\x03")
+	x.Wait(`> put k \[\n\.\.\.> 1,\n\.\.\.> \^C\nplayground .*>$`)
+	x.Press("txn\rput k {\"by\":\"me\"}\r")
+	x.Wait(`^\[txn: 1 line\] playground .*>$`)
+	x.Press("comm\t\rget k\r")
+	x.Wait(`^\{\n  "by": "me"\n\}\nrevision .*\nplayground .*>$`)
+	x.leave()
+}
+
 // TestLesson: what happens in the background is told above the line that is being typed, and changes the
 // prompt. The line and its cursor stay as they are.
 func TestLesson(t *testing.T) {

@@ -43,7 +43,7 @@ func TestTyped(t *testing.T) {
 		{`kv PUT -ttl 600 k [{"a":null}]`, `[{"a":null}]`, `[{a:null}]`, `[{"a":null}]`},
 		{`put k [1,2]`, `[1,2]`, `[1,2]`, `[1,2]`},
 		{`put k {"n":$n}`, `{n:5}`, `{n:5}`, `{"n":5}`},
-		{`put k {"price":"$5"}`, nothing, nothing, `{"price":"$5"}`},
+		{`put k {"price":"$5"}`, `{"price":"$5"}`, nothing, `{"price":"$5"}`},
 		{`put k {'a':1}`, `{a:1}`, `{a:1}`, `{'a':1}`},
 		{`put k C:\Users\me`, `C:Usersme`, `C:Usersme`, `C:\Users\me`},
 		{`put k "C:\new dir"`, "C:\new dir", "C:\new dir", `C:\new dir`},
@@ -61,6 +61,11 @@ func TestTyped(t *testing.T) {
 		{`put k a=1;b=2`, `a=1`, `a=1`, `a=1;b=2`},
 		{`put k a=1; b=2`, `a=1`, `a=1`, `a=1; b=2`},
 		{`put k @all`, `@all`, `@all`, `@all`},
+		{`txn 'put k {"by":"me"}'`, `{"by":"me"}`, `{by:me}`, `{"by":"me"}`},
+		{`txn 'put j ["x"]; put k {"by":"me"}' -y`, `{"by":"me"}`, `{by:me}`, `{"by":"me"}`},
+		{`set r = txn 'put k {"by":"me"}'`, `{"by":"me"}`, `{by:me}`, `{"by":"me"}`},
+		{`txn 'put k C:\me'`, `C:me`, `C:me`, `C:\me`},
+		{`txn; put k '{'; commit`, `{`, `{`, `{`},
 		{`txn put k 1; get k`, nothing, nothing, `1`},
 	} {
 		for _, where := range []string{"prompt", "page", "script"} {
@@ -93,6 +98,37 @@ func TestTyped(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// TestCommandForKey: the name of a command in the place of a key is not written at a prompt, and a script is warned.
+func TestCommandForKey(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, Commands, 1)
+	var said strings.Builder
+	s.Err.Out = &said
+	for _, c := range []struct {
+		line           string
+		prompt, writes bool
+		says           string
+	}{
+		{"explain get counter", true, false, "nothing was written"},
+		{"expect explain get counter succeeds", true, false, "nothing was written"},
+		{"explain 'get' counter", true, true, ""},
+		{"explain put get counter", true, true, ""},
+		{"explain get counter", false, true, "warning: `get` is the name of the key"},
+	} {
+		said.Reset()
+		s.Env.Above = nil
+		if c.prompt {
+			s.Env.Above = func(string) {}
+		}
+		s.Run(t.Context(), c.line)
+		r, err := s.Env.Client.Get(t.Context(), "get")
+		if err != nil || (r.KV != nil) != c.writes || !strings.Contains(said.String(), c.says) || c.says == "" && said.Len() > 0 {
+			t.Errorf("%s stores %v, %v and says %q", c.line, r.KV, err, &said)
+		}
+		s.Run(t.Context(), "delete get")
 	}
 }
 

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"strings"
 
 	"kv/client"
+	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -16,13 +16,17 @@ import (
 
 // runSingle runs a command of the shell that was given as the arguments of kv, and returns the exit code.
 func (s streams) runSingle(ctx context.Context, session *script.Session, args []string) int {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
+	editor := &editor{streams: s}
+	ctx, stop := editor.interruptible(ctx)
 	defer stop()
 	declined := false
 	if !strings.EqualFold(args[0], "source") { // which runs a script
 		session.Env.Confirm = func(question string) bool {
-			declined = s.typed() && !s.ask(ctx, question)
+			declined = (editor.used || s.typed()) && !s.ask(ctx, question)
 			return !declined
+		}
+		if repl.Terminal(s.in, s.out) {
+			session.Env.Edit = editor.edit
 		}
 	}
 	single := command.Of[singleAddress](session.Env.State)
@@ -31,7 +35,10 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, args []
 		_ = session.Err.Line(print.Dim(print.Wrap(advice, session.Err.Width(), 0))) // there is nowhere to report it
 	}
 	if code == print.ExitOK && (declined || ctx.Err() != nil) {
-		return print.ExitFailed
+		code = print.ExitFailed
+	}
+	if code != print.ExitOK {
+		editor.rescue()
 	}
 	return code
 }

@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"strings"
@@ -124,6 +125,35 @@ func TestClosedTerminal(t *testing.T) {
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("%v is left, %v", left, err)
 	}
+}
+
+// TestEditAsSingleCommand: the editor gets the terminal and a .json file, and a text that is not stored is kept.
+func TestEditAsSingleCommand(t *testing.T) {
+	t.Parallel()
+	addr, dir := sharedCluster(t), t.TempDir()
+	call(t, "", "put", "edited", `{"on":false}`, "-addr", addr).expect(t, 0)
+	editor := filepath.Join(dir, "editor")
+	script := `echo "editing ${1##*/}"; read -r word; text=$(sed "s/false/$word/" "$1"); echo "$text" >"$1"`
+	must(t, os.WriteFile(editor, []byte(script), 0o600))
+	edit := func(word string) *ptytest.Terminal {
+		x := open(t, []string{"VISUAL=sh " + editor, "TMPDIR=" + dir}, "edit", "edited", "-addr", addr)
+		x.Wait(`^editing value.json$`)
+		x.Press(word + "\r")
+		return x
+	}
+	x := edit("tru")
+	x.Wait(`line 2: .* Edit it again\? \[y/N\]$`)
+	x.Press("n\r")
+	x.Wait(`\] Store it`) // the terminal of a test does not echo the Enter
+	x.Press("n\r")
+	kept, err := os.ReadFile(strings.ReplaceAll(x.Wait(`Your text is in ([^;]+);`), "\n", ""))
+	if code := x.Exit(); code != 1 || err != nil || string(kept) != "{\n  \"on\": tru\n}" {
+		t.Errorf("exit code %d, and the text %q, %v", code, kept, err)
+	}
+	if x := edit("true"); x.Exit() != 0 {
+		t.Error(x.Screen())
+	}
+	call(t, "", "get", "edited", "-addr", addr).expect(t, 0, `{"on":true}`)
 }
 
 func TestColors(t *testing.T) {

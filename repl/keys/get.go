@@ -93,8 +93,11 @@ func valueOf(r client.GetResult) value {
 }
 
 // Text implements print.Texter.
-func (v value) Text() string {
-	return print.Visible(string(v.Value)) + "\n" + print.Dim(v.facts()+"  from "+v.Member)
+func (v value) Text() string { return v.TextWith(asStored) }
+
+// TextWith is Text for a terminal, which lays out JSON.
+func (v value) TextWith(show func(print.Bytes) string) string {
+	return show(v.Value) + "\n" + print.Dim(v.facts()+"  from "+v.Member)
 }
 
 // Plain implements print.Plainer.

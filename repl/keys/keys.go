@@ -104,9 +104,14 @@ func writtenOf(h client.Header) written {
 func (w written) Text() string { return w.text("OK") }
 
 // text returns the answer, which begins with done.
-func (w written) text(done string) string {
+func (w written) text(done string) string { return w.textWith(done, asStored) }
+
+// asStored shows a value without a change of its layout.
+func asStored(value print.Bytes) string { return print.Visible(string(value)) }
+
+func (w written) textWith(done string, show func(print.Bytes) string) string {
 	if w.Previous != nil {
-		done = "was " + print.Visible(string(w.Previous.Value)) + "\n" + done
+		done = "was " + show(w.Previous.Value) + "\n" + done
 	}
 	if w.Lease != 0 {
 		done += fmt.Sprintf("  lease %d", w.Lease)
@@ -127,12 +132,15 @@ type deleted struct {
 }
 
 // Text implements print.Texter.
-func (d deleted) Text() string {
+func (d deleted) Text() string { return d.TextWith(asStored) }
+
+// TextWith is Text for a terminal, which lays out JSON. Several keys keep one line each.
+func (d deleted) TextWith(show func(print.Bytes) string) string {
 	var was strings.Builder
 	for _, p := range d.Keys {
 		fmt.Fprintf(&was, "%s was %s\n", syntax.Quote(string(p.Key)), print.Visible(string(p.Value)))
 	}
-	return was.String() + d.text("OK  "+print.Count(d.Deleted, "key")+" deleted")
+	return was.String() + d.textWith("OK  "+print.Count(d.Deleted, "key")+" deleted", show)
 }
 
 // Plain implements print.Plainer.

@@ -326,6 +326,38 @@ func TestEdit(t *testing.T) {
 	must(t, s, "expect get k == new")
 }
 
+// TestEditJSON: one field of a line changes and nothing else. Broken JSON is stored only after a yes, and is never lost.
+func TestEditJSON(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, table, 1)
+	must(t, s, `put k '{"on":false,"n":1.10}'`)
+	for _, c := range []struct {
+		edits   []string // pairs of old and new text, one for each time that the editor opens
+		answers string
+		want    string
+	}{
+		{[]string{`"on": false`, `"on": tru`, "tru", "true"}, "y", `{"on":true,"n":1.10}`},
+		{[]string{"1.10", "2.x"}, "nn", `{"on":true,"n":1.10}`},
+		{[]string{"2.x", "2.0"}, "y", `{"on":true,"n":2.0}`}, // goes on with the text that was kept
+		{[]string{"}", ""}, "ny", "{\n  \"on\": true,\n  \"n\": 2.0\n"},
+	} {
+		s.Env.Edit = func(text []byte) ([]byte, error) {
+			edited := strings.Replace(string(text), c.edits[0], c.edits[1], 1)
+			c.edits = c.edits[2:]
+			return []byte(edited), nil
+		}
+		s.Env.Confirm = func(string) bool {
+			yes := c.answers[0] == 'y'
+			c.answers = c.answers[1:]
+			return yes
+		}
+		must(t, s, "edit k")
+		if got := value(t, s, "k"); got != c.want || len(c.edits) > 0 || c.answers != "" {
+			t.Errorf("the value is %q, want %q; left: %q, %q", got, c.want, c.edits, c.answers)
+		}
+	}
+}
+
 // TestHistory: what the commands do is recorded, and never looks like a violation.
 func TestHistory(t *testing.T) {
 	t.Parallel()

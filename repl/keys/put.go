@@ -68,6 +68,9 @@ type stored struct {
 	timed
 }
 
+// TextWith is Text for a terminal, which lays out JSON.
+func (s stored) TextWith(show func(print.Bytes) string) string { return s.textWith("OK", show) }
+
 // leased is a part of an answer about a key that has a lease.
 type leased struct {
 	Lease client.LeaseID `json:"lease" csv:"2"`

@@ -29,6 +29,14 @@ Then come put, get, delete and list. If a condition does not hold, the lines aft
 Either all changes are made, at one revision, or none. For a key that does not exist, all numbers
 are 0, and no condition on its value holds.
 
+At the prompt or in a script, ` + "`txn`" + ` alone opens a transaction that you write line by line. Nothing
+is read or written before commit:
+  commit        send the lines
+  abort         discard them
+  show          list them with their numbers
+  drop N        remove one
+  edit N LINE   replace one
+
 In a script, the first line is true if all conditions held, otherwise false. A line follows for each
 key that was read: the key and its value, separated by a tab.`,
 	Example:      "txn 'if absent job; put job ada -ttl 30s; else; get job'",

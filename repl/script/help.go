@@ -13,19 +13,75 @@ import (
 	"kv/repl/print"
 )
 
-func (s *Session) help(_ context.Context, _ *command.Env, args []string) (any, error) {
-	if len(args) == 0 {
+// help answers with a summary on a terminal, and with all commands elsewhere. A word is the name of a command, of a
+// subject, or of both; then a program gets only the command.
+func (s *Session) help(ctx context.Context, env *command.Env, args []string) (any, error) {
+	terminal := s.Out.Terminal && env.Screen
+	switch {
+	case len(args) == 0 && terminal:
+		return s.summary(ctx), nil
+	case len(args) == 0:
 		return s.overview(), nil
 	}
+	subject := s.helpOn(strings.ToLower(strings.Join(args, " ")))
 	c, _, err := s.table.Find(args)
-	if err != nil {
-		family := slices.DeleteFunc(s.overview(), func(t topic) bool { return !strings.HasPrefix(t.Command, args[0]+" ") })
-		if len(args) == 1 && len(family) > 0 {
-			return family, nil
-		}
+	switch {
+	case err != nil && subject == nil:
 		return nil, err
+	case err != nil:
+		return subject, nil
+	case subject != nil && terminal:
+		return pages{subject, print.Prose(c.Manual())}, nil
 	}
 	return print.Prose(c.Manual()), nil
+}
+
+// helpOn returns the help for a name other than that of a command, nil if there is none. Each kind of subject has a
+// case here, and its names in subjects.
+func (s *Session) helpOn(name string) print.Drawer {
+	group := slices.IndexFunc(s.table, func(g command.Group) bool { return strings.EqualFold(g.Title, name) })
+	family := slices.DeleteFunc(s.overview(), func(t topic) bool { return !strings.HasPrefix(t.Command, name+" ") })
+	switch {
+	case name == "all":
+		return s.overview()
+	case group >= 0:
+		var all overview
+		for _, c := range s.table[group : group+1].All() {
+			all = append(all, topicOf(s.table[group].Title, c))
+		}
+		return all
+	case len(family) > 0:
+		return family
+	case slices.Contains([]string{"commit", "abort", "if", "else"}, name):
+		if txn, _, err := s.table.Find([]string{"txn"}); err == nil {
+			return print.Prose(txn.Manual())
+		}
+	}
+	return nil
+}
+
+// subjects returns what Tab offers after `help`.
+func (s *Session) subjects(_ context.Context, _ *command.Env, argument string) []string {
+	if argument != "COMMAND" {
+		return nil
+	}
+	names := append(firstWords(s.table.All()), "all")
+	for _, g := range s.table {
+		names = append(names, strings.ToLower(g.Title))
+	}
+	return names
+}
+
+// pages are several answers of `help` for one word.
+type pages []print.Drawer
+
+// Draw implements print.Drawer.
+func (p pages) Draw(width int) string {
+	var texts []string
+	for _, page := range p {
+		texts = append(texts, page.Draw(width))
+	}
+	return strings.Join(texts, "\n\n")
 }
 
 // topic is a command in the list of `help`.
@@ -72,12 +128,17 @@ func topicOf(group string, c *command.Command) topic {
 // overview is the answer of `help`.
 type overview []topic
 
-// overview lists the commands, without those that need a playground where there is none.
+// lists reports whether `help` lists a command: not one that needs a playground where there is none.
+func (s *Session) lists(c *command.Command) bool {
+	return !c.Hidden && (!c.Playground || s.Env.Playground != nil)
+}
+
+// overview returns all commands that are listed.
 func (s *Session) overview() overview {
 	var all overview
 	for _, g := range s.table {
 		for _, c := range g.Commands {
-			if !c.Hidden && (!c.Playground || s.Env.Playground != nil) {
+			if s.lists(c) {
 				all = append(all, topicOf(g.Title, c))
 			}
 		}

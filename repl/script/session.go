@@ -40,6 +40,7 @@ type Session struct {
 
 	table  command.Table
 	script *script // nil at the prompt
+	asked  bool    // the session answers Ask for a line that a person has typed
 	member string  // that commands ask, as if @member followed them; "" for none
 	*memory
 }
@@ -54,6 +55,7 @@ func New(env *command.Env, table command.Table, out, err *print.Printer) *Sessio
 		env.Confirm = func(string) bool { return true }
 	}
 	s := &Session{Env: env, Out: out, Err: err, memory: new(memory)}
+	command.Of[blockStatus](env.State).of.Store(s.memory)
 	s.bind(table)
 	return s
 }
@@ -103,9 +105,17 @@ func (s *Session) Close() { s.Env.State.Close() }
 // Run runs the commands of a text until one fails, and prints their answers. It returns the exit code of
 // the first that failed, and whether the session shall end.
 func (s *Session) Run(ctx context.Context, text string) (code int, exit bool) {
+	written := text
+	text, err := s.keepJSON(text)
+	if err != nil {
+		return s.conclude(err, 0, ""), false
+	}
 	statements, err := syntax.Parse(text)
 	if err != nil {
 		return s.conclude(err, 0, ""), false
+	}
+	if text != written {
+		s.noteVariables(statements, written)
 	}
 	code, exit = s.runAll(ctx, statements, text)
 	return s.endScript(code), exit
@@ -167,7 +177,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 	s.spoilBlock(err)
 	advise(c, err)
 	for _, note := range notes {
-		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width()))
+		s.say(note)
 	}
 	if !declined {
 		s.Env.State.Ran(command.Ran{Text: st.Text, Err: err, Began: began})
@@ -176,6 +186,11 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 		return stopped.ExitCode, true
 	}
 	return s.conclude(err, st.Line, c.format), false
+}
+
+// say prints a remark.
+func (s *Session) say(text string) {
+	_ = s.Err.Line(print.Prose(print.Visible(text)).Draw(s.Err.Width())) // standard error is the last place to report it
 }
 
 // conclude prints an error unless it is nil, and returns the exit code. line is that in the script, 0 for none, and
@@ -205,6 +220,7 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	}
 	var printed, failed bytes.Buffer
 	inner := s.inner(s.script)
+	inner.asked = s.typed()
 	inner.Out, inner.Err = &print.Printer{Out: &printed, Format: print.Plain}, &print.Printer{Out: &failed, Format: print.Plain}
 	env := inner.Env
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
@@ -321,7 +337,14 @@ func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 	if b := s.block.Load(); b != nil && st.Words[0].Keyword("commit") {
 		return s.parseCommit(env, st, b)
 	}
-	return s.parseCommand(env, st)
+	c, err := s.parseCommand(env, st)
+	if err == nil && c.Args == "BLOCK" {
+		c.args[0], err = s.keepJSON(c.args[0])
+	}
+	if err == nil {
+		err = s.checkMistaken(env, st, c)
+	}
+	return c, err
 }
 
 // parseCommand finds the command of a statement in the table, and reads its arguments.
@@ -379,11 +402,11 @@ func (s *Session) find(words []syntax.Word) (*command.Command, []syntax.Word, er
 
 // Complete returns the words that may follow words and begin with part.
 func (s *Session) Complete(ctx context.Context, words []string, part string) []string {
-	return s.table.Complete(ctx, s.Env, words, part, s.flags(new(call)))
+	return s.offered().Complete(ctx, s.Env, words, part, s.flags(new(call)))
 }
 
 // Hint returns what may follow the words of a line.
-func (s *Session) Hint(words []string) string { return s.table.Hint(words, s.flags(new(call))) }
+func (s *Session) Hint(words []string) string { return s.offered().Hint(words, s.flags(new(call))) }
 
 // Quote writes words as the text of a command, so that Run reads the same words.
 func Quote(words []string) string {

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"kv/repl/command"
+	"kv/repl/print"
 	"kv/repl/syntax"
 )
 
@@ -23,8 +25,37 @@ type block struct {
 // The commands that are lines of a transaction, and those that run as usual while one is open.
 var (
 	blockLines   = []string{"if", "put", "get", "delete", "del", "list", "ls", "else"}
-	besidesBlock = []string{"commit", "echo", "exit", "expect", "help", "quit", "set", "source", "unset"}
+	besidesBlock = []string{"clear", "commit", "echo", "exit", "expect", "help", "quit", "set", "source", "unset"}
 )
+
+// blockWords are the words that only an open transaction knows, for hints, completion and `help`.
+var blockWords = command.Table{{Commands: []*command.Command{
+	{Name: "if", Args: "value|mod|create|version|lease|absent|present KEY [RELATION] [VALUE]"},
+	{Name: "else"}, {Name: "commit"}, {Name: "abort"}, {Name: "show"}, {Name: "drop", Args: "N"}, {Name: "edit", Args: "N COMMAND…"},
+}}}
+
+// offered returns the commands that can be typed now.
+func (s *Session) offered() command.Table {
+	if s.block.Load() == nil {
+		return s.table
+	}
+	usual := slices.DeleteFunc(s.table.All(), func(c *command.Command) bool {
+		return !slices.Contains(blockLines, c.Name) && !slices.Contains(besidesBlock, c.Name)
+	})
+	return append(slices.Clone(blockWords), command.Group{Commands: usual})
+}
+
+// blockStatus shows the open transaction of a session in its prompt; see command.Of.
+type blockStatus struct{ of atomic.Pointer[memory] }
+
+// Status returns "" unless a transaction is open.
+func (b *blockStatus) Status() string {
+	open := b.of.Load().block.Load()
+	if open == nil {
+		return ""
+	}
+	return "txn: " + print.Count(len(open.lines), "line")
+}
 
 // collects reports whether a statement opens a transaction or belongs to the open one.
 func (s *Session) collects(st syntax.Statement) bool {
@@ -42,11 +73,11 @@ func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) 
 		if next, answer, err = s.editBlock(*open, st.Words); err != nil {
 			return new(call), err
 		}
+	} else if env.Person() {
+		env.Note("The transaction is open. Type its lines: if, put, get, delete, list, else. " +
+			"Then `commit` sends them, and `abort` discards them.")
 	}
 	s.block.Store(next)
-	if next != nil && env.Person() {
-		env.Note("The transaction is open: `commit` sends its lines, `abort` discards them.")
-	}
 	return &call{Command: new(command.Command), run: func(context.Context, *command.Env, []string) (any, error) { return answer, nil }}, nil
 }
 

@@ -1,12 +1,12 @@
 package script
 
 import (
-	"encoding/json"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
 
+	"kv/repl/internal/document"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -14,25 +14,44 @@ import (
 // This file finds words that lose characters to the quoting rules although their author hardly meant that: JSON, and
 // paths of Windows.
 
-// asTyped returns a statement as its author meant it. For a person at a prompt, JSON is one word as it was typed. A
-// script keeps its meaning. Each word that still loses characters gets a warning with the line that keeps them. `kv`
-// before the command, as in a line copied from a terminal, is left out.
+// typed reports whether a person types the commands at a prompt.
+func (s *Session) typed() bool { return s.script == nil && (s.Env.Person() || s.asked) }
+
+// keepJSON returns commands in which the JSON that a person has typed is read as it is. A script keeps its meaning.
+func (s *Session) keepJSON(text string) (string, error) {
+	if !s.typed() {
+		return text, nil
+	}
+	text, _, err := syntax.QuoteJSON(text)
+	return text, err
+}
+
+// noteVariables says so if JSON that was written without quotes names a variable that is set.
+func (s *Session) noteVariables(statements []syntax.Statement, written string) {
+	for _, st := range statements {
+		for _, w := range st.Words {
+			kept := s.spell(w.Text)
+			if kept != syntax.Quote(w.Text) && document.Is([]byte(w.Text)) && strings.Contains(written, " "+w.Text) {
+				s.say("In JSON, $ is an ordinary character. For the values of the variables, write the word as" + suggestion(kept))
+				return
+			}
+		}
+	}
+}
+
+// asTyped returns a statement without a `kv` before the command, as in a line copied from a terminal. If a word loses
+// characters, it prints a warning with the line that keeps them.
 func (s *Session) asTyped(st syntax.Statement) syntax.Statement {
 	if len(st.Words) > 1 && (st.Words[0].Keyword("kv") || st.Words[0].Keyword("./kv")) {
 		st = replaceStart(st, st.Words[1].At, "")
 	}
-	if s.Env.Person() && s.script == nil {
-		if quoted, err := syntax.Parse(quoteJSON(st)); err == nil && len(quoted) == 1 {
-			quoted[0].Line = st.Line
-			st = quoted[0]
-		}
+	lost, kept := s.loss(st)
+	if lost == "" {
+		lost, kept = s.lossInBlock(st)
 	}
-	s.warnOfLosses(st, st.Line)
-	if last := len(st.Words) - 1; last > 0 && strings.ContainsAny(st.Words[last].Text, `"\`) && s.expects(st, last) == "BLOCK" {
-		lines, _ := syntax.Parse(st.Words[last].Text) // the command reports the error
-		for _, line := range lines {
-			s.warnOfLosses(line, st.Line)
-		}
+	if lost != "" {
+		warning := "warning: the shell removes the " + lost + " of this word. To keep them, write" + s.suggest(kept)
+		_ = s.Err.Line(s.script.place(st.Line) + print.Visible(warning)) // standard error is the last place to report it
 	}
 	return st
 }
@@ -65,43 +84,9 @@ func arguments(st syntax.Statement) int {
 	return len(st.Words)
 }
 
-// jsonSpans returns the JSON objects and arrays without variables that consist of whole words.
-func jsonSpans(st syntax.Statement) (spans []span) {
-	words := st.Words[:arguments(st)]
-	for i := 1; i < len(words); i++ {
-		from := words[i].At
-		if c := st.Text[from]; c != '{' && c != '[' {
-			continue
-		}
-		d := json.NewDecoder(strings.NewReader(st.Text[from:]))
-		if d.Decode(new(json.RawMessage)) != nil {
-			break // so that the time stays linear
-		}
-		to, first := from+int(d.InputOffset()), i
-		for i+1 < len(words) && words[i+1].At < to {
-			i++
-		}
-		if spanOf(st, i).to == to && !slices.ContainsFunc(words[first:i+1], hasVariables) {
-			spans = append(spans, span{from, to})
-		}
-	}
-	return spans
-}
-
 func hasVariables(w syntax.Word) bool {
 	_, err := w.Expand(func(string) (string, error) { return "", errors.ErrUnsupported })
 	return err != nil
-}
-
-// quoteJSON returns the text of a statement with quotes around its JSON.
-func quoteJSON(st syntax.Statement) string {
-	var b strings.Builder
-	end := 0
-	for _, at := range jsonSpans(st) {
-		b.WriteString(st.Text[end:at.from] + syntax.Quote(st.Text[at.from:at.to]))
-		end = at.to
-	}
-	return b.String() + st.Text[end:]
 }
 
 var (
@@ -112,8 +97,9 @@ var (
 	lostBackslashQuoted = regexp.MustCompile(`^"[a-zA-Z]:\\[^\\"]|[^\\](\\\\)*\\[A-Za-mo-qsu-wyz1-9]`)
 )
 
-// warnOfLosses warns of the first word of a statement that loses quotes or backslashes. line is that in the script.
-func (s *Session) warnOfLosses(st syntax.Statement, line int) {
+// loss finds the first word of a statement that loses characters. It returns "quotes", "backslashes" or "" for none, and
+// the statement that keeps them.
+func (s *Session) loss(st syntax.Statement) (lost, kept string) {
 	for i := 1; i < arguments(st); i++ {
 		at := spanOf(st, i)
 		typed, lost := st.Text[at.from:at.to], "backslashes"
@@ -121,7 +107,7 @@ func (s *Session) warnOfLosses(st syntax.Statement, line int) {
 		case (typed[0] == '{' || typed[0] == '[') && strings.ContainsAny(typed, `"'`) && !strings.Contains(typed, `\"`):
 			lost = "quotes"
 			if next := i + 1; next < len(st.Words) && !strings.ContainsAny(typed[len(typed)-1:], "}]") {
-				return // the value goes on in the next word, which the command refuses
+				return "", "" // the value goes on in the next word, which the command refuses
 			}
 		case !strings.Contains(typed, `\`):
 			continue
@@ -130,11 +116,31 @@ func (s *Session) warnOfLosses(st syntax.Statement, line int) {
 		case strings.Contains(typed, `"`) || !lostBackslash.MatchString(singleQuoted.ReplaceAllString(typed, "")):
 			continue
 		}
-		kept := st.Text[:at.from] + s.spell(typed) + st.Text[at.to:]
-		warning := "warning: the shell removes the " + lost + " of this word. To keep them, write" + suggestion(kept)
-		_ = s.Err.Line(s.script.place(line) + print.Visible(warning)) // standard error is the last place to report it
-		return
+		return lost, st.Text[:at.from] + s.spell(typed) + st.Text[at.to:]
 	}
+	return "", ""
+}
+
+// lossInBlock is loss for the lines of a transaction, which are read a second time.
+func (s *Session) lossInBlock(st syntax.Statement) (lost, kept string) {
+	for i, w := range st.Words {
+		if i == 0 || !strings.ContainsAny(w.Text, `"\`) || s.expects(st, i) != "BLOCK" {
+			continue
+		}
+		block, _ := s.keepJSON(w.Text) // the command reports the errors
+		lines, _ := syntax.Parse(block)
+		for _, line := range lines {
+			if what, whole := s.loss(line); what != "" {
+				lost, block = what, strings.Replace(block, line.Text, whole, 1)
+			}
+		}
+		word, at := s.spell(block), spanOf(st, i)
+		if s.Single { // for the shell of the system
+			word = "'" + strings.ReplaceAll(block, "'", `'\''`) + "'"
+		}
+		return lost, st.Text[:at.from] + word + st.Text[at.to:]
+	}
+	return "", ""
 }
 
 // variables matches what may be a variable.

@@ -12,9 +12,9 @@ import (
 	"kv/repl/print"
 )
 
-// FuzzTyped: no line makes the advice fail, and JSON without a dollar sign reaches its command as it was typed.
+// FuzzTyped: no line makes the advice fail, and JSON reaches its command as it was typed.
 func FuzzTyped(f *testing.F) {
-	for _, seed := range []string{`{"a": [1, "b c"]}`, `["it's", "\\"]`, `C:\x "a\q" #f00`, `a=1;b=2`, `$5 -n`, `[ [ {`, `> x`, "'", `*`, "1 @all within 0"} {
+	for _, seed := range []string{`{"a": [1, "b c"]}`, `["it's", "\\"]`, `C:\x "a\q" #f00`, `a=1;b=2`, `$5 -n`, `[ [ {`, `> x`, "'", `*`, "[\n\"$a\"\n]", "1 @all within 0"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, value string) {
@@ -31,7 +31,7 @@ func FuzzTyped(f *testing.F) {
 		s.table[1].Commands = nil // those of the shell may run without end
 		s.Run(t.Context(), "put k "+value)
 		isJSON := json.Valid([]byte(value)) && strings.ContainsAny(value[:1], "{[") && strings.TrimSpace(value) == value
-		if isJSON && !strings.ContainsAny(value, "$\n") && (len(got) != 2 || got[1] != value) {
+		if isJSON && (len(got) != 2 || got[1] != value) {
 			t.Errorf("put k %s stores %q", value, got)
 		}
 		s.Run(t.Context(), value)

@@ -13,7 +13,6 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 // This file has the flags and forms of protocol 1.
@@ -116,9 +115,6 @@ func oldExplain(f *flag.FlagSet) func(*command.Call) error {
 		}
 		run := c.Run
 		c.Run = func(ctx context.Context, env *command.Env, args []string) (answer any, err error) {
-			if deletes && *file == "" {
-				env.Note("This writes the key `delete`. To explain a deletion, write: explain %s -delete", syntax.Quote(args[1]))
-			}
 			if *file != "" {
 				return nil, env.Host.WriteFile(*file, true, func(w io.Writer) error {
 					if answer, err = run(ctx, env, args); err == nil {

@@ -1,0 +1,55 @@
+package repl
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"kv/repl/internal/transcript"
+	"kv/repl/print"
+)
+
+// TestHelpOnATerminal: `help` fits on a screen and names each command for this cluster. A pipe gets the whole list.
+func TestHelpOnATerminal(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, Commands, 1)
+	answer := func(line string, columns int) string {
+		t.Helper()
+		var out strings.Builder
+		*s.Out = print.Printer{Out: &out, Format: print.Table, Terminal: columns > 0, Size: func() (int, int) { return columns, 24 }}
+		if code, _ := s.Run(t.Context(), line); code != 0 {
+			t.Errorf("%s: exit code %d", line, code)
+		}
+		return out.String()
+	}
+	if all := answer("help all", 200); all != answer("help", 0) || strings.Count(all, "\n") < len(Commands.All()) {
+		t.Errorf("`help all` is not the whole list:\n%s", all)
+	}
+	if group := answer("help cluster", 80); !strings.Contains(group, "\n  members") || strings.Contains(group, "put KEY") {
+		t.Errorf("`help cluster` is\n%s", group)
+	}
+	if both, one := answer("help keys", 200), answer("help keys", 0); !strings.HasPrefix(both, "Keys\n  put") || !strings.HasSuffix(both, "\n"+one) {
+		t.Errorf("`help keys` is\n%s\nand in a pipe\n%s", both, one)
+	}
+	for _, playground := range []bool{true, false} {
+		if !playground {
+			s.Env.Playground = nil
+		}
+		for _, columns := range []int{40, 60, 80, 120} {
+			text := answer("help", columns)
+			rows := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
+			if len(rows) > 22 || slices.ContainsFunc(rows, func(row string) bool { return print.Width(row) > columns }) {
+				t.Errorf("at %d columns, `help` is\n%s", columns, text)
+			}
+			for _, g := range Commands {
+				for _, c := range g.Commands {
+					want := g.Title != "Users" && (playground || !c.Playground)
+					named := slices.Contains(strings.Fields(text), strings.Fields(c.Name)[0])
+					if !c.Hidden && columns >= 60 && want && !named || c.Name == "whoami" && named || c.Name == "kill" && !want && named {
+						t.Errorf("at %d columns, `help` is wrong about %s:\n%s", columns, c.Name, text)
+					}
+				}
+			}
+		}
+	}
+}

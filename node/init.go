@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"kv/node/internal/peers"
 	"kv/node/internal/secret"
 	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
 )
@@ -55,12 +58,23 @@ func NewSecret(from string, externalCA bool) ([]byte, error) {
 	return secret.New(ca.Encode()), nil
 }
 
+// SecretTLS returns the configuration for client.WithTLS with which the holder of a Config.SecretFile is an admin, at nodes that
+// run with that file.
+func SecretTLS(file string) (*tls.Config, error) {
+	s, err := secret.Read(file)
+	return s.ClientTLS(), err
+}
+
 // Init creates the cluster of nodes that run with Config.Peers.
 type Init struct {
 	// Addresses are the client addresses, HOST:PORT, of one or more of the nodes.
 	Addresses []string
 	// SecretFile is that of the nodes; "" for an open cluster.
 	SecretFile string
+	// From yields the parts of a full backup that the cluster begins with, as backup.Reader.Parts does, each time that it is
+	// iterated. With it, Run fails with ErrAlreadyMember if a cluster exists, unless it completes an interrupted restore of
+	// this backup. Optional.
+	From iter.Seq2[*kvv1.BackupPart, error]
 	// Waiting is called with each new reason to wait. Optional.
 	Waiting func(error)
 	// Network and DialOptions are as in Config. For tests.
@@ -84,7 +98,7 @@ type Initialized struct {
 // ErrUnauthenticated for the wrong secret, ErrInvalid for nodes with different peers, ErrClusterMismatch if another cluster
 // calls them, and the last reason to wait when ctx ends.
 func (i Init) Run(ctx context.Context) (_ *Initialized, err error) {
-	run := peers.Init{Addresses: i.Addresses, Waiting: i.Waiting}
+	run := peers.Init{Addresses: i.Addresses, From: i.From, Waiting: i.Waiting}
 	run.TCP, run.Options = &dial.TCP{Network: i.Network}, i.DialOptions
 	if run.Waiting == nil {
 		run.Waiting = func(error) {}

@@ -74,6 +74,12 @@ func (n *Node) adopt(cluster join.Cluster) error {
 	for _, m := range cluster.Members {
 		id.SeedPeers = append(id.SeedPeers, storage.Peer{ID: membership.ServerID(m), Address: m.GetRaftAddress()})
 	}
+	if cluster.Backup != nil {
+		if err := n.seed(id, cluster.Backup); err != nil {
+			n.fail(err)
+			return err
+		}
+	}
 	if err := n.becomeMember(id); err != nil {
 		n.fail(err)
 		return err

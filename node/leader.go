@@ -19,7 +19,14 @@ func (m *member) lead(ctx context.Context) {
 	m.cfg.Logger.Info("became leader", "member", m.cfg.Name, "term", m.consensus.Term())
 	var loops sync.WaitGroup
 	defer loops.Wait()
-	loops.Go(func() { m.lessor.Run(ctx) })
+	loops.Go(func() {
+		for m.opening.Check() != nil { // the owners of restored leases cannot renew them yet
+			if !wait.Sleep(ctx, m.cfg.HeartbeatTimeout/20) {
+				return
+			}
+		}
+		m.lessor.Run(ctx)
+	})
 	loops.Go(func() { m.compactor.Run(ctx) })
 	loops.Go(func() { m.peers.Invite(ctx, m.replica) })
 	for {

@@ -54,6 +54,9 @@ func Open(cfg Config) (_ *Node, err error) {
 	if n.id, err = n.dir.Identity(); err != nil {
 		return nil, err
 	}
+	if err := n.discardRestore(); err != nil {
+		return nil, err
+	}
 	kv, err := n.configure(cfg)
 	if err != nil {
 		return nil, err

@@ -182,6 +182,8 @@ func (n *Node) newPeersService() *peers.Service {
 		Node:       n,
 		Seeker:     n.seeker,
 		NewCluster: func() (id, name string) { return randomID(), n.cfg.ClusterName },
+
+		MaxClusterVersion: n.cfg.MaxClusterVersion,
 		Member: func() (peers.Member, error) {
 			m, err := n.currentMember()
 			if err != nil {

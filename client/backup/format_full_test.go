@@ -67,7 +67,8 @@ func TestStoredFullBackup(t *testing.T) {
 	t.Parallel()
 	want := new(kvv1.BackupPart)
 	if err := prototext.Unmarshal([]byte(`
-		head {revision: 9 quota_bytes: 1048576 history_limits {changes: 500 bytes: 65536 age_ms: 60000}}
+		head {cluster_id: "5f3a9c0d1e2b4a67" time_ms: 1796040000000
+			revision: 9 quota_bytes: 1048576 history_limits {changes: 500 bytes: 65536 age_ms: 60000}}
 		users {name: "admin" id: 18446744073709551615 grants {admin: true} keys: ["4be1", "77c0"]}
 		users {name: "billing" id: 42 version: 3 grants {read: ["", "billing/"] write: ["\xff", "a"]}}
 		leases {lease: 1 ttl_ms: 60000 owner: 42 ephemeral: true}

@@ -212,7 +212,7 @@ func (r *Reader) readHead() error {
 		return r.damaged("is not a valid header")
 	}
 	history := &kvv1.HistoryLimits{Changes: h.HistoryChanges, Bytes: h.HistoryBytes, AgeMs: h.HistoryAge}
-	head := &kvv1.BackupHead{Revision: h.Revision, QuotaBytes: h.QuotaBytes, HistoryLimits: history}
+	head := &kvv1.BackupHead{Revision: h.Revision, QuotaBytes: h.QuotaBytes, HistoryLimits: history, ClusterId: h.ClusterID, TimeMs: h.Time.UnixMilli()}
 	r.summary.Full, r.full = true, &fullState{head: head, used: make(map[uint64]bool)}
 	return nil
 }

@@ -23,15 +23,22 @@ func (s streams) init() *command.Command {
 		Name: "init", Args: "HOST:PORT…", Help: "Create the cluster of nodes that run with -peers.",
 		More: "Give the client address of any of them. The cluster is created only if all their peers answer and are empty.\n" +
 			"If it exists, nothing changes, so the command may be repeated. It ends when the cluster serves clients.\n" +
-			"In a secured cluster it logs you in as admin, if it can save the credentials in your configuration directory.",
+			"In a secured cluster it logs you in as admin, if it can save the credentials in your configuration directory.\n\n" +
+			"With -from, the cluster begins with the keys, leases, users and limits of a full backup. Then the command\n" +
+			"fails if a cluster exists, so it never replaces data. If it is interrupted, run it again.",
 		Example:      "kv init db1:8080 -secret kv.secret",
-		MoreExamples: []string{"kv init localhost:8080 -timeout 30s"},
+		MoreExamples: []string{"kv init localhost:8080 -timeout 30s", "kv init db1:8080 -secret kv.secret -from full.kv"},
 		New: func(f *flag.FlagSet) command.Run {
 			secret := f.String("secret", os.Getenv(environment["secret"]), "prove the nodes' secret in `FILE`; $KV_SECRET_FILE")
+			from := f.String("from", "", "begin with the full backup in `FILE`")
 			timeout := 5 * time.Minute
 			command.Value(f, &timeout, "timeout", "wait up to `TIME` for the nodes (default 5m)", command.Duration)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
-				return s.initialize(ctx, node.Init{Addresses: target.Addresses(args...), SecretFile: *secret}, timeout)
+				run := node.Init{Addresses: target.Addresses(args...), SecretFile: *secret}
+				if command.Given(f, "from") {
+					return s.initializeFrom(ctx, run, timeout, *from)
+				}
+				return s.initialize(ctx, run, timeout)
 			}
 		},
 	}
@@ -49,7 +56,7 @@ func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Dur
 		return nil, err
 	}
 	done := fmt.Sprintf("OK  cluster %s exists already, and serves clients.\n", syntax.Quote(cluster.ClusterName))
-	if cluster.Founded {
+	if cluster.Founded || run.From != nil {
 		done = fmt.Sprintf("OK  created cluster %s.\n", syntax.Quote(cluster.ClusterName))
 	}
 	shell := "Open a shell with: kv repl " + print.ShellAddress(cluster.Address)
@@ -60,7 +67,7 @@ func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Dur
 	case errors.Is(err, kverr.ErrExternalCA):
 		return done + "To act as an admin, pass -credentials with member.pem from the data directory of a member.", nil
 	case err != nil: // the cluster runs, which is all that a job asks for
-		return done + fmt.Sprintf("You are not logged in: %v. To log in, run this command again, with a home directory.", err), nil
+		return done + fmt.Sprintf("You are not logged in: %v. To log in, run `kv init ADDRESS -secret FILE` with a home directory.", err), nil
 	default:
 		return done + fmt.Sprintf("You are logged in as %s. The credentials are in %s\n", firstAdmin, file) + shell, nil
 	}

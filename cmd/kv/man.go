@@ -47,6 +47,7 @@ func documented() (groups command.Table, common *command.Command) {
 		Example: "kv get greeting -addr localhost:8081 -o json",
 		MoreExamples: []string{
 			"kv members -credentials admin.pem -color never -timeout 30s",
+			"kv backup -dir backups -addr db1:8080 -secret kv.secret",
 			"kv list -addr localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
 		},
 		New: func(f *flag.FlagSet) command.Run {

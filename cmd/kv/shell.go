@@ -60,6 +60,7 @@ func (s streams) repl() *command.Command {
 		Example: "kv repl localhost:8080",
 		MoreExamples: []string{
 			"kv repl -c 'list app/' -o csv -credentials app.pem",
+			"kv repl db1:8080 -secret kv.secret",
 			"kv repl -f checks.kv -k -echo always -color never -timeout 30s",
 			"kv repl localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
 		},

@@ -55,6 +55,8 @@ func (w *workspace) environment(variables []string) ([]string, error) {
 	if err := cmp.Or(err, os.Mkdir(bin, 0o700), os.Symlink(self, filepath.Join(bin, "kv"))); err != nil {
 		return nil, err
 	}
-	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "KV_CREDENTIALS=") })
+	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "KV_CREDENTIALS=") || strings.HasPrefix(v, "KV_SECRET_FILE=")
+	})
 	return slices.Concat(inherited, variables, []string{"PATH=" + bin + ":" + cmp.Or(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin")}), nil
 }

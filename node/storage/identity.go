@@ -28,6 +28,9 @@ type Identity struct {
 	// Recovering is true while a new cluster is made from what is left of the member's old one. No
 	// node starts then.
 	Recovering bool `json:"recovering,omitempty"`
+	// Restoring is true while a node without a cluster stores a backup to found one. A node that starts
+	// then discards its stores.
+	Restoring bool `json:"restoring,omitempty"`
 	// Removed is true once the cluster has removed this member.
 	Removed bool `json:"removed,omitempty"`
 	// Migrated is true if release e01555d created the cluster, so that its log begins with entries of

@@ -123,6 +123,16 @@ func (d *Dir) CreateStores(o Options) error {
 	return errors.Join(err, s.Close())
 }
 
+// DiscardStores removes the stores, durably. It is only for a node that has never been a member with them.
+func (d *Dir) DiscardStores() error {
+	for _, name := range []string{snapshotsDir, logDir, voteFile} {
+		if err := d.RemoveFile(name); err != nil {
+			return fmt.Errorf("discard the stores: %w", err)
+		}
+	}
+	return nil
+}
+
 // OpenStores opens the stores of a member. It refuses what is damaged, missing, or does not fit
 // together.
 func (d *Dir) OpenStores(o Options) (*Stores, error) {

@@ -27,6 +27,7 @@ const (
 	outsiderIsHeard violation = "a member that is known to be removed gets an answer"
 	twoClusters     violation = "a member is recovered while another one runs"
 	twoServe        violation = "two clusters serve"
+	partRestored    violation = "a cluster serves a part of a backup"
 	formerSelf      violation = "a member has the server ID that it had with another disk"
 	noWrite         violation = "a majority runs, but no write commits"
 	unsettled       violation = "the members do not settle"
@@ -223,6 +224,9 @@ func (r *run) checkEnd() bool {
 	for _, s := range r.members() {
 		if name := s.GetMember().GetName(); r.node(name) != nil {
 			r.checkState(name)
+			if r.restores() {
+				r.checkRestored(name)
+			}
 			keys, err := r.keys(name)
 			lost := except(acknowledged, keys...)
 			r.expect(len(lost) == 0, lostWrite, "%s lacks %s (%v)", name, lost, err)

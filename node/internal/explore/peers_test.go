@@ -34,10 +34,16 @@ func (r *run) startPeers() {
 }
 
 // init runs `kv init` with the addresses of nodes, and reports whether a cluster serves.
-func (r *run) init(names ...string) bool { return r.initError(names...) == nil }
+func (r *run) init(names ...string) bool {
+	err := r.initError(names...)
+	return err == nil || r.restoredEarlier(err) && r.writes(attemptTime)
+}
 
 func (r *run) initError(names ...string) error {
 	run := node.Init{SecretFile: r.secret, Network: operatorLink{r.network.Host(operatorIP), r}, DialOptions: r.tap("init")}
+	if r.restores() {
+		run.From = backupParts
+	}
 	for _, name := range names {
 		run.Addresses = append(run.Addresses, fmt.Sprint(name, ".test:", node.DefaultKVPort))
 	}

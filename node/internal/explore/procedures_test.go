@@ -30,6 +30,11 @@ var procedures = map[string]procedure{
 		r.waitsForInit()
 		return func() bool { return r.initTwice() && r.settles(attemptTime) }
 	}},
+	"init-from": {minVoters: 1, founds: true, peers: true, begin: func(r *run) func() bool {
+		r.waitsForInit()
+		r.watchRestore()
+		return func() bool { return r.init(nth(r.voters)) && r.settles(attemptTime) }
+	}},
 	"return-empty": {minVoters: 3, peers: true, begin: func(r *run) func() bool {
 		wipe := sync.OnceFunc(func() { r.wipe("n2") })
 		return func() bool { wipe(); return r.settles(attemptTime) }

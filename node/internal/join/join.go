@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"kv/node/auth"
+	"kv/node/fsm"
 	"kv/node/internal/clientport"
 	"kv/node/transport"
 	"kv/proto/dial"
@@ -47,6 +48,15 @@ type Cluster struct {
 	// See storage.Identity.
 	Migrated, Founding bool
 	Founders           []string
+
+	// Backup is what a new cluster begins with; nil for nothing.
+	Backup *Backup
+}
+
+// Backup is the state of a full backup, and when that was made.
+type Backup struct {
+	State *fsm.Machine
+	Time  time.Time
 }
 
 // Send tries the client addresses in turn until a leader has added the node.

@@ -28,15 +28,20 @@ func (s *Service) Found(stream grpc.ClientStreamingServer[kvv1.FoundRequest, kvv
 	if err := auth.CallerOf(ctx).Authorize(new(kvv1.FoundRequest)); err != nil { // the gate does not see the requests of a stream
 		return err
 	}
-	if _, err := stream.Recv(); err != nil {
+	req, err := stream.Recv()
+	if err != nil {
 		return kverr.FromStatus(err)
 	}
-	founders, err := s.checkPeers(ctx)
+	cluster := join.Cluster{Founding: true}
+	cluster.ID, cluster.Name = s.NewCluster()
+	if req.GetBackup() != nil {
+		err = s.restore(stream, req.GetBackup(), &cluster)
+	}
 	if err == nil {
-		err = s.Seeker.enter(func() (join.Cluster, error) {
-			id, name := s.NewCluster()
-			return join.Cluster{ID: id, Name: name, Founding: true, Founders: founders}, nil
-		})
+		cluster.Founders, err = s.checkPeers(ctx)
+	}
+	if err == nil {
+		err = s.Seeker.enter(func() (join.Cluster, error) { return cluster, nil })
 	}
 	if err != nil && !errors.Is(err, kverr.ErrAlreadyMember) {
 		return err

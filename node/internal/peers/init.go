@@ -30,9 +30,13 @@ type Init struct {
 	Addresses []string
 	// Waiting is called with each new reason to wait.
 	Waiting func(error)
+	// From is the backup that the cluster begins with; nil for none.
+	From Backup
 
-	exists  bool // a peer has had a cluster, so this run founds none, whatever happens to that
-	founded bool
+	head      *kvv1.BackupHead // of From
+	restoring bool             // this run has seen that the restore was not finished
+	exists    bool             // a peer has had a cluster, so this run founds none, whatever happens to that
+	founded   bool
 }
 
 // Result is a cluster that serves clients.
@@ -49,6 +53,12 @@ type Result struct {
 func (i *Init) Run(ctx context.Context) (Result, error) {
 	// The call that founds has no deadline: its time depends on the nodes' election timeout.
 	i.Options = append(slices.Clip(i.Options), grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: describeTimeout, Timeout: describeTimeout}))
+	if i.From != nil {
+		var err error
+		if i.head, err = headOf(i.From); err != nil {
+			return Result{}, err
+		}
+	}
 	var last error
 	for {
 		var waiting error
@@ -84,6 +94,11 @@ func (i *Init) attempt(ctx context.Context, address string) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if i.From != nil {
+		if err := i.checkRestored(node); err != nil {
+			return Result{}, err
+		}
+	}
 	notReady := kverr.ErrWaiting.Withf("%s: %s", address, node.GetNotReady())
 	switch i.exists = i.exists || node.GetClusterId() != ""; {
 	case node.GetNotReady() == "":
@@ -110,7 +125,10 @@ func (i *Init) found(ctx context.Context, founder string) error {
 		if err != nil {
 			return err
 		}
-		if err := stream.Send(new(kvv1.FoundRequest)); err != nil && !errors.Is(err, io.EOF) { // after EOF, the response has the error
+		if err = stream.Send(&kvv1.FoundRequest{Backup: i.head}); err == nil && i.From != nil {
+			err = sendBackup(stream, i.From)
+		}
+		if err != nil && !errors.Is(err, io.EOF) { // after EOF, the response has the error
 			return err
 		}
 		resp, err := stream.CloseAndRecv()

@@ -17,6 +17,8 @@ type Service struct {
 	Seeker *Seeker
 	// NewCluster returns the ID and the name for a cluster that this node founds.
 	NewCluster func() (id, name string)
+	// MaxClusterVersion is the highest cluster version that the node allows.
+	MaxClusterVersion uint32
 	// Member returns the node's member, or why there is none that runs.
 	Member func() (Member, error)
 }

@@ -187,6 +187,9 @@ type BackupHead struct {
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	QuotaBytes    uint64                 `protobuf:"varint,2,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
 	HistoryLimits *HistoryLimits         `protobuf:"bytes,3,opt,name=history_limits,json=historyLimits,proto3" json:"history_limits,omitempty"`
+	// The cluster that was saved, and the Unix time. Only a backup from a file has them.
+	ClusterId     string `protobuf:"bytes,4,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	TimeMs        int64  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -240,6 +243,20 @@ func (x *BackupHead) GetHistoryLimits() *HistoryLimits {
 		return x.HistoryLimits
 	}
 	return nil
+}
+
+func (x *BackupHead) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *BackupHead) GetTimeMs() int64 {
+	if x != nil {
+		return x.TimeMs
+	}
+	return 0
 }
 
 type BackupLease struct {
@@ -406,13 +423,16 @@ const file_kv_v1_backup_proto_rawDesc = "" +
 	"\x04head\x18\x01 \x01(\v2\x11.kv.v1.BackupHeadR\x04head\x12!\n" +
 	"\x05users\x18\x02 \x03(\v2\v.kv.v1.UserR\x05users\x12*\n" +
 	"\x06leases\x18\x03 \x03(\v2\x12.kv.v1.BackupLeaseR\x06leases\x12!\n" +
-	"\x03kvs\x18\x04 \x03(\v2\x0f.kv.v1.KeyValueR\x03kvs\"\x86\x01\n" +
+	"\x03kvs\x18\x04 \x03(\v2\x0f.kv.v1.KeyValueR\x03kvs\"\xbe\x01\n" +
 	"\n" +
 	"BackupHead\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1f\n" +
 	"\vquota_bytes\x18\x02 \x01(\x04R\n" +
 	"quotaBytes\x12;\n" +
-	"\x0ehistory_limits\x18\x03 \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\"n\n" +
+	"\x0ehistory_limits\x18\x03 \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x04 \x01(\tR\tclusterId\x12\x17\n" +
+	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\"n\n" +
 	"\vBackupLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +

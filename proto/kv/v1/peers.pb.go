@@ -386,7 +386,13 @@ func (x *AdmitResponse) GetFounders() []string {
 }
 
 type FoundRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Set in the first message if the cluster is to begin with a full backup.
+	Backup *BackupHead `protobuf:"bytes,1,opt,name=backup,proto3" json:"backup,omitempty"`
+	// The further messages together have its BackupParts, each after its length as a varint.
+	Chunk []byte `protobuf:"bytes,2,opt,name=chunk,proto3" json:"chunk,omitempty"`
+	// Set in the last of them.
+	Complete      bool `protobuf:"varint,3,opt,name=complete,proto3" json:"complete,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -419,6 +425,27 @@ func (x *FoundRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use FoundRequest.ProtoReflect.Descriptor instead.
 func (*FoundRequest) Descriptor() ([]byte, []int) {
 	return file_kv_v1_peers_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *FoundRequest) GetBackup() *BackupHead {
+	if x != nil {
+		return x.Backup
+	}
+	return nil
+}
+
+func (x *FoundRequest) GetChunk() []byte {
+	if x != nil {
+		return x.Chunk
+	}
+	return nil
+}
+
+func (x *FoundRequest) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
 }
 
 type FoundResponse struct {
@@ -470,7 +497,7 @@ var File_kv_v1_peers_proto protoreflect.FileDescriptor
 
 const file_kv_v1_peers_proto_rawDesc = "" +
 	"\n" +
-	"\x11kv/v1/peers.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\"e\n" +
+	"\x11kv/v1/peers.proto\x12\x05kv.v1\x1a\x12kv/v1/backup.proto\x1a\x0fkv/v1/log.proto\"e\n" +
 	"\x0fDescribeRequest\x12\x1f\n" +
 	"\vcheck_ready\x18\x01 \x01(\bR\n" +
 	"checkReady\x121\n" +
@@ -504,8 +531,11 @@ const file_kv_v1_peers_proto_rawDesc = "" +
 	"\amembers\x18\x03 \x03(\v2\r.kv.v1.MemberR\amembers\x12\x1c\n" +
 	"\tadmission\x18\x04 \x01(\fR\tadmission\x12\x1a\n" +
 	"\bmigrated\x18\x05 \x01(\bR\bmigrated\x12\x1a\n" +
-	"\bfounders\x18\x06 \x03(\tR\bfounders\"\x0e\n" +
-	"\fFoundRequest\")\n" +
+	"\bfounders\x18\x06 \x03(\tR\bfounders\"k\n" +
+	"\fFoundRequest\x12)\n" +
+	"\x06backup\x18\x01 \x01(\v2\x11.kv.v1.BackupHeadR\x06backup\x12\x14\n" +
+	"\x05chunk\x18\x02 \x01(\fR\x05chunk\x12\x1a\n" +
+	"\bcomplete\x18\x03 \x01(\bR\bcomplete\")\n" +
 	"\rFoundResponse\x12\x18\n" +
 	"\afounded\x18\x01 \x01(\bR\afounded2\xae\x01\n" +
 	"\x05Peers\x12;\n" +
@@ -535,23 +565,25 @@ var file_kv_v1_peers_proto_goTypes = []any{
 	(*FoundRequest)(nil),     // 5: kv.v1.FoundRequest
 	(*FoundResponse)(nil),    // 6: kv.v1.FoundResponse
 	(*Member)(nil),           // 7: kv.v1.Member
+	(*BackupHead)(nil),       // 8: kv.v1.BackupHead
 }
 var file_kv_v1_peers_proto_depIdxs = []int32{
 	1, // 0: kv.v1.DescribeRequest.invitation:type_name -> kv.v1.Invitation
 	7, // 1: kv.v1.DescribeResponse.self:type_name -> kv.v1.Member
 	7, // 2: kv.v1.AdmitRequest.member:type_name -> kv.v1.Member
 	7, // 3: kv.v1.AdmitResponse.members:type_name -> kv.v1.Member
-	0, // 4: kv.v1.Peers.Describe:input_type -> kv.v1.DescribeRequest
-	3, // 5: kv.v1.Peers.Admit:input_type -> kv.v1.AdmitRequest
-	5, // 6: kv.v1.Peers.Found:input_type -> kv.v1.FoundRequest
-	2, // 7: kv.v1.Peers.Describe:output_type -> kv.v1.DescribeResponse
-	4, // 8: kv.v1.Peers.Admit:output_type -> kv.v1.AdmitResponse
-	6, // 9: kv.v1.Peers.Found:output_type -> kv.v1.FoundResponse
-	7, // [7:10] is the sub-list for method output_type
-	4, // [4:7] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	8, // 4: kv.v1.FoundRequest.backup:type_name -> kv.v1.BackupHead
+	0, // 5: kv.v1.Peers.Describe:input_type -> kv.v1.DescribeRequest
+	3, // 6: kv.v1.Peers.Admit:input_type -> kv.v1.AdmitRequest
+	5, // 7: kv.v1.Peers.Found:input_type -> kv.v1.FoundRequest
+	2, // 8: kv.v1.Peers.Describe:output_type -> kv.v1.DescribeResponse
+	4, // 9: kv.v1.Peers.Admit:output_type -> kv.v1.AdmitResponse
+	6, // 10: kv.v1.Peers.Found:output_type -> kv.v1.FoundResponse
+	8, // [8:11] is the sub-list for method output_type
+	5, // [5:8] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_peers_proto_init() }
@@ -559,6 +591,7 @@ func file_kv_v1_peers_proto_init() {
 	if File_kv_v1_peers_proto != nil {
 		return
 	}
+	file_kv_v1_backup_proto_init()
 	file_kv_v1_log_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

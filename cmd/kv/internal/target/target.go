@@ -10,12 +10,13 @@
 //  6. the current context or the latest login, whichever was chosen later
 //  7. localhost:8080
 //
-// Files for TLS and the flags for etcd then secure the connection. Without them, the credentials file does, or else the
-// latest login to that cluster, or else the variables of etcdctl.
+// Files for TLS, the flags for etcd or -secret then secure the connection. Without them, the credentials file does, or
+// else $KV_SECRET_FILE, or else the latest login to that cluster, or else the variables of etcdctl.
 package target
 
 import (
 	"cmp"
+	"crypto/tls"
 	"flag"
 	"fmt"
 	"io"
@@ -26,6 +27,7 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
+	"kv/node"
 	"kv/proto/dial"
 	"kv/proto/pki"
 	"kv/repl/command"
@@ -43,6 +45,7 @@ type Target struct {
 	// Foreign means that it is no kv cluster, so kv's credentials are for another one.
 	Foreign bool
 
+	secret  string // the file of the nodes' -secret
 	tls     profile.TLSFiles
 	etcd    etcdAccess
 	old     oldFlags
@@ -52,6 +55,7 @@ type Target struct {
 // Define defines the flags of a target, except for the addresses, which each command takes in its own way.
 func (t *Target) Define(f *flag.FlagSet) {
 	t.DefineCredentials(f)
+	f.StringVar(&t.secret, "secret", t.secret, "act as an admin with the nodes' secret in `FILE` (default: $KV_SECRET_FILE)")
 	t.DefineEtcd(f)
 	f.StringVar(&t.Context, "context", t.Context, command.Hidden)
 	t.old.define(f, &t.tls)
@@ -78,6 +82,9 @@ func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) 
 	if t.Credentials != "" && t.etcd != (etcdAccess{}) {
 		return Cluster{}, command.Misuse("-credentials is for kv, and -user for etcd: give one of them")
 	}
+	if t.secret != "" && (t.Credentials != "" || t.hasTLSFiles() || t.etcd != (etcdAccess{})) {
+		return Cluster{}, command.Misuse("-secret excludes -credentials and the flags for etcd")
+	}
 	c := Cluster{Timeout: timeout}
 	if name := t.contextName(warn); name != "" {
 		saved, err := findContext(name)
@@ -89,9 +96,14 @@ func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) 
 	c.Target = t
 	c.Addresses, c.Credentials = t.choose(timeout)
 	var err error
-	if c.Credentials != "" {
+	switch secret := t.secretFile(); {
+	case secret != "":
+		var config *tls.Config
+		config, err = node.SecretTLS(secret)
+		c.Credentials, c.options = "", []client.Option{client.WithCredentials(""), client.WithTLS(config)}
+	case c.Credentials != "":
 		c.options = []client.Option{client.WithCredentials(c.Credentials)}
-	} else {
+	default:
 		c.options, err = t.etcdOptions(c.Addresses, timeout)
 	}
 	c.options = append(c.options, t.old.options()...)
@@ -102,6 +114,14 @@ func (t Target) hasTLSFiles() bool { return t.tls != profile.TLSFiles{} }
 
 // namedCredentials returns the credentials file that the flag or the environment names, "" if they name none.
 func (t Target) namedCredentials() string { return cmp.Or(t.Credentials, os.Getenv("KV_CREDENTIALS")) }
+
+// secretFile returns the file of the secret to use, "" for none.
+func (t Target) secretFile() string {
+	if t.secret != "" || t.Foreign || t.namedCredentials() != "" || t.hasTLSFiles() || t.etcd != (etcdAccess{}) {
+		return t.secret
+	}
+	return os.Getenv("KV_SECRET_FILE")
+}
 
 // contextName returns the context that gives the addresses, "" if something else does.
 func (t Target) contextName(warn io.Writer) string {

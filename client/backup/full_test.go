@@ -1,0 +1,182 @@
+package backup_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/client/backup"
+	"kv/node"
+	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// peers are nodes that run with -peers.
+type peers struct {
+	node.Init
+	tb    testing.TB
+	nodes []*node.Node
+}
+
+// startPeers starts empty nodes. secret is "" for open ones.
+func startPeers(tb testing.TB, count int, secret string, tune func(*node.Config)) *peers {
+	tcp := testsched.TCP(tb)
+	p := &peers{tb: tb, Init: node.Init{SecretFile: secret, Network: tcp.Network}}
+	var listeners []net.Listener
+	for i := range count {
+		listeners = append(listeners, must(tcp.Listen("127.0.0.1:0")))
+		p.Addresses = append(p.Addresses, listeners[i].Addr().String())
+	}
+	for i, l := range listeners {
+		cfg := node.Config{
+			Name: fmt.Sprint("n", i+1), DataDir: tb.TempDir(), Peers: p.Addresses, SecretFile: secret,
+			KVListener: l, RaftListener: must(tcp.Listen("127.0.0.1:0")), Network: tcp.Network,
+		}
+		tune(&cfg)
+		p.nodes = append(p.nodes, must(node.Open(cfg)))
+	}
+	tb.Cleanup(p.kill)
+	return p
+}
+
+func (p *peers) kill() {
+	for _, n := range p.nodes {
+		n.Kill()
+	}
+}
+
+// init is `kv init`, with -from unless the file is nil.
+func (p *peers) init(file []byte) error {
+	run := p.Init
+	if file != nil {
+		run.From = func(yield func(*kvv1.BackupPart, error) bool) {
+			must(backup.NewReader(bytes.NewReader(file))).Parts()(yield)
+		}
+	}
+	ctx, cancel := context.WithTimeout(p.tb.Context(), 10*time.Minute)
+	defer cancel()
+	_, err := run.Run(ctx)
+	return err
+}
+
+func (p *peers) dial(options ...client.Option) *client.Client {
+	c := must(client.Dial(p.Addresses, append(options, client.WithTimeout(time.Minute), client.WithDialOptions(testsched.DialOption(p.tb)))...))
+	p.tb.Cleanup(func() { c.Close() })
+	return c
+}
+
+func (p *peers) admin() *client.Client {
+	return p.dial(client.WithTLS(must(node.SecretTLS(p.SecretFile))))
+}
+
+func saved(tb testing.TB, c *client.Client, full bool) []byte {
+	var file bytes.Buffer
+	must(backup.Write(tb.Context(), backup.Of(c), &file, backup.Options{Full: full}))
+	return file.Bytes()
+}
+
+// body returns the lines of a backup without the header and the checksum.
+func body(file []byte) string {
+	lines := strings.SplitAfter(string(file), "\n")
+	return strings.Join(lines[1:len(lines)-2], "")
+}
+
+func untuned(*node.Config) {}
+
+// After the loss of all machines, the secret and a full backup bring back all but the members.
+func TestLossOfAllMachines(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, dir := t.Context(), t.TempDir()
+		secret, credentials := filepath.Join(dir, "kv.secret"), filepath.Join(dir, "billing.pem")
+		must(0, os.WriteFile(secret, must(node.NewSecret("", false)), 0o600))
+		old := startPeers(t, 3, secret, func(c *node.Config) { c.QuotaBytes, c.HistoryRevisions = 1<<20, 77 })
+		must(0, old.init(nil))
+		admin := old.admin()
+		must(0, admin.AddUser(ctx, "billing", client.Grants{Read: []string{"billing/"}, Write: []string{"billing/"}}))
+		login := func(p *peers, token string) (*client.Credentials, error) {
+			return client.Login(ctx, p.Addresses, token, client.WithDialOptions(testsched.DialOption(t)))
+		}
+		token := func() string { return must(admin.CreateToken(ctx, client.TokenRequest{User: "billing"})) }
+		must(0, must(login(old, token())).Write(credentials, time.Now()))
+		unused, user := token(), old.dial(client.WithCredentials(credentials))
+		lease := must(user.Grant(ctx, 30*time.Second)).ID
+		must(user.Put(ctx, "billing/lock", []byte("held"), client.WithLease(lease)))
+		must(user.Put(ctx, "billing/session", nil, client.WithTTL(time.Minute)))
+		must(admin.Put(ctx, "other", bytes.Repeat([]byte{0xff}, 100<<10)))
+		if _, err := backup.Write(ctx, backup.Of(user), new(bytes.Buffer), backup.Options{Full: true}); !errors.Is(err, client.ErrPermissionDenied) {
+			t.Errorf("a user who is no admin: %v", err)
+		}
+		file, plain := saved(t, admin, true), saved(t, admin, false)
+		lost := must(user.Put(ctx, "billing/lost", nil)).Revision
+		if err := old.init(file); !errors.Is(err, client.ErrAlreadyMember) || must(user.Get(ctx, "billing/lost")).KV == nil {
+			t.Errorf("into a cluster that exists: %v", err)
+		}
+		old.kill()
+
+		restored := startPeers(t, 3, secret, untuned)
+		for what, bad := range map[string][]byte{"truncated": file[:len(file)-10], "not a full backup": plain} {
+			if err := restored.init(bad); err == nil || !strings.Contains(err.Error(), what) {
+				t.Fatalf("a file that is %s: %v", what, err)
+			}
+		}
+		must(0, restored.init(file))
+		admin, user = restored.admin(), restored.dial(client.WithCredentials(credentials))
+		again := saved(t, admin, true)
+		if body(again) != body(file) || !bytes.Contains(again, []byte(`"quota_bytes":1048576,"history_changes":77,`)) {
+			t.Errorf("the new cluster has\n%.2000s\ninstead of\n%.2000s", again, file)
+		}
+		if err := restored.init(file); !errors.Is(err, client.ErrAlreadyMember) {
+			t.Errorf("a second restore: %v", err)
+		}
+		must(user.KeepAlive(ctx, lease))
+		if _, err := user.Get(ctx, "other"); !errors.Is(err, client.ErrPermissionDenied) {
+			t.Errorf("a key without a grant: %v", err)
+		}
+		if _, err := user.WatchKey(ctx, "billing/lost", client.FromRevision(lost+1)); !errors.Is(err, client.ErrCompacted) {
+			t.Errorf("a watch that resumes: %v", err)
+		}
+		if _, err := restored.dial(client.WithCredentials(old.nodes[1].CredentialsFile())).Get(ctx, "other"); err == nil {
+			t.Error("the certificate of an old member is accepted")
+		}
+		if _, err := login(restored, unused); !errors.Is(err, client.ErrInvalidToken) {
+			t.Errorf("a token of the old cluster: %v", err)
+		}
+		time.Sleep(2 * time.Minute)
+		if left := valuesOf(t, admin, "billing/"); len(left) > 0 {
+			t.Errorf("the leases do not end: %q", left)
+		}
+	})
+}
+
+// The stored sample makes a cluster, and gives its keys to a restore.
+func TestStoredFullBackupIsRestored(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		file := must(os.ReadFile("testdata/full.kv"))
+		p := startPeers(t, 1, "", untuned)
+		must(0, p.init(file))
+		if again := saved(t, p.dial(), true); body(again) != body(file) {
+			t.Errorf("the cluster has\n%s", again)
+		}
+		m := newMemory()
+		if restored(t, m, file); len(m.values()) != 2 || m.values()["color"] != "blue" {
+			t.Errorf("a restore gives %q", m.values())
+		}
+	})
+}

@@ -20,16 +20,40 @@ func Value[V any](f *flag.FlagSet, to *V, name, help string, parse func(string) 
 	})
 }
 
-// OneOf defines a flag whose value is one of choices, such as "auto|always|never". Help shows them in place of its %s.
+// OneOf defines a flag whose value is one of choices, such as "auto|always|never". Help shows them in place of its %s,
+// and as the name of the value unless help has another in backquotes.
 func OneOf[S ~string](f *flag.FlagSet, to *S, name, choices, help string) {
-	words := strings.Split(choices, "|")
-	help = strings.Replace(help, "%s", "`"+choices+"`", 1)
-	Value(f, to, name, help, func(text string) (S, error) {
-		if !slices.Contains(words, text) {
-			return "", errors.New("not one of " + strings.Join(words, ", "))
-		}
-		return S(text), nil
-	})
+	shown := choices
+	if !strings.Contains(help, "`") {
+		shown = "`" + choices + "`"
+	}
+	f.Var(&choice{choices, func(word string) { *to = S(word) }}, name, strings.Replace(help, "%s", shown, 1))
+}
+
+// choice is the value of a flag that OneOf has defined.
+type choice struct {
+	choices string
+	set     func(string)
+}
+
+func (*choice) String() string { return "" }
+
+func (c *choice) Set(text string) error {
+	words := strings.Split(c.choices, "|")
+	if !slices.Contains(words, text) {
+		return errors.New("not one of " + strings.Join(words, ", "))
+	}
+	c.set(text)
+	return nil
+}
+
+// accepted returns what a flag takes, as an argument in Command.Args would say it.
+func accepted(f *flag.Flag) string {
+	if c, ok := f.Value.(*choice); ok {
+		return c.choices
+	}
+	name, _ := flag.UnquoteUsage(f)
+	return name
 }
 
 // Uint parses a whole number.

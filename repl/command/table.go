@@ -126,7 +126,7 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 			if f := LookupFlag(p.flags, name); f == nil || isSwitch(f) || joined {
 				continue
 			} else if words = words[1:]; len(words) == 0 {
-				p.value, _ = flag.UnquoteUsage(f)
+				p.value = accepted(f)
 				return p
 			}
 		case len(p.args) > 0 && p.args[0].BeginsCommand():

@@ -60,8 +60,8 @@ func (c *Client) RemoveUser(ctx context.Context, name string) error {
 	return err
 }
 
-// Users returns all users by name to an admin, and only the caller to other users. Errors: ErrNotSecured, and
-// those of an unavailable cluster.
+// Users returns all users by name to an admin, and only the caller to other users. On etcd it returns the user of
+// WithEtcd, with those permissions that are for a prefix. Errors: ErrNotSecured, and those of an unavailable cluster.
 func (c *Client) Users(ctx context.Context) ([]User, error) {
 	resp, err := invoke[kvv1.ListUsersResponse](ctx, c, route.Options{}, kvv1.Auth_ListUsers_FullMethodName, new(kvv1.ListUsersRequest))
 	var users []User

@@ -177,6 +177,8 @@ func (s server) unary(ctx context.Context, method string, req any) (proto.Messag
 		return s.revoke(ctx, r)
 	case *kvv1.ListLeasesRequest:
 		return s.leases(ctx, r)
+	case *kvv1.ListUsersRequest:
+		return s.users(ctx)
 	}
 	return nil, unsupported(method)
 }

@@ -85,7 +85,7 @@ func TestWidth(t *testing.T) {
 			t.Errorf("%d of 2 long cells are there", got)
 		}
 		for line := range strings.Lines(out.String()) {
-			if line = strings.TrimSuffix(line, "\n"); width >= 40 && Width(line) > width {
+			if line = strings.TrimSuffix(line, "\n"); width >= 40 && Width(line) > width && line != "'"+long+"'" { // a key stays whole
 				t.Errorf("with %d columns: %q", width, line)
 			}
 		}

@@ -19,6 +19,8 @@ const (
 	measured = 100
 	// narrowest is the least width of a column that is cut.
 	narrowest = 8
+	// besideKey is the width that a column keeps before a key gets a line of its own.
+	besideKey = 12
 	// widest is the greatest width of a column where the lines have no limit. Wider cells shift the others of
 	// their row.
 	widest = 80
@@ -111,7 +113,7 @@ func (p *Printer) rows(v reflect.Value) error {
 	if element.Kind() != reflect.Struct || element.Implements(reflect.TypeFor[Texter]()) || element.Implements(reflect.TypeFor[Drawer]()) {
 		return each(v, func(v reflect.Value) error { return p.table(v.Interface(), 0) })
 	}
-	g := grid{printer: p, columns: columns(element)}
+	g := grid{printer: p, columns: columns(element), key: -1}
 	err := each(v, g.add)
 	if err != nil && len(g.rows) == 0 {
 		return err
@@ -119,12 +121,14 @@ func (p *Printer) rows(v reflect.Value) error {
 	return errors.Join(g.flush(), err)
 }
 
-// grid prints rows under their titles once it has seen enough of them to know the widths.
+// grid prints rows under their titles once it has seen enough of them to know the widths. Cells that are too wide
+// are cut, except for keys, which may differ anywhere: the other cells of a long key follow in the next line.
 type grid struct {
 	printer *Printer
 	columns []column
 	rows    [][]string // that wait
 	widths  []int      // nil until they are known; 0 for a column that is left out
+	key     int        // the column that is never cut; -1 for none
 	narrow  bool       // the terminal is too narrow: a row is printed as lines
 }
 
@@ -163,6 +167,10 @@ func (g *grid) begin() {
 		for _, row := range g.rows {
 			g.widths[i] = max(g.widths[i], Width(row[i]))
 		}
+		differs := func(row []string) bool { return row[i] != g.rows[0][i] }
+		if c.name == "KEY" && (len(g.rows) == 1 || slices.ContainsFunc(g.rows, differs)) { // not in the history of one key
+			g.key = i
+		}
 		if g.widths[i] > 0 || !c.optional {
 			g.widths[i] = max(g.widths[i], len(c.name))
 		}
@@ -178,14 +186,36 @@ func (g *grid) fit(width int) bool {
 	for i, w := range g.widths {
 		g.widths[i] = min(w, cmp.Or(width, widest))
 	}
+	if width > 0 && g.key >= 0 {
+		g.fitKeys(width)
+	}
 	for width > 0 && g.total() > width {
-		i := slices.Index(g.widths, slices.Max(g.widths))
-		if g.widths[i] <= narrowest {
+		others := slices.Clone(g.widths)
+		if g.key >= 0 {
+			others[g.key] = 0
+		}
+		i := slices.Index(others, slices.Max(others))
+		if others[i] <= narrowest {
 			return false
 		}
 		g.widths[i]--
 	}
 	return true
+}
+
+// fitKeys makes the column of keys as wide as the widest one that leaves room for the other columns.
+func (g *grid) fitKeys(width int) {
+	for i, w := range g.widths {
+		if i != g.key && w > 0 {
+			width -= min(w, besideKey) + 2
+		}
+	}
+	g.widths[g.key] = len(g.columns[g.key].name)
+	for _, row := range g.rows {
+		if w := Width(row[g.key]); w <= width {
+			g.widths[g.key] = max(g.widths[g.key], w)
+		}
+	}
 }
 
 // total is the width of a row.
@@ -208,8 +238,15 @@ func (g *grid) print(row []string) error {
 		if g.widths[i] == 0 {
 			continue
 		}
-		if Width(text) > g.widths[i] && g.printer.Width() > 0 {
+		switch {
+		case Width(text) <= g.widths[i] || g.printer.Width() == 0:
+		case i != g.key:
 			text = runewidth.Truncate(Uncolored(text), g.widths[i], "…")
+		case !slices.ContainsFunc(row[i+1:], func(cell string) bool { return cell != "" }):
+			return g.printer.Line(b.String() + text)
+		default:
+			b.WriteString(text + "\n" + Pad("", Width(b.String())+g.widths[i]+2))
+			continue
 		}
 		b.WriteString(Pad(cmp.Or(text, empty), g.widths[i]) + "  ")
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -178,18 +177,7 @@ func (c *completer) complete(text string) line.Completion {
 	} else {
 		words = c.session.Complete(c.ctx, syntax.Texts(begun), part)
 	}
-	var found line.Completion
-	for _, word := range words {
-		tail, ok := lexer.Tail(word)
-		if !ok {
-			continue
-		}
-		if strings.HasSuffix(word, string(filepath.Separator)) {
-			tail = strings.TrimSuffix(tail, " ") // a directory goes on
-		}
-		found.Words, found.Tails = append(found.Words, print.Visible(word)), append(found.Tails, tail)
-	}
-	return found
+	return completion(&lexer, words)
 }
 
 // redirected reports whether words go past the | or > that hands an answer to a program or a file.

@@ -97,7 +97,8 @@ func TestCompleter(t *testing.T) {
 	}
 	c := &completer{t.Context(), s}
 	for text, want := range map[string]string{
-		"get us":           "user/1 user/2",
+		"get us":           "user/",
+		"find user/":       "user/1 user/2",
 		"get user/1 -at ":  "n1",
 		"kill ":            "n1",
 		"chaos -faults ki": "kill kill-all",

@@ -139,8 +139,8 @@ func BenchmarkStart(b *testing.B) {
 	}
 }
 
-// BenchmarkTab is how long the Tab key takes on a million keys. It must stay far below 100 ms, after which
-// Tab gives up.
+// BenchmarkTab is how long the Tab key takes on a million keys. It must stay far below 250 ms, after which
+// Tab offers fewer of them.
 func BenchmarkTab(b *testing.B) {
 	cluster, err := playground.Open(b.Context(), playground.Config{Nodes: 1, FreePorts: true})
 	must(b, err)

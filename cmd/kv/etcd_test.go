@@ -61,6 +61,7 @@ func errOf[T any](_ T, err error) error { return err }
 var etcdValues = map[string]string{
 	"KEY": "k", "PREFIX": "k", "VALUE": "v", "MEMBER": "n1", "REV": "$rev", "ID": "$id", "TIME": "1h", "TTL": "1h", "N": "1",
 	"FIELD": "value", "NAME": "utf-8", "MIX": "put=1,txn=1", "FILE": "$dir/in.json",
+	"TEXT": "3",
 }
 
 // etcdLines are the exceptions to lineOnEtcd: by command, or by command and flag. An empty one is not run.
@@ -69,6 +70,7 @@ var etcdLines = map[string]string{
 	"watch": "watch -from-rev $rev -count 1", "backup": "backup $dir/$id.kv", "restore": "restore $dir/in.kv",
 	"export": "export $dir/$id.json", "txn": "txn 'if present k; put k 4'", "transfer": "transfer n1", "load": "load 100",
 	"check": "get k; check",
+	"find":  "find k",
 	"edit":  "", // needs a terminal; see TestPromptOnEtcd
 }
 
@@ -205,6 +207,7 @@ func TestPasswordsOnEtcd(t *testing.T) {
 	on(t, address, "put a 1").expect(t, 1, "-user NAME:PASSWORD")
 	on(t, address, "get app/a", "--user", "app:wrong").expect(t, 1, "refuses the user or the password")
 	on(t, address, "list app/; history app/a; watch app/ -from-rev 1 -count 1; members", "--user", "app:pass:app").expect(t, 0, "app/a\t1\n", "put\t2\tapp/a")
+	on(t, address, "tree; find -value 1", "--user", "app:pass:app").expect(t, 0, "app/\t1\napp/a\t1\n", "only what you may read: app/")
 	on(t, address, "put app/a 2", "--user=app", "--password=pass:app").expect(t, 1, "permission denied", "Nothing was changed")
 	kv(t, []string{"ETCDCTL_USER=root", "ETCDCTL_PASSWORD=pass:root"}, "get", "secret", "--endpoints", "http://"+address, "-timeout", "1m").expect(t, 0, "2\n")
 

@@ -22,7 +22,7 @@ type Command struct {
 	Aliases []string
 	// Args is the signature, from which the usage, the count of arguments and completion follow. Its words are:
 	//
-	//	NAME       an argument. The types KEY, PREFIX, MEMBER, NODE, FILE and COMMAND tell the Tab key what to offer
+	//	NAME       an argument. The types KEY, PREFIX, PATTERN, MEMBER, NODE, FILE and COMMAND tell the Tab key what to offer
 	//	on|off     one of several; those in lower case are typed as they are
 	//	[X]        X may be left out
 	//	X…         one or more words
@@ -46,6 +46,8 @@ type Command struct {
 	// Writes marks a command that changes data or the cluster. When it fails, the answer
 	// says whether the change may have happened.
 	Writes bool
+	// Paged marks a command whose answer may be long. At the prompt, one that does not fit on the screen goes to $PAGER.
+	Paged bool
 	// Playground marks a command that needs one.
 	Playground bool
 	// NotOnEtcd says what to use instead if the cluster is an etcd, where the shell then refuses the command. It is empty

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/client"
+	"kv/repl/internal/keyspace"
 	"kv/repl/internal/signature"
 )
 
@@ -162,12 +162,14 @@ func (t Table) Expects(words []string, common func(*flag.FlagSet)) string {
 }
 
 const (
-	completeWait = 100 * time.Millisecond // the longest that the Tab key takes
+	completeWait = 100 * time.Millisecond // the longest that the Tab key takes, except for keys
+	keysWait     = time.Second            // keys take several requests
 	mostWords    = 100                    // candidates that are shown
 )
 
-// Complete returns the words that may follow words and begin with part, sorted, at most 100. Names of keys and members
-// come from the cluster, which has 100 ms to answer. common defines the flags that all commands share; it may be nil.
+// Complete returns the words that may follow words and begin with part, sorted, at most 100. Keys are completed up to the
+// next slash. The cluster has 1 s to name them, and 100 ms for other names. common defines the flags that all commands
+// share; it may be nil.
 func (t Table) Complete(ctx context.Context, env *Env, words []string, part string, common func(*flag.FlagSet)) []string {
 	var found []string
 	switch p := t.place(words, common); {
@@ -178,8 +180,6 @@ func (t Table) Complete(ctx context.Context, env *Env, words []string, part stri
 		p.value = p.args[0].Name
 		fallthrough
 	default:
-		ctx, cancel := context.WithTimeout(ctx, completeWait)
-		defer cancel()
 		found = t.words(ctx, env, p.command, p.value, part)
 	}
 	found = slices.DeleteFunc(found, func(w string) bool { return !strings.HasPrefix(w, part) })
@@ -190,21 +190,23 @@ func (t Table) Complete(ctx context.Context, env *Env, words []string, part stri
 
 // words returns what may stand for the name of an argument.
 func (t Table) words(ctx context.Context, env *Env, c *Command, name, part string) []string {
+	brief, cancel := context.WithTimeout(ctx, completeWait)
+	defer cancel()
 	if c.Words != nil {
-		if found := c.Words(ctx, env, name); found != nil {
+		if found := c.Words(brief, env, name); found != nil {
 			return found
 		}
 	}
 	switch name {
 	case signature.Command:
 		return t.names()
-	case signature.Key, signature.Prefix:
+	case signature.Key, signature.Prefix, signature.Pattern:
 		return keys(ctx, env, part)
 	case signature.Member:
 		if env.Client == nil {
 			return nil
 		}
-		m, _ := env.Client.Members(ctx) // without an answer there is nothing to offer
+		m, _ := env.Client.Members(brief) // without an answer there is nothing to offer
 		return m.Names()
 	case signature.Node:
 		if env.Playground == nil {
@@ -217,20 +219,13 @@ func (t Table) words(ctx context.Context, env *Env, c *Command, name, part strin
 	return signature.Choices(name)
 }
 
-// keys returns keys that begin with prefix, from whichever member answers first.
-func keys(ctx context.Context, env *Env, prefix string) []string {
+// keys returns the keys and folders that complete the last segment of part.
+func keys(ctx context.Context, env *Env, part string) []string {
 	if env.Client == nil {
 		return nil
 	}
-	l, err := env.Client.List(ctx, prefix, client.Stale(), client.KeysOnly(), client.Limit(mostWords))
-	if err != nil {
-		return nil
-	}
-	var found []string
-	for kv, err := range l.All() {
-		if err == nil {
-			found = append(found, kv.Key)
-		}
-	}
+	ctx, cancel := context.WithTimeout(ctx, keysWait)
+	defer cancel()
+	found, _ := keyspace.Complete(ctx, env.Client, part, mostWords) // without an answer there is nothing to offer
 	return found
 }

@@ -34,7 +34,7 @@ func (r read) options(more ...client.ReadOption) []client.ReadOption {
 }
 
 var get = &command.Command{
-	Name: "get", Args: "KEY", Help: "Read a key.",
+	Name: "get", Args: "KEY", Help: "Read a key.", Paged: true,
 	More: "A read is linearizable: it sees every write that was confirmed before it began. With -stale, one\n" +
 		"member answers from its own state, which also works without a leader; with -all, every member does.",
 	Example:      "get greeting",
@@ -62,6 +62,7 @@ func newGet(f *flag.FlagSet) command.Run {
 		noteAge(ctx, env, result.Header, result.Freshness)
 		switch {
 		case result.KV == nil:
+			noteBelow(ctx, env, args[0], r)
 			return nil, errKeyNotFound
 		case *raw:
 			return print.Raw(result.KV.Value), nil

@@ -48,7 +48,7 @@ func (c change) line(quote func(string) string) string {
 }
 
 var history = &command.Command{
-	Name: "history", Args: "KEY", Help: "Show the versions of a key, newest first.",
+	Name: "history", Args: "KEY", Help: "Show the versions of a key, newest first.", Paged: true,
 	More: "Old versions are kept until the history is compacted. In a script, each line is put REV KEY VALUE or\n" +
 		"delete REV KEY, separated by tabs.",
 	Example: "history greeting -limit 10",

@@ -17,6 +17,7 @@ import (
 // Commands are the commands of this package.
 var Commands = withOldForms(
 	put, get, deleteKeys, list, history, watch, txn, edit, revert, compact, backupCommand, restore,
+	tree, find,
 	importCommand, exportCommand,
 	leaseGrant, leaseRenew, leaseRevoke, leaseList,
 	keysCommand,

@@ -209,12 +209,11 @@ func TestScreen(t *testing.T) {
 	t.Parallel()
 	s := transcript.Start(t, table, 1)
 	fill(t, s.Env.Client, 150)
-	const remark = "There are more keys. `-limit 0` shows all.\n"
 	for line, want := range map[string]int{
 		"list": 100 + 2, "list -limit 0": 150 + 1, "list -limit 120": 120 + 2, "list -limit 150": 150 + 1,
 		"list -o plain": 150, "list | cat": 150, "set all = list; echo $all": 150,
 	} {
-		text := must(t, s, line)
+		text, remark := must(t, s, line), fmt.Sprintf("There are %d more keys. `-limit 0` shows all.\n", 150+2-want)
 		if n := strings.Count(text, "\n"); n != want || strings.HasSuffix(text, remark) != (want%10 == 2) {
 			t.Errorf("%s: %d lines, want %d:\n…%s", line, n, want, text[max(0, len(text)-80):])
 		}
@@ -234,7 +233,7 @@ func TestTerminal(t *testing.T) {
 	}
 	must(t, s, "put $v $v -ttl 1h; put $v $v")
 	for _, line := range []string{
-		"put $v $v -prev", "get $v", "get $v -raw", "get $v -all", "get $v -stale", "list", "history $v", "watch -from-rev 1 -count 1 -prev",
+		"put $v $v -prev", "get $v", "get $v -raw", "get $v -all", "get $v -stale", "list", "tree", "find $v", "find -value $v", "history $v", "watch -from-rev 1 -count 1 -prev",
 		"txn 'get $v; put $v $v -prev; list'", "txn 'gte $v'", "txn \"get '$v'; put '$v' '$v'; put '$v.' '$v' -ttl 1h; delete '$v..'\"", "txn 'put $v 1; put $v 2'", "put $v -if-rev $v", "put $v 1 -at $v", "get $v -rev $v", "put $v -file $v",
 		"delete $v -prev", "get $v", "backup -", "backup $v/$v", "restore $v", "lease renew $v", "$v", "put $v $v -ttl 1h; lease list 2",
 	} {

@@ -94,7 +94,7 @@ var leaseRevoke = &command.Command{
 }
 
 var leaseList = &command.Command{
-	Name: "lease list", Args: "[ID]", Help: "List the leases, or the keys of one.", Example: "lease list", Words: leaseIDs,
+	Name: "lease list", Args: "[ID]", Help: "List the leases, or the keys of one.", Example: "lease list", Words: leaseIDs, Paged: true,
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		if len(args) == 1 {
 			return withID(leaseKeys)(ctx, env, args)

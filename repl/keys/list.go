@@ -10,17 +10,14 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/keyspace"
 )
 
-const (
-	// screenful is how many elements of a list a person sees without -limit.
-	screenful = 100
-	// A page ends with whichever comes first, so that it fits into memory.
-	pageKeys, pageBytes = 1000, 4 << 20
-)
+// screenful is how many elements of a list a person sees without -limit.
+const screenful = 100
 
 var list = &command.Command{
-	Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", Help: "List keys and their values.",
+	Name: "list", Aliases: []string{"ls"}, Args: "[PREFIX]", Help: "List keys and their values.", Paged: true,
 	More: "All keys are read at one revision. In a script, each line is a key and its value, separated by a\n" +
 		"tab and quoted where the shell needs it.",
 	Example:      "list user/ -limit 10",
@@ -48,7 +45,7 @@ var list = &command.Command{
 			case *onlyCount:
 				found, err := countKeys(ctx, env, keys, r)
 				if err != nil {
-					return nil, err
+					return nil, explainDenied(ctx, env, err)
 				}
 				return keyCount{found.Count, found.Revision}, nil
 			}
@@ -89,25 +86,29 @@ func limitFlag(f *flag.FlagSet) func(env *command.Env) int {
 // listing reads the keys of a range as they are at one revision.
 type listing struct {
 	read
-	rest     client.Range // the keys that have not been read yet
+	rest     client.Range
 	reverse  bool
 	order    client.SortBy
 	keysOnly bool
 }
 
-// all yields the keys, at most limit unless that is 0. No call is open while a key is printed: a
-// member ends an answer that is not read for 30 s, and a person with `less` takes longer.
+// all yields the keys, at most limit unless that is 0.
 func (l *listing) all(ctx context.Context, env *command.Env, limit int) iter.Seq2[pair, error] {
 	return func(yield func(pair, error) bool) {
-		left, more := cmp.Or(limit, math.MaxInt), true
-		for more && left > 0 {
-			var page []client.KeyValue
-			var err error
-			if page, more, err = l.page(ctx, env, left); err != nil {
-				yield(pair{}, err)
+		c := l.cursor(ctx, env, l.rest)
+		c.Order, c.Reverse, c.KeysOnly = l.order, l.reverse, l.keysOnly
+		most, shown := cmp.Or(limit, math.MaxInt), 0
+		for !c.Done() && shown < most {
+			keys := most - shown
+			if c.Paged(ctx) {
+				keys = min(keys, keyspace.PageKeys)
+			}
+			page, err := c.Next(ctx, keys)
+			if err != nil {
+				yield(pair{}, explainDenied(ctx, env, err))
 				return
 			}
-			left -= len(page)
+			shown += len(page)
 			for i := range page {
 				p := *pairOf(&page[i])
 				if l.keysOnly {
@@ -118,59 +119,19 @@ func (l *listing) all(ctx context.Context, env *command.Env, limit int) iter.Seq
 				}
 			}
 		}
-		if more {
-			noteMore(env, "keys")
+		switch shown {
+		case 0:
+			noteSearch(env, l.rest.From)
+		case most:
+			noteRest(ctx, env, c, l.rest, uint64(shown))
 		}
 	}
 }
 
-// noteMore remarks that a limit cut a list short.
-func noteMore(env *command.Env, elements string) {
-	if env.Screen {
-		env.Note("There are more %s. `-limit 0` shows all.", elements)
+// cursor returns a cursor over a range.
+func (r read) cursor(ctx context.Context, env *command.Env, keys client.Range) *keyspace.Cursor {
+	return &keyspace.Cursor{
+		Client: env.Client, Rest: keys, Revision: r.revision, Stale: r.stale, At: r.at,
+		Began: func(l *client.Listing) { noteAge(ctx, env, l.Header, l.Freshness) },
 	}
-}
-
-// page reads the next keys, at most limit, and reports whether there are more.
-func (l *listing) page(ctx context.Context, env *command.Env, limit int) (page []client.KeyValue, more bool, err error) {
-	// In another order, the rest is not a range. On etcd, each page of a reverse list would read all of the rest.
-	paged := l.order == client.SortByKey && !(l.reverse && env.Client.IsEtcd(ctx))
-	if paged {
-		limit = min(limit, pageKeys)
-	}
-	options := l.options(client.Sorted(l.order), client.Within(l.rest), client.Limit(limit))
-	if l.reverse {
-		options = append(options, client.Reverse())
-	}
-	if l.keysOnly {
-		options = append(options, client.KeysOnly())
-	}
-	answer, err := env.Client.List(ctx, "", options...)
-	if err != nil {
-		return nil, false, err
-	}
-	if l.revision == 0 {
-		noteAge(ctx, env, answer.Header, answer.Freshness)
-		l.revision = answer.Revision
-	}
-	if l.stale {
-		l.at = answer.Member // another member may not have reached this revision
-	}
-	size := 0
-	for kv, err := range answer.All() {
-		if err != nil {
-			return nil, false, err
-		}
-		if paged && size >= pageBytes {
-			return page, true, nil
-		}
-		size += len(kv.Key) + len(kv.Value)
-		page = append(page, kv)
-		if l.reverse {
-			l.rest.To = kv.Key
-		} else {
-			l.rest.From = kv.Key + "\x00"
-		}
-	}
-	return page, answer.More(), nil
 }

@@ -50,7 +50,7 @@ func (s *Session) remark(env *command.Env, st syntax.Statement, c *call) {
 	}
 	for i, w := range st.Words[:min(arguments(st), mostWords)] {
 		prefix, starred := strings.CutSuffix(w.Text, "*")
-		if !starred || i == 0 || hasVariables(w) {
+		if !starred || strings.ContainsAny(strings.TrimRight(prefix, "*"), "*?") || i == 0 || hasVariables(w) {
 			continue
 		}
 		at, word := spanOf(st, i), syntax.Quote(strings.TrimRight(prefix, "*"))

@@ -165,8 +165,8 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 		remarks.Format = cmp.Or(c.format, remarks.Format)
 		env.Progress = remarks.Progress()
 		s.remark(&env, st, c)
-		err = s.run(ctx, &env, c, func(answer any) error {
-			p, took := *s.Out, time.Duration(0)
+		err = s.runPaged(ctx, &env, c, func(p print.Printer, answer any) error {
+			var took time.Duration
 			p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex
 			if s.Env.Person() || p.Format != print.Table {
 				took = time.Since(began)

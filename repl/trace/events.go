@@ -19,7 +19,7 @@ import (
 const newestEvents = 50
 
 var listEvents = &command.Command{
-	Name: "events", Args: "[MEMBER]", Help: "Show elections, votes, snapshots and faults.",
+	Name: "events", Args: "[MEMBER]", Help: "Show elections, votes, snapshots and faults.", Paged: true,
 	More:         "The members record their newest events, a few thousand each.",
 	Example:      "events -since 30s",
 	MoreExamples: []string{"events n1 -follow"},

@@ -101,7 +101,7 @@ var remove = &command.Command{
 }
 
 var list = &command.Command{
-	Name: "user list", Help: "List the users and their grants.", Example: "user list",
+	Name: "user list", Help: "List the users and their grants.", Example: "user list", Paged: true,
 	More:      "Only an admin sees the other users.",
 	NotOnEtcd: noUsers,
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {

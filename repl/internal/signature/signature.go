@@ -14,6 +14,7 @@ const (
 	Key     = "KEY"
 	Member  = "MEMBER"
 	Node    = "NODE"
+	Pattern = "PATTERN"
 	Prefix  = "PREFIX"
 )
 

@@ -1,0 +1,64 @@
+package repl
+
+import (
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"kv/repl/internal/keyspace"
+	"kv/repl/line"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+// completion returns the keys that complete the last word of a lexer to each of words, which begin with it.
+func completion(lexer *syntax.Lexer, words []string) (found line.Completion) {
+	_, part := lexer.Begun()
+	ending, _ := lexer.Tail(part)
+	if ending == "" || len(words) == 0 { // after a backslash, or in a comment
+		return found
+	}
+	quote := strings.TrimSuffix(ending, " ") // the one that is open
+	// tail returns the keys for a word. One that is not whole goes on, within the same quotes.
+	tail := func(word string, whole bool) string {
+		text, ok := lexer.Tail(word)
+		switch {
+		case word == part && !whole:
+			return ""
+		case ok && whole:
+			return text
+		case ok:
+			return strings.TrimSuffix(text, ending)
+		case whole:
+			return quote + syntax.Quote(word[len(part):]) + " "
+		}
+		return quote + syntax.Quote(word[len(part):]) + quote
+	}
+	for _, word := range words {
+		isFolder := strings.HasSuffix(word, keyspace.Separator) || strings.HasSuffix(word, string(filepath.Separator))
+		found.Words, found.Tails = append(found.Words, print.Visible(word)), append(found.Tails, tail(word, !isFolder))
+	}
+	// The editor inserts what all tails begin with. With quotes and escapes, that may be half of one, or too little.
+	common := max(part, shared(words)) // one begins with the other
+	switch want := tail(common, false); {
+	case len(words) == 1 || shared(found.Tails) == want:
+	case want != "":
+		found = line.Completion{Words: []string{print.Visible(common)}, Tails: []string{want}}
+	default:
+		found.Words, found.Tails = append(found.Words, print.Visible(part)), append(found.Tails, "")
+	}
+	return found
+}
+
+// shared returns the whole characters that all texts begin with.
+func shared(texts []string) string {
+	common := texts[0]
+	for _, text := range texts {
+		common = keyspace.Shared(common, text)
+	}
+	n := len(common)
+	for n > 0 && n < len(texts[0]) && !utf8.RuneStart(texts[0][n]) {
+		n--
+	}
+	return common[:n]
+}

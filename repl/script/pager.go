@@ -1,0 +1,126 @@
+package script
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+// pager is the terminal for an answer that may be long. The answer is shown as it comes. Once it no longer fits on the
+// screen, it is erased, and a program gets all of it.
+type pager struct {
+	terminal      io.Writer
+	columns, rows int
+	shown         string // on the terminal, before the program starts
+	name          string
+	program       *reader
+}
+
+// pagerProgram returns the command line of the pager, "" for none.
+func pagerProgram() string {
+	if line, chosen := os.LookupEnv("PAGER"); chosen {
+		return strings.TrimSpace(line)
+	}
+	if _, err := exec.LookPath("less"); err != nil {
+		return ""
+	}
+	return "less"
+}
+
+// pagerFor returns the pager for a call, or nil unless a person has typed it at the prompt. quit is called when they leave
+// the program.
+func (s *Session) pagerFor(c *call, quit func()) *pager {
+	atPrompt := s.Env.Person() && s.script == nil && s.Out.Terminal && s.Out.Size != nil
+	if !c.Paged || !atPrompt || c.reader != "" || os.Getenv("TERM") == "dumb" {
+		return nil
+	}
+	p := &pager{terminal: s.Out.Out, name: pagerProgram()}
+	p.columns, p.rows = s.Out.Size()
+	cmd, err := s.Env.Host.Shell("trap : INT QUIT; " + p.name) // these keys are meant for the program
+	if err != nil || p.name == "" || p.columns == 0 || p.rows == 0 {
+		return nil
+	}
+	cmd.Stdout, cmd.Stderr = s.Out.Out, s.Err.Out
+	if _, chosen := os.LookupEnv("LESS"); !chosen { // as git does: keep colors, and leave the text on the screen
+		cmd.Env = append(os.Environ(), "LESS=FRX")
+	}
+	p.program = &reader{cmd: cmd, exited: make(chan struct{}), onExit: quit}
+	return p
+}
+
+// runPaged is run for a command whose answer is printed, by a pager if there is one for it.
+func (s *Session) runPaged(ctx context.Context, env *command.Env, c *call, show func(p print.Printer, answer any) error) error {
+	running, quit := context.WithCancel(ctx)
+	defer quit()
+	p := s.pagerFor(c, quit)
+	if p == nil {
+		return s.run(ctx, env, c, func(answer any) error { return show(*s.Out, answer) })
+	}
+	progress := env.Progress
+	env.Progress = func(text string) {
+		if !p.started() {
+			progress(text)
+		}
+	}
+	return s.run(running, env, c, func(answer any) error {
+		out := *s.Out
+		if print.IsEndless(answer) {
+			return show(out, answer)
+		}
+		out.Out = p
+		return p.wait(show(out, answer))
+	})
+}
+
+func (p *pager) started() bool { return p.program.in != nil }
+
+// Write implements io.Writer.
+func (p *pager) Write(b []byte) (int, error) {
+	if p.started() {
+		return p.program.Write(b)
+	}
+	all := p.shown + string(b)
+	if p.rowsAbove(all) < p.rows {
+		p.shown = all
+		return p.terminal.Write(b)
+	}
+	if n := p.rowsAbove(p.shown); n > 0 {
+		fmt.Fprintf(p.terminal, "\x1b[%dA", n)
+	}
+	fmt.Fprint(p.terminal, "\r\x1b[J")
+	_, err := io.WriteString(p.program, all)
+	return len(b), err
+}
+
+// rowsAbove returns how many rows of the terminal a text takes above that in which it ends.
+func (p *pager) rowsAbove(text string) int {
+	rows := 0
+	for line := range strings.SplitSeq(text, "\n") {
+		rows += max(1, (print.Width(line)+p.columns-1)/p.columns)
+	}
+	return rows - 1
+}
+
+// wait waits until the person has left the program. failed is what kept the answer from being written to its end.
+func (p *pager) wait(failed error) error {
+	if !p.started() {
+		return failed
+	}
+	err := p.program.wait(failed)
+	if p.program.err == nil {
+		return err
+	}
+	if code := p.program.cmd.ProcessState.ExitCode(); code < 0 || code >= killedBySignal { // as by Ctrl-C
+		return nil
+	}
+	return fmt.Errorf("pager %s: %w; set $PAGER to another one, or to nothing for none", p.name, p.program.err)
+}
+
+// killedBySignal is the least exit code with which sh reports that a signal has ended its program.
+const killedBySignal = 128

@@ -3,6 +3,7 @@ package page
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,11 +11,12 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/keyspace"
 )
 
 const (
 	mostKeys = 12
-	// sortedKeys is the number of keys up to which the newest ones are looked for; among more, the first ones are shown.
+	// sortedKeys is the number of keys up to which the newest ones are looked for; of more, the top of the tree is shown.
 	sortedKeys = 1000
 	// valueTimeout is how long the values of the other members wait for one that does not answer.
 	valueTimeout = 500 * time.Millisecond
@@ -26,7 +28,7 @@ var generated = []string{"chaos/", "load/"}
 
 // keyList is what the page shows of the keys.
 type keyList struct {
-	Keys     []shownKey `json:"keys"` // without those of Groups, the one that was changed last first
+	Keys     []shownKey `json:"keys"` // without those of Groups
 	Groups   []keyGroup `json:"groups"`
 	KeyCount uint64     `json:"key_count"`
 }
@@ -37,8 +39,9 @@ type shownKey struct {
 	Value string `json:"value"`
 }
 
-// keyGroup stands for the keys with a generated prefix.
+// keyGroup stands for the keys of a folder.
 type keyGroup struct {
+	Bytes  []byte `json:"bytes"` // the whole prefix
 	Prefix string `json:"prefix"`
 	Count  uint64 `json:"count"`
 }
@@ -46,6 +49,38 @@ type keyGroup struct {
 // listKeys reads the keys to show from the own state of a member, which has about total keys. It lists, because the
 // page counts gets as the reads of users.
 func listKeys(ctx context.Context, c *client.Client, member string, total uint64) (keyList, error) {
+	shown, err := newestKeys(ctx, c, member, total)
+	if errors.Is(err, errManyKeys) || errors.Is(err, client.ErrPermissionDenied) {
+		return topOfTree(ctx, c, member, total)
+	}
+	return shown, err
+}
+
+var errManyKeys = errors.New("too many keys to sort")
+
+// topOfTree returns the first keys and folders that the user may read.
+func topOfTree(ctx context.Context, c *client.Client, member string, total uint64) (keyList, error) {
+	shown := keyList{Keys: []shownKey{}, Groups: []keyGroup{}, KeyCount: total}
+	cursor := keyspace.Cursor{Client: c, Stale: true, At: member, WithinGrants: true}
+	for e, err := range cursor.Tree(ctx, "", keyspace.Separator, 1) {
+		if err != nil || len(shown.Keys)+len(shown.Groups) == mostKeys {
+			return shown, err
+		}
+		if e.Keys > 0 {
+			shown.Groups = append(shown.Groups, keyGroup{[]byte(e.Name), shorten(e.Name), e.Keys})
+			continue
+		}
+		own, err := readOwn(ctx, c, member, e.Name)
+		if err != nil {
+			return shown, err
+		}
+		shown.Keys = append(shown.Keys, shownKey{[]byte(e.Name), shorten(e.Name), own.Value})
+	}
+	return shown, nil
+}
+
+// newestKeys returns the keys that were changed last, and the folders of generated keys.
+func newestKeys(ctx context.Context, c *client.Client, member string, total uint64) (keyList, error) {
 	list := func(keys client.Range, more ...client.ReadOption) (*client.Listing, error) {
 		return c.List(ctx, "", append(more, client.Within(keys), client.Stale(), client.At(member))...)
 	}
@@ -60,18 +95,16 @@ func listKeys(ctx context.Context, c *client.Client, member string, total uint64
 			return keyList{}, err
 		}
 		if counted.Count > 0 {
-			shown.Groups = append(shown.Groups, keyGroup{prefix, counted.Count})
+			shown.Groups = append(shown.Groups, keyGroup{[]byte(prefix), prefix, counted.Count})
 			shown.KeyCount += counted.Count
 		}
 	}
-	options := []client.ReadOption{client.Limit(mostKeys)}
-	sorted := total <= shown.KeyCount+sortedKeys
-	if sorted {
-		options = append(options, client.Sorted(client.SortByModRevision), client.Reverse())
+	if total > shown.KeyCount+sortedKeys {
+		return keyList{}, errManyKeys
 	}
 	var found []client.KeyValue
 	for _, keys := range others {
-		l, err := list(keys, options...)
+		l, err := list(keys, client.Limit(mostKeys), client.Sorted(client.SortByModRevision), client.Reverse())
 		if err != nil {
 			return keyList{}, err
 		}
@@ -82,9 +115,7 @@ func listKeys(ctx context.Context, c *client.Client, member string, total uint64
 			found = append(found, kv)
 		}
 	}
-	if sorted {
-		slices.SortStableFunc(found, func(a, b client.KeyValue) int { return cmp.Compare(b.ModRevision, a.ModRevision) })
-	}
+	slices.SortStableFunc(found, func(a, b client.KeyValue) int { return cmp.Compare(b.ModRevision, a.ModRevision) })
 	for _, kv := range found[:min(len(found), mostKeys)] {
 		shown.Keys = append(shown.Keys, shownKey{[]byte(kv.Key), shorten(kv.Key), shorten(string(kv.Value))})
 	}

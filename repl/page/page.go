@@ -143,6 +143,7 @@ func (s *server) routes() http.Handler {
 	mux.Handle("POST /run", s.authorized(s.run))
 	mux.Handle("POST /run/{id}/{signal}", s.authorized(s.signal))
 	mux.Handle("POST /values", s.authorized(s.values))
+	mux.Handle("POST /browse", s.authorized(s.browse))
 	mux.Handle("GET /lessons", s.authorized(s.lessons))
 	return mux
 }

@@ -70,10 +70,7 @@ function take(job, { id, erase, output = '', question, code }) {
   if (erase) job.text = job.text.split(/(?<=\n)/).slice(0, -erase).join('')
   job.text += output
   if (job.text.length > mostText) job.text = `(earlier output is left out)\n…${job.text.slice(-mostText / 2)}`
-  if (question) {
-    asked = asked.then(() => ask(question, job.title))
-    asked.then(yes => signal(job.id, yes ? 'yes' : 'no'))
-  }
+  if (question) confirm(question, job.title).then(yes => signal(job.id, yes ? 'yes' : 'no'))
   if (!isDue) requestAnimationFrame(draw)
   isDue = true
 }
@@ -89,6 +86,13 @@ async function cancel(job) {
   draw()
   if (again || !job.id || !await signal(job.id, 'cancel')) job.connection.abort()
 }
+
+/**
+ * Asks whether a command shall run, once the earlier questions are answered.
+ * @param {string} question
+ * @param {string} command
+ */
+export const confirm = (question, command) => asked = asked.then(() => ask(question, command))
 
 /**
  * @param {string} question
@@ -169,7 +173,7 @@ function updateCard(card, job) {
 }
 
 addEventListener('keydown', event => {
-  if (dialog.open) return
+  if ($('dialog[open]')) return
   if (event.key === 'Escape') clear()
   const job = jobs.findLast(isRunning), copies = event.target !== $('#line') && String(getSelection()) !== ''
   if (event.key === 'c' && event.ctrlKey && job && !copies) {

@@ -1,11 +1,15 @@
 // @ts-nocheck
-// The commands that the page offers, each as [words, line of the shell], and what is shown in its place if that differs.
+// The commands that the page offers, each as [words, line of the shell], what is shown in its place if that differs,
+// and the question that is asked first.
 
 const pairs = [
   'color blue', 'city Rome', 'greeting hello', 'color green', 'city Oslo', 'greeting bonjour', 'color red', 'city Lima', 'greeting hola',
 ]
 
 const isRunning = member => member.state === 'running'
+
+// changing returns the offer of a command that changes the cluster. Outside a playground, one click is not enough for that.
+const changing = (frame, words, line, question) => [words, line, line, frame.playground ? '' : `This cluster is not a playground. ${question}`]
 
 // general returns the commands that are of use now, for the row of buttons.
 export function general(frame) {
@@ -16,8 +20,8 @@ export function general(frame) {
   const lastPut = frame.commands.map(c => pairs.findIndex(pair => c.text === `put ${pair}`)).findLast(i => i >= 0) ?? -1
   return [ // what comes and goes is at the end, so that no button moves under the mouse
     frame.playground && (!frame.lesson || frame.lesson.done) && ['Lessons', 'learn'],
-    ['Put a key', `put ${pairs[(lastPut + 1) % pairs.length]}`],
-    frame.load ? ['Stop the load', 'load stop'] : !holds && ['Start a load', 'load 1000'],
+    changing(frame, 'Put a key', `put ${pairs[(lastPut + 1) % pairs.length]}`, 'Write this key, and replace the value that it may have?'),
+    frame.load ? ['Stop the load', 'load stop'] : !holds && changing(frame, 'Start a load', 'load 1000', 'Run 1,000 operations per second on keys below load/, until you stop them?'),
     ['Why?', 'why'],
     ...frame.playground ? [
       holds && ['Next message', 'deliver'],
@@ -33,7 +37,8 @@ export function general(frame) {
 export function ofMember(frame, name) {
   const member = frame.members.find(m => m.name === name)
   const details = [['Details', `status ${name}`], ['Log', `log ${name}`]]
-  const transfer = member.role === 'leader' ? ['Hand over leadership', 'transfer'] : ['Make it the leader', `transfer ${name}`]
+  const transfer = changing(frame, ...member.role === 'leader' ? ['Hand over leadership', 'transfer'] : ['Make it the leader', `transfer ${name}`],
+    'Change its leader? Writes wait meanwhile.')
   if (!frame.playground) return isRunning(member) ? [transfer, ...details] : details
   switch (member.state) {
     case 'running': return [

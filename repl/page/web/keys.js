@@ -1,9 +1,11 @@
 // The list of keys. While one is selected, each member is asked for its own value of it.
+import { openBrowser } from './browser.js'
 import { $, make, set, say, list, grouped } from './dom.js'
 import { values } from './server.js'
+import { textOf } from './text.js'
 
 /** @typedef {{bytes: string, key: string, value: string}} Key See keys.go. The bytes are in base64. */
-/** @typedef {{prefix: string, count: number}} Group */
+/** @typedef {{bytes: string, prefix: string, count: number}} Group */
 /** @typedef {{value: string, exists: boolean, old: boolean, bytes?: string}} OwnValue */
 /** @typedef {{name: string, state: string, own?: OwnValue}} Member */
 
@@ -49,6 +51,15 @@ async function toggle(key) {
 }
 
 /**
+ * Opens the browser of keys, which can select one.
+ * @param {string} folder
+ */
+const browse = folder => openBrowser(folder, key => {
+  if (btoa(key) !== selected?.bytes) toggle({ bytes: btoa(key), key: textOf(key), value: '' })
+})
+$('#keys h2 button').addEventListener('click', () => browse(''))
+
+/**
  * @param {() => void} click
  * @param {string} name
  */
@@ -61,17 +72,16 @@ function createRow(click, name) {
 /**
  * Draws the keys of a frame. The selected key stays in the list, even if it was deleted: a member may still have it.
  * @param {{keys: Key[], groups: Group[], key_count: number}} frame
- * @param {(line: string) => void} run
  */
-export function drawKeys({ keys, groups, key_count: count }, run) {
+export function drawKeys({ keys, groups, key_count: count }) {
   say($('#keys small'), count ? `${grouped(count)}${keys.length && !selected ? ', click one' : ''}` : 'none yet')
   const kept = selected && !keys.some(k => k.bytes === selected?.bytes) ? [{ ...selected, value: '' }] : []
   /** @param {Key | Group} row */
-  const create = row => 'prefix' in row ? createRow(() => run(`list ${row.prefix}`), `${row.prefix}…`) : createRow(() => toggle(row), row.key)
+  const create = row => 'prefix' in row ? createRow(() => browse(atob(row.bytes)), `${row.prefix}…`) : createRow(() => toggle(row), row.key)
   /** @type {(li: HTMLElement, row: Key | Group) => void} */
   const update = ({ children: [button] }, row) => {
     set(button, 'prefix' in row ? { class: 'group' } : { 'aria-pressed': String(row.bytes === selected?.bytes) })
     say(button.lastChild, 'prefix' in row ? `${grouped(row.count)} ${row.count === 1 ? 'key' : 'keys'}` : row.value)
   }
-  list($('#keys ul'), [...kept, ...keys, ...groups], (/** @type {Key | Group} */ row) => 'prefix' in row ? `${row.prefix}…` : row.bytes, create, update)
+  list($('#keys ul'), [...kept, ...keys, ...groups], (/** @type {Key | Group} */ row) => 'prefix' in row ? `${row.bytes}…` : row.bytes, create, update)
 }

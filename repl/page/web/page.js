@@ -32,7 +32,7 @@ function draw() {
   drawRing(frame)
   drawLogs(frame)
   drawTimeline(latest())
-  drawKeys(frame, run)
+  drawKeys(frame)
   drawStory()
   drawLesson()
   showButtons($('#tools'), general(latest()))

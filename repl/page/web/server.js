@@ -89,3 +89,15 @@ export const values = async (key, members) => (await post('/values', { key, memb
 
 // lessons returns the lessons that there are.
 export const lessons = async () => (await call('/lessons')).json()
+
+// browse passes each line of the answer to a query of the browser of keys to take. It returns why the answer is not
+// complete, '' if it is.
+export async function browse(query, abort, take) {
+  let failure = ''
+  try {
+    await readLines(await post('/browse', query, abort), line => 'error' in line ? failure = line.error : take(line))
+  } catch (error) {
+    failure = abort.aborted ? 'Canceled.' : error instanceof Refused ? error.message : 'No connection to kv.'
+  }
+  return failure
+}

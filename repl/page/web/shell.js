@@ -2,7 +2,7 @@
 // The command line. Whatever the person clicks is run here, so that they see the command for it.
 import { $, make, say, list } from './dom.js'
 import { show } from './playback.js'
-import { clear, start } from './answers.js'
+import { clear, confirm, start } from './answers.js'
 import { lessons } from './server.js'
 
 const line = $('#line'), menu = $('#menu')
@@ -24,12 +24,12 @@ export function preview(command) {
   clear()
 }
 
-export function createButton([words, command, shown]) {
+export function createButton([words, command, shown, question]) {
   const button = make('button', { type: 'button' }, make('span', {}, words), make('code', {}, command))
-  button.addEventListener('click', () => {
+  button.addEventListener('click', async () => {
     menu.hidePopover()
     if (command === 'learn') chooseLesson(button)
-    else run(command, shown)
+    else if (!question || await confirm(question, command)) run(command, shown)
   })
   return button
 }
@@ -77,7 +77,7 @@ line.addEventListener('keydown', event => {
   line.value = typed[recalled] ?? ''
 })
 addEventListener('keydown', event => {
-  if (event.key === '/' && !event.target.matches('input')) {
+  if (event.key === '/' && !event.target.matches('input') && !$('dialog[open]')) {
     event.preventDefault()
     line.focus()
   }

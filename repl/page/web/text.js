@@ -1,0 +1,52 @@
+// Keys and values are bytes. Here they are strings with a character per byte, until they are shown.
+
+/** @typedef {string | {base64: string}} Data A key or a value in JSON. */
+
+/** @param {Data} data */
+export const bytesOf = data => typeof data === 'string'
+  ? Array.from(new TextEncoder().encode(data), byte => String.fromCharCode(byte)).join('')
+  : atob(data.base64)
+
+/** @param {string} bytes */
+const inHex = bytes => Array.from(bytes, byte => `\\x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`).join('')
+
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+/** @param {string} bytes Those of one character, if they are UTF-8. */
+function decode(bytes) {
+  try {
+    return decoder.decode(Uint8Array.from(bytes, byte => byte.charCodeAt(0)))
+  } catch {
+    return inHex(bytes)
+  }
+}
+
+/**
+ * Returns bytes as a terminal gets them: with \xNN for what is not UTF-8, and for control and format characters.
+ * @param {string} bytes
+ * @param {boolean} [hasLines] Newlines and tabs stay.
+ */
+export const textOf = (bytes, hasLines = false) => bytes
+  .replace(/[\xc0-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf7][\x80-\xbf]{3}|[\x80-\xff]/g, decode)
+  .replace(/[\p{Cc}\p{Cf}]/gu, hidden => hasLines && '\n\t'.includes(hidden) ? hidden : inHex(bytesOf(hidden)))
+
+const mostIndented = 20 // levels
+
+/**
+ * Indents a text if it is JSON. Only white space changes: JSON.stringify would round numbers.
+ * @param {string} text
+ */
+export function indented(text) {
+  try {
+    JSON.parse(text)
+  } catch {
+    return text
+  }
+  let depth = 0
+  const newline = (step = 0) => `\n${'  '.repeat(Math.min(depth += step, mostIndented))}`
+  return text.replace(/"(?:\\.|[^"\\])*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, token => {
+    if (token === '{' || token === '[') return token + newline(1)
+    if (token === '}' || token === ']') return newline(-1) + token
+    return token === ',' ? token + newline() : token === ':' ? ': ' : token.trim()
+  })
+}

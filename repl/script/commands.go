@@ -49,7 +49,7 @@ func (s *Session) commands() []*command.Command {
 			},
 		},
 		{
-			Name: "help", Aliases: []string{"?"}, Args: "[COMMAND [NAME]]", Help: "List the commands, or explain one.",
+			Name: "help", Aliases: []string{"?"}, Args: "[COMMAND [NAME]]", Help: "List the commands, or explain one.", Paged: true,
 			More: "On a terminal, `help` shows what fits on a screen, chosen for this cluster. `help GROUP` lists the\n" +
 				"commands of a group, such as keys or cluster, and `help all` those of all groups.",
 			Example: "help put", Run: s.help, Words: s.subjects,

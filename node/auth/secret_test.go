@@ -137,6 +137,34 @@ func TestHandshakeCannotStopClusterWithData(t *testing.T) {
 	})
 }
 
+// The Raft port answers before Raft runs. After a recovery, the old members send such handshakes all the time.
+func TestHandshakeWhileMemberStarts(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t}
+		m := c.open("n1", "")
+		m.admin(t).expect(put("k"), nil)
+		c.snapshot()
+		c.kill(m)
+		cfg, address, called := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}, m.RaftAddress(), false
+		hello.Address(cfg, "other", "n1@0")
+		m.cfg.Logger = slog.New(slog.NewTextHandler(&c.log, &slog.HandlerOptions{
+			Level: slog.LevelDebug,
+			ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+				if a.Key == slog.MessageKey && strings.Contains(a.Value.String(), "initial configuration") { // the snapshot is loaded
+					must(dialTLS(t, address, cfg)).Close()
+					called = true
+				}
+				return a
+			},
+		}))
+		if c.start(m); !called {
+			t.Fatal("no handshake was made during the start")
+		}
+		await(t, "the restart", func() bool { return m.Ready(testContext(t)) == nil })
+	})
+}
+
 // A member that is silent may only be cut off.
 func TestNamesakeElsewhereReplacesNobody(t *testing.T) {
 	t.Parallel()

@@ -126,8 +126,13 @@ func (i *info) Await(ctx context.Context, cond func() bool) error {
 	}
 }
 
-// Term returns the current term.
-func (i *info) Term() uint64 { return i.library.raft().CurrentTerm() }
+// Term returns the current term. It is 0 until the library has started; the Raft port answers before that.
+func (i *info) Term() uint64 {
+	if r := i.library.raft(); r != nil {
+		return r.CurrentTerm()
+	}
+	return 0
+}
 
 // IsLeader reports whether this member leads as far as it knows. It may have been deposed.
 func (i *info) IsLeader() bool { return i.library.raft().State() == raft.Leader }

@@ -57,7 +57,9 @@ func New(ca []byte) []byte {
 // Read reads a file.
 func Read(file string) (*Secret, error) {
 	f, err := os.Open(file)
-	if err != nil {
+	if err != nil && strings.Contains(file, prefix) { // the error would put the secret into a log
+		return nil, errors.New("read the secret: give the path of its file, not its contents")
+	} else if err != nil {
 		return nil, fmt.Errorf("read the secret: %w", err)
 	}
 	defer f.Close()

@@ -61,6 +61,17 @@ func TestDamagedFiles(t *testing.T) {
 	}
 }
 
+// Kubernetes can put a Secret into a variable as easily as into a file.
+func TestContentsInPlaceOfThePath(t *testing.T) {
+	file := strings.TrimSpace(newFile(t))
+	join := file[strings.LastIndex(file, "\n")+1:]
+	for _, path := range []string{file, join} {
+		if _, err := secret.Read(path); err == nil || strings.Contains(err.Error(), join[len(join)-8:]) {
+			t.Errorf("got error %v", err)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(newFile(f)))
 	f.Add(secret.New(nil))

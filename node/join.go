@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"kv/node/consensus"
 	"kv/node/internal/join"
 	"kv/node/internal/membership"
 	"kv/node/storage"
@@ -160,5 +161,11 @@ func (n *Node) AwaitVoter(ctx context.Context) error {
 	if m == nil {
 		return kverr.ErrWaiting
 	}
-	return m.consensus.Await(ctx, func() bool { return slices.Contains(n.Voters(), n.cfg.Name) })
+	return m.consensus.Await(ctx, m.votes)
+}
+
+// votes reports whether the member is a voter in its latest Raft configuration. While it catches up, that may still have its
+// predecessor of the same name.
+func (m *member) votes() bool {
+	return slices.ContainsFunc(m.consensus.Servers(), func(s consensus.Server) bool { return s.ID == m.replica.ID && s.Voter })
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"kv/node/fsm"
@@ -92,7 +91,7 @@ func (n *Node) Ready(ctx context.Context) error {
 	if err := n.catchUp(ctx); err != nil {
 		return err
 	}
-	if len(n.cfg.Peers) > 0 && !slices.Contains(n.Voters(), n.cfg.Name) {
+	if len(n.cfg.Peers) > 0 && !n.member.Load().votes() {
 		return kverr.ErrNotVoter.Withf("node %q is still a learner", n.cfg.Name)
 	}
 	return nil

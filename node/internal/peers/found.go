@@ -104,8 +104,7 @@ func (s *Service) emptyPeers(ctx context.Context) ([]answer, error) {
 		case a.err != nil:
 			return nil, kverr.ErrNodeUnreachable.Withf("all peers must answer: %v", a.err)
 		case !advertises(a.GetSelf(), a.address): // DNS may still have an old address
-			return nil, kverr.ErrNodeUnreachable.Withf("%s leads to node %q, which advertises %s: -peers must list what the nodes have as -advertise",
-				a.address, a.GetSelf().GetName(), a.GetSelf().GetKvAddress())
+			return nil, misled(a)
 		case !slices.Equal(a.GetPeers(), s.List):
 			return nil, kverr.ErrInvalid.Withf("the nodes must have the same -peers, but %q has %q and %q has %q",
 				s.Self.GetName(), strings.Join(s.List, ","), a.GetSelf().GetName(), strings.Join(a.GetPeers(), ","))

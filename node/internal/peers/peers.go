@@ -78,6 +78,12 @@ type answer struct {
 	err     error
 }
 
+// misled returns the error for an answer from a node that advertises another address than the one that was asked.
+func misled(a answer) error {
+	return kverr.ErrNodeUnreachable.Withf("%s leads to node %q, which advertises %s: -peers must list what the nodes have as -advertise",
+		a.address, a.GetSelf().GetName(), a.GetSelf().GetKvAddress())
+}
+
 // survey asks all addresses at once, and yields the answers as they arrive.
 func (p *Peers) survey(ctx context.Context, addresses []string) iter.Seq[answer] {
 	return func(yield func(answer) bool) {

@@ -70,7 +70,11 @@ func (s *Seeker) seek(ctx context.Context) string {
 		switch {
 		case a.err != nil:
 			silent = append(silent, a)
-		case a.GetClusterId() != "":
+		case a.GetClusterId() == "":
+		case !advertises(a.GetSelf(), a.address) && !slices.Equal(a.GetPeers(), s.List): // it may belong to another cluster
+			a.err = misled(a)
+			silent = append(silent, a)
+		default:
 			a.err = s.enter(func() (join.Cluster, error) { return s.ask(ctx, a) })
 			if a.err == nil || errors.Is(a.err, kverr.ErrAlreadyMember) {
 				return ""

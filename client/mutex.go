@@ -16,7 +16,8 @@ var (
 
 // Mutex is a lock that at most one session of a cluster holds, as long as that session lives.
 // Waiters get it in the order in which they came. Its methods are safe for concurrent use; like a
-// sync.Mutex it is not reentrant.
+// sync.Mutex it is not reentrant. It shares its queue with the locks of etcd's clients that have the
+// same name.
 //
 // A holder must stop when its session ends (Session.Done). It may notice that late, for example if
 // the process was paused. So protect the data that belongs to the lock: in kv with the condition

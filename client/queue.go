@@ -64,7 +64,7 @@ func (q *queue) await(ctx context.Context, key string, value []byte, wait bool) 
 			}
 			token = put.Revision
 		}
-		keys, revision, err := listQueue(ctx, c, q.name, KeysOnly())
+		keys, revision, err := listQueue(ctx, c, q.name)
 		if err != nil {
 			return 0, err
 		}
@@ -94,7 +94,7 @@ func (q *queue) removeInherited(ctx context.Context) error {
 	if s.takenOver == 0 {
 		return nil
 	}
-	keys, _, err := listQueue(ctx, s.client, q.name, KeysOnly(), CreatedBetween(0, s.takenOver))
+	keys, _, err := listQueue(ctx, s.client, q.name, CreatedBetween(0, s.takenOver))
 	for _, kv := range keys {
 		if err == nil && kv.Lease == s.lease {
 			_, err = s.client.Txn(ctx, Txn{If: []Compare{CreateRevisionIs(kv.Key, kv.CreateRevision)}, Then: []Op{OpDelete(kv.Key)}})
@@ -120,7 +120,8 @@ func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64,
 	return err
 }
 
-// listQueue returns the keys of a queue, the holder's first, and the revision at which they were read.
+// listQueue returns the keys of a queue, the holder's first, and the revision at which they were read. It must
+// read the values, too: without them, etcd 3.7 does not report the leases.
 func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) ([]KeyValue, uint64, error) {
 	l, err := c.List(ctx, name+"/", append(opts, Sorted(SortByCreateRevision))...)
 	if err != nil {
@@ -131,17 +132,18 @@ func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) 
 		if err != nil {
 			return nil, 0, err
 		}
-		if isInQueue(name, kv.Key) {
+		if isInQueue(name, kv) {
 			keys = append(keys, kv)
 		}
 	}
 	return keys, l.Revision, nil
 }
 
-// isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own.
-func isInQueue(name, key string) bool {
-	rest, ok := strings.CutPrefix(key, name+"/")
-	return ok && queueKey.MatchString(rest)
+// isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own, and from other
+// data. etcd's clients wait for all keys below the name, and so for ours. Theirs are named by their lease, in hexadecimal.
+func isInQueue(name string, kv KeyValue) bool {
+	rest, ok := strings.CutPrefix(kv.Key, name+"/")
+	return ok && (queueKey.MatchString(rest) || kv.Lease != 0 && rest == fmt.Sprintf("%x", int64(kv.Lease)))
 }
 
 var queueKey = regexp.MustCompile(`^\d+-\d+$`)

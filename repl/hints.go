@@ -52,7 +52,7 @@ var keyHints = map[string]string{
 	"snapshot inspect FILE":      "to check a backup, write `restore FILE -dry-run`",
 	"compaction REV":             "write `compact REV`",
 	"lease timetolive ID":        "`lease list` shows the time that is left, and `lease list ID` the keys",
-	"lock KEY":                   "write `put KEY owner -if-absent -ttl 30s`; programs use package client/concurrency",
+	"lock KEY PROGRAM":           "write `lock KEY -run PROGRAM`",
 }
 
 var clusterHints = map[string]string{
@@ -88,6 +88,7 @@ var shellHints = map[string]string{
 	"repl":        "`kv repl` is a program of its own, and you are in its shell",
 	"playground":  "`kv playground` is a program of its own; run it in another terminal",
 	"bench":       "`kv bench` is a program of its own; in the shell, `load 500` runs a load",
+	"context":     "a playground has only its own cluster; `kv repl` and `kv context` have contexts",
 	"q":           "write `exit`",
 	":q":          "write `exit`",
 	"cls":         "write `clear`",

@@ -86,6 +86,9 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		if exit {
 			return nil
 		}
+		if now := s.Connection(); now.Client != p.cluster.Client || now.Name != p.cluster.Name { // no prompt may name the cluster that was left
+			p.follow(ctx)
+		}
 		p.refresh()
 	}
 }

@@ -26,6 +26,7 @@ const (
 // prompt keeps the prompt up to date: after each command, and whenever a member reports a change.
 type prompt struct {
 	session *script.Session
+	cluster script.Connection
 	show    func(string)
 	wake    chan struct{} // refresh was called
 	cancel  context.CancelFunc
@@ -34,11 +35,23 @@ type prompt struct {
 
 // watchHealth shows the first prompt, and keeps it up to date until close. It also returns the state of the cluster.
 func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*prompt, client.Health, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	p := &prompt{session: s, show: show, wake: make(chan struct{}, 1), cancel: cancel, done: make(chan struct{})}
+	p := &prompt{session: s, show: show, wake: make(chan struct{}, 1)}
+	h, err := p.start(ctx)
+	return p, h, err
+}
+
+func (p *prompt) start(ctx context.Context) (client.Health, error) {
+	ctx, p.cancel = context.WithCancel(ctx)
+	p.cluster, p.done = p.session.Connection(), make(chan struct{})
 	h, err := p.update(ctx)
 	go p.run(ctx, h)
-	return p, h, err
+	return h, err
+}
+
+// follow shows the prompt for the cluster that the session has now.
+func (p *prompt) follow(ctx context.Context) {
+	p.close()
+	_, _ = p.start(ctx) // the prompt says if no member answers
 }
 
 func (p *prompt) close() {
@@ -77,7 +90,7 @@ func (p *prompt) awaitChange(ctx context.Context) {
 	changed := make(chan struct{})
 	go func() {
 		defer close(changed)
-		_ = p.session.Env.Client.Changed(ctx) // an update follows in any case
+		_ = p.cluster.Client.Changed(ctx) // an update follows in any case
 	}()
 	select {
 	case <-changed:
@@ -101,9 +114,9 @@ func (p *prompt) pause(ctx context.Context, d time.Duration) {
 func (p *prompt) update(ctx context.Context) (client.Health, error) {
 	waiting, cancel := context.WithTimeout(ctx, healthWait)
 	defer cancel()
-	h, err := p.session.Env.Client.Health(waiting) // after an error it says that no member answers
+	h, err := p.cluster.Client.Health(waiting) // after an error it says that no member answers
 	if ctx.Err() == nil {
-		text := promptText(h, p.session.Env.State.Status())
+		text := promptText(h, p.cluster.Name, p.session.Env.State.Status())
 		if !p.session.Out.Color {
 			text = print.Uncolored(text)
 		}
@@ -112,14 +125,18 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 	return h, err
 }
 
-// promptText is the prompt for a state of the cluster. running is what goes on in the background.
-func promptText(h client.Health, running []string) string {
+// promptText is the prompt for a state of the cluster. where tells it from others of its name, and may be empty.
+// running is what goes on in the background.
+func promptText(h client.Health, where string, running []string) string {
 	var b strings.Builder
 	for _, text := range running {
 		b.WriteString(print.Dim("["+text+"]") + " ")
 	}
+	if where != "" {
+		where = "@" + print.Visible(where)
+	}
 	if h.Reachable == 0 && h.Leader.Name == "" {
-		return b.String() + color.RedString("(no member answers)") + "> "
+		return b.String() + color.RedString("(no member answers)") + where + "> "
 	}
 	role := string(h.Role)
 	switch h.Role {
@@ -139,6 +156,6 @@ func promptText(h client.Health, running []string) string {
 	default:
 		voters = color.GreenString(voters)
 	}
-	fmt.Fprintf(&b, "%s %s[%s] t%d %s> ", h.ClusterName, color.New(color.Bold).Sprint(h.Member), role, h.Term, voters)
+	fmt.Fprintf(&b, "%s %s[%s] t%d %s> ", h.ClusterName+where, color.New(color.Bold).Sprint(h.Member), role, h.Term, voters)
 	return b.String()
 }

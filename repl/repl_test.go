@@ -53,14 +53,14 @@ func TestPromptText(t *testing.T) {
 		{change(func(h *client.Health) { h.Quorum, h.Reachable = false, 1 }), nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
 		{client.Health{}, []string{"load 0/s"}, "[load 0/s] (no member answers)> "},
 	} {
-		if got := print.Uncolored(promptText(c.health, c.running)); got != c.want {
+		if got := print.Uncolored(promptText(c.health, "", c.running)); got != c.want {
 			t.Errorf("the prompt is %q, want %q", got, c.want)
 		}
 	}
-	if got := promptText(healthy, nil); !strings.Contains(got, "\x1b[32m3/3") {
+	if got := promptText(healthy, "", nil); !strings.Contains(got, "\x1b[32m3/3") {
 		t.Errorf("a healthy cluster is not green: %q", got)
 	}
-	if got := promptText(client.Health{}, nil); !strings.Contains(got, "\x1b[31m(no member") {
+	if got := promptText(client.Health{}, "", nil); !strings.Contains(got, "\x1b[31m(no member") {
 		t.Errorf("a silent cluster is not red: %q", got)
 	}
 }

@@ -68,7 +68,7 @@ func (s streams) bench() *command.Command {
 		Example: "kv bench -playground -mix put -clients 256",
 		MoreExamples: []string{
 			"kv bench localhost:8080 -rate 5000 -backlog 100 -warmup 5s -duration 1m -timeout 1s",
-			"kv bench -keys 100000 -key-bytes 32 -value-bytes 1KiB -preload -skew 1.1 -seed 7",
+			"kv bench -context lab -keys 100000 -key-bytes 32 -value-bytes 1KiB -preload -skew 1.1 -seed 7",
 			"kv bench -mix get -stale -connections 8 -unary -credentials admin.pem",
 			"kv bench -secret kv.secret",
 			"kv bench localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",

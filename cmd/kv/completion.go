@@ -45,7 +45,7 @@ func (s streams) completion() *command.Command {
 // complete returns what may follow the words after kv.
 func (s streams) complete(ctx context.Context, words []string, part string) []string {
 	words, _ = s.nameFirst(words)
-	t := target.Target{Addr: flagValue(words, "addr"), Credentials: flagValue(words, "credentials")}
+	t := target.Target{Addr: flagValue(words, "addr"), Context: flagValue(words, "context"), Credentials: flagValue(words, "credentials")}
 	c, err := t.Dial(0, io.Discard)
 	if err != nil {
 		return nil

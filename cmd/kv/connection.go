@@ -2,6 +2,7 @@ package main
 
 import (
 	"flag"
+	"slices"
 	"time"
 
 	"kv/client"
@@ -34,11 +35,12 @@ type connection struct {
 	target  target.Target
 	client  *client.Client
 	dialed  target.Target // that client was made for
+	notice  string        // which cluster that is, until a person has seen it
 }
 
 // flags defines the flags that all single commands share; see script.Session.Global.
 func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
-	f.StringVar(&c.target.Addr, "addr", c.target.Addr, "talk to the members at `HOST:PORT,…` (default: $KV_ADDR, the latest login, or localhost:8080)")
+	f.StringVar(&c.target.Addr, "addr", c.target.Addr, "talk to the members at `HOST:PORT,…` (default: $KV_ADDR, the chosen context or login, or localhost:8080)")
 	c.target.Define(f)
 	c.define(f)
 	return func(env *command.Env) error {
@@ -54,8 +56,20 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 		if !command.Given(f, "o") && c.session.Err.Format != print.JSON && c.session.Err.Format != print.JSONLines {
 			command.Of[singleAddress](env.State).client = c.client
 		}
+		c.announce(f)
 		return nil
 	}
+}
+
+// announce tells a person at a terminal which cluster a command with these flags uses, if they may expect another one.
+func (c *connection) announce(f *flag.FlagSet) {
+	out, remarks := c.session.Out, c.session.Err
+	forPerson := out.Terminal && remarks.Terminal && remarks.Format == print.Table && !command.Given(f, "o")
+	if c.notice == "" || !forPerson || slices.Contains([]string{"help", "version", "echo"}, f.Name()) {
+		return
+	}
+	_ = remarks.Line(print.Dim(print.Wrap(print.Visible(c.notice), remarks.Width(), 0))) // there is nowhere to report it
+	c.notice = ""
 }
 
 // dial connects to the target. The format of its context becomes that of the session, and of the command about to run.
@@ -67,7 +81,8 @@ func (c *connection) dial(env *command.Env) error {
 	if c.client, err = cluster.Dial(); err != nil {
 		return err
 	}
-	c.dialed = c.target
+	c.dialed, c.notice = c.target, cluster.Notice()
+	c.session.Connect(connectionTo(cluster, c.client))
 	if format := cluster.Format; format != "" {
 		c.session.Out.Format, c.session.Err.Format, env.Screen = format, format, format == print.Table
 	}

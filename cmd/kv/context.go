@@ -3,11 +3,15 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"maps"
 	"path/filepath"
+	"reflect"
 	"slices"
+	"strings"
 
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
@@ -15,106 +19,240 @@ import (
 	"kv/repl/print"
 )
 
-var contextCommand = &command.Command{
-	Name: "context", Args: "[add|use|list|show|remove] [NAME] [HOST:PORT,…]", Hidden: true, Help: "Keep clusters by name.",
-	More: "Use $KV_ADDR or `kv login` instead. `use -` selects no context. The -o of `add` is saved as the format of the context.",
-	New: func(f *flag.FlagSet) command.Run {
-		var added profile.Context
-		f.StringVar(&added.CA, "ca", "", command.Hidden)
-		f.StringVar(&added.Cert, "cert", "", command.Hidden)
-		f.StringVar(&added.Key, "key", "", command.Hidden)
-		f.StringVar(&added.ServerName, "server-name", "", command.Hidden)
-		f.StringVar(&added.Prompt, "prompt", "", command.Hidden)
-		command.OneOf(f, &added.Output, "o", print.AllFormats(), "print answers as %s")
-		return func(_ context.Context, env *command.Env, args []string) (any, error) {
-			answer, err := runContext(cmp.Or(command.First(args), "list"), args[min(1, len(args)):], added)
-			if err != nil || added.Output == "" {
-				return answer, err
+// contextCommand returns `context` for the prompt of a shell or, with nil, for the command line.
+func contextCommand(shell *switcher) *command.Command {
+	return &command.Command{
+		Name: "context", Args: "[add|use|list|show|remove] [CLUSTER] [HOST:PORT,…]", Help: "List, name and switch clusters and logins.",
+		More: "  context                    list the contexts and logins\n" +
+			"  context add NAME           name the cluster in use, with its credentials\n" +
+			"  context add NAME ADDRESS   name the cluster at HOST:PORT, or a login\n" +
+			"  context use NAME           switch to a context or a login; - selects no context\n" +
+			"  context remove NAME        delete a context, or the credentials of a login\n\n" +
+			"`kv context use` chooses for all later commands, and `kv context add` does so if no context is chosen. In\n" +
+			"`kv repl`, `context use` switches only that shell, and also takes HOST:PORT. No password is saved.",
+		Example: "kv context add lab localhost:8080",
+		MoreExamples: []string{
+			"kv context add prod db1:8080,db2:8080 -credentials app.pem",
+			"kv context add k8s localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
+			"kv context list -logins -o json",
+			"kv context remove lab -y",
+		},
+		New: func(f *flag.FlagSet) command.Run {
+			c := &contextCall{shell: shell}
+			c.define(f)
+			return c.run
+		},
+		Words: func(_ context.Context, env *command.Env, name string) (names []string) {
+			if name != "CLUSTER" || env.Host == nil {
+				return nil
 			}
-			return print.Stream(func(w io.Writer) error { return (&print.Printer{Out: w, Format: added.Output}).Value(answer, 0) }), nil
-		}
-	},
+			if saved, err := profile.ReadContexts(); err == nil {
+				names = slices.Collect(maps.Keys(saved.All))
+			}
+			for _, l := range profile.Logins() {
+				names = append(names, l.Name)
+			}
+			return names
+		},
+	}
 }
 
-func runContext(verb string, args []string, added profile.Context) (any, error) {
+// contextCall is one run of `context`.
+type contextCall struct {
+	shell       *switcher // nil on the command line
+	added       profile.Context
+	yes, logins bool
+}
+
+func (c *contextCall) define(f *flag.FlagSet) {
+	file := func(to *string, name, help string) { command.Value(f, to, name, help, absolutePath) }
+	file(&c.added.Credentials, "credentials", "add: use the credentials in `FILE`")
+	file(&c.added.CA, "cacert", "add, for etcd: trust the CA in `FILE`")
+	file(&c.added.Cert, "cert", "add, for etcd: use the client certificate in `FILE`")
+	file(&c.added.Key, "key", "add, for etcd: use the private key in `FILE`")
+	f.StringVar(&c.added.User, "user", "", "add, for etcd: log in as `NAME`")
+	f.BoolVar(&c.logins, "logins", false, "list: include the logins, as a terminal does")
+	f.BoolVar(&c.yes, "y", false, "do not ask")
+	file(&c.added.CA, "ca", command.Hidden)
+	f.StringVar(&c.added.ServerName, "server-name", "", command.Hidden)
+	f.StringVar(&c.added.Prompt, "prompt", "", command.Hidden)
+	command.OneOf(f, &c.added.Output, "o", print.AllFormats(), "print answers as %s; add saves it for the context")
+}
+
+// absolutePath reads the name of a file, which may be empty.
+func absolutePath(file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	return filepath.Abs(file)
+}
+
+func (c *contextCall) run(ctx context.Context, env *command.Env, args []string) (any, error) {
+	if env.Host == nil {
+		return nil, errors.New("contexts and logins are not available here")
+	}
+	format := c.added.Output
+	env.Screen = env.Screen && (format == "" || format == print.Table)
+	answer, err := c.do(ctx, env, cmp.Or(command.First(args), "list"), args[min(1, len(args)):])
+	if err != nil || format == "" {
+		return answer, err
+	}
+	return print.Stream(func(w io.Writer) error { return (&print.Printer{Out: w, Format: format}).Value(answer, 0) }), nil
+}
+
+func (c *contextCall) do(ctx context.Context, env *command.Env, verb string, args []string) (any, error) {
 	name := command.First(args)
 	switch {
-	case verb == "add" && len(args) == 2:
-		return changedContext{name, "added"}, addContext(name, args[1], added)
-	case verb == "use" && name == "-":
-		return changedContext{"", "used"}, profile.UseNoContext()
+	case verb == "add" && len(args) > 0:
+		return c.add(env, name, command.First(args[1:]))
+	case verb == "use" && len(args) == 1 && c.shell != nil:
+		return c.switchShell(ctx, env, name)
 	case verb == "use" && len(args) == 1:
-		return changedContext{name, "used"}, profile.UseContext(name)
+		return useContext(env, name)
 	case verb == "remove" && len(args) == 1:
-		return changedContext{name, "removed"}, profile.RemoveContext(name)
-	case verb == "list" && len(args) == 0, verb == "show" && len(args) <= 1:
-		return showContexts(verb == "list", name)
+		return c.remove(ctx, env, name)
+	case verb == "list" && len(args) == 0:
+		return c.list(env)
+	case verb == "show" && len(args) <= 1:
+		return c.show(env, name)
 	}
-	return nil, command.Misuse("write add NAME HOST:PORT, use NAME, list, show [NAME] or remove NAME")
+	return nil, command.Misuse("write add NAME [HOST:PORT], use NAME, list, show [NAME] or remove NAME")
 }
 
-// addContext checks a context and saves it.
-func addContext(name, addresses string, added profile.Context) error {
+// inUse returns the cluster of the shell, or that of a command which names none.
+func (c *contextCall) inUse() (target.Cluster, error) {
+	if c.shell != nil {
+		return c.shell.cluster, nil
+	}
+	return target.Target{}.Choose(0, io.Discard)
+}
+
+// add checks a context and saves it. where is its addresses, a login, or "" for the cluster in use.
+func (c *contextCall) add(env *command.Env, name, where string) (any, error) {
 	if err := profile.CheckName(name); err != nil {
-		return err
+		return nil, err
 	}
-	for _, file := range []*string{&added.CA, &added.Cert, &added.Key} {
-		if *file == "" {
-			continue
-		}
-		absolute, err := filepath.Abs(*file)
-		if err != nil {
-			return err
-		}
-		*file = absolute
-	}
-	added.Addresses = target.Split(addresses)
-	if err := target.Check(added); err != nil {
-		return err
-	}
-	return profile.AddContext(name, added)
-}
-
-// showContexts returns all contexts, or the one with a name, or the current one.
-func showContexts(all bool, name string) (any, error) {
-	c, err := profile.ReadContexts()
+	added, err := c.describe(where)
 	if err != nil {
 		return nil, err
 	}
-	_, chosen := c.Chosen()
-	show := func(name string) shownContext {
-		s := c.All[name]
-		return shownContext{
-			Name: name, Used: chosen && name == c.Current, Addresses: s.Addresses, Output: s.Output, Prompt: s.Prompt,
-			TLS: s.TLSFiles != profile.TLSFiles{}, CA: s.CA, Cert: s.Cert, Key: s.Key, ServerName: s.ServerName,
+	if err := target.Check(added); err != nil {
+		return nil, err
+	}
+	saved, err := profile.ReadContexts()
+	if err != nil {
+		return nil, err
+	}
+	if old, exists := saved.All[name]; exists && !reflect.DeepEqual(old, added) && !c.yes {
+		if !env.Confirm(fmt.Sprintf("Replace the context %s at %s?", name, print.Visible(command.First(old.Addresses)))) {
+			return command.Unchanged, nil
 		}
 	}
-	if !all {
-		name = cmp.Or(name, c.Current)
-		if name == "" {
-			return nil, command.Misuse("no context is in use; name one")
+	if c.shell == nil {
+		if saved.Current == "" && env.Screen {
+			env.Note("Commands without an address now use it. `kv context use -` undoes that.")
 		}
-		_, err := c.Find(name)
-		return show(name), err
+		return changedContext{name, "added"}, profile.AddContext(name, added)
 	}
-	list := []shownContext{}
-	for _, name := range slices.Sorted(maps.Keys(c.All)) {
-		list = append(list, show(name))
+	if err := profile.SaveContext(name, added); err != nil {
+		return nil, err
 	}
-	return list, nil
+	if where == "" {
+		c.shell.rename(name)
+	} else if c.shell.cluster.Context == name { // which is another cluster from now on
+		c.shell.rename("")
+	}
+	return changedContext{name, "added"}, nil
 }
 
-type shownContext struct {
-	Name       string       `json:"name"`
-	Used       bool         `json:"used"`
-	Addresses  []string     `json:"addresses"`
-	TLS        bool         `json:"tls"`
-	CA         string       `json:"ca" print:"null" head:",omitempty"`
-	Cert       string       `json:"cert" print:"null" head:",omitempty"`
-	Key        string       `json:"key" print:"null" head:",omitempty"`
-	ServerName string       `json:"server_name" print:"null" head:"server name,omitempty"`
-	Output     print.Format `json:"output" print:"null" head:",omitempty"`
-	Prompt     string       `json:"prompt" print:"null" head:"-"`
+// describe returns the context that the flags and the last argument of add describe.
+func (c *contextCall) describe(where string) (profile.Context, error) {
+	added := c.added
+	secured := added.TLSFiles != profile.TLSFiles{} || added.User != ""
+	login, isLogin := profile.FindLogin(where)
+	switch {
+	case strings.Contains(added.User, ":"):
+		return added, command.Misuse("a context saves no password; give -user NAME. kv asks for the password, or reads ETCDCTL_PASSWORD")
+	case secured && added.Credentials != "":
+		return added, command.Misuse("-credentials is for kv, and -cacert, -cert, -key and -user for etcd: give one of them")
+	case (where == "" || isLogin) && (secured || added.Credentials != ""):
+		return added, command.Misuse("these flags need the address of the cluster: HOST:PORT")
+	case isLogin:
+		added.Addresses, added.Credentials = login.Addresses, login.File
+	case strings.Contains(where, "@"):
+		return added, command.NotFound("there is no login %q; `kv context` lists them", where)
+	case where != "":
+		added.Addresses = target.Split(where)
+	default:
+		return c.describeInUse()
+	}
+	return added, nil
+}
+
+// describeInUse returns the cluster in use as a context.
+func (c *contextCall) describeInUse() (added profile.Context, err error) {
+	var cluster target.Cluster
+	if c.shell != nil {
+		cluster = c.shell.cluster
+	} else {
+		cluster, err = target.Target{}.Resolve(0, io.Discard)
+	}
+	added = cluster.AsContext()
+	added.Output = c.added.Output
+	return added, err
+}
+
+// useContext chooses a context or a login for all commands that name no cluster.
+func useContext(env *command.Env, name string) (any, error) {
+	var err error
+	if login, isLogin := profile.FindLogin(name); isLogin {
+		err = profile.UseLogin(login)
+	} else if name == "-" {
+		name, err = "", profile.UseNoContext()
+	} else {
+		err = profile.UseContext(name)
+	}
+	if variable := target.Overriding(); err == nil && variable != "" && env.Screen {
+		env.Note("%s is set, and comes first as long as it is.", variable)
+	}
+	return changedContext{name, "used"}, err
+}
+
+// switchShell moves the shell to a context, a login or an address.
+func (c *contextCall) switchShell(ctx context.Context, env *command.Env, name string) (any, error) {
+	next := target.Target{Context: name}
+	if name == "" || name == "-" {
+		return nil, command.Misuse("name a context, a login or HOST:PORT; `kv context use -` selects no context for later commands")
+	}
+	if strings.Contains(name, ":") && !strings.Contains(name, "@") {
+		next = target.Target{Addr: name}
+	}
+	return c.shell.switchTo(ctx, env, next)
+}
+
+func (c *contextCall) remove(ctx context.Context, env *command.Env, name string) (any, error) {
+	if login, isLogin := profile.FindLogin(name); isLogin {
+		if removed, err := removeLogin(ctx, env, login, c.yes); !removed {
+			return command.Unchanged, err
+		}
+		return changedContext{name, "removed"}, nil
+	}
+	saved, err := profile.ReadContexts()
+	if err != nil {
+		return nil, err
+	}
+	old, err := saved.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	question := fmt.Sprintf("Remove the context %s at %s? Its credentials stay.", name, command.First(old.Addresses))
+	if !c.yes && !env.Confirm(print.Visible(question)) {
+		return command.Unchanged, nil
+	}
+	if c.shell != nil && c.shell.cluster.Context == name {
+		c.shell.rename("")
+	}
+	return changedContext{name, "removed"}, profile.RemoveContext(name)
 }
 
 type changedContext struct {

@@ -26,8 +26,8 @@ func TestContexts(t *testing.T) {
 	a.kv(t, "repl -k -c", "connect three; get context/a").expect(t, 3, "1\n")
 	a.kv(t, "context remove one").expect(t, 0)
 	a.kv(t, "context show").expect(t, 2, "no context is in use")
-	if help := a.kv(t, "help").out + a.kv(t, "help repl").out; strings.Contains(help, "context") || strings.Contains(help, "-server-name") {
-		t.Errorf("help shows old forms:\n%s", help)
+	if help := a.kv(t, "help").out + a.kv(t, "help repl").out; !strings.Contains(help, "-context") || strings.Contains(help, "-server-name") {
+		t.Errorf("help lacks contexts, or shows old forms:\n%s", help)
 	}
 }
 

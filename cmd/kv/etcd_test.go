@@ -61,7 +61,7 @@ func errOf[T any](_ T, err error) error { return err }
 var etcdValues = map[string]string{
 	"KEY": "k", "PREFIX": "k", "VALUE": "v", "MEMBER": "n1", "REV": "$rev", "ID": "$id", "TIME": "1h", "TTL": "1h", "N": "1",
 	"FIELD": "value", "NAME": "utf-8", "MIX": "put=1,txn=1", "FILE": "$dir/in.json",
-	"TEXT": "3",
+	"TEXT": "3", "PROGRAM": "true",
 }
 
 // etcdLines are the exceptions to lineOnEtcd: by command, or by command and flag. An empty one is not run.
@@ -69,6 +69,7 @@ var etcdLines = map[string]string{
 	"put": "put k v", "put -": "", "put -file": "put k", "put -keep-value": "put k", "put -if-absent": "put new v",
 	"watch": "watch -from-rev $rev -count 1", "backup": "backup $dir/$id.kv", "restore": "restore $dir/in.kv",
 	"export": "export $dir/$id.json", "txn": "txn 'if present k; put k 4'", "transfer": "transfer n1", "load": "load 100",
+	"lock":  "lock k -run true",
 	"check": "get k; check",
 	"find":  "find k",
 	"edit":  "", // needs a terminal; see TestPromptOnEtcd
@@ -151,7 +152,7 @@ func TestPromptOnEtcd(t *testing.T) {
 		return s.CommitIndex
 	}
 	x := ptytest.Start(t, kvCommand(t, []string{"HOME=" + t.TempDir(), "VISUAL=sed -i s/red/blue/"}, "repl", address, "-timeout", "1m"), 100)
-	x.Wait(`etcd n1\[leader\] t\d+ 1/1>`)
+	x.Wait(`etcd@127.0.0.1:\d+ n1\[leader\] t\d+ 1/1>`)
 	waitFor(t, "health and the prompt to add nothing to the log", func() (bool, any) { // as a new cluster does by itself
 		before := index()
 		x.Press("leader\r") // which updates the prompt
@@ -210,6 +211,7 @@ func TestPasswordsOnEtcd(t *testing.T) {
 	on(t, address, "tree; find -value 1", "--user", "app:pass:app").expect(t, 0, "app/\t1\napp/a\t1\n", "only what you may read: app/")
 	on(t, address, "put app/a 2", "--user=app", "--password=pass:app").expect(t, 1, "permission denied", "Nothing was changed")
 	kv(t, []string{"ETCDCTL_USER=root", "ETCDCTL_PASSWORD=pass:root"}, "get", "secret", "--endpoints", "http://"+address, "-timeout", "1m").expect(t, 0, "2\n")
+	newAccount(t).withKV(t).prints(t, "2", "lock l -user root:pass:root -timeout 1m -addr "+address+" -run", "kv get secret -timeout 1m")
 
 	x := ptytest.Start(t, kvCommand(t, nil, "get", "secret", "-addr", address, "-user", "root", "-timeout", "1m"), 100)
 	x.Wait(`Password:`)

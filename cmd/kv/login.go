@@ -7,10 +7,13 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"time"
 
+	"kv/client"
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 var login = &command.Command{
@@ -43,15 +46,18 @@ var login = &command.Command{
 
 var logout = &command.Command{
 	Name: "logout", Help: "Delete the credentials of the latest login.", Example: "kv logout",
-	More: "Copies of them stay valid until `kv user remove`.",
-	New: func(*flag.FlagSet) command.Run {
-		return func(context.Context, *command.Env, []string) (any, error) {
+	MoreExamples: []string{"kv logout -y"},
+	More: "Copies of them stay valid until `kv user remove`. To change to another cluster and keep the login, see\n" +
+		"`kv help context`.",
+	New: func(f *flag.FlagSet) command.Run {
+		yes := f.Bool("y", false, "do not ask")
+		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 			logins := profile.Logins()
 			if len(logins) == 0 {
 				return nil, errors.New("you are not logged in")
 			}
-			if err := os.Remove(logins[0].File); err != nil {
-				return nil, err
+			if removed, err := removeLogin(ctx, env, logins[0], *yes); !removed {
+				return command.Unchanged, err
 			}
 			if len(logins) > 1 {
 				return fmt.Sprintf("OK  logged out %s. You are now %s.", logins[0], logins[1]), nil
@@ -59,4 +65,36 @@ var logout = &command.Command{
 			return fmt.Sprintf("OK  logged out %s", logins[0]), nil
 		}
 	},
+}
+
+// removeLogin deletes the credentials of a login, unless a person declines.
+func removeLogin(ctx context.Context, env *command.Env, l profile.Login, yes bool) (removed bool, err error) {
+	if !yes {
+		cost := "A new login needs a token from an admin, or member.pem from the data directory of a member."
+		if env.Screen && isOnlyAdmin(ctx, l) {
+			cost = "This is the only login of an admin. After it, only member.pem in the data directory of a member can act as one."
+		}
+		if !env.Confirm(fmt.Sprintf("%s Delete the credentials of %s?", cost, print.Visible(l.String()))) {
+			return false, nil
+		}
+	}
+	err = os.Remove(l.File)
+	return err == nil, err
+}
+
+// isOnlyAdmin reports whether the cluster says, within a moment, that no other login is that of an admin.
+func isOnlyAdmin(ctx context.Context, l profile.Login) bool {
+	c, err := client.Dial(l.Addresses, client.WithCredentials(l.File), client.WithConnectTimeout(2*time.Second))
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	users, _ := c.Users(ctx) // none after an error
+	own, logins := false, 0
+	for _, u := range users {
+		if u.Admin {
+			own, logins = own || u.Name == l.Identity().Name, logins+u.Logins
+		}
+	}
+	return own && logins == 1
 }

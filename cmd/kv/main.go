@@ -39,7 +39,7 @@ type streams struct {
 func (s streams) programs() command.Group {
 	return command.Group{Title: "Programs", Commands: []*command.Command{
 		s.playground(), s.node(), s.secret(), s.init(), s.recover(), s.repl(), login, logout, migrate, s.bench(), s.completion(), s.man(),
-		version, contextCommand,
+		version, contextCommand(nil),
 	}}
 }
 
@@ -65,7 +65,7 @@ func run(ctx context.Context, args []string, s streams) int {
 	}
 	session.Single, session.Env.Piped = true, strings.EqualFold(args[0], "put") && s.piped()
 	defer session.Close()
-	if session.Global != nil {
+	if session.Global != nil || args[0] == "logout" || args[0] == "context" { // which may ask
 		return s.runSingle(ctx, session, args)
 	}
 	code, _ := session.Run(ctx, script.Quote(args))

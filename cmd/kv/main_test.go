@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 		main()
 	}
 	for _, name := range []string{"KV_PORT", "RAFT_PORT", "DATA_DIR", "NODE_ID", "KV_ADDR", "NO_COLOR", "XDG_STATE_HOME",
-		"KV_TOKEN", "KV_CREDENTIALS", "KV_PLAYGROUND",
+		"KV_TOKEN", "KV_CREDENTIALS", "KV_PLAYGROUND", "KV_CONTEXT", "KV_PARENT",
 		"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDCTL_USER", "ETCDCTL_PASSWORD"} {
 		os.Unsetenv(name) // of the developer's shell
 	}

@@ -48,6 +48,7 @@ func documented() (groups command.Table, common *command.Command) {
 		MoreExamples: []string{
 			"kv members -credentials admin.pem -color never -timeout 30s",
 			"kv backup -dir backups -addr db1:8080 -secret kv.secret",
+			"kv health -context prod",
 			"kv list -addr localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
 		},
 		New: func(f *flag.FlagSet) command.Run {

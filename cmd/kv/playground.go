@@ -92,6 +92,9 @@ func (s streams) playground() *command.Command {
 func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 	return p.withCluster(ctx, func(cfg repl.Config) error {
 		addresses := cfg.Playground.Addresses()
+		own := connectionTo(target.Cluster{Addresses: addresses}, cfg.Client)
+		own.Name = "" // it is this very process
+		p.connect = func(s *script.Session) { s.Connect(own) }
 		return p.run(ctx, cfg, args, fmt.Sprintf("%d nodes run in this process. From another terminal: kv repl %s", len(addresses), addresses[0]))
 	})
 }

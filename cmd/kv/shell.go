@@ -27,7 +27,7 @@ type shellFlags struct {
 	keepGoing bool
 	format    print.Format
 	hex       bool
-	global    func(*flag.FlagSet) func(*command.Env) error // see script.Session.Global; may be nil
+	connect   func(*script.Session) // gives the session its cluster
 }
 
 func (sf *shellFlags) define(f *flag.FlagSet) {
@@ -54,13 +54,14 @@ func (s streams) repl() *command.Command {
 	return &command.Command{
 		Name: "repl", Args: "[HOST:PORT…]", Help: "Open a shell on a running cluster.",
 		More: "One address is enough: the shell finds the other members and follows the leader. Several are\n" +
-			"better while members are down. Without an address it uses $KV_ADDR, the latest login, or\n" +
+			"better while members are down. Without an address it uses $KV_ADDR, the chosen context or login, or\n" +
 			"localhost:8080. The cluster may also be etcd, with etcdctl's flags and variables for TLS and passwords.\n" +
 			"Commands may also come from a pipe, -c or -f; the exit code is then that of the first that failed.",
 		Example: "kv repl localhost:8080",
 		MoreExamples: []string{
 			"kv repl -c 'list app/' -o csv -credentials app.pem",
 			"kv repl db1:8080 -secret kv.secret",
+			"kv repl -context prod",
 			"kv repl -f checks.kv -k -echo always -color never -timeout 30s",
 			"kv repl localhost:2379 -cacert ca.crt -cert app.crt -key app.key -user app",
 		},
@@ -86,11 +87,11 @@ func (s streams) repl() *command.Command {
 				if err != nil {
 					return nil, err
 				}
-				defer c.Close()
-				sf.format = cmp.Or(sf.format, cluster.Format)
-				cfg := repl.Config{Client: c}
-				done := addConnect(&cfg, sf, cluster)
-				defer done()
+				shell := &switcher{cluster: cluster, client: c}
+				defer shell.close()
+				sf.format, sf.connect = cmp.Or(sf.format, cluster.Format), shell.attach
+				cfg := repl.Config{Client: c, Programs: command.Group{Title: "Contexts", Commands: []*command.Command{contextCommand(shell)}}}
+				addConnect(&cfg.Programs, shell)
 				return nil, sf.run(ctx, cfg, scriptArgs)
 			}
 		},
@@ -103,9 +104,7 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	session := repl.New(cfg)
 	defer session.Close()
 	session.KeepGoing, session.Out.Hex = sf.keepGoing, sf.hex
-	if sf.global != nil {
-		session.Global = sf.global
-	}
+	sf.connect(session)
 	if sf.file == "" && sf.lines == "" {
 		session.Env.In = nil // standard input has the commands
 	}

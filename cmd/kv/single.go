@@ -34,7 +34,8 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, args []
 	if advice := single.advice(); advice != "" {
 		_ = session.Err.Line(print.Dim(print.Wrap(advice, session.Err.Width(), 0))) // there is nowhere to report it
 	}
-	if code == print.ExitOK && (declined || ctx.Err() != nil) {
+	interrupted := ctx.Err() != nil && !strings.EqualFold(args[0], "lock") // which a signal ends in order
+	if code == print.ExitOK && (declined || interrupted) {
 		code = print.ExitFailed
 	}
 	if code != print.ExitOK {

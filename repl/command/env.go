@@ -51,6 +51,9 @@ type Env struct {
 	Above func(text string)
 	// Edit lets the person change a text in their editor; nil without a person.
 	Edit func(text []byte) ([]byte, error)
+	// Program runs a program through the Host, as Host.Run does, and returns its exit code. It inherits the cluster, gets
+	// the signals that would end the command, and writes where the answer goes. It is nil outside of a running command.
+	Program func(ctx context.Context, p Program) (code int, err error)
 
 	// Serve runs commands for somebody who has no access to this machine. It prints their answers and errors, and
 	// returns the exit code. Any goroutine may call it.
@@ -64,6 +67,17 @@ type Env struct {
 
 	// State outlives the command and ends with the session.
 	State *State
+}
+
+// Program is a line for the operating system's shell.
+type Program struct {
+	Line string
+	// In is its standard input. nil is the terminal at the prompt, and elsewhere none.
+	In io.Reader
+	// Variables are added to its environment as NAME=VALUE. A NAME alone is removed from it.
+	Variables []string
+	// Stop, once it is closed, ends the program and its children; may be nil.
+	Stop <-chan struct{}
 }
 
 // Guest is a person or a program elsewhere, such as at a web page. Their commands reach neither files nor programs.
@@ -139,11 +153,14 @@ func (s *State) Ran(r Ran) {
 	}
 }
 
-// Close ends what the commands left running, the newest first.
+// Close ends what the commands left running, the newest first. Later commands begin with new values in their place.
 func (s *State) Close() {
 	for _, v := range slices.Backward(s.all()) {
-		if v, ok := v.(interface{ Close() }); ok {
-			v.Close()
+		if running, ok := v.(interface{ Close() }); ok {
+			running.Close()
+			s.mu.Lock()
+			s.values = slices.DeleteFunc(s.values, func(other any) bool { return other == v })
+			s.mu.Unlock()
 		}
 	}
 }

@@ -19,7 +19,7 @@ var Commands = withOldForms(
 	put, get, deleteKeys, list, history, watch, txn, edit, revert, compact, backupCommand, restore,
 	tree, find,
 	importCommand, exportCommand,
-	leaseGrant, leaseRenew, leaseRevoke, leaseList,
+	leaseGrant, leaseRenew, leaseRevoke, leaseList, lock,
 	keysCommand,
 )
 

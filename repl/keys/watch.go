@@ -16,19 +16,26 @@ import (
 var watch = &command.Command{
 	Name: "watch", Args: "[PREFIX]", Help: "Show changes as they happen.",
 	More: "Shows every change once and in order, until Ctrl-C. If a member fails, the watch continues at another\n" +
-		"one. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs.",
+		"one. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs.\n\n" +
+		"With -run, the program runs for one change after the other. It gets the value on standard input, and\n" +
+		"$KV_WATCH_TYPE (put or delete), $KV_WATCH_KEY, $KV_WATCH_VALUE and $KV_WATCH_REV; with -prev, also\n" +
+		"$KV_WATCH_PREV. If it fails, the watch ends with its exit code.",
 	Example:      "watch user/ -from-rev 1 -count 10",
-	MoreExamples: []string{"watch user/ -prev -at n2"},
+	MoreExamples: []string{"watch user/ -prev -at n2", "watch config/ -count 1 -run 'echo \"$KV_WATCH_KEY\"; cat'"},
 	New: func(f *flag.FlagSet) command.Run {
 		var from, count uint64
 		command.Value(f, &from, "from-rev", "start with the changes of revision `REV`", command.Uint)
 		command.Value(f, &count, "count", "stop after `N` changes", command.Uint)
 		previous := f.Bool("prev", false, "also show the previous values")
 		at := f.String("at", "", "watch at `MEMBER`")
+		program := programFlag(f, "run `PROGRAM` with sh for each change")
 		chosen := filterFlags(f)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			keys, err := chosen.keys(command.First(args))
 			if err != nil {
+				return nil, err
+			}
+			if err := program.check(env); err != nil {
 				return nil, err
 			}
 			// A watch waits for a leader without a limit; this call fails if there is none.
@@ -47,7 +54,7 @@ var watch = &command.Command{
 			if env.Person() && env.Screen {
 				_ = env.Print("Watching. Press Ctrl-C to stop.") // the first change meets the same error
 			}
-			return print.Live[event](func(yield func(event, error) bool) {
+			events := print.Live[event](func(yield func(event, error) bool) {
 				shown := uint64(0)
 				for changes, err := range w.All() {
 					if err != nil {
@@ -63,7 +70,11 @@ var watch = &command.Command{
 						}
 					}
 				}
-			}), nil
+			})
+			if *program != "" {
+				return nil, program.runForEach(ctx, env, events)
+			}
+			return events, nil
 		}
 	},
 }

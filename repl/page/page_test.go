@@ -249,18 +249,21 @@ var reaching = map[string][]string{
 	"chaos":    {"chaos -duration 1s -html NEW"},
 	"check":    {"check -html NEW"},
 	"edit":     {"edit k"},
-	"every":    {"every -n 1 1s source FILE", "every -n 1 1s get k > NEW"},
-	"expect":   {"expect source FILE succeeds"},
+	"every":    {"every -n 1 1s source FILE", "every -n 1 1s get k > NEW", "every -n 1 1s lock l -run 'touch NEW'"},
+	"expect":   {"expect source FILE succeeds", "expect watch k -from-rev 1 -count 1 -run 'touch NEW' succeeds"},
+	"explain":  {"explain lock l -run 'touch NEW'"},
 	"export":   {"export NEW -format json", "export -force FILE -format csv"},
 	"get":      {"get k > NEW", "get k >> FILE", "get k | tee NEW"},
 	"import":   {"import FILE"},
 	"learn":    {"learn FILE"},
+	"lock":     {"lock l -run 'touch NEW'", "lock l -run 'source FILE' | tee NEW"},
 	"put":      {"put k -file FILE"},
 	"restore":  {"restore FILE"},
-	"set":      {"set x = source FILE", "set x = get k | tee NEW"},
+	"set":      {"set x = source FILE", "set x = get k | tee NEW", "set x = lock l -run 'cat FILE'"},
 	"source":   {"source FILE"},
 	"token":    {"token alice -out NEW"},
 	"user add": {"user add alice -out NEW"},
+	"watch":    {"watch k -from-rev 1 -count 1 -run 'touch NEW'"},
 }
 
 // TestNoFiles: commands of the page reach neither files nor programs. The shell's own do.
@@ -275,7 +278,7 @@ func TestNoFiles(t *testing.T) {
 		takes := strings.Contains(c.Args, "FILE")
 		f.VisitAll(func(f *flag.Flag) {
 			value, _ := flag.UnquoteUsage(f)
-			takes = takes || value == "FILE"
+			takes = takes || value == "FILE" || value == "PROGRAM"
 		})
 		if (takes || c.Wraps()) && reaching[c.Name] == nil {
 			t.Errorf("%s takes a file or a command and is not tested", c.Name)

@@ -146,7 +146,8 @@ var advice = map[string]string{
 	kverr.ErrKeyTooLarge.Reason:     "`kv node -max-key-bytes` sets the limit.",
 	kverr.ErrValueTooLarge.Reason:   "`kv node -max-value-bytes` sets the limit.",
 
-	kverr.ErrUnauthenticated.Reason:  "Ask an admin for a token (`kv token USER`) and run `kv login`, or name a file with -credentials.",
+	kverr.ErrUnauthenticated.Reason: "Ask an admin for a token (`kv token USER`) and run `kv login`, or name a file with -credentials. " +
+		"If no admin can log in, member.pem in the data directory of a member is such a file.",
 	kverr.ErrUntrusted.Reason:        "Check the address, the clock, and which cluster the credentials or the token are for.",
 	kverr.ErrPermissionDenied.Reason: "`user list` shows your grants. An admin can change them with `user set`.",
 	kverr.ErrInvalidToken.Reason:     "An admin can create a new one with `kv token` for a node, or `kv token USER` for a login.",

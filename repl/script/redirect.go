@@ -5,16 +5,16 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"strings"
 
 	"kv/repl/print"
 )
 
-// redirect returns a function that hands the answer of a command to the operating system's shell. The program finds
-// the variables in its environment, and the arguments of the script as its own. exited is called when it has ended.
-func (s *Session) redirect(ctx context.Context, c *call, exited func()) (show func(answer any) error, err error) {
+// redirect returns the program that reads the answer of a command, through the operating system's shell. It finds the
+// variables in its environment, and the arguments of the script as its own. At the prompt it inherits the cluster.
+// exited is called when it has ended.
+func (s *Session) redirect(c *call, exited func()) (*reader, error) {
 	line, isPipe := strings.CutPrefix(c.reader, "|")
 	if !isPipe {
 		line = "cat " + c.reader
@@ -23,16 +23,20 @@ func (s *Session) redirect(ctx context.Context, c *call, exited func()) (show fu
 	if err != nil {
 		return nil, err
 	}
-	cmd.Env = append(os.Environ(), s.environment()...)
+	cmd.Env = s.programEnvironment(s.script == nil && (s.prompted || s.Env.Person()), nil)
 	cmd.Stdout, cmd.Stderr = s.Out.Out, s.Err.Out
+	return &reader{cmd: cmd, exited: make(chan struct{}), onExit: exited}, nil
+}
+
+// showTo returns a function that hands the answer of a command to its reader, and waits for that.
+func (s *Session) showTo(ctx context.Context, c *call, r *reader) func(answer any) error {
 	return func(answer any) error {
-		r := &reader{cmd: cmd, exited: make(chan struct{}), onExit: exited}
 		err := r.wait(c.print(print.Printer{Out: r, Format: s.pipeFormat(c), Hex: s.Out.Hex}, answer))
 		if r.err != nil && ctx.Err() != nil { // Ctrl-C ends the program, too
 			return ctx.Err()
 		}
 		return err
-	}, nil
+	}
 }
 
 // pipeFormat returns the format of an answer behind | or >: that of the call, or else that of the session. In place of
@@ -72,16 +76,31 @@ func (r *reader) start() error {
 	return nil
 }
 
+// input returns the pipe to the program, which it starts if necessary.
+func (r *reader) input() (pipe io.Writer, err error) {
+	if r.in == nil {
+		err = r.start()
+	}
+	return r.in, err
+}
+
 // Write implements io.Writer.
 func (r *reader) Write(b []byte) (int, error) {
-	if r.in == nil {
-		if err := r.start(); err != nil {
-			return 0, err
-		}
+	pipe, err := r.input()
+	if err != nil {
+		return 0, err
 	}
-	n, err := r.in.Write(b)
+	n, err := pipe.Write(b)
 	r.closed = err != nil
 	return n, err
+}
+
+// close ends the input and waits for the program, if that has started.
+func (r *reader) close() {
+	if r.in != nil {
+		r.in.Close()
+		<-r.exited
+	}
 }
 
 // wait ends the input and waits for the program. failed is what kept the answer from being written to its
@@ -98,8 +117,7 @@ func (r *reader) wait(failed error) error {
 		r.closed = true
 	default:
 	}
-	r.in.Close()
-	<-r.exited
+	r.close()
 	if failed != nil && !r.closed {
 		return failed
 	}

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"kv/repl/command"
@@ -43,6 +44,9 @@ type Session struct {
 	asked  bool    // the session answers Ask for a line that a person has typed
 	member string  // that commands ask, as if @member followed them; "" for none
 	*memory
+
+	connection *atomic.Pointer[Connection] // shared with inner sessions; nil before Connect
+	prompted   bool                        // it runs inside of a session at which a person types
 }
 
 // New makes a session that runs the commands of table and those of this package. It sets the functions of
@@ -54,7 +58,7 @@ func New(env *command.Env, table command.Table, out, err *print.Printer) *Sessio
 	if env.Confirm == nil {
 		env.Confirm = func(string) bool { return true }
 	}
-	s := &Session{Env: env, Out: out, Err: err, memory: new(memory)}
+	s := &Session{Env: env, Out: out, Err: err, memory: new(memory), connection: new(atomic.Pointer[Connection])}
 	command.Of[blockStatus](env.State).of.Store(s.memory)
 	s.bind(table)
 	return s
@@ -92,6 +96,7 @@ func (s *Session) serve(ctx context.Context, g command.Guest, text string) int {
 func (s *Session) inner(of *script) *Session {
 	inner, env := *s, *s.Env
 	inner.Env, inner.script, inner.Single = &env, of, false
+	inner.prompted, env.Client = s.prompted || s.Env.Person(), s.Connection().Client
 	inner.bind(s.table[:len(s.table)-1])
 	return &inner
 }
@@ -146,6 +151,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 	var notes []string
 	began, declined := time.Now(), false
 	env := *s.Env
+	env.Client = s.Connection().Client
 	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	env.Confirm = func(question string) bool {
 		asked := time.Now()
@@ -252,14 +258,18 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 		}
 	}
 	running := ctx
+	var r *reader
 	if c.reader != "" { // the answer ends with its reader
 		var cancel context.CancelFunc
 		running, cancel = context.WithCancel(ctx)
 		defer cancel()
-		if show, err = s.redirect(ctx, c, cancel); err != nil {
+		if r, err = s.redirect(c, cancel); err != nil {
 			return err
 		}
+		defer r.close() // a program of the command may have started it
+		show = s.showTo(ctx, c, r)
 	}
+	env.Program = s.programRunner(r)
 	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
 	answer, err := c.run(running, env, c.args)
 	if err == nil || print.IsList(answer) { // what a check found is printed beside its verdict
@@ -402,7 +412,9 @@ func (s *Session) find(words []syntax.Word) (*command.Command, []syntax.Word, er
 
 // Complete returns the words that may follow words and begin with part.
 func (s *Session) Complete(ctx context.Context, words []string, part string) []string {
-	return s.offered().Complete(ctx, s.Env, words, part, s.flags(new(call)))
+	env := *s.Env
+	env.Client = s.Connection().Client
+	return s.offered().Complete(ctx, &env, words, part, s.flags(new(call)))
 }
 
 // Hint returns what may follow the words of a line.

@@ -30,7 +30,7 @@ type audience struct {
 
 // audience returns what the session works on. A single command asks no cluster.
 func (s *Session) audience(ctx context.Context) audience {
-	c := s.Env.Client
+	c := s.Connection().Client
 	if s.Single || c == nil {
 		return audience{title: "To begin with kv", first: []string{"playground", "node", "repl", "put", "get", "list", "health"}}
 	}

@@ -33,6 +33,12 @@ type Context struct {
 	TLSFiles
 	Output print.Format `json:"output,omitempty"`
 	Prompt string       `json:"prompt,omitempty"` // has no effect
+	// Credentials is the path of a credentials file, which may be that of a login; "" for none.
+	Credentials string `json:"credentials,omitempty"`
+	// Secret is the path of the nodes' secret; "" for none.
+	Secret string `json:"secret,omitempty"`
+	// User is the user of an etcd; "" for none.
+	User string `json:"user,omitempty"`
 }
 
 // TLSFiles are the settings of TLS for a cluster that is reached without a credentials file. All may be empty.
@@ -112,6 +118,14 @@ func AddContext(name string, added Context) error {
 		if c.Current == "" || c.Current == name {
 			return c.choose(name)
 		}
+		return nil
+	})
+}
+
+// SaveContext is AddContext, but does not change which context is current.
+func SaveContext(name string, added Context) error {
+	return change(func(c *Contexts) error {
+		c.All[name] = added
 		return nil
 	})
 }

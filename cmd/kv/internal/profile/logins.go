@@ -21,6 +21,8 @@ type Login struct {
 	File string
 	// At is when the user logged in.
 	At time.Time
+	// Name is USER@HOST:PORT, followed by a part of the CA's fingerprint if several logins have that. Logins sets it.
+	Name string
 }
 
 // String returns the user and the first address.
@@ -48,7 +50,7 @@ func MakeLoginDir() (string, error) {
 func SaveLogin(dir string, c *pki.Credentials, at time.Time) (Login, error) {
 	ca := c.CAs[0]
 	name := fmt.Sprintf("%.64s-%.16s-%s.pem", url.PathEscape(ca.Subject.CommonName), pki.Fingerprint(ca.PublicKey), c.Identity().Name)
-	l := Login{c, filepath.Join(dir, name), at}
+	l := Login{Credentials: c, File: filepath.Join(dir, name), At: at}
 	return l, c.Write(l.File, l.At)
 }
 
@@ -63,9 +65,31 @@ func Logins() (all []Login) {
 		file := filepath.Join(dir, e.Name())
 		c, err := pki.ReadCredentials(file)
 		if info, statErr := e.Info(); err == nil && statErr == nil && filepath.Ext(file) == ".pem" {
-			all = append(all, Login{c, file, info.ModTime()})
+			all = append(all, Login{c, file, info.ModTime(), c.Identity().Name + "@" + command.First(c.Addresses)})
 		}
 	}
 	slices.SortFunc(all, func(a, b Login) int { return b.At.Compare(a.At) })
+	count := make(map[string]int)
+	for _, l := range all {
+		count[l.Name]++
+	}
+	for i, l := range all {
+		if count[l.Name] > 1 { // one cluster has followed another at this address
+			all[i].Name += fmt.Sprintf("/%.8s", pki.Fingerprint(l.CAs[0].PublicKey))
+		}
+	}
 	return all
 }
+
+// FindLogin returns the login with a name. No context can have the name of a login.
+func FindLogin(name string) (Login, bool) {
+	for _, l := range Logins() {
+		if l.Name == name {
+			return l, true
+		}
+	}
+	return Login{}, false
+}
+
+// UseLogin makes a login the latest, and so the choice of commands that name no cluster.
+func UseLogin(l Login) error { return os.Chtimes(l.File, time.Time{}, time.Now()) }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"kv/client"
@@ -28,8 +29,15 @@ type Cluster struct {
 	Format print.Format
 	// Target is what was resolved, with the addresses and the settings for TLS of its context.
 	Target Target
+	// Context and Login are the names of those in use, "" if there is none.
+	Context, Login string
 
 	options []client.Option // secure the connections
+	secret  string          // the file of the nodes' secret, if that is in use
+	// Without it and Credentials, the same for other programs: whether to use TLS, and the values of etcdctl's variables.
+	secure bool
+	access access
+	notice string
 }
 
 // Dial returns a client for a person or a script.
@@ -86,7 +94,9 @@ func LogIn(ctx context.Context, dir string, addresses []string, token string, ti
 // Check returns an error if the addresses or the files of a context cannot be used. It does not connect.
 func Check(saved profile.Context) error {
 	c := Cluster{Addresses: saved.Addresses}
-	if saved.TLSFiles != (profile.TLSFiles{}) {
+	if saved.Credentials != "" {
+		c.options = []client.Option{client.WithCredentials(saved.Credentials)}
+	} else if saved.TLSFiles != (profile.TLSFiles{}) || strings.HasPrefix(command.First(saved.Addresses), "https://") {
 		config, err := loadTLS(saved.TLSFiles)
 		if err != nil {
 			return err

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"golang.org/x/term"
 
@@ -38,16 +37,20 @@ func (t *Target) DefineEtcd(f *flag.FlagSet) {
 
 func loadTLS(files profile.TLSFiles) (*tls.Config, error) { return client.TLSFiles(files).Load() }
 
-// etcdOptions returns the options for addresses without credentials of kv. etcdctl's variables stand in for its flags,
+// secureAsEtcd sets the options of a cluster without credentials of kv. etcdctl's variables stand in for its flags,
 // but must not keep a command from a kv node. So those for TLS count only if the address is https, or if the server
 // speaks TLS. If it does not, they are for another server, and so is their password; that of -user then needs http.
-func (t Target) etcdOptions(addresses []string, timeout time.Duration) ([]client.Option, error) {
+func (t Target) secureAsEtcd(c *Cluster) error {
+	addresses, timeout := c.Addresses, c.Timeout
 	given, files := cmp.Or(t.Addr, os.Getenv("KV_ADDR")), t.tls
 	secure := strings.Contains(given, "https://") || t.hasTLSFiles() || t.etcd.skipVerify
-	skipVerify, _ := strconv.ParseBool(os.Getenv("ETCDCTL_INSECURE_SKIP_TLS_VERIFY")) // anything else is false
-	variables := profile.TLSFiles{CA: os.Getenv("ETCDCTL_CACERT"), Cert: os.Getenv("ETCDCTL_CERT"), Key: os.Getenv("ETCDCTL_KEY")}
+	skipVerify, _ := strconv.ParseBool(t.variable("ETCDCTL_INSECURE_SKIP_TLS_VERIFY")) // anything else is false
+	variables := profile.TLSFiles{CA: t.variable("ETCDCTL_CACERT"), Cert: t.variable("ETCDCTL_CERT"), Key: t.variable("ETCDCTL_KEY")}
 	wantsTLS := variables != profile.TLSFiles{} || skipVerify
 	files.CA = cmp.Or(files.CA, variables.CA)
+	if t.inherits() {
+		files.ServerName = cmp.Or(files.ServerName, parent().Get("server-name"))
+	}
 	if files.Cert == "" && files.Key == "" {
 		files.Cert, files.Key = variables.Cert, variables.Key
 	}
@@ -60,19 +63,28 @@ func (t Target) etcdOptions(addresses []string, timeout time.Duration) ([]client
 			_, secure = ProbeTLS(&dial.TCP{Network: t.network}, addresses, config, timeout, cmp.Or(timeout, connectTimeout))
 		}
 		if !secure && t.etcd.user != "" {
-			return nil, command.Misuse("the ETCDCTL variables ask for TLS, but no server has answered with it; "+
+			return command.Misuse("the ETCDCTL variables ask for TLS, but no server has answered with it; "+
 				"to send the password of -user unencrypted, write the address as http://%s", addresses[0])
 		}
 	}
 	if secure && err != nil {
-		return nil, err
+		return err
 	}
-	user, password, err := t.etcd.login(secure || !wantsTLS)
-	options := []client.Option{client.WithEtcd(user, password)}
+	variable := t.variable
+	if !secure && wantsTLS {
+		variable = func(string) string { return "" }
+	}
+	user, password, err := t.etcd.login(variable)
+	c.options, c.secure = []client.Option{client.WithEtcd(user, password)}, secure
+	c.access = access{"ETCDCTL_USER": user, "ETCDCTL_PASSWORD": password}
 	if secure {
-		options = append(options, client.WithTLS(config))
+		c.options, c.Target.tls.ServerName = append(c.options, client.WithTLS(config)), files.ServerName
+		c.access["ETCDCTL_CACERT"], c.access["ETCDCTL_CERT"], c.access["ETCDCTL_KEY"] = absolute(files.CA), absolute(files.Cert), absolute(files.Key)
+		if config.InsecureSkipVerify {
+			c.access["ETCDCTL_INSECURE_SKIP_TLS_VERIFY"] = "true"
+		}
 	}
-	return options, err
+	return err
 }
 
 // WithoutPasswords returns arguments as a message may repeat them.
@@ -95,13 +107,13 @@ func WithoutPasswords(args []string) []string {
 }
 
 // login returns the user and the password. It asks for the password of -user at a terminal.
-func (e etcdAccess) login(variables bool) (user, password string, err error) {
+func (e etcdAccess) login(variable func(name string) string) (user, password string, err error) {
 	user, password = e.user, e.password
-	if variables && user == "" {
-		user = os.Getenv("ETCDCTL_USER")
+	if user == "" {
+		user = variable("ETCDCTL_USER")
 	}
-	if variables && password == "" && !strings.Contains(user, ":") {
-		password = os.Getenv("ETCDCTL_PASSWORD")
+	if password == "" && !strings.Contains(user, ":") {
+		password = variable("ETCDCTL_PASSWORD")
 	}
 	switch in := int(os.Stdin.Fd()); {
 	case user == "" && e.password != "":

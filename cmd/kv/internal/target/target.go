@@ -3,7 +3,7 @@
 // The first of these that is there gives the addresses:
 //
 //  1. the command line
-//  2. the context that -context names
+//  2. the context or the login that -context names
 //  3. $KV_ADDR
 //  4. the context that $KV_CONTEXT names
 //  5. the credentials file of -credentials or $KV_CREDENTIALS
@@ -12,6 +12,7 @@
 //
 // Files for TLS, the flags for etcd or -secret then secure the connection. Without them, the credentials file does, or
 // else $KV_SECRET_FILE, or else the latest login to that cluster, or else the variables of etcdctl.
+// A shell passes its choice on to programs; see Cluster.Variables.
 package target
 
 import (
@@ -38,7 +39,7 @@ import (
 type Target struct {
 	// Addr has addresses in any form that Addresses takes.
 	Addr string
-	// Context is the name of a saved context.
+	// Context is the name of a saved context, or of a login.
 	Context string
 	// Credentials is the path of a credentials file.
 	Credentials string
@@ -57,7 +58,7 @@ func (t *Target) Define(f *flag.FlagSet) {
 	t.DefineCredentials(f)
 	f.StringVar(&t.secret, "secret", t.secret, "act as an admin with the nodes' secret in `FILE` (default: $KV_SECRET_FILE)")
 	t.DefineEtcd(f)
-	f.StringVar(&t.Context, "context", t.Context, command.Hidden)
+	f.StringVar(&t.Context, "context", t.Context, "use the context or the login `NAME`; $KV_CONTEXT")
 	t.old.define(f, &t.tls)
 }
 
@@ -76,6 +77,26 @@ func defineText(f *flag.FlagSet, value *string, name, help string) {
 // Resolve makes the choice. It may ask the addresses whether they speak TLS, and the terminal for a password. timeout is
 // that of a command, 0 for the client's own. Remarks go to warn.
 func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) {
+	c, err := t.Choose(timeout, warn)
+	if err != nil {
+		return c, err
+	}
+	switch {
+	case c.secret != "":
+		var config *tls.Config
+		config, err = node.SecretTLS(c.secret)
+		c.options = []client.Option{client.WithCredentials(""), client.WithTLS(config)}
+	case c.Credentials != "":
+		c.options = []client.Option{client.WithCredentials(c.Credentials)}
+	default:
+		err = c.Target.secureAsEtcd(&c)
+	}
+	c.options = append(c.options, t.old.options()...)
+	return c, err
+}
+
+// Choose is the part of Resolve that finds the addresses, the credentials file and their names. Its result is not for Dial.
+func (t Target) Choose(timeout time.Duration, warn io.Writer) (Cluster, error) {
 	if t.Credentials != "" && t.hasTLSFiles() {
 		return Cluster{}, command.Misuse("give -credentials or -cacert, -cert and -key, not both")
 	}
@@ -85,42 +106,43 @@ func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) 
 	if t.secret != "" && (t.Credentials != "" || t.hasTLSFiles() || t.etcd != (etcdAccess{})) {
 		return Cluster{}, command.Misuse("-secret excludes -credentials and the flags for etcd")
 	}
-	c := Cluster{Timeout: timeout}
+	c := Cluster{Timeout: timeout, Target: t}
 	if name := t.contextName(warn); name != "" {
 		saved, err := findContext(name)
 		if err != nil {
 			return Cluster{}, err
 		}
-		t, c.Format = t.within(saved), saved.Output
+		c.Target, c.Context, c.Format = t.within(saved), name, saved.Output
 	}
-	c.Target = t
-	c.Addresses, c.Credentials = t.choose(timeout)
-	var err error
-	switch secret := t.secretFile(); {
-	case secret != "":
-		var config *tls.Config
-		config, err = node.SecretTLS(secret)
-		c.Credentials, c.options = "", []client.Option{client.WithCredentials(""), client.WithTLS(config)}
-	case c.Credentials != "":
-		c.options = []client.Option{client.WithCredentials(c.Credentials)}
-	default:
-		c.options, err = t.etcdOptions(c.Addresses, timeout)
+	c.Addresses, c.Credentials = c.Target.choose(timeout)
+	c.secret = c.Target.secretFile()
+	if c.secret != "" {
+		c.Credentials = ""
 	}
-	c.options = append(c.options, t.old.options()...)
-	return c, err
+	for _, l := range profile.Logins() {
+		if l.File == c.Credentials {
+			c.Login = l.Name
+		}
+	}
+	if c.Context == c.Login {
+		c.Context = ""
+	}
+	c.notice = t.noticeOf(c)
+	t.warnOfScript(c.Addresses, warn)
+	return c, nil
 }
 
 func (t Target) hasTLSFiles() bool { return t.tls != profile.TLSFiles{} }
 
 // namedCredentials returns the credentials file that the flag or the environment names, "" if they name none.
-func (t Target) namedCredentials() string { return cmp.Or(t.Credentials, os.Getenv("KV_CREDENTIALS")) }
+func (t Target) namedCredentials() string { return cmp.Or(t.Credentials, t.variable("KV_CREDENTIALS")) }
 
 // secretFile returns the file of the secret to use, "" for none.
 func (t Target) secretFile() string {
 	if t.secret != "" || t.Foreign || t.namedCredentials() != "" || t.hasTLSFiles() || t.etcd != (etcdAccess{}) {
 		return t.secret
 	}
-	return os.Getenv("KV_SECRET_FILE")
+	return t.variable("KV_SECRET_FILE")
 }
 
 // contextName returns the context that gives the addresses, "" if something else does.
@@ -148,6 +170,9 @@ func (t Target) contextName(warn io.Writer) string {
 }
 
 func findContext(name string) (profile.Context, error) {
+	if l, ok := profile.FindLogin(name); ok {
+		return profile.Context{Addresses: l.Addresses, Credentials: l.File}, nil
+	}
 	all, err := profile.ReadContexts()
 	if err != nil {
 		return profile.Context{}, err
@@ -159,9 +184,19 @@ func findContext(name string) (profile.Context, error) {
 	return saved, err
 }
 
-// within returns the target with the addresses of a context, and with its settings for TLS where no flag gives them.
+// within returns the target with the addresses of a context, and with its credentials and settings for TLS where no flag gives them.
 func (t Target) within(saved profile.Context) Target {
-	t.Addr = strings.Join(saved.Addresses, ",")
+	addresses := saved.Addresses
+	if c, err := pki.ReadCredentials(saved.Credentials); err == nil { // which learn of new members
+		isKnown := func(a string) bool { return overlap([]string{a}, Addresses(saved.Addresses...)) }
+		if slices.ContainsFunc(c.Addresses, isKnown) {
+			addresses = slices.Concat(addresses, slices.DeleteFunc(c.Addresses, isKnown))
+		}
+	}
+	t.Addr = strings.Join(addresses, ",")
+	if t.Credentials == "" && t.secret == "" {
+		t.Credentials, t.secret, t.etcd.user = saved.Credentials, saved.Secret, cmp.Or(t.etcd.user, saved.User)
+	}
 	t.tls = profile.TLSFiles{
 		CA:         cmp.Or(t.tls.CA, saved.CA),
 		Cert:       cmp.Or(t.tls.Cert, saved.Cert),
@@ -176,7 +211,7 @@ func (t Target) choose(timeout time.Duration) (addresses []string, credentials s
 	var logins []profile.Login
 	var known []string // the addresses that the credentials name
 	credentials = t.namedCredentials()
-	if credentials == "" {
+	if credentials == "" && !t.inherits() {
 		logins = profile.Logins()
 	} else if c, err := pki.ReadCredentials(credentials); err == nil { // client.Dial reports the error
 		known = Addresses(c.Addresses...)

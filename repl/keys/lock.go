@@ -1,0 +1,202 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"sync"
+	"time"
+
+	"kv/client"
+	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+var lock = &command.Command{
+	Name: "lock", Args: "KEY", Help: "Hold a lock, or run a program while it is held.", Writes: true,
+	More: "Waits for the lock without a time limit. It is the lock of `etcdctl lock`, of etcd's clients and of kv's\n" +
+		"Go client; its keys begin with KEY/. Without -run, it prints its key and holds the lock until Ctrl-C.\n\n" +
+		"The program gets the fencing token in $KV_LOCK_TOKEN, the key in $KV_LOCK_KEY, and the signals that kv gets.\n" +
+		"Its exit code is that of `lock`. If the lock is lost, the program and its children get SIGTERM, and SIGKILL\n" +
+		"after 2 s; the exit code is then 1.",
+	Example:      "lock jobs/report -run 'echo $KV_LOCK_TOKEN'",
+	MoreExamples: []string{"lock deploy -ttl 30s"},
+	New: func(f *flag.FlagSet) command.Run {
+		ttl := 10 * time.Second
+		command.Value(f, &ttl, "ttl", "lose the lock after `TIME` without contact to the cluster (default 10s)", command.Seconds)
+		program := programFlag(f, "run `PROGRAM` with sh, and release the lock when it ends")
+		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+			if args[0] == "" {
+				return nil, command.Misuse("KEY is empty")
+			}
+			if err := program.check(env); err != nil {
+				return nil, err
+			}
+			h, err := acquire(ctx, env, args[0], ttl)
+			if err != nil {
+				return nil, err
+			}
+			if *program == "" {
+				return h.hold(ctx), nil
+			}
+			return nil, h.run(ctx, env, string(*program))
+		}
+	},
+}
+
+// locked is the answer to `lock` without a program.
+type locked struct {
+	Key   print.Bytes `json:"key"`
+	Token uint64      `json:"token"`
+}
+
+// Text implements print.Texter.
+func (l locked) Text() string {
+	return fmt.Sprintf("OK  locked as %s  token %d. Press Ctrl-C to release it.", syntax.Quote(string(l.Key)), l.Token)
+}
+
+// Plain implements print.Plainer.
+func (l locked) Plain() string { return string(l.Key) }
+
+// holder holds a lock until release is called.
+type holder struct {
+	locked
+	name    string
+	session *client.Session
+	mutex   *client.Mutex
+	// held ends when the lock is lost, with the reason as its cause, or when it is released.
+	held context.Context
+	lose context.CancelCauseFunc
+	// release is unlock, for any number of calls.
+	release func() error
+}
+
+var errLockKeyDeleted = errors.New("its key was deleted, or its lease has ended")
+
+// acquire waits for a lock until ctx ends.
+func acquire(ctx context.Context, env *command.Env, name string, ttl time.Duration) (*holder, error) {
+	session, err := env.Client.NewSession(ctx, ttl)
+	if err != nil {
+		return nil, err
+	}
+	mutex := client.NewMutex(session, name)
+	if env.Screen {
+		err = mutex.TryLock(ctx)
+	}
+	if errors.Is(err, client.ErrLocked) {
+		_ = env.Print("Waiting for the lock. Press Ctrl-C to stop.") // only a remark
+	}
+	if !env.Screen || errors.Is(err, client.ErrLocked) {
+		err = mutex.Lock(ctx)
+	}
+	if err != nil {
+		abandon(session)
+		return nil, err
+	}
+	h := &holder{locked: locked{print.Bytes(mutex.Held().Key), mutex.Token()}, name: name, session: session, mutex: mutex}
+	h.held, h.lose = context.WithCancelCause(context.Background())
+	h.release = sync.OnceValue(h.unlock)
+	go func() { h.lose(h.awaitDeletion(env.Client)) }()
+	go func() {
+		<-session.Done()
+		h.lose(session.Err())
+	}()
+	return h, nil
+}
+
+// abandon ends a session without a long wait for a cluster that may be out of reach.
+func abandon(session *client.Session) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	_ = session.Close(ctx) // the lease ends by itself
+}
+
+// awaitDeletion returns when the key of the lock is gone, or h.held has ended. It retries after any error: while the
+// cluster is out of reach, the session decides how long the lock lasts.
+func (h *holder) awaitDeletion(c *client.Client) error {
+	for !h.seesDeletion(c) {
+		select {
+		case <-h.held.Done():
+			return nil
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+	return errLockKeyDeleted
+}
+
+// seesDeletion watches the key of the lock until it is deleted, or until an error.
+func (h *holder) seesDeletion(c *client.Client) bool {
+	now, err := c.Get(h.held, string(h.Key))
+	if err != nil {
+		return false
+	}
+	if now.KV == nil || now.KV.CreateRevision != h.Token {
+		return true
+	}
+	w, err := c.WatchKey(h.held, string(h.Key), client.FromRevision(now.Revision+1), client.WithoutPuts())
+	if err != nil {
+		return false
+	}
+	for changes := range w.All() {
+		if len(changes.Changes) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// unlock gives the lock to the next waiter. It returns an error if the lock was lost before.
+func (h *holder) unlock() error {
+	defer abandon(h.session)
+	h.lose(nil)
+	reason := context.Cause(h.held)
+	if reason == context.Canceled {
+		err := h.mutex.Unlock(context.Background()) // the client has a timeout
+		switch {
+		case errors.Is(err, client.ErrNotLocked):
+			reason = errLockKeyDeleted
+		case errors.Is(err, client.ErrSessionLost):
+			reason = err
+		default: // after any other error, the end of the lease releases the lock
+			return nil
+		}
+	}
+	return fmt.Errorf("lost the lock %s: %v", syntax.Quote(h.name), reason)
+}
+
+// hold shows the key, and keeps the lock until ctx ends.
+func (h *holder) hold(ctx context.Context) print.Live[locked] {
+	context.AfterFunc(ctx, func() { _ = h.release() }) // also if nobody reads the answer
+	return func(yield func(locked, error) bool) {
+		wanted := yield(h.locked, nil)
+		if wanted {
+			<-h.held.Done()
+		}
+		if err := h.release(); err != nil && wanted {
+			yield(locked{}, err)
+		}
+	}
+}
+
+// run runs a program, and releases the lock when it and its children have ended.
+func (h *holder) run(ctx context.Context, env *command.Env, line string) error {
+	code, err := env.Program(ctx, command.Program{
+		Line: line, In: env.In, Stop: h.held.Done(),
+		Variables: []string{fmt.Sprint("KV_LOCK_TOKEN=", h.Token), "KV_LOCK_KEY=" + string(h.Key)},
+	})
+	if err := cmp.Or(h.release(), err); err != nil || code == 0 {
+		return err
+	}
+	return &command.ScriptError{ExitCode: code, Text: exitText(env, code)}
+}
+
+// exitText tells a person at the prompt how a program has failed. Elsewhere the exit code does.
+func exitText(env *command.Env, code int) string {
+	if !env.Person() {
+		return ""
+	}
+	return fmt.Sprintf("the program ended with exit code %d", code)
+}

@@ -1,0 +1,49 @@
+package script
+
+import (
+	"context"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"kv/repl/command"
+	"kv/repl/internal/job"
+)
+
+// programRunner returns the implementation of command.Env.Program. Programs write to the reader, unless that is nil.
+func (s *Session) programRunner(r *reader) func(context.Context, command.Program) (int, error) {
+	return func(ctx context.Context, p command.Program) (int, error) {
+		cmd, err := s.Env.Host.Shell(p.Line, s.script.arguments()...)
+		if err != nil {
+			return 0, err
+		}
+		cmd.Env = s.programEnvironment(true, p.Variables)
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = p.In, s.Out.Out, s.Err.Out
+		if p.In == nil && s.Env.Person() {
+			cmd.Stdin = os.Stdin
+		}
+		if r != nil {
+			var pipe io.Writer
+			if pipe, err = r.input(); err != nil {
+				return 0, err
+			}
+			cmd.Stdout = pipe
+		}
+		return job.Supervise(ctx, cmd, p.Stop)
+	}
+}
+
+// programEnvironment returns the environment of a program: that of this process, then the cluster, the variables of the
+// session, and last its own. A name without a value unsets the variable.
+func (s *Session) programEnvironment(inherit bool, own []string) []string {
+	all := os.Environ()
+	for _, v := range slices.Concat(s.Connection().variables(inherit), s.environment(), own) {
+		if strings.Contains(v, "=") {
+			all = append(all, v) // the last one counts
+		} else {
+			all = slices.DeleteFunc(all, func(other string) bool { return strings.HasPrefix(other, v+"=") })
+		}
+	}
+	return all
+}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,11 +34,18 @@ func init() {
 }
 
 // enterContainer makes image the read-only root of the process, with volume at /data, and gives up all privileges.
+// If the image has /tmp, that is writable.
 func enterContainer(image, volume string) error {
 	for _, step := range []func() error{
 		func() error { return unix.Mount(image, image, "", unix.MS_BIND, "") },
 		func() error { return unix.Mount("", image, "", unix.MS_BIND|unix.MS_REMOUNT|unix.MS_RDONLY, "") },
 		func() error { return unix.Mount(volume, filepath.Join(image, "data"), "", unix.MS_BIND, "") },
+		func() error {
+			if err := unix.Mount("tmpfs", filepath.Join(image, "tmp"), "tmpfs", 0, ""); !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+			return nil
+		},
 		func() error { return syscall.Chroot(image) },
 		func() error { return os.Chdir("/") },
 		refuseFchmodat2,
@@ -160,6 +168,28 @@ func TestContainer(t *testing.T) {
 		}
 		must(t, os.Chown(file, serviceUser, volumeGroup))
 	}
+}
+
+// TestImage runs commands with the variables and the directories of the Dockerfile.
+func TestImage(t *testing.T) {
+	t.Parallel()
+	c, n1 := newContainer(t), newMember(t, "n1")
+	dockerfile, err := os.ReadFile("../../examples/operate/Dockerfile")
+	must(t, err)
+	if strings.Contains(string(dockerfile), "mkdir -m 1777 /image/tmp") {
+		must(t, os.Mkdir(filepath.Join(c.image, "tmp"), 0o755))
+	}
+	env := strings.Fields(string(regexp.MustCompile(`(?m)^ENV (.*)`).FindSubmatch(dockerfile)[1]))
+	inside := func(args ...string) result { return finish(t, c.command(t, env, append(args, "-timeout=1m")...)) }
+
+	inside("playground", "-nodes=1", "-free-ports", "-c", "put k v").expect(t, 0)
+	c.start(t, n1, env, "-bootstrap")
+	n1.ready(t)
+	inside("health", "-addr", n1.address()).expect(t, 0)
+	// Any other file that is missing is a mistake.
+	inside("health", "-addr", n1.address(), "-credentials", "/data/member.pem").expect(t, 2, "member.pem")
+	env = append(env, "KV_CREDENTIALS=/data/app.pem")
+	inside("health", "-addr", n1.address()).expect(t, 2, "app.pem")
 }
 
 // TestOwnVolume: the user owns the directory, as under systemd, and root starts the node first.

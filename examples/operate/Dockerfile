@@ -1,4 +1,4 @@
-# An image that contains only kv. compose.yaml shows how to run it. To build it alone, type in
+# An image that contains only kv. compose.yaml and the Helm chart run it. To build it alone, type in
 # the root of the repository:
 #   docker build -f examples/operate/Dockerfile -t kv .
 #
@@ -9,13 +9,17 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /kv ./cmd/kv && mkdir /data
+RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /kv ./cmd/kv
+RUN mkdir /data /image && mkdir -m 1777 /image/tmp
 
 FROM scratch
 COPY --from=build /kv /bin/kv
+# A node needs no /tmp, but a playground does.
+COPY --from=build /image /
 # A new volume inherits the owner of this directory. For a bind mount, set the owner yourself.
 COPY --from=build --chown=65532:65532 /data /data
 USER 65532:65532
+# Commands beside a secured member act as that member. Where it has no such file, they ignore the variable.
 ENV DATA_DIR=/data KV_CREDENTIALS=/data/member.pem
 VOLUME /data
 EXPOSE 8080 9090

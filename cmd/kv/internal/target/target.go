@@ -18,10 +18,13 @@ package target
 import (
 	"cmp"
 	"crypto/tls"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +32,7 @@ import (
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
 	"kv/node"
+	"kv/node/auth"
 	"kv/proto/dial"
 	"kv/proto/pki"
 	"kv/repl/command"
@@ -135,7 +139,16 @@ func (t Target) Choose(timeout time.Duration, warn io.Writer) (Cluster, error) {
 func (t Target) hasTLSFiles() bool { return t.tls != profile.TLSFiles{} }
 
 // namedCredentials returns the credentials file that the flag or the environment names, "" if they name none.
-func (t Target) namedCredentials() string { return cmp.Or(t.Credentials, t.variable("KV_CREDENTIALS")) }
+func (t Target) namedCredentials() string {
+	file := t.variable("KV_CREDENTIALS")
+	// An image names its member's file for all uses, but only a secured member has one.
+	if dir := os.Getenv("DATA_DIR"); dir != "" && file == filepath.Join(dir, auth.CredentialsFile) {
+		if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
+			file = ""
+		}
+	}
+	return cmp.Or(t.Credentials, file)
+}
 
 // secretFile returns the file of the secret to use, "" for none.
 func (t Target) secretFile() string {

@@ -12,6 +12,8 @@
 #   docker compose exec kv1 kv members
 #   docker compose exec kv1 kv user add alice -write app/
 #
+# With compose.peers.yaml, the members need no tokens, and one that loses its volume replaces itself.
+#
 # A test checks kv's flags and variables in this file. No test starts the containers.
 
 name: kv
@@ -27,6 +29,7 @@ x-member: &member
   restart: unless-stopped
   logging: {driver: local}
   read_only: true
+  tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 

@@ -11,11 +11,13 @@ description: |
   Its playground runs a cluster in one process and injects faults.
 umask: 0o022
 
-# No entry owns /var/lib/kv, so removing the package leaves it alone.
+# No entry owns /var/lib/kv or /var/lib/kv-backup, so removing the package leaves them alone.
 contents:
   - {src: kv, dst: /usr/bin/kv, file_info: {mode: 0o755}}
   - {src: ../kv.1.gz, dst: /usr/share/man/man1/kv.1.gz}
   - {src: ../kv.service, dst: /usr/lib/systemd/system/kv.service}
+  - {src: ../kv-backup.service, dst: /usr/lib/systemd/system/kv-backup.service}
+  - {src: ../kv-backup.timer, dst: /usr/lib/systemd/system/kv-backup.timer}
   - {src: ../sysusers.conf, dst: /usr/lib/sysusers.d/kv.conf}
   - {src: completion/kv.bash, dst: /usr/share/bash-completion/completions/kv}
   - {src: completion/kv.fish, dst: /usr/share/fish/vendor_completions.d/kv.fish}

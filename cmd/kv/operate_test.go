@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"os"
 	"regexp"
@@ -12,21 +13,26 @@ import (
 // variables that kv has.
 func TestDeploymentFiles(t *testing.T) {
 	t.Parallel()
+	settings := map[string]string{"HOST": "10.0.0.1", "BACKUPS": "7"}
 	for _, c := range []struct {
 		file, pattern string
 		check         func(t *testing.T, words []string)
 	}{
 		{"kv.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
-		{"kv.service", `^#   kv (.*)`, checkCommandLine},
+		{"kv.service", `^#   (?:\(umask 077; )?kv ([^>\n]*)`, checkCommandLine},
 		{"kv.service", `FIRST_START=(.*)'`, checkNodeFlags},
 		{"kv.service", `^Environment=(.*)`, checkVariables},
-		{"kv.service", `'(KV_\w+)=`, checkVariables},
+		{"kv.service", `'(KV_\w+|NODE_ID)=`, checkVariables},
+		{"kv-backup.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
 		{"Dockerfile", `^ENV (.*)`, checkVariables},
 		{"compose.yaml", `command: (.*)`, checkCommandLine},
 		{"compose.yaml", `test: \[CMD, kv, (.*)\]`, checkCommandLine},
 		{"compose.yaml", `compose exec .*? kv ([^)\n]*)`, checkCommandLine},
 		{"compose.yaml", `FIRST_START=(\S+)`, checkNodeFlags},
 		{"compose.yaml", `^ +([A-Z_]+):`, checkVariables},
+		{"compose.peers.yaml", `command: (.*)`, checkCommandLine},
+		{"compose.peers.yaml", `compose exec .*? kv ([^>\n]*)`, checkCommandLine},
+		{"compose.peers.yaml", `^ +([A-Z_]+):`, checkVariables},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			text, err := os.ReadFile("../../examples/operate/" + c.file)
@@ -37,15 +43,31 @@ func TestDeploymentFiles(t *testing.T) {
 			}
 			for _, match := range matches {
 				line := os.Expand(match[1], func(variable string) string {
-					if variable == "HOST" {
-						return "10.0.0.1"
-					}
 					_, fallback, _ := strings.Cut(variable, ":-")
-					return fallback
+					return cmp.Or(settings[variable], fallback)
 				})
 				c.check(t, strings.Fields(strings.ReplaceAll(line, ", ", " ")))
 			}
 		})
+	}
+}
+
+// The chart's templates have one argument on each line. `make kubernetes` runs them, but CI does not.
+func TestChartArguments(t *testing.T) {
+	t.Parallel()
+	expand := strings.NewReplacer(`{{ .Values.quota }}`, "1GiB", `{{ int .Values.backup.keep }}`, "7", `{{ print "-from=/backups/" . | quote }}`, "-from=a.kv")
+	for file, name := range map[string]string{"statefulset.yaml": "node", "init.yaml": "init", "backup.yaml": "backup"} {
+		text, err := os.ReadFile("../../examples/operate/templates/" + file)
+		must(t, err)
+		template := regexp.MustCompile(`\{\{ .*? \}\}`).ReplaceAllString(expand.Replace(string(text)), "kv")
+		words := []string{name}
+		for _, match := range regexp.MustCompile(`(?m)^ +- (-\S+)`).FindAllStringSubmatch(template, -1) {
+			words = append(words, match[1])
+		}
+		if len(words) == 1 || !strings.Contains(template, "- "+name+"\n") {
+			t.Errorf("%s does not run kv %s with flags", file, name)
+		}
+		checkCommandLine(t, words)
 	}
 }
 

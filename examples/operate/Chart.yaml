@@ -1,0 +1,6 @@
+# This directory is the chart, because Helm reads no file outside a chart, and the chart needs alerts.yml.
+apiVersion: v2
+name: kv
+description: A secured cluster of kv, a replicated key-value store
+version: 0.1.0
+kubeVersion: ">=1.27.0-0" # for the deletion of claims after scaling down

@@ -1,0 +1,10 @@
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ include "kv.name" . }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "kv.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "kv.memberLabels" . | nindent 6 }}

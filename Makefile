@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd lint lint-page node-retry compat alerts vuln gen picture check
+.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd lint lint-page node-retry compat alerts chart kubernetes vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -83,6 +83,7 @@ lint:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
+	GOOS=linux $(GO) vet -tags kubernetes ./cmd/kv/internal/kubernetes
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
 
@@ -104,6 +105,14 @@ compat:
 # Tests the alert rules. promtool is part of Prometheus.
 alerts:
 	promtool test rules examples/operate/alerts_test.yml
+
+# Checks the Helm chart with helm lint and helm template.
+chart:
+	bash .ci/chart
+
+# Installs the chart on a real API server, and operates its cluster under load. Needs root on Linux.
+kubernetes:
+	GO="$(GO)" bash .ci/kubernetes $(FLAGS)
 
 # Looks for known vulnerabilities. curl tries the database first, because govulncheck has no
 # exit code for a network failure. curl's are 5 and 6 (DNS), 7 (connect) and 28 (timeout).

@@ -1,0 +1,95 @@
+//go:build kubernetes && linux
+
+package kubernetes
+
+import (
+	"net/netip"
+	"time"
+)
+
+// This file has the fields of Kubernetes' objects that the test reads.
+
+// object is an object that the test sends.
+type object = map[string]any
+
+type metadata struct {
+	Name, Namespace, UID string
+	Labels               map[string]string
+	CreationTimestamp    time.Time
+	DeletionTimestamp    *time.Time
+}
+
+type pod struct {
+	Metadata metadata
+	Spec     struct {
+		Containers                    []container
+		Volumes                       []volume
+		RestartPolicy                 string
+		TerminationGracePeriodSeconds int
+		SecurityContext               struct{ RunAsUser, RunAsGroup, FSGroup int }
+	}
+	Status struct {
+		Phase      string
+		PodIP      netip.Addr
+		Conditions []struct{ Type, Status, Message string }
+	}
+}
+
+func (p pod) path() string {
+	return "/api/v1/namespaces/" + p.Metadata.Namespace + "/pods/" + p.Metadata.Name
+}
+
+// readiness returns whether the Pod is ready, and the last answer of its probe.
+func (p pod) readiness() (ready bool, answer string) {
+	for _, c := range p.Status.Conditions {
+		if c.Type == "Ready" {
+			return c.Status == "True", c.Message
+		}
+	}
+	return false, ""
+}
+
+type container struct {
+	Args []string
+	Env  []struct {
+		Name, Value string
+		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
+	}
+	Ports []struct {
+		Name          string
+		ContainerPort uint16
+	}
+	VolumeMounts []struct {
+		Name, MountPath string
+		ReadOnly        bool
+	}
+	LivenessProbe, ReadinessProbe *probe
+}
+
+type probe struct {
+	HTTPGet                                         struct{ Path, Port string }
+	PeriodSeconds, TimeoutSeconds, FailureThreshold int
+}
+
+type volume struct {
+	Name                  string
+	PersistentVolumeClaim *struct{ ClaimName string }
+	Secret                *secretVolume
+}
+
+type secretVolume struct {
+	SecretName  string
+	Items       []struct{ Key, Path string }
+	DefaultMode uint32
+}
+
+type claim struct{ Metadata metadata }
+
+type endpointSlice struct {
+	Metadata  metadata
+	Endpoints []struct {
+		Addresses  []netip.Addr
+		Hostname   string
+		Conditions struct{ Ready bool }
+	}
+}

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"unicode/utf8"
@@ -37,6 +38,9 @@ func completion(lexer *syntax.Lexer, words []string) (found line.Completion) {
 	for _, word := range words {
 		isFolder := strings.HasSuffix(word, keyspace.Separator) || strings.HasSuffix(word, string(filepath.Separator))
 		found.Words, found.Tails = append(found.Words, print.Visible(word)), append(found.Tails, tail(word, !isFolder))
+	}
+	if len(words) == keyspace.MostCandidates {
+		found.Note = fmt.Sprintf("Tab shows at most %d; type more to see any others.", len(words))
 	}
 	// The editor inserts what all tails begin with. With quotes and escapes, that may be half of one, or too little.
 	common := max(part, shared(words)) // one begins with the other

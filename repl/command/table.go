@@ -164,7 +164,7 @@ func (t Table) Expects(words []string, common func(*flag.FlagSet)) string {
 const (
 	completeWait = 100 * time.Millisecond // the longest that the Tab key takes, except for keys
 	keysWait     = time.Second            // keys take several requests
-	mostWords    = 100                    // candidates that are shown
+	mostWords    = keyspace.MostCandidates
 )
 
 // Complete returns the words that may follow words and begin with part, sorted, at most 100. Keys are completed up to the

@@ -42,6 +42,8 @@ type Config struct {
 type Completion struct {
 	// Words are the candidates. Tails has for each of them the text that completes the word.
 	Words, Tails []string
+	// Note is shown above the menu, unless it is "".
+	Note string
 }
 
 // Editor reads lines from a terminal. A process can have one, because readline reports a new width
@@ -72,6 +74,7 @@ type Editor struct {
 	before, after string // the text on both sides of the cursor; only readline's goroutine changes it
 	hint          string // in grey behind the text
 	below         string // readline's menu, or the state of its search
+	note          string // of the last completion
 	typing        bool   // a line is being typed
 	shown         frame
 }

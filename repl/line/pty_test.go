@@ -470,3 +470,23 @@ func TestAnyKeys(t *testing.T) {
 		}
 	})
 }
+
+func TestNoteOfCompletion(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, 80, 24, func(c *Config) {
+		c.Complete = func(text string) Completion {
+			found := Completion{Words: []string{text + "a", text + "b"}, Tails: []string{"a", "b"}}
+			if text == "k" {
+				found.Note = "There are more."
+			}
+			return found
+		}
+	})
+	result := x.start()
+	x.press("k\t")
+	x.wait("> k\nThere are more.\nka kb")
+	x.press("x")
+	x.wait("> kx\nkxa kxb")
+	x.press("\x07\r")
+	<-result
+}

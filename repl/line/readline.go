@@ -182,7 +182,12 @@ func (c callbacks) Write(p []byte) (int, error) {
 	}
 	c.unread += text // a large menu comes in parts
 	if match := belowLine.FindStringSubmatch(c.unread); match != nil {
-		c.update(func() { c.below, c.unread = padding.ReplaceAllString(match[1], "$1$2"), "" })
+		c.update(func() {
+			c.below, c.unread = padding.ReplaceAllString(match[1], "$1$2"), ""
+			if c.note != "" && c.readline.Operation.IsInCompleteMode() {
+				c.below = c.note + "\n" + c.below
+			}
+		})
 	}
 	return len(p), nil
 }
@@ -191,6 +196,9 @@ func (c callbacks) Write(p []byte) (int, error) {
 // characters of the word the menu shows before that. Readline panics if these are wider than their number.
 func (c callbacks) Do(line []rune, cursor int) (tails [][]rune, typed int) {
 	found := c.cfg.Complete(string(line[:cursor]))
+	c.mu.Lock()
+	c.note = found.Note
+	c.mu.Unlock()
 	if len(found.Words) == 0 {
 		return nil, 0
 	}

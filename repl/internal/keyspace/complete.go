@@ -12,6 +12,9 @@ import (
 // Separator ends the name of a folder, unless the user names another one.
 const Separator = "/"
 
+// MostCandidates is the number of words that the Tab key offers at most.
+const MostCandidates = 100
+
 // collectTime is how long Complete looks for further candidates.
 const collectTime = 250 * time.Millisecond
 

@@ -3,9 +3,11 @@ package page
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"kv/client"
@@ -28,6 +30,8 @@ type collector struct {
 	flow   *flow         // nil without a playground
 	known  chan struct{} // closed when a member has answered
 	answer func()        // closes known once
+	// statusOnly is set once a member has said that it does not show its log.
+	statusOnly atomic.Bool
 
 	mu      sync.Mutex // guards all below
 	members map[string]*seen
@@ -79,7 +83,7 @@ func (r *rate) update(value uint64) bool {
 
 func newCollector(ctx context.Context, env *command.Env) *collector {
 	c := &collector{env: env, story: trace.Follow(env.Client), members: make(map[string]*seen), terms: make(map[uint64]uint64)}
-	c.keys = keyList{Keys: []shownKey{}, Groups: []keyGroup{}}
+	c.keys = unlistedKeys()
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.known = make(chan struct{})
 	c.answer = sync.OnceFunc(func() { close(c.known) })
@@ -87,7 +91,13 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 		c.flow = newFlow(env.Playground.Network())
 	}
 	c.asking.Go(func() { c.every(c.ctx, statusEvery, c.askCluster) })
-	c.asking.Go(func() { c.every(c.ctx, 2*frameEvery, c.askKeys) })
+	c.asking.Go(func() {
+		select {
+		case <-c.known:
+			c.every(c.ctx, 2*frameEvery, c.askKeys)
+		case <-c.ctx.Done():
+		}
+	})
 	c.asking.Go(func() { c.every(c.ctx, 2*frameEvery, c.askLoad) })
 	return c
 }
@@ -101,12 +111,15 @@ func (c *collector) close() {
 	}
 }
 
-// every calls do until ctx ends, with pauses.
+// every calls do until ctx ends, with pauses. A status alone is not worth asking for each frame.
 func (c *collector) every(ctx context.Context, pause time.Duration, do func(context.Context)) {
 	for ctx.Err() == nil {
 		asking, cancel := context.WithTimeout(ctx, askTimeout)
 		do(asking)
 		cancel()
+		if c.statusOnly.Load() {
+			pause = statusEvery
+		}
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -150,6 +163,10 @@ func (c *collector) askMember(ctx context.Context, name string, s *seen) {
 	if err == nil {
 		log, err = c.env.Client.Log(ctx, name, &kvv1.LogEntriesRequest{Limit: newest, Details: true})
 	}
+	if errors.Is(err, client.ErrUnsupported) {
+		c.statusOnly.Store(true)
+		log, err = logOfStatus(status), nil
+	}
 	leaders := c.story.Leaders()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -161,6 +178,11 @@ func (c *collector) askMember(ctx context.Context, name string, s *seen) {
 	if times := status.Requests.WriteTimes; s.reads.update(status.Requests.Gets) {
 		s.times, s.writeMs = times, float64(times.Median(s.times).Microseconds())/1000
 	}
+	revision := uint64(0)
+	for _, m := range c.members {
+		revision = max(revision, m.log.GetHeader().GetRevision())
+	}
+	c.writes.update(revision)
 	c.answer()
 	for _, e := range log.GetEntries() {
 		if first, ok := c.terms[e.GetTerm()]; !ok || e.GetIndex() < first {
@@ -196,6 +218,10 @@ func (c *collector) askKeys(ctx context.Context) {
 	}
 	changed := ahead.Revision > 0 && ahead.Revision != c.listed
 	c.mu.Unlock()
+	if c.statusOnly.Load() {
+		c.askFewKeys(ctx, ahead)
+		return
+	}
 	if !changed {
 		return
 	}
@@ -233,20 +259,21 @@ func (c *collector) frame() frame {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	revision := uint64(0)
 	for _, s := range c.members {
-		revision = max(revision, s.log.GetHeader().GetRevision())
-	}
-	if revision > 0 { // somebody has answered
-		c.writes.update(revision)
+		if !s.silent { // else the rate is old
+			f.Writes = c.writes.second
+		}
 	}
 	f.keyList, f.Load = c.keys, c.load
 	for term, index := range c.terms {
 		f.Terms = append(f.Terms, termStart{term, index})
 	}
 	slices.SortFunc(f.Terms, func(a, b termStart) int { return cmp.Compare(a.Term, b.Term) })
-	f.Members = c.describe()
-	f.Writes = c.writes.second
+	f.Members, f.StatusOnly = c.describe(), c.statusOnly.Load()
+	if f.StatusOnly {
+		f.Quorum, f.Now = c.assessStatus(f.Members)
+		return f
+	}
 	f.Quorum, f.Now = assess(f.Members)
 	for _, m := range f.Members {
 		// A member counts the reads that it rejects, too. Without a majority these are all but the stale ones.
@@ -274,7 +301,9 @@ func (c *collector) describe() []member {
 		all = append(all, c.describeMember(m, cmp.Or(states[m.Name], playground.Running)))
 		delete(states, m.Name)
 	}
-	c.setReachable(all)
+	if !c.statusOnly.Load() {
+		c.setReachable(all)
+	}
 	for name, state := range states {
 		if state != playground.Wiped { // nothing is left of it
 			all = append(all, member{Name: name, State: string(state), Role: client.RoleWaiting, logState: logOf(nil)})

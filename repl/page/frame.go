@@ -32,6 +32,7 @@ func millisOf(t time.Time) millis {
 type frame struct {
 	Time       millis            `json:"time"`
 	Playground bool              `json:"playground"`
+	StatusOnly bool              `json:"status_only"` // see status.go
 	Members    []member          `json:"members"`
 	Terms      []termStart       `json:"terms"`
 	Leaders    []leader          `json:"leaders"`

@@ -31,7 +31,12 @@ type keyList struct {
 	Keys     []shownKey `json:"keys"` // without those of Groups
 	Groups   []keyGroup `json:"groups"`
 	KeyCount uint64     `json:"key_count"`
+	Unlisted bool       `json:"unlisted"` // the keys are not known
 }
+
+func noKeys() keyList { return keyList{Keys: []shownKey{}, Groups: []keyGroup{}} }
+
+func unlistedKeys() keyList { return keyList{Keys: []shownKey{}, Groups: []keyGroup{}, Unlisted: true} }
 
 type shownKey struct {
 	Bytes []byte `json:"bytes"` // the whole key
@@ -58,13 +63,16 @@ func listKeys(ctx context.Context, c *client.Client, member string, total uint64
 
 var errManyKeys = errors.New("too many keys to sort")
 
-// topOfTree returns the first keys and folders that the user may read.
+// topOfTree returns the first keys and folders that the user may read. Without a total it counts their keys.
 func topOfTree(ctx context.Context, c *client.Client, member string, total uint64) (keyList, error) {
-	shown := keyList{Keys: []shownKey{}, Groups: []keyGroup{}, KeyCount: total}
+	shown := noKeys()
 	cursor := keyspace.Cursor{Client: c, Stale: true, At: member, WithinGrants: true}
 	for e, err := range cursor.Tree(ctx, "", keyspace.Separator, 1) {
-		if err != nil || len(shown.Keys)+len(shown.Groups) == mostKeys {
+		if err != nil {
 			return shown, err
+		}
+		if len(shown.Keys)+len(shown.Groups) == mostKeys {
+			break
 		}
 		if e.Keys > 0 {
 			shown.Groups = append(shown.Groups, keyGroup{[]byte(e.Name), shorten(e.Name), e.Keys})
@@ -76,7 +84,12 @@ func topOfTree(ctx context.Context, c *client.Client, member string, total uint6
 		}
 		shown.Keys = append(shown.Keys, shownKey{[]byte(e.Name), shorten(e.Name), own.Value})
 	}
-	return shown, nil
+	var err error
+	if total == 0 {
+		total, err = cursor.Count(ctx, client.Range{})
+	}
+	shown.KeyCount = total
+	return shown, err
 }
 
 // newestKeys returns the keys that were changed last, and the folders of generated keys.
@@ -84,7 +97,7 @@ func newestKeys(ctx context.Context, c *client.Client, member string, total uint
 	list := func(keys client.Range, more ...client.ReadOption) (*client.Listing, error) {
 		return c.List(ctx, "", append(more, client.Within(keys), client.Stale(), client.At(member))...)
 	}
-	shown := keyList{Keys: []shownKey{}, Groups: []keyGroup{}}
+	shown := noKeys()
 	others := []client.Range{{}} // the ranges around the generated prefixes
 	for _, prefix := range generated {
 		keys := client.Prefix(prefix)

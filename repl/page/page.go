@@ -27,9 +27,9 @@ var Commands = []*command.Command{web}
 var web = &command.Command{
 	Name: "web", Help: "Print the link to a live page of the cluster.",
 	More: "The page shows the members, their logs and the messages between them, and takes commands as the shell\n" +
-		"does. Only browsers on this machine can open it. It ends with the shell.",
-	Example:   "web",
-	NotOnEtcd: "etcd does not show its Raft log or its elections; `every 1s members` shows the leader and the indexes",
+		"does. Only browsers on this machine can open it. It ends with the shell.\n" +
+		"On etcd it shows the members and the keys, but no logs, events or messages.",
+	Example: "web",
 	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
 		url, err := Open(env)
 		return answerLink{url}, err

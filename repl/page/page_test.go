@@ -135,6 +135,9 @@ type frame struct {
 	Now        string
 	Links      []any
 	Keys       []struct{ Key, Value string }
+	KeyCount   int `json:"key_count"`
+	Unlisted   bool
+	Writes     float64
 }
 
 // watch reads frames until one is as wanted.

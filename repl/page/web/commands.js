@@ -22,7 +22,7 @@ export function general(frame) {
     frame.playground && (!frame.lesson || frame.lesson.done) && ['Lessons', 'learn'],
     changing(frame, 'Put a key', `put ${pairs[(lastPut + 1) % pairs.length]}`, 'Write this key, and replace the value that it may have?'),
     frame.load ? ['Stop the load', 'load stop'] : !holds && changing(frame, 'Start a load', 'load 1000', 'Run 1,000 operations per second on keys below load/, until you stop them?'),
-    ['Why?', 'why'],
+    !frame.status_only && ['Why?', 'why'],
     ...frame.playground ? [
       holds && ['Next message', 'deliver'],
       holds && ['Release all', 'release'],
@@ -36,7 +36,7 @@ export function general(frame) {
 
 export function ofMember(frame, name) {
   const member = frame.members.find(m => m.name === name)
-  const details = [['Details', `status ${name}`], ['Log', `log ${name}`]]
+  const details = [['Details', `status ${name}`], ...frame.status_only ? [] : [['Log', `log ${name}`]]]
   const transfer = changing(frame, ...member.role === 'leader' ? ['Hand over leadership', 'transfer'] : ['Make it the leader', `transfer ${name}`],
     'Change its leader? Writes wait meanwhile.')
   if (!frame.playground) return isRunning(member) ? [transfer, ...details] : details

@@ -71,10 +71,10 @@ function createRow(click, name) {
 
 /**
  * Draws the keys of a frame. The selected key stays in the list, even if it was deleted: a member may still have it.
- * @param {{keys: Key[], groups: Group[], key_count: number}} frame
+ * @param {{keys: Key[], groups: Group[], key_count: number, unlisted: boolean}} frame
  */
-export function drawKeys({ keys, groups, key_count: count }) {
-  say($('#keys small'), count ? `${grouped(count)}${keys.length && !selected ? ', click one' : ''}` : 'none yet')
+export function drawKeys({ keys, groups, key_count: count, unlisted }) {
+  say($('#keys small'), count ? `${grouped(count)}${keys.length && !selected ? ', click one' : ''}` : unlisted ? 'Browse lists them' : 'none yet')
   const kept = selected && !keys.some(k => k.bytes === selected?.bytes) ? [{ ...selected, value: '' }] : []
   /** @param {Key | Group} row */
   const create = row => 'prefix' in row ? createRow(() => browse(atob(row.bytes)), `${row.prefix}…`) : createRow(() => toggle(row), row.key)

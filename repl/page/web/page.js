@@ -3,6 +3,7 @@
 import { $, byIndex, make, set, say, list, grouped } from './dom.js'
 import { add, delay, isEmpty, isPast, latest, moment, onTheWay, view } from './playback.js'
 import { addOwnValues, drawKeys, selectedKey } from './keys.js'
+import { drawIndexes } from './indexes.js'
 import { drawLogs } from './logs.js'
 import { drawMessages, drawRing, onSlice } from './ring.js'
 import { drawTimeline } from './timeline.js'
@@ -27,11 +28,15 @@ function draw() {
   if (performance.now() - drawn < rate) return
   drawn = performance.now()
   frame = view(time)
+  document.body.classList.toggle('status-only', frame.status_only)
   drawSentence(time)
   drawNumbers()
   drawRing(frame)
-  drawLogs(frame)
-  drawTimeline(latest())
+  if (frame.status_only) drawIndexes(frame)
+  else {
+    drawLogs(frame)
+    drawTimeline(latest())
+  }
   drawKeys(frame)
   drawStory()
   drawLesson()
@@ -50,9 +55,10 @@ function drawSentence(time) {
 
 function drawNumbers() {
   const { needed, reachable, voters } = frame.quorum, ms = frame.write_ms
-  say($('#quorum dt'), reachable >= needed ? `✓ Majority, ${needed} needed` : `✕ No majority, ${needed} needed`)
+  const majority = reachable >= needed ? `✓ Majority, ${needed} needed` : `✕ No majority, ${needed} needed`
+  say($('#quorum dt'), frame.status_only ? 'Voters in contact' : majority) // one that does not answer here may still vote
   say($('#quorum dd'), `${reachable} of ${voters}`)
-  say($('#writes dd'), grouped(frame.writes))
+  say($('#writes dd'), frame.members.some(m => m.revision) ? grouped(frame.writes) : '–')
   say($('#reads dd'), grouped(frame.reads))
   say($('#latency dd'), !ms ? '–' : ms < 1000 ? `${grouped(ms)} ms` : `${grouped(ms / 1000)} s`)
 }

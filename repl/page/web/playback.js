@@ -87,6 +87,7 @@ const frameAt = time => frames.findLast(f => f.due <= time) ?? frames[0]
 // view returns the frame of a time, with roles and logs as the messages that have arrived explain them.
 export function view(time) {
   const frame = frameAt(time)
+  if (frame.status_only) return frame
   const requests = onTheWay(time).concat(onTheWay(time - hop)).filter(m => isVote(m) && !m.response)
   const members = frame.members.map(member => {
     const before = hops => {

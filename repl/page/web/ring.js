@@ -53,8 +53,9 @@ export function drawRing(frame) {
   arrange(names)
   const leader = frame.members.find(m => m.role === 'leader' && m.state === 'running' && m.reachable)
   const pairs = names.flatMap((a, i) => names.slice(i + 1).map(b => b === leader?.name ? [b, a] : [a, b]))
+    .filter(([a, b]) => !frame.status_only || a === leader?.name && frame.members.find(m => m.name === b).reachable) // no others are known
   list(links, pairs, pair => pair.toSorted().join(' '), createLink, (g, pair) => updateLink(g, pair, frame, leader))
-  list(members, frame.members, m => m.name, createMember, (g, m) => updateMember(g, m, frame.quorum))
+  list(members, frame.members, m => m.name, createMember, (g, m) => updateMember(g, m, frame))
   const waiting = Map.groupBy(frame.held.filter(isBetweenMembers), m => `${m.from} ${m.to}`)
   list(held, [...waiting].reverse(), ([link]) => link, createHeld, (g, [link, all]) => updateHeld(g, link, all, frame.held[0]))
   if (!svg.querySelector('[tabindex="0"]')) set(members.firstChild, { tabindex: 0 })
@@ -63,9 +64,10 @@ export function drawRing(frame) {
 const isBetweenMembers = m => places.has(m.from) && places.has(m.to)
 
 // roleOf returns the word for what a member does, and how it is drawn. Only from a majority can it be cut off.
-function roleOf(member, { reachable, needed }) {
+function roleOf(member, { quorum: { reachable, needed }, status_only: statusOnly }) {
   if (member.state !== 'running') return [member.state === 'silent' ? 'no answer' : member.state, 'down']
   if (!member.reachable && reachable >= needed) return [(member.role === 'leader' ? 'old leader, ' : '') + (member.absence || member.role), 'separate']
+  if (statusOnly && !member.commit) return ['answers', 'unknown'] // but does not tell this user its status
   return [member.role === 'unknown' ? 'no leader' : member.role, member.role]
 }
 
@@ -73,8 +75,8 @@ const createMember = () => make('g', { role: 'button', tabindex: -1 },
   make('circle', { class: 'halo' }), make('circle', { class: 'body' }),
   make('text', { class: 'name' }), make('text', { class: 'term' }), make('text', { class: 'role' }), ...createMarks())
 
-function updateMember(g, member, quorum) {
-  const { x, y, above, aside } = places.get(member.name), [word, look] = roleOf(member, quorum)
+function updateMember(g, member, frame) {
+  const { x, y, above, aside } = places.get(member.name), [word, look] = roleOf(member, frame)
   const [halo, body, name, term, role, ...marks] = g.children
   set(g, { class: `member ${look}`, transform: `translate(${x} ${y})`, 'data-member': member.name, ...colorOf(member.term) })
   set(g, { 'aria-label': [member.name, word, `term ${member.term}`, ...updateMarks(marks, member, radius)].filter(Boolean).join(', ') })

@@ -174,6 +174,9 @@ type Status struct {
 	ProtocolVersion, ClusterVersion uint32
 	// LastBackup is when this member was last told of a full backup; zero for never. Other members may know a later one.
 	LastBackup time.Time
+	// ClockOffset is how far the member's clock is ahead of this client's, give or take ClockError, which follows from the
+	// round trip. ClockError is 0 only if the offset is not known, as for members before kv 0.4.0.
+	ClockOffset, ClockError time.Duration
 }
 
 // UnreachableMember is a member that another one cannot connect to.
@@ -224,6 +227,7 @@ func (r Requests) Writes() uint64 { return r.Puts + r.Deletes + r.Txns }
 // needs no leader. Errors: ErrMemberNotFound, and ErrUnreachable at once if the member cannot be
 // reached.
 func (c *Client) Status(ctx context.Context, member string) (Status, error) {
+	asked := time.Now()
 	r, err := inspect[kvv1.StatusResponse](ctx, c, member, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
 	if err != nil {
 		return Status{}, err
@@ -251,6 +255,10 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		Resources:         resourcesOf(r.GetResources()),
 		ProtocolVersion:   r.Protocol(),
 		ClusterVersion:    r.GetClusterVersion(),
+	}
+	if ms := r.GetNowMs(); ms != 0 {
+		half := time.Since(asked) / 2
+		out.ClockOffset, out.ClockError = time.UnixMilli(ms).Sub(asked.Add(half)), half+time.Millisecond
 	}
 	if ms := r.GetLastBackupMs(); ms != 0 {
 		out.LastBackup = time.UnixMilli(ms)

@@ -54,7 +54,14 @@ func Login(ctx context.Context, addresses []string, token string, opts ...Option
 		return nil, ErrInternal.WithCause(err)
 	}
 	addresses = slices.Concat(c.cfg.Addresses, missing(resp.GetAddresses(), c.cfg.Addresses))
-	return &Credentials{Chain: []*x509.Certificate{leaf}, Key: key, CAs: []*x509.Certificate{ca}, Addresses: addresses}, nil
+	credentials := &Credentials{Chain: []*x509.Certificate{leaf}, Key: key, CAs: []*x509.Certificate{ca}, Addresses: addresses}
+	if err = credentials.Verify(time.Now()); pki.Fingerprint(ca.PublicKey) != t.CA {
+		err = errors.New("its CA is not that of the token")
+	}
+	if err != nil {
+		return nil, ErrUntrusted.Withf("cannot use the certificate from %s: %v; the token is used up", resp.GetHeader().GetMember(), err)
+	}
+	return credentials, nil
 }
 
 // Credentials returns the client's current credentials, nil if it has none.
@@ -65,12 +72,29 @@ func (c *Client) Credentials() *Credentials {
 	return c.credentials.get()
 }
 
+// SavedCredentials returns the credentials in the client's file, nil if it has none. They are older than Credentials if a
+// renewal could not be saved, and are those with which the program starts the next time.
+func (c *Client) SavedCredentials() *Credentials {
+	if c.credentials == nil {
+		return nil
+	}
+	return c.credentials.getSaved()
+}
+
 // Renew renews the client's certificate if that is due. The client does so in the background, so only a program that
-// ends within a second needs this. Errors: those of a read, and of writing the file.
+// ends within a second needs this. A new certificate must be for the same user and key, from the same CA, valid by this
+// machine's clock, and last at least as long as the old one. If it cannot be saved, the client uses it, and each
+// Renew tries to save it again. Errors: those of a read, of that check, and of writing the file.
 func (c *Client) Renew(ctx context.Context) error {
 	old := c.Credentials()
-	if old == nil || !pki.IsRenewable(old.Leaf()) || time.Now().Before(pki.RenewAt(old.Leaf())) {
+	if old == nil || !pki.IsRenewable(old.Leaf()) {
 		return nil
+	}
+	if time.Now().Before(pki.RenewAt(old.Leaf())) {
+		if c.SavedCredentials().Leaf().Equal(old.Leaf()) {
+			return nil
+		}
+		return c.credentials.renew(old.Leaf(), old.Leaf())
 	}
 	resp, err := invoke[kvv1.RenewResponse](ctx, c, route.Options{Local: true}, kvv1.Auth_Renew_FullMethodName, new(kvv1.RenewRequest))
 	if err != nil {
@@ -80,7 +104,25 @@ func (c *Client) Renew(ctx context.Context) error {
 	if err != nil {
 		return ErrInternal.WithCause(err)
 	}
-	return c.credentials.renew(leaf)
+	if err := checkRenewal(old, leaf); err != nil {
+		return fmt.Errorf("cannot use the new certificate from %s: %w", resp.GetHeader().GetMember(), err)
+	}
+	return c.credentials.renew(old.Leaf(), leaf)
+}
+
+// checkRenewal returns an error unless a certificate is as good as that of the old credentials.
+func checkRenewal(old *Credentials, leaf *x509.Certificate) error {
+	next := &Credentials{Chain: []*x509.Certificate{leaf}, Key: old.Key, CAs: old.CAs}
+	switch err := next.Verify(time.Now()); {
+	case err != nil:
+		return err
+	case next.Identity() != old.Identity():
+		return fmt.Errorf("the certificate is for %s, not for %s", next.Identity(), old.Identity())
+	case leaf.NotAfter.Before(old.Leaf().NotAfter):
+		return errors.New("the certificate expires before the old one; that member's clock may be behind")
+	default:
+		return nil
+	}
 }
 
 // keepRenewing renews the certificate until ctx ends.
@@ -104,13 +146,22 @@ type credentialsFile struct {
 
 	mu      sync.Mutex   // guards what follows
 	stored  []byte       // when the file was last read
-	current *Credentials // newer than the file if that cannot be written
+	saved   *Credentials // in stored
+	current *Credentials // newer than saved if the file cannot be written
 }
 
 // get returns the newest credentials. While the file cannot be read, they stay the same.
 func (f *credentialsFile) get() *Credentials {
 	c, _ := f.read()
 	return c
+}
+
+// getSaved returns the credentials that the file had when it could last be read.
+func (f *credentialsFile) getSaved() *Credentials {
+	f.get()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.saved
 }
 
 func (f *credentialsFile) read() (*Credentials, error) {
@@ -124,16 +175,21 @@ func (f *credentialsFile) read() (*Credentials, error) {
 	if err != nil {
 		return f.current, fmt.Errorf("%s: %w", f.path, err)
 	}
-	f.stored, f.current = data, c
+	f.stored, f.saved, f.current = data, c, c
 	return c, nil
 }
 
-// renew replaces the certificate, unless the file has another key than when the connection was opened.
-func (f *credentialsFile) renew(leaf *x509.Certificate) error {
-	return f.update(func(c *Credentials) bool {
+// renew replaces a certificate, unless another program has done so meanwhile.
+func (f *credentialsFile) renew(old, leaf *x509.Certificate) error {
+	err := f.update(func(c *Credentials) bool {
+		unchanged := c.Leaf().Equal(old)
 		c.Chain = []*x509.Certificate{leaf}
-		return pki.Fingerprint(leaf.PublicKey) == pki.Fingerprint(c.Key.Public())
+		return unchanged
 	})
+	if err != nil {
+		return fmt.Errorf("cannot save the new certificate: %w", err)
+	}
+	return nil
 }
 
 // learn saves the addresses of the members if there are new ones. The address of the login stays: it may be the
@@ -164,6 +220,9 @@ func (f *credentialsFile) update(change func(*Credentials) bool) error {
 	info, err := os.Stat(f.path)
 	if err != nil {
 		return err
+	}
+	if !info.Mode().IsRegular() { // a pipe would take the data and keep nothing
+		return fmt.Errorf("%s is not a regular file", f.path)
 	}
 	return next.Write(f.path, info.ModTime())
 }

@@ -24,6 +24,8 @@ type Resources struct {
 	Certificate       string
 	CertificateIsCA   bool
 	CertificateExpiry time.Time
+	// CertificateFailure says why the member cannot renew, load or save its certificate; "" if it can.
+	CertificateFailure string
 	// Failure says why the member cannot store writes; "" if it can.
 	Failure string
 }
@@ -33,6 +35,7 @@ func resourcesOf(r *kvv1.Resources) Resources {
 		MemoryBytes: r.GetMemoryBytes(), MemoryLimitBytes: r.GetMemoryLimitBytes(),
 		Connections: r.GetConnections(), MaxConnections: r.GetMaxConnections(), MaxLeases: r.GetMaxLeases(), QuotaRefused: r.GetQuotaRefused(),
 		Certificate: r.GetCertificate(), CertificateIsCA: r.GetCertificateIsCa(), Failure: r.GetFailure(),
+		CertificateFailure: r.GetCertificateFailure(),
 	}
 	if r != nil && r.DiskFreeBytes != nil {
 		out.DiskFreeBytes, out.DiskNeededBytes = r.GetDiskFreeBytes(), r.GetDiskNeededBytes()

@@ -81,6 +81,8 @@ type Config struct {
 	// TLS replaces the cluster's own CA by an external one. The files are read again when they change. Default: those
 	// of the last start.
 	TLS TLSFiles
+	// CommonNameUsers makes the common name of a client's certificate name a user, if it has no URI of kv. It needs TLS.
+	CommonNameUsers bool
 	// AllowAnyone lets a node of an open cluster listen beyond loopback.
 	AllowAnyone bool
 	// CertificateLifetime is that of the certificates that the node issues. Default: 90 days.

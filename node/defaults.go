@@ -116,6 +116,9 @@ func (c Config) validate() error {
 	if f := c.TLS; f != (TLSFiles{}) && (f.CA == "" || f.Cert == "" || f.Key == "") {
 		return errors.New("an external CA needs all of -tls-ca, -tls-cert and -tls-key")
 	}
+	if c.CommonNameUsers && c.TLS == (TLSFiles{}) {
+		return errors.New("-tls-cn-users is for an external CA, and needs -tls-ca, -tls-cert and -tls-key")
+	}
 	if c.KVPort == c.RaftPort && c.KVListener == nil {
 		return fmt.Errorf("KV_PORT and RAFT_PORT must differ, but both are %d", c.KVPort)
 	}

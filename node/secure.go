@@ -123,7 +123,8 @@ func (n *Node) appliedInTerm() bool {
 func (c Config) keyring(dir *storage.Dir) auth.KeyringConfig {
 	return auth.KeyringConfig{
 		Dir: dir, Name: c.Name, Address: c.Advertise, Hosts: c.hosts(),
-		External: c.TLS, Lifetime: c.CertificateLifetime, Now: c.Now, Logger: c.Logger,
+		External: c.TLS, CommonNameUsers: c.CommonNameUsers,
+		Lifetime: c.CertificateLifetime, Now: c.Now, Logger: c.Logger,
 	}
 }
 

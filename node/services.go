@@ -115,6 +115,7 @@ func (n *Node) newClusterService(counts *server.Counts) *admin.Service {
 		},
 		Events:   c.Events,
 		Counts:   counts,
+		Now:      c.Now,
 		Started:  n.started,
 		Joined:   n.joined,
 		Stopping: n.ctx.Done(),

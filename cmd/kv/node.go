@@ -67,7 +67,7 @@ func (s streams) node() *command.Command {
 			"kv node -peers db1,db2,db3 -secret kv.secret -node-id db1 -host 0.0.0.0 -advertise db1",
 			"kv node -kv-port 8081 -raft-port 9091 -metrics-addr :8181 -pprof-addr :6060 -log-format json -log-level warn",
 			"kv node -host 0.0.0.0 -advertise db1:8080 -advertise-raft db1:9090 -extra-hosts kv.example.com",
-			"kv node -bootstrap -node-id x1 -tls-ca ca.crt -tls-cert x1.crt -tls-key x1.key",
+			"kv node -bootstrap -node-id x1 -tls-ca ca.crt -tls-cert x1.crt -tls-key x1.key -tls-cn-users",
 			"kv node -bootstrap -host 10.0.0.1 -insecure-allow-anyone",
 			"kv node -heartbeat-timeout 2s -stop-timeout 20s -max-cluster-version 2",
 			"kv node -quota-bytes 8GiB -history-age 24h -history-bytes 1GiB -history-revisions 1000000",

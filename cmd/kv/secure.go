@@ -25,6 +25,7 @@ func securityFlags(f *flag.FlagSet, c *node.Config) {
 	command.Value(f, &c.TLS.CA, "tls-ca", "trust the external CA in `FILE` instead of creating one", filepath.Abs)
 	command.Value(f, &c.TLS.Cert, "tls-cert", "use the certificate in `FILE`, with the URI kv:member/NODE_ID", filepath.Abs)
 	command.Value(f, &c.TLS.Key, "tls-key", "use the private key in `FILE`", filepath.Abs)
+	f.BoolVar(&c.CommonNameUsers, "tls-cn-users", false, "with -tls-ca, let the common name of a client's certificate name a user")
 }
 
 // firstAdmin is the user who is added with a secured cluster.

@@ -85,12 +85,13 @@ func WithMethod(ctx context.Context, method string) context.Context {
 
 // origin returns who has made a call, from where, and its method.
 func origin(ctx context.Context) (attributes []any) {
+	p, err := peerOf(ctx)
 	switch c, client := connOf(ctx), metadata.ValueFromIncomingContext(ctx, clientKey); {
 	case c == nil:
 	case c.listener.membersOnly && len(client) > 0:
-		attributes = []any{"from", client[0], "via", c.peer.Name}
-	case c.err == nil:
-		attributes = []any{"caller", c.peer.String(), "from", c.RemoteAddr().String()}
+		attributes = []any{"from", client[0], "via", p.Name}
+	case err == nil:
+		attributes = []any{"caller", p.String(), "from", c.RemoteAddr().String()}
 	default:
 		attributes = []any{"from", c.RemoteAddr().String()}
 	}

@@ -62,7 +62,7 @@ type Subject struct {
 	Renewable bool
 }
 
-// Issue returns a certificate that is valid from now on. Only members get server certificates.
+// Issue returns a certificate that is valid now, and for its lifetime. Only members get server certificates.
 func (ca *CA) Issue(s Subject, now time.Time) (*x509.Certificate, error) {
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: s.Name},
@@ -77,6 +77,7 @@ func (ca *CA) Issue(s Subject, now time.Time) (*x509.Certificate, error) {
 	}
 	if s.Kind == pki.Member {
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+		template.NotBefore = ca.Certificate.NotBefore // a member issues its own, and its clock may be ahead
 	}
 	for _, host := range s.Hosts {
 		if ip := net.ParseIP(host); ip == nil {

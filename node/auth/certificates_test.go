@@ -46,7 +46,7 @@ func TestRenewalUnderLoad(t *testing.T) {
 		alice := c.user("alice", readWrite("app/"))
 		c.skew.Store(int64(age))
 		user, ctx := newClient(t, alice, c.leader().KVAddress()), testContext(t)
-		due := func(leaf *x509.Certificate) bool { return time.Now().After(pki.RenewAt(leaf)) }
+		due := func(leaf *x509.Certificate) bool { return time.Until(leaf.NotAfter) < 40*time.Minute }
 		if !due(alice.Leaf()) {
 			t.Fatal("the first certificate needs no renewal")
 		}

@@ -43,6 +43,8 @@ type KeyringConfig struct {
 	Hosts   []string
 	// External is zero if the cluster has its own CA.
 	External storage.TLSFiles
+	// CommonNameUsers makes the common name of an external certificate without a URI of kv name a user.
+	CommonNameUsers bool
 	// Lifetime is that of the certificates that the member issues.
 	Lifetime time.Duration
 	Now      func() time.Time
@@ -55,6 +57,8 @@ type Keyring struct {
 	key crypto.Signer
 
 	refreshing  lock.Mutex
+	saved       *pki.Credentials                // those in CredentialsFile; guarded by refreshing
+	failure     atomic.Pointer[error]           // of the last Refresh
 	ca          atomic.Pointer[CA]              // nil with an external CA, and until SetCA
 	credentials atomic.Pointer[pki.Credentials] // nil while there is no CA
 	admissions  atomic.Pointer[string]          // see chain
@@ -130,10 +134,19 @@ func (k *Keyring) SetCA(ca *CA) error {
 }
 
 // Refresh renews the member's certificate if that is due, or reads the files of the external CA again. If it
-// cannot, the old certificate stays in use.
+// cannot, the old certificate stays in use. It also fails for as long as CredentialsFile cannot be brought up to date.
 func (k *Keyring) Refresh() error {
 	k.refreshing.Lock()
 	defer k.refreshing.Unlock()
+	err := cmp.Or(k.replace(), k.save())
+	k.failure.Store(&err)
+	return err
+}
+
+// Err returns the error of the last Refresh.
+func (k *Keyring) Err() error { return *k.failure.Load() }
+
+func (k *Keyring) replace() error {
 	next := k.renewed
 	if k.External() {
 		next = k.reloaded
@@ -144,13 +157,26 @@ func (k *Keyring) Refresh() error {
 	}
 	k.credentials.Store(c)
 	k.cfg.Logger.Info("using a new certificate", "expires", c.Leaf().NotAfter)
-	return k.cfg.Dir.WriteFile(CredentialsFile, c.Encode())
+	return nil
 }
 
-// renewed returns credentials with a new certificate, or nil if the old ones will do.
+func (k *Keyring) save() error {
+	c := k.Credentials()
+	if c == k.saved {
+		return nil
+	}
+	if err := k.cfg.Dir.WriteFile(CredentialsFile, c.Encode()); err != nil {
+		return fmt.Errorf("save %s: %w", CredentialsFile, err)
+	}
+	k.saved = c
+	return nil
+}
+
+// renewed returns credentials with a new certificate, or nil if the old ones will do. The member cannot tell whether its
+// clock is right, so the new certificate is valid whenever the old one is: it has the same beginning, and a later end.
 func (k *Keyring) renewed(old *pki.Credentials) (*pki.Credentials, error) {
 	ca, now := k.ca.Load(), k.cfg.Now()
-	if ca == nil || old != nil && now.After(old.Leaf().NotBefore) && now.Before(pki.RenewAt(old.Leaf())) {
+	if ca == nil || old != nil && old.Leaf().NotAfter.Sub(now) > k.cfg.Lifetime/3*2 {
 		return nil, nil
 	}
 	leaf, err := ca.Issue(Subject{Identity: k.identity(), Key: k.key.Public(), Hosts: k.cfg.Hosts, Lifetime: k.cfg.Lifetime}, now)
@@ -173,8 +199,12 @@ func (k *Keyring) reloaded(old *pki.Credentials) (*pki.Credentials, error) {
 	if c.Addresses = []string{k.cfg.Address}; old != nil && bytes.Equal(c.Encode(), old.Encode()) {
 		return nil, nil
 	}
-	if c.Identity() != k.identity() {
-		return nil, fmt.Errorf("%s has the URI %s, but this node needs %s", files.Cert, c.Identity().URI(), k.identity().URI())
+	id, err := pki.IdentityOf(c.Leaf())
+	if err != nil {
+		return nil, fmt.Errorf("%s lacks the URI %s among its subject alternative names", files.Cert, k.identity().URI())
+	}
+	if p := k.peer(id, c.Leaf()); !p.Is(k.cfg.Name) {
+		return nil, fmt.Errorf("%s has the URI %s, but this node needs %s", files.Cert, p.URI(), k.identity().URI())
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if _, err := pki.Verify(c.Chain, c.CAs, usage, k.cfg.Now(), "this machine"); err != nil {
@@ -196,7 +226,7 @@ func (k *Keyring) EnrollRequest(token pki.Token, self *kvv1.Member) (*kvv1.Enrol
 	return &kvv1.EnrollRequest{Secret: token.Secret, Csr: csr, Member: self, ExternalCa: k.External()}, err
 }
 
-// Peer is the owner of a verified certificate.
+// Peer is the owner of a verified certificate. If members share one of an external CA, Name has all their names, with commas.
 type Peer struct {
 	pki.Identity
 	certificate *x509.Certificate
@@ -205,17 +235,40 @@ type Peer struct {
 }
 
 func (k *Keyring) peer(id pki.Identity, certificate *x509.Certificate) Peer {
-	if k.External() {
-		return Peer{Identity: id, certificate: certificate}
+	if !k.External() {
+		return Peer{id, certificate, cmp.Or(pki.Fingerprint(certificate.PublicKey), "unknown")}
 	}
-	return Peer{id, certificate, cmp.Or(pki.Fingerprint(certificate.PublicKey), "unknown")}
+	if id.Kind == pki.Member {
+		id.Name = strings.Join(pki.MembersOf(certificate), ",")
+	}
+	return Peer{Identity: id, certificate: certificate}
+}
+
+// verifyCaller returns the owner of the certificates that a caller has presented.
+func (k *Keyring) verifyCaller(chain []*x509.Certificate, now time.Time) (pki.Identity, error) {
+	id, err := pki.Verify(chain, k.Credentials().CAs, x509.ExtKeyUsageClientAuth, now, k.cfg.Name)
+	if !errors.Is(err, pki.ErrNoIdentity) || !k.External() {
+		return id, err
+	}
+	if !k.cfg.CommonNameUsers {
+		return id, fmt.Errorf("%w, and %s runs without -tls-cn-users", err, k.cfg.Name)
+	}
+	if id, err = pki.CommonNameUser(chain[0]); err != nil {
+		return id, fmt.Errorf("%w, and %w", pki.ErrNoIdentity, err)
+	}
+	return id, nil
 }
 
 // Is reports whether the peer is the member with a server ID. The key must match, too: a removed member still has
 // the CA, and can issue certificates for any name.
 func (p Peer) Is(serverID string) bool {
 	name, incarnation, _ := strings.Cut(serverID, "@")
-	return p.Kind == pki.Member && p.Name == name && (p.key == "" || p.key == incarnation)
+	for own := range strings.SplitSeq(p.Name, ",") {
+		if own == name {
+			return p.Kind == pki.Member && (p.key == "" || p.key == incarnation)
+		}
+	}
+	return false
 }
 
 // isUser reports whether the peer is a user, who may be nil.
@@ -227,9 +280,12 @@ func (p Peer) isUser(u *kvv1.User) bool {
 func (k *Keyring) ClientTLS(trusted func(Peer) bool) *tls.Config {
 	return pki.ClientTLS(k.Credentials, func(chain []*x509.Certificate) error {
 		id, err := pki.VerifyServer(chain, k.Credentials().CAs, k.cfg.Now())
-		if err == nil && !trusted(k.peer(id, chain[0])) {
-			return fmt.Errorf("%q is not a member, or has a different key", id.Name)
+		if err != nil {
+			return err
 		}
-		return err
+		if p := k.peer(id, chain[0]); !trusted(p) {
+			return fmt.Errorf("%q is not a member, or has a different key", p.Name)
+		}
+		return nil
 	})
 }

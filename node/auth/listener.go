@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
 	"kv/proto/kverr"
@@ -116,7 +118,7 @@ func (c *conn) identify(chain []*x509.Certificate) error {
 	}
 	k := c.listener.guard.Keyring
 	now := k.cfg.Now()
-	id, err := pki.Verify(chain, k.Credentials().CAs, x509.ExtKeyUsageClientAuth, now, k.cfg.Name)
+	id, err := k.verifyCaller(chain, now)
 	switch members := c.listener.membersOnly; {
 	case members && err != nil:
 		return err
@@ -183,10 +185,21 @@ func connOf(ctx context.Context) *conn {
 	return nil
 }
 
-// peerOf returns who has made a call. Errors: ErrUnauthenticated.
+// senderKey is the metadata in which package transport has the server ID of a call's sender.
+const senderKey = "kv-from"
+
+// peerOf returns who has made a call. Of the members that share a certificate, a call on the Raft port is from the one
+// that it names, so a removed member that runs on is refused as if it had its own. Errors: ErrUnauthenticated.
 func peerOf(ctx context.Context) (Peer, error) {
-	if c := connOf(ctx); c != nil {
-		return c.peer, c.err
+	c := connOf(ctx)
+	if c == nil {
+		return Peer{}, kverr.ErrUnauthenticated
 	}
-	return Peer{}, kverr.ErrUnauthenticated
+	p := c.peer
+	if c.listener.membersOnly && strings.Contains(p.Name, ",") {
+		if sender := metadata.ValueFromIncomingContext(ctx, senderKey); len(sender) > 0 && p.Is(sender[0]) {
+			p.Name, _, _ = strings.Cut(sender[0], "@")
+		}
+	}
+	return p, c.err
 }

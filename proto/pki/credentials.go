@@ -79,8 +79,8 @@ func ParseCredentials(data []byte) (*Credentials, error) {
 		return nil, err
 	}
 	c.Key = pair.PrivateKey.(crypto.Signer) // X509KeyPair returns no other keys
-	if _, err := IdentityOf(c.Leaf()); err != nil {
-		return nil, err
+	if c.Identity() == (Identity{}) {
+		return nil, ErrNoIdentity
 	}
 	return c, nil
 }
@@ -88,10 +88,23 @@ func ParseCredentials(data []byte) (*Credentials, error) {
 // Leaf returns the owner's certificate.
 func (c *Credentials) Leaf() *x509.Certificate { return c.Chain[0] }
 
-// Identity returns the owner.
+// Identity returns the owner: that of IdentityOf, or else that of CommonNameUser.
 func (c *Credentials) Identity() Identity {
-	id, _ := IdentityOf(c.Leaf()) // ParseCredentials has checked it
+	id, err := IdentityOf(c.Leaf())
+	if err != nil {
+		id, _ = CommonNameUser(c.Leaf()) // ParseCredentials has checked it
+	}
 	return id
+}
+
+// Verify returns nil if a certificate that a cluster has issued is for the key, is from one of the CAs, and is valid for
+// a client at a time of this machine's clock.
+func (c *Credentials) Verify(now time.Time) error {
+	if Fingerprint(c.Leaf().PublicKey) != Fingerprint(c.Key.Public()) {
+		return errors.New("the certificate is for another key")
+	}
+	_, err := Verify(c.Chain, c.CAs, x509.ExtKeyUsageClientAuth, now, "this machine")
+	return err
 }
 
 // TLS returns what the owner presents in a handshake. It includes the CAs, for holders of tokens.

@@ -46,8 +46,44 @@ func (id Identity) String() string { return string(id.Kind) + "/" + id.Name }
 // URI returns the identity as it appears in a certificate.
 func (id Identity) URI() *url.URL { return &url.URL{Scheme: scheme, Opaque: id.String()} }
 
-// IdentityOf returns the owner of a certificate. It does not verify the certificate.
+// ErrNoIdentity is the error for a certificate without the URI of a user or a member.
+var ErrNoIdentity = errors.New("the certificate has no URI kv:user/NAME or kv:member/NAME among its subject alternative names")
+
+// IdentityOf returns the owner of a certificate, by the first of its URIs that names one. It does not verify the
+// certificate. Errors: ErrNoIdentity.
 func IdentityOf(c *x509.Certificate) (Identity, error) {
+	ids := identitiesOf(c)
+	if len(ids) == 0 {
+		return Identity{}, ErrNoIdentity
+	}
+	return ids[0], nil
+}
+
+// MembersOf returns the names of the members that share a certificate; none unless IdentityOf returns a member.
+func MembersOf(c *x509.Certificate) (names []string) {
+	ids := identitiesOf(c)
+	for _, id := range ids {
+		if ids[0].Kind == Member && id.Kind == Member {
+			names = append(names, id.Name)
+		}
+	}
+	return names
+}
+
+// CommonNameUser returns the user that the common name of a certificate names. A certificate with any URI of kv
+// names none in this way: a mistyped URI of a member must not make it a user. It does not verify the certificate.
+func CommonNameUser(c *x509.Certificate) (Identity, error) {
+	if i := slices.IndexFunc(c.URIs, func(u *url.URL) bool { return u.Scheme == scheme }); i >= 0 {
+		return Identity{}, fmt.Errorf("its common name does not count beside the URI %.100q", c.URIs[i])
+	}
+	name := c.Subject.CommonName
+	if err := CheckName(name); err != nil {
+		return Identity{}, fmt.Errorf("its common name %.100q is not the name of a user: %w", name, err)
+	}
+	return Identity{User, name}, nil
+}
+
+func identitiesOf(c *x509.Certificate) (ids []Identity) {
 	for _, uri := range c.URIs {
 		path := uri.Opaque
 		if uri.Host != "" {
@@ -55,10 +91,10 @@ func IdentityOf(c *x509.Certificate) (Identity, error) {
 		}
 		kind, name, _ := strings.Cut(path, "/")
 		if id := (Identity{Kind(kind), name}); uri.Scheme == scheme && (id.Kind == Member || id.Kind == User) && CheckName(name) == nil {
-			return id, nil
+			ids = append(ids, id)
 		}
 	}
-	return Identity{}, errors.New("the certificate has no URI kv:user/NAME or kv:member/NAME among its subject alternative names")
+	return ids
 }
 
 // CheckName returns an error unless a name is valid for a member or a user.
@@ -120,7 +156,8 @@ func RenewAt(c *x509.Certificate) time.Time {
 }
 
 // Verify returns the owner of the first certificate of a chain if one of the CAs has signed it for the usage
-// and it is valid at the time. verifier names the owner of the clock in errors.
+// and it is valid at the time. verifier names the owner of the clock in errors. It returns ErrNoIdentity only for
+// a certificate that is valid in all other respects.
 func Verify(chain, cas []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time, verifier string) (Identity, error) {
 	if len(chain) == 0 {
 		return Identity{}, errors.New("no certificate was presented")

@@ -25,8 +25,10 @@ type view struct {
 
 	// stuck are the members that answer the leader, but store none of the entries that they lack.
 	stuck []string
-	// credentials are those of this client; nil in an open cluster.
+	// credentials are those in the file of this client; nil in an open cluster.
 	credentials *client.Credentials
+	// notRenewed is why they were not renewed when that was due.
+	notRenewed error
 }
 
 // look asks all members how they are. An error means that none answered.

@@ -36,12 +36,13 @@ var health = &command.Command{
 			return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
 		}
 		v.stuck = v.awaitProgress(ctx, env.Client)
-		v.credentials = env.Client.Credentials()
+		v.notRenewed = env.Client.Renew(ctx)
+		v.credentials = env.Client.SavedCredentials()
 		findings := judge(v, took, failed)
 		switch {
 		case errors.Is(failed, client.ErrClusterMismatch): // the node is wrong, and its old cluster may well accept writes
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
-		case failed != nil && !(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority()):
+		case failed != nil && !(errors.Is(failed, client.ErrPermissionDenied) && v.FromLeader && v.quorum().Majority() && !v.blocked()):
 			err = &command.VerdictError{Text: "The cluster does not accept writes.", Kind: command.Unavailable}
 		case slices.ContainsFunc(findings, func(f finding) bool { return f.Severity == bad }):
 			err = &command.VerdictError{Text: "The cluster is not healthy.", Kind: command.Unmet}
@@ -104,11 +105,11 @@ const (
 
 // judge returns the findings about a cluster in which a commit took some time, or failed.
 func judge(v view, took time.Duration, failed error) []finding {
-	findings := []finding{v.judgeCommit(took, failed), v.judgeLeader(), v.judgeMajority()}
+	findings := []finding{v.judgeCommit(took, failed), v.judgeLeader(), v.judgeMajority(failed)}
 	for i := range v.Members {
 		findings = append(findings, v.judgeMember(i)...)
 	}
-	return slices.Concat(findings, v.judgeLimits(), v.judgeBackups(), v.judgeVersions())
+	return slices.Concat(findings, v.judgeClocks(), v.judgeLimits(), v.judgeBackups(), v.judgeVersions())
 }
 
 // judgeBackups returns the finding about the last full backup, none if there never was one.
@@ -137,6 +138,8 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 		return finding{bad, "writes", "refused, since there is no leader", ""}
 	case errors.Is(failed, client.ErrNoQuorum):
 		return finding{bad, "writes", "refused, since the leader has no majority", ""}
+	case failed != nil && v.blocked():
+		return finding{bad, "writes", "they do not commit, since no entries are stored by " + strings.Join(v.idleVoters(), ", "), ""}
 	case v.full() && (failed == nil || errors.Is(failed, client.ErrPermissionDenied)):
 		return finding{bad, "writes", "the quota refuses those that add data; deletes work", ""}
 	case errors.Is(failed, client.ErrPermissionDenied):
@@ -179,12 +182,15 @@ func (v view) quorum() Quorum {
 	return q
 }
 
-func (v view) judgeMajority() finding {
+func (v view) judgeMajority(failed error) finding {
 	q := v.quorum()
 	text := q.String()
-	if idle := v.idleVoters(); idle > 0 && q.Majority() {
+	if idle := len(v.idleVoters()); idle > 0 && q.Majority() {
 		text += fmt.Sprintf("; %d of them cannot store entries", idle)
-		q.Reachable = max(q.Reachable-idle, q.Needed()) // with fewer, the write has failed
+		if failed != nil && v.blocked() {
+			return finding{bad, "majority", text, "Check their disks, and that large packets reach them: heartbeats are small, and pass a link with a wrong MTU."}
+		}
+		q.Reachable = max(q.Reachable-idle, q.Needed()) // with fewer, the write would have failed
 	}
 	switch {
 	case !q.Majority():

@@ -100,6 +100,12 @@ func TestJudge(t *testing.T) {
 			want: []string{"warning client: the certificate of this client expires in 3 days"}},
 		"cannot store": {change: has(client.Resources{Failure: "its log was deleted"}),
 			want: []string{"warning majority: 3 of 3 voters are reachable, 2 are needed; 1 of them cannot store entries; the next failure", "bad n2: its log was deleted"}},
+		"a clock is off, and one is not known": {change: func(v *view) {
+			v.own[0].Value.ClockOffset, v.own[0].Value.ClockError, v.own[1].Value.ClockError = -30*time.Second, time.Millisecond, time.Millisecond
+		}, want: []string{"warning n1: its clock is 30.0 s behind that of n2"}},
+		"a long round trip": {change: func(v *view) {
+			v.own[0].Value.ClockOffset, v.own[0].Value.ClockError, v.own[1].Value.ClockError = 6*time.Second, 2*time.Second, time.Millisecond
+		}},
 		"two versions": {change: func(v *view) { v.own[2].Value.Self.Version = "0.1.0" }, want: []string{"warning versions: 0.1.0 on n3; 0.2.0 on n1, n2"}},
 		"cut off":      {change: func(v *view) { v.Members[1].Reachable = false }, want: []string{"warning majority: 2 of 3", "warning n2: it runs, but the leader does not reach it"}},
 		"just elected": {change: func(v *view) {

@@ -56,6 +56,10 @@ func (v view) judgeLimits() (found []finding) {
 	if c := v.credentials; c != nil && !pki.IsRenewable(c.Leaf()) && time.Until(c.Leaf().NotAfter) < soonExpired {
 		found = append(found, finding{warning, "client", "the certificate of this client " + expires(c.Leaf().NotAfter), "It is not renewed by itself. Get new credentials."})
 	}
+	if v.notRenewed != nil {
+		detail := fmt.Sprintf("the certificate of this client %s and was not renewed: %s", expires(v.credentials.Leaf().NotAfter), print.Visible(v.notRenewed.Error()))
+		found = append(found, finding{warning, "client", detail, "Renewal needs correct clocks, and a file that can be replaced. For a read-only file, get credentials with -valid."})
+	}
 	return found
 }
 
@@ -89,6 +93,10 @@ func judgeResources(member string, r client.Resources) (found []finding) {
 	if near(r.Connections, r.MaxConnections) {
 		add(warning, "When all are busy, it refuses new clients. Raise its limit of open files (ulimit -n), or let programs share a client.",
 			"it has %d of at most %d connections", r.Connections, r.MaxConnections)
+	}
+	if r.CertificateFailure != "" {
+		add(warning, "Correct the file before the certificate in it expires or "+member+" restarts.",
+			"it cannot renew its certificate: %s", print.Visible(r.CertificateFailure))
 	}
 	if left := time.Until(r.CertificateExpiry); !r.CertificateExpiry.IsZero() && left < soonExpired {
 		severity, what, advice := warning, "its certificate", "Replace the file of -tls-cert."

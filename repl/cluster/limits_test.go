@@ -18,7 +18,7 @@ import (
 // expectHealth waits until `health` has an exit code, and all of some texts in its output.
 func expectHealth(t *testing.T, s *script.Session, code int, texts ...string) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); ; {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
 		var out strings.Builder
 		s.Out.Out, s.Err.Out = &out, &out
 		got, _ := s.Run(t.Context(), "health")

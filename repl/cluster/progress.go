@@ -11,16 +11,19 @@ import (
 // A follower that lacks entries has progressWait to store one. The leader is asked each progressPoll.
 const progressWait, progressPoll = 2 * time.Second, 20 * time.Millisecond
 
-// awaitProgress waits until each follower that lacks committed entries has stored some, or has lost contact with the
-// leader. It returns the others, and updates the leader's part of the view.
+// awaitProgress waits until each follower that lacks entries of the leader's log has stored some, or has lost contact with
+// the leader. It returns the others, and updates the leader's part of the view.
 func (v *view) awaitProgress(ctx context.Context, c *client.Client) (stuck []string) {
 	ctx, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
-	before, committed := v.Members, v.committed()
+	before, last := v.Members, v.committed()
+	for _, m := range before {
+		last = max(last, m.LastLogIndex) // if a majority stores nothing, what it lacks is not committed
+	}
 	for {
 		stuck = nil
 		for i, m := range v.Members {
-			if v.reaches(i) && m.Role != client.RoleLeader && m.LastLogIndex < committed && m.LastLogIndex <= before[i].LastLogIndex {
+			if v.reaches(i) && m.Role != client.RoleLeader && m.LastLogIndex < last && m.LastLogIndex <= before[i].LastLogIndex {
 				stuck = append(stuck, m.Name)
 			}
 		}
@@ -42,12 +45,18 @@ func (v *view) awaitProgress(ctx context.Context, c *client.Client) (stuck []str
 	}
 }
 
-// idleVoters returns how many of the voters that the leader reaches cannot help to commit.
-func (v view) idleVoters() (n int) {
+// idleVoters returns the voters that the leader reaches, but that cannot help to commit.
+func (v view) idleVoters() (names []string) {
 	for i, m := range v.Members {
 		if m.Voter && v.reaches(i) && (slices.Contains(v.stuck, m.Name) || v.own[i].Value.Resources.Failure != "") {
-			n++
+			names = append(names, m.Name)
 		}
 	}
-	return n
+	return names
+}
+
+// blocked reports whether the leader reaches a majority, but too few of those voters store entries.
+func (v view) blocked() bool {
+	q := v.quorum()
+	return q.Majority() && q.Reachable-len(v.idleVoters()) < q.Needed()
 }

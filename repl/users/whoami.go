@@ -1,10 +1,12 @@
 package users
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"time"
 
 	"kv/client"
@@ -20,7 +22,7 @@ var whoami = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		ca := f.Bool("ca", false, "print the certificate of the CA, for other programs")
 		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
-			c := env.Client.Credentials()
+			c := env.Client.SavedCredentials()
 			switch {
 			case c == nil:
 				return nil, client.ErrUnauthenticated.Withf("no credentials are in use")
@@ -28,11 +30,20 @@ var whoami = &command.Command{
 				return print.Raw(pki.EncodeCertificates(c.CAs...)), nil
 			}
 			// The file does not show a revocation. Other errors are ignored, so that this works while the cluster is down.
-			if _, err := env.Client.Members(ctx); errors.Is(err, client.ErrUnauthenticated) {
+			_, err := env.Client.Members(ctx)
+			if errors.Is(err, client.ErrUnauthenticated) {
 				return nil, err
 			}
+			var failure string
+			if err == nil {
+				if err := env.Client.Renew(ctx); err != nil {
+					failure = err.Error()
+				}
+			}
+			c = env.Client.SavedCredentials()
 			id := c.Identity()
-			return identity{string(id.Kind), id.Name, env.Client.Addresses()[0], c.Leaf().NotAfter, pki.IsRenewable(c.Leaf())}, nil
+			name := cmp.Or(strings.Join(pki.MembersOf(c.Leaf()), ","), id.Name)
+			return identity{string(id.Kind), name, env.Client.Addresses()[0], c.Leaf().NotAfter, pki.IsRenewable(c.Leaf()), failure}, nil
 		}
 	},
 }
@@ -44,11 +55,15 @@ type identity struct {
 	Address   string    `json:"address"`
 	Expires   time.Time `json:"expires"`
 	Renewable bool      `json:"renewable"`
+	Failure   string    `json:"renewal_failure,omitempty"`
 }
 
 // Text implements print.Texter.
 func (i identity) Text() string {
 	text := fmt.Sprintf("%s %s at %s, valid until %s", i.Kind, i.Name, i.Address, i.Expires.Local().Format("2 Jan 2006 15:04"))
+	if i.Failure != "" {
+		return text + " and not renewed: " + print.Visible(i.Failure)
+	}
 	if i.Renewable {
 		text += " and renewed with use"
 	}

@@ -36,6 +36,7 @@ type Config struct {
 	Events   *diag.Events
 	Counts   *server.Counts // of clients' requests
 
+	Now      func() time.Time
 	Started  time.Time
 	Joined   <-chan struct{} // closed when the node has a member
 	Stopping <-chan struct{} // closed when the node begins to stop

@@ -58,6 +58,7 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 		Self:            s.cfg.Self,
 		ClusterName:     cluster,
 		UptimeMs:        uint64(time.Since(s.cfg.Started).Milliseconds()),
+		NowMs:           s.cfg.Now().UnixMilli(),
 		Requests:        s.cfg.Counts.Message(),
 	}
 	m := s.cfg.Member()

@@ -41,7 +41,11 @@ func (d Dialer) Login(ctx context.Context, address, name string) (*pki.Credentia
 		return nil, kverr.ErrInternal.WithCause(err)
 	}
 	others := slices.DeleteFunc(resp.GetAddresses(), func(a string) bool { return a == address || a == "" })
-	return &pki.Credentials{Chain: []*x509.Certificate{leaf}, Key: key, CAs: []*x509.Certificate{ca}, Addresses: append([]string{address}, others...)}, nil
+	c := &pki.Credentials{Chain: []*x509.Certificate{leaf}, Key: key, CAs: []*x509.Certificate{ca}, Addresses: append([]string{address}, others...)}
+	if err := c.Verify(time.Now()); err != nil {
+		return nil, kverr.ErrUntrusted.Withf("cannot use the certificate from %s: %v", resp.GetHeader().GetMember(), err)
+	}
+	return c, nil
 }
 
 func adminToken(ctx context.Context, service kvv1.AuthClient, name string) (pki.Token, error) {

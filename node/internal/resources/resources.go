@@ -8,6 +8,7 @@ import (
 	"math"
 	"runtime/metrics"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -105,6 +106,9 @@ func (m *Monitor) Report(state fsm.Stats) *kvv1.Resources {
 		}
 		c := firstToExpire(path)
 		r.Certificate, r.CertificateIsCa, r.CertificateExpiry = c.Subject.String(), c.IsCA, c.NotAfter.Unix()
+		if err := keyring.Err(); err != nil {
+			r.CertificateFailure = strings.ToValidUTF8(err.Error(), "?") // it has paths
+		}
 	}
 	return r
 }

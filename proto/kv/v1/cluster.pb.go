@@ -257,7 +257,9 @@ type StatusResponse struct {
 	// Absent before kv 0.3.0, and while the node has no cluster.
 	Resources *Resources `protobuf:"bytes,26,opt,name=resources,proto3" json:"resources,omitempty"`
 	// Unix time of the last full backup that this member was told of; 0 for none.
-	LastBackupMs  int64 `protobuf:"varint,30,opt,name=last_backup_ms,json=lastBackupMs,proto3" json:"last_backup_ms,omitempty"`
+	LastBackupMs int64 `protobuf:"varint,30,opt,name=last_backup_ms,json=lastBackupMs,proto3" json:"last_backup_ms,omitempty"`
+	// Unix time by the member's clock; 0 before kv 0.4.0.
+	NowMs         int64 `protobuf:"varint,31,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -481,6 +483,13 @@ func (x *StatusResponse) GetLastBackupMs() int64 {
 	return 0
 }
 
+func (x *StatusResponse) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
 // Resources is what a member can run out of.
 type Resources struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -504,9 +513,11 @@ type Resources struct {
 	CertificateIsCa   bool   `protobuf:"varint,10,opt,name=certificate_is_ca,json=certificateIsCa,proto3" json:"certificate_is_ca,omitempty"`
 	CertificateExpiry int64  `protobuf:"varint,11,opt,name=certificate_expiry,json=certificateExpiry,proto3" json:"certificate_expiry,omitempty"`
 	// Why the member cannot store writes; empty if it can.
-	Failure       string `protobuf:"bytes,12,opt,name=failure,proto3" json:"failure,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Failure string `protobuf:"bytes,12,opt,name=failure,proto3" json:"failure,omitempty"`
+	// Why the member cannot renew, load or save its certificate; empty if it can.
+	CertificateFailure string `protobuf:"bytes,13,opt,name=certificate_failure,json=certificateFailure,proto3" json:"certificate_failure,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Resources) Reset() {
@@ -619,6 +630,13 @@ func (x *Resources) GetCertificateExpiry() int64 {
 func (x *Resources) GetFailure() string {
 	if x != nil {
 		return x.Failure
+	}
+	return ""
+}
+
+func (x *Resources) GetCertificateFailure() string {
+	if x != nil {
+		return x.CertificateFailure
 	}
 	return ""
 }
@@ -2381,7 +2399,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x13kv/v1/cluster.proto\x12\x05kv.v1\x1a\x11kv/v1/event.proto\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"K\n" +
 	"\rStatusRequest\x12\x17\n" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
-	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xf6\a\n" +
+	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\x8d\b\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2413,7 +2431,8 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x10protocol_version\x18\x18 \x01(\rR\x0fprotocolVersion\x12'\n" +
 	"\x0fcluster_version\x18\x19 \x01(\rR\x0eclusterVersion\x12.\n" +
 	"\tresources\x18\x1a \x01(\v2\x10.kv.v1.ResourcesR\tresources\x12$\n" +
-	"\x0elast_backup_ms\x18\x1e \x01(\x03R\flastBackupMs\"\xef\x03\n" +
+	"\x0elast_backup_ms\x18\x1e \x01(\x03R\flastBackupMs\x12\x15\n" +
+	"\x06now_ms\x18\x1f \x01(\x03R\x05nowMs\"\xa0\x04\n" +
 	"\tResources\x12+\n" +
 	"\x0fdisk_free_bytes\x18\x01 \x01(\x04H\x00R\rdiskFreeBytes\x88\x01\x01\x12*\n" +
 	"\x11disk_needed_bytes\x18\x02 \x01(\x04R\x0fdiskNeededBytes\x12!\n" +
@@ -2428,7 +2447,8 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x11certificate_is_ca\x18\n" +
 	" \x01(\bR\x0fcertificateIsCa\x12-\n" +
 	"\x12certificate_expiry\x18\v \x01(\x03R\x11certificateExpiry\x12\x18\n" +
-	"\afailure\x18\f \x01(\tR\afailureB\x12\n" +
+	"\afailure\x18\f \x01(\tR\afailure\x12/\n" +
+	"\x13certificate_failure\x18\r \x01(\tR\x12certificateFailureB\x12\n" +
 	"\x10_disk_free_bytes\"Y\n" +
 	"\x11UnreachableMember\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +

@@ -3,6 +3,7 @@ package target
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -38,6 +40,7 @@ type Cluster struct {
 	secure bool
 	access access
 	notice string
+	warn   io.Writer // nil for no warnings
 }
 
 // Dial returns a client for a person or a script.
@@ -61,7 +64,11 @@ func (c Cluster) Dial(options ...client.Option) (*client.Client, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = dialed.Renew(ctx) // the next command tries again
+	// The next command tries again. This one reports the errors of the cluster by itself.
+	if err := dialed.Renew(ctx); err != nil && !errors.As(err, new(*kverr.Error)) && c.warn != nil {
+		fmt.Fprintf(c.warn, "warning: the credentials expire on %s and were not renewed: %s\n",
+			dialed.SavedCredentials().Leaf().NotAfter.Local().Format("2 Jan 2006 15:04"), print.Visible(err.Error()))
+	}
 	return dialed, nil
 }
 

@@ -110,7 +110,7 @@ func (t Target) Choose(timeout time.Duration, warn io.Writer) (Cluster, error) {
 	if t.secret != "" && (t.Credentials != "" || t.hasTLSFiles() || t.etcd != (etcdAccess{})) {
 		return Cluster{}, command.Misuse("-secret excludes -credentials and the flags for etcd")
 	}
-	c := Cluster{Timeout: timeout, Target: t}
+	c := Cluster{Timeout: timeout, Target: t, warn: warn}
 	if name := t.contextName(warn); name != "" {
 		saved, err := findContext(name)
 		if err != nil {

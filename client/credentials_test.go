@@ -1,0 +1,44 @@
+package client
+
+import (
+	"crypto/x509"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/node/auth"
+	"kv/proto/pki"
+)
+
+func TestCheckRenewal(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	now, key := time.Now(), pki.NewKey()
+	ca, err := auth.NewCA("kv", now)
+	other, otherErr := auth.NewCA("kv", now)
+	if err != nil || otherErr != nil {
+		t.Fatal(err, otherErr)
+	}
+	issue := func(ca *auth.CA, user string, key any, at time.Duration) *x509.Certificate {
+		leaf, err := ca.Issue(auth.Subject{Identity: pki.Identity{Kind: pki.User, Name: user}, Key: key, Lifetime: 90 * day}, now.Add(at))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return leaf
+	}
+	old := &Credentials{Chain: []*x509.Certificate{issue(ca, "alice", key.Public(), -31*day)}, Key: key, CAs: []*x509.Certificate{ca.Certificate}}
+	for want, leaf := range map[string]*x509.Certificate{
+		"<nil>":                  issue(ca, "alice", key.Public(), time.Minute),
+		"not valid before":       issue(ca, "alice", key.Public(), 3*day),
+		"expires before the old": issue(ca, "alice", key.Public(), -32*day),
+		"expired on":             issue(ca, "alice", key.Public(), -91*day),
+		"another cluster":        issue(other, "alice", key.Public(), 0),
+		"for user/bob":           issue(ca, "bob", key.Public(), 0),
+		"another key":            issue(ca, "alice", pki.NewKey().Public(), 0),
+	} {
+		if err := checkRenewal(old, leaf); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got error %v, want %q", err, want)
+		}
+	}
+}

@@ -9,7 +9,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"kv/node/auth"
 	"kv/proto/pki"
 	"kv/repl/print"
 )
@@ -160,4 +162,26 @@ func TestOpenNodeStaysOnLoopback(t *testing.T) {
 	m.ready(t)
 	m.kill(t)
 	kv(t, m.environment(), "node", "-host", "0.0.0.0").expect(t, 1, "only on loopback")
+}
+
+func TestCommandWarnsOfAFailedRenewal(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	admin, file := newAccount(t), filepath.Join(t.TempDir(), "bob.pem")
+	n1 := admin.bootstrap(t)
+	admin.kv(t, "user add bob -admin -out", file).expect(t, 0)
+	bob, err := pki.ReadCredentials(file)
+	must(t, err)
+	data, err := os.ReadFile(filepath.Join(n1.dir, auth.CAFile))
+	must(t, err)
+	ca, err := auth.ParseCA(data)
+	must(t, err)
+	subject := auth.Subject{Identity: bob.Identity(), Key: bob.Key.Public(), Lifetime: 300 * day, Renewable: true}
+	bob.Chain[0], err = ca.Issue(subject, time.Now().Add(-101*day))
+	must(t, err)
+	must(t, bob.Write(file, time.Now()))
+	waitFor(t, "a renewal within its second", func() (bool, any) {
+		r := admin.kv(t, "put k v -credentials", file)
+		return r.code == 0 && strings.Contains(r.err, "were not renewed") && strings.Contains(r.err, "expires before the old one"), r
+	})
 }

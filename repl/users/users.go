@@ -50,7 +50,7 @@ var add = &command.Command{
 			})
 			switch {
 			case errors.Is(err, client.ErrExternalCA) && t.out == "":
-				return fmt.Sprintf("OK  %s needs a certificate with the URI kv:user/%[1]s from your CA", t.User), nil
+				return fmt.Sprintf("OK  %s needs a certificate with the URI kv:user/%[1]s from your CA, or with CN=%[1]s if the members run with -tls-cn-users", t.User), nil
 			case err != nil && added:
 				return nil, &command.PartialError{Err: err, Done: "The user was added, but has no credentials yet: see `help token`."}
 			}

@@ -150,7 +150,9 @@ func (b *saver) toFile(ctx context.Context, env *command.Env, name string) (any,
 func (b *saver) mayReplace(host *command.Host, name string) error {
 	now := b.saved
 	head, err := readHead(host, name)
-	if err != nil || head.ClusterID == now.ClusterID && b.revision != 0 {
+	// A script may use one file for several clusters or prefixes. A member that has just started may not know the name.
+	otherJob := head.Cluster != now.Cluster && now.Cluster != "" || head.Keys != now.Keys
+	if err != nil || otherJob || head.ClusterID == now.ClusterID && b.revision != 0 {
 		return nil
 	}
 	behind, same := now.Revision < head.Revision, now.ClusterID == head.ClusterID

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,19 @@ func matching(dir string, files []string, pattern string) (paths []string) {
 	return paths
 }
 
+// backupsOf returns those of the files that are full backups of a cluster. The highest revision comes first, whatever the
+// clock was; those of one revision keep their order.
+func backupsOf(host *command.Host, clusterID string, files []string) (own []string) {
+	revision := make(map[string]uint64)
+	for _, name := range files {
+		if head, err := readHead(host, name); err == nil && head.Full && head.ClusterID == clusterID {
+			own, revision[name] = append(own, name), head.Revision
+		}
+	}
+	slices.SortStableFunc(own, func(a, b string) int { return cmp.Compare(revision[b], revision[a]) })
+	return own
+}
+
 // toDir saves a new file, and reads it back. Only then it deletes the cluster's files beyond the newest keep; 0 keeps all.
 func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep uint64) (any, error) {
 	files, err := env.Host.EnsureDir(dir)
@@ -55,7 +69,8 @@ func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep ui
 	b.began = time.Now()
 	cluster := fileSafe(m.ClusterName) + "-" + fileSafe(m.ClusterID)
 	name := filepath.Join(dir, cluster+"-"+b.began.UTC().Format(stampLayout)+".kv")
-	own, namesakes := matching(dir, files, cluster), matching(dir, files, fileSafe(m.ClusterName)+`-\w+`)
+	own := backupsOf(env.Host, m.ClusterID, matching(dir, files, cluster))
+	namesakes := matching(dir, files, fileSafe(m.ClusterName)+`-\w+`)
 	err = env.Host.WriteFile(name, false, func(w io.Writer) error {
 		switch err := b.write(ctx, env, w, env.Screen); {
 		case err != nil:
@@ -86,14 +101,11 @@ func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep ui
 	return answer, err
 }
 
-// prune deletes older backups of the cluster except for the first keep. A file that only has the name of one stays. So does
-// the last backup that has keys: all keys may have been deleted by mistake.
+// prune deletes older backups of the cluster except for the first keep. The last backup that has keys stays:
+// all keys may have been deleted by mistake.
 func (b *saver) prune(host *command.Host, older []string, keep uint64) (deleted uint64, _ error) {
 	hasKeys := b.saved.Count > 0
 	for _, name := range older {
-		if head, err := readHead(host, name); err != nil || !head.Full || head.ClusterID != b.saved.ClusterID {
-			continue
-		}
 		needed := false
 		if !hasKeys {
 			s, _ := verifyFile(host, name) // a damaged one has no keys

@@ -59,6 +59,14 @@ func TestBackupDirectory(t *testing.T) {
 		foreign := save(other)
 		expect(notes, third, fourth, foreign)
 
+		ahead := strings.Replace(fourth, "-2000", "-2999", 1) // as if the clock had been wrong then
+		if err := os.Rename(fourth, ahead); err != nil {
+			t.Fatal(err)
+		}
+		must(t, s, "put a 3")
+		third, fourth = save(s), save(s)
+		expect(notes, third, fourth, foreign)
+
 		must(t, s, "delete a; delete b")
 		save(s)
 		sixth, seventh := save(s), save(s)
@@ -82,5 +90,13 @@ func TestGoodBackupIsNotReplaced(t *testing.T) {
 		}
 		must(t, old, "backup -force -rev 3 "+name)
 		must(t, wiped, "restore -y "+name+"; backup -force "+name)
+		must(t, wiped, "delete a; delete b; backup -force "+name) // on purpose
+		must(t, old, "backup -force "+name+" other/")
+
+		prod, _ := os.ReadFile("testdata/other.kv")
+		if err := os.WriteFile(name, prod, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		must(t, old, "backup -from x -force "+name) // a cluster with another name
 	})
 }

@@ -15,8 +15,8 @@ import (
 // auditMessage is the message of every audit record in the node's log.
 const auditMessage = "audit"
 
-// Audit logs the end of a call if it was refused, or if it changes users, members or the history. req is nil if
-// the request was not read. It logs no keys, values or secrets. A nil Guard logs nothing.
+// Audit logs the end of a call if it was refused, changes users, members or the history, or belongs to a full backup.
+// req is nil if the request was not read. It logs no keys, values or secrets. A nil Guard logs nothing.
 func (g *Guard) Audit(ctx context.Context, req any, err error) {
 	if g == nil {
 		return
@@ -64,6 +64,10 @@ func actionOf(req any) []any {
 		return []any{"action", "compact", "revision", r.GetRevision()}
 	case *kvv1.SnapshotRequest:
 		return []any{"action", "snapshot"}
+	case *kvv1.BackupRequest:
+		return []any{"action", "full backup"}
+	case *kvv1.RecordBackupRequest:
+		return []any{"action", "record backup"}
 	default:
 		return nil
 	}

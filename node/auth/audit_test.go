@@ -39,7 +39,7 @@ func TestAudit(t *testing.T) {
 				"add user": &kvv1.AddUserRequest{Name: "bob"}, "set grants": &kvv1.SetGrantsRequest{Name: "bob"},
 				"remove user": &kvv1.RemoveUserRequest{Name: "bob"}, "create join token": new(kvv1.CreateTokenRequest),
 				"remove member": &kvv1.RemoveMemberRequest{Name: "n9"}, "transfer leadership": &kvv1.TransferLeadershipRequest{Name: "n9"},
-				"compact": &kvv1.CompactRequest{Revision: 1},
+				"compact": &kvv1.CompactRequest{Revision: 1}, "full backup": new(kvv1.BackupRequest), "record backup": new(kvv1.RecordBackupRequest),
 			} {
 				if _ = root.err(req); len(c.log.lines("msg=audit", action, "caller=user/root")) == 0 {
 					t.Errorf("no record of %q", action)

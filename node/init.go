@@ -89,6 +89,8 @@ type Initialized struct {
 	Address string
 	// Founded is false if the cluster existed.
 	Founded bool
+	// OtherCA is true if the secret has another CA than the cluster of Init.From had, so that no old credentials work.
+	OtherCA bool
 
 	dialer peers.Dialer
 }
@@ -115,7 +117,19 @@ func (i Init) Run(ctx context.Context) (_ *Initialized, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Initialized{ClusterID: r.ID, ClusterName: r.Name, Address: r.Address, Founded: r.Founded, dialer: run.Dialer}, nil
+	return &Initialized{
+		ClusterID: r.ID, ClusterName: r.Name, Address: r.Address, Founded: r.Founded,
+		OtherCA: hasOtherCA(run.Secret, r.SavedCA), dialer: run.Dialer,
+	}, nil
+}
+
+// hasOtherCA reports whether a secret has a CA, and a fingerprint is that of another one.
+func hasOtherCA(s *secret.Secret, fingerprint string) bool {
+	if s == nil || fingerprint == "" {
+		return false
+	}
+	ca, err := auth.ParseCA(s.CA) // it has none with an external CA
+	return err == nil && pki.Fingerprint(ca.Certificate.PublicKey) != fingerprint
 }
 
 // Login returns new credentials for an admin, and adds that user if necessary. Errors: ErrNotSecured, ErrExternalCA,

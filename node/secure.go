@@ -12,6 +12,7 @@ import (
 	"kv/node/internal/membership"
 	"kv/node/storage"
 	"kv/proto/kverr"
+	"kv/proto/pki"
 )
 
 // secured decides whether the node belongs to a secured cluster, or will. exposed says that it listens beyond loopback.
@@ -134,6 +135,14 @@ func (n *Node) keyring() *auth.Keyring {
 		return nil
 	}
 	return n.guard.Keyring
+}
+
+// caFingerprint returns the fingerprint of the key of a member's CA, "" in an open cluster.
+func (n *Node) caFingerprint() string {
+	if n.guard == nil {
+		return ""
+	}
+	return pki.Fingerprint(n.keyring().Credentials().CAs[0].PublicKey)
 }
 
 // createCA creates the CA of a new cluster, if that needs one.

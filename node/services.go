@@ -41,7 +41,7 @@ func (n *Node) newServer() {
 		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: func() (any, error) { return n.cluster, nil }},
 		{Desc: &kvv1.Auth_ServiceDesc, Implementation: n.authService},
 		{Desc: &kvv1.Backups_ServiceDesc, Implementation: ofMember(func(m *member) any {
-			return backups.Service{Replica: m.replica, Last: n.lastBackup}
+			return backups.Service{Replica: m.replica, Last: n.lastBackup, CA: n.caFingerprint()}
 		})},
 		{Desc: &kvv1.Peers_ServiceDesc, Implementation: func() (any, error) { return peerService, nil }},
 	}, connlimit.Limits{})

@@ -38,7 +38,8 @@ import (
 //	{"keys":1,"leased":1,"users":1,"leases":1}
 //	{"sha256":"0d…"}
 //
-// An admin has "admin":true, and a lease that ends with its key "ephemeral":true.
+// An admin has "admin":true, and a lease that ends with its key "ephemeral":true. The header of a secured cluster
+// has "ca", the fingerprint of its CA's key.
 
 // The formats.
 const (
@@ -70,7 +71,7 @@ func (w *writer) beforeKeys(h Head, state *kvv1.BackupPart) {
 	}
 }
 
-func (w *writer) head(h Head, limits *kvv1.BackupHead) {
+func (w *writer) head(h Head, full *kvv1.BackupHead) {
 	w.begin()
 	if h.Full {
 		w.number("kv_backup", formatFull)
@@ -91,10 +92,13 @@ func (w *writer) head(h Head, limits *kvv1.BackupHead) {
 		w.data("stale_at", h.StaleAt)
 	}
 	if h.Full {
-		w.number("quota_bytes", limits.GetQuotaBytes())
-		w.number("history_changes", limits.GetHistoryLimits().GetChanges())
-		w.number("history_bytes", limits.GetHistoryLimits().GetBytes())
-		w.number("history_age_ms", limits.GetHistoryLimits().GetAgeMs())
+		w.number("quota_bytes", full.GetQuotaBytes())
+		w.number("history_changes", full.GetHistoryLimits().GetChanges())
+		w.number("history_bytes", full.GetHistoryLimits().GetBytes())
+		w.number("history_age_ms", full.GetHistoryLimits().GetAgeMs())
+	}
+	if ca := full.GetCa(); ca != "" {
+		w.data("ca", ca)
 	}
 	w.end()
 }

@@ -176,6 +176,7 @@ type headLine struct {
 	HistoryChanges uint64 `json:"history_changes"`
 	HistoryBytes   uint64 `json:"history_bytes"`
 	HistoryAge     uint64 `json:"history_age_ms"`
+	CA             string `json:"ca"`
 }
 
 func (r *Reader) readHead() error {
@@ -212,7 +213,9 @@ func (r *Reader) readHead() error {
 		return r.damaged("is not a valid header")
 	}
 	history := &kvv1.HistoryLimits{Changes: h.HistoryChanges, Bytes: h.HistoryBytes, AgeMs: h.HistoryAge}
-	head := &kvv1.BackupHead{Revision: h.Revision, QuotaBytes: h.QuotaBytes, HistoryLimits: history, ClusterId: h.ClusterID, TimeMs: h.Time.UnixMilli()}
+	head := &kvv1.BackupHead{
+		Revision: h.Revision, QuotaBytes: h.QuotaBytes, HistoryLimits: history, ClusterId: h.ClusterID, TimeMs: h.Time.UnixMilli(), Ca: h.CA,
+	}
 	r.summary.Full, r.full = true, &fullState{head: head, used: make(map[uint64]bool)}
 	return nil
 }

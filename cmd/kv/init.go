@@ -38,38 +38,45 @@ func (s streams) init() *command.Command {
 				if command.Given(f, "from") {
 					return s.initializeFrom(ctx, run, timeout, *from)
 				}
-				return s.initialize(ctx, run, timeout)
+				cluster, err := s.initialize(ctx, run, timeout)
+				if err != nil {
+					return nil, err
+				}
+				return initialized(ctx, run, cluster), nil
 			}
 		},
 	}
 }
 
-// initialize runs `kv init`.
-func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Duration) (any, error) {
+// initialize runs `kv init` until the cluster serves clients.
+func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Duration) (*node.Initialized, error) {
 	running, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	run.Waiting = func(why error) { fmt.Fprintln(s.err, "waiting:", why) }
 	cluster, err := run.Run(running)
 	if err != nil && running.Err() != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("no cluster serves clients after %s: %v", timeout, err)
-	} else if err != nil {
-		return nil, err
 	}
+	return cluster, err
+}
+
+// initialized logs the user in, and returns the answer of `kv init`.
+func initialized(ctx context.Context, run node.Init, cluster *node.Initialized) string {
 	done := fmt.Sprintf("OK  cluster %s exists already, and serves clients.\n", syntax.Quote(cluster.ClusterName))
 	if cluster.Founded || run.From != nil {
 		done = fmt.Sprintf("OK  created cluster %s.\n", syntax.Quote(cluster.ClusterName))
 	}
 	shell := "Open a shell with: kv repl " + print.ShellAddress(cluster.Address)
 	if run.SecretFile == "" {
-		return done + shell, nil
+		return done + shell
 	}
 	switch file, err := logInAsAdmin(ctx, cluster); {
 	case errors.Is(err, kverr.ErrExternalCA):
-		return done + "To act as an admin, pass -credentials with member.pem from the data directory of a member.", nil
+		return done + "To act as an admin, pass -credentials with member.pem from the data directory of a member."
 	case err != nil: // the cluster runs, which is all that a job asks for
-		return done + fmt.Sprintf("You are not logged in: %v. To log in, run `kv init ADDRESS -secret FILE` with a home directory.", err), nil
+		return done + fmt.Sprintf("You are not logged in: %v. To log in, run `kv init ADDRESS -secret FILE` with a home directory.", err)
 	default:
-		return done + fmt.Sprintf("You are logged in as %s. The credentials are in %s\n", firstAdmin, file) + shell, nil
+		return done + fmt.Sprintf("You are logged in as %s. The credentials are in %s\n", firstAdmin, file) + shell
 	}
 }
 

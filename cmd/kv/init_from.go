@@ -39,20 +39,24 @@ func (s streams) initializeFrom(ctx context.Context, run node.Init, timeout time
 			r.Parts()(yield)
 		}
 	}
-	result, err := s.initialize(ctx, run, timeout)
-	if err == nil {
-		s.noteRestored(b, run.SecretFile != "")
+	cluster, err := s.initialize(ctx, run, timeout)
+	if err != nil {
+		return nil, err
 	}
-	return result, err
+	s.noteRestored(b, run.SecretFile != "", cluster.OtherCA)
+	return initialized(ctx, run, cluster), nil
 }
 
 // noteRestored says what a restored cluster has, and what its operator must still do.
-func (s streams) noteRestored(b backup.Summary, secured bool) {
+func (s streams) noteRestored(b backup.Summary, secured, otherCA bool) {
 	fmt.Fprintf(s.err, "Restored %s, %s and %s, as cluster %s had them at %s.\n",
 		print.Count(b.Count, "key"), print.Count(b.Leases, "lease"), print.Count(b.Users, "user"), syntax.Quote(b.Cluster), b.Time.Format(time.RFC3339))
 	switch {
+	case otherCA:
+		fmt.Fprintln(s.err, "warning: this secret has another CA than the saved cluster, so no old credentials work. "+
+			"Empty the nodes and begin again with the old secret or, if that is lost, give each user a new `kv token`.")
 	case b.Users > 0 && secured:
-		fmt.Fprintln(s.err, "warning: users who were removed since then are back; check `kv user list`. Their credentials work if the CA is the old one.")
+		fmt.Fprintln(s.err, "warning: users who were removed since then are back, with their credentials; check `kv user list`.")
 	case b.Users > 0:
 		fmt.Fprintln(s.err, "warning: this cluster is open, so the users' grants protect nothing.")
 	}

@@ -37,4 +37,13 @@ func TestInitFrom(t *testing.T) {
 	kv(t, env, "init", m.address(), "-from", files[0]).expect(t, 0, "Restored 1 key, 1 lease and 1 user", "are back")
 	kv(t, env, "get", "b/lock", "-credentials", user).expect(t, 0, "held")
 	kv(t, env, "health").expect(t, 0, "the last full one")
+	kv(t, env, "whoami").expect(t, 1, "$KV_SECRET_FILE")
+
+	m.kill(t)
+	must(t, os.RemoveAll(m.dir))
+	must(t, os.Remove(secret))
+	kv(t, env, "get", "b/lock").expect(t, 1, "$KV_SECRET_FILE: read the secret")
+	must(t, os.WriteFile(secret, []byte(call(t, "", "secret").out), 0o400))
+	m.start(t, env, m.flags()...)
+	kv(t, env, "init", m.address(), "-from", files[0]).expect(t, 0, "another CA")
 }

@@ -10,13 +10,13 @@ import (
 const leasesPerPart = 10_000
 
 // Backup returns the revision, and what a full backup has beside the keys of that revision. The parts are of the
-// state at the time of the call. They keep no keys in memory, and must not be modified.
-func (m *Machine) Backup() (revision uint64, parts iter.Seq[*kvv1.BackupPart]) {
+// state at the time of the call. They keep no keys in memory, and must not be modified. ca goes into the head.
+func (m *Machine) Backup(ca string) (revision uint64, parts iter.Seq[*kvv1.BackupPart]) {
 	m.mu.Lock() // a copy changes the tree
 	s, leases := m.state.summary, m.state.leases.byID.Copy()
 	m.mu.Unlock()
 	return s.revision, func(yield func(*kvv1.BackupPart) bool) {
-		head := &kvv1.BackupHead{Revision: s.revision, QuotaBytes: s.quota, HistoryLimits: s.historyLimits.Message()}
+		head := &kvv1.BackupHead{Revision: s.revision, QuotaBytes: s.quota, HistoryLimits: s.historyLimits.Message(), Ca: ca}
 		if !yield(&kvv1.BackupPart{Head: head}) {
 			return
 		}

@@ -25,7 +25,7 @@ var whoami = &command.Command{
 			c := env.Client.SavedCredentials()
 			switch {
 			case c == nil:
-				return nil, client.ErrUnauthenticated.Withf("no credentials are in use")
+				return nil, noCredentials(ctx, env.Client)
 			case *ca:
 				return print.Raw(pki.EncodeCertificates(c.CAs...)), nil
 			}
@@ -46,6 +46,14 @@ var whoami = &command.Command{
 			return identity{string(id.Kind), name, env.Client.Addresses()[0], c.Leaf().NotAfter, pki.IsRenewable(c.Leaf()), failure}, nil
 		}
 	},
+}
+
+// noCredentials returns the error for a client without a credentials file, which the cluster may know nevertheless.
+func noCredentials(ctx context.Context, c *client.Client) error {
+	if _, err := c.Users(ctx); err == nil {
+		return errors.New("no credentials file is in use: the cluster knows you by -secret or $KV_SECRET_FILE, which make you an admin, or by -cert")
+	}
+	return client.ErrUnauthenticated.Withf("no credentials are in use")
 }
 
 // identity is the answer to `whoami`.

@@ -24,6 +24,8 @@ import (
 type Service struct {
 	Replica *replica.Replica
 	Last    *Record
+	// CA is the fingerprint of the key of the cluster's CA, "" in an open cluster.
+	CA string
 }
 
 var _ kvv1.BackupsServer = Service{}
@@ -33,7 +35,7 @@ func (s Service) Backup(_ *kvv1.BackupRequest, to grpc.ServerStreamingServer[kvv
 	if err := s.Replica.Consensus.AwaitReadIndex(to.Context()); err != nil {
 		return err
 	}
-	revision, parts := s.Replica.Machine.Backup()
+	revision, parts := s.Replica.Machine.Backup(s.CA)
 	header := s.Replica.Header(revision)
 	for part := range parts {
 		if err := to.Send(&kvv1.BackupResponse{Header: header, Part: part}); err != nil {

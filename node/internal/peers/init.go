@@ -46,6 +46,8 @@ type Result struct {
 	Address string
 	// Founded is false if it existed, or if the answer to the request that founded it was lost.
 	Founded bool
+	// SavedCA is the CA in the head of Init.From.
+	SavedCA string
 }
 
 // Run founds the cluster unless there is one, and returns when it serves clients at one of the addresses. If ctx ends first, it
@@ -102,7 +104,7 @@ func (i *Init) attempt(ctx context.Context, address string) (Result, error) {
 	notReady := kverr.ErrWaiting.Withf("%s: %s", address, node.GetNotReady())
 	switch i.exists = i.exists || node.GetClusterId() != ""; {
 	case node.GetNotReady() == "":
-		return Result{ID: node.GetClusterId(), Name: node.GetClusterName(), Address: address, Founded: i.founded}, nil
+		return Result{ID: node.GetClusterId(), Name: node.GetClusterName(), Address: address, Founded: i.founded, SavedCA: i.head.GetCa()}, nil
 	case i.exists:
 		return Result{}, notReady
 	case len(node.GetPeers()) == 0:

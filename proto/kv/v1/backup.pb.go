@@ -188,8 +188,10 @@ type BackupHead struct {
 	QuotaBytes    uint64                 `protobuf:"varint,2,opt,name=quota_bytes,json=quotaBytes,proto3" json:"quota_bytes,omitempty"`
 	HistoryLimits *HistoryLimits         `protobuf:"bytes,3,opt,name=history_limits,json=historyLimits,proto3" json:"history_limits,omitempty"`
 	// The cluster that was saved, and the Unix time. Only a backup from a file has them.
-	ClusterId     string `protobuf:"bytes,4,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	TimeMs        int64  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	ClusterId string `protobuf:"bytes,4,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	TimeMs    int64  `protobuf:"varint,5,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
+	// The fingerprint of the key of the cluster's CA; "" for an open cluster.
+	Ca            string `protobuf:"bytes,6,opt,name=ca,proto3" json:"ca,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -257,6 +259,13 @@ func (x *BackupHead) GetTimeMs() int64 {
 		return x.TimeMs
 	}
 	return 0
+}
+
+func (x *BackupHead) GetCa() string {
+	if x != nil {
+		return x.Ca
+	}
+	return ""
 }
 
 type BackupLease struct {
@@ -423,7 +432,7 @@ const file_kv_v1_backup_proto_rawDesc = "" +
 	"\x04head\x18\x01 \x01(\v2\x11.kv.v1.BackupHeadR\x04head\x12!\n" +
 	"\x05users\x18\x02 \x03(\v2\v.kv.v1.UserR\x05users\x12*\n" +
 	"\x06leases\x18\x03 \x03(\v2\x12.kv.v1.BackupLeaseR\x06leases\x12!\n" +
-	"\x03kvs\x18\x04 \x03(\v2\x0f.kv.v1.KeyValueR\x03kvs\"\xbe\x01\n" +
+	"\x03kvs\x18\x04 \x03(\v2\x0f.kv.v1.KeyValueR\x03kvs\"\xce\x01\n" +
 	"\n" +
 	"BackupHead\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x1f\n" +
@@ -432,7 +441,8 @@ const file_kv_v1_backup_proto_rawDesc = "" +
 	"\x0ehistory_limits\x18\x03 \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x04 \x01(\tR\tclusterId\x12\x17\n" +
-	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\"n\n" +
+	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\x12\x0e\n" +
+	"\x02ca\x18\x06 \x01(\tR\x02ca\"n\n" +
 	"\vBackupLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +

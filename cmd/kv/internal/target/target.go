@@ -89,6 +89,9 @@ func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) 
 	case c.secret != "":
 		var config *tls.Config
 		config, err = node.SecretTLS(c.secret)
+		if err != nil && c.Target.secret == "" {
+			err = fmt.Errorf("$KV_SECRET_FILE: %w", err)
+		}
 		c.options = []client.Option{client.WithCredentials(""), client.WithTLS(config)}
 	case c.Credentials != "":
 		c.options = []client.Option{client.WithCredentials(c.Credentials)}

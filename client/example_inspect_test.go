@@ -132,6 +132,21 @@ func ExampleClient_Changed() {
 	// Output: true
 }
 
+// Package backup makes a file of this state and of the keys at its revision. A program records it once that file is safe.
+func ExampleClient_BackupState() {
+	c, ctx, done := exampleClient()
+	defer done()
+	h, state, err := c.BackupState(ctx)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(state.GetHead().GetRevision() == h.Revision, len(state.GetUsers()))
+	if err := c.RecordBackup(ctx); err != nil {
+		log.Fatal(err)
+	}
+	// Output: true 0
+}
+
 // An example shows each call in use.
 func TestEveryCallHasAnExample(t *testing.T) {
 	t.Parallel()

@@ -37,6 +37,7 @@ type nodeFlags struct {
 	pprofAddr           string
 	stopTimeout         time.Duration
 	links               []string // variables that are ignored; see serviceLink
+	overridden          []string // variables that are ignored, because the flags choose another way to start
 
 	opened  atomic.Pointer[node.Node] // nil while the data is loaded
 	removal atomic.Pointer[error]     // see waitsAfter
@@ -155,6 +156,10 @@ func (n *nodeFlags) readEnvironment(f *flag.FlagSet) error {
 			n.links = append(n.links, variable)
 			continue
 		}
+		if (name == "peers" || name == "secret") && (given["bootstrap"] || given["join"] || given["token"]) {
+			n.overridden = append(n.overridden, variable)
+			continue
+		}
 		if err := f.Set(name, value); err != nil {
 			return command.Misuse("invalid value %q in $%s: %v", value, variable, err)
 		}
@@ -245,6 +250,9 @@ func (n *nodeFlags) startLog() (log *slog.Logger, flush func()) {
 	errs.report = func(lines int) { log.Warn("dropped log lines, because standard error was not read", "lines", lines) }
 	for _, variable := range n.links {
 		log.Info("ignoring $"+variable+": it is the address of a Kubernetes Service, not a port", "value", os.Getenv(variable))
+	}
+	for _, variable := range n.overridden {
+		log.Warn("ignoring $" + variable + ": -bootstrap, -join and -token override it")
 	}
 	return log, func() {
 		out.flush()

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -59,6 +60,21 @@ func TestPeers(t *testing.T) {
 	kv(t, n2.environment(), "node").expect(t, 1, "was removed")
 	_, err := os.Stat(filepath.Join(n2.dir, "REMOVED"))
 	must(t, err)
+}
+
+// A script may have variables of these names for a purpose of its own.
+func TestFlagsOverridePeers(t *testing.T) {
+	t.Setenv("KV_PEERS", "db1,db2")
+	t.Setenv("KV_SECRET_FILE", "kv.secret")
+	for line, peers := range map[string]int{"-node-id n1": 2, "-bootstrap": 0, "-join db1": 0} {
+		n, f := new(nodeFlags), flag.NewFlagSet("node", flag.ContinueOnError)
+		n.define(f)
+		must(t, f.Parse(strings.Fields(line)))
+		must(t, n.readEnvironment(f))
+		if len(n.cfg.Peers) != peers || (n.cfg.SecretFile != "") != (peers > 0) {
+			t.Errorf("%s: peers %q, secret %q", line, n.cfg.Peers, n.cfg.SecretFile)
+		}
+	}
 }
 
 // The node is held up in reading a file, which is a pipe.

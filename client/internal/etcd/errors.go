@@ -22,6 +22,7 @@ type failure struct {
 const (
 	loginAdvice = "Give -user NAME:PASSWORD, or set ETCDCTL_USER."
 	sizeAdvice  = "etcd's --max-request-bytes sets the limit, by default 1.5 MiB."
+	spaceAdvice = "To free space, `delete` keys without a condition and `compact`, then run `etcdctl defrag` and `etcdctl alarm disarm`."
 )
 
 // failures has the errors that have a counterpart. All others have an unknown outcome, unless their code rules that out.
@@ -48,7 +49,7 @@ var failures = []failure{
 	{rpctypes.ErrGRPCTimeout, kverr.ErrTimeout.Withf("the request timed out in etcd"), ""},
 	{rpctypes.ErrGRPCStopped, kverr.ErrShutdown, ""},
 	// A member that finds its database too large only when it applies a write keeps the write, and reports this error.
-	{rpctypes.ErrGRPCNoSpace, kverr.ErrQuota.WithOutcome(kverr.Unknown), "See `health`."},
+	{rpctypes.ErrGRPCNoSpace, kverr.ErrQuota.WithOutcome(kverr.Unknown), spaceAdvice},
 	{rpctypes.ErrGRPCPermissionDenied, kverr.ErrPermissionDenied, "`etcdctl user get NAME --detail` shows the permissions of a user."},
 	{rpctypes.ErrGRPCUserEmpty, kverr.ErrUnauthenticated.Withf("etcd requires a user"), loginAdvice},
 	{rpctypes.ErrGRPCAuthFailed, kverr.ErrUnauthenticated.Withf("etcd refuses the user or the password"), loginAdvice},

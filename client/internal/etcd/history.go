@@ -3,10 +3,10 @@ package etcd
 import (
 	"context"
 	"slices"
-	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/errgroup"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -16,13 +16,14 @@ import (
 // releases lose the deletions. So in our terms the history begins at C+1.
 
 const (
-	// mostReplayed bounds the revisions in which a history looks for deletions. etcd reads all changes of all keys in
-	// them, while its writes wait.
-	mostReplayed = 100_000
-	// replayPoll is how often a replay asks whether it is complete.
-	replayPoll = 50 * time.Millisecond
-	// replaySilence ends a replay if the server's answer to that cannot be trusted. etcd replays every 100 ms.
-	replaySilence = time.Second
+	// firstChange is the revision of the first write to a store.
+	firstChange = 2
+	// mostSearched bounds the revisions in which a history looks for deletions.
+	mostSearched = 100_000
+	// mostProbes is how many reads etcd allows in a transaction by default.
+	mostProbes = 128
+	// probesInFlight is the number of concurrent requests of a search, which hides the latency of the network.
+	probesInFlight = 8
 )
 
 func (s server) compact(ctx context.Context, r *kvv1.CompactRequest) (*kvv1.CompactResponse, error) {
@@ -83,7 +84,7 @@ func (s server) oldest(ctx context.Context, key []byte) (int64, error) {
 }
 
 // history reads each version of a key at the revision before the next one. A revision at which the key is absent says
-// nothing about earlier ones, so from there it replays the changes.
+// nothing about earlier ones, so from there it searches for the last one that has it.
 func (s server) history(ctx context.Context, r *kvv1.HistoryRequest, send sender) error {
 	stale := isStale(r.Consistency)
 	resp, err := s.read(ctx, &pb.RangeRequest{Key: r.Key, Serializable: stale})
@@ -96,30 +97,28 @@ func (s server) history(ctx context.Context, r *kvv1.HistoryRequest, send sender
 		return err
 	}
 	at := signed(h.Revision)
-	replayFrom := max(oldest, at-mostReplayed+1)
-	page := func(changes []*kvv1.Change, more bool) error {
-		return send(&kvv1.HistoryResponse{Header: h, Changes: changes, OldestRevision: uint64(replayFrom), More: more, Freshness: unknownAge(stale)})
+	searchFrom := max(oldest, at-mostSearched+1)
+	page := func(more bool, changes ...*kvv1.Change) error {
+		return send(&kvv1.HistoryResponse{Header: h, Changes: changes, OldestRevision: uint64(searchFrom), More: more, Freshness: unknownAge(stale)})
 	}
-	if err := page(nil, false); err != nil {
+	if err := page(false); err != nil {
 		return err
 	}
-	for sent := uint64(0); ; {
-		var changes []*kvv1.Change
-		switch kv := first(resp.Kvs); {
-		case kv != nil:
-			changes, at = []*kvv1.Change{{Kind: kvv1.Change_KIND_PUT, Kv: kv}}, signed(kv.ModRevision)-1
-		case at < max(replayFrom, 2): // the first change is at revision 2
-			return nil
-		default:
-			if changes, err = s.replay(ctx, r.Key, replayFrom, at, r.Limit); err != nil {
+	search := search{server: s, key: r.Key, lowest: max(searchFrom-1, firstChange), perRequest: mostProbes}
+	for sent := uint64(0); ; sent++ {
+		c := &kvv1.Change{Kind: kvv1.Change_KIND_PUT, Kv: first(resp.Kvs)}
+		if c.Kv == nil {
+			present, err := search.lastBefore(ctx, at, func() error { return page(false) })
+			if err != nil || present == 0 {
 				return err
 			}
-			at = replayFrom - 1
+			c.Kind, c.Kv = kvv1.Change_KIND_DELETE, &kvv1.KeyValue{Key: r.Key, ModRevision: uint64(present + 1)}
 		}
-		if sent += uint64(len(changes)); r.Limit > 0 && sent > r.Limit {
-			return page(changes[:uint64(len(changes))-(sent-r.Limit)], true)
+		if r.Limit > 0 && sent == r.Limit {
+			return page(true)
 		}
-		if err := page(changes, false); err != nil || at < max(oldest-1, 2) {
+		at = signed(c.Kv.ModRevision) - 1
+		if err := page(false, c); err != nil || at < max(oldest-1, firstChange) {
 			return err
 		}
 		if resp, err = s.read(ctx, &pb.RangeRequest{Key: r.Key, Revision: at, Serializable: true}); err != nil {
@@ -128,37 +127,66 @@ func (s server) history(ctx context.Context, r *kvv1.HistoryRequest, send sender
 	}
 }
 
-// replay returns the changes of a key between two revisions, newest first. With a limit it returns one more at most.
-func (s server) replay(ctx context.Context, key []byte, from, to int64, limit uint64) (changes []*kvv1.Change, err error) {
-	w, err := s.openWatch(ctx, &pb.WatchCreateRequest{Key: key, StartRevision: from})
-	if err != nil {
-		return nil, err
-	}
-	defer w.close()
-	defer func() { slices.Reverse(changes) }()
-	for poll, heard := time.Tick(replayPoll), time.Now(); ; {
-		select {
-		case <-poll:
-			w.askProgress()
-			if !w.exact && time.Since(heard) > replaySilence {
-				return changes, nil
-			}
-		case resp, ok := <-w.responses:
-			if !ok {
-				return nil, w.err
-			} else if err := ended(resp, from); err != nil {
-				return nil, err
-			} else if len(resp.Events) == 0 && resp.GetHeader().GetRevision() >= to && w.exact {
-				return changes, nil
-			}
-			for _, e := range resp.Events {
-				if heard = time.Now(); e.GetKv().GetModRevision() > to {
-					return changes, nil
-				}
-				if changes = append(changes, change(e)); limit > 0 && uint64(len(changes))-1 > limit {
-					changes = changes[1:]
-				}
-			}
+// search asks for one key at one revision after the other, which etcd answers from its index. A watch from an old
+// revision would need fewer requests, but etcd serves it by loading all changes of all keys while its writes wait.
+type search struct {
+	server
+	key        []byte
+	lowest     int64 // revision to ask for
+	perRequest int64 // revisions
+}
+
+// lastBefore returns the last revision before another at which the key exists, or 0. It calls progress between rounds.
+func (s *search) lastBefore(ctx context.Context, absent int64, progress func() error) (int64, error) {
+	for absent > s.lowest {
+		var round errgroup.Group
+		found, next := make([]int64, probesInFlight), absent
+		for i := 0; i < probesInFlight && next > s.lowest; i++ {
+			from, to := max(next-s.perRequest, s.lowest), next
+			round.Go(func() (err error) {
+				found[i], err = s.probe(ctx, from, to)
+				return err
+			})
+			next = from
+		}
+		switch err := round.Wait(); {
+		case s.perRequest > 1 && (is(err, rpctypes.ErrGRPCTooManyOps) || is(err, rpctypes.ErrGRPCRequestTooLarge)):
+			s.perRequest /= 2
+		case s.perRequest > 1 && is(err, rpctypes.ErrGRPCNoSpace): // a full etcd 3.4 refuses every transaction
+			s.perRequest = 1
+		case err != nil || slices.Max(found) > 0:
+			return slices.Max(found), err
+		default:
+			absent = next
+		}
+		if err := progress(); err != nil {
+			return 0, err
 		}
 	}
+	return 0, nil
+}
+
+// probe returns the last revision r with from <= r < to at which the key exists, or 0. It makes one request.
+func (s *search) probe(ctx context.Context, from, to int64) (int64, error) {
+	at := func(revision int64) *pb.RangeRequest {
+		return &pb.RangeRequest{Key: s.key, Revision: revision, CountOnly: true, Serializable: true}
+	}
+	if to == from+1 {
+		resp, err := s.rangeOf(ctx, at(from))
+		if resp.GetCount() == 0 {
+			return 0, err
+		}
+		return from, nil
+	}
+	txn := new(pb.TxnRequest) // with only such reads, it does not go through the log
+	for revision := from; revision < to; revision++ {
+		txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: at(revision)}})
+	}
+	resp, err := callLocal(ctx, s.server, s.kv().Txn, txn)
+	for i, answer := range slices.Backward(resp.GetResponses()) {
+		if answer.GetResponseRange().GetCount() > 0 {
+			return from + int64(i), nil
+		}
+	}
+	return 0, err
 }

@@ -31,7 +31,7 @@ func (s server) txn(ctx context.Context, r *kvv1.TxnRequest) (*kvv1.TxnResponse,
 		}
 		put.Lease = int64(lease.Lease)
 	}
-	resp, err := call(ctx, s, s.kv().Txn, req)
+	resp, err := s.commit(ctx, req)
 	if err != nil {
 		if err = translate(t.explainSize(err, req)); kverr.FromStatus(err).Outcome == kverr.NotDone {
 			s.revokeUnused(ctx, t)
@@ -42,6 +42,16 @@ func (s server) txn(ctx context.Context, r *kvv1.TxnRequest) (*kvv1.TxnResponse,
 	out.Header = s.header(ctx, resp.GetHeader())
 	s.revokeUnused(ctx, t)
 	return out, nil
+}
+
+// commit sends a transaction. One that is a single delete goes as such: a full etcd 3.4 refuses every transaction.
+func (s server) commit(ctx context.Context, req *pb.TxnRequest) (*pb.TxnResponse, error) {
+	if len(req.Compare) > 0 || len(req.Failure) > 0 || len(req.Success) != 1 || req.Success[0].GetRequestDeleteRange() == nil {
+		return call(ctx, s, s.kv().Txn, req)
+	}
+	resp, err := call(ctx, s, s.kv().DeleteRange, req.Success[0].GetRequestDeleteRange())
+	op := &pb.ResponseOp{Response: &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: resp}}
+	return &pb.TxnResponse{Header: resp.GetHeader(), Succeeded: true, Responses: []*pb.ResponseOp{op}}, err
 }
 
 // revokeUnused ends the leases of puts that did not run. If that fails, they expire without keys.

@@ -67,7 +67,7 @@ bench:
 # The shell and kv migrate on a real etcd: that of examples/versus, or the program ETCD.
 on-etcd:
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
-		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/backup ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
 
 # Compares kv with etcd, in 20 minutes; examples/versus/README.md has FLAGS for shorter runs.
 FLAGS ?=

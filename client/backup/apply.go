@@ -49,6 +49,13 @@ type Result struct {
 // Done returns the number of keys that need no more work.
 func (r Result) Done() uint64 { return r.Put + r.Delete + r.Changed }
 
+func (r *Result) noteChanged(key string) {
+	r.Changed++
+	if len(r.Named) < mostNamed {
+		r.Named = append(r.Named, key)
+	}
+}
+
 // Apply executes the plan. It leaves out keys that have changed since the comparison; an atomic
 // import then fails with ErrConflict and changes nothing. A plan that is not Atomic is several
 // transactions, so that other clients may see some changes before the rest. Changes that free space
@@ -67,9 +74,17 @@ func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Resu
 	if err := p.check(ctx, a.store); err != nil {
 		return a.result, err
 	}
+	if p.transfer != nil {
+		return p.applyTransfer(ctx, a.store, progress)
+	}
 	if err := p.advance(ctx, a.store, &a.result); err != nil {
 		return a.result, err
 	}
+	return a.run(ctx, p)
+}
+
+// run executes the changes of a plan.
+func (a *apply) run(ctx context.Context, p *Plan) (Result, error) {
 	a.add(ctx, p.spool, 0)
 	if !p.Atomic() { // the other changes may need the space
 		a.send(ctx)
@@ -84,6 +99,7 @@ func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Resu
 // apply is a plan that is being executed.
 type apply struct {
 	store        *patient
+	transfer     *transfer // nil for a restore or an import
 	allOrNothing bool
 	mostBytes    int // in a transaction
 	progress     func(Result)
@@ -137,10 +153,14 @@ func (a *apply) send(ctx context.Context) {
 // execute executes a batch as one transaction, without the keys that have changed since the
 // comparison. If that is too large for the cluster, it executes the halves in their order.
 func (a *apply) execute(ctx context.Context, batch []Difference) {
+	txnOf, divisible := txnOf, true
+	if a.transfer != nil {
+		txnOf, divisible = a.transfer.txnOf, !a.allOrNothing
+	}
 	for len(batch) > 0 && !a.failed() {
 		r, unsure, err := a.store.txn(ctx, txnOf(batch))
 		switch {
-		case isOneOf(err, tooLarge) && len(batch) > 1 && !unsure:
+		case isOneOf(err, tooLarge) && len(batch) > 1 && divisible && !unsure:
 			a.shrink(len(batch) / 2)
 			a.execute(ctx, batch[:len(batch)/2])
 			a.execute(ctx, batch[len(batch)/2:])
@@ -163,6 +183,9 @@ func (a *apply) execute(ctx context.Context, batch []Difference) {
 // settle finds out why the conditions of a batch were false, and returns the changes that are still
 // to do. A key that has changed may be as in the plan now, perhaps by an earlier attempt.
 func (a *apply) settle(ctx context.Context, batch []Difference) ([]Difference, error) {
+	if a.transfer != nil {
+		return a.transfer.settle(ctx, a, batch)
+	}
 	keys := make([]string, len(batch))
 	for i, d := range batch {
 		keys[i] = d.Key
@@ -251,9 +274,7 @@ func (a *apply) record(h client.Header, done, changed []Difference) {
 		}
 	}
 	for _, d := range changed {
-		if a.result.Changed++; len(a.result.Named) < mostNamed {
-			a.result.Named = append(a.result.Named, d.Key)
-		}
+		a.result.noteChanged(d.Key)
 	}
 	if h.Revision >= a.result.Revision {
 		a.result.Header = h

@@ -31,6 +31,9 @@ type Difference struct {
 	Value []byte
 	// ModRevision is that of the key in the store; 0 if the store does not have it.
 	ModRevision uint64
+
+	origin  origin // only in a transfer
+	rereads int    // of the origin
 }
 
 // Compare compares two sequences that are sorted by key. It holds one key of each. An error of

@@ -21,6 +21,7 @@ type Plan struct {
 	// Added is how many of the keys to put are not in the cluster.
 	Added uint64
 
+	transfer *transfer // nil unless the plan is from NewTransferPlan
 	isImport bool
 	txnBytes int    // the most in the one transaction of an import
 	spool    *spool // the changes; the tag is a Kind, plus grows, and the number a ModRevision
@@ -89,7 +90,7 @@ func (p *Plan) add(c change) {
 	}
 	p.size += c.size()
 	p.growth += c.growth
-	e := entry{key: c.Key, value: c.Value, tag: byte(c.Kind), number: c.ModRevision}
+	e := entry{key: c.Key, value: c.Value, tag: byte(c.Kind), number: c.ModRevision, origin: c.origin}
 	if c.growth > 0 {
 		e.tag |= grows
 	}
@@ -115,8 +116,12 @@ func (p *Plan) IsImport() bool { return p.isImport }
 func (p *Plan) Changes() uint64 { return p.Put + p.Delete }
 
 // Atomic reports whether Apply needs only one transaction, so that no client sees half of the
-// changes. It assumes the default limits of a cluster.
+// changes. It assumes the default limits of a cluster. A transfer finds out the real ones, so after
+// its Apply the answer is certain.
 func (p *Plan) Atomic() bool {
+	if p.transfer != nil {
+		return p.transfer.atomic
+	}
 	changes, bytes := p.limits()
 	return p.Changes() <= 1 || p.Changes() <= uint64(changes) && p.size <= bytes
 }
@@ -146,7 +151,7 @@ func (p *Plan) All() iter.Seq2[Difference, error] {
 
 // difference returns an entry of Plan.spool.
 func (e entry) difference() Difference {
-	return Difference{Kind: Kind(e.tag &^ grows), Key: e.key, Value: e.value, ModRevision: e.number}
+	return Difference{Kind: Kind(e.tag &^ grows), Key: e.key, Value: e.value, ModRevision: e.number, origin: e.origin}
 }
 
 // Close deletes the temporary file.

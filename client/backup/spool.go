@@ -20,6 +20,7 @@ type entry struct {
 	value  []byte
 	tag    byte
 	number uint64
+	origin origin
 }
 
 // spool is a list of entries that may be larger than memory. It keeps them in a temporary file, and in memory if
@@ -35,9 +36,10 @@ type spool struct {
 // size returns the position of the next entry.
 func (s *spool) size() int64 { return s.stored + int64(len(s.tail)) }
 
-// add appends an entry: tag, number, key and value, both with their lengths.
+// add appends an entry: tag, number, origin, key and value, both with their lengths.
 func (s *spool) add(e entry) {
 	b := binary.AppendUvarint(append(s.tail, e.tag), e.number)
+	b = binary.AppendUvarint(binary.AppendUvarint(b, e.origin.revision), uint64(e.origin.lease))
 	b = append(binary.AppendUvarint(b, uint64(len(e.key))), e.key...)
 	s.tail = append(binary.AppendUvarint(b, uint64(len(e.value))), e.value...)
 	if len(s.tail) >= spoolBuffer && !s.inMemory {
@@ -98,8 +100,10 @@ func readEntry(in *bufio.Reader) (e entry, err error) {
 		return e, err
 	}
 	var key []byte
-	if err == nil {
-		e.number, err = binary.ReadUvarint(in)
+	for _, number := range []*uint64{&e.number, &e.origin.revision, (*uint64)(&e.origin.lease)} {
+		if err == nil {
+			*number, err = binary.ReadUvarint(in)
+		}
 	}
 	if err == nil {
 		key, err = readBytes(in)

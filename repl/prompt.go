@@ -9,6 +9,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/client"
+	"kv/repl/internal/seen"
 	"kv/repl/print"
 	"kv/repl/script"
 )
@@ -121,6 +122,9 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 			text = print.Uncolored(text)
 		}
 		p.show(text)
+	}
+	if err == nil {
+		seen.In(p.session.Env).Look(waiting, p.session.Env.Client)
 	}
 	return h, err
 }

@@ -72,7 +72,8 @@ var etcdLines = map[string]string{
 	"lock":  "lock k -run true",
 	"check": "get k; check",
 	"find":  "find k",
-	"edit":  "", // needs a terminal; see TestPromptOnEtcd
+	"copy":  "copy k c", "move": "move k m", "compare": "compare k -rev $rev", "compare -since": "", // which needs a prompt
+	"edit": "", // needs a terminal; see TestPromptOnEtcd
 }
 
 // lineOnEtcd returns a command with the arguments that it needs, or its example if their names say too little.
@@ -161,6 +162,8 @@ func TestPromptOnEtcd(t *testing.T) {
 	})
 	x.Press("edit color; get color\r")
 	x.Wait(`blue\s+revision 3`)
+	x.Press("compare -since 1h\r")
+	x.Wait(`-red\s+\+blue`)
 }
 
 func TestLimitsAndPagesOnEtcd(t *testing.T) {
@@ -190,6 +193,42 @@ func TestLimitsAndPagesOnEtcd(t *testing.T) {
 	on(t, address, "put bench/0000000000 mine").expect(t, 0)
 	call(t, "", "bench", address, "-keys", "1", "-preload", "-clients", "1", "-warmup", "1ms", "-duration", "100ms", "-mix", "put", "-timeout", "1m")
 	on(t, address, "expect list bench/ -count == 2; expect get bench/0000000000 == mine").expect(t, 0)
+}
+
+// A full etcd lets the shell look at keys and delete them.
+func TestDeleteWhenFullOnEtcd(t *testing.T) {
+	t.Parallel()
+	address := etcdtest.Start(t, 1, etcdtest.Config{"quota-backend-bytes": 256 << 10}).Addresses[0]
+	on(t, address, "put gone 1; delete gone; put a 1; put b 1").expect(t, 0)
+	large := write(t, "large", strings.Repeat("x", 100<<10))
+	waitFor(t, "etcd to be full", func() (bool, any) {
+		r := on(t, address, "put large -file "+large)
+		return strings.Contains(r.err, "etcdctl alarm disarm") && !strings.Contains(r.err, "try again"), r
+	})
+	on(t, address, "history gone | cut -f 1").expect(t, 0, "delete\nput\n")
+	on(t, address, "expect delete a == 1; expect delete b -prefix == 1").expect(t, 0)
+}
+
+// A history finds deletions at any distance, whatever the limit of a transaction, and adds nothing to the log.
+func TestHistoryOnEtcd(t *testing.T) {
+	t.Parallel()
+	address := etcdtest.Start(t, 1, etcdtest.Config{"max-txn-ops": 4}).Addresses[0]
+	c, want := dialEtcd(t, []string{address}), ""
+	for _, distance := range []int{0, 1, 3, 4, 5, 31, 32, 33, 70} {
+		put, err := c.Put(t.Context(), "k", []byte("v"))
+		must(t, err)
+		must(t, errOf(c.Delete(t.Context(), "k")))
+		want = fmt.Sprintf("delete\t%d\tk\nput\t%d\tk\tv\n", put.Revision+1, put.Revision) + want
+		for range distance {
+			must(t, errOf(c.Put(t.Context(), "other", nil)))
+		}
+	}
+	before, err := c.Status(t.Context(), "")
+	must(t, err)
+	on(t, address, "history k").expect(t, 0, want)
+	if after, err := c.Status(t.Context(), ""); err != nil || after.CommitIndex != before.CommitIndex {
+		t.Errorf("the commit index went from %d to %d: %v", before.CommitIndex, after.CommitIndex, err)
+	}
 }
 
 func TestPasswordsOnEtcd(t *testing.T) {
@@ -259,7 +298,7 @@ func TestTLSOnEtcd(t *testing.T) {
 	for _, scheme := range []string{"https://", ""} {
 		kv(t, variables, "get", "a", "-addr", scheme+address, "-timeout", "1m").expect(t, 0, "1\n")
 	}
-	call(t, "", "get", "a", "-addr", "https://"+address).expect(t, 1)
+	call(t, "", "get", "a", "-addr", "https://"+address).expect(t, 1, "unknown authority", "-cacert")
 	call(t, "", "get", "a", "-addr", address, "-cacert", cert).expect(t, 1)
 }
 

@@ -206,6 +206,8 @@ func (t observedTLS) ClientHandshake(ctx context.Context, authority string, plai
 	case c != nil && c.suspect.Load():
 	case err == nil:
 		t.dialer.problem.Store(nil)
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		t.dialer.problem.Store(untrusted(err))
 	case errors.Is(err, kverr.ErrUntrusted):
 		t.dialer.problem.Store(kverr.From(err))
 	case ctx.Err() == nil:

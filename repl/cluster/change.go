@@ -3,13 +3,18 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/advised"
 	"kv/repl/print"
+	"kv/repl/syntax"
 )
 
 var join = &command.Command{
@@ -50,22 +55,54 @@ var remove = &command.Command{
 		"it without a majority.",
 	Example:      "remove n3",
 	MoreExamples: []string{"remove n3 -y"},
-	NotOnEtcd:    "use `etcdctl member remove`",
+	NotOnEtcd:    "use `etcdctl member remove` for a member, and `delete KEY` for a key",
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			name := args[0]
+			if !*yes && isNoMember(ctx, env, name) {
+				return nil, adviseDelete(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
+			}
 			_, effect := topologyOf(ctx, env).apply(removal(name))
 			if !*yes && !env.Confirm(effect+"Remove "+name+" for good?") {
 				return command.Unchanged, nil
 			}
 			m, err := env.Client.RemoveMember(ctx, name)
 			if err != nil {
-				return nil, err
+				return nil, adviseDelete(ctx, env, name, err)
 			}
 			return removed{Name: m.Name}, nil
 		}
 	},
+}
+
+// isNoMember reports whether the leader says that no member has a name.
+func isNoMember(ctx context.Context, env *command.Env, name string) bool {
+	ctx, cancel := context.WithTimeout(ctx, topologyWait)
+	defer cancel()
+	m, err := env.Client.Members(ctx)
+	return err == nil && m.FromLeader && !slices.Contains(m.Names(), name)
+}
+
+// adviseDelete names `delete` in the error about a member that does not exist, if there are keys with its name.
+func adviseDelete(ctx context.Context, env *command.Env, name string, err error) error {
+	if !errors.Is(err, client.ErrMemberNotFound) || name == "" {
+		return err
+	}
+	keys, failed := env.Client.List(ctx, name, client.KeysOnly(), client.Limit(1))
+	if failed != nil {
+		return err
+	}
+	for kv := range keys.All() {
+		line := "delete " + syntax.Quote(name)
+		switch {
+		case kv.Key == name:
+			err = advised.Error(err, "`remove` is for members. To delete the key, write `"+line+"`.")
+		case kv.Key != "" && strings.HasSuffix(name, "/"):
+			err = advised.Error(err, "`remove` is for members. To delete the keys with this prefix, write `"+line+" -prefix`.")
+		}
+	}
+	return err
 }
 
 // removed is the answer to `remove`.

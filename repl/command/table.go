@@ -200,7 +200,7 @@ func (t Table) words(ctx context.Context, env *Env, c *Command, name, part strin
 	switch name {
 	case signature.Command:
 		return t.names()
-	case signature.Key, signature.Prefix, signature.Pattern:
+	case signature.Key, signature.Prefix, signature.Pattern, signature.From, signature.To:
 		return keys(ctx, env, part)
 	case signature.Member:
 		if env.Client == nil {

@@ -82,6 +82,11 @@ func condition(_ context.Context, _ *command.Env, args []string) (any, error) {
 	}
 	var err error
 	c.Number, err = argument("VALUE", args[3], command.Uint[uint64])
+	if c.Field == client.FieldLease {
+		var id client.LeaseID
+		id, err = argument("VALUE", args[3], parseLease)
+		c.Number = uint64(id)
+	}
 	return c, err
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 
 	"kv/client"
 	"kv/client/backup"
@@ -108,5 +109,14 @@ func incomplete(p *backup.Plan, r backup.Result, err error) error {
 	if r.Unknown > 0 {
 		done += fmt.Sprintf(", %d unknown", r.Unknown)
 	}
-	return &command.PartialError{Err: err, Done: fmt.Sprintf("%s. Run the command again to %s the others.", done, verb)}
+	return partly(err, done, verb)
+}
+
+// partly returns the error of a command that stopped between two writes. done says how far it came.
+func partly(err error, done, verb string) error {
+	next := fmt.Sprintf("Run the command again to %s the others.", verb)
+	if print.IsLasting(err) {
+		next = strings.TrimSpace(fmt.Sprintf("%s Once the cause is removed, the same command can %s the others.", print.Describe(err).Advice, verb))
+	}
+	return &command.PartialError{Err: err, Done: done + ". " + next}
 }

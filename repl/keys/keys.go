@@ -19,6 +19,7 @@ var Commands = withOldForms(
 	put, get, deleteKeys, list, history, watch, txn, edit, revert, compact, backupCommand, restore,
 	tree, find,
 	importCommand, exportCommand,
+	copyCommand, move, compareCommand,
 	leaseGrant, leaseRenew, leaseRevoke, leaseList, lock,
 	keysCommand,
 )

@@ -2,8 +2,11 @@ package keys
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"kv/client"
@@ -37,12 +40,12 @@ func (r renewed) Plain() string { return fmt.Sprint(r.Lease) }
 var leaseGrant = &command.Command{
 	Name: "lease grant", Args: "TTL", Help: "Create a lease.", Writes: true,
 	More: "A lease ends after TTL unless it is renewed. Keys that were put with -lease ID are deleted with it.\n" +
-		"A TTL without a unit is in seconds.",
+		"A TTL without a unit is in seconds. An ID is decimal, or hexadecimal after 0x.",
 	Example:      "lease grant 30s",
 	MoreExamples: []string{"lease grant 1m -id 42"},
 	New: func(f *flag.FlagSet) command.Run {
 		var id client.LeaseID
-		command.Value(f, &id, "id", "give the lease the ID `N`", nonzero(command.Uint[client.LeaseID]))
+		command.Value(f, &id, "id", "give the lease the ID `N`", nonzero(parseLease))
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			ttl, err := argument("TTL", args[0], command.Seconds)
 			if err != nil {
@@ -128,10 +131,26 @@ func leaseKeys(ctx context.Context, env *command.Env, id client.LeaseID) (any, e
 	return all, nil
 }
 
+// parseLease parses the ID of a lease: decimal, or hexadecimal after 0x. etcdctl prints 16 hexadecimal digits without it.
+func parseLease(text string) (client.LeaseID, error) {
+	digits, base := text, 10
+	if hex, ok := strings.CutPrefix(strings.ToLower(text), "0x"); ok {
+		digits, base = hex, 16
+	}
+	id, err := strconv.ParseUint(digits, base, 64)
+	if err == nil {
+		return client.LeaseID(id), nil
+	}
+	if _, err := strconv.ParseUint(text, 16, 64); err == nil && len(text) == 16 {
+		return 0, fmt.Errorf("not a whole number; write a hexadecimal ID of etcdctl as 0x%s", text)
+	}
+	return 0, errors.New("not a whole number")
+}
+
 // withID parses the first argument as the ID of a lease.
 func withID(run func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error)) command.Run {
 	return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		id, err := argument("ID", args[0], command.Uint[client.LeaseID])
+		id, err := argument("ID", args[0], parseLease)
 		if err != nil {
 			return nil, err
 		}

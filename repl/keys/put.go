@@ -113,7 +113,7 @@ func (w *write) define(f *flag.FlagSet) {
 
 // defineLease defines the flags that let a lease delete the key.
 func (w *write) defineLease(f *flag.FlagSet) {
-	command.Value(f, &w.lease, "lease", "delete the key when lease `ID` ends", nonzero(command.Uint[client.LeaseID]))
+	command.Value(f, &w.lease, "lease", "delete the key when lease `ID` ends", nonzero(parseLease))
 	command.Value(f, &w.ttl, "ttl", "delete the key after `TIME`", nonzero(command.Seconds))
 	f.BoolVar(&w.keepLease, "keep-lease", false, "keep the key attached to its lease")
 }

@@ -91,7 +91,28 @@ func Describe(err error) Failure {
 	if !errors.As(err, &known) && !isContext(err) {
 		return Failure{Error: err.Error(), ExitCode: ExitFailed}
 	}
-	return describe(kverr.From(err), errors.As(err, new(*command.WriteError)))
+	return describe(kverr.From(err), adviceFor(err), errors.As(err, new(*command.WriteError)))
+}
+
+// adviceFor says what to do about an error of the cluster. The error may know better than its reason does.
+func adviceFor(err error) string {
+	var own interface{ Advice() string } // as an error of etcd has, where kv's flags do not help
+	if errors.As(err, &own) {
+		return own.Advice()
+	}
+	return advice[kverr.From(err).Reason]
+}
+
+// IsLasting reports whether an error of the cluster would recur if the request were repeated.
+func IsLasting(err error) bool {
+	return slices.ContainsFunc(lasting, func(e error) bool { return errors.Is(err, e) })
+}
+
+// lasting are the errors that may stop a write after others have succeeded, and that do not pass by themselves.
+var lasting = []error{
+	kverr.ErrQuota, kverr.ErrTooManyLeases, kverr.ErrDataDeleted, kverr.ErrInternal, kverr.ErrInvalid, kverr.ErrLeaseNotFound,
+	kverr.ErrKeyTooLarge, kverr.ErrValueTooLarge, kverr.ErrTxnTooLarge, kverr.ErrMessageTooLarge, kverr.ErrTooManyOps,
+	kverr.ErrPermissionDenied, kverr.ErrUnauthenticated, kverr.ErrUntrusted, kverr.ErrClusterMismatch, kverr.ErrUpgrading,
 }
 
 func isContext(err error) bool {
@@ -99,16 +120,15 @@ func isContext(err error) bool {
 }
 
 // describe puts an error of the cluster into words.
-func describe(e *kverr.Error, write bool) Failure {
-	f := Failure{Error: e.Text, Reason: reasonName(e), Advice: advice[e.Reason], ExitCode: ExitFailed}
-	var own interface{ Advice() string } // as an error of etcd has, where kv's flags do not help
-	if errors.As(e, &own) {
-		f.Advice = own.Advice()
-	}
+func describe(e *kverr.Error, advice string, write bool) Failure {
+	f := Failure{Error: e.Text, Reason: reasonName(e), Advice: advice, ExitCode: ExitFailed}
 	switch {
 	case write && e.Outcome == kverr.Unknown:
 		f.Outcome, f.ExitCode = "unknown", ExitUnknown
-		f.Advice = "The write may or may not have happened. Check before you try again."
+		if !IsLasting(e) {
+			advice = "Check before you try again."
+		}
+		f.Advice = strings.TrimSpace("The write may or may not have happened. " + advice)
 		return f
 	case errors.Is(e, kverr.ErrKeyNotFound), errors.Is(e, kverr.ErrMemberNotFound), errors.Is(e, kverr.ErrLeaseNotFound), errors.Is(e, kverr.ErrUserNotFound):
 		f.ExitCode = ExitNotFound
@@ -129,6 +149,8 @@ var advice = map[string]string{
 	kverr.ErrLeaseNotFound.Reason:   "`lease list` shows the leases.",
 	kverr.ErrMemberNotFound.Reason:  "`members` lists the members.",
 	kverr.ErrQuota.Reason:           "Delete keys, or start the nodes with a larger -quota-bytes.",
+	kverr.ErrTooManyLeases.Reason:   "Revoke leases, or let keys share one.",
+	kverr.ErrInternal.Reason:        "The log of the member has the details.",
 	kverr.ErrResultTooLarge.Reason:  "Read fewer keys at a time.",
 	kverr.ErrMessageTooLarge.Reason: "`settings` shows the largest key and value that a member takes.",
 	kverr.ErrOverloaded.Reason:      "Try again more slowly.",

@@ -3,11 +3,13 @@ package print
 import (
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"reflect"
 	"strconv"
 	"time"
 
+	"kv/client"
 	"kv/repl/command"
 )
 
@@ -114,6 +116,9 @@ func (e encoder) appendObject(b []byte, fields []field) (_ []byte, err error) {
 			b = append(b, "null"...)
 		} else if b, err = e.append(b, f.value); err != nil {
 			return nil, err
+		}
+		if id, ok := f.value.(client.LeaseID); ok && id != 0 { // JavaScript rounds the numbers that etcd chooses
+			b = fmt.Appendf(b, `,"%s_id":"%d"`, f.name, id)
 		}
 	}
 	return append(b, '}'), nil

@@ -17,6 +17,8 @@
 // embedded as a pointer, with head:"-". While it is nil, they are neither fields nor columns. Otherwise each takes the
 // place of an earlier field with its name, if there is one.
 //
+// A client.LeaseID other than 0 is followed in JSON by its digits as a string, in a field whose name ends in _id.
+//
 // A struct with a method MarshalJSON and with ranks is what the method says in JSON, such as a number, and its fields
 // in JSON Lines and CSV.
 package print

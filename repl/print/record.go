@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"kv/client"
 )
 
 // field is a part of an answer under its name in JSON and CSV.
@@ -149,13 +151,16 @@ func isOrdinary(t reflect.Type) bool {
 	return known.(bool)
 }
 
-// reachesOwnTag reports whether a type, or a part of it that was not seen yet, has a tag that package json ignores.
+// reachesOwnTag reports whether a type, or a part of it that was not seen yet, has a tag that package json ignores,
+// or is a lease.
 func reachesOwnTag(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
 		return false
 	}
 	seen[t] = true
 	switch t.Kind() {
+	case reflect.Uint64:
+		return t == reflect.TypeFor[client.LeaseID]()
 	case reflect.Pointer, reflect.Slice:
 		return reachesOwnTag(t.Elem(), seen)
 	case reflect.Struct:

@@ -2,11 +2,14 @@ package script
 
 import (
 	"errors"
+	"flag"
 	"regexp"
 	"slices"
 	"strings"
 
+	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/advised"
 	"kv/repl/syntax"
 )
 
@@ -89,6 +92,17 @@ func (s *Session) advise(c *call, err error, st, before syntax.Statement, source
 			unknown.Hint = "the ; before it has ended a command. To pass the text as one word, write" + s.suggest(line)
 		}
 	}
+}
+
+// adviseStale keeps a read with -stale that fails for lack of a leader from the usual advice, which is -stale.
+func adviseStale(flags *flag.FlagSet, err error) error {
+	if !errors.Is(err, client.ErrNoLeader) && !errors.Is(err, client.ErrNoQuorum) {
+		return err
+	}
+	if f := flags.Lookup("stale"); f == nil || f.Value.String() != "true" {
+		return err
+	}
+	return advised.Error(err, "Even a stale read needs a leader here, as for a login to etcd. See `health`.")
 }
 
 // restOfLine returns what follows a statement in its line of source.

@@ -283,6 +283,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 		}
 		err = errors.Join(shown, err)
 	}
+	err = adviseStale(c.flags, err)
 	var usage *command.UsageError
 	switch {
 	case errors.As(err, &usage):
@@ -300,6 +301,7 @@ type call struct {
 	text    string // as it was written
 	run     command.Run
 	args    []string
+	flags   *flag.FlagSet
 	format  print.Format // "" if none was given
 	hex     bool
 	began   time.Time
@@ -329,6 +331,7 @@ func (c *call) render(answer any) (string, error) {
 // flags defines the flags that all commands take.
 func (s *Session) flags(c *call) func(*flag.FlagSet) {
 	return func(f *flag.FlagSet) {
+		c.flags = f
 		if f.Lookup("o") == nil { // `kv repl` has its own, for all answers of the shell
 			command.OneOf(f, &c.format, "o", print.AllFormats(), "print the answer as %s")
 		}

@@ -24,6 +24,12 @@ var showLog = &command.Command{
 		"between FROM and TO.",
 	Example:   "log n2 40 60",
 	NotOnEtcd: noRaftLog,
+	Words: func(_ context.Context, _ *command.Env, name string) []string {
+		if name == "MEMBER" {
+			return nil
+		}
+		return []string{} // FROM and TO are indexes here, not keys
+	},
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		if len(args) == 0 {
 			return compareLogs(ctx, env.Client, 0)

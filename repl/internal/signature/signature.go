@@ -11,11 +11,13 @@ import (
 const (
 	Command = "COMMAND"
 	File    = "FILE"
+	From    = "FROM" // a key or a prefix, as is To
 	Key     = "KEY"
 	Member  = "MEMBER"
 	Node    = "NODE"
 	Pattern = "PATTERN"
 	Prefix  = "PREFIX"
+	To      = "TO"
 )
 
 const (

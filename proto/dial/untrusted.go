@@ -1,0 +1,30 @@
+package dial
+
+import (
+	"crypto/x509"
+	"errors"
+
+	"kv/proto/kverr"
+)
+
+// untrusted returns the problem of a server whose certificate has failed the standard check, which is that for etcd.
+func untrusted(err error) *kverr.Error {
+	var invalid x509.CertificateInvalidError
+	cause := badCertificate{err, "Give the file of the server's CA with -cacert, or set ETCDCTL_CACERT. For a kv cluster, run `kv login`."}
+	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		cause.advice = "Use an address that the certificate of the server names. For a kv cluster, run `kv login`."
+	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
+		cause.advice = "Check the clock of this machine, or renew the certificate of the server."
+	}
+	return kverr.ErrUntrusted.WithCause(cause)
+}
+
+// badCertificate is why a certificate was refused, with what to do about it.
+type badCertificate struct {
+	error
+	advice string
+}
+
+// Advice is for the shell.
+func (b badCertificate) Advice() string { return b.advice }

@@ -1,0 +1,30 @@
+package keys_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"kv/node/testsched"
+	"kv/repl/internal/seen"
+	"kv/repl/internal/transcript"
+	"kv/repl/print"
+)
+
+func TestCompareSince(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, 1)
+		for _, key := range []string{"first", "second", "third"} {
+			seen.In(s.Env).Look(t.Context(), s.Env.Client)
+			time.Sleep(40 * time.Second)
+			must(t, s, "put "+key+" v")
+		}
+		for since, want := range map[string]int{"10s": 1, "1m": 2, "1h": 3} {
+			code, text := run(t, s, "compare -since "+since)
+			if code != print.ExitFailed || strings.Count(text, "add  ") != want || strings.Contains(text, "only for") != (since == "1h") {
+				t.Errorf("-since %s: exit code %d\n%s", since, code, text)
+			}
+		}
+	})
+}

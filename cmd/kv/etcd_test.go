@@ -69,6 +69,7 @@ var etcdLines = map[string]string{
 	"put": "put k v", "put -": "", "put -file": "put k", "put -keep-value": "put k", "put -if-absent": "put new v",
 	"watch": "watch -from-rev $rev -count 1", "backup": "backup $dir/$id.kv", "restore": "restore $dir/in.kv",
 	"export": "export $dir/$id.json", "txn": "txn 'if present k; put k 4'", "transfer": "transfer n1", "load": "load 100",
+	"backup -verify": "backup $dir/in.kv", "backup -full": "", "backup -dir": "", "backup -keep": "", // see TestFullBackupOnEtcd
 	"lock":  "lock k -run true",
 	"check": "get k; check",
 	"find":  "find k",
@@ -118,6 +119,12 @@ func linesOnEtcd(c *command.Command) []string {
 		}
 	}
 	return lines
+}
+
+func TestFullBackupOnEtcd(t *testing.T) {
+	t.Parallel()
+	address := etcdtest.Start(t, 1, nil).Addresses[0]
+	on(t, address, "set dir "+t.TempDir()+"; backup -dir $dir -keep 2").expect(t, 1, "etcdctl snapshot save")
 }
 
 // Each command of the table works on etcd with each of its flags, or declares why it does not.

@@ -31,6 +31,10 @@ func TestHelpOnATerminal(t *testing.T) {
 	if both, one := answer("help keys", 200), answer("help keys", 0); !strings.HasPrefix(both, "Keys\n  put") || !strings.HasSuffix(both, "\n"+one) {
 		t.Errorf("`help keys` is\n%s\nand in a pipe\n%s", both, one)
 	}
+	page := answer("help help", 60)
+	if !strings.Contains(page, "`help GROUP` lists the commands of a\n") || strings.Contains(answer("help help", 0), "lists the commands of a") {
+		t.Errorf("only a narrow terminal wraps a paragraph again; at 60 columns, `help help` is\n%s", page)
+	}
 	for _, playground := range []bool{true, false} {
 		if !playground {
 			s.Env.Playground = nil

@@ -137,7 +137,7 @@ func (c *Command) Manual() string {
 		fmt.Fprintf(&b, "    %-*s  %s\n", width, flagUsage(f), help)
 	})
 	if c.More != "" {
-		fmt.Fprintf(&b, "\n%s\n", strings.TrimSpace(c.More))
+		fmt.Fprintf(&b, "\n%s\n", strings.Trim(c.More, "\n"))
 	}
 	if len(c.Aliases) > 0 {
 		fmt.Fprintf(&b, "\nAlias: %s\n", strings.Join(c.Aliases, ", "))

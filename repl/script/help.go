@@ -31,9 +31,9 @@ func (s *Session) help(ctx context.Context, env *command.Env, args []string) (an
 	case err != nil:
 		return subject, nil
 	case subject != nil && terminal:
-		return pages{subject, print.Prose(c.Manual())}, nil
+		return pages{subject, manual(c.Manual())}, nil
 	}
-	return print.Prose(c.Manual()), nil
+	return manual(c.Manual()), nil
 }
 
 // helpOn returns the help for a name other than that of a command, nil if there is none. Each kind of subject has a
@@ -54,7 +54,7 @@ func (s *Session) helpOn(name string) print.Drawer {
 		return family
 	case slices.Contains([]string{"commit", "abort", "if", "else"}, name):
 		if txn, _, err := s.table.Find([]string{"txn"}); err == nil {
-			return print.Prose(txn.Manual())
+			return manual(txn.Manual())
 		}
 	}
 	return nil
@@ -70,6 +70,22 @@ func (s *Session) subjects(_ context.Context, _ *command.Env, argument string) [
 		names = append(names, strings.ToLower(g.Title))
 	}
 	return names
+}
+
+// manual is the page of a command.
+type manual string
+
+// Draw implements print.Drawer. Paragraphs are wrapped again, but the lines of a list or an example stay apart.
+func (m manual) Draw(width int) string {
+	blocks := strings.Split(string(m), "\n\n")
+	for i, block := range blocks {
+		if strings.Contains(block, "  ") {
+			blocks[i] = print.Prose(block).Draw(width)
+		} else {
+			blocks[i] = print.Paragraphs(block).Draw(width)
+		}
+	}
+	return strings.Join(blocks, "\n\n")
 }
 
 // pages are several answers of `help` for one word.

@@ -380,7 +380,7 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		c.Command, c.run = new(command.Command), func(context.Context, *command.Env, []string) (any, error) {
-			return print.Prose(found.Manual()), nil
+			return manual(found.Manual()), nil
 		}
 		return c, nil
 	case err != nil:

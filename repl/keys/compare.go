@@ -48,7 +48,7 @@ var compareCommand = &command.Command{
 			}
 			now, err := env.Client.List(ctx, "", client.Within(rangeOf(c.to, c.prefix)), client.KeysOnly(), client.Limit(1))
 			if err != nil {
-				return nil, err
+				return nil, explainDenied(ctx, env, err)
 			}
 			now.Close()
 			if since != 0 {

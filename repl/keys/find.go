@@ -50,13 +50,17 @@ var find = &command.Command{
 type search struct {
 	key, value keyspace.Pattern
 	inValues   bool
-	limit      int  // 0 for none
-	countsRest bool // the search goes on after the limit, to say how many keys are left out
+	compact    string // the text of -value without the spaces that a terminal adds to JSON; "" if it has none
+	limit      int    // 0 for none
+	countsRest bool   // the search goes on after the limit, to say how many keys are left out
 }
 
 func (s *search) compile(key, value string, regex bool) (err error) {
 	if !regex {
 		s.value = keyspace.Text(value)
+		if strings.Contains(value, `": `) {
+			s.compact = strings.ReplaceAll(value, `": `, `":`)
+		}
 		s.key, err = argument("PATTERN", key, keyspace.Glob)
 		return err
 	}
@@ -122,6 +126,9 @@ func (s search) matches(ctx context.Context, env *command.Env, r read) iter.Seq2
 		case !env.Screen:
 		case matched == 0:
 			env.Note("Nothing matches; searched %s.", print.Count(searched, "key"))
+			if s.compact != "" {
+				env.Note("Values are searched as they are stored, not as `get` lays them out. Try -value %s.", syntax.Quote(s.compact))
+			}
 		default:
 			noteLeftOut(env, uint64(matched-shown))
 		}

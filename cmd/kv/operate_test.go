@@ -55,7 +55,11 @@ func TestDeploymentFiles(t *testing.T) {
 // The chart's templates have one argument on each line. `make kubernetes` runs them, but CI does not.
 func TestChartArguments(t *testing.T) {
 	t.Parallel()
-	expand := strings.NewReplacer(`{{ .Values.quota }}`, "1GiB", `{{ int .Values.backup.keep }}`, "7", `{{ print "-from=/backups/" . | quote }}`, "-from=a.kv")
+	expand := strings.NewReplacer(
+		`{{ .Values.quota }}`, "1GiB",
+		`{{ int .Values.backup.keep }}`, "7",
+		`{{ print "-from=/backups/" . | quote }}`, "-from=a.kv",
+	)
 	for file, name := range map[string]string{"statefulset.yaml": "node", "init.yaml": "init", "backup.yaml": "backup"} {
 		text, err := os.ReadFile("../../examples/operate/templates/" + file)
 		must(t, err)

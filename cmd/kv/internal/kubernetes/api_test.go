@@ -52,7 +52,8 @@ func startControlPlane(t *testing.T) *api {
 	a := &api{token: rand.Text()}
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	must(t, err)
-	keyFile := write(t, "accounts.key", string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})))
+	block := &pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}
+	keyFile := write(t, "accounts.key", string(pem.EncodeToMemory(block)))
 	config := write(t, "kubeconfig", fmt.Sprintf(kubeconfig, apiServer, apiCertificate, a.token))
 	must(t, os.Chmod(config, 0o600))
 	t.Setenv("KUBECONFIG", config)
@@ -69,10 +70,12 @@ func startControlPlane(t *testing.T) *api {
 		}
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(certificate)
-		a.client = &http.Client{Timeout: timeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}}
+		transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true}
+		a.client = &http.Client{Timeout: timeout, Transport: transport}
 		return a.call("GET", "/readyz", nil, nil)
 	})
-	serve("controllers", "kube-controller-manager", "--kubeconfig="+config, "--controllers="+controllers, "--leader-elect=false", "--secure-port=0")
+	serve("controllers", "kube-controller-manager", "--kubeconfig="+config, "--controllers="+controllers,
+		"--leader-elect=false", "--secure-port=0")
 	return a
 }
 

@@ -128,7 +128,8 @@ func (s *scenario) incarnation() string {
 func (s *scenario) grow() { s.scale(5) }
 
 func (s *scenario) shrink() {
-	if _, err := s.helm("upgrade", "--reuse-values", "--set", "replicas=3"); err == nil || !strings.Contains(err.Error(), "kv remove shop-kv-3") {
+	_, err := s.helm("upgrade", "--reuse-values", "--set", "replicas=3")
+	if err == nil || !strings.Contains(err.Error(), "kv remove shop-kv-3") {
 		s.t.Fatalf("the chart has not refused to drop members: %v", err)
 	}
 	for _, p := range s.members[3:] {

@@ -93,7 +93,8 @@ func inContainer(ctx context.Context, p pod, args ...string) *exec.Cmd {
 		env, references = append(env, e.Name+"="+e.Value), append(references, "$("+e.Name+")", e.Value)
 	}
 	ids := p.Spec.SecurityContext
-	cmd := inNetwork(ctx, p, "chroot", fmt.Sprintf("--userspec=%d:%d", ids.RunAsUser, ids.RunAsGroup), fmt.Sprint("--groups=", ids.FSGroup), rootOf(p), "/bin/kv")
+	user, groups := fmt.Sprintf("--userspec=%d:%d", ids.RunAsUser, ids.RunAsGroup), fmt.Sprint("--groups=", ids.FSGroup)
+	cmd := inNetwork(ctx, p, "chroot", user, groups, rootOf(p), "/bin/kv")
 	for _, arg := range args {
 		cmd.Args = append(cmd.Args, strings.NewReplacer(references...).Replace(arg))
 	}

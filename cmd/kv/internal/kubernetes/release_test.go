@@ -119,7 +119,8 @@ func among(pods []pod, p pod) bool {
 
 // evict deletes a Pod as `kubectl drain` does, if the disruption budget allows it.
 func (r *release) evict(p pod) error {
-	return r.api.call("POST", p.path()+"/eviction", object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": object{"name": p.Metadata.Name}}, nil)
+	eviction := object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": object{"name": p.Metadata.Name}}
+	return r.api.call("POST", p.path()+"/eviction", eviction, nil)
 }
 
 // deleteClaim deletes the claim of a member. It goes when the Pod does.

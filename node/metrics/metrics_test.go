@@ -297,7 +297,7 @@ func TestNames(t *testing.T) {
 			}
 		}
 	}
-	readme, err := os.ReadFile("../../docs/operations.md")
+	readme, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

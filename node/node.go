@@ -203,3 +203,12 @@ func (n *Node) ExpireElectionTimer(ctx context.Context) error {
 	}
 	return m.consensus.ExpireElectionTimer(ctx)
 }
+
+// catchUp returns when the node has applied what was committed before the call.
+func (n *Node) catchUp(ctx context.Context) error {
+	m, err := n.servingMember()
+	if err != nil {
+		return err
+	}
+	return m.consensus.AwaitReadIndex(ctx)
+}

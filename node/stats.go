@@ -96,12 +96,3 @@ func (n *Node) Ready(ctx context.Context) error {
 	}
 	return nil
 }
-
-// catchUp returns when the node has applied what was committed before the call.
-func (n *Node) catchUp(ctx context.Context) error {
-	m, err := n.servingMember()
-	if err != nil {
-		return err
-	}
-	return m.consensus.AwaitReadIndex(ctx)
-}

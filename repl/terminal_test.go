@@ -139,7 +139,7 @@ func TestDocuments(t *testing.T) {
 		x.Press("clear; delete k; echo ready " + strconv.Itoa(i) + "\r")
 		x.Wait(fmt.Sprintf(`^ready %d\n.*>$`, i))
 		x.Press(keys + fmt.Sprintf("get k -raw > %s; echo saved\r", file))
-		x.Wait(`^saved$`)
+		x.Wait(`^saved\n.*>$`) // before the prompt is back, Ctrl-C would be a signal
 		if got, err := os.ReadFile(file); err != nil || string(got) != document {
 			t.Errorf("%q stores %q, %v", keys, got, err)
 		}

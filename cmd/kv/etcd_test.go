@@ -306,6 +306,7 @@ func TestTLSOnEtcd(t *testing.T) {
 		kv(t, variables, "get", "a", "-addr", scheme+address, "-timeout", "1m").expect(t, 0, "1\n")
 	}
 	call(t, "", "get", "a", "-addr", "https://"+address).expect(t, 1, "unknown authority", "-cacert")
+	call(t, "", "get", "a", "-addr", address).expect(t, 1, "-cacert")
 	call(t, "", "get", "a", "-addr", address, "-cacert", cert).expect(t, 1)
 }
 

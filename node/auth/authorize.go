@@ -151,6 +151,8 @@ func (k keys) String() string {
 		return fmt.Sprintf("%.100q", k.key)
 	case len(from) == 0 && len(to) == 0:
 		return "all keys"
+	case string(to) == string(from)+"\x00":
+		return fmt.Sprintf("%.100q", from)
 	case bytes.Equal(to, prefixEnd(from)):
 		return fmt.Sprintf("all keys with the prefix %.100q", from)
 	case len(to) == 0:

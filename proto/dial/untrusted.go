@@ -10,7 +10,7 @@ import (
 // untrusted returns the problem of a server whose certificate has failed the standard check, which is that for etcd.
 func untrusted(err error) *kverr.Error {
 	var invalid x509.CertificateInvalidError
-	cause := badCertificate{err, "Give the file of the server's CA with -cacert, or set ETCDCTL_CACERT. For a kv cluster, run `kv login`."}
+	cause := advised{err, "Give the file of the server's CA with -cacert, or set ETCDCTL_CACERT. For a kv cluster, run `kv login`."}
 	switch {
 	case errors.As(err, new(x509.HostnameError)):
 		cause.advice = "Use an address that the certificate of the server names. For a kv cluster, run `kv login`."
@@ -20,11 +20,11 @@ func untrusted(err error) *kverr.Error {
 	return kverr.ErrUntrusted.WithCause(cause)
 }
 
-// badCertificate is why a certificate was refused, with what to do about it.
-type badCertificate struct {
+// advised is why a connection failed, with what to do about it.
+type advised struct {
 	error
 	advice string
 }
 
 // Advice is for the shell.
-func (b badCertificate) Advice() string { return b.advice }
+func (a advised) Advice() string { return a.advice }

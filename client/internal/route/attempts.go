@@ -102,9 +102,9 @@ func (a *attempts) sum() *kverr.Error {
 	one := len(a.failures) == 1
 	switch {
 	case a.best == nil && one:
-		return kverr.ErrUnreachable.Withf("cannot reach %s", a.list(nil))
+		return a.unreachable("cannot reach " + a.list(nil))
 	case a.best == nil:
-		return kverr.ErrUnreachable.Withf("%s: %s", kverr.ErrUnreachable.Text, a.list(nil))
+		return a.unreachable(kverr.ErrUnreachable.Text + ": " + a.list(nil))
 	case one && !a.useful:
 		return a.best.Withf("%s", a.list(nil))
 	case !slices.ContainsFunc(a.failures, failure.isAboutAddress):
@@ -114,6 +114,21 @@ func (a *attempts) sum() *kverr.Error {
 		return a.best.Withf("%s (%s)", a.best.Error(), others)
 	}
 	return a.best.Withf("%s", a.list(nil))
+}
+
+// unreachable returns ErrUnreachable with a text that lists the failures. If the last one comes with advice, it stays the
+// cause.
+func (a *attempts) unreachable(text string) *kverr.Error {
+	var advised interface {
+		error
+		Advice() string
+	}
+	if n := len(a.failures); n > 0 && errors.As(a.failures[n-1].err, &advised) {
+		if before, ends := strings.CutSuffix(text, ": "+advised.Error()); ends {
+			return kverr.ErrUnreachable.Withf("%s", before).WithCause(advised)
+		}
+	}
+	return kverr.ErrUnreachable.Withf("%s", text)
 }
 
 // isAboutAddress reports whether the address is the reason.

@@ -61,20 +61,21 @@ func errOf[T any](_ T, err error) error { return err }
 var etcdValues = map[string]string{
 	"KEY": "k", "PREFIX": "k", "VALUE": "v", "MEMBER": "n1", "REV": "$rev", "ID": "$id", "TIME": "1h", "TTL": "1h", "N": "1",
 	"FIELD": "value", "NAME": "utf-8", "MIX": "put=1,txn=1", "FILE": "$dir/in.json",
-	"TEXT": "3", "PROGRAM": "true",
+	"TEXT": "3", "PROGRAM": "true", "FORMAT": "json",
 }
 
 // etcdLines are the exceptions to lineOnEtcd: by command, or by command and flag. An empty one is not run.
 var etcdLines = map[string]string{
 	"put": "put k v", "put -": "", "put -file": "put k", "put -keep-value": "put k", "put -if-absent": "put new v",
-	"watch": "watch -from-rev $rev -count 1", "backup": "backup $dir/$id.kv", "restore": "restore $dir/in.kv",
-	"export": "export $dir/$id.json", "txn": "txn 'if present k; put k 4'", "transfer": "transfer n1", "load": "load 100",
-	"backup -verify": "backup $dir/in.kv", "backup -full": "", "backup -dir": "", "backup -keep": "", // see TestFullBackupOnEtcd
-	"lock":  "lock k -run true",
-	"check": "get k; check",
-	"find":  "find k",
-	"copy":  "copy k c", "move": "move k m", "compare": "compare k -rev $rev", "compare -since": "", // which needs a prompt
-	"edit": "", // needs a terminal; see TestPromptOnEtcd
+	"watch": "watch -from-rev $rev -count 1", "txn": "txn 'if present k; put k 4'", "lock": "lock k -run true",
+	"find": "find k", "copy": "copy k c", "move": "move k m", "compare": "compare k -rev $rev",
+	"backup": "backup $dir/$id.kv", "backup -verify": "backup $dir/in.kv", "restore": "restore $dir/in.kv",
+	"export": "export $dir/$id.json", "import -document": "export $dir/in.yaml; import $dir/in.yaml",
+	"transfer": "transfer n1", "load": "load 100", "check": "get k; check",
+
+	"backup -full": "", "backup -dir": "", "backup -keep": "", // see TestFullBackupOnEtcd
+	"edit": "", "compare -since": "", // they need a prompt; see TestPromptOnEtcd
+	"import -key-field": "", // it needs a file of records; see the transcripts of package keys
 }
 
 // lineOnEtcd returns a command with the arguments that it needs, or its example if their names say too little.

@@ -18,7 +18,7 @@ import (
 var backupCommand = &command.Command{
 	Name: "backup", Args: "[FILE] [PREFIX]", Help: "Save keys, or a whole cluster, to a file.",
 	More: "The file contains all keys, or those that begin with PREFIX, as of one revision: lines of JSON and a\n" +
-		"checksum. Only you can read it, and an existing file is replaced only once the backup is complete.\n" +
+		"checksum. Only you can read a new file. An existing one is replaced once the backup is complete.\n" +
 		"Keys with a lease are skipped. With -stale, a backup also works without a majority. If FILE is -,\n" +
 		"the backup goes to standard output.\n\n" +
 		"A full backup needs an admin, and `kv init -from` makes a new cluster of it. From the first one on,\n" +

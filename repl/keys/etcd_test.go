@@ -12,7 +12,7 @@ var otherOnEtcd = []struct {
 	pattern *regexp.Regexp
 	with    string
 }{
-	{regexp.MustCompile(`of cluster (playground|etcd)`), "of cluster NAME"},
+	{regexp.MustCompile(`cluster (playground|etcd)`), "cluster NAME"},
 	// The answer to a read has no applied index.
 	{regexp.MustCompile(`"applied_index":\w+`), `"applied_index":N`},
 	{regexp.MustCompile(`  APPLIED(.*\nn1  .*)  \d+(\n|  key not found)`), "$1$2"},

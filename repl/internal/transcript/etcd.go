@@ -22,7 +22,7 @@ import (
 )
 
 // RunOnEtcd plays each file of testdata/*.txt on a real etcd of its own, whose member is n1; see package etcdtest.
-// alike removes from both transcripts what differs on purpose.
+// alike removes from both transcripts what differs on purpose. A file whose first line is `# only on kv: REASON` is left out.
 func RunOnEtcd(t *testing.T, table command.Table, alike func(string) string) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -35,6 +35,10 @@ func RunOnEtcd(t *testing.T, table command.Table, alike func(string) string) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			head := headOf(string(want))
+			if reason, only := strings.CutPrefix(head, "# only on kv: "); only {
+				t.Skip(reason)
+			}
 			c, err := client.Dial(etcdtest.Start(t, 1, nil).Addresses, client.WithEtcd("", ""), client.WithTimeout(time.Minute), countLeases())
 			if err != nil {
 				t.Fatal(err)
@@ -46,7 +50,7 @@ func RunOnEtcd(t *testing.T, table command.Table, alike func(string) string) {
 			if err := s.Set("dir", t.TempDir()); err != nil {
 				t.Fatal(err)
 			}
-			compare(t, file, alike(play(t, s, string(want))), alike(string(want)))
+			compare(t, file, alike(head+play(t, s, string(want))), alike(string(want)))
 		})
 	}
 }

@@ -53,13 +53,10 @@ func Run(t *testing.T, table command.Table) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			head, nodes := "", 1
-			if _, err := fmt.Sscanf(string(want), "# %d nodes\n", &nodes); err == nil {
-				head = fmt.Sprintf("# %d nodes\n", nodes)
-			}
-			run := testsched.Virtual
-			if first, _, _ := strings.Cut(string(want), "\n"); strings.HasPrefix(first, "# real time: ") {
-				head, run = first+"\n", func(t *testing.T, test func(*testing.T)) { test(t) }
+			head, nodes, run := headOf(string(want)), 1, testsched.Virtual
+			_, _ = fmt.Sscanf(head, "# %d nodes", &nodes) // any other head leaves one
+			if strings.HasPrefix(head, "# real time: ") {
+				run = func(t *testing.T, test func(*testing.T)) { test(t) }
 			}
 			run(t, func(t *testing.T) {
 				s := Start(t, table, nodes)
@@ -77,6 +74,14 @@ func Run(t *testing.T, table command.Table) {
 			})
 		})
 	}
+}
+
+// headOf returns the first line of a transcript if that is a comment.
+func headOf(text string) string {
+	if first, _, _ := strings.Cut(text, "\n"); strings.HasPrefix(first, "# ") {
+		return first + "\n"
+	}
+	return ""
 }
 
 // Start opens a playground with a session on it. Both end with the test. tune changes the

@@ -121,7 +121,7 @@ func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64,
 }
 
 // listQueue returns the keys of a queue, the holder's first, and the revision at which they were read. It must
-// read the values, too: without them, etcd 3.7 does not report the leases.
+// read the values, too: isInQueue needs them, and without them etcd 3.7 does not report the leases.
 func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) ([]KeyValue, uint64, error) {
 	l, err := c.List(ctx, name+"/", append(opts, Sorted(SortByCreateRevision))...)
 	if err != nil {
@@ -140,10 +140,12 @@ func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) 
 }
 
 // isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own, and from other
-// data. etcd's clients wait for all keys below the name, and so for ours. Theirs are named by their lease, in hexadecimal.
+// data. etcd's clients wait for all keys below the name, and so for ours. The keys of their locks are empty, and named by their
+// lease in hexadecimal. The name alone is not enough: IDs count from 1, so workers/1 may well be data with the lease 1.
 func isInQueue(name string, kv KeyValue) bool {
 	rest, ok := strings.CutPrefix(kv.Key, name+"/")
-	return ok && (queueKey.MatchString(rest) || kv.Lease != 0 && rest == fmt.Sprintf("%x", int64(kv.Lease)))
+	ofEtcd := kv.Lease != 0 && len(kv.Value) == 0 && rest == fmt.Sprintf("%x", int64(kv.Lease))
+	return ok && (ofEtcd || queueKey.MatchString(rest))
 }
 
 var queueKey = regexp.MustCompile(`^\d+-\d+$`)

@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -52,6 +53,13 @@ func (s streams) session(subcommand string) *script.Session {
 	session := repl.New(repl.Config{In: s.in, Out: s.out, Err: s.err, Programs: programs})
 	if !slices.ContainsFunc(programs.Commands, func(c *command.Command) bool { return c.Name == subcommand && c.New != nil && c != version }) {
 		session.Global = (&connection{session: session}).flags
+	}
+	check := session.Check
+	session.Check = func(ctx context.Context, env *command.Env, c *command.Command) error {
+		if env.Host == nil && c != version && slices.Contains(programs.Commands, c) { // at the page of `kv source`
+			return fmt.Errorf("`kv %s` uses files or programs, which are not available here", c.Name)
+		}
+		return check(ctx, env, c)
 	}
 	return session
 }

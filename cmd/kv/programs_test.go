@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,6 +17,8 @@ import (
 
 	"kv/client"
 	"kv/node/etcd/etcdtest"
+	"kv/repl/command"
+	"kv/repl/page"
 )
 
 // withKV returns the account with a PATH in which `kv` is this program.
@@ -100,6 +103,17 @@ func testLock(t *testing.T, address string) {
 		must(t, errOf(c.Delete(t.Context(), theirs)))
 		p.ends(t, 0, fmt.Sprintln(ours.Key, ours.CreateRevision))
 		queueOf(t, c, "locks/both", 0)
+	})
+	t.Run("data that is named by its lease", func(t *testing.T) {
+		session, err := c.NewSession(t.Context(), time.Hour)
+		must(t, err)
+		defer session.Close(t.Context())
+		data := fmt.Sprintf("locks/data/%x", session.Lease())
+		must(t, errOf(c.Put(t.Context(), data, []byte("10.0.0.1"), client.WithLease(session.Lease()))))
+		if leader, err := client.NewElection(session, "locks/data").Leader(t.Context()); err != client.ErrNotElected {
+			t.Errorf("the leader is %q, %v", leader.Key, err)
+		}
+		must(t, client.NewMutex(session, "locks/data").TryLock(t.Context()))
 	})
 	t.Run("signals", func(t *testing.T) {
 		p := lock(t, "locks/signal", "-run", `trap 'echo tidy; exit 0' INT; echo ready; while :; do sleep 0.05; done`)
@@ -210,6 +224,34 @@ func TestProgramsInherit(t *testing.T) {
 	me.prints(t, "secured", "get inherit/which")
 	me.kv(t, "context add app "+secured+" -credentials", file).expect(t, 0)
 	me.prints(t, "app", "whoami -context app")
+}
+
+// A script of `kv source` has the programs of kv and the flags of a connection. Its page has neither.
+func TestPageOfSource(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	script, made := filepath.Join(dir, "script.kv"), filepath.Join(dir, "made")
+	must(t, os.WriteFile(script, []byte("put page/which own; web; watch page/never\n"), 0o600))
+	p := background(t, "source", script, "-addr", sharedCluster(t))
+	p.waitWritten(t, "/#")
+	remote := page.Remote(regexp.MustCompile(`http://[\d.:]+/#\w+`).FindString(p.text()))
+	for _, c := range []struct{ line, want string }{
+		{"playground -free-ports -run 'touch " + made + "'", "not available here"},
+		{"every -n 1 1s secret", "not available here"},
+		{"set x = secret", "not available here"},
+		{"get page/which -credentials " + script, "flag"},
+		{"get page/which -context other", "flag"},
+		{"get page/which", "own"},
+	} {
+		var out strings.Builder
+		err := remote(t.Context(), command.Guest{Out: &out, Err: &out, Format: "plain"}, c.line, nil)
+		if !strings.Contains(out.String(), c.want) || (err == nil) != (c.want == "own") {
+			t.Errorf("%s: %v: %s", c.line, err, &out)
+		}
+	}
+	if _, err := os.Stat(made); err == nil {
+		t.Error("the page has run a program")
+	}
 }
 
 func TestLogoutAsks(t *testing.T) {

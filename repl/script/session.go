@@ -80,6 +80,7 @@ func (s *Session) bind(table command.Table) {
 func (s *Session) serve(ctx context.Context, g command.Guest, text string) int {
 	inner := s.inner(nil)
 	inner.memory = command.Of[memory](s.Env.State)
+	inner.Global = nil // its flags name files and other clusters
 	env := inner.Env
 	env.Host, env.In, env.Edit, env.Remote = nil, nil, nil, nil
 	env.Confirm, env.Above = g.Confirm, g.Above

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/client/backup"
 	"kv/repl/command"
 )
 
@@ -93,7 +94,7 @@ func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep ui
 	b.finish(ctx, env)
 	answer := b.fullAnswer(name)
 	if keep > 0 {
-		answer.Deleted, err = b.prune(env.Host, own, keep-1)
+		answer.Deleted, err = b.prune(env, own, keep-1)
 	}
 	if err != nil {
 		err = fmt.Errorf("%s is complete, but an older backup cannot be deleted: %w", name, err)
@@ -101,21 +102,26 @@ func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep ui
 	return answer, err
 }
 
-// prune deletes older backups of the cluster except for the first keep. The last backup that has keys stays:
+// prune deletes older backups of the cluster except for the first keep that are whole. The last backup that has keys stays:
 // all keys may have been deleted by mistake.
-func (b *saver) prune(host *command.Host, older []string, keep uint64) (deleted uint64, _ error) {
+func (b *saver) prune(env *command.Env, older []string, keep uint64) (deleted uint64, _ error) {
 	hasKeys := b.saved.Count > 0
 	for _, name := range older {
+		var damage error
 		needed := false
-		if !hasKeys {
-			s, _ := verifyFile(host, name) // a damaged one has no keys
-			hasKeys, needed = s.Count > 0, s.Count > 0
+		if keep > 0 || !hasKeys {
+			var s backup.Summary
+			s, damage = verifyFile(env.Host, name)
+			needed = !hasKeys && damage == nil && s.Count > 0
+			hasKeys = hasKeys || needed
 		}
 		switch {
+		case keep > 0 && damage != nil:
+			env.Note("warning: %s does not count for -keep: %v", name, damage)
 		case keep > 0:
 			keep--
 		case !needed:
-			if err := host.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			if err := env.Host.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return deleted, err
 			}
 			deleted++

@@ -67,6 +67,15 @@ func TestBackupDirectory(t *testing.T) {
 		third, fourth = save(s), save(s)
 		expect(notes, third, fourth, foreign)
 
+		whole, _ := os.ReadFile(fourth)
+		if err := os.WriteFile(fourth, whole[:len(whole)-10], 0o600); err != nil {
+			t.Fatal(err)
+		}
+		fifth := save(s)
+		expect(notes, third, fourth, fifth, foreign) // the fourth is damaged, and does not count
+		fourth = save(s)
+		expect(notes, fifth, fourth, foreign)
+
 		must(t, s, "delete a; delete b")
 		save(s)
 		sixth, seventh := save(s), save(s)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"slices"
 	"time"
@@ -48,7 +49,8 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 			c.session.Out.Color, c.session.Err.Color = repl.Color(c.color, c.session.Out.Out), repl.Color(c.color, c.session.Err.Out)
 		}
 		if c.client == nil || c.target != c.dialed {
-			if err := c.dial(env); err != nil {
+			err := c.dial(env)
+			if err != nil && (!worksAlone(f) || errors.As(err, new(*command.UsageError))) {
 				return err
 			}
 		}
@@ -61,11 +63,19 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 	}
 }
 
+// worksAlone reports whether a command with these flags needs no cluster.
+func worksAlone(f *flag.FlagSet) bool {
+	if f.Name() == "backup" {
+		return f.Lookup("verify").Value.String() == "true"
+	}
+	return slices.Contains([]string{"help", "version", "echo"}, f.Name())
+}
+
 // announce tells a person at a terminal which cluster a command with these flags uses, if they may expect another one.
 func (c *connection) announce(f *flag.FlagSet) {
 	out, remarks := c.session.Out, c.session.Err
 	forPerson := out.Terminal && remarks.Terminal && remarks.Format == print.Table && !command.Given(f, "o")
-	if c.notice == "" || !forPerson || slices.Contains([]string{"help", "version", "echo"}, f.Name()) {
+	if c.notice == "" || !forPerson || worksAlone(f) {
 		return
 	}
 	_ = remarks.Line(print.Dim(print.Wrap(print.Visible(c.notice), remarks.Width(), 0))) // there is nowhere to report it

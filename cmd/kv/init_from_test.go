@@ -43,6 +43,10 @@ func TestInitFrom(t *testing.T) {
 	must(t, os.RemoveAll(m.dir))
 	must(t, os.Remove(secret))
 	kv(t, env, "get", "b/lock").expect(t, 1, "$KV_SECRET_FILE: read the secret")
+	kv(t, env, "backup", "-verify", files[0]).expect(t, 0)
+	kv(t, env, "version").expect(t, 0)
+	kv(t, env, "help").expect(t, 0)
+	kv(t, env, "list", "-count", "-addr", sharedCluster(t)).expect(t, 0) // which is open
 	must(t, os.WriteFile(secret, []byte(call(t, "", "secret").out), 0o400))
 	m.start(t, env, m.flags()...)
 	kv(t, env, "init", m.address(), "-from", files[0]).expect(t, 0, "another CA")

@@ -19,6 +19,21 @@ const defaultTimeout = 5 * time.Second
 // certificates. config may be nil. timeout is that of a command, and bounds the wait for DNS. patience bounds that for the
 // connection, and then that for the handshake.
 func ProbeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, bool) {
+	chain, speaks := probe(tcp, addresses, config, timeout, patience)
+	return chain, speaks == encrypted
+}
+
+// protocol is how a server has answered a handshake.
+type protocol int
+
+const (
+	noAnswer protocol = iota
+	plainText
+	encrypted
+)
+
+// probe is ProbeTLS, but tells a server without TLS from none.
+func probe(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, protocol) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	type answer struct {
@@ -54,10 +69,10 @@ func ProbeTLS(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, pa
 	for range addresses {
 		a := <-answers
 		if alert, _ := errors.AsType[*net.OpError](a.err); a.chain != nil || alert != nil && alert.Op == "remote error" {
-			return a.chain, true
+			return a.chain, encrypted
 		} else if errors.As(a.err, new(tls.RecordHeaderError)) {
-			break
+			return nil, plainText
 		}
 	}
-	return nil, false
+	return nil, noAnswer
 }

@@ -11,7 +11,7 @@
 //  7. localhost:8080
 //
 // Files for TLS, the flags for etcd or -secret then secure the connection. Without them, the credentials file does, or
-// else $KV_SECRET_FILE, or else the latest login to that cluster, or else the variables of etcdctl.
+// else the latest login to that cluster, or else $KV_SECRET_FILE, or else the variables of etcdctl.
 // A shell passes its choice on to programs; see Cluster.Variables.
 package target
 
@@ -122,7 +122,7 @@ func (t Target) Choose(timeout time.Duration, warn io.Writer) (Cluster, error) {
 		c.Target, c.Context, c.Format = t.within(saved), name, saved.Output
 	}
 	c.Addresses, c.Credentials = c.Target.choose(timeout)
-	c.secret = c.Target.secretFile()
+	c.secret = c.Target.secretFile(c)
 	if c.secret != "" {
 		c.Credentials = ""
 	}
@@ -153,12 +153,20 @@ func (t Target) namedCredentials() string {
 	return cmp.Or(t.Credentials, file)
 }
 
-// secretFile returns the file of the secret to use, "" for none.
-func (t Target) secretFile() string {
-	if t.secret != "" || t.Foreign || t.namedCredentials() != "" || t.hasTLSFiles() || t.etcd != (etcdAccess{}) {
+// secretFile returns the file of the secret to use for a cluster, "" for none. The variable may be set for nodes, so it
+// yields to a login, and to an open cluster on loopback. Elsewhere an attacker could pose as an open cluster.
+func (t Target) secretFile(c Cluster) string {
+	if t.secret != "" || t.Foreign || c.Credentials != "" || t.hasTLSFiles() || t.etcd != (etcdAccess{}) {
 		return t.secret
 	}
-	return t.variable("KV_SECRET_FILE")
+	file := t.variable("KV_SECRET_FILE")
+	if file == "" || slices.ContainsFunc(c.Addresses, func(a string) bool { return !IsLoopback(a) }) {
+		return file
+	}
+	if _, speaks := probe(&dial.TCP{Network: t.network}, c.Addresses, nil, c.Timeout, connectTimeout); speaks == plainText {
+		return ""
+	}
+	return file
 }
 
 // contextName returns the context that gives the addresses, "" if something else does.

@@ -170,6 +170,17 @@ func TestLoginForAddress(t *testing.T) {
 	}
 }
 
+func TestLoginComesBeforeSecretVariable(t *testing.T) {
+	newAccount(t, "KV_SECRET_FILE="+filepath.Join(t.TempDir(), "none"))
+	login := logIn(t, time.Hour, "db1:1")
+	servers{}.expect(t, "", "db1:1", login.File)
+	for _, address := range []string{"db2:1", "127.0.0.1:1"} {
+		if _, err := (servers{}).resolve(t, "-addr "+address); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("%s does not get the secret: %v", address, err)
+		}
+	}
+}
+
 func TestFlagsOverrideTheContext(t *testing.T) {
 	newAccount(t)
 	file := filepath.Join(t.TempDir(), "app.pem")

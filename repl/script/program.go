@@ -28,7 +28,7 @@ func (s *Session) programRunner(r *reader) func(context.Context, command.Program
 			if pipe, err = r.input(); err != nil {
 				return 0, err
 			}
-			cmd.Stdout = pipe
+			cmd.Stdout, cmd.Stderr = pipe, r.cmd.Stderr
 		}
 		return job.Supervise(ctx, cmd, p.Stop)
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
+	"sync"
 
 	"kv/repl/print"
 )
@@ -24,8 +26,29 @@ func (s *Session) redirect(c *call, exited func()) (*reader, error) {
 		return nil, err
 	}
 	cmd.Env = s.programEnvironment(s.script == nil && (s.prompted || s.Env.Person()), nil)
-	cmd.Stdout, cmd.Stderr = s.Out.Out, s.Err.Out
+	turn := new(sync.Mutex)
+	cmd.Stdout, cmd.Stderr = shared(s.Out.Out, turn), shared(s.Err.Out, turn)
 	return &reader{cmd: cmd, exited: make(chan struct{}), onExit: exited}, nil
+}
+
+// shared returns w for several programs at once: a reader, and the program of -run that writes to it. They get a file
+// itself. For any other writer, each has a goroutine that copies its output.
+func shared(w io.Writer, turn *sync.Mutex) io.Writer {
+	if _, isFile := w.(*os.File); isFile {
+		return w
+	}
+	return lockedWriter{w, turn}
+}
+
+type lockedWriter struct {
+	to   io.Writer
+	turn *sync.Mutex
+}
+
+func (w lockedWriter) Write(b []byte) (int, error) {
+	w.turn.Lock()
+	defer w.turn.Unlock()
+	return w.to.Write(b)
 }
 
 // showTo returns a function that hands the answer of a command to its reader, and waits for that.

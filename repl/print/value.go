@@ -13,6 +13,7 @@ import (
 
 	"github.com/fatih/color"
 
+	"kv/proto/words"
 	"kv/repl/syntax"
 )
 
@@ -38,38 +39,13 @@ func (d Duration) MarshalJSON() ([]byte, error) {
 }
 
 // String rounds the duration to what a person needs.
-func (d Duration) String() string {
-	switch t := time.Duration(d); {
-	case t < 10*time.Millisecond:
-		return fmt.Sprintf("%.1f ms", float64(t)/float64(time.Millisecond))
-	case t < time.Second:
-		return fmt.Sprintf("%d ms", t.Milliseconds())
-	case t < 10*time.Second:
-		return fmt.Sprintf("%.2f s", t.Seconds())
-	case t < time.Minute:
-		return fmt.Sprintf("%.1f s", t.Seconds())
-	case t < time.Hour:
-		return t.Round(time.Second).String()
-	default:
-		return strings.TrimSuffix(t.Round(time.Minute).String(), "0s")
-	}
-}
+func (d Duration) String() string { return words.Duration(time.Duration(d)) }
 
 // Size is a number of bytes.
 type Size uint64
 
 // String writes the size with a unit.
-func (s Size) String() string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	n, unit := float64(s), 0
-	for n >= 1024 && unit < len(units)-1 {
-		n, unit = n/1024, unit+1
-	}
-	if unit == 0 || n >= 100 {
-		return fmt.Sprintf("%.0f %s", n, units[unit])
-	}
-	return fmt.Sprintf("%.1f %s", n, units[unit])
-}
+func (s Size) String() string { return words.Size(uint64(s)) }
 
 // State is a word about how something is, in the color of what it means for the cluster.
 type State struct {
@@ -99,16 +75,7 @@ func (s State) String() string {
 func (s State) MarshalJSON() ([]byte, error) { return json.Marshal(s.Word) }
 
 // Count writes a number with its noun: Count(2, "key") is "2 keys".
-func Count[N ~int | ~uint64 | ~uint32](n N, noun string) string {
-	switch {
-	case n == 1:
-		return "1 " + noun
-	case strings.HasSuffix(noun, "y") && !strings.HasSuffix(noun, "ey"): // entry, but not key
-		return fmt.Sprintf("%d %sies", n, strings.TrimSuffix(noun, "y"))
-	default:
-		return fmt.Sprintf("%d %ss", n, noun)
-	}
-}
+func Count[N ~int | ~uint64 | ~uint32](n N, noun string) string { return words.Count(n, noun) }
 
 // clock is how tables show a moment.
 const clock = "15:04:05.000"

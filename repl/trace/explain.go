@@ -7,11 +7,11 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -315,9 +315,4 @@ func (all *writeSteps) summarize(w *write) {
 }
 
 // join lists names as a sentence does.
-func join(names []string) string {
-	if n := len(names); n > 1 {
-		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
-	}
-	return strings.Join(names, "")
-}
+func join(names []string) string { return words.List(names) }

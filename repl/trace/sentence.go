@@ -1,217 +1,50 @@
 package trace
 
 import (
-	"cmp"
-	"fmt"
 	"strings"
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/words"
 	"kv/repl/print"
 )
 
-// sentence says what happened, without a full stop at the end. It begins with the member that
-// recorded the event or, in a playground, with the node that something was done to.
-func sentence(e client.Event) string {
-	text := e.Member + " " + predicate(e)
-	switch e.Kind {
-	case kvv1.Event_KIND_ACTION:
-		text = e.Peer + " " + actionText(e.Action)
-	case kvv1.Event_KIND_FAULT_BEGAN:
-		text = fmt.Sprint("fault injected: ", e.Fault)
-	case kvv1.Event_KIND_FAULT_ENDED:
-		text = fmt.Sprint("fault healed: ", e.Fault)
-	}
-	return print.Visible(text)
-}
+// sentence says what happened, in the words of the member's log.
+func sentence(e client.Event) string { return print.Visible(words.Event(messageOf(e))) }
 
 // predicate says what the member that recorded an event did, and why.
 func predicate(e client.Event) string {
-	text := verbPhrase(e)
-	if reason := reason(e); reason != "" {
-		text += ": " + reason
-	}
-	return text
+	return strings.TrimPrefix(words.Event(messageOf(e)), e.Member+" ")
 }
 
+// verbPhrase says what a member did, or what was done to a node of a playground.
 func verbPhrase(e client.Event) string {
-	switch e.Kind {
-	case kvv1.Event_KIND_STARTED:
-		return strings.TrimSuffix("started kv "+e.Version, " ")
-	case kvv1.Event_KIND_STOPPED:
-		switch e.Cause {
-		case kvv1.Event_CAUSE_SHUT_DOWN:
-			return "shut down"
-		case kvv1.Event_CAUSE_KILLED:
-			return "exited without shutting down"
-		}
-		return "exited"
-	case kvv1.Event_KIND_ROLE:
-		return roleChange(e)
-	case kvv1.Event_KIND_LEADER:
-		if e.Peer == "" {
-			return "no longer knew a leader"
-		}
-		return fmt.Sprintf("recognized %s as the leader of term %d", e.Peer, e.Term)
-	case kvv1.Event_KIND_QUORUM_LOST:
-		return "lost contact with a majority"
-	case kvv1.Event_KIND_QUORUM_REGAINED:
-		return "regained contact with a majority"
-	case kvv1.Event_KIND_PEER_LOST:
-		return fmt.Sprintf("lost contact with %s: no answer for %s", e.Peer, print.Duration(e.Duration))
-	case kvv1.Event_KIND_PEER_REGAINED:
-		return "regained contact with " + e.Peer
-	case kvv1.Event_KIND_TRANSFER_REQUESTED:
-		return "was asked to transfer leadership to " + cmp.Or(e.Peer, "another member")
-	case kvv1.Event_KIND_WRITE_FAILED:
-		writes := print.Count(max(e.Count, 1), "write")
-		if e.Err != nil && e.Err.Outcome == kverr.Unknown {
-			return "could not tell the outcome of " + writes
-		}
-		return "rejected " + writes
-	case kvv1.Event_KIND_OVERWRITTEN:
-		return fmt.Sprintf("replaced %s of term %d, from index %d on, with those of the leader %s", print.Count(e.Count, "uncommitted entry"), e.LogTerm, e.Index, e.Peer)
-	case kvv1.Event_KIND_SNAPSHOT_TAKEN:
-		return snapshot(e, "took", "take", "")
-	case kvv1.Event_KIND_SNAPSHOT_SENT:
-		return snapshot(e, "sent", "send", " to "+e.Peer)
-	case kvv1.Event_KIND_SNAPSHOT_INSTALLED:
-		return snapshot(e, "installed", "install", " from "+e.Peer)
-	case kvv1.Event_KIND_MEMBER_JOINED:
-		return "added " + e.Peer + " to the cluster as a learner"
-	case kvv1.Event_KIND_MEMBER_PROMOTED:
-		return "made " + e.Peer + " a voter"
-	case kvv1.Event_KIND_MEMBER_REMOVED:
-		return "removed " + e.Peer + " from the cluster"
-	}
-	text := vote(e)
-	if e.Count > 1 {
-		text += fmt.Sprintf(" (%d times)", e.Count)
-	}
-	return text
-}
-
-func roleChange(e client.Event) string {
-	switch e.Role {
-	case client.RoleLeader:
-		return fmt.Sprintf("became leader of term %d", e.Term)
-	case client.RoleCandidate:
-		return fmt.Sprintf("became a candidate for term %d", e.Term)
-	case client.RoleFollower:
-		return "stepped down"
-	}
-	return "became " + string(e.Role)
-}
-
-func snapshot(e client.Event, done, failed, peer string) string {
-	if e.Err != nil {
-		done = "could not " + failed
-	}
-	return fmt.Sprintf("%s a snapshot up to index %d (%s)%s", done, e.Index, print.Size(e.Count), peer)
-}
-
-// vote says what a member did in an election. A pre-vote asks whether a candidate would win.
-func vote(e client.Event) string {
-	kind := "vote"
-	if e.PreVote {
-		kind = "pre-vote"
-	}
-	switch e.Kind {
-	case kvv1.Event_KIND_VOTE_REQUESTED:
-		return fmt.Sprintf("requested %ss for term %d", kind, e.Term)
-	case kvv1.Event_KIND_VOTE_RECEIVED:
-		return fmt.Sprintf("received the %s of %s", kind, e.Peer)
-	case kvv1.Event_KIND_VOTE_DENIED:
-		return fmt.Sprintf("was denied the %s of %s", kind, e.Peer)
-	case kvv1.Event_KIND_VOTE_UNANSWERED:
-		return fmt.Sprintf("got no answer from %s to its %s request", e.Peer, kind)
-	case kvv1.Event_KIND_VOTE_GRANTED:
-		return fmt.Sprintf("granted the %s request of %s for term %d", kind, e.Peer, e.Term)
-	case kvv1.Event_KIND_VOTE_REFUSED:
-		return fmt.Sprintf("rejected the %s request of %s", kind, e.Peer)
-	}
-	return "recorded an event that this version of kv does not know"
+	what, _ := words.EventParts(messageOf(e))
+	return what
 }
 
 // reason says why a member did what it did, "" if the event does not tell.
 func reason(e client.Event) string {
-	switch {
-	case e.Err != nil && e.Kind == kvv1.Event_KIND_WRITE_FAILED: // its text would say again that a write failed
-		return strings.ToLower(strings.ReplaceAll(e.Err.Reason, "_", " "))
-	case e.Err != nil && e.Cause == kvv1.Event_CAUSE_DISK_FAILED:
-		return fmt.Sprintf("its disk failed (%s)", e.Err.Text)
-	case e.Err != nil:
-		return e.Err.Text
-	}
-	switch e.Cause {
-	case kvv1.Event_CAUSE_NO_LEADER:
-		return "it knew no leader"
-	case kvv1.Event_CAUSE_NO_NEW_LEADER:
-		return "no new leader was elected since it stepped down"
-	case kvv1.Event_CAUSE_ELECTION_TIMEOUT:
-		return fmt.Sprintf("no contact with the leader %s for %s", e.Peer, print.Duration(e.Duration))
-	case kvv1.Event_CAUSE_LEADER_EXITED:
-		return "the leader " + e.Peer + " was no longer running"
-	case kvv1.Event_CAUSE_TRANSFER:
-		return e.Peer + " transferred leadership to it"
-	case kvv1.Event_CAUSE_ONLY_VOTER:
-		return "it is the only voter"
-	case kvv1.Event_CAUSE_ELECTED:
-		return fmt.Sprintf("it got %d of %d votes, from %s", len(e.Votes), e.Voters, join(e.Votes))
-	case kvv1.Event_CAUSE_ELECTION_LOST:
-		return "another candidate won the election"
-	case kvv1.Event_CAUSE_HIGHER_TERM:
-		member := cmp.Or(e.Peer, "another member")
-		if e.Kind == kvv1.Event_KIND_VOTE_REFUSED {
-			member = "it"
-		}
-		return fmt.Sprintf("%s was in the higher term %d", member, e.OtherTerm)
-	case kvv1.Event_CAUSE_QUORUM_TIMEOUT:
-		if e.Kind == kvv1.Event_KIND_QUORUM_LOST {
-			return "" // the member steps down at the same time, for the same reason
-		}
-		return fmt.Sprintf("no contact with a majority for %s", print.Duration(e.Duration))
-	case kvv1.Event_CAUSE_VOTERS_ANSWERING:
-		return fmt.Sprintf("%d of %d voters answered", e.Count, e.Voters)
-	case kvv1.Event_CAUSE_NEW_LEADER:
-		return "it follows " + e.Peer
-	case kvv1.Event_CAUSE_STARTING:
-		return "it had just started"
-	case kvv1.Event_CAUSE_NOT_A_MEMBER:
-		return e.Peer + " is not a member"
-	case kvv1.Event_CAUSE_LEARNER:
-		return e.Peer + " is a learner"
-	case kvv1.Event_CAUSE_HAS_LEADER:
-		return "it was still following " + e.Other
-	case kvv1.Event_CAUSE_ALREADY_VOTED:
-		candidate := e.Other
-		if candidate == e.Member {
-			candidate = "itself"
-		}
-		return fmt.Sprintf("it had already voted for %s in term %d", candidate, e.Term)
-	case kvv1.Event_CAUSE_LOG_BEHIND:
-		if e.OtherTerm != e.LogTerm {
-			return fmt.Sprintf("the log of %s ended in term %d, its own in term %d", e.Peer, e.LogTerm, e.OtherTerm)
-		}
-		return fmt.Sprintf("the log of %s ended at index %d, its own at index %d", e.Peer, e.Index, e.OtherIndex)
-	case kvv1.Event_CAUSE_VOTE_NOT_STORED:
-		return "it could not store the vote"
-	}
-	return ""
+	_, why := words.EventParts(messageOf(e))
+	return why
 }
 
-// actionText says what was done to a node of a playground.
-func actionText(a kvv1.Event_Action) string {
-	switch a {
-	case kvv1.Event_ACTION_STOP:
-		return "was stopped"
-	case kvv1.Event_ACTION_KILL:
-		return "was killed"
-	case kvv1.Event_ACTION_WIPE:
-		return "lost its data"
-	case kvv1.Event_ACTION_ELECT:
-		return "was told to start an election"
+// messageOf returns an event in the form in which a member records it.
+func messageOf(e client.Event) *kvv1.Event {
+	m := &kvv1.Event{
+		Member: e.Member, Sequence: e.Sequence, WallNs: e.Time.UnixNano(), MonotonicNs: e.Since.Nanoseconds(),
+		Kind: e.Kind, Cause: e.Cause, Term: e.Term, Peer: e.Peer, Other: e.Other,
+		Index: e.Index, LogTerm: e.LogTerm, OtherIndex: e.OtherIndex, OtherTerm: e.OtherTerm,
+		Count: e.Count, Voters: uint32(e.Voters), Votes: e.Votes, DurationNs: e.Duration.Nanoseconds(),
+		Role:    kvv1.Role(kvv1.Role_value["ROLE_"+strings.ToUpper(string(e.Role))]),
+		PreVote: e.PreVote, Version: e.Version, Action: e.Action,
 	}
-	return "was changed"
+	if e.Err != nil {
+		m.Failure = kverr.ToFailure(e.Err)
+	}
+	if e.Fault != nil {
+		m.Fault = e.Fault.Proto()
+	}
+	return m
 }

@@ -192,7 +192,7 @@ func howItEnded(r record, leader span, until time.Time) string {
 		ended := e.Time.Equal(leader.To)
 		switch {
 		case ended && e.Kind == kvv1.Event_KIND_ACTION && e.Peer == leader.Member:
-			return actionText(e.Action)
+			return verbPhrase(e)
 		case ended && e.Kind == kvv1.Event_KIND_FAULT_BEGAN && e.Fault != nil && e.Fault.Node == leader.Member:
 			return "was paused"
 		case ended && e.Member == leader.Member && e.Kind == kvv1.Event_KIND_STOPPED:

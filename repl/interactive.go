@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 
 	"kv/client"
+	"kv/repl/command"
+	"kv/repl/internal/marks"
 	"kv/repl/line"
 	"kv/repl/page"
 	"kv/repl/print"
@@ -22,8 +24,9 @@ import (
 func Terminal(in, out any) bool { return line.IsTerminal(in) && line.IsTerminal(out) }
 
 // Interactive talks to a person at a terminal until they leave or ctx ends. historyFile keeps
-// what they type; "" keeps nothing. welcome is printed before the first prompt. While it runs,
-// Ctrl-C ends a command and not the program, so the caller must not end ctx on os.Interrupt.
+// what they type, and historyFile.lessons which lessons they have done; "" keeps nothing. welcome is
+// printed before the first prompt. While it runs, Ctrl-C ends a command and not the program, so the
+// caller must not end ctx on os.Interrupt.
 func Interactive(ctx context.Context, s *script.Session, in, out *os.File, historyFile string, welcome ...string) error {
 	c := &completer{ctx: ctx, session: s}
 	editor, err := line.Open(line.Config{
@@ -57,6 +60,9 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	s.Env.Confirm = func(question string) bool {
 		answer, err := editor.Read(question + " [y/N] ")
 		return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
+	}
+	if historyFile != "" && s.Env.Host != nil {
+		command.Of[marks.Done](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
 	}
 	if s.Env.Playground != nil {
 		if link, err := page.Open(s.Env); err == nil {

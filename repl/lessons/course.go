@@ -1,7 +1,6 @@
 package lessons
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +13,8 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
+	"kv/repl/internal/marks"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 // pause is the time between two looks whether a step is done.
@@ -27,7 +26,7 @@ type course struct {
 	// acting is held by a command that begins, skips or stops: the shell and the page run commands at the same time.
 	acting  sync.Mutex
 	env     *command.Env       // guarded by acting; of the command that began the lesson
-	reached int                // guarded by acting; number of the last lesson that was begun
+	reached *lesson            // guarded by acting; the last lesson of the program that was begun, nil for none
 	cancel  context.CancelFunc // guarded by acting; ends the goroutine; nil if none was started
 	ended   chan struct{}      // guarded by acting; closed by the goroutine
 
@@ -39,6 +38,8 @@ type course struct {
 	finished *lesson           // guarded by mu
 	left     []string          // guarded by mu; the nodes at the end of finished
 	at       int               // guarded by mu; index of the current step
+	shown    string            // guarded by mu; see Progress.Explanation
+	missed   string            // guarded by mu; see step.nearMiss; "" once it is told
 	typed    []command.Ran     // guarded by mu; commands that were typed in this step
 	values   *strings.Replacer // guarded by mu; see lesson.resolve
 }
@@ -78,14 +79,28 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson) error {
 	if err != nil {
 		return err
 	}
-	c.env, c.reached = env, cmp.Or(l.number, c.reached)
+	c.env = env
+	if l.number > 0 {
+		c.reached = l
+	}
 	c.mu.Lock()
 	c.values = values
 	c.mu.Unlock()
-	c.enter(l, 0)
+	c.enter(l, 0, l.goal)
 	c.print(l.opening() + l.task(0))
 	c.watch(ctx)
 	return nil
+}
+
+// beginNext starts the lesson after the last one, or at first the first one that is not done.
+func (c *course) beginNext(ctx context.Context, env *command.Env) error {
+	if c.reached == nil {
+		return c.begin(ctx, env, firstOpen(command.Of[marks.Done](env.State).Names()))
+	}
+	if c.reached.next() == nil {
+		return command.NotFound("lesson %d is the last one; `learn` lists the lessons", c.reached.number)
+	}
+	return c.begin(ctx, env, c.reached.next())
 }
 
 // leftovers returns the nodes that the finished lesson has left.
@@ -96,17 +111,20 @@ func (c *course) leftovers() []string {
 }
 
 // enter makes a step the current one. A nil lesson ends the course, as finished unless at is 0.
-func (c *course) enter(l *lesson, at int) {
+func (c *course) enter(l *lesson, at int, shown string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var ahead []command.Ran
 	if l != nil && at > 0 { // a person may type ahead
 		_, ahead = l.steps[at-1].typed(c.typed)
+		if l.steps[at-1].prediction != nil {
+			ahead = c.typed
+		}
 	}
 	if c.finished, c.left = nil, nil; l == nil && at > 0 {
 		c.finished, c.left = c.lesson, c.env.Playground.Names()
 	}
-	c.lesson, c.at, c.typed = l, at, ahead
+	c.lesson, c.at, c.typed, c.shown, c.missed = l, at, ahead, shown, ""
 }
 
 // current returns the lesson, nil if none is taken, and the index of the current step.
@@ -127,12 +145,24 @@ func (c *course) watch(ctx context.Context) {
 		defer close(c.ended)
 		for l, at := c.current(); l != nil && ctx.Err() == nil; l, at = c.current() {
 			if c.check(ctx, l.steps[at]) == nil {
-				c.finish(l, at)
-			} else {
-				sleep(ctx, pause)
+				c.finish(l, at, noChoice)
+				continue
 			}
+			c.remind()
+			sleep(ctx, pause)
 		}
 	}()
+}
+
+// remind says what the step waits for, if the person has typed something similar.
+func (c *course) remind() {
+	c.mu.Lock()
+	missed := c.missed
+	c.missed = ""
+	c.mu.Unlock()
+	if missed != "" {
+		c.print(print.Dim("This step waits for `"+missed+"`.") + "\n")
+	}
 }
 
 // unwatch ends the goroutine.
@@ -152,36 +182,34 @@ func (c *course) check(ctx context.Context, s step) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if done, _ := s.typed(c.typed); !done && len(s.checks) == 0 {
+	if missing, _ := s.typed(c.typed); len(missing) > 0 && len(s.checks) == 0 || s.prediction != nil {
 		return errNotDone
 	}
 	return nil
 }
 
-// typed reports whether a person has typed the commands of the hint, and returns what they typed after
-// them.
-func (s step) typed(all []command.Ran) (done bool, after []command.Ran) {
-	missing := slices.Clone(s.hint)
-	for i, r := range all {
-		before := len(missing)
-		missing = slices.DeleteFunc(missing, func(h hint) bool { return h.fails == (r.Err != nil) && includes(r.Text, h.text) })
-		if len(missing) < before {
-			after = all[i+1:]
+// finish explains a step that is done, and starts the next one. After the last one the cluster stays as the
+// explanation describes it. choice is the answer to a prediction.
+func (c *course) finish(l *lesson, at, choice int) {
+	mark, shown := color.GreenString("✓"), l.steps[at].explanation
+	if p := l.steps[at].prediction; p != nil {
+		shown = strings.TrimSpace(p.verdict(choice) + "\n\n" + shown)
+		if choice != p.right {
+			mark = color.YellowString("→")
 		}
 	}
-	return len(missing) == 0, after
-}
-
-// finish explains a step that is done, and starts the next one. After the last one the cluster stays as the
-// explanation describes it.
-func (c *course) finish(l *lesson, at int) {
-	done := "\n" + block(color.GreenString("✓"), l.steps[at].explanation)
+	done := "\n" + block(mark, shown)
 	if at++; at < len(l.steps) {
-		c.enter(l, at)
+		c.enter(l, at, shown)
 		c.print(done + l.task(at))
 		return
 	}
-	c.enter(nil, at)
+	if l.number > 0 {
+		if err := command.Of[marks.Done](c.env.State).Add(l.name); err != nil {
+			done += fmt.Sprintf("\nThe next shell will not know that this lesson is done: %v\n", err)
+		}
+	}
+	c.enter(nil, at, shown)
 	c.print(done + l.closing())
 }
 
@@ -216,14 +244,16 @@ func (c *course) skip(ctx context.Context, env *command.Env) error {
 	}
 	defer c.watch(ctx)
 	s := l.steps[at]
-	if len(s.checks) == 0 {
+	switch {
+	case s.prediction != nil:
+	case len(s.checks) == 0:
 		for _, h := range s.hint {
 			h.run(ctx, env)
 		}
 		if err := c.check(ctx, s); err != nil {
 			return err
 		}
-	} else {
+	default:
 		for _, st := range s.commands {
 			if !slices.Contains(s.checks, st.Text) {
 				hint{text: st.Text}.run(ctx, env) // the expectations judge how it ended
@@ -232,7 +262,7 @@ func (c *course) skip(ctx context.Context, env *command.Env) error {
 			}
 		}
 	}
-	c.finish(l, at)
+	c.finish(l, at, noChoice)
 	return nil
 }
 
@@ -272,7 +302,7 @@ func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
 // end ends the lesson. c.acting is held.
 func (c *course) end() {
 	c.unwatch()
-	c.enter(nil, 0)
+	c.enter(nil, 0, "")
 }
 
 // Close ends the lesson. The session calls it at its end.
@@ -301,27 +331,6 @@ func (c *course) Ran(r command.Ran) {
 	if c.lesson != nil {
 		r.Text = c.values.Replace(r.Text)
 		c.typed = append(c.typed, r)
+		c.missed = c.lesson.steps[c.at].nearMiss(c.typed)
 	}
-}
-
-// includes reports whether a command has all words of another one, in any order.
-func includes(typed, wanted string) bool {
-	words := commandWords(typed)
-	return !slices.ContainsFunc(commandWords(wanted), func(w string) bool { return !slices.Contains(words, w) })
-}
-
-// commandWords returns the words of a command, its name in lower case and flags with one dash.
-func commandWords(text string) []string {
-	statements, err := syntax.Parse(text)
-	if err != nil || len(statements) == 0 {
-		return nil
-	}
-	words := syntax.Texts(statements[0].Words)
-	words[0] = strings.ToLower(words[0])
-	for i, w := range words {
-		if strings.HasPrefix(w, "--") {
-			words[i] = w[1:]
-		}
-	}
-	return words
 }

@@ -14,6 +14,14 @@
 // is done when the expectations are met, however the person got there. If a step has expectations
 // only, or none, it is about its commands, and done when they have been typed. The other comments
 // are printed then. An expectation that decides a step compares values or fields, never a sentence.
+//
+// A step without commands asks for a prediction. Its choices follow the question, and [x] marks the
+// right one. Its comments say why, and are printed after any answer.
+//
+//	## n1 starts again. Will it be the leader?
+//	## [ ] Yes, because it was elected first.
+//	## [x] No, it follows the new leader.
+//	# The new leader has a higher term.
 package lessons
 
 import (
@@ -29,6 +37,7 @@ import (
 
 	"kv/proto/textfile"
 	"kv/repl/command"
+	"kv/repl/internal/marks"
 	"kv/repl/print"
 )
 
@@ -36,12 +45,14 @@ import (
 var Commands = withOldForms(learn)
 
 var learn = &command.Command{
-	Name: "learn", Args: "[LESSON|next|hint|skip|stop]", Playground: true, Help: "Take a lesson, or list the lessons.",
-	More: "LESSON is a number or a name from the list, or a file: see repl/lessons. `learn next` starts the lesson\n" +
-		"after the last one. A lesson first repairs the playground, so that n1, n2 and n3 run and n1 leads.\n" +
-		"Each step says what to do, waits until you have done it, and explains what happened. Any commands\n" +
-		"will do: `learn hint` shows some, and `learn skip` runs them, also in a script. `learn stop` ends\n" +
-		"the lesson and repairs the playground.",
+	Name: "learn", Args: "[LESSON|CHOICE|next|hint|skip|stop]", Playground: true, Help: "Take a lesson, or list the lessons.",
+	More: "On a terminal, the list is in the order in which to take the lessons, and shows which are done. LESSON is\n" +
+		"a number or a name from it, or a file: see repl/lessons. `learn next` starts the lesson after the last\n" +
+		"one, or at first the first one that is not done. A lesson first repairs the playground, so that n1, n2\n" +
+		"and n3 run and n1 leads. Each step says what to do, waits until you have done it, and explains what\n" +
+		"happened. `learn hint` shows its commands, and `learn skip` runs them, also in a script. Some steps ask\n" +
+		"for a prediction: answer with the letter of a CHOICE, as in `learn b`. `learn stop` ends the lesson\n" +
+		"and repairs the playground.",
 	Example: "learn 1",
 	Words: func(context.Context, *command.Env, string) []string {
 		words := []string{"next", "hint", "skip", "stop"}
@@ -55,10 +66,7 @@ var learn = &command.Command{
 		word := command.First(args)
 		switch word {
 		case "":
-			if env.Person() && env.Screen {
-				env.Note("Start a lesson by its number or name, such as `learn 1`.")
-			}
-			return list(), nil
+			return list(env), nil
 		case "hint":
 			return c.hint()
 		}
@@ -67,16 +75,16 @@ var learn = &command.Command{
 			return nil, err
 		}
 		defer done()
+		if choice := choiceOf(word); choice != noChoice {
+			return nil, c.answer(ctx, choice)
+		}
 		switch word {
 		case "skip":
 			return nil, c.skip(ctx, env)
 		case "stop":
 			return c.stop(ctx, env)
 		case "next":
-			if c.reached == len(all()) {
-				return nil, command.NotFound("lesson %d is the last one; `learn` lists the lessons", c.reached)
-			}
-			return nil, c.begin(ctx, env, all()[c.reached])
+			return nil, c.beginNext(ctx, env)
 		}
 		l, err := find(env, word)
 		if err != nil {
@@ -89,19 +97,33 @@ var learn = &command.Command{
 // summary is a lesson in the list.
 type summary struct {
 	Number int    `json:"number" csv:"1" head:"#"`
-	Lesson string `json:"lesson"`
+	Lesson string `json:"lesson" csv:"5"`
 	Title  string `json:"title" csv:"3"`
 	Name   string `json:"name" csv:"2" head:"-"` // the same as Lesson
 	Steps  int    `json:"steps" csv:"4" head:"-"`
+	// Position is the place of the lesson in the order in which to take them, from 1.
+	Position int  `json:"position" csv:"6" head:"-"`
+	Done     bool `json:"done" csv:"7" head:",omitempty"`
 }
 
 // Plain implements print.Plainer. Scripts expect the name in the first field.
 func (s summary) Plain() string { return s.Lesson + "\t" + s.Title }
 
-func list() []summary {
+// list returns the lessons: for a person in the order in which to take them, for a program by their numbers.
+func list(env *command.Env) []summary {
+	done := command.Of[marks.Done](env.State).Names()
 	var lessons []summary
 	for _, l := range all() {
-		lessons = append(lessons, summary{Number: l.number, Lesson: l.name, Title: l.title, Name: l.name, Steps: len(l.steps)})
+		lessons = append(lessons, summary{
+			Number: l.number, Lesson: l.name, Title: l.title, Name: l.name, Steps: len(l.steps),
+			Position: l.position(), Done: slices.Contains(done, l.name),
+		})
+	}
+	if env.Screen {
+		slices.SortFunc(lessons, func(a, b summary) int { return a.Position - b.Position })
+	}
+	if env.Screen && env.Person() {
+		env.Note("Take them from the top down. Start one by its number or name, such as `learn %d`.", firstOpen(done).number)
 	}
 	return lessons
 }
@@ -127,11 +149,11 @@ func find(env *command.Env, word string) (*lesson, error) {
 		}
 		return all()[n-1], nil
 	}
-	i := slices.IndexFunc(all(), func(l *lesson) bool { return l.name == word })
-	if i < 0 {
+	l := named(word)
+	if l == nil {
 		return nil, command.NotFound("lesson %q does not exist; `learn` lists the lessons", word)
 	}
-	return all()[i], nil
+	return l, nil
 }
 
 // page is a text with its own line breaks.
@@ -160,15 +182,12 @@ func (l *lesson) opening() string {
 
 // task says what to do in a step.
 func (l *lesson) task(at int) string {
-	return "\n" + block(color.CyanString("%d/%d", at+1, len(l.steps)), color.New(color.Bold).Sprint(l.steps[at].task))
-}
-
-// next returns the lesson that follows, nil if there is none.
-func (l *lesson) next() *lesson {
-	if l.number == 0 || l.number == len(all()) {
-		return nil
+	s := l.steps[at]
+	text := "\n" + block(color.CyanString("%d/%d", at+1, len(l.steps)), color.New(color.Bold).Sprint(s.task))
+	if s.prediction != nil {
+		text += s.prediction.offer()
 	}
-	return all()[l.number]
+	return text
 }
 
 // closing ends a lesson, and offers the next.

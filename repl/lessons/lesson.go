@@ -35,6 +35,8 @@ type step struct {
 	// the step is done when the commands of the hint have been typed.
 	hint   []hint
 	checks []string
+
+	prediction *prediction // nil unless the task is a question
 }
 
 // hint is a command of a step.
@@ -116,8 +118,11 @@ func split(text string) ([]step, error) {
 	return steps, lexer.Err()
 }
 
-// sort separates the commands of a step from its expectations.
+// sort separates the choices of a step from its question, or its commands from its expectations.
 func (s *step) sort() error {
+	if err := s.readPrediction(); err != nil || s.prediction != nil {
+		return err
+	}
 	var expected []hint
 	for _, st := range s.commands {
 		text, isCheck := strings.CutPrefix(st.Text, "expect ")

@@ -117,6 +117,9 @@ func (s *student) awaits(text string) {
 // follows types the commands of a step's hint.
 func (s *student) follows(st step) {
 	s.t.Helper()
+	if st.prediction != nil {
+		s.types(answerWith(0))
+	}
 	for _, h := range st.hint {
 		if code, _ := s.session.Run(s.t.Context(), h.text); (code != print.ExitOK) != h.fails {
 			s.t.Fatalf("%s: exit code %d\n%s", h.text, code, &s.printed)
@@ -198,6 +201,7 @@ func TestNext(t *testing.T) {
 		}
 		s.types("expect learn next fails with not-found; expect learn 0 fails with not-found; expect learn 19 fails with not-found")
 		s.types(`expect learn matches '\Aelection\tThe leader fails'`)
+		s.types(`expect learn -o csv matches '^1,election,.*,true\n2,no-quorum,.*,false$'`)
 	})
 }
 
@@ -236,10 +240,15 @@ func TestTasks(t *testing.T) {
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
-		"# Title\nput a 1\n":                "x.kv has no steps: a line that begins with ## says what to do",
-		"# Title\n## Do it.\n# Done.\n":     "x.kv:2: the step has no command",
-		"## Do it.\nget 'a\n":               "x.kv: line 2: this quote is not closed",
-		"## Do it.\nexpect get a fails x y": "x.kv:1: unexpected word",
+		"# Title\nput a 1\n":                 "x.kv has no steps: a line that begins with ## says what to do",
+		"# Title\n## Do it.\n# Done.\n":      "x.kv:2: the step has no command",
+		"## Why?\n## [x] So.\n":              "x.kv:1: a prediction needs 2 to 9 choices, not 1",
+		"## Why?\n## [ ] A\n## [ ] B\n":      "x.kv:1: a prediction needs one choice that is marked [x], not 0",
+		"## Why?\n## [x] A\n## [X] B\n":      "x.kv:1: a prediction needs one choice that is marked [x], not 2",
+		"## [x] A\n## [ ] B\n":               "x.kv:1: the question is missing",
+		"## Why?\n## [x] A\n## [ ] B\nwhy\n": "x.kv:1: a prediction has no commands",
+		"## Do it.\nget 'a\n":                "x.kv: line 2: this quote is not closed",
+		"## Do it.\nexpect get a fails x y":  "x.kv:1: unexpected word",
 	} {
 		if _, err := parse("x.kv", text); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("parse(%q) = %v, want %s", text, err, want)
@@ -260,7 +269,9 @@ func TestParse(t *testing.T) {
 
 func TestIncludes(t *testing.T) {
 	for typed, want := range map[string]bool{
-		"GET a -stale -at n1": true, "get --at n1 'a' --stale -o json": true, "get a -stale": false, "put a 1 -stale -at n1": false, "'": false,
+		"GET a -stale -at n1": true, "get --at n1 'a' --stale -o json": true, "get a -stale": false,
+		"get a @n1": true, "get a -at=n1 -stale": true, "get a @all": true, "get a -all": true, "get a @n2": false, "get b -all": false,
+		"put a 1 -stale -at n1": false, "'": false,
 	} {
 		if got := includes(typed, "get a -stale -at n1"); got != want {
 			t.Errorf("%s: %t", typed, got)

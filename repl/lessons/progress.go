@@ -13,18 +13,28 @@ type Progress struct {
 	// Step counts from 1 to Steps.
 	Step  int `json:"step"`
 	Steps int `json:"steps"`
-	// Explanation is what the last step has shown, or at first the goal of the lesson.
+	// Explanation is what the last step has shown, or at first the goal of the lesson. After a prediction, its first
+	// paragraph says whether the answer was right.
 	Explanation string `json:"explanation"`
-	// Text says what to do now.
+	// Text says what to do now, or is the question of a prediction.
 	Text string `json:"text"`
 	// Done: all steps are.
 	Done bool `json:"done"`
 	// Number is that of the lesson in the list, 0 for one from a file.
 	Number int `json:"number"`
-	// Commands is a line that does the current step.
+	// Commands is a line that does the current step; "" for a prediction.
 	Commands string `json:"commands"`
 	// Next is the title of the lesson that follows, "" if there is none.
 	Next string `json:"next"`
+	// Choices are the answers to a prediction, nil in other steps. The pointer keeps Progress comparable.
+	Choices *[]Choice `json:"choices"`
+}
+
+// Choice is an answer that a person may give to a prediction.
+type Choice struct {
+	Text string `json:"text"`
+	// Command gives this answer.
+	Command string `json:"command"`
 }
 
 // ProgressOf returns the progress of a session, nil if it takes no lesson.
@@ -40,19 +50,26 @@ func (c *course) progress() *Progress {
 		}
 		at = len(l.steps)
 	}
-	p := &Progress{Name: l.name, Title: l.title, Step: at + 1, Steps: len(l.steps), Explanation: l.goal, Number: l.number}
+	p := &Progress{Name: l.name, Title: l.title, Step: at + 1, Steps: len(l.steps), Explanation: c.shown, Number: l.number}
 	if next := l.next(); next != nil {
 		p.Next = next.title
 	}
-	if at > 0 {
-		p.Explanation = l.steps[at-1].explanation
+	p.Done = at == len(l.steps)
+	if p.Done {
+		return p
 	}
-	if p.Done = at == len(l.steps); !p.Done {
-		var commands []string
-		for _, h := range l.steps[at].hint {
-			commands = append(commands, h.text)
+	s := l.steps[at]
+	var commands []string
+	for _, h := range s.hint {
+		commands = append(commands, h.text)
+	}
+	p.Text, p.Commands = s.task, strings.Join(commands, "; ")
+	if s.prediction != nil {
+		var choices []Choice
+		for i, text := range s.prediction.choices {
+			choices = append(choices, Choice{Text: text, Command: answerWith(i)})
 		}
-		p.Text, p.Commands = l.steps[at].task, strings.Join(commands, "; ")
+		p.Choices = &choices
 	}
 	return p
 }

@@ -5,6 +5,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -51,8 +52,17 @@ func (s streams) session(subcommand string) *script.Session {
 	programs.Hints = programHints
 	addOldFlags(programs.Commands)
 	session := repl.New(repl.Config{In: s.in, Out: s.out, Err: s.err, Programs: programs})
-	if !slices.ContainsFunc(programs.Commands, func(c *command.Command) bool { return c.Name == subcommand && c.New != nil && c != version }) {
-		session.Global = (&connection{session: session}).flags
+	hasOwnFlags := func(name string) bool {
+		return slices.ContainsFunc(programs.Commands, func(c *command.Command) bool { return c.Name == name && c.New != nil && c != version })
+	}
+	if !hasOwnFlags(subcommand) {
+		shared := &connection{session: session}
+		session.Global = func(f *flag.FlagSet) func(*command.Env) error {
+			if hasOwnFlags(f.Name()) { // a program in the file of `kv source`
+				return nil
+			}
+			return shared.flags(f)
+		}
 	}
 	check := session.Check
 	session.Check = func(ctx context.Context, env *command.Env, c *command.Command) error {

@@ -255,6 +255,14 @@ func TestPageOfSource(t *testing.T) {
 	}
 }
 
+// A program may have flags of the same names as those of the connection.
+func TestProgramInSource(t *testing.T) {
+	t.Parallel()
+	script := filepath.Join(t.TempDir(), "script.kv")
+	must(t, os.WriteFile(script, []byte("playground -h\nrepl -timeout 1m -c 'echo inner' "+sharedCluster(t)+"\n"), 0o600))
+	kv(t, nil, "source", script, "-addr", sharedCluster(t)).expect(t, 0, "-free-ports", "inner")
+}
+
 func TestLogoutAsks(t *testing.T) {
 	t.Parallel()
 	me := newAccount(t)

@@ -2,10 +2,16 @@ package cluster_test
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"google.golang.org/grpc"
+
+	"kv/client"
 	"kv/node"
 	"kv/node/testsched"
 	"kv/repl/cluster"
@@ -80,4 +86,33 @@ func TestJoinAndRemove(t *testing.T) {
 			t.Errorf("the members are %v, %v", m.Names(), err)
 		}
 	})
+}
+
+// The members are asked for their hashes while they apply further entries, at a low or a high rate.
+func TestDiffUnderLoad(t *testing.T) {
+	t.Parallel()
+	for _, pause := range []time.Duration{25 * time.Millisecond, 3 * time.Millisecond} {
+		testsched.Virtual(t, func(t *testing.T) {
+			s := transcript.Start(t, table(), 3)
+			far := func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+				time.Sleep(50*time.Millisecond + rand.N(100*time.Millisecond))
+				return invoke(ctx, method, req, reply, cc, opts...)
+			}
+			near := s.Env.Client
+			s.Env.Client = check(client.Dial(s.Env.Playground.Addresses(), client.WithDialOptions(testsched.DialOption(t), grpc.WithUnaryInterceptor(far))))
+			defer s.Env.Client.Close()
+			ctx, stop := context.WithCancel(t.Context())
+			var writer sync.WaitGroup
+			defer writer.Wait()
+			defer stop()
+			writer.Go(func() {
+				for ; ctx.Err() == nil; time.Sleep(pause) {
+					_, _ = near.Put(ctx, "a", nil) // fails when it is stopped
+				}
+			})
+			if got := output(t, s, "diff"); !strings.HasPrefix(got, "OK") {
+				t.Errorf("with a write every %v: %s", pause, got)
+			}
+		})
+	}
 }

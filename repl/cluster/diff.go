@@ -6,7 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -85,18 +84,17 @@ func agreementOf(ctx context.Context, env *command.Env, s same, prefix string) a
 // hashed is the hash of a member's data, or why there is none.
 type hashed = command.Answer[same]
 
-// leads are how far ahead of the members the log entry is at which they are compared. On a busy
-// cluster they pass the present entry before all have been asked; on one that has come to rest, an
-// entry ahead never comes.
-var leads = []uint64{0, 100, 0, 1000, 0, 10_000}
+const (
+	hashRounds = 8               // how often the members are asked at most
+	leadWait   = 2 * time.Second // bounds the wait for an entry ahead
+)
 
-// leadWait bounds the wait for an entry ahead.
-const leadWait = 2 * time.Second
-
-// hashes asks all members for the hash of their data after the same log entry, and tries again
-// until they answer for one entry.
+// hashes asks all members for the hash of their data after the same log entry, and tries again until they answer for
+// one entry. On a busy cluster they pass the present entry before all have been asked. So the next round asks for an entry
+// ahead, by twice as many as were applied meanwhile. If the cluster comes to rest, that entry never comes.
 func hashes(ctx context.Context, env *command.Env) (all []hashed, err error) {
-	for _, lead := range leads {
+	var lead uint64
+	for range hashRounds {
 		v, err := look(ctx, env)
 		if err != nil {
 			return nil, err
@@ -105,15 +103,22 @@ func hashes(ctx context.Context, env *command.Env) (all []hashed, err error) {
 		if lead > 0 {
 			wait, cancel = context.WithTimeout(ctx, leadWait)
 		}
-		index := v.committed() + lead
 		all = command.AskMembers(ctx, v.Names(), func(_ context.Context, member string) (same, error) {
-			h, err := env.Client.StateHash(wait, member, index) // a large store takes longer than AskMembers allows
+			h, err := env.Client.StateHash(wait, member, v.committed()+lead) // a large store takes longer than AskMembers allows
 			return same{nil, h.GetIndex(), h.GetHeader().GetRevision(), h.GetHash()}, err
 		})
 		cancel()
-		answered := slices.ContainsFunc(all, func(h hashed) bool { return h.Err == nil })
-		if sameIndex(all) && (answered || lead == 0) {
-			break
+		var reached uint64
+		for _, h := range all {
+			reached = max(reached, h.Value.Index)
+		}
+		switch {
+		case !sameIndex(all):
+			lead = 2 * (reached - v.committed())
+		case reached == 0 && lead > 0:
+			lead = 0
+		default:
+			return all, nil
 		}
 	}
 	return all, nil

@@ -86,7 +86,7 @@ func (r *release) awaitMembers(n int, old ...pod) (pods []pod) {
 		}
 		return nil
 	})
-	r.kv(pods[0], "repl", "-c", fmt.Sprintf(`expect health contains "%d of %d voter" within 1m; expect diff succeeds within 1m`, n, n))
+	r.kv(pods[0], "repl", "-c", fmt.Sprintf(`expect health contains "%d of %d voter" within 1m; diff`, n, n))
 	return pods
 }
 

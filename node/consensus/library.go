@@ -112,6 +112,10 @@ func (l *library) raftConfig(leadership chan<- bool) *raft.Config {
 	conf := raft.DefaultConfig()
 	conf.LocalID = raft.ServerID(l.cfg.ID)
 	conf.HeartbeatTimeout, conf.ElectionTimeout = l.cfg.HeartbeatTimeout, l.cfg.ElectionTimeout
+	if l.instance.Load() == nil && l.cfg.Clock.Paused() {
+		// A longer timeout cannot stop the first timer of a member that has never had a leader. timers.run takes over.
+		conf.HeartbeatTimeout, conf.ElectionTimeout = never, never
+	}
 	// The library's default is half as long. But without its unsafe heartbeat handler
 	// (Replicator.SetHeartbeatHandler) a follower that syncs its disk answers late.
 	conf.LeaderLeaseTimeout = l.cfg.HeartbeatTimeout

@@ -34,6 +34,9 @@ type timers struct {
 }
 
 func (t *timers) run(ctx context.Context) {
+	if t.library.raft().ReloadableConfig().HeartbeatTimeout == never { // the pause may have ended since the start
+		t.pause(ctx)
+	}
 	for ctx.Err() == nil {
 		paused, changed := t.cfg.Clock.State()
 		if paused {

@@ -216,6 +216,27 @@ func TestHoldKeepsQuorum(t *testing.T) {
 	})
 }
 
+// A node that starts while messages are held starts no election by itself, until they are released.
+func TestStartDuringHoldWaits(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		h := hold(t, c)
+		for _, name := range c.Names() {
+			must(t, c.Kill(testContext(t), name))
+			must(t, c.Start(testContext(t), name))
+		}
+		time.Sleep(10 * time.Second)
+		for _, m := range c.Network().InFlight() {
+			if m.Kind == faultnet.PreVote {
+				t.Errorf("%s has started an election", m.From)
+			}
+		}
+		h.release()
+		waitLeader(t, c, "")
+	})
+}
+
 // The nodes can be stopped and started while messages are held.
 func TestRestartDuringHold(t *testing.T) {
 	t.Parallel()

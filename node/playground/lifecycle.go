@@ -64,7 +64,7 @@ func (e *StateError) Error() string {
 	case Removed:
 		return e.Node + " was removed from the cluster: wipe it, then add it as a new node"
 	case Wiped:
-		return e.Node + " was wiped: remove it from the cluster, then add it again"
+		return e.Node + " was wiped: add it as a new node; if it is still a member, remove it first"
 	case Stopped, Killed:
 		return fmt.Sprintf("%s is %s: start it first", e.Node, e.State)
 	default:
@@ -146,7 +146,9 @@ func (c *Cluster) start(s *slot, state State, why error) error {
 func (c *Cluster) Wipe(_ context.Context, name string) error {
 	return c.with(name, func(s *slot, state State, why error) error {
 		switch state {
-		case Running, Paused, Wiped:
+		case Running:
+			return fmt.Errorf("%w: stop or kill it first", &StateError{name, state, why})
+		case Paused, Wiped:
 			return &StateError{name, state, why}
 		}
 		c.records.act(time.Now(), kvv1.Event_ACTION_WIPE, name)

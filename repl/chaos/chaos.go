@@ -15,7 +15,6 @@ import (
 	"github.com/fatih/color"
 
 	"kv/client"
-	"kv/node/playground"
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/load"
@@ -31,7 +30,7 @@ var chaosCommand = &command.Command{
 		"nodes must have the same data, and all results must be linearizable. The exit code is 0 if so, 6 if\n" +
 		"not, and 7 if there is no result, as when a node is still behind after 30 s. The same seed injects the\n" +
 		"same faults in the same order; -delay, -throttle and -large-values add to them. The keys, which begin\n" +
-		"with chaos/, stay until you delete them.\n\n" + kindHelp(),
+		"with chaos/, stay until you delete them. Members that do not run are started first.\n\n" + kindHelp(),
 	Example: "chaos -seed 42 -for 30s -faults kill,partition",
 	MoreExamples: []string{
 		"chaos -clients 16 -keys 3 -rate 500 -mix put=50,cas=50 -html result.html",
@@ -104,10 +103,8 @@ func (r *run) answers(ctx context.Context, env *command.Env, page string) iter.S
 // run injects the faults, heals them and checks the results.
 func (r *run) run(ctx context.Context, env *command.Env, page string) (err error) {
 	r.cluster, r.client = env.Playground, env.Client
-	for _, node := range r.cluster.Nodes() {
-		if node.State != playground.Running {
-			return fmt.Errorf("%s is %s; chaos needs all nodes to run", node.Name, node.State)
-		}
+	if err := r.gather(ctx, env.Note); err != nil {
+		return err
 	}
 	history := check.NewHistory(0)
 	cfg := load.Config{Prefix: fmt.Sprintf("chaos/%06x/", rand.Uint32N(1<<24)), Seed: r.seed, History: history, LargeValueBytes: r.network.largeValues}
@@ -124,7 +121,7 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 		}
 		defer r.cluster.End(delay)
 	}
-	r.began, r.steps = time.Now(), r.plan(r.cluster.Names())
+	r.began, r.steps = time.Now(), r.plan(r.names())
 	failed := errors.Join(r.carryOut(ctx), r.heal(context.WithoutCancel(ctx)), r.awaitRecovery(ctx))
 	results := r.clients.stop()
 	same := r.retry(ctx, r.compare)
@@ -180,7 +177,7 @@ type passed struct {
 }
 
 func (r *run) passed(check any, load results) passed {
-	names := r.cluster.Names()
+	names := r.names()
 	hash, applied := r.cluster.Hash(names[0])
 	return passed{
 		Command: r.String(), Faults: r.faults, Check: check, Load: load, Verdict: "pass", Again: r.String(), History: check,

@@ -40,6 +40,7 @@ type run struct {
 	client  *client.Client
 	clients *clients
 	emit    func(any)
+	outside []string // nodes of the playground that are not members, and take no part
 
 	began  time.Time
 	steps  []*step
@@ -163,7 +164,7 @@ func (r *run) resolve(s *step) []string {
 
 // others returns the other nodes, the leader first.
 func (r *run) others(nodes []string) []string {
-	others := slices.DeleteFunc(r.cluster.Names(), func(n string) bool { return slices.Contains(nodes, n) })
+	others := slices.DeleteFunc(r.names(), func(n string) bool { return slices.Contains(nodes, n) })
 	if i := slices.Index(others, r.cluster.Leader()); i > 0 {
 		others[0], others[i] = others[i], others[0]
 	}
@@ -238,11 +239,11 @@ func (r *run) heal(ctx context.Context) error {
 				r.cluster.End(f)
 			}
 		}
-		if err := r.each(ctx, r.cluster.Names(), (*run).revive); err != nil {
+		if err := r.each(ctx, r.names(), (*run).revive); err != nil {
 			return err
 		}
 		members, err := r.client.Members(ctx)
-		for _, name := range r.cluster.Names() {
+		for _, name := range r.names() {
 			if err == nil && !slices.Contains(members.Voters(), name) {
 				err = fmt.Errorf("%s is not a voter", name)
 			}
@@ -305,7 +306,7 @@ func (r *run) awaitRecovery(ctx context.Context) error {
 			return errors.New("the cluster does not serve clients")
 		}
 		if goal == 0 {
-			for _, name := range r.cluster.Names() {
+			for _, name := range r.names() {
 				_, applied := r.cluster.Hash(name)
 				goal = max(goal, applied)
 			}
@@ -316,7 +317,7 @@ func (r *run) awaitRecovery(ctx context.Context) error {
 
 // caughtUp returns an error unless every node has applied the log up to an index.
 func (r *run) caughtUp(index uint64) error {
-	for _, name := range r.cluster.Names() {
+	for _, name := range r.names() {
 		if _, applied := r.cluster.Hash(name); applied < index {
 			return fmt.Errorf("%s has not caught up: it has applied %d of %d log entries", name, applied, index)
 		}
@@ -329,7 +330,7 @@ func (r *run) compare(context.Context) error {
 	hashes := make(map[uint64]string) // by index
 	var diverged bool
 	var seen []string
-	for _, name := range r.cluster.Names() {
+	for _, name := range r.names() {
 		hash, index := r.cluster.Hash(name)
 		if other, ok := hashes[index]; ok && other != hash {
 			diverged = true

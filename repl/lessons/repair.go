@@ -65,6 +65,9 @@ func tryRepair(ctx context.Context, env *command.Env) error {
 	if err != nil {
 		return err
 	}
+	if !m.FromLeader { // other nodes may have missed a change of the members
+		return errors.New("there is no leader")
+	}
 	for _, name := range m.Names() {
 		n, err := env.Playground.Describe(name)
 		if !slices.Contains(nodes, name) || err == nil && n.State == playground.Wiped {
@@ -72,6 +75,9 @@ func tryRepair(ctx context.Context, env *command.Env) error {
 				return err
 			}
 		}
+	}
+	if err := wipeOthers(ctx, env.Playground); err != nil {
+		return err
 	}
 	for _, name := range nodes {
 		i := slices.IndexFunc(m.Members, func(s client.MemberStatus) bool { return s.Name == name })
@@ -88,6 +94,20 @@ func tryRepair(ctx context.Context, env *command.Env) error {
 	}
 	_, err = env.Client.TransferLeadership(ctx, nodes[0])
 	return errors.Join(err, fmt.Errorf("%s has just become the leader", nodes[0]))
+}
+
+// wipeOthers deletes the nodes that lessons do not use, once they are no members, so that a lesson can add them again.
+func wipeOthers(ctx context.Context, p *playground.Cluster) error {
+	for _, n := range p.Nodes() {
+		if slices.Contains(nodes, n.Name) || n.State == playground.Wiped {
+			continue
+		}
+		_ = p.Kill(ctx, n.Name) // fails if it has learned of its removal, and stopped
+		if err := p.Wipe(ctx, n.Name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // repairNodes ends all faults and starts the nodes that are down. A node that was removed from the

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -78,14 +79,15 @@ var release = &command.Command{
 }
 
 var deliver = &command.Command{
-	Name: "deliver", Args: "[ID…]", Playground: true, Help: "Deliver held messages; without an ID the oldest.",
-	Example: "deliver -n 4",
+	Name: "deliver", Args: "[ID|NODE…]", Playground: true, Help: "Deliver held messages; without an ID the oldest.",
+	More:    twoNodes,
+	Example: "deliver -n 4", MoreExamples: []string{"deliver n1 n2"},
 	New: func(f *flag.FlagSet) command.Run {
 		n := uint64(1)
 		command.Value(f, &n, "n", "deliver the `N` oldest, one after the other", command.Uint)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			if len(args) > 0 {
-				return byID(ctx, args, env.Playground.Network().Deliver)
+				return byID(ctx, env, args, env.Playground.Network().Deliver)
 			}
 			return collect(n, func(uint64) (faultnet.Message, error) { return env.Playground.Network().Step(ctx) })
 		}
@@ -94,23 +96,60 @@ var deliver = &command.Command{
 }
 
 var discard = &command.Command{
-	Name: "discard", Args: "ID…", Playground: true, Help: "Discard held messages.", Example: "discard 3",
+	Name: "discard", Args: "ID|NODE…", Playground: true, Help: "Discard held messages.", More: twoNodes, Example: "discard 3",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		return byID(ctx, args, env.Playground.Network().Lose)
+		return byID(ctx, env, args, env.Playground.Network().Lose)
 	},
 	Words: heldMessages,
 }
 
-// byID does something to the messages with these IDs.
-func byID(ctx context.Context, words []string, do func(context.Context, uint64) (faultnet.Message, error)) (any, error) {
+const twoNodes = "Two nodes in place of IDs stand for all messages that are held from the first to the second."
+
+// byID does something to the messages that words name.
+func byID(ctx context.Context, env *command.Env, words []string, do func(context.Context, uint64) (faultnet.Message, error)) (any, error) {
+	ids, err := idsOf(env, words)
+	if err != nil {
+		return nil, err
+	}
+	return collect(uint64(len(ids)), func(i uint64) (faultnet.Message, error) { return do(ctx, ids[i]) })
+}
+
+// idsOf returns the IDs that words are, or those of the messages that are held from one node to another.
+func idsOf(env *command.Env, words []string) ([]uint64, error) {
+	words, err := byRole(env, words)
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(env.Playground.Names(), words[0]) {
+		return heldBetween(env, words)
+	}
 	ids := make([]uint64, len(words))
 	for i, text := range words {
-		var err error
 		if ids[i], err = command.Uint[uint64](text); err != nil {
 			return nil, command.Misuse("%q is not the ID of a message; `messages` lists them", text)
 		}
 	}
-	return collect(uint64(len(ids)), func(i uint64) (faultnet.Message, error) { return do(ctx, ids[i]) })
+	return ids, nil
+}
+
+// heldBetween returns the IDs of the messages that are held from one node to another, the oldest first.
+func heldBetween(env *command.Env, nodes []string) ([]uint64, error) {
+	if len(nodes) != 2 {
+		return nil, command.Misuse("name two nodes: the sender and the receiver")
+	}
+	if _, err := env.Playground.Describe(nodes[1]); err != nil {
+		return nil, err
+	}
+	var ids []uint64
+	for _, m := range env.Playground.Network().InFlight() {
+		if m.State == faultnet.Held && m.From == nodes[0] && m.To == nodes[1] {
+			ids = append(ids, m.ID)
+		}
+	}
+	if ids == nil {
+		return nil, fmt.Errorf("no message from %s to %s is held; `messages` lists them", nodes[0], nodes[1])
+	}
+	return ids, nil
 }
 
 // collect returns n messages or, beside an error, those before it.
@@ -130,12 +169,12 @@ func collect(n uint64, next func(i uint64) (faultnet.Message, error)) (any, erro
 	return all, nil
 }
 
-// heldMessages offers the IDs of the messages in flight to the Tab key.
+// heldMessages offers the IDs of the messages in flight, and the nodes, to the Tab key.
 func heldMessages(_ context.Context, env *command.Env, name string) []string {
-	if name != "ID" || env.Playground == nil {
+	if name != "ID|NODE" || env.Playground == nil {
 		return nil
 	}
-	ids := []string{}
+	ids := env.Playground.Names()
 	for _, m := range env.Playground.Network().InFlight() {
 		ids = append(ids, strconv.FormatUint(m.ID, 10))
 	}

@@ -140,12 +140,6 @@ var drop = breaks(fault.Drop, nil, command.Command{
 	MoreExamples: []string{"drop n1 n2 30 -one-way"},
 }, func(flags *flag.FlagSet, f *fault.Fault) reader { return amount(between(flags, f), &f.Percent, number) })
 
-var hold = breaks(fault.Hold, nil, command.Command{
-	Args: "[NODE] [NODE]", Help: "Hold back messages until you deliver them.", Example: "hold n1 n2",
-	MoreExamples: []string{"hold n1 n2 -one-way"},
-	More:         "Without nodes it holds all messages. No node starts an election by itself meanwhile: use `elect`.",
-}, between)
-
 var slowDisk = breaks(fault.SlowDisk, nil, command.Command{
 	Args: "NODE TIME", Help: "Slow down the disk of a node.", More: "Each sync takes that much longer.", Example: "slow-disk n1 100ms",
 }, func(flags *flag.FlagSet, f *fault.Fault) reader {
@@ -168,13 +162,13 @@ var clock = breaks(fault.Clock, nil, command.Command{
 
 var heal = &command.Command{
 	Name: "heal", Args: "[NODE] [NODE]", Playground: true, Help: "Repair all faults, those of one node, or one connection.",
-	More: "A paused node resumes. A stopped node stays stopped: `start` it.", Example: "heal",
+	More: "A paused node resumes. A stopped node stays stopped: `start` it. Slow motion goes on: `release` ends it.", Example: "heal",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		args, err := byRole(env, args)
 		if err != nil {
 			return nil, err
 		}
-		healed, err := env.Playground.Heal(args...)
+		healed, err := healKeepingPace(env, args)
 		if err != nil {
 			return nil, err
 		}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/slowmotion"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -153,6 +154,9 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 	began, declined := time.Now(), false
 	env := *s.Env
 	env.Client = s.Connection().Client
+	if env.Playground != nil {
+		env.Client = slowmotion.Of(&env).Client(env.Client)
+	}
 	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	env.Confirm = func(question string) bool {
 		asked := time.Now()

@@ -1,0 +1,89 @@
+package slowmotion
+
+import (
+	"slices"
+	"time"
+
+	"kv/node/playground"
+	"kv/node/playground/faultnet"
+)
+
+const (
+	// quietTime is how long the nodes get to act on the last message before an election timer expires.
+	quietTime = time.Second
+	// electWait bounds the wait for a node to start an election.
+	electWait = 10 * time.Second
+)
+
+// note remembers what NextTimeout needs of a message that was sent or has ended.
+func (m *Motion) note(message faultnet.Message) {
+	isNews := !message.Ended.IsZero() && message.State != faultnet.GivenUp && !m.WasRoutine(message.ID)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if isNews {
+		m.lastNews = message.Ended
+	}
+	if !message.Response && (message.Kind == faultnet.PreVote || message.Kind == faultnet.Vote) {
+		m.campaigns[message.From] = message.Sent
+	}
+}
+
+// NextTimeout returns the node whose election timer expires once no message waits, "" for none. The timers stand still
+// while messages are held, so the nodes that could elect a leader take turns.
+func (m *Motion) NextTimeout() string {
+	m.mu.Lock()
+	cluster, quiet := m.cluster, time.Since(m.lastNews) >= quietTime
+	m.mu.Unlock()
+	if cluster == nil || !quiet {
+		return ""
+	}
+	names := candidates(cluster)
+	if len(names) == 0 {
+		return ""
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.MinFunc(names, func(a, b string) int { return m.campaigns[a].Compare(m.campaigns[b]) })
+}
+
+// candidates returns the voters that have lost the leader, and reach a majority that has lost it, too. The others would
+// ask for pre-votes forever.
+func candidates(cluster *playground.Cluster) []string {
+	lost := slices.DeleteFunc(cluster.Names(), func(name string) bool { return !hasLostLeader(cluster, name) })
+	var names []string
+	for _, name := range lost {
+		n := cluster.Node(name)
+		if n == nil {
+			continue
+		}
+		voters, votes := n.Voters(), 0
+		for _, voter := range voters {
+			if voter == name || slices.Contains(lost, voter) && cluster.Network().Connected(name, voter) {
+				votes++
+			}
+		}
+		if slices.Contains(voters, name) && votes > len(voters)/2 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// hasLostLeader reports whether a node runs, and no leader of its term or a later one reaches it.
+func hasLostLeader(cluster *playground.Cluster, name string) bool {
+	n := cluster.Node(name)
+	if n == nil {
+		return false
+	}
+	own, _ := n.Leads()
+	links := cluster.Network().Links()
+	return !slices.ContainsFunc(cluster.Names(), func(other string) bool {
+		leader := cluster.Node(other)
+		if leader == nil {
+			return false
+		}
+		term, leads := leader.Leads()
+		isCut := func(l faultnet.LinkState) bool { return l.From == other && l.To == name && l.Cut }
+		return leads && term >= own && !slices.ContainsFunc(links, isCut)
+	})
+}

@@ -1,0 +1,103 @@
+package playground_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"kv/node/playground/faultnet"
+	"kv/node/testsched"
+	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/transcript"
+	"kv/repl/print"
+	"kv/repl/script"
+)
+
+// inSlowMotion runs a test on nodes that are idle. run runs commands that must succeed.
+func inSlowMotion(t *testing.T, nodes int, test func(t *testing.T, s *script.Session, run func(line string))) {
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, nodes)
+		var out strings.Builder
+		s.Out.Out, s.Err.Out = &out, &out
+		run := func(line string) {
+			t.Helper()
+			if code, _ := s.Run(t.Context(), line); code != print.ExitOK {
+				t.Fatalf("%s: exit code %d\n%s\nin flight: %+v", line, code, &out, s.Env.Playground.Network().InFlight())
+			}
+		}
+		run("put a 0")
+		time.Sleep(3 * time.Second) // the followers learn the commit index
+		run("hold -pace 4s")
+		test(t, s, run)
+	})
+}
+
+// TestSlowWrite: a write outlasts the timeout of the client, is in the log once, and waits for no heartbeat.
+func TestSlowWrite(t *testing.T) {
+	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
+		leader := s.Env.Playground.Node(s.Env.Playground.Leader())
+		last, began := leader.Stats().Status.GetLastLogIndex(), time.Now()
+		run("put a 1")
+		if took := time.Since(began); took < 2*4*time.Second || took > 4*4*time.Second {
+			t.Errorf("two appends and a response took %s", took)
+		}
+		if added := leader.Stats().Status.GetLastLogIndex() - last; added != 1 {
+			t.Errorf("the write added %d entries", added)
+		}
+		run("get a; release")
+		if status := s.Env.State.Status(); len(status) > 0 {
+			t.Errorf("after release the prompt shows %q", status)
+		}
+	})
+}
+
+// TestSlowElection: the timers expire when a majority has lost the leader, and heal leaves slow motion on.
+func TestSlowElection(t *testing.T) {
+	for _, c := range []struct{ fault, repair string }{{"kill n1", "start n1"}, {"isolate n1", "heal"}, {"isolate n1", "heal n1"}} {
+		t.Run(c.repair, func(t *testing.T) {
+			inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
+				run("hold -pace 1s; " + c.fault + "; put a 1; expect leader != n1")
+				run(c.repair + "; expect get a == 1 @all within 2m")
+				if pace, on := slowmotion.Of(s.Env).Pace(); !on || pace != time.Second {
+					t.Errorf("after the repair the pace is %s, %t", pace, on)
+				}
+			})
+		})
+	}
+}
+
+// TestSteps: while slow motion is stopped, only what changes something waits. A plain hold keeps heartbeats, too.
+func TestSteps(t *testing.T) {
+	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
+		waiting := func() (kinds string) {
+			time.Sleep(3 * time.Second)
+			for _, m := range s.Env.Playground.Network().InFlight() {
+				if time.Since(m.Sent) > time.Second {
+					kinds += string(m.Kind) + " "
+				}
+			}
+			return kinds
+		}
+		motion := slowmotion.Of(s.Env)
+		run("hold -pace step")
+		if kinds := waiting(); kinds != "" || motion.NextTimeout() != "" {
+			t.Errorf("an idle cluster holds %q, and %q times out", kinds, motion.NextTimeout())
+		}
+		run("hold")
+		if kinds := waiting(); !strings.Contains(kinds, string(faultnet.Heartbeat)) {
+			t.Errorf("a plain hold keeps %q", kinds)
+		}
+		run("hold -pace step; kill n1")
+		if kinds := waiting(); kinds != "" || motion.NextTimeout() != "n2" {
+			t.Errorf("without a leader %q is held, and %q times out", kinds, motion.NextTimeout())
+		}
+		run("elect n2")
+		if kinds := waiting(); kinds != "pre-vote " || motion.NextTimeout() != "n3" {
+			t.Errorf("after the timeout of n2 %q is held, and %q is next", kinds, motion.NextTimeout())
+		}
+		run("kill n2 -y")
+		if name := motion.NextTimeout(); name != "" {
+			t.Errorf("%s times out without a majority", name)
+		}
+	})
+}

@@ -177,6 +177,8 @@ type Status struct {
 	// ClockOffset is how far the member's clock is ahead of this client's, give or take ClockError, which follows from the
 	// round trip. ClockError is 0 only if the offset is not known, as for members before kv 0.4.0.
 	ClockOffset, ClockError time.Duration
+	// Raft is nil if the member does not report it: before kv 0.4.0, on etcd, and while it has no cluster.
+	Raft *RaftState
 }
 
 // UnreachableMember is a member that another one cannot connect to.
@@ -255,6 +257,7 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		Resources:         resourcesOf(r.GetResources()),
 		ProtocolVersion:   r.Protocol(),
 		ClusterVersion:    r.GetClusterVersion(),
+		Raft:              raftStateOf(r.GetRaft()),
 	}
 	if ms := r.GetNowMs(); ms != 0 {
 		half := time.Since(asked) / 2

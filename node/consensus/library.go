@@ -31,7 +31,8 @@ type library struct {
 	replaceMu lock.Mutex               // held while instance is replaced
 	stuck     chan struct{}            // an instance was reported as stuck; buffered by one
 
-	leaving atomic.Pointer[string] // the ID of the member that this leader is removing; nil for none
+	leaving atomic.Pointer[string]     // the ID of the member that this leader is removing; nil for none
+	vote    atomic.Pointer[storedVote] // nil until start; see copyVote
 	epoch   epoch
 	changed signal // see info.Changes
 }
@@ -78,6 +79,7 @@ func (l *library) start() error {
 		}
 	}
 	l.applier.installed.Store(false)
+	l.copyVote()
 	i := &instance{leadership: make(chan bool, 8), shut: make(chan struct{}), ended: make(chan struct{})}
 	if err := l.newRaft(i); err != nil {
 		return fmt.Errorf("start raft: %w", err)

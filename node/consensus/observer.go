@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"strings"
 	"sync"
 	"time"
 
@@ -238,26 +237,28 @@ func (o replicationObserver) SnapshotMoved(s replication.SnapshotMove) {
 }
 
 // VoteRequested implements replication.Observer.
-func (o replicationObserver) VoteRequested(r replication.VoteRequest) func(replication.VoteAnswer) {
+func (o replicationObserver) VoteRequested(r replication.VoteRequest) func(replication.VoteAnswer) string {
 	self, peer := Name(o.cfg.ID), Name(string(r.Peer))
 	vote := Vote{Candidate: self, Voter: peer, Pre: r.Pre, Transfer: r.Transfer, Term: r.Term, LastIndex: r.LastIndex, LastTerm: r.LastTerm}
 	if !r.Incoming {
 		o.cfg.Observer.Observe(VoteRequested{vote})
-		return func(a replication.VoteAnswer) {
+		return func(a replication.VoteAnswer) string {
 			o.cfg.Observer.Observe(VoteAnswered{Vote: vote, Granted: a.Granted, VoterTerm: a.Term, Err: a.Err})
+			return ""
 		}
 	}
 	vote.Candidate, vote.Voter = peer, self
 	_, leader := o.library.termAndLeader() // before the vote
-	return func(a replication.VoteAnswer) {
+	return func(a replication.VoteAnswer) string {
 		if a.Err != nil {
-			return // there was no decision
+			return "" // there was no decision
 		}
 		e := VoteCast{Vote: vote, Granted: a.Granted, VoterTerm: a.Term, Leader: Name(string(leader))}
 		if !a.Granted {
 			o.explain(&e, string(r.Peer))
 		}
 		o.cfg.Observer.Observe(e)
+		return e.reason()
 	}
 }
 
@@ -270,33 +271,8 @@ func (o replicationObserver) explain(e *VoteCast, candidate string) {
 	}
 	s := o.info.server(o.info.candidate(candidate, e.LastIndex, e.LastTerm))
 	e.CandidateIsMember, e.CandidateVotes = s.ID != "", s.Voter
-	e.VotedFor = o.votedFor(e.Term)
+	e.VotedFor = o.info.votedFor(e.Term)
 	e.OwnIndex, e.OwnTerm = o.info.LastEntry()
-}
-
-// votedFor returns the member that has this one's vote in a term, "" for none. The stored vote is the candidate's ID, a
-// space and its address; it is only the address for a member's own candidacy, and if kv 0.3.0 has stored it.
-func (o replicationObserver) votedFor(term uint64) string {
-	vote := o.cfg.Stores.Vote
-	if voted, err := vote.GetUint64([]byte("LastVoteTerm")); err != nil || voted != term {
-		return ""
-	}
-	address, err := vote.Get([]byte("LastVoteCand"))
-	if err != nil {
-		return ""
-	}
-	if id, _, ok := strings.Cut(string(address), " "); ok {
-		return Name(id)
-	}
-	if string(address) == o.cfg.Transport.Advertise {
-		return Name(o.cfg.ID)
-	}
-	for _, s := range o.info.Servers() {
-		if s.Address == string(address) {
-			return s.Name()
-		}
-	}
-	return string(address)
 }
 
 // EntriesSent implements replication.Observer.

@@ -83,6 +83,7 @@ func (s voteStore) Set(key, value []byte) error {
 	if err != nil {
 		s.instance.exitGoroutine(err)
 	}
+	s.library.copyVote()
 	return err
 }
 

@@ -70,6 +70,11 @@ func unreadable(err error) error {
 	return kverr.ErrStopping.Withf("cannot read the log").WithCause(err)
 }
 
+// DescribeEntry describes an entry of an AppendEntries, with its details.
+func DescribeEntry(e *kvv1.Entry) *kvv1.LogEntry {
+	return describeEntry(&raft.Log{Index: e.GetIndex(), Term: e.GetTerm(), Type: raft.LogType(e.GetType()), Data: e.GetData()}, true)
+}
+
 func describeEntry(l *raft.Log, details bool) *kvv1.LogEntry {
 	e := &kvv1.LogEntry{Index: l.Index, Term: l.Term, Size: uint64(len(l.Data)), Housekeeping: true}
 	switch l.Type {

@@ -234,24 +234,17 @@ func (r *Recorder) voteCast(e consensus.VoteCast) {
 	r.events.Add(ev)
 }
 
-// explainRefusal sets why Raft has refused a vote. The order is that of its own checks.
+// explainRefusal sets why Raft has refused a vote.
 func explainRefusal(ev *kvv1.Event, e consensus.VoteCast) {
-	switch {
-	case e.Starting:
-		ev.Cause = kvv1.Event_CAUSE_STARTING
-	case !e.CandidateIsMember:
-		ev.Cause = kvv1.Event_CAUSE_NOT_A_MEMBER
-	case e.Leader != "" && e.Leader != e.Candidate && !e.Transfer:
-		ev.Cause, ev.Other = kvv1.Event_CAUSE_HAS_LEADER, e.Leader
-	case e.Term < e.VoterTerm:
-		ev.Cause, ev.OtherTerm = kvv1.Event_CAUSE_HIGHER_TERM, e.VoterTerm
-	case !e.CandidateVotes:
-		ev.Cause = kvv1.Event_CAUSE_LEARNER
-	case e.VotedFor != "" && !e.Pre:
-		ev.Cause, ev.Other = kvv1.Event_CAUSE_ALREADY_VOTED, e.VotedFor
-	case e.OwnTerm > e.LastTerm, e.OwnTerm == e.LastTerm && e.OwnIndex > e.LastIndex:
-		ev.Cause, ev.OtherTerm, ev.OtherIndex = kvv1.Event_CAUSE_LOG_BEHIND, e.OwnTerm, e.OwnIndex
-	default:
-		ev.Cause = kvv1.Event_CAUSE_VOTE_NOT_STORED
+	ev.Cause = e.Cause()
+	switch ev.Cause {
+	case kvv1.Event_CAUSE_HAS_LEADER:
+		ev.Other = e.Leader
+	case kvv1.Event_CAUSE_HIGHER_TERM:
+		ev.OtherTerm = e.VoterTerm
+	case kvv1.Event_CAUSE_ALREADY_VOTED:
+		ev.Other = e.VotedFor
+	case kvv1.Event_CAUSE_LOG_BEHIND:
+		ev.OtherTerm, ev.OtherIndex = e.OwnTerm, e.OwnIndex
 	}
 }

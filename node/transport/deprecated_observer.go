@@ -62,9 +62,12 @@ func observerOf(o Observer) replication.Observer {
 
 type convertingObserver struct{ Observer }
 
-func (o convertingObserver) VoteRequested(r replication.VoteRequest) func(replication.VoteAnswer) {
+func (o convertingObserver) VoteRequested(r replication.VoteRequest) func(replication.VoteAnswer) string {
 	answered := o.Observer.VoteRequested(VoteRequest(r))
-	return func(a replication.VoteAnswer) { answered(VoteAnswer(a)) }
+	return func(a replication.VoteAnswer) string {
+		answered(VoteAnswer(a))
+		return ""
+	}
 }
 
 func (o convertingObserver) SnapshotMoved(s replication.SnapshotMove) {

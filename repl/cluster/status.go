@@ -12,11 +12,12 @@ import (
 
 var status = &command.Command{
 	Name: "status", Args: "[MEMBER]", Help: "Show the state of a member.",
-	More:         "MEMBER is a name or a client address; without it any member answers.",
+	More: "MEMBER is a name or a client address; without it any member answers. Names such as currentTerm\n" +
+		"and nextIndex are those of figure 2 in the Raft paper.",
 	Example:      "status n2",
 	MoreExamples: []string{"status -all"},
 	New: func(f *flag.FlagSet) command.Run {
-		all := f.Bool("all", false, "show all members in a table")
+		all := f.Bool("all", false, "show all members side by side")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			switch {
 			case *all && len(args) > 0:
@@ -81,7 +82,7 @@ func contactOf(s client.Status) *print.Duration {
 	return new(print.Duration(s.Freshness.LastContact))
 }
 
-// summary is a row of `status -all`. Its table shows the position only.
+// summary is a row of `status -all`. Plain output has the position only.
 type summary struct {
 	position
 	Cluster     string          `json:"cluster" csv:"3" head:"-"`
@@ -100,12 +101,13 @@ type summary struct {
 	Sessions    uint64          `json:"sessions" csv:"25" head:"-"`
 	Watches     uint64          `json:"watches" csv:"26" head:"-"`
 	requests    `head:"-"`
+	*raftState  `head:"-" csv:"-"`
 }
 
 func summaryOf(s client.Status) summary {
 	d := detailsOf(s)
 	return summary{
-		position: d.position, requests: d.requests,
+		position: d.position, requests: d.requests, raftState: d.raftState,
 		Cluster: d.Cluster, ClusterID: d.ClusterID, Address: d.Address, RaftAddress: d.RaftAddress, Version: d.Version,
 		Uptime: d.Uptime, LastContact: contactOf(s), Stalled: d.Stalled,
 		Oldest: d.Oldest, Changes: d.Changes, History: d.History, Quota: d.Quota,
@@ -116,6 +118,12 @@ func summaryOf(s client.Status) summary {
 // details are all that a member says about itself.
 type details struct {
 	position
+	particulars
+	*raftState `head:"-" csv:"-"`
+}
+
+// particulars are the details that are not about Raft.
+type particulars struct {
 	Quota          print.Size      `json:"quota_bytes" csv:"23"`
 	Oldest         uint64          `json:"oldest_revision" csv:"20" head:"oldest revision"`
 	Changes        uint64          `json:"history_changes" csv:"21" head:"history changes"`
@@ -141,14 +149,14 @@ type details struct {
 
 func detailsOf(s client.Status) details {
 	contact := print.Duration(s.Freshness.LastContact)
-	return details{
-		position: positionOf(s), requests: requestsOf(s.Requests),
-		Quota: print.Size(s.QuotaBytes), Oldest: s.OldestRevision, Changes: s.HistoryChanges, History: print.Size(s.HistoryBytes),
+	return details{position: positionOf(s), raftState: raftStateOf(s.Raft), particulars: particulars{
+		requests: requestsOf(s.Requests),
+		Quota:    print.Size(s.QuotaBytes), Oldest: s.OldestRevision, Changes: s.HistoryChanges, History: print.Size(s.HistoryBytes),
 		Leases: s.Leases, Sessions: s.Sessions, Watches: s.Watches, Reads: s.Requests.Reads(), Writes: s.Requests.Writes(),
 		Stalled: print.Duration(s.Stalled), Contact: contact, LastContact: cmp.Or(contactOf(s), known(contact)),
 		Address: s.Self.KVAddress, RaftAddress: s.Self.RaftAddress, Cluster: s.ClusterName, ClusterID: s.ClusterID,
 		Version: s.Self.Version, Protocol: s.ProtocolVersion, ClusterVersion: s.ClusterVersion, Uptime: print.Duration(s.Uptime),
-	}
+	}}
 }
 
 // statuses returns a row for each member that answers, and says which do not.
@@ -172,7 +180,7 @@ func statuses(ctx context.Context, env *command.Env) (any, error) {
 	case v.etcd:
 		return rows(all, etcdStatusOf), nil
 	default:
-		return rows(all, summaryOf), nil
+		return summaries(rows(all, summaryOf)), nil
 	}
 }
 

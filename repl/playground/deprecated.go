@@ -170,7 +170,7 @@ func oldStep(f *flag.FlagSet) func(*command.Call) error {
 		run := c.Run
 		c.Run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			answer, err := run(ctx, env, args)
-			delivered, _ := answer.([]message)
+			delivered, _ := answer.(messageList)
 			if delivered == nil {
 				return nil, err
 			}
@@ -190,7 +190,7 @@ type stepped struct{ message }
 // Plain implements print.Plainer, in the words that scripts for protocol 1 look for.
 func (s stepped) Plain() string {
 	says := s.Says
-	if (s.Kind == faultnet.Vote || s.Kind == faultnet.PreVote) && s.Response && !s.granted {
+	if (s.Kind == faultnet.Vote || s.Kind == faultnet.PreVote) && s.Response && !s.original.Granted {
 		says = string(s.Kind) + " refused"
 	}
 	return fmt.Sprintf("OK  delivered %d  %s -> %s  %s", s.ID, s.From, s.To, says)

@@ -16,23 +16,70 @@ import (
 
 // message is a message between two nodes.
 type message struct {
-	ID       uint64         `json:"id"`
-	From     string         `json:"from" csv:"3"`
-	To       string         `json:"to" csv:"4"`
-	Says     string         `json:"text"`
-	Age      print.Duration `json:"age_ms" csv:"11"`
-	State    faultnet.State `json:"state" csv:"12"`
-	*ended   `head:"-"`
-	Number   uint64        `json:"number" csv:"2" head:"-"` // the same as ID
-	Response bool          `json:"answer" csv:"5" head:"-"`
-	Kind     faultnet.Kind `json:"kind" csv:"6" head:"-"`
-	Message  string        `json:"message" csv:"7" head:"-"` // the same as Says
-	Term     uint64        `json:"term" csv:"8" head:"-" print:"null"`
-	Index    uint64        `json:"index" csv:"9" head:"-" print:"null"`
-	Entries  int           `json:"entries" csv:"10" head:"-"`
-	*timed   `head:"-"`    // with ended
+	ID        uint64         `json:"id"`
+	From      string         `json:"from" csv:"3"`
+	To        string         `json:"to" csv:"4"`
+	Says      string         `json:"text"`
+	Age       print.Duration `json:"age_ms" csv:"11"`
+	State     faultnet.State `json:"state" csv:"12"`
+	*ended    `head:"-"`
+	Number    uint64        `json:"number" csv:"2" head:"-"` // the same as ID
+	Response  bool          `json:"answer" csv:"5" head:"-"`
+	Kind      faultnet.Kind `json:"kind" csv:"6" head:"-"`
+	Message   string        `json:"message" csv:"7" head:"-"` // the same as Says
+	Term      uint64        `json:"term" csv:"8" head:"-" print:"null"`
+	Index     uint64        `json:"index" csv:"9" head:"-" print:"null"`
+	Entries   int           `json:"entries" csv:"10" head:"-"`
+	*timed    `head:"-"`    // with ended
+	arguments `head:"-" csv:"-"`
 
-	granted bool // the response grants a vote
+	original faultnet.Message
+}
+
+// arguments are the fields of a message in the Raft paper, as far as it has them. The term is in message.
+type arguments struct {
+	RPC               string     `json:"rpc"`
+	PrevLogIndex      any        `json:"prev_log_index,omitzero"`
+	PrevLogTerm       any        `json:"prev_log_term,omitzero"`
+	LogEntries        []logEntry `json:"log_entries,omitzero"` // the first of them
+	LeaderCommit      any        `json:"leader_commit,omitzero"`
+	Success           any        `json:"success,omitzero"`
+	LastLogIndex      any        `json:"last_log_index,omitzero"`
+	LastLogTerm       any        `json:"last_log_term,omitzero"`
+	VoteGranted       any        `json:"vote_granted,omitzero"`
+	LastIncludedIndex any        `json:"last_included_index,omitzero"`
+	LastIncludedTerm  any        `json:"last_included_term,omitzero"`
+	Offset            any        `json:"offset,omitzero"`
+	Bytes             any        `json:"bytes,omitzero"`
+	Reason            string     `json:"reason,omitempty"`
+}
+
+// logEntry is an entry in an append.
+type logEntry struct {
+	Index   uint64 `json:"index"`
+	Term    uint64 `json:"term"`
+	Summary string `json:"summary"`
+}
+
+func argumentsOf(m faultnet.Message) arguments {
+	values := make(map[string]any)
+	for _, f := range m.Fields() {
+		values[f.Name] = f.Value
+	}
+	a := arguments{
+		RPC: m.RPC, Reason: m.Reason,
+		PrevLogIndex: values["prevLogIndex"], PrevLogTerm: values["prevLogTerm"], LeaderCommit: values["leaderCommit"], Success: values["success"],
+		LastLogIndex: values["lastLogIndex"], LastLogTerm: values["lastLogTerm"], VoteGranted: values["voteGranted"],
+		LastIncludedIndex: values["lastIncludedIndex"], LastIncludedTerm: values["lastIncludedTerm"],
+		Offset: values["offset"], Bytes: values["bytes"],
+	}
+	if entries, ok := values["entries"].([]faultnet.Entry); ok {
+		a.LogEntries = make([]logEntry, len(entries))
+		for i, e := range entries {
+			a.LogEntries[i] = logEntry(e)
+		}
+	}
+	return a
 }
 
 // ended is a part of a message that the command has delivered or discarded.
@@ -44,7 +91,7 @@ func messageOf(m faultnet.Message) message {
 	shown := message{
 		ID: m.ID, From: m.From, To: m.To, Says: m.Text, Age: print.Duration(time.Since(m.Sent)), State: m.State,
 		Number: m.ID, Response: m.Response, Kind: m.Kind, Message: m.Text, Term: m.Term, Index: m.Index, Entries: m.Entries,
-		granted: m.Granted,
+		arguments: argumentsOf(m), original: m,
 	}
 	if m.State == faultnet.Delivered || m.State == faultnet.Lost {
 		shown.ended, shown.timed = &ended{m.State}, &timed{}
@@ -55,7 +102,7 @@ func messageOf(m faultnet.Message) message {
 var messages = &command.Command{
 	Name: "messages", Playground: true, Help: "List the messages in flight.",
 	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
-		all := []message{}
+		all := messageList{}
 		for _, m := range env.Playground.Network().InFlight() {
 			all = append(all, messageOf(m))
 		}
@@ -154,7 +201,7 @@ func heldBetween(env *command.Env, nodes []string) ([]uint64, error) {
 
 // collect returns n messages or, beside an error, those before it.
 func collect(n uint64, next func(i uint64) (faultnet.Message, error)) (any, error) {
-	var all []message
+	var all messageList
 	for i := range n {
 		m, err := next(i)
 		switch {

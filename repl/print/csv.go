@@ -51,6 +51,7 @@ func (e encoder) cells(row []field) (names, cells []string, err error) {
 	for _, f := range row {
 		data, isBytes := f.bytes()
 		switch {
+		case f.rank == noColumn:
 		case isBytes && e.hex:
 			names, cells = append(names, f.name+hexSuffix), append(cells, hex.EncodeToString(data))
 		case isBytes:

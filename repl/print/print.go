@@ -7,11 +7,13 @@
 // All formats follow from the exported fields of a struct, and from their tags:
 //
 //	json:"name"        the name in JSON and CSV, with the options omitempty and omitzero
-//	head:"name"        the title in a table; ",omitempty" leaves out a column that has no values
+//	head:"name"        the title in a table; ",omitempty" leaves out a column that has no values; a title in
+//	                   mixed case, such as commitIndex, keeps it
 //	head:"-"           for JSON and CSV only; on an embedded struct, this holds for all its fields
 //	print:"null"       null in JSON, and an empty cell in CSV, if the field is zero
 //	print:"took"       the time that the command took, null if it is not known; for a Duration that is left zero
 //	csv:"3"            the rank of the column: those with a rank come first, lowest first, then the others
+//	csv:"-"            no column in CSV; on an embedded struct, this holds for all its fields
 //
 // JSON has the fields in the order of their declaration. Fields that only some answers have go into a struct that is
 // embedded as a pointer, with head:"-". While it is nil, they are neither fields nor columns. Otherwise each takes the
@@ -65,6 +67,9 @@ type Plainer interface{ Plain() string }
 
 // rawer is a Plainer whose text differs in the format Unquoted. Raw includes the last newline, if there is one.
 type rawer interface{ Raw() Raw }
+
+// viewer is an answer that a person sees in another form than a script. The format Table shows its View.
+type viewer interface{ View() any }
 
 // Drawer is an answer that is a picture, at most width columns wide; 0 sets no limit.
 type Drawer interface{ Draw(width int) string }

@@ -22,6 +22,9 @@ type field struct {
 	rank   int  // of its column in CSV; 0 for none
 }
 
+// noColumn is the rank of a field that CSV leaves out.
+const noColumn = -1
+
 // bytes returns the key or value in a field, and whether fields of its type hold one.
 func (f field) bytes() (data Bytes, ok bool) {
 	if p, ok := f.value.(*Bytes); ok {
@@ -120,6 +123,10 @@ func appendTags(tags []tag, t reflect.Type, parent tag) []tag {
 	for f := range t.Fields() {
 		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 		own := tag{name: cmp.Or(name, f.Name), index: slices.Concat(parent.index, f.Index), optional: parent.optional}
+		own.rank, _ = strconv.Atoi(f.Tag.Get("csv")) // other packages put names there
+		if parent.rank == noColumn || f.Tag.Get("csv") == "-" {
+			own.rank = noColumn
+		}
 		embedded := f.Anonymous && name == ""
 		switch {
 		case name == "-":
@@ -132,7 +139,6 @@ func appendTags(tags []tag, t reflect.Type, parent tag) []tag {
 			own.omitEmpty, own.omitZero = strings.Contains(options, "omitempty"), strings.Contains(options, "omitzero")
 			own.took = f.Tag.Get("print") == "took"
 			own.null = f.Tag.Get("print") == "null" || own.took
-			own.rank, _ = strconv.Atoi(f.Tag.Get("csv")) // other packages put names there
 			tags = append(tags, own)
 		}
 	}

@@ -32,6 +32,8 @@ var Dim = color.New(color.Faint).SprintFunc()
 // table prints an answer for a person.
 func (p *Printer) table(v any, took time.Duration) error {
 	switch v := v.(type) {
+	case viewer:
+		return p.table(v.View(), took)
 	case Drawer:
 		return p.Line(strings.TrimSuffix(v.Draw(p.Width()), "\n"))
 	case Texter:
@@ -73,7 +75,10 @@ func columns(t reflect.Type) []column {
 		case name == "-":
 			hidden = f.Index
 		case !f.Anonymous && f.IsExported():
-			all = append(all, column{strings.ToUpper(cmp.Or(name, f.Name)), f.Index, option == "omitempty"})
+			if name == strings.ToLower(name) {
+				name = strings.ToUpper(cmp.Or(name, f.Name))
+			}
+			all = append(all, column{name, f.Index, option == "omitempty"})
 		}
 	}
 	return all
@@ -100,7 +105,11 @@ func (p *Printer) fields(columns []column, cells []string) error {
 		if text == "" {
 			continue
 		}
-		if err := p.Line(Dim(Pad(strings.ToLower(columns[i].name), width)) + "  " + text); err != nil {
+		name := columns[i].name
+		if name == strings.ToUpper(name) {
+			name = strings.ToLower(name)
+		}
+		if err := p.Line(Dim(Pad(name, width)) + "  " + text); err != nil {
 			return err
 		}
 	}

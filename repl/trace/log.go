@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
@@ -21,7 +22,7 @@ var showLog = &command.Command{
 	Name: "log", Args: "[MEMBER] [FROM] [TO]", Help: "Compare the members' logs, or show one.",
 	More: "Without arguments, the logs of all members are drawn as rows, with a column for each index. The\n" +
 		"numbers are terms. With MEMBER, the newest entries of its log are listed, or those with an index\n" +
-		"between FROM and TO.",
+		"between FROM and TO, with the beginnings of their values.",
 	Example:   "log n2 40 60",
 	NotOnEtcd: noRaftLog,
 	Words: func(_ context.Context, _ *command.Env, name string) []string {
@@ -34,7 +35,7 @@ var showLog = &command.Command{
 		if len(args) == 0 {
 			return compareLogs(ctx, env.Client, 0)
 		}
-		r := &kvv1.LogEntriesRequest{Limit: newestEntries}
+		r := &kvv1.LogEntriesRequest{Limit: newestEntries, Details: true}
 		for i, bound := range []*uint64{&r.From, &r.To} {
 			if i+1 >= len(args) {
 				break
@@ -59,7 +60,7 @@ var showLog = &command.Command{
 		case len(l.Entries) == mostEntries && l.Entries[0].Index > max(r.From, l.FirstIndex):
 			env.Note("Only the newest %d of these entries are shown.", mostEntries)
 		}
-		return entriesOf(l), nil
+		return entryList(entriesOf(l)), nil
 	},
 }
 
@@ -72,6 +73,26 @@ type entry struct {
 	Commands uint32      `json:"commands" csv:"5" head:"-"`
 	Size     print.Size  `json:"size" csv:"4"`
 	Summary  string      `json:"summary" csv:"6" head:"entry"`
+	// Details are its first commands with the beginnings of their values.
+	Details []string `json:"details,omitempty" csv:"-" head:"-"`
+}
+
+// entryList is the answer of `log MEMBER`.
+type entryList []entry
+
+// View returns the entries with their values.
+func (l entryList) View() any {
+	shown := slices.Clone([]entry(l))
+	for i, e := range shown {
+		switch {
+		case len(e.Details) == 0:
+		case len(e.Details) == int(e.Commands):
+			shown[i].Summary = strings.Join(e.Details, "; ")
+		default:
+			shown[i].Summary += ": " + strings.Join(e.Details, "; ") + "; …"
+		}
+	}
+	return shown
 }
 
 // term is a term with its color.
@@ -90,7 +111,7 @@ func entriesOf(l *kvv1.LogEntriesResponse) []entry {
 		case e.Index <= l.CommitIndex:
 			state = print.State{Word: "committed", Mood: print.Good}
 		}
-		entries[i] = entry{e.Index, term(e.Term), state, enumName(e.Kind), e.Commands, print.Size(e.Size), e.Summary}
+		entries[i] = entry{e.Index, term(e.Term), state, enumName(e.Kind), e.Commands, print.Size(e.Size), e.Summary, e.Details}
 	}
 	return entries
 }
@@ -140,7 +161,7 @@ func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, erro
 	}
 	c.Resolve(ctx)
 	answers := command.AskMembers(ctx, members.Names(), func(ctx context.Context, member string) (*kvv1.LogEntriesResponse, error) {
-		return c.Log(ctx, member, &kvv1.LogEntriesRequest{To: until, Limit: compared})
+		return c.Log(ctx, member, &kvv1.LogEntriesRequest{To: until, Limit: compared, Details: true})
 	})
 	logs := make(logs, len(answers))
 	for i, a := range answers {

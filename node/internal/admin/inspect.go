@@ -44,11 +44,7 @@ func (s *Service) LogEntries(_ context.Context, req *kvv1.LogEntriesRequest) (*k
 	status := m.Consensus.Status()
 	resp.Header, resp.Role, resp.CommitIndex, resp.SnapshotIndex = m.CurrentHeader(), status.Role, status.CommitIndex, status.SnapshotIndex
 	resp.AppliedIndex = resp.GetHeader().GetAppliedIndex()
-	for _, other := range m.Consensus.Servers() {
-		if resp.GetRole() == kvv1.Role_ROLE_LEADER && other.ID != m.ID {
-			resp.Progress = append(resp.Progress, &kvv1.Progress{Member: other.Name(), MatchIndex: m.Consensus.Follower(other.ID).Match})
-		}
-	}
+	resp.Progress = m.Consensus.RaftState(status.Role, status.Term).GetFollowers()
 	return resp, nil
 }
 

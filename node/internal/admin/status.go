@@ -74,6 +74,7 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 		resp.Role = kvv1.Role_ROLE_REMOVED
 	}
 	resp.CommitIndex, resp.LastLogIndex, resp.LastSnapshotIndex = status.CommitIndex, status.LastIndex, status.SnapshotIndex
+	resp.Raft = m.Consensus.RaftState(resp.GetRole(), resp.GetHeader().GetTerm())
 	resp.Freshness = m.Freshness()
 	resp.StalledMs = uint64(status.Stalled.Milliseconds())
 	resp.Unreachable, resp.WantedBy = m.Consensus.Unreachable(), m.Consensus.WantedBy()

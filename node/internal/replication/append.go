@@ -33,6 +33,7 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	if isHeartbeat(args) {
 		return r.heartbeat(f, target, args, resp)
 	}
+	f.appendBegan(args.PrevLogEntry)
 	if r.cfg.Log != nil && r.member.Address(id) == "" { // Raft would send a member the entry that removes it
 		args.Entries = nil
 	}
@@ -113,6 +114,9 @@ func (r *Replicator) replicate(ctx context.Context, f *follower, target raft.Ser
 	*resp = appendResponseFromProto(out)
 	accepted := resp.Success && resp.Term <= args.Term
 	f.appendEnded(accepted)
+	if !resp.Success && resp.Term <= args.Term {
+		f.goBack(args.PrevLogEntry, resp.LastLog)
+	}
 	if index, term := lastEntry(in); accepted && (r.far(f) || index < in.GetLeaderCommitIndex()) {
 		r.openPipeline(f, link, index, term)
 	}

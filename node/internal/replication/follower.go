@@ -74,6 +74,10 @@ type follower struct {
 	Progress
 	// matchTerm is the term of the entry Match.
 	matchTerm uint64
+	// next is the paper's nextIndex, 0 before Raft's first append. Raft keeps its own private; this one follows it, and is
+	// ahead by what a pipeline has confirmed. installed is the last index of the last snapshot that the follower has
+	// accepted. Both are only shown.
+	next, installed uint64
 	// commit is the commit index that the follower knows. commit <= Match, and it never falls.
 	commit uint64
 	// appended is when it last answered an append with entries.
@@ -97,6 +101,23 @@ func (f *follower) current() (state, *pipeline) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.state, f.pipeline
+}
+
+// appendBegan records the entry after which Raft continues.
+func (f *follower) appendBegan(prev uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.state != statePipeline || f.next <= prev {
+		f.next = prev + 1
+	}
+}
+
+// goBack records where Raft continues after the follower, whose log ends with last, has not found the entry prev. The rule
+// is that of replicateTo in the library.
+func (f *follower) goBack(prev, last uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.next = max(min(prev, last+1), 1)
 }
 
 // appendEnded records whether the follower has accepted an append that Raft has asked for.
@@ -143,6 +164,13 @@ func (f *follower) snapshotEnded() {
 	f.become(stateProbe, nil)
 }
 
+// snapshotAccepted records that the follower has the log up to the last index of a snapshot.
+func (f *follower) snapshotAccepted(index uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.next, f.installed = index+1, index
+}
+
 // answered records the answer to any AppendEntries of the follower's term. Answers may come in any order.
 func (f *follower) answered(in *kvv1.AppendEntriesRequest, out *kvv1.AppendEntriesResponse) {
 	f.mu.Lock()
@@ -159,6 +187,9 @@ func (f *follower) answered(in *kvv1.AppendEntriesRequest, out *kvv1.AppendEntri
 	}
 	f.watched = out.GetWatched()
 	last, lastTerm := lastEntry(in)
+	if hasEntries {
+		f.next = max(f.next, last+1)
+	}
 	if last > f.Match && hasEntries {
 		f.Stored = f.Contact
 	}
@@ -240,4 +271,16 @@ func (r *Replicator) Progress(id raft.ServerID, term uint64) Progress {
 		return f.progress()
 	}
 	return Progress{}
+}
+
+// Indexes returns the nextIndex and matchIndex of the Raft paper that this member, as the leader of a term, has for
+// another. next is 0 before the first append.
+func (r *Replicator) Indexes(id raft.ServerID, term uint64) (next, match uint64) {
+	f := r.followers.get(id)
+	if f == nil || f.term != term {
+		return 0, 0
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.next, max(f.Match, f.installed)
 }

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -47,8 +48,33 @@ func (r *Replicator) HandleAppend(ctx context.Context, in *kvv1.AppendEntriesReq
 	}
 	out := appendResponseToProto(resp)
 	out.AppliedIndex = r.member.Applied()
+	if !resp.Success {
+		out.Reason = r.explainAppend(req, resp)
+	}
 	return out, nil
 }
+
+// explainAppend returns why Raft has refused an append, "" if that is not known.
+func (r *Replicator) explainAppend(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) string {
+	if resp.Term > req.Term {
+		return HigherTerm(resp.Term)
+	}
+	if !resp.NoRetryBackoff || r.cfg.Log == nil { // Raft sets it if the entry before the new ones does not match
+		return ""
+	}
+	var own raft.Log
+	switch err := r.cfg.Log.GetLog(req.PrevLogEntry, &own); {
+	case req.PrevLogEntry > resp.LastLog, errors.Is(err, raft.ErrLogNotFound):
+		return fmt.Sprintf("I have no entry at index %d", req.PrevLogEntry)
+	case err == nil && own.Term != req.PrevLogTerm:
+		return fmt.Sprintf("my entry %d has term %d, not %d", req.PrevLogEntry, own.Term, req.PrevLogTerm)
+	default:
+		return "" // the log has changed since
+	}
+}
+
+// HigherTerm is the reason of a member in a term for refusing any request of an earlier one.
+func HigherTerm(term uint64) string { return fmt.Sprintf("my term %d is higher", term) }
 
 // lockLog waits, unless ctx ends, until no other message may add to the log: an append with entries, or a snapshot from
 // the look at the log until its installation.

@@ -112,6 +112,9 @@ type Replicator struct {
 	network Network       // nil until Start
 	highest atomic.Uint64 // term in any message
 
+	// As a candidate:
+	tally tally
+
 	// As a leader:
 	followers followers
 	committed atomic.Uint64 // highest index passed to Committed

@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/hashicorp/raft"
@@ -28,6 +29,9 @@ func (r *Replicator) InstallSnapshot(id raft.ServerID, target raft.ServerAddress
 	}
 	*resp = snapshotResponseFromProto(out)
 	r.observeTerm(id, resp.Term)
+	if resp.Success && resp.Term <= args.Term {
+		f.snapshotAccepted(args.LastLogIndex)
+	}
 	return nil
 }
 
@@ -68,14 +72,20 @@ func (r *Replicator) HandleSnapshot(ctx context.Context, h *kvv1.SnapshotHeader,
 		return nil, err
 	}
 	if has.Success {
-		return snapshotResponseToProto(&raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: true}), nil
+		out := snapshotResponseToProto(&raft.InstallSnapshotResponse{RPCHeader: has.RPCHeader, Term: has.Term, Success: true})
+		out.Reason = fmt.Sprintf("I already have the log up to index %d", req.LastLogIndex)
+		return out, nil
 	}
 	resp, err := deliver[raft.InstallSnapshotResponse](ctx, r, req, data, nil)
 	r.cfg.Observer.SnapshotMoved(SnapshotMove{Peer: raft.ServerID(req.ID), Index: req.LastLogIndex, Term: req.LastLogTerm, Bytes: req.Size, Err: err})
 	if err != nil {
 		return nil, err
 	}
-	return snapshotResponseToProto(resp), nil
+	out := snapshotResponseToProto(resp)
+	if resp.Term > req.Term {
+		out.Reason = HigherTerm(resp.Term)
+	}
+	return out, nil
 }
 
 // hasLog returns Raft's answer to an AppendEntries without entries, which succeeds if the log has the last entry of a

@@ -14,6 +14,7 @@ import (
 
 // RequestVote requests a vote.
 func (r *Replicator) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	r.tally.asked(args, args.Term, false)
 	if err := r.maySend("request vote", id); err != nil {
 		return err
 	}
@@ -29,6 +30,7 @@ func (r *Replicator) RequestVote(id raft.ServerID, target raft.ServerAddress, ar
 		return err
 	}
 	*resp = voteResponseFromProto(out)
+	r.tally.answered(args, id, resp.Granted)
 	r.observeTerm(id, resp.Term)
 	return nil
 }
@@ -51,8 +53,9 @@ func (r *Replicator) HandleVote(ctx context.Context, in *kvv1.RequestVoteRequest
 		answered(VoteAnswer{Err: err})
 		return nil, err
 	}
-	answered(VoteAnswer{Granted: resp.Granted, Term: resp.Term})
-	return voteResponseToProto(resp), nil
+	out := voteResponseToProto(resp)
+	out.Reason = answered(VoteAnswer{Granted: resp.Granted, Term: resp.Term})
+	return out, nil
 }
 
 // EncodePeer returns addr as bytes.
@@ -65,6 +68,7 @@ func (r *Replicator) DecodePeer(addr []byte) raft.ServerAddress {
 
 // RequestPreVote asks whether a vote would be granted.
 func (r *Replicator) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	r.tally.asked(args, args.Term, true)
 	if err := r.maySend("request pre-vote", id); err != nil {
 		return err
 	}
@@ -78,6 +82,7 @@ func (r *Replicator) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 		return neverGrant(err)
 	}
 	*resp = preVoteResponseFromProto(out)
+	r.tally.answered(args, id, resp.Granted)
 	if resp.Term > args.Term { // an equal one may be our own, which the voter repeats
 		r.observeTerm(id, resp.Term)
 	}
@@ -111,8 +116,9 @@ func (r *Replicator) HandlePreVote(ctx context.Context, in *kvv1.RequestPreVoteR
 		answered(VoteAnswer{Err: err})
 		return nil, err
 	}
-	answered(VoteAnswer{Granted: resp.Granted, Term: resp.Term})
-	return preVoteResponseToProto(resp), nil
+	out := preVoteResponseToProto(resp)
+	out.Reason = answered(VoteAnswer{Granted: resp.Granted, Term: resp.Term})
+	return out, nil
 }
 
 // TimeoutNow asks a follower to start an election.

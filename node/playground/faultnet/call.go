@@ -66,6 +66,7 @@ type call struct {
 	from, to, method string        // to is set when the network first intercepts a message
 	receiver         func() string // returns to
 	invoke           func(ctx context.Context, reply any) error
+	request          any // that of a callStream, even if it was sent before run
 }
 
 // run makes the call. The network may intercept the response without having intercepted the
@@ -120,16 +121,14 @@ func (c *call) intercepted(response bool) bool {
 
 // response describes the response to a request, which is nil if it was not intercepted.
 func (c *call) response(request *pending, reply any, err error) Message {
-	m := describe(c.method, reply)
+	m := describeResponse(c.method, c.request, reply)
 	if err != nil {
-		m.Text = "error: " + status.Convert(err).Message()
+		m.Reason, m.fields = status.Convert(err).Message(), nil
+		m.Text = "error: " + m.Reason
 	}
-	m.From, m.To, m.Response = c.to, c.from, true
+	m.From, m.To = c.to, c.from
 	if request != nil {
 		m.Call = request.Call
-		if request.Kind == Heartbeat && err == nil {
-			m.Kind, m.Text = request.Kind, "answers the heartbeat"
-		}
 	}
 	return m
 }

@@ -16,8 +16,8 @@ type callStream struct {
 	from, to, method string
 	// open opens another such stream.
 	open func(context.Context) (grpc.ClientStream, error)
-	// request is sent by RecvMsg; nil if SendMsg has sent it.
-	request any
+	// request is that of the current call. unsent is the same if RecvMsg sends it, and nil if SendMsg has sent it.
+	request, unsent any
 	// heartbeat is the request of the current call if that is a heartbeat.
 	heartbeat *kvv1.AppendEntriesRequest
 }
@@ -34,12 +34,12 @@ func (s *callStream) begin(ctx context.Context) (grpc.ClientStream, error) {
 // SendMsg sends a request. If it has to pass a link, RecvMsg sends it: callers expect SendMsg to
 // wait for flow control only.
 func (s *callStream) SendMsg(msg any) error {
-	s.heartbeat = nil
+	s.request, s.heartbeat = msg, nil
 	if req, ok := msg.(*kvv1.AppendEntriesRequest); ok && isHeartbeat(req) {
 		s.heartbeat = req
 	}
 	if s.n.active.Load() && s.to != "" {
-		s.request = msg
+		s.unsent = msg
 		return nil
 	}
 	return s.ClientStream.SendMsg(msg)
@@ -47,9 +47,9 @@ func (s *callStream) SendMsg(msg any) error {
 
 // RecvMsg receives the response.
 func (s *callStream) RecvMsg(reply any) error {
-	c := call{n: s.n, from: s.from, to: s.to, method: s.method}
-	request := s.request
-	s.request = nil
+	c := call{n: s.n, from: s.from, to: s.to, method: s.method, request: s.request}
+	request := s.unsent
+	s.request, s.unsent = nil, nil
 	c.invoke = func(_ context.Context, reply any) error { return exchange(s.ClientStream, request, reply) }
 	switch {
 	case s.heartbeat == nil:

@@ -3,6 +3,7 @@ package faultnet
 import (
 	"fmt"
 	"path"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -33,7 +34,7 @@ const (
 	PreVote    Kind = "pre-vote"
 	Snapshot   Kind = "snapshot"
 	TimeoutNow Kind = "timeout-now" // a transfer of leadership: start an election
-	Confirm    Kind = "confirm"     // a leader asks whether the term is still the highest
+	Confirm    Kind = "confirm"     // asks for the term, as a leader does to learn that its own is still the highest
 	ReadIndex  Kind = "read-index"  // a follower asks for it, for a linearizable read
 	Join       Kind = "join"
 	Removed    Kind = "removed"
@@ -49,8 +50,14 @@ type Message struct {
 	From, To string
 	Response bool
 	Kind     Kind
+	// RPC is the name of the call: AppendEntries, RequestVote and InstallSnapshot as in the Raft paper, or another one, such
+	// as PreVote or Put. See also Fields.
+	RPC string
 	// Text describes the message in a few words.
 	Text string
+	// Reason is why the sender of a response has refused the request, in its own words, such as "I still follow n1". It is
+	// "" if it has not, or gives no reason.
+	Reason string
 	// Term is the sender's, 0 if the message has none.
 	Term uint64
 	// Index is the log index in the message, or that of its first entry; 0 for none. Entries is the
@@ -63,13 +70,44 @@ type Message struct {
 	Sent, Ended time.Time
 	State       State
 
-	size int // bytes on the link
+	size   int      // bytes on the link
+	fields *[]Field // nil for none; a pointer keeps Message comparable
 }
 
 // describe returns the description of a request or a response of a method.
 func describe(method string, body any) Message {
 	m := describeBody(method, body)
-	m.size = sizeOf(body)
+	m.RPC, m.size = path.Base(method), sizeOf(body)
+	if m.Kind == PreVote {
+		m.RPC = strings.TrimPrefix(m.RPC, "Request")
+	}
+	if fields := fieldsOf(body); fields != nil {
+		m.fields = &fields
+	}
+	if response, ok := body.(interface{ GetReason() string }); ok {
+		m.Reason = response.GetReason()
+	}
+	return m
+}
+
+// describeResponse is describe for the response to a request. That to an append says little without it.
+func describeResponse(method string, request, response any) Message {
+	m := describe(method, response)
+	m.Response = true
+	in, _ := request.(*kvv1.AppendEntriesRequest)
+	out, isAppend := response.(*kvv1.AppendEntriesResponse)
+	switch {
+	case !isAppend:
+	case isHeartbeat(in):
+		m.Kind, m.Text = Heartbeat, "answers the heartbeat"
+	case out.GetSuccess():
+		m.Index = in.GetPrevLogIndex() + uint64(len(in.GetEntries()))
+		m.Text = fmt.Sprintf("has the log up to %d", m.Index)
+	case out.GetTerm() <= in.GetTerm() && out.GetLastLogIndex() < in.GetPrevLogIndex():
+		m.Text = fmt.Sprintf("rejects the entries: its log ends at %d", out.GetLastLogIndex())
+	default:
+		m.Text = "rejects the entries"
+	}
 	return m
 }
 
@@ -78,11 +116,7 @@ func describeBody(method string, body any) Message {
 	case *kvv1.AppendEntriesRequest:
 		return describeAppend(m)
 	case *kvv1.AppendEntriesResponse:
-		text := fmt.Sprintf("has the log up to %d", m.GetLastLogIndex())
-		if !m.GetSuccess() {
-			text = fmt.Sprintf("rejects the entries: its log ends at %d", m.GetLastLogIndex())
-		}
-		return Message{Kind: Append, Text: text, Term: m.GetTerm(), Index: m.GetLastLogIndex()}
+		return Message{Kind: Append, Term: m.GetTerm(), Index: m.GetLastLogIndex()}
 	case *kvv1.RequestVoteRequest:
 		return Message{Kind: Vote, Text: "asks for the vote", Term: m.GetTerm(), Index: m.GetLastLogIndex()}
 	case *kvv1.RequestVoteResponse:
@@ -94,7 +128,7 @@ func describeBody(method string, body any) Message {
 	case *kvv1.InstallSnapshotRequest:
 		return describeSnapshot(m)
 	case *kvv1.InstallSnapshotResponse:
-		return Message{Kind: Snapshot, Text: "snapshot installed", Term: m.GetTerm()}
+		return Message{Kind: Snapshot, Text: snapshotOutcome(m), Term: m.GetTerm()}
 	default:
 		return describeOther(method, body)
 	}
@@ -129,6 +163,17 @@ func describeSnapshot(m *kvv1.InstallSnapshotRequest) Message {
 	return Message{Kind: Snapshot, Text: fmt.Sprintf("%d bytes of the snapshot", len(m.GetChunk().GetData()))}
 }
 
+func snapshotOutcome(m *kvv1.InstallSnapshotResponse) string {
+	switch {
+	case !m.GetSuccess():
+		return "snapshot rejected"
+	case m.GetReason() != "":
+		return "snapshot not needed"
+	default:
+		return "snapshot installed"
+	}
+}
+
 func granted(what string, yes bool) string {
 	if yes {
 		return what + " granted"
@@ -144,7 +189,7 @@ func describeOther(method string, body any) Message {
 	case *kvv1.TimeoutNowResponse:
 		return Message{Kind: TimeoutNow, Text: "starts an election"}
 	case *kvv1.ConfirmRequest:
-		return Message{Kind: Confirm, Text: "checks its leadership", Term: m.GetTerm()}
+		return Message{Kind: Confirm, Text: "asks for the term", Term: m.GetTerm()}
 	case *kvv1.ConfirmResponse:
 		return Message{Kind: Confirm, Text: "reports its term", Term: m.GetTerm(), Index: m.GetLastLogIndex()}
 	case *kvv1.ReadIndexRequest:

@@ -3,9 +3,12 @@ package faultnet
 import (
 	"context"
 	"reflect"
+	"slices"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	kvv1 "kv/proto/kv/v1"
 )
 
 // arrival is a response that a stream has received, on its way back through the network, or the end of the stream.
@@ -55,12 +58,25 @@ func (s *stream) next(msg any) arrival {
 // receive receives a response and puts it on its link.
 func (s *stream) receive(msg any) arrival {
 	r := arrival{msg: msg, err: s.ClientStream.RecvMsg(msg)}
+	request := s.takeAppend()
 	if r.err == nil && s.n.active.Load() && s.to != "" {
-		m := describe(s.method, msg)
-		m.From, m.To, m.Response, m.Call = s.to, s.from, true, s.call.Load()
+		m := describeResponse(s.method, request, msg)
+		m.From, m.To, m.Call = s.to, s.from, s.call.Load()
 		r.pending = s.n.send(m, true)
 	}
 	return r
+}
+
+// takeAppend removes and returns the append that the next response answers, nil on other streams.
+func (s *stream) takeAppend() *kvv1.AppendEntriesRequest {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.appends) == 0 {
+		return nil
+	}
+	request := s.appends[0]
+	s.appends = slices.Delete(s.appends, 0, 1)
+	return request
 }
 
 // receiveAhead starts the goroutine that receives the further responses, which are of a type.

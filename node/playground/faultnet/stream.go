@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"sync"
 	"sync/atomic"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	kvv1 "kv/proto/kv/v1"
 )
 
 // window is how many messages of a stream may be in flight before its sender waits. A pipeline of
@@ -32,6 +35,9 @@ type stream struct {
 	queue       chan streamMsg // messages to forward
 	done        chan struct{}  // closed when forward ends
 	responses   chan arrival   // nil until a response is intercepted; see RecvMsg
+
+	mu      sync.Mutex
+	appends []*kvv1.AppendEntriesRequest // guarded by mu; those without a response, the oldest first
 }
 
 // streamMsg is a message to forward, or the end of the stream.
@@ -55,6 +61,11 @@ func newStream(ctx context.Context, n *Network, e endpoints, method string) *str
 // SendMsg sends a message. Only the first one can be lost at random, which breaks the stream: TCP
 // never omits a part of a stream.
 func (s *stream) SendMsg(msg any) error {
+	if request, ok := msg.(*kvv1.AppendEntriesRequest); ok {
+		s.mu.Lock()
+		s.appends = append(s.appends, request)
+		s.mu.Unlock()
+	}
 	first := !s.intercepted.Load()
 	if first && (!s.n.active.Load() || s.to == "" || !s.n.spawn(s.forward)) {
 		return s.ClientStream.SendMsg(msg)

@@ -77,7 +77,7 @@ func (x LogEntry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LogEntry_Kind.Descriptor instead.
 func (LogEntry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23, 0}
 }
 
 type TraceStep_Kind int32
@@ -156,7 +156,7 @@ func (x TraceStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TraceStep_Kind.Descriptor instead.
 func (TraceStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29, 0}
 }
 
 type StatusRequest struct {
@@ -259,7 +259,9 @@ type StatusResponse struct {
 	// Unix time of the last full backup that this member was told of; 0 for none.
 	LastBackupMs int64 `protobuf:"varint,30,opt,name=last_backup_ms,json=lastBackupMs,proto3" json:"last_backup_ms,omitempty"`
 	// Unix time by the member's clock; 0 before kv 0.4.0.
-	NowMs         int64 `protobuf:"varint,31,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	NowMs int64 `protobuf:"varint,31,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	// Absent before kv 0.4.0, and while the node has no cluster.
+	Raft          *RaftState `protobuf:"bytes,32,opt,name=raft,proto3" json:"raft,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -490,6 +492,150 @@ func (x *StatusResponse) GetNowMs() int64 {
 	return 0
 }
 
+func (x *StatusResponse) GetRaft() *RaftState {
+	if x != nil {
+		return x.Raft
+	}
+	return nil
+}
+
+// RaftState is the state of a member in the term of the header, as in figure 2 of the Raft paper. currentTerm and
+// lastApplied are in the header, and commitIndex is in the StatusResponse.
+type RaftState struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The member that has its vote; empty for none.
+	VotedFor string `protobuf:"bytes,1,opt,name=voted_for,json=votedFor,proto3" json:"voted_for,omitempty"`
+	// Set by a leader: all other members, sorted by name.
+	Followers []*Progress `protobuf:"bytes,2,rep,name=followers,proto3" json:"followers,omitempty"`
+	// Set by a candidate.
+	Candidacy     *Candidacy `protobuf:"bytes,3,opt,name=candidacy,proto3" json:"candidacy,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RaftState) Reset() {
+	*x = RaftState{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RaftState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RaftState) ProtoMessage() {}
+
+func (x *RaftState) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RaftState.ProtoReflect.Descriptor instead.
+func (*RaftState) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RaftState) GetVotedFor() string {
+	if x != nil {
+		return x.VotedFor
+	}
+	return ""
+}
+
+func (x *RaftState) GetFollowers() []*Progress {
+	if x != nil {
+		return x.Followers
+	}
+	return nil
+}
+
+func (x *RaftState) GetCandidacy() *Candidacy {
+	if x != nil {
+		return x.Candidacy
+	}
+	return nil
+}
+
+// Candidacy is a round in which a candidate asks for votes.
+type Candidacy struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The term that it wants to lead. While it asks for pre-votes, its own term is still the one before.
+	Term    uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	PreVote bool   `protobuf:"varint,2,opt,name=pre_vote,json=preVote,proto3" json:"pre_vote,omitempty"`
+	// The members whose votes it has, including itself, sorted by name.
+	Votes []string `protobuf:"bytes,3,rep,name=votes,proto3" json:"votes,omitempty"`
+	// The size of a majority.
+	Needed        uint32 `protobuf:"varint,4,opt,name=needed,proto3" json:"needed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Candidacy) Reset() {
+	*x = Candidacy{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Candidacy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Candidacy) ProtoMessage() {}
+
+func (x *Candidacy) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Candidacy.ProtoReflect.Descriptor instead.
+func (*Candidacy) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Candidacy) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *Candidacy) GetPreVote() bool {
+	if x != nil {
+		return x.PreVote
+	}
+	return false
+}
+
+func (x *Candidacy) GetVotes() []string {
+	if x != nil {
+		return x.Votes
+	}
+	return nil
+}
+
+func (x *Candidacy) GetNeeded() uint32 {
+	if x != nil {
+		return x.Needed
+	}
+	return 0
+}
+
 // Resources is what a member can run out of.
 type Resources struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -522,7 +668,7 @@ type Resources struct {
 
 func (x *Resources) Reset() {
 	*x = Resources{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +680,7 @@ func (x *Resources) String() string {
 func (*Resources) ProtoMessage() {}
 
 func (x *Resources) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +693,7 @@ func (x *Resources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resources.ProtoReflect.Descriptor instead.
 func (*Resources) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Resources) GetDiskFreeBytes() uint64 {
@@ -653,7 +799,7 @@ type UnreachableMember struct {
 
 func (x *UnreachableMember) Reset() {
 	*x = UnreachableMember{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +811,7 @@ func (x *UnreachableMember) String() string {
 func (*UnreachableMember) ProtoMessage() {}
 
 func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +824,7 @@ func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreachableMember.ProtoReflect.Descriptor instead.
 func (*UnreachableMember) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *UnreachableMember) GetName() string {
@@ -720,7 +866,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -732,7 +878,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -745,7 +891,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RequestCounts) GetGets() uint64 {
@@ -798,7 +944,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -810,7 +956,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -823,7 +969,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 // MemberStatus is a member as the leader sees it.
@@ -849,7 +995,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -861,7 +1007,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -874,7 +1020,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *MemberStatus) GetMember() *Member {
@@ -960,7 +1106,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -972,7 +1118,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -985,7 +1131,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *MembersResponse) GetHeader() *Header {
@@ -1054,7 +1200,7 @@ type AddMemberRequest struct {
 
 func (x *AddMemberRequest) Reset() {
 	*x = AddMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1066,7 +1212,7 @@ func (x *AddMemberRequest) String() string {
 func (*AddMemberRequest) ProtoMessage() {}
 
 func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1079,7 +1225,7 @@ func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberRequest.ProtoReflect.Descriptor instead.
 func (*AddMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AddMemberRequest) GetAddress() string {
@@ -1099,7 +1245,7 @@ type AddMemberResponse struct {
 
 func (x *AddMemberResponse) Reset() {
 	*x = AddMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1257,7 @@ func (x *AddMemberResponse) String() string {
 func (*AddMemberResponse) ProtoMessage() {}
 
 func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1270,7 @@ func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberResponse.ProtoReflect.Descriptor instead.
 func (*AddMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *AddMemberResponse) GetHeader() *Header {
@@ -1150,7 +1296,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1308,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1321,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemoveMemberRequest) GetName() string {
@@ -1195,7 +1341,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1207,7 +1353,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1220,7 +1366,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemoveMemberResponse) GetHeader() *Header {
@@ -1247,7 +1393,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1259,7 +1405,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1272,7 +1418,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *TransferLeadershipRequest) GetName() string {
@@ -1292,7 +1438,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1450,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1463,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TransferLeadershipResponse) GetHeader() *Header {
@@ -1346,7 +1492,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1504,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1517,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *InviteRequest) GetClusterId() string {
@@ -1404,7 +1550,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1416,7 +1562,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1429,7 +1575,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *InviteResponse) GetMember() *Member {
@@ -1450,7 +1596,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1462,7 +1608,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1475,7 +1621,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1499,7 +1645,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1657,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1670,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StateHashResponse) GetHeader() *Header {
@@ -1558,7 +1704,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1570,7 +1716,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1583,7 +1729,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SnapshotRequest) GetKeepEntries() uint64 {
@@ -1610,7 +1756,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1622,7 +1768,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1635,7 +1781,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SnapshotResponse) GetHeader() *Header {
@@ -1695,7 +1841,7 @@ type LogEntriesRequest struct {
 
 func (x *LogEntriesRequest) Reset() {
 	*x = LogEntriesRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +1853,7 @@ func (x *LogEntriesRequest) String() string {
 func (*LogEntriesRequest) ProtoMessage() {}
 
 func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +1866,7 @@ func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesRequest.ProtoReflect.Descriptor instead.
 func (*LogEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *LogEntriesRequest) GetFrom() uint64 {
@@ -1773,7 +1919,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1785,7 +1931,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1798,7 +1944,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -1863,14 +2009,17 @@ type Progress struct {
 	Member string                 `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
 	// The last entry that the follower has confirmed in the leader's term; 0 if
 	// none yet.
-	MatchIndex    uint64 `protobuf:"varint,2,opt,name=match_index,json=matchIndex,proto3" json:"match_index,omitempty"`
+	MatchIndex uint64 `protobuf:"varint,2,opt,name=match_index,json=matchIndex,proto3" json:"match_index,omitempty"`
+	// The first entry that the leader sends it next, or has sent without an answer; 0 if it has sent nothing yet, and
+	// before kv 0.4.0.
+	NextIndex     uint64 `protobuf:"varint,3,opt,name=next_index,json=nextIndex,proto3" json:"next_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1882,7 +2031,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1895,7 +2044,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Progress) GetMember() string {
@@ -1908,6 +2057,13 @@ func (x *Progress) GetMember() string {
 func (x *Progress) GetMatchIndex() uint64 {
 	if x != nil {
 		return x.MatchIndex
+	}
+	return 0
+}
+
+func (x *Progress) GetNextIndex() uint64 {
+	if x != nil {
+		return x.NextIndex
 	}
 	return 0
 }
@@ -1931,7 +2087,7 @@ type LogEntriesResponse struct {
 
 func (x *LogEntriesResponse) Reset() {
 	*x = LogEntriesResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1943,7 +2099,7 @@ func (x *LogEntriesResponse) String() string {
 func (*LogEntriesResponse) ProtoMessage() {}
 
 func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1956,7 +2112,7 @@ func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesResponse.ProtoReflect.Descriptor instead.
 func (*LogEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LogEntriesResponse) GetHeader() *Header {
@@ -2030,7 +2186,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2198,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2055,7 +2211,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 // Setting is a setting of a member.
@@ -2073,7 +2229,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2085,7 +2241,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2098,7 +2254,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Setting) GetName() string {
@@ -2133,7 +2289,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2301,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2314,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SettingsResponse) GetHeader() *Header {
@@ -2200,7 +2356,7 @@ type TraceStep struct {
 
 func (x *TraceStep) Reset() {
 	*x = TraceStep{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2212,7 +2368,7 @@ func (x *TraceStep) String() string {
 func (*TraceStep) ProtoMessage() {}
 
 func (x *TraceStep) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2225,7 +2381,7 @@ func (x *TraceStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceStep.ProtoReflect.Descriptor instead.
 func (*TraceStep) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *TraceStep) GetKind() TraceStep_Kind {
@@ -2287,7 +2443,7 @@ type TraceRequest struct {
 
 func (x *TraceRequest) Reset() {
 	*x = TraceRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2299,7 +2455,7 @@ func (x *TraceRequest) String() string {
 func (*TraceRequest) ProtoMessage() {}
 
 func (x *TraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2312,7 +2468,7 @@ func (x *TraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRequest.ProtoReflect.Descriptor instead.
 func (*TraceRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *TraceRequest) GetBeginMs() uint64 {
@@ -2336,7 +2492,7 @@ type TraceResponse struct {
 
 func (x *TraceResponse) Reset() {
 	*x = TraceResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2504,7 @@ func (x *TraceResponse) String() string {
 func (*TraceResponse) ProtoMessage() {}
 
 func (x *TraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2517,7 @@ func (x *TraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceResponse.ProtoReflect.Descriptor instead.
 func (*TraceResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TraceResponse) GetHeader() *Header {
@@ -2399,7 +2555,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x13kv/v1/cluster.proto\x12\x05kv.v1\x1a\x11kv/v1/event.proto\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"K\n" +
 	"\rStatusRequest\x12\x17\n" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
-	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\x8d\b\n" +
+	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xb3\b\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2432,7 +2588,17 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0fcluster_version\x18\x19 \x01(\rR\x0eclusterVersion\x12.\n" +
 	"\tresources\x18\x1a \x01(\v2\x10.kv.v1.ResourcesR\tresources\x12$\n" +
 	"\x0elast_backup_ms\x18\x1e \x01(\x03R\flastBackupMs\x12\x15\n" +
-	"\x06now_ms\x18\x1f \x01(\x03R\x05nowMs\"\xa0\x04\n" +
+	"\x06now_ms\x18\x1f \x01(\x03R\x05nowMs\x12$\n" +
+	"\x04raft\x18  \x01(\v2\x10.kv.v1.RaftStateR\x04raft\"\x87\x01\n" +
+	"\tRaftState\x12\x1b\n" +
+	"\tvoted_for\x18\x01 \x01(\tR\bvotedFor\x12-\n" +
+	"\tfollowers\x18\x02 \x03(\v2\x0f.kv.v1.ProgressR\tfollowers\x12.\n" +
+	"\tcandidacy\x18\x03 \x01(\v2\x10.kv.v1.CandidacyR\tcandidacy\"h\n" +
+	"\tCandidacy\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x19\n" +
+	"\bpre_vote\x18\x02 \x01(\bR\apreVote\x12\x14\n" +
+	"\x05votes\x18\x03 \x03(\tR\x05votes\x12\x16\n" +
+	"\x06needed\x18\x04 \x01(\rR\x06needed\"\xa0\x04\n" +
 	"\tResources\x12+\n" +
 	"\x0fdisk_free_bytes\x18\x01 \x01(\x04H\x00R\rdiskFreeBytes\x88\x01\x01\x12*\n" +
 	"\x11disk_needed_bytes\x18\x02 \x01(\x04R\x0fdiskNeededBytes\x12!\n" +
@@ -2541,11 +2707,13 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\fKIND_COMMAND\x10\x01\x12\x16\n" +
 	"\x12KIND_CONFIGURATION\x10\x02\x12\x10\n" +
 	"\fKIND_BARRIER\x10\x03\x12\r\n" +
-	"\tKIND_NOOP\x10\x04\"C\n" +
+	"\tKIND_NOOP\x10\x04\"b\n" +
 	"\bProgress\x12\x16\n" +
 	"\x06member\x18\x01 \x01(\tR\x06member\x12\x1f\n" +
 	"\vmatch_index\x18\x02 \x01(\x04R\n" +
-	"matchIndex\"\xe3\x02\n" +
+	"matchIndex\x12\x1d\n" +
+	"\n" +
+	"next_index\x18\x03 \x01(\x04R\tnextIndex\"\xe3\x02\n" +
 	"\x12LogEntriesResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x1f\n" +
 	"\x04role\x18\x02 \x01(\x0e2\v.kv.v1.RoleR\x04role\x12\x1f\n" +
@@ -2625,109 +2793,114 @@ func file_kv_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_kv_v1_cluster_proto_goTypes = []any{
 	(LogEntry_Kind)(0),                 // 0: kv.v1.LogEntry.Kind
 	(TraceStep_Kind)(0),                // 1: kv.v1.TraceStep.Kind
 	(*StatusRequest)(nil),              // 2: kv.v1.StatusRequest
 	(*StatusResponse)(nil),             // 3: kv.v1.StatusResponse
-	(*Resources)(nil),                  // 4: kv.v1.Resources
-	(*UnreachableMember)(nil),          // 5: kv.v1.UnreachableMember
-	(*RequestCounts)(nil),              // 6: kv.v1.RequestCounts
-	(*MembersRequest)(nil),             // 7: kv.v1.MembersRequest
-	(*MemberStatus)(nil),               // 8: kv.v1.MemberStatus
-	(*MembersResponse)(nil),            // 9: kv.v1.MembersResponse
-	(*AddMemberRequest)(nil),           // 10: kv.v1.AddMemberRequest
-	(*AddMemberResponse)(nil),          // 11: kv.v1.AddMemberResponse
-	(*RemoveMemberRequest)(nil),        // 12: kv.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),       // 13: kv.v1.RemoveMemberResponse
-	(*TransferLeadershipRequest)(nil),  // 14: kv.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 15: kv.v1.TransferLeadershipResponse
-	(*InviteRequest)(nil),              // 16: kv.v1.InviteRequest
-	(*InviteResponse)(nil),             // 17: kv.v1.InviteResponse
-	(*StateHashRequest)(nil),           // 18: kv.v1.StateHashRequest
-	(*StateHashResponse)(nil),          // 19: kv.v1.StateHashResponse
-	(*SnapshotRequest)(nil),            // 20: kv.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),           // 21: kv.v1.SnapshotResponse
-	(*LogEntriesRequest)(nil),          // 22: kv.v1.LogEntriesRequest
-	(*LogEntry)(nil),                   // 23: kv.v1.LogEntry
-	(*Progress)(nil),                   // 24: kv.v1.Progress
-	(*LogEntriesResponse)(nil),         // 25: kv.v1.LogEntriesResponse
-	(*SettingsRequest)(nil),            // 26: kv.v1.SettingsRequest
-	(*Setting)(nil),                    // 27: kv.v1.Setting
-	(*SettingsResponse)(nil),           // 28: kv.v1.SettingsResponse
-	(*TraceStep)(nil),                  // 29: kv.v1.TraceStep
-	(*TraceRequest)(nil),               // 30: kv.v1.TraceRequest
-	(*TraceResponse)(nil),              // 31: kv.v1.TraceResponse
-	(*Header)(nil),                     // 32: kv.v1.Header
-	(*Member)(nil),                     // 33: kv.v1.Member
-	(Role)(0),                          // 34: kv.v1.Role
-	(*Freshness)(nil),                  // 35: kv.v1.Freshness
-	(*Leader)(nil),                     // 36: kv.v1.Leader
-	(*EventsRequest)(nil),              // 37: kv.v1.EventsRequest
-	(*EventsResponse)(nil),             // 38: kv.v1.EventsResponse
+	(*RaftState)(nil),                  // 4: kv.v1.RaftState
+	(*Candidacy)(nil),                  // 5: kv.v1.Candidacy
+	(*Resources)(nil),                  // 6: kv.v1.Resources
+	(*UnreachableMember)(nil),          // 7: kv.v1.UnreachableMember
+	(*RequestCounts)(nil),              // 8: kv.v1.RequestCounts
+	(*MembersRequest)(nil),             // 9: kv.v1.MembersRequest
+	(*MemberStatus)(nil),               // 10: kv.v1.MemberStatus
+	(*MembersResponse)(nil),            // 11: kv.v1.MembersResponse
+	(*AddMemberRequest)(nil),           // 12: kv.v1.AddMemberRequest
+	(*AddMemberResponse)(nil),          // 13: kv.v1.AddMemberResponse
+	(*RemoveMemberRequest)(nil),        // 14: kv.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),       // 15: kv.v1.RemoveMemberResponse
+	(*TransferLeadershipRequest)(nil),  // 16: kv.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 17: kv.v1.TransferLeadershipResponse
+	(*InviteRequest)(nil),              // 18: kv.v1.InviteRequest
+	(*InviteResponse)(nil),             // 19: kv.v1.InviteResponse
+	(*StateHashRequest)(nil),           // 20: kv.v1.StateHashRequest
+	(*StateHashResponse)(nil),          // 21: kv.v1.StateHashResponse
+	(*SnapshotRequest)(nil),            // 22: kv.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),           // 23: kv.v1.SnapshotResponse
+	(*LogEntriesRequest)(nil),          // 24: kv.v1.LogEntriesRequest
+	(*LogEntry)(nil),                   // 25: kv.v1.LogEntry
+	(*Progress)(nil),                   // 26: kv.v1.Progress
+	(*LogEntriesResponse)(nil),         // 27: kv.v1.LogEntriesResponse
+	(*SettingsRequest)(nil),            // 28: kv.v1.SettingsRequest
+	(*Setting)(nil),                    // 29: kv.v1.Setting
+	(*SettingsResponse)(nil),           // 30: kv.v1.SettingsResponse
+	(*TraceStep)(nil),                  // 31: kv.v1.TraceStep
+	(*TraceRequest)(nil),               // 32: kv.v1.TraceRequest
+	(*TraceResponse)(nil),              // 33: kv.v1.TraceResponse
+	(*Header)(nil),                     // 34: kv.v1.Header
+	(*Member)(nil),                     // 35: kv.v1.Member
+	(Role)(0),                          // 36: kv.v1.Role
+	(*Freshness)(nil),                  // 37: kv.v1.Freshness
+	(*Leader)(nil),                     // 38: kv.v1.Leader
+	(*EventsRequest)(nil),              // 39: kv.v1.EventsRequest
+	(*EventsResponse)(nil),             // 40: kv.v1.EventsResponse
 }
 var file_kv_v1_cluster_proto_depIdxs = []int32{
-	32, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
-	33, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
-	34, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
-	35, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
-	6,  // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
-	5,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
-	4,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
-	33, // 7: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
-	34, // 8: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
-	32, // 9: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
-	8,  // 10: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
-	32, // 11: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
-	33, // 12: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
-	32, // 13: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
-	33, // 14: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
-	32, // 15: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
-	36, // 16: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
-	33, // 17: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
-	32, // 18: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
-	32, // 19: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
-	0,  // 20: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
-	32, // 21: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
-	34, // 22: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
-	23, // 23: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
-	24, // 24: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
-	32, // 25: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
-	33, // 26: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
-	27, // 27: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
-	1,  // 28: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
-	32, // 29: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
-	29, // 30: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
-	2,  // 31: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
-	7,  // 32: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
-	10, // 33: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
-	12, // 34: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
-	14, // 35: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
-	16, // 36: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
-	18, // 37: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
-	20, // 38: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
-	37, // 39: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
-	22, // 40: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
-	30, // 41: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
-	26, // 42: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
-	3,  // 43: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
-	9,  // 44: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
-	11, // 45: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
-	13, // 46: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
-	15, // 47: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
-	17, // 48: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
-	19, // 49: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
-	21, // 50: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
-	38, // 51: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
-	25, // 52: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
-	31, // 53: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
-	28, // 54: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
-	43, // [43:55] is the sub-list for method output_type
-	31, // [31:43] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	34, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
+	35, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
+	36, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
+	37, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
+	8,  // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
+	7,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
+	6,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
+	4,  // 7: kv.v1.StatusResponse.raft:type_name -> kv.v1.RaftState
+	26, // 8: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
+	5,  // 9: kv.v1.RaftState.candidacy:type_name -> kv.v1.Candidacy
+	35, // 10: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
+	36, // 11: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
+	34, // 12: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
+	10, // 13: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
+	34, // 14: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
+	35, // 15: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
+	34, // 16: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
+	35, // 17: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
+	34, // 18: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
+	38, // 19: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
+	35, // 20: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
+	34, // 21: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
+	34, // 22: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
+	0,  // 23: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
+	34, // 24: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
+	36, // 25: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
+	25, // 26: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
+	26, // 27: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
+	34, // 28: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
+	35, // 29: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
+	29, // 30: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
+	1,  // 31: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
+	34, // 32: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
+	31, // 33: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
+	2,  // 34: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
+	9,  // 35: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
+	12, // 36: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
+	14, // 37: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
+	16, // 38: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
+	18, // 39: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
+	20, // 40: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
+	22, // 41: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
+	39, // 42: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
+	24, // 43: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
+	32, // 44: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
+	28, // 45: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
+	3,  // 46: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
+	11, // 47: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
+	13, // 48: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
+	15, // 49: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
+	17, // 50: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
+	19, // 51: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
+	21, // 52: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
+	23, // 53: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
+	40, // 54: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
+	27, // 55: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
+	33, // 56: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
+	30, // 57: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
+	46, // [46:58] is the sub-list for method output_type
+	34, // [34:46] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_cluster_proto_init() }
@@ -2738,14 +2911,14 @@ func file_kv_v1_cluster_proto_init() {
 	file_kv_v1_event_proto_init()
 	file_kv_v1_log_proto_init()
 	file_kv_v1_operation_proto_init()
-	file_kv_v1_cluster_proto_msgTypes[2].OneofWrappers = []any{}
+	file_kv_v1_cluster_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_cluster_proto_rawDesc), len(file_kv_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   30,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

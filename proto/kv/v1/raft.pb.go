@@ -257,20 +257,24 @@ func (x *AppendEntriesRequest) GetLeaderCommitIndex() uint64 {
 }
 
 type AppendEntriesResponse struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Caller         *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
-	Term           uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	LastLogIndex   uint64                 `protobuf:"varint,3,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
-	Success        bool                   `protobuf:"varint,4,opt,name=success,proto3" json:"success,omitempty"`
-	NoRetryBackoff bool                   `protobuf:"varint,5,opt,name=no_retry_backoff,json=noRetryBackoff,proto3" json:"no_retry_backoff,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Caller *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
+	Term   uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
+	// Where the log ended before the request.
+	LastLogIndex   uint64 `protobuf:"varint,3,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
+	Success        bool   `protobuf:"varint,4,opt,name=success,proto3" json:"success,omitempty"`
+	NoRetryBackoff bool   `protobuf:"varint,5,opt,name=no_retry_backoff,json=noRetryBackoff,proto3" json:"no_retry_backoff,omitempty"`
 	// The last index that the follower has applied.
 	AppliedIndex uint64 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	// Clients watch at the follower, so it wants each commit index at once.
 	Watched bool `protobuf:"varint,7,opt,name=watched,proto3" json:"watched,omitempty"`
 	// The highest cluster version that the follower supports and its operator allows; 0 means 2.
 	MaxClusterVersion uint32 `protobuf:"varint,8,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Why the request was refused, such as "I have no entry at index 12". It is for people: no node reads it. Empty if the
+	// receiver does not know, and before kv 0.4.0.
+	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *AppendEntriesResponse) Reset() {
@@ -359,6 +363,13 @@ func (x *AppendEntriesResponse) GetMaxClusterVersion() uint32 {
 	return 0
 }
 
+func (x *AppendEntriesResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type RequestVoteRequest struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Caller             *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
@@ -436,10 +447,12 @@ func (x *RequestVoteRequest) GetLeadershipTransfer() bool {
 }
 
 type RequestVoteResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Caller        *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
-	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	Granted       bool                   `protobuf:"varint,3,opt,name=granted,proto3" json:"granted,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Caller  *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
+	Term    uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
+	Granted bool                   `protobuf:"varint,3,opt,name=granted,proto3" json:"granted,omitempty"`
+	// See AppendEntriesResponse.reason.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -493,6 +506,13 @@ func (x *RequestVoteResponse) GetGranted() bool {
 		return x.Granted
 	}
 	return false
+}
+
+func (x *RequestVoteResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type RequestPreVoteRequest struct {
@@ -564,10 +584,12 @@ func (x *RequestPreVoteRequest) GetLastLogTerm() uint64 {
 }
 
 type RequestPreVoteResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Caller        *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
-	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	Granted       bool                   `protobuf:"varint,3,opt,name=granted,proto3" json:"granted,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Caller  *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
+	Term    uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
+	Granted bool                   `protobuf:"varint,3,opt,name=granted,proto3" json:"granted,omitempty"`
+	// See AppendEntriesResponse.reason.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -621,6 +643,13 @@ func (x *RequestPreVoteResponse) GetGranted() bool {
 		return x.Granted
 	}
 	return false
+}
+
+func (x *RequestPreVoteResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type InstallSnapshotRequest struct {
@@ -869,10 +898,12 @@ func (x *SnapshotChunk) GetOffset() int64 {
 }
 
 type InstallSnapshotResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Caller        *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
-	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	Success       bool                   `protobuf:"varint,3,opt,name=success,proto3" json:"success,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Caller  *Caller                `protobuf:"bytes,1,opt,name=caller,proto3" json:"caller,omitempty"`
+	Term    uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
+	Success bool                   `protobuf:"varint,3,opt,name=success,proto3" json:"success,omitempty"`
+	// Why the snapshot was refused or, after a success, not needed. See AppendEntriesResponse.reason.
+	Reason        string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -926,6 +957,13 @@ func (x *InstallSnapshotResponse) GetSuccess() bool {
 		return x.Success
 	}
 	return false
+}
+
+func (x *InstallSnapshotResponse) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 type TimeoutNowRequest struct {
@@ -1548,7 +1586,7 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x0eprev_log_index\x18\x03 \x01(\x04R\fprevLogIndex\x12\"\n" +
 	"\rprev_log_term\x18\x04 \x01(\x04R\vprevLogTerm\x12&\n" +
 	"\aentries\x18\x05 \x03(\v2\f.kv.v1.EntryR\aentries\x12.\n" +
-	"\x13leader_commit_index\x18\x06 \x01(\x04R\x11leaderCommitIndex\"\xab\x02\n" +
+	"\x13leader_commit_index\x18\x06 \x01(\x04R\x11leaderCommitIndex\"\xc3\x02\n" +
 	"\x15AppendEntriesResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
@@ -1557,26 +1595,29 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x10no_retry_backoff\x18\x05 \x01(\bR\x0enoRetryBackoff\x12#\n" +
 	"\rapplied_index\x18\x06 \x01(\x04R\fappliedIndex\x12\x18\n" +
 	"\awatched\x18\a \x01(\bR\awatched\x12.\n" +
-	"\x13max_cluster_version\x18\b \x01(\rR\x11maxClusterVersion\"\xca\x01\n" +
+	"\x13max_cluster_version\x18\b \x01(\rR\x11maxClusterVersion\x12\x16\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\"\xca\x01\n" +
 	"\x12RequestVoteRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
 	"\x0elast_log_index\x18\x03 \x01(\x04R\flastLogIndex\x12\"\n" +
 	"\rlast_log_term\x18\x04 \x01(\x04R\vlastLogTerm\x12/\n" +
-	"\x13leadership_transfer\x18\x05 \x01(\bR\x12leadershipTransfer\"j\n" +
+	"\x13leadership_transfer\x18\x05 \x01(\bR\x12leadershipTransfer\"\x82\x01\n" +
 	"\x13RequestVoteResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x18\n" +
-	"\agranted\x18\x03 \x01(\bR\agranted\"\x9c\x01\n" +
+	"\agranted\x18\x03 \x01(\bR\agranted\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x9c\x01\n" +
 	"\x15RequestPreVoteRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
 	"\x0elast_log_index\x18\x03 \x01(\x04R\flastLogIndex\x12\"\n" +
-	"\rlast_log_term\x18\x04 \x01(\x04R\vlastLogTerm\"m\n" +
+	"\rlast_log_term\x18\x04 \x01(\x04R\vlastLogTerm\"\x85\x01\n" +
 	"\x16RequestPreVoteResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x18\n" +
-	"\agranted\x18\x03 \x01(\bR\agranted\"\x7f\n" +
+	"\agranted\x18\x03 \x01(\bR\agranted\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x7f\n" +
 	"\x16InstallSnapshotRequest\x12/\n" +
 	"\x06header\x18\x01 \x01(\v2\x15.kv.v1.SnapshotHeaderH\x00R\x06header\x12,\n" +
 	"\x05chunk\x18\x02 \x01(\v2\x14.kv.v1.SnapshotChunkH\x00R\x05chunkB\x06\n" +
@@ -1593,11 +1634,12 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\rSnapshotChunk\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x10\n" +
 	"\x03crc\x18\x02 \x01(\aR\x03crc\x12\x16\n" +
-	"\x06offset\x18\x03 \x01(\x03R\x06offset\"n\n" +
+	"\x06offset\x18\x03 \x01(\x03R\x06offset\"\x86\x01\n" +
 	"\x17InstallSnapshotResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x18\n" +
-	"\asuccess\x18\x03 \x01(\bR\asuccess\":\n" +
+	"\asuccess\x18\x03 \x01(\bR\asuccess\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\":\n" +
 	"\x11TimeoutNowRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\";\n" +
 	"\x12TimeoutNowResponse\x12%\n" +

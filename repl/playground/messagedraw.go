@@ -1,0 +1,110 @@
+package playground
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/fatih/color"
+
+	"kv/node/playground/faultnet"
+	"kv/repl/print"
+)
+
+// messageList is the answer of `messages`, `deliver` and `discard`.
+type messageList []message
+
+// View returns the messages as a person sees them.
+func (l messageList) View() any {
+	if len(l) == 0 {
+		return []message{}
+	}
+	return messageDrawing(l)
+}
+
+// messageDrawing shows each message with its fields under their names in the Raft paper.
+type messageDrawing []message
+
+// Draw implements print.Drawer.
+func (d messageDrawing) Draw(width int) string {
+	idWidth := 0
+	for _, m := range d {
+		idWidth = max(idWidth, len(fmt.Sprint(m.ID)))
+	}
+	var lines []string
+	for _, m := range d {
+		id := fmt.Sprint(m.ID)
+		for _, line := range m.lines(max(width-idWidth-2, 0)) {
+			lines = append(lines, print.Pad(id, idWidth+2)+line)
+			id = ""
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// lines returns the title of a message, its fields, its entries, and the reason of a refusal. The fields follow in the
+// first line if all of them fit there.
+func (m message) lines(width int) []string {
+	var fields, entries []string
+	for _, f := range m.original.Fields() {
+		switch {
+		case f.Name == "entries" && m.Entries > 0:
+			entries = strings.Split(f.Text, "\n")
+		case f.Value == false:
+			fields = append(fields, print.Dim(f.Name)+" "+color.RedString(f.Text))
+		default:
+			fields = append(fields, print.Dim(f.Name)+" "+f.Text)
+		}
+	}
+	lines := pack(m.title(), width)
+	if all := pack(append(m.title(), fields...), width); len(all) == 1 {
+		lines = all
+	} else {
+		lines = append(lines, pack(fields, width)...)
+	}
+	const name = "entries "
+	for i, text := range entries {
+		label := print.Pad("", len(name))
+		if i == 0 {
+			label = print.Dim(name)
+		}
+		lines = append(lines, strings.Split(print.Wrap(label+print.Visible(text), width, len(name)+2), "\n")...)
+	}
+	if m.Reason != "" {
+		for line := range strings.SplitSeq(print.Wrap(`"`+print.Visible(m.Reason)+`"`, width, 1), "\n") {
+			lines = append(lines, color.YellowString("%s", line))
+		}
+	}
+	return lines
+}
+
+// title returns the state of a message unless it is held, its direction and its call.
+func (m message) title() (parts []string) {
+	switch m.State {
+	case faultnet.Held:
+	case faultnet.Waiting:
+		parts = append(parts, print.Dim("waiting "+m.Age.String()))
+	default:
+		parts = append(parts, print.Dim(m.State))
+	}
+	call := color.New(color.Bold).Sprint(m.RPC)
+	if m.Response {
+		call += " reply"
+	}
+	if m.Kind == faultnet.Heartbeat || m.Kind == faultnet.Forwarded {
+		call += " (" + string(m.Kind) + ")"
+	}
+	return append(parts, m.From+" → "+m.To, call)
+}
+
+// pack joins parts to as few lines as fit into a width; 0 sets no limit.
+func pack(parts []string, width int) (lines []string) {
+	for _, part := range parts {
+		last := len(lines) - 1
+		if last >= 0 && (width == 0 || print.Width(lines[last])+2+print.Width(part) <= width) {
+			lines[last] += "  " + part
+		} else {
+			lines = append(lines, part)
+		}
+	}
+	return lines
+}

@@ -38,7 +38,7 @@ func (m *Motion) isRoutine(cluster *playground.Cluster, message faultnet.Message
 	term, leader := status.GetHeader().GetTerm(), status.GetHeader().GetLeader().GetName()
 	switch {
 	case message.Response:
-		return message.Term == term && m.WasRoutine(message.Call)
+		return message.Term == term && message.Reason == "" && m.WasRoutine(message.Call)
 	case message.Term < term: // only the answer to an append reaches the old leader
 		return message.Kind == faultnet.Heartbeat
 	default:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/repl/internal/figure2"
 	"kv/repl/print"
 )
 
@@ -14,6 +15,8 @@ type raftState struct {
 	VotedFor  string     `json:"voted_for" print:"null"`
 	Followers []follower `json:"followers"` // null unless it leads
 	Candidacy *candidacy `json:"candidacy"`
+
+	original *client.RaftState
 }
 
 // follower is another member as the leader sees it.
@@ -35,46 +38,19 @@ func raftStateOf(r *client.RaftState) *raftState {
 	if r == nil {
 		return nil
 	}
-	state := &raftState{VotedFor: r.VotedFor, Candidacy: (*candidacy)(r.Candidacy)}
+	state := &raftState{original: r, VotedFor: r.VotedFor, Candidacy: (*candidacy)(r.Candidacy)}
 	for _, f := range r.Followers {
 		state.Followers = append(state.Followers, follower{f.Name, f.NextIndex, f.MatchIndex})
 	}
 	return state
 }
 
-// votedFor returns the vote for a person, "" if the member does not report it.
-func (r *raftState) votedFor() string {
+// reported returns the state as the client has it, nil if the member does not report it.
+func (r *raftState) reported() *client.RaftState {
 	if r == nil {
-		return ""
+		return nil
 	}
-	return cmp.Or(r.VotedFor, "none")
-}
-
-// indexes returns nextIndex and matchIndex of each follower, such as "n2=8 n3=5"; "" for none.
-func (r *raftState) indexes() (next, match string) {
-	if r == nil {
-		return "", ""
-	}
-	var nexts, matches []string
-	for _, f := range r.Followers {
-		if f.Next > 0 {
-			nexts = append(nexts, fmt.Sprintf("%s=%d", f.Member, f.Next))
-		}
-		matches = append(matches, fmt.Sprintf("%s=%d", f.Member, f.Match))
-	}
-	return strings.Join(nexts, " "), strings.Join(matches, " ")
-}
-
-// votes returns those of a candidate, such as "n1 n2 (2 of 3 needed for term 4)", under their name; "" for none.
-func (r *raftState) votes() (name, text string) {
-	if r == nil || r.Candidacy == nil {
-		return "", ""
-	}
-	e, name := r.Candidacy, "votes"
-	if e.PreVote {
-		name = "pre-votes"
-	}
-	return name, fmt.Sprintf("%s (%d of %d needed for term %d)", cmp.Or(strings.Join(e.Votes, " "), "none"), len(e.Votes), e.Needed, e.Term)
+	return r.original
 }
 
 // View returns the details as a person sees them: figure 2 first, under the paper's names.
@@ -98,11 +74,11 @@ func (d details) View() any {
 		Size     print.Size
 		particulars
 	}{
-		Member: d.Member, Role: d.Role, Leader: d.Leader, Term: d.Term, VotedFor: d.votedFor(), Commit: d.Commit, Applied: d.Applied,
+		Member: d.Member, Role: d.Role, Leader: d.Leader, Term: d.Term, VotedFor: figure2.VotedFor(d.reported()), Commit: d.Commit, Applied: d.Applied,
 		Last: d.Last, Snapshot: d.Snapshot, Revision: d.Revision, Keys: d.Keys, Size: d.Size, particulars: d.particulars,
 	}
-	view.Next, view.Match = d.indexes()
-	if _, votes := d.votes(); votes != "" && d.Candidacy.PreVote {
+	view.Next, view.Match = figure2.Indexes(d.reported())
+	if _, votes := figure2.Votes(d.reported()); votes != "" && d.Candidacy.PreVote {
 		view.PreVotes = votes
 	} else {
 		view.Votes = votes
@@ -164,7 +140,7 @@ func (s sideBySide) Draw(width int) string {
 // cells returns the column of a member.
 func (m summary) cells() []string {
 	values := []any{
-		print.Visible(m.Member), m.Role, print.Visible(m.Leader), m.Term, print.Visible(m.votedFor()), m.Commit, m.Applied,
+		print.Visible(m.Member), m.Role, print.Visible(m.Leader), m.Term, print.Visible(figure2.VotedFor(m.reported())), m.Commit, m.Applied,
 		m.Last, m.Snapshot, m.Revision, m.Keys, m.Size,
 	}
 	cells := make([]string, len(values))
@@ -182,10 +158,10 @@ func (m summary) ownState(width int) string {
 			lines = append(lines, print.Wrap(print.Dim(print.Pad(title, titleWidth))+print.Visible(text), width, titleWidth))
 		}
 	}
-	next, match := m.indexes()
+	next, match := figure2.Indexes(m.reported())
 	add("nextIndex", next)
 	add("matchIndex", match)
-	add(m.votes())
+	add(figure2.Votes(m.reported()))
 	if lines == nil {
 		return ""
 	}

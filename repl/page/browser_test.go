@@ -234,6 +234,31 @@ func TestPageMechanism(t *testing.T) {
 	w.shows("#entry", "of n1, term 2, applied.*put color <b>green$")
 }
 
+// TestPageSlowMotion: a write waits for the steps, and a click shows the fields of the Raft paper.
+func TestPageSlowMotion(t *testing.T) {
+	testsched.Long(t)
+	w := openThree(t)
+	w.press("#motion", "hold -pace 1.5s")
+	w.press("#motion", "hold -pace step")
+	w.enter("put color <i>red")
+	w.shows("#answer", "Waiting")
+	details := func(element, pattern string) {
+		w.Click(fmt.Sprintf("document.querySelector(%q)", element))
+		w.shows("#facts", pattern)
+		browse.Eval[any](w.Page, `document.querySelector("#menu").hidePopover()`)
+	}
+	details(".held.next", `n\d → n\d: .*AppendEntries.*term\d`)
+	details(".member.leader", `currentTerm\d.*votedFor.*commitIndex\d.*lastApplied\d.*nextIndex.*matchIndex`)
+
+	t.Log("steps are taken, each after the last has ended, until the write is done")
+	const done = `[...document.querySelectorAll("#story .command:not(.failed, .unknown)")].some(e => e.textContent === "put color <i>red")`
+	const idle = `(document.querySelector("#line").value !== "deliver" || document.querySelector("#shell output").textContent !== "…")`
+	w.Wait(done + " || " + idle + " && " + button("#motion", "Step") + ".click()")
+	details("#caption button:not(.none)", `n\d → n\d: .*AppendEntries`)
+	w.press("#motion", "release")
+	w.Wait(`document.querySelector("#caption").hidden && !/deliver/.test(document.querySelector("#story").textContent)`)
+}
+
 // TestFiveNodes: the majority of a split network goes on.
 func TestFiveNodes(t *testing.T) {
 	w := open(t, 5)

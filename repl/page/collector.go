@@ -15,6 +15,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/slowmotion"
 	"kv/repl/lessons"
 	"kv/repl/trace"
 )
@@ -88,7 +89,7 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 	c.known = make(chan struct{})
 	c.answer = sync.OnceFunc(func() { close(c.known) })
 	if env.Playground != nil {
-		c.flow = newFlow(env.Playground.Network())
+		c.flow = newFlow(env.Playground.Network(), slowmotion.Of(env))
 	}
 	c.asking.Go(func() { c.every(c.ctx, statusEvery, c.askCluster) })
 	c.asking.Go(func() {
@@ -256,6 +257,7 @@ func (c *collector) frame() frame {
 	}
 	if c.flow != nil {
 		f.Flow, f.Held, f.Links = c.flow.next()
+		f.SlowMotion = c.flow.slowMotion()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -332,6 +334,9 @@ func (c *collector) describeMember(m client.MemberStatus, state playground.State
 		d.State = "silent"
 	default:
 		d.SilenceMs = s.silence().Milliseconds()
+		if !c.statusOnly.Load() {
+			d.Facts = factsOfMember(s.status)
+		}
 		paused := c.env.Playground != nil && c.env.Playground.Network().Clock().Paused()
 		if m.Voter && d.Role != client.RoleLeader && !paused {
 			d.TimeoutMs = s.timeout.Milliseconds()
@@ -400,11 +405,14 @@ func assess(members []member) (quorum, string) {
 		}
 	}
 	q.Needed = q.Voters/2 + 1
+	dissents := func(m member) bool { return m.Reachable && (m.Term != leader.Term || m.Role == client.RoleCandidate) }
 	switch {
 	case q.Reachable < q.Needed:
 		return q, fmt.Sprintf("Only %d of %d voters can be reached. Nothing can be written until %d can.", q.Reachable, q.Voters, q.Needed)
 	case leader == nil:
 		return q, "There is no leader at the moment, so writes wait."
+	case slices.ContainsFunc(members, dissents):
+		return q, fmt.Sprintf("%s leads in term %d.", leader.Name, leader.Term) // not all have heard of it yet
 	case q.Reachable == q.Voters:
 		return q, fmt.Sprintf("%s leads in term %d. All voters follow.", leader.Name, leader.Term)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"kv/node/playground/faultnet"
+	"kv/repl/internal/slowmotion"
 )
 
 const (
@@ -18,14 +19,35 @@ const (
 // flow sums up the messages between the nodes of a playground.
 type flow struct {
 	network *faultnet.Network
+	motion  *slowmotion.Motion
 	watch   *faultnet.Watch // nil between two samples
 	skip    int             // frames until the next sample
 	last    []message
 	held    map[uint64]bool // messages that wait to be delivered by hand
 }
 
-func newFlow(n *faultnet.Network) *flow {
-	return &flow{network: n, watch: n.Watch(4 * busyFrame), held: make(map[uint64]bool)}
+// kindOnLink tells apart the messages that are summed up.
+type kindOnLink struct {
+	from, to          string
+	kind              faultnet.Kind
+	response, granted bool
+}
+
+func newFlow(n *faultnet.Network, motion *slowmotion.Motion) *flow {
+	f := &flow{network: n, motion: motion, watch: n.Watch(4 * busyFrame), held: make(map[uint64]bool)}
+	for _, m := range n.InFlight() {
+		f.held[m.ID] = m.State == faultnet.Held
+	}
+	return f
+}
+
+// slowMotion returns nil if there is none.
+func (f *flow) slowMotion() *slowMotion {
+	pace, on := f.motion.Pace()
+	if !on {
+		return nil
+	}
+	return &slowMotion{Playing: pace > 0, Timeout: f.motion.NextTimeout()}
 }
 
 func (f *flow) close() {
@@ -39,7 +61,9 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 	held, links = []message{}, []linkState{}
 	for _, m := range f.network.InFlight() {
 		if m.State == faultnet.Held && len(held) < mostHeld {
-			held = append(held, messageOf(m))
+			shown := messageOf(m)
+			shown.description = describe(m)
+			held = append(held, shown)
 		}
 	}
 	for _, l := range f.network.Links() {
@@ -51,7 +75,7 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 		}
 		return f.last, held, links
 	}
-	sums, total := make(map[message]message), 0
+	sums, last, total := make(map[kindOnLink]message), make(map[kindOnLink]faultnet.Message), 0
 	for waiting := len(f.watch.C); waiting > 0; waiting-- {
 		m := <-f.watch.C
 		if m.State == faultnet.Held {
@@ -63,20 +87,27 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 		if !m.Ended.IsZero() && lost == wasHeld {
 			continue // it was counted when it was sent, or never left
 		}
+		if wasHeld && f.motion.WasRoutine(m.ID) {
+			continue
+		}
 		total++
 		sum := messageOf(m)
-		key := message{From: m.From, To: m.To, Response: m.Response, Kind: m.Kind, Granted: m.Granted}
+		key := kindOnLink{m.From, m.To, m.Kind, m.Response, m.Granted}
 		before := sums[key]
-		sum.ID, sum.Count, sum.Lost = 0, before.Count, before.Lost
+		sum.ID, sum.Count, sum.Lost, sum.WasHeld = 0, before.Count, before.Lost, wasHeld
 		if lost {
 			sum.Lost, sum.Entries = sum.Lost+1, before.Entries
 		} else {
 			sum.Count, sum.Entries = sum.Count+1, sum.Entries+before.Entries
 		}
 		sums[key] = sum
+		if last[key].Entries == 0 || m.Entries > 0 { // an empty append follows each entry
+			last[key] = m
+		}
 	}
 	f.last = []message{}
-	for _, sum := range sums {
+	for key, sum := range sums {
+		sum.description = describe(last[key])
 		f.last = append(f.last, sum)
 	}
 	slices.SortFunc(f.last, func(a, b message) int {
@@ -90,5 +121,13 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 }
 
 func messageOf(m faultnet.Message) message {
-	return message{m.ID, m.From, m.To, m.Response, m.Kind, m.Term, m.Index, m.Entries, 1, 0, m.Granted, m.Text}
+	return message{
+		ID: m.ID, From: m.From, To: m.To, Response: m.Response, Kind: m.Kind,
+		Term: m.Term, Index: m.Index, Entries: m.Entries, Count: 1, Granted: m.Granted,
+	}
+}
+
+// describe is slow for a message with entries, which it decodes.
+func describe(m faultnet.Message) description {
+	return description{m.Text, m.Reason, factsOfMessage(m)}
 }

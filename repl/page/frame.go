@@ -48,7 +48,15 @@ type frame struct {
 	Story      []line            `json:"story"`
 	Commands   []typed           `json:"commands"`
 	Lesson     *lessons.Progress `json:"lesson"`
+	SlowMotion *slowMotion       `json:"slow_motion"` // nil for none
 	keyList
+}
+
+// slowMotion is the state of `hold -pace`.
+type slowMotion struct {
+	Playing bool `json:"playing"`
+	// Timeout is the node whose election timer expires once no message waits, "" for none.
+	Timeout string `json:"timeout"`
 }
 
 type member struct {
@@ -63,8 +71,9 @@ type member struct {
 	Revision uint64 `json:"revision"`
 	// SilenceMs is the time since its last contact with a leader. After TimeoutMs it may start an election; that is 0
 	// if its election timer does not run.
-	SilenceMs int64 `json:"silence_ms"`
-	TimeoutMs int64 `json:"timeout_ms"`
+	SilenceMs int64  `json:"silence_ms"`
+	TimeoutMs int64  `json:"timeout_ms"`
+	Facts     []fact `json:"facts"` // nil unless it answers
 	logState
 }
 
@@ -148,16 +157,24 @@ func (s *server) live(w http.ResponseWriter, r *http.Request) {
 
 // message is a message between two nodes, or several of a kind.
 type message struct {
-	ID       uint64        `json:"id,omitempty"` // of a held one
-	From     string        `json:"from"`
-	To       string        `json:"to"`
-	Response bool          `json:"response"`
-	Kind     faultnet.Kind `json:"kind"`
-	Term     uint64        `json:"term"`
-	Index    uint64        `json:"index"`
-	Entries  int           `json:"entries"`
-	Count    int           `json:"count"`
-	Lost     int           `json:"lost"`
-	Granted  bool          `json:"granted"`
-	Text     string        `json:"text"`
+	ID          uint64        `json:"id,omitempty"` // of a held one
+	From        string        `json:"from"`
+	To          string        `json:"to"`
+	Response    bool          `json:"response"`
+	Kind        faultnet.Kind `json:"kind"`
+	Term        uint64        `json:"term"`
+	Index       uint64        `json:"index"`
+	Entries     int           `json:"entries"`
+	Count       int           `json:"count"`
+	Lost        int           `json:"lost"`
+	Granted     bool          `json:"granted"`
+	WasHeld     bool          `json:"was_held"` // it has left a hold
+	description               // of one of them
+}
+
+// description is what a message says.
+type description struct {
+	Text   string `json:"text"`
+	Reason string `json:"reason"` // of a refusal
+	Facts  []fact `json:"facts"`
 }

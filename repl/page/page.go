@@ -116,8 +116,11 @@ func (s *server) Close() {
 	<-s.served
 }
 
-// Ran notes a command that was run in the shell or on the page.
+// Ran notes a command that was run in the shell or on the page. Single steps would push all others out of the list.
 func (s *server) Ran(r command.Ran) {
+	if r.Text == "deliver" {
+		return
+	}
 	code := print.ExitOK
 	if r.Err != nil {
 		code = print.Describe(r.Err).ExitCode

@@ -22,6 +22,7 @@ import { run, signal } from './server.js'
 
 const patience = 400 // ms after which a command gets a card
 const mostRunning = 3 // each takes a connection, and a browser opens six to a server
+const movesMessages = /^(hold|deliver|release|elect)\b/ // the others may wait for such a command, so it is never refused
 const mostText = 200_000 // characters of an answer; the oldest are dropped
 
 /** @type {Job[]} */
@@ -43,7 +44,7 @@ export async function start(line, title) {
   /** @type {Job} */
   const job = current = { title, text: '', slow: false, canceled: false, connection: new AbortController() }
   jobs = [...jobs.filter(isRunning), job]
-  if (jobs.length > mostRunning) return take(job, { output: `${mostRunning} commands are running. Cancel one first.`, code: 1 })
+  if (jobs.length > mostRunning && !movesMessages.test(line)) return take(job, { output: `${mostRunning} commands are running. Cancel one first.`, code: 1 })
   const timer = setTimeout(() => {
     job.slow = true
     draw()
@@ -123,8 +124,8 @@ function columns() {
 function textOf({ title, text, code }) {
   const echo = `> ${title}\n` // of `learn skip`
   const rest = (text.startsWith(echo) ? text.slice(echo.length) : text).trimEnd()
-  const isOnRing = code === 0 && /^(deliver|discard)( \d+)?$/.test(title)
-  return isOnRing ? rest.slice(rest.lastIndexOf('\n') + 1) : rest
+  const isOnRing = code === 0 && $('#lesson').hidden && /^(hold -pace step; )?(deliver|discard)( \d+)?$/.test(title)
+  return isOnRing ? 'OK' : rest
 }
 
 /**
@@ -145,8 +146,10 @@ function draw() {
   beside.classList.toggle('failed', Boolean(current?.code))
   if (!current) say(beside, '')
   const shown = jobs.filter(job => job === current ? !drawBeside(job) : job.slow || job.code)
-  cards.togglePopover(shown.length > 0)
+  const appears = cards.hidden && shown.length > 0
+  cards.hidden = shown.length === 0
   list(cards, shown, (/** @type {Job} */ job) => job, createCard, updateCard)
+  if (appears) cards.firstElementChild?.firstElementChild?.scrollIntoView({ block: 'nearest' }) // on a narrow screen it may be in the text
 }
 
 /** @param {Job} job */

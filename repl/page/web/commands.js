@@ -1,12 +1,14 @@
 // @ts-nocheck
 // The commands that the page offers, each as [words, line of the shell], what is shown in its place if that differs,
 // and the question that is asked first.
+import { holds } from './motion.js'
 
 const pairs = [
   'color blue', 'city Rome', 'greeting hello', 'color green', 'city Oslo', 'greeting bonjour', 'color red', 'city Lima', 'greeting hola',
 ]
 
 const isRunning = member => member.state === 'running'
+const isFault = link => link.cut || link.delay_ms || link.loss || link.bits_per_second // a hold is ended in motion.js
 
 // changing returns the offer of a command that changes the cluster. Outside a playground, one click is not enough for that.
 const changing = (frame, words, line, question) => [words, line, line, frame.playground ? '' : `This cluster is not a playground. ${question}`]
@@ -15,19 +17,15 @@ const changing = (frame, words, line, question) => [words, line, line, frame.pla
 export function general(frame) {
   const leader = frame.members.find(m => m.role === 'leader' && isRunning(m) && m.reachable)
   const down = frame.members.find(m => ['killed', 'stopped'].includes(m.state))
-  const holds = frame.held.length > 0 || frame.links.some(l => l.held)
-  const broken = frame.links.length > 0 || frame.members.some(m => m.state === 'paused')
+  const broken = frame.links.some(isFault) || frame.members.some(m => m.state === 'paused')
   const lastPut = frame.commands.map(c => pairs.findIndex(pair => c.text === `put ${pair}`)).findLast(i => i >= 0) ?? -1
   return [ // what comes and goes is at the end, so that no button moves under the mouse
     frame.playground && (!frame.lesson || frame.lesson.done) && ['Lessons', 'learn'],
     changing(frame, 'Put a key', `put ${pairs[(lastPut + 1) % pairs.length]}`, 'Write this key, and replace the value that it may have?'),
-    frame.load ? ['Stop the load', 'load stop'] : !holds && changing(frame, 'Start a load', 'load 1000', 'Run 1,000 operations per second on keys below load/, until you stop them?'),
+    frame.load ? ['Stop the load', 'load stop'] : !holds(frame) && changing(frame, 'Start a load', 'load 1000', 'Run 1,000 operations per second on keys below load/, until you stop them?'),
     !frame.status_only && ['Why?', 'why'],
     ...frame.playground ? [
-      holds && ['Next message', 'deliver'],
-      holds && ['Release all', 'release'],
-      !holds && leader && ['Kill the leader', `kill ${leader.name}`],
-      !holds && ['Hold messages', 'hold'],
+      leader && ['Kill the leader', `kill ${leader.name}`],
       down && [`Start ${down.name}`, `start ${down.name}`],
       broken && ['Repair', 'heal'],
     ] : [],
@@ -43,8 +41,8 @@ export function ofMember(frame, name) {
   switch (member.state) {
     case 'running': return [
       ['Kill', `kill ${name}`], ['Stop cleanly', `stop ${name}`], ['Pause', `pause ${name}`], ['Isolate', `isolate ${name}`],
-      frame.links.some(l => l.held) && member.role !== 'leader' ? ['Start an election', `elect ${name}`] : transfer,
-      frame.links.some(l => l.from === name || l.to === name) && ['Repair', `heal ${name}`], ...details].filter(Boolean)
+      holds(frame) && member.role !== 'leader' ? ['Start an election', `elect ${name}`] : transfer,
+      frame.links.some(l => isFault(l) && (l.from === name || l.to === name)) && ['Repair', `heal ${name}`], ...details].filter(Boolean)
     case 'starting': case 'silent': return [['Kill', `kill ${name}`], ...details]
     case 'paused': return [['Resume', `resume ${name}`], ['Kill', `kill ${name}`]]
     case 'failed': return [['Repair and start', `heal ${name}; start ${name}`]]
@@ -55,12 +53,13 @@ export function ofMember(frame, name) {
 }
 
 export function ofLink(frame, a, b) {
-  const faults = frame.links.some(l => l.from === a && l.to === b || l.from === b && l.to === a)
+  const both = frame.links.filter(l => l.from === a && l.to === b || l.from === b && l.to === a)
   return [
     ...ofHeld(frame, a, b), ...ofHeld(frame, b, a),
-    faults && ['Repair', `heal ${a} ${b}`],
+    both.some(isFault) && ['Repair', `heal ${a} ${b}`],
     ['Cut', `cut ${a} ${b}`], [`Cut ${a} to ${b} only`, `cut ${a} ${b} -one-way`], ['Slow down', `delay ${a} ${b} 100ms`],
-    ['Limit the bandwidth', `throttle ${a} ${b} 256kbit/s`], ['Lose messages', `drop ${a} ${b} 30`], ['Hold messages', `hold ${a} ${b}`],
+    ['Limit the bandwidth', `throttle ${a} ${b} 256kbit/s`], ['Lose messages', `drop ${a} ${b} 30`],
+    both.some(l => l.held) ? ['Release messages', `release ${a} ${b}`] : ['Hold messages', `hold ${a} ${b}`],
   ].filter(Boolean)
 }
 
@@ -69,7 +68,7 @@ export function ofHeld(frame, from, to) {
   const [first, ...others] = frame.held.filter(m => m.from === from && m.to === to)
   if (!first) return []
   return [
-    [`Deliver: ${first.text}`, `deliver ${first.id}`], ['Discard it', `discard ${first.id}`],
+    [`Deliver to ${to}: ${first.text}`, `deliver ${first.id}`], ['Discard it', `discard ${first.id}`],
     ...others.slice(0, 3).map(m => [`Deliver first: ${m.text}`, `deliver ${m.id}`]),
   ]
 }

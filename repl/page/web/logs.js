@@ -1,11 +1,12 @@
 // @ts-nocheck
-// The logs, one row a member, aligned by index. A square is one entry, or many when there are many writes.
+// The logs, one row a member, aligned by index. A cell is one entry, or many when there are many writes.
 import { $, byIndex, make, set, say, list, colorOf, grouped } from './dom.js'
 import { squares as meanings } from './entry.js'
 
 const rows = $('#logs .rows')
 const sizes = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000, 10_000, 20_000, 50_000] // entries a square
 const most = 28 // squares; the server sends as many entries
+const states = { proposed: 'not known to be committed', 'proposed conflict': 'in conflict with the leader’s log' }
 
 let size = 1
 
@@ -20,7 +21,7 @@ export function drawLogs({ members, terms, writes }) {
   rows.style.setProperty('--names', `${names}px`)
   rows.style.setProperty('--columns', columns)
   rows.style.setProperty('--rows', members.length)
-  say($('#logs small'), size === 1 ? 'one square per entry' : `${grouped(size)} entries per square`)
+  say($('#logs small'), size === 1 ? 'each entry with its term; click one' : `${grouped(size)} entries per square`)
   list(rows, [...members, { name: '' }], m => m.name, createRow, (row, member) => {
     say(row.firstChild, member.name)
     if (!member.name) return drawNumbers(row, squares)
@@ -53,7 +54,7 @@ function drawSquare(cell, index, member, own, terms, leader) {
   else if (member.commit >= end) look = 'committed'
   else if (entry && theirs && entry.term !== theirs.term) look = 'proposed conflict'
   const isEmpty = look === 'none', single = size === 1 && !isEmpty ? entry : undefined
-  meanings.set(cell, isEmpty ? undefined : { member: member.name, begin, end, state: look.replace(' ', ', in '), entry: single })
+  meanings.set(cell, isEmpty ? undefined : { member: member.name, begin, end, state: states[look] ?? look, entry: single })
   set(cell, { class: single?.housekeeping ? `${look} housekeeping` : look, title: single && `${index}: ${single.text}`, ...colorOf(isEmpty ? 0 : term) })
   cell.style.setProperty('--part', look === 'partial' ? `${(member.last - begin + 1) / size * 100}%` : '')
   say(cell, isEmpty || look === 'partial' || look === 'snapshot' ? '' : term ?? '')

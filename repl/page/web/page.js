@@ -1,11 +1,14 @@
 // @ts-nocheck
 // The page: it takes the frames of the server and draws the moment that the person looks at.
-import { $, byIndex, make, set, say, list, grouped } from './dom.js'
-import { add, delay, isEmpty, isPast, latest, moment, onTheWay, view } from './playback.js'
+import { $, make, say, list, grouped } from './dom.js'
+import { add, delay, isEmpty, isPast, lastDelivered, latest, moment, onTheWay, view } from './playback.js'
 import { addOwnValues, drawKeys, selectedKey } from './keys.js'
+import { aboutMember, aboutMessage, drawFacts } from './facts.js'
+import { drawLesson } from './lesson.js'
+import { drawCaption, drawControl, holds } from './motion.js'
 import { drawIndexes } from './indexes.js'
 import { drawLogs } from './logs.js'
-import { drawMessages, drawRing, onSlice } from './ring.js'
+import { drawMessages, drawRing, onMessage, onSlice } from './ring.js'
 import { drawTimeline } from './timeline.js'
 import { general, ofHeld, ofLink, ofMember } from './commands.js'
 import { openMenu, preview, run, showButtons } from './shell.js'
@@ -39,10 +42,14 @@ function draw() {
   }
   drawKeys(frame)
   drawStory()
-  drawLesson()
+  drawLesson(latest().lesson)
+  drawFacts()
+  drawControl(latest())
+  drawCaption(frame, lastDelivered(time))
   showButtons($('#tools'), general(latest()))
   drawHint()
   $('#ring').classList.toggle('fixed', !frame.playground || isPast())
+  $('#ring').classList.toggle('slow', holds(frame) || isPast())
 }
 
 function drawSentence(time) {
@@ -66,7 +73,7 @@ function drawNumbers() {
 // drawHint says how to use the ring or, while a key is selected, what the ring shows.
 function drawHint() {
   const key = selectedKey()
-  $('#hint').hidden = key !== undefined || !frame.playground || isPast() || latest().lesson !== null
+  $('#hint').hidden = key !== undefined || !frame.playground || isPast() || holds(frame) || latest().lesson !== null
   $('#selected').hidden = key === undefined
   say($('#selected code'), key ?? '')
 }
@@ -80,33 +87,17 @@ function drawStory() {
   list($('#story ul'), all.filter((s, i) => !isRepeated(s, i)), s => `${'code' in s} ${s.id}`, create, (li, s) => say(li, s.text))
 }
 
-function drawLesson() {
-  const { lesson } = latest()
-  $('#lesson').hidden = !lesson
-  if (!lesson) return
-  const progress = lesson.done ? 'done' : ['step', lesson.step, 'of', lesson.steps].join('\u00a0')
-  say($('#lesson h2'), `${lesson.number ? `${lesson.number}. ` : ''}${lesson.title} (${progress})`)
-  sayWithCode($('#lesson .explanation'), lesson.explanation)
-  sayWithCode($('#lesson .task'), lesson.done ? lesson.next && `Next: ${lesson.next}` : lesson.text)
-  const offers = lesson.done ? [lesson.next && ['Next lesson', 'learn next']] : [['Hint', 'learn hint'], ['Do it for me', 'learn skip', lesson.commands]]
-  showButtons($('#lesson .buttons'), [...offers.filter(Boolean), ['End', 'learn stop']])
-}
-
-// sayWithCode shows a text in which code stands between backticks.
-function sayWithCode(element, text) {
-  list(element, text.split('`'), byIndex, () => make('span'), (span, part, i) => {
-    set(span, { class: i % 2 ? 'code' : undefined })
-    say(span, part)
-  })
-}
-
 function open(event) {
   const target = event.target.closest('[role=button]'), { member, link, held } = target?.dataset ?? {}
-  if (!target || isPast() || !member && !frame.playground) return
-  if (member) openMenu(target, ofMember(frame, member))
-  else if (link) openMenu(target, ofLink(frame, ...link.split(' ')))
-  else openMenu(target, ofHeld(frame, ...held.split(' ')))
+  if (member) openMenu(target, isPast() ? [] : ofMember(frame, member), () => aboutMember(frame.members.find(m => m.name === member)))
+  if (isPast() || !frame.playground) return
+  if (link) openMenu(target, ofLink(frame, ...link.split(' ')))
+  if (held) {
+    const first = frame.held.find(m => `${m.from} ${m.to}` === held)
+    openMenu(target, ofHeld(frame, first.from, first.to), () => aboutMessage(first))
+  }
 }
+onMessage((element, message) => openMenu(element, [], () => aboutMessage(message)))
 $('#ring').addEventListener('click', open)
 $('#ring').addEventListener('keydown', event => {
   if (event.key !== 'Enter' && event.key !== ' ') return

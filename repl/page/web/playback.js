@@ -28,6 +28,7 @@ export function add(frame) {
   for (const m of flow.filter(isVote)) send(m, frame)
   frame.due = Math.max(frame.due, ...frame.messages.map(m => m.sent + hop))
   for (const m of flow.filter(m => !isVote(m))) send(m, frame)
+  if (frame.links.some(l => l.held)) frame.delivered = frame.messages.findLast(m => m.was_held && m.count) ?? last?.delivered
   frames.push(frame)
   if (frames.length > most) frames.shift()
   synchronize(frame.time)
@@ -43,11 +44,11 @@ function forget() {
   offset = undefined
 }
 
-const isVote = m => m.kind === 'vote'
+const isVote = m => m.kind === 'vote' && !m.was_held // a held one and its response are in different frames
 
 function isShown(m, frame, voting) {
   const link = `${m.from} ${m.to}`
-  if (frame.links.some(l => l.held && l.from === m.from && l.to === m.to)) return true // it was delivered by hand
+  if (m.was_held) return true
   switch (m.kind) {
     case 'append': { // an idle leader repeats its commit index
       const isNew = m.entries > 0 || m.index !== indexes.get(link)
@@ -84,26 +85,32 @@ export function onTheWay(time) {
 export const latest = () => frames.at(-1)
 const frameAt = time => frames.findLast(f => f.due <= time) ?? frames[0]
 
+// lastDelivered returns the last message that has left a hold at a time.
+export const lastDelivered = time => frames.findLast(f => f.time <= time && !(f.delivered?.sent > time))?.delivered
+
 // view returns the frame of a time, with roles and logs as the messages that have arrived explain them.
 export function view(time) {
   const frame = frameAt(time)
   if (frame.status_only) return frame
   const requests = onTheWay(time).concat(onTheWay(time - hop)).filter(m => isVote(m) && !m.response)
+  const isHeld = frame.links.some(l => l.held) // each message is shown by itself, and so is its effect
   const members = frame.members.map(member => {
     const before = hops => {
       const earlier = frameAt(time - hops * hop)
       return frame.busy || earlier.busy ? member : earlier.members.find(m => m.name === member.name) ?? member
     }
     const leads = member.role === 'leader'
-    const log = leads || member.state === 'wiped' ? member : before(1)
-    const known = before(leads ? 2 : 3) // a follower learns last what is committed
+    const log = leads && !isHeld || member.state === 'wiped' ? member : before(1)
+    const known = before(isHeld ? 1 : leads ? 2 : 3) // a follower learns last what is committed
     const commit = Math.min(log.last, known.commit), applied = Math.min(log.last, known.applied)
     const { own } = known.own?.bytes === member.own?.bytes ? known : member // unless another key was selected since
     const shown = { ...member, last: log.last, log: log.log, commit, applied, own }
+    if (isHeld && member.facts && known.facts) return { ...shown, role: known.role, term: known.term, facts: known.facts }
     const request = requests.find(m => m.from === member.name && m.term >= member.term)
     return request && member.state === 'running' && !leads ? { ...shown, role: 'candidate', term: request.term } : shown
   })
-  return { ...frame, members }
+  const sent = new Set(frameAt(time - hop).held.map(m => m.id))
+  return { ...frame, members, held: frame.held.filter(m => sent.has(m.id)), waiting: frame.held.length }
 }
 
 // writesSince returns the time and the writes a second of each frame.

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // The ring: members, the links between them, and the messages on their way.
 import { $, make, set, say, list, colorOf } from './dom.js'
+import { nextOf } from './motion.js'
 import { createMarks, silenceOf, updateMarks } from './marks.js'
 
 const svg = $('#ring')
@@ -57,7 +58,7 @@ export function drawRing(frame) {
   list(links, pairs, pair => pair.toSorted().join(' '), createLink, (g, pair) => updateLink(g, pair, frame, leader))
   list(members, frame.members, m => m.name, createMember, (g, m) => updateMember(g, m, frame))
   const waiting = Map.groupBy(frame.held.filter(isBetweenMembers), m => `${m.from} ${m.to}`)
-  list(held, [...waiting].reverse(), ([link]) => link, createHeld, (g, [link, all]) => updateHeld(g, link, all, frame.held[0]))
+  list(held, [...waiting].reverse(), ([link]) => link, createHeld, (g, [link, all]) => updateHeld(g, link, all, nextOf(frame)))
   if (!svg.querySelector('[tabindex="0"]')) set(members.firstChild, { tabindex: 0 })
 }
 
@@ -129,7 +130,8 @@ function box(width, height, attributes) {
 }
 
 function createMessage(m) {
-  const word = wordFor(m), g = make('g', colorOf(m.term))
+  const word = wordFor(m), g = make('g', colorOf(m.term), make('path', { class: 'target', d: 'M-16-16h32v32h-32z' }))
+  g.message = m
   if (word) g.append(box(word.length * 7.5 + 14, 23, { class: m.kind === 'pre-vote' ? 'response' : '' }), make('text', {}, word))
   else if (m.entries > 1) g.append(box(26, 20), make('text', {}, m.entries > 99 ? '99+' : m.entries))
   else if (m.entries) g.append(box(15, 15))
@@ -146,6 +148,13 @@ export function drawMessages(all, time) {
     const { x, y } = between(p, q, Math.min(eased, m.reach))
     set(g, { transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})`, opacity: eased > m.reach ? (1 - eased) / (1 - m.reach) : 1 })
   })
+}
+
+// onMessage passes a message that is clicked, and its element. It may have moved on by the time the button is released.
+export function onMessage(show) {
+  let pressed
+  svg.addEventListener('pointerdown', event => { pressed = event.target.closest('#messages > g') })
+  svg.addEventListener('click', () => { if (pressed) show(pressed.isConnected ? pressed : svg, pressed.message) })
 }
 
 const createHeld = () => make('g', { role: 'button', tabindex: -1, class: 'held' }, make('rect'), make('text'))

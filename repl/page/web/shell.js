@@ -3,6 +3,7 @@
 import { $, make, say, list } from './dom.js'
 import { show } from './playback.js'
 import { clear, confirm, start } from './answers.js'
+import { showFacts } from './facts.js'
 import { lessons } from './server.js'
 
 const line = $('#line'), menu = $('#menu')
@@ -45,23 +46,30 @@ export function openBeside(popover, element, below = false) {
   popover.style.top = `${Math.max(8, Math.min(innerHeight - popover.offsetHeight - 8, below ? top + height + 4 : top + height / 2 - 24))}px`
 }
 
-// openMenu offers commands beside an element.
-export function openMenu(element, commands) {
-  showButtons(menu, commands)
+// openMenu offers commands beside an element, below the facts that about returns.
+export function openMenu(element, commands, about) {
+  showButtons($('#offers'), commands)
+  showFacts(about)
+  if ($('#facts').hidden && !commands.length) return
   openBeside(menu, element)
-  menu.firstChild.focus()
+  const first = $('#offers').firstChild ?? menu
+  first.focus({ preventScroll: true })
   menu.opener = element
 }
 menu.addEventListener('toggle', event => { if (event.newState === 'closed') menu.opener?.focus() })
 menu.addEventListener('keydown', event => {
-  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key], buttons = [...menu.children]
-  if (!step) return
+  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key], buttons = [...$('#offers').children]
+  if (!step || !buttons.length) return
   event.preventDefault()
   buttons[(buttons.indexOf(document.activeElement) + step + buttons.length) % buttons.length].focus()
 })
 
+// chooseLesson lists the lessons in the order in which to take them. The first that is not done has the focus.
 async function chooseLesson(button) {
-  openMenu(button, (await lessons()).map(l => [`${l.number}. ${l.title}`, `learn ${l.lesson}`]))
+  const all = (await lessons()).sort((a, b) => a.position - b.position)
+  const offers = all.map(l => [`${l.number}. ${l.title}${l.done ? ' ✓\u00a0done' : ''}`, `learn ${l.number}`])
+  openMenu(button, offers, () => ({ title: 'Take the lessons from the top down.', facts: [] }))
+  $('#offers').children[all.findIndex(l => !l.done)]?.focus()
 }
 
 $('#shell').addEventListener('submit', event => {

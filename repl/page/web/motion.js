@@ -1,0 +1,98 @@
+// Slow motion: its control, and the caption of the message that is being delivered. The state is the playground's; each
+// button runs a command.
+import { $, set, say } from './dom.js'
+import { aboutMessage } from './facts.js'
+import { openMenu, run } from './shell.js'
+
+/** @typedef {import('./facts.js').Message} Message */
+/**
+ * @typedef {object} Frame See frame.go.
+ * @property {boolean} playground
+ * @property {{from: string, to: string, held: boolean, cut: boolean}[]} links
+ * @property {Message[]} held
+ * @property {number} [waiting] How many are held, with those that are not shown yet.
+ * @property {{playing: boolean, timeout: string} | null} slow_motion
+ * @property {{done: boolean} | null} lesson
+ */
+
+const play = 'hold -pace 1.5s', stop = 'hold -pace step'
+
+/** @type {HTMLButtonElement[]} */
+const [normal, step, toggle] = $('#motion').children
+/** @type {HTMLButtonElement} */ const delivered = $('#caption button')
+/** @type {Message | undefined} */
+let captioned
+
+/** @param {Frame} frame */
+export const holds = frame => frame.links.some(l => l.held)
+
+/**
+ * Returns the message that `deliver` would deliver.
+ * @param {Frame} frame
+ */
+export const nextOf = ({ held, links }) => held.find(m => !links.some(l => l.cut && l.from === m.from && l.to === m.to))
+
+/**
+ * Returns the command for the next step, '' if there is none.
+ * @param {Frame} frame
+ */
+const stepOf = frame => nextOf(frame) ? 'deliver' : frame.slow_motion?.timeout ? `elect ${frame.slow_motion.timeout}` : ''
+
+/**
+ * Gives a button its words and its command. It stays the same element, and so keeps the focus.
+ * @param {HTMLButtonElement} button
+ * @param {string} words
+ * @param {string} command Without one, the button does nothing.
+ * @param {string} [shown]
+ */
+function offer(button, words, command, shown = command) {
+  say(button.firstChild, words)
+  say(button.lastChild, shown)
+  set(button, { value: command, 'aria-disabled': !command && 'true' })
+}
+
+/** @param {Frame} frame */
+export function drawControl(frame) {
+  const { slow_motion: slow, lesson } = frame, next = stepOf(frame)
+  $('#motion').hidden = !frame.playground
+  normal.hidden = step.hidden = !holds(frame)
+  toggle.hidden = holds(frame) && !slow && lesson?.done === false // the lesson says which messages to deliver
+  offer(normal, 'Normal speed', 'release')
+  offer(step, 'Step', slow?.playing ? [stop, next].filter(Boolean).join('; ') : next, next || 'deliver')
+  if (slow?.playing) offer(toggle, 'Stop', stop)
+  else offer(toggle, slow ? 'Continue' : 'Slow motion', play)
+}
+
+/**
+ * Says what happens next.
+ * @param {Frame} frame
+ */
+function outlook(frame) {
+  const { slow_motion: slow, held } = frame, next = nextOf(frame)
+  if (next) return `Next: ${next.from} → ${next.to}, ${next.text}`
+  if ((frame.waiting ?? 0) > held.length) return ''
+  if (slow?.timeout) return `Next: the election timer of ${slow.timeout} expires.`
+  if (held.length) return 'Messages wait on cut links only.'
+  return slow ? 'No message waits. Those that change nothing pass unseen.' : 'No message waits. Election timers stand still.'
+}
+
+/**
+ * @param {Frame} frame
+ * @param {Message | undefined} message The last one that was delivered from a hold.
+ */
+export function drawCaption(frame, message) {
+  captioned = message
+  $('#caption').hidden = !holds(frame)
+  set(delivered, { class: message ? undefined : 'none' })
+  say(delivered, message ? `${message.from} → ${message.to}: ${message.text}${message.reason && ` (“${message.reason}”)`}` : '')
+  say($('#caption p'), outlook(frame))
+}
+
+for (const button of [normal, step, toggle]) button.addEventListener('click', () => {
+  if (button.value) run(button.value)
+  if (button === normal) toggle.focus() // this one disappears
+})
+delivered.addEventListener('click', () => {
+  const message = captioned
+  if (message) openMenu(delivered, [], () => aboutMessage(message))
+})

@@ -59,13 +59,9 @@ func TestReadmeConversation(t *testing.T) {
 	if strings.Contains(got, "playground n3[leader]") { // either of the two may win
 		got = strings.NewReplacer("n2 and n3", "n2 and n3", "n2", "n3", "n3", "n2").Replace(got)
 	}
-	// The two requests for votes leave at once. If that to n1 fails only after the other has won, it is no part of the story.
-	const unanswered = "TIME  n2 got no answer from n1 to its vote request\n"
-	if got != want && got != strings.Replace(want, unanswered, "", 1) {
+	if got != want {
 		t.Errorf("the README shows\n%s\nand kv\n%s", want, got)
 	}
-	x.Press("events\r")
-	x.Wait(`(?s)> events\n.*got no answer from n1 to its vote request`)
 }
 
 // TestPromptComesBack: while no member answers, the prompt says so, and it comes back by itself.

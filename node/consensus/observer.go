@@ -32,7 +32,8 @@ type (
 	// observed before: ElectionForced, HigherTerm and VoteAnswered.
 	RoleChanged struct {
 		Role kvv1.Role
-		// Term is the new leader's or candidate's, or the follower's.
+		// Term is the one in which the member leads or wants to lead. A follower still has the
+		// term that it had before, even if it is about to adopt a higher one.
 		Term uint64
 		// LastContact is when a follower last heard from its leader; zero for never.
 		LastContact time.Time
@@ -86,6 +87,8 @@ type (
 		Granted bool
 		// VoterTerm is the voter's term.
 		VoterTerm uint64
+		// Asked is when the request was sent.
+		Asked time.Time
 		// Err is set if there was no answer.
 		Err error
 	}
@@ -143,9 +146,10 @@ type (
 	}
 
 	// EntriesOverwritten: the entries First to Last, which were not committed, are replaced
-	// by those of Leader. EntryTerm is the term of the first.
+	// by those of Leader. EntryTerm is the term of the first, LastTerm that of the last.
 	EntriesOverwritten struct {
 		First, Last, EntryTerm uint64
+		LastTerm               uint64
 		Leader                 string
 		Term                   uint64
 	}
@@ -193,7 +197,7 @@ func (l *library) observe(r *raft.Raft) {
 }
 
 func (l *library) roleChanged(state raft.RaftState, r *raft.Raft) {
-	e := RoleChanged{Term: r.CurrentTerm(), LastContact: r.LastContact(), DiskErr: l.diskError()}
+	e := RoleChanged{Term: r.CurrentTerm(), LastContact: latest(r.LastContact(), l.replicator.LastHeartbeat()), DiskErr: l.diskError()}
 	switch state {
 	case raft.Follower:
 		e.Role = kvv1.Role_ROLE_FOLLOWER
@@ -242,8 +246,9 @@ func (o replicationObserver) VoteRequested(r replication.VoteRequest) func(repli
 	vote := Vote{Candidate: self, Voter: peer, Pre: r.Pre, Transfer: r.Transfer, Term: r.Term, LastIndex: r.LastIndex, LastTerm: r.LastTerm}
 	if !r.Incoming {
 		o.cfg.Observer.Observe(VoteRequested{vote})
+		asked := time.Now()
 		return func(a replication.VoteAnswer) string {
-			o.cfg.Observer.Observe(VoteAnswered{Vote: vote, Granted: a.Granted, VoterTerm: a.Term, Err: a.Err})
+			o.cfg.Observer.Observe(VoteAnswered{Vote: vote, Granted: a.Granted, VoterTerm: a.Term, Asked: asked, Err: a.Err})
 			return ""
 		}
 	}

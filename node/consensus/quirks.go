@@ -133,9 +133,11 @@ func (l *library) overwriting(first, last uint64) error {
 	if first <= l.applier.applied() {
 		return l.diverged(first, string(leader))
 	}
-	var entry raft.Log
-	if err := l.cfg.Stores.Log.GetLog(first, &entry); err == nil {
-		l.cfg.Observer.Observe(EntriesOverwritten{First: first, Last: last, EntryTerm: entry.Term, Leader: Name(string(leader)), Term: term})
+	var oldest, newest raft.Log
+	if l.cfg.Stores.Log.GetLog(first, &oldest) == nil && l.cfg.Stores.Log.GetLog(last, &newest) == nil {
+		l.cfg.Observer.Observe(EntriesOverwritten{
+			First: first, Last: last, EntryTerm: oldest.Term, LastTerm: newest.Term, Leader: Name(string(leader)), Term: term,
+		})
 	}
 	return nil
 }

@@ -7,7 +7,8 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// Cause returns why Raft has refused the vote, 0 if it has granted it. The order is that of its own checks.
+// Cause returns why Raft has refused the vote, 0 if it has granted it or no reason is seen. The order is that of its
+// own checks.
 func (e VoteCast) Cause() kvv1.Event_Cause {
 	switch {
 	case e.Granted:
@@ -27,7 +28,7 @@ func (e VoteCast) Cause() kvv1.Event_Cause {
 	case e.OwnTerm > e.LastTerm, e.OwnTerm == e.LastTerm && e.OwnIndex > e.LastIndex:
 		return kvv1.Event_CAUSE_LOG_BEHIND
 	default:
-		return kvv1.Event_CAUSE_VOTE_NOT_STORED
+		return kvv1.Event_CAUSE_UNSPECIFIED // the member has changed since
 	}
 }
 

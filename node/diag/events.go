@@ -37,6 +37,7 @@ type Events struct {
 	events  []*kvv1.Event        // guarded by mu; up to twice maxEvents, the last ones count
 	newest  uint64               // guarded by mu; sequence of the newest event
 	repeats map[repeated]*window // guarded by mu
+	dead    bool                 // guarded by mu; see outlives
 	changed chan struct{}        // guarded by mu; closed by the next event
 }
 
@@ -47,21 +48,42 @@ func NewEvents(member string) *Events {
 
 // Add records an event, which must not change any more. An event that keeps repeating is
 // recorded now and then, with a count.
-func (e *Events) Add(ev *kvv1.Event) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if now := time.Now(); !mayRepeat(ev) || e.isDue(ev, now) {
-		e.add(now, ev)
-	}
-}
+func (e *Events) Add(ev *kvv1.Event) { e.record(time.Now(), ev) }
 
 // AddAt records a copy of an event that happened outside the member, such as a fault of a
 // playground. If the records of several members have it with the same time, readers know
 // that it happened once.
-func (e *Events) AddAt(at time.Time, ev *kvv1.Event) {
+func (e *Events) AddAt(at time.Time, ev *kvv1.Event) { e.record(at, proto.CloneOf(ev)) }
+
+// record adds or counts an event that happened at a time.
+func (e *Events) record(at time.Time, ev *kvv1.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.add(at, proto.CloneOf(ev))
+	switch {
+	case e.outlives(ev):
+	case mayRepeat(ev):
+		e.addOrCount(at, ev)
+	default:
+		e.endRepeats()
+		e.add(at, ev)
+	}
+}
+
+// outlives reports whether an event comes from a member that was killed or has failed. Its goroutines take a moment to
+// end, and see a disk and a network fail that are in order. e.mu is held.
+func (e *Events) outlives(ev *kvv1.Event) bool {
+	switch ev.GetKind() {
+	case kvv1.Event_KIND_STARTED:
+		e.dead = false
+	case kvv1.Event_KIND_STOPPED:
+		e.dead = e.dead || ev.GetCause() != kvv1.Event_CAUSE_SHUT_DOWN
+	case kvv1.Event_KIND_ACTION:
+		e.dead = e.dead || ev.GetAction() == kvv1.Event_ACTION_KILL && ev.GetPeer() == e.member
+	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
+	default:
+		return e.dead
+	}
+	return false
 }
 
 // add completes and keeps an event. e.mu is held.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -82,6 +83,29 @@ func TestRepeatsAreCounted(t *testing.T) {
 		}
 		if e.newest > 40 {
 			t.Errorf("%d events", e.newest)
+		}
+	})
+}
+
+// Repeats have the time of the last one, however late they are read, and are recorded before the next change.
+func TestRepeatsKeepTheirTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		e := NewEvents("n1")
+		for _, pause := range []time.Duration{0, time.Second / 4, time.Second / 4, time.Hour, time.Second / 2} {
+			time.Sleep(pause)
+			e.AddFailedWrites(kverr.ErrNoLeader, 3, 1)
+		}
+		time.Sleep(time.Second / 4)
+		e.Add(&kvv1.Event{Kind: kvv1.Event_KIND_LEADER})
+		time.Sleep(time.Hour)
+		var got []string
+		events, _ := readAll(e, 0)
+		for _, ev := range events {
+			got = append(got, fmt.Sprint(time.Duration(ev.GetMonotonicNs()), " ", ev.GetCount()))
+		}
+		if want := []string{"0s 1", "500ms 2", "1h0m0.5s 1", "1h0m1s 1", "1h0m1.25s 0"}; !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	})
 }

@@ -26,6 +26,7 @@ type Recorder struct {
 	role       kvv1.Role                // guarded by mu
 	term       uint64                   // guarded by mu; in which the member leads or is a candidate
 	leader     string                   // guarded by mu; the last one known, maybe the member itself
+	leaderTerm uint64                   // guarded by mu; the term of leader
 	highest    consensus.HigherTerm     // guarded by mu
 	forced     consensus.ElectionForced // guarded by mu; the election that is about to start
 	requested  map[bool]time.Time       // guarded by mu; when votes, or pre-votes (true), were requested in term
@@ -93,7 +94,11 @@ func (r *Recorder) Observe(event consensus.Event) {
 		}
 		r.events.Add(ev)
 	case consensus.EntriesOverwritten:
-		r.events.Add(&kvv1.Event{Kind: kvv1.Event_KIND_OVERWRITTEN, Term: e.Term, Peer: e.Leader, Index: e.First, LogTerm: e.EntryTerm, Count: e.Last - e.First + 1})
+		ev := &kvv1.Event{Kind: kvv1.Event_KIND_OVERWRITTEN, Term: e.Term, Peer: e.Leader, Index: e.First, LogTerm: e.EntryTerm, Count: e.Last - e.First + 1}
+		if e.LastTerm > e.EntryTerm {
+			ev.OtherTerm = e.LastTerm
+		}
+		r.events.Add(ev)
 	}
 }
 
@@ -113,7 +118,7 @@ func (r *Recorder) roleChanged(e consensus.RoleChanged) {
 	default:
 		r.explainFollower(ev, e.DiskErr)
 	}
-	r.role = e.Role
+	r.role, r.forced = e.Role, consensus.ElectionForced{} // one that is forced on a candidate changes no role
 	r.events.Add(ev)
 }
 
@@ -127,13 +132,12 @@ func (r *Recorder) explainCandidate(ev *kvv1.Event, lastContact time.Time) {
 	switch {
 	case r.forced.Cause != 0:
 		ev.Cause, ev.Peer = r.forced.Cause, r.forced.Peer
-		r.forced = consensus.ElectionForced{}
 		if ev.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT {
 			ev.DurationNs = time.Since(lastContact).Nanoseconds()
 		}
 	case r.leader == r.self:
 		ev.Cause = kvv1.Event_CAUSE_NO_NEW_LEADER
-	case r.leader == "" || lastContact.IsZero():
+	case r.leader == "" || lastContact.IsZero() || ev.Term > r.leaderTerm+1: // it has left the leader's term for a candidate's
 		ev.Cause = kvv1.Event_CAUSE_NO_LEADER
 	default:
 		ev.Cause, ev.Peer, ev.DurationNs = kvv1.Event_CAUSE_ELECTION_TIMEOUT, r.leader, time.Since(lastContact).Nanoseconds()
@@ -143,8 +147,10 @@ func (r *Recorder) explainCandidate(ev *kvv1.Event, lastContact time.Time) {
 // explainFollower sets why a leader or candidate became a follower.
 func (r *Recorder) explainFollower(ev *kvv1.Event, disk error) {
 	switch {
-	case r.highest.Term > r.term:
+	case r.highest.Term > ev.Term:
 		ev.Cause, ev.Peer, ev.OtherTerm = kvv1.Event_CAUSE_HIGHER_TERM, r.highest.Peer, r.highest.Term
+	case r.role != kvv1.Role_ROLE_LEADER && r.term > ev.Term: // a pre-vote does not raise the term
+		ev.Cause = kvv1.Event_CAUSE_LEADER_FOUND
 	case r.role != kvv1.Role_ROLE_LEADER:
 		ev.Cause = kvv1.Event_CAUSE_ELECTION_LOST
 	case disk != nil:
@@ -163,9 +169,9 @@ func (r *Recorder) leaderChanged(e consensus.LeaderChanged) {
 		r.leader = r.self // the event of the new role says more
 		return
 	}
-	r.events.Add(&kvv1.Event{Kind: kvv1.Event_KIND_LEADER, Term: e.Term, Peer: e.Leader})
+	r.events.Add(&kvv1.Event{Kind: kvv1.Event_KIND_LEADER, Term: e.Term, Peer: e.Leader, Count: 1})
 	if e.Leader != "" {
-		r.leader = e.Leader
+		r.leader, r.leaderTerm = e.Leader, e.Term
 		r.regainQuorum(&kvv1.Event{Cause: kvv1.Event_CAUSE_NEW_LEADER, Peer: e.Leader})
 	}
 }
@@ -200,20 +206,21 @@ func (r *Recorder) regainQuorum(ev *kvv1.Event) {
 
 // voteRequested records one request for all voters that are asked at the same time.
 func (r *Recorder) voteRequested(e consensus.VoteRequested) {
-	if e.Term != r.term {
+	if e.Term > r.term {
 		r.startCandidacy(e.Term)
 	}
 	if now := time.Now(); now.Sub(r.requested[e.Pre]) >= r.timeout/2 {
 		r.requested[e.Pre] = now
-		r.events.Add(&kvv1.Event{Kind: kvv1.Event_KIND_VOTE_REQUESTED, Term: e.Term, Index: e.LastIndex, LogTerm: e.LastTerm, PreVote: e.Pre})
+		r.events.record(now, &kvv1.Event{Kind: kvv1.Event_KIND_VOTE_REQUESTED, Term: e.Term, Index: e.LastIndex, LogTerm: e.LastTerm, PreVote: e.Pre})
 	}
 }
 
 func (r *Recorder) voteAnswered(e consensus.VoteAnswered) {
 	ev := &kvv1.Event{Kind: kvv1.Event_KIND_VOTE_DENIED, Term: e.Term, Peer: e.Voter, PreVote: e.Pre}
+	at := time.Now()
 	switch {
 	case e.Err != nil:
-		ev.Kind = kvv1.Event_KIND_VOTE_UNANSWERED
+		ev.Kind, at = kvv1.Event_KIND_VOTE_UNANSWERED, r.askedAt(e)
 	case e.Granted:
 		ev.Kind = kvv1.Event_KIND_VOTE_RECEIVED
 		if !e.Pre && e.Term == r.term && !slices.Contains(r.votes, e.Voter) {
@@ -222,7 +229,15 @@ func (r *Recorder) voteAnswered(e consensus.VoteAnswered) {
 	case e.VoterTerm > e.Term:
 		ev.Cause, ev.OtherTerm = kvv1.Event_CAUSE_HIGHER_TERM, e.VoterTerm
 	}
-	r.events.Add(ev)
+	r.events.record(at, ev)
+}
+
+// askedAt returns the time of a request: that of the event which stands for the requests to all voters.
+func (r *Recorder) askedAt(e consensus.VoteAnswered) time.Time {
+	if all := r.requested[e.Pre]; e.Term == r.term && !all.IsZero() && all.Before(e.Asked) {
+		return all
+	}
+	return e.Asked
 }
 
 func (r *Recorder) voteCast(e consensus.VoteCast) {

@@ -63,15 +63,22 @@ func TestCausesOfRoles(t *testing.T) {
 		}
 		elected := "candidate:no_leader vote_requested vote_received:n2 vote_requested vote_received:n3 leader:elected[n1 n3]"
 		steppedDown := consensus.RoleChanged{Role: follower, Term: 2}
+		follows, timesOut := consensus.LeaderChanged{Leader: "n2", Term: 2}, consensus.RoleChanged{Role: candidate, Term: 3, LastContact: now}
 		for name, tt := range map[string]struct {
 			observed []consensus.Event
 			want     string
 		}{
-			"only voter":       {[]consensus.Event{consensus.RoleChanged{Role: leader, Term: 2, Voters: 1}}, "leader:only_voter"},
-			"election timeout": {[]consensus.Event{consensus.LeaderChanged{Leader: "n2"}, consensus.RoleChanged{Role: candidate, Term: 3, LastContact: now}}, "leader:n2 candidate:election_timeout:n2"},
+			"only voter":           {[]consensus.Event{consensus.RoleChanged{Role: leader, Term: 2, Voters: 1}}, "leader:only_voter"},
+			"election timeout":     {[]consensus.Event{follows, timesOut}, "leader:n2 candidate:election_timeout:n2"},
+			"timeout after a vote": {[]consensus.Event{follows, consensus.RoleChanged{Role: candidate, Term: 4, LastContact: now}}, "leader:n2 candidate:no_leader"},
+			"back to the leader":   {[]consensus.Event{timesOut, steppedDown}, "candidate:no_leader follower:leader_found"},
+			"request for a vote during a pre-vote": {[]consensus.Event{timesOut, consensus.HigherTerm{Peer: "n3", Term: 3}, steppedDown},
+				"candidate:no_leader follower:higher_term:n3"},
+			"transfer to a candidate": {[]consensus.Event{timesOut, consensus.ElectionForced{Cause: kvv1.Event_CAUSE_TRANSFER, Peer: "n2"}, steppedDown, follows, timesOut},
+				"candidate:no_leader follower:leader_found leader:n2 candidate:election_timeout:n2"},
 			"transfer": {[]consensus.Event{consensus.LeaderChanged{Leader: "n2"}, consensus.ElectionForced{Cause: kvv1.Event_CAUSE_TRANSFER, Peer: "n2"},
 				consensus.RoleChanged{Role: candidate, Term: 3, LastContact: now}}, "leader:n2 candidate:transfer:n2"},
-			"forced election that does not start": {[]consensus.Event{consensus.LeaderChanged{Leader: "n2"}, consensus.ElectionForced{Cause: kvv1.Event_CAUSE_LEADER_EXITED, Peer: "n2"},
+			"forced election that does not start": {[]consensus.Event{follows, consensus.ElectionForced{Cause: kvv1.Event_CAUSE_LEADER_EXITED, Peer: "n2"},
 				consensus.ElectionNotStarted{}, consensus.RoleChanged{Role: candidate, Term: 3, LastContact: now}}, "leader:n2 candidate:election_timeout:n2"},
 			"lost election": {[]consensus.Event{consensus.RoleChanged{Role: candidate, Term: 2}, steppedDown}, "candidate:no_leader follower:election_lost"},
 			"higher term":   {append(leads, consensus.HigherTerm{Peer: "n3", Term: 3}, steppedDown), elected + " follower:higher_term:n3"},
@@ -97,18 +104,21 @@ func TestCausesOfRefusedVotes(t *testing.T) {
 	transfer, pre := vote, vote
 	transfer.Transfer, pre.Pre = true, true
 	for want, e := range map[string]consensus.VoteCast{
-		"starting":        {Vote: vote, Starting: true},
-		"not_a_member":    {Vote: vote},
-		"has_leader":      {Vote: vote, CandidateIsMember: true, CandidateVotes: true, Leader: "n3"},
-		"higher_term":     {Vote: vote, CandidateIsMember: true, CandidateVotes: true, Leader: "n2", VoterTerm: 6},
-		"learner":         {Vote: transfer, CandidateIsMember: true, Leader: "n3"},
-		"already_voted":   {Vote: vote, CandidateIsMember: true, CandidateVotes: true, VotedFor: "n3"},
-		"log_behind":      {Vote: pre, CandidateIsMember: true, CandidateVotes: true, VotedFor: "n3", OwnTerm: 4, OwnIndex: 11},
-		"vote_not_stored": {Vote: vote, CandidateIsMember: true, CandidateVotes: true, OwnTerm: 4, OwnIndex: 10},
+		"starting":      {Vote: vote, Starting: true},
+		"not_a_member":  {Vote: vote},
+		"has_leader":    {Vote: vote, CandidateIsMember: true, CandidateVotes: true, Leader: "n3"},
+		"higher_term":   {Vote: vote, CandidateIsMember: true, CandidateVotes: true, Leader: "n2", VoterTerm: 6},
+		"learner":       {Vote: transfer, CandidateIsMember: true, Leader: "n3"},
+		"already_voted": {Vote: vote, CandidateIsMember: true, CandidateVotes: true, VotedFor: "n3"},
+		"log_behind":    {Vote: pre, CandidateIsMember: true, CandidateVotes: true, VotedFor: "n3", OwnTerm: 4, OwnIndex: 11},
 	} {
 		if got := record(e); got != "vote_refused:"+want+":n2" {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+	unexplained := consensus.VoteCast{Vote: vote, CandidateIsMember: true, CandidateVotes: true, OwnTerm: 4, OwnIndex: 10}
+	if got := record(unexplained); got != "vote_refused:n2" {
+		t.Error(got)
 	}
 	if got := record(consensus.VoteCast{Vote: vote, Granted: true}); got != "vote_granted:n2" {
 		t.Error(got)

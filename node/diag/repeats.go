@@ -1,6 +1,8 @@
 package diag
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	kvv1 "kv/proto/kv/v1"
@@ -8,9 +10,10 @@ import (
 )
 
 // Some events repeat: a candidate that is cut off requests votes every second, and an
-// overloaded member rejects a thousand writes a second. They would displace all others. So
+// overloaded member turns away a thousand writes a second. They would displace all others. So
 // the first one is recorded at once, and repeats are counted and recorded after 1, 2, 4 …
-// 60 seconds.
+// 60 seconds, with the time of the last one. An event that cannot repeat marks a change: the
+// repeats are recorded before it, and counting begins anew.
 const (
 	firstWindow = time.Second
 	maxWindow   = time.Minute
@@ -19,7 +22,7 @@ const (
 
 func mayRepeat(ev *kvv1.Event) bool {
 	switch ev.GetKind() {
-	case kvv1.Event_KIND_LEADER, kvv1.Event_KIND_WRITE_FAILED, kvv1.Event_KIND_VOTE_REQUESTED, kvv1.Event_KIND_VOTE_RECEIVED,
+	case kvv1.Event_KIND_WRITE_FAILED, kvv1.Event_KIND_VOTE_REQUESTED, kvv1.Event_KIND_VOTE_RECEIVED,
 		kvv1.Event_KIND_VOTE_DENIED, kvv1.Event_KIND_VOTE_UNANSWERED, kvv1.Event_KIND_VOTE_GRANTED, kvv1.Event_KIND_VOTE_REFUSED:
 		return true
 	case kvv1.Event_KIND_SNAPSHOT_SENT, kvv1.Event_KIND_SNAPSHOT_INSTALLED:
@@ -46,46 +49,60 @@ type window struct {
 	length time.Duration
 	count  uint64
 	last   *kvv1.Event // nil if there was no repeat
+	at     time.Time   // of last
 }
 
-// isDue reports whether an event is to be recorded now, and counts it otherwise. e.mu is
-// held.
-func (e *Events) isDue(ev *kvv1.Event, now time.Time) bool {
+// addOrCount records an event that may repeat, or counts it. e.mu is held.
+func (e *Events) addOrCount(at time.Time, ev *kvv1.Event) {
 	ev.Count = max(ev.GetCount(), 1)
 	failure := ev.GetFailure().GetDetail()
 	key := repeated{ev.GetKind(), ev.GetTerm(), ev.GetPeer(), ev.GetCause(), failure.GetReason(), failure.GetOutcome(), ev.GetPreVote()}
-	w := e.repeats[key]
+	now, w := time.Now(), e.repeats[key]
+	if w != nil && !now.Before(w.end) {
+		e.addRepeats(now)
+	}
 	if w != nil && now.Before(w.end) {
-		w.count, w.last = w.count+ev.GetCount(), ev
-		return false
+		w.count, w.last, w.at = w.count+ev.GetCount(), ev, at
+		return
 	}
 	if w == nil || now.Sub(w.end) > maxWindow {
 		if len(e.repeats) == maxWindows {
-			e.addRepeats(now.Add(maxWindow)) // all of them
-			clear(e.repeats)
+			e.endRepeats()
 		}
 		w = &window{}
 		e.repeats[key] = w
 	}
-	ev.Count += w.count
 	w.restart(now)
-	return true
+	e.add(at, ev)
 }
 
-func (w *window) restart(now time.Time) {
+func (w *window) restart(from time.Time) {
 	w.length = min(max(2*w.length, firstWindow), maxWindow)
-	w.end, w.count, w.last = now.Add(w.length), 0, nil
+	w.end, w.count, w.last = from.Add(w.length), 0, nil
 }
 
-// addRepeats records the repeats whose window has ended. e.mu is held.
+// addRepeats records the repeats whose window has ended by a time. e.mu is held.
 func (e *Events) addRepeats(now time.Time) {
+	var ended []*window
 	for _, w := range e.repeats {
 		if w.last != nil && !now.Before(w.end) {
-			w.last.Count = w.count
-			e.add(now, w.last)
-			w.restart(now)
+			ended = append(ended, w)
 		}
 	}
+	slices.SortFunc(ended, func(a, b *window) int {
+		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.last.GetKind(), b.last.GetKind()))
+	})
+	for _, w := range ended {
+		w.last.Count = w.count
+		e.add(w.at, w.last)
+		w.restart(w.end)
+	}
+}
+
+// endRepeats records all repeats, and forgets their windows. e.mu is held.
+func (e *Events) endRepeats() {
+	e.addRepeats(time.Now().Add(maxWindow))
+	clear(e.repeats)
 }
 
 // aboutCluster are the errors of writes that are due to the state of the cluster, not to the
@@ -97,7 +114,7 @@ var aboutCluster = map[string]bool{
 	kverr.ErrShutdown.Reason: true, kverr.ErrTimeout.Reason: true,
 }
 
-// AddFailedWrites records that clients' writes failed because of the state of the cluster.
+// AddFailedWrites records that clients' attempts to write failed because of the state of the cluster.
 // Other errors, and nil, are ignored. term may be 0.
 func (e *Events) AddFailedWrites(err error, term uint64, count int) {
 	if err == nil || count == 0 {

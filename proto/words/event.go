@@ -18,6 +18,9 @@ func Event(e *kvv1.Event) string {
 	subject := e.Member
 	switch e.Kind {
 	case kvv1.Event_KIND_ACTION:
+		if e.Action == kvv1.Event_ACTION_UNSPECIFIED { // Peer describes it, as in "snapshot n2"
+			return e.Peer
+		}
 		subject = e.Peer
 	case kvv1.Event_KIND_FAULT_BEGAN:
 		return fmt.Sprint("fault injected: ", fault.Of(e.Fault))
@@ -50,7 +53,7 @@ func verbPhrase(e *kvv1.Event) string {
 	case kvv1.Event_KIND_STOPPED:
 		switch e.Cause {
 		case kvv1.Event_CAUSE_SHUT_DOWN:
-			return "shut down"
+			return "began to shut down"
 		case kvv1.Event_CAUSE_KILLED:
 			return "exited without shutting down"
 		}
@@ -65,6 +68,9 @@ func verbPhrase(e *kvv1.Event) string {
 	case kvv1.Event_KIND_QUORUM_LOST:
 		return "lost contact with a majority"
 	case kvv1.Event_KIND_QUORUM_REGAINED:
+		if e.Cause == kvv1.Event_CAUSE_NEW_LEADER {
+			return "had a leader again"
+		}
 		return "regained contact with a majority"
 	case kvv1.Event_KIND_PEER_LOST:
 		return fmt.Sprintf("lost contact with %s: no answer for %s", e.Peer, duration(e))
@@ -73,13 +79,18 @@ func verbPhrase(e *kvv1.Event) string {
 	case kvv1.Event_KIND_TRANSFER_REQUESTED:
 		return "was asked to transfer leadership to " + cmp.Or(e.Peer, "another member")
 	case kvv1.Event_KIND_WRITE_FAILED:
-		writes := Count(max(e.Count, 1), "write")
+		// A member sees only attempts. An earlier or a later one, at any member, may have made the write.
+		attempts := Count(max(e.Count, 1), "attempt") + " to write"
 		if e.Failure != nil && failure(e).Outcome == kverr.Unknown {
-			return "could not tell the outcome of " + writes
+			return "could not tell the outcome of " + attempts
 		}
-		return "rejected " + writes
+		return "turned away " + attempts
 	case kvv1.Event_KIND_OVERWRITTEN:
-		return fmt.Sprintf("replaced %s of term %d, from index %d on, with those of the leader %s", Count(e.Count, "uncommitted entry"), e.LogTerm, e.Index, e.Peer)
+		terms := fmt.Sprint("term ", e.LogTerm)
+		if e.OtherTerm > e.LogTerm {
+			terms = fmt.Sprintf("terms %d to %d", e.LogTerm, e.OtherTerm)
+		}
+		return fmt.Sprintf("replaced %s of %s, from index %d on, with those of the leader %s", Count(e.Count, "uncommitted entry"), terms, e.Index, e.Peer)
 	case kvv1.Event_KIND_SNAPSHOT_TAKEN:
 		return snapshot(e, "took", "take", "")
 	case kvv1.Event_KIND_SNAPSHOT_SENT:
@@ -107,6 +118,9 @@ func roleChange(e *kvv1.Event) string {
 	case kvv1.Role_ROLE_CANDIDATE:
 		return fmt.Sprintf("became a candidate for term %d", e.Term)
 	case kvv1.Role_ROLE_FOLLOWER:
+		if e.Cause == kvv1.Event_CAUSE_LEADER_FOUND {
+			return "became a follower again"
+		}
 		return "stepped down"
 	}
 	return "became " + strings.ToLower(strings.TrimPrefix(e.Role.String(), "ROLE_"))
@@ -156,19 +170,21 @@ func reason(e *kvv1.Event) string {
 	case kvv1.Event_CAUSE_NO_LEADER:
 		return "it knew no leader"
 	case kvv1.Event_CAUSE_NO_NEW_LEADER:
-		return "no new leader was elected since it stepped down"
+		return "it had heard from no leader since it stepped down"
 	case kvv1.Event_CAUSE_ELECTION_TIMEOUT:
 		return fmt.Sprintf("no contact with the leader %s for %s", e.Peer, duration(e))
 	case kvv1.Event_CAUSE_LEADER_EXITED:
-		return "the leader " + e.Peer + " was no longer running"
+		return "the leader " + e.Peer + " no longer accepted connections"
 	case kvv1.Event_CAUSE_TRANSFER:
-		return e.Peer + " transferred leadership to it"
+		return e.Peer + " asked it to take over"
 	case kvv1.Event_CAUSE_ONLY_VOTER:
 		return "it is the only voter"
 	case kvv1.Event_CAUSE_ELECTED:
 		return fmt.Sprintf("it got %d of %d votes, from %s", len(e.Votes), e.Voters, List(e.Votes))
 	case kvv1.Event_CAUSE_ELECTION_LOST:
 		return "another candidate won the election"
+	case kvv1.Event_CAUSE_LEADER_FOUND:
+		return fmt.Sprintf("it heard from the leader of term %d", e.Term)
 	case kvv1.Event_CAUSE_HIGHER_TERM:
 		member := cmp.Or(e.Peer, "another member")
 		if e.Kind == kvv1.Event_KIND_VOTE_REFUSED {
@@ -187,10 +203,13 @@ func reason(e *kvv1.Event) string {
 	case kvv1.Event_CAUSE_STARTING:
 		return "it had just started"
 	case kvv1.Event_CAUSE_NOT_A_MEMBER:
-		return e.Peer + " is not a member"
+		return "it did not know " + e.Peer + " as a member"
 	case kvv1.Event_CAUSE_LEARNER:
-		return e.Peer + " is a learner"
+		return "it knew " + e.Peer + " only as a learner"
 	case kvv1.Event_CAUSE_HAS_LEADER:
+		if e.Other == e.Member {
+			return "it was the leader"
+		}
 		return "it was still following " + e.Other
 	case kvv1.Event_CAUSE_ALREADY_VOTED:
 		candidate := e.Other
@@ -203,8 +222,6 @@ func reason(e *kvv1.Event) string {
 			return fmt.Sprintf("the log of %s ended in term %d, its own in term %d", e.Peer, e.LogTerm, e.OtherTerm)
 		}
 		return fmt.Sprintf("the log of %s ended at index %d, its own at index %d", e.Peer, e.Index, e.OtherIndex)
-	case kvv1.Event_CAUSE_VOTE_NOT_STORED:
-		return "it could not store the vote"
 	}
 	return ""
 }

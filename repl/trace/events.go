@@ -40,9 +40,7 @@ var listEvents = &command.Command{
 				r.events = r.events[hidden:]
 				env.Note("%s not shown; -since 1h shows those of the last hour", print.Count(uint64(hidden), "earlier event"))
 			}
-			if len(r.silent) > 0 {
-				env.Note("%s", missing(r.silent))
-			}
+			r.note(env)
 			return eventsOf(r.events), nil
 		}
 	},
@@ -151,9 +149,10 @@ func enumName(value fmt.Stringer) string {
 // leads to one.
 func (e event) color() func(...any) string {
 	switch e.kind {
-	case kvv1.Event_KIND_QUORUM_LOST, kvv1.Event_KIND_WRITE_FAILED, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_OVERWRITTEN:
+	case kvv1.Event_KIND_QUORUM_LOST, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_OVERWRITTEN:
 		return bad
-	case kvv1.Event_KIND_PEER_LOST, kvv1.Event_KIND_ACTION, kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_TRANSFER_REQUESTED:
+	case kvv1.Event_KIND_PEER_LOST, kvv1.Event_KIND_ACTION, kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_TRANSFER_REQUESTED,
+		kvv1.Event_KIND_WRITE_FAILED:
 		return warning
 	case kvv1.Event_KIND_QUORUM_REGAINED, kvv1.Event_KIND_PEER_REGAINED, kvv1.Event_KIND_FAULT_ENDED:
 		return good

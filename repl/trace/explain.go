@@ -307,7 +307,7 @@ func (all *writeSteps) summarize(w *write) {
 		case t.Err != nil:
 			all.say("%s did not answer; its steps are missing.", t.Member)
 		case t.Value.ahead != 0:
-			all.say("The clock of %s is off by %s; the times shown are corrected.", t.Member, print.Duration(t.Value.ahead.Abs()))
+			all.say(clockIsOff, t.Member, print.Duration(t.Value.ahead.Abs()))
 		case t.Value.dropped > 0:
 			all.say("%s was too busy to record all its steps.", t.Member)
 		}

@@ -18,10 +18,21 @@ const (
 	releaseTick = 50 * time.Millisecond
 )
 
-// arrival is an event and when it arrived here.
+// arrival is an event by the clock of its member, and how far that is ahead.
 type arrival struct {
 	event client.Event
-	at    time.Time
+	ahead time.Duration
+}
+
+// buffer holds events back, so that those of several members can be put in order.
+type buffer struct {
+	events  []client.Event
+	arrived map[eventID]time.Time
+}
+
+type eventID struct {
+	member   string
+	sequence uint64
 }
 
 // followEvents returns the events of one member, or of all for "", as they happen.
@@ -36,7 +47,7 @@ func followEvents(ctx context.Context, c *client.Client, member string, since ti
 		if err != nil {
 			return nil, err
 		}
-		members = all.Names()
+		members, _ = namesOf(all)
 	}
 	if since == 0 {
 		since = backlog
@@ -53,33 +64,34 @@ func follow(ctx context.Context, c *client.Client, members []string, others bool
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	arrived := make(chan client.Event)
-	add := func(member string) { wg.Go(func() { followMember(ctx, c, member, since, arrived) }) }
+	arrived := make(chan arrival)
+	var clocks clocks
+	add := func(member string) { wg.Go(func() { followMember(ctx, c, member, since, &clocks, arrived) }) }
 	for _, m := range members {
 		add(m)
 	}
 	tick := time.NewTicker(releaseTick)
 	defer tick.Stop()
-	var held []arrival
+	held := buffer{arrived: make(map[eventID]time.Time)}
 	seen := make(map[string]bool)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case e := <-arrived:
+		case a := <-arrived:
+			e := a.event
 			if isRepeated(e, seen) {
 				continue
 			}
-			held = append(held, arrival{e, time.Now()})
+			e.Time = e.Time.Add(-a.ahead)
+			held.add(e)
 			if joined := e.Kind == kvv1.Event_KIND_MEMBER_JOINED && others; joined && !slices.Contains(members, e.Peer) {
 				members = append(members, e.Peer)
 				add(e.Peer)
 			}
 		case now := <-tick.C:
-			var ready []arrival
-			ready, held = release(held, now.Add(-holdBack))
-			for _, a := range ready {
-				if !yield(a.event) {
+			for _, e := range held.release(now.Add(-holdBack)) {
+				if !yield(e) {
 					return
 				}
 			}
@@ -87,42 +99,64 @@ func follow(ctx context.Context, c *client.Client, members []string, others bool
 	}
 }
 
+func (b *buffer) add(e client.Event) {
+	b.events, b.arrived[eventID{e.Member, e.Sequence}] = append(b.events, e), time.Now()
+}
+
 // release returns the events that arrived before a time, and with them those that happened earlier, in
 // the order of their times.
-func release(held []arrival, before time.Time) (ready, rest []arrival) {
-	slices.SortStableFunc(held, func(a, b arrival) int { return order(a.event, b.event) })
-	n := len(held)
-	for n > 0 && !held[n-1].at.Before(before) {
+func (b *buffer) release(before time.Time) []client.Event {
+	all := merge(b.events)
+	n := len(all)
+	for n > 0 && !b.arrived[eventID{all[n-1].Member, all[n-1].Sequence}].Before(before) {
 		n--
 	}
-	return held[:n], held[n:]
+	for _, e := range all[:n] {
+		delete(b.arrived, eventID{e.Member, e.Sequence})
+	}
+	b.events = all[n:]
+	return all[:n]
 }
 
 // followMember sends the events of a member until ctx ends. After an interruption it goes on
 // behind the last event.
-func followMember(ctx context.Context, c *client.Client, member string, since time.Duration, to chan<- client.Event) {
+func followMember(ctx context.Context, c *client.Client, member string, since time.Duration, clocks *clocks, to chan<- arrival) {
 	r := client.EventsRequest{Follow: true, Within: since}
 	for ctx.Err() == nil {
-		pages, err := c.Events(ctx, member, r)
-		if err == nil {
-			for page, err := range pages {
-				if err != nil {
-					break
-				}
-				r.Recording, r.Within = page.Recording, 0
-				for _, e := range page.Events {
-					r.From = e.Sequence + 1
-					select {
-					case to <- e:
-					case <-ctx.Done():
-						return
-					}
-				}
-			}
-		}
+		followOnce(ctx, c, member, &r, clocks, to)
 		select {
 		case <-ctx.Done():
 		case <-time.After(askAgain):
+		}
+	}
+}
+
+// followOnce sends the events of one call, and advances the request. It ends the call if a clock seems to have been
+// set: only a new one can tell that from a delay.
+func followOnce(ctx context.Context, c *client.Client, member string, r *client.EventsRequest, clocks *clocks, to chan<- arrival) {
+	asked := time.Now()
+	pages, err := c.Events(ctx, member, *r)
+	if err != nil {
+		return
+	}
+	ahead, first := time.Duration(0), true
+	for page, err := range pages {
+		switch {
+		case err != nil:
+			return
+		case first:
+			ahead, first = clocks.ahead(asked, page.Now), false
+		case (time.Until(page.Now) - ahead).Abs() > notableSkew:
+			return
+		}
+		r.Recording, r.Within = page.Recording, 0
+		for _, e := range page.Events {
+			r.From = e.Sequence + 1
+			select {
+			case to <- arrival{e, ahead}:
+			case <-ctx.Done():
+				return
+			}
 		}
 	}
 }

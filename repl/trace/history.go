@@ -57,14 +57,27 @@ type history struct {
 	// recorded are the terms whose leader recorded its election itself. Of the others, only
 	// their followers tell.
 	recorded map[uint64]bool
+	// contested are the terms of whose election a member has recorded a part.
+	contested map[uint64]bool
 	// paused has for each paused member its state without the pause. A paused node of a
 	// playground still records that its timeouts pass.
 	paused map[string]span
+	// stopped are the members that have recorded their end. One that shuts down still hands over and votes.
+	stopped map[string]bool
+	// term is the highest that had a leader.
+	term uint64
+	// follows has the leader of each follower.
+	follows map[string]string
+	// heard has for a leader that recorded nothing when a candidate last heard from it.
+	heard map[string]time.Time
 }
 
 // historyOf reads the history from a record.
 func historyOf(r record) *history {
-	h := &history{make(map[string][]span), make(map[uint64]bool), make(map[string]span)}
+	h := &history{
+		spans: make(map[string][]span), recorded: make(map[uint64]bool), contested: make(map[uint64]bool), paused: make(map[string]span),
+		stopped: make(map[string]bool), follows: make(map[string]string), heard: make(map[string]time.Time),
+	}
 	for _, m := range r.members {
 		h.change(m, time.Time{}, unknown, 0)
 	}
@@ -87,6 +100,9 @@ func (h *history) now(member string) span {
 
 // change ends the last span of a member and begins another.
 func (h *history) change(member string, at time.Time, s state, term uint64) {
+	if s == leading && term < h.term { // a majority is in a later term, whether the member knows it or not
+		s = cutOff
+	}
 	if _, ok := h.paused[member]; ok && s != down {
 		h.paused[member] = span{State: s, Term: term}
 		return
@@ -109,10 +125,18 @@ func (h *history) change(member string, at time.Time, s state, term uint64) {
 
 func (h *history) add(e client.Event) {
 	now := h.now(e.Member)
+	if beginsTerm(e) || !e.PreVote && (e.Kind == kvv1.Event_KIND_VOTE_GRANTED || e.Kind == kvv1.Event_KIND_VOTE_REFUSED) {
+		h.contested[e.Term] = true
+	}
+	if h.stopped[e.Member] && e.Kind != kvv1.Event_KIND_STARTED && !isPlayground(e) {
+		return
+	}
 	switch e.Kind {
 	case kvv1.Event_KIND_STARTED:
+		delete(h.stopped, e.Member)
 		h.change(e.Member, e.Time, leaderless, 0)
 	case kvv1.Event_KIND_STOPPED:
+		h.stopped[e.Member] = true
 		h.change(e.Member, e.Time, down, 0)
 	case kvv1.Event_KIND_ROLE:
 		h.addRole(e)
@@ -146,12 +170,11 @@ func (h *history) addRole(e client.Event) {
 	switch e.Role {
 	case client.RoleLeader:
 		h.recorded[e.Term] = true
+		h.beginTerm(e.Term, e.Time)
 		h.change(e.Member, e.Time, leading, e.Term)
 	case client.RoleCandidate:
 		h.change(e.Member, e.Time, candidate, 0)
-		if led := h.now(e.Peer); led.State == leading && !h.recorded[led.Term] {
-			h.change(e.Peer, e.Time.Add(-e.Duration), unknown, 0) // it was lost that long ago
-		}
+		h.addCandidate(e)
 	default:
 		h.change(e.Member, e.Time, leaderless, 0)
 	}
@@ -162,9 +185,47 @@ func (h *history) addRole(e client.Event) {
 func (h *history) addFollowed(e client.Event) {
 	leader := h.now(e.Peer)
 	stopped := leader.State == down && e.Time.Sub(leader.From) < lateNews // else it has started again since
-	if !h.recorded[e.Term] && !stopped {
+	h.follows[e.Member] = e.Peer
+	h.beginTerm(e.Term, e.Time)
+	if !h.recorded[e.Term] && !stopped && e.Term == h.term {
+		delete(h.heard, e.Peer)
 		h.change(e.Peer, e.Time, leading, e.Term)
 	}
+}
+
+// addCandidate learns from a candidate when a leader that recorded nothing was lost. That holds only if no member
+// follows it any more, or another is elected: the candidate may be the one that is cut off.
+func (h *history) addCandidate(e client.Event) {
+	if led := h.now(e.Peer); led.State == leading && !h.recorded[led.Term] {
+		h.heard[e.Peer] = latest(h.heard[e.Peer], e.Time.Add(-e.Duration))
+	}
+	followed := make(map[string]bool)
+	for member, leader := range h.follows {
+		followed[leader] = followed[leader] || h.now(member).State == follower
+	}
+	for leader, at := range h.heard {
+		if !followed[leader] && h.now(leader).State == leading {
+			h.change(leader, at, unknown, 0)
+		}
+	}
+}
+
+// beginTerm ends the leadership of earlier terms, whenever their leaders learned of that.
+func (h *history) beginTerm(term uint64, at time.Time) {
+	if term <= h.term {
+		return
+	}
+	h.term = term
+	for member := range h.spans {
+		switch now := h.now(member); {
+		case now.State != leading:
+		case h.recorded[now.Term]:
+			h.change(member, at, cutOff, now.Term)
+		default:
+			h.change(member, cmp.Or(h.heard[member], at), unknown, 0)
+		}
+	}
+	clear(h.heard)
 }
 
 func (h *history) addPause(member string, at time.Time, begins bool) {
@@ -178,8 +239,7 @@ func (h *history) addPause(member string, at time.Time, begins bool) {
 	}
 }
 
-// leaders returns who was leader with contact to a majority, in the order of the terms. A term ends
-// no later than the next one begins, whenever its leader learned of that.
+// leaders returns who was leader with contact to a majority, in the order of the terms.
 func (h *history) leaders() []span {
 	var all []span
 	for _, spans := range h.spans {
@@ -190,20 +250,22 @@ func (h *history) leaders() []span {
 		}
 	}
 	slices.SortFunc(all, func(a, b span) int { return cmp.Or(cmp.Compare(a.Term, b.Term), a.From.Compare(b.From)) })
-	var next time.Time // when the next term began
-	for i := len(all) - 1; i >= 0; i-- {
-		s := &all[i]
-		if !next.IsZero() && (s.To.IsZero() || s.To.After(next)) {
-			s.To = next
-		}
-		if i > 0 && all[i-1].Term != s.Term && (next.IsZero() || s.From.Before(next)) {
-			next = s.From
-		}
-	}
-	return slices.DeleteFunc(all, func(s span) bool { return !s.To.IsZero() && !s.From.Before(s.To) })
+	return all
 }
 
-// gaps returns the times without a leader, from the first leader on. The last one may have no end
+// consecutive reports whether it is known that no member led between two spans. If the members that answer have missed an
+// election, there may have been another leader, or the second one may have begun earlier.
+func (h *history) consecutive(first, second span) bool {
+	known := uint64(0)
+	for term := range h.contested {
+		if first.Term < term && term <= second.Term {
+			known++
+		}
+	}
+	return known == second.Term-first.Term
+}
+
+// gaps returns the times that are known to have had no leader, from the first leader on. The last one may have no end
 // yet.
 func (h *history) gaps() []span {
 	var gaps []span
@@ -213,7 +275,7 @@ func (h *history) gaps() []span {
 		case s.To.IsZero():
 		case i+1 == len(leaders):
 			gaps = append(gaps, span{State: leaderless, From: s.To})
-		case s.To.Before(leaders[i+1].From):
+		case s.To.Before(leaders[i+1].From) && h.consecutive(s, leaders[i+1]):
 			gaps = append(gaps, span{State: leaderless, From: s.To, To: leaders[i+1].From})
 		}
 	}

@@ -1,7 +1,6 @@
 package trace
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -10,12 +9,13 @@ import (
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // record is what the members recorded, put together.
 type record struct {
-	// events are in the order of their times. Those of a playground are there once, without a
-	// member.
+	// events are in the order of their times, which are by the clock of this process. Those of a
+	// playground are there once.
 	events []client.Event
 	// silent are the members that did not answer.
 	silent []string
@@ -24,7 +24,9 @@ type record struct {
 	voters  int
 	// dropped is how many older events the members did not keep.
 	dropped uint64
-	// now is the latest of the members' clocks.
+	// skewed has a sentence about each member whose clock is notably off.
+	skewed []string
+	// now is when the record was read.
 	now time.Time
 }
 
@@ -37,21 +39,28 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 		if err != nil {
 			return r, err
 		}
-		r.members, r.voters = members.Names(), len(members.Voters())
+		r.members, r.voters = namesOf(members)
 	}
 	c.Resolve(ctx)
-	answers := command.AskMembers(ctx, r.members, func(ctx context.Context, member string) ([]client.EventPage, error) {
-		return readEvents(ctx, c, member, within)
+	var clocks clocks
+	answers := command.AskMembers(ctx, r.members, func(ctx context.Context, member string) (memberEvents, error) {
+		return readEvents(ctx, c, member, within, &clocks)
 	})
+	r.now = time.Now().Round(0)
 	var failure error
+	seen := make(map[string]bool)
 	for _, a := range answers {
 		if a.Err != nil {
 			r.silent, failure = append(r.silent, a.Member), a.Err
 		}
-		for _, page := range a.Value {
-			r.events, r.dropped = append(r.events, page.Events...), r.dropped+page.Dropped
-			if page.Now.After(r.now) {
-				r.now = page.Now
+		if a.Value.ahead.Abs() >= notableSkew {
+			r.skewed = append(r.skewed, fmt.Sprintf(clockIsOff, a.Member, print.Duration(a.Value.ahead.Abs())))
+		}
+		r.dropped += a.Value.dropped
+		for _, e := range a.Value.events {
+			if !isRepeated(e, seen) {
+				e.Time = e.Time.Add(-a.Value.ahead)
+				r.events = append(r.events, e)
 			}
 		}
 	}
@@ -62,31 +71,47 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 	return r, nil
 }
 
-func readEvents(ctx context.Context, c *client.Client, member string, within time.Duration) ([]client.EventPage, error) {
-	all, err := c.Events(ctx, member, client.EventsRequest{Within: within})
+// namesOf returns the names of the members, and how many of them vote. A member that has not applied its log yet may list
+// both a replaced member and its successor of the same name.
+func namesOf(m client.Membership) (names []string, voters int) {
+	return slices.Compact(m.Names()), len(slices.Compact(m.Voters()))
+}
+
+// note tells what a reader should know about a record.
+func (r record) note(env *command.Env) {
+	for _, text := range r.skewed {
+		env.Note("%s", text)
+	}
+	if len(r.silent) > 0 {
+		env.Note("%s", missing(r.silent))
+	}
+}
+
+// memberEvents is the answer of one member.
+type memberEvents struct {
+	events  []client.Event // by its clock
+	dropped uint64
+	ahead   time.Duration // of its clock
+}
+
+func readEvents(ctx context.Context, c *client.Client, member string, within time.Duration, clocks *clocks) (memberEvents, error) {
+	asked := time.Now()
+	pages, err := c.Events(ctx, member, client.EventsRequest{Within: within})
 	if err != nil {
-		return nil, err
+		return memberEvents{}, err
 	}
-	var pages []client.EventPage
-	for page, err := range all {
+	var r memberEvents
+	first := true
+	for page, err := range pages {
 		if err != nil {
-			return nil, err
+			return memberEvents{}, err
 		}
-		pages = append(pages, page)
+		if first {
+			r.ahead, first = clocks.ahead(asked, page.Now), false
+		}
+		r.events, r.dropped = append(r.events, page.Events...), r.dropped+page.Dropped
 	}
-	return pages, nil
-}
-
-// order compares events by their times.
-func order(a, b client.Event) int {
-	return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.Member, b.Member), cmp.Compare(a.Sequence, b.Sequence))
-}
-
-// merge puts the events of several members in order.
-func merge(events []client.Event) []client.Event {
-	slices.SortStableFunc(events, order)
-	seen := make(map[string]bool)
-	return slices.DeleteFunc(events, func(e client.Event) bool { return isRepeated(e, seen) })
+	return r, nil
 }
 
 // isPlayground reports whether an event was done to a playground. All members record it, with the same
@@ -95,7 +120,7 @@ func isPlayground(e client.Event) bool {
 	return e.Kind == kvv1.Event_KIND_ACTION || e.Kind == kvv1.Event_KIND_FAULT_BEGAN || e.Kind == kvv1.Event_KIND_FAULT_ENDED
 }
 
-// isRepeated reports whether an event of a playground was seen before, and remembers it.
+// isRepeated reports whether an event of a playground was seen before, and remembers it. Its time is the member's.
 func isRepeated(e client.Event, seen map[string]bool) bool {
 	if !isPlayground(e) {
 		return false

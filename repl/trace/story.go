@@ -3,6 +3,7 @@ package trace
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 const (
@@ -42,12 +44,15 @@ type Line struct {
 	// Fault: the line is about a fault of a playground.
 	Fault bool
 
-	election, attempt bool // who became leader; who became a candidate
+	elected uint64 // the term, if the line says who became leader
+	attempt bool   // it says who became a candidate
 	// lostIn is the term whose leader lost its majority, if the line says that.
 	lostIn uint64
-	// failure is the sentence about one of the writes that failed, and failed their number.
+	// failure is the sentence about one of the attempts to write that failed, and failed their number.
 	failure string
 	failed  uint64
+	// retried: clients repeat those attempts, and succeed once there is a leader.
+	retried bool
 }
 
 // Term is the time in which a member led.
@@ -83,10 +88,11 @@ func (s *Story) run(ctx context.Context) {
 			}
 			continue
 		}
+		names, voters := namesOf(members)
 		s.mu.Lock()
-		s.record.members, s.record.voters = members.Names(), len(members.Voters())
+		s.record.members, s.record.voters = slices.Clone(names), voters
 		s.mu.Unlock()
-		follow(ctx, s.client, members.Names(), true, storySince, func(e client.Event) bool {
+		follow(ctx, s.client, names, true, storySince, func(e client.Event) bool {
 			s.add(e)
 			return true
 		})
@@ -120,16 +126,33 @@ func (s *Story) add(e client.Event) {
 	}
 }
 
-// isExpected reports whether earlier events say enough: of a candidate that came too late, and of a contact that was lost or
-// regained because of what was done to a playground.
+// isExpected reports whether earlier events say enough: of a candidate that came too late or gave way to another, and
+// of what follows directly from what was done to a playground.
 func (s *Story) isExpected(e client.Event) bool {
 	switch e.Kind {
 	case kvv1.Event_KIND_ROLE:
+		if e.Role == client.RoleFollower && e.Cause != kvv1.Event_CAUSE_LEADER_FOUND {
+			return s.roleBefore(e) == client.RoleCandidate
+		}
 		return e.Role == client.RoleCandidate && e.Term <= s.elected
+	case kvv1.Event_KIND_STOPPED:
+		return e.Err == nil && slices.ContainsFunc(s.record.events, func(done client.Event) bool {
+			return takesDown(done) && done.Peer == e.Member && e.Time.Sub(done.Time).Abs() < lateNews
+		})
 	case kvv1.Event_KIND_PEER_LOST, kvv1.Event_KIND_PEER_REGAINED:
 		return slices.ContainsFunc(s.record.events, isPlayground)
 	}
 	return false
+}
+
+// roleBefore returns the role that a member had recorded before an event, "" for none.
+func (s *Story) roleBefore(e client.Event) client.Role {
+	for _, earlier := range slices.Backward(s.record.events) {
+		if earlier.Kind == kvv1.Event_KIND_ROLE && earlier.Member == e.Member && order(earlier, e) < 0 {
+			return earlier.Role
+		}
+	}
+	return ""
 }
 
 // addFailed adds writes that failed to the line about the same failure, if there is one since the last important line.
@@ -151,7 +174,7 @@ func (s *Story) addFailed(l Line, e client.Event) (added bool) {
 
 // insert adds a line.
 func (s *Story) insert(l Line) {
-	if l.election || l.attempt { // the last attempt is enough, and none if there is a leader
+	if l.elected != 0 || l.attempt { // the last attempt is enough, and none if there is a leader
 		s.lines = slices.DeleteFunc(s.lines, func(earlier Line) bool { return earlier.attempt && !earlier.Time.After(l.Time) })
 	}
 	at, _ := slices.BinarySearchFunc(s.lines, l, func(a, b Line) int { return cmp.Or(a.Time.Compare(b.Time), cmp.Compare(a.ID, b.ID)) })
@@ -159,7 +182,7 @@ func (s *Story) insert(l Line) {
 	if n := len(s.lines) - storyLines; n > 0 {
 		s.lines = slices.Clone(s.lines[n:])
 	}
-	if l.election {
+	if l.elected != 0 {
 		s.explainElection()
 	}
 }
@@ -167,13 +190,15 @@ func (s *Story) insert(l Line) {
 // explainElection says why the last leader was elected, as far as it is known by now.
 func (s *Story) explainElection() {
 	for i, l := range slices.Backward(s.lines) {
-		if l.election {
+		if l.elected != 0 {
 			r := s.record
 			later := slices.IndexFunc(r.events, func(e client.Event) bool { return e.Time.After(l.Time) })
 			if r.now = l.Time; later >= 0 {
 				r.events = r.events[:later]
 			}
-			s.lines[i].Text = strings.Join(whyElection(r).Summary, " ")
+			if x := whyElection(r); x.Term == l.elected { // the votes may have arrived when the term was over
+				s.lines[i].Text = strings.Join(x.Summary, " ")
+			}
 			return
 		}
 	}
@@ -184,9 +209,11 @@ func lineOf(e client.Event) (l Line, ok bool) {
 	l = Line{Time: e.Time, Text: sentence(e) + "."}
 	switch e.Kind {
 	case kvv1.Event_KIND_ROLE:
-		l.election, l.attempt = e.Role == client.RoleLeader, e.Role == client.RoleCandidate
-		l.Important = l.election
-		return l, e.Cause != kvv1.Event_CAUSE_ELECTION_LOST
+		if e.Role == client.RoleLeader {
+			l.elected, l.Important = e.Term, true
+		}
+		l.attempt = e.Role == client.RoleCandidate
+		return l, true
 	case kvv1.Event_KIND_QUORUM_LOST:
 		l.Important, l.lostIn = true, e.Term
 		return l, true
@@ -199,6 +226,7 @@ func lineOf(e client.Event) (l Line, ok bool) {
 	case kvv1.Event_KIND_WRITE_FAILED:
 		l.failed, e.Count = max(e.Count, 1), 1
 		l.failure = sentence(e)
+		l.retried = e.Err != nil && !errors.Is(e.Err, kverr.ErrQuota) && !errors.Is(e.Err, kverr.ErrOverloaded)
 		return l, true
 	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_PEER_LOST,
 		kvv1.Event_KIND_PEER_REGAINED, kvv1.Event_KIND_SNAPSHOT_TAKEN, kvv1.Event_KIND_SNAPSHOT_INSTALLED, kvv1.Event_KIND_MEMBER_JOINED,
@@ -209,11 +237,15 @@ func lineOf(e client.Event) (l Line, ok bool) {
 	return l, false // votes, and which leader a member follows
 }
 
-// Lines returns the newest lines, the oldest first.
+// Lines returns the newest lines, the oldest first. Attempts to write that failed for want of a leader are among them
+// only until there is one.
 func (s *Story) Lines() []Line {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	lines := slices.Clone(s.lines)
+	led := s.terms()
+	lines := slices.DeleteFunc(slices.Clone(s.lines), func(l Line) bool {
+		return l.retried && slices.ContainsFunc(led, func(t Term) bool { return t.To.IsZero() || t.To.After(l.Time) })
+	})
 	for i, l := range lines {
 		if l.lostIn != 0 && l.lostIn < s.elected { // a leader may notice that only after it was replaced
 			lines[i].Important = false
@@ -226,10 +258,15 @@ func (s *Story) Lines() []Line {
 func (s *Story) Leaders() []Term {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return slices.Clone(s.terms())
+}
+
+// terms returns the result of Leaders, which must not be changed. s.mu is held.
+func (s *Story) terms() []Term {
 	if s.leaders == nil {
 		for _, led := range historyOf(s.record).leaders() {
 			s.leaders = append(s.leaders, Term{led.Member, led.Term, led.From, led.To})
 		}
 	}
-	return slices.Clone(s.leaders)
+	return s.leaders
 }

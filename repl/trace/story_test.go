@@ -48,7 +48,7 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestStorySumsFailedWrites: rejections take one line until something important happens.
+// TestStorySumsFailedWrites: failed attempts take one line until something important happens.
 func TestStorySumsFailedWrites(t *testing.T) {
 	t.Parallel()
 	s := new(Story)
@@ -63,7 +63,8 @@ func TestStorySumsFailedWrites(t *testing.T) {
 	for _, l := range s.Lines() {
 		got = append(got, l.Text)
 	}
-	if want := []string{"n1 rejected 20 writes: no quorum.", "n1 lost contact with a majority.", "n1 rejected 98 writes: no quorum."}; !slices.Equal(got, want) {
+	want := []string{"n1 turned away 20 attempts to write: no quorum.", "n1 lost contact with a majority.", "n1 turned away 98 attempts to write: no quorum."}
+	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -29,9 +29,7 @@ var showTimeline = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			if len(r.silent) > 0 {
-				env.Note("%s", missing(r.silent))
-			}
+			r.note(env)
 			return timelineOf(r, cmp.Or(*since, usualTimeline)), nil
 		}
 	},
@@ -50,7 +48,7 @@ type timeline struct {
 	WithoutQuorum []span      `json:"without_quorum" csv:"5"` // the same as Gaps
 	Faults        []faultSpan `json:"faults" csv:"6"`
 	Votes         []event     `json:"votes" csv:"7"`   // that were granted, without pre-votes
-	Refused       []event     `json:"refused" csv:"8"` // writes that failed
+	Refused       []event     `json:"refused" csv:"8"` // attempts to write that failed
 	Done          []event     `json:"done" csv:"9"`    // what was done to the nodes of a playground
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -127,7 +128,8 @@ func (h *history) lastLeaders() (previous, now span) {
 
 // whyElection explains how the present leader was elected, or why there is none.
 func whyElection(r record) explanation {
-	previous, now := historyOf(r).lastLeaders()
+	h := historyOf(r)
+	previous, now := h.lastLeaders()
 	x := explanationOf("election", r)
 	x.at = latest(now.From, previous.To)
 	x.succession = &succession{Leader: now.Member, Term: now.Term, Elected: now.From, LeaderBefore: previous.Member, TermBefore: previous.Term}
@@ -135,37 +137,57 @@ func whyElection(r record) explanation {
 		x.LeaderlessSince = previous.To
 		now.From = r.now
 	}
-	ended := howItEnded(r, previous, now.From)
+	ended := howItEnded(r, previous, now)
 	switch {
 	case now.Term == 0 && previous.Term == 0:
 		x.say("No election is recorded.")
+	case now.Term == 0 && h.mayHide(r):
+		x.say("The members that answered have known no leader for %s, but the others may have one.", print.Duration(r.now.Sub(previous.To)))
 	case now.Term == 0:
 		x.say("There has been no leader for %s: %s, the leader of term %d, %s.", print.Duration(r.now.Sub(previous.To)), previous.Member, previous.Term, ended)
-		x.sayCandidates(r, previous.To)
+		x.sayCandidates(r, h)
 	case previous.Term == 0:
 		x.say("%s became leader in term %d. No earlier leader is recorded.", now.Member, now.Term)
+	case !h.consecutive(previous, now):
+		x.say("%s became leader in term %d. The last leader that is recorded before it is %s, in term %d.", now.Member, now.Term, previous.Member, previous.Term)
 	case previous.Member == now.Member:
 		x.say("%s became leader again in term %d. As leader of term %d, it %s.", now.Member, now.Term, previous.Term, ended)
 	default:
 		x.say("%s became leader in term %d because %s, the leader of term %d, %s.", now.Member, now.Term, previous.Member, previous.Term, ended)
 	}
-	if gap := now.From.Sub(previous.To); now.Term != 0 && previous.Term != 0 && gap > 0 {
+	if gap := now.From.Sub(previous.To); now.Term != 0 && previous.Term != 0 && gap > 0 && h.consecutive(previous, now) {
 		x.say("There was no leader for %s.", print.Duration(gap))
 	}
 	x.Events = electionEvents(r, previous, now)
 	return x
 }
 
-// sayCandidates says why no candidate has won since the last leader was lost.
-func (x *explanation) sayCandidates(r record, lost time.Time) {
-	silent := make(map[string][]string) // by candidate, the members that did not answer it
+// mayHide reports whether the members that did not answer may run, and are enough to have a leader.
+func (h *history) mayHide(r record) bool {
+	running := slices.DeleteFunc(slices.Clone(r.silent), func(member string) bool {
+		_, isPaused := h.paused[member]
+		return isPaused || h.now(member).State == down
+	})
+	return len(running) > r.voters/2
+}
+
+// sayCandidates says why no candidate has won.
+func (x *explanation) sayCandidates(r record, h *history) {
+	silent := make(map[string]map[string]bool) // by candidate, the members that did not answer its last request
+	for _, member := range r.members {
+		if h.now(member).State == candidate {
+			silent[member] = make(map[string]bool)
+		}
+	}
 	for _, e := range r.events {
-		switch {
-		case e.Time.Before(lost):
-		case e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleCandidate:
-			silent[e.Member] = nil
-		case e.Kind == kvv1.Event_KIND_VOTE_UNANSWERED && !slices.Contains(silent[e.Member], e.Peer):
-			silent[e.Member] = append(silent[e.Member], e.Peer)
+		switch peers := silent[e.Member]; {
+		case peers == nil:
+		case e.Kind == kvv1.Event_KIND_ROLE:
+			clear(peers)
+		case e.Kind == kvv1.Event_KIND_VOTE_UNANSWERED:
+			peers[e.Peer] = true
+		case e.Kind == kvv1.Event_KIND_VOTE_RECEIVED, e.Kind == kvv1.Event_KIND_VOTE_DENIED:
+			delete(peers, e.Peer)
 		}
 	}
 	needed, reached := r.voters/2+1, 0
@@ -182,35 +204,65 @@ func (x *explanation) sayCandidates(r record, lost time.Time) {
 	}
 }
 
-// howItEnded says how a member stopped being the leader, as the end of a sentence about it.
-func howItEnded(r record, leader span, until time.Time) string {
-	text := "stopped leading"
+// howItEnded says how a member stopped being the leader, as the end of a sentence about it. If there is no next
+// leader, next.From is now.
+func howItEnded(r record, leader, next span) string {
+	candidacies := make(map[string]client.Event) // the last one of each member
+	var challenge client.Event                   // the candidacy that has ended the leader's term
 	for _, e := range r.events {
-		if e.Time.Before(leader.From) || e.Time.After(until) {
+		if e.Time.Before(leader.From) || e.Time.After(next.From) {
 			continue
 		}
-		ended := e.Time.Equal(leader.To)
+		if text := ending(e, leader.Member); text != "" && e.Time.Equal(leader.To) {
+			return text
+		}
 		switch {
-		case ended && e.Kind == kvv1.Event_KIND_ACTION && e.Peer == leader.Member:
-			return verbPhrase(e)
-		case ended && e.Kind == kvv1.Event_KIND_FAULT_BEGAN && e.Fault != nil && e.Fault.Node == leader.Member:
-			return "was paused"
-		case ended && e.Member == leader.Member && e.Kind == kvv1.Event_KIND_STOPPED:
-			return predicate(e)
-		case ended && e.Member == leader.Member && (e.Kind == kvv1.Event_KIND_QUORUM_LOST || e.Cause == kvv1.Event_CAUSE_QUORUM_TIMEOUT):
-			return "lost contact with a majority"
-		case ended && e.Member == leader.Member && e.Cause == kvv1.Event_CAUSE_DISK_FAILED:
-			return "had a disk failure"
-		case e.Peer != leader.Member || e.Role != client.RoleCandidate:
-		case e.Cause == kvv1.Event_CAUSE_TRANSFER:
-			return "transferred leadership"
-		case e.Cause == kvv1.Event_CAUSE_LEADER_EXITED:
-			text = "was no longer running"
-		case e.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT:
-			text = "stopped responding"
+		case e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleCandidate:
+			candidacies[e.Member] = e
+		case challenge.Peer != leader.Member && e.Term > leader.Term && beginsTerm(e):
+			challenge = candidacies[e.Member]
 		}
 	}
-	return text
+	for _, member := range r.members { // none has got beyond pre-votes
+		if next.Term == 0 && challenge.Peer != leader.Member {
+			challenge = candidacies[member]
+		}
+	}
+	switch {
+	case challenge.Peer != leader.Member:
+	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER && challenge.Member == next.Member:
+		return "transferred leadership"
+	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER:
+		return "asked " + challenge.Member + " to take over"
+	case challenge.Cause == kvv1.Event_CAUSE_LEADER_EXITED:
+		return "no longer accepted connections"
+	case challenge.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT:
+		return "no longer reached " + challenge.Member
+	}
+	return "stopped leading"
+}
+
+// beginsTerm reports whether an event shows that a candidate has raised its term, which a pre-vote does not.
+func beginsTerm(e client.Event) bool {
+	return e.Kind == kvv1.Event_KIND_VOTE_REQUESTED && !e.PreVote || e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleLeader
+}
+
+// ending says how an event ends a member's leadership, "" if it does not tell.
+func ending(e client.Event, leader string) string {
+	switch {
+	case takesDown(e) && e.Peer == leader:
+		return verbPhrase(e)
+	case e.Kind == kvv1.Event_KIND_FAULT_BEGAN && e.Fault != nil && e.Fault.Kind == fault.Pause && e.Fault.Node == leader:
+		return "was paused"
+	case e.Member != leader:
+	case e.Kind == kvv1.Event_KIND_STOPPED:
+		return predicate(e)
+	case e.Kind == kvv1.Event_KIND_QUORUM_LOST, e.Cause == kvv1.Event_CAUSE_QUORUM_TIMEOUT:
+		return "lost contact with a majority"
+	case e.Cause == kvv1.Event_CAUSE_DISK_FAILED:
+		return "had a disk failure"
+	}
+	return ""
 }
 
 // electionEvents returns the events that explain how a leader followed another. If there is no next leader,
@@ -220,7 +272,7 @@ func electionEvents(r record, previous, next span) []event {
 	if previous.Term == 0 {
 		lost = next.From
 	}
-	events := selectEvents(r, latest(lost.Add(-contextBefore), previous.From), next.From, func(e client.Event) bool {
+	wanted := func(e client.Event) bool {
 		switch e.Kind {
 		case kvv1.Event_KIND_ROLE:
 			return e.Role == client.RoleCandidate && e.Term > previous.Term || e.Role == client.RoleLeader && e.Term == next.Term ||
@@ -235,9 +287,26 @@ func electionEvents(r record, previous, next span) []event {
 			return e.Member == previous.Member
 		}
 		return false
-	})
+	}
+	events := selectEvents(r, latest(lost.Add(-contextBefore), previous.From), next.From, wanted)
+	for _, e := range r.events { // a majority has won before the others answer
+		if e.Time.After(next.From) && e.Term == next.Term && isAnswerTo(e, next.Member) && wanted(e) {
+			events = append(events, eventOf(e))
+		}
+	}
 	markUndone(events, r, lost)
 	return events
+}
+
+// isAnswerTo reports whether an event tells what became of a candidate's request for a vote that it did not get.
+func isAnswerTo(e client.Event, candidate string) bool {
+	switch e.Kind {
+	case kvv1.Event_KIND_VOTE_REFUSED:
+		return !e.PreVote && e.Peer == candidate
+	case kvv1.Event_KIND_VOTE_DENIED, kvv1.Event_KIND_VOTE_UNANSWERED:
+		return !e.PreVote && e.Member == candidate
+	}
+	return false
 }
 
 // markUndone marks what was done to nodes that had been started again by the time of a failure. A node that is

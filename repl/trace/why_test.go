@@ -43,3 +43,48 @@ func TestWhyOneMemberLacksLeader(t *testing.T) {
 		t.Errorf("why says\n%s", text)
 	}
 }
+
+// TestWhySaysOnlyWhatIsKnown: each record invites a conclusion that does not follow from it.
+func TestWhySaysOnlyWhatIsKnown(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ silent, lines, want string }{
+		"the only member that answers has missed an election": {"n1 n2", `
+			1  n3 leader Peer=n1 Term=2
+			5  - action Action=kill Peer=n1
+			20 n3 leader Peer=n2 Term=4`,
+			"n2 became leader in term 4. The last leader that is recorded before it is n1, in term 2."},
+		"a majority may run": {"n1 n2", `
+			1 n3 leader Peer=n1 Term=2
+			9 n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s`,
+			"The members that answered have known no leader for 52.0 s, but the others may have one."},
+		"a candidate was cut off long before": {"n1", `
+			1  n2 leader Peer=n1 Term=2
+			1  n3 leader Peer=n1 Term=2
+			5  n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s
+			30 n2 role Role=candidate Term=3 Peer=n1 Cause=leader-exited
+			31 n2 role Role=leader Term=3`,
+			"n2 became leader in term 3 because n1, the leader of term 2, no longer accepted connections. There was no leader for 1.00 s."},
+		"a voter answers again": {"", `
+			1 n1 role Role=leader Term=2
+			2 n1 role Role=follower Term=2 Cause=quorum-timeout
+			3 n1 role Role=candidate Term=3
+			3 n1 vote-unanswered Term=3 PreVote Peer=n2
+			3 n1 vote-unanswered Term=3 PreVote Peer=n3
+			9 n1 vote-denied Term=3 PreVote Peer=n3`,
+			"There has been no leader for 58.0 s: n1, the leader of term 2, lost contact with a majority. An election is under way."},
+	} {
+		if got := strings.Join(whyElection(recordOf(t, "n1 n2 n3", c.silent, c.lines)).Summary, " "); got != c.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", name, got, c.want)
+		}
+	}
+}
+
+// TestWhyHasLateVotes: an answer belongs to an election also if it comes after the majority.
+func TestWhyHasLateVotes(t *testing.T) {
+	t.Parallel()
+	text := whyElection(recordOf(t, "n1 n2 n3", "", transferred+`
+	5.04 n1 vote-refused Term=3 Peer=n2 Cause=log-behind Index=9 OtherIndex=10`)).Plain()
+	if !strings.HasSuffix(text, "n1 rejected the vote request of n2: the log of n2 ended at index 9, its own at index 10") {
+		t.Errorf("why says\n%s", text)
+	}
+}

@@ -16,6 +16,10 @@ import (
 var aboutCluster = []*kverr.Error{kverr.ErrNoLeader, kverr.ErrNotLeader, kverr.ErrNoQuorum, kverr.ErrTransferring, kverr.ErrStopping, kverr.ErrOverloaded,
 	kverr.ErrUnreachable, kverr.ErrTimeout, kverr.ErrCanceled, kverr.ErrLostLeadership, kverr.ErrLostConnection, kverr.ErrShutdown}
 
+// notTheRequest are further errors that the request has not caused. Events do not explain them.
+var notTheRequest = []*kverr.Error{kverr.ErrQuota, kverr.ErrTooManyLeases, kverr.ErrInternal, kverr.ErrNotKV, kverr.ErrWaiting, kverr.ErrRemoved,
+	kverr.ErrClusterMismatch, kverr.ErrWrongReceiver, kverr.ErrUntrusted, kverr.ErrVersion, kverr.ErrSessionUnknown}
+
 // failedWrite is a part of the explanation of a write.
 type failedWrite struct {
 	Command string         `json:"command" csv:"2"`
@@ -25,14 +29,14 @@ type failedWrite struct {
 	Outcome string         `json:"outcome" csv:"6" print:"null"`
 }
 
-// whyWrite explains why a write failed. Its times are by the clock of this process, those of the
-// record by the members'.
+// whyWrite explains why a write failed.
 func whyWrite(r record, w *command.FailedWrite) explanation {
 	x := explanationOf("write", r)
 	failure := print.Describe(&command.WriteError{Err: w.Err})
 	x.failedWrite = &failedWrite{w.Line, w.Began, print.Duration(w.Ended.Sub(w.Began)), failure.Error, failure.Outcome}
 	reason := print.Describe(w.Err).Error
-	known := slices.IndexFunc(aboutCluster, func(e *kverr.Error) bool { return errors.Is(w.Err, e) })
+	isFailure := func(e *kverr.Error) bool { return errors.Is(w.Err, e) }
+	known := slices.IndexFunc(aboutCluster, isFailure)
 	h := historyOf(r)
 	// If the cluster had a leader all the time, only the member that was asked lacked one, and the error names it.
 	oneMember := (errors.Is(w.Err, kverr.ErrNoLeader) || errors.Is(w.Err, kverr.ErrNoQuorum)) && slices.ContainsFunc(h.leaders(), func(s span) bool {
@@ -46,12 +50,14 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 	case client.OutcomeOf(w.Err) == client.NotDone:
 		x.say("Nothing was changed.")
 	case slices.ContainsFunc(r.events, func(e client.Event) bool { return e.Kind == kvv1.Event_KIND_OVERWRITTEN && e.Time.After(w.Began) }):
-		x.say("Uncommitted entries were overwritten since. If the write was among them, it is lost; read the key to find out.")
+		x.say("Uncommitted entries were overwritten since, and the write may have been among them; read the key to find out.")
 	default:
 		x.say("The write may or may not have happened; read the key to find out.")
 	}
 	if known < 0 {
-		x.say("The reason is the request, not the state of the cluster.")
+		if !slices.ContainsFunc(notTheRequest, isFailure) && client.OutcomeOf(w.Err) == client.NotDone {
+			x.say("The reason is the request, not the state of the cluster.")
+		}
 		return x
 	}
 	if len(r.events) == 0 {
@@ -70,7 +76,7 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 		case kvv1.Event_KIND_ROLE:
 			return !e.Time.After(end) && (e.Role != client.RoleFollower || e.Cause == kvv1.Event_CAUSE_QUORUM_TIMEOUT || e.Cause == kvv1.Event_CAUSE_DISK_FAILED)
 		case kvv1.Event_KIND_WRITE_FAILED:
-			return !e.Time.After(end)
+			return !e.Time.Before(w.Began) && !e.Time.After(end) // earlier ones are attempts of other writes
 		case kvv1.Event_KIND_OVERWRITTEN:
 			return e.Time.After(w.Began) && client.OutcomeOf(w.Err) == client.Unknown
 		}

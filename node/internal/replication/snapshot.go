@@ -77,7 +77,9 @@ func (r *Replicator) HandleSnapshot(ctx context.Context, h *kvv1.SnapshotHeader,
 		return out, nil
 	}
 	resp, err := deliver[raft.InstallSnapshotResponse](ctx, r, req, data, nil)
-	r.cfg.Observer.SnapshotMoved(SnapshotMove{Peer: raft.ServerID(req.ID), Index: req.LastLogIndex, Term: req.LastLogTerm, Bytes: req.Size, Err: err})
+	if err != nil || resp.Success { // Raft ignores the snapshot of a leader that was replaced
+		r.cfg.Observer.SnapshotMoved(SnapshotMove{Peer: raft.ServerID(req.ID), Index: req.LastLogIndex, Term: req.LastLogTerm, Bytes: req.Size, Err: err})
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -126,9 +126,11 @@ const (
 	Event_KIND_MEMBER_REMOVED  Event_Kind = 20
 	// The leader was asked to transfer leadership to peer, or to any member.
 	Event_KIND_TRANSFER_REQUESTED Event_Kind = 21
-	// Count writes failed here, or have an unknown outcome: failure.
+	// Count attempts to write failed here, or have an unknown outcome: failure. Clients retry most
+	// of them, so this does not tell the outcome of a write.
 	Event_KIND_WRITE_FAILED Event_Kind = 22
 	// Count entries from index on, of log_term, were replaced by those of the leader, peer.
+	// If the last one is of a later term, that is other_term.
 	Event_KIND_OVERWRITTEN Event_Kind = 23
 	// Action was done to peer, a node of a playground.
 	Event_KIND_ACTION Event_Kind = 24
@@ -240,15 +242,15 @@ const (
 	Event_CAUSE_NO_NEW_LEADER Event_Cause = 4
 	// It received nothing from the leader, peer, for duration.
 	Event_CAUSE_ELECTION_TIMEOUT Event_Cause = 5
-	// Nothing listens at the address of the leader, peer, any more.
+	// The address of the leader, peer, refuses connections.
 	Event_CAUSE_LEADER_EXITED Event_Cause = 6
-	// The leader, peer, transfers leadership to it.
+	// The leader, peer, asked it to take over.
 	Event_CAUSE_TRANSFER Event_Cause = 7
 	// It is the only voter. Also of a leader.
 	Event_CAUSE_ONLY_VOTER Event_Cause = 8
 	// ROLE, a leader: votes, of as many voters.
 	Event_CAUSE_ELECTED Event_Cause = 9
-	// ROLE, a follower: another member won the election.
+	// ROLE, a follower: it had requested votes in term, and heard from another leader of that term.
 	Event_CAUSE_ELECTION_LOST Event_Cause = 10
 	// ROLE, VOTE_DENIED, VOTE_REFUSED: one of the two is in the higher term other_term.
 	Event_CAUSE_HIGHER_TERM Event_Cause = 11
@@ -271,13 +273,15 @@ const (
 	// The log of peer ends at index in log_term, before that of the member, which ends
 	// at other_index in other_term.
 	Event_CAUSE_LOG_BEHIND Event_Cause = 20
-	// The vote could not be stored.
+	// The vote could not be stored. Since 0.4.0 a refusal with an unknown reason has no cause.
 	Event_CAUSE_VOTE_NOT_STORED Event_Cause = 21
 	// MEMBER_REMOVED: it was requested, or an earlier leader had begun it.
 	Event_CAUSE_REQUESTED     Event_Cause = 22
 	Event_CAUSE_BEGUN_EARLIER Event_Cause = 23
 	// ROLE: the disk of the leader has failed or hangs: failure.
 	Event_CAUSE_DISK_FAILED Event_Cause = 24
+	// ROLE, a follower: it had only requested pre-votes, and heard from the leader of its own term.
+	Event_CAUSE_LEADER_FOUND Event_Cause = 25
 )
 
 // Enum value maps for Event_Cause.
@@ -308,6 +312,7 @@ var (
 		22: "CAUSE_REQUESTED",
 		23: "CAUSE_BEGUN_EARLIER",
 		24: "CAUSE_DISK_FAILED",
+		25: "CAUSE_LEADER_FOUND",
 	}
 	Event_Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED":      0,
@@ -335,6 +340,7 @@ var (
 		"CAUSE_REQUESTED":        22,
 		"CAUSE_BEGUN_EARLIER":    23,
 		"CAUSE_DISK_FAILED":      24,
+		"CAUSE_LEADER_FOUND":     25,
 	}
 )
 
@@ -502,7 +508,9 @@ type Event struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Counts up from 1 within a recording.
 	Sequence uint64 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// The member's clock, in nanoseconds since 1970.
+	// When it happened, by the member's clock, in nanoseconds since 1970. An unanswered request has the
+	// time at which it was sent, and an event with a count that of the last one. So an event may be older
+	// than the one before it.
 	WallNs int64 `protobuf:"varint,2,opt,name=wall_ns,json=wallNs,proto3" json:"wall_ns,omitempty"`
 	// Nanoseconds since the recording began, by a clock that never jumps.
 	MonotonicNs int64 `protobuf:"varint,3,opt,name=monotonic_ns,json=monotonicNs,proto3" json:"monotonic_ns,omitempty"`
@@ -1083,7 +1091,7 @@ var File_kv_v1_event_proto protoreflect.FileDescriptor
 
 const file_kv_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xca\x0f\n" +
+	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xe2\x0f\n" +
 	"\x05Event\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x17\n" +
 	"\awall_ns\x18\x02 \x01(\x03R\x06wallNs\x12!\n" +
@@ -1140,7 +1148,7 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x10KIND_OVERWRITTEN\x10\x17\x12\x0f\n" +
 	"\vKIND_ACTION\x10\x18\x12\x14\n" +
 	"\x10KIND_FAULT_BEGAN\x10\x19\x12\x14\n" +
-	"\x10KIND_FAULT_ENDED\x10\x1a\"\xc5\x04\n" +
+	"\x10KIND_FAULT_ENDED\x10\x1a\"\xdd\x04\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCAUSE_SHUT_DOWN\x10\x01\x12\x10\n" +
@@ -1167,7 +1175,8 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x15CAUSE_VOTE_NOT_STORED\x10\x15\x12\x13\n" +
 	"\x0fCAUSE_REQUESTED\x10\x16\x12\x17\n" +
 	"\x13CAUSE_BEGUN_EARLIER\x10\x17\x12\x15\n" +
-	"\x11CAUSE_DISK_FAILED\x10\x18\"e\n" +
+	"\x11CAUSE_DISK_FAILED\x10\x18\x12\x16\n" +
+	"\x12CAUSE_LEADER_FOUND\x10\x19\"e\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vACTION_STOP\x10\x01\x12\x0f\n" +

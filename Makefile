@@ -54,10 +54,11 @@ SEED ?= $(shell date +%s)
 explore:
 	$(GO) test -timeout 0 ./node/internal/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
-# Checks that chaos finds the bugs of node/planted, and none in a build without them. CHAOS_SEEDS=200
-# for many seeds; .ci/chaos has the other settings.
+# Checks that chaos finds the bugs of node/planted, and none in a build without them, and that events and why tell
+# the truth about it. CHAOS_SEEDS=200 for many seeds; .ci/chaos has the other settings.
 chaos:
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
+	$(GO) test -timeout 0 ./node/internal/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
 	GO="$(GO)" bash .ci/chaos
 
 bench:

@@ -8,7 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc"
+
+	"kv/client"
 	"kv/node"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -32,6 +36,7 @@ const (
 	noWrite         violation = "a majority runs, but no write commits"
 	unsettled       violation = "the members do not settle"
 	incomplete      violation = "the procedure cannot be completed"
+	falseStory      violation = "events, why or timeline tell what has not happened"
 )
 
 // patience is how long a cluster has for a write, or to settle, once the faults have ended: 30 election timeouts.
@@ -233,6 +238,28 @@ func (r *run) checkEnd() bool {
 		}
 	}
 	return true
+}
+
+// checkStory checks the events of all nodes and, if the cluster has settled, what the shell makes of them.
+func (r *run) checkStory() {
+	lies := r.witness.checkEvents()
+	r.setDNS(dns{})
+	if leader := r.node(r.leader()); leader != nil && r.difference() == "" {
+		network := struct {
+			grpc.EmptyDialOption
+			dial.Network
+		}{Network: operatorLink{r.network.Host(operatorIP), r}}
+		options := []client.Option{client.WithDialOptions(network, skewClocks())}
+		if file := leader.CredentialsFile(); file != "" {
+			options = append(options, client.WithCredentials(file))
+		}
+		c := must(client.Dial([]string{leader.KVAddress()}, options...))
+		defer c.Close()
+		s := newShell(c, r.witness)
+		defer s.Close()
+		lies = slices.Concat(lies, s.checkAll(r.ctx), s.checkLeader(r.ctx, leader))
+	}
+	r.expect(len(lies) == 0, falseStory, "%s", strings.Join(lies, "\n"))
 }
 
 // describe returns the state of all nodes that run.

@@ -16,6 +16,7 @@ import (
 
 	"kv/node"
 	"kv/node/auth"
+	"kv/node/diag"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
 	"kv/node/storage"
@@ -27,6 +28,7 @@ import (
 type machine struct {
 	name, dir string
 	disk      *faultdisk.Disk
+	events    *diag.Events
 	syncTime  time.Duration // of a healthy disk
 	ip        netip.Addr
 	token     string
@@ -66,6 +68,7 @@ func (r *run) newMachine(name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := &machine{name: name, dir: filepath.Join(dir, "data"), disk: faultdisk.New(filepath.Join(dir, "trash")), maxVersion: r.maxVersion}
+	m.events = diag.NewEvents(name)
 	m.syncTime = time.Millisecond + time.Duration(r.random.Int64N(int64(3*time.Millisecond)))
 	m.disk.Slow(m.syncTime)
 	if old := r.machines[name]; old != nil {
@@ -197,7 +200,9 @@ func (r *run) config(m *machine, p *process) node.Config {
 		DialOptions:  r.tap(m.name),
 		DiskHook:     r.tapDisk(m.name, p.power.Hook),
 		DiskClock:    p.Uptime,
+		Events:       m.events,
 	}
+	r.witness.watch(&cfg)
 	if *showLogs {
 		cfg.Logger = slog.New(slog.NewTextHandler(&r.story, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", m.name)
 	}

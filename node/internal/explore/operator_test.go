@@ -102,7 +102,10 @@ func (r *run) put(name string) bool {
 	key := fmt.Sprint("k", r.puts)
 	r.mu.Unlock()
 	n, resp := r.node(name), new(kvv1.PutResponse)
-	if r.invoke(name, 2*time.Second, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, resp) != nil {
+	began := time.Now()
+	err := r.invoke(name, 2*time.Second, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, resp)
+	r.witness.wrote(key, began, err == nil)
+	if err != nil {
 		return false
 	}
 	cluster := resp.GetHeader().GetClusterId()

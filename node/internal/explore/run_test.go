@@ -27,6 +27,7 @@ type run struct {
 	dir     string
 	network *memnet.Network
 	story   story
+	witness *witness
 	tasks   sync.WaitGroup
 
 	degraded   string   // the machine in the scenario's condition, "" for none
@@ -66,6 +67,7 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 		r := newRun(ctx, s, dir)
 		script(r)
 		r.at(func(string) bool { return false }, nil)
+		r.checkStory()
 		story := r.story.String()
 		r.lose(r.names()...)
 		cancel()
@@ -83,6 +85,7 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 func newRun(ctx context.Context, s scenario, dir string) *run {
 	r := &run{
 		scenario: s, ctx: ctx, dir: dir, network: memnet.New(), story: story{began: time.Now()},
+		witness:    newWitness(),
 		random:     rand.New(rand.NewPCG(s.seed, 0)),
 		machines:   make(map[string]*machine),
 		lastIP:     netip.MustParseAddr("127.0.0.0"),

@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/node/playground/faultnet"
 	"kv/node/testsched"
+	"kv/proto/fault"
 )
 
 // These tests are about the fields of figure 2 in the Raft paper, in messages and in the status of a node.
@@ -33,7 +34,9 @@ func shows(t *testing.T, m faultnet.Message, format string, args ...any) {
 
 func statusOf(t *testing.T, c *Cluster, name string) client.Status {
 	t.Helper()
-	s, err := dial(t, c, name).Status(testContext(t), kvAddress(c, name))
+	cl := dial(t, c, name)
+	defer cl.Close()
+	s, err := cl.Status(testContext(t), kvAddress(c, name))
 	must(t, err)
 	return s
 }
@@ -213,5 +216,54 @@ func TestPaperRepair(t *testing.T) {
 		hasIndexes(t, c, b, old, last+1, 0)
 		repair := h.call(b, old, "append")
 		hasIndexes(t, c, b, old, repair.Index+1, repair.Index)
+	})
+}
+
+func TestPaperSnapshot(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, leader, _, term, _ := quiet(t, 1)
+		taken, err := dial(t, c).Snapshot(testContext(t), leader, 1)
+		must(t, err)
+		h := hold(t, c)
+		added := add(t, c)
+		header := h.until(leader, "n2", "snapshot")
+		shows(t, header, "InstallSnapshot term=%d lastIncludedIndex=%d lastIncludedTerm=%[1]d", term, taken.Index)
+		h.deliver(header)
+		chunk := h.await(leader, "n2", "snapshot", false)
+		shows(t, chunk, "InstallSnapshot offset=0 bytes=%d", taken.Size)
+		h.deliver(chunk)
+		installed := h.await("n2", leader, "snapshot", true)
+		shows(t, installed, "InstallSnapshot term=%d success=true", term)
+		h.expect("snapshot installed", installed)
+		hasIndexes(t, c, leader, "n2", 1, 0)
+		h.deliver(installed)
+		hasIndexes(t, c, leader, "n2", taken.Index+1, taken.Index)
+		h.release()
+		<-added
+	})
+}
+
+// A node tells its state while it is cut off, and while its disk is busy with a new term.
+func TestPaperStatusNeedsNothing(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, _, rest, term, _ := quiet(t, 3)
+		a, b := rest[0], rest[1]
+		h := hold(t, c)
+		h.expireElectionTimer(a)
+		h.expireElectionTimer(b)
+		h.call(a, b, "pre-vote")
+		must(t, c.Break(fault.Fault{Kind: fault.SlowDisk, Node: b, Delay: 2 * time.Second}))
+		h.deliver(h.await(a, b, "vote", false))
+		isolate(t, c, b)
+		began := time.Now()
+		if s := statusOf(t, c, b); s.Term != term || s.Raft.VotedFor == a || time.Since(began) > time.Second {
+			t.Errorf("before its vote is on disk: term %d, %+v, after %s", s.Term, s.Raft, time.Since(began))
+		}
+		h.await(b, a, "vote", true)
+		if s := statusOf(t, c, b); s.Term != term+1 || s.Raft.VotedFor != a {
+			t.Errorf("after its vote: term %d, %+v", s.Term, s.Raft)
+		}
 	})
 }

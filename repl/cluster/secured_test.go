@@ -17,6 +17,7 @@ import (
 	"kv/node"
 	"kv/node/storage"
 	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -236,6 +237,21 @@ func TestRenewalThatIsNotSaved(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		if got := output(t, alice, "health"); strings.Contains(got, "cannot renew") {
 			t.Errorf("member.pem was not saved later:\n%s", got)
+		}
+	})
+}
+
+// Any user sees the state of Raft. The log has the values of all keys, and so is for admins.
+func TestRaftStateNeedsNoGrant(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := startSecured(t, 1, nil)
+		user := c.session(check(c.login("bob", client.Grants{Read: []string{"app/"}})))
+		if got := output(t, user, "status n1 -o json"); !strings.Contains(got, `"voted_for":"n1"`) {
+			t.Error(got)
+		}
+		if l, err := user.Env.Client.Log(t.Context(), "n1", &kvv1.LogEntriesRequest{Details: true}); !errors.Is(err, client.ErrPermissionDenied) {
+			t.Errorf("the log: %v, %v", l, err)
 		}
 	})
 }

@@ -139,7 +139,7 @@ func (g *logGrid) row(m *memberLog) string {
 		case term == 0:
 			text = print.Dim(fmt.Sprintf("%*s", g.cell-1, g.explain("·", "a missing entry")))
 		case g.conflicts(m, index, term):
-			text, mark = bad(text), bad(g.explain("!", "an entry that conflicts with the log of "+g.leader.Member+" and will be overwritten"))
+			text, mark = bad(text), bad(g.explain("!", "an entry that conflicts with the log of "+g.leader.Member))
 		default:
 			text = colorTerm(term, text)
 		}

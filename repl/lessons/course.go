@@ -13,6 +13,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
+	"kv/repl/internal/advised"
 	"kv/repl/internal/marks"
 	"kv/repl/print"
 )
@@ -66,14 +67,8 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson) error {
 		return err
 	}
 	c.end()
-	if err := repair(ctx, env); err != nil {
+	if err := l.setUp(ctx, env); err != nil {
 		return err
-	}
-	env.History.Reset() // `check` is about this lesson
-	for _, st := range l.prepare {
-		if _, err := env.Ask(ctx, st.Text); err != nil {
-			return fmt.Errorf("prepare the lesson: %s: %w", st.Text, err)
-		}
 	}
 	l, values, err := l.resolve(env.Value)
 	if err != nil {
@@ -258,7 +253,7 @@ func (c *course) skip(ctx context.Context, env *command.Env) error {
 			if !slices.Contains(s.checks, st.Text) {
 				hint{text: st.Text}.run(ctx, env) // the expectations judge how it ended
 			} else if _, err := env.Ask(ctx, st.Text); err != nil {
-				return err
+				return advised.Error(err, "If the playground is past this step, start the lesson again.")
 			}
 		}
 	}

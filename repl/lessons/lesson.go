@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -35,6 +36,9 @@ type step struct {
 	// the step is done when the commands of the hint have been typed.
 	hint   []hint
 	checks []string
+
+	// recorded: the lesson uses `check`, which does not know the answers to @MEMBER and -all.
+	recorded bool
 
 	prediction *prediction // nil unless the task is a question
 }
@@ -84,6 +88,12 @@ func parse(file, text string) (*lesson, error) {
 		if err := l.steps[i].sort(); err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", file, l.steps[i].line, err)
 		}
+	}
+	recorded := slices.ContainsFunc(l.steps, func(s step) bool {
+		return slices.ContainsFunc(s.hint, func(h hint) bool { return includes(h.text, "check") })
+	})
+	for i := range l.steps {
+		l.steps[i].recorded = recorded
 	}
 	return l, nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -60,6 +61,26 @@ func (s *student) sees(checks []string) bool {
 	return true
 }
 
+// shows has patterns for what the answers in a lesson must show, because its text says so.
+var shows = map[string][]string{
+	"slow-network": {`when n[12] and n[12] had it on disk`},
+	"timeout":      {`"I still follow n1"`, `votedFor +n3\nvotes +n3 \(1 of 2`},
+	"log-repair":   {`matchIndex +n1=0 `, `(?s)"I have no entry at index \d+".*"my entry \d+ has term \d+, not \d+"`},
+	"old-log":      {`"my last entry is \(term \d+, index \d+\), yours is`},
+	"own-term":     {`(?m)^ +entries \d+ \(term \d+\) put photo.*\n\S`},
+	"slow-disk":    {`when n[12] and n[12] had it on disk`},
+}
+
+// saw fails unless the answers so far match all patterns.
+func (s *student) saw(patterns ...string) {
+	s.t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(print.Uncolored(s.printed.String())) {
+			s.t.Errorf("no answer matches %s\n%s", pattern, &s.printed)
+		}
+	}
+}
+
 // TestLessons plays each lesson from beginning to end, as `kv playground -f FILE` does. No step may be
 // done before its commands have run.
 func TestLessons(t *testing.T) {
@@ -84,6 +105,7 @@ func TestLessons(t *testing.T) {
 						s.types(st.Text)
 					}
 				}
+				s.saw(shows[l.name]...)
 				s.types("learn " + l.name) // once more
 				if first := l.steps[0]; len(first.checks) > 0 && s.sees(first.checks) {
 					t.Error("the second time, the first step is done before its commands have run")
@@ -152,6 +174,30 @@ func TestPerson(t *testing.T) {
 	}
 }
 
+// TestSlowReader takes the lessons whose messages are delivered by hand in one playground, and waits before each
+// command for longer than any election timeout.
+func TestSlowReader(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.atPrompt()
+		for _, name := range []string{"timeout", "log-repair", "old-log", "own-term"} {
+			s.types("learn " + name)
+			l := named(name)
+			for i, step := range l.steps {
+				s.awaits(l.task(i))
+				time.Sleep(3 * time.Second)
+				if p := ProgressOf(s.session.Env.State); p.Step != i+1 {
+					t.Fatalf("%s: step %d is done before its commands have run\n%s", name, i+1, &s.printed)
+				}
+				s.follows(step)
+			}
+			s.awaits(l.closing())
+			s.saw(shows[name]...)
+		}
+	})
+}
+
 // TestTypedAhead: a command that is typed before its step has begun does the step.
 func TestTypedAhead(t *testing.T) {
 	t.Parallel()
@@ -188,18 +234,18 @@ func TestNext(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := newStudent(t)
 		s.types("learn next; learn skip; learn skip; learn skip; learn skip; expect leader != n1 within 30s")
-		for _, want := range []string{"Lesson 1 of 18: The leader fails", "`learn next` starts lesson 2: Two of three"} {
+		for _, want := range []string{"Lesson 1 of 22: The leader fails", "`learn next` starts lesson 2: Two of three"} {
 			if !strings.Contains(s.printed.String(), want) {
 				t.Errorf("not printed: %s\n%s", want, &s.printed)
 			}
 		}
-		for _, c := range [][2]string{{"next", "no-quorum"}, {"05", "split-brain"}, {"next", "power-cut"}, {"18", "snapshot"}} {
+		for _, c := range [][2]string{{"next", "no-quorum"}, {"05", "split-brain"}, {"2", "no-quorum"}, {"next", "timeout"}, {"18", "snapshot"}} {
 			s.types("learn " + c[0] + "; expect leader == n1")
 			if p := ProgressOf(s.session.Env.State); p.Name != c[1] {
 				t.Errorf("learn %s starts %s, want %s", c[0], p.Name, c[1])
 			}
 		}
-		s.types("expect learn next fails with not-found; expect learn 0 fails with not-found; expect learn 19 fails with not-found")
+		s.types("expect learn next fails with not-found; expect learn 0 fails with not-found; expect learn 23 fails with not-found")
 		s.types(`expect learn matches '\Aelection\tThe leader fails'`)
 		s.types(`expect learn -o csv matches '^1,election,.*,true\n2,no-quorum,.*,false$'`)
 	})
@@ -264,6 +310,23 @@ func TestParse(t *testing.T) {
 	}
 	if want := "x|Title|Goal|put a '\n# 1'|Do\nit.|[{get a -stale false 0}]|[expect get a fails]|Done.\n\nRemember|Look.|[{get a false 3000000000}]|[]|"; got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
+	}
+}
+
+// TestUnrecorded: where `check` has to find a stale read, a form that it does not record is a near miss.
+func TestUnrecorded(t *testing.T) {
+	for _, c := range []struct{ lesson, hint, typed, missed string }{
+		{"no-quorum", "get color -stale -at n1", "get color @n1", ""},
+		{"stale-read", "get seats -stale -at n3", "get seats @n3", "get seats -stale -at n3"},
+		{"stale-read", "get seats -stale -at n3", "get seats -all", "get seats -stale -at n3"},
+		{"once", "list load/", "ls load/", ""},
+	} {
+		steps := named(c.lesson).steps
+		s := steps[slices.IndexFunc(steps, func(s step) bool { return s.hint[0].text == c.hint })]
+		typed := []command.Ran{{Text: c.typed}}
+		if missing, _ := s.typed(typed); s.nearMiss(typed) != c.missed || (len(missing) > 0) != (c.missed != "") {
+			t.Errorf("%s: after %s the step lacks %v, and names %q", c.lesson, c.typed, missing, s.nearMiss(typed))
+		}
 	}
 }
 

@@ -7,7 +7,8 @@ import (
 // order is that in which to take the lessons. Their numbers never change, so a new lesson has the highest one wherever
 // it belongs.
 var order = []string{
-	"election", "no-quorum", "split-vote", "unknown", "split-brain", "power-cut",
+	"election", "no-quorum", "timeout", "split-vote",
+	"unknown", "split-brain", "log-repair", "old-log", "own-term", "power-cut",
 	"stale-read", "race", "once", "watch", "lock",
 	"slow-network", "slow-disk", "full-disk", "one-way-cut", "rolling-restart", "members", "snapshot",
 }

@@ -11,6 +11,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl/command"
+	"kv/repl/internal/advised"
 )
 
 const (
@@ -33,6 +34,24 @@ func confirmRemoval(env *command.Env, leftovers []string) error {
 	}
 	if len(more) > 0 && !env.Confirm("Lessons use n1, n2 and n3 only. Remove "+strings.Join(more, ", ")+"?") {
 		return errors.New("lessons use the nodes n1, n2 and n3 only")
+	}
+	return nil
+}
+
+// setUp repairs the playground, and runs the commands that stand before the first step.
+func (l *lesson) setUp(ctx context.Context, env *command.Env) error {
+	if env.Person() {
+		defer time.AfterFunc(time.Second, func() { env.Above("Preparing the lesson takes some seconds.\n") }).Stop()
+	}
+	if err := repair(ctx, env); err != nil {
+		return err
+	}
+	env.History.Reset() // `check` is about this lesson
+	for _, st := range l.prepare {
+		if _, err := env.Ask(ctx, st.Text); err != nil {
+			err = fmt.Errorf("prepare the lesson: %s: %w", st.Text, err)
+			return advised.Error(err, "Faults may be left. Starting a lesson repairs the playground.")
+		}
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ func (s step) typed(all []command.Ran) (missing []hint, after []command.Ran) {
 	missing = slices.Clone(s.hint)
 	for i, r := range all {
 		before := len(missing)
-		missing = slices.DeleteFunc(missing, func(h hint) bool { return h.fails == (r.Err != nil) && includes(r.Text, h.text) })
+		missing = slices.DeleteFunc(missing, func(h hint) bool { return h.fails == (r.Err != nil) && s.accepts(r.Text, h) })
 		if len(missing) < before {
 			after = all[i+1:]
 		}
@@ -28,7 +28,7 @@ func (s step) nearMiss(all []command.Ran) string {
 		return ""
 	}
 	last := all[len(all)-1].Text
-	if slices.ContainsFunc(s.hint, func(h hint) bool { return includes(last, h.text) }) {
+	if slices.ContainsFunc(s.hint, func(h hint) bool { return s.accepts(last, h) }) {
 		return ""
 	}
 	missing, _ := s.typed(all)
@@ -38,6 +38,15 @@ func (s step) nearMiss(all []command.Ran) string {
 		}
 	}
 	return ""
+}
+
+// accepts reports whether a command does the same as one of the hint.
+func (s step) accepts(typed string, h hint) bool {
+	unrecorded := func(text string) bool { return strings.Contains(text, " @") || includes(text, "get -all") }
+	if s.recorded && unrecorded(typed) && !unrecorded(h.text) {
+		return false
+	}
+	return includes(typed, h.text)
 }
 
 // includes reports whether a command has all words of another one, in any order.
@@ -58,6 +67,9 @@ func commandWords(text string) []string {
 	}
 	written := syntax.Texts(statements[0].Words)
 	words := []string{strings.ToLower(written[0])}
+	if words[0] == "ls" {
+		words[0] = "list"
+	}
 	for _, w := range written[1:] {
 		switch {
 		case w == "@all":

@@ -31,7 +31,9 @@ type action struct {
 var (
 	stop = onNodes("stop", "Shut nodes down cleanly.", "A leader hands over leadership first.",
 		action{"stopped", "stopped", up, true, (*playground.Cluster).Stop}, "stop all -y")
-	kill = onNodes("kill", "Stop nodes at once, as a power cut does.", "Data that is not synced to disk is lost.",
+	kill = onNodes("kill", "Stop nodes at once, as a crash does.",
+		"Data that is not synced to disk is lost, as in a power cut. But the ports refuse connections, so the\n"+
+			"others soon notice. For a node that only falls silent, use `pause`.",
 		action{"killed", "killed", append(slices.Clip(up), playground.Paused), true, (*playground.Cluster).Kill}, "kill leader follower -y")
 	start = onNodes("start", "Start stopped nodes.", "",
 		action{"started", "started", down, false, (*playground.Cluster).Start})

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"kv/node/testsched"
+	"kv/repl/internal/glossary"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
 )
@@ -56,4 +58,45 @@ func TestHelpOnATerminal(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestHelpOnWords: each word has a few lines, a command that works and a lesson that exists. A command keeps its help.
+func TestHelpOnWords(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, Commands, 3)
+		answer := func(line string, terminal bool) string {
+			t.Helper()
+			var out strings.Builder
+			*s.Out = print.Printer{Out: &out, Format: print.Table, Terminal: terminal, Size: func() (int, int) { return 80, 24 }}
+			s.Err.Out = &out
+			if code, _ := s.Run(t.Context(), line); code != 0 {
+				t.Errorf("%s: exit code %d: %s", line, code, &out)
+			}
+			return out.String()
+		}
+		answer("put color red", false)
+		lessons, listed := answer("learn -o json", false), answer("help words -o plain", false)
+		for _, w := range glossary.All() {
+			answer(w.Command, false)
+			if !strings.Contains(lessons, `"name":"`+w.Lesson+`"`) || !strings.Contains(listed, w.Name+"\n") {
+				t.Errorf("%s is not listed, or there is no lesson %s", w.Name, w.Lesson)
+			}
+			own := w.Plain() + "\n"
+			if got := answer("help "+w.Name, true); !strings.Contains(got, own) || strings.Count(own, "\n") > 7 {
+				t.Errorf("`help %s` is\n%s", w.Name, got)
+			}
+		}
+		for line, want := range map[string]string{
+			"help Terms": "term: ", "help majority": "quorum: ", "help next_index": "nextIndex: ", "help prevote": "pre-vote: ",
+			"help commit index": "commit: ", "help leader": "Show which", "help commit": "Change several",
+		} {
+			if got := answer(line, false); !strings.HasPrefix(got, want) || strings.Count(got, "see it") != strings.Count(want, ":") {
+				t.Errorf("in a pipe, `%s` is\n%s", line, got)
+			}
+		}
+		if got := answer("help leader", true); !strings.HasPrefix(got, answer("help leader", false)) {
+			t.Errorf("a terminal gets\n%s", got)
+		}
+	})
 }

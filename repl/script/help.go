@@ -10,11 +10,12 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
+	"kv/repl/internal/glossary"
 	"kv/repl/print"
 )
 
-// help answers with a summary on a terminal, and with all commands elsewhere. A word is the name of a command, of a
-// subject, or of both; then a program gets only the command.
+// help answers with a summary on a terminal, and with all commands elsewhere. A name may be that of a command, of a
+// subject, and a word of the glossary. A terminal gets all that it is, and a program the first of these.
 func (s *Session) help(ctx context.Context, env *command.Env, args []string) (any, error) {
 	terminal := s.Out.Terminal && env.Screen
 	switch {
@@ -23,17 +24,33 @@ func (s *Session) help(ctx context.Context, env *command.Env, args []string) (an
 	case len(args) == 0:
 		return s.overview(), nil
 	}
-	subject := s.helpOn(strings.ToLower(strings.Join(args, " ")))
-	c, _, err := s.table.Find(args)
+	name := strings.ToLower(strings.Join(args, " "))
+	subject := s.helpOn(name)
+	word, isWord := glossary.Find(name)
+	c, named, err := s.table.Find(args)
 	switch {
-	case err != nil && subject == nil:
-		return nil, err
-	case err != nil:
+	case err == nil && !terminal:
+		return manual(c.Manual()), nil
+	case isWord && subject != nil && err != nil && terminal:
+		return pages{word, subject}, nil
+	case subject != nil && err != nil:
 		return subject, nil
-	case subject != nil && terminal:
-		return pages{subject, manual(c.Manual())}, nil
+	case isWord && named < len(args): // `help log repair` is not about `log`
+		return word, nil
+	case err != nil:
+		return nil, err
 	}
-	return manual(c.Manual()), nil
+	all := pages{manual(c.Manual())}
+	if subject != nil {
+		all = slices.Insert(all, 0, subject)
+	}
+	if isWord {
+		all = append(all, word)
+	}
+	if len(all) == 1 {
+		return all[0], nil
+	}
+	return all, nil
 }
 
 // helpOn returns the help for a name other than that of a command, nil if there is none. Each kind of subject has a
@@ -44,6 +61,8 @@ func (s *Session) helpOn(name string) print.Drawer {
 	switch {
 	case name == "all":
 		return s.overview()
+	case name == "words" || name == "glossary":
+		return glossary.All()
 	case group >= 0:
 		var all overview
 		for _, c := range s.table[group : group+1].All() {
@@ -65,7 +84,10 @@ func (s *Session) subjects(_ context.Context, _ *command.Env, argument string) [
 	if argument != "COMMAND" {
 		return nil
 	}
-	names := append(firstWords(s.table.All()), "all")
+	names := append(firstWords(s.table.All()), "all", "words")
+	for _, word := range glossary.All().Names() {
+		names = append(names, strings.ReplaceAll(word, " ", "-"))
+	}
 	for _, g := range s.table {
 		names = append(names, strings.ToLower(g.Title))
 	}
@@ -77,15 +99,22 @@ type manual string
 
 // Draw implements print.Drawer. Paragraphs are wrapped again, but the lines of a list or an example stay apart.
 func (m manual) Draw(width int) string {
-	blocks := strings.Split(string(m), "\n\n")
-	for i, block := range blocks {
-		if strings.Contains(block, "  ") {
-			blocks[i] = print.Prose(block).Draw(width)
-		} else {
-			blocks[i] = print.Paragraphs(block).Draw(width)
+	var drawn, paragraph []string
+	flush := func() {
+		if len(paragraph) > 0 {
+			drawn, paragraph = append(drawn, print.Paragraphs(strings.Join(paragraph, "\n")).Draw(width)), nil
 		}
 	}
-	return strings.Join(blocks, "\n\n")
+	for line := range strings.SplitSeq(string(m), "\n") {
+		if !strings.Contains(line, "  ") {
+			paragraph = append(paragraph, line)
+			continue
+		}
+		flush()
+		drawn = append(drawn, print.Prose(line).Draw(width))
+	}
+	flush()
+	return strings.Join(drawn, "\n")
 }
 
 // pages are several answers of `help` for one word.

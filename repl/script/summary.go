@@ -110,7 +110,7 @@ func (m summary) draw(width, explained, rows int) string {
 	for _, g := range m.groups {
 		lines = append(lines, groupRows(print.Pad(bold(g.Title), column), firstWords(g.Commands), width, rows))
 	}
-	const more = "More: `help COMMAND`, `help GROUP` and `help all`."
+	const more = "More: `help COMMAND`, `help GROUP`, `help all`, `help words`"
 	return strings.Join(append(lines, print.Wrap(more, width, 0)), "\n")
 }
 

@@ -70,6 +70,7 @@ func TestPageOfARealCluster(t *testing.T) {
 
 	w.Click(button("#keys", "users/…1,100 keys"))
 	w.shows("#found", `users/0000.*0099The first 100\.`)
+	w.Wait(`document.querySelector("#motion").hidden`)
 	w.Click(button("#found", "Show more"))
 	w.shows("#found", `0299The first 300\.`)
 	w.Click(button("#path", "All keys"))

@@ -34,11 +34,17 @@ type kindOnLink struct {
 }
 
 func newFlow(n *faultnet.Network, motion *slowmotion.Motion) *flow {
-	f := &flow{network: n, motion: motion, watch: n.Watch(4 * busyFrame), held: make(map[uint64]bool)}
-	for _, m := range n.InFlight() {
+	f := &flow{network: n, motion: motion}
+	f.beginWatch()
+	return f
+}
+
+// beginWatch also learns which messages were held before.
+func (f *flow) beginWatch() {
+	f.watch, f.held = f.network.Watch(4*busyFrame), make(map[uint64]bool)
+	for _, m := range f.network.InFlight() {
 		f.held[m.ID] = m.State == faultnet.Held
 	}
-	return f
 }
 
 // slowMotion returns nil if there is none.
@@ -71,7 +77,7 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 	}
 	if f.watch == nil {
 		if f.skip--; f.skip == 0 {
-			f.watch = f.network.Watch(4 * busyFrame)
+			f.beginWatch()
 		}
 		return f.last, held, links
 	}

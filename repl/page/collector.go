@@ -54,6 +54,7 @@ type seen struct {
 	// before it went down.
 	shared  logState
 	status  client.Status
+	started time.Time     // follows from the uptime in status
 	timeout time.Duration // its heartbeat timeout; 0 if it is not known
 	reads   rate
 	times   client.WriteTimes // at the last update of reads
@@ -176,6 +177,7 @@ func (c *collector) askMember(ctx context.Context, name string, s *seen) {
 		return
 	}
 	s.log, s.shared, s.status, s.timeout, s.ended = log, logState{}, status, timeout, false
+	s.started = time.Now().Add(-status.Uptime)
 	if times := status.Requests.WriteTimes; s.reads.update(status.Requests.Gets) {
 		s.times, s.writeMs = times, float64(times.Median(s.times).Microseconds())/1000
 	}
@@ -333,7 +335,7 @@ func (c *collector) describeMember(m client.MemberStatus, state playground.State
 	case s.silent:
 		d.State = "silent"
 	default:
-		d.SilenceMs = s.silence().Milliseconds()
+		d.SilenceMs, d.Started = s.silence().Milliseconds(), millisOf(s.started)
 		if !c.statusOnly.Load() {
 			d.Facts = factsOfMember(s.status)
 		}

@@ -69,6 +69,7 @@ type member struct {
 	Absence  string `json:"absence"`
 	Term     uint64 `json:"term"`
 	Revision uint64 `json:"revision"`
+	Started  millis `json:"started"` // when its process did, by this clock; 0 unless it answers
 	// SilenceMs is the time since its last contact with a leader. After TimeoutMs it may start an election; that is 0
 	// if its election timer does not run.
 	SilenceMs int64  `json:"silence_ms"`

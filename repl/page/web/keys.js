@@ -7,7 +7,7 @@ import { textOf } from './text.js'
 /** @typedef {{bytes: string, key: string, value: string}} Key See keys.go. The bytes are in base64. */
 /** @typedef {{bytes: string, prefix: string, count: number}} Group */
 /** @typedef {{value: string, exists: boolean, old: boolean, bytes?: string}} OwnValue */
-/** @typedef {{name: string, state: string, own?: OwnValue}} Member */
+/** @typedef {{name: string, state: string, applied: number, last: number, own?: OwnValue}} Member */
 
 const pause = 200 // ms between two questions to the members
 
@@ -71,10 +71,11 @@ function createRow(click, name) {
 
 /**
  * Draws the keys of a frame. The selected key stays in the list, even if it was deleted: a member may still have it.
- * @param {{keys: Key[], groups: Group[], key_count: number, unlisted: boolean}} frame
+ * @param {{keys: Key[], groups: Group[], key_count: number, unlisted: boolean, members: Member[]}} frame
  */
-export function drawKeys({ keys, groups, key_count: count, unlisted }) {
-  say($('#keys small'), count ? `${grouped(count)}${keys.length && !selected ? ', click one' : ''}` : unlisted ? 'Browse lists them' : 'none yet')
+export function drawKeys({ keys, groups, key_count: count, unlisted, members }) {
+  const none = members.some(m => m.state === 'running' && m.applied === m.last) ? 'none yet' : 'none applied yet' // as after a restart
+  say($('#keys small'), count ? `${grouped(count)}${keys.length && !selected ? ', click one' : ''}` : unlisted ? 'Browse lists them' : none)
   const kept = selected && !keys.some(k => k.bytes === selected?.bytes) ? [{ ...selected, value: '' }] : []
   /** @param {Key | Group} row */
   const create = row => 'prefix' in row ? createRow(() => browse(atob(row.bytes)), `${row.prefix}…`) : createRow(() => toggle(row), row.key)

@@ -53,7 +53,8 @@ function draw() {
 }
 
 function drawSentence(time) {
-  const news = frame.story.findLast(s => s.important && s.time <= time && s.time >= frame.repaired)
+  const repaired = Math.max(frame.repaired, ...frame.status_only ? [] : frame.members.map(m => m.started)) // a restart may fall between two frames
+  const news = frame.story.findLast(s => s.important && s.time <= time && s.time >= repaired)
   const { needed, reachable, voters } = frame.quorum
   const text = lost || voters > 0 && reachable < needed && frame.now || (news && time - news.time < newsTime + delay ? news.text : frame.now)
   say($('#sentence'), text)

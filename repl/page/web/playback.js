@@ -28,7 +28,8 @@ export function add(frame) {
   for (const m of flow.filter(isVote)) send(m, frame)
   frame.due = Math.max(frame.due, ...frame.messages.map(m => m.sent + hop))
   for (const m of flow.filter(m => !isVote(m))) send(m, frame)
-  if (frame.links.some(l => l.held)) frame.delivered = frame.messages.findLast(m => m.was_held && m.count) ?? last?.delivered
+  const delivered = frame.messages.filter(m => m.was_held && m.count)
+  if (frame.links.some(l => l.held)) frame.delivered = delivered.findLast(m => m.kind !== 'heartbeat') ?? delivered.at(-1) ?? last?.delivered
   frames.push(frame)
   if (frames.length > most) frames.shift()
   synchronize(frame.time)

@@ -162,7 +162,7 @@ const createHeld = () => make('g', { role: 'button', tabindex: -1, class: 'held'
 // updateHeld shows how many messages wait on a link or, on the link of the next one, what that is.
 function updateHeld(g, link, all, next) {
   const m = all[0], isNext = m === next
-  const kind = m.response ? 'response' : m.entries ? `entry ${m.index}` : m.kind === 'append' ? 'commit' : m.kind
+  const kind = m.response ? 'response' : m.entries > 1 ? `${m.entries} entries` : m.entries ? `entry ${m.index}` : m.kind
   const [p, q] = ends(m.from, m.to, 12), { x, y } = between(p, q, 0.32), room = Math.hypot(q.x - p.x, q.y - p.y)
   const words = wordFor(m) || kind, isShort = words.length * 12 > room
   const text = isNext && !isShort ? words : String(all.length), width = text.length * 7.5 + 14

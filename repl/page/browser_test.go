@@ -202,13 +202,13 @@ func TestPageWithoutMajority(t *testing.T) {
 	w.shows("#reads dd", "^[1-9]")
 
 	w.enter("kill n2; kill n3 -y")
-	w.shows("#story", "rejected [1-9][0-9]+ writes")
+	w.shows("#story", "turned away [1-9][0-9]+ attempts")
 	w.enter("put color blue")
 	w.shows("#answer", "Waiting")
 	w.Click(button("#answer", "Cancel"))
 	w.shows("#answer", "error: ")
 	w.shows("#numbers", `No majority.*Writes/s0\s*Reads/s0`)
-	w.Wait(`(lines => new Set(lines).size === lines.length)([...document.querySelectorAll("#story li")].map(e => e.textContent.replace(/\d+ writes?/, "")).filter(text => /rejected/.test(text)))`)
+	w.Wait(`(lines => new Set(lines).size === lines.length)([...document.querySelectorAll("#story li")].map(e => e.textContent.replace(/\d+ attempts?/, "")).filter(text => /turned away/.test(text)))`)
 	w.Wait(button("#tools", "Stop the load"))
 }
 

@@ -25,9 +25,6 @@ const (
 	cutOff     state = "cut off" // a leader without contact with a majority
 )
 
-// lateNews is how long after its end a follower may still recognize a leader.
-const lateNews = time.Second
-
 // span is a time in which a member was in one state. Before the first event it has no beginning, and
 // the last one has no end yet.
 type span struct {
@@ -54,29 +51,27 @@ func (s span) lasted(now time.Time) print.Duration {
 // history is what the members were, in the order of time.
 type history struct {
 	spans map[string][]span
-	// recorded are the terms whose leader recorded its election itself. Of the others, only
-	// their followers tell.
+	// term is the highest that had a leader.
+	term uint64
+	// recorded are the terms whose leader tells itself how long it led. Of the others, only the followers tell; see
+	// hearsay.go.
 	recorded map[uint64]bool
-	// contested are the terms of whose election a member has recorded a part.
-	contested map[uint64]bool
 	// paused has for each paused member its state without the pause. A paused node of a
 	// playground still records that its timeouts pass.
 	paused map[string]span
 	// stopped are the members that have recorded their end. One that shuts down still hands over and votes.
 	stopped map[string]bool
-	// term is the highest that had a leader.
-	term uint64
-	// follows has the leader of each follower.
-	follows map[string]string
-	// heard has for a leader that recorded nothing when a candidate last heard from it.
-	heard map[string]time.Time
+	// leaving has the leaders that shut down, and since when. They lead until they have handed over or exited.
+	leaving map[string]time.Time
+
+	hearsay
 }
 
 // historyOf reads the history from a record.
 func historyOf(r record) *history {
 	h := &history{
-		spans: make(map[string][]span), recorded: make(map[uint64]bool), contested: make(map[uint64]bool), paused: make(map[string]span),
-		stopped: make(map[string]bool), follows: make(map[string]string), heard: make(map[string]time.Time),
+		spans: make(map[string][]span), recorded: make(map[uint64]bool), paused: make(map[string]span),
+		stopped: make(map[string]bool), leaving: make(map[string]time.Time), hearsay: newHearsay(),
 	}
 	for _, m := range r.members {
 		h.change(m, time.Time{}, unknown, 0)
@@ -103,11 +98,16 @@ func (h *history) change(member string, at time.Time, s state, term uint64) {
 	if s == leading && term < h.term { // a majority is in a later term, whether the member knows it or not
 		s = cutOff
 	}
+	if _, ok := h.leaving[member]; ok && s != leading {
+		delete(h.leaving, member)
+		s, term = down, 0
+	}
 	if _, ok := h.paused[member]; ok && s != down {
 		h.paused[member] = span{State: s, Term: term}
 		return
 	}
 	delete(h.paused, member)
+	h.noteState(member, at, s)
 	all := h.spans[member]
 	if n := len(all); n > 0 {
 		last := &all[n-1]
@@ -125,19 +125,19 @@ func (h *history) change(member string, at time.Time, s state, term uint64) {
 
 func (h *history) add(e client.Event) {
 	now := h.now(e.Member)
-	if beginsTerm(e) || !e.PreVote && (e.Kind == kvv1.Event_KIND_VOTE_GRANTED || e.Kind == kvv1.Event_KIND_VOTE_REFUSED) {
-		h.contested[e.Term] = true
-	}
+	h.addVote(e)
 	if h.stopped[e.Member] && e.Kind != kvv1.Event_KIND_STARTED && !isPlayground(e) {
 		return
 	}
 	switch e.Kind {
 	case kvv1.Event_KIND_STARTED:
+		h.dropUnfollowed()
+		delete(h.leaving, e.Member)
 		delete(h.stopped, e.Member)
 		h.change(e.Member, e.Time, leaderless, 0)
 	case kvv1.Event_KIND_STOPPED:
 		h.stopped[e.Member] = true
-		h.change(e.Member, e.Time, down, 0)
+		h.addEnd(e.Member, e)
 	case kvv1.Event_KIND_ROLE:
 		h.addRole(e)
 	case kvv1.Event_KIND_LEADER:
@@ -156,14 +156,27 @@ func (h *history) add(e client.Event) {
 			h.change(e.Member, e.Time, leading, now.Term)
 		}
 	case kvv1.Event_KIND_ACTION:
-		if e.Action == kvv1.Event_ACTION_KILL || e.Action == kvv1.Event_ACTION_STOP {
-			h.change(e.Peer, e.Time, down, 0)
+		if takesDown(e) {
+			h.addEnd(e.Peer, e)
 		}
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
 		if e.Fault != nil && e.Fault.Kind == fault.Pause {
 			h.addPause(e.Fault.Node, e.Time, e.Kind == kvv1.Event_KIND_FAULT_BEGAN)
 		}
 	}
+}
+
+// addEnd adds that a member exits, or begins to shut down.
+func (h *history) addEnd(member string, e client.Event) {
+	if now := h.now(member); now.State == leading && shutsDown(e) {
+		h.leaving[member], h.recorded[now.Term] = e.Time, false
+		return
+	}
+	h.change(member, e.Time, down, 0)
+}
+
+func shutsDown(e client.Event) bool {
+	return e.Action == kvv1.Event_ACTION_STOP || e.Cause == kvv1.Event_CAUSE_SHUT_DOWN
 }
 
 func (h *history) addRole(e client.Event) {
@@ -180,36 +193,6 @@ func (h *history) addRole(e client.Event) {
 	}
 }
 
-// addFollowed learns from a follower of a leader that recorded nothing of its term, because it does
-// not answer or was restarted.
-func (h *history) addFollowed(e client.Event) {
-	leader := h.now(e.Peer)
-	stopped := leader.State == down && e.Time.Sub(leader.From) < lateNews // else it has started again since
-	h.follows[e.Member] = e.Peer
-	h.beginTerm(e.Term, e.Time)
-	if !h.recorded[e.Term] && !stopped && e.Term == h.term {
-		delete(h.heard, e.Peer)
-		h.change(e.Peer, e.Time, leading, e.Term)
-	}
-}
-
-// addCandidate learns from a candidate when a leader that recorded nothing was lost. That holds only if no member
-// follows it any more, or another is elected: the candidate may be the one that is cut off.
-func (h *history) addCandidate(e client.Event) {
-	if led := h.now(e.Peer); led.State == leading && !h.recorded[led.Term] {
-		h.heard[e.Peer] = latest(h.heard[e.Peer], e.Time.Add(-e.Duration))
-	}
-	followed := make(map[string]bool)
-	for member, leader := range h.follows {
-		followed[leader] = followed[leader] || h.now(member).State == follower
-	}
-	for leader, at := range h.heard {
-		if !followed[leader] && h.now(leader).State == leading {
-			h.change(leader, at, unknown, 0)
-		}
-	}
-}
-
 // beginTerm ends the leadership of earlier terms, whenever their leaders learned of that.
 func (h *history) beginTerm(term uint64, at time.Time) {
 	if term <= h.term {
@@ -222,15 +205,18 @@ func (h *history) beginTerm(term uint64, at time.Time) {
 		case h.recorded[now.Term]:
 			h.change(member, at, cutOff, now.Term)
 		default:
-			h.change(member, cmp.Or(h.heard[member], at), unknown, 0)
+			h.change(member, cmp.Or(h.lastHeard(member), at), unknown, 0)
 		}
 	}
-	clear(h.heard)
+	clear(h.followers)
 }
 
 func (h *history) addPause(member string, at time.Time, begins bool) {
 	now := h.now(member)
 	if begins {
+		if now.State == down { // it has started since, and cannot tell
+			now.State = unknown
+		}
 		h.change(member, at, paused, 0)
 		h.paused[member] = now
 	} else if _, ok := h.paused[member]; ok {
@@ -251,18 +237,6 @@ func (h *history) leaders() []span {
 	}
 	slices.SortFunc(all, func(a, b span) int { return cmp.Or(cmp.Compare(a.Term, b.Term), a.From.Compare(b.From)) })
 	return all
-}
-
-// consecutive reports whether it is known that no member led between two spans. If the members that answer have missed an
-// election, there may have been another leader, or the second one may have begun earlier.
-func (h *history) consecutive(first, second span) bool {
-	known := uint64(0)
-	for term := range h.contested {
-		if first.Term < term && term <= second.Term {
-			known++
-		}
-	}
-	return known == second.Term-first.Term
 }
 
 // gaps returns the times that are known to have had no leader, from the first leader on. The last one may have no end

@@ -213,7 +213,7 @@ func howItEnded(r record, leader, next span) string {
 		if e.Time.Before(leader.From) || e.Time.After(next.From) {
 			continue
 		}
-		if text := ending(e, leader.Member); text != "" && e.Time.Equal(leader.To) {
+		if text := ending(e, leader.Member); text != "" && (e.Time.Equal(leader.To) || shutsDown(e) && e.Time.Before(leader.To)) {
 			return text
 		}
 		switch {

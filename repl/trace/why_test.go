@@ -64,6 +64,19 @@ func TestWhySaysOnlyWhatIsKnown(t *testing.T) {
 			30 n2 role Role=candidate Term=3 Peer=n1 Cause=leader-exited
 			31 n2 role Role=leader Term=3`,
 			"n2 became leader in term 3 because n1, the leader of term 2, no longer accepted connections. There was no leader for 1.00 s."},
+		"a leader is slow to shut down": {"n1", `
+			1 n2 leader Peer=n1 Term=2
+			1 n3 leader Peer=n1 Term=2
+			5 - action Action=stop Peer=n1
+			7 n2 role Role=candidate Term=3 Peer=n1 Cause=leader-exited
+			8 n2 role Role=leader Term=3`,
+			"n2 became leader in term 3 because n1, the leader of term 2, was stopped. There was no leader for 1.00 s."},
+		"the only voter was restarted": {"", `
+			1 n1 role Role=leader Term=2
+			5 n1 stopped Cause=shut-down
+			8 n1 started
+			9 n1 role Role=leader Term=3`,
+			"n1 became leader again in term 3. As leader of term 2, it began to shut down. There was no leader for 4.00 s."},
 		"a voter answers again": {"", `
 			1 n1 role Role=leader Term=2
 			2 n1 role Role=follower Term=2 Cause=quorum-timeout

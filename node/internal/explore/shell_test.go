@@ -149,7 +149,7 @@ type told struct {
 }
 
 // refuteOrder checks that no step of an election precedes the one before it, and that an
-// election is dated at the vote that decided it.
+// election has its true time.
 func (p past) refuteOrder(events []told) (lies []string) {
 	steps := []string{"vote-requested", "vote-granted", "vote-received", "role", "leader"}
 	type step struct {
@@ -173,15 +173,18 @@ func (p past) refuteOrder(events []told) (lies []string) {
 			}
 		}
 		seen[s] = e
-		votes := p.find(query{method: vote, from: e.Member, term: e.Term})
-		if e.Kind == "role" && len(votes) > 0 && !slices.ContainsFunc(votes, func(m message) bool { return near(m.answered, e.Time) }) {
-			lies = append(lies, fmt.Sprintf("%q, but no vote has arrived at %s", e.Text, e.Time))
+		if e.Kind == "role" && !p.wasElected(e.Member, e.Term, e.Time) {
+			lies = append(lies, fmt.Sprintf("%q, but not at %s", e.Text, e.Time))
 		}
 	}
 	return lies
 }
 
-func near(a, b time.Time) bool { return a.Sub(b).Abs() <= inexact }
+// wasElected reports whether a time lies between a member's first request for votes and its first append.
+func (p past) wasElected(member string, term uint64, at time.Time) bool {
+	votes, appends := p.find(query{method: vote, from: member, term: term}), p.find(query{method: appendEntries, from: member, term: term})
+	return (len(votes) == 0 || !at.Before(votes[0].sent.Add(-inexact))) && (len(appends) == 0 || !at.After(appends[0].sent.Add(inexact)))
+}
 
 // span is a time in which a member was in a state, or in which there was no leader.
 type span struct {
@@ -286,8 +289,7 @@ func (p past) refutePage(story *trace.Story) (lies []string) {
 	var leaders []span
 	for _, t := range story.Leaders() {
 		leaders = append(leaders, span{Member: t.Member, Term: t.Term, From: t.From, To: t.To})
-		votes := p.find(query{method: vote, from: t.Member, term: t.Term})
-		if len(votes) > 0 && t.From.Before(votes[0].sent.Add(-inexact)) || t.From.After(time.Now()) {
+		if p.sent(query{method: vote, from: t.Member, term: t.Term, since: t.From.Add(time.Second)}) || t.From.After(time.Now()) {
 			lies = append(lies, fmt.Sprintf("the page dates term %d at %s", t.Term, t.From))
 		}
 	}

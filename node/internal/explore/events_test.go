@@ -106,7 +106,7 @@ func (p past) refuteSilence(e *kvv1.Event, from, to string) string {
 	// The library counts its own messages, and does not know those that only tell the commit index.
 	q.term, q.heartbeat = e.GetTerm(), e.GetCause() == kvv1.Event_CAUSE_QUORUM_TIMEOUT
 	if e.GetRole() == kvv1.Role_ROLE_CANDIDATE {
-		q.term--
+		q.term, q.accepted = q.term-1, true // an append that does not fit the log does not reset the election timer
 	}
 	return unless(e.GetDurationNs() > 0 && !p.answered(q), "%s has answered %s in that time", to, from)
 }

@@ -270,6 +270,7 @@ func (s shell) refuteWhy(why explanation) string {
 		}
 		last := raised[len(raised)-1].sent
 		silent := query{method: appendEntries, from: old, to: unreached, term: why.TermBefore, since: last.Add(-time.Second / 2), until: last}
+		silent.accepted = true
 		return unless(!p.answered(silent), "it has")
 	}
 	return ""

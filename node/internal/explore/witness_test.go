@@ -47,7 +47,8 @@ type message struct {
 
 	answered   time.Time // zero without an answer
 	answerTerm uint64
-	granted    bool
+	granted    bool // the vote
+	rejected   bool // the append
 }
 
 // write is what a client has seen of a write, with all its retries.
@@ -131,6 +132,9 @@ func (w *witness) received(m *message, resp any) {
 	if resp, ok := resp.(interface{ GetTerm() uint64 }); ok {
 		m.answerTerm = resp.GetTerm()
 	}
+	if resp, ok := resp.(*kvv1.AppendEntriesResponse); ok {
+		m.rejected = !resp.GetSuccess()
+	}
 	if resp, ok := resp.(interface{ GetGranted() bool }); ok {
 		m.granted = resp.GetGranted()
 	}
@@ -192,16 +196,17 @@ func (w *witness) past() past {
 
 // query selects messages. An empty field selects all.
 type query struct {
-	method, from, to string
-	term             uint64
-	heartbeat        bool
-	since, until     time.Time // when it was sent
+	method, from, to    string
+	term                uint64
+	heartbeat, accepted bool
+	since, until        time.Time // when it was sent
 }
 
 func (p past) find(q query) (found []message) {
 	for _, m := range p.messages {
 		switch {
 		case q.method != "" && m.method != q.method, q.from != "" && m.from != q.from, q.to != "" && m.to != q.to, q.heartbeat && !m.heartbeat:
+		case q.accepted && m.rejected:
 		case q.term != 0 && m.term != q.term, m.sent.Before(q.since), !q.until.IsZero() && m.sent.After(q.until):
 		default:
 			found = append(found, m)

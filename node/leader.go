@@ -16,7 +16,6 @@ func (m *member) lead(ctx context.Context) {
 			return
 		}
 	}
-	m.cfg.Logger.Info("became leader", "member", m.cfg.Name, "term", m.consensus.Term())
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	loops.Go(func() {

@@ -46,6 +46,7 @@ type Node struct {
 	syncs        latency.Histogram // of the log and the vote
 	monitor      *resources.Monitor
 	lastBackup   *backups.Record
+	stopLog      func() // logs the last events
 
 	joining      lock.Mutex    // one join at a time
 	stopRefusing func()        // guarded by joining; see refuseCalls

@@ -15,6 +15,7 @@ import (
 	"kv/node/auth"
 	"kv/node/diag"
 	"kv/node/internal/beat"
+	"kv/node/internal/eventlog"
 	"kv/node/internal/peers"
 	"kv/node/internal/resources"
 	"kv/node/internal/safeguard"
@@ -63,7 +64,7 @@ func Open(cfg Config) (_ *Node, err error) {
 	}
 	path, _ := filepath.Abs(cfg.DataDir) // fails only without a working directory
 	n.cfg.Logger.Info("using the data directory", "data-dir", cmp.Or(path, cfg.DataDir), "new", n.id.ClusterID == "")
-	n.cfg.Events.Add(&kvv1.Event{Kind: kvv1.Event_KIND_STARTED, Version: Version})
+	n.startLog()
 	n.monitor = resources.NewMonitor(resources.Config{
 		DataDir:       n.cfg.DataDir,
 		SnapshotBytes: n.cfg.SnapshotBytes,
@@ -88,6 +89,23 @@ func Open(cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	return n, nil
+}
+
+// startLog records the first event of this run, and logs the events from that one on.
+func (n *Node) startLog() {
+	started := &kvv1.Event{Kind: kvv1.Event_KIND_STARTED, Version: Version}
+	n.cfg.Events.Add(started)
+	n.stopLog = eventlog.Start(eventlog.Config{
+		Events: n.cfg.Events,
+		From:   started.GetSequence(),
+		Logger: n.cfg.Logger,
+		Unreachable: func() []*kvv1.UnreachableMember {
+			if m := n.member.Load(); m != nil {
+				return m.consensus.Unreachable()
+			}
+			return nil
+		},
+	})
 }
 
 // configure completes the configuration, binds the ports and saves the identity.

@@ -62,7 +62,6 @@ func (n *Node) fail(err error) {
 		return
 	}
 	n.err = err
-	n.cfg.Logger.Error("stopping the node", "error", err)
 	go n.end(&kvv1.Event{Failure: diag.Failure(err)}, func(m *member) {
 		if errors.Is(err, consensus.ErrStalled) {
 			n.closePorts(m)
@@ -102,6 +101,7 @@ func (n *Node) end(why *kvv1.Event, closeMember func(*member)) {
 		n.closeClients()
 		n.loops.Wait()
 		n.dir.Close()
+		n.stopLog()
 		n.done()
 	})
 }

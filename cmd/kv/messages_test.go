@@ -17,7 +17,6 @@ func TestSuggestsAnotherMember(t *testing.T) {
 	}
 }
 
-// TestHealthyJoinIsQuiet also notices if the Raft library changes the messages that the logger knows.
 func TestHealthyJoinIsQuiet(t *testing.T) {
 	t.Parallel()
 	n1, n2 := newMember(t, "n1"), newMember(t, "n2")
@@ -27,9 +26,8 @@ func TestHealthyJoinIsQuiet(t *testing.T) {
 	n2.start(t, n2.environment(), "-join", n1.address())
 	n2.ready(t)
 	for line := range strings.Lines(n1.text() + n2.text()) {
-		aboutEntries := strings.Contains(line, "log") || strings.Contains(line, "peers") // a busy machine may also warn of time
-		if strings.Contains(line, "part=raft") && !strings.Contains(line, "level=INFO") && aboutEntries {
-			t.Errorf("a warning: %s", line)
+		if strings.Contains(line, "part=raft") || strings.Contains(line, "error=") {
+			t.Errorf("the log has %s", line)
 		}
 	}
 }

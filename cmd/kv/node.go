@@ -233,7 +233,6 @@ func (n *nodeFlags) serve(ctx context.Context, opened func()) error {
 	go memory.Tune(ctx)
 	select {
 	case <-ctx.Done():
-		n.cfg.Logger.Info("stopping", "node", member.Name())
 		return nil
 	case <-member.Done():
 		return advised(member.Err())

@@ -63,11 +63,7 @@ func (f *failover) run(ctx context.Context) {
 		if now, silent := f.info.silentLeader(); !silent || now.ID != leader.ID {
 			continue // it is back, or another was elected meanwhile
 		}
-		if cause == kvv1.Event_CAUSE_LEADER_EXITED {
-			f.cfg.Logger.Info("the leader's process is down, starting an election", "leader", leader.Name())
-		} else if f.info.silence() >= f.cfg.HeartbeatTimeout {
-			f.cfg.Logger.Info("a majority has no contact with the leader, starting an election", "leader", leader.Name())
-		} else {
+		if cause != kvv1.Event_CAUSE_LEADER_EXITED && f.info.silence() < f.cfg.HeartbeatTimeout {
 			continue
 		}
 		f.campaign(ctx, cause, leader.Name())

@@ -104,7 +104,9 @@ func (l *library) newRaft(i *instance) error {
 			}
 			started <- err
 		}()
-		i.raft, err = raft.NewRaft(l.raftConfig(i.leadership), l.applier, logStore{l.cfg.Stores.Log, l, i}, voteStore{l.cfg.Stores.Vote, l, i}, l.cfg.Stores.Snapshots, l.replicator)
+		log, vote := logStore{l.cfg.Stores.Log, l, i}, voteStore{l.cfg.Stores.Vote, l, i}
+		snapshots := &snapshotStore{SnapshotStore: l.cfg.Stores.Snapshots, logger: l.cfg.Logger}
+		i.raft, err = raft.NewRaft(l.raftConfig(i.leadership), l.applier, log, vote, snapshots, l.replicator)
 	}()
 	return <-started
 }

@@ -1,18 +1,19 @@
 package consensus
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/hashicorp/raft"
 )
 
-// logger writes what the library logs to slog. It has the methods that the library calls; the
+// logger writes what the library logs to slog, at the debug level. It has the methods that the library calls; the
 // others do nothing.
+//
+// The library logs each step and each retry, many of them as errors. What matters reaches the log once, on another way:
+//   - elections, contact with followers, and snapshots that are sent or installed or fail to be, are events (Observer);
+//   - a failure of the log or the vote ends the node (storage.Options.OnFatal);
+//   - snapshots.take logs that a snapshot cannot be taken, and snapshotStore that one cannot be opened.
 type logger struct {
 	hclog.Logger
 	to *slog.Logger
@@ -22,39 +23,20 @@ func newLogger(to *slog.Logger) hclog.Logger {
 	return logger{hclog.NewNullLogger(), to.With("part", "raft")}
 }
 
-func (l logger) Debug(msg string, args ...any) { l.log(slog.LevelDebug, msg, args) }
-func (l logger) Info(msg string, args ...any)  { l.log(slog.LevelInfo, msg, args) }
-func (l logger) Warn(msg string, args ...any)  { l.log(slog.LevelWarn, msg, args) }
-func (l logger) Error(msg string, args ...any) { l.log(slog.LevelError, msg, args) }
+func (l logger) Debug(msg string, args ...any) { l.log(msg, args) }
+func (l logger) Info(msg string, args ...any)  { l.log(msg, args) }
+func (l logger) Warn(msg string, args ...any)  { l.log(msg, args) }
+func (l logger) Error(msg string, args ...any) { l.log(msg, args) }
 
 func (l logger) With(args ...any) hclog.Logger { return logger{l.Logger, l.to.With(args...)} }
 
-func (l logger) log(level slog.Level, msg string, args []any) {
-	if isCatchingUp(msg, args) {
-		level = min(level, slog.LevelInfo)
-	}
+func (l logger) log(msg string, args []any) {
 	for i, arg := range args {
 		if f, ok := arg.(hclog.Format); ok && len(f) > 0 {
 			args[i] = format(f)
 		}
 	}
-	l.to.Log(context.Background(), level, msg, args...)
-}
-
-// isCatchingUp reports whether a line is about a normal step of a member that lacks entries, as each new member does:
-// it rejects an append, the leader goes back in its log or sends a snapshot, and it cannot start an election yet.
-// The library logs these as warnings and errors, and has nothing but the message to tell them by.
-func isCatchingUp(msg string, args []any) bool {
-	switch msg {
-	case "appendEntries rejected, sending older logs", "no known peers, aborting election":
-		return true
-	case "failed to get previous log", "failed to get log":
-		return slices.ContainsFunc(args, func(arg any) bool {
-			err, _ := arg.(error)
-			return errors.Is(err, raft.ErrLogNotFound)
-		})
-	}
-	return false
+	l.to.Debug(msg, args...)
 }
 
 // format is a format and its arguments, which are formatted if the line is written.

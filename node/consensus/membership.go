@@ -217,7 +217,7 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 		return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
 	}
 	if err := c.library.ask(request); err != nil {
-		c.cfg.Logger.Info("leadership transfer failed", "to", target.Name(), "error", err)
+		c.cfg.Logger.Debug("leadership transfer failed", "to", target.Name(), "error", err)
 		c.tasks.spawn(func(ctx context.Context) { _ = c.commitMarker(ctx) }) // the library may reject entries for good
 		if name != "" && !c.membership.Follower(target.ID).Answers {
 			return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", name)

@@ -58,7 +58,6 @@ func (s *snapshots) run(ctx context.Context) {
 			continue
 		}
 		if err := s.take(0); err != nil {
-			s.cfg.Logger.Warn("cannot take a snapshot", "error", err)
 			failed = time.Now()
 		}
 		early = rand.Float64()
@@ -113,6 +112,9 @@ func (s *snapshots) takeNow(keep uint64) error {
 // entries, at least one; 0 leaves it to trailing.
 func (s *snapshots) take(keep uint64) error {
 	if err := s.library.ask(func(r *raft.Raft) raft.Future { return r.Snapshot() }); err != nil {
+		if s.tasks.ctx.Err() == nil { // else the member stops
+			s.cfg.Logger.Warn("cannot take a snapshot", "error", err)
+		}
 		return s.info.translate(err)
 	}
 	newest, log := s.newest(), s.cfg.Stores.Log

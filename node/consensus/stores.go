@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -95,4 +98,21 @@ func (s voteStore) SetUint64(key []byte, value uint64) error {
 		s.instance.exitGoroutine(err)
 	}
 	return err
+}
+
+// snapshotStore is the snapshots as the library sees them.
+type snapshotStore struct {
+	*storage.SnapshotStore // for the methods that are not here
+	logger                 *slog.Logger
+	reported               atomic.Value // the ID of the last snapshot that could not be opened
+}
+
+// Open implements raft.SnapshotStore. It logs a failure once for each snapshot: a leader tries again for as long as a
+// follower needs it.
+func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, state, err := s.SnapshotStore.Open(id)
+	if err != nil && s.reported.Swap(id) != id {
+		s.logger.Error("cannot open a snapshot", "id", id, "error", err)
+	}
+	return meta, state, err
 }

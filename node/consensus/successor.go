@@ -18,7 +18,7 @@ func (c *Consensus) Resign(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*c.cfg.ElectionTimeout)
 	defer cancel()
 	if err := c.Transfer(ctx, ""); err != nil {
-		c.cfg.Logger.Warn("cannot transfer leadership before stopping", "error", err)
+		c.cfg.Logger.Info("cannot transfer leadership before stopping", "why", err)
 	}
 }
 

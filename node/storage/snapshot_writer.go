@@ -42,7 +42,7 @@ func newSnapshotWriter(s *SnapshotStore, meta raft.SnapshotMeta) (*snapshotWrite
 	if w.file, err = w.tmp.create(snapshotStateFile); err != nil {
 		return nil, errors.Join(fmt.Errorf("create snapshot: %w", err), s.disk.remove(w.tmpName))
 	}
-	s.logger.Info("writing a snapshot", "id", meta.ID)
+	s.logger.Debug("writing a snapshot", "id", meta.ID)
 	return w, nil
 }
 
@@ -115,7 +115,7 @@ func (w *snapshotWriter) Close() error {
 		w.err = errors.Join(fmt.Errorf("finish snapshot: %w", w.err), w.store.disk.remove(w.tmpName))
 		return w.err
 	}
-	w.store.logger.Info("snapshot written", "id", w.meta.ID, "bytes", w.meta.Size)
+	w.store.logger.Debug("snapshot written", "id", w.meta.ID, "bytes", w.meta.Size)
 	w.store.publish(&w.meta)
 	return nil
 }

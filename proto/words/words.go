@@ -58,3 +58,13 @@ func List(names []string) string {
 	}
 	return strings.Join(names, "")
 }
+
+// Enum returns the name of an enum's value as people read it: KIND_VOTE_DENIED is "vote-denied".
+// KIND_UNSPECIFIED is "".
+func Enum(value fmt.Stringer) string {
+	_, name, _ := strings.Cut(value.String(), "_")
+	if name == "UNSPECIFIED" {
+		return ""
+	}
+	return strings.ToLower(strings.ReplaceAll(name, "_", "-"))
+}

@@ -135,16 +135,6 @@ func (e event) Plain() string {
 	return strings.Join([]string{e.Time.Format(time.RFC3339Nano), cmp.Or(e.Member, "-"), e.Kind, e.Text}, "\t")
 }
 
-// enumName returns the name of an enum's value as people read it: KIND_VOTE_DENIED is "vote-denied".
-// KIND_UNSPECIFIED is "".
-func enumName(value fmt.Stringer) string {
-	_, name, _ := strings.Cut(value.String(), "_")
-	if name == "UNSPECIFIED" {
-		return ""
-	}
-	return strings.ToLower(strings.ReplaceAll(name, "_", "-"))
-}
-
 // color returns what colors an event: green for a leader, red for a failure, yellow for what
 // leads to one.
 func (e event) color() func(...any) string {

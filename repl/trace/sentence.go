@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"fmt"
 	"strings"
 
 	"kv/client"
@@ -48,3 +49,5 @@ func messageOf(e client.Event) *kvv1.Event {
 	}
 	return m
 }
+
+func enumName(value fmt.Stringer) string { return words.Enum(value) }

@@ -39,6 +39,6 @@ func (m *Manager) promote(_ context.Context, s consensus.Server) error {
 	if err := m.Consensus.Promote(s.ID); err != nil {
 		return err
 	}
-	m.changed(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_PROMOTED, Peer: s.Name()})
+	m.Record(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_PROMOTED, Peer: s.Name()})
 	return nil
 }

@@ -55,12 +55,6 @@ func (m *Manager) update(ctx context.Context, row *kvv1.Member) error {
 	return m.Consensus.SetServer(ServerID(row), row.GetRaftAddress())
 }
 
-// changed logs and records a change of the Raft configuration.
-func (m *Manager) changed(ev *kvv1.Event) {
-	m.Logger.Info("changed the Raft configuration", "member", ev.GetPeer(), "event", ev.GetKind())
-	m.Record(ev)
-}
-
 // RegisterSelf writes the leader's own addresses. A leader that is being removed gets no new row, unless no other voter
 // would stay: it has then created the cluster, or was recovered.
 func (m *Manager) RegisterSelf(ctx context.Context) error {

@@ -86,7 +86,7 @@ func (m *Manager) dismiss(s consensus.Server, cause kvv1.Event_Cause) error {
 	if err := m.Consensus.Remove(s.ID); err != nil {
 		return err
 	}
-	m.changed(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_REMOVED, Cause: cause, Peer: s.Name()})
+	m.Record(&kvv1.Event{Kind: kvv1.Event_KIND_MEMBER_REMOVED, Cause: cause, Peer: s.Name()})
 	m.Consensus.NotifyRemoved(s)
 	return nil
 }

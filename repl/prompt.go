@@ -9,6 +9,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/client"
+	"kv/repl/cluster"
 	"kv/repl/internal/seen"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -17,7 +18,9 @@ import (
 const (
 	healthWait  = time.Second      // the longest that the prompt waits for the state of the cluster
 	healthEvery = 10 * time.Second // the longest time between two updates,
-	statusEvery = time.Second      // and while something runs in the background, such as a load
+	statusEvery = time.Second      // and while something runs in the background, such as a load, or a follower lacks entries
+	// membersWait is how much of healthWait it spends on which followers lack entries.
+	membersWait = 250 * time.Millisecond
 	// A failover changes several things. They are shown together.
 	changePause = 50 * time.Millisecond
 	// The pauses between two updates while no member answers.
@@ -32,6 +35,7 @@ type prompt struct {
 	wake    chan struct{} // refresh was called
 	cancel  context.CancelFunc
 	done    chan struct{}
+	lags    lags
 }
 
 // watchHealth shows the first prompt, and keeps it up to date until close. It also returns the state of the cluster.
@@ -43,7 +47,7 @@ func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*pr
 
 func (p *prompt) start(ctx context.Context) (client.Health, error) {
 	ctx, p.cancel = context.WithCancel(ctx)
-	p.cluster, p.done = p.session.Connection(), make(chan struct{})
+	p.cluster, p.done, p.lags = p.session.Connection(), make(chan struct{}), nil
 	h, err := p.update(ctx)
 	go p.run(ctx, h)
 	return h, err
@@ -84,7 +88,7 @@ func (p *prompt) run(ctx context.Context, h client.Health) {
 // awaitChange returns when a member reports a change, refresh is called, or an update is due.
 func (p *prompt) awaitChange(ctx context.Context) {
 	longest := healthEvery
-	if len(p.session.Env.State.Status()) > 0 {
+	if len(p.session.Env.State.Status()) > 0 || len(p.lags) > 0 {
 		longest = statusEvery
 	}
 	ctx, cancel := context.WithTimeout(ctx, longest)
@@ -116,8 +120,10 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 	waiting, cancel := context.WithTimeout(ctx, healthWait)
 	defer cancel()
 	h, err := p.cluster.Client.Health(waiting) // after an error it says that no member answers
+	p.lags = p.lags.next(p.members(waiting, h), time.Now())
+	shown := p.withFaults(waiting, h)
 	if ctx.Err() == nil {
-		text := promptText(h, p.cluster.Name, p.session.Env.State.Status())
+		text := promptText(shown, p.lags.stalled(time.Now()), p.cluster.Name, p.session.Env.State.Status())
 		if !p.session.Out.Color {
 			text = print.Uncolored(text)
 		}
@@ -129,9 +135,35 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 	return h, err
 }
 
-// promptText is the prompt for a state of the cluster. where tells it from others of its name, and may be empty.
-// running is what goes on in the background.
-func promptText(h client.Health, where string, running []string) string {
+// members returns the members as the leader sees them, none if there is no such view.
+func (p *prompt) members(ctx context.Context, h client.Health) []client.MemberStatus {
+	if !h.Quorum || h.Etcd {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, membersWait)
+	defer cancel()
+	m, err := p.cluster.Client.Members(ctx)
+	if err != nil || !m.FromLeader {
+		return nil
+	}
+	return m.Members
+}
+
+// withFaults counts no more voters as reachable than the faults of a playground leave. The leader notices a fault only after a
+// second, and without one the members that answer this client may not reach each other.
+func (p *prompt) withFaults(ctx context.Context, h client.Health) client.Health {
+	if p.session.Env.Playground == nil {
+		return h
+	}
+	if q := cluster.QuorumNow(ctx, p.session.Env); q.Voters == h.Voters && q.Reachable > 0 {
+		h.Reachable = min(h.Reachable, q.Reachable)
+	}
+	return h
+}
+
+// promptText is the prompt for a state of the cluster, in which some of the reachable voters are stalled. where tells it from
+// others of its name, and may be empty. running is what goes on in the background.
+func promptText(h client.Health, stalled int, where string, running []string) string {
 	var b strings.Builder
 	for _, text := range running {
 		b.WriteString(print.Dim("["+text+"]") + " ")
@@ -150,16 +182,29 @@ func promptText(h client.Health, where string, running []string) string {
 	default:
 		role = color.YellowString(role)
 	}
-	voters := fmt.Sprintf("%d/%d", h.Reachable, h.Voters)
+	fmt.Fprintf(&b, "%s %s[%s] t%d %s> ", h.ClusterName+where, color.New(color.Bold).Sprint(h.Member), role, h.Term, votersText(h, stalled))
+	return b.String()
+}
+
+// votersText says how many voters are reachable, and what stops writes.
+func votersText(h client.Health, stalled int) string {
+	text := fmt.Sprintf("%d/%d", h.Reachable, h.Voters)
+	if stalled > 0 {
+		text += fmt.Sprintf(" (%d stalled)", stalled)
+	}
+	q := cluster.Quorum{Voters: h.Voters, Reachable: h.Reachable}
 	switch {
 	case h.Role == client.RoleUnknown && h.Etcd: // which does not tell this user
-	case h.Leader.Name == "" || !h.Quorum:
-		voters = color.RedString("NO QUORUM " + voters)
-	case h.Reachable < h.Voters:
-		voters = color.YellowString(voters)
+		return text
+	case !q.Majority() && !(h.Etcd && h.Quorum): // etcd's leader may reach members that this client does not
+		return color.RedString("NO QUORUM " + text)
+	case h.Leader.Name == "":
+		return color.RedString("NO LEADER " + text)
+	case stalled > q.Tolerated():
+		return color.RedString(text)
+	case stalled > 0 || h.Reachable < h.Voters:
+		return color.YellowString(text)
 	default:
-		voters = color.GreenString(voters)
+		return color.GreenString(text)
 	}
-	fmt.Fprintf(&b, "%s %s[%s] t%d %s> ", h.ClusterName+where, color.New(color.Bold).Sprint(h.Member), role, h.Term, voters)
-	return b.String()
 }

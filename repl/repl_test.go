@@ -49,18 +49,19 @@ func TestPromptText(t *testing.T) {
 		{healthy, []string{"learn 1/4", "load 500/s"}, "[learn 1/4] [load 500/s] lab n1[leader] t5 3/3> "},
 		{change(func(h *client.Health) { h.Reachable = 2 }), nil, "lab n1[leader] t5 2/3> "},
 		{change(func(h *client.Health) { h.Member, h.Role = "n2", client.RoleFollower }), nil, "lab n2[follower] t5 3/3> "},
-		{change(func(h *client.Health) { h.Leader, h.Role = client.Leader{}, client.RoleCandidate }), nil, "lab n1[candidate] t5 NO QUORUM 3/3> "},
+		{change(func(h *client.Health) { h.Leader, h.Role = client.Leader{}, client.RoleCandidate }), nil, "lab n1[candidate] t5 NO LEADER 3/3> "},
 		{change(func(h *client.Health) { h.Quorum, h.Reachable = false, 1 }), nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
+		{change(func(h *client.Health) { h.Quorum, h.Reachable = false, 2 }), nil, "lab n1[leader] t5 2/3> "}, // the third has a higher term
 		{client.Health{}, []string{"load 0/s"}, "[load 0/s] (no member answers)> "},
 	} {
-		if got := print.Uncolored(promptText(c.health, "", c.running)); got != c.want {
+		if got := print.Uncolored(promptText(c.health, 0, "", c.running)); got != c.want {
 			t.Errorf("the prompt is %q, want %q", got, c.want)
 		}
 	}
-	if got := promptText(healthy, "", nil); !strings.Contains(got, "\x1b[32m3/3") {
+	if got := promptText(healthy, 0, "", nil); !strings.Contains(got, "\x1b[32m3/3") {
 		t.Errorf("a healthy cluster is not green: %q", got)
 	}
-	if got := promptText(client.Health{}, "", nil); !strings.Contains(got, "\x1b[31m(no member") {
+	if got := promptText(client.Health{}, 0, "", nil); !strings.Contains(got, "\x1b[31m(no member") {
 		t.Errorf("a silent cluster is not red: %q", got)
 	}
 }

@@ -25,6 +25,10 @@ type view struct {
 
 	// stuck are the members that answer the leader, but store none of the entries that they lack.
 	stuck []string
+	// network is the quorum that the faults of a playground leave; zero elsewhere.
+	network Quorum
+	// held: a playground holds messages.
+	held bool
 	// credentials are those in the file of this client; nil in an open cluster.
 	credentials *client.Credentials
 	// notRenewed is why they were not renewed when that was due.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/proto/fault"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -36,6 +37,10 @@ var health = &command.Command{
 			return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
 		}
 		v.stuck = v.awaitProgress(ctx, env.Client)
+		if p := env.Playground; p != nil {
+			v.network = QuorumNow(ctx, env)
+			v.held = slices.ContainsFunc(p.Faults(), func(f fault.Fault) bool { return f.Kind == fault.Hold })
+		}
 		v.notRenewed = env.Client.Renew(ctx)
 		v.credentials = env.Client.SavedCredentials()
 		findings := judge(v, took, failed)
@@ -168,7 +173,8 @@ func (v view) judgeLeader() finding {
 	return f
 }
 
-// quorum counts the voters that the leader reaches or, without one, those that answer.
+// quorum counts the voters that the leader reaches or, without one, those that answer. A playground knows if fewer can
+// work together.
 func (v view) quorum() Quorum {
 	var q Quorum
 	for i, m := range v.Members {
@@ -179,6 +185,9 @@ func (v view) quorum() Quorum {
 			q.Reachable++
 		}
 	}
+	if v.network.Voters == q.Voters {
+		q.Reachable = min(q.Reachable, v.network.Reachable)
+	}
 	return q
 }
 
@@ -188,13 +197,16 @@ func (v view) judgeMajority(failed error) finding {
 	if idle := len(v.idleVoters()); idle > 0 && q.Majority() {
 		text += fmt.Sprintf("; %d of them cannot store entries", idle)
 		if failed != nil && v.blocked() {
-			return finding{bad, "majority", text, "Check their disks, and that large packets reach them: heartbeats are small, and pass a link with a wrong MTU."}
+			return finding{bad, "majority", text,
+				v.unlessHeld("Check their disks, and that large packets reach them: heartbeats are small, and pass a link with a wrong MTU.")}
 		}
 		q.Reachable = max(q.Reachable-idle, q.Needed()) // with fewer, the write would have failed
 	}
 	switch {
 	case !q.Majority():
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
+	case !v.FromLeader && v.network.Voters > 0:
+		return finding{warning, "majority", text + "; they have no leader yet", ""}
 	case !v.FromLeader:
 		return finding{warning, "majority", fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other", q.Reachable, print.Count(q.Voters, "voter")),
 			"If the election does not end, check the network between the nodes."}
@@ -207,12 +219,20 @@ func (v view) judgeMajority(failed error) finding {
 	}
 }
 
+// unlessHeld returns advice about entries that are not stored, or the likelier cause in a playground that holds messages.
+func (v view) unlessHeld(advice string) string {
+	if v.held {
+		return "Messages are held: `deliver` or `release` them."
+	}
+	return advice
+}
+
 // judgeMember returns the findings about one member, none if it is well.
 func (v view) judgeMember(i int) (found []finding) {
 	m, own := v.Members[i], v.own[i]
 	if slices.Contains(v.stuck, m.Name) {
 		found = append(found, finding{warning, m.Name, fmt.Sprintf("it answers the leader, but has stored none of the entries that it lacks for %v", progressWait),
-			"Unless it is receiving a snapshot, check its disk and the network. `events " + m.Name + "` may say more."})
+			v.unlessHeld("Unless it is receiving a snapshot, check its disk and the network. `events " + m.Name + "` may say more.")})
 	}
 	if own.Err != nil {
 		return append(found, v.judgeSilence(i))

@@ -23,14 +23,17 @@ var leader = &command.Command{
 			return nil, kverr.ErrUnsupported.Withf("this release of etcd names its leader only to the role root")
 		}
 		if h.Leader.Name == "" {
+			if env.Playground != nil { // it knows whether those that answer reach each other
+				h.Reachable = min(h.Reachable, QuorumNow(ctx, env).Reachable)
+			}
 			text := "no leader"
 			if h.Voters > 0 { // a member that has just started does not know them yet
 				text += fmt.Sprintf("; %d of %s reachable", h.Reachable, print.Count(h.Voters, "voter"))
 			}
 			return nil, kverr.ErrNoLeader.Withf("%s", text)
 		}
-		if !h.Quorum {
-			env.Note("%s has no contact with a majority: %s.", h.Leader.Name, Quorum{h.Voters, h.Reachable})
+		if q := (Quorum{h.Voters, h.Reachable}); !h.Quorum && !q.Majority() {
+			env.Note("%s has no contact with a majority: %s.", h.Leader.Name, q)
 		}
 		return leading{
 			Name: h.Leader.Name, Address: h.Leader.Address, Term: h.Leader.Term, Leader: h.Leader.Name,

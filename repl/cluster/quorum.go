@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/playground"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -47,6 +48,8 @@ type topology struct {
 	// linked reports whether messages pass between two voters in both directions; nil if they
 	// pass between all.
 	linked func(a, b string) bool
+	// leader is the name of the leader, "" if none is known.
+	leader string
 }
 
 type voter struct {
@@ -54,6 +57,8 @@ type voter struct {
 	up   bool
 }
 
+// quorum counts the voters that the leader reaches. If that is no majority, the leader will not stay, and it counts those
+// that the best placed voter reaches.
 func (t topology) quorum() Quorum {
 	var up []string
 	for _, v := range t.voters {
@@ -61,7 +66,11 @@ func (t topology) quorum() Quorum {
 			up = append(up, v.name)
 		}
 	}
-	return Quorum{Voters: len(t.voters), Reachable: len(Connected(up, t.linked))}
+	q := Quorum{Voters: len(t.voters), Reachable: len(reachedBy(t.leader, up, t.linked))}
+	if !slices.Contains(up, t.leader) || !q.Majority() {
+		q.Reachable = len(Connected(up, t.linked))
+	}
+	return q
 }
 
 // Connected returns those of the running members that can work together: the ones that the best connected
@@ -70,14 +79,19 @@ func (t topology) quorum() Quorum {
 func Connected(running []string, linked func(a, b string) bool) []string {
 	var best []string
 	for _, leader := range running {
-		reached := slices.DeleteFunc(slices.Clone(running), func(name string) bool {
-			return name != leader && linked != nil && !linked(leader, name)
-		})
+		reached := reachedBy(leader, running, linked)
 		if len(reached) > len(best) {
 			best = reached
 		}
 	}
 	return best
+}
+
+// reachedBy returns a member and those of the running ones that are linked to it.
+func reachedBy(member string, running []string, linked func(a, b string) bool) []string {
+	return slices.DeleteFunc(slices.Clone(running), func(name string) bool {
+		return name != member && linked != nil && !linked(member, name)
+	})
 }
 
 // Change is something that happens to the members or to the network between them.
@@ -135,26 +149,54 @@ const topologyWait = 500 * time.Millisecond
 
 // topologyOf returns the voters, none if they are not known.
 func topologyOf(ctx context.Context, env *command.Env) *topology {
-	ctx, cancel := context.WithTimeout(ctx, topologyWait)
-	defer cancel()
-	t := new(topology)
-	m, err := env.Client.Members(ctx)
-	if err != nil || !m.FromLeader && env.Playground == nil { // without a leader only a playground knows which members run
-		return t
-	}
 	p := env.Playground
-	for _, member := range m.Members {
-		up := member.Reachable || member.Role == client.RoleLeader
-		if p != nil && slices.Contains(p.Names(), member.Name) { // other nodes may have joined
-			n := p.Node(member.Name)
-			up = n != nil && n.Err() == nil
-		}
-		if member.Voter {
-			t.voters = append(t.voters, voter{member.Name, up})
-		}
+	if p == nil {
+		return &topology{voters: askVoters(ctx, env)}
 	}
-	if p != nil {
-		t.linked = func(a, b string) bool { return p.Network().Connected(a, b) }
+	t := &topology{leader: p.Leader(), linked: func(a, b string) bool { return p.Network().Connected(a, b) }}
+	for _, name := range votersOf(p) {
+		if !slices.Contains(p.Names(), name) { // another node has joined
+			t.voters = askVoters(ctx, env)
+			break
+		}
+		t.voters = append(t.voters, voter{name, runs(p, name)})
 	}
 	return t
+}
+
+// votersOf returns the voters that the leader of a playground knows, or else a node that runs. It asks no node, since a
+// paused leader would not answer.
+func votersOf(p *playground.Cluster) []string {
+	for _, name := range append([]string{p.Leader()}, p.Names()...) {
+		if n := p.Node(name); n != nil && n.Err() == nil && len(n.Voters()) > 0 {
+			return n.Voters()
+		}
+	}
+	return nil
+}
+
+func runs(p *playground.Cluster, name string) bool {
+	n := p.Node(name)
+	return n != nil && n.Err() == nil
+}
+
+// askVoters asks the cluster for its voters. It returns none if it is not known which of them are up.
+func askVoters(ctx context.Context, env *command.Env) (voters []voter) {
+	ctx, cancel := context.WithTimeout(ctx, topologyWait)
+	defer cancel()
+	p := env.Playground
+	m, err := env.Client.Members(ctx)
+	if err != nil || !m.FromLeader && p == nil { // without a leader only a playground knows which members run
+		return nil
+	}
+	for _, member := range m.Members {
+		up := member.Reachable || member.Role == client.RoleLeader
+		if p != nil && slices.Contains(p.Names(), member.Name) {
+			up = runs(p, member.Name)
+		}
+		if member.Voter {
+			voters = append(voters, voter{member.Name, up})
+		}
+	}
+	return voters
 }

@@ -47,13 +47,31 @@ func TestApply(t *testing.T) {
 		{"ABC", within("A", "B", "C"), Relink(within("AB", "C")), false, "2 of 3"},
 		{"ABC", nil, Relink(within("AB", "BC")), false, "3 of 3"}, // B reaches all
 	} {
-		loses, effect := (&topology{voters(c.voters), c.linked}).apply(c.change)
+		loses, effect := (&topology{voters: voters(c.voters), linked: c.linked}).apply(c.change)
 		if loses != c.loses || loses != strings.HasPrefix(effect, "The cluster loses its majority: ") || !strings.Contains(effect, c.want+" voter") {
 			t.Errorf("%s, want %s: %t, %s", c.voters, c.want, loses, effect)
 		}
 	}
 	if loses, effect := new(topology).apply(Down("A")); loses || effect != "" {
 		t.Errorf("nothing is known, and yet: %t, %s", loses, effect)
+	}
+}
+
+func TestQuorumIsThatOfTheLeader(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		voters, leader string
+		linked         func(a, b string) bool
+		want           int
+	}{
+		{"ABC", "A", within("AB", "BC"), 2},
+		{"ABC", "B", within("AB", "BC"), 3},
+		{"ABCDE", "A", within("AB", "CDE"), 3}, // it will be replaced
+		{"aBCDE", "A", within("ABCD", "BCDE"), 4},
+	} {
+		if got := (topology{voters(c.voters), c.linked, c.leader}).quorum(); got.Reachable != c.want {
+			t.Errorf("%s, led by %s: %v, want %d", c.voters, c.leader, got, c.want)
+		}
 	}
 }
 

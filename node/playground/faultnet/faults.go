@@ -34,7 +34,8 @@ func (n *Network) Connected(a, b string, more ...fault.Fault) bool {
 		faults = n.with(faults, f)
 	}
 	return !slices.ContainsFunc(faults, func(f fault.Fault) bool {
-		return blocks(f) && (affects(f, endpoints{a, b}) || affects(f, endpoints{b, a}))
+		losesAll := f.Kind == fault.Drop && f.Percent >= 100
+		return (blocks(f) || losesAll) && (affects(f, endpoints{a, b}) || affects(f, endpoints{b, a}))
 	})
 }
 

@@ -1,0 +1,59 @@
+package repl
+
+import (
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"kv/node/testsched"
+	"kv/repl/internal/transcript"
+	"kv/repl/print"
+)
+
+// The answer to a fault, the prompt and `health` count the same voters.
+func TestPromptAgreesWithAnswers(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, Commands, 3)
+		var out strings.Builder
+		s.Out.Out, s.Err.Out = &out, &out
+		run := func(line string) string {
+			out.Reset()
+			s.Run(t.Context(), line)
+			return out.String()
+		}
+		var shown atomic.Value
+		p, _, err := watchHealth(t.Context(), s, func(text string) { shown.Store(print.Uncolored(text)) })
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer p.close()
+		for _, c := range []struct{ line, answer, prompt, health string }{
+			{"cut leader follower -one-way", "2 of 3", `t\d+ 2/3> $`, "2 of 3 voters are reachable"},
+			{"pause leader", "2 of 3", `t\d+ 2/3> $`, "2 of 3 voters are reachable"},
+			{"partition n1 | n2 | n3 -y", "1 of 3", `NO QUORUM 1/3> $`, "1 of 3 voters is reachable"},
+			{"drop n1 n2 100; drop n1 n3 100; cut n2 n3 -y", "1 of 3", `NO QUORUM 1/3> $`, "1 of 3 voters is reachable"},
+			{"hold leader follower; put k v", "are held", `3/3 \(1 stalled\)> $`, "`release`"},
+			{"hold; kill leader", "2 of 3", `NO LEADER 2/3> $`, "2 of 3 voters are reachable, 2 are needed; they have no leader"},
+		} {
+			run("heal")
+			time.Sleep(5 * time.Second)
+			if got := shown.Load().(string); !regexp.MustCompile(`t\d+ 3/3> $`).MatchString(got) {
+				t.Fatalf("before %s: the prompt is %q", c.line, got)
+			}
+			if got := run(c.line); !strings.Contains(got, c.answer) {
+				t.Errorf("%s: got %q, want %q", c.line, got, c.answer)
+			}
+			p.refresh()
+			time.Sleep(8 * time.Second)
+			if got := shown.Load().(string); !regexp.MustCompile(c.prompt).MatchString(got) {
+				t.Errorf("%s: the prompt is %q, want %q", c.line, got, c.prompt)
+			}
+			if got := run("health"); !strings.Contains(got, c.health) {
+				t.Errorf("%s: health says %q, want %q", c.line, got, c.health)
+			}
+		}
+	})
+}

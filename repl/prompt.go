@@ -9,6 +9,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/client"
+	"kv/node/playground"
 	"kv/repl/cluster"
 	"kv/repl/internal/seen"
 	"kv/repl/print"
@@ -36,6 +37,7 @@ type prompt struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 	lags    lags
+	shown   client.Health // what the prompt says
 }
 
 // watchHealth shows the first prompt, and keeps it up to date until close. It also returns the state of the cluster.
@@ -48,6 +50,7 @@ func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*pr
 func (p *prompt) start(ctx context.Context) (client.Health, error) {
 	ctx, p.cancel = context.WithCancel(ctx)
 	p.cluster, p.done, p.lags = p.session.Connection(), make(chan struct{}), nil
+	p.shown = client.Health{}
 	h, err := p.update(ctx)
 	go p.run(ctx, h)
 	return h, err
@@ -119,20 +122,40 @@ func (p *prompt) pause(ctx context.Context, d time.Duration) {
 func (p *prompt) update(ctx context.Context) (client.Health, error) {
 	waiting, cancel := context.WithTimeout(ctx, healthWait)
 	defer cancel()
+	var left cluster.Quorum
+	if p.session.Env.Playground != nil { // first, so that a node that is counted as down is not shown as the leader
+		left = cluster.QuorumNow(waiting, p.session.Env)
+	}
+	if p.delayed() {
+		p.draw(withFaults(p.shown, left))
+	}
 	h, err := p.cluster.Client.Health(waiting) // after an error it says that no member answers
 	p.lags = p.lags.next(p.members(waiting, h), time.Now())
-	shown := p.withFaults(waiting, h)
 	if ctx.Err() == nil {
-		text := promptText(shown, p.lags.stalled(time.Now()), p.cluster.Name, p.session.Env.State.Status())
-		if !p.session.Out.Color {
-			text = print.Uncolored(text)
-		}
-		p.show(text)
+		p.draw(withFaults(h, left))
 	}
 	if err == nil {
 		seen.In(p.session.Env).Look(waiting, p.session.Env.Client)
 	}
 	return h, err
+}
+
+// delayed reports whether the member in the prompt is a paused node of a playground. Then an update takes a second.
+func (p *prompt) delayed() bool {
+	if p.session.Env.Playground == nil {
+		return false
+	}
+	n, err := p.session.Env.Playground.Describe(p.shown.Member)
+	return err == nil && n.State == playground.Paused
+}
+
+func (p *prompt) draw(h client.Health) {
+	p.shown = h
+	text := promptText(h, p.lags.stalled(time.Now()), p.cluster.Name, p.session.Env.State.Status())
+	if !p.session.Out.Color {
+		text = print.Uncolored(text)
+	}
+	p.show(text)
 }
 
 // members returns the members as the leader sees them, none if there is no such view.
@@ -151,12 +174,12 @@ func (p *prompt) members(ctx context.Context, h client.Health) []client.MemberSt
 
 // withFaults counts no more voters as reachable than the faults of a playground leave. The leader notices a fault only after a
 // second, and without one the members that answer this client may not reach each other.
-func (p *prompt) withFaults(ctx context.Context, h client.Health) client.Health {
-	if p.session.Env.Playground == nil {
-		return h
-	}
-	if q := cluster.QuorumNow(ctx, p.session.Env); q.Voters == h.Voters && q.Reachable > 0 {
-		h.Reachable = min(h.Reachable, q.Reachable)
+func withFaults(h client.Health, left cluster.Quorum) client.Health {
+	switch h.Voters {
+	case 0:
+		h.Voters, h.Reachable = left.Voters, left.Reachable
+	case left.Voters:
+		h.Reachable = min(h.Reachable, left.Reachable)
 	}
 	return h
 }
@@ -171,7 +194,7 @@ func promptText(h client.Health, stalled int, where string, running []string) st
 	if where != "" {
 		where = "@" + print.Visible(where)
 	}
-	if h.Reachable == 0 && h.Leader.Name == "" {
+	if h.Member == "" {
 		return b.String() + color.RedString("(no member answers)") + where + "> "
 	}
 	role := string(h.Role)
@@ -196,6 +219,8 @@ func votersText(h client.Health, stalled int) string {
 	switch {
 	case h.Role == client.RoleUnknown && h.Etcd: // which does not tell this user
 		return text
+	case h.Voters == 0 && h.Leader.Name == "": // the members ask a leader for them that does not answer
+		return color.RedString("NO LEADER")
 	case !q.Majority() && !(h.Etcd && h.Quorum): // etcd's leader may reach members that this client does not
 		return color.RedString("NO QUORUM " + text)
 	case h.Leader.Name == "":

@@ -52,6 +52,7 @@ func TestPromptText(t *testing.T) {
 		{change(func(h *client.Health) { h.Leader, h.Role = client.Leader{}, client.RoleCandidate }), nil, "lab n1[candidate] t5 NO LEADER 3/3> "},
 		{change(func(h *client.Health) { h.Quorum, h.Reachable = false, 1 }), nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
 		{change(func(h *client.Health) { h.Quorum, h.Reachable = false, 2 }), nil, "lab n1[leader] t5 2/3> "}, // the third has a higher term
+		{client.Health{ClusterName: "lab", Member: "n2", Role: client.RoleFollower, Term: 5}, nil, "lab n2[follower] t5 NO LEADER> "},
 		{client.Health{}, []string{"load 0/s"}, "[load 0/s] (no member answers)> "},
 	} {
 		if got := print.Uncolored(promptText(c.health, 0, "", c.running)); got != c.want {

@@ -97,7 +97,7 @@ func testLock(t *testing.T, address string) {
 		canceled := lock(t, "locks/both", "-run", "echo ran")
 		queueOf(t, c, "locks/both", 2)
 		canceled.signal(t, syscall.SIGINT)
-		canceled.ends(t, 1, "waiting") // for the key ahead, or still for the list of the queue
+		canceled.ends(t, 1, "canceled while waiting for the lock locks/both")
 		queueOf(t, c, "locks/both", 1)
 		p := lock(t, "locks/both", "-run", `echo "$KV_LOCK_KEY $KV_LOCK_TOKEN"`)
 		ours := queueOf(t, c, "locks/both", 2)[1]

@@ -36,6 +36,9 @@ var lock = &command.Command{
 				return nil, err
 			}
 			h, err := acquire(ctx, env, args[0], ttl)
+			if errors.Is(err, client.ErrCanceled) { // a place in the queue ends with the lease, so the outcome is certain
+				err = client.ErrCanceled.Withf("canceled while waiting for the lock %s", syntax.Quote(args[0])).WithOutcome(client.NotDone)
+			}
 			if err != nil {
 				return nil, err
 			}

@@ -44,7 +44,7 @@ func (s streams) completion() *command.Command {
 
 // complete returns what may follow the words after kv.
 func (s streams) complete(ctx context.Context, words []string, part string) []string {
-	words, _ = s.nameFirst(words)
+	words, named := s.nameFirst(words)
 	t := target.Target{Addr: flagValue(words, "addr"), Context: flagValue(words, "context"), Credentials: flagValue(words, "credentials")}
 	c, err := t.Dial(0, io.Discard)
 	if err != nil {
@@ -54,6 +54,9 @@ func (s streams) complete(ctx context.Context, words []string, part string) []st
 	session := s.session(words[0])
 	defer session.Close()
 	session.Env.Client = c
+	if !named && !strings.HasPrefix(part, "-") && session.Table().Expects(words, commonFlags) == "COMMAND" {
+		words = nil // the name of a command follows, not a subject of `help`
+	}
 	found := session.Complete(ctx, words, part)
 	return slices.DeleteFunc(found, func(w string) bool { return strings.ContainsAny(w, "\n\t") }) // no shell can take these
 }

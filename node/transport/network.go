@@ -58,7 +58,14 @@ func (l link) Append(ctx context.Context, r *kvv1.AppendEntriesRequest, timeout 
 }
 
 func (l link) Pipeline(ctx context.Context) (replication.Stream, error) {
-	return kvv1.NewRaftClient(l.to.bulk).AppendEntries(metadata.AppendToOutgoingContext(ctx, kvv1.PipelineKey, "1"))
+	stream, err := kvv1.NewRaftClient(l.to.bulk).AppendEntries(metadata.AppendToOutgoingContext(ctx, kvv1.PipelineKey, "1"))
+	if err != nil {
+		return nil, err
+	}
+	// This turns off gRPC's own retry, during which Recv holds a mutex that Send needs, and so stops virtual time. The
+	// replicator opens another pipeline.
+	stream.Context()
+	return stream, nil
 }
 
 func (l link) Snapshot(ctx context.Context, h *kvv1.SnapshotHeader, data io.Reader, progress func()) (*kvv1.InstallSnapshotResponse, error) {

@@ -162,12 +162,13 @@ type page string
 // Draw implements print.Drawer.
 func (p page) Draw(width int) string { return print.Paragraphs(p).Draw(width) }
 
-// margin is the width of the column for labels.
+// margin is the least width of the column for labels.
 const margin = 5
 
 // block puts a label in the margin of a text.
 func block(label, text string) string {
-	return print.Pad(label, margin) + strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", margin)) + "\n"
+	label = print.Pad(label+" ", margin)
+	return label + strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", print.Width(label))) + "\n"
 }
 
 // opening introduces a lesson.

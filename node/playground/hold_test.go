@@ -237,6 +237,21 @@ func TestStartDuringHoldWaits(t *testing.T) {
 	})
 }
 
+// A leader stops although nobody delivers the messages that would transfer its leadership.
+func TestStopLeaderDuringHold(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		leader := c.Leader()
+		h := hold(t, c)
+		ctx := testContext(t)
+		must(t, c.Stop(ctx, leader))
+		must(t, ctx.Err())
+		h.release()
+		waitLeader(t, c, leader)
+	})
+}
+
 // The nodes can be stopped and started while messages are held.
 func TestRestartDuringHold(t *testing.T) {
 	t.Parallel()

@@ -86,8 +86,16 @@ func (c *Cluster) with(name string, do func(s *slot, state State, why error) err
 	return do(s, state, why)
 }
 
+// heldStopTimeout bounds a transfer of leadership while messages are held, when no call between nodes times out.
+const heldStopTimeout = 10 * time.Second
+
 // Stop shuts a node down cleanly, after it has transferred its leadership.
 func (c *Cluster) Stop(ctx context.Context, name string) error {
+	if c.net.Clock().Paused() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, heldStopTimeout)
+		defer cancel()
+	}
 	return c.with(name, func(s *slot, state State, why error) error {
 		if state != Running {
 			return &StateError{s.name, state, why}

@@ -15,6 +15,15 @@ func (r *run) names() []string {
 	return slices.DeleteFunc(r.cluster.Names(), func(name string) bool { return slices.Contains(r.outside, name) })
 }
 
+// removed returns the nodes of the run that are no members any more. A removal whose request was given up may take
+// effect after its fault has ended, and its node may learn of it even later.
+func (r *run) removed() []string {
+	return slices.DeleteFunc(r.names(), func(name string) bool {
+		node, _ := r.cluster.Describe(name)
+		return node.State != playground.Removed && node.State != playground.Wiped
+	})
+}
+
 // gather makes all members run, and leaves out the nodes that were removed from the cluster.
 func (r *run) gather(ctx context.Context, note func(format string, args ...any)) error {
 	before := r.cluster.Nodes()

@@ -301,7 +301,10 @@ func (r *run) revive(ctx context.Context, name string) error {
 func (r *run) awaitRecovery(ctx context.Context) error {
 	enough := r.clients.Report().All.OK + uint64(min(10*r.load.keys, 1000))
 	var goal uint64
-	return r.retry(ctx, func(context.Context) error {
+	return r.retry(ctx, func(ctx context.Context) error {
+		if err := r.each(ctx, r.removed(), (*run).revive); err != nil {
+			return err
+		}
 		if r.clients.Report().All.OK < enough {
 			return errors.New("the cluster does not serve clients")
 		}

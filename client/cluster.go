@@ -117,6 +117,8 @@ func (c *Client) Members(ctx context.Context) (Membership, error) {
 		out.Upgrade = kverr.UpgradeSteps(kvv1.ProtocolVersion, resp)
 	}
 	for _, m := range resp.GetMembers() {
+		// A member of kv 0.3.0 that has not applied its log may list a replaced member before its successor.
+		out.Members = slices.DeleteFunc(out.Members, func(old MemberStatus) bool { return old.Name == m.GetMember().GetName() })
 		out.Members = append(out.Members, MemberStatus{
 			Member:         memberOf(m.GetMember()),
 			Role:           RoleOf(m.GetRole()),

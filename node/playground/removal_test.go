@@ -10,10 +10,12 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
 
 	"kv/node"
 	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -129,5 +131,39 @@ func TestVoteForAnUnknownMember(t *testing.T) {
 		must(t, c.Start(ctx, "n3"))
 		waitLeader(t, c, "")
 		get(t, dial(t, c, "n3"), "k", "v")
+	})
+}
+
+// A member that starts from a snapshot, and has no leader to let it apply its log, knows a replaced member from the one and
+// its successor from the other.
+func TestMembersAfterReplacement(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, ctx := newCluster(t, 3, nil), testContext(t)
+		cl := dial(t, c)
+		waitAgree(t, c)
+		_, err := cl.Snapshot(ctx, "n1", 0)
+		must(t, err)
+		must(t, c.Kill(ctx, "n3"))
+		_, err = cl.RemoveMember(ctx, "n3")
+		must(t, err)
+		must(t, c.Wipe(ctx, "n3"))
+		_, _, err = c.Add(ctx, "n3")
+		must(t, err)
+		waitAgree(t, c)
+		for _, name := range c.Names() {
+			must(t, c.Kill(ctx, name))
+		}
+		must(t, c.Start(ctx, "n1"))
+
+		// Not package client, which removes such names for members of older releases.
+		conn, err := grpc.NewClient("passthrough:///"+info(c, "n1").KVAddress, testsched.DialOption(t), grpc.WithTransportCredentials(insecure.NewCredentials()))
+		must(t, err)
+		defer conn.Close()
+		resp, err := kvv1.NewClusterClient(conn).Members(ctx, new(kvv1.MembersRequest))
+		must(t, err)
+		if all := resp.GetMembers(); len(all) != 3 || !all[2].GetVoter() || all[2].GetMember().GetKvAddress() == "" {
+			t.Errorf("the members are %v", all)
+		}
 	})
 }

@@ -116,15 +116,19 @@ func (r *Roster) List(leads bool) *kvv1.MembersResponse {
 }
 
 // table returns the member table, and the members that only the Raft configuration has: they are being removed, or this
-// member has not applied their rows yet. Those lack a client address. Unless this member leads, the Raft addresses are
-// the ones that it sends its calls to.
+// member has not applied their rows yet. Those lack a client address, unless they replace a row of the same name. Unless
+// this member leads, the Raft addresses are the ones that it sends its calls to.
 func (r *Roster) table(leads bool) []*kvv1.Member {
 	rows := r.Machine.Members()
 	for _, s := range r.Consensus.Servers() {
-		i := slices.IndexFunc(rows, func(row *kvv1.Member) bool { return ServerID(row) == s.ID })
+		i := slices.IndexFunc(rows, func(row *kvv1.Member) bool { return row.GetName() == s.Name() })
 		switch {
 		case i < 0:
 			i, rows = len(rows), append(rows, rowOf(s))
+		case ServerID(rows[i]) != s.ID: // the configuration is never older than the table
+			successor := rowOf(s)
+			successor.KvAddress = rows[i].GetKvAddress()
+			rows[i] = successor
 		case leads:
 			continue
 		}

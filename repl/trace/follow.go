@@ -47,7 +47,7 @@ func followEvents(ctx context.Context, c *client.Client, member string, since ti
 		if err != nil {
 			return nil, err
 		}
-		members, _ = namesOf(all)
+		members = all.Names()
 	}
 	if since == 0 {
 		since = backlog

@@ -39,13 +39,10 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 		if err != nil {
 			return r, err
 		}
-		r.members, r.voters = namesOf(members)
+		r.members, r.voters = members.Names(), len(members.Voters())
 	}
 	c.Resolve(ctx)
-	var clocks clocks
-	answers := command.AskMembers(ctx, r.members, func(ctx context.Context, member string) (memberEvents, error) {
-		return readEvents(ctx, c, member, within, &clocks)
-	})
+	answers := askForEvents(ctx, c, r.members, within)
 	r.now = time.Now().Round(0)
 	var failure error
 	seen := make(map[string]bool)
@@ -71,10 +68,29 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 	return r, nil
 }
 
-// namesOf returns the names of the members, and how many of them vote. A member that has not applied its log yet may list
-// both a replaced member and its successor of the same name.
-func namesOf(m client.Membership) (names []string, voters int) {
-	return slices.Compact(m.Names()), len(slices.Compact(m.Voters()))
+// staleAfter is the age at which an answer no longer tells the present: an election takes less time.
+const staleAfter = 250 * time.Millisecond
+
+// askForEvents asks members for their events. Those that have answered long before the wait for the others has ended are
+// asked again, or the record would pass off the time of that wait as one in which nothing happened.
+func askForEvents(ctx context.Context, c *client.Client, members []string, within time.Duration) []command.Answer[memberEvents] {
+	var clocks clocks
+	ask := func(ctx context.Context, member string) (memberEvents, error) {
+		return readEvents(ctx, c, member, within, &clocks)
+	}
+	answers := command.AskMembers(ctx, members, ask)
+	var stale []string
+	for _, a := range answers {
+		if a.Err == nil && time.Since(a.Value.read) > staleAfter {
+			stale = append(stale, a.Member)
+		}
+	}
+	for _, a := range command.AskMembers(ctx, stale, ask) {
+		if a.Err == nil {
+			answers[slices.Index(members, a.Member)] = a
+		}
+	}
+	return answers
 }
 
 // note tells what a reader should know about a record.
@@ -92,6 +108,7 @@ type memberEvents struct {
 	events  []client.Event // by its clock
 	dropped uint64
 	ahead   time.Duration // of its clock
+	read    time.Time
 }
 
 func readEvents(ctx context.Context, c *client.Client, member string, within time.Duration, clocks *clocks) (memberEvents, error) {
@@ -111,6 +128,7 @@ func readEvents(ctx context.Context, c *client.Client, member string, within tim
 		}
 		r.events, r.dropped = append(r.events, page.Events...), r.dropped+page.Dropped
 	}
+	r.read = time.Now()
 	return r, nil
 }
 

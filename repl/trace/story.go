@@ -88,11 +88,10 @@ func (s *Story) run(ctx context.Context) {
 			}
 			continue
 		}
-		names, voters := namesOf(members)
 		s.mu.Lock()
-		s.record.members, s.record.voters = slices.Clone(names), voters
+		s.record.members, s.record.voters = members.Names(), len(members.Voters())
 		s.mu.Unlock()
-		follow(ctx, s.client, names, true, storySince, func(e client.Event) bool {
+		follow(ctx, s.client, members.Names(), true, storySince, func(e client.Event) bool {
 			s.add(e)
 			return true
 		})

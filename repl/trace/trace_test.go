@@ -5,10 +5,12 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"kv/node/testsched"
+	"kv/proto/fault"
 	"kv/repl/command"
 	"kv/repl/internal/transcript"
 	"kv/repl/keys"
@@ -19,6 +21,34 @@ import (
 var table = command.Table{{Title: "Keys", Commands: keys.Commands}, {Title: "Trace", Commands: trace.Commands}}
 
 func TestTranscripts(t *testing.T) { transcript.Run(t, table) }
+
+// TestWhyWaitsForPausedMember: `why` knows of an election that takes place while it waits for a member.
+func TestWhyWaitsForPausedMember(t *testing.T) {
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, 3)
+		p := s.Env.Playground
+		if code, _ := s.Run(t.Context(), "expect events -o plain contains 'made n3 a voter' within 10s"); code != print.ExitOK {
+			t.Fatal("n3 is no voter")
+		}
+		if err := p.Break(fault.Fault{Kind: fault.Pause, Node: "n3"}); err != nil {
+			t.Fatal(err)
+		}
+		var transfer sync.WaitGroup
+		defer transfer.Wait()
+		transfer.Go(func() {
+			time.Sleep(time.Second)
+			if _, err := s.Env.Client.TransferLeadership(t.Context(), "n2"); err != nil {
+				t.Error(err)
+			}
+		})
+		var b strings.Builder
+		s.Out.Out = &b
+		s.Run(t.Context(), "why")
+		if !strings.Contains(b.String(), "n2 became leader in term") {
+			t.Errorf("why says\n%s", &b)
+		}
+	})
+}
 
 // TestFailover kills the leader of three nodes while the events are followed, and asks what happened.
 func TestFailover(t *testing.T) {

@@ -187,7 +187,11 @@ func (t timeline) sentences() []string {
 		if s.To.IsZero() {
 			verb = "has been"
 		}
-		add(s.From, ' ', fmt.Sprintf("%s %s leader of %s for %s", s.Member, verb, colorTerm(s.Term, fmt.Sprint("term ", s.Term)), s.lasted(t.To)))
+		lasted := fmt.Sprint(s.lasted(t.To))
+		if !t.contested[s.Term] { // the record begins after its election
+			lasted = "at least " + lasted
+		}
+		add(s.From, ' ', fmt.Sprintf("%s %s leader of %s for %s", s.Member, verb, colorTerm(s.Term, fmt.Sprint("term ", s.Term)), lasted))
 	}
 	slices.SortStableFunc(all, func(a, b sentence) int { return a.at.Compare(b.at) })
 	var lines []string

@@ -50,6 +50,8 @@ type timeline struct {
 	Votes         []event     `json:"votes" csv:"7"`   // that were granted, without pre-votes
 	Refused       []event     `json:"refused" csv:"8"` // attempts to write that failed
 	Done          []event     `json:"done" csv:"9"`    // what was done to the nodes of a playground
+
+	contested map[uint64]bool // see hearsay
 }
 
 // faultSpan is the time of a fault.
@@ -72,7 +74,7 @@ func timelineOf(r record, since time.Duration) timeline {
 	for _, m := range r.members {
 		t.Spans = append(t.Spans, visible(h.spans[m])...)
 	}
-	t.Leaders, t.Gaps = visible(h.leaders()), visible(h.gaps())
+	t.Leaders, t.Gaps, t.contested = visible(h.leaders()), visible(h.gaps()), h.contested
 	t.Led, t.WithoutQuorum, t.Faults = t.Leaders, t.Gaps, faultsSince(r.events, t.From)
 	events := func(wanted func(client.Event) bool) []event {
 		return eventsOf(slices.DeleteFunc(slices.Clone(r.events), func(e client.Event) bool { return e.Time.Before(t.From) || !wanted(e) }))

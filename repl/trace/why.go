@@ -272,7 +272,11 @@ func electionEvents(r record, previous, next span) []event {
 	if previous.Term == 0 {
 		lost = next.From
 	}
+	ran := ranSince(r, previous)
 	wanted := func(e client.Event) bool {
+		if e.Time.Before(ran[candidateOf(e)]) {
+			return false
+		}
 		switch e.Kind {
 		case kvv1.Event_KIND_ROLE:
 			return e.Role == client.RoleCandidate && e.Term > previous.Term || e.Role == client.RoleLeader && e.Term == next.Term ||
@@ -290,7 +294,7 @@ func electionEvents(r record, previous, next span) []event {
 	}
 	events := selectEvents(r, latest(lost.Add(-contextBefore), previous.From), next.From, wanted)
 	for _, e := range r.events { // a majority has won before the others answer
-		if e.Time.After(next.From) && e.Term == next.Term && isAnswerTo(e, next.Member) && wanted(e) {
+		if e.Time.After(next.From) && e.Term == next.Term && !e.PreVote && candidateOf(e) == next.Member && wanted(e) {
 			events = append(events, eventOf(e))
 		}
 	}
@@ -298,15 +302,30 @@ func electionEvents(r record, previous, next span) []event {
 	return events
 }
 
-// isAnswerTo reports whether an event tells what became of a candidate's request for a vote that it did not get.
-func isAnswerTo(e client.Event, candidate string) bool {
-	switch e.Kind {
-	case kvv1.Event_KIND_VOTE_REFUSED:
-		return !e.PreVote && e.Peer == candidate
-	case kvv1.Event_KIND_VOTE_DENIED, kvv1.Event_KIND_VOTE_UNANSWERED:
-		return !e.PreVote && e.Member == candidate
+// ranSince returns when each member that has followed a leader became a candidate after it last did so; now if it has
+// not. Its earlier candidacies have ended without an effect on that leader.
+func ranSince(r record, leader span) map[string]time.Time {
+	since := make(map[string]time.Time)
+	for _, e := range r.events {
+		switch {
+		case e.Kind == kvv1.Event_KIND_LEADER && e.Peer == leader.Member && e.Term == leader.Term:
+			since[e.Member] = r.now
+		case e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleCandidate && e.Time.Before(since[e.Member]):
+			since[e.Member] = e.Time
+		}
 	}
-	return false
+	return since
+}
+
+// candidateOf returns the member that an event shows as a candidate that begins, or does not get a vote; "" for none.
+func candidateOf(e client.Event) string {
+	switch {
+	case e.Kind == kvv1.Event_KIND_VOTE_REFUSED:
+		return e.Peer
+	case e.Kind == kvv1.Event_KIND_VOTE_DENIED, e.Kind == kvv1.Event_KIND_VOTE_UNANSWERED, e.Role == client.RoleCandidate:
+		return e.Member
+	}
+	return ""
 }
 
 // markUndone marks what was done to nodes that had been started again by the time of a failure. A node that is

@@ -3,6 +3,7 @@ package trace
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"kv/proto/kverr"
 	"kv/repl/command"
@@ -99,5 +100,38 @@ func TestWhyHasLateVotes(t *testing.T) {
 	5.04 n1 vote-refused Term=3 Peer=n2 Cause=log-behind Index=9 OtherIndex=10`)).Plain()
 	if !strings.HasSuffix(text, "n1 rejected the vote request of n2: the log of n2 ended at index 9, its own at index 10") {
 		t.Errorf("why says\n%s", text)
+	}
+}
+
+// TestWhyLeavesOutOldCandidacies: a candidacy that the leader has survived does not explain its successor, and does not
+// stand for a later one of the same member.
+func TestWhyLeavesOutOldCandidacies(t *testing.T) {
+	t.Parallel()
+	const returned = elected + `
+	0.4 n2 leader Peer=n1 Term=2
+	3   n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1.9s
+	3   n3 vote-unanswered Term=3 PreVote Peer=n2
+	5   n3 role Role=follower Term=2 Cause=leader-found
+	5   n3 leader Peer=n1 Term=2
+	5.1 n2 vote-refused Term=3 PreVote Peer=n3 Cause=has-leader Other=n1
+	`
+	for _, winner := range []string{"n2", "n3"} {
+		x := whyElection(recordOf(t, "n1 n2 n3", "", returned+strings.ReplaceAll(`
+		8 WINNER role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s
+		9 WINNER role Role=leader Term=3`, "WINNER", winner)))
+		if len(x.Events) != 2 || !x.Events[0].Time.Equal(at(8)) {
+			t.Errorf("why says\n%s", x.Plain())
+		}
+	}
+}
+
+// TestTimelineWithoutElection: a member that has started later cannot tell how long its leader has led.
+func TestTimelineWithoutElection(t *testing.T) {
+	t.Parallel()
+	drawn := timelineOf(recordOf(t, "n1 n2 n3", "n1 n2", `
+	49 n3 started
+	50 n3 leader Peer=n1 Term=2`), time.Minute).Draw(100)
+	if !strings.Contains(drawn, "for at least 10.0 s") {
+		t.Errorf("the timeline is\n%s", drawn)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -103,10 +104,16 @@ func (c *conn) shakeHands() error {
 	if g := c.listener.guard; err == nil && c.peer.Identity != secretHolder && !c.peer.isUser(g.Users().User(c.peer.Name)) && !g.knows(c.peer) {
 		c.listener.anonymous.add(c)
 	}
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) { // not a probe of the port
+	if err != nil && !isAbandoned(err) {
 		c.listener.guard.logRefusal("from", c.RemoteAddr().String(), "port", c.Conn.LocalAddr().String(), "reason", reasonOf(err))
 	}
 	return err
+}
+
+// isAbandoned reports whether a handshake has failed because its connection was closed, as by a probe of the port or by
+// a client that exits.
+func isAbandoned(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
 // identify verifies the peer's certificates. It returns an error if the connection must not be used.

@@ -46,6 +46,7 @@ type Line struct {
 
 	elected uint64 // the term, if the line says who became leader
 	attempt bool   // it says who became a candidate
+	member  string // who recorded its event
 	// lostIn is the term whose leader lost its majority, if the line says that.
 	lostIn uint64
 	// failure is the sentence about one of the attempts to write that failed, and failed their number.
@@ -120,8 +121,21 @@ func (s *Story) add(e client.Event) {
 		l.ID = s.last
 		s.insert(l)
 	}
+	if e.Kind == kvv1.Event_KIND_VOTE_REQUESTED && e.PreVote {
+		s.explainPreVote(e.Member)
+	}
 	if isLate {
 		s.explainElection()
+	}
+}
+
+// explainPreVote says why a candidate for a term may still show the term before.
+func (s *Story) explainPreVote(candidate string) {
+	const asks = " It asks for pre-votes before it raises its term."
+	for i, l := range s.lines {
+		if l.attempt && l.member == candidate {
+			s.lines[i].Text = strings.TrimSuffix(l.Text, asks) + asks
+		}
 	}
 }
 
@@ -205,7 +219,7 @@ func (s *Story) explainElection() {
 
 // lineOf returns what a story says of an event, except of an election, and whether it mentions it.
 func lineOf(e client.Event) (l Line, ok bool) {
-	l = Line{Time: e.Time, Text: sentence(e) + "."}
+	l = Line{Time: e.Time, Text: sentence(e) + ".", member: e.Member}
 	switch e.Kind {
 	case kvv1.Event_KIND_ROLE:
 		if e.Role == client.RoleLeader {
@@ -217,6 +231,9 @@ func lineOf(e client.Event) (l Line, ok bool) {
 		l.Important, l.lostIn = true, e.Term
 		return l, true
 	case kvv1.Event_KIND_QUORUM_REGAINED, kvv1.Event_KIND_ACTION:
+		if e.Action == kvv1.Event_ACTION_ELECT { // in slow motion, nobody has told it
+			l.Text = "The election timer of " + e.Peer + " ran out."
+		}
 		l.Important = true
 		return l, true
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:

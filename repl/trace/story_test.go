@@ -48,6 +48,25 @@ func TestStory(t *testing.T) {
 	}
 }
 
+// TestStoryOfATimeout: the timer comes before the candidate, whose term waits for the pre-votes.
+func TestStoryOfATimeout(t *testing.T) {
+	t.Parallel()
+	s := new(Story)
+	s.add(client.Event{Time: time.Unix(2, 0), Member: "n2", Kind: kvv1.Event_KIND_ROLE, Role: client.RoleCandidate, Term: 3})
+	s.add(client.Event{Time: time.Unix(1, 0), Peer: "n2", Kind: kvv1.Event_KIND_ACTION, Action: kvv1.Event_ACTION_ELECT})
+	for range 2 {
+		s.add(client.Event{Time: time.Unix(3, 0), Member: "n2", Kind: kvv1.Event_KIND_VOTE_REQUESTED, PreVote: true, Term: 3})
+	}
+	var got []string
+	for _, l := range s.Lines() {
+		got = append(got, l.Text)
+	}
+	want := []string{"The election timer of n2 ran out.", "n2 became a candidate for term 3. It asks for pre-votes before it raises its term."}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // TestStorySumsFailedWrites: failed attempts take one line until something important happens.
 func TestStorySumsFailedWrites(t *testing.T) {
 	t.Parallel()

@@ -229,6 +229,8 @@ func howItEnded(r record, leader, next span) string {
 		}
 	}
 	switch {
+	case challenge.Cause == kvv1.Event_CAUSE_NO_LEADER && next.Term != 0 && !leader.To.Before(next.From): // it still led
+		return "did not reach " + challenge.Member + " in time"
 	case challenge.Peer != leader.Member:
 	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER && challenge.Member == next.Member:
 		return "transferred leadership"

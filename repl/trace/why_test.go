@@ -93,6 +93,18 @@ func TestWhySaysOnlyWhatIsKnown(t *testing.T) {
 	}
 }
 
+// TestWhyOfAnUnheardLeader: a leader that has led until its successor won has not made way for it.
+func TestWhyOfAnUnheardLeader(t *testing.T) {
+	t.Parallel()
+	x := whyElection(recordOf(t, "n1 n2 n3", "", elected+`
+	8  n2 role Role=candidate Term=3 Cause=no-leader
+	9  n2 role Role=leader Term=3
+	10 n1 role Role=follower Term=3 Cause=higher-term Peer=n2`))
+	if !strings.HasSuffix(x.Summary[0], "n1, the leader of term 2, did not reach n2 in time.") {
+		t.Errorf("why says\n%s", x.Plain())
+	}
+}
+
 // TestWhyHasLateVotes: an answer belongs to an election also if it comes after the majority.
 func TestWhyHasLateVotes(t *testing.T) {
 	t.Parallel()

@@ -135,5 +135,8 @@ func messageOf(m faultnet.Message) message {
 
 // describe is slow for a message with entries, which it decodes.
 func describe(m faultnet.Message) description {
+	if m.Kind == faultnet.Append && !m.Response && m.Entries == 0 { // its text has only the commit index
+		m.Text = "append without entries, " + m.Text
+	}
 	return description{m.Text, m.Reason, factsOfMessage(m)}
 }

@@ -4,7 +4,7 @@ import { $, byIndex, make, say, list } from './dom.js'
 /** @typedef {{name: string, value: string}} Fact See facts.go. */
 /** @typedef {{title: string, facts: Fact[]}} About */
 /** @typedef {() => About | undefined} Subject */
-/** @typedef {{from: string, to: string, text: string, reason: string, facts: Fact[]}} Message */
+/** @typedef {{from: string, to: string, kind: string, text: string, reason: string, facts: Fact[]}} Message */
 
 /** @type {Subject | undefined} */
 let subject

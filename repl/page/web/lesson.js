@@ -54,16 +54,28 @@ function offersOf({ done, next, choices, commands }) {
 /** @param {Lesson | null} lesson */
 export function drawLesson(lesson) {
   $('#lesson').hidden = !lesson
-  if (!lesson) return
+  if (!lesson) {
+    shown = ''
+    return
+  }
   const progress = lesson.done ? 'done' : ['step', lesson.step, 'of', lesson.steps].join('\u00a0')
   const title = `${lesson.number ? `${lesson.number}. ` : ''}${lesson.title} (${progress})`
   say($('#lesson h2'), title)
   list(explanation, lesson.explanation.split('\n\n'), byIndex, () => make('p'), sayWithCode)
-  sayWithCode($('#lesson .task'), lesson.done ? lesson.next && `Next: ${lesson.next}` : lesson.text)
+  const task = lesson.done ? lesson.next && `Next: ${lesson.next}` : lesson.text
+  list($('#lesson .task'), task.split('\n\n'), byIndex, () => make('p'), sayWithCode)
   list($('#choices'), lesson.choices ?? [], (/** @type {Choice} */ c) => `${c.command} ${c.text}`, createChoice)
   showButtons($('#lesson .buttons'), [...offersOf(lesson), ['End', 'learn stop']])
-  if (title !== shown) explanation.scrollTop = 0
+  if (title !== shown) revealExplanation()
   shown = title
+}
+
+/** Shows the explanation from its beginning. On a narrow screen, the page scrolls until it stands above the task. */
+function revealExplanation() {
+  explanation.scrollTop = 0
+  const step = $('#lesson .step'), { position, marginTop } = getComputedStyle(step)
+  const room = innerHeight - $('footer').offsetHeight - step.offsetHeight - parseFloat(marginTop)
+  if (position === 'sticky') scrollBy(0, explanation.getBoundingClientRect().bottom - room)
 }
 
 // On a narrow screen the task stays right above the footer, whose height varies.

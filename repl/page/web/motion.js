@@ -12,7 +12,7 @@ import { openMenu, run } from './shell.js'
  * @property {Message[]} held
  * @property {number} [waiting] How many are held, with those that are not shown yet.
  * @property {{playing: boolean, timeout: string} | null} slow_motion
- * @property {{done: boolean} | null} lesson
+ * @property {{done: boolean, commands: string} | null} lesson
  */
 
 const play = 'hold -pace 1.5s', stop = 'hold -pace step'
@@ -27,16 +27,38 @@ let captioned
 export const holds = frame => frame.links.some(l => l.held)
 
 /**
- * Returns the message that `deliver` would deliver.
+ * Returns the command by which the step of a lesson goes on delivering, and its message.
  * @param {Frame} frame
  */
-export const nextOf = ({ held, links }) => held.find(m => !links.some(l => l.cut && l.from === m.from && l.to === m.to))
+function askedFor({ held, lesson }) {
+  for (const command of lesson?.commands.split('; ') ?? []) {
+    const [name, from, to] = command.split(' ')
+    const message = held.find(m => from === '-n' || m.from === from && m.to === to && m.kind !== 'heartbeat')
+    if (name === 'deliver' && message) return { command, message }
+  }
+}
+
+/**
+ * Returns the message that the next step would deliver.
+ * @param {Frame} frame
+ */
+export const nextOf = frame =>
+  askedFor(frame)?.message ?? frame.held.find(m => !frame.links.some(l => l.cut && l.from === m.from && l.to === m.to))
+
+/**
+ * Reports whether a lesson says which messages to deliver. Any other could take the nodes off its path.
+ * @param {Frame} frame
+ */
+const isGuided = frame => holds(frame) && !frame.slow_motion && frame.lesson?.done === false
 
 /**
  * Returns the command for the next step, '' if there is none.
  * @param {Frame} frame
  */
-const stepOf = frame => nextOf(frame) ? 'deliver' : frame.slow_motion?.timeout ? `elect ${frame.slow_motion.timeout}` : ''
+function stepOf(frame) {
+  if (isGuided(frame)) return askedFor(frame)?.command ?? ''
+  return nextOf(frame) ? 'deliver' : frame.slow_motion?.timeout ? `elect ${frame.slow_motion.timeout}` : ''
+}
 
 /**
  * Gives a button its words and its command. It stays the same element, and so keeps the focus.
@@ -53,10 +75,10 @@ function offer(button, words, command, shown = command) {
 
 /** @param {Frame} frame */
 export function drawControl(frame) {
-  const { slow_motion: slow, lesson } = frame, next = stepOf(frame)
+  const slow = frame.slow_motion, next = stepOf(frame)
   $('#motion').hidden = !frame.playground
   normal.hidden = step.hidden = !holds(frame)
-  toggle.hidden = holds(frame) && !slow && lesson?.done === false // the lesson says which messages to deliver
+  toggle.hidden = isGuided(frame)
   offer(normal, 'Normal speed', 'release')
   offer(step, 'Step', slow?.playing ? [stop, next].filter(Boolean).join('; ') : next, next || 'deliver')
   if (slow?.playing) offer(toggle, 'Stop', stop)
@@ -71,7 +93,7 @@ function outlook(frame) {
   const { slow_motion: slow, held } = frame, next = nextOf(frame)
   if (next) return `Next: ${next.from} → ${next.to}, ${next.text}`
   if ((frame.waiting ?? 0) > held.length) return ''
-  if (slow?.timeout) return `Next: the election timer of ${slow.timeout} expires.`
+  if (slow?.timeout) return `Next: the election timer of ${slow.timeout} runs out.`
   if (held.length) return 'Messages wait on cut links only.'
   return slow ? 'No message waits. Those that change nothing pass unseen.' : 'No message waits. Election timers stand still.'
 }

@@ -81,7 +81,7 @@ function drawHint() {
 
 // drawStory shows commands beside what they caused, the newest first.
 function drawStory() {
-  const all = [...frame.story, ...frame.commands].sort((a, b) => b.time - a.time)
+  const all = [...frame.commands, ...frame.story].sort((a, b) => a.time - b.time).reverse() // a cause may share its millisecond
   const isRepeated = (s, i) => 'code' in s && s.text === all[i + 1]?.text && s.code === all[i + 1].code
   const kind = s => 'code' in s ? `command ${s.code === unknown ? 'unknown' : s.code ? 'failed' : ''}` : s.important ? 'important' : 'detail'
   const create = s => make('li', { class: kind(s) })

@@ -29,6 +29,7 @@ export function add(frame) {
   frame.due = Math.max(frame.due, ...frame.messages.map(m => m.sent + hop))
   for (const m of flow.filter(m => !isVote(m))) send(m, frame)
   const delivered = frame.messages.filter(m => m.was_held && m.count)
+  if (last?.delivered?.sent > frame.time - hop) delivered.unshift(last.delivered) // one command may deliver in two frames
   if (frame.links.some(l => l.held)) frame.delivered = delivered.findLast(m => m.kind !== 'heartbeat') ?? delivered.at(-1) ?? last?.delivered
   frames.push(frame)
   if (frames.length > most) frames.shift()

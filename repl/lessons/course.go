@@ -43,6 +43,9 @@ type course struct {
 	missed   string            // guarded by mu; see step.nearMiss; "" once it is told
 	typed    []command.Ran     // guarded by mu; commands that were typed in this step
 	values   *strings.Replacer // guarded by mu; see lesson.resolve
+	turn     *turn             // guarded by mu; nil if no lesson is taken
+	strayed  bool              // guarded by mu; a command in this lesson went astray, see turn.take
+	above    func(string)      // guarded by mu; prints to the person; nil unless the goroutine runs
 }
 
 var (
@@ -79,7 +82,7 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson) error {
 		c.reached = l
 	}
 	c.mu.Lock()
-	c.values = values
+	c.values, c.strayed = values, false
 	c.mu.Unlock()
 	c.enter(l, 0, l.goal)
 	c.print(l.opening() + l.task(0))
@@ -120,6 +123,13 @@ func (c *course) enter(l *lesson, at int, shown string) {
 		c.finished, c.left = c.lesson, c.env.Playground.Names()
 	}
 	c.lesson, c.at, c.typed, c.shown, c.missed = l, at, ahead, shown, ""
+	if c.turn != nil {
+		close(c.turn.over)
+	}
+	c.turn = nil
+	if l != nil {
+		c.turn = &turn{began: time.Now(), over: make(chan struct{}), open: slices.Clone(l.steps[at].hint)}
+	}
 }
 
 // current returns the lesson, nil if none is taken, and the index of the current step.
@@ -136,6 +146,9 @@ func (c *course) watch(ctx context.Context) {
 	}
 	ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	c.ended = make(chan struct{})
+	c.mu.Lock()
+	c.above = c.env.Above
+	c.mu.Unlock()
 	go func() {
 		defer close(c.ended)
 		for l, at := c.current(); l != nil && ctx.Err() == nil; l, at = c.current() {
@@ -166,6 +179,9 @@ func (c *course) unwatch() {
 		c.cancel()
 		<-c.ended
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.above = nil
 }
 
 // check returns nil if the current step, which is s, is done.
@@ -226,6 +242,9 @@ func (c *course) hint() (any, error) {
 	text := l.task(at)
 	for _, h := range l.steps[at].hint {
 		text += block("", h.text)
+	}
+	if l.byHand() {
+		text += print.Dim(l.wayBack()) + "\n"
 	}
 	return page(text), nil
 }
@@ -322,10 +341,11 @@ func (c *course) Status() string {
 // Ran notes a command that was typed.
 func (c *course) Ran(r command.Ran) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	if c.lesson != nil {
 		r.Text = c.values.Replace(r.Text)
 		c.typed = append(c.typed, r)
 		c.missed = c.lesson.steps[c.at].nearMiss(c.typed)
 	}
+	c.mu.Unlock()
+	c.keepUp(r)
 }

@@ -216,6 +216,40 @@ func TestTypedAhead(t *testing.T) {
 	})
 }
 
+// TestDeliveriesTypedAhead: the course sees each state, although the next command is there at once.
+func TestDeliveriesTypedAhead(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.atPrompt()
+		s.types("learn log-repair")
+		l := named("log-repair")
+		for _, step := range l.steps {
+			s.follows(step)
+		}
+		s.awaits(l.closing())
+	})
+}
+
+// TestAstray: after a command that makes a step impossible, the terminal and the page show the way back.
+func TestAstray(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.atPrompt()
+		s.types("learn log-repair; log; status n3; messages; release")
+		s.awaits("This step did not ask for `release`. If the lesson does not go on as its text says, `learn 19` starts it again.")
+		s.types("expect get color -all == green within 30s; learn c")
+		if p := ProgressOf(s.session.Env.State); strings.Contains(p.Text, "`learn 19`") {
+			t.Errorf("the next step begins with the advice: %s", p.Text)
+		}
+		s.session.Run(t.Context(), "deliver n3 n1") // fails: nothing is held
+		if p := ProgressOf(s.session.Env.State); !strings.Contains(p.Text, "`learn 19`") {
+			t.Errorf("the page shows no way back: %s", p.Text)
+		}
+	})
+}
+
 // TestStop ends a lesson in a script at its worst moment: there is no majority, a node has no data, and
 // another one is new.
 func TestStop(t *testing.T) {

@@ -16,7 +16,8 @@ type Progress struct {
 	// Explanation is what the last step has shown, or at first the goal of the lesson. After a prediction, its first
 	// paragraph says whether the answer was right.
 	Explanation string `json:"explanation"`
-	// Text says what to do now, or is the question of a prediction.
+	// Text says what to do now, or is the question of a prediction. A second paragraph says how to go on after a
+	// command that the lesson did not expect.
 	Text string `json:"text"`
 	// Done: all steps are.
 	Done bool `json:"done"`
@@ -63,7 +64,7 @@ func (c *course) progress() *Progress {
 	for _, h := range s.hint {
 		commands = append(commands, h.text)
 	}
-	p.Text, p.Commands = s.task, strings.Join(commands, "; ")
+	p.Text, p.Commands = strings.TrimSpace(s.task+"\n\n"+c.turn.advice), strings.Join(commands, "; ")
 	if s.prediction != nil {
 		var choices []Choice
 		for i, text := range s.prediction.choices {

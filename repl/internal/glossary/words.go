@@ -34,7 +34,8 @@ var words = List{
 	{
 		Name: "candidate", Command: "events", Lesson: "timeout", Paper: "§5.2, figure 4",
 		Meaning: "A node that asks the others for their votes. With those of a majority, its own included, it becomes the " +
-			"leader. If it hears from a leader first, it is a follower again.",
+			"leader. If it hears from a leader first, it is a follower again. In kv, a node that only asks for " +
+			"pre-votes is a candidate, too, and still has its old term.",
 	},
 	{
 		Name: "learner", also: "non-voter", Command: "members", Lesson: "members", Paper: "§6",
@@ -53,11 +54,12 @@ var words = List{
 	},
 	{
 		Name: "election timeout", also: "timeout, heartbeat timeout, election timer, timer", Command: "settings", Lesson: "timeout", Paper: "§5.2, §5.6",
-		Meaning: "How long a follower waits for a silent leader before it starts an election. kv calls it the heartbeat " +
-			"timeout, 1 s by default. A node cannot tell a dead leader from a slow network: it only sees the silence.",
+		Meaning: "How long a follower waits for a silent leader before it starts an election. It is random, so that nodes " +
+			"rarely start together: in kv, one to three times the heartbeat timeout, which is 1 s by default. If a " +
+			"majority has lost the leader, one of them starts without the random part.",
 	},
 	{
-		Name: "vote", also: "votedFor, voteGranted", Command: "status", Lesson: "timeout", Paper: "§5.2, §5.4.1",
+		Name: "vote", also: "votedFor, voteGranted", Command: "status -all", Lesson: "timeout", Paper: "§5.2, §5.4.1",
 		Meaning: "A node has one vote in each term. It gives it to the first candidate whose log is at least as up-to-date as " +
 			"its own. It writes that name to its disk as votedFor, so that it cannot vote twice, even after a restart.",
 	},
@@ -72,8 +74,8 @@ var words = List{
 			"one. No node votes for a log that is less up-to-date than its own, so a leader has every committed entry.",
 	},
 	{
-		Name: "pre-vote", Command: "events", Lesson: "one-way-cut",
-		Meaning: "Before an election, a node asks whether it would get the votes. Nobody changes a term or a vote for that. So " +
+		Name: "pre-vote", Command: "events", Lesson: "timeout",
+		Meaning: "Before it begins a new term, a candidate asks whether it would get the votes. The answer uses up no vote. So " +
 			"a node that cannot win does not disturb a good leader. This is from Ongaro's dissertation, 9.6.",
 	},
 	{
@@ -102,12 +104,12 @@ var words = List{
 			"prevLogTerm. Otherwise the leader goes back until the logs match, and the follower replaces what differs.",
 	},
 	{
-		Name: "nextIndex", Command: "status", Lesson: "log-repair", Paper: "§5.3, figure 2",
+		Name: "nextIndex", Command: "status -all", Lesson: "log-repair", Paper: "§5.3, figure 2",
 		Meaning: "The index of the next entry that the leader sends to a follower. It is a guess: a new leader begins after " +
 			"its own last entry, and goes back whenever the follower refuses.",
 	},
 	{
-		Name: "matchIndex", Command: "status", Lesson: "log-repair", Paper: "§5.3, figure 2",
+		Name: "matchIndex", Command: "status -all", Lesson: "log-repair", Paper: "§5.3, figure 2",
 		Meaning: "The index up to which the leader knows that a follower has its log. It begins at 0 in each term, and rises " +
 			"with the follower's answers. From these indexes the leader sees what a majority has stored.",
 	},
@@ -177,6 +179,6 @@ var words = List{
 	{
 		Name: "fencing token", also: "fencing, token, lock", Command: "help lock", Lesson: "lock",
 		Meaning: "The holder of a lock may lose it without noticing. So it gets a token, the revision at which it took the " +
-			"lock, and the store refuses a write whose token is no longer the newest.",
+			"lock. A write that has the token as its condition is refused once the lock is lost.",
 	},
 }

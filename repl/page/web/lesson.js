@@ -19,6 +19,7 @@ import { run, showButtons } from './shell.js'
 
 /** @type {HTMLElement} */ const explanation = $('#lesson .explanation')
 let shown = '' // the lesson and its step
+let shownAt = 0
 
 /**
  * Shows a text in which code stands between backticks.
@@ -66,8 +67,10 @@ export function drawLesson(lesson) {
   list($('#lesson .task'), task.split('\n\n'), byIndex, () => make('p'), sayWithCode)
   list($('#choices'), lesson.choices ?? [], (/** @type {Choice} */ c) => `${c.command} ${c.text}`, createChoice)
   showButtons($('#lesson .buttons'), [...offersOf(lesson), ['End', 'learn stop']])
-  if (title !== shown) revealExplanation()
+  if (title === shown) return
   shown = title
+  shownAt = performance.now()
+  revealExplanation()
 }
 
 /** Shows the explanation from its beginning. On a narrow screen, the page scrolls until it stands above the task. */
@@ -77,6 +80,10 @@ function revealExplanation() {
   const room = innerHeight - $('footer').offsetHeight - step.offsetHeight - parseFloat(marginTop)
   if (position === 'sticky') scrollBy(0, explanation.getBoundingClientRect().bottom - room)
 }
+
+// The answer of the command that has ended a step may come a moment later, and push the explanation down.
+new ResizeObserver(() => { if (shown && performance.now() - shownAt < 1000) revealExplanation() }).observe($('#answer'))
+new ResizeObserver(() => { if (shown) revealExplanation() }).observe($('#network')) // so does a caption
 
 // On a narrow screen the task stays right above the footer, whose height varies.
 new ResizeObserver(() => document.documentElement.style.setProperty('--footer', `${$('footer').offsetHeight}px`)).observe($('footer'))

@@ -12,7 +12,7 @@ import { openMenu, run } from './shell.js'
  * @property {Message[]} held
  * @property {number} [waiting] How many are held, with those that are not shown yet.
  * @property {{playing: boolean, timeout: string} | null} slow_motion
- * @property {{done: boolean, commands: string} | null} lesson
+ * @property {{done: boolean, step: number, commands: string} | null} lesson
  */
 
 const play = 'hold -pace 1.5s', stop = 'hold -pace step'
@@ -103,6 +103,7 @@ function outlook(frame) {
  * @param {Message | undefined} message The last one that was delivered from a hold.
  */
 export function drawCaption(frame, message) {
+  if (isGuided(frame) && frame.lesson?.step === 1) message = undefined // it has prepared the lesson
   captioned = message
   $('#caption').hidden = !holds(frame)
   set(delivered, { class: message ? undefined : 'none' })

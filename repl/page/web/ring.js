@@ -26,7 +26,7 @@ function arrange(names) {
     return { scale, at: v => (v - (low + high) / 2) * scale }
   }
   const y = fit(angles.map(Math.sin), height - 2 * radius - 68, Infinity)
-  const x = fit(angles.map(Math.cos), width - 2 * radius - 44, count === 2 ? 240 : y.scale * 1.35)
+  const x = fit(angles.map(Math.cos), width - 2 * radius - 44, count === 2 ? 240 : Math.max(y.scale * 1.35, 150)) // flat if the room is low
   places = new Map(names.map((name, i) => {
     const cos = Math.cos(angles[i]), sin = Math.sin(angles[i]), isAtSide = count > 3 && Math.abs(sin) < 0.6
     const aside = isAtSide ? Math.sign(cos) * radius * 0.45 : 0 // clear of the links

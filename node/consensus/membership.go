@@ -101,16 +101,20 @@ func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
 // watchPeers reports which members answer this one, for as long as it leads. It must not
 // wait for anything else, or members would seem to be lost.
 func (m *membership) watchPeers(ctx context.Context) {
-	for h := newPeerHealth(); sleep(ctx, beat.Until(m.cfg.HeartbeatTimeout/4)); {
+	usual := m.cfg.HeartbeatTimeout / 4
+	for h, every := newPeerHealth(), usual; sleep(ctx, beat.Until(every)); {
+		every = usual
 		if m.cfg.Clock.Paused() { // no messages arrive
 			clear(h.since)
 			continue
 		}
-		m.checkPeers(h)
+		if seen := m.checkPeers(h); seen.Voters-seen.Lost <= seen.Voters/2 {
+			every = usual / 10 // writes resume with the next answer, and until this check the cluster is said to have no leader
+		}
 	}
 }
 
-func (m *membership) checkPeers(h *peerHealth) {
+func (m *membership) checkPeers(h *peerHealth) QuorumSeen {
 	seen := QuorumSeen{Term: m.info.Term()}
 	changed := false
 	for _, s := range m.info.Servers() {
@@ -136,6 +140,7 @@ func (m *membership) checkPeers(h *peerHealth) {
 	if changed {
 		m.library.changed.notify()
 	}
+	return seen
 }
 
 // peerHealth is which members answer the leader, by server ID.

@@ -38,6 +38,7 @@ type Events struct {
 	newest  uint64               // guarded by mu; sequence of the newest event
 	repeats map[repeated]*window // guarded by mu
 	dead    bool                 // guarded by mu; see outlives
+	stopped bool                 // guarded by mu; it is dead or shuts down
 	changed chan struct{}        // guarded by mu; closed by the next event
 }
 
@@ -70,13 +71,16 @@ func (e *Events) record(at time.Time, ev *kvv1.Event) {
 }
 
 // outlives reports whether an event comes from a member that was killed or has failed. Its goroutines take a moment to
-// end, and see a disk and a network fail that are in order. e.mu is held.
+// end, and see a disk and a network fail that are in order. One that shuts down still votes and hands over, but its own
+// requests for votes may never leave it. e.mu is held.
 func (e *Events) outlives(ev *kvv1.Event) bool {
 	switch ev.GetKind() {
 	case kvv1.Event_KIND_STARTED:
-		e.dead = false
+		e.dead, e.stopped = false, false
 	case kvv1.Event_KIND_STOPPED:
-		e.dead = e.dead || ev.GetCause() != kvv1.Event_CAUSE_SHUT_DOWN
+		e.dead, e.stopped = e.dead || ev.GetCause() != kvv1.Event_CAUSE_SHUT_DOWN, true
+	case kvv1.Event_KIND_VOTE_REQUESTED, kvv1.Event_KIND_VOTE_UNANSWERED:
+		return e.dead || e.stopped
 	case kvv1.Event_KIND_ACTION:
 		e.dead = e.dead || ev.GetAction() == kvv1.Event_ACTION_KILL && ev.GetPeer() == e.member
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:

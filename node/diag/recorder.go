@@ -204,12 +204,12 @@ func (r *Recorder) regainQuorum(ev *kvv1.Event) {
 	}
 }
 
-// voteRequested records one request for all voters that are asked at the same time.
+// voteRequested records one request for all voters of a round. Only pre-votes have several rounds in a term.
 func (r *Recorder) voteRequested(e consensus.VoteRequested) {
 	if e.Term > r.term {
 		r.startCandidacy(e.Term)
 	}
-	if now := time.Now(); now.Sub(r.requested[e.Pre]) >= r.timeout/2 {
+	if now, last := time.Now(), r.requested[e.Pre]; last.IsZero() || e.Pre && now.Sub(last) >= r.timeout/2 {
 		r.requested[e.Pre] = now
 		r.events.record(now, &kvv1.Event{Kind: kvv1.Event_KIND_VOTE_REQUESTED, Term: e.Term, Index: e.LastIndex, LogTerm: e.LastTerm, PreVote: e.Pre})
 	}
@@ -232,9 +232,10 @@ func (r *Recorder) voteAnswered(e consensus.VoteAnswered) {
 	r.events.record(at, ev)
 }
 
-// askedAt returns the time of a request: that of the event which stands for the requests to all voters.
+// askedAt returns the time of a request: that of the event which stands for the requests to all voters, unless it left
+// much later. A candidate stores its own vote between two of them.
 func (r *Recorder) askedAt(e consensus.VoteAnswered) time.Time {
-	if all := r.requested[e.Pre]; e.Term == r.term && !all.IsZero() && all.Before(e.Asked) {
+	if all := r.requested[e.Pre]; e.Term == r.term && all.Before(e.Asked) && e.Asked.Sub(all) < r.timeout/2 {
 		return all
 	}
 	return e.Asked

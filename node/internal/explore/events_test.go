@@ -234,7 +234,9 @@ func (p past) refuteVoter(e *kvv1.Event) string {
 	switch e.GetCause() {
 	case kvv1.Event_CAUSE_HAS_LEADER:
 		if e.GetOther() == self {
-			return unless(!strings.Contains(words.Event(e), "following") && p.sent(query{method: appendEntries, from: self, until: at}), "it led")
+			elected := slices.ContainsFunc(p.find(query{method: vote, from: self}), func(m message) bool { return m.granted && !m.answered.After(at) })
+			led := elected || p.sent(query{method: appendEntries, from: self, until: at}) // the first append waits for the disk
+			return unless(led && !strings.Contains(words.Event(e), "following"), "it has not led")
 		}
 		return unless(p.sent(query{method: appendEntries, from: e.GetOther(), to: self, until: at}), "it has never heard from that leader")
 	case kvv1.Event_CAUSE_ALREADY_VOTED:

@@ -161,3 +161,17 @@ func explore(t *testing.T, s scenario) (steps int) {
 	})
 	return steps
 }
+
+// TestRareStories makes runs in which events or the timeline said something false, and which a sample seldom has.
+func TestRareStories(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{
+		"transfer/3/starved/open/names/stall/n2/7/910",          // a candidate's disk hangs between two requests
+		"remove-leader/5/starved/external/names/stop/n2/53/366", // it is shut down between them
+		"election/2/healthy/external/names/stall/n1/43/684",     // a leader regains its majority without an election
+	} {
+		p := pattern{strings.Split(name, "/"), rand.New(rand.NewPCG(*seed, 0))}
+		cluster, _ := p.cluster()
+		explore(t, p.interrupt(cluster, 0))
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"kv/client"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -58,7 +59,7 @@ func missing(silent []string) string {
 	if len(silent) > 1 {
 		whose = "their"
 	}
-	return fmt.Sprintf("%s did not answer, so %s own events are missing.", join(silent), whose)
+	return fmt.Sprintf("%s did not answer, so %s own events are missing.", words.List(silent), whose)
 }
 
 // event is an event as it is shown.
@@ -87,9 +88,9 @@ type event struct {
 
 func eventOf(e client.Event) event {
 	shown := event{
-		Time: e.Time, Member: e.Member, Kind: enumName(e.Kind), Cause: enumName(e.Cause), Term: e.Term, Role: e.Role,
+		Time: e.Time, Member: e.Member, Kind: words.Enum(e.Kind), Cause: words.Enum(e.Cause), Term: e.Term, Role: e.Role,
 		Peer: e.Peer, Index: e.Index, Count: e.Count, PreVote: e.PreVote, Votes: e.Votes, Duration: print.Duration(e.Duration),
-		Action: enumName(e.Action), Fault: e.Fault, Text: sentence(e), Reason: reasonOrDeed(e), kind: e.Kind,
+		Action: words.Enum(e.Action), Fault: e.Fault, Text: sentence(e), Reason: reasonOrDeed(e), kind: e.Kind,
 	}
 	if isPlayground(e) {
 		shown.Member = ""

@@ -297,7 +297,7 @@ func (all *writeSteps) summarize(w *write) {
 	case len(all.voters) == 1:
 		all.say("Entry %d was committed as soon as %s, the only voter, had it on disk.", all.Index, all.Leader)
 	default:
-		all.say("Entry %d was committed after %s, when %s had it on disk: a majority of the %d voters.", all.Index, all.majority, join(all.stored[:n]), len(all.voters))
+		all.say("Entry %d was committed after %s, when %s had it on disk: a majority of the %d voters.", all.Index, all.majority, words.List(all.stored[:n]), len(all.voters))
 	}
 	if w.err == nil {
 		all.say("The client had its answer after %s.", print.Duration(w.ended.Sub(w.began)))
@@ -313,6 +313,3 @@ func (all *writeSteps) summarize(w *write) {
 		}
 	}
 }
-
-// join lists names as a sentence does.
-func join(names []string) string { return words.List(names) }

@@ -8,6 +8,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -111,7 +112,7 @@ func entriesOf(l *kvv1.LogEntriesResponse) []entry {
 		case e.Index <= l.CommitIndex:
 			state = print.State{Word: "committed", Mood: print.Good}
 		}
-		entries[i] = entry{e.Index, term(e.Term), state, enumName(e.Kind), e.Commands, print.Size(e.Size), e.Summary, e.Details}
+		entries[i] = entry{e.Index, term(e.Term), state, words.Enum(e.Kind), e.Commands, print.Size(e.Size), e.Summary, e.Details}
 	}
 	return entries
 }

@@ -1,7 +1,6 @@
 package trace
 
 import (
-	"fmt"
 	"strings"
 
 	"kv/client"
@@ -49,5 +48,3 @@ func messageOf(e client.Event) *kvv1.Event {
 	}
 	return m
 }
-
-func enumName(value fmt.Stringer) string { return words.Enum(value) }

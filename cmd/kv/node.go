@@ -49,6 +49,11 @@ var environment = map[string]string{
 	"peers": "KV_PEERS", "secret": "KV_SECRET_FILE",
 }
 
+// rejoinHint is the variable in which a platform, such as the Helm chart, names the command that gives the node an
+// empty data directory. A removed node logs the command, and never runs it. It is not a flag, because the chart also
+// runs older releases, which would refuse one.
+const rejoinHint = "KV_REJOIN_HINT"
+
 // serviceLink matches what Kubernetes and Docker put into NAME_PORT for a Service or a link called NAME.
 var serviceLink = regexp.MustCompile(`^(tcp|udp|sctp)://`)
 
@@ -207,6 +212,10 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	}
 	n.removal.Store(&err)
 	log.Warn("waiting until this process is stopped", "why", err)
+	if hint := os.Getenv(rejoinHint); hint != "" && errors.Is(err, kverr.ErrRemoved) {
+		log.Warn("to join again as a new member, check that the cluster works without this node, and then delete its data",
+			"command", hint)
+	}
 	<-ctx.Done()
 	return nil
 }

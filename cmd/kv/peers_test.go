@@ -33,7 +33,7 @@ func TestPeers(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "kv.secret")
 	must(t, os.WriteFile(secret, []byte(call(t, "", "secret").out), 0o400))
 	n1, n2, probes := newMember(t, "n1"), newMember(t, "n2"), freePort(t)
-	env := []string{"KV_PEERS=" + n1.address(), "KV_SECRET_FILE=" + secret}
+	env := []string{"KV_PEERS=" + n1.address(), "KV_SECRET_FILE=" + secret, "KV_REJOIN_HINT=rm -r n2"}
 	second := append(n2.flags(), "-metrics-addr", fmt.Sprint(":", probes))
 	n1.start(t, env, n1.flags()...)
 	n2.start(t, env, second...)
@@ -50,6 +50,7 @@ func TestPeers(t *testing.T) {
 	for range 2 {
 		awaitProbe(t, probes, "/readyz", http.StatusServiceUnavailable, "was removed")
 		awaitProbe(t, probes, "/livez", http.StatusOK, "ok")
+		n2.waitWritten(t, `command="rm -r n2"`)
 		n2.signal(t, syscall.SIGTERM)
 		if code := n2.wait(t); code != 0 {
 			t.Errorf("a removed node with -peers is stopped with exit code %d", code)

@@ -20,6 +20,8 @@ type Stats struct {
 	Voters, ReachableVoters int
 	// LeaderChanges is how often the node has learned of a leader.
 	LeaderChanges uint64
+	// Replacements is the number of members that returned without their data, and that the node replaced as the leader.
+	Replacements uint64
 	// Syncs has the fsyncs of Raft's log and vote, and Writes the writes that the node has completed as the leader.
 	Syncs, Writes *latency.Histogram
 	// Failures has the numbers of clients' requests that failed, by kverr.Error.Reason.
@@ -50,6 +52,7 @@ func (n *Node) Stats() Stats {
 	}
 	s.CertificateExpiry = n.monitor.CertificateExpiry()
 	s.LeaderChanges = m.recorder.LeaderChanges()
+	s.Replacements = m.manager.Replacements()
 	for _, server := range m.consensus.Servers() {
 		if !server.Voter {
 			continue

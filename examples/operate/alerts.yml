@@ -11,12 +11,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer."
       - alert: KVClusterDown
-        # A target that is down belongs to the cluster that it had last, for a day. The last line needs no such memory.
+        # The rule remembers a cluster for a day, in two ways. A target that is down belongs to the cluster that it had
+        # last. And a cluster counts even if its targets have vanished, as Pods do, unless one of them has returned with a
+        # new cluster of the same name, as after a restore or a recovery. The last line needs no memory.
         expr: |
           (
             group by (job, cluster, cluster_id) (
               kv_member_info{cluster_id!=""}
               or topk by (job, instance) (1, max_over_time(timestamp(kv_member_info{cluster_id!=""})[1d:1m])) and on (job, instance) up == 0
+              or (
+                last_over_time(kv_member_info{cluster_id!=""}[1d])
+                unless on (job, cluster_id) (
+                  last_over_time(kv_member_info[1d])
+                  and on (job, instance, cluster) kv_member_info{cluster_id!=""}
+                  unless on (job, instance, cluster_id) kv_member_info
+                )
+              )
             )
             unless group by (job, cluster, cluster_id) (kv_member_info and on (job, instance) kv_raft_has_leader == 1)
           )
@@ -37,6 +47,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} voters answer the leader {{ $labels.instance }}. The cluster needs a majority."
+      - alert: KVMemberReplaced
+        expr: increase(kv_member_replacements_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has replaced a member that returned without its data. Its log names the member."
       - alert: KVLeaderChangesOften
         expr: increase(kv_raft_leader_changes_total[15m]) > 4
         labels: {severity: warning}

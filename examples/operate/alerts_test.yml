@@ -257,20 +257,78 @@ tests:
             exp_annotations: {summary: "No member of billing answers and knows a leader. The cluster accepts no writes."}
       - {eval_time: 10m, alertname: KVClusterDown}
 
+  - name: all Pods of one of two clusters with the same name vanish, and return
+    interval: 15s
+    input_series:
+      - {series: 'up{job="kv", instance="shop/kv-0"}', values: 1x80}
+      - {series: 'kv_raft_has_leader{job="kv", instance="shop/kv-0"}', values: 1x80}
+      - {series: 'kv_member_info{job="kv", instance="shop/kv-0", cluster="kv", cluster_id="b"}', values: 1x80}
+      - {series: 'up{job="kv", instance="billing/kv-0"}', values: 1x8 stale _x50 1x20}
+      - {series: 'kv_raft_has_leader{job="kv", instance="billing/kv-0"}', values: 1x8 stale _x50 1x20}
+      - {series: 'kv_member_info{job="kv", instance="billing/kv-0", cluster="kv", cluster_id="a"}', values: 1x8 stale _x50 1x20}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: KVClusterDown}
+      - eval_time: 4m
+        alertname: KVClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kv, cluster: kv, cluster_id: a}
+            exp_annotations: {summary: "No member of kv answers and knows a leader. The cluster accepts no writes."}
+      - eval_time: 14m
+        alertname: KVClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kv, cluster: kv, cluster_id: a}
+            exp_annotations: {summary: "No member of kv answers and knows a leader. The cluster accepts no writes."}
+      - {eval_time: 16m, alertname: KVClusterDown}
+
+  - name: billing loses all volumes; n1 returns empty, and is restored; n2 never returns; m2 was removed from shop
+    interval: 15s
+    input_series:
+      - {series: 'kv_raft_has_leader{job="kv", instance="m1"}', values: 1x60}
+      - {series: 'kv_member_info{job="kv", instance="m1", cluster="shop", cluster_id="b"}', values: 1x60}
+      - {series: 'kv_member_info{job="kv", instance="m2", cluster="shop", cluster_id="b"}', values: 1x2 stale}
+      - {series: 'up{job="kv", instance="n1"}', values: 1x60}
+      - {series: 'kv_raft_has_leader{job="kv", instance="n1"}', values: 1x8 0x20 1x30}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="billing", cluster_id="a"}', values: 1x8 stale}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="", cluster_id=""}', values: _x9 1x20 stale}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="billing", cluster_id="c"}', values: _x30 1x30}
+      - {series: 'kv_member_info{job="kv", instance="n2", cluster="billing", cluster_id="a"}', values: 1x8 stale}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: KVClusterDown}
+      - eval_time: 5m
+        alertname: KVClusterDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: kv, cluster: billing, cluster_id: a}
+            exp_annotations: {summary: "No member of billing answers and knows a leader. The cluster accepts no writes."}
+      - {eval_time: 10m, alertname: KVClusterDown}
+
+  - name: the leader replaces a member
+    interval: 1m
+    input_series:
+      - {series: 'kv_member_replacements_total{job="kv", instance="n1"}', values: 0x4 1x70}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: KVMemberReplaced}
+      - eval_time: 6m
+        alertname: KVMemberReplaced
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kv, instance: n1}
+            exp_annotations: {summary: "n1 has replaced a member that returned without its data. Its log names the member."}
+      - {eval_time: 70m, alertname: KVMemberReplaced}
+
   - name: the backups of billing stop; m2 has missed the last one of shop; test never had one
+    # The last backups were 25 h 50 min before the test begins. To evaluate the rules for a whole day would take a minute.
     interval: 4m
     input_series:
-      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="n1"}', values: 0x420}
-      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="m1"}', values: 0x359 86400x60}
-      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="m2"}', values: 0x420}
-      - {series: 'kv_member_info{job="kv", instance="n1", cluster="billing", cluster_id="a"}', values: 1x420}
-      - {series: 'kv_member_info{job="kv", instance="m1", cluster="shop", cluster_id="b"}', values: 1x420}
-      - {series: 'kv_member_info{job="kv", instance="m2", cluster="shop", cluster_id="b"}', values: 1x420}
-      - {series: 'kv_member_info{job="kv", instance="t1", cluster="test", cluster_id="c"}', values: 1x420}
+      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="n1"}', values: -93000x5}
+      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="m1"}', values: -93000 0x4}
+      - {series: 'kv_last_backup_timestamp_seconds{job="kv", instance="m2"}', values: -93000x5}
+      - {series: 'kv_member_info{job="kv", instance="n1", cluster="billing", cluster_id="a"}', values: 1x5}
+      - {series: 'kv_member_info{job="kv", instance="m1", cluster="shop", cluster_id="b"}', values: 1x5}
+      - {series: 'kv_member_info{job="kv", instance="m2", cluster="shop", cluster_id="b"}', values: 1x5}
+      - {series: 'kv_member_info{job="kv", instance="t1", cluster="test", cluster_id="c"}', values: 1x5}
     alert_rule_test:
-      - {eval_time: 26h, alertname: KVBackupsStopped}
-      - eval_time: 27h
+      - {eval_time: 10m, alertname: KVBackupsStopped}
+      - eval_time: 20m
         alertname: KVBackupsStopped
         exp_alerts:
           - exp_labels: {severity: warning, job: kv, cluster: billing, cluster_id: a}
-            exp_annotations: {summary: "The last full backup of billing was 1d 3h 0m 0s ago."}
+            exp_annotations: {summary: "The last full backup of billing was 1d 2h 10m 0s ago."}

@@ -36,6 +36,8 @@ var numbers = []number{
 	gauge("raft_commit_index", "Last log entry that is committed, as far as the member knows.", func(s *node.Stats) uint64 { return s.Status.GetCommitIndex() }),
 	gauge("raft_applied_index", "Last log entry that the member has applied.", func(s *node.Stats) uint64 { return s.Status.GetHeader().GetAppliedIndex() }),
 	{describe("raft_leader_changes_total", "Leaders that the member has seen."), prometheus.CounterValue, func(s *node.Stats) float64 { return float64(s.LeaderChanges) }},
+	{describe("member_replacements_total", "Members that returned without their data, counted by the leader."),
+		prometheus.CounterValue, func(s *node.Stats) float64 { return float64(s.Replacements) }},
 	{describe("disk_stalled_seconds", "Age of the disk operation that the member waits for; 0 if there is none."), prometheus.GaugeValue,
 		func(s *node.Stats) float64 {
 			return (time.Duration(s.Status.GetStalledMs()) * time.Millisecond).Seconds()

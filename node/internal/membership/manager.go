@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,7 +20,8 @@ type Manager struct {
 	dialer Dialer
 	write  func(context.Context, *kvv1.Command) error
 
-	changes lock.Mutex // held while the membership changes
+	changes      lock.Mutex    // held while the membership changes
+	replacements atomic.Uint64 // see Replacements
 }
 
 // NewManager returns a Manager. write replicates a command, and returns when it is applied.

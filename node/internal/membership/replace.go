@@ -53,6 +53,12 @@ func (m *Manager) removePredecessor(ctx context.Context, row *kvv1.Member, confi
 		return err
 	}
 	m.Logger.Warn("replacing a member that has returned without its data", "member", row.GetName(), "address", row.GetKvAddress())
-	_, err := m.remove(ctx, row.GetName())
-	return err
+	if _, err := m.remove(ctx, row.GetName()); err != nil {
+		return err
+	}
+	m.replacements.Add(1)
+	return nil
 }
+
+// Replacements returns how many members this member has removed as the leader, because they returned without data.
+func (m *Manager) Replacements() uint64 { return m.replacements.Load() }

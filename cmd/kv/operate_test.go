@@ -13,24 +13,24 @@ import (
 // variables that kv has.
 func TestDeploymentFiles(t *testing.T) {
 	t.Parallel()
-	settings := map[string]string{"HOST": "10.0.0.1", "BACKUPS": "7"}
+	settings := map[string]string{"HOST": "10.0.0.1", "BACKUPS": "7", "COMPOSE_PROJECT_NAME": "kv"}
 	for _, c := range []struct {
 		file, pattern string
 		check         func(t *testing.T, words []string)
 	}{
 		{"kv.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
-		{"kv.service", `^#   (?:\(umask 077; )?kv ([^>\n]*)`, checkCommandLine},
+		{"kv.service", `^#   (?:\(umask 077; set -C; )?kv ([^>\n]*)`, checkCommandLine},
 		{"kv.service", `FIRST_START=(.*)'`, checkNodeFlags},
 		{"kv.service", `^Environment=(.*)`, checkVariables},
 		{"kv.service", `'(KV_\w+|NODE_ID)=`, checkVariables},
 		{"kv-backup.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
 		{"Dockerfile", `^ENV (.*)`, checkVariables},
-		{"compose.yaml", `command: (.*)`, checkCommandLine},
+		{"compose.yaml", `command: >-\n(.*\n.*)`, checkCommandLine},
 		{"compose.yaml", `test: \[CMD, kv, (.*)\]`, checkCommandLine},
 		{"compose.yaml", `compose exec .*? kv ([^)\n]*)`, checkCommandLine},
 		{"compose.yaml", `FIRST_START=(\S+)`, checkNodeFlags},
 		{"compose.yaml", `^ +([A-Z_]+):`, checkVariables},
-		{"compose.peers.yaml", `command: (.*)`, checkCommandLine},
+		{"compose.peers.yaml", `command: >-\n(.*\n.*)`, checkCommandLine},
 		{"compose.peers.yaml", `compose exec .*? kv ([^>\n]*)`, checkCommandLine},
 		{"compose.peers.yaml", `^ +([A-Z_]+):`, checkVariables},
 	} {

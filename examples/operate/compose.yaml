@@ -8,7 +8,10 @@
 # containers. That deletes kv1's log, which contains a join token, and drops -bootstrap, which
 # would create a second cluster after the loss of the volume.
 #
-# Clients on the same network connect to kv1:8080, kv2:8080 and kv3:8080. Administer it like this:
+# `docker compose down` keeps the data, and `down --volumes` deletes it. Never restore a member's volume from a copy.
+#
+# Clients on the same network connect to kv1:8080, kv2:8080 and kv3:8080. -extra-hosts puts the other names that
+# Docker's DNS has for a container into its certificate. Administer the cluster like this:
 #   docker compose exec kv1 kv members
 #   docker compose exec kv1 kv user add alice -write app/
 #
@@ -36,15 +39,21 @@ x-member: &member
 services:
   kv1:
     <<: *member
-    command: node -node-id kv1 -host 0.0.0.0 -advertise kv1 ${FIRST_START:--join kv2:8080,kv3:8080}
+    command: >-
+      node -node-id kv1 -host 0.0.0.0 -advertise kv1 ${FIRST_START:--join kv2:8080,kv3:8080}
+      -extra-hosts kv1.${COMPOSE_PROJECT_NAME}_default,${COMPOSE_PROJECT_NAME}-kv1-1,${COMPOSE_PROJECT_NAME}-kv1-1.${COMPOSE_PROJECT_NAME}_default
     volumes: ["kv1:/data"]
   kv2:
     <<: *member
-    command: node -node-id kv2 -host 0.0.0.0 -advertise kv2 -join kv1:8080,kv3:8080
+    command: >-
+      node -node-id kv2 -host 0.0.0.0 -advertise kv2 -join kv1:8080,kv3:8080
+      -extra-hosts kv2.${COMPOSE_PROJECT_NAME}_default,${COMPOSE_PROJECT_NAME}-kv2-1,${COMPOSE_PROJECT_NAME}-kv2-1.${COMPOSE_PROJECT_NAME}_default
     volumes: ["kv2:/data"]
   kv3:
     <<: *member
-    command: node -node-id kv3 -host 0.0.0.0 -advertise kv3 -join kv1:8080,kv2:8080
+    command: >-
+      node -node-id kv3 -host 0.0.0.0 -advertise kv3 -join kv1:8080,kv2:8080
+      -extra-hosts kv3.${COMPOSE_PROJECT_NAME}_default,${COMPOSE_PROJECT_NAME}-kv3-1,${COMPOSE_PROJECT_NAME}-kv3-1.${COMPOSE_PROJECT_NAME}_default
     volumes: ["kv3:/data"]
 
 volumes:

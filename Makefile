@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd lint lint-page node-retry compat alerts chart kubernetes vuln gen picture check
+.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -80,8 +80,13 @@ etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness
 etcd-%:
 	GO="$(GO)" bash examples/etcd/run $* $(FLAGS)
 
-lint:
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
+# Takes seconds: gofmt, and the rules of cmd/kv/internal/style for the lines that have changed since STYLE_BASE.
+STYLE_BASE = c781929
+style:
+	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
+	$(GO) run ./cmd/kv/internal/style $(STYLE_BASE)
+
+lint: style
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
 	GOOS=linux $(GO) vet -tags kubernetes ./cmd/kv/internal/kubernetes
@@ -99,7 +104,7 @@ node-retry:
 
 # Fails if a program or the data of a release no longer works. CONTRIBUTING.md says how to add a release.
 # The release with protocol 1 is not listed, because later ones conflict with it; its data and examples are checked.
-RELEASES = b749f9c e9dbe03
+RELEASES = b749f9c e9dbe03 c781929
 compat:
 	GO="$(GO)" bash .ci/compat $(RELEASES)
 

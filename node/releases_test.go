@@ -199,13 +199,18 @@ func dump(ctx context.Context, c *client.Client, at string) (s storedState) {
 			break
 		}
 	}
-	for _, l := range must(c.Leases(ctx)) {
-		s.Leases = append(s.Leases, storedLease{uint64(l.ID), l.TTL.Milliseconds(), must(c.LeaseInfo(ctx, l.ID)).Keys})
-	}
+	s.Leases = leasesOf(ctx, c)
 	for _, m := range must(c.Members(ctx)).Members {
 		s.Members = append(s.Members, storedMember{m.Name, m.Incarnation, m.KVAddress, m.RaftAddress})
 	}
 	return s
+}
+
+func leasesOf(ctx context.Context, c *client.Client) (leases []storedLease) {
+	for _, l := range must(c.Leases(ctx)) {
+		leases = append(leases, storedLease{uint64(l.ID), l.TTL.Milliseconds(), must(c.LeaseInfo(ctx, l.ID)).Keys})
+	}
+	return leases
 }
 
 // commitUndecided adds the write that only n1 has.

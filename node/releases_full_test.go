@@ -1,0 +1,121 @@
+package node_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"kv/client"
+	"kv/client/backup"
+	"kv/node"
+	"kv/node/fsm"
+	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// releasesWithFullBackups are the archives of testdata/releases that have the directory full.
+var releasesWithFullBackups = []string{"c781929"}
+
+func forEachFullBackup(t *testing.T, test func(t *testing.T, c *storedCluster)) {
+	t.Parallel()
+	for _, release := range releasesWithFullBackups {
+		t.Run(release, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) { test(t, unpack(t, release)) })
+		})
+	}
+}
+
+// restoreFull founds a cluster of one member with a full backup, as `kv init -from` does, and returns a client that
+// may do everything. secretFile is "" for an open cluster. It checks that a new full backup has the same records.
+func restoreFull(ctx context.Context, t *testing.T, path, secretFile string) *client.Client {
+	t.Helper()
+	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), SecretFile: secretFile}
+	bind(t, &cfg)
+	cfg.Peers = []string{cfg.KVListener.Addr().String()}
+	t.Cleanup(must(node.Open(cfg)).Kill)
+
+	stored := must(os.ReadFile(path))
+	parts := func(yield func(*kvv1.BackupPart, error) bool) {
+		must(backup.NewReader(bytes.NewReader(stored))).Parts()(yield)
+	}
+	must(node.Init{Addresses: cfg.Peers, SecretFile: secretFile, From: parts, Network: cfg.Network}.Run(ctx))
+
+	options := []client.Option{client.WithDialOptions(testsched.DialOption(t))}
+	if secretFile != "" {
+		options = append(options, client.WithTLS(must(node.SecretTLS(secretFile))))
+	}
+	cl := must(client.Dial(cfg.Peers, options...))
+	t.Cleanup(func() { cl.Close() })
+
+	var again bytes.Buffer
+	must(backup.Write(ctx, backup.Of(cl), &again, backup.Options{Full: true}))
+	if got, want := recordsOf(again.Bytes()), recordsOf(stored); !slices.Equal(got, want) {
+		t.Errorf("a backup of the restored cluster has\n%.200q, want\n%.200q", got, want)
+	}
+	return cl
+}
+
+// recordsOf returns the lines of a backup between its header and its checksum.
+func recordsOf(file []byte) []string {
+	lines := strings.Split(strings.TrimSpace(string(file)), "\n")
+	return lines[1 : len(lines)-1]
+}
+
+func TestReleaseFullBackupIsRestored(t *testing.T) {
+	forEachFullBackup(t, func(t *testing.T, c *storedCluster) {
+		ctx := testContext(t)
+		cl := restoreFull(ctx, t, filepath.Join(c.dir, "full", "open.kv"), "")
+		if keys := keysOf(ctx, cl); !slices.Equal(keys, c.want.Keys) {
+			t.Errorf("the keys are\n%+v, want\n%+v", keys, c.want.Keys)
+		}
+		if leases := leasesOf(ctx, cl); !reflect.DeepEqual(leases, c.want.Leases) {
+			t.Errorf("the leases are %+v, want %+v", leases, c.want.Leases)
+		}
+		status := must(cl.Status(ctx, ""))
+		if status.Revision != c.want.Revision+fsm.RevisionGap || status.QuotaBytes != 100_000 {
+			t.Errorf("the revision is %d, and the quota %d", status.Revision, status.QuotaBytes)
+		}
+	})
+}
+
+func TestReleaseFullBackupIsRestoredWithUsers(t *testing.T) {
+	forEachFullBackup(t, func(t *testing.T, c *storedCluster) {
+		ctx, secretFile := testContext(t), filepath.Join(c.dir, "kv.secret")
+		if err := os.WriteFile(secretFile, must(node.NewSecret("", false)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		cl := restoreFull(ctx, t, filepath.Join(c.dir, "full", "secured.kv"), secretFile)
+		wantKeys := []storedKey{
+			{Key: "app/1", Value: "one", Create: 2, Mod: 2, Version: 1},
+			{Key: "app/held", Value: "1", Create: 3, Mod: 3, Version: 1, Lease: 1},
+		}
+		if keys := keysOf(ctx, cl); !slices.Equal(keys, wantKeys) {
+			t.Errorf("the keys are %+v, want %+v", keys, wantKeys)
+		}
+		wantLeases := []storedLease{{Lease: 1, TTL: 3_600_000_000, Keys: []string{"app/held"}}}
+		if leases := leasesOf(ctx, cl); !reflect.DeepEqual(leases, wantLeases) {
+			t.Errorf("the leases are %+v, want %+v", leases, wantLeases)
+		}
+		wantUsers := []client.User{
+			{Name: "admin", Grants: client.Grants{Admin: true}, Logins: 1},
+			{Name: "reader", Grants: client.Grants{Read: []string{"shared/"}, Write: []string{"app/"}}, Logins: 1},
+			{Name: "second", Grants: client.Grants{Admin: true}, Logins: 1},
+		}
+		if users := must(cl.Users(ctx)); fmt.Sprint(users) != fmt.Sprint(wantUsers) { // an empty list may be nil
+			t.Errorf("the users are %+v, want %+v", users, wantUsers)
+		}
+	})
+}
+
+func keysOf(ctx context.Context, c *client.Client) (keys []storedKey) {
+	for kv, err := range must(c.List(ctx, "")).All() {
+		keys = append(keys, storedKeyOf(must(kv, err)))
+	}
+	return keys
+}

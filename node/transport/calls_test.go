@@ -43,7 +43,7 @@ type exchange struct {
 	name       string
 	request    any
 	response   any
-	call       func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error)
+	call       func(a *endpoint, id raft.ServerID, to raft.ServerAddress) (any, error)
 	snapshotOf string
 }
 
@@ -60,36 +60,36 @@ func exchanges() []exchange {
 	return []exchange{
 		{name: "AppendEntries", request: appendRequest(),
 			response: &raft.AppendEntriesResponse{RPCHeader: header("n2"), Term: 4, LastLog: 90, Success: true, NoRetryBackoff: true},
-			call: func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error) {
+			call: func(a *endpoint, id raft.ServerID, to raft.ServerAddress) (any, error) {
 				var resp raft.AppendEntriesResponse
 				return &resp, a.AppendEntries(id, to, appendRequest(), &resp)
 			}},
 		{name: "Heartbeat", request: heartbeat(10, "n1"),
 			response: &raft.AppendEntriesResponse{RPCHeader: header("n2"), Term: 10, Success: true},
-			call: func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error) {
+			call: func(a *endpoint, id raft.ServerID, to raft.ServerAddress) (any, error) {
 				resp := raft.AppendEntriesResponse{LastLog: 77, NoRetryBackoff: true} // Raft reuses it
 				return &resp, a.AppendEntries(id, to, heartbeat(10, "n1"), &resp)
 			}},
 		{name: "RequestVote", request: &ballot,
 			response: &raft.RequestVoteResponse{RPCHeader: header("n2"), Term: 100, Granted: true},
-			call: func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error) {
+			call: func(a *endpoint, id raft.ServerID, to raft.ServerAddress) (any, error) {
 				var resp raft.RequestVoteResponse
 				return &resp, a.RequestVote(id, to, vote, &resp)
 			}},
 		{name: "RequestPreVote", request: preVote,
 			response: &raft.RequestPreVoteResponse{RPCHeader: header("n2"), Term: 100, Granted: true},
-			call: func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error) {
+			call: func(a *endpoint, id raft.ServerID, to raft.ServerAddress) (any, error) {
 				var resp raft.RequestPreVoteResponse
 				return &resp, a.RequestPreVote(id, to, preVote, &resp)
 			}},
 		{name: "TimeoutNow", request: timeoutNow, response: &raft.TimeoutNowResponse{RPCHeader: header("n2")},
-			call: func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error) {
+			call: func(a *endpoint, id raft.ServerID, to raft.ServerAddress) (any, error) {
 				var resp raft.TimeoutNowResponse
 				return &resp, a.TimeoutNow(id, to, timeoutNow, &resp)
 			}},
 		{name: "InstallSnapshot", request: snapshot, snapshotOf: "0123456789",
 			response: &raft.InstallSnapshotResponse{RPCHeader: header("n2"), Term: 10, Success: true},
-			call: func(a *Transport, id raft.ServerID, to raft.ServerAddress) (any, error) {
+			call: func(a *endpoint, id raft.ServerID, to raft.ServerAddress) (any, error) {
 				var resp raft.InstallSnapshotResponse
 				return &resp, a.InstallSnapshot(id, to, snapshot, &resp, strings.NewReader("0123456789"))
 			}},
@@ -103,7 +103,7 @@ func TestCallsBothWays(t *testing.T) {
 		t.Run(e.name, func(t *testing.T) {
 			t.Parallel()
 			a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-			for _, tr := range []*Transport{a, b} {
+			for _, tr := range []*endpoint{a, b} {
 				answer(t, tr, func(rpc raft.RPC) (any, error) {
 					if !reflect.DeepEqual(rpc.Command, e.request) {
 						t.Errorf("sent %+v, received %+v", e.request, rpc.Command)
@@ -117,9 +117,9 @@ func TestCallsBothWays(t *testing.T) {
 				})
 			}
 			for _, way := range []struct {
-				from *Transport
+				from *endpoint
 				id   raft.ServerID
-				to   *Transport
+				to   *endpoint
 			}{{a, "n2", b}, {b, "n1", a}} {
 				got, err := e.call(way.from, way.id, way.to.LocalAddr())
 				if err != nil {
@@ -176,10 +176,10 @@ func TestPreVoteError(t *testing.T) {
 func TestCallsWithoutResponse(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		short := func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 100*time.Millisecond, 100*time.Millisecond }
+		short := func(c *setup) { c.HeartbeatTimeout, c.ElectionTimeout = 100*time.Millisecond, 100*time.Millisecond }
 		a, b := mustOpen(t, "n1", short), mustOpen(t, "n2", short)
-		a.replicator.Timeouts.Append = 100 * time.Millisecond
-		a.replicator.Timeouts.Snapshot = 100 * time.Millisecond
+		a.Timeouts.Append = 100 * time.Millisecond
+		a.Timeouts.Snapshot = 100 * time.Millisecond
 		for _, e := range exchanges() {
 			_, err := e.call(a, "n2", b.LocalAddr())
 			if e.name == "InstallSnapshot" {
@@ -209,8 +209,8 @@ func TestCallsWithoutPeer(t *testing.T) {
 	if err := lis.Close(); err != nil {
 		t.Fatal(err)
 	}
-	a := mustOpen(t, "n1", func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit })
-	a.replicator.Timeouts.Append = 50 * time.Millisecond
+	a := mustOpen(t, "n1", func(c *setup) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit })
+	a.Timeouts.Append = 50 * time.Millisecond
 	for _, e := range exchanges() {
 		_, err := e.call(a, "n2", closed)
 		if e.name == "AppendEntries" {
@@ -247,7 +247,7 @@ func TestCloseEndsCalls(t *testing.T) {
 		for _, side := range []string{"sender", "receiver"} {
 			t.Run(e.name+"/"+side, func(t *testing.T) {
 				t.Parallel()
-				slow := func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit }
+				slow := func(c *setup) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit }
 				a, b := mustOpen(t, "n1", slow), mustOpen(t, "n2", slow)
 				errCh := make(chan error, 1)
 				go func() {
@@ -271,7 +271,7 @@ func TestCloseEndsCalls(t *testing.T) {
 // CancelCalls ends the calls in progress. Later ones succeed.
 func TestCancelCalls(t *testing.T) {
 	t.Parallel()
-	slow := func(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit }
+	slow := func(c *setup) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit }
 	for _, e := range exchanges() {
 		t.Run(e.name, func(t *testing.T) {
 			t.Parallel()
@@ -298,11 +298,11 @@ func TestCancelCalls(t *testing.T) {
 	}
 }
 
-// An error of Config.Gate stops only the calls that keep or win leadership.
+// An error of the disk stops only the calls that keep or win leadership.
 func TestGate(t *testing.T) {
 	t.Parallel()
 	hung := errors.New("disk hangs")
-	a := mustOpen(t, "n1", func(c *Config) { c.Gate = func() error { return hung } })
+	a := mustOpen(t, "n1", func(c *setup) { c.diskError = func() error { return hung } })
 	b := mustOpen(t, "n2", nil)
 	answer(t, b, func(rpc raft.RPC) (any, error) {
 		switch rpc.Command.(type) {
@@ -312,7 +312,7 @@ func TestGate(t *testing.T) {
 			_, err := io.Copy(io.Discard, rpc.Reader)
 			return &raft.InstallSnapshotResponse{}, err
 		}
-		t.Errorf("%T was sent in spite of the error of Gate", rpc.Command)
+		t.Errorf("%T was sent in spite of the error of the disk", rpc.Command)
 		return nil, errors.New("unwanted")
 	})
 	for _, e := range exchanges() {

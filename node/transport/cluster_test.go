@@ -34,13 +34,15 @@ func (f *counterFSM) Restore(io.ReadCloser) error         { return errors.New("n
 // faultyStore fails as many appends as fail holds.
 type faultyStore struct {
 	*raft.InmemStore
-	fail atomic.Int64
+	fail     atomic.Int64
+	appended func() // tells the replicator, as the log store of package consensus does
 }
 
 func (s *faultyStore) StoreLogs(logs []*raft.Log) error {
 	if s.fail.Add(-1) >= 0 {
 		return errors.New("injected store error")
 	}
+	defer s.appended()
 	return s.InmemStore.StoreLogs(logs)
 }
 
@@ -48,7 +50,7 @@ func (s *faultyStore) StoreLogs(logs []*raft.Log) error {
 type member struct {
 	*raft.Raft
 	id    raft.ServerID
-	trans *Transport
+	trans *endpoint
 	store *faultyStore
 	fsm   *counterFSM
 	// What it sent: AppendEntries with entries, the entries in them, and the largest.
@@ -59,7 +61,7 @@ type member struct {
 // cluster is three members on loopback; commitTimeout is Raft's.
 type cluster []*member
 
-func newCluster(t *testing.T, commitTimeout time.Duration, change func(*Config)) cluster {
+func newCluster(t *testing.T, commitTimeout time.Duration, change func(*setup)) cluster {
 	t.Helper()
 	var c cluster
 	for i := range 3 {
@@ -67,9 +69,9 @@ func newCluster(t *testing.T, commitTimeout time.Duration, change func(*Config))
 	}
 	var conf raft.Configuration
 	for _, m := range c {
-		m.trans = mustOpen(t, m.id, func(cfg *Config) {
-			cfg.Leader, cfg.HeartbeatTimeout, cfg.ElectionTimeout = m.leader, time.Second, time.Second
-			cfg.DialOptions = c.links(m)
+		m.trans = mustOpen(t, m.id, func(cfg *setup) {
+			cfg.leader, cfg.HeartbeatTimeout, cfg.ElectionTimeout = m.leader, time.Second, time.Second
+			cfg.DialOptions, cfg.log, cfg.Address = c.links(m), m.store, c.address
 			if change != nil {
 				change(cfg)
 			}
@@ -82,6 +84,15 @@ func newCluster(t *testing.T, commitTimeout time.Duration, change func(*Config))
 	return c
 }
 
+func (c cluster) address(id raft.ServerID) raft.ServerAddress {
+	for _, m := range c {
+		if m.id == id {
+			return m.trans.LocalAddr()
+		}
+	}
+	return ""
+}
+
 func (m *member) leader() (uint64, raft.ServerID) {
 	if m.Raft == nil {
 		return 0, ""
@@ -92,6 +103,14 @@ func (m *member) leader() (uint64, raft.ServerID) {
 
 func (m *member) start(t *testing.T, commitTimeout time.Duration, conf raft.Configuration) {
 	t.Helper()
+	m.store.appended = m.trans.Appended
+	m.run(t, m.trans.Replicator, m.trans.CancelCalls, commitTimeout, conf)
+}
+
+// run starts Raft on a raft.Transport, whose calls cancel ends.
+func (m *member) run(t *testing.T, tr raft.Transport, cancel func(), commitTimeout time.Duration,
+	conf raft.Configuration) {
+	t.Helper()
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = m.id
 	cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout = time.Second, time.Second, time.Second
@@ -100,16 +119,16 @@ func (m *member) start(t *testing.T, commitTimeout time.Duration, conf raft.Conf
 	cfg.Logger = hclog.NewNullLogger()
 	cfg.NoLegacyTelemetry = true
 	snaps := raft.NewInmemSnapshotStore()
-	if err := raft.BootstrapCluster(cfg, m.store, m.store, snaps, m.trans, conf); err != nil {
+	if err := raft.BootstrapCluster(cfg, m.store, m.store, snaps, tr, conf); err != nil {
 		t.Fatal(err)
 	}
-	r, err := raft.NewRaft(cfg, m.fsm, m.store, m.store, snaps, m.trans)
+	r, err := raft.NewRaft(cfg, m.fsm, m.store, m.store, snaps, tr)
 	if err != nil {
 		t.Fatal(err)
 	}
 	m.Raft = r
 	t.Cleanup(func() {
-		m.trans.CancelCalls()
+		cancel()
 		if err := r.Shutdown().Error(); err != nil {
 			t.Error(err)
 		}
@@ -270,7 +289,8 @@ func TestByteCapWithLargeEntries(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		const mib = 1 << 20
-		c := newCluster(t, 10*time.Millisecond, func(cfg *Config) { cfg.MaxAppendBytes, cfg.MaxEntryBytes = 2*mib+1000, mib })
+		limits := func(cfg *setup) { cfg.MaxAppendBytes, cfg.MaxEntryBytes = 2*mib+1000, mib }
+		c := newCluster(t, 10*time.Millisecond, limits)
 		leader := c.leader(t)
 		write(t, leader, 64, mib)
 		c.waitApplied(t, 64)
@@ -289,7 +309,7 @@ func TestByteCapWithLargeEntries(t *testing.T) {
 func TestByteCapSendsAtLeastOneEntry(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		c := newCluster(t, 10*time.Millisecond, func(cfg *Config) { cfg.MaxAppendBytes = 1 })
+		c := newCluster(t, 10*time.Millisecond, func(cfg *setup) { cfg.MaxAppendBytes = 1 })
 		leader := c.leader(t)
 		write(t, leader, 64, 1000)
 		c.waitApplied(t, 64)
@@ -359,7 +379,7 @@ func TestCommitIndexIsLimitedToTheMessage(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), &member{id: "n2", store: &faultyStore{InmemStore: raft.NewInmemStore()}, fsm: &counterFSM{}}
-		b.trans = mustOpen(t, "n2", nil)
+		b.trans = mustOpen(t, "n2", func(c *setup) { c.log = b.store })
 		b.start(t, time.Second, raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: a.LocalAddr()}, {ID: "n2", Address: b.trans.LocalAddr()}}})
 		send := func(term, prev, prevTerm, commit uint64, entries ...*raft.Log) {
 			t.Helper()

@@ -14,12 +14,12 @@ import (
 )
 
 // configuration gives a transport the addresses of the members.
-func configuration(servers map[raft.ServerID]raft.ServerAddress) func(*Config) {
-	return func(c *Config) { c.Address = func(id raft.ServerID) raft.ServerAddress { return servers[id] } }
+func configuration(servers map[raft.ServerID]raft.ServerAddress) func(*setup) {
+	return func(c *setup) { c.Address = func(id raft.ServerID) raft.ServerAddress { return servers[id] } }
 }
 
 // mustConfirm calls b as the member n2 at the address in a's configuration.
-func mustConfirm(t *testing.T, a *Transport, to raft.ServerID) {
+func mustConfirm(t *testing.T, a *endpoint, to raft.ServerID) {
 	t.Helper()
 	if _, err := a.Confirm(t.Context(), to, a.cfg.Address(to), 1); err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func TestCopiedMemberIsRefused(t *testing.T) {
 		servers := map[raft.ServerID]raft.ServerAddress{"n2": original.LocalAddr()}
 		peer := mustOpen(t, "n1", configuration(servers))
 		refused := make(chan error, 10)
-		copied := mustOpen(t, "n2", func(c *Config) {
+		copied := mustOpen(t, "n2", func(c *setup) {
 			configuration(servers)(c)
 			c.Duplicate = func(err error) { refused <- err }
 		})
@@ -107,23 +107,23 @@ func TestAllMembersMoved(t *testing.T) {
 // A member that runs once is admitted whatever happened to its earlier process, and at its old address.
 func TestSoleProcessIsAdmitted(t *testing.T) {
 	t.Parallel()
-	for name, restart := range map[string]func(t *testing.T, old raft.ServerAddress, change func(*Config)) *Transport{
-		"in place": func(t *testing.T, old raft.ServerAddress, change func(*Config)) *Transport {
-			return mustOpen(t, "n2", func(c *Config) {
+	for name, restart := range map[string]func(t *testing.T, old raft.ServerAddress, change func(*setup)) *endpoint{
+		"in place": func(t *testing.T, old raft.ServerAddress, change func(*setup)) *endpoint {
+			return mustOpen(t, "n2", func(c *setup) {
 				change(c)
 				_ = c.Listener.Close()
 				c.Listener, c.Advertise = mustListen(t, string(old)), string(old)
 			})
 		},
-		"where its peers cannot reach it": func(t *testing.T, old raft.ServerAddress, change func(*Config)) *Transport {
+		"where its peers cannot reach it": func(t *testing.T, old raft.ServerAddress, change func(*setup)) *endpoint {
 			tidy(t, mustListen(t, string(old))) // accepts connections and never answers
-			return mustOpen(t, "n2", func(c *Config) {
+			return mustOpen(t, "n2", func(c *setup) {
 				change(c)
 				c.Advertise = string(old)
 			})
 		},
-		"while another member has its port": func(t *testing.T, old raft.ServerAddress, change func(*Config)) *Transport {
-			mustOpen(t, "n3", func(c *Config) {
+		"while another member has its port": func(t *testing.T, old raft.ServerAddress, change func(*setup)) *endpoint {
+			mustOpen(t, "n3", func(c *setup) {
 				_ = c.Listener.Close()
 				c.Listener = mustListen(t, string(old))
 			})
@@ -134,7 +134,7 @@ func TestSoleProcessIsAdmitted(t *testing.T) {
 			t.Parallel()
 			testsched.Virtual(t, func(t *testing.T) {
 				servers := make(map[raft.ServerID]raft.ServerAddress)
-				change := func(c *Config) {
+				change := func(c *setup) {
 					configuration(servers)(c)
 					c.ElectionTimeout = time.Second
 					c.Duplicate = func(err error) { t.Errorf("stopped: %v", err) }
@@ -186,7 +186,7 @@ func TestCallsOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		var log strings.Builder
-		lost := mustOpen(t, "n2@new", func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+		lost := mustOpen(t, "n2@new", func(c *setup) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 		for _, tc := range []struct {
 			cluster    string
 			to         raft.ServerID
@@ -196,7 +196,7 @@ func TestCallsOfAnotherCluster(t *testing.T) {
 			{"elsewhere", "n3@1", "", false},
 			{"elsewhere", "n2@old", "elsewhere", true},
 		} {
-			other := mustOpen(t, "n1", func(c *Config) { c.ClusterID = tc.cluster })
+			other := mustOpen(t, "n1", func(c *setup) { c.ClusterID = tc.cluster })
 			_, err := other.Confirm(t.Context(), tc.to, lost.LocalAddr(), 1)
 			mustErrorIs(t, err, kverr.ErrClusterMismatch)
 			if by := lost.WantedBy(); by != tc.wantedBy || strings.Contains(log.String(), "-bootstrap") != tc.wantLogged {

@@ -40,7 +40,7 @@ func TestHandlerErrorsCross(t *testing.T) {
 	t.Parallel()
 	hint := kverr.ErrNotLeader.WithLeader(kverr.Leader{Name: "n3", Address: "c:1", Term: 4})
 	a := mustOpen(t, "n1", nil)
-	b := mustOpen(t, "n2", func(c *Config) { c.Handler = &fakeHandler{err: hint} })
+	b := mustOpen(t, "n2", func(c *setup) { c.Handler = &fakeHandler{err: hint} })
 	_, err := a.ReadIndex(t.Context(), "n2", b.LocalAddr())
 	mustErrorIs(t, err, kverr.ErrNotLeader)
 	if l := kverr.From(err).Leader; l == nil || l.Name != "n3" || l.Term != 4 {
@@ -54,7 +54,7 @@ func TestHandlerErrorsCross(t *testing.T) {
 // names, whichever the call; services added by Register are no exception.
 func TestStrayCallsAreRefused(t *testing.T) {
 	t.Parallel()
-	b := mustOpen(t, "n2", func(c *Config) {
+	b := mustOpen(t, "n2", func(c *setup) {
 		c.Register = func(r grpc.ServiceRegistrar) { healthpb.RegisterHealthServer(r, health.NewServer()) }
 	})
 	answer(t, b, func(rpc raft.RPC) (any, error) {
@@ -63,12 +63,13 @@ func TestStrayCallsAreRefused(t *testing.T) {
 	})
 	for _, stray := range []struct {
 		name   string
-		tr     *Transport
+		tr     *endpoint
 		to     raft.ServerID
 		want   error
 		naming []string
 	}{
-		{"cluster", mustOpen(t, "n1", func(c *Config) { c.ClusterID = "elsewhere" }), "n2", kverr.ErrClusterMismatch, []string{"elsewhere", testCluster}},
+		{"cluster", mustOpen(t, "n1", func(c *setup) { c.ClusterID = "elsewhere" }), "n2",
+			kverr.ErrClusterMismatch, []string{"elsewhere", testCluster}},
 		{"receiver", mustOpen(t, "n1", nil), "n2@old", kverr.ErrWrongReceiver, []string{"this is node n2,", "for node n2@old"}},
 	} {
 		for _, e := range exchanges() {
@@ -93,7 +94,7 @@ func TestStrayCallsAreRefused(t *testing.T) {
 func TestConnReachesRegisteredServices(t *testing.T) {
 	t.Parallel()
 	a := mustOpen(t, "n1", nil)
-	b := mustOpen(t, "n2", func(c *Config) {
+	b := mustOpen(t, "n2", func(c *setup) {
 		c.Register = func(r grpc.ServiceRegistrar) { healthpb.RegisterHealthServer(r, health.NewServer()) }
 	})
 	r, err := healthpb.NewHealthClient(a.Conn("n2", b.LocalAddr())).Check(t.Context(), &healthpb.HealthCheckRequest{})
@@ -150,7 +151,7 @@ func TestInterceptorsSeeTheMetadata(t *testing.T) {
 		{grpc.WithUnaryInterceptor(unary), grpc.WithStreamInterceptor(stream)},
 		{grpc.WithChainUnaryInterceptor(unary), grpc.WithChainStreamInterceptor(stream)},
 	} {
-		a, b := mustOpen(t, "n1", func(c *Config) { c.DialOptions = options }), mustOpen(t, "n2", nil)
+		a, b := mustOpen(t, "n1", func(c *setup) { c.DialOptions = options }), mustOpen(t, "n2", nil)
 		answer(t, b, func(rpc raft.RPC) (any, error) {
 			_, err := io.Copy(io.Discard, rpc.Reader)
 			return &raft.InstallSnapshotResponse{}, err

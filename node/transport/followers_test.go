@@ -39,8 +39,8 @@ func TestOnlyTheLeaderSendsCommits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			testsched.Virtual(t, func(t *testing.T) {
-				a := mustOpen(t, "n1", func(c *Config) {
-					c.Leader = func() (uint64, raft.ServerID) { return tc.term, tc.leader }
+				a := mustOpen(t, "n1", func(c *setup) {
+					c.leader = func() (uint64, raft.ServerID) { return tc.term, tc.leader }
 				})
 				b := mustOpen(t, "n2", nil)
 				received := make(chan *raft.AppendEntriesRequest, 2)

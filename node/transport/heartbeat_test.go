@@ -21,8 +21,8 @@ func TestHeartbeatsAreAnsweredForABusyRaft(t *testing.T) {
 			leader raft.ServerID
 		}
 		var peek atomic.Value
-		b := mustOpen(t, "n2", func(c *Config) {
-			c.Leader = func() (uint64, raft.ServerID) { now := peek.Load().(belief); return now.term, now.leader }
+		b := mustOpen(t, "n2", func(c *setup) {
+			c.leader = func() (uint64, raft.ServerID) { now := peek.Load().(belief); return now.term, now.leader }
 		})
 		for _, tc := range []struct {
 			name     string
@@ -37,7 +37,7 @@ func TestHeartbeatsAreAnsweredForABusyRaft(t *testing.T) {
 			{"no leader", belief{7, ""}, heartbeat(7, "n1"), false},
 		} {
 			peek.Store(tc.now)
-			a := mustOpen(t, "n1", func(c *Config) {
+			a := mustOpen(t, "n1", func(c *setup) {
 				if !tc.answered {
 					c.HeartbeatTimeout = 400 * time.Millisecond
 				}
@@ -72,10 +72,10 @@ func TestAppendsAreNotAnsweredForRaft(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a := mustOpen(t, "n1", nil)
-		b := mustOpen(t, "n2", func(c *Config) {
-			c.Leader = func() (uint64, raft.ServerID) { return 10, "n1" }
+		b := mustOpen(t, "n2", func(c *setup) {
+			c.leader = func() (uint64, raft.ServerID) { return 10, "n1" }
 		})
-		a.replicator.Timeouts.Append = 200 * time.Millisecond
+		a.Timeouts.Append = 200 * time.Millisecond
 		commit := heartbeat(10, "n1")
 		commit.PrevLogEntry, commit.PrevLogTerm, commit.LeaderCommitIndex = 9, 9, 9
 		for _, req := range []*raft.AppendEntriesRequest{appendRequest(), commit} {
@@ -90,8 +90,8 @@ func TestRaftMayAnswerLate(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a := mustOpen(t, "n1", nil)
-		b := mustOpen(t, "n2", func(c *Config) {
-			c.Leader = func() (uint64, raft.ServerID) { return 10, "n1" }
+		b := mustOpen(t, "n2", func(c *setup) {
+			c.leader = func() (uint64, raft.ServerID) { return 10, "n1" }
 		})
 		errCh := make(chan error, 1)
 		go func() {
@@ -110,10 +110,10 @@ func TestRaftAnswersFirst(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a := mustOpen(t, "n1", nil)
-		b := mustOpen(t, "n2", func(c *Config) {
-			c.Leader = func() (uint64, raft.ServerID) { return 10, "n1" }
+		b := mustOpen(t, "n2", func(c *setup) {
+			c.leader = func() (uint64, raft.ServerID) { return 10, "n1" }
 		})
-		b.replicator.Timeouts.Busy = limit
+		b.Timeouts.Busy = limit
 		answer(t, b, func(raft.RPC) (any, error) { return &raft.AppendEntriesResponse{Term: 11}, nil })
 		var resp raft.AppendEntriesResponse
 		if err := a.AppendEntries("n2", b.LocalAddr(), heartbeat(10, "n1"), &resp); err != nil || resp.Term != 11 || resp.Success {

@@ -67,38 +67,12 @@ func mustListen(t testing.TB, address string) net.Listener {
 	return lis
 }
 
-// mustOpen opens a transport of server id on a free port; change may edit the
-// config before.
-func mustOpen(t testing.TB, id raft.ServerID, change func(*Config)) *Transport {
-	t.Helper()
-	lis := mustListen(t, "127.0.0.1:0")
-	cfg := Config{
-		ClusterID: testCluster,
-		LocalID:   id,
-		Advertise: lis.Addr().String(),
-		Listener:  lis,
-		TCP:       testsched.TCP(t),
-		Handler:   &fakeHandler{},
-		// A test that expects a timeout sets a short one.
-		HeartbeatTimeout: limit, ElectionTimeout: limit,
-	}
-	if change != nil {
-		change(&cfg)
-	}
-	tr, err := Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(tr.Close)
-	return tr
-}
-
 // oneVoter is a configuration that passes the checks.
 var oneVoter = raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "a:1"}}})
 
 // answer takes the place of a transport's Raft until the test ends: reply returns the answer to each request. Its log
 // has no entry in common with any snapshot.
-func answer(t testing.TB, tr *Transport, reply func(raft.RPC) (any, error)) {
+func answer(t testing.TB, tr *endpoint, reply func(raft.RPC) (any, error)) {
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {

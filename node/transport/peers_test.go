@@ -11,7 +11,7 @@ import (
 	"kv/node/testsched"
 )
 
-func confirms(a *Transport, id raft.ServerID, addr raft.ServerAddress) func() string {
+func confirms(a *endpoint, id raft.ServerID, addr raft.ServerAddress) func() string {
 	return func() string {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
@@ -36,11 +36,11 @@ func TestReconnect(t *testing.T) {
 			}
 			return ""
 		})
-		a.replicator.Timeouts.Append = limit
+		a.Timeouts.Append = limit
 		errCh := make(chan error, 1)
 		go func() { errCh <- a.AppendEntries("n2", address, appendRequest(), &raft.AppendEntriesResponse{}) }()
 
-		b = mustOpen(t, "n2", func(c *Config) {
+		b = mustOpen(t, "n2", func(c *setup) {
 			_ = c.Listener.Close()
 			c.Listener, c.Advertise = mustListen(t, string(address)), string(address)
 		})

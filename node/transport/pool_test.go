@@ -15,8 +15,8 @@ import (
 )
 
 // countStreams counts the streams that a transport opens.
-func countStreams(opened *atomic.Int64) func(*Config) {
-	return func(c *Config) {
+func countStreams(opened *atomic.Int64) func(*setup) {
+	return func(c *setup) {
 		c.DialOptions = []grpc.DialOption{grpc.WithChainStreamInterceptor(func(ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
 			opened.Add(1)
 			return open(ctx, desc, cc, method, opts...)
@@ -67,7 +67,7 @@ func TestBrokenStreamIsReplaced(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-		a.replicator.Timeouts.Append = limit
+		a.Timeouts.Append = limit
 		address := b.LocalAddr()
 		for range 3 {
 			answer(t, b, succeed)
@@ -75,7 +75,7 @@ func TestBrokenStreamIsReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 			b.Close()
-			b = mustOpen(t, "n2", func(c *Config) {
+			b = mustOpen(t, "n2", func(c *setup) {
 				_ = c.Listener.Close()
 				c.Listener, c.Advertise = mustListen(t, string(address)), string(address)
 			})
@@ -112,11 +112,11 @@ func TestStreamOfACanceledCallIsNotReused(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-		a.replicator.Timeouts.Append = 50 * time.Millisecond
+		a.Timeouts.Append = 50 * time.Millisecond
 		err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), &raft.AppendEntriesResponse{})
 		mustErrorIs(t, err, kverr.ErrTimeout)
 		synctest.Wait() // until gRPC has seen that the timeout has reset the connection
-		a.replicator.Timeouts.Append = limit
+		a.Timeouts.Append = limit
 		answer(t, b, func(raft.RPC) (any, error) { return &raft.AppendEntriesResponse{Term: 7}, nil })
 		var resp raft.AppendEntriesResponse
 		if err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), &resp); err != nil || resp.Term != 7 {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"google.golang.org/grpc"
 
 	kvv1 "kv/proto/kv/v1"
 
@@ -44,7 +43,7 @@ type restored struct {
 }
 
 // restore reads snapshots in place of a follower's Raft, and returns what it has read.
-func restore(t *testing.T, tr *Transport, slow func(io.Reader) io.Reader) <-chan restored {
+func restore(t *testing.T, tr *endpoint, slow func(io.Reader) io.Reader) <-chan restored {
 	ch := make(chan restored, 1)
 	answer(t, tr, func(rpc raft.RPC) (any, error) {
 		data, err := io.ReadAll(slow(rpc.Reader))
@@ -94,7 +93,7 @@ func TestSlowReceiver(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-		b.replicator.Timeouts.Snapshot = time.Second
+		b.Timeouts.Snapshot = time.Second
 		const size = 16 * chunkBytes
 		began := time.Now()
 		tick := time.NewTicker(150 * time.Millisecond)
@@ -120,7 +119,7 @@ func TestSlowReceiver(t *testing.T) {
 		if got := receive(t, gotCh, "snapshot"); got.err != nil || len(got.data) != size {
 			t.Fatalf("read %d bytes, %v", len(got.data), got.err)
 		}
-		if took := time.Since(began); took < b.replicator.Timeouts.Snapshot {
+		if took := time.Since(began); took < b.Timeouts.Snapshot {
 			t.Fatalf("took %v only: the test shows nothing", took)
 		}
 	})
@@ -185,18 +184,18 @@ func TestInvalidSnapshotData(t *testing.T) {
 // A snapshot ends if the sender stops sending or cancels its calls. The receiver's Raft can then continue.
 func TestCanceledSnapshot(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(a, b *Transport){
-		"sender cancels":   func(a, _ *Transport) { a.CancelCalls() },
-		"receiver cancels": func(_, b *Transport) { b.CancelCalls() },
-		"sender closes":    func(a, _ *Transport) { a.Close() },
-		"receiver closes":  func(_, b *Transport) { b.Close() },
-		"idle":             func(_, _ *Transport) {},
+	for name, end := range map[string]func(a, b *endpoint){
+		"sender cancels":   func(a, _ *endpoint) { a.CancelCalls() },
+		"receiver cancels": func(_, b *endpoint) { b.CancelCalls() },
+		"sender closes":    func(a, _ *endpoint) { a.Close() },
+		"receiver closes":  func(_, b *endpoint) { b.Close() },
+		"idle":             func(_, _ *endpoint) {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
 			if name == "idle" {
-				a.replicator.Timeouts.Snapshot, b.replicator.Timeouts.Snapshot = limit, 100*time.Millisecond
+				a.Timeouts.Snapshot, b.Timeouts.Snapshot = limit, 100*time.Millisecond
 			}
 			begun := make(chan struct{})
 			gotCh := restore(t, b, func(r io.Reader) io.Reader { close(begun); return r })
@@ -306,7 +305,7 @@ func TestFaultyHeaders(t *testing.T) {
 	}
 }
 
-func mustStream(t *testing.T, a, b *Transport) grpc.ClientStreamingClient[kvv1.InstallSnapshotRequest, kvv1.InstallSnapshotResponse] {
+func mustStream(t *testing.T, a, b *endpoint) kvv1.Raft_InstallSnapshotClient {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	t.Cleanup(cancel)

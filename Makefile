@@ -23,7 +23,7 @@ long:
 
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.
-SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums|.*FlippedBit.*|PowerFailureAnywhere
+SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|PowerFailureAnywhere
 SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/keyfile|repl/syntax
 COMPILING = Examples
 RACE = $(GO) test -race -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
@@ -138,5 +138,6 @@ gen:
 picture:
 	KV_PICTURE=page.png $(GO) test -count 1 -run '^TestPicture$$' ./repl/page
 
+# What CI runs. STEPS='style test' for some of its steps, STEPS=-list for their names.
 check:
-	bash .ci/run
+	@bash .ci/run $(STEPS)

@@ -89,12 +89,20 @@ func administrator(p place, program string, m *member) place {
 	return p.with("KV_CREDENTIALS=boss.pem")
 }
 
+// lacksCommand reports whether a line has failed because its command came with a later release than the program.
+func lacksCommand(p place, program, line string, r result) bool {
+	return r.code == 2 && p.run(program, strings.Fields(line)[0]+" -h").code != 0
+}
+
 func TestPlainOutput(t *testing.T) {
 	compare(t, func(p place, program string, f facts) {
 		p, m, _ := startSingle(p, program)
 		defer m.stop()
 		for i, line := range script(p.t, "keys.txt") {
 			r := p.run(program, line)
+			if lacksCommand(p, program, line, r) {
+				continue
+			}
 			f[fmt.Sprintf("command %d of keys.txt, `%s`, prints %q with exit code %d", i+1, line, r.out, r.code)] = true
 		}
 	})
@@ -111,8 +119,8 @@ func TestJSONAndMetrics(t *testing.T) {
 		defer m.stop()
 		for _, line := range slices.Concat(script(p.t, "keys.txt"), script(p.t, "node.txt")) {
 			r := p.run(program, line+" -o json")
-			if r.code == 2 && p.run(program, strings.Fields(line)[0]+" -h").code != 0 {
-				continue // the command came with a later release
+			if lacksCommand(p, program, line, r) {
+				continue
 			}
 			f.addJSON(line, r.out)
 			f.addJSON(line, r.err)

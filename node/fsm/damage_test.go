@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -34,12 +35,22 @@ func refuses(t *testing.T, m *Machine, file []byte, what string, args ...any) {
 }
 
 // A snapshot with one flipped bit is refused.
-func TestFlippedBits(t *testing.T) {
+func TestFlippedBits(t *testing.T) { testFlippedBits(t, sampleStride) }
+
+func TestEachFlippedBit(t *testing.T) {
+	testsched.Long(t)
+	testFlippedBits(t, 1)
+}
+
+// sampleStride is the distance between the places that a test damages, unless it is a long one.
+const sampleStride = 13
+
+func testFlippedBits(t *testing.T, stride int) {
 	t.Parallel()
 	m := rich(t)
 	file := persisted(t, m)
 	for bit := range len(file) * 8 {
-		if testing.Short() && bit%13 > 0 {
+		if bit%stride > 0 {
 			continue
 		}
 		bad := bytes.Clone(file)
@@ -98,7 +109,14 @@ func reframed(t testing.TB, records [][]byte) []byte {
 
 // A bit that flips before the checksum is computed, as in bad memory, may lead to another state,
 // but never to an invalid one. The same is true of records that are missing, repeated or swapped.
-func TestInvalidRecordsWithValidChecksums(t *testing.T) {
+func TestInvalidRecordsWithValidChecksums(t *testing.T) { testInvalidRecords(t, sampleStride) }
+
+func TestInvalidRecordsWithValidChecksumsAtEachByte(t *testing.T) {
+	testsched.Long(t)
+	testInvalidRecords(t, 1)
+}
+
+func testInvalidRecords(t *testing.T, stride int) {
 	t.Parallel()
 	good := records(t, persisted(t, rich(t)))
 	if file := reframed(t, good); !bytes.Equal(file, persisted(t, rich(t))) {
@@ -107,7 +125,7 @@ func TestInvalidRecordsWithValidChecksums(t *testing.T) {
 	accepted := 0
 	for i, record := range good {
 		for place := range record {
-			if testing.Short() && place%13 > 0 {
+			if place%stride > 0 {
 				continue
 			}
 			for _, bit := range []byte{1, 8, 128} {

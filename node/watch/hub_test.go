@@ -12,6 +12,7 @@ import (
 
 	"kv/node/fsm"
 	"kv/node/fsm/fsmtest"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -134,9 +135,16 @@ func (r *reader) check(t *testing.T) {
 
 // Writes, reads and compactions happen in random order. Each watcher gets all its changes once and in
 // order, or ends with ErrCompacted.
-func TestWatchersGetEveryChangeOnce(t *testing.T) {
+func TestWatchersGetEveryChangeOnce(t *testing.T) { watchWithSeeds(t, 30) }
+
+func TestWatchersGetEveryChangeOnceWithManySeeds(t *testing.T) {
+	testsched.Long(t)
+	watchWithSeeds(t, 300)
+}
+
+func watchWithSeeds(t *testing.T, seeds int) {
 	t.Parallel()
-	for range 300 {
+	for range seeds {
 		seed := rand.Uint64()
 		rng := rand.New(rand.NewPCG(seed, 0))
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { watchAtRandom(t, rng) })

@@ -67,7 +67,9 @@ func merge(events []client.Event) []client.Event {
 	waits := func(e client.Event) int {
 		cause := causeOf(e)
 		// Pre-votes are repeated in one term. If the next request is far off, the one that was answered is not recorded.
-		if at, ok := toCome[cause]; ok && (!cause.preVote || at.Sub(e.Time) < notableSkew) {
+		// And a candidate whose disk hangs may show its new term long before it requests votes.
+		uncertain := cause.preVote || e.Cause == kvv1.Event_CAUSE_HIGHER_TERM
+		if at, ok := toCome[cause]; ok && (!uncertain || at.Sub(e.Time) < notableSkew) {
 			return 1
 		}
 		return 0
@@ -100,15 +102,10 @@ type deed struct {
 	preVote      bool
 }
 
-// termBegins is the first request for votes in a term, by any member.
-func termBegins(term uint64) deed { return deed{kind: kvv1.Event_KIND_VOTE_REQUESTED, term: term} }
-
 // deedsOf returns what an event tells that others may learn.
 func deedsOf(e client.Event) []deed {
 	d := deed{e.Kind, e.Member, e.Peer, e.Term, e.PreVote}
 	switch {
-	case e.Kind == kvv1.Event_KIND_VOTE_REQUESTED && !e.PreVote:
-		return []deed{d, termBegins(e.Term)}
 	case e.Kind == kvv1.Event_KIND_VOTE_REQUESTED, e.Kind == kvv1.Event_KIND_VOTE_GRANTED, e.Kind == kvv1.Event_KIND_VOTE_REFUSED,
 		e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleLeader:
 		return []deed{d}
@@ -117,6 +114,10 @@ func deedsOf(e client.Event) []deed {
 }
 
 // causeOf returns the deed of another member that an event follows from, the zero deed for none.
+//
+// A cause is always a deed of the member that the event names. The first request for votes in a term need not be the
+// beginning of that term: n2 raises its term to 3 and is killed before it asks anybody. After its restart it shows that
+// term to n1, which steps down. Only later does n3 request votes for term 3.
 func causeOf(e client.Event) deed {
 	switch {
 	case e.Kind == kvv1.Event_KIND_VOTE_GRANTED, e.Kind == kvv1.Event_KIND_VOTE_REFUSED:
@@ -129,9 +130,9 @@ func causeOf(e client.Event) deed {
 		return deed{kind: kvv1.Event_KIND_ROLE, member: e.Peer, term: e.Term}
 	case e.Kind != kvv1.Event_KIND_ROLE:
 	case e.Cause == kvv1.Event_CAUSE_HIGHER_TERM:
-		return termBegins(e.OtherTerm)
+		return deed{kind: kvv1.Event_KIND_VOTE_REQUESTED, member: e.Peer, term: e.OtherTerm}
 	case e.Role == client.RoleCandidate:
-		return termBegins(e.Term - 1)
+		return deed{kind: kvv1.Event_KIND_ROLE, member: e.Peer, term: e.Term - 1}
 	}
 	return deed{}
 }

@@ -97,6 +97,7 @@ type Consensus struct {
 	proposing     context.Context // of the batcher
 	stopProposing context.CancelFunc
 	resigned      atomic.Uint64 // the last term in which Resign has tried a transfer
+	transferred   atomic.Uint64 // the last term in which the library was asked for a transfer
 }
 
 // New returns a member that has not started. Close must be called in any case.

@@ -218,6 +218,9 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	} else if !c.membership.awaitAnswer(ctx, target.ID) { // a transfer would stop all writes in vain
 		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", name)
 	}
+	if err := c.checkRepeatedTransfer(ctx, target); err != nil {
+		return err
+	}
 	request := func(r *raft.Raft) raft.Future {
 		return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"kv/proto/kverr"
 )
 
 // Resign transfers leadership if this member leads and is not the only voter. It tries once in a term, and logs a
@@ -52,4 +54,21 @@ func (c *Consensus) successor(ctx context.Context) Server {
 		}
 	}
 	return voters[0]
+}
+
+// checkRepeatedTransfer returns an error if a transfer has failed in this term, and the target stores no new entry.
+//
+// A transfer leaves a request in a channel of the goroutine that replicates to the target. While that goroutine waits
+// for the target, the request stays there, and a second transfer blocks on the full channel. If the term ends then,
+// nobody empties the channel: two goroutines of the library wait forever, and it rejects all entries.
+func (c *Consensus) checkRepeatedTransfer(ctx context.Context, target Server) error {
+	term := c.info.Term()
+	if c.transferred.Swap(term) != term {
+		return nil
+	}
+	storing, err := c.membership.storing(ctx, []Server{target}, 1)
+	if err == nil && storing == 0 {
+		return kverr.ErrNodeUnreachable.Withf("member %q stores no log entries", target.Name())
+	}
+	return err
 }

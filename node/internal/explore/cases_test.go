@@ -79,6 +79,21 @@ var cases = []struct {
 	}},
 	{"RemovalBesideHungDisk", 3, anyMode[:1], func(r *run) { r.removeBeside(conditions["hung"](r, "n3")) }},
 	{"RemovalBesideStarvedVoter", 3, anyMode[1:], func(r *run) { r.removeBeside(r.starve("n3")) }},
+	{"TransfersToStarvedVoter", 3, anyMode[:1], func(r *run) { // the run fails if a goroutine of the library is left
+		defer r.starve("n2", "n3")()
+		r.tasks.Go(func() { r.put("n1") })
+		time.Sleep(10 * time.Millisecond)
+		for _, name := range []string{"n2", "n2", "n3", "n3"} {
+			r.expect(!r.transfer(name), incomplete, "%s lacks an entry, but leads", name)
+		}
+		r.halt(sigkill, "n1")()
+	}},
+	{"TwoOfFiveAreCutOff", 5, anyMode[:1], func(r *run) { // n1 and n2 do not know yet that the others have a leader
+		r.startReaders()
+		defer r.greetLeaders()()
+		defer r.split("n2", true)()
+		time.Sleep(outage / 2)
+	}},
 	{"StarvedLearner", 1, anyMode, func(r *run) {
 		defer r.starve("n2")()
 		r.add("n2")

@@ -26,6 +26,7 @@ const (
 	statesDiffer    violation = "two states have the same applied index"
 	stateGoesBack   violation = "the applied index of a process falls"
 	lostWrite       violation = "an acknowledged write is lost"
+	staleRead       violation = "a linearizable read returns an old state"
 	stopsByItself   violation = "a node stops although it was not removed and its disk works"
 	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
 	outsiderIsHeard violation = "a member that is known to be removed gets an answer"
@@ -89,6 +90,9 @@ func (r *run) checkVote(cluster, voter string, req *kvv1.RequestVoteRequest) {
 func (r *run) checkAppend(cluster string, req *kvv1.AppendEntriesRequest) {
 	leader, _, _ := strings.Cut(string(req.GetCaller().GetId()), "@")
 	r.note(fact{kind: twoLeaders, cluster: cluster, term: req.GetTerm()}, leader)
+	r.mu.Lock()
+	r.lastLeader = leader
+	r.mu.Unlock()
 	for _, e := range req.GetEntries() {
 		content := fmt.Sprintf("%x (%d bytes)", crc32.ChecksumIEEE(e.GetData()), len(e.GetData()))
 		r.note(fact{kind: logsDiffer, cluster: cluster, term: e.GetTerm(), index: e.GetIndex()}, content)

@@ -132,6 +132,9 @@ func (p past) refuteRole(e *kvv1.Event, earlier []*kvv1.Event) string {
 	case kvv1.Event_CAUSE_ELECTION_TIMEOUT:
 		return cmp.Or(unless(p.led(peer, term-1), "%s has not led term %d", peer, term-1), p.refuteSilence(e, peer, self))
 	case kvv1.Event_CAUSE_LEADER_EXITED:
+		if p.wasRefused(peer, at.Add(-2*time.Second), at) {
+			return ""
+		}
 		return unless(!p.answered(query{from: peer, since: at, until: at.Add(time.Second)}) || p.startsAfter(peer, at.Add(-time.Second)), "%s has run", peer)
 	case kvv1.Event_CAUSE_TRANSFER:
 		return unless(p.sent(query{method: timeoutNow, from: peer, to: self, since: timeOf(before).Add(-time.Second), until: at}), "it was not asked")

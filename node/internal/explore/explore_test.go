@@ -33,14 +33,20 @@ func TestMain(m *testing.M) {
 
 // scenario is what a run does. Its name has the fields in this order.
 type scenario struct {
-	procedure     string
-	voters        int // at the start
-	condition     string
-	security      string // open, secured or external, which is secured with an external CA
-	addressing    string // ip or names
+	procedure  string
+	voters     int // at the start
+	condition  string
+	security   string // open, secured or external, which is secured with an external CA
+	addressing string // ip or names
+	interruption
+	second interruption // zero for none; its step counts from the beginning of the first fault
+	seed   uint64       // chooses latencies and the speed of the disks; an odd one begins with snapshots
+}
+
+// interruption is a fault in a scenario.
+type interruption struct {
 	fault, victim string
-	step          int    // at which the fault begins; after the procedure if it has fewer
-	seed          uint64 // chooses latencies and the speed of the disks; an odd one begins with snapshots
+	step          int // at which the fault begins; after the procedure, or the first fault, if that has fewer
 }
 
 const maxVoters = 5
@@ -49,8 +55,12 @@ func (s scenario) secured() bool { return s.security != "open" }
 func (s scenario) named() bool   { return s.addressing == "names" }
 
 func (s scenario) String() string {
-	return fmt.Sprintf("%s/%d/%s/%s/%s/%s/%s/%d/%d",
+	name := fmt.Sprintf("%s/%d/%s/%s/%s/%s/%s/%d/%d",
 		s.procedure, s.voters, s.condition, s.security, s.addressing, s.fault, s.victim, s.step, s.seed)
+	if s.second.fault != "" {
+		name += fmt.Sprintf("/%s/%s/%d", s.second.fault, s.second.victim, s.second.step)
+	}
+	return name
 }
 
 // weakest returns the machine that is in the scenario's condition, "" if it is healthy or none can be: the others must
@@ -91,32 +101,47 @@ func (p pattern) number(field, chosen int) int {
 // cluster chooses a scenario without a fault, and reports whether it is valid.
 func (p pattern) cluster() (scenario, bool) {
 	s := scenario{
-		procedure:  p.choose(0, slices.Sorted(maps.Keys(procedures))),
-		voters:     p.number(1, []int{1, 2, 2, 3, 3, 3, 4, maxVoters}[p.random.IntN(8)]),
-		condition:  p.choose(2, []string{"healthy", "healthy", "down", "down", "hung", "starved"}),
-		security:   p.choose(3, []string{"open", "open", "secured", "secured", "external"}),
-		addressing: p.choose(4, []string{"ip", "names"}),
-		fault:      "none",
-		victim:     "-",
-		seed:       uint64(p.number(8, p.random.IntN(1000))),
+		procedure:    p.choose(0, slices.Sorted(maps.Keys(procedures))),
+		voters:       p.number(1, []int{1, 2, 2, 3, 3, 3, 4, maxVoters, maxVoters}[p.random.IntN(9)]),
+		condition:    p.choose(2, []string{"healthy", "healthy", "down", "down", "hung", "starved"}),
+		security:     p.choose(3, []string{"open", "open", "secured", "secured", "external"}),
+		addressing:   p.choose(4, []string{"ip", "names"}),
+		interruption: interruption{fault: "none", victim: "-"},
+		seed:         uint64(p.number(8, p.random.IntN(1000))),
 	}
 	procedure, known := procedures[s.procedure]
 	known = known && (s.named() || !procedure.peers)
 	return s, known && s.voters >= procedure.minVoters && (s.condition == "healthy" || conditions[s.condition] != nil && s.weakest() != "")
 }
 
-// interrupt adds a fault at one of the steps to a scenario.
+// interrupt adds a fault at one of the steps to a scenario, and to every third scenario a second fault.
 func (p pattern) interrupt(s scenario, steps int) scenario {
-	kinds := slices.DeleteFunc(slices.Sorted(maps.Keys(faults)), func(name string) bool {
-		f, peers := faults[name], procedures[s.procedure].peers
-		return f.needsNames && !s.named() || f.needsPeers && !peers || f.excludesPeers && peers
-	})
 	victims := []string{"n1", nth(min(s.voters, 2)), nth(1 + p.random.IntN(s.voters))} // procedures are about the first two
 	if procedures[s.procedure].adds {
 		victims = append(victims, nth(s.voters+1))
 	}
-	s.fault, s.victim, s.step = p.choose(5, kinds), p.choose(6, victims), p.number(7, 1+p.random.IntN(max(steps, 1)))
+	s.fault, s.victim = p.choose(5, s.suitable(slices.Sorted(maps.Keys(faults)))), p.choose(6, victims)
+	s.step = p.number(7, 1+p.random.IntN(max(steps, 1)))
+	const secondField = 9
+	endsWithSeed := len(p.fields) == secondField // the name of a run with one fault
+	if len(p.fields) > secondField || (!endsWithSeed && p.random.IntN(3) == 0) {
+		s.second.fault, s.second.victim = p.choose(secondField, s.suitable(secondFaults)), p.choose(10, victims)
+		s.second.step = p.number(11, 1+p.random.IntN(1<<p.random.IntN(7))) // often early, while the first fault lasts
+	}
 	return s
+}
+
+// suitable returns those of some faults that a scenario can have, each as often as it has chances.
+func (s scenario) suitable(names []string) (choices []string) {
+	peers := procedures[s.procedure].peers
+	for _, name := range names {
+		switch f := faults[name]; {
+		case f.needsNames && !s.named(), f.needsPeers && !peers, f.excludesPeers && peers, s.voters < f.minVoters:
+		default:
+			choices = append(choices, slices.Repeat([]string{name}, 1+f.extraChances)...)
+		}
+	}
+	return choices
 }
 
 // runsPerCluster is how many runs share the count of the steps, for which the first one has no fault.
@@ -157,6 +182,9 @@ func explore(t *testing.T, s scenario) (steps int) {
 		if _, known := faults[s.fault]; !known && s.fault != "none" {
 			t.Fatalf("%q is not a fault", s.fault)
 		}
+		if s.second.fault != "" && !slices.Contains(secondFaults, s.second.fault) {
+			t.Fatalf("%q cannot be a second fault; these can: %s", s.second.fault, secondFaults)
+		}
 		perform(t, s, "go test ./node/internal/explore -run Explore -runs 10 -only "+s.String(), func(r *run) { steps = r.explore() })
 	})
 	return steps
@@ -169,6 +197,7 @@ func TestRareStories(t *testing.T) {
 		"transfer/3/starved/open/names/stall/n2/7/910",          // a candidate's disk hangs between two requests
 		"remove-leader/5/starved/external/names/stop/n2/53/366", // it is shut down between them
 		"election/2/healthy/external/names/stall/n1/43/684",     // a leader regains its majority without an election
+		"transfer/3/hung/open/names/exit/n2/7/465",              // a term begins without a request for votes
 	} {
 		p := pattern{strings.Split(name, "/"), rand.New(rand.NewPCG(*seed, 0))}
 		cluster, _ := p.cluster()

@@ -14,10 +14,16 @@ const outage = 4 * time.Second
 type fault struct {
 	// final is set if the procedure may be impossible afterwards.
 	final bool
+	// destroys is set if disks are lost, so that the majority may be.
+	destroys bool
 	// needsNames is set if it has no effect on members with IP addresses.
 	needsNames bool
 	// needsPeers is set if it is only for nodes with -peers, and excludesPeers if it is not for those.
 	needsPeers, excludesPeers bool
+	// minVoters is the size of the smallest cluster in which a sample has it.
+	minVoters int
+	// extraChances makes a sample choose it more often, because few runs can have it.
+	extraChances int
 	// inject returns when the fault has ended.
 	inject func(r *run, victim string)
 }
@@ -31,6 +37,20 @@ func during(begin func(r *run, victim string) (end func())) fault {
 	}}
 }
 
+// splitting returns a fault that cuts off two members, of which one leads.
+func splitting(rejects bool) fault {
+	f := during(func(r *run, victim string) func() { return r.split(victim, rejects) })
+	f.minVoters, f.extraChances = 4, 2
+	return f
+}
+
+// secondFaults are those that a sample adds to another fault. Each ends by itself, and leaves the members, their disks
+// and their addresses as they were.
+var secondFaults = []string{
+	"power-cut", "power-cut-all", "kill", "exit", "stop", "crash", "pause", "stall", "disk-error",
+	"isolate", "deaf", "mute", "split", "firewall", "transfer", "snapshot",
+}
+
 var faults = map[string]fault{
 	// Processes and machines.
 	"power-cut":     {inject: func(r *run, victim string) { r.halt(powerCut, victim)() }},
@@ -42,9 +62,10 @@ var faults = map[string]fault{
 		heal, resume := r.block(victim, bothWays), r.halt(powerCut, victim)
 		return func() { heal(); resume() }
 	}),
-	"lose":  {final: true, excludesPeers: true, inject: func(r *run, victim string) { r.lose(victim) }},
-	"wipe":  {needsPeers: true, inject: func(r *run, victim string) { r.wipe(victim) }},
-	"pause": during((*run).pause),
+	"lose":        {final: true, destroys: true, excludesPeers: true, inject: func(r *run, victim string) { r.lose(victim) }},
+	"wipe":        {destroys: true, needsPeers: true, inject: func(r *run, victim string) { r.wipe(victim) }},
+	"wipe-others": {destroys: true, needsPeers: true, minVoters: 2, extraChances: 1, inject: (*run).wipeOthers},
+	"pause":       during((*run).pause),
 
 	// Disks.
 	"stall": {inject: func(r *run, victim string) { // longer than node.Config.StallTimeout
@@ -55,9 +76,11 @@ var faults = map[string]fault{
 	"disk-error": during((*run).failDisk),
 
 	// The network.
-	"isolate": during(func(r *run, victim string) func() { return r.block(victim, bothWays) }),
-	"deaf":    during(func(r *run, victim string) func() { return r.block(victim, inbound) }),
-	"mute":    during(func(r *run, victim string) func() { return r.block(victim, outbound) }),
+	"isolate":  during(func(r *run, victim string) func() { return r.block(victim, bothWays) }),
+	"deaf":     during(func(r *run, victim string) func() { return r.block(victim, inbound) }),
+	"mute":     during(func(r *run, victim string) func() { return r.block(victim, outbound) }),
+	"split":    splitting(false),
+	"firewall": splitting(true), // the others elect a leader before the old one steps down
 
 	// Operators.
 	"transfer": {inject: func(r *run, victim string) { r.transfer(victim) }},
@@ -108,7 +131,7 @@ var faults = map[string]fault{
 		r.setDNS(dns{})
 	}},
 	"dns-down": {needsNames: true, inject: func(r *run, victim string) {
-		whole := r.difference() == ""
+		whole := r.difference() == "" && r.second.fault == ""
 		r.setDNS(dns{down: true})
 		defer r.halt(sigkill, victim)()
 		defer r.setDNS(dns{})

@@ -179,7 +179,7 @@ func (r *run) supervise() {
 func (r *run) spawn(m *machine, program func(*process, node.Config) error) *process {
 	p := &process{Process: pause.New(), ended: make(chan struct{})}
 	p.ctx, p.kill = context.WithCancel(r.ctx)
-	p.power, p.TCP.Network = m.disk.On(p.Await), r.network.Host(m.ip)
+	p.power, p.TCP.Network = m.disk.On(p.Await), firewalled{r.network.Host(m.ip), r, m.ip}
 	if m.seeks {
 		p.told = r.clientAddresses(m)
 	}

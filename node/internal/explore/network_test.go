@@ -1,13 +1,16 @@
 package explore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"net"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"kv/node"
@@ -98,17 +101,77 @@ const (
 	bothWays direction = "to and from"
 )
 
-// block blocks packets between a machine and the other machines, until heal is called. It replaces an earlier block.
+// barrier keeps packets between machines from arriving.
+type barrier struct {
+	blocks func(from, to netip.Addr) bool
+	// rejects is set for a firewall that refuses new connections, as a port does whose process has exited.
+	rejects bool
+}
+
+// block blocks packets between a machine and the other machines, until heal is called.
 func (r *run) block(name string, d direction) (heal func()) {
 	ip := r.addresses()[name]
-	r.story.tell("packets %s %s are blocked", d, name)
-	r.network.Block(func(from, to netip.Addr) bool {
-		return from != operatorIP && to != operatorIP && (to == ip && d != outbound || from == ip && d != inbound)
-	})
-	return func() {
-		r.story.tell("the network is repaired")
-		r.network.Block(func(_, _ netip.Addr) bool { return false })
+	return r.raise(fmt.Sprint("packets ", d, " ", name), &barrier{blocks: func(from, to netip.Addr) bool {
+		return (to == ip && d != outbound) || (from == ip && d != inbound)
+	}})
+}
+
+// split cuts the leader and one more machine off from the others, until heal is called. The two still reach each other.
+func (r *run) split(name string, rejects bool) (heal func()) {
+	leader := cmp.Or(r.leader(), "n1")
+	if name == leader {
+		name = r.next(name)
 	}
+	ips := r.addresses()
+	inside := func(ip netip.Addr) bool { return ip == ips[leader] || ip == ips[name] }
+	crosses := func(from, to netip.Addr) bool { return inside(from) != inside(to) }
+	return r.raise(fmt.Sprintf("packets between [%s %s] and the others", leader, name), &barrier{crosses, rejects})
+}
+
+// raise adds a barrier to those that exist, until heal is called.
+func (r *run) raise(what string, b *barrier) (heal func()) {
+	change := func(edit func([]*barrier) []*barrier) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		all := edit(slices.Clone(r.barriers))
+		r.barriers = all
+		r.network.Block(func(from, to netip.Addr) bool {
+			blocks := func(b *barrier) bool { return b.blocks(from, to) }
+			return from != operatorIP && to != operatorIP && slices.ContainsFunc(all, blocks)
+		})
+	}
+	r.story.tell("%s are blocked", what)
+	change(func(all []*barrier) []*barrier { return append(all, b) })
+	return func() {
+		r.story.tell("%s pass again", what)
+		change(func(all []*barrier) []*barrier {
+			return slices.DeleteFunc(all, func(other *barrier) bool { return other == b })
+		})
+	}
+}
+
+// firewalled is a host whose connections a barrier may refuse.
+type firewalled struct {
+	memnet.Host
+	run *run
+	ip  netip.Addr
+}
+
+func (f firewalled) Dial(ctx context.Context, address string) (net.Conn, error) {
+	to, _ := netip.ParseAddrPort(address) // Host.Dial reports a bad address
+	f.run.mu.Lock()
+	refused := slices.ContainsFunc(f.run.barriers, func(b *barrier) bool { return b.rejects && b.blocks(f.ip, to.Addr()) })
+	f.run.mu.Unlock()
+	if refused {
+		time.Sleep(memnet.Latency)
+		for name, ip := range f.run.addresses() {
+			if ip == to.Addr() {
+				f.run.witness.refused(name)
+			}
+		}
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+	}
+	return f.Host.Dial(ctx, address)
 }
 
 // link is the network as a process sees it. It implements dial.Network.

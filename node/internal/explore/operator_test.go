@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"slices"
 	"strings"
@@ -22,7 +21,7 @@ import (
 	"kv/proto/pki"
 )
 
-// The actions of clients and operators. Those that return a bool do what is still missing, wait for the result, and
+// The actions of operators. Those that return a bool do what is still missing, wait for the result, and
 // report whether it is there.
 
 // attemptTime is how long an operator waits for the result of an action.
@@ -94,72 +93,6 @@ func (r *run) command(what, method string, req, resp any) error {
 
 // outcome is how a story tells the result of an action.
 func outcome(err error) any { return cmp.Or[any](err, "done") }
-
-// put writes a new key through a node.
-func (r *run) put(name string) bool {
-	r.mu.Lock()
-	r.puts++
-	key := fmt.Sprint("k", r.puts)
-	r.mu.Unlock()
-	n, resp := r.node(name), new(kvv1.PutResponse)
-	began := time.Now()
-	err := r.invoke(name, 2*time.Second, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, resp)
-	r.witness.wrote(key, began, err == nil)
-	if err != nil {
-		return false
-	}
-	cluster := resp.GetHeader().GetClusterId()
-	if cluster == "" && n != nil { // the write has come before the entry that names the cluster
-		cluster, _ = n.Cluster()
-	}
-	r.checkServes(cluster)
-	r.story.tell("client: %s is written", key)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.acknowledged = append(r.acknowledged, key)
-	return true
-}
-
-// writes reports whether a write commits in time.
-func (r *run) writes(within time.Duration) bool {
-	return r.await(within, func() bool { return r.put(r.leader()) })
-}
-
-// load writes through all nodes in turn, until stop is called.
-func (r *run) load(every time.Duration) (stop func()) {
-	ctx, stop := context.WithCancel(r.ctx)
-	r.tasks.Go(func() {
-		for i := 0; ctx.Err() == nil; i++ {
-			if names := r.names(); len(names) > 0 {
-				r.tasks.Go(func() { r.put(names[i%len(names)]) })
-			}
-			time.Sleep(every)
-		}
-	})
-	return stop
-}
-
-// keys returns the keys in a node's own state.
-func (r *run) keys(name string) (keys []string, _ error) {
-	conn, err := r.connect(name)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(r.ctx, attemptTime)
-	defer cancel()
-	pages, err := kvv1.NewKVClient(conn).List(ctx, &kvv1.ListRequest{Consistency: kvv1.Consistency_CONSISTENCY_STALE}, grpc.WaitForReady(true))
-	for err == nil {
-		var page *kvv1.ListResponse
-		page, err = pages.Recv()
-		for _, kv := range page.GetKvs() {
-			keys = append(keys, string(kv.GetKey()))
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		return keys, nil
-	}
-	return nil, err
-}
 
 // members returns the members according to the leader, nil if there is none.
 func (r *run) members() []*kvv1.MemberStatus {

@@ -91,6 +91,26 @@ func (r *run) wipe(names ...string) {
 	r.supervise()
 }
 
+// wipeOthers wipes all machines but one, while that one is down and a job runs `kv init`. The first of the peers, which
+// founds clusters, is always among those that are wiped.
+func (r *run) wipeOthers(kept string) {
+	if kept == "n1" {
+		kept = nth(r.voters)
+	}
+	isEmpty := true
+	if n := r.node(kept); n != nil {
+		cluster, _ := n.Cluster()
+		isEmpty = cluster == ""
+	}
+	if isEmpty { // or it is down, and may be empty
+		r.wipe("n1")
+		return
+	}
+	defer r.halt(sigkill, kept)()
+	r.wipe(except(r.names(), kept)...)
+	r.init("n1")
+}
+
 // disksKept returns how many machines have their first disk, apart from some.
 func (r *run) disksKept(but ...string) int {
 	names := except(r.names(), but...)
@@ -107,6 +127,7 @@ func (r *run) forgetCluster(kept []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.acknowledged = slices.Clone(kept)
+	r.era++
 	delete(r.facts, fact{kind: twoServe})
 }
 

@@ -44,10 +44,15 @@ type run struct {
 	dns      dns
 	loss     loss
 	trigger  *trigger
+	barriers []*barrier
 
 	commitSent   map[string]uint64 // the highest commit index by the ID of its receiver
 	puts         int
-	acknowledged []string // keys
+	lastLeader   string   // the sender of the last append
+	acknowledged []string // the keys that clients have written or read
+	era          int      // how often a cluster was given up; see forgetCluster
+	hasReaders   bool
+	lastRead     time.Time // when a read last began
 	facts        map[fact]string
 	violations   map[violation]string
 }
@@ -66,7 +71,7 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 		ctx, cancel := context.WithCancel(t.Context())
 		r := newRun(ctx, s, dir)
 		script(r)
-		r.at(func(string) bool { return false }, nil)
+		r.disarm()
 		r.checkStory()
 		story := r.story.String()
 		r.lose(r.names()...)
@@ -102,8 +107,9 @@ func newRun(ctx context.Context, s scenario, dir string) *run {
 	return r
 }
 
-// explore runs the scenario's procedure with its fault, and returns how many steps came before the fault.
+// explore runs the scenario's procedure with its faults, and returns how many steps came before the first one.
 func (r *run) explore() (steps int) {
+	r.startReaders()
 	if !r.setUp() {
 		return 0
 	}
@@ -112,11 +118,10 @@ func (r *run) explore() (steps int) {
 	attempt := procedures[r.procedure].begin(r)
 
 	fault := faults[r.fault]
-	faultEnded := r.at(func(string) bool { steps++; return steps == r.scenario.step }, func() {
+	faultsEnded := r.at(func(string) bool { steps++; return steps == r.scenario.step }, func() {
 		if fault.inject != nil {
 			r.story.tell("FAULT %s at step %d", r.fault, steps)
-			defer r.load(outage / 5)()
-			fault.inject(r, r.victim)
+			r.injectFaults()
 		}
 	})
 	r.story.tell("PROCEDURE %s", r.procedure)
@@ -126,7 +131,7 @@ func (r *run) explore() (steps int) {
 		r.put(r.leader()) // the first write in the new state belongs to the procedure
 	}
 	r.fire("", true)
-	<-faultEnded
+	<-faultsEnded
 
 	if r.peers != nil && r.fault == "remove" && r.remove(r.victim) { // a founder is needed even so
 		r.wipe(r.victim)
@@ -135,7 +140,7 @@ func (r *run) explore() (steps int) {
 		complete = r.repeat(attempt)
 	}
 	// No procedure may cost the majority that the others had without the degraded member.
-	if r.degraded != "" && r.fault != "lose" && r.fault != "wipe" {
+	if r.degraded != "" && !fault.destroys {
 		r.expect(r.writes(patience), noWrite, "%s is still %s", r.degraded, r.condition)
 	}
 	r.story.tell("ALL FAULTS HAVE ENDED")
@@ -147,7 +152,7 @@ func (r *run) explore() (steps int) {
 		}
 		r.repeat(func() bool { return r.remove(r.victim) }) // another removal may have to wait for that
 	}
-	if r.fault == "wipe" && !r.repeat(func() bool { return r.init(r.names()...) }) && !r.hasMajority() {
+	if fault.destroys && r.peers != nil && !r.repeat(func() bool { return r.init(r.names()...) }) && !r.hasMajority() {
 		r.recoverBest()
 		return steps
 	}
@@ -155,6 +160,25 @@ func (r *run) explore() (steps int) {
 		_ = r.expect(r.repeat(attempt), incomplete, "five more attempts have failed") && r.checkEnd()
 	}
 	return steps
+}
+
+// injectFaults injects the first fault now, and the second one at its step. It returns when both have ended.
+func (r *run) injectFaults() {
+	defer r.load(outage / 5)()
+	defer r.greetLeaders()()
+	if second := r.second; second.fault != "" {
+		steps := 0
+		inject := func() {
+			r.story.tell("SECOND FAULT %s, %d steps later", second.fault, steps)
+			faults[second.fault].inject(r, second.victim)
+		}
+		ended := r.at(func(string) bool { steps++; return steps >= second.step }, inject)
+		defer func() {
+			r.fire("", true)
+			<-ended
+		}()
+	}
+	faults[r.fault].inject(r, r.victim)
 }
 
 func (r *run) repeat(attempt func() bool) bool {

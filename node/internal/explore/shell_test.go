@@ -262,6 +262,9 @@ func (s shell) refuteWhy(why explanation) string {
 	case says("was paused"):
 		return unless(s.wasDone("pause "+old, began), "it was not")
 	case says("no longer accepted connections"):
+		if p.wasRefused(old, began, time.Now()) {
+			return ""
+		}
 		return unless(p.startsAfter(old, ended) || !p.answered(query{to: old, since: ended.Add(time.Second), until: time.Now()}), "it has run")
 	case unreached != "":
 		raised := p.find(query{method: vote, from: unreached, since: began})

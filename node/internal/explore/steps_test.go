@@ -21,7 +21,7 @@ import (
 )
 
 // A step is a message that a node sends, a response that it gets, or a sync that its disk has completed. Heartbeats and
-// other appends that tell nothing new are not steps.
+// other appends that tell nothing new are not steps, and neither are the messages that serve the reads of clients.
 
 // trigger is a fault that waits for its step.
 type trigger struct {
@@ -37,6 +37,13 @@ func (r *run) at(due func(step string) bool, fault func()) <-chan struct{} {
 	defer r.mu.Unlock()
 	r.trigger = &trigger{due, fault, make(chan struct{})}
 	return r.trigger.ended
+}
+
+// disarm forgets the fault that waits, if there is one.
+func (r *run) disarm() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.trigger = nil
 }
 
 // fire begins the fault that waits, if there is one and it is due.
@@ -84,12 +91,12 @@ func (r *run) tapDisk(name string, hook storage.DiskHook) storage.DiskHook {
 func (r *run) tap(name string) []grpc.DialOption {
 	unary := func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		c := r.newCall(ctx, name, method)
-		c.sending(req)
+		isStep := c.sending(req)
 		if err := c.lost(ctx, req); err != nil {
 			return err
 		}
 		err := invoke(ctx, method, req, resp, cc, opts...)
-		if err == nil {
+		if err == nil && (isStep || !c.servesRead()) {
 			c.received(req, resp)
 		}
 		return err
@@ -125,6 +132,9 @@ func (r *run) newCall(ctx context.Context, from, method string) call {
 
 // sending is called before a request is sent. It reports whether that is a step.
 func (c call) sending(req any) bool {
+	if c.servesRead() {
+		return false
+	}
 	what := c.method
 	switch req := req.(type) {
 	case *kvv1.AppendEntriesRequest:

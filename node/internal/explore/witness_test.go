@@ -25,6 +25,7 @@ type witness struct {
 	messages []*message // in the order in which they were sent
 	starts   map[string][]time.Time
 	writes   []write
+	refusals []refusal
 	records  []*diag.Events // what the nodes tell; see checkEvents
 }
 
@@ -56,6 +57,12 @@ type write struct {
 	key          string
 	began, ended time.Time
 	acknowledged bool
+}
+
+// refusal is a connection to a member that a firewall has refused.
+type refusal struct {
+	to string
+	at time.Time
 }
 
 func newWitness() *witness { return &witness{starts: make(map[string][]time.Time)} }
@@ -147,6 +154,13 @@ func (w *witness) wrote(key string, began time.Time, acknowledged bool) {
 	w.writes = append(w.writes, write{key, began, time.Now(), acknowledged})
 }
 
+// refused records that a firewall has just refused a connection to a member.
+func (w *witness) refused(member string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.refusals = append(w.refusals, refusal{member, time.Now()})
+}
+
 // witnessedStream shows the messages of a stream to a witness.
 type witnessedStream struct {
 	grpc.ClientStream
@@ -179,12 +193,21 @@ type past struct {
 	messages []message
 	starts   map[string][]time.Time
 	writes   []write
+	refusals []refusal
+}
+
+// wasRefused reports whether a firewall has refused a connection to a member between two times.
+func (p past) wasRefused(member string, since, until time.Time) bool {
+	return slices.ContainsFunc(p.refusals, func(r refusal) bool {
+		return r.to == member && !r.at.Before(since) && !r.at.After(until)
+	})
 }
 
 func (w *witness) past() past {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := past{starts: make(map[string][]time.Time), writes: slices.Clone(w.writes)}
+	p.refusals = slices.Clone(w.refusals)
 	for _, m := range w.messages {
 		p.messages = append(p.messages, *m)
 	}

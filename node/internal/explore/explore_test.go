@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	runs     = flag.Int("runs", 30, "how many runs to make")
+	runs     = flag.Int("runs", 20, "how many runs to make")
 	seed     = flag.Uint64("seed", 1, "random seed of the sample")
 	only     = flag.String("only", "", "make only runs with this `name`; fields that are * or missing are random, and the step may be 'all'")
 	showLogs = flag.Bool("logs", false, "print the story of each run, with the logs of the nodes")

@@ -62,7 +62,10 @@ var faults = map[string]fault{
 		heal, resume := r.block(victim, bothWays), r.halt(powerCut, victim)
 		return func() { heal(); resume() }
 	}),
-	"lose":        {final: true, destroys: true, excludesPeers: true, inject: func(r *run, victim string) { r.lose(victim) }},
+	"lose": {
+		final: true, destroys: true, excludesPeers: true,
+		inject: func(r *run, victim string) { r.lose(victim) },
+	},
 	"wipe":        {destroys: true, needsPeers: true, inject: func(r *run, victim string) { r.wipe(victim) }},
 	"wipe-others": {destroys: true, needsPeers: true, minVoters: 2, extraChances: 1, inject: (*run).wipeOthers},
 	"pause":       during((*run).pause),

@@ -160,7 +160,9 @@ type firewalled struct {
 func (f firewalled) Dial(ctx context.Context, address string) (net.Conn, error) {
 	to, _ := netip.ParseAddrPort(address) // Host.Dial reports a bad address
 	f.run.mu.Lock()
-	refused := slices.ContainsFunc(f.run.barriers, func(b *barrier) bool { return b.rejects && b.blocks(f.ip, to.Addr()) })
+	refused := slices.ContainsFunc(f.run.barriers, func(b *barrier) bool {
+		return b.rejects && b.blocks(f.ip, to.Addr())
+	})
 	f.run.mu.Unlock()
 	if refused {
 		time.Sleep(memnet.Latency)

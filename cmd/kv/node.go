@@ -213,8 +213,8 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	n.removal.Store(&err)
 	log.Warn("waiting until this process is stopped", "why", err)
 	if hint := os.Getenv(rejoinHint); hint != "" && errors.Is(err, kverr.ErrRemoved) {
-		log.Warn("to join again as a new member, check that the cluster works without this node, and then delete its data",
-			"command", hint)
+		log.Warn("to join again as a new member, check that the cluster works without this node, "+
+			"and then delete its data", "command", hint)
 	}
 	<-ctx.Done()
 	return nil

@@ -1,6 +1,6 @@
 # The manual's page kubernetes.md says how to install, scale and restore a cluster.
 
-# The image that you have built from the Dockerfile, such as registry.example.com/kv:0.4.0. Required.
+# The image that you have built from the Dockerfile, such as registry.example.com/kv:0.5.0. Required.
 image: ""
 # Secrets for pulling it, as in a Pod: [{name: registry}].
 imagePullSecrets: []
@@ -9,12 +9,15 @@ imagePullSecrets: []
 secret: ""
 
 # Create an empty cluster, unless one exists. Set it back to false afterwards: otherwise an installation or an upgrade
-# after the loss of all volumes would serve an empty store.
+# after the loss of all volumes would serve an empty store. An upgrade refuses it unless the peers are a majority of
+# the members.
 init: false
-# Create the cluster from this file in backup.claim instead. The job fails if a cluster exists. Set it back, too.
+# Create the cluster from this file in backup.claim instead. The job fails if a cluster exists. Each upgrade runs the
+# job again until you set this back to "".
 restore: ""
 
-# The number of members. Before you lower it, run `kv remove` for the last Pods: their volumes are deleted.
+# The number of members. Before you lower it, run `kv remove` for the last Pods. 0 stops the cluster, and needs
+# no `kv remove`. The chart never deletes a volume.
 replicas: 3
 # How many of the first Pods all others look for, and init and restore wait for. Lower it only for a smaller cluster.
 peers: 3
@@ -33,12 +36,18 @@ storage:
   class: ""
 # More arguments of `kv node`, such as [-log-format, json, -extra-hosts, kv.example.com].
 extraArgs: []
+# The DNS domain of the Kubernetes cluster. The members' certificates have their full names in it.
+clusterDomain: cluster.local
 
 # Whether a machine for each member is "preferred" or "required". Members also prefer different zones.
 spread: preferred
-# These three are as in a Pod, for the members and the jobs. The chart adds what the restricted Pod Security level asks for.
+# These are as in a Pod, for the members and the jobs. The chart's own labels cannot be overridden.
+podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
 nodeSelector: {}
 tolerations: []
+# The chart adds what the restricted Pod Security level asks for. With null, the platform chooses the user.
 podSecurityContext: {runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
 
 backup:

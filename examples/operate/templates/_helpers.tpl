@@ -23,25 +23,89 @@ kv-{{ .Release.Name | replace "." "-" | trunc 32 }}-{{ sha256sum .Release.Name |
 {{- end -}}
 {{- end }}
 
-{{- define "kv.labels" -}}
+{{/*
+The names for -extra-hosts. A Pod's search path completes each beginning of a full name, so a program may use any of them:
+kv-0.kv-peers, kv-0.kv-peers.default, and so on. A Pod also knows itself as kv-0.
+*/}}
+{{- define "kv.hosts" -}}
+{{- $name := include "kv.name" . }}
+{{- $namespace := print "." .Release.Namespace }}
+{{- $domain := default "cluster.local" .Values.clusterDomain -}}
+$(NODE_ID)
+{{- range $host := list $name (print $name "-peers") (print "$(NODE_ID)." $name "-peers") -}}
+,{{ $host }},{{ $host }}{{ $namespace }},{{ $host }}{{ $namespace }}.svc,{{ $host }}{{ $namespace }}.svc.{{ $domain }}
+{{- end }}
+{{- end }}
+
+{{- define "kv.releaseLabels" -}}
 app.kubernetes.io/name: kv
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
-{{/* The labels that select the members, and not the Pods of jobs. */}}
+{{/* The labels that select the members, and not the Pods of jobs. Kubernetes refuses to change a selector. */}}
 {{- define "kv.memberLabels" -}}
-{{ include "kv.labels" . }}
+{{ include "kv.releaseLabels" . }}
 app.kubernetes.io/component: member
 {{- end }}
 
-{{/* What the specs of all Pods have in common. */}}
+{{/* The labels of all objects. */}}
+{{- define "kv.labels" -}}
+{{ include "kv.releaseLabels" . }}
+app.kubernetes.io/version: {{ quote .Chart.AppVersion }}
+app.kubernetes.io/managed-by: {{ quote .Release.Service }}
+helm.sh/chart: {{ print .Chart.Name "-" .Chart.Version | replace "+" "_" | trunc 63 | trimSuffix "-" | quote }}
+{{- end }}
+
+{{/*
+A map as JSON, without the entries that are null at any depth. Helm drops them at an installation, but passes them on
+with --reuse-values, and Kubernetes would take a limit of null for 0.
+*/}}
+{{- define "kv.withoutNulls" -}}
+{{- $result := dict }}
+{{- range $key, $value := . }}
+{{- if kindIs "map" $value }}
+{{- $_ := set $result $key (include "kv.withoutNulls" $value | fromJson) }}
+{{- else if not (kindIs "invalid" $value) }}
+{{- $_ := set $result $key $value }}
+{{- end }}
+{{- end }}
+{{- toJson $result }}
+{{- end }}
+
+{{/* A map of labels or annotations as JSON. The values become strings, because --set makes a number of 8180. */}}
+{{- define "kv.strings" -}}
+{{- $result := dict }}
+{{- range $key, $value := include "kv.withoutNulls" . | fromJson }}
+{{- $_ := set $result $key (kindIs "string" $value | ternary $value (toJson $value)) }}
+{{- end }}
+{{- toJson $result }}
+{{- end }}
+
+{{/* The metadata of a Pod. The argument is a list of the root context and the component. */}}
+{{- define "kv.podMetadata" -}}
+{{- $root := first . }}
+{{- $own := set (include "kv.labels" $root | fromYaml) "app.kubernetes.io/component" (last .) -}}
+labels: {{- merge $own (include "kv.strings" $root.Values.podLabels | fromJson) | toYaml | nindent 2 }}
+{{- with include "kv.strings" $root.Values.podAnnotations | fromJson }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/*
+What the specs of all Pods have in common. The argument is a list of the root context and the fsGroupChangePolicy.
+Jobs need Always: with OnRootMismatch, they could not read a backup that another user has copied into their claim.
+*/}}
 {{- define "kv.pod" -}}
-{{- $restricted := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") "fsGroupChangePolicy" "OnRootMismatch" -}}
+{{- $values := (first .).Values }}
+{{- $defaults := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") "fsGroupChangePolicy" (last .) -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext: {{ merge (dict) (default (dict) .Values.podSecurityContext) $restricted | toJson }}
-{{- range $field := list "imagePullSecrets" "nodeSelector" "tolerations" }}
-{{- with get $.Values $field }}
+securityContext: {{ merge (include "kv.withoutNulls" $values.podSecurityContext | fromJson) $defaults | toJson }}
+{{- with include "kv.withoutNulls" $values.nodeSelector | fromJson }}
+nodeSelector: {{ toJson . }}
+{{- end }}
+{{- range $field := list "imagePullSecrets" "tolerations" "priorityClassName" }}
+{{- with get $values $field }}
 {{ $field }}: {{ toJson . }}
 {{- end }}
 {{- end }}
@@ -59,7 +123,7 @@ securityContext:
 
 {{- define "kv.jobResources" -}}
 requests: {cpu: 50m, memory: 64Mi}
-limits: {{ dig "limits" (dict) (default (dict) .Values.resources) | toJson }}
+limits: {{ dig "limits" (dict) (include "kv.withoutNulls" .Values.resources | fromJson) | toJson }}
 {{- end }}
 
 {{- define "kv.secretVolume" -}}

@@ -13,12 +13,9 @@ spec:
       # A job that cannot start, as when its volume is stuck, must not keep the next day's from running.
       activeDeadlineSeconds: 21600
       template:
-        metadata:
-          labels:
-            {{- include "kv.labels" . | nindent 12 }}
-            app.kubernetes.io/component: backup
+        metadata: {{- include "kv.podMetadata" (list . "backup") | nindent 10 }}
         spec:
-          {{- include "kv.pod" . | nindent 10 }}
+          {{- include "kv.pod" (list . "Always") | nindent 10 }}
           restartPolicy: Never
           containers:
             - name: backup

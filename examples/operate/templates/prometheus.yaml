@@ -1,4 +1,5 @@
-{{- $labels := merge (include "kv.labels" . | fromYaml) (default (dict) .Values.prometheus.labels) }}
+{{- $labels := include "kv.strings" .Values.prometheus.labels | fromJson }}
+{{- $labels = merge (include "kv.releaseLabels" . | fromYaml) $labels (include "kv.labels" . | fromYaml) }}
 {{- if .Values.prometheus.podMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1

@@ -1,13 +1,14 @@
 {{- $name := include "kv.name" . }}
-{{- $service := print $name "." .Release.Namespace }}
 
-{{- /* A dropped Pod that is ready is still a voter. lookup finds nothing in `helm template`. */}}
+{{- /* A dropped Pod that is ready is still a voter, unless all stop. lookup finds nothing in `helm template`. */}}
+{{- if .Values.replicas }}
 {{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 }}
 {{- range $i := untilStep (int .Values.replicas) (int $running) 1 }}
 {{- $pod := print $name "-" $i }}
 {{- range lookup "v1" "Pod" $.Release.Namespace $pod | dig "status" "conditions" (list) }}
 {{- if and (eq .type "Ready") (eq .status "True") }}
 {{- fail (printf "%s is still a member: run `kv remove %s`, and wait until its Pod is not ready" $pod $pod) }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end -}}
@@ -18,20 +19,24 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{- include "kv.labels" . | nindent 4 }}
+  {{- if include "kv.isNew" . }}
+  annotations:
+    kv/new-at-revision: {{ quote .Release.Revision }}
+  {{- end }}
 spec:
   replicas: {{ int .Values.replicas }}
   serviceName: {{ $name }}-peers
   # No member is ready before a majority runs.
   podManagementPolicy: Parallel
-  # The data of a removed member would keep a later Pod of that name from joining.
-  persistentVolumeClaimRetentionPolicy: {whenScaled: Delete, whenDeleted: Retain}
+  # `kubectl scale` and `helm rollback` drop Pods that are still voters. This is the default, but it must be stated to
+  # replace the policy of chart 0.1.0.
+  persistentVolumeClaimRetentionPolicy: {whenScaled: Retain, whenDeleted: Retain}
   selector:
     matchLabels: {{- include "kv.memberLabels" . | nindent 6 }}
   template:
-    metadata:
-      labels: {{- include "kv.memberLabels" . | nindent 8 }}
+    metadata: {{- include "kv.podMetadata" (list . "member") | nindent 6 }}
     spec:
-      {{- include "kv.pod" . | nindent 6 }}
+      {{- include "kv.pod" (list . "OnRootMismatch") | nindent 6 }}
       affinity:
         podAntiAffinity:
           {{- $apart := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "kv.memberLabels" . | fromYaml)) }}
@@ -56,7 +61,7 @@ spec:
             - -cluster={{ $name }}
             - -host=0.0.0.0
             - -advertise=$(NODE_ID).{{ include "kv.domain" . }}
-            - -extra-hosts={{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.cluster.local
+            - -extra-hosts={{ include "kv.hosts" . }}
             - -metrics-addr=0.0.0.0:8180
             - -quota-bytes={{ .Values.quota }}
             {{- range .Values.extraArgs }}
@@ -65,6 +70,9 @@ spec:
           env:
             - name: NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # A removed member logs this.
+            - name: KV_REJOIN_HINT
+              value: kubectl -n {{ .Release.Namespace }} delete pvc/data-$(NODE_ID) pod/$(NODE_ID) --wait=false
           ports:
             - {name: client, containerPort: 8080}
             - {name: raft, containerPort: 9090}
@@ -80,7 +88,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          resources: {{ toJson .Values.resources }}
+          resources: {{ include "kv.withoutNulls" .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /etc/kv, readOnly: true}

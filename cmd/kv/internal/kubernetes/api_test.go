@@ -32,7 +32,7 @@ apiVersion: v1
 kind: Config
 clusters: [{name: test, cluster: {server: %q, certificate-authority: %q}}]
 users: [{name: test, user: {token: %q}}]
-contexts: [{name: test, context: {cluster: test, user: test}}]
+contexts: [{name: test, context: {cluster: test, user: test, namespace: %q}}]
 current-context: test
 `
 
@@ -42,7 +42,7 @@ type api struct {
 	token  string
 }
 
-// startControlPlane starts an API server, which keeps its data in a kv of its own, and a controller manager. It sets $KUBECONFIG.
+// startControlPlane starts an API server, which keeps its data in a kv of its own, and a controller manager.
 func startControlPlane(t *testing.T) *api {
 	serve := func(log, program string, args ...string) {
 		cmd := exec.CommandContext(t.Context(), program, args...)
@@ -54,13 +54,11 @@ func startControlPlane(t *testing.T) *api {
 	must(t, err)
 	block := &pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}
 	keyFile := write(t, "accounts.key", string(pem.EncodeToMemory(block)))
-	config := write(t, "kubeconfig", fmt.Sprintf(kubeconfig, apiServer, apiCertificate, a.token))
-	must(t, os.Chmod(config, 0o600))
-	t.Setenv("KUBECONFIG", config)
 
 	serve("store", *program, "node", "-bootstrap", "-kv-port=2379", "-raft-port=2380", "-data-dir="+scratch+"/store")
 	serve("apiserver", "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--cert-dir="+scratch,
 		"--bind-address=127.0.0.1", "--advertise-address="+gateway.String(), "--service-cluster-ip-range=10.96.0.0/16",
+		"--kubelet-preferred-address-types=InternalIP",
 		"--token-auth-file="+write(t, "tokens", a.token+",admin,admin,system:masters\n"),
 		"--service-account-issuer="+apiServer, "--service-account-key-file="+keyFile, "--service-account-signing-key-file="+keyFile)
 	await(t, func() error {
@@ -74,9 +72,16 @@ func startControlPlane(t *testing.T) *api {
 		a.client = &http.Client{Timeout: timeout, Transport: transport}
 		return a.call("GET", "/readyz", nil, nil)
 	})
-	serve("controllers", "kube-controller-manager", "--kubeconfig="+config, "--controllers="+controllers,
-		"--leader-elect=false", "--secure-port=0")
+	serve("controllers", "kube-controller-manager", "--kubeconfig="+a.kubeconfig(t, "kube-system"),
+		"--controllers="+controllers, "--leader-elect=false", "--secure-port=0")
 	return a
+}
+
+// kubeconfig returns a file for $KUBECONFIG, with a default namespace.
+func (a *api) kubeconfig(t *testing.T, namespace string) string {
+	file := write(t, namespace+".kubeconfig", fmt.Sprintf(kubeconfig, apiServer, apiCertificate, a.token, namespace))
+	must(t, os.Chmod(file, 0o600))
+	return file
 }
 
 // refusal is an answer of the API server other than success.

@@ -5,6 +5,7 @@ package kubernetes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -19,21 +20,28 @@ import (
 
 // imageVariables returns the environment that the Dockerfile sets.
 var imageVariables = sync.OnceValue(func() []string {
-	dockerfile, _ := os.ReadFile(chart + "/Dockerfile") // without them, no member starts
+	dockerfile, _ := os.ReadFile(registry + "/Dockerfile") // without them, no member starts
 	return strings.Fields(strings.TrimPrefix(regexp.MustCompile(`(?m)^ENV .*`).FindString(string(dockerfile)), "ENV"))
 })
 
+// registry has a link to kv for each image that exists, and one to the Dockerfile of them all.
+const registry = scratch + "/registry"
+
+func imageFile(image string) string { return filepath.Join(registry, filepath.Base(image)) }
+
 func rootOf(p pod) string { return filepath.Join(scratch, "pods", p.Metadata.UID) }
 
-// makeRoot makes the file system of a Pod's container: kv, resolv.conf and the volumes. Its user can write only to those.
+// makeRoot makes the file system of a Pod's container: kv, the resolver's files and the volumes. Its user can write
+// only to the volumes.
 func (k *kubelet) makeRoot(p pod) error {
 	root := rootOf(p)
 	err := cmp.Or(
 		os.MkdirAll(root+"/bin", 0o755),
 		os.MkdirAll(root+"/etc", 0o755),
 		os.WriteFile(root+"/etc/resolv.conf", []byte(resolvConf(gateway.String(), p.Metadata.Namespace)), 0o644),
+		os.WriteFile(root+"/etc/hosts", []byte("127.0.0.1 localhost\n::1 localhost\n"), 0o644),
 		os.WriteFile(root+"/bin/kv", nil, 0o755),
-		bind(*program, root+"/bin/kv", true),
+		bind(imageFile(p.Spec.Containers[0].Image), root+"/bin/kv", true),
 	)
 	if err != nil {
 		return err
@@ -58,19 +66,48 @@ func bind(from, to string, readOnly bool) error {
 	return syscall.Mount("", to, "", syscall.MS_BIND|syscall.MS_REMOUNT|syscall.MS_RDONLY, "")
 }
 
-// provide returns the directory of a volume. It belongs to root and to the Pod's fsGroup. A new claim gets a new one.
+// provide returns the directory of a volume.
 func (k *kubelet) provide(p pod, v volume) (dir string, _ error) {
-	group := p.Spec.SecurityContext.FSGroup
 	if v.Secret != nil {
 		dir = rootOf(p) + "-" + v.Name
-		return dir, k.writeSecret(dir, p.Metadata.Namespace, v.Secret, group)
+		return dir, k.writeSecret(dir, p.Metadata.Namespace, v.Secret, p.ids().FSGroup)
 	}
 	c, err := k.claim(p, v)
 	if err != nil {
 		return "", err
 	}
-	dir = filepath.Join(scratch, "volumes", c.Metadata.UID)
-	return dir, cmp.Or(os.MkdirAll(dir+"/lost+found", 0o755), os.Chown(dir, 0, group), os.Chmod(dir, 0o775|fs.ModeSetgid))
+	dir = volumeOf(c)
+	if err := os.MkdirAll(dir+"/lost+found", 0o755); err != nil || v.PersistentVolumeClaim.ReadOnly {
+		return dir, err
+	}
+	return dir, applyFSGroup(dir, p.ids())
+}
+
+// volumeOf returns the directory of a claim. A new claim gets a new one.
+func volumeOf(c claim) string { return filepath.Join(scratch, "volumes", c.Metadata.UID) }
+
+// applyFSGroup lets the Pod's fsGroup read and write all files of a volume, under the conditions that a kubelet has.
+func applyFSGroup(dir string, ids securityContext) error {
+	root, err := os.Stat(dir)
+	if err != nil || ids.FSGroup == 0 {
+		return err
+	}
+	if ids.FSGroupChangePolicy == "OnRootMismatch" && int(root.Sys().(*syscall.Stat_t).Gid) == ids.FSGroup {
+		return nil
+	}
+	return filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		if err == nil {
+			mode := info.Mode() | 0o660
+			if info.IsDir() {
+				mode |= 0o110 | fs.ModeSetgid
+			}
+			err = cmp.Or(os.Chown(path, -1, ids.FSGroup), os.Chmod(path, mode))
+		}
+		if errors.Is(err, fs.ErrNotExist) { // another job has deleted the file
+			return nil
+		}
+		return err
+	})
 }
 
 func (k *kubelet) writeSecret(dir, namespace string, v *secretVolume, group int) error {
@@ -87,25 +124,19 @@ func (k *kubelet) writeSecret(dir, namespace string, v *secretVolume, group int)
 func inContainer(ctx context.Context, p pod, args ...string) *exec.Cmd {
 	env, references := slices.Clone(imageVariables()), []string{}
 	for _, e := range p.Spec.Containers[0].Env {
+		e.Value = strings.NewReplacer(references...).Replace(e.Value)
 		if e.ValueFrom.FieldRef.FieldPath == "metadata.name" {
 			e.Value = p.Metadata.Name
 		}
 		env, references = append(env, e.Name+"="+e.Value), append(references, "$("+e.Name+")", e.Value)
 	}
-	ids := p.Spec.SecurityContext
+	ids := p.ids()
 	user, groups := fmt.Sprintf("--userspec=%d:%d", ids.RunAsUser, ids.RunAsGroup), fmt.Sprint("--groups=", ids.FSGroup)
-	cmd := inNetwork(ctx, p, "chroot", user, groups, rootOf(p), "/bin/kv")
+	cmd := exec.CommandContext(ctx, "ip", "netns", "exec", p.Status.PodIP.String(),
+		"chroot", user, groups, rootOf(p), "/bin/kv")
 	for _, arg := range args {
 		cmd.Args = append(cmd.Args, strings.NewReplacer(references...).Replace(arg))
 	}
 	cmd.Env = append(env, "HOME=/", "PATH="+os.Getenv("PATH"))
-	return cmd
-}
-
-// inNetwork returns a command that has only the network of a Pod. Like a program behind `kubectl port-forward`, it
-// reaches the Pod at localhost, and cannot resolve the names of other Pods.
-func inNetwork(ctx context.Context, p pod, line ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "ip", append([]string{"netns", "exec", p.Status.PodIP.String()}, line...)...)
-	cmd.Env = []string{"HOME=" + scratch, "PATH=" + os.Getenv("PATH")}
 	return cmd
 }

@@ -7,8 +7,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -29,9 +32,27 @@ type kubelet struct {
 
 func startKubelet(t *testing.T, a *api, n *network) {
 	k := &kubelet{t: t, api: a, network: n}
-	must(t, a.call("POST", "/api/v1/nodes", object{"metadata": object{"name": machine}}, nil))
+	status := object{
+		"addresses":       []object{{"type": "InternalIP", "address": gateway}},
+		"daemonEndpoints": object{"kubeletEndpoint": object{"Port": serveLogs(t)}},
+	}
+	must(t, a.call("POST", "/api/v1/nodes", object{"metadata": object{"name": machine}, "status": status}, nil))
 	k.tasks.Go(func() { k.report(k.watch(t.Context())) })
 	t.Cleanup(k.tasks.Wait)
+}
+
+// serveLogs answers the API server's requests for `kubectl logs`, and returns the port.
+func serveLogs(t *testing.T) int {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/containerLogs/{namespace}/{pod}/{container}", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, logFile(r.PathValue("pod")+"."+r.PathValue("namespace")))
+	})
+	listener, err := net.Listen("tcp", net.JoinHostPort(gateway.String(), "0"))
+	must(t, err)
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: mux}}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return listener.Addr().(*net.TCPAddr).Port
 }
 
 func (k *kubelet) report(err error) {
@@ -90,10 +111,14 @@ func (k *kubelet) claim(p pod, v volume) (c claim, err error) {
 
 // run runs a Pod until its container ends. The end of ctx means that the Pod is being deleted.
 func (k *kubelet) run(ctx context.Context, p pod) error {
+	if _, err := os.Stat(imageFile(p.Spec.Containers[0].Image)); err != nil { // the Pod stays pending
+		<-ctx.Done()
+		return k.api.call("DELETE", p.path(), object{"gracePeriodSeconds": 0}, nil)
+	}
 	if err := k.makeRoot(p); err != nil {
 		return err
 	}
-	address, err := k.network.connect(ctx, p.Metadata.Name)
+	address, err := k.network.connect(ctx, p.fullName())
 	if err != nil {
 		return err
 	}
@@ -101,7 +126,7 @@ func (k *kubelet) run(ctx context.Context, p pod) error {
 	cmd := inContainer(ctx, p, p.Spec.Containers[0].Args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = time.Duration(p.Spec.TerminationGracePeriodSeconds) * time.Second
-	if err := cmp.Or(k.setStatus(p, "Running", false, ""), start(cmd, p.Metadata.Name)); err != nil {
+	if err := cmp.Or(k.setStatus(p, "Running", false, ""), start(cmd, p.fullName())); err != nil {
 		return err
 	}
 
@@ -117,7 +142,7 @@ func (k *kubelet) run(ctx context.Context, p pod) error {
 		phase = "Succeeded"
 	}
 	if p.Spec.RestartPolicy == "Always" && (ctx.Err() == nil || phase == "Failed") {
-		k.report(fmt.Errorf("%s has ended with %s", p.Metadata.Name, cmd.ProcessState))
+		k.report(fmt.Errorf("%s has ended with %s", p.fullName(), cmd.ProcessState))
 	}
 	if err := cmp.Or(k.setStatus(p, phase, false, ""), k.network.disconnect(address)); err != nil || ctx.Err() == nil {
 		return err

@@ -16,19 +16,27 @@ import (
 )
 
 const (
+	repository = "../../../.."
 	// chart is also the directory of the Dockerfile.
-	chart = "../../../../examples/operate"
+	chart = repository + "/examples/operate"
 	// scratch has all files of the test. It is a file system in memory that no other process sees.
 	scratch = "/run"
 	// timeout bounds each wait.
 	timeout = 5 * time.Minute
 )
 
-var program = flag.String("kv", "", "the absolute `path` of kv, statically linked")
+var (
+	program    = flag.String("kv", "", "the absolute `path` of kv, statically linked")
+	oldProgram = flag.String("old-kv", "", "the absolute `path` of kv 0.4.0, statically linked")
+	oldChart   = flag.String("old-chart", "", "the absolute `path` of chart 0.1.0")
+)
 
 // TestMain runs the tests in new namespaces for the network, mounts and processes. They have no route outside, and the
 // kernel removes all that is in them, however the test ends.
 func TestMain(m *testing.M) {
+	if filepath.Base(os.Args[0]) == "kubectl" {
+		os.Exit(kubectl(os.Args[1:]))
+	}
 	const marker = "KV_TEST_ISOLATED"
 	if os.Getenv(marker) != "" && os.Getpid() == 1 {
 		os.Exit(m.Run())

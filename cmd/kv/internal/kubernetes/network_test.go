@@ -37,7 +37,7 @@ func newNetwork(t *testing.T) *network {
 	must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	go n.serveDNS(conn)
-	// The test resolves names as a Pod does. A program that only enters a Pod's network finds no server at this address.
+	// The test resolves names as a Pod does.
 	resolver := write(t, "resolv.conf", resolvConf("127.0.0.1", "default"))
 	must(t, bindOverLink(resolver, "/etc/resolv.conf"))
 	net.DefaultResolver.PreferGo = true

@@ -17,6 +17,7 @@ type metadata struct {
 	Labels               map[string]string
 	CreationTimestamp    time.Time
 	DeletionTimestamp    *time.Time
+	OwnerReferences      []struct{ Kind, Name string }
 }
 
 type pod struct {
@@ -26,7 +27,7 @@ type pod struct {
 		Volumes                       []volume
 		RestartPolicy                 string
 		TerminationGracePeriodSeconds int
-		SecurityContext               struct{ RunAsUser, RunAsGroup, FSGroup int }
+		SecurityContext               securityContext
 	}
 	Status struct {
 		Phase      string
@@ -34,6 +35,26 @@ type pod struct {
 		Conditions []struct{ Type, Status, Message string }
 	}
 }
+
+type securityContext struct {
+	RunAsUser, RunAsGroup, FSGroup int
+	FSGroupChangePolicy            string
+}
+
+// platformID is the user and the group that the test chooses for a Pod that names none, as OpenShift does.
+const platformID = 1000650000
+
+// ids returns the user and the groups that the Pod runs as. FSGroup is 0 if it has none.
+func (p pod) ids() securityContext {
+	ids := p.Spec.SecurityContext
+	if ids.RunAsUser == 0 {
+		ids.RunAsUser, ids.FSGroup = platformID, platformID
+	}
+	return ids
+}
+
+// fullName is unique among the Pods of all namespaces.
+func (p pod) fullName() string { return p.Metadata.Name + "." + p.Metadata.Namespace }
 
 func (p pod) path() string {
 	return "/api/v1/namespaces/" + p.Metadata.Namespace + "/pods/" + p.Metadata.Name
@@ -50,8 +71,9 @@ func (p pod) readiness() (ready bool, answer string) {
 }
 
 type container struct {
-	Args []string
-	Env  []struct {
+	Image string
+	Args  []string
+	Env   []struct {
 		Name, Value string
 		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
 	}
@@ -73,8 +95,13 @@ type probe struct {
 
 type volume struct {
 	Name                  string
-	PersistentVolumeClaim *struct{ ClaimName string }
+	PersistentVolumeClaim *claimVolume
 	Secret                *secretVolume
+}
+
+type claimVolume struct {
+	ClaimName string
+	ReadOnly  bool
 }
 
 type secretVolume struct {
@@ -87,9 +114,12 @@ type claim struct{ Metadata metadata }
 
 type endpointSlice struct {
 	Metadata  metadata
-	Endpoints []struct {
-		Addresses  []netip.Addr
-		Hostname   string
-		Conditions struct{ Ready bool }
-	}
+	Endpoints []endpoint
+}
+
+type endpoint struct {
+	Addresses  []netip.Addr
+	Hostname   string
+	Conditions struct{ Ready bool }
+	TargetRef  struct{ Name string }
 }

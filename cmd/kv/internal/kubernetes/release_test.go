@@ -3,48 +3,106 @@
 package kubernetes
 
 import (
+	"context"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
-// release is a release of the chart, in a namespace of its own.
+// release is a release of the chart, in a namespace of its own, and the terminal of its operator.
 type release struct {
 	t               *testing.T
 	api             *api
+	manual          *manual
 	name, namespace string
-	secretFile      string
+	// dir is the operator's working directory. Like the root of the repository, it has examples/operate.
+	dir string
+	env []string
 }
 
-// newRelease makes what the manual asks for before an installation: a namespace, the Secret and a claim for backups.
-func newRelease(t *testing.T, a *api, name, namespace string) *release {
-	secret, err := output(exec.Command(*program, "secret"))
-	must(t, err)
-	r := &release{t, a, name, namespace, write(t, namespace+".secret", secret)}
-	restricted := object{"pod-security.kubernetes.io/enforce": "restricted"}
-	must(t, a.call("POST", "/api/v1/namespaces", object{"metadata": object{"name": namespace, "labels": restricted}}, nil))
-	must(t, a.call("POST", r.path("secrets"), object{"metadata": object{"name": "kv"}, "stringData": object{"kv.secret": secret}}, nil))
+// newRelease makes a restricted namespace with a claim for backups.
+func newRelease(t *testing.T, a *api, m *manual, name, namespace string) *release {
+	r := &release{t: t, api: a, manual: m, name: name, namespace: namespace, dir: filepath.Join(scratch, namespace)}
+	r.env = append(os.Environ(), "KUBECONFIG="+a.kubeconfig(t, namespace), "HOME="+r.dir,
+		"PATH="+standIns+":"+os.Getenv("PATH"))
+	examples, err := filepath.Abs(repository + "/examples")
+	must(t, err, os.Mkdir(r.dir, 0o755), os.Symlink(examples, r.dir+"/examples"))
+	r.sh(`kubectl create namespace $0 --dry-run=client -o yaml | kubectl apply -f -
+		kubectl label namespace $0 pod-security.kubernetes.io/enforce=restricted`, namespace)
 	spec := object{"accessModes": []string{"ReadWriteOnce"}, "resources": object{"requests": object{"storage": "1Gi"}}}
-	must(t, a.call("POST", r.path("persistentvolumeclaims"), object{"metadata": object{"name": "backups"}, "spec": spec}, nil))
+	backups := object{"metadata": object{"name": "kv-backups"}, "spec": spec}
+	must(t, a.call("POST", r.path("persistentvolumeclaims"), backups, nil))
 	return r
 }
 
 func (r *release) path(below string) string { return "/api/v1/namespaces/" + r.namespace + "/" + below }
 
-func (r *release) helm(command string, args ...string) (string, error) {
-	args = append([]string{command, r.name, chart, "--namespace", r.namespace, "--timeout", timeout.String()}, args...)
-	return output(exec.CommandContext(r.t.Context(), "helm", args...))
+// try runs a script as the operator, with the arguments as $0, $1 and so on, and returns all that it has printed.
+// Programs that it has left in the background are ended.
+func (r *release) try(script string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
+	defer cancel()
+	script = "trap 'jobs -p | xargs -r kill' EXIT\n" + script
+	cmd := exec.CommandContext(ctx, "bash", append([]string{"-e", "-o", "pipefail", "-c", script}, args...)...)
+	cmd.Dir, cmd.Env, cmd.WaitDelay = r.dir, r.env, 10*time.Second
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s %q\n%w\n%s", script, args, err, out)
+	}
+	return string(out), err
 }
 
-// apply installs or upgrades the release with some values, waits for its Pods and jobs, and returns the notes.
+// sh is try for a script that must succeed.
+func (r *release) sh(script string, args ...string) string {
+	r.t.Helper()
+	out, err := r.try(script, args...)
+	must(r.t, err)
+	return out
+}
+
+// fails is try for a script that must fail, and print a text.
+func (r *release) fails(text, script string, args ...string) {
+	r.t.Helper()
+	out, err := r.try(script, args...)
+	if err == nil {
+		r.t.Fatalf("%s %q has succeeded:\n%s", script, args, out)
+	}
+	r.contains(out, text)
+}
+
+func (r *release) contains(out, text string) {
+	r.t.Helper()
+	if !strings.Contains(out, text) {
+		r.t.Fatalf("want %q in:\n%s", text, out)
+	}
+}
+
+// block returns the nth block of commands below a heading of the manual, counted from 1.
+func (r *release) block(heading string, n int) string {
+	r.t.Helper()
+	return r.manual.block(r.t, heading, n)
+}
+
+// follow runs a block of the manual, which must succeed.
+func (r *release) follow(heading string, n int) string {
+	r.t.Helper()
+	return r.sh(r.block(heading, n))
+}
+
+// upgrade is a script that changes the values $1 of the release $0.
+const upgrade = `helm upgrade "$0" examples/operate --reuse-values --set "$1"`
+
+// apply changes some values, waits for the Pods and jobs, and returns the notes.
 func (r *release) apply(values string) string {
 	r.t.Helper()
-	notes, err := r.helm("upgrade", "--install", "--reuse-values", "--wait", "--wait-for-jobs", "--set", values)
-	must(r.t, err)
-	return notes
+	return r.sh(upgrade+" --install --wait --wait-for-jobs", r.name, values)
 }
 
 // pods returns the Pods of a component, in the order of their names.
@@ -61,6 +119,50 @@ func (r *release) claims() []claim {
 	claims, err := list[claim](r.api, r.path("persistentvolumeclaims?labelSelector=app.kubernetes.io/component=member"))
 	must(r.t, err)
 	return claims
+}
+
+// backups returns the directory of the claim for backups.
+func (r *release) backups() string {
+	r.t.Helper()
+	var c claim
+	must(r.t, r.api.call("GET", r.path("persistentvolumeclaims/kv-backups"), nil, &c))
+	return volumeOf(c)
+}
+
+// awaitPods waits until the members have n Pods, in any state.
+func (r *release) awaitPods(n int) (pods []pod) {
+	r.t.Helper()
+	await(r.t, func() error {
+		if pods = r.pods("member"); len(pods) != n {
+			return fmt.Errorf("there are %d Pods, want %d", len(pods), n)
+		}
+		return nil
+	})
+	return pods
+}
+
+// awaitGone waits until some Pods no longer exist. `kubectl delete` can hang on a Pod that is replaced at once.
+func (r *release) awaitGone(old ...pod) {
+	r.t.Helper()
+	await(r.t, func() error {
+		for _, p := range r.pods("member") {
+			if among(old, p) {
+				return fmt.Errorf("%s still exists", p.Metadata.Name)
+			}
+		}
+		return nil
+	})
+}
+
+// keepsClaims checks that the members have the same claims after an action as before, and that none has got an owner,
+// with which Kubernetes would delete it.
+func (r *release) keepsClaims(action func()) {
+	r.t.Helper()
+	before := r.claims()
+	action()
+	if after := r.claims(); !reflect.DeepEqual(after, before) {
+		r.t.Fatalf("the claims have changed from %+v to %+v", before, after)
+	}
 }
 
 // kv runs a command as `kubectl exec` does.
@@ -121,10 +223,4 @@ func among(pods []pod, p pod) bool {
 func (r *release) evict(p pod) error {
 	eviction := object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": object{"name": p.Metadata.Name}}
 	return r.api.call("POST", p.path()+"/eviction", eviction, nil)
-}
-
-// deleteClaim deletes the claim of a member. It goes when the Pod does.
-func (r *release) deleteClaim(p pod) {
-	r.t.Helper()
-	must(r.t, r.api.call("DELETE", r.path("persistentvolumeclaims/data-"+p.Metadata.Name), nil, nil))
 }

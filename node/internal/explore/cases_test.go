@@ -79,14 +79,11 @@ var cases = []struct {
 	}},
 	{"RemovalBesideHungDisk", 3, anyMode[:1], func(r *run) { r.removeBeside(conditions["hung"](r, "n3")) }},
 	{"RemovalBesideStarvedVoter", 3, anyMode[1:], func(r *run) { r.removeBeside(r.starve("n3")) }},
-	{"TransfersToStarvedVoter", 3, anyMode[:1], func(r *run) { // the run fails if a goroutine of the library is left
-		defer r.starve("n2", "n3")()
-		r.tasks.Go(func() { r.put("n1") })
-		time.Sleep(10 * time.Millisecond)
-		for _, name := range []string{"n2", "n2", "n3", "n3"} {
-			r.expect(!r.transfer(name), incomplete, "%s lacks an entry, but leads", name)
-		}
-		r.halt(sigkill, "n1")()
+	{"TransfersToStarvedVoter", 3, anyMode[:1], func(r *run) { // a transfer that blocks in the library stops all writes
+		defer r.starve("n2")()
+		r.put("n1")
+		r.expect(!r.transfer("n2") && !r.transfer("n2"), incomplete, "n2 lacks an entry, but leads")
+		r.expect(r.writes(time.Second/2), noWrite, "both transfers have failed")
 	}},
 	{"TwoOfFiveAreCutOff", 5, anyMode[:1], func(r *run) { // n1 and n2 do not know yet that the others have a leader
 		r.startReaders()

@@ -209,6 +209,9 @@ func (r *Recorder) voteRequested(e consensus.VoteRequested) {
 	if e.Term > r.term {
 		r.startCandidacy(e.Term)
 	}
+	if !e.Pre && e.Term < r.term { // the disk has held it up until the next round, which it must not stand for
+		return
+	}
 	if now, last := time.Now(), r.requested[e.Pre]; last.IsZero() || e.Pre && now.Sub(last) >= r.timeout/2 {
 		r.requested[e.Pre] = now
 		r.events.record(now, &kvv1.Event{Kind: kvv1.Event_KIND_VOTE_REQUESTED, Term: e.Term, Index: e.LastIndex, LogTerm: e.LastTerm, PreVote: e.Pre})

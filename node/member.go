@@ -69,6 +69,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	m.wg.Go(func() { m.watches.Run(n.ctx) }) // the client port waits for the end of the watches
 	m.wg.Go(func() { m.registration.Run(m.ctx) })
 	m.wg.Go(func() { m.files.Run(m.ctx) })
+	m.wg.Go(func() { m.forks.Run(m.ctx) })
 	m.wg.Go(m.watchMemory)
 	m.wg.Go(func() { m.machine.Purge(m.ctx) })
 	return m, nil
@@ -96,12 +97,18 @@ func (n *Node) newConsensus(m *member, id storage.Identity) *consensus.Consensus
 			MaxClusterVersion: cfg.MaxClusterVersion,
 			MaxEntryBytes:     maxEntryBytes(),
 			DialOptions:       append(slices.Clip(cfg.DialOptions), grpc.WithStatsHandler(kverr.SentHandler{})),
+			CompareLogs: func(ctx context.Context, caller *kvv1.LogSummary) (*kvv1.CompareLogsResponse, error) {
+				if n.member.Load() == nil {
+					return nil, kverr.ErrNoLeader.Withf("node %q is starting", cfg.Name)
+				}
+				return m.forks.Answer(ctx, caller)
+			},
 		},
 		Join: func(ctx context.Context, req *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
 			return m.manager.Add(ctx, req, func() error { return nil })
 		},
-		Removed: func(_ context.Context, req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
-			return m.registration.HandleRemoved(req)
+		Removed: func(ctx context.Context, req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
+			return m.registration.HandleRemoved(string(transport.Caller(ctx)), req)
 		},
 		HeartbeatTimeout: cfg.HeartbeatTimeout,
 		ElectionTimeout:  cfg.ElectionTimeout,
@@ -117,6 +124,7 @@ func (n *Node) newConsensus(m *member, id storage.Identity) *consensus.Consensus
 			m.applied()
 		},
 		Fatal:    n.fail,
+		Conflict: func(c *consensus.Conflict) { m.forks.Refused(c) },
 		Observer: m.recorder,
 		Logger:   cfg.Logger,
 	})
@@ -130,6 +138,7 @@ func (n *Node) connectMembership(m *member) {
 	m.manager = membership.NewManager(m.roster, dialer, m.write)
 	m.registration = membership.NewRegistration(m.roster, dialer, n.cfg.Clock, removed)
 	m.newcomers = membership.NewNewcomers(m.roster)
+	m.forks = safeguard.NewForks(m.roster, n.guard, n.cfg.Clock, n.fail)
 	m.version = membership.NewVersionGate(m.roster, n.dir)
 	m.peers, m.opening = n.peers, peers.NewOpening(m.replica)
 }

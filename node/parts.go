@@ -33,6 +33,7 @@ type member struct {
 	replica          *replica.Replica
 	recorder         *diag.Recorder
 	files            *safeguard.Files
+	forks            *safeguard.Forks
 	forwarder        *forward.Forwarder
 
 	roster       *membership.Roster

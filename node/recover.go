@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
@@ -20,6 +21,8 @@ import (
 	"kv/node/storage"
 	"kv/node/transport"
 	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // Recovery creates a new cluster from the data directory of a member whose cluster has lost its
@@ -36,6 +39,8 @@ type Recovery struct {
 	Revision uint64
 	// Voters are the names of the voters, this member's among them.
 	Voters []string
+	// Removed and Diverged say that the member has stopped for good, and has marked its directory.
+	Removed, Diverged bool
 
 	tcp      dial.TCP
 	dir      *storage.Dir
@@ -48,8 +53,8 @@ type Recovery struct {
 const probeWithin = time.Second
 
 // OpenRecovery reads a data directory and checks that a cluster can be recovered from it. It
-// refuses a directory that is in use or damaged, one of a node that waits, was removed or does not
-// vote, and one of a cluster that another member still runs for.
+// refuses a directory that is in use or damaged, one of a node that waits, one of a learner that could still start, and
+// one of a cluster that another member still runs for.
 func OpenRecovery(ctx context.Context, dataDir string) (*Recovery, error) {
 	return Config{DataDir: dataDir}.OpenRecovery(ctx)
 }
@@ -117,18 +122,18 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 			r.Voters = append(r.Voters, server.Name())
 		}
 	}
+	r.Removed, r.Diverged = r.id.Removed, safeguard.CheckDiverged(r.dir) != nil
 	switch {
 	case r.id.Recovering:
 		return r, nil
-	case r.id.Removed && r.Revision > fsm.RevisionGap && slices.Equal(r.Voters, []string{r.Name}):
-		// No cluster removes its only voter. After a recovery, kv 0.3.0 stopped at a removal that was never completed.
+	case r.LastIndex == 0:
+		return nil, fmt.Errorf("%s has no data to recover: its member never received the log", dataDir)
+	case r.Diverged: // it has what the running members lack
+		return r, nil
+	case r.Removed:
 		return r, r.probe(ctx, r.Name)
-	case r.id.Removed:
-		return nil, removedError(r.id.Name, dataDir)
 	case !slices.Contains(r.Voters, r.Name):
 		return nil, fmt.Errorf("%s does not vote and may lack most of the data; recover a voter: %q", r.Name, r.Voters)
-	case safeguard.CheckDiverged(r.dir) != nil: // it has what the running members lack
-		return r, nil
 	case damaged != nil:
 		return r, r.probe(ctx, "")
 	case len(r.Voters) == 1:
@@ -140,13 +145,13 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 // probe returns an error if a member of the cluster other than self runs: there may be a majority,
 // or newer data.
 func (r *Recovery) probe(ctx context.Context, self string) error {
-	var security *tls.Config
-	if r.id.Secured {
-		keyring, err := auth.OpenKeyring(Config{}.withDefaults(r.id).keyring(r.dir))
-		if err != nil {
-			return err
-		}
-		ctx, security = keyring.ShowAdmission(ctx), keyring.ClientTLS(func(auth.Peer) bool { return true })
+	keyring, err := r.keyring()
+	if err != nil {
+		return err
+	}
+	advice := "if the two are a majority, start this one with kv node; otherwise stop it, and recover the one with the newer log"
+	if r.Removed {
+		advice = "if that member has the data, join it with a new data directory; otherwise stop it, and run kv recover again"
 	}
 	var probes sync.WaitGroup
 	running := make(chan error, len(r.survivor.Servers))
@@ -155,10 +160,10 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 			continue
 		}
 		probes.Go(func() {
-			if r.runsAt(ctx, s.Address, security) {
+			if r.runsAt(ctx, s.Address, keyring) {
 				row, _ := r.survivor.State.Member(s.Name())
-				running <- fmt.Errorf("member %q of this cluster runs at %s: if the two are a majority, start this one with kv node; "+
-					"otherwise stop it, and recover the one with the newer log", s.Name(), cmp.Or(row.GetKvAddress(), s.Address))
+				address := cmp.Or(row.GetKvAddress(), s.Address)
+				running <- fmt.Errorf("member %q of this cluster runs at %s: %s", s.Name(), address, advice)
 			}
 		})
 	}
@@ -167,17 +172,56 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 	return <-running
 }
 
+// keyring returns the member's keys; nil in an open cluster.
+func (r *Recovery) keyring() (*auth.Keyring, error) {
+	if !r.id.Secured {
+		return nil, nil
+	}
+	return auth.OpenKeyring(Config{}.withDefaults(r.id).keyring(r.dir))
+}
+
+func (r *Recovery) serverID() string { return consensus.ServerID(r.id.Name, r.id.Incarnation) }
+
 // runsAt reports whether a member of the cluster answers at a Raft address.
-func (r *Recovery) runsAt(ctx context.Context, address string, security *tls.Config) bool {
+func (r *Recovery) runsAt(ctx context.Context, address string, keyring *auth.Keyring) bool {
 	port, err := r.tcp.Dial(ctx, address, probeWithin) // it waits for slow DNS, and the next connection need not
 	if err != nil {
 		return false
 	}
 	_ = port.Close()
-	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	ctx, cancel := context.WithTimeout(ctx, 3*probeWithin) // it may ask others about a caller that it does not know
 	defer cancel()
-	self, dialer := consensus.ServerID(r.id.Name, r.id.Incarnation), dial.Dialer{TLS: security, TCP: &r.tcp}
-	return transport.Probe(ctx, address, r.ClusterID, self, dialer.Options()...) == nil
+	// A secured member answers no other call of a node that it does not take for a member.
+	summary := &kvv1.LogSummary{Member: r.serverID(), Lineage: &kvv1.Lineage{ClusterId: r.ClusterID}}
+	resp, err := transport.CompareLogs(ctx, &r.tcp, keyring, address, summary)
+	if !errors.Is(err, kverr.ErrNotKV) && !errors.Is(err, kverr.ErrNoLeader) {
+		return resp.GetSummary().GetLineage().GetClusterId() == r.ClusterID
+	}
+	// The member has an older release, or is starting.
+	dialer := dial.Dialer{TCP: &r.tcp}
+	if keyring != nil {
+		ctx, dialer.TLS = keyring.ShowAdmission(ctx), keyring.ClientTLS(func(auth.Peer) bool { return true })
+	}
+	err = transport.Probe(ctx, address, r.ClusterID, r.serverID(), dialer.Options()...)
+	return err == nil || (r.Removed && kverr.FromStatus(err).Is(kverr.ErrUntrusted))
+}
+
+// succession returns consensus.Survivor.Succession for a new cluster. Only a recovery that gives up other voters makes a
+// successor. A member that has stopped for good is recovered to save its data, and its cluster may well be running.
+func (r *Recovery) succession(newID string) ([]byte, error) {
+	if r.Removed || r.Diverged || len(r.Voters) < 2 {
+		return nil, nil
+	}
+	replaced := &kvv1.Predecessor{ClusterId: r.ClusterID, Survivor: r.serverID()}
+	keyring, err := r.keyring()
+	if err == nil && keyring != nil {
+		err = keyring.SignPredecessor(replaced)
+	}
+	if err != nil {
+		return nil, err
+	}
+	all := append(r.survivor.Predecessors(r.ClusterID), replaced)
+	return proto.Marshal(&kvv1.Lineage{ClusterId: newID, Predecessors: all})
 }
 
 // Run creates the new cluster, with another id than the old one, so that members of the two never
@@ -186,8 +230,13 @@ func (r *Recovery) runsAt(ctx context.Context, address string, security *tls.Con
 // Run may be called once.
 func (r *Recovery) Run() error {
 	if !r.id.Recovering {
-		r.id.ClusterID, r.id.Recovering, r.id.Removed, r.id.SeedPeers = randomID(), true, false, nil
-		r.id.Founders = nil
+		newID := randomID()
+		succession, err := r.succession(newID)
+		if err != nil {
+			return err
+		}
+		r.id.ClusterID, r.id.Recovering, r.id.Removed, r.id.SeedPeers = newID, true, false, nil
+		r.id.Founders, r.id.Succession = nil, succession
 		if err := r.dir.SaveIdentity(r.id); err != nil {
 			return err
 		}
@@ -195,13 +244,14 @@ func (r *Recovery) Run() error {
 	if err := r.dir.UseNewestFormat(); err != nil {
 		return err
 	}
+	r.survivor.Succession = r.id.Succession
 	if err := r.survivor.Recover(consensus.ServerID(r.id.Name, r.id.Incarnation), r.id.ClusterID, r.id.ClusterName); err != nil {
 		return fmt.Errorf("recover cluster: %w", err)
 	}
 	if err := errors.Join(safeguard.ClearDiverged(r.dir), r.dir.RemoveFile(removedFile)); err != nil {
 		return err
 	}
-	r.ClusterID, r.id.Recovering = r.id.ClusterID, false
+	r.ClusterID, r.id.Recovering, r.id.Succession = r.id.ClusterID, false, nil
 	r.Revision = max(r.Revision, 1) + fsm.RevisionGap
 	return r.dir.SaveIdentity(r.id)
 }

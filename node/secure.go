@@ -10,6 +10,7 @@ import (
 	"kv/node/auth"
 	"kv/node/fsm"
 	"kv/node/internal/membership"
+	"kv/node/internal/safeguard"
 	"kv/node/storage"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -81,6 +82,11 @@ func (n *Node) openGuard() error {
 		Newest:        n.newestView,
 		Refusal:       n.refuseStranger,
 		AppliedInTerm: n.appliedInTerm,
+		Lacks: func(index, term uint64, serverID string) bool {
+			m := n.member.Load()
+			return m != nil && m.forks.Lacks(index, term, serverID)
+		},
+		Forgot: func(index uint64, serverID string) { n.fail(safeguard.ForgotAdmission(index, serverID)) },
 	})
 	return nil
 }

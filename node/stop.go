@@ -55,6 +55,7 @@ func (n *Node) Kill() {
 func (n *Node) fail(err error) {
 	if errors.Is(err, consensus.ErrDiverged) { // also while the node stops for another reason
 		n.diverging.Do(func() { n.markDiverged(err) })
+		err = safeguard.Diverged(n.dir, err.Error())
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -152,5 +153,6 @@ func markRemoved(dir *storage.Dir) error {
 }
 
 func removedError(name, dir string) error {
-	return kverr.ErrRemoved.Withf("node %q was removed from its cluster: to use it again, join with a new data directory instead of %s", name, dir)
+	return kverr.ErrRemoved.Withf("node %q was removed from its cluster: to use it again, join with a new data directory "+
+		"instead of %s; if no other member has the data, save it with kv recover", name, dir)
 }

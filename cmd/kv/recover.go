@@ -38,7 +38,10 @@ func (s streams) recover() *command.Command {
 					return nil, err
 				}
 				defer r.Close()
-				found := survivor{r.Name, r.ClusterName, r.ClusterID, r.LastTerm, r.LastIndex, r.LastTime, r.Keys, r.Revision, r.Voters}
+				found := survivor{
+					r.Name, r.ClusterName, r.ClusterID, r.LastTerm, r.LastIndex, r.LastTime, r.Keys, r.Revision, r.Voters,
+					r.Removed, r.Diverged,
+				}
 				if *dryRun {
 					return found, nil
 				}
@@ -79,6 +82,8 @@ type survivor struct {
 	Keys      int       `json:"keys"`
 	Revision  uint64    `json:"revision"`
 	Voters    []string  `json:"voters"`
+	Removed   bool      `json:"removed,omitempty"`
+	Diverged  bool      `json:"diverged,omitempty"`
 }
 
 // Text implements print.Texter.
@@ -90,8 +95,16 @@ func (s survivor) Text() string {
 	lost := slices.DeleteFunc(slices.Clone(s.Voters), func(name string) bool { return name == s.Member })
 	text := fmt.Sprintf("%s has %s at revision %d of cluster %s.\nIts last log entry has term %d and index %d%s.\n",
 		s.Member, print.Count(s.Keys, "key"), s.Revision, syntax.Quote(s.Cluster), s.LastTerm, s.LastIndex, at)
-	if len(lost) > 0 {
+	switch {
+	case s.Removed:
+		text += s.Member + " is marked as removed. If its cluster still exists, that cluster has newer data.\n" +
+			"The new cluster is a separate one: it stops no member of the old cluster.\n"
+	case s.Diverged:
+		text += s.Member + " has stopped because its log is no longer that of its cluster.\n" +
+			"The new cluster is a separate one: it stops no member of the old cluster.\n"
+	case len(lost) > 0:
 		text += fmt.Sprintf("The new cluster gives up %d of %d voters: %s.\n", len(lost), len(s.Voters), strings.Join(lost, ", "))
+		text += "If they return, they stop when they meet the new cluster, and keep their data.\n"
 	}
 	return text + "Writes that the others confirmed are lost if " + s.Member + " never received them.\n" +
 		"Writes at the end of its log take effect even if they were never confirmed.\n" +

@@ -31,8 +31,15 @@ import (
 const (
 	admissionFile = "admission.json"
 	admissionKey  = "kv-admission-bin" // in the metadata of a call
-	// maxChain is how many admissions a member keeps, the newest ones. They fit into the 8 KiB of a call's headers.
+	// maxChain is how many admissions a member shows with each call, the newest ones. They fit into the 8 KiB of a call's
+	// headers.
 	maxChain = 10
+	// leaderAdmissionsFile has the whole chain of the leader that has added the member, if that is too long for
+	// admissionFile.
+	leaderAdmissionsFile = "leader-admissions.json"
+	// maxWholeChain is how many admissions a member shows in CompareLogs. A member that depends on them verifies them for
+	// each message until it has caught up, which takes up to 20 ms.
+	maxWholeChain = 200
 )
 
 // View is who the members are according to one member's log.
@@ -67,20 +74,37 @@ func (a admission) digest(clusterID string) []byte {
 
 // signedBy reports whether one of the members has signed the admission for a cluster.
 func (a admission) signedBy(members []string, clusterID string) bool {
-	parsed, err := x509.ParsePKIXPublicKey(a.Signer)
+	return verify(members, a.Signer, a.digest(clusterID), a.Signature)
+}
+
+// verify reports whether signer is the public key of one of the members, and has signed a digest.
+func verify(members []string, signer, digest, signature []byte) bool {
+	parsed, err := x509.ParsePKIXPublicKey(signer)
 	key, ok := parsed.(*ecdsa.PublicKey)
 	if err != nil || !ok {
 		return false
 	}
 	incarnation := "@" + pki.Fingerprint(key)
 	return slices.ContainsFunc(members, func(id string) bool { return strings.HasSuffix(id, incarnation) }) &&
-		ecdsa.VerifyASN1(key, a.digest(clusterID), a.Signature)
+		ecdsa.VerifyASN1(key, digest, signature)
+}
+
+// sign returns the member's public key, and its signature of a digest.
+func (k *Keyring) sign(digest []byte) (signer, signature []byte, err error) {
+	if signer, err = x509.MarshalPKIXPublicKey(k.key.Public()); err != nil {
+		return nil, nil, err
+	}
+	signature, err = k.key.Sign(rand.Reader, digest, crypto.SHA256)
+	return signer, signature, err
 }
 
 // parseChain returns the admissions of a chain, the oldest first; none if it is invalid.
-func parseChain(data []byte) []admission {
+func parseChain(data []byte) []admission { return parseUpTo(maxChain, data) }
+
+// parseUpTo is parseChain for a chain of at most limit admissions.
+func parseUpTo(limit int, data []byte) []admission {
 	var chain []admission
-	if json.Unmarshal(data, &chain) != nil || len(chain) > maxChain {
+	if len(data) > limit<<10 || json.Unmarshal(data, &chain) != nil || len(chain) > limit {
 		return nil
 	}
 	return chain
@@ -99,10 +123,7 @@ func (v View) with(chain []admission) []string {
 
 // admit returns the chain of a new member.
 func (k *Keyring) admit(clusterID string, a admission) (_ []byte, err error) {
-	if a.Signer, err = x509.MarshalPKIXPublicKey(k.key.Public()); err != nil {
-		return nil, err
-	}
-	if a.Signature, err = k.key.Sign(rand.Reader, a.digest(clusterID), crypto.SHA256); err != nil {
+	if a.Signer, a.Signature, err = k.sign(a.digest(clusterID)); err != nil {
 		return nil, err
 	}
 	chain := append(parseChain([]byte(k.chain())), a)
@@ -111,6 +132,40 @@ func (k *Keyring) admit(clusterID string, a admission) (_ []byte, err error) {
 
 // chain returns this member's chain, "" if it has created the cluster or joined one of kv 0.3.0.
 func (k *Keyring) chain() string { return *cmp.Or(k.admissions.Load(), new("")) }
+
+// WholeChain returns the member's chain including the admissions that do not fit into a call's headers; nil if it has
+// none.
+func (k *Keyring) WholeChain() []byte {
+	own := parseChain([]byte(k.chain()))
+	if len(own) == 0 {
+		return nil
+	}
+	data, _ := k.cfg.Dir.ReadFile(leaderAdmissionsFile) // few members have it
+	if leaders := parseUpTo(maxWholeChain, data); len(leaders) > 0 {
+		own = append(leaders[max(0, len(leaders)+1-maxWholeChain):], own[len(own)-1])
+	}
+	data, _ = json.Marshal(own) // never fails for these types
+	return data
+}
+
+// LeaderAdmissions returns what a member that this one adds needs beside its admission; nil for nothing.
+func (k *Keyring) LeaderAdmissions() []byte {
+	if len(parseChain([]byte(k.chain()))) < maxChain {
+		return nil
+	}
+	return k.WholeChain()
+}
+
+// SetLeaderAdmissions saves the LeaderAdmissions of the leader that has added the node.
+func (k *Keyring) SetLeaderAdmissions(data []byte) error {
+	if len(data) == 0 {
+		return nil
+	}
+	if err := k.cfg.Dir.WriteFile(leaderAdmissionsFile, data); err != nil {
+		return fmt.Errorf("save the leader's admissions: %w", err)
+	}
+	return nil
+}
 
 // SetAdmission saves the admission with which the node has joined.
 func (k *Keyring) SetAdmission(data []byte) error {
@@ -140,12 +195,17 @@ func (k *Keyring) ShowAdmission(ctx context.Context) context.Context {
 	return ctx
 }
 
-// admitted reports whether a caller that this member does not know has joined later than its log ends.
-func (g *Guard) admitted(ctx context.Context, p Peer) bool {
-	var chain []admission
+// shownChain returns the chain in the metadata of a call.
+func shownChain(ctx context.Context) []admission {
 	if shown := metadata.ValueFromIncomingContext(ctx, admissionKey); len(shown) > 0 {
-		chain = parseChain([]byte(shown[0]))
+		return parseChain([]byte(shown[0]))
 	}
+	return nil
+}
+
+// admitted reports whether a chain shows that a caller that this member does not know has joined later than its log
+// ends. The chain may continue the last long one that this member has verified.
+func (g *Guard) admitted(chain []admission, p Peer) bool {
 	if g.Newest == nil {
 		return false
 	}
@@ -153,5 +213,9 @@ func (g *Guard) admitted(ctx context.Context, p Peer) bool {
 	if own := parseChain([]byte(g.Keyring.chain())); len(own) > 0 && view.Before(own[len(own)-1].Term, own[len(own)-1].Index) {
 		return false // it may name members that were removed before this one joined
 	}
-	return slices.ContainsFunc(view.with(chain), p.Is)
+	if slices.ContainsFunc(view.with(chain), p.Is) {
+		return true
+	}
+	long := g.longChain.Load()
+	return long != nil && slices.ContainsFunc(view.with(slices.Concat(*long, chain)), p.Is)
 }

@@ -42,6 +42,11 @@ type Config struct {
 	// Newest returns the newest view among this member's own and those that AskMembers has got. Optional: without it,
 	// admissions do not count.
 	Newest func() View
+	// Lacks reports whether it is certain that this member's log does not have an entry at which a server ID was a
+	// member, and never will. Optional, but needed with Forgot.
+	Lacks func(index, term uint64, serverID string) bool
+	// Forgot is called when this member is shown an admission that it has signed itself, for an entry that it lacks.
+	Forgot func(index uint64, serverID string)
 	// Refusal returns the error for a call to the client port from a member that this one does not know, or nil for
 	// ErrUnauthenticated. It may block. Optional.
 	Refusal func(context.Context, Peer) error
@@ -52,7 +57,8 @@ type Guard struct {
 	Config
 	refusals  *loglimit.Logger
 	newcomers newcomers
-	streams   sync.Map // *Caller to the context.CancelCauseFunc of its stream
+	longChain atomic.Pointer[[]admission] // see admitted
+	streams   sync.Map                    // *Caller to the context.CancelCauseFunc of its stream
 	onHello   atomic.Pointer[func(*tls.ClientHelloInfo)]
 }
 

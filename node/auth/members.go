@@ -32,16 +32,23 @@ func (g *Guard) CheckSender(ctx context.Context, serverID string) error {
 func (g *Guard) CheckMember(ctx context.Context) error {
 	p, err := peerOf(ctx)
 	if err == nil && !g.knows(p) {
-		err = g.newcomers.check(g.Config, p)
-		if errors.Is(err, kverr.ErrUnauthenticated) && g.admitted(ctx, p) {
-			err = nil
-		}
+		err = g.checkNewcomer(p, shownChain(ctx))
 	}
 	if err == nil {
 		markAuthenticated(ctx)
 	} else if errors.Is(err, kverr.ErrUnauthenticated) {
 		g.Audit(ctx, nil, err)
 		return kverr.ErrUntrusted.Withf("%v", err)
+	}
+	return err
+}
+
+// checkNewcomer returns nil if a peer that this member does not know has joined later than its log ends.
+func (g *Guard) checkNewcomer(p Peer, chain []admission) error {
+	g.checkOwnAdmissions(chain)
+	err := g.newcomers.check(g.Config, p)
+	if errors.Is(err, kverr.ErrUnauthenticated) && g.admitted(chain, p) {
+		return nil
 	}
 	return err
 }

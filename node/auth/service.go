@@ -169,6 +169,7 @@ func (s *Service) Enroll(ctx context.Context, req *kvv1.EnrollRequest) (*kvv1.En
 	if ca := k.ca.Load(); ca != nil {
 		resp.Ca = ca.Encode()
 	}
+	resp.LeaderAdmissions = k.LeaderAdmissions()
 	resp.Admission, err = s.admit(row)
 	return resp, err
 }

@@ -21,6 +21,7 @@ import (
 type applier struct {
 	cfg     *Config
 	machine *fsm.Machine
+	lineage *lineageKeeper
 	// durable waits until this member's log is on disk up to an index, and reports false if
 	// that will not happen.
 	durable func(index uint64) bool
@@ -92,6 +93,7 @@ func (a *applier) ApplyBatch(logs []*raft.Log) []any {
 		step(a.cfg.Observer, kvv1.TraceStep_KIND_COMMITTED, first, last, "")
 		defer step(a.cfg.Observer, kvv1.TraceStep_KIND_APPLIED, first, last, "")
 	}
+	a.lineage.committed(logs)
 	configured := false
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
@@ -126,7 +128,10 @@ func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
 // Restore implements raft.FSM. The library installs a snapshot, and removes the log next if there
 // is one.
 func (a *applier) Restore(r io.ReadCloser) error {
+	snapshot, _ := a.cfg.Stores.Snapshots.Newest()
+	a.lineage.installed(snapshot)
 	err := a.restore(r)
+	a.lineage.save()
 	last, _ := a.cfg.Stores.Log.LastIndex()
 	a.installed.Store(err == nil && last > 0)
 	return err

@@ -67,7 +67,9 @@ type Config struct {
 	// goroutine that applies the next.
 	Applied func()
 	// Fatal is called when the member cannot continue. It must not wait for Close.
-	Fatal    func(error)
+	Fatal func(error)
+	// Conflict is called when the member has refused a leader. Optional: without it, the conflict is fatal.
+	Conflict func(*Conflict)
 	Observer Observer
 	Logger   *slog.Logger
 }
@@ -76,7 +78,7 @@ type Config struct {
 var (
 	// ErrStalled: the disk hangs. Close may never return.
 	ErrStalled = errors.New("the disk does not respond")
-	// ErrDiverged: the cluster has lost entries that this member has applied.
+	// ErrDiverged: this member's committed log is no longer its cluster's.
 	ErrDiverged = errors.New("committed log entries were lost")
 )
 
@@ -137,6 +139,7 @@ func (c *Consensus) Start() error {
 	c.tasks.spawn(c.reads.following.run)
 	c.tasks.spawn(c.library.replaceStuck)
 	c.tasks.spawn(c.snapshots.run)
+	c.tasks.spawn(c.library.lineage.run)
 	c.tasks.spawn(c.watchDisk)
 	c.tasks.spawn(c.info.awake.run)
 	failover := &failover{c.cfg, c.library, c.info}
@@ -229,6 +232,8 @@ func (c *Consensus) Close() {
 	c.Disconnect()
 	c.library.close()
 	c.tasks.wait()
+	c.library.lineage.note()
+	c.library.lineage.sync()
 	_ = c.cfg.Stores.Close() // nothing is written any more
 }
 

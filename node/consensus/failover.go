@@ -105,14 +105,7 @@ func (f *failover) campaign(ctx context.Context, cause kvv1.Event_Cause, leader 
 }
 
 func (f *failover) onlyVoter() bool {
-	voters, self := 0, false
-	for _, s := range f.info.Servers() {
-		if s.Voter {
-			voters++
-			self = self || s.ID == f.cfg.ID
-		}
-	}
-	return self && voters == 1 && f.library.raft().State() == raft.Follower
+	return isOnlyVoter(f.info.Servers(), f.cfg.ID) && f.library.raft().State() == raft.Follower
 }
 
 // untilCheck returns how long to sleep: until the leader can have been silent for too long, or the timeout is over.

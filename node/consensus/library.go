@@ -24,6 +24,8 @@ type library struct {
 	applier    *applier                  // the state machine; see apply.go
 	replicator *replication.Replicator   // its raft.Transport; see replicator.go
 	transport  *transport.Transport      // nil until openTransport
+	lineage    *lineageKeeper            // see lineage.go
+	forks      *forkGuard                // see fork.go
 	lead       func(ctx context.Context) // called on a goroutine of its own
 
 	instance  atomic.Pointer[instance] // nil until start
@@ -52,6 +54,8 @@ type instance struct {
 func newLibrary(cfg *Config, t *tasks) *library {
 	l := &library{cfg: cfg, tasks: t, stuck: make(chan struct{}, 1)}
 	l.applier = newApplier(cfg, func(index uint64) bool { return cfg.Stores.Log.WaitDurable(index, t.ctx.Done()) }, l.stateChanged)
+	l.lineage = loadLineage(cfg.Stores, cfg.Transport.ClusterID, cfg.Logger)
+	l.applier.lineage, l.forks = l.lineage, &forkGuard{cfg: cfg, library: l}
 	l.epoch.next("")
 	return l
 }

@@ -1,13 +1,10 @@
 package consensus
 
 import (
-	"fmt"
 	"reflect"
 	"runtime"
 
 	"github.com/hashicorp/raft"
-
-	"kv/node/storage"
 )
 
 // This file works around bugs and gaps of the library, as of v1.8.0. ../internal/replication/DESIGN.md lists them with
@@ -89,7 +86,8 @@ func (l *library) received(req *raft.AppendEntriesRequest) {
 	if first == snapshot.Index+1 && term != snapshot.Term {
 		// The term was read after the snapshot: it is not below that in which the entry was committed.
 		if r := l.running(); r != nil && req.Term >= r.CurrentTerm() {
-			_ = l.diverged(snapshot.Index, string(req.ID))
+			leader := Server{ID: string(req.ID), Address: string(req.Addr), Voter: true}
+			_ = l.forks.refuse(leader, req.Term, snapshot.Index)
 		}
 		return
 	}
@@ -130,8 +128,9 @@ func (l *library) replaceLog(i *instance, last uint64) error {
 // has others. The error keeps them in the log.
 func (l *library) overwriting(first, last uint64) error {
 	term, leader := l.termAndLeader()
-	if first <= l.applier.applied() {
-		return l.diverged(first, string(leader))
+	if first <= max(l.applier.applied(), l.lineage.record.Last().Index) {
+		address, _ := l.raft().LeaderWithID()
+		return l.forks.refuse(Server{ID: string(leader), Address: string(address), Voter: true}, term, first)
 	}
 	var oldest, newest raft.Log
 	if l.cfg.Stores.Log.GetLog(first, &oldest) == nil && l.cfg.Stores.Log.GetLog(last, &newest) == nil {
@@ -140,16 +139,4 @@ func (l *library) overwriting(first, last uint64) error {
 		})
 	}
 	return nil
-}
-
-// diverged fails the member because the leader has another entry at an index that is applied here.
-// Other members have lost data that they had acknowledged, and the state is no longer the
-// cluster's: the library would still serve reads from it.
-func (l *library) diverged(index uint64, leader string) error {
-	err := fmt.Errorf("%w: this member has applied the log up to index %d, but the leader %q has other entries from index %d on: "+
-		"another member has lost data that it had acknowledged, such as by an old copy of its data directory; "+
-		"keep a copy of this member's data directory, which may be the only one of the lost writes, then %s",
-		ErrDiverged, l.applier.applied(), Name(leader), index, storage.ReplaceMember)
-	l.cfg.Fatal(err)
-	return err
 }

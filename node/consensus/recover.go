@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -22,6 +23,10 @@ type Survivor struct {
 	Servers []Server
 	// State has all entries applied, also those that may not be committed.
 	State *fsm.Machine
+	// Succession may be set before Recover. It is an encoded kvv1.Lineage with the ID of the new cluster and its
+	// predecessors. It becomes the extension of the new cluster's first configuration, so that each later member
+	// gets it with the log. Older releases store and send an extension without reading it.
+	Succession []byte
 
 	stores *storage.Stores
 }
@@ -58,6 +63,13 @@ func (s *Survivor) apply(index uint64) error {
 	return s.State.Err()
 }
 
+// Predecessors returns the clusters that the survivor's cluster, which has an ID, has replaced.
+func (s *Survivor) Predecessors(clusterID string) []*kvv1.Predecessor {
+	k := loadLineage(s.stores, clusterID, slog.New(slog.DiscardHandler))
+	k.readLog(s.LastIndex)
+	return k.record.Get().GetPredecessors()
+}
+
 // Recover makes the member with an ID the only one of a new cluster. It appends a configuration
 // without the other members, and commands that name the cluster, let its revision jump and
 // remove the others. The cluster gets the newest version, whose format the data directory must have.
@@ -68,11 +80,11 @@ func (s *Survivor) apply(index uint64) error {
 // errors of the state machine. And after a crash between the two, or with a clock that went
 // back, the old configuration would still be in force.
 func (s *Survivor) Recover(id, clusterID, clusterName string) error {
-	i := slices.IndexFunc(s.Servers, func(server Server) bool { return server.ID == id && server.Voter })
-	if i < 0 {
-		return fmt.Errorf("%s is not a voter", id)
+	address := id // stands for an unknown address; the member registers its own when it starts
+	if i := slices.IndexFunc(s.Servers, func(server Server) bool { return server.ID == id }); i >= 0 {
+		address = s.Servers[i].Address
 	}
-	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(id), Address: raft.ServerAddress(s.Servers[i].Address)}}}
+	only := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(id), Address: raft.ServerAddress(address)}}}
 	set := &kvv1.SetClusterCommand{Id: clusterID, Name: clusterName, Version: kvv1.ProtocolVersion, Recovered: true}
 	commands := []*kvv1.Command{
 		{Op: &kvv1.Command_TermMarker{TermMarker: &kvv1.TermMarkerCommand{}}}, // ends the entries of format 1
@@ -101,7 +113,10 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 	}
 	now := time.Now()
 	return s.stores.Log.StoreLogs([]*raft.Log{
-		{Index: s.LastIndex + 1, Term: term, Type: raft.LogConfiguration, AppendedAt: now, Data: raft.EncodeConfiguration(only)},
+		{
+			Index: s.LastIndex + 1, Term: term, Type: raft.LogConfiguration, AppendedAt: now,
+			Data: raft.EncodeConfiguration(only), Extensions: s.Succession,
+		},
 		{Index: s.LastIndex + 2, Term: term, Type: raft.LogCommand, AppendedAt: now, Data: data},
 	})
 }

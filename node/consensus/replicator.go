@@ -15,6 +15,7 @@ func newReplicator(cfg *Config, l *library, i *info) *replication.Replicator {
 		HeartbeatTimeout: cfg.HeartbeatTimeout,
 		MaxAppendBytes:   cfg.Transport.MaxAppendBytes,
 		Clock:            cfg.Clock,
+		Guard:            l.forks,
 		Observer:         replicationObserver{cfg, l, i},
 	})
 }

@@ -119,6 +119,7 @@ func (s *snapshots) take(keep uint64) error {
 	}
 	newest, log := s.newest(), s.cfg.Stores.Log
 	s.cfg.Observer.Observe(SnapshotTaken(newest))
+	s.library.lineage.save()
 	first, err := log.FirstIndex()
 	if err != nil {
 		return kverr.ErrInternal.WithCause(err)

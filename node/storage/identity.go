@@ -28,6 +28,8 @@ type Identity struct {
 	// Recovering is true while a new cluster is made from what is left of the member's old one. No
 	// node starts then.
 	Recovering bool `json:"recovering,omitempty"`
+	// Succession is, while Recovering is true, the consensus.Survivor.Succession of that recovery.
+	Succession []byte `json:"succession,omitempty"`
 	// Restoring is true while a node without a cluster stores a backup to found one. A node that starts
 	// then discards its stores.
 	Restoring bool `json:"restoring,omitempty"`

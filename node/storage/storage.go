@@ -96,6 +96,7 @@ type Stores struct {
 	Log       *Log
 	Vote      *VoteStore
 	Snapshots *SnapshotStore
+	Lineage   *LineageStore
 	// Migrated is Identity.Migrated.
 	Migrated bool
 }
@@ -157,7 +158,7 @@ func (d *Dir) OpenStores(o Options) (*Stores, error) {
 
 func (d *Dir) openStores(o Options) (_ *Stores, err error) {
 	o = o.withDefaults()
-	s := new(Stores)
+	s := &Stores{Lineage: &LineageStore{disk: d.disk}}
 	defer func() {
 		if err != nil {
 			s.Close()
@@ -190,6 +191,9 @@ func (s *Stores) Close() error {
 	}
 	if s.Vote != nil {
 		err = errors.Join(err, s.Vote.Close())
+	}
+	if s.Lineage != nil {
+		err = errors.Join(err, s.Lineage.close())
 	}
 	return err
 }

@@ -38,6 +38,9 @@ type Config struct {
 	Guard *auth.Guard
 	// Handler answers the calls that are not Raft's own. Required.
 	Handler Handler
+	// CompareLogs answers the call of that name. The caller may belong to another cluster, or have been removed. In a
+	// secured cluster it has the certificate of the member that its summary names. Optional; it may block.
+	CompareLogs func(context.Context, *kvv1.LogSummary) (*kvv1.CompareLogsResponse, error)
 	// Register adds services to the port. Their calls pass the same checks of cluster and receiver. Optional.
 	Register func(grpc.ServiceRegistrar)
 	// Replicator sends and answers Raft's messages. The transport starts and stops it. Programs outside this module leave it

@@ -179,7 +179,8 @@ func (r Request) enroll(ctx context.Context, addr string) (Cluster, error) {
 			return Cluster{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
 		}
 	}
-	if err := keyring.SetAdmission(resp.GetAdmission()); err != nil {
+	err = cmp.Or(keyring.SetLeaderAdmissions(resp.GetLeaderAdmissions()), keyring.SetAdmission(resp.GetAdmission()))
+	if err != nil {
 		return Cluster{}, kverr.ErrInternal.Withf("%v", err).WithOutcome(kverr.NotDone)
 	}
 	return Cluster{ID: resp.GetHeader().GetClusterId(), Name: resp.GetClusterName(), Members: resp.GetMembers()}, nil

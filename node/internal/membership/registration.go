@@ -13,6 +13,7 @@ import (
 
 	"kv/node/clock"
 	"kv/node/consensus"
+	"kv/node/internal/lineage"
 	"kv/node/internal/replica"
 	"kv/node/internal/wait"
 	"kv/node/storage"
@@ -28,6 +29,8 @@ type Registration struct {
 	dialer  Dialer
 	clock   *clock.Clock
 	removed func()
+
+	warnUnknown sync.Once
 
 	once       sync.Once     // closes registered
 	registered chan struct{} // closed when the member table has this member
@@ -46,8 +49,11 @@ func NewRegistration(roster *Roster, dialer Dialer, clock *clock.Clock, removed 
 	}
 }
 
-// HandleRemoved is called when the leader has removed this member.
-func (r *Registration) HandleRemoved(req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
+// HandleRemoved is called when the leader, which has a server ID, has removed this member.
+func (r *Registration) HandleRemoved(leader string, req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
+	if lineage.Former(r.Consensus.Lineage(), leader) != nil {
+		return nil, kverr.ErrUntrusted.Withf("%q was removed from this cluster itself", consensus.Name(leader))
+	}
 	if id := consensus.ServerID(req.GetName(), req.GetIncarnation()); id != r.ID {
 		return nil, kverr.ErrWrongReceiver.Withf("this is node %s, not %s", r.ID, id)
 	}
@@ -107,11 +113,17 @@ func (r *Registration) register(ctx context.Context, others []consensus.Server) 
 			}
 		}
 		cancel()
-		if errors.Is(last, kverr.ErrRemoved) {
+		switch {
+		case last == nil:
+			return nil
+		case provesRemoval(last):
 			r.removed()
-		}
-		if last == nil || errors.Is(last, kverr.ErrRemoved) {
 			return last
+		case errors.Is(last, kverr.ErrRemoved), errors.Is(last, kverr.ErrMemberNotFound):
+			r.warnUnknown.Do(func() {
+				r.Logger.Warn("another member does not know this one: either this member was removed, or the other one "+
+					"runs on an old copy of its data directory; keep this member's data until you know which", "member", s.Name())
+			})
 		}
 	}
 	return last

@@ -8,6 +8,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/consensus"
+	"kv/node/internal/lineage"
 	"kv/node/internal/replica"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -47,7 +48,9 @@ func (r *Roster) stayingVoters(except string) []consensus.Server {
 }
 
 // checkNotRemoved returns ErrRemoved if the removal of a former member is committed. Every member answers that, since
-// the former one may not know where the leader is. Other errors: those of a linearizable read.
+// the former one may not know where the leader is. That this member does not know the other one proves no removal: its
+// own disk may be a copy from before that member joined. Other errors: ErrMemberNotFound then, and those of a
+// linearizable read.
 func (r *Roster) checkNotRemoved(ctx context.Context, row *kvv1.Member) error {
 	isMember := func() bool {
 		return r.hasRow(serverOf(row)) || hasServer(r.Consensus.CommittedServers(), ServerID(row))
@@ -58,7 +61,28 @@ func (r *Roster) checkNotRemoved(ctx context.Context, row *kvv1.Member) error {
 	if err := r.Consensus.AwaitReadIndex(ctx); err != nil || isMember() { // this member may have missed the join
 		return err
 	}
-	return kverr.ErrRemoved.Withf("node %q was removed from this cluster", row.GetName())
+	former := lineage.Former(r.Consensus.Lineage(), ServerID(row))
+	if former == nil {
+		return kverr.ErrMemberNotFound.Withf("member %q has no record that node %q has joined or was removed",
+			r.Self.GetName(), row.GetName())
+	}
+	removed := kverr.ErrRemoved.Withf("node %q was removed from this cluster", row.GetName())
+	return removed.WithAppliedIndex(former.GetRemovedIndex())
+}
+
+// provesRemoval reports whether another member's error says which entry has removed this member. Releases before 0.5.0
+// answer ErrRemoved to any node that they do not know.
+func provesRemoval(err error) bool {
+	e := kverr.FromStatus(err)
+	return e != nil && e.Is(kverr.ErrRemoved) && e.AppliedIndex > 0
+}
+
+// RemindRemoved tells a former member of its removal, if this member leads. The former member has answered at an
+// address, so it has missed the first notice.
+func (r *Roster) RemindRemoved(ctx context.Context, s consensus.Server) {
+	if r.Consensus.IsLeader() && provesRemoval(r.checkNotRemoved(ctx, rowOf(s))) {
+		r.Consensus.NotifyRemoved(s)
+	}
 }
 
 // Peers returns the other members. Until the log has the entry that added this one, they are the seed peers:

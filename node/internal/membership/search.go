@@ -40,7 +40,7 @@ func (r *Registration) Connect(ctx context.Context, addr string) (*kvv1.Member, 
 	defer conn.Close()
 	status, err := conn.Status(metadata.AppendToOutgoingContext(ctx, seekerKey, r.Identity.ClusterID, seekerKey, r.ID))
 	if err != nil {
-		if kverr.FromStatus(err).Is(kverr.ErrRemoved) {
+		if provesRemoval(err) {
 			r.removed()
 		}
 		return nil, conn.Explain(err)

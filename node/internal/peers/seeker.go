@@ -109,6 +109,9 @@ func (s *Seeker) ask(ctx context.Context, member answer) (join.Cluster, error) {
 		return err
 	})
 	if err == nil && s.keyring != nil {
+		err = s.keyring.SetLeaderAdmissions(resp.GetLeaderAdmissions())
+	}
+	if err == nil && s.keyring != nil {
 		err = s.keyring.SetAdmission(resp.GetAdmission())
 	}
 	return join.Cluster{

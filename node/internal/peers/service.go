@@ -78,11 +78,12 @@ func (s *Service) Admit(ctx context.Context, req *kvv1.AdmitRequest) (*kvv1.Admi
 		joined, err = m.Manager.Replace(ctx, row, func() error { return s.confirm(ctx, row) })
 		return err
 	}
-	var admission []byte
+	var admission, leaderAdmissions []byte
 	if m.Auth == nil {
 		err = add()
 	} else {
 		admission, err = m.Auth.Admit(ctx, req, add)
+		leaderAdmissions = m.Auth.Guard.Keyring.LeaderAdmissions()
 	}
 	if err != nil {
 		return nil, err
@@ -94,6 +95,8 @@ func (s *Service) Admit(ctx context.Context, req *kvv1.AdmitRequest) (*kvv1.Admi
 		Admission:   admission,
 		Migrated:    joined.GetMigrated(),
 		Founders:    m.Opening.Founders(),
+
+		LeaderAdmissions: leaderAdmissions,
 	}, nil
 }
 

@@ -128,6 +128,7 @@ func (r *Replicator) appendOnce(f *follower, link Link, args *raft.AppendEntries
 	args.Entries = limitEntries(args.Entries, r.appendBytes(f, args))
 	in := appendRequestToProto(args)
 	in.LeaderCommitIndex = r.member.Durable(in.GetLeaderCommitIndex())
+	r.describeLog(f, in)
 	if len(args.Entries) == 0 {
 		defer nudge(r.commits) // sendCommit sends nothing meanwhile
 		f.idle.Lock()

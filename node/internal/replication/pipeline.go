@@ -208,6 +208,7 @@ func (p *pipeline) send(ctx context.Context, stream Stream, index, term uint64) 
 			Caller: callerToProto(p.r.header()), Term: p.to.term, PrevLogIndex: index, PrevLogTerm: term,
 			Entries: entriesToProto(entries), LeaderCommitIndex: committed,
 		}
+		p.r.describeLog(p.to, request)
 		p.push(message{request, entryBytes(entries...), p.r.observeSent(p.to.id, entries)})
 		if err := stream.Send(request); err != nil {
 			return err

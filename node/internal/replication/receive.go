@@ -23,6 +23,9 @@ func (r *Replicator) HandleAppend(ctx context.Context, in *kvv1.AppendEntriesReq
 	if err := r.checkAppend(in); err != nil {
 		return nil, err
 	}
+	if err := r.cfg.Guard.CheckAppend(in); err != nil {
+		return nil, err
+	}
 	req := appendRequestFromProto(in)
 	// The leader's commit index says something about the entries up to the last one in the message, where the logs are
 	// known to match. Raft would commit whatever its log has after them.

@@ -87,6 +87,8 @@ type Config struct {
 	MaxAppendBytes int
 	// Clock measures deadlines. Nil is the ordinary time.
 	Clock *clock.Clock
+	// Guard is optional, and needs Log.
+	Guard Guard
 	// Observer is optional.
 	Observer Observer
 }
@@ -138,6 +140,9 @@ var (
 // New returns a replicator that has not started.
 func New(cfg Config) *Replicator {
 	cfg.MaxAppendBytes = cmp.Or(cfg.MaxAppendBytes, DefaultAppendBytes)
+	if cfg.Guard == nil {
+		cfg.Guard = noGuard{}
+	}
 	if cfg.Observer == nil {
 		cfg.Observer = noObserver{}
 	}

@@ -18,7 +18,9 @@ var ErrSnapshotStalled = errors.New("the snapshot made no progress")
 // has another length, if the follower waits too long for a part, or if it stops making progress and answering heartbeats.
 func (r *Replicator) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	ctx, f := r.network.Context(), r.followers.in(args.Term, id)
-	out, err := r.sendSnapshot(ctx, f, target, snapshotHeaderToProto(args), data)
+	header := snapshotHeaderToProto(args)
+	header.Lineage = r.cfg.Guard.Lineage()
+	out, err := r.sendSnapshot(ctx, f, target, header, data)
 	if err == nil {
 		err = r.checkTerm(out.GetTerm())
 	}
@@ -67,6 +69,9 @@ func (r *Replicator) HandleSnapshot(ctx context.Context, h *kvv1.SnapshotHeader,
 		return nil, err
 	}
 	defer r.unlockLog()
+	if err := r.cfg.Guard.CheckSnapshot(h); err != nil {
+		return nil, err
+	}
 	has, err := r.hasLog(ctx, req)
 	if err != nil {
 		return nil, err

@@ -110,7 +110,9 @@ func (c *call) intercepted(response bool) bool {
 	if c.to == "" || c.to == c.from {
 		return false
 	}
-	if c.method != kvv1.Cluster_Members_FullMethodName && c.method != kvv1.Raft_Identify_FullMethodName {
+	switch c.method {
+	case kvv1.Cluster_Members_FullMethodName, kvv1.Raft_Identify_FullMethodName, kvv1.Raft_CompareLogs_FullMethodName:
+	default:
 		return true
 	}
 	c.n.mu.Lock()

@@ -711,9 +711,11 @@ type EnrollResponse struct {
 	// Certificate and private key of the CA, as PEM; empty with an external CA.
 	Ca []byte `protobuf:"bytes,4,opt,name=ca,proto3" json:"ca,omitempty"`
 	// What the new member shows to members that have missed its joining. Only members read it.
-	Admission     []byte `protobuf:"bytes,5,opt,name=admission,proto3" json:"admission,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Admission []byte `protobuf:"bytes,5,opt,name=admission,proto3" json:"admission,omitempty"`
+	// The leader's own chain of admissions, if it is too long for admission to include all of it. From kv 0.5.0.
+	LeaderAdmissions []byte `protobuf:"bytes,6,opt,name=leader_admissions,json=leaderAdmissions,proto3" json:"leader_admissions,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *EnrollResponse) Reset() {
@@ -777,6 +779,13 @@ func (x *EnrollResponse) GetCa() []byte {
 func (x *EnrollResponse) GetAdmission() []byte {
 	if x != nil {
 		return x.Admission
+	}
+	return nil
+}
+
+func (x *EnrollResponse) GetLeaderAdmissions() []byte {
+	if x != nil {
+		return x.LeaderAdmissions
 	}
 	return nil
 }
@@ -913,13 +922,14 @@ const file_kv_v1_auth_proto_rawDesc = "" +
 	"\x03csr\x18\x02 \x01(\fR\x03csr\x12%\n" +
 	"\x06member\x18\x03 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\vexternal_ca\x18\x04 \x01(\bR\n" +
-	"externalCa\"\xb1\x01\n" +
+	"externalCa\"\xde\x01\n" +
 	"\x0eEnrollResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\fcluster_name\x18\x02 \x01(\tR\vclusterName\x12'\n" +
 	"\amembers\x18\x03 \x03(\v2\r.kv.v1.MemberR\amembers\x12\x0e\n" +
 	"\x02ca\x18\x04 \x01(\fR\x02ca\x12\x1c\n" +
-	"\tadmission\x18\x05 \x01(\fR\tadmission\"\x0e\n" +
+	"\tadmission\x18\x05 \x01(\fR\tadmission\x12+\n" +
+	"\x11leader_admissions\x18\x06 \x01(\fR\x10leaderAdmissions\"\x0e\n" +
 	"\fRenewRequest\"X\n" +
 	"\rRenewResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12 \n" +

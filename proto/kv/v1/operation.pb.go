@@ -2853,7 +2853,8 @@ type ErrorDetail struct {
 	// For COMPACTED the oldest revision whose changes are kept, for CONFLICT the key's mod
 	// revision, 0 if it does not exist.
 	Revision uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
-	// For SESSION_UNKNOWN: the value for RequestID.opened of a new session.
+	// For SESSION_UNKNOWN: the value for RequestID.opened of a new session. For REMOVED, between members: the
+	// index of the entry that removed the caller.
 	AppliedIndex  uint64 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

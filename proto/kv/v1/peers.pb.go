@@ -308,9 +308,11 @@ type AdmitResponse struct {
 	// The log begins with entries of protocol 1.
 	Migrated bool `protobuf:"varint,5,opt,name=migrated,proto3" json:"migrated,omitempty"`
 	// Names of the peers that founded the cluster, until a majority of them vote.
-	Founders      []string `protobuf:"bytes,6,rep,name=founders,proto3" json:"founders,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Founders []string `protobuf:"bytes,6,rep,name=founders,proto3" json:"founders,omitempty"`
+	// As in EnrollResponse.
+	LeaderAdmissions []byte `protobuf:"bytes,7,opt,name=leader_admissions,json=leaderAdmissions,proto3" json:"leader_admissions,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *AdmitResponse) Reset() {
@@ -381,6 +383,13 @@ func (x *AdmitResponse) GetMigrated() bool {
 func (x *AdmitResponse) GetFounders() []string {
 	if x != nil {
 		return x.Founders
+	}
+	return nil
+}
+
+func (x *AdmitResponse) GetLeaderAdmissions() []byte {
+	if x != nil {
+		return x.LeaderAdmissions
 	}
 	return nil
 }
@@ -523,7 +532,7 @@ const file_kv_v1_peers_proto_rawDesc = "" +
 	"\fAdmitRequest\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\vexternal_ca\x18\x02 \x01(\bR\n" +
-	"externalCa\"\xd0\x01\n" +
+	"externalCa\"\xfd\x01\n" +
 	"\rAdmitResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -531,7 +540,8 @@ const file_kv_v1_peers_proto_rawDesc = "" +
 	"\amembers\x18\x03 \x03(\v2\r.kv.v1.MemberR\amembers\x12\x1c\n" +
 	"\tadmission\x18\x04 \x01(\fR\tadmission\x12\x1a\n" +
 	"\bmigrated\x18\x05 \x01(\bR\bmigrated\x12\x1a\n" +
-	"\bfounders\x18\x06 \x03(\tR\bfounders\"k\n" +
+	"\bfounders\x18\x06 \x03(\tR\bfounders\x12+\n" +
+	"\x11leader_admissions\x18\a \x01(\fR\x10leaderAdmissions\"k\n" +
 	"\fFoundRequest\x12)\n" +
 	"\x06backup\x18\x01 \x01(\v2\x11.kv.v1.BackupHeadR\x06backup\x12\x14\n" +
 	"\x05chunk\x18\x02 \x01(\fR\x05chunk\x12\x1a\n" +

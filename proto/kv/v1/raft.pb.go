@@ -180,8 +180,12 @@ type AppendEntriesRequest struct {
 	PrevLogTerm       uint64                 `protobuf:"varint,4,opt,name=prev_log_term,json=prevLogTerm,proto3" json:"prev_log_term,omitempty"`
 	Entries           []*Entry               `protobuf:"bytes,5,rep,name=entries,proto3" json:"entries,omitempty"`
 	LeaderCommitIndex uint64                 `protobuf:"varint,6,opt,name=leader_commit_index,json=leaderCommitIndex,proto3" json:"leader_commit_index,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Entry.appended_at of the entry at prev_log_index; 0 if the leader does not say.
+	PrevLogAppendedAt int64 `protobuf:"varint,7,opt,name=prev_log_appended_at,json=prevLogAppendedAt,proto3" json:"prev_log_appended_at,omitempty"`
+	// The terms of the leader's committed log. It sends them until the follower has accepted an append.
+	CommittedTerms []*TermRange `protobuf:"bytes,8,rep,name=committed_terms,json=committedTerms,proto3" json:"committed_terms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AppendEntriesRequest) Reset() {
@@ -254,6 +258,20 @@ func (x *AppendEntriesRequest) GetLeaderCommitIndex() uint64 {
 		return x.LeaderCommitIndex
 	}
 	return 0
+}
+
+func (x *AppendEntriesRequest) GetPrevLogAppendedAt() int64 {
+	if x != nil {
+		return x.PrevLogAppendedAt
+	}
+	return 0
+}
+
+func (x *AppendEntriesRequest) GetCommittedTerms() []*TermRange {
+	if x != nil {
+		return x.CommittedTerms
+	}
+	return nil
 }
 
 type AppendEntriesResponse struct {
@@ -744,7 +762,9 @@ type SnapshotHeader struct {
 	Configuration      []byte                 `protobuf:"bytes,6,opt,name=configuration,proto3" json:"configuration,omitempty"`
 	ConfigurationIndex uint64                 `protobuf:"varint,7,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
 	// Size of the data in all chunks.
-	Size          int64 `protobuf:"varint,8,opt,name=size,proto3" json:"size,omitempty"`
+	Size int64 `protobuf:"varint,8,opt,name=size,proto3" json:"size,omitempty"`
+	// The leader's lineage, which may reach beyond the snapshot. From kv 0.5.0.
+	Lineage       *Lineage `protobuf:"bytes,9,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -833,6 +853,13 @@ func (x *SnapshotHeader) GetSize() int64 {
 		return x.Size
 	}
 	return 0
+}
+
+func (x *SnapshotHeader) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
 }
 
 type SnapshotChunk struct {
@@ -1561,6 +1588,478 @@ func (x *IdentifyResponse) GetMember() string {
 	return ""
 }
 
+// Lineage is a summary of a member's committed log, including the part that snapshots have replaced.
+type Lineage struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The oldest first, without gaps. The last range ends with the last entry that the member knows to be committed.
+	Terms []*TermRange `protobuf:"bytes,2,rep,name=terms,proto3" json:"terms,omitempty"`
+	// The configuration at that entry.
+	Members []*LineageMember `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`
+	// The members that the cluster has removed, the oldest first. None is missing that was removed within the terms.
+	Former []*LineageMember `protobuf:"bytes,4,rep,name=former,proto3" json:"former,omitempty"`
+	// The clusters that `kv recover` has replaced by this one, the oldest first.
+	Predecessors  []*Predecessor `protobuf:"bytes,5,rep,name=predecessors,proto3" json:"predecessors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lineage) Reset() {
+	*x = Lineage{}
+	mi := &file_kv_v1_raft_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lineage) ProtoMessage() {}
+
+func (x *Lineage) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_raft_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
+func (*Lineage) Descriptor() ([]byte, []int) {
+	return file_kv_v1_raft_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *Lineage) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *Lineage) GetTerms() []*TermRange {
+	if x != nil {
+		return x.Terms
+	}
+	return nil
+}
+
+func (x *Lineage) GetMembers() []*LineageMember {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Lineage) GetFormer() []*LineageMember {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+func (x *Lineage) GetPredecessors() []*Predecessor {
+	if x != nil {
+		return x.Predecessors
+	}
+	return nil
+}
+
+// TermRange says that the committed entries from first_index to last_index have a term.
+type TermRange struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Term       uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	FirstIndex uint64                 `protobuf:"varint,2,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
+	LastIndex  uint64                 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	// Entry.appended_at of the term's first entry; 0 if that is not known. It tells two leaders of one term apart, which
+	// exist only if a member has forgotten its vote.
+	BeganAt       int64 `protobuf:"varint,4,opt,name=began_at,json=beganAt,proto3" json:"began_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TermRange) Reset() {
+	*x = TermRange{}
+	mi := &file_kv_v1_raft_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TermRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TermRange) ProtoMessage() {}
+
+func (x *TermRange) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_raft_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TermRange.ProtoReflect.Descriptor instead.
+func (*TermRange) Descriptor() ([]byte, []int) {
+	return file_kv_v1_raft_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *TermRange) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *TermRange) GetFirstIndex() uint64 {
+	if x != nil {
+		return x.FirstIndex
+	}
+	return 0
+}
+
+func (x *TermRange) GetLastIndex() uint64 {
+	if x != nil {
+		return x.LastIndex
+	}
+	return 0
+}
+
+func (x *TermRange) GetBeganAt() int64 {
+	if x != nil {
+		return x.BeganAt
+	}
+	return 0
+}
+
+type LineageMember struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Server ID.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Raft address.
+	Address string `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"`
+	Voter   bool   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
+	// For a former member, the index and the Entry.appended_at of the first configuration without it.
+	RemovedIndex  uint64 `protobuf:"varint,4,opt,name=removed_index,json=removedIndex,proto3" json:"removed_index,omitempty"`
+	RemovedAt     int64  `protobuf:"varint,5,opt,name=removed_at,json=removedAt,proto3" json:"removed_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LineageMember) Reset() {
+	*x = LineageMember{}
+	mi := &file_kv_v1_raft_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LineageMember) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LineageMember) ProtoMessage() {}
+
+func (x *LineageMember) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_raft_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LineageMember.ProtoReflect.Descriptor instead.
+func (*LineageMember) Descriptor() ([]byte, []int) {
+	return file_kv_v1_raft_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *LineageMember) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *LineageMember) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *LineageMember) GetVoter() bool {
+	if x != nil {
+		return x.Voter
+	}
+	return false
+}
+
+func (x *LineageMember) GetRemovedIndex() uint64 {
+	if x != nil {
+		return x.RemovedIndex
+	}
+	return 0
+}
+
+func (x *LineageMember) GetRemovedAt() int64 {
+	if x != nil {
+		return x.RemovedAt
+	}
+	return 0
+}
+
+// Predecessor says that a member was recovered from a cluster, and has given up the other voters.
+type Predecessor struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// Server ID of the member that was recovered.
+	Survivor string `protobuf:"bytes,2,opt,name=survivor,proto3" json:"survivor,omitempty"`
+	// In a secured cluster, the public key of the survivor (PKIX, DER), and its signature of this statement.
+	Signer        []byte `protobuf:"bytes,3,opt,name=signer,proto3" json:"signer,omitempty"`
+	Signature     []byte `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Predecessor) Reset() {
+	*x = Predecessor{}
+	mi := &file_kv_v1_raft_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Predecessor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Predecessor) ProtoMessage() {}
+
+func (x *Predecessor) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_raft_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Predecessor.ProtoReflect.Descriptor instead.
+func (*Predecessor) Descriptor() ([]byte, []int) {
+	return file_kv_v1_raft_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *Predecessor) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *Predecessor) GetSurvivor() string {
+	if x != nil {
+		return x.Survivor
+	}
+	return ""
+}
+
+func (x *Predecessor) GetSigner() []byte {
+	if x != nil {
+		return x.Signer
+	}
+	return nil
+}
+
+func (x *Predecessor) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
+// LogSummary is what a member says of itself in CompareLogs.
+type LogSummary struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Server ID.
+	Member string `protobuf:"bytes,1,opt,name=member,proto3" json:"member,omitempty"`
+	// Without addresses.
+	Lineage *Lineage `protobuf:"bytes,2,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	// In a secured cluster, the member's whole chain of admissions.
+	Admissions    []byte `protobuf:"bytes,3,opt,name=admissions,proto3" json:"admissions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogSummary) Reset() {
+	*x = LogSummary{}
+	mi := &file_kv_v1_raft_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogSummary) ProtoMessage() {}
+
+func (x *LogSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_raft_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogSummary.ProtoReflect.Descriptor instead.
+func (*LogSummary) Descriptor() ([]byte, []int) {
+	return file_kv_v1_raft_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *LogSummary) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *LogSummary) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+func (x *LogSummary) GetAdmissions() []byte {
+	if x != nil {
+		return x.Admissions
+	}
+	return nil
+}
+
+type CompareLogsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Summary       *LogSummary            `protobuf:"bytes,1,opt,name=summary,proto3" json:"summary,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompareLogsRequest) Reset() {
+	*x = CompareLogsRequest{}
+	mi := &file_kv_v1_raft_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompareLogsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompareLogsRequest) ProtoMessage() {}
+
+func (x *CompareLogsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_raft_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompareLogsRequest.ProtoReflect.Descriptor instead.
+func (*CompareLogsRequest) Descriptor() ([]byte, []int) {
+	return file_kv_v1_raft_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *CompareLogsRequest) GetSummary() *LogSummary {
+	if x != nil {
+		return x.Summary
+	}
+	return nil
+}
+
+type CompareLogsResponse struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Summary *LogSummary            `protobuf:"bytes,1,opt,name=summary,proto3" json:"summary,omitempty"`
+	// A majority has just confirmed that the receiver leads.
+	Leads bool `protobuf:"varint,2,opt,name=leads,proto3" json:"leads,omitempty"`
+	// The receiver cannot verify that the caller is a member, and so refuses its other calls.
+	RefusesCaller bool `protobuf:"varint,3,opt,name=refuses_caller,json=refusesCaller,proto3" json:"refuses_caller,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CompareLogsResponse) Reset() {
+	*x = CompareLogsResponse{}
+	mi := &file_kv_v1_raft_proto_msgTypes[30]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CompareLogsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CompareLogsResponse) ProtoMessage() {}
+
+func (x *CompareLogsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_raft_proto_msgTypes[30]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CompareLogsResponse.ProtoReflect.Descriptor instead.
+func (*CompareLogsResponse) Descriptor() ([]byte, []int) {
+	return file_kv_v1_raft_proto_rawDescGZIP(), []int{30}
+}
+
+func (x *CompareLogsResponse) GetSummary() *LogSummary {
+	if x != nil {
+		return x.Summary
+	}
+	return nil
+}
+
+func (x *CompareLogsResponse) GetLeads() bool {
+	if x != nil {
+		return x.Leads
+	}
+	return false
+}
+
+func (x *CompareLogsResponse) GetRefusesCaller() bool {
+	if x != nil {
+		return x.RefusesCaller
+	}
+	return false
+}
+
 var File_kv_v1_raft_proto protoreflect.FileDescriptor
 
 const file_kv_v1_raft_proto_rawDesc = "" +
@@ -1579,14 +2078,16 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x06Caller\x12)\n" +
 	"\x10protocol_version\x18\x01 \x01(\rR\x0fprotocolVersion\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x12\n" +
-	"\x04addr\x18\x03 \x01(\fR\x04addr\"\xf3\x01\n" +
+	"\x04addr\x18\x03 \x01(\fR\x04addr\"\xdf\x02\n" +
 	"\x14AppendEntriesRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
 	"\x0eprev_log_index\x18\x03 \x01(\x04R\fprevLogIndex\x12\"\n" +
 	"\rprev_log_term\x18\x04 \x01(\x04R\vprevLogTerm\x12&\n" +
 	"\aentries\x18\x05 \x03(\v2\f.kv.v1.EntryR\aentries\x12.\n" +
-	"\x13leader_commit_index\x18\x06 \x01(\x04R\x11leaderCommitIndex\"\xc3\x02\n" +
+	"\x13leader_commit_index\x18\x06 \x01(\x04R\x11leaderCommitIndex\x12/\n" +
+	"\x14prev_log_appended_at\x18\a \x01(\x03R\x11prevLogAppendedAt\x129\n" +
+	"\x0fcommitted_terms\x18\b \x03(\v2\x10.kv.v1.TermRangeR\x0ecommittedTerms\"\xc3\x02\n" +
 	"\x15AppendEntriesResponse\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12$\n" +
@@ -1621,7 +2122,7 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x16InstallSnapshotRequest\x12/\n" +
 	"\x06header\x18\x01 \x01(\v2\x15.kv.v1.SnapshotHeaderH\x00R\x06header\x12,\n" +
 	"\x05chunk\x18\x02 \x01(\v2\x14.kv.v1.SnapshotChunkH\x00R\x05chunkB\x06\n" +
-	"\x04part\"\xab\x02\n" +
+	"\x04part\"\xd5\x02\n" +
 	"\x0eSnapshotHeader\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\x12)\n" +
 	"\x10snapshot_version\x18\x02 \x01(\rR\x0fsnapshotVersion\x12\x12\n" +
@@ -1630,7 +2131,8 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\rlast_log_term\x18\x05 \x01(\x04R\vlastLogTerm\x12$\n" +
 	"\rconfiguration\x18\x06 \x01(\fR\rconfiguration\x12/\n" +
 	"\x13configuration_index\x18\a \x01(\x04R\x12configurationIndex\x12\x12\n" +
-	"\x04size\x18\b \x01(\x03R\x04size\"M\n" +
+	"\x04size\x18\b \x01(\x03R\x04size\x12(\n" +
+	"\alineage\x18\t \x01(\v2\x0e.kv.v1.LineageR\alineage\"M\n" +
 	"\rSnapshotChunk\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x10\n" +
 	"\x03crc\x18\x02 \x01(\aR\x03crc\x12\x16\n" +
@@ -1674,7 +2176,47 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x0fIdentifyRequest\"D\n" +
 	"\x10IdentifyResponse\x12\x18\n" +
 	"\aprocess\x18\x01 \x01(\tR\aprocess\x12\x16\n" +
-	"\x06member\x18\x02 \x01(\tR\x06member2\xa8\x05\n" +
+	"\x06member\x18\x02 \x01(\tR\x06member\"\xe6\x01\n" +
+	"\aLineage\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12&\n" +
+	"\x05terms\x18\x02 \x03(\v2\x10.kv.v1.TermRangeR\x05terms\x12.\n" +
+	"\amembers\x18\x03 \x03(\v2\x14.kv.v1.LineageMemberR\amembers\x12,\n" +
+	"\x06former\x18\x04 \x03(\v2\x14.kv.v1.LineageMemberR\x06former\x126\n" +
+	"\fpredecessors\x18\x05 \x03(\v2\x12.kv.v1.PredecessorR\fpredecessors\"z\n" +
+	"\tTermRange\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x1f\n" +
+	"\vfirst_index\x18\x02 \x01(\x04R\n" +
+	"firstIndex\x12\x1d\n" +
+	"\n" +
+	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x19\n" +
+	"\bbegan_at\x18\x04 \x01(\x03R\abeganAt\"\x93\x01\n" +
+	"\rLineageMember\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x14\n" +
+	"\x05voter\x18\x03 \x01(\bR\x05voter\x12#\n" +
+	"\rremoved_index\x18\x04 \x01(\x04R\fremovedIndex\x12\x1d\n" +
+	"\n" +
+	"removed_at\x18\x05 \x01(\x03R\tremovedAt\"~\n" +
+	"\vPredecessor\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x1a\n" +
+	"\bsurvivor\x18\x02 \x01(\tR\bsurvivor\x12\x16\n" +
+	"\x06signer\x18\x03 \x01(\fR\x06signer\x12\x1c\n" +
+	"\tsignature\x18\x04 \x01(\fR\tsignature\"n\n" +
+	"\n" +
+	"LogSummary\x12\x16\n" +
+	"\x06member\x18\x01 \x01(\tR\x06member\x12(\n" +
+	"\alineage\x18\x02 \x01(\v2\x0e.kv.v1.LineageR\alineage\x12\x1e\n" +
+	"\n" +
+	"admissions\x18\x03 \x01(\fR\n" +
+	"admissions\"A\n" +
+	"\x12CompareLogsRequest\x12+\n" +
+	"\asummary\x18\x01 \x01(\v2\x11.kv.v1.LogSummaryR\asummary\"\x7f\n" +
+	"\x13CompareLogsResponse\x12+\n" +
+	"\asummary\x18\x01 \x01(\v2\x11.kv.v1.LogSummaryR\asummary\x12\x14\n" +
+	"\x05leads\x18\x02 \x01(\bR\x05leads\x12%\n" +
+	"\x0erefuses_caller\x18\x03 \x01(\bR\rrefusesCaller2\xee\x05\n" +
 	"\x04Raft\x12N\n" +
 	"\rAppendEntries\x12\x1b.kv.v1.AppendEntriesRequest\x1a\x1c.kv.v1.AppendEntriesResponse(\x010\x01\x12D\n" +
 	"\vRequestVote\x12\x19.kv.v1.RequestVoteRequest\x1a\x1a.kv.v1.RequestVoteResponse\x12M\n" +
@@ -1686,7 +2228,8 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\tReadIndex\x12\x17.kv.v1.ReadIndexRequest\x1a\x18.kv.v1.ReadIndexResponse\x12/\n" +
 	"\x04Join\x12\x12.kv.v1.JoinRequest\x1a\x13.kv.v1.JoinResponse\x128\n" +
 	"\aRemoved\x12\x15.kv.v1.RemovedRequest\x1a\x16.kv.v1.RemovedResponse\x12;\n" +
-	"\bIdentify\x12\x16.kv.v1.IdentifyRequest\x1a\x17.kv.v1.IdentifyResponseB\x15Z\x13kv/proto/kv/v1;kvv1b\x06proto3"
+	"\bIdentify\x12\x16.kv.v1.IdentifyRequest\x1a\x17.kv.v1.IdentifyResponse\x12D\n" +
+	"\vCompareLogs\x12\x19.kv.v1.CompareLogsRequest\x1a\x1a.kv.v1.CompareLogsResponseB\x15Z\x13kv/proto/kv/v1;kvv1b\x06proto3"
 
 var (
 	file_kv_v1_raft_proto_rawDescOnce sync.Once
@@ -1700,7 +2243,7 @@ func file_kv_v1_raft_proto_rawDescGZIP() []byte {
 	return file_kv_v1_raft_proto_rawDescData
 }
 
-var file_kv_v1_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_kv_v1_raft_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_kv_v1_raft_proto_goTypes = []any{
 	(*Entry)(nil),                   // 0: kv.v1.Entry
 	(*Caller)(nil),                  // 1: kv.v1.Caller
@@ -1726,48 +2269,66 @@ var file_kv_v1_raft_proto_goTypes = []any{
 	(*RemovedResponse)(nil),         // 21: kv.v1.RemovedResponse
 	(*IdentifyRequest)(nil),         // 22: kv.v1.IdentifyRequest
 	(*IdentifyResponse)(nil),        // 23: kv.v1.IdentifyResponse
-	(*Member)(nil),                  // 24: kv.v1.Member
+	(*Lineage)(nil),                 // 24: kv.v1.Lineage
+	(*TermRange)(nil),               // 25: kv.v1.TermRange
+	(*LineageMember)(nil),           // 26: kv.v1.LineageMember
+	(*Predecessor)(nil),             // 27: kv.v1.Predecessor
+	(*LogSummary)(nil),              // 28: kv.v1.LogSummary
+	(*CompareLogsRequest)(nil),      // 29: kv.v1.CompareLogsRequest
+	(*CompareLogsResponse)(nil),     // 30: kv.v1.CompareLogsResponse
+	(*Member)(nil),                  // 31: kv.v1.Member
 }
 var file_kv_v1_raft_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.AppendEntriesRequest.caller:type_name -> kv.v1.Caller
 	0,  // 1: kv.v1.AppendEntriesRequest.entries:type_name -> kv.v1.Entry
-	1,  // 2: kv.v1.AppendEntriesResponse.caller:type_name -> kv.v1.Caller
-	1,  // 3: kv.v1.RequestVoteRequest.caller:type_name -> kv.v1.Caller
-	1,  // 4: kv.v1.RequestVoteResponse.caller:type_name -> kv.v1.Caller
-	1,  // 5: kv.v1.RequestPreVoteRequest.caller:type_name -> kv.v1.Caller
-	1,  // 6: kv.v1.RequestPreVoteResponse.caller:type_name -> kv.v1.Caller
-	9,  // 7: kv.v1.InstallSnapshotRequest.header:type_name -> kv.v1.SnapshotHeader
-	10, // 8: kv.v1.InstallSnapshotRequest.chunk:type_name -> kv.v1.SnapshotChunk
-	1,  // 9: kv.v1.SnapshotHeader.caller:type_name -> kv.v1.Caller
-	1,  // 10: kv.v1.InstallSnapshotResponse.caller:type_name -> kv.v1.Caller
-	1,  // 11: kv.v1.TimeoutNowRequest.caller:type_name -> kv.v1.Caller
-	1,  // 12: kv.v1.TimeoutNowResponse.caller:type_name -> kv.v1.Caller
-	24, // 13: kv.v1.JoinRequest.member:type_name -> kv.v1.Member
-	2,  // 14: kv.v1.Raft.AppendEntries:input_type -> kv.v1.AppendEntriesRequest
-	4,  // 15: kv.v1.Raft.RequestVote:input_type -> kv.v1.RequestVoteRequest
-	6,  // 16: kv.v1.Raft.RequestPreVote:input_type -> kv.v1.RequestPreVoteRequest
-	8,  // 17: kv.v1.Raft.InstallSnapshot:input_type -> kv.v1.InstallSnapshotRequest
-	12, // 18: kv.v1.Raft.TimeoutNow:input_type -> kv.v1.TimeoutNowRequest
-	14, // 19: kv.v1.Raft.Confirm:input_type -> kv.v1.ConfirmRequest
-	16, // 20: kv.v1.Raft.ReadIndex:input_type -> kv.v1.ReadIndexRequest
-	18, // 21: kv.v1.Raft.Join:input_type -> kv.v1.JoinRequest
-	20, // 22: kv.v1.Raft.Removed:input_type -> kv.v1.RemovedRequest
-	22, // 23: kv.v1.Raft.Identify:input_type -> kv.v1.IdentifyRequest
-	3,  // 24: kv.v1.Raft.AppendEntries:output_type -> kv.v1.AppendEntriesResponse
-	5,  // 25: kv.v1.Raft.RequestVote:output_type -> kv.v1.RequestVoteResponse
-	7,  // 26: kv.v1.Raft.RequestPreVote:output_type -> kv.v1.RequestPreVoteResponse
-	11, // 27: kv.v1.Raft.InstallSnapshot:output_type -> kv.v1.InstallSnapshotResponse
-	13, // 28: kv.v1.Raft.TimeoutNow:output_type -> kv.v1.TimeoutNowResponse
-	15, // 29: kv.v1.Raft.Confirm:output_type -> kv.v1.ConfirmResponse
-	17, // 30: kv.v1.Raft.ReadIndex:output_type -> kv.v1.ReadIndexResponse
-	19, // 31: kv.v1.Raft.Join:output_type -> kv.v1.JoinResponse
-	21, // 32: kv.v1.Raft.Removed:output_type -> kv.v1.RemovedResponse
-	23, // 33: kv.v1.Raft.Identify:output_type -> kv.v1.IdentifyResponse
-	24, // [24:34] is the sub-list for method output_type
-	14, // [14:24] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	25, // 2: kv.v1.AppendEntriesRequest.committed_terms:type_name -> kv.v1.TermRange
+	1,  // 3: kv.v1.AppendEntriesResponse.caller:type_name -> kv.v1.Caller
+	1,  // 4: kv.v1.RequestVoteRequest.caller:type_name -> kv.v1.Caller
+	1,  // 5: kv.v1.RequestVoteResponse.caller:type_name -> kv.v1.Caller
+	1,  // 6: kv.v1.RequestPreVoteRequest.caller:type_name -> kv.v1.Caller
+	1,  // 7: kv.v1.RequestPreVoteResponse.caller:type_name -> kv.v1.Caller
+	9,  // 8: kv.v1.InstallSnapshotRequest.header:type_name -> kv.v1.SnapshotHeader
+	10, // 9: kv.v1.InstallSnapshotRequest.chunk:type_name -> kv.v1.SnapshotChunk
+	1,  // 10: kv.v1.SnapshotHeader.caller:type_name -> kv.v1.Caller
+	24, // 11: kv.v1.SnapshotHeader.lineage:type_name -> kv.v1.Lineage
+	1,  // 12: kv.v1.InstallSnapshotResponse.caller:type_name -> kv.v1.Caller
+	1,  // 13: kv.v1.TimeoutNowRequest.caller:type_name -> kv.v1.Caller
+	1,  // 14: kv.v1.TimeoutNowResponse.caller:type_name -> kv.v1.Caller
+	31, // 15: kv.v1.JoinRequest.member:type_name -> kv.v1.Member
+	25, // 16: kv.v1.Lineage.terms:type_name -> kv.v1.TermRange
+	26, // 17: kv.v1.Lineage.members:type_name -> kv.v1.LineageMember
+	26, // 18: kv.v1.Lineage.former:type_name -> kv.v1.LineageMember
+	27, // 19: kv.v1.Lineage.predecessors:type_name -> kv.v1.Predecessor
+	24, // 20: kv.v1.LogSummary.lineage:type_name -> kv.v1.Lineage
+	28, // 21: kv.v1.CompareLogsRequest.summary:type_name -> kv.v1.LogSummary
+	28, // 22: kv.v1.CompareLogsResponse.summary:type_name -> kv.v1.LogSummary
+	2,  // 23: kv.v1.Raft.AppendEntries:input_type -> kv.v1.AppendEntriesRequest
+	4,  // 24: kv.v1.Raft.RequestVote:input_type -> kv.v1.RequestVoteRequest
+	6,  // 25: kv.v1.Raft.RequestPreVote:input_type -> kv.v1.RequestPreVoteRequest
+	8,  // 26: kv.v1.Raft.InstallSnapshot:input_type -> kv.v1.InstallSnapshotRequest
+	12, // 27: kv.v1.Raft.TimeoutNow:input_type -> kv.v1.TimeoutNowRequest
+	14, // 28: kv.v1.Raft.Confirm:input_type -> kv.v1.ConfirmRequest
+	16, // 29: kv.v1.Raft.ReadIndex:input_type -> kv.v1.ReadIndexRequest
+	18, // 30: kv.v1.Raft.Join:input_type -> kv.v1.JoinRequest
+	20, // 31: kv.v1.Raft.Removed:input_type -> kv.v1.RemovedRequest
+	22, // 32: kv.v1.Raft.Identify:input_type -> kv.v1.IdentifyRequest
+	29, // 33: kv.v1.Raft.CompareLogs:input_type -> kv.v1.CompareLogsRequest
+	3,  // 34: kv.v1.Raft.AppendEntries:output_type -> kv.v1.AppendEntriesResponse
+	5,  // 35: kv.v1.Raft.RequestVote:output_type -> kv.v1.RequestVoteResponse
+	7,  // 36: kv.v1.Raft.RequestPreVote:output_type -> kv.v1.RequestPreVoteResponse
+	11, // 37: kv.v1.Raft.InstallSnapshot:output_type -> kv.v1.InstallSnapshotResponse
+	13, // 38: kv.v1.Raft.TimeoutNow:output_type -> kv.v1.TimeoutNowResponse
+	15, // 39: kv.v1.Raft.Confirm:output_type -> kv.v1.ConfirmResponse
+	17, // 40: kv.v1.Raft.ReadIndex:output_type -> kv.v1.ReadIndexResponse
+	19, // 41: kv.v1.Raft.Join:output_type -> kv.v1.JoinResponse
+	21, // 42: kv.v1.Raft.Removed:output_type -> kv.v1.RemovedResponse
+	23, // 43: kv.v1.Raft.Identify:output_type -> kv.v1.IdentifyResponse
+	30, // 44: kv.v1.Raft.CompareLogs:output_type -> kv.v1.CompareLogsResponse
+	34, // [34:45] is the sub-list for method output_type
+	23, // [23:34] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_raft_proto_init() }
@@ -1786,7 +2347,7 @@ func file_kv_v1_raft_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_raft_proto_rawDesc), len(file_kv_v1_raft_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

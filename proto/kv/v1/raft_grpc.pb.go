@@ -33,6 +33,7 @@ const (
 	Raft_Join_FullMethodName            = "/kv.v1.Raft/Join"
 	Raft_Removed_FullMethodName         = "/kv.v1.Raft/Removed"
 	Raft_Identify_FullMethodName        = "/kv.v1.Raft/Identify"
+	Raft_CompareLogs_FullMethodName     = "/kv.v1.Raft/CompareLogs"
 )
 
 // RaftClient is the client API for Raft service.
@@ -64,6 +65,10 @@ type RaftClient interface {
 	// Identify returns which member answers at an address, and as which process. It is the only call that any member of the
 	// cluster answers, whichever the caller expects.
 	Identify(ctx context.Context, in *IdentifyRequest, opts ...grpc.CallOption) (*IdentifyResponse, error)
+	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
+	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
+	// From kv 0.5.0.
+	CompareLogs(ctx context.Context, in *CompareLogsRequest, opts ...grpc.CallOption) (*CompareLogsResponse, error)
 }
 
 type raftClient struct {
@@ -183,6 +188,16 @@ func (c *raftClient) Identify(ctx context.Context, in *IdentifyRequest, opts ...
 	return out, nil
 }
 
+func (c *raftClient) CompareLogs(ctx context.Context, in *CompareLogsRequest, opts ...grpc.CallOption) (*CompareLogsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CompareLogsResponse)
+	err := c.cc.Invoke(ctx, Raft_CompareLogs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // RaftServer is the server API for Raft service.
 // All implementations should embed UnimplementedRaftServer
 // for forward compatibility.
@@ -212,6 +227,10 @@ type RaftServer interface {
 	// Identify returns which member answers at an address, and as which process. It is the only call that any member of the
 	// cluster answers, whichever the caller expects.
 	Identify(context.Context, *IdentifyRequest) (*IdentifyResponse, error)
+	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
+	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
+	// From kv 0.5.0.
+	CompareLogs(context.Context, *CompareLogsRequest) (*CompareLogsResponse, error)
 }
 
 // UnimplementedRaftServer should be embedded to have
@@ -250,6 +269,9 @@ func (UnimplementedRaftServer) Removed(context.Context, *RemovedRequest) (*Remov
 }
 func (UnimplementedRaftServer) Identify(context.Context, *IdentifyRequest) (*IdentifyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Identify not implemented")
+}
+func (UnimplementedRaftServer) CompareLogs(context.Context, *CompareLogsRequest) (*CompareLogsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CompareLogs not implemented")
 }
 func (UnimplementedRaftServer) testEmbeddedByValue() {}
 
@@ -418,6 +440,24 @@ func _Raft_Identify_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Raft_CompareLogs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CompareLogsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RaftServer).CompareLogs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Raft_CompareLogs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RaftServer).CompareLogs(ctx, req.(*CompareLogsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Raft_ServiceDesc is the grpc.ServiceDesc for Raft service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -452,6 +492,10 @@ var Raft_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Identify",
 			Handler:    _Raft_Identify_Handler,
+		},
+		{
+			MethodName: "CompareLogs",
+			Handler:    _Raft_CompareLogs_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -1,0 +1,128 @@
+package lineage
+
+import (
+	"cmp"
+	"slices"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+// Fork is the proof that two committed logs differ.
+type Fork struct {
+	// Index is that of an entry that only one of the logs has. The logs may differ before it, too.
+	Index uint64
+	// OursIsLater says whose term began later there. It only breaks ties, so the clocks need not be right.
+	OursIsLater bool
+}
+
+// FindFork returns the proof that another member's committed log neither continues ours nor is a part of it; nil if
+// there is no proof. Members that have forgotten nothing never have one, however far apart they are.
+func FindFork(ours, theirs []*kvv1.TermRange) *Fork {
+	for i, j := 0, 0; i < len(ours) && j < len(theirs); {
+		a, b := ours[i], theirs[j]
+		first := max(a.GetFirstIndex(), b.GetFirstIndex())
+		if first <= min(a.GetLastIndex(), b.GetLastIndex()) && !sameLeader(a, b) {
+			return newFork(first, a, b)
+		}
+		if a.GetLastIndex() <= b.GetLastIndex() {
+			i++
+		} else {
+			j++
+		}
+	}
+	if len(ours) == 0 || len(theirs) == 0 {
+		return nil
+	}
+	// Their terms may begin after ours have ended. Terms never fall along a log, and each has one leader.
+	a, b := ours[len(ours)-1], theirs[0]
+	if b.GetFirstIndex() > a.GetLastIndex() && b.GetTerm() <= a.GetTerm() && !sameLeader(a, b) {
+		return newFork(a.GetLastIndex(), a, b)
+	}
+	return nil
+}
+
+func newFork(index uint64, ours, theirs *kvv1.TermRange) *Fork {
+	order := cmp.Or(cmp.Compare(ours.GetBeganAt(), theirs.GetBeganAt()), cmp.Compare(ours.GetTerm(), theirs.GetTerm()))
+	return &Fork{Index: index, OursIsLater: order > 0}
+}
+
+// sameLeader reports whether one leader may have written both ranges.
+func sameLeader(a, b *kvv1.TermRange) bool {
+	return a.GetTerm() == b.GetTerm() && !TimesDiffer(a.GetBeganAt(), b.GetBeganAt())
+}
+
+// TimesDiffer reports whether two values of Entry.AppendedAt are known, and show that the entries are not the same.
+func TimesDiffer(a, b int64) bool { return a != 0 && b != 0 && a != b }
+
+// Lacks reports whether it is certain that a lineage's log does not have an entry at which a server ID was a member,
+// and never will.
+func Lacks(l *kvv1.Lineage, e Entry, member string) bool {
+	if FindFork(l.GetTerms(), []*kvv1.TermRange{{Term: e.Term, FirstIndex: e.Index, LastIndex: e.Index}}) != nil {
+		return true
+	}
+	return rangeAt(l.GetTerms(), e.Index) != nil && !knows(l, member)
+}
+
+// knows reports whether a server ID is or was a member.
+func knows(l *kvv1.Lineage, id string) bool {
+	return find(l.GetMembers(), id) != nil || Former(l, id) != nil
+}
+
+// missesChange reports whether other has a joining, a promotion or a removal that l lacks.
+func missesChange(l, other *kvv1.Lineage) bool {
+	joinedOrPromoted := func(m *kvv1.LineageMember) bool {
+		own := find(l.GetMembers(), m.GetId())
+		return !knows(l, m.GetId()) || (own != nil && m.GetVoter() && !own.GetVoter())
+	}
+	removed := func(m *kvv1.LineageMember) bool { return find(l.GetMembers(), m.GetId()) != nil }
+	return slices.ContainsFunc(other.GetMembers(), joinedOrPromoted) || slices.ContainsFunc(other.GetFormer(), removed)
+}
+
+// Verdict says whether a member must stop because its log and another member's have forked, and why.
+type Verdict int
+
+const (
+	// GoesOn means that the member does not stop. The other one may have to.
+	GoesOn Verdict = iota
+	// LostChange means that the member's log lacks a change of the members: its disk, or that of a member that it has
+	// followed, is an old copy.
+	LostChange
+	// LeftBehind means that the cluster has gone on without entries that the member knows to be committed.
+	LeftBehind
+)
+
+// Judge returns the verdict for the member ours. The member theirs comes to the opposite result, or both go on until
+// one of them meets a leader.
+func Judge(ours, theirs *kvv1.LogSummary, fork Fork, theyLead bool) Verdict {
+	own, other := ours.GetLineage(), theirs.GetLineage()
+	weMiss, theyMiss := missesChange(own, other), missesChange(other, own)
+	weKnowThem, theyKnowUs := knows(own, theirs.GetMember()), knows(other, ours.GetMember())
+	switch {
+	case Former(own, theirs.GetMember()) != nil: // a removed member never stops another one
+		return GoesOn
+	case Former(other, ours.GetMember()) != nil:
+		return LeftBehind
+
+	// The sides have the same members, so at most one side has a majority.
+	case !weMiss && !theyMiss:
+		return stopsIf(theyLead, LeftBehind)
+
+	// The sides have different members, so each may have a majority. For example, n1 was copied while it was the only
+	// voter, n2 and n3 have joined, and the copy was restored. n1 must stop, even though it leads.
+	case weMiss != theyMiss:
+		return stopsIf(weMiss, LostChange)
+
+	// Both sides have changed their members: a new node has joined the restored n1. n2 calls n1, which never had n2.
+	case weKnowThem != theyKnowUs:
+		return stopsIf(theyKnowUs, LostChange)
+	default:
+		return stopsIf(fork.OursIsLater, LostChange)
+	}
+}
+
+func stopsIf(condition bool, verdict Verdict) Verdict {
+	if condition {
+		return verdict
+	}
+	return GoesOn
+}

@@ -1,0 +1,84 @@
+package safeguard
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"kv/node/consensus"
+	"kv/node/internal/beat"
+)
+
+// Run compares this member's log with those of others until ctx ends. The members of a healthy cluster make no such
+// calls to each other: the leader's appends show that their logs agree.
+func (f *Forks) Run(ctx context.Context) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	called := make(map[string]time.Time) // by address
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case conflict := <-f.conflicts:
+			calls.Go(func() { f.compare(ctx, conflict.Leader, conflict) })
+		case <-time.After(beat.Until(f.ElectionTimeout / 2)):
+			if f.clock.Paused() {
+				continue
+			}
+			due := make(map[string]time.Time)
+			for _, t := range f.targets() {
+				due[t.Address] = called[t.Address]
+				if time.Since(called[t.Address]) >= t.every {
+					due[t.Address] = time.Now()
+					calls.Go(func() { f.compare(ctx, t.Server, nil) })
+				}
+			}
+			called = due
+		}
+	}
+}
+
+// target is a member or a former member to call, and the time between two calls.
+type target struct {
+	consensus.Server
+	every time.Duration
+}
+
+// targets returns whom to call. A member without a leader calls all others, because its cluster may have gone on
+// without it. A leader calls the members that do not answer it, and the former members.
+func (f *Forks) targets() (all []target) {
+	leads := f.Consensus.IsLeader()
+	if !leads && f.Consensus.Leader().ID != "" {
+		return nil
+	}
+	taken := map[string]bool{f.Self.GetRaftAddress(): true}
+	for _, s := range f.Peers() {
+		s = f.reachable(s)
+		taken[s.Address] = true
+		if s.Address != s.ID && (!leads || !f.Consensus.Follower(s.ID).Answers) {
+			all = append(all, target{s, 2 * f.ElectionTimeout})
+		}
+	}
+	if !leads {
+		return all
+	}
+	// A former member may have missed its removal, or may return from an old copy of its disk. It cannot find a cluster
+	// whose members have moved. The calls become rare as the removal recedes: after a day, one in 15 minutes.
+	for _, m := range slices.Backward(f.Consensus.Lineage().GetFormer()) {
+		if !taken[m.GetAddress()] && m.GetAddress() != m.GetId() {
+			taken[m.GetAddress()] = true
+			age := time.Since(time.Unix(0, m.GetRemovedAt()))
+			former := consensus.Server{ID: m.GetId(), Address: m.GetAddress()}
+			all = append(all, target{former, max(2*f.ElectionTimeout, age/100)})
+		}
+	}
+	return all
+}
+
+// reachable returns a member with the address at which this member reaches it.
+func (f *Forks) reachable(s consensus.Server) consensus.Server {
+	s.Address = cmp.Or(f.Consensus.Address(s.ID), s.Address)
+	return s
+}

@@ -1,0 +1,182 @@
+package safeguard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"kv/node/auth"
+	"kv/node/clock"
+	"kv/node/consensus"
+	"kv/node/internal/lineage"
+	"kv/node/internal/membership"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// Forks compares this member's log with those of other members, and stops the member if it must not go on. This file
+// judges what the others say; calls.go decides whom to ask.
+type Forks struct {
+	*membership.Roster
+	guard *auth.Guard // nil in an open cluster
+	clock *clock.Clock
+	stop  func(error)
+
+	conflicts chan *consensus.Conflict // buffered by one
+	warned    sync.Map                 // the server IDs of members that the log has a warning about
+}
+
+// NewForks returns the safeguard of a member. stop stops the member with a consensus.ErrDiverged, without waiting for
+// that. Run must be called, too.
+func NewForks(roster *membership.Roster, guard *auth.Guard, clock *clock.Clock, stop func(error)) *Forks {
+	return &Forks{Roster: roster, guard: guard, clock: clock, stop: stop, conflicts: make(chan *consensus.Conflict, 1)}
+}
+
+// Refused is consensus.Config.Conflict. Which of the two members must stop depends on the leader's summary.
+func (f *Forks) Refused(c *consensus.Conflict) {
+	select {
+	case f.conflicts <- c:
+	default: // if this leader goes on, it is refused again
+	}
+}
+
+// Lacks is auth.Config.Lacks.
+func (f *Forks) Lacks(index, term uint64, serverID string) bool {
+	entry := []*kvv1.TermRange{{Term: term, FirstIndex: index, LastIndex: index}}
+	return f.Consensus.FindFork(entry) != nil ||
+		lineage.Lacks(f.Consensus.Lineage(), lineage.Entry{Index: index, Term: term}, serverID)
+}
+
+// summary returns what this member says of itself. It has no addresses, because a removed member may get it.
+func (f *Forks) summary() *kvv1.LogSummary {
+	s := &kvv1.LogSummary{Member: f.ID, Lineage: f.Consensus.Lineage()}
+	for _, m := range slices.Concat(s.Lineage.GetMembers(), s.Lineage.GetFormer()) {
+		m.Address = ""
+	}
+	if f.guard != nil {
+		s.Admissions = f.guard.Keyring.WholeChain()
+	}
+	return s
+}
+
+// Answer is transport.Config.CompareLogs. Errors: ErrClusterMismatch for an unrelated cluster.
+func (f *Forks) Answer(ctx context.Context, caller *kvv1.LogSummary) (*kvv1.CompareLogsResponse, error) {
+	own, other := f.Identity.ClusterID, caller.GetLineage().GetClusterId()
+	if other != own {
+		f.judgeSuccessor(caller)
+		summary := f.summary()
+		if predecessor(summary, other) == nil {
+			return nil, kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, not %.64s", own, other)
+		}
+		return &kvv1.CompareLogsResponse{Summary: summary}, nil
+	}
+	resp := &kvv1.CompareLogsResponse{RefusesCaller: !f.believes(caller)}
+	if f.Consensus.IsLeader() {
+		ctx, cancel := f.clock.WithTimeout(ctx, f.ElectionTimeout/2)
+		defer cancel()
+		resp.Leads = f.Consensus.ConfirmLeader(ctx) == nil
+	}
+	resp.Summary = f.summary()
+	if !resp.RefusesCaller {
+		f.judgeFork(caller, false, nil)
+	}
+	return resp, nil
+}
+
+// compare calls the node at the address of a member or a former member, and judges its answer. conflict is nil unless
+// this member has refused that member as its leader.
+func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *consensus.Conflict) {
+	ctx, cancel := f.clock.WithTimeout(ctx, 3*f.ElectionTimeout)
+	defer cancel()
+	resp, err := f.Consensus.CompareLogs(ctx, s, f.summary())
+	other := resp.GetSummary()
+	switch {
+	case errors.Is(err, kverr.ErrNotKV) && conflict != nil && !f.isFormer(s.ID): // an older release has no summary
+		f.stop(conflict)
+	case errors.Is(err, kverr.ErrNotKV) && f.isFormer(s.ID):
+		f.RemindRemoved(ctx, s)
+	case err != nil:
+	case other.GetLineage().GetClusterId() != f.Identity.ClusterID:
+		f.judgeSuccessor(other)
+	case f.isFormer(other.GetMember()):
+		f.RemindRemoved(ctx, consensus.Server{ID: other.GetMember(), Address: s.Address})
+	case conflict != nil && other.GetMember() == s.ID: // its appends have passed the checks of a member
+		f.judgeFork(other, true, conflict)
+	case f.believes(other):
+		f.judgeFork(other, resp.GetLeads(), nil)
+		if resp.GetRefusesCaller() && f.Consensus.IsLeader() && f.findFork(other) == nil {
+			f.warnOnce(other.GetMember(), "a member refuses this leader, because it has missed too many changes of the "+
+				"members to verify it: remove that member, and let it join again with an empty data directory")
+		}
+	}
+}
+
+// believes reports whether the summary of a node with this cluster's ID may stop this member.
+func (f *Forks) believes(other *kvv1.LogSummary) bool {
+	return !f.isFormer(other.GetMember()) && (f.guard == nil || f.guard.Verifies(other))
+}
+
+func (f *Forks) isFormer(id string) bool { return lineage.Former(f.Consensus.Lineage(), id) != nil }
+
+func (f *Forks) findFork(other *kvv1.LogSummary) *lineage.Fork {
+	return f.Consensus.FindFork(other.GetLineage().GetTerms())
+}
+
+// judgeFork stops this member if its log has forked from that of another member, and that member's side goes on.
+func (f *Forks) judgeFork(other *kvv1.LogSummary, leads bool, conflict *consensus.Conflict) {
+	fork := f.findFork(other)
+	if fork == nil && conflict == nil {
+		return
+	}
+	name := consensus.Name(other.GetMember())
+	if fork == nil { // one of the two members does not know that its entry is committed
+		fork = &lineage.Fork{Index: conflict.Index}
+	}
+	switch lineage.Judge(f.summary(), other, *fork, leads) {
+	case lineage.GoesOn:
+		f.warnOnce(other.GetMember(), "the log of another member has forked from this member's log, because some "+
+			"member has started from an old copy of its data directory: keep the data of the members that stop")
+	case lineage.LostChange:
+		f.stop(divergedError(fmt.Sprintf("%v: the log of this member lacks changes of the members that %q has committed, "+
+			"and differs at index %d, because this or another member has lost data by starting from an old copy of its "+
+			"data directory", consensus.ErrDiverged, name, fork.Index)))
+	case lineage.LeftBehind:
+		f.stop(&consensus.Conflict{Leader: consensus.Server{ID: other.GetMember()}, Index: fork.Index})
+	}
+}
+
+// judgeSuccessor stops this member if the member of another cluster shows that `kv recover` has replaced this cluster.
+func (f *Forks) judgeSuccessor(other *kvv1.LogSummary) {
+	p := predecessor(other, f.Identity.ClusterID)
+	if p == nil || (f.guard != nil && !auth.SignedBySurvivor(p)) {
+		return
+	}
+	// Only a member may give up the others. If the survivor still runs in this cluster, somebody has recovered a copy
+	// of its data directory, perhaps for practice.
+	others := f.Peers()
+	i := slices.IndexFunc(others, func(s consensus.Server) bool { return s.ID == p.GetSurvivor() })
+	if i < 0 || f.isFormer(p.GetSurvivor()) || f.Consensus.Connect(f.reachable(others[i])) == nil {
+		return
+	}
+	f.stop(divergedError(fmt.Sprintf("the cluster of this member was replaced: kv recover has made the cluster %.64s from "+
+		"the member %q, and has given up the other members", other.GetLineage().GetClusterId(), others[i].Name())))
+}
+
+// predecessor returns the statement that the cluster of a summary has replaced the cluster with an ID, nil for none.
+func predecessor(s *kvv1.LogSummary, clusterID string) *kvv1.Predecessor {
+	for _, p := range s.GetLineage().GetPredecessors() {
+		if p.GetClusterId() == clusterID {
+			return p
+		}
+	}
+	return nil
+}
+
+// warnOnce logs the first warning about a member.
+func (f *Forks) warnOnce(id, text string) {
+	if _, logged := f.warned.LoadOrStore(id, true); !logged {
+		f.Logger.Warn(text, "member", consensus.Name(id))
+	}
+}

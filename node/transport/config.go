@@ -79,23 +79,39 @@ type Config struct {
 
 	// Leader returns the current term of the local Raft and the leader that it follows, "" for none. Optional: without
 	// it no heartbeat is answered while Raft is busy.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Leader func() (term uint64, leader raft.ServerID)
 	// Gate returns an error while this node must not lead, as when its disk hangs: AppendEntries, votes and pre-votes
 	// are not sent then. Optional.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Gate func() error
 	// Durable returns the last index, at most upTo, up to which this node's own log is on disk. Followers learn of no
 	// commit index above it. Optional for a log that is always on disk.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Durable func(upTo uint64) uint64
 	// Log is this node's log, which pipelines read; see Transport.Appended. Optional: without it, or without Leader and Address,
 	// a follower gets one append at a time.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Log raft.LogStore
 	// Received is called with each AppendEntries before Raft gets it, and may change it. Optional.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Received func(*raft.AppendEntriesRequest)
 	// Candidate returns the ID under which Raft gets the request of a candidate whose log ends with an entry. Optional.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Candidate func(id string, lastIndex, lastTerm uint64) string
 	// Applied returns the last index that this node has applied. Optional.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Applied func() uint64
 	// Observer receives what nodes say to each other. Optional.
+	//
+	// Deprecated: it is ignored if Replicator is set.
 	Observer Observer
 }
 

@@ -8,6 +8,8 @@ import (
 
 // Observer receives what nodes say to each other, before Raft acts on it. Its methods are called from many goroutines
 // and must not block.
+//
+// Deprecated: it serves only a Transport without Config.Replicator.
 type Observer interface {
 	// VoteRequested is called for a vote that this node requests or is requested for. The function that it returns is
 	// called once, with the answer.
@@ -26,6 +28,8 @@ type Observer interface {
 }
 
 // VoteRequest is a request for a vote or a pre-vote.
+//
+// Deprecated: it serves only a Transport without Config.Replicator.
 type VoteRequest struct {
 	Pre      bool
 	Incoming bool // Peer is the candidate; otherwise it is the voter
@@ -37,6 +41,8 @@ type VoteRequest struct {
 }
 
 // VoteAnswer is the answer to a VoteRequest.
+//
+// Deprecated: it serves only a Transport without Config.Replicator.
 type VoteAnswer struct {
 	Granted bool
 	Term    uint64 // the voter's
@@ -44,6 +50,8 @@ type VoteAnswer struct {
 }
 
 // SnapshotMove is a snapshot that was sent to Peer or received from it.
+//
+// Deprecated: it serves only a Transport without Config.Replicator.
 type SnapshotMove struct {
 	Peer        raft.ServerID
 	Sent        bool

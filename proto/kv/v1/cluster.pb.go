@@ -77,7 +77,7 @@ func (x LogEntry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LogEntry_Kind.Descriptor instead.
 func (LogEntry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25, 0}
 }
 
 type TraceStep_Kind int32
@@ -156,14 +156,16 @@ func (x TraceStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TraceStep_Kind.Descriptor instead.
 func (TraceStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31, 0}
 }
 
 type StatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Milliseconds to wait until state_version differs from seen_version. At most 60,000.
-	WaitMs        uint64 `protobuf:"varint,1,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
-	SeenVersion   uint64 `protobuf:"varint,2,opt,name=seen_version,json=seenVersion,proto3" json:"seen_version,omitempty"`
+	WaitMs      uint64 `protobuf:"varint,1,opt,name=wait_ms,json=waitMs,proto3" json:"wait_ms,omitempty"`
+	SeenVersion uint64 `protobuf:"varint,2,opt,name=seen_version,json=seenVersion,proto3" json:"seen_version,omitempty"`
+	// Fill in StatusResponse.peers, which may take a second.
+	CheckPeers    bool `protobuf:"varint,3,opt,name=check_peers,json=checkPeers,proto3" json:"check_peers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -210,6 +212,13 @@ func (x *StatusRequest) GetSeenVersion() uint64 {
 		return x.SeenVersion
 	}
 	return 0
+}
+
+func (x *StatusRequest) GetCheckPeers() bool {
+	if x != nil {
+		return x.CheckPeers
+	}
+	return false
 }
 
 type StatusResponse struct {
@@ -261,7 +270,9 @@ type StatusResponse struct {
 	// Unix time by the member's clock; 0 before kv 0.4.0.
 	NowMs int64 `protobuf:"varint,31,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
 	// Absent before kv 0.4.0, and while the node has no cluster.
-	Raft          *RaftState `protobuf:"bytes,32,opt,name=raft,proto3" json:"raft,omitempty"`
+	Raft *RaftState `protobuf:"bytes,32,opt,name=raft,proto3" json:"raft,omitempty"`
+	// Set if the request has check_peers. Absent before kv 0.5.0, and at a node without -peers or without a cluster.
+	Peers         *PeerCheck `protobuf:"bytes,40,opt,name=peers,proto3" json:"peers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -499,6 +510,149 @@ func (x *StatusResponse) GetRaft() *RaftState {
 	return nil
 }
 
+func (x *StatusResponse) GetPeers() *PeerCheck {
+	if x != nil {
+		return x.Peers
+	}
+	return nil
+}
+
+// PeerCheck is what a member finds at the addresses of its -peers.
+type PeerCheck struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The client addresses of its -peers, sorted.
+	Addresses []string `protobuf:"bytes,1,rep,name=addresses,proto3" json:"addresses,omitempty"`
+	// The names of the members that advertise one of these addresses.
+	Listed []string `protobuf:"bytes,2,rep,name=listed,proto3" json:"listed,omitempty"`
+	// The nodes that answer at these addresses and are not members of its cluster, sorted by address.
+	Outsiders     []*Outsider `protobuf:"bytes,3,rep,name=outsiders,proto3" json:"outsiders,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PeerCheck) Reset() {
+	*x = PeerCheck{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PeerCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PeerCheck) ProtoMessage() {}
+
+func (x *PeerCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PeerCheck.ProtoReflect.Descriptor instead.
+func (*PeerCheck) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *PeerCheck) GetAddresses() []string {
+	if x != nil {
+		return x.Addresses
+	}
+	return nil
+}
+
+func (x *PeerCheck) GetListed() []string {
+	if x != nil {
+		return x.Listed
+	}
+	return nil
+}
+
+func (x *PeerCheck) GetOutsiders() []*Outsider {
+	if x != nil {
+		return x.Outsiders
+	}
+	return nil
+}
+
+// Outsider is a node at a listed address that is not a member of the cluster.
+type Outsider struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Address string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// Empty if the node cannot be asked.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Empty if the node has no cluster, or cannot be asked.
+	ClusterId string `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// Why the node cannot be asked although it answers: it has another secret, or only one of the two is secured.
+	Refusal       string `protobuf:"bytes,4,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Outsider) Reset() {
+	*x = Outsider{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Outsider) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Outsider) ProtoMessage() {}
+
+func (x *Outsider) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Outsider.ProtoReflect.Descriptor instead.
+func (*Outsider) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Outsider) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Outsider) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Outsider) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *Outsider) GetRefusal() string {
+	if x != nil {
+		return x.Refusal
+	}
+	return ""
+}
+
 // RaftState is the state of a member in the term of the header, as in figure 2 of the Raft paper. currentTerm and
 // lastApplied are in the header, and commitIndex is in the StatusResponse.
 type RaftState struct {
@@ -515,7 +669,7 @@ type RaftState struct {
 
 func (x *RaftState) Reset() {
 	*x = RaftState{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -527,7 +681,7 @@ func (x *RaftState) String() string {
 func (*RaftState) ProtoMessage() {}
 
 func (x *RaftState) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -540,7 +694,7 @@ func (x *RaftState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftState.ProtoReflect.Descriptor instead.
 func (*RaftState) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RaftState) GetVotedFor() string {
@@ -580,7 +734,7 @@ type Candidacy struct {
 
 func (x *Candidacy) Reset() {
 	*x = Candidacy{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -592,7 +746,7 @@ func (x *Candidacy) String() string {
 func (*Candidacy) ProtoMessage() {}
 
 func (x *Candidacy) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -605,7 +759,7 @@ func (x *Candidacy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidacy.ProtoReflect.Descriptor instead.
 func (*Candidacy) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Candidacy) GetTerm() uint64 {
@@ -668,7 +822,7 @@ type Resources struct {
 
 func (x *Resources) Reset() {
 	*x = Resources{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +834,7 @@ func (x *Resources) String() string {
 func (*Resources) ProtoMessage() {}
 
 func (x *Resources) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +847,7 @@ func (x *Resources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resources.ProtoReflect.Descriptor instead.
 func (*Resources) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Resources) GetDiskFreeBytes() uint64 {
@@ -799,7 +953,7 @@ type UnreachableMember struct {
 
 func (x *UnreachableMember) Reset() {
 	*x = UnreachableMember{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +965,7 @@ func (x *UnreachableMember) String() string {
 func (*UnreachableMember) ProtoMessage() {}
 
 func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +978,7 @@ func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreachableMember.ProtoReflect.Descriptor instead.
 func (*UnreachableMember) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *UnreachableMember) GetName() string {
@@ -866,7 +1020,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -878,7 +1032,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -891,7 +1045,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RequestCounts) GetGets() uint64 {
@@ -944,7 +1098,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -956,7 +1110,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -969,7 +1123,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 // MemberStatus is a member as the leader sees it.
@@ -995,7 +1149,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1161,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1174,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MemberStatus) GetMember() *Member {
@@ -1106,7 +1260,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1118,7 +1272,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1131,7 +1285,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MembersResponse) GetHeader() *Header {
@@ -1200,7 +1354,7 @@ type AddMemberRequest struct {
 
 func (x *AddMemberRequest) Reset() {
 	*x = AddMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1366,7 @@ func (x *AddMemberRequest) String() string {
 func (*AddMemberRequest) ProtoMessage() {}
 
 func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1379,7 @@ func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberRequest.ProtoReflect.Descriptor instead.
 func (*AddMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AddMemberRequest) GetAddress() string {
@@ -1245,7 +1399,7 @@ type AddMemberResponse struct {
 
 func (x *AddMemberResponse) Reset() {
 	*x = AddMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1257,7 +1411,7 @@ func (x *AddMemberResponse) String() string {
 func (*AddMemberResponse) ProtoMessage() {}
 
 func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1270,7 +1424,7 @@ func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberResponse.ProtoReflect.Descriptor instead.
 func (*AddMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AddMemberResponse) GetHeader() *Header {
@@ -1296,7 +1450,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1308,7 +1462,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1321,7 +1475,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemoveMemberRequest) GetName() string {
@@ -1341,7 +1495,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1353,7 +1507,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1366,7 +1520,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveMemberResponse) GetHeader() *Header {
@@ -1393,7 +1547,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1405,7 +1559,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1418,7 +1572,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *TransferLeadershipRequest) GetName() string {
@@ -1438,7 +1592,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1450,7 +1604,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1463,7 +1617,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TransferLeadershipResponse) GetHeader() *Header {
@@ -1492,7 +1646,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1504,7 +1658,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1517,7 +1671,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *InviteRequest) GetClusterId() string {
@@ -1550,7 +1704,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1562,7 +1716,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1575,7 +1729,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *InviteResponse) GetMember() *Member {
@@ -1596,7 +1750,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1608,7 +1762,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1621,7 +1775,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1645,7 +1799,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1657,7 +1811,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1670,7 +1824,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StateHashResponse) GetHeader() *Header {
@@ -1704,7 +1858,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1716,7 +1870,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1729,7 +1883,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SnapshotRequest) GetKeepEntries() uint64 {
@@ -1756,7 +1910,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1922,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1935,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SnapshotResponse) GetHeader() *Header {
@@ -1841,7 +1995,7 @@ type LogEntriesRequest struct {
 
 func (x *LogEntriesRequest) Reset() {
 	*x = LogEntriesRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1853,7 +2007,7 @@ func (x *LogEntriesRequest) String() string {
 func (*LogEntriesRequest) ProtoMessage() {}
 
 func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1866,7 +2020,7 @@ func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesRequest.ProtoReflect.Descriptor instead.
 func (*LogEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *LogEntriesRequest) GetFrom() uint64 {
@@ -1919,7 +2073,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2085,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2098,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -2019,7 +2173,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2031,7 +2185,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2044,7 +2198,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Progress) GetMember() string {
@@ -2087,7 +2241,7 @@ type LogEntriesResponse struct {
 
 func (x *LogEntriesResponse) Reset() {
 	*x = LogEntriesResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2099,7 +2253,7 @@ func (x *LogEntriesResponse) String() string {
 func (*LogEntriesResponse) ProtoMessage() {}
 
 func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2112,7 +2266,7 @@ func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesResponse.ProtoReflect.Descriptor instead.
 func (*LogEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LogEntriesResponse) GetHeader() *Header {
@@ -2186,7 +2340,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2198,7 +2352,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2211,7 +2365,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 // Setting is a setting of a member.
@@ -2229,7 +2383,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2241,7 +2395,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2254,7 +2408,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Setting) GetName() string {
@@ -2289,7 +2443,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2301,7 +2455,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2314,7 +2468,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *SettingsResponse) GetHeader() *Header {
@@ -2356,7 +2510,7 @@ type TraceStep struct {
 
 func (x *TraceStep) Reset() {
 	*x = TraceStep{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2522,7 @@ func (x *TraceStep) String() string {
 func (*TraceStep) ProtoMessage() {}
 
 func (x *TraceStep) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2535,7 @@ func (x *TraceStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceStep.ProtoReflect.Descriptor instead.
 func (*TraceStep) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *TraceStep) GetKind() TraceStep_Kind {
@@ -2443,7 +2597,7 @@ type TraceRequest struct {
 
 func (x *TraceRequest) Reset() {
 	*x = TraceRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[30]
+	mi := &file_kv_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2455,7 +2609,7 @@ func (x *TraceRequest) String() string {
 func (*TraceRequest) ProtoMessage() {}
 
 func (x *TraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[30]
+	mi := &file_kv_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2468,7 +2622,7 @@ func (x *TraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRequest.ProtoReflect.Descriptor instead.
 func (*TraceRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TraceRequest) GetBeginMs() uint64 {
@@ -2492,7 +2646,7 @@ type TraceResponse struct {
 
 func (x *TraceResponse) Reset() {
 	*x = TraceResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[31]
+	mi := &file_kv_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2504,7 +2658,7 @@ func (x *TraceResponse) String() string {
 func (*TraceResponse) ProtoMessage() {}
 
 func (x *TraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[31]
+	mi := &file_kv_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2517,7 +2671,7 @@ func (x *TraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceResponse.ProtoReflect.Descriptor instead.
 func (*TraceResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TraceResponse) GetHeader() *Header {
@@ -2552,10 +2706,12 @@ var File_kv_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\n" +
-	"\x13kv/v1/cluster.proto\x12\x05kv.v1\x1a\x11kv/v1/event.proto\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"K\n" +
+	"\x13kv/v1/cluster.proto\x12\x05kv.v1\x1a\x11kv/v1/event.proto\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"l\n" +
 	"\rStatusRequest\x12\x17\n" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
-	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\"\xb3\b\n" +
+	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\x12\x1f\n" +
+	"\vcheck_peers\x18\x03 \x01(\bR\n" +
+	"checkPeers\"\xdb\b\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2589,7 +2745,18 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\tresources\x18\x1a \x01(\v2\x10.kv.v1.ResourcesR\tresources\x12$\n" +
 	"\x0elast_backup_ms\x18\x1e \x01(\x03R\flastBackupMs\x12\x15\n" +
 	"\x06now_ms\x18\x1f \x01(\x03R\x05nowMs\x12$\n" +
-	"\x04raft\x18  \x01(\v2\x10.kv.v1.RaftStateR\x04raft\"\x87\x01\n" +
+	"\x04raft\x18  \x01(\v2\x10.kv.v1.RaftStateR\x04raft\x12&\n" +
+	"\x05peers\x18( \x01(\v2\x10.kv.v1.PeerCheckR\x05peers\"p\n" +
+	"\tPeerCheck\x12\x1c\n" +
+	"\taddresses\x18\x01 \x03(\tR\taddresses\x12\x16\n" +
+	"\x06listed\x18\x02 \x03(\tR\x06listed\x12-\n" +
+	"\toutsiders\x18\x03 \x03(\v2\x0f.kv.v1.OutsiderR\toutsiders\"q\n" +
+	"\bOutsider\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x03 \x01(\tR\tclusterId\x12\x18\n" +
+	"\arefusal\x18\x04 \x01(\tR\arefusal\"\x87\x01\n" +
 	"\tRaftState\x12\x1b\n" +
 	"\tvoted_for\x18\x01 \x01(\tR\bvotedFor\x12-\n" +
 	"\tfollowers\x18\x02 \x03(\v2\x0f.kv.v1.ProgressR\tfollowers\x12.\n" +
@@ -2793,114 +2960,118 @@ func file_kv_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_kv_v1_cluster_proto_goTypes = []any{
 	(LogEntry_Kind)(0),                 // 0: kv.v1.LogEntry.Kind
 	(TraceStep_Kind)(0),                // 1: kv.v1.TraceStep.Kind
 	(*StatusRequest)(nil),              // 2: kv.v1.StatusRequest
 	(*StatusResponse)(nil),             // 3: kv.v1.StatusResponse
-	(*RaftState)(nil),                  // 4: kv.v1.RaftState
-	(*Candidacy)(nil),                  // 5: kv.v1.Candidacy
-	(*Resources)(nil),                  // 6: kv.v1.Resources
-	(*UnreachableMember)(nil),          // 7: kv.v1.UnreachableMember
-	(*RequestCounts)(nil),              // 8: kv.v1.RequestCounts
-	(*MembersRequest)(nil),             // 9: kv.v1.MembersRequest
-	(*MemberStatus)(nil),               // 10: kv.v1.MemberStatus
-	(*MembersResponse)(nil),            // 11: kv.v1.MembersResponse
-	(*AddMemberRequest)(nil),           // 12: kv.v1.AddMemberRequest
-	(*AddMemberResponse)(nil),          // 13: kv.v1.AddMemberResponse
-	(*RemoveMemberRequest)(nil),        // 14: kv.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),       // 15: kv.v1.RemoveMemberResponse
-	(*TransferLeadershipRequest)(nil),  // 16: kv.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 17: kv.v1.TransferLeadershipResponse
-	(*InviteRequest)(nil),              // 18: kv.v1.InviteRequest
-	(*InviteResponse)(nil),             // 19: kv.v1.InviteResponse
-	(*StateHashRequest)(nil),           // 20: kv.v1.StateHashRequest
-	(*StateHashResponse)(nil),          // 21: kv.v1.StateHashResponse
-	(*SnapshotRequest)(nil),            // 22: kv.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),           // 23: kv.v1.SnapshotResponse
-	(*LogEntriesRequest)(nil),          // 24: kv.v1.LogEntriesRequest
-	(*LogEntry)(nil),                   // 25: kv.v1.LogEntry
-	(*Progress)(nil),                   // 26: kv.v1.Progress
-	(*LogEntriesResponse)(nil),         // 27: kv.v1.LogEntriesResponse
-	(*SettingsRequest)(nil),            // 28: kv.v1.SettingsRequest
-	(*Setting)(nil),                    // 29: kv.v1.Setting
-	(*SettingsResponse)(nil),           // 30: kv.v1.SettingsResponse
-	(*TraceStep)(nil),                  // 31: kv.v1.TraceStep
-	(*TraceRequest)(nil),               // 32: kv.v1.TraceRequest
-	(*TraceResponse)(nil),              // 33: kv.v1.TraceResponse
-	(*Header)(nil),                     // 34: kv.v1.Header
-	(*Member)(nil),                     // 35: kv.v1.Member
-	(Role)(0),                          // 36: kv.v1.Role
-	(*Freshness)(nil),                  // 37: kv.v1.Freshness
-	(*Leader)(nil),                     // 38: kv.v1.Leader
-	(*EventsRequest)(nil),              // 39: kv.v1.EventsRequest
-	(*EventsResponse)(nil),             // 40: kv.v1.EventsResponse
+	(*PeerCheck)(nil),                  // 4: kv.v1.PeerCheck
+	(*Outsider)(nil),                   // 5: kv.v1.Outsider
+	(*RaftState)(nil),                  // 6: kv.v1.RaftState
+	(*Candidacy)(nil),                  // 7: kv.v1.Candidacy
+	(*Resources)(nil),                  // 8: kv.v1.Resources
+	(*UnreachableMember)(nil),          // 9: kv.v1.UnreachableMember
+	(*RequestCounts)(nil),              // 10: kv.v1.RequestCounts
+	(*MembersRequest)(nil),             // 11: kv.v1.MembersRequest
+	(*MemberStatus)(nil),               // 12: kv.v1.MemberStatus
+	(*MembersResponse)(nil),            // 13: kv.v1.MembersResponse
+	(*AddMemberRequest)(nil),           // 14: kv.v1.AddMemberRequest
+	(*AddMemberResponse)(nil),          // 15: kv.v1.AddMemberResponse
+	(*RemoveMemberRequest)(nil),        // 16: kv.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),       // 17: kv.v1.RemoveMemberResponse
+	(*TransferLeadershipRequest)(nil),  // 18: kv.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 19: kv.v1.TransferLeadershipResponse
+	(*InviteRequest)(nil),              // 20: kv.v1.InviteRequest
+	(*InviteResponse)(nil),             // 21: kv.v1.InviteResponse
+	(*StateHashRequest)(nil),           // 22: kv.v1.StateHashRequest
+	(*StateHashResponse)(nil),          // 23: kv.v1.StateHashResponse
+	(*SnapshotRequest)(nil),            // 24: kv.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),           // 25: kv.v1.SnapshotResponse
+	(*LogEntriesRequest)(nil),          // 26: kv.v1.LogEntriesRequest
+	(*LogEntry)(nil),                   // 27: kv.v1.LogEntry
+	(*Progress)(nil),                   // 28: kv.v1.Progress
+	(*LogEntriesResponse)(nil),         // 29: kv.v1.LogEntriesResponse
+	(*SettingsRequest)(nil),            // 30: kv.v1.SettingsRequest
+	(*Setting)(nil),                    // 31: kv.v1.Setting
+	(*SettingsResponse)(nil),           // 32: kv.v1.SettingsResponse
+	(*TraceStep)(nil),                  // 33: kv.v1.TraceStep
+	(*TraceRequest)(nil),               // 34: kv.v1.TraceRequest
+	(*TraceResponse)(nil),              // 35: kv.v1.TraceResponse
+	(*Header)(nil),                     // 36: kv.v1.Header
+	(*Member)(nil),                     // 37: kv.v1.Member
+	(Role)(0),                          // 38: kv.v1.Role
+	(*Freshness)(nil),                  // 39: kv.v1.Freshness
+	(*Leader)(nil),                     // 40: kv.v1.Leader
+	(*EventsRequest)(nil),              // 41: kv.v1.EventsRequest
+	(*EventsResponse)(nil),             // 42: kv.v1.EventsResponse
 }
 var file_kv_v1_cluster_proto_depIdxs = []int32{
-	34, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
-	35, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
-	36, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
-	37, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
-	8,  // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
-	7,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
-	6,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
-	4,  // 7: kv.v1.StatusResponse.raft:type_name -> kv.v1.RaftState
-	26, // 8: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
-	5,  // 9: kv.v1.RaftState.candidacy:type_name -> kv.v1.Candidacy
-	35, // 10: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
-	36, // 11: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
-	34, // 12: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
-	10, // 13: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
-	34, // 14: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
-	35, // 15: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
-	34, // 16: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
-	35, // 17: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
-	34, // 18: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
-	38, // 19: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
-	35, // 20: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
-	34, // 21: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
-	34, // 22: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
-	0,  // 23: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
-	34, // 24: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
-	36, // 25: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
-	25, // 26: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
-	26, // 27: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
-	34, // 28: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
-	35, // 29: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
-	29, // 30: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
-	1,  // 31: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
-	34, // 32: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
-	31, // 33: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
-	2,  // 34: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
-	9,  // 35: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
-	12, // 36: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
-	14, // 37: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
-	16, // 38: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
-	18, // 39: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
-	20, // 40: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
-	22, // 41: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
-	39, // 42: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
-	24, // 43: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
-	32, // 44: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
-	28, // 45: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
-	3,  // 46: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
-	11, // 47: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
-	13, // 48: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
-	15, // 49: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
-	17, // 50: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
-	19, // 51: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
-	21, // 52: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
-	23, // 53: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
-	40, // 54: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
-	27, // 55: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
-	33, // 56: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
-	30, // 57: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
-	46, // [46:58] is the sub-list for method output_type
-	34, // [34:46] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	36, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
+	37, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
+	38, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
+	39, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
+	10, // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
+	9,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
+	8,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
+	6,  // 7: kv.v1.StatusResponse.raft:type_name -> kv.v1.RaftState
+	4,  // 8: kv.v1.StatusResponse.peers:type_name -> kv.v1.PeerCheck
+	5,  // 9: kv.v1.PeerCheck.outsiders:type_name -> kv.v1.Outsider
+	28, // 10: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
+	7,  // 11: kv.v1.RaftState.candidacy:type_name -> kv.v1.Candidacy
+	37, // 12: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
+	38, // 13: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
+	36, // 14: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
+	12, // 15: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
+	36, // 16: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
+	37, // 17: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
+	36, // 18: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
+	37, // 19: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
+	36, // 20: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
+	40, // 21: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
+	37, // 22: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
+	36, // 23: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
+	36, // 24: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
+	0,  // 25: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
+	36, // 26: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
+	38, // 27: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
+	27, // 28: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
+	28, // 29: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
+	36, // 30: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
+	37, // 31: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
+	31, // 32: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
+	1,  // 33: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
+	36, // 34: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
+	33, // 35: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
+	2,  // 36: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
+	11, // 37: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
+	14, // 38: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
+	16, // 39: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
+	18, // 40: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
+	20, // 41: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
+	22, // 42: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
+	24, // 43: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
+	41, // 44: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
+	26, // 45: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
+	34, // 46: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
+	30, // 47: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
+	3,  // 48: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
+	13, // 49: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
+	15, // 50: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
+	17, // 51: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
+	19, // 52: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
+	21, // 53: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
+	23, // 54: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
+	25, // 55: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
+	42, // 56: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
+	29, // 57: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
+	35, // 58: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
+	32, // 59: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
+	48, // [48:60] is the sub-list for method output_type
+	36, // [36:48] is the sub-list for method input_type
+	36, // [36:36] is the sub-list for extension type_name
+	36, // [36:36] is the sub-list for extension extendee
+	0,  // [0:36] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_cluster_proto_init() }
@@ -2911,14 +3082,14 @@ func file_kv_v1_cluster_proto_init() {
 	file_kv_v1_event_proto_init()
 	file_kv_v1_log_proto_init()
 	file_kv_v1_operation_proto_init()
-	file_kv_v1_cluster_proto_msgTypes[4].OneofWrappers = []any{}
+	file_kv_v1_cluster_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_cluster_proto_rawDesc), len(file_kv_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   32,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -2855,7 +2855,9 @@ type ErrorDetail struct {
 	Revision uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
 	// For SESSION_UNKNOWN: the value for RequestID.opened of a new session. For REMOVED, between members: the
 	// index of the entry that removed the caller.
-	AppliedIndex  uint64 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	AppliedIndex uint64 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	// What a person should do, if the sender knows more than the reason says. From kv 0.5.0.
+	Advice        string `protobuf:"bytes,7,opt,name=advice,proto3" json:"advice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2930,6 +2932,13 @@ func (x *ErrorDetail) GetAppliedIndex() uint64 {
 		return x.AppliedIndex
 	}
 	return 0
+}
+
+func (x *ErrorDetail) GetAdvice() string {
+	if x != nil {
+		return x.Advice
+	}
+	return ""
 }
 
 var File_kv_v1_operation_proto protoreflect.FileDescriptor
@@ -3140,14 +3149,15 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12*\n" +
-	"\x06detail\x18\x03 \x01(\v2\x12.kv.v1.ErrorDetailR\x06detail\"\xdd\x01\n" +
+	"\x06detail\x18\x03 \x01(\v2\x12.kv.v1.ErrorDetailR\x06detail\"\xf5\x01\n" +
 	"\vErrorDetail\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12(\n" +
 	"\aoutcome\x18\x02 \x01(\x0e2\x0e.kv.v1.OutcomeR\aoutcome\x12%\n" +
 	"\x06leader\x18\x03 \x01(\v2\r.kv.v1.LeaderR\x06leader\x12$\n" +
 	"\x0eretry_after_ms\x18\x04 \x01(\x04R\fretryAfterMs\x12\x1a\n" +
 	"\brevision\x18\x05 \x01(\x04R\brevision\x12#\n" +
-	"\rapplied_index\x18\x06 \x01(\x04R\fappliedIndex*_\n" +
+	"\rapplied_index\x18\x06 \x01(\x04R\fappliedIndex\x12\x16\n" +
+	"\x06advice\x18\a \x01(\tR\x06advice*_\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18CONSISTENCY_LINEARIZABLE\x10\x01\x12\x15\n" +

@@ -121,6 +121,7 @@ type apiClient struct {
 	kvv1.KVClient
 	kvv1.LeasesClient
 	kvv1.ClusterClient
+	kvv1.AuthClient
 }
 
 var clients sync.Map // *node.Node to apiClient
@@ -135,7 +136,7 @@ func api(t *testing.T, n *node.Node) apiClient {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := apiClient{kvv1.NewKVClient(conn), kvv1.NewLeasesClient(conn), kvv1.NewClusterClient(conn)}
+	c := apiClient{kvv1.NewKVClient(conn), kvv1.NewLeasesClient(conn), kvv1.NewClusterClient(conn), kvv1.NewAuthClient(conn)}
 	clients.Store(n, c)
 	t.Cleanup(func() {
 		clients.Delete(n)

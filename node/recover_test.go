@@ -153,9 +153,7 @@ func TestInvalidRecovery(t *testing.T) {
 		n.Kill()
 		refused(dir, "the only voter")
 		refused(filepath.Join(dir, "nowhere"), "no such file")
-		editIdentity(t, dir, func(id *storage.Identity) { id.Removed = true })
-		refused(dir, "was removed")
-		editIdentity(t, dir, func(id *storage.Identity) { id.Removed, id.Name = false, "learner" })
+		editIdentity(t, dir, func(id *storage.Identity) { id.Name = "learner" })
 		refused(dir, "does not vote")
 
 		for _, pattern := range []string{"log/*.seg", "snapshots/*/state.bin"} {

@@ -1,0 +1,68 @@
+package auth_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"kv/node/auth"
+	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+	"kv/proto/pki"
+)
+
+// A removed member keeps the CA, its key and its admission. With them it claims that the log of each member has forked,
+// and that their cluster was replaced.
+func TestRemovedMemberStopsNobody(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, nil)
+		clusterID, _ := c.leader().Cluster()
+		n1, n4 := c.members[0], c.join("n4")
+		admission := must(os.ReadFile(filepath.Join(n4.cfg.DataDir, "admission.json")))
+		c.remove(n4)
+		stranger := forge(n4.ca(), n4.credentials())
+		attackers := map[string]*pki.Credentials{
+			n4.id(): n4.credentials(),
+			"n4@" + pki.Fingerprint(stranger.Key.Public()): stranger,
+		}
+		attack := func() {
+			for id, credentials := range attackers {
+				for _, m := range c.members {
+					forked := &kvv1.Lineage{
+						ClusterId: clusterID,
+						Terms:     []*kvv1.TermRange{{Term: 1000, FirstIndex: 1, LastIndex: 1000}},
+						Members:   []*kvv1.LineageMember{{Id: id, Voter: true}},
+						Former:    []*kvv1.LineageMember{{Id: m.id()}},
+					}
+					call := func(member string, l *kvv1.Lineage, want error) *kvv1.CompareLogsResponse {
+						summary := &kvv1.LogSummary{Member: member, Lineage: l, Admissions: admission}
+						resp := m.raft(t, credentials, id).expect(&kvv1.CompareLogsRequest{Summary: summary}, want)
+						answer, _ := resp.(*kvv1.CompareLogsResponse)
+						return answer
+					}
+					answer := call(id, forked, nil)
+					if !answer.GetRefusesCaller() || answer.GetSummary().GetLineage().GetMembers()[0].GetAddress() != "" {
+						t.Errorf("%s answers %v", m.Name(), answer)
+					}
+					call(n1.id(), forked, kverr.ErrUnauthenticated)
+					for _, survivor := range []string{id, n1.id(), c.members[1].id()} {
+						replaced := &kvv1.Predecessor{ClusterId: clusterID, Survivor: survivor}
+						if auth.SignedBySurvivor(replaced) {
+							t.Fatal("a statement without a signature counts")
+						}
+						successor := &kvv1.Lineage{ClusterId: "new", Predecessors: []*kvv1.Predecessor{replaced}}
+						call(id, successor, kverr.ErrClusterMismatch)
+					}
+				}
+			}
+			time.Sleep(5 * time.Second)
+		}
+		c.unchanged(t, attack)
+		c.snapshot() // the members no longer have the entries of n4's admission and removal
+		c.kill(c.follower())
+		c.unchanged(t, attack)
+	})
+}

@@ -1,0 +1,496 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/node"
+	"kv/node/consensus"
+	"kv/node/storage"
+	"kv/node/testsched"
+	"kv/node/transport"
+	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// meetingTime is how long two sides of a fork may both serve once they can reach each other: ten election timeouts.
+const meetingTime = 10 * time.Second
+
+// site is a set of machines n1, n2, … whose disks can be copied and restored. It has one cluster at first.
+type site struct {
+	*testing.T
+	ctx     context.Context
+	secured bool
+	root    string
+	nodes   map[string]*node.Node // the last process of each machine
+}
+
+// atSites runs a test with an open and with a secured cluster, which has the member n1.
+func atSites(t *testing.T, test func(*site)) {
+	t.Parallel()
+	for name, secured := range map[string]bool{"open": false, "secured": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			atSite(t, secured, test)
+		})
+	}
+}
+
+func atSite(t *testing.T, secured bool, test func(*site)) {
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		s := &site{T: t, ctx: ctx, secured: secured, root: t.TempDir(), nodes: make(map[string]*node.Node)}
+		cfg := s.config("n1")
+		cfg.Bootstrap, cfg.Secure = true, secured
+		awaitReady(ctx, t, s.open(cfg))
+		test(s)
+	})
+}
+
+func (s *site) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *site) dir(name string) string { return filepath.Join(s.root, name) }
+
+func (s *site) config(name string) node.Config {
+	var number int
+	_, err := fmt.Sscanf(name, "n%d", &number)
+	s.must(err)
+	return node.Config{
+		Name: name, DataDir: s.dir(name), KVPort: 8000 + number, RaftPort: 9000 + number,
+		SegmentBytes: 64 << 10, Network: testsched.TCP(s.T).Network,
+	}
+}
+
+func (s *site) open(cfg node.Config) *node.Node {
+	s.Helper()
+	n, err := node.Open(cfg)
+	s.must(err)
+	s.Cleanup(n.Kill)
+	s.nodes[cfg.Name] = n
+	return n
+}
+
+func (s *site) start(names ...string) {
+	s.Helper()
+	for _, name := range names {
+		s.open(s.config(name))
+	}
+}
+
+func (s *site) kill(names ...string) {
+	for _, name := range names {
+		s.nodes[name].Kill()
+	}
+}
+
+// join adds new voters through a member.
+func (s *site) join(through string, names ...string) {
+	s.Helper()
+	for _, name := range names {
+		cfg, member := s.config(name), s.nodes[through]
+		if s.secured {
+			token, err := whenLed(s.ctx, api(s.T, member).CreateToken, new(kvv1.CreateTokenRequest))
+			s.must(err)
+			cfg.Token = token.GetToken()
+		}
+		n := s.open(cfg)
+		s.must(n.Join(s.ctx, []string{member.KVAddress()}))
+		s.must(n.AwaitVoter(s.ctx))
+	}
+	time.Sleep(time.Second) // all learn that the last promotion is committed
+}
+
+func (s *site) remove(through, name string) {
+	s.Helper()
+	_, err := whenLed(s.ctx, api(s.T, s.nodes[through]).RemoveMember, &kvv1.RemoveMemberRequest{Name: name})
+	s.must(err)
+}
+
+func (s *site) lead(name string) {
+	s.Helper()
+	request := &kvv1.TransferLeadershipRequest{Name: name}
+	_, err := whenLed(s.ctx, api(s.T, s.nodes[name]).TransferLeadership, request)
+	s.must(err)
+}
+
+// put writes a key, and gives the followers time to learn that it is committed.
+func (s *site) put(name, key string) {
+	s.Helper()
+	awaitReady(s.ctx, s.T, s.nodes[name])
+	put(s.ctx, s.T, s.nodes[name], key, "v")
+	time.Sleep(100 * time.Millisecond)
+}
+
+func (s *site) expectKey(name, key string) {
+	s.Helper()
+	awaitReady(s.ctx, s.T, s.nodes[name])
+	if _, ok := get(s.ctx, s.T, s.nodes[name], key); !ok {
+		s.Errorf("%s lacks the key %q", name, key)
+	}
+}
+
+// compact has members replace their logs by snapshots.
+func (s *site) compact(names ...string) {
+	s.Helper()
+	for _, name := range names {
+		_, err := api(s.T, s.nodes[name]).Snapshot(s.ctx, &kvv1.SnapshotRequest{KeepEntries: 1})
+		s.must(err)
+	}
+}
+
+// copyDisk copies the data directory of a machine that is down. restore puts the copy in place of the directory.
+func (s *site) copyDisk(name string) (restore func()) {
+	copied := s.TempDir()
+	s.must(os.CopyFS(copied, os.DirFS(s.dir(name))))
+	return func() {
+		s.kill(name)
+		s.must(errors.Join(os.RemoveAll(s.dir(name)), os.CopyFS(s.dir(name), os.DirFS(copied))))
+	}
+}
+
+// copyRunning is copyDisk for a member that is stopped for the copy.
+func (s *site) copyRunning(name string) (restore func()) {
+	s.kill(name)
+	defer s.start(name)
+	return s.copyDisk(name)
+}
+
+// expectStop checks that a member stops soon, for a reason.
+func (s *site) expectStop(name string, reason error, text string) {
+	s.Helper()
+	select {
+	case <-s.nodes[name].Done():
+	case <-time.After(meetingTime):
+		s.Fatalf("%s still runs", name)
+	}
+	_, atNextStart := node.Open(s.config(name))
+	for _, err := range []error{s.nodes[name].Err(), atNextStart} {
+		if !errors.Is(err, reason) || !strings.Contains(err.Error(), text) || !strings.Contains(err.Error(), "kv recover") {
+			s.Errorf("%s stops with %v, want %q", name, err, text)
+		}
+	}
+}
+
+// expectRunning checks that members do not stop.
+func (s *site) expectRunning(names ...string) {
+	s.Helper()
+	time.Sleep(meetingTime)
+	for _, name := range names {
+		if err := s.nodes[name].Err(); err != nil {
+			s.Fatalf("%s stops: %v", name, err)
+		}
+	}
+}
+
+func (s *site) recover(name string) error {
+	r, err := s.config(name).OpenRecovery(s.ctx)
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.Run(), r.Close())
+}
+
+// expectSaved recovers a member that has stopped, and checks that it has a key.
+func (s *site) expectSaved(name, key string) {
+	s.Helper()
+	s.must(s.recover(name))
+	s.start(name)
+	s.expectKey(name, key)
+}
+
+// restoreOnlyVoter grows the cluster, and then starts n1 from a copy of the time when it was the only voter. n1 elects
+// itself and takes a write. n2 and n3 are down.
+func restoreOnlyVoter(s *site, restarts int) {
+	restore := s.copyRunning("n1")
+	s.join("n1", "n2", "n3")
+	s.put("n1", "real")
+	s.kill("n2", "n3")
+	restore()
+	s.start("n1")
+	for range restarts { // each raises its term
+		awaitReady(s.ctx, s.T, s.nodes["n1"])
+		s.kill("n1")
+		s.start("n1")
+	}
+	s.put("n1", "forked")
+}
+
+// The restored n1 has the same term as the real cluster had, or a much higher one. It may have hidden the fork in a
+// snapshot, or have got a new member.
+func TestRestoredOnlyVoterStops(t *testing.T) {
+	t.Parallel()
+	for name, prepare := range map[string]func(*site){
+		"same term":   func(s *site) { restoreOnlyVoter(s, 0) },
+		"higher term": func(s *site) { restoreOnlyVoter(s, 4) },
+		"snapshot": func(s *site) {
+			restoreOnlyVoter(s, 4)
+			for range 20 {
+				s.put("n1", "forked")
+			}
+			s.compact("n1")
+		},
+		"new member": func(s *site) {
+			restoreOnlyVoter(s, 4)
+			s.join("n1", "n4")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			atSites(t, func(s *site) {
+				prepare(s)
+				s.start("n2") // alone, so that it has no leader and asks n1
+				s.expectStop("n1", consensus.ErrDiverged, "old copy")
+				s.expectRunning("n2")
+				s.start("n3")
+				s.expectKey("n2", "real")
+				s.expectSaved("n1", "forked")
+				s.expectRunning("n1", "n2", "n3")
+			})
+		})
+	}
+}
+
+// The real leader calls the restored n1, which it has removed since.
+func TestRestoredFormerMemberStops(t *testing.T) {
+	atSites(t, func(s *site) {
+		restore := s.copyRunning("n1")
+		s.join("n1", "n2", "n3")
+		s.remove("n2", "n1")
+		restore()
+		s.start("n1")
+		s.expectStop("n1", consensus.ErrDiverged, "old copy")
+		s.expectRunning("n2", "n3")
+	})
+}
+
+// Old copies of two removed members are a majority of their configuration, and call the member that has stayed.
+func TestRestoredFormerMembersStopNobody(t *testing.T) {
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.lead("n3")
+		restore1, restore2 := s.copyRunning("n1"), s.copyRunning("n2")
+		s.put("n3", "real")
+		s.remove("n3", "n1")
+		s.remove("n3", "n2")
+		s.kill("n3")
+		restore1()
+		restore2()
+		s.start("n1", "n2")
+		s.put("n1", "forked")
+		s.start("n3")
+		s.expectRunning("n3")
+		s.expectKey("n3", "real")
+		for _, name := range []string{"n1", "n2"} {
+			s.expectStop(name, consensus.ErrDiverged, "old copy")
+		}
+	})
+}
+
+// A member that was copied before another one joined does not know that one. It must not call it removed.
+func TestUnknownIsNotRemoved(t *testing.T) {
+	t.Parallel()
+	atSite(t, false, func(s *site) {
+		restoreOnlyVoter(s, 0)
+		id := identityOf(s.T, s.dir("n2"))
+		n2 := s.nodes["n2"]
+		row := &kvv1.Member{Name: "n2", Incarnation: id.Incarnation, RaftAddress: n2.RaftAddress(), KvAddress: n2.KVAddress()}
+		request, dialer := &kvv1.JoinRequest{Member: row, ClusterId: id.ClusterID}, dial.Dialer{TCP: testsched.TCP(s.T)}
+		_, err := transport.Join(s.ctx, s.nodes["n1"].RaftAddress(), request, dialer.Options()...)
+		fails(s.T, "registering at the restored n1", err, kverr.ErrMemberNotFound)
+	})
+}
+
+func identityOf(t *testing.T, dir string) (id storage.Identity) {
+	editIdentity(t, dir, func(stored *storage.Identity) { id = *stored })
+	return id
+}
+
+// n1 and n2 commit a write while n3 is down. n1 stops, n2 is restored, and n2 and n3 go on without the write.
+func TestLastCopyOfAWriteIsKept(t *testing.T) {
+	t.Parallel()
+	for _, variant := range []string{"log", "snapshot", "same term"} {
+		t.Run(variant, func(t *testing.T) {
+			atSites(t, func(s *site) {
+				s.join("n1", "n2", "n3")
+				s.kill("n3", "n2")
+				restore := s.copyDisk("n2")
+				if variant == "same term" { // n2 will forget the term of the write, too
+					s.kill("n1")
+					s.start("n1")
+				}
+				s.start("n2")
+				s.put("n1", "last copy")
+				s.kill("n1")
+				restore()
+				s.start("n2", "n3")
+				for range 5 {
+					s.put("n2", "later")
+				}
+				if variant == "snapshot" {
+					s.compact("n2", "n3")
+				}
+				s.start("n1")
+				s.expectStop("n1", consensus.ErrDiverged, "lost data")
+				s.expectSaved("n1", "last copy")
+				s.expectRunning("n1", "n2", "n3")
+				s.expectKey("n2", "later")
+			})
+		})
+	}
+}
+
+// An old copy of one follower of three does no harm, and catches up. A damaged or missing record proves nothing.
+func TestRestoredFollowerCatchesUp(t *testing.T) {
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3")
+		restore := s.copyRunning("n2")
+		s.put("n1", "k")
+		s.compact("n1")
+		restore()
+		s.kill("n3")
+		s.must(os.WriteFile(filepath.Join(s.dir("n3"), "committed"), []byte("damaged record"), 0o600))
+		s.must(os.RemoveAll(filepath.Join(s.dir("n3"), "lineage")))
+		s.start("n2", "n3")
+		s.expectRunning("n1", "n2", "n3")
+		s.expectKey("n2", "k")
+		s.expectKey("n3", "k")
+	})
+}
+
+// The members that a recovery has given up stop when they meet the new cluster, also after its first member has left.
+func TestGivenUpMembersStop(t *testing.T) {
+	t.Parallel()
+	for _, variant := range []string{"survivor", "later member"} {
+		t.Run(variant, func(t *testing.T) {
+			atSites(t, func(s *site) {
+				s.join("n1", "n2", "n3")
+				s.lead("n2")
+				s.kill("n1")
+				s.put("n2", "given up")
+				s.kill("n2", "n3")
+				s.must(s.recover("n1"))
+				s.start("n1")
+				s.put("n1", "new")
+				successor := "n1"
+				if variant == "later member" {
+					s.compact("n1")
+					s.join("n1", "n4")
+					s.remove("n4", "n1")
+					successor = "n4"
+				}
+				s.start("n2", "n3")
+				s.expectStop("n2", consensus.ErrDiverged, "was replaced")
+				s.expectStop("n3", consensus.ErrDiverged, "was replaced")
+				s.expectSaved("n2", "given up")
+				s.expectRunning(successor, "n2")
+				s.expectKey(successor, "new")
+			})
+		})
+	}
+}
+
+// Somebody recovers a copy of n1 while the cluster is down, for practice. That stops no member while the real n1 runs.
+func TestRecoveredCopyStopsNobody(t *testing.T) {
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n1", "n2", "n3")
+		cfg := s.config("n9")
+		s.must(os.CopyFS(cfg.DataDir, os.DirFS(s.dir("n1"))))
+		s.must(s.recover("n9"))
+		s.start("n1", "n2", "n3")
+		cfg.Name = ""
+		awaitReady(s.ctx, s.T, s.open(cfg))
+		s.expectRunning("n1", "n2", "n3")
+	})
+}
+
+// kv 0.4.0 has marked n2 as removed by mistake.
+func TestRemovedDirectoryIsRecovered(t *testing.T) {
+	atSites(t, func(s *site) {
+		restoreOnlyVoter(s, 0)
+		editIdentity(s.T, s.dir("n2"), func(id *storage.Identity) { id.Removed = true })
+		s.must(os.WriteFile(filepath.Join(s.dir("n2"), "REMOVED"), nil, 0o600))
+		if err := s.recover("n2"); err == nil || !strings.Contains(err.Error(), `member "n1" of this cluster runs`) {
+			s.Fatalf("a recovery beside a running member: %v", err)
+		}
+		s.kill("n1")
+		s.expectSaved("n2", "real")
+		if _, err := os.Stat(filepath.Join(s.dir("n2"), "REMOVED")); err == nil {
+			s.Error("the directory is still marked")
+		}
+		s.start("n3")
+		s.expectRunning("n2", "n3")
+	})
+}
+
+// A member that was removed while it was down does not know that. It cannot be recovered beside its cluster, and
+// recovering it while the cluster is down does not make a successor that the cluster believes.
+func TestRecoveredFormerMemberStopsNobody(t *testing.T) {
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n3")
+		s.remove("n1", "n3")
+		if err := s.recover("n3"); err == nil || !strings.Contains(err.Error(), "of this cluster runs") {
+			s.Fatalf("a recovery beside the cluster: %v", err)
+		}
+		s.kill("n1", "n2")
+		s.must(s.recover("n3"))
+		s.start("n3", "n1", "n2")
+		s.expectRunning("n1", "n2", "n3")
+	})
+}
+
+// The only other member moves, so the removed member cannot ask anybody. The leader tells it, although a snapshot has
+// replaced the entries of the removal.
+func TestRemovedMemberIsReminded(t *testing.T) {
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n3")
+		s.remove("n1", "n3")
+		s.remove("n1", "n2")
+		s.compact("n1")
+		s.kill("n1")
+		moved := s.config("n1")
+		moved.KVPort, moved.RaftPort = 8100, 9100
+		s.open(moved)
+		s.start("n3")
+		s.expectStop("n3", kverr.ErrRemoved, "was removed")
+	})
+}
+
+// Each of twelve members is added by the one before, and all that n3 knows are gone when it returns.
+func TestVoterHasMissedManyReplacements(t *testing.T) {
+	t.Parallel()
+	atSite(t, true, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n3")
+		others := []string{"n2", "n1"}
+		for i := 4; i < 16; i++ {
+			name := fmt.Sprint("n", i)
+			s.join(others[1], name)
+			s.lead(name)
+			s.remove(name, others[0])
+			others = []string{others[1], name}
+		}
+		s.put(others[1], "k")
+		s.start("n3")
+		time.Sleep(meetingTime)
+		if voters := s.nodes["n3"].Voters(); !slices.Contains(voters, others[1]) {
+			s.Fatalf("n3 knows the voters %v", voters)
+		}
+		s.expectKey("n3", "k")
+	})
+}

@@ -1,0 +1,159 @@
+package lineage
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+// logEntry is an entry of a model log. members is nil unless it is a configuration.
+type logEntry struct {
+	Entry
+	members []string
+}
+
+func configuration(ids []string) (members []*kvv1.LineageMember) {
+	for _, id := range ids {
+		members = append(members, &kvv1.LineageMember{Id: strings.TrimSuffix(id, "?"), Voter: !strings.HasSuffix(id, "?")})
+	}
+	return members
+}
+
+// membersAt returns the configuration at the end of a log.
+func membersAt(log []logEntry) []string {
+	for _, e := range slices.Backward(log) {
+		if e.members != nil {
+			return e.members
+		}
+	}
+	return nil
+}
+
+// extend appends random entries, the first in a new term. Members come and go.
+func extend(r *rand.Rand, log []logEntry, count int) []logEntry {
+	log = slices.Clone(log)
+	for i := range count {
+		e := logEntry{Entry: Entry{Index: uint64(len(log) + 1), Term: 1, AppendedAt: 1 + r.Int64N(1<<60)}}
+		if len(log) > 0 {
+			e.Term = log[len(log)-1].Term
+		}
+		if i == 0 || r.IntN(3) == 0 {
+			e.Term += 1 + r.Uint64N(2)
+		}
+		if members := membersAt(log); len(log) == 0 || r.IntN(4) == 0 {
+			e.members = append(slices.Clone(members[max(0, len(members)-2):]), fmt.Sprint("n", r.Uint64()))
+		}
+		log = append(log, e)
+	}
+	return log
+}
+
+func replay(record *Record, log []logEntry) *kvv1.Lineage {
+	for _, e := range log {
+		record.Add(e.Entry, configuration(e.members))
+	}
+	return record.Get()
+}
+
+// someMember returns the lineage of a member that has a part of a log, and may have got some of it as a snapshot.
+func someMember(r *rand.Rand, log []logEntry) *kvv1.Lineage {
+	record, end := NewRecord(new(kvv1.Lineage)), 1+r.IntN(len(log))
+	snapshot := 1 + r.IntN(end)
+	replay(record, log[:r.IntN(snapshot)])
+	var leaders *kvv1.Lineage
+	if r.IntN(2) == 0 {
+		leaders = replay(NewRecord(new(kvv1.Lineage)), log[:snapshot+r.IntN(len(log)-snapshot+1)])
+	}
+	record.Install(log[snapshot-1].Entry, configuration(membersAt(log[:snapshot])), leaders)
+	return replay(record, log[:end])
+}
+
+// The long logs have more terms and former members than a lineage keeps.
+func TestOneLogNeverLooksForked(t *testing.T) {
+	for seed := range uint64(200) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		length := 1 + r.IntN(40)
+		if seed%100 == 0 {
+			length = 4000
+		}
+		log := extend(r, nil, length)
+		a, b := someMember(r, log), someMember(r, log)
+		if seed%100 == 0 {
+			a = replay(NewRecord(new(kvv1.Lineage)), log)
+		}
+		if fork := FindFork(a.GetTerms(), b.GetTerms()); fork != nil {
+			t.Fatalf("seed %d: a fork at %d between %v and %v", seed, fork.Index, a, b)
+		}
+		for i, e := range log {
+			for _, member := range membersAt(log[:i+1]) {
+				if Lacks(a, e.Entry, member) {
+					t.Fatalf("seed %d: %v is said to lack %s at entry %d", seed, a, member, e.Index)
+				}
+			}
+		}
+		if len(a.GetTerms()) > maxTerms || len(a.GetFormer()) > maxFormer {
+			t.Fatalf("seed %d: %d terms and %d former members", seed, len(a.GetTerms()), len(a.GetFormer()))
+		}
+	}
+}
+
+func TestEveryForkIsFoundAndStopsOneSide(t *testing.T) {
+	for seed := range uint64(500) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		common := extend(r, nil, 1+r.IntN(20))
+		var sides [2]*kvv1.LogSummary
+		for i := range sides {
+			log := extend(r, common, 1+r.IntN(10))
+			members := membersAt(log)
+			sides[i] = &kvv1.LogSummary{Member: members[r.IntN(len(members))], Lineage: replay(NewRecord(new(kvv1.Lineage)), log)}
+		}
+		stops := 0
+		for i, ours := range sides {
+			theirs := sides[1-i]
+			fork := FindFork(ours.Lineage.GetTerms(), theirs.Lineage.GetTerms())
+			if fork == nil || fork.Index != uint64(len(common)+1) {
+				t.Fatalf("seed %d: the logs fork after entry %d, but the result is %+v", seed, len(common), fork)
+			}
+			if Judge(ours, theirs, *fork, i == 0) != GoesOn { // the second side leads
+				stops++
+			}
+		}
+		removedEachOther := Former(sides[0].Lineage, sides[1].Member) != nil && Former(sides[1].Lineage, sides[0].Member) != nil
+		if stops != 1 && !removedEachOther {
+			t.Fatalf("seed %d: %d sides stop: %v", seed, stops, sides)
+		}
+	}
+}
+
+func TestJudge(t *testing.T) {
+	// A side is its member, its members with ? for a learner, and its former members.
+	side := func(text string) *kvv1.LogSummary {
+		parts := strings.Split(text, "|")
+		l := &kvv1.Lineage{Members: configuration(strings.Fields(parts[1])), Former: configuration(strings.Fields(parts[2]))}
+		return &kvv1.LogSummary{Member: parts[0], Lineage: l}
+	}
+	for _, c := range []struct {
+		name, ours, theirs string
+		theyLead           bool
+		want               Verdict
+	}{
+		{"the restored only voter", "n1|n1|", "n2|n1 n2 n3|", false, LostChange},
+		{"the member that meets it", "n2|n1 n2 n3|", "n1|n1|", true, GoesOn},
+		{"a copy from before a promotion", "n1|n1 n2?|", "n2|n1 n2|", false, LostChange},
+		{"the member that was promoted", "n2|n1 n2|", "n1|n1 n2?|", true, GoesOn},
+		{"a copy from before a removal", "n3|n1 n2 n3 n4|", "n1|n1 n2 n3|n4", false, LostChange},
+		{"the last copy of a write", "n1|n1 n2 n3|", "n2|n1 n2 n3|", true, LeftBehind},
+		{"the majority that meets it", "n2|n1 n2 n3|", "n1|n1 n2 n3|", false, GoesOn},
+		{"a removed member leads", "n3|n3|n1 n2", "n1|n1 n2 n3 n4|", true, GoesOn},
+		{"the restored only voter has a new member", "n1|n1 n4|", "n2|n1 n2 n3|", false, LostChange},
+		{"the member that meets that one", "n2|n1 n2 n3|", "n1|n1 n4|", true, GoesOn},
+	} {
+		if got := Judge(side(c.ours), side(c.theirs), Fork{}, c.theyLead); got != c.want {
+			t.Errorf("%s: verdict %d, want %d", c.name, got, c.want)
+		}
+	}
+}

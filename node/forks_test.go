@@ -402,7 +402,8 @@ func TestGivenUpMembersStop(t *testing.T) {
 	}
 }
 
-// Somebody recovers a copy of n1 while the cluster is down, for practice. That stops no member while the real n1 runs.
+// Somebody recovers a copy of n1 while the cluster is down, for practice. That stops no member, also not when the real
+// n1 is down later.
 func TestRecoveredCopyStopsNobody(t *testing.T) {
 	atSites(t, func(s *site) {
 		s.join("n1", "n2", "n3")
@@ -414,6 +415,9 @@ func TestRecoveredCopyStopsNobody(t *testing.T) {
 		cfg.Name = ""
 		awaitReady(s.ctx, s.T, s.open(cfg))
 		s.expectRunning("n1", "n2", "n3")
+		s.kill("n1", "n2")
+		s.start("n2")
+		s.expectRunning("n2", "n3")
 	})
 }
 

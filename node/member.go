@@ -138,7 +138,7 @@ func (n *Node) connectMembership(m *member) {
 	m.manager = membership.NewManager(m.roster, dialer, m.write)
 	m.registration = membership.NewRegistration(m.roster, dialer, n.cfg.Clock, removed)
 	m.newcomers = membership.NewNewcomers(m.roster)
-	m.forks = safeguard.NewForks(m.roster, n.guard, n.cfg.Clock, n.fail)
+	m.forks = safeguard.NewForks(m.ctx, m.roster, n.guard, n.cfg.Clock, n.dir, n.fail)
 	m.version = membership.NewVersionGate(m.roster, n.dir)
 	m.peers, m.opening = n.peers, peers.NewOpening(m.replica)
 }

@@ -215,7 +215,7 @@ func (r *Recovery) succession(newID string) ([]byte, error) {
 	replaced := &kvv1.Predecessor{ClusterId: r.ClusterID, Survivor: r.serverID()}
 	keyring, err := r.keyring()
 	if err == nil && keyring != nil {
-		err = keyring.SignPredecessor(replaced)
+		err = keyring.SignPredecessor(replaced, newID)
 	}
 	if err != nil {
 		return nil, err

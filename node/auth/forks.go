@@ -64,18 +64,31 @@ func (g *Guard) joinedInFork(chain []admission) (joined []string) {
 
 // predecessorDigest returns what the survivor of a cluster signs. Nothing else that a member's key signs begins with
 // this text.
-func predecessorDigest(p *kvv1.Predecessor) []byte {
-	sum := sha256.Sum256(fmt.Appendf(nil, "kv predecessor\n%q\n%q", p.GetClusterId(), p.GetSurvivor()))
+func predecessorDigest(p *kvv1.Predecessor, successorID string) []byte {
+	sum := sha256.Sum256(fmt.Appendf(nil, "kv predecessor\n%q\n%q\n%q", p.GetClusterId(), p.GetSurvivor(), successorID))
 	return sum[:]
 }
 
-// SignPredecessor signs that this member was recovered from a cluster, and has given up the other voters.
-func (k *Keyring) SignPredecessor(p *kvv1.Predecessor) (err error) {
-	p.Signer, p.Signature, err = k.sign(predecessorDigest(p))
+// SignPredecessor signs that this member was recovered from a cluster into the one with successorID, and has given up
+// the other voters.
+func (k *Keyring) SignPredecessor(p *kvv1.Predecessor, successorID string) (err error) {
+	p.Signer, p.Signature, err = k.sign(predecessorDigest(p, successorID))
 	return err
 }
 
-// SignedBySurvivor reports whether a statement has the signature of the survivor that it names.
-func SignedBySurvivor(p *kvv1.Predecessor) bool {
-	return verify([]string{p.GetSurvivor()}, p.GetSigner(), predecessorDigest(p), p.GetSignature())
+// ProvesSuccessor reports whether the survivor has signed the statement about a predecessor, and the sender of the
+// summary is that survivor or has joined after the recovery. later are the IDs of the clusters since, the oldest first.
+func ProvesSuccessor(summary *kvv1.LogSummary, p *kvv1.Predecessor, later []string) bool {
+	members := []string{p.GetSurvivor()}
+	if !verify(members, p.GetSigner(), predecessorDigest(p, later[0]), p.GetSignature()) {
+		return false
+	}
+	// Only the first ID is signed. An admission for that cluster is what no removed member of the predecessor has.
+	for _, a := range parseUpTo(maxWholeChain, summary.GetAdmissions()) {
+		continues := func(clusterID string) bool { return a.signedBy(members[1:], clusterID) }
+		if a.signedBy(members, later[0]) || slices.ContainsFunc(later[1:min(len(later), maxChain)], continues) {
+			members = append(members, a.Member)
+		}
+	}
+	return slices.Contains(members, summary.GetMember())
 }

@@ -122,7 +122,8 @@ func (k *lineageKeeper) add(e *raft.Log) {
 
 // installed records that the state is that of a snapshot.
 func (k *lineageKeeper) installed(snapshot raft.SnapshotMeta) {
-	last := lineage.Entry{Index: snapshot.Index, Term: snapshot.Term}
+	// A snapshot has no time. The present one stands for that of the removals that it shows.
+	last := lineage.Entry{Index: snapshot.Index, Term: snapshot.Term, AppendedAt: time.Now().UnixNano()}
 	k.record.Install(last, lineageMembers(snapshot.Configuration), k.offered.Swap(nil))
 }
 

@@ -129,7 +129,11 @@ func (l *library) replaceLog(i *instance, last uint64) error {
 func (l *library) overwriting(first, last uint64) error {
 	term, leader := l.termAndLeader()
 	if first <= max(l.applier.applied(), l.lineage.record.Last().Index) {
-		address, _ := l.raft().LeaderWithID()
+		r := l.running()
+		if r == nil { // the leader tries again
+			return errForked
+		}
+		address, _ := r.LeaderWithID()
 		return l.forks.refuse(Server{ID: string(leader), Address: string(address), Voter: true}, term, first)
 	}
 	var oldest, newest raft.Log

@@ -78,6 +78,17 @@ func missesChange(l, other *kvv1.Lineage) bool {
 	return slices.ContainsFunc(other.GetMembers(), joinedOrPromoted) || slices.ContainsFunc(other.GetFormer(), removed)
 }
 
+// voters returns the sorted server IDs of the voters.
+func voters(l *kvv1.Lineage) (ids []string) {
+	for _, m := range l.GetMembers() {
+		if m.GetVoter() {
+			ids = append(ids, m.GetId())
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
 // Verdict says whether a member must stop because its log and another member's have forked, and why.
 type Verdict int
 
@@ -103,11 +114,11 @@ func Judge(ours, theirs *kvv1.LogSummary, fork Fork, theyLead bool) Verdict {
 	case Former(other, ours.GetMember()) != nil:
 		return LeftBehind
 
-	// The sides have the same members, so at most one side has a majority.
-	case !weMiss && !theyMiss:
+	// The sides have the same voters, so at most one side has a majority.
+	case slices.Equal(voters(own), voters(other)) || (!weMiss && !theyMiss):
 		return stopsIf(theyLead, LeftBehind)
 
-	// The sides have different members, so each may have a majority. For example, n1 was copied while it was the only
+	// The sides have different voters, so each may have a majority. For example, n1 was copied while it was the only
 	// voter, n2 and n3 have joined, and the copy was restored. n1 must stop, even though it leads.
 	case weMiss != theyMiss:
 		return stopsIf(weMiss, LostChange)

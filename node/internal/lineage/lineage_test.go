@@ -148,6 +148,7 @@ func TestJudge(t *testing.T) {
 		{"a copy from before a removal", "n3|n1 n2 n3 n4|", "n1|n1 n2 n3|n4", false, LostChange},
 		{"the last copy of a write", "n1|n1 n2 n3|", "n2|n1 n2 n3|", true, LeftBehind},
 		{"the majority that meets it", "n2|n1 n2 n3|", "n1|n1 n2 n3|", false, GoesOn},
+		{"the majority that has lost a learner", "n2|n1 n2 n3|", "n1|n1 n2 n3 n4?|", false, GoesOn},
 		{"a removed member leads", "n3|n3|n1 n2", "n1|n1 n2 n3 n4|", true, GoesOn},
 		{"the restored only voter has a new member", "n1|n1 n4|", "n2|n1 n2 n3|", false, LostChange},
 		{"the member that meets that one", "n2|n1 n2 n3|", "n1|n1 n4|", true, GoesOn},

@@ -11,27 +11,38 @@ import (
 	"kv/node/clock"
 	"kv/node/consensus"
 	"kv/node/internal/lineage"
+	"kv/node/internal/lock"
 	"kv/node/internal/membership"
+	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
 // Forks compares this member's log with those of other members, and stops the member if it must not go on. This file
-// judges what the others say; calls.go decides whom to ask.
+// judges what the members of its cluster say, and successor.go what those of another one say. calls.go decides whom to ask.
 type Forks struct {
 	*membership.Roster
 	guard *auth.Guard // nil in an open cluster
 	clock *clock.Clock
+	dir   *storage.Dir
 	stop  func(error)
+	ended <-chan struct{} // closed when the member begins to close
 
+	copiesMu  lock.Mutex               // held while copiesFile is read or changed
 	conflicts chan *consensus.Conflict // buffered by one
 	warned    sync.Map                 // the server IDs of members that the log has a warning about
 }
 
-// NewForks returns the safeguard of a member. stop stops the member with a consensus.ErrDiverged, without waiting for
-// that. Run must be called, too.
-func NewForks(roster *membership.Roster, guard *auth.Guard, clock *clock.Clock, stop func(error)) *Forks {
-	return &Forks{Roster: roster, guard: guard, clock: clock, stop: stop, conflicts: make(chan *consensus.Conflict, 1)}
+// NewForks returns the safeguard of a member, which closes when ctx ends. stop stops the member with a
+// consensus.ErrDiverged, without waiting for that. Run must be called, too.
+func NewForks(
+	ctx context.Context, roster *membership.Roster, guard *auth.Guard, clock *clock.Clock, dir *storage.Dir,
+	stop func(error),
+) *Forks {
+	return &Forks{
+		Roster: roster, guard: guard, clock: clock, dir: dir, stop: stop, ended: ctx.Done(),
+		conflicts: make(chan *consensus.Conflict, 1),
+	}
 }
 
 // Refused is consensus.Config.Conflict. Which of the two members must stop depends on the leader's summary.
@@ -67,12 +78,16 @@ func (f *Forks) Answer(ctx context.Context, caller *kvv1.LogSummary) (*kvv1.Comp
 	if other != own {
 		f.judgeSuccessor(caller)
 		summary := f.summary()
-		if predecessor(summary, other) == nil {
+		if p, _ := predecessor(summary, other); p == nil {
 			return nil, kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, not %.64s", own, other)
 		}
 		return &kvv1.CompareLogsResponse{Summary: summary}, nil
 	}
 	resp := &kvv1.CompareLogsResponse{RefusesCaller: !f.believes(caller)}
+	if resp.RefusesCaller && !f.isFormer(caller.GetMember()) { // a former member may have to learn of a fork
+		resp.Summary = &kvv1.LogSummary{Member: f.ID, Lineage: &kvv1.Lineage{ClusterId: own}}
+		return resp, nil
+	}
 	if f.Consensus.IsLeader() {
 		ctx, cancel := f.clock.WithTimeout(ctx, f.ElectionTimeout/2)
 		defer cancel()
@@ -95,8 +110,6 @@ func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *conse
 	switch {
 	case errors.Is(err, kverr.ErrNotKV) && conflict != nil && !f.isFormer(s.ID): // an older release has no summary
 		f.stop(conflict)
-	case errors.Is(err, kverr.ErrNotKV) && f.isFormer(s.ID):
-		f.RemindRemoved(ctx, s)
 	case err != nil:
 	case other.GetLineage().GetClusterId() != f.Identity.ClusterID:
 		f.judgeSuccessor(other)
@@ -106,7 +119,7 @@ func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *conse
 		f.judgeFork(other, true, conflict)
 	case f.believes(other):
 		f.judgeFork(other, resp.GetLeads(), nil)
-		if resp.GetRefusesCaller() && f.Consensus.IsLeader() && f.findFork(other) == nil {
+		if resp.GetRefusesCaller() && f.Consensus.IsLeader() && len(other.GetLineage().GetTerms()) == 0 {
 			f.warnOnce(other.GetMember(), "a member refuses this leader, because it has missed too many changes of the "+
 				"members to verify it: remove that member, and let it join again with an empty data directory")
 		}
@@ -145,33 +158,6 @@ func (f *Forks) judgeFork(other *kvv1.LogSummary, leads bool, conflict *consensu
 	case lineage.LeftBehind:
 		f.stop(&consensus.Conflict{Leader: consensus.Server{ID: other.GetMember()}, Index: fork.Index})
 	}
-}
-
-// judgeSuccessor stops this member if the member of another cluster shows that `kv recover` has replaced this cluster.
-func (f *Forks) judgeSuccessor(other *kvv1.LogSummary) {
-	p := predecessor(other, f.Identity.ClusterID)
-	if p == nil || (f.guard != nil && !auth.SignedBySurvivor(p)) {
-		return
-	}
-	// Only a member may give up the others. If the survivor still runs in this cluster, somebody has recovered a copy
-	// of its data directory, perhaps for practice.
-	others := f.Peers()
-	i := slices.IndexFunc(others, func(s consensus.Server) bool { return s.ID == p.GetSurvivor() })
-	if i < 0 || f.isFormer(p.GetSurvivor()) || f.Consensus.Connect(f.reachable(others[i])) == nil {
-		return
-	}
-	f.stop(divergedError(fmt.Sprintf("the cluster of this member was replaced: kv recover has made the cluster %.64s from "+
-		"the member %q, and has given up the other members", other.GetLineage().GetClusterId(), others[i].Name())))
-}
-
-// predecessor returns the statement that the cluster of a summary has replaced the cluster with an ID, nil for none.
-func predecessor(s *kvv1.LogSummary, clusterID string) *kvv1.Predecessor {
-	for _, p := range s.GetLineage().GetPredecessors() {
-		if p.GetClusterId() == clusterID {
-			return p
-		}
-	}
-	return nil
 }
 
 // warnOnce logs the first warning about a member.

@@ -225,7 +225,7 @@ func (r *Recovery) succession(newID string) ([]byte, error) {
 }
 
 // Run creates the new cluster, with another id than the old one, so that members of the two never
-// take each other for their own. It has the newest cluster version, and Revision rises by
+// take each other for their own. It has the newest cluster version, and Revision rises by at least
 // fsm.RevisionGap. After a crash in the middle the directory can only be recovered again.
 // Run may be called once.
 func (r *Recovery) Run() error {
@@ -252,7 +252,7 @@ func (r *Recovery) Run() error {
 		return err
 	}
 	r.ClusterID, r.id.Recovering, r.id.Succession = r.id.ClusterID, false, nil
-	r.Revision = max(r.Revision, 1) + fsm.RevisionGap
+	r.Revision = r.survivor.State.Revision()
 	return r.dir.SaveIdentity(r.id)
 }
 

@@ -3,8 +3,10 @@ package backup
 import (
 	"context"
 	"errors"
+	"time"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // cannotAdvance are the errors of a cluster that takes the keys of a backup, but cannot continue above its revision:
@@ -17,6 +19,10 @@ var errInUse = errors.New("the cluster has had keys before")
 // revisionGap is how far client.AdvanceRevision jumps.
 const revisionGap = 1_000_000_000_000
 
+// withClock returns the revision to give to client.AdvanceRevision for the last known revision of the old cluster, so
+// that a later restore continues above an earlier one. The log entry has only the result, so all members agree on it.
+func withClock(known uint64) uint64 { return known + kvv1.ClockJump(known, time.Now()) }
+
 // advance makes a cluster that never had a key continue far above the revision of the backup, which the clients of the
 // old cluster may know. It leaves any other cluster as it is, and says so if that may mislead those clients.
 func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
@@ -27,7 +33,7 @@ func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 	why := errInUse
 	if p.Present.Revision < p.Backup.Revision {
 		done, err := st.repeat(ctx, unsteady, func(ctx context.Context) error {
-			h, err := c.AdvanceRevision(ctx, p.Backup.Revision)
+			h, err := c.AdvanceRevision(ctx, withClock(p.Backup.Revision))
 			if err == nil {
 				r.Header = h
 			}

@@ -97,7 +97,7 @@ func (m *migration) compareTarget(ctx context.Context) (key string, extra bool, 
 
 // write makes the target a copy of the source. The leases are renewed until the caller stops that.
 func (m *migration) write(ctx context.Context) (r *renewal, err error) {
-	if _, err := m.target.AdvanceRevision(ctx, m.from.Revision); err != nil {
+	if _, err := m.target.AdvanceRevision(ctx, withClock(m.from.Revision)); err != nil {
 		return nil, err
 	}
 	if above, err := m.isAbove(ctx); err != nil {

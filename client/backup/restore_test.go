@@ -19,6 +19,7 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // lone returns the client of a single node.
@@ -84,7 +85,10 @@ func backupAt(t *testing.T, revision int, key string) []byte {
 func TestRevisionsAfterRestore(t *testing.T) {
 	t.Parallel()
 	fresh := lone(t, nil)
-	if r := restored(t, backup.Of(fresh), backupAt(t, 21, "a")); r.Revision != 21+1e12+1 || r.NotAdvanced != nil {
+	firstWrite := func() uint64 { return 21 + 1e12 + kvv1.ClockJump(21, time.Now()) + 1 }
+	earliest := firstWrite()
+	r := restored(t, backup.Of(fresh), backupAt(t, 21, "a"))
+	if r.Revision < earliest || r.Revision > firstWrite() || r.NotAdvanced != nil {
 		t.Errorf("a new cluster: %+v", r)
 	}
 	if _, err := fresh.Get(t.Context(), "a", client.AtRevision(21)); !errors.Is(err, client.ErrCompacted) {

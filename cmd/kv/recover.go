@@ -108,7 +108,7 @@ func (s survivor) Text() string {
 	}
 	return text + "Writes that the others confirmed are lost if " + s.Member + " never received them.\n" +
 		"Writes at the end of its log take effect even if they were never confirmed.\n" +
-		"The revision jumps by 10^12 and the history is dropped, so that clients notice what was lost."
+		"The revision jumps by at least 10^12 and the history is dropped, so that clients notice what was lost."
 }
 
 // recovered is the answer to a recovery.

@@ -70,15 +70,17 @@ func (s *Survivor) Predecessors(clusterID string) []*kvv1.Predecessor {
 	return k.record.Get().GetPredecessors()
 }
 
-// Recover makes the member with an ID the only one of a new cluster. It appends a configuration
-// without the other members, and commands that name the cluster, let its revision jump and
-// remove the others. The cluster gets the newest version, whose format the data directory must have.
-// With the next start the member elects itself, which commits the whole log. Recover may be
-// repeated after a crash.
+// Recover makes the member with an ID the only one of a new cluster. It applies commands to State
+// that name the cluster, let its revision jump and remove the other members, and stores State as a
+// snapshot with a configuration of one voter. The cluster gets the newest version, whose format the
+// data directory must have. Recover may be repeated after a crash.
 //
-// The library's RecoverCluster writes a snapshot and deletes the log instead. It ignores the
-// errors of the state machine. And after a crash between the two, or with a clock that went
-// back, the old configuration would still be in force.
+// The jump depends on the clock, which no log entry can express (see fsm.Machine.SkipRevisions), so
+// no member may replay the old log. The snapshot ends after the log does, so it replaces the whole
+// log at the moment at which it is stored, also if the process crashes before it deletes the log.
+//
+// The library's RecoverCluster is not used: it ignores the errors of the state machine, and its
+// snapshot ends with the log, so the old configuration can stay in force after a crash.
 func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 	address := id // stands for an unknown address; the member registers its own when it starts
 	if i := slices.IndexFunc(s.Servers, func(server Server) bool { return server.ID == id }); i >= 0 {
@@ -103,20 +105,28 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 			return fmt.Errorf("encode command: %w", err)
 		}
 	}
-	if revision := s.State.Revision(); revision > fsm.MaxJump {
-		return fmt.Errorf("revision %d is too high to continue above it", revision)
+	known := s.State.Revision()
+	if known > fsm.MaxJump {
+		return fmt.Errorf("revision %d is too high to continue above it", known)
 	}
-	current, _ := s.stores.Vote.GetUint64([]byte("CurrentTerm")) // SetUint64 would return its error
+	current, _ := s.stores.Vote.GetUint64([]byte("CurrentTerm")) // Seed would return its error
 	term := max(current, s.LastTerm) + 1                         // no entry of the old cluster has it
-	if err := s.stores.Vote.SetUint64([]byte("CurrentTerm"), term); err != nil {
+	s.State.Apply(&raft.Log{Index: s.LastIndex + 1, Term: term, Type: raft.LogCommand, Data: data})
+	if err := s.State.Err(); err != nil {
 		return err
 	}
-	now := time.Now()
-	return s.stores.Log.StoreLogs([]*raft.Log{
-		{
-			Index: s.LastIndex + 1, Term: term, Type: raft.LogConfiguration, AppendedAt: now,
-			Data: raft.EncodeConfiguration(only), Extensions: s.Succession,
-		},
-		{Index: s.LastIndex + 2, Term: term, Type: raft.LogCommand, AppendedAt: now, Data: data},
-	})
+	if err := s.State.SkipRevisions(kvv1.ClockJump(known, time.Now())); err != nil {
+		return err
+	}
+	if err := Seed(s.stores, id, address, s.State); err != nil {
+		return err
+	}
+	if err := s.stores.Reconcile(); err != nil {
+		return err
+	}
+	// A snapshot has no extension, so the log begins with the same configuration again, which carries the succession.
+	return s.stores.Log.StoreLogs([]*raft.Log{{
+		Index: s.LastIndex + 2, Term: term, Type: raft.LogConfiguration, AppendedAt: time.Now(),
+		Data: raft.EncodeConfiguration(only), Extensions: s.Succession,
+	}})
 }

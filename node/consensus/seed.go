@@ -7,9 +7,10 @@ import (
 	"kv/node/storage"
 )
 
-// Seed makes empty stores those of the only member of a new cluster that begins with a state, such as that of
+// Seed makes stores those of the only member of a new cluster that begins with a state, such as that of
 // fsm.FromBackup. The state becomes a snapshot in place of the log's first entries, so each further member receives all
-// of it before it applies anything. After an error or a crash the stores must be discarded.
+// of it before it applies anything. The log must be empty, or end before the last index of the state. After an error or
+// a crash, stores that were empty must be discarded.
 func Seed(stores *storage.Stores, id, address string, state *fsm.Machine) error {
 	index, term := state.Applied()
 	if err := stores.Vote.SetUint64([]byte("CurrentTerm"), term); err != nil {

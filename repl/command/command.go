@@ -30,6 +30,7 @@ type Command struct {
 	//	COMMAND…   at the end: a command that this one runs. Run gets the rest of the line as it was written
 	//
 	// The value of a flag has such a name, too. It stands in backquotes, as package flag defines.
+	// A FILE, DIR or DIRECTORY is read with Path.
 	Args string
 	// Help is one imperative sentence of at most 60 characters.
 	Help string

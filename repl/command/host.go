@@ -122,7 +122,11 @@ func (h *Host) Paths(part string) []string {
 		return nil
 	}
 	dir, base := filepath.Split(part)
-	entries, _ := os.ReadDir(cmp.Or(dir, "."))
+	path, err := Path(cmp.Or(dir, "."))
+	if err != nil {
+		return nil
+	}
+	entries, _ := os.ReadDir(path)
 	var found []string
 	for _, e := range entries {
 		name := e.Name()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -24,6 +25,10 @@ func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, ar
 	}
 	if err == nil {
 		err = c.checkCount(call.Args)
+	}
+	if err == nil {
+		call.Args = slices.Clone(call.Args) // they may be the caller's words
+		err = c.resolvePaths(call.Args)
 	}
 	var usage *UsageError
 	if errors.As(err, &usage) {
@@ -95,7 +100,7 @@ func setFlag(f *flag.FlagSet, words []string) (int, error) {
 	default:
 		value, taken = words[1], 2
 	}
-	if err := f.Set(known.Name, value); err != nil {
+	if err := setValue(f, known, value); err != nil {
 		return 0, Misuse("invalid value %q for -%s: %v", value, name, err)
 	}
 	return taken, nil

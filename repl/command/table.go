@@ -213,7 +213,7 @@ func (t Table) words(ctx context.Context, env *Env, c *Command, name, part strin
 			return nil
 		}
 		return env.Playground.Names()
-	case signature.File:
+	case signature.File, signature.Dir, signature.Directory:
 		return env.Host.Paths(part)
 	}
 	return signature.Choices(name)

@@ -97,7 +97,11 @@ type formatOrFile struct {
 func (o formatOrFile) Set(value string) error {
 	err := o.Value.Set(value)
 	if err != nil && strings.ContainsAny(value, "./") {
-		return o.flags.Set(o.file, value)
+		path, err := Path(value)
+		if err != nil {
+			return err
+		}
+		return o.flags.Set(o.file, path)
 	}
 	return err
 }

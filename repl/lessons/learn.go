@@ -131,7 +131,11 @@ func list(env *command.Env) []summary {
 // find returns a lesson by its number or name, or reads it from a file.
 func find(env *command.Env, word string) (*lesson, error) {
 	if filepath.Ext(word) == ".kv" {
-		text, err := env.Host.ReadFile(word)
+		path, err := command.Path(word)
+		if err != nil {
+			return nil, command.Misuse("invalid LESSON %q: %v", word, err)
+		}
+		text, err := env.Host.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}

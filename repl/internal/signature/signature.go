@@ -9,15 +9,17 @@ import (
 
 // The types of arguments that the shell knows. Any other name stands for text.
 const (
-	Command = "COMMAND"
-	File    = "FILE"
-	From    = "FROM" // a key or a prefix, as is To
-	Key     = "KEY"
-	Member  = "MEMBER"
-	Node    = "NODE"
-	Pattern = "PATTERN"
-	Prefix  = "PREFIX"
-	To      = "TO"
+	Command   = "COMMAND"
+	Dir       = "DIR"
+	Directory = "DIRECTORY" // a data directory
+	File      = "FILE"
+	From      = "FROM" // a key or a prefix, as is To
+	Key       = "KEY"
+	Member    = "MEMBER"
+	Node      = "NODE"
+	Pattern   = "PATTERN"
+	Prefix    = "PREFIX"
+	To        = "TO"
 )
 
 const (

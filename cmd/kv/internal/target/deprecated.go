@@ -17,6 +17,7 @@ type oldFlags struct {
 func (o *oldFlags) define(f *flag.FlagSet, files *profile.TLSFiles) {
 	command.Value(f, &o.patience, "patience", command.Hidden, command.Duration)
 	defineText(f, &files.CA, "ca", command.Hidden)
+	command.Reword(f, "ca", command.Path)
 	defineText(f, &files.ServerName, "server-name", command.Hidden)
 }
 

@@ -156,15 +156,29 @@ func (b *saver) mayReplace(host *command.Host, name string) error {
 		return nil
 	}
 	behind, same := now.Revision < head.Revision, now.ClusterID == head.ClusterID
-	if !behind && (same || now.Count > 0) { // the successor of a cluster continues above its revision
+	if !behind && (same || lasting(now) > 0) { // the successor of a cluster continues above its revision
 		return nil
 	}
 	old, err := verifyFile(host, name)
-	if err != nil || !same && 2*now.Count >= old.Count {
+	if err != nil || (!same && !lostMostKeys(old, now)) {
 		return nil
 	}
 	return fmt.Errorf("%s has %s, but the new backup only %s; if the member has lost data, read from another one, and otherwise move that file away",
 		name, describe(old), describe(now))
+}
+
+// lasting returns the number of keys without a lease in a backup.
+func lasting(s backup.Summary) uint64 {
+	if s.Full {
+		return s.Count - s.Leased
+	}
+	return s.Count
+}
+
+// lostMostKeys reports whether a backup has less than half as many keys as an older one. Keys with a lease come and go,
+// and services put them again after a loss, so they count only as the difference between some keys and none.
+func lostMostKeys(older, newer backup.Summary) bool {
+	return lasting(older) > 2*lasting(newer) || (older.Count > 0 && newer.Count == 0)
 }
 
 func describe(s backup.Summary) string {

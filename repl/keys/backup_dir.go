@@ -15,6 +15,7 @@ import (
 
 	"kv/client/backup"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 // A directory of backups has files NAME-ID-TIME.kv, of any number of clusters. Those of one cluster sort by their time.
@@ -80,7 +81,8 @@ func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep ui
 			return errors.New("the cluster has just started; try again")
 		case len(own) > 0:
 			return b.mayReplace(env.Host, own[0])
-		case len(namesakes) > 0 && b.saved.Count == 0: // with keys it may be a second cluster, and deletes none of their files
+		case len(namesakes) > 0 && lasting(b.saved) == 0:
+			// With keys it may be a second cluster, and deletes none of their files.
 			return b.mayReplace(env.Host, namesakes[0])
 		}
 		return nil
@@ -102,25 +104,25 @@ func (b *saver) toDir(ctx context.Context, env *command.Env, dir string, keep ui
 	return answer, err
 }
 
-// prune deletes older backups of the cluster except for the first keep that are whole. The last backup that has keys stays:
-// all keys may have been deleted by mistake.
+// prune deletes older backups of the cluster except for the first keep that are whole. The last backup before a loss of
+// most keys stays, too, because the keys may have been deleted by mistake. Each such file has more than twice the keys
+// of the next one, so there are only a few.
 func (b *saver) prune(env *command.Env, older []string, keep uint64) (deleted uint64, _ error) {
-	hasKeys := b.saved.Count > 0
+	kept := []backup.Summary{b.saved}
 	for _, name := range older {
-		var damage error
-		needed := false
-		if keep > 0 || !hasKeys {
-			var s backup.Summary
-			s, damage = verifyFile(env.Host, name)
-			needed = !hasKeys && damage == nil && s.Count > 0
-			hasKeys = hasKeys || needed
-		}
+		s, damage := verifyFile(env.Host, name)
+		replaces := func(newer backup.Summary) bool { return !lostMostKeys(s, newer) }
 		switch {
 		case keep > 0 && damage != nil:
 			env.Note("warning: %s does not count for -keep: %v", name, damage)
 		case keep > 0:
 			keep--
-		case !needed:
+			kept = append(kept, s)
+		case damage == nil && !slices.ContainsFunc(kept, replaces):
+			env.Note("warning: -keep does not delete %s, because it has %s and the newer backups have lost most of "+
+				"them. If they were deleted on purpose, delete that file.", name, print.Count(s.Count, "key"))
+			kept = append(kept, s)
+		default:
 			if err := env.Host.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return deleted, err
 			}

@@ -83,6 +83,30 @@ func TestBackupDirectory(t *testing.T) {
 	})
 }
 
+// Keys are deleted by mistake, and then services put a few again.
+func TestLastBackupBeforeALossStays(t *testing.T) {
+	t.Parallel()
+	for _, after := range []string{"put x 1 -ttl 1h", "put x 1", "put x 1 -ttl 1h; put y 1 -ttl 1h; put z 1 -ttl 1h"} {
+		testsched.Virtual(t, func(t *testing.T) {
+			dir, s := t.TempDir(), transcript.Start(t, table, 1)
+			save := func(line string) []string {
+				time.Sleep(time.Second)
+				must(t, s, line+"; backup -keep 1 -dir "+dir)
+				all, _ := filepath.Glob(filepath.Join(dir, "*"))
+				return all
+			}
+			good := save("put a 1; put b 2; put c 3")[0]
+			save("delete a; delete b; delete c; " + after)
+			if files := save(after); len(files) != 2 || files[0] != good {
+				t.Errorf("%s: the directory has %q, want %s and the newest", after, files, good)
+			}
+			if files := save("put a 1; put b 2; put c 3"); len(files) != 1 {
+				t.Errorf("%s: after the keys are back, the directory has %q", after, files)
+			}
+		})
+	}
+}
+
 // The member that a job reads from has lost its data and founded a new cluster, which has got a key since.
 func TestGoodBackupIsNotReplaced(t *testing.T) {
 	t.Parallel()

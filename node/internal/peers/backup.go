@@ -2,6 +2,7 @@ package peers
 
 import (
 	"bufio"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -49,16 +50,34 @@ func headOf(backup Backup) (*kvv1.BackupHead, error) {
 	return nil, errors.New("the backup is empty")
 }
 
-// checkRestored returns an error unless a node has no cluster, or one that this run or an interrupted one has founded with the backup.
-func (i *Init) checkRestored(node *kvv1.DescribeResponse) error {
+// checkRestored returns an error if the node at an address has a cluster that this run must not report as its work.
+// A run may report a cluster that it has founded, or a cluster from the same backup that it has seen unopened, as after
+// an interrupted run. Any other cluster may have changed since its restore.
+//
+// An empty node proves nothing, because it may be about to join a cluster that has run for a week. Nor does a member
+// that is not complete: it may be starting, or have been down when the cluster opened. So the run asks the founder,
+// which has added the other voters.
+func (i *Init) checkRestored(ctx context.Context, address string, node *kvv1.DescribeResponse) error {
 	const advice = "`kv init -from` never replaces data; `kv restore` loads the keys into a running cluster"
-	switch id := node.GetClusterId(); {
-	case id != "" && id != restoredID(id, i.head):
-		return kverr.ErrAlreadyMember.Withf("cluster %q exists, and nothing was restored: %s", node.GetClusterName(), advice)
-	case id != "" && node.GetComplete() && !i.restoring:
-		return kverr.ErrAlreadyMember.Withf("cluster %q was restored from this backup earlier, and nothing has changed now: %s", node.GetClusterName(), advice)
+	id, name := node.GetClusterId(), node.GetClusterName()
+	switch {
+	case id == "": // the founder may have an unopened cluster, which can open as soon as this node joins
+	case id != restoredID(id, i.head):
+		return kverr.ErrAlreadyMember.Withf("cluster %q exists, and nothing was restored: %s", name, advice)
+	case i.founded || id == i.unopened:
+		return nil
+	case node.GetComplete() || node.GetNotReady() == "":
+		return kverr.ErrAlreadyMember.Withf("cluster %q was restored from this backup earlier, "+
+			"and may have changed since: %s", name, advice)
 	}
-	i.restoring = true
+	if founder := founderOf(node, address); founder != address {
+		ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+		defer cancel()
+		node, _ = i.describe(ctx, founder, &kvv1.DescribeRequest{CheckReady: true}) // the next attempt asks again
+	}
+	if node.GetUnopened() {
+		i.unopened = node.GetClusterId()
+	}
 	return nil
 }
 

@@ -33,10 +33,10 @@ type Init struct {
 	// From is the backup that the cluster begins with; nil for none.
 	From Backup
 
-	head      *kvv1.BackupHead // of From
-	restoring bool             // this run has seen that the restore was not finished
-	exists    bool             // a peer has had a cluster, so this run founds none, whatever happens to that
-	founded   bool
+	head     *kvv1.BackupHead // of From
+	unopened string           // the ID of a cluster that this run has seen before it served clients
+	exists   bool             // a peer has had a cluster, so this run founds none, whatever happens to that
+	founded  bool
 }
 
 // Result is a cluster that serves clients.
@@ -97,7 +97,7 @@ func (i *Init) attempt(ctx context.Context, address string) (Result, error) {
 		return Result{}, err
 	}
 	if i.From != nil {
-		if err := i.checkRestored(node); err != nil {
+		if err := i.checkRestored(ctx, address, node); err != nil {
 			return Result{}, err
 		}
 	}
@@ -110,14 +110,19 @@ func (i *Init) attempt(ctx context.Context, address string) (Result, error) {
 	case len(node.GetPeers()) == 0:
 		return Result{}, errNoPeers(node.GetSelf())
 	}
-	founder := node.GetPeers()[0]
-	if advertises(node.GetSelf(), founder) {
-		founder = address // it may be the only way there, as through a forwarded port
-	}
-	if err := i.found(ctx, founder); err != nil {
+	if err := i.found(ctx, founderOf(node, address)); err != nil {
 		return Result{}, err
 	}
 	return Result{}, kverr.ErrWaiting.Withf("%s has not joined the cluster of its peers yet", address)
+}
+
+// founderOf returns the address of the first peer of the node at an address. If the node is that peer or has no peers,
+// it is the same address, which may be the only way there, as through a forwarded port.
+func founderOf(node *kvv1.DescribeResponse, address string) string {
+	if peers := node.GetPeers(); len(peers) > 0 && !advertises(node.GetSelf(), peers[0]) {
+		return peers[0]
+	}
+	return address
 }
 
 // found asks the first of the peers to found the cluster.

@@ -54,6 +54,14 @@ func (o *Opening) Await(ctx context.Context) bool {
 	return true
 }
 
+// unopened reports whether this member finds no sign that the cluster has opened. It asks the other members, because it
+// may have been down at that time.
+func (o *Opening) unopened(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, describeTimeout/4)
+	defer cancel()
+	return o.Founders() != nil && !o.openElsewhere(ctx)
+}
+
 func (o *Opening) majorityVotes() bool {
 	founders, voting := o.replica.Identity.Founders, 0
 	for _, s := range o.replica.Consensus.CommittedServers() {

@@ -58,6 +58,7 @@ func (s *Service) Describe(ctx context.Context, req *kvv1.DescribeRequest) (*kvv
 	resp.ClusterId, resp.ClusterName = s.Node.Cluster()
 	if m, err := s.Member(); err == nil {
 		resp.Complete = m.Opening.Founders() == nil
+		resp.Unopened = req.GetCheckReady() && m.Opening.unopened(ctx)
 	}
 	return resp, nil
 }

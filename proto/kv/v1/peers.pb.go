@@ -154,7 +154,10 @@ type DescribeResponse struct {
 	// The member knows that a majority of the peers that founded its cluster have become voters.
 	Complete bool `protobuf:"varint,7,opt,name=complete,proto3" json:"complete,omitempty"`
 	// Why the node does not serve clients; empty if it does.
-	NotReady      string `protobuf:"bytes,8,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
+	NotReady string `protobuf:"bytes,8,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
+	// The member runs, and neither it nor a member that it reaches knows that the cluster is complete. So the cluster
+	// has served no client. Only with check_ready, and from kv 0.5.0.
+	Unopened      bool `protobuf:"varint,9,opt,name=unopened,proto3" json:"unopened,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -243,6 +246,13 @@ func (x *DescribeResponse) GetNotReady() string {
 		return x.NotReady
 	}
 	return ""
+}
+
+func (x *DescribeResponse) GetUnopened() bool {
+	if x != nil {
+		return x.Unopened
+	}
+	return false
 }
 
 type AdmitRequest struct {
@@ -518,7 +528,7 @@ const file_kv_v1_peers_proto_rawDesc = "" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"\xfb\x01\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\x97\x02\n" +
 	"\x10DescribeResponse\x12!\n" +
 	"\x04self\x18\x01 \x01(\v2\r.kv.v1.MemberR\x04self\x12\x1d\n" +
 	"\n" +
@@ -528,7 +538,8 @@ const file_kv_v1_peers_proto_rawDesc = "" +
 	"\acontact\x18\x05 \x01(\tR\acontact\x12\x19\n" +
 	"\bquiet_ms\x18\x06 \x01(\x04R\aquietMs\x12\x1a\n" +
 	"\bcomplete\x18\a \x01(\bR\bcomplete\x12\x1b\n" +
-	"\tnot_ready\x18\b \x01(\tR\bnotReady\"V\n" +
+	"\tnot_ready\x18\b \x01(\tR\bnotReady\x12\x1a\n" +
+	"\bunopened\x18\t \x01(\bR\bunopened\"V\n" +
 	"\fAdmitRequest\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\vexternal_ca\x18\x02 \x01(\bR\n" +

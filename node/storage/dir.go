@@ -65,6 +65,7 @@ func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 			return nil, err
 		}
 	}
+	d.disk.removeUnfinished()
 	return d, nil
 }
 

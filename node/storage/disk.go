@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -211,6 +212,22 @@ func (d disk) replace(name string, data []byte) error {
 		return err
 	}
 	return d.syncNames()
+}
+
+// removeUnfinished removes the temporary files of calls of replace that a crash has interrupted. The caller holds the
+// data directory. A file without the one that it was to replace may be somebody else's; if it is ours, the next attempt
+// overwrites it. Errors are ignored, because a leftover only takes space.
+func (d disk) removeUnfinished() {
+	files, _ := d.list()
+	for _, f := range files {
+		name, isTemporary := strings.CutSuffix(f.Name(), tmpSuffix)
+		if !isTemporary || !f.Type().IsRegular() || belongsToVolume(f.Name()) {
+			continue
+		}
+		if replaces, _ := d.exists(name); replaces {
+			_ = d.remove(f.Name())
+		}
+	}
 }
 
 // stickyFailure keeps the first fatal error. After it, the store refuses every call: the kernel

@@ -66,6 +66,7 @@ func (m *snapshotMeta) compare(o *snapshotMeta) int {
 
 // unreadableSnapshot is a snapshot without a valid description; the zero value if there is none.
 type unreadableSnapshot struct {
+	name  string
 	index uint64 // of its last entry, from its name
 	err   error
 }
@@ -118,7 +119,7 @@ func (s *SnapshotStore) scan() (all []*snapshotMeta, unreadable []unreadableSnap
 		}
 		if err != nil {
 			s.logger.Warn("ignoring an unreadable snapshot", "name", f.Name(), "error", err)
-			u := unreadableSnapshot{err: err}
+			u := unreadableSnapshot{name: f.Name(), err: err}
 			var term, at uint64
 			fmt.Sscanf(f.Name(), "%d-%d-%d", &term, &u.index, &at) // 0 for a name that is not ours
 			unreadable = append(unreadable, u)
@@ -234,9 +235,14 @@ func (s *SnapshotStore) publish(m *snapshotMeta) {
 		s.newest = m
 	}
 	s.mu.Unlock()
-	all, _, err := s.scan()
+	all, unreadable, err := s.scan()
 	for _, old := range all[min(len(all), retain):] {
 		err = errors.Join(err, s.disk.remove(old.ID))
+	}
+	for _, u := range unreadable { // a crash during the removal of a snapshot leaves a part of it
+		if len(all) >= retain && u.index > 0 && u.index < all[retain-1].Index {
+			err = errors.Join(err, s.disk.remove(u.name))
+		}
 	}
 	if err != nil {
 		s.logger.Warn("cannot remove old snapshots", "error", err)

@@ -9,6 +9,8 @@ import (
 	"io"
 	"iter"
 	"os"
+
+	"kv/proto/owner"
 )
 
 // spoolBuffer is how many bytes a spool writes to its file, or reads from it, at a time.
@@ -50,11 +52,11 @@ func (s *spool) add(e entry) {
 // flush moves the tail to the file. After an error the spool is as it was.
 func (s *spool) flush() error {
 	if s.file == nil {
-		file, err := os.CreateTemp("", "kv-keys-*") // mode 0600
+		file, temp, err := owner.TempFile("", "kv-keys-")
 		if err != nil {
 			return err
 		}
-		_ = os.Remove(file.Name()) // if that is not possible yet, close does it
+		_ = temp.Remove() // if that is not possible yet, close does it
 		s.file = file
 	}
 	if _, err := s.file.Write(s.tail); err != nil {

@@ -13,6 +13,7 @@ import (
 	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/proto/kverr"
+	"kv/proto/owner"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -92,11 +93,11 @@ func logInAsAdmin(ctx context.Context, cluster *node.Initialized) (file string, 
 	if err != nil {
 		return "", err
 	}
-	probe, err := os.CreateTemp(dir, "")
+	probe, temp, err := owner.TempFile(dir, ".kv-")
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(probe.Close(), os.Remove(probe.Name())); err != nil {
+	if err := errors.Join(probe.Close(), temp.Remove()); err != nil {
 		return "", err
 	}
 	credentials, err := cluster.Login(ctx, firstAdmin)

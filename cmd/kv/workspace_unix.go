@@ -13,34 +13,38 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"kv/proto/owner"
 )
 
 // workspace is the temporary directory of -run and -serve. It does not outlive this process, even after SIGKILL: a
-// script removes it when its input ends.
+// script removes it when its input ends. If the script is killed, too, the next playground removes the directory.
 type workspace struct {
 	dir     string
+	temp    *owner.Temp // of dir
 	remover *exec.Cmd
 	alive   io.Closer // the input of the remover
 }
 
 func newWorkspace() (*workspace, error) {
-	dir, err := os.MkdirTemp("", "kv-playground-")
+	temp, err := owner.TempDir("kv-playground-")
 	if err != nil {
 		return nil, fmt.Errorf("create the directory of the playground: %w", err)
 	}
-	w := &workspace{dir: dir, remover: exec.Command("/bin/sh", "-c", `read -r line; rm -rf -- "$1"`, "kv-watchdog", dir)}
+	w := &workspace{dir: temp.Path, temp: temp}
+	w.remover = exec.Command("/bin/sh", "-c", `read -r line; rm -rf -- "$1"`, "kv-watchdog", w.dir)
 	w.remover.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // signals for our group must not reach it
 	if w.alive, err = w.remover.StdinPipe(); err == nil {
 		err = w.remover.Start()
 	}
 	if err != nil {
-		return nil, errors.Join(err, os.Remove(dir))
+		return nil, errors.Join(err, temp.Remove())
 	}
 	return w, nil
 }
 
 func (w *workspace) close() {
-	_ = os.RemoveAll(w.dir) // the remover tries again
+	_ = w.temp.Remove() // the remover tries again
 	w.alive.Close()
 	_ = w.remover.Wait()
 }

@@ -18,7 +18,9 @@ import (
 
 	"kv/node"
 	"kv/node/playground/faultnet"
+	"kv/node/storage"
 	"kv/proto/kverr"
+	"kv/proto/owner"
 )
 
 // Ports of the first node; the others count up from them.
@@ -54,7 +56,7 @@ type Config struct {
 type Cluster struct {
 	cfg       Config
 	dir       string
-	temporary bool
+	temporary *owner.Temp // of dir; nil if the caller has named the directory
 	net       *faultnet.Network
 	// ports are the names of the nodes by the addresses of their Raft ports.
 	ports   sync.Map
@@ -70,10 +72,14 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	c := &Cluster{cfg: cfg, dir: cfg.Dir, nodes: make(map[string]*slot)}
 	c.net = faultnet.New(faultnet.Config{Seed: cfg.Seed, Names: c.Names, NameAt: c.nameAt})
 	if c.dir == "" {
-		c.temporary = true
-		if c.dir, err = os.MkdirTemp("", "kv-playground-"); err != nil {
+		c.temporary, err = owner.TempDir("kv-playground-")
+		if err != nil {
 			return nil, fmt.Errorf("create the directory of the playground: %w", err)
 		}
+		c.dir = c.temporary.Path
+	} else if err := c.checkUnused(); err != nil {
+		c.net.Close()
+		return nil, err
 	}
 	defer func() {
 		if err != nil {
@@ -96,6 +102,24 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 		}
 	}
 	return c, c.assemble(ctx)
+}
+
+// checkUnused returns an error if another playground runs in Dir. Its trash must not be taken for a leftover.
+func (c *Cluster) checkUnused() error {
+	for _, name := range allNames {
+		dir := filepath.Join(c.dir, name)
+		if _, err := os.Stat(filepath.Join(dir, "member.json")); err != nil {
+			continue
+		}
+		d, err := storage.OpenDir(dir, nil)
+		if errors.Is(err, storage.ErrLocked) {
+			return fmt.Errorf("start %s: %w", name, err)
+		}
+		if err == nil { // the start of the node reports other errors
+			d.Close()
+		}
+	}
+	return nil
 }
 
 // names returns the names of the nodes in Dir, or of new ones, and which of them bootstraps the cluster, ""
@@ -247,8 +271,8 @@ func (c *Cluster) Close() error {
 	}
 	all.Wait()
 	c.net.Close()
-	if c.temporary {
-		return os.RemoveAll(c.dir)
+	if c.temporary != nil {
+		return c.temporary.Remove()
 	}
 	return os.RemoveAll(c.trash())
 }

@@ -22,7 +22,8 @@ type WriteOptions struct {
 }
 
 // WriteFile creates or replaces a file with what write writes. After any failure, also of write, the old file is
-// unchanged and no other file is left. After a crash, the name has the old contents or the new ones.
+// unchanged and no other file is left. After a crash, the name has the old contents or the new ones, and the
+// next call for a file in that directory removes the temporary file.
 //
 // Only the user of the process can read the data until it is complete, and a new file stays that way. The replacement
 // of a file that the process can read gets what Copy copies. Symbolic links are followed and stay, even if their target
@@ -69,14 +70,14 @@ func followLinks(name string) string {
 func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	dir, _ := filepath.Split(name)
 	dir = cmp.Or(dir, ".")
-	f, err := os.CreateTemp(dir, ".kv-*")
+	f, temp, err := TempFile(dir, ".kv-")
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("directory %q does not exist", filepath.Dir(name))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: cannot create a file in its directory: %w", name, cause(err))
 	}
-	defer os.Remove(f.Name())
+	defer temp.Remove()
 	defer f.Close()
 	if err := write(namedWriter{f, name}); err != nil {
 		return err

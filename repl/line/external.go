@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+
+	"kv/proto/owner"
 )
 
 // beginsJSON matches a JSON object or array, also a broken one, but neither a template nor a section of an INI file.
@@ -17,12 +19,12 @@ var beginsJSON = regexp.MustCompile(`^\s*(\{\s*["}\n]|\[[\s[]*([]"{\n\d-]|(true|
 // Edit opens text in the editor that $VISUAL or $EDITOR names, or in vi, and returns the edited text. It
 // removes the newline that editors add at the end. The file of JSON ends in .json. Call Edit between two calls of Read.
 func (e *Editor) Edit(text []byte) ([]byte, error) {
-	dir, err := os.MkdirTemp("", "kv-edit-") // removed with all that the editor leaves in it
+	dir, err := owner.TempDir("kv-edit-") // removed with all that the editor leaves in it
 	if err != nil {
 		return nil, fmt.Errorf("create temporary directory: %w", err)
 	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, "value")
+	defer dir.Remove()
+	file := filepath.Join(dir.Path, "value")
 	if beginsJSON.Match(text) {
 		file += ".json"
 	}
@@ -30,7 +32,7 @@ func (e *Editor) Edit(text []byte) ([]byte, error) {
 		return nil, fmt.Errorf("write temporary file: %w", err)
 	}
 	command := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
-	if err := e.runEditor(command, file); err != nil {
+	if err := e.runEditor(command, file, dir.Lock); err != nil {
 		return nil, fmt.Errorf("editor %s: %w; set $EDITOR to use another one", command, err)
 	}
 	edited, err := os.ReadFile(file)
@@ -43,7 +45,8 @@ func (e *Editor) Edit(text []byte) ([]byte, error) {
 	return edited, nil
 }
 
-func (e *Editor) runEditor(command, file string) error {
+// runEditor gives the editor the lock of its directory, if there is one, because the editor may outlive this process.
+func (e *Editor) runEditor(command, file string, lock *os.File) error {
 	// sh must survive the signals of keys that are meant for the editor.
 	cmd := exec.Command("sh", "-c", "trap : INT QUIT; "+command+` "$@"`, command, file)
 	if runtime.GOOS == "windows" {
@@ -51,6 +54,9 @@ func (e *Editor) runEditor(command, file string) error {
 		cmd = exec.Command(words[0], words[1:]...)
 	}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = e.cfg.In, e.cfg.Out, e.cfg.Out
+	if lock != nil {
+		cmd.ExtraFiles = []*os.File{lock}
+	}
 	return cmd.Run()
 }
 

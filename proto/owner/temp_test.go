@@ -1,0 +1,62 @@
+//go:build unix
+
+package owner_test
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"kv/proto/owner"
+)
+
+// Closing the lock is what the system does for a process that is killed.
+func TestLeftoversAreRemoved(t *testing.T) {
+	t.Parallel()
+	dir, old := t.TempDir(), time.Now().Add(-48*time.Hour)
+	f, dead, err := owner.TempFile(dir, ".kv-")
+	must(t, err)
+	must(t, f.Close(), dead.Lock.Close())
+	for _, name := range []string{".kv-1", ".kv-2", ".kv-notes"} {
+		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
+	}
+	must(t, os.Chtimes(dir+"/.kv-1", old, old), os.Chtimes(dir+"/.kv-notes", old, old))
+	must(t, owner.WriteFile(dir+"/slow", owner.WriteOptions{}, func(io.Writer) error { return write(dir+"/fast", "") }))
+	expectNames(t, dir, ".kv-2", ".kv-notes", "fast", "slow")
+}
+
+func TestLeftoverDirectoriesAreRemoved(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	create := func() *owner.Temp {
+		temp, err := owner.TempDir("kv-")
+		must(t, err)
+		must(t, write(temp.Path+"/f", ""))
+		return temp
+	}
+	living, dead := create(), create()
+	must(t, dead.Lock.Close(), create().Remove())
+	expectNames(t, dir, filepath.Base(living.Path))
+	must(t, living.Remove())
+	expectNames(t, dir)
+}
+
+func TestWritersLeaveEachOtherAlone(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	var writers sync.WaitGroup
+	for range 8 {
+		writers.Go(func() {
+			for range 20 {
+				if err := write(dir+"/f", "text"); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	writers.Wait()
+	expectNames(t, dir, "f")
+}

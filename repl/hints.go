@@ -47,12 +47,16 @@ var keyHints = map[string]string{
 	"save":                       "each write is on disk already; `backup FILE` saves the keys to a file",
 	"bgsave":                     "each write is on disk already; `backup FILE` saves the keys to a file",
 	"snapshot save FILE":         "to save the keys to a file, write `backup FILE`",
-	"snapshot restore FILE":      "to load the keys from a file, write `restore FILE`",
+	"snapshot restore FILE":      "for a backup of kv, write `restore FILE`; `kv migrate` copies the data of an etcd",
 	"snapshot status FILE":       "to check a backup, write `restore FILE -dry-run`",
 	"snapshot inspect FILE":      "to check a backup, write `restore FILE -dry-run`",
 	"compaction REV":             "write `compact REV`",
 	"lease timetolive ID":        "`lease list` shows the time that is left, and `lease list ID` the keys",
-	"lock KEY PROGRAM":           "write `lock KEY -run PROGRAM`",
+	"lock KEY PROGRAM…":          "write `lock KEY -run PROGRAM`",
+	"diff FROM TO":               "`diff` compares the members; for two keys, write `compare FROM TO`",
+	"cmp FROM TO":                "write `compare FROM TO`",
+	"grep TEXT":                  "write `find -value TEXT` to search the values, or `find TEXT` for the keys",
+	"search TEXT":                "write `find -value TEXT` to search the values, or `find TEXT` for the keys",
 }
 
 var clusterHints = map[string]string{

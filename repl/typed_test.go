@@ -178,3 +178,26 @@ func TestHintsNameCommands(t *testing.T) {
 		}
 	}
 }
+
+// TestAdviceKeepsAllWords: the line that is suggested for a mistake does what the typed line was meant to do.
+func TestAdviceKeepsAllWords(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"lock x -run ./deploy.sh prod":          "  lock x -run './deploy.sh prod'\n",
+		"lock x -run ./deploy.sh prod -ttl 30s": "  lock x -run './deploy.sh prod' -ttl 30s\n",
+		"lock x -run ./deploy.sh -v > log":      "  lock x -run './deploy.sh -v' > log\n",
+		"watch app/ -run systemctl reload app":  "  watch app/ -run 'systemctl reload app'\n",
+		"lock x ./deploy.sh":                    "`lock x -run ./deploy.sh`",
+		"lock x -- ./deploy.sh -v prod":         "`lock x -run './deploy.sh -v prod'`",
+		"diff a b":                              "`compare a b`",
+		"diff a/ b/ -prefix":                    "`compare a/ b/`",
+		"grep blue":                             "`find -value blue`",
+	} {
+		var said strings.Builder
+		s := New(Config{Out: &said, Err: &said})
+		if code, _ := s.Run(t.Context(), line); code != print.ExitUsage || !strings.Contains(said.String(), want) {
+			t.Errorf("%s: exit code %d and %q, want %q", line, code, &said, want)
+		}
+		s.Close()
+	}
+}

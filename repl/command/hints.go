@@ -40,6 +40,7 @@ var placeholder = regexp.MustCompile(`\b[A-Z]{2,}\b`)
 // hint returns the hint that fits words best, and the typed words that identify it. Unless whole is set, a hint also
 // fits with another number of arguments, and its advice keeps the placeholders then.
 func (t Table) hint(words []string, whole bool) (name, advice string) {
+	all := words
 	if i := slices.IndexFunc(words, flagPattern.MatchString); i >= 0 {
 		words = words[:i]
 	}
@@ -51,6 +52,9 @@ func (t Table) hint(words []string, whole bool) (name, advice string) {
 		for _, line := range slices.Sorted(maps.Keys(g.Hints)) {
 			pattern := strings.Fields(line)
 			values, ok := bind(pattern, words)
+			if last := len(pattern) - 1; strings.HasSuffix(line, "…") && len(words) > last {
+				values, ok = bind(pattern, append(words[:last:last], ShellLine(all[last:])))
+			}
 			fixed := slices.IndexFunc(append(pattern, "END"), placeholder.MatchString)
 			score := 2 * fixed
 			switch {
@@ -73,6 +77,20 @@ func (t Table) hint(words []string, whole bool) (name, advice string) {
 	return name, advice
 }
 
+// shellWord matches a word that sh reads as it is.
+var shellWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// ShellLine returns the line for sh that runs a program with arguments. A single word is such a line already.
+func ShellLine(words []string) string {
+	quoted := slices.Clone(words)
+	for i, word := range words {
+		if i > 0 && !shellWord.MatchString(word) {
+			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(quoted, " ")
+}
+
 // bind returns the words that stand in the places of the placeholders of a pattern, if they match it.
 func bind(pattern, words []string) (values map[string]string, ok bool) {
 	if len(pattern) != len(words) {
@@ -81,7 +99,7 @@ func bind(pattern, words []string) (values map[string]string, ok bool) {
 	values = make(map[string]string)
 	for i, want := range pattern {
 		if placeholder.MatchString(want) {
-			values[want] = words[i]
+			values[strings.TrimSuffix(want, "…")] = words[i]
 		} else if !strings.EqualFold(want, words[i]) {
 			return nil, false
 		}

@@ -23,6 +23,8 @@ type Group struct {
 	// upper case stand for any word. Its value is the advice, in which they are replaced by what was typed:
 	//
 	//	"setnx KEY VALUE": "write `put KEY VALUE -if-absent`"
+	//
+	// A last word such as PROGRAM… stands for all the remaining words, as one line for sh.
 	Hints map[string]string
 }
 

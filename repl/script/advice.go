@@ -81,7 +81,14 @@ func (s *Session) advise(c *call, err error, st, before syntax.Statement, source
 		if c.Command != nil {
 			words = append(strings.Fields(c.Name), c.args...)
 		}
-		if advice := s.table.Advice(words); advice != "" {
+		if c.Command != nil && c.args == nil { // a flag was wrong
+			words = commandWords(st)
+		}
+		if line, given := s.quotedProgram(c, st); given {
+			if line != "" {
+				usage.Text += ". To pass the program and its arguments as one word, write" + s.suggest(line)
+			}
+		} else if advice := s.table.Advice(words); advice != "" {
 			usage.Text += "; " + advice
 		} else if line := s.quotedLine(st, restOfLine(source, st.Text), false); line != "" {
 			usage.Text += ". To pass the text as one word, write" + s.suggest(line)
@@ -92,6 +99,38 @@ func (s *Session) advise(c *call, err error, st, before syntax.Statement, source
 			unknown.Hint = "the ; before it has ended a command. To pass the text as one word, write" + s.suggest(line)
 		}
 	}
+}
+
+// commandWords returns the words of a statement before its pipe or redirection.
+func commandWords(st syntax.Statement) []string {
+	if i := slices.IndexFunc(st.Words, func(w syntax.Word) bool { return w.Operator }); i >= 0 {
+		return syntax.Texts(st.Words[:i])
+	}
+	return syntax.Texts(st.Words)
+}
+
+// quotedProgram reports whether a statement has a flag that takes a PROGRAM. It returns the statement with quotes around
+// that program and the words after it, as few as are needed to make the statement valid; "" if no quotes do.
+func (s *Session) quotedProgram(c *call, st syntax.Statement) (line string, given bool) {
+	words := commandWords(st)
+	from := 1
+	for from < len(words) && s.expects(st, from) != "PROGRAM" {
+		from++
+	}
+	if c.Command == nil || from >= len(words) {
+		return "", false
+	}
+	for to := from + 2; to <= min(len(words), mostWords); to++ {
+		if to < len(words) && !flagWord.MatchString(words[to]) {
+			continue
+		}
+		program := command.ShellLine(words[from:to])
+		fixed := slices.Concat(words[len(strings.Fields(c.Name)):from], []string{program}, words[to:])
+		if _, _, err := c.Parse(fixed, s.flags(new(call))); err == nil {
+			return st.Text[:spanOf(st, from).from] + s.spell(program) + st.Text[spanOf(st, to-1).to:], true
+		}
+	}
+	return "", true
 }
 
 // adviseStale keeps a read with -stale that fails for lack of a leader from the usual advice, which is -stale.

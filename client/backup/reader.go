@@ -57,10 +57,15 @@ const (
 
 // NewReader begins to read a backup. Errors: ErrNoBackup, ErrNewer, ErrDamaged.
 func NewReader(r io.Reader) (*Reader, error) {
-	rd := &Reader{in: bufio.NewScanner(textfile.NewReader(r)), sum: sha256.New()}
+	var head boltHead
+	rd := &Reader{in: bufio.NewScanner(textfile.NewReader(io.TeeReader(r, &head))), sum: sha256.New()}
 	rd.in.Buffer(make([]byte, 64<<10), maxLine)
 	rd.in.Split(rd.split)
-	return rd, rd.readHead()
+	err := rd.readHead()
+	if errors.Is(err, ErrNoBackup) && head.isBolt() {
+		err = errEtcdSnapshot
+	}
+	return rd, err
 }
 
 // Verify reads a whole backup, and describes it. Errors: those of a Reader.

@@ -49,6 +49,14 @@ func (c *Client) Settings(ctx context.Context, member string) (*kvv1.SettingsRes
 	return inspect[kvv1.SettingsResponse](ctx, c, member, kvv1.Cluster_Settings_FullMethodName, new(kvv1.SettingsRequest))
 }
 
+// CheckPeers returns what a member finds at the addresses of its -peers, which may take a second. The result is nil
+// for a member without -peers, and before kv 0.5.0. Errors: those of Status.
+func (c *Client) CheckPeers(ctx context.Context, member string) (*kvv1.PeerCheck, error) {
+	req := &kvv1.StatusRequest{CheckPeers: true}
+	resp, err := inspect[kvv1.StatusResponse](ctx, c, member, kvv1.Cluster_Status_FullMethodName, req)
+	return resp.GetPeers(), err
+}
+
 // Trace makes a member forget its recorded steps and record each step of its log entries for d, at
 // most a minute. With 0 it returns the steps that were recorded. Recording costs the member some
 // microseconds for each entry. Errors: those of Log.

@@ -102,9 +102,10 @@ func (n *Node) currentMember() (*member, error) {
 		return nil, kverr.ErrNoLeader.Withf("node %q is starting", n.cfg.Name)
 	}
 	if n.seeker != nil {
-		return nil, kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet: %s", n.cfg.Name, n.seeker.Waiting())
+		return nil, n.seeker.Err()
 	}
-	return nil, kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet", n.cfg.Name)
+	return nil, kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet", n.cfg.Name).WithAdvice(
+		"Run `join ADDRESS` on a member to add this node. If there is no cluster yet, restart it with -bootstrap.")
 }
 
 // servingMember is currentMember for the requests that read or write keys. Errors: those of currentMember, and

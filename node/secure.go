@@ -81,6 +81,7 @@ func (n *Node) openGuard() error {
 		AskMembers:    n.askMembers,
 		Newest:        n.newestView,
 		Refusal:       n.refuseStranger,
+		PortRefusal:   n.portRefusal,
 		AppliedInTerm: n.appliedInTerm,
 		Lacks: func(index, term uint64, serverID string) bool {
 			m := n.member.Load()
@@ -109,11 +110,11 @@ func (n *Node) newestView() auth.View {
 	return m.newcomers.NewestView()
 }
 
-// refuseStranger returns ErrRemoved for a former member of this cluster that looks for the others, and ErrNoLeader while
-// this member starts and knows nobody yet.
+// refuseStranger returns ErrRemoved for a former member of this cluster that looks for the others. It returns
+// ErrNoLeader while this member starts and knows nobody yet, and ErrWaiting while the node has no cluster.
 func (n *Node) refuseStranger(ctx context.Context, p auth.Peer) error {
 	m, err := n.currentMember()
-	if errors.Is(err, kverr.ErrNoLeader) {
+	if errors.Is(err, kverr.ErrNoLeader) || errors.Is(err, kverr.ErrWaiting) {
 		return err
 	}
 	if m == nil {

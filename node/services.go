@@ -126,6 +126,7 @@ func (n *Node) newClusterService(counts *server.Counts) *admin.Service {
 		},
 		Resources:  n.resources,
 		LastBackup: n.lastBackup.UnixMilli,
+		CheckPeers: n.peers.Check,
 	})
 }
 

@@ -4,13 +4,17 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
+	"kv/node/auth"
 	"kv/node/internal/hello"
+	"kv/proto/dial"
 	"kv/proto/kverr"
 )
 
@@ -19,6 +23,16 @@ func (c Config) wrongPort() error {
 	_, raft, _ := net.SplitHostPort(c.AdvertiseRaft)
 	_, clients, _ := net.SplitHostPort(c.Advertise)
 	return kverr.ErrNotKV.Withf("%s is the Raft port; clients use %s", raft, clients)
+}
+
+// portRefusal is auth.Config.PortRefusal.
+func (n *Node) portRefusal(raftPort bool) dial.Refusal {
+	if !raftPort {
+		return dial.Refusal{NoCluster: !n.cfg.Bootstrap && n.identity().ClusterID == ""}
+	}
+	_, clients, _ := net.SplitHostPort(n.cfg.Advertise)
+	port, _ := strconv.ParseUint(clients, 10, 16) // it was validated
+	return dial.Refusal{ClientPort: uint16(port)}
 }
 
 // wait answers at the Raft port of a node without a cluster, until n.stopRefusing is called. A client that has the wrong
@@ -34,16 +48,31 @@ func (n *Node) wait() {
 		}
 		return kverr.ToStatus(n.cfg.wrongPort())
 	})
-	refuseHandshake := grpc.Creds(credentials.NewTLS(&tls.Config{GetConfigForClient: func(info *tls.ClientHelloInfo) (*tls.Config, error) {
-		cluster, _ := hello.Addressee(info)
-		called(cluster)
-		return nil, kverr.ErrWaiting
-	}}))
-	if n.guard == nil {
-		n.stopRefusing = refuseCalls(n.plainRaft, refuse)
-	} else if n.seeker != nil {
-		n.stopRefusing = refuseCalls(n.plainRaft, refuseHandshake)
+	if n.guard != nil {
+		refuse = grpc.Creds(refusedHandshake{insecure.NewCredentials(), n.portRefusal(true), called})
 	}
+	n.stopRefusing = refuseCalls(n.plainRaft, refuse)
+}
+
+// refusedHandshake ends each connection to the Raft port of a secured node without a cluster.
+type refusedHandshake struct {
+	credentials.TransportCredentials
+	refusal dial.Refusal
+	called  func(cluster string)
+}
+
+// ServerHandshake implements credentials.TransportCredentials.
+func (h refusedHandshake) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	err := tls.Server(c, &tls.Config{GetConfigForClient: func(info *tls.ClientHelloInfo) (*tls.Config, error) {
+		cluster, _ := hello.Addressee(info)
+		h.called(cluster)
+		if dial.WantsClientPort(info) {
+			return nil, auth.Refuse(c, h.refusal, kverr.ErrWaiting)
+		}
+		return nil, kverr.ErrWaiting
+	}}).Handshake()
+	auth.RefusePlainText(err, h.refusal)
+	return nil, nil, err
 }
 
 // refuseCalls answers all calls at a listener as an option says, until stop is called.

@@ -18,6 +18,7 @@ import (
 	"kv/node/fsm"
 	"kv/node/internal/loglimit"
 	"kv/node/internal/secret"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"
@@ -50,6 +51,8 @@ type Config struct {
 	// Refusal returns the error for a call to the client port from a member that this one does not know, or nil for
 	// ErrUnauthenticated. It may block. Optional.
 	Refusal func(context.Context, Peer) error
+	// PortRefusal returns what the Raft port or the client port tells a client that gets no handshake. Optional.
+	PortRefusal func(raftPort bool) dial.Refusal
 }
 
 // Guard authenticates the calls to a node. It is safe for concurrent use.
@@ -163,7 +166,7 @@ func (g *Guard) user(ctx context.Context, p Peer, matches func(*kvv1.User) bool)
 	u := g.Users().User(p.Name)
 	if u == nil || !matches(u) { // the user may have just logged in at another member
 		if err := g.CatchUp(ctx); err != nil {
-			return nil, kverr.From(err).WithOutcome(kverr.NotDone)
+			return nil, cannotCheck(p.Name, kverr.From(err)).WithOutcome(kverr.NotDone)
 		}
 		u = g.Users().User(p.Name)
 	}

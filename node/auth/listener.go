@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
+	"kv/proto/dial"
 	"kv/proto/kverr"
 	"kv/proto/pki"
 )
@@ -70,13 +71,16 @@ func (l *listener) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, er
 	if see := l.guard.onHello.Load(); see != nil && l.membersOnly {
 		(*see)(hello)
 	}
+	if l.membersOnly && dial.WantsClientPort(hello) {
+		return nil, Refuse(hello.Conn, l.refusal(), errors.New("a client has called the Raft port"))
+	}
 	if proof := l.guard.Secret.ServerCertificate(hello); proof != nil && !l.membersOnly {
 		return proof, nil
 	}
 	if c := l.guard.Keyring.Credentials(); c != nil {
 		return c.TLS(), nil
 	}
-	return nil, errors.New("this node has not joined its cluster yet")
+	return nil, Refuse(hello.Conn, l.refusal(), errors.New("this node has not joined its cluster yet"))
 }
 
 // conn is a TLS connection that knows its peer.
@@ -95,9 +99,7 @@ type conn struct {
 
 func (c *conn) shakeHands() error {
 	err := c.tls.Handshake()
-	if plain := new(tls.RecordHeaderError); errors.As(err, plain) && plain.Conn != nil {
-		refusePlainText(c.Conn)
-	}
+	RefusePlainText(err, c.listener.refusal())
 	if err == nil {
 		err = c.identify(c.tls.ConnectionState().PeerCertificates)
 	}
@@ -133,6 +135,9 @@ func (c *conn) identify(chain []*x509.Certificate) error {
 		return fmt.Errorf("%s is not a member", id)
 	case members:
 		c.expiry.Stop() // each message is checked against the membership
+	case len(chain) == 0:
+		c.err = errNoCertificate
+		return nil
 	case err != nil:
 		c.err = kverr.ErrUnauthenticated.Withf("%v", err)
 		return nil
@@ -141,13 +146,6 @@ func (c *conn) identify(chain []*x509.Certificate) error {
 	}
 	c.peer, c.err = k.peer(id, chain[0]), nil
 	return nil
-}
-
-// refusePlainText sends the alert unexpected_message (RFC 8446, 6), by which a client recognizes TLS.
-func refusePlainText(c net.Conn) {
-	_ = c.SetDeadline(time.Now().Add(100 * time.Millisecond))
-	_, _ = c.Write([]byte{21, 3, 3, 0, 2, 2, 10})
-	_, _ = io.CopyN(io.Discard, c, 4<<10) // closing with unread data resets the connection, and may drop the alert
 }
 
 // Read implements net.Conn.

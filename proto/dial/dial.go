@@ -39,6 +39,7 @@ type Dialer struct {
 
 	own      atomic.Pointer[TCP]
 	problem  atomic.Pointer[kverr.Error]
+	refusal  atomic.Pointer[kverr.Error]  // see Refusal
 	timeouts atomic.Int64                 // how often Patience was too short
 	name     atomic.Pointer[string]       // of the host; nil before the first dial, and for an IP address
 	conn     atomic.Pointer[observedConn] // the last one
@@ -71,14 +72,24 @@ func (d *Dialer) Options() []grpc.DialOption {
 	return []grpc.DialOption{grpc.WithContextDialer(d.dial), grpc.WithTransportCredentials(security)}
 }
 
-// Problem returns why the last connection cannot be used, or nil: ErrUnreachable, ErrNotKV, ErrUntrusted, or
-// ErrUnauthenticated if only the server uses TLS. While the first one waits for DNS, it is ErrTimeout.
+// Problem returns why the last connection cannot be used, or nil: ErrUnreachable, ErrNotKV, ErrUntrusted, ErrWaiting,
+// or ErrUnauthenticated if only the server uses TLS. While the first one waits for DNS, it is ErrTimeout.
 func (d *Dialer) Problem() *kverr.Error {
 	problem := d.problem.Load()
 	if name := d.name.Load(); problem == nil && name != nil && d.tcp().lastAnswer(*name) == nil {
 		return kverr.ErrTimeout.Withf("timed out waiting for DNS to resolve %s", *name)
 	}
 	return problem
+}
+
+// Refusal returns the error that an open node would have returned, if a secured one has refused the last connection
+// because it is a Raft port (ErrNotKV) or has no certificate yet (ErrWaiting). Otherwise it returns nil.
+func (d *Dialer) Refusal() *kverr.Error {
+	e := d.refusal.Load()
+	if e == nil || e != d.problem.Load() || e.Is(kverr.ErrUnauthenticated) {
+		return nil
+	}
+	return e
 }
 
 // Resolve looks up the name that was dialed, as for a new connection. If the last connection is to an IP address that
@@ -157,7 +168,9 @@ func (c *observedConn) Read(b []byte) (int, error) {
 			c.dialer.noteTimeout(err)
 			_ = c.SetReadDeadline(time.Time{})
 			overTLS := c.dialer.TLS != nil
-			p := recognize(b[:n], overTLS)
+			refusal := parseRefusal(b[:n]).problem(overTLS)
+			c.dialer.refusal.Store(refusal)
+			p := cmp.Or(refusal, recognize(b[:n], overTLS))
 			if n == 0 && !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 				p = kverr.ErrUnreachable.Withf("the server accepts connections but does not respond")
 			}

@@ -59,6 +59,9 @@ type Error struct {
 	// AppliedIndex is, for SESSION_UNKNOWN, an index from which a new session may
 	// be opened.
 	AppliedIndex uint64
+	// Advice says in whole sentences what a person should do. It is set only if the sender knows more about the cause
+	// than Reason says.
+	Advice string
 
 	cause error
 }
@@ -132,5 +135,12 @@ func (e *Error) WithAppliedIndex(index uint64) *Error {
 func (e *Error) WithRetryAfter(d time.Duration) *Error {
 	c := *e
 	c.RetryAfter = d
+	return &c
+}
+
+// WithAdvice returns a copy with advice.
+func (e *Error) WithAdvice(advice string) *Error {
+	c := *e
+	c.Advice = advice
 	return &c
 }

@@ -69,6 +69,7 @@ func (e *Error) detail() *kvv1.ErrorDetail {
 		RetryAfterMs: uint64(max(e.RetryAfter, 0).Milliseconds()),
 		Revision:     e.Revision,
 		AppliedIndex: e.AppliedIndex,
+		Advice:       e.Advice,
 	}
 	if e.Outcome == NotDone {
 		detail.Outcome = kvv1.Outcome_OUTCOME_NOT_DONE
@@ -105,6 +106,7 @@ func fromDetail(s *status.Status, d *kvv1.ErrorDetail) *Error {
 		Text:       s.Message(),
 		RetryAfter: time.Duration(min(d.GetRetryAfterMs(), maxRetryAfterMs)) * time.Millisecond,
 		Revision:   d.GetRevision(), AppliedIndex: d.GetAppliedIndex(),
+		Advice: d.GetAdvice(),
 	}
 	if d.GetOutcome() == kvv1.Outcome_OUTCOME_NOT_DONE {
 		e.Outcome = NotDone

@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 )
 
@@ -25,6 +26,8 @@ type view struct {
 
 	// stuck are the members that answer the leader, but store none of the entries that they lack.
 	stuck []string
+	// peers is what the members that answer have found at the addresses of their -peers.
+	peers []command.Answer[*kvv1.PeerCheck]
 	// network is the quorum that the faults of a playground leave; zero elsewhere.
 	network Quorum
 	// held: a playground holds messages.

@@ -11,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/proto/fault"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -34,8 +35,13 @@ var health = &command.Command{
 		if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) {
 			return nil, err // says nothing about the cluster
 		} else if err != nil {
-			return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
+			text := print.Describe(err).Error
+			if advice := kverr.From(err).Advice; advice != "" {
+				text += ". " + advice
+			}
+			return nil, &command.VerdictError{Text: text, Kind: command.Unavailable}
 		}
+		v.peers = v.checkPeers(ctx, env.Client)
 		v.stuck = v.awaitProgress(ctx, env.Client)
 		if p := env.Playground; p != nil {
 			v.network = QuorumNow(ctx, env)
@@ -114,7 +120,7 @@ func judge(v view, took time.Duration, failed error) []finding {
 	for i := range v.Members {
 		findings = append(findings, v.judgeMember(i)...)
 	}
-	return slices.Concat(findings, v.judgeClocks(), v.judgeLimits(), v.judgeBackups(), v.judgeVersions())
+	return slices.Concat(findings, v.judgePeers(), v.judgeClocks(), v.judgeLimits(), v.judgeBackups(), v.judgeVersions())
 }
 
 // judgeBackups returns the finding about the last full backup, none if there never was one.
@@ -181,7 +187,7 @@ func (v view) quorum() Quorum {
 		if !m.Voter {
 			continue
 		}
-		if q.Voters++; v.reaches(i) || !v.FromLeader && v.own[i].Err == nil {
+		if q.Voters++; v.reaches(i) || (!v.FromLeader && v.own[i].Err == nil && !v.isEmpty(i)) {
 			q.Reachable++
 		}
 	}
@@ -203,6 +209,8 @@ func (v view) judgeMajority(failed error) finding {
 		q.Reachable = max(q.Reachable-idle, q.Needed()) // with fewer, the write would have failed
 	}
 	switch {
+	case v.lostMajority():
+		return v.judgeLostMajority()
 	case !q.Majority():
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
 	case !v.FromLeader && v.network.Voters > 0:
@@ -234,6 +242,9 @@ func (v view) judgeMember(i int) (found []finding) {
 		found = append(found, finding{warning, m.Name, fmt.Sprintf("it answers the leader, but has stored none of the entries that it lacks for %v", progressWait),
 			v.unlessHeld("Unless it is receiving a snapshot, check its disk and the network. `events " + m.Name + "` may say more.")})
 	}
+	if f, replaced := v.judgeAddress(i); replaced {
+		return append(found, f)
+	}
 	if own.Err != nil {
 		return append(found, v.judgeSilence(i))
 	}
@@ -242,7 +253,8 @@ func (v view) judgeMember(i int) (found []finding) {
 		found = append(found, finding{warning, m.Name, fmt.Sprintf("its disk has been busy with one write for %v", print.Duration(own.Value.Stalled)), "Check the disk of " + m.Name + "."})
 	}
 	if id := own.Value.WantedBy; id != "" {
-		found = append(found, finding{bad, m.Name, "the members of another cluster, " + id + ", take it for one of theirs", rejoin(m.Name)})
+		detail := "the members of another cluster, " + id + ", take it for one of theirs"
+		found = append(found, finding{bad, m.Name, detail, rejoin(m.Name, own.Value)})
 	}
 	if tried := v.tried(m.Name); tried != "" && !v.FromLeader {
 		found = append(found, finding{warning, m.Name, "it runs, but other members cannot connect to it at " + tried, "If it has moved, `join` its client address."})
@@ -272,9 +284,6 @@ func (v view) judgeSilence(i int) finding {
 	if v.reaches(i) {
 		return finding{warning, m.Name, "the leader reaches it, this client does not: " + why, "Make " + m.KVAddress + " reachable from here, or start " + m.Name + " with -advertise ADDRESS."}
 	}
-	if errors.Is(v.own[i].Err, client.ErrClusterMismatch) {
-		return finding{bad, m.Name, "a node of another cluster answers at " + m.KVAddress, rejoin(m.Name)}
-	}
 	if !v.FromLeader {
 		if tried := v.tried(m.Name); tried != "" {
 			why = "the other members cannot connect to it at " + tried
@@ -300,8 +309,14 @@ func (v view) tried(name string) string {
 	return strings.Join(tried, ", ")
 }
 
-// rejoin is the advice for a member that has probably been started with -bootstrap after it lost its data.
-func rejoin(name string) string {
+// rejoin is the advice for a member that another cluster calls. It may have been started with -bootstrap after it lost
+// its data. But if it has keys, it may also belong to the successor of that cluster.
+func rejoin(name string, s client.Status) string {
+	if s.Keys > 0 {
+		return "If this cluster has replaced the other one, as by `kv recover` or a restore, stop the other one's " +
+			"members. If " + name + " was started with -bootstrap by mistake, save its keys with `kv backup FILE` " +
+			"before you replace it."
+	}
 	return "If it has lost its data: stop it, `remove " + name + "` from its old cluster, and start it on a new data directory with -join instead of -bootstrap."
 }
 
@@ -309,7 +324,7 @@ func rejoin(name string) string {
 func (v view) judgeVersions() (found []finding) {
 	versions := map[string][]string{}
 	for i, own := range v.own {
-		if own.Err != nil {
+		if own.Err != nil || v.isEmpty(i) {
 			continue
 		}
 		versions[own.Value.Self.Version] = append(versions[own.Value.Self.Version], v.Members[i].Name)

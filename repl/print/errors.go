@@ -1,6 +1,7 @@
 package print
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -100,7 +101,8 @@ func adviceFor(err error) string {
 	if errors.As(err, &own) {
 		return own.Advice()
 	}
-	return advice[kverr.From(err).Reason]
+	e := kverr.From(err)
+	return cmp.Or(e.Advice, advice[e.Reason])
 }
 
 // IsLasting reports whether an error of the cluster would recur if the request were repeated.
@@ -160,13 +162,15 @@ var advice = map[string]string{
 	kverr.ErrNotKV.Reason:           "Check the address: it must be the client port of a kv node.",
 	kverr.ErrTimeout.Reason:         "See `health`.",
 	kverr.ErrClusterMismatch.Reason: "Check the addresses: `status` shows the cluster of a node.",
-	kverr.ErrWaiting.Reason:         "Run `join ADDRESS` on a member to add this node.",
 	kverr.ErrAlreadyMember.Reason:   "`members` lists the members of this cluster.",
 	kverr.ErrNotVoter.Reason:        "Wait until `members` shows it as a voter.",
 	kverr.ErrUnsafeRemoval.Reason:   "Restart the other voters first, or add new members.",
 	kverr.ErrTooManyOps.Reason:      "`kv node -max-txn-ops` sets the limit.",
 	kverr.ErrKeyTooLarge.Reason:     "`kv node -max-key-bytes` sets the limit.",
 	kverr.ErrValueTooLarge.Reason:   "`kv node -max-value-bytes` sets the limit.",
+
+	kverr.ErrWaiting.Reason: "If there is no cluster yet, run `kv init` for nodes with -peers, or start one node " +
+		"with -bootstrap. If there is one, start the node with -peers or -join.",
 
 	kverr.ErrUnauthenticated.Reason: "Ask an admin for a token (`kv token USER`) and run `kv login`, or name a file with -credentials. " +
 		"If no admin can log in, member.pem in the data directory of a member is such a file.",

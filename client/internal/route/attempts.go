@@ -75,7 +75,10 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	}
 	a.useful = a.useful || next != skipAddress
 	a.unknown = a.unknown || e.Outcome != kverr.NotDone
-	if e.Reason != kverr.ErrUnreachable.Reason && (a.best == nil || !isCutShort(e)) {
+	// An empty node knows less about the cluster than a member that has answered at another address.
+	isBest := func(f failure) bool { return f.err == a.best }
+	knowsLess := e.Is(kverr.ErrWaiting) && slices.ContainsFunc(a.failures, isBest) && !isCutShort(a.best)
+	if e.Reason != kverr.ErrUnreachable.Reason && (a.best == nil || !isCutShort(e)) && !knowsLess {
 		a.best = e
 	}
 }

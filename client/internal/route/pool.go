@@ -87,7 +87,7 @@ func (p *pool) close() {
 }
 
 func newConn(address string, cfg *Config) (*conn, error) {
-	d := &dial.Dialer{TLS: cfg.TLS, Patience: dialPatience, TCP: cfg.TCP}
+	d := &dial.Dialer{TLS: dial.ForClientPort(cfg.TLS), Patience: dialPatience, TCP: cfg.TCP}
 	options := slices.Concat(d.Options(), []grpc.DialOption{
 		grpc.WithStatsHandler(kverr.SentHandler{}),
 		grpc.WithNoProxy(),              // proxies are for the web

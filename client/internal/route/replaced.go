@@ -17,10 +17,7 @@ const replacedAfterSilence = 30 * time.Second
 // replaced is called after a round. It returns an error if the cluster seems to be gone for good: after kv recover or a
 // restore there is another cluster at some of its addresses, and nothing at the others.
 func (a *attempts) replaced(cluster string) *kverr.Error {
-	other := func(f failure) bool { return isOneOf(f.err, []error{kverr.ErrClusterMismatch, kverr.ErrUntrusted}) } // a new cluster has a new CA
-	answered := func(f failure) bool { return !f.isAboutAddress() && !isCutShort(f.err) }
-	known := cluster != "" // a client that has never reached its cluster may only have wrong addresses
-	if !known || !slices.ContainsFunc(a.failures, other) || slices.ContainsFunc(a.failures, answered) {
+	if !a.onlyOthers(cluster) {
 		a.otherSince = time.Time{}
 		return nil
 	}
@@ -34,7 +31,41 @@ func (a *attempts) replaced(cluster string) *kverr.Error {
 	if a.useful && time.Since(a.otherSince) < wait {
 		return nil
 	}
-	return a.failures[slices.IndexFunc(a.failures, other)].err.Withf("the cluster was replaced, as by kv recover or a restore; connect again and read the current state (%s)", a.list(nil))
+	return a.errReplaced()
+}
+
+// onlyOthers reports whether another cluster has answered, and the client's own cluster has not. A client that has
+// never reached its cluster may only have wrong addresses.
+func (a *attempts) onlyOthers(cluster string) bool {
+	answered := func(f failure) bool { return !f.isAboutAddress() && !isCutShort(f.err) }
+	return cluster != "" && slices.ContainsFunc(a.failures, failure.isOther) && !slices.ContainsFunc(a.failures, answered)
+}
+
+// isOther reports whether another cluster seems to be at the address. A new cluster may have a new CA. A node that sends
+// advice knows of another cause, such as a mistaken -bootstrap.
+func (f failure) isOther() bool {
+	return isOneOf(f.err, []error{kverr.ErrClusterMismatch, kverr.ErrUntrusted}) && f.err.Advice == ""
+}
+
+func (a *attempts) errReplaced() *kverr.Error {
+	const text = "the cluster was replaced, as by kv recover or a restore; connect again and read the current state"
+	e := a.failures[slices.IndexFunc(a.failures, failure.isOther)].err
+	return e.Withf("%s (%s)", text, a.list(nil)).WithAdvice("Start this program again to connect to the new cluster.")
+}
+
+// explainReplaced returns the last error e of a request with a deadline, in the words of replaced if they apply. An
+// untrusted certificate may also have expired, so it only gets advice.
+func (a *attempts) explainReplaced(e *kverr.Error, cluster string) *kverr.Error {
+	mismatch := func(f failure) bool { return f.isOther() && f.err.Is(kverr.ErrClusterMismatch) }
+	switch {
+	case !a.onlyOthers(cluster) || !(failure{err: e}).isOther():
+		return e
+	case slices.ContainsFunc(a.failures, mismatch):
+		return a.errReplaced()
+	default:
+		return e.WithAdvice("If the cluster was replaced, as by a restore, connect again with credentials for the " +
+			"new one. Otherwise check the clocks and the certificates.")
+	}
 }
 
 // problem returns why a connection fails, or nil. A client that has reached its cluster without TLS does not lack

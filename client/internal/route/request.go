@@ -116,6 +116,9 @@ func (r *Router) run(ctx context.Context, q *request) error {
 		q.end, a = time.Now().Add(r.cfg.Timeout), attempts{unknown: true}
 		e = r.try(ctx, q, &a)
 	}
+	if e != nil && q.At == "" {
+		e = a.explainReplaced(e, r.members.clusterID())
+	}
 	if e != nil {
 		return a.outcome(ofMember(e, q.At))
 	}

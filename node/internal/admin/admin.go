@@ -49,6 +49,8 @@ type Config struct {
 	Resources func(fsm.Stats) *kvv1.Resources
 	// LastBackup returns the Unix time of the last full backup in milliseconds, 0 for none.
 	LastBackup func() int64
+	// CheckPeers returns what a member finds at the addresses of its -peers; nil if it has none.
+	CheckPeers func(context.Context, *replica.Replica) *kvv1.PeerCheck
 }
 
 // Member has the parts of a member that operators inspect or control.

@@ -67,6 +67,9 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 		resp.Role = kvv1.Role_ROLE_WAITING
 		return resp, nil
 	}
+	if req.GetCheckPeers() {
+		resp.Peers = s.cfg.CheckPeers(ctx, m.Replica)
+	}
 	resp.Header = m.CurrentHeader()
 	status := m.Consensus.Status()
 	resp.Role, resp.ClusterVersion = status.Role, m.Machine.Version()

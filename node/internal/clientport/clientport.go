@@ -26,7 +26,7 @@ func Dial(tcp *dial.TCP, address string, security *tls.Config, options ...grpc.D
 	if _, _, err := net.SplitHostPort(address); err != nil {
 		return nil, kverr.ErrInvalid.Withf("invalid address %q: expected HOST:PORT, such as localhost:8080", address)
 	}
-	c := &Conn{address: address, dialer: dial.Dialer{TLS: security, TCP: tcp}}
+	c := &Conn{address: address, dialer: dial.Dialer{TLS: dial.ForClientPort(security), TCP: tcp}}
 	var err error
 	c.ClientConn, err = grpc.NewClient(dial.Target(address), append(c.dialer.Options(), options...)...)
 	if err != nil {
@@ -46,9 +46,14 @@ func (c *Conn) Status(ctx context.Context) (*kvv1.StatusResponse, error) {
 
 // Explain returns the error of a call as one about the node at the address.
 func (c *Conn) Explain(err error) error {
-	switch e := kverr.FromStatus(err); {
+	e := kverr.FromStatus(err)
+	if refusal := c.dialer.Refusal(); refusal != nil && e.Is(kverr.ErrLostConnection) {
+		e = refusal
+	}
+	switch {
 	case e.Is(kverr.ErrWaiting):
-		return kverr.ErrWaiting.Withf("the node at %s does not belong to a cluster yet: start one node with -bootstrap first", c.address)
+		return kverr.ErrWaiting.Withf("the node at %s does not belong to a cluster yet: "+
+			"start one node with -bootstrap first, or run `kv init` for nodes with -peers", c.address)
 	case e.Is(kverr.ErrLostConnection), e.Is(kverr.ErrTimeout) && c.dialer.Problem() != nil:
 		unreachable := kverr.ErrNodeUnreachable.Withf("cannot reach the client port of a kv node at %s", c.address)
 		switch problem := c.dialer.Problem(); {

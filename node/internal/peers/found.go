@@ -70,7 +70,8 @@ func (s *Service) checkPeers(ctx context.Context) (names []string, _ error) {
 		return nil, kverr.ErrNodeUnreachable.Withf("%s has just started again", a.address)
 	default:
 		return nil, kverr.ErrClusterMismatch.Withf("the peers are empty, but members of cluster %s call %s: "+
-			"to keep its data, run `kv recover` on one of them; to discard it, stop them all", a.GetContact(), a.address)
+			"to keep its data, run `kv health` at one of them, which says whether it needs `kv recover`; "+
+			"to discard it, stop them all", a.GetContact(), a.address)
 	}
 	for _, a := range all {
 		name := a.GetSelf().GetName()

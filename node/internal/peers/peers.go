@@ -5,6 +5,7 @@
 //   - Service answers both: it founds a cluster, and adds or replaces members.
 //   - Opening keeps clients out of a new cluster until a majority of the peers vote.
 //   - Peers.Invite lets a leader tell the peers where it is.
+//   - Peers.Check tells `kv health` what answers at the listed addresses.
 package peers
 
 import (
@@ -126,10 +127,11 @@ func (d Dialer) call(address string, calls func(grpc.ClientConnInterface) error)
 	if e := kverr.FromStatus(err); e.Is(kverr.ErrClusterMismatch) { // the answer of Found, not a sign of the wrong port
 		return e
 	}
+	unimplemented := kverr.FromStatus(err) == kverr.ErrNotKV // a Raft port has its own text
 	switch err = conn.Explain(err); {
 	case errors.Is(err, kverr.ErrInvalidToken) && d.Secret == nil:
 		return kverr.ErrUnauthenticated.Withf("the node at %s is secured, so this needs -secret", address)
-	case errors.Is(err, kverr.ErrNotKV):
+	case unimplemented:
 		return kverr.ErrNotKV.Withf("%v, or its kv is older than 0.4.0", err)
 	case errors.Is(err, kverr.ErrUntrusted):
 		return kverr.ErrUntrusted.Withf("%s: %v", address, err)

@@ -1,10 +1,8 @@
 package peers
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -29,26 +27,26 @@ type Seeker struct {
 	invited chan struct{}
 
 	mu      sync.Mutex // guards what follows
-	waiting string     // for what
-	inviter string     // the client address of the last leader that has invited this node
-	contact string     // the last cluster that this node has had contact with
-	since   time.Time  // of that contact, or of the start
-	asking  bool       // a request to join is under way, so the contact lasts
+	waiting reason
+	inviter string    // the client address of the last leader that has invited this node
+	contact string    // the last cluster that this node has had contact with
+	since   time.Time // of that contact, or of the start
+	asking  bool      // a request to join is under way, so the contact lasts
 }
 
 // NewSeeker returns the Seeker of a node that answers at both ports from now on.
 func NewSeeker(p *Peers, keyring *auth.Keyring, enter Enter) *Seeker {
 	return &Seeker{
 		Peers: p, keyring: keyring, enter: enter,
-		invited: make(chan struct{}, 1), waiting: "it looks for one at its peers", since: time.Now(),
+		invited: make(chan struct{}, 1), waiting: reason{"it looks for one at its peers", adviseInit}, since: time.Now(),
 	}
 }
 
 // Run returns when the node has a cluster, which closes joined, or when ctx ends.
 func (s *Seeker) Run(ctx context.Context, joined <-chan struct{}) {
 	for {
-		waiting := s.seek(ctx)
-		if waiting == "" || ctx.Err() != nil {
+		waiting, found := s.seek(ctx)
+		if found || ctx.Err() != nil {
 			return
 		}
 		s.report(waiting)
@@ -63,26 +61,28 @@ func (s *Seeker) Run(ctx context.Context, joined <-chan struct{}) {
 	}
 }
 
-// seek asks each peer that has a cluster to add this node. It returns for what the node must wait, "" if it has a cluster.
-func (s *Seeker) seek(ctx context.Context) string {
+// seek asks each peer that has a cluster to add this node. Unless the node then has a cluster, it says why not.
+func (s *Seeker) seek(ctx context.Context) (_ reason, found bool) {
 	var refused, silent []answer
+	empty := []*kvv1.Member{s.Self}
 	for a := range s.survey(ctx, s.candidates()) {
 		switch {
 		case a.err != nil:
 			silent = append(silent, a)
 		case a.GetClusterId() == "":
+			empty = append(empty, a.GetSelf())
 		case !advertises(a.GetSelf(), a.address) && !slices.Equal(a.GetPeers(), s.List): // it may belong to another cluster
 			a.err = misled(a)
 			silent = append(silent, a)
 		default:
 			a.err = s.enter(func() (join.Cluster, error) { return s.ask(ctx, a) })
 			if a.err == nil || errors.Is(a.err, kverr.ErrAlreadyMember) {
-				return ""
+				return reason{}, true
 			}
 			refused = append(refused, a)
 		}
 	}
-	return s.explain(refused, silent)
+	return s.explain(ctx, refused, silent, empty), false
 }
 
 // candidates returns the addresses at which there may be a cluster.
@@ -119,45 +119,23 @@ func (s *Seeker) ask(ctx context.Context, member answer) (join.Cluster, error) {
 	}, err
 }
 
-// explain returns for what the node waits, given the members that have not added it and the peers that have not answered.
-func (s *Seeker) explain(refused, silent []answer) string {
-	const recovery = "if a majority of its members have lost their data, run `kv recover` on one that has not"
-	first := func(all []answer) answer {
-		return slices.MinFunc(all, func(a, b answer) int { return cmp.Compare(a.address, b.address) })
-	}
-	contact, quiet := s.quiet()
-	switch {
-	case len(refused) > 0:
-		a := first(refused)
-		if errors.Is(a.err, kverr.ErrNoLeader) || errors.Is(a.err, kverr.ErrNoQuorum) {
-			return fmt.Sprintf("it waits until cluster %q at %s has a leader and a majority; %s", a.GetClusterName(), a.address, recovery)
-		}
-		return fmt.Sprintf("cluster %q at %s has not added it: %v", a.GetClusterName(), a.address, a.err)
-	case len(silent) > 0:
-		return fmt.Sprintf("it waits for a peer that has a cluster, or for all peers and `kv init`: %v", first(silent).err)
-	case contact != "" && quiet < s.quietTime():
-		return fmt.Sprintf("its peers are empty, but members of cluster %s call it; %s", contact, recovery)
-	default:
-		return "all its peers are empty, so it waits for `kv init`"
-	}
-}
-
-// report logs for what the node waits, if that has changed.
-func (s *Seeker) report(waiting string) {
+// report logs what the node is waiting for, if that has changed.
+func (s *Seeker) report(waiting reason) {
 	s.mu.Lock()
 	changed := s.waiting != waiting
 	s.waiting = waiting
 	s.mu.Unlock()
 	if changed {
-		s.Logger.Info("this node has no cluster yet", "why", waiting)
+		s.Logger.Info("this node has no cluster yet", "why", waiting.why)
 	}
 }
 
-// Waiting returns for what the node waits, as a clause about "it".
-func (s *Seeker) Waiting() string {
+// Err returns ErrWaiting with what the node is waiting for, and what to do.
+func (s *Seeker) Err() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.waiting
+	e := kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet: %s", s.Self.GetName(), s.waiting.why)
+	return e.WithAdvice(s.waiting.advice)
 }
 
 // Contacted records that a member of a cluster has called the node.

@@ -16,5 +16,6 @@ func CheckMistaken(r *replica.Replica) error {
 	}
 	return kverr.ErrClusterMismatch.Withf("node %q serves no keys, because the members of another cluster, %s, take it for one of theirs: "+
 		"if it has lost its data, remove it from that cluster, and start it with -join and a new data directory; "+
-		"if that cluster is no longer in use, stop its members", r.Self.GetName(), other)
+		"if that cluster is no longer in use, stop its members", r.Self.GetName(), other).
+		WithAdvice("Use the address of another member. `kv health` at this node says what to do.")
 }

@@ -79,6 +79,8 @@ func TestJudge(t *testing.T) {
 			fail(v, 2, false)
 			v.Members[2].KVAddress, v.own[2].Err = "a:3", kverr.ErrClusterMismatch
 		}, want: []string{"warning majority: 2 of 3", "bad n3: a node of another cluster answers at a:3"}},
+		"empty": {change: func(v *view) { fail(v, 2, false); v.own[2].Err = kverr.ErrWaiting },
+			want: []string{"warning majority: 2 of 3", "warning n3: it runs, but has lost its data"}},
 		"one voter":       {change: func(v *view) { v.Members, v.own = v.Members[:1], v.own[:1] }, want: []string{"warning majority: 1 of 1 voter is reachable, 1 is needed; no failure is tolerated"}},
 		"two voters":      {change: func(v *view) { v.Members, v.own = v.Members[:2], v.own[:2] }, want: []string{"warning majority: 2 of 2 voters are reachable, 2 are needed; no failure is tolerated"}},
 		"a learner":       {change: func(v *view) { v.Members[2].Voter = false }, want: []string{"warning majority: 2 of 2"}},
@@ -138,5 +140,17 @@ func TestJudge(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A cluster with keys may be the successor of the one that calls it.
+func TestNoAdviceToDiscardKeys(t *testing.T) {
+	t.Parallel()
+	for keys, discards := range map[uint64]bool{0: true, 1: false} {
+		v := healthy()
+		v.own[2].Value.WantedBy, v.own[2].Value.Keys = "c0ffee", keys
+		if advice := v.judgeMember(2)[0].Advice; strings.Contains(advice, "new data directory") != discards {
+			t.Errorf("with %d keys: %s", keys, advice)
+		}
 	}
 }

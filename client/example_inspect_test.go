@@ -94,6 +94,18 @@ func ExampleClient_Settings() {
 	// Output: 2 GiB
 }
 
+// Which other nodes answer at the addresses of a member's -peers? This cluster runs without that flag.
+func ExampleClient_CheckPeers() {
+	c, ctx, done := exampleClient()
+	defer done()
+	check, err := c.CheckPeers(ctx, "n1")
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(len(check.GetAddresses()), "peers,", len(check.GetOutsiders()), "other nodes")
+	// Output: 0 peers, 0 other nodes
+}
+
 // A member notes for ten seconds what it does with each log entry.
 func ExampleClient_Trace() {
 	c, ctx, done := exampleClient()

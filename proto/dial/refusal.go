@@ -55,7 +55,7 @@ func (r *Refusal) problem(overTLS bool) *kverr.Error {
 	case !r.NoCluster: // the client may have been given a password, as for etcd
 		return kverr.ErrUnauthenticated.Withf("the server requires TLS and credentials, and kv has no passwords")
 	case overTLS: // a node with -peers has a certificate from the start, and explains itself
-		return kverr.ErrWaiting.WithAdvice("Use the address of a member. The log of this node says why it has not joined.")
+		return kverr.ErrWaiting.WithAdvice("Use the address of a member. This node's log says why it has not joined.")
 	default:
 		e := kverr.ErrUnauthenticated.Withf("the server requires TLS and credentials, and has no cluster yet")
 		return e.WithAdvice("If there is no cluster yet, run `kv init -secret FILE`, which also logs you in, or " +

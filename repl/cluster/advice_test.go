@@ -197,7 +197,8 @@ func TestClientAtRaftPort(t *testing.T) {
 				s.expect(shell, "get k", print.ExitFailed, fmt.Sprint("is the Raft port; clients use ", 8080+i))
 			}
 		}
-		run := node.Init{Addresses: []string{"127.0.0.1:9091"}, SecretFile: s.secret, Network: testsched.TCP(s.T).Network}
+		raftPort := []string{"127.0.0.1:9091"}
+		run := node.Init{Addresses: raftPort, SecretFile: s.secret, Network: testsched.TCP(s.T).Network}
 		if _, err := run.Run(s.Context()); err == nil || !strings.Contains(err.Error(), "clients use 8081") {
 			s.Errorf("kv init: %v", err)
 		}
@@ -211,7 +212,8 @@ func TestLoginWithoutCertificate(t *testing.T) {
 		s.open(1, node.Config{Bootstrap: true, Secure: true})
 		password, anyServer := client.WithEtcd("alice", "secret"), client.WithTLS(&tls.Config{InsecureSkipVerify: true})
 		s.expect(s.shell(addresses(1), password), "get k", print.ExitFailed, "kv has no passwords", "kv login")
-		s.expect(s.shell(addresses(1), password, anyServer), "get k", print.ExitFailed, "kv has no passwords", "kv user add")
+		overTLS := s.shell(addresses(1), password, anyServer)
+		s.expect(overTLS, "get k", print.ExitFailed, "kv has no passwords", "kv user add")
 	})
 }
 
@@ -259,7 +261,9 @@ func TestOtherClusterAtListedAddress(t *testing.T) {
 			s.start(addresses(1, 2, 3, 4), i)
 		}
 		shell := s.shell(addresses(1))
-		others := []node.Config{{Bootstrap: true}, {Bootstrap: true, Secure: true}, {Peers: addresses(4), SecretFile: s.secret}}
+		others := []node.Config{
+			{Bootstrap: true}, {Bootstrap: true, Secure: true}, {Peers: addresses(4), SecretFile: s.secret},
+		}
 		for _, other := range others {
 			s.expect(shell, "health", print.ExitOK, "3 of 3 voters")
 			s.stop(1, 2, 3) // their leader would invite an empty node
@@ -289,7 +293,8 @@ func TestOtherClusterAtMembersAddress(t *testing.T) {
 func TestListIsNoMajority(t *testing.T) {
 	openAndSecured(t, func(s *site) {
 		s.create(addresses(1))
-		s.expect(s.shell(addresses(1)), "health", print.ExitOK, "lists 1 of 3 voters", "-peers "+strings.Join(three, ","))
+		advice := "-peers " + strings.Join(three, ",")
+		s.expect(s.shell(addresses(1)), "health", print.ExitOK, "lists 1 of 3 voters", advice)
 		for i := 1; i <= 3; i++ {
 			s.stop(i)
 			s.start([]string{"localhost:8081", "localhost:8082"}, i)

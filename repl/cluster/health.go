@@ -120,7 +120,8 @@ func judge(v view, took time.Duration, failed error) []finding {
 	for i := range v.Members {
 		findings = append(findings, v.judgeMember(i)...)
 	}
-	return slices.Concat(findings, v.judgePeers(), v.judgeClocks(), v.judgeLimits(), v.judgeBackups(), v.judgeVersions())
+	findings = append(findings, v.judgePeers()...)
+	return slices.Concat(findings, v.judgeClocks(), v.judgeLimits(), v.judgeBackups(), v.judgeVersions())
 }
 
 // judgeBackups returns the finding about the last full backup, none if there never was one.

@@ -83,7 +83,8 @@ func (v view) judgeLostMajority() finding {
 		survivor += ", whichever has the newest log"
 	}
 	return finding{bad, "majority", detail, "No election can succeed. If the data is only on a volume that is not " +
-		"mounted, mount it. Otherwise stop the members, and run `kv recover` on the data directory of " + survivor + "."}
+		"mounted, mount it. Otherwise stop the members, and run `kv recover` on the data directory of " +
+		survivor + "."}
 }
 
 // judgeAddress returns the finding about a member at whose address another node answers, if that is so.

@@ -109,8 +109,8 @@ func commandWords(st syntax.Statement) []string {
 	return syntax.Texts(st.Words)
 }
 
-// quotedProgram reports whether a statement has a flag that takes a PROGRAM. It returns the statement with quotes around
-// that program and the words after it, as few as are needed to make the statement valid; "" if no quotes do.
+// quotedProgram reports whether a statement has a flag that takes a PROGRAM. It returns the statement with quotes
+// around that program and as few of the words after it as make the statement valid; "" if no quotes do.
 func (s *Session) quotedProgram(c *call, st syntax.Statement) (line string, given bool) {
 	words := commandWords(st)
 	from := 1

@@ -38,11 +38,12 @@ func (a *attempts) replaced(cluster string) *kverr.Error {
 // never reached its cluster may only have wrong addresses.
 func (a *attempts) onlyOthers(cluster string) bool {
 	answered := func(f failure) bool { return !f.isAboutAddress() && !isCutShort(f.err) }
-	return cluster != "" && slices.ContainsFunc(a.failures, failure.isOther) && !slices.ContainsFunc(a.failures, answered)
+	return cluster != "" && slices.ContainsFunc(a.failures, failure.isOther) &&
+		!slices.ContainsFunc(a.failures, answered)
 }
 
-// isOther reports whether another cluster seems to be at the address. A new cluster may have a new CA. A node that sends
-// advice knows of another cause, such as a mistaken -bootstrap.
+// isOther reports whether another cluster seems to be at the address. A new cluster may have a new CA. A node that
+// sends advice knows of another cause, such as a mistaken -bootstrap.
 func (f failure) isOther() bool {
 	return isOneOf(f.err, []error{kverr.ErrClusterMismatch, kverr.ErrUntrusted}) && f.err.Advice == ""
 }

@@ -38,7 +38,8 @@ type Seeker struct {
 func NewSeeker(p *Peers, keyring *auth.Keyring, enter Enter) *Seeker {
 	return &Seeker{
 		Peers: p, keyring: keyring, enter: enter,
-		invited: make(chan struct{}, 1), waiting: reason{"it looks for one at its peers", adviseInit}, since: time.Now(),
+		invited: make(chan struct{}, 1), since: time.Now(),
+		waiting: reason{"it looks for one at its peers", adviseInit},
 	}
 }
 

@@ -113,7 +113,7 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 
 // twoClusters is the advice about a node of another cluster. Either cluster may have the data that counts.
 const twoClusters = "Keep the data of both clusters. If `kv recover` or a restore has replaced one of them, stop the " +
-	"members of the old one. If the node was started with -bootstrap by mistake, its log says what to do."
+	"members of the old one. If the node began empty and needed -join instead of -bootstrap, its log says what to do."
 
 // judgePeers returns the findings about the members' -peers.
 func (v view) judgePeers() (found []finding) {

@@ -27,6 +27,7 @@ const (
 	stateGoesBack   violation = "the applied index of a process falls"
 	lostWrite       violation = "an acknowledged write is lost"
 	staleRead       violation = "a linearizable read returns an old state"
+	erased          violation = "the last copy of a committed write is gone, or its member does not say that it has it"
 	stopsByItself   violation = "a node stops although it was not removed and its disk works"
 	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
 	outsiderIsHeard violation = "a member that is known to be removed gets an answer"
@@ -74,6 +75,9 @@ func (r *run) expect(ok bool, v violation, format string, args ...any) bool {
 func (r *run) note(f fact, value string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.forked || (r.hasOldDisk && f.kind == formerSelf) { // see histories_test.go
+		return
+	}
 	if first, known := r.facts[f]; !known {
 		r.facts[f] = value
 	} else if first != value {
@@ -127,6 +131,7 @@ func (r *run) checkState(name string) {
 		r.note(fact{kind: formerSelf, member: name + "@" + n.Stats().Status.GetSelf().GetIncarnation()}, disk)
 	}
 	if term, leads := n.Leads(); leads { // it may reach nobody
+		r.noteLeader(name, term)
 		r.note(fact{kind: twoLeaders, cluster: cluster, term: term}, name)
 	}
 	hash, applied := n.Hash()
@@ -143,7 +148,8 @@ func (r *run) checkState(name string) {
 // checkRemoved is called when the removal of a member has succeeded. Its operator may now switch the machine off.
 func (r *run) checkRemoved(name string) {
 	leader := r.node(r.leader())
-	r.expect(leader == nil || !slices.Contains(leader.Voters(), name), removalIsFalse, "%s still votes", name)
+	isGone := leader == nil || !slices.Contains(leader.Voters(), name)
+	r.expect(isGone || r.hasPast(), removalIsFalse, "%s still votes", name)
 }
 
 // hasMajority reports whether, without some machines and the lost ones, a majority is left in the configuration of every

@@ -44,16 +44,21 @@ func (r *run) put(name string) bool {
 	r.checkServes(cluster)
 	r.story.tell("client: %s is written", key)
 	r.mu.Lock()
-	r.acknowledge(era, key)
+	r.acknowledge(r.machines[name], era, key)
 	r.mu.Unlock()
 	r.readEverywhere()
 	return true
 }
 
-// acknowledge records keys that a client has seen, unless their cluster was given up meanwhile. r.mu is held.
-func (r *run) acknowledge(era int, keys ...string) {
-	if era == r.era {
-		r.acknowledged = append(r.acknowledged, except(keys, r.acknowledged...)...)
+// acknowledge records keys that a machine has shown, unless their cluster was given up meanwhile. r.mu is held.
+func (r *run) acknowledge(m *machine, era int, keys ...string) {
+	if era != r.era {
+		return
+	}
+	news := except(keys, r.acknowledged...)
+	r.acknowledged = append(r.acknowledged, news...)
+	if m.strayed {
+		r.doubtful = append(r.doubtful, news...)
 	}
 }
 
@@ -110,7 +115,7 @@ func (r *run) readEverywhere() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for name, m := range r.machines {
-		if r.hasReaders && m.process != nil {
+		if r.hasReaders && m.process != nil && !m.saved {
 			r.tasks.Go(func() { r.read(name) })
 		}
 	}
@@ -120,6 +125,8 @@ func (r *run) readEverywhere() {
 func (r *run) read(name string) {
 	r.mu.Lock()
 	expected, era := slices.Clone(r.acknowledged), r.era
+	m := r.machines[name]
+	asked := m.process
 	r.lastRead = time.Now()
 	r.mu.Unlock()
 	keys, err := r.list(name, requestTime, kvv1.Consistency_CONSISTENCY_LINEARIZABLE)
@@ -128,10 +135,15 @@ func (r *run) read(name string) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if missing := except(expected, keys...); len(missing) > 0 && era == r.era {
+	if asked != nil && asked.ctx.Err() == nil {
+		m.noteCommitted(keys)
+	}
+	// A member of a second history is excused until checkHistories looks at it.
+	missing := except(except(expected, keys...), r.doubtful...)
+	if len(missing) > 0 && era == r.era && !m.strayed {
 		r.violated(staleRead, "the answer of %s lacks %s", name, missing)
 	}
-	r.acknowledge(era, keys...)
+	r.acknowledge(m, era, keys...)
 }
 
 // servesRead reports whether a call between nodes is probably made for a client's read.

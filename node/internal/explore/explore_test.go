@@ -137,6 +137,7 @@ func (s scenario) suitable(names []string) (choices []string) {
 	for _, name := range names {
 		switch f := faults[name]; {
 		case f.needsNames && !s.named(), f.needsPeers && !peers, f.excludesPeers && peers, s.voters < f.minVoters:
+		case f.returnsPast && !s.hasOldDisks():
 		default:
 			choices = append(choices, slices.Repeat([]string{name}, 1+f.extraChances)...)
 		}
@@ -199,8 +200,25 @@ func TestRareStories(t *testing.T) {
 		"election/2/healthy/external/names/stall/n1/43/684",     // a leader regains its majority without an election
 		"transfer/3/hung/open/names/exit/n2/7/465",              // a term begins without a request for votes
 	} {
-		p := pattern{strings.Split(name, "/"), rand.New(rand.NewPCG(*seed, 0))}
-		cluster, _ := p.cluster()
-		explore(t, p.interrupt(cluster, 0))
+		exploreNamed(t, name)
 	}
+}
+
+// TestPastReturns makes one run for each way in which the past returns.
+func TestPastReturns(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{
+		"transfer/3/healthy/open/ip/old-disk/n1/31/3", // the copy is from when n1 was the only voter
+		"transfer/3/healthy/open/ip/old-majority-unseen/n2/31/4",
+		"transfer/3/healthy/open/ip/give-up/n3/31/4",
+	} {
+		exploreNamed(t, name)
+	}
+}
+
+// exploreNamed makes the run that has a name.
+func exploreNamed(t *testing.T, name string) {
+	p := pattern{strings.Split(name, "/"), rand.New(rand.NewPCG(*seed, 0))}
+	cluster, _ := p.cluster()
+	explore(t, p.interrupt(cluster, 0))
 }

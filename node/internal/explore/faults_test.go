@@ -20,6 +20,8 @@ type fault struct {
 	needsNames bool
 	// needsPeers is set if it is only for nodes with -peers, and excludesPeers if it is not for those.
 	needsPeers, excludesPeers bool
+	// returnsPast is set for the faults of olddisks_test.go, and needsCopies for those that restore a copy of a disk.
+	returnsPast, needsCopies bool
 	// minVoters is the size of the smallest cluster in which a sample has it.
 	minVoters int
 	// extraChances makes a sample choose it more often, because few runs can have it.
@@ -42,6 +44,14 @@ func splitting(rejects bool) fault {
 	f := during(func(r *run, victim string) func() { return r.split(victim, rejects) })
 	f.minVoters, f.extraChances = 4, 2
 	return f
+}
+
+// oldDisks returns a fault that restores copies of disks.
+func oldDisks(rollBack func(r *run, victim string)) fault {
+	return fault{returnsPast: true, needsCopies: true, minVoters: 2, inject: func(r *run, victim string) {
+		rollBack(r, victim)
+		time.Sleep(outage)
+	}}
 }
 
 // secondFaults are those that a sample adds to another fault. Each ends by itself, and leaves the members, their disks
@@ -77,6 +87,12 @@ var faults = map[string]fault{
 		repair()
 	}},
 	"disk-error": during((*run).failDisk),
+
+	// The past returns.
+	"old-disk":            oldDisks(func(r *run, victim string) { r.rollBack(victim) }),
+	"old-majority":        oldDisks(func(r *run, victim string) { r.rollBack(r.majorityWith(victim)...) }),
+	"old-majority-unseen": oldDisks((*run).rollBackUnseen),
+	"give-up":             {returnsPast: true, minVoters: 2, inject: (*run).giveUp},
 
 	// The network.
 	"isolate":  during(func(r *run, victim string) func() { return r.block(victim, bothWays) }),

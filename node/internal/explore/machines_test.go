@@ -44,6 +44,10 @@ type machine struct {
 	badDisk    bool           // it may stop because of its disk
 	forge      func(resp any) // changes its responses to other nodes; nil if it is honest
 
+	copy  diskCopy // an old one of its disk; nil for none
+	syncs int      // among how many moments that copy was chosen
+	memory
+
 	process *process // nil while none runs
 }
 
@@ -55,11 +59,15 @@ type process struct {
 	kill  context.CancelFunc
 	ended chan struct{}
 
-	node     *node.Node // nil until it is open
-	conn     *grpc.ClientConn
-	told     []string // its -join
-	powerCut bool     // what is not synced is lost at its end
-	applied  uint64   // the highest index that it was seen to have applied
+	node       *node.Node // nil until it is open
+	conn       *grpc.ClientConn
+	told       []string // its -join
+	isShutDown bool     // it has ended in good order
+	powerCut   bool     // what is not synced is lost at its end
+	applied    uint64   // the highest index that it was seen to have applied
+
+	candidateLog position // where its log ended when it last requested votes
+	ledTerm      uint64   // the last term in which it was seen to lead
 }
 
 // newMachine adds a machine with an empty disk. It gets the IP address of an earlier one with that name.
@@ -169,7 +177,7 @@ func (r *run) supervise() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.machines {
-		if m.process == nil && m.holds == 0 && !m.lost && !m.removed {
+		if m.process == nil && m.holds == 0 && !m.lost && !m.removed && !m.guarded {
 			r.spawn(m, r.serve)
 		}
 	}
@@ -260,6 +268,10 @@ func (r *run) ended(m *machine, p *process, err error) {
 		return
 	}
 	r.story.tell("%s stops: %v", m.name, err)
+	if m.mayBeGuarded(err) {
+		m.guarded = true
+		return
+	}
 	if m.removed = errors.Is(err, kverr.ErrRemoved) && m.dismissed; !m.removed && !m.badDisk && !errors.Is(err, errCannotJoin) {
 		m.lost = true
 		r.violated(stopsByItself, "%s: %v", m.name, err)
@@ -292,6 +304,9 @@ func (r *run) halt(how ending, names ...string) (resume func()) {
 		halted = append(halted, m)
 		if p := m.process; p != nil {
 			r.story.tell("%s %s", name, how)
+			if !p.isShutDown {
+				m.noteCrash()
+			}
 			p.powerCut = p.powerCut || how == powerCut
 			p.kill()
 			p.power.Cut()
@@ -321,6 +336,11 @@ func (r *run) shutDown(names []string) (resume func()) {
 			defer r.with(name, func(m *machine) { m.holds-- })
 			ctx, cancel := context.WithTimeout(r.ctx, 5*time.Second)
 			n.Stop(ctx)
+			r.with(name, func(m *machine) {
+				if m.process != nil {
+					m.process.isShutDown = ctx.Err() == nil
+				}
+			})
 			cancel()
 		}
 	}

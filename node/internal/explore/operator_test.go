@@ -178,8 +178,15 @@ func (r *run) snapshot(names ...string) {
 	}
 }
 
-// recoverFrom runs `kv recover` on a machine that is held down.
-func (r *run) recoverFrom(name string) (recovered bool) {
+// recoverFrom runs `kv recover` on a machine that is held down, and reports whether the machine can be started.
+func (r *run) recoverFrom(name string) bool {
+	err := r.recover(name)
+	return err == nil || strings.Contains(err.Error(), "nothing to recover") // the advice is to start it
+}
+
+// recover runs `kv recover` on a machine that is held down.
+func (r *run) recover(name string) error {
+	result := fmt.Errorf("%s is lost", name)
 	var p *process
 	r.with(name, func(m *machine) {
 		if m.lost {
@@ -191,12 +198,12 @@ func (r *run) recoverFrom(name string) (recovered bool) {
 				err = errors.Join(recovery.Run(), recovery.Close())
 			}
 			r.story.tell("operator: recover %s: %v", name, outcome(err))
-			recovered = err == nil || strings.Contains(err.Error(), "nothing to recover") // the advice is to start it
+			result = err
 			return nil
 		})
 	})
 	if p != nil {
 		<-p.ended
 	}
-	return recovered
+	return result
 }

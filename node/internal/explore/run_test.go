@@ -30,10 +30,11 @@ type run struct {
 	witness *witness
 	tasks   sync.WaitGroup
 
-	degraded   string   // the machine in the scenario's condition, "" for none
-	maxVersion uint32   // of new machines
-	peers      []string // the -peers of all machines; nil for none
-	secret     string   // the file of their -secret
+	degraded    string   // the machine in the scenario's condition, "" for none
+	copiesDisks bool     // see considerCopy
+	maxVersion  uint32   // of new machines
+	peers       []string // the -peers of all machines; nil for none
+	secret      string   // the file of their -secret
 
 	mu       sync.Mutex // guards what follows, the machines and their processes
 	random   *rand.Rand
@@ -53,8 +54,9 @@ type run struct {
 	era          int      // how often a cluster was given up; see forgetCluster
 	hasReaders   bool
 	lastRead     time.Time // when a read last began
-	facts        map[fact]string
-	violations   map[violation]string
+	histories
+	facts      map[fact]string
+	violations map[violation]string
 }
 
 // perform calls script with a new run, and fails the test with the run's story if it has broken a rule.
@@ -72,7 +74,9 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 		r := newRun(ctx, s, dir)
 		script(r)
 		r.disarm()
-		r.checkStory()
+		if !r.hasPast() { // the witness knows only one history
+			r.checkStory()
+		}
 		story := r.story.String()
 		r.lose(r.names()...)
 		cancel()
@@ -109,6 +113,7 @@ func newRun(ctx context.Context, s scenario, dir string) *run {
 
 // explore runs the scenario's procedure with its faults, and returns how many steps came before the first one.
 func (r *run) explore() (steps int) {
+	r.copiesDisks = faults[r.fault].needsCopies
 	r.startReaders()
 	if !r.setUp() {
 		return 0
@@ -138,6 +143,11 @@ func (r *run) explore() (steps int) {
 	}
 	if (r.procedure == "recover" || procedures[r.procedure].founds) && !complete { // nothing runs before it is
 		complete = r.repeat(attempt)
+	}
+	if r.hasPast() {
+		repair()
+		r.checkHistories()
+		return steps
 	}
 	// No procedure may cost the majority that the others had without the degraded member.
 	if r.degraded != "" && !fault.destroys {

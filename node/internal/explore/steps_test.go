@@ -80,6 +80,7 @@ func (r *run) tapDisk(name string, hook storage.DiskHook) storage.DiskHook {
 		return func(err error) error {
 			if err = done(err); err == nil {
 				r.checkState(name)
+				r.considerCopy(name)
 				r.step(name, "has synced %s", filepath.Base(op.Path))
 			}
 			return err
@@ -138,11 +139,13 @@ func (c call) sending(req any) bool {
 	what := c.method
 	switch req := req.(type) {
 	case *kvv1.AppendEntriesRequest:
+		c.run.noteAppend(c.from, c.to, req)
 		c.run.checkAppend(c.cluster, req)
 		if what = c.describeAppend(req); what == "" {
 			return false
 		}
 	case *kvv1.RequestVoteRequest:
+		c.run.noteCandidate(c.from, req)
 		what = fmt.Sprintf("RequestVote for term %d", req.GetTerm())
 	}
 	c.run.step(c.from, "sends %s %s", c.to, what)

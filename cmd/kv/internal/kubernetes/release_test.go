@@ -188,7 +188,11 @@ func (r *release) awaitMembers(n int, old ...pod) (pods []pod) {
 		}
 		return nil
 	})
-	r.kv(pods[0], "repl", "-c", fmt.Sprintf(`expect health contains "%d of %d voter" within 1m; diff`, n, n))
+	r.kv(pods[0], "repl", "-c", fmt.Sprintf(`expect health contains "%d of %d voter" within 1m`, n, n))
+	await(r.t, func() error { // diff also fails while a member lags; a difference in the data would stay
+		_, err := output(inContainer(r.t.Context(), pods[0], "diff", "-timeout=1m"))
+		return err
+	})
 	return pods
 }
 

@@ -44,20 +44,20 @@ func (r *run) put(name string) bool {
 	r.checkServes(cluster)
 	r.story.tell("client: %s is written", key)
 	r.mu.Lock()
-	r.acknowledge(r.machines[name], era, key)
+	r.acknowledge(era, r.speaksForSecond(r.machines[name], began), key)
 	r.mu.Unlock()
 	r.readEverywhere()
 	return true
 }
 
-// acknowledge records keys that a machine has shown, unless their cluster was given up meanwhile. r.mu is held.
-func (r *run) acknowledge(m *machine, era int, keys ...string) {
+// acknowledge records keys that a client has seen, unless their cluster was given up meanwhile. r.mu is held.
+func (r *run) acknowledge(era int, isDoubtful bool, keys ...string) {
 	if era != r.era {
 		return
 	}
 	news := except(keys, r.acknowledged...)
 	r.acknowledged = append(r.acknowledged, news...)
-	if m.strayed {
+	if isDoubtful {
 		r.doubtful = append(r.doubtful, news...)
 	}
 }
@@ -126,8 +126,8 @@ func (r *run) read(name string) {
 	r.mu.Lock()
 	expected, era := slices.Clone(r.acknowledged), r.era
 	m := r.machines[name]
-	asked := m.process
-	r.lastRead = time.Now()
+	asked, began := m.process, time.Now()
+	r.lastRead = began
 	r.mu.Unlock()
 	keys, err := r.list(name, requestTime, kvv1.Consistency_CONSISTENCY_LINEARIZABLE)
 	if err != nil {
@@ -139,11 +139,12 @@ func (r *run) read(name string) {
 		m.noteCommitted(keys)
 	}
 	// A member of a second history is excused until checkHistories looks at it.
+	isExcused := r.speaksForSecond(m, began)
 	missing := except(except(expected, keys...), r.doubtful...)
-	if len(missing) > 0 && era == r.era && !m.strayed {
+	if len(missing) > 0 && era == r.era && !isExcused {
 		r.violated(staleRead, "the answer of %s lacks %s", name, missing)
 	}
-	r.acknowledge(m, era, keys...)
+	r.acknowledge(era, isExcused, keys...)
 }
 
 // servesRead reports whether a call between nodes is probably made for a client's read.

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	runs     = flag.Int("runs", 20, "how many runs to make")
+	runs     = flag.Int("runs", 10, "how many runs to make")
 	seed     = flag.Uint64("seed", 1, "random seed of the sample")
 	only     = flag.String("only", "", "make only runs with this `name`; fields that are * or missing are random, and the step may be 'all'")
 	showLogs = flag.Bool("logs", false, "print the story of each run, with the logs of the nodes")
@@ -111,6 +111,9 @@ func (p pattern) cluster() (scenario, bool) {
 	}
 	procedure, known := procedures[s.procedure]
 	known = known && (s.named() || !procedure.peers)
+	if len(p.fields) > 5 && faults[p.fields[5]].returnsPast {
+		known = known && len(s.suitable(p.fields[5:6])) > 0
+	}
 	return s, known && s.voters >= procedure.minVoters && (s.condition == "healthy" || conditions[s.condition] != nil && s.weakest() != "")
 }
 

@@ -48,6 +48,7 @@ type memory struct {
 	saved      bool // it was recovered after that, and is no concern of the clients
 
 	lastEntry position             // the last one that it has sent or was sent
+	asked     map[string]time.Time // when it last passed a client's request on to another machine
 	committed map[string]time.Time // since when it has known that a key is committed
 }
 
@@ -135,6 +136,37 @@ func (r *run) noteAppend(from, to string, req *kvv1.AppendEntriesRequest) {
 	}
 	if leader.strayed {
 		r.stray(follower)
+	}
+}
+
+// noteForwarded is called when a member passes a write on to its leader, or asks its leader for the index of a read.
+func (r *run) noteForwarded(from, to string) {
+	r.with(from, func(m *machine) {
+		if m.asked == nil {
+			m.asked = make(map[string]time.Time)
+		}
+		m.asked[to] = time.Now()
+	})
+}
+
+// speaksForSecond reports whether a machine's answer to a request may come from the second history. For example, n1
+// returns with an old disk and elects itself before n2 has noticed that its leader was away. r.mu is held.
+func (r *run) speaksForSecond(m *machine, began time.Time) bool {
+	for leader, at := range m.asked {
+		if other := r.machines[leader]; other != nil && other.strayed && !at.Before(began) {
+			return true
+		}
+	}
+	return m.strayed
+}
+
+// noteOutvoted finds out whether a member of the second history counts a machine among its voters. That machine may
+// then hold the last copy of a write, even if it has only compared logs with the second history.
+func (r *run) noteOutvoted(name string) {
+	for _, other := range r.namesOf(func(m *machine) bool { return m.strayed && !m.successor }) {
+		if n := r.node(other); n != nil && slices.Contains(n.Voters(), name) {
+			r.with(name, r.stray)
+		}
 	}
 }
 

@@ -252,6 +252,9 @@ func (r *run) ended(m *machine, p *process, err error) {
 	p.kill()
 	p.power.Cut()
 	p.Cut()
+	if !killed && err != nil {
+		r.noteOutvoted(m.name)
+	}
 	r.mu.Lock()
 	conn, powerCut := p.conn, p.powerCut
 	r.mu.Unlock()

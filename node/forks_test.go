@@ -179,7 +179,8 @@ func (s *site) expectStop(name string, reason error, text string) {
 	}
 	_, atNextStart := node.Open(s.config(name))
 	for _, err := range []error{s.nodes[name].Err(), atNextStart} {
-		if !errors.Is(err, reason) || !strings.Contains(err.Error(), text) || !strings.Contains(err.Error(), "kv recover") {
+		said := fmt.Sprint(err)
+		if !errors.Is(err, reason) || !strings.Contains(said, text) || !strings.Contains(said, "kv recover") {
 			s.Errorf("%s stops with %v, want %q", name, err, text)
 		}
 	}
@@ -268,6 +269,7 @@ func TestRestoredFormerMemberStops(t *testing.T) {
 	atSites(t, func(s *site) {
 		restore := s.copyRunning("n1")
 		s.join("n1", "n2", "n3")
+		s.lead("n2")
 		s.remove("n2", "n1")
 		restore()
 		s.start("n1")
@@ -306,7 +308,8 @@ func TestUnknownIsNotRemoved(t *testing.T) {
 		restoreOnlyVoter(s, 0)
 		id := identityOf(s.T, s.dir("n2"))
 		n2 := s.nodes["n2"]
-		row := &kvv1.Member{Name: "n2", Incarnation: id.Incarnation, RaftAddress: n2.RaftAddress(), KvAddress: n2.KVAddress()}
+		row := &kvv1.Member{Name: "n2", Incarnation: id.Incarnation}
+		row.RaftAddress, row.KvAddress = n2.RaftAddress(), n2.KVAddress()
 		request, dialer := &kvv1.JoinRequest{Member: row, ClusterId: id.ClusterID}, dial.Dialer{TCP: testsched.TCP(s.T)}
 		_, err := transport.Join(s.ctx, s.nodes["n1"].RaftAddress(), request, dialer.Options()...)
 		fails(s.T, "registering at the restored n1", err, kverr.ErrMemberNotFound)
@@ -388,6 +391,7 @@ func TestGivenUpMembersStop(t *testing.T) {
 				if variant == "later member" {
 					s.compact("n1")
 					s.join("n1", "n4")
+					s.lead("n4")
 					s.remove("n4", "n1")
 					successor = "n4"
 				}

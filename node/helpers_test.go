@@ -136,7 +136,9 @@ func api(t *testing.T, n *node.Node) apiClient {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := apiClient{kvv1.NewKVClient(conn), kvv1.NewLeasesClient(conn), kvv1.NewClusterClient(conn), kvv1.NewAuthClient(conn)}
+	c := apiClient{
+		kvv1.NewKVClient(conn), kvv1.NewLeasesClient(conn), kvv1.NewClusterClient(conn), kvv1.NewAuthClient(conn),
+	}
 	clients.Store(n, c)
 	t.Cleanup(func() {
 		clients.Delete(n)

@@ -149,9 +149,11 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 	if err != nil {
 		return err
 	}
-	advice := "if the two are a majority, start this one with kv node; otherwise stop it, and recover the one with the newer log"
+	advice := "if the two are a majority, start this one with kv node; " +
+		"otherwise stop it, and recover the one with the newer log"
 	if r.Removed {
-		advice = "if that member has the data, join it with a new data directory; otherwise stop it, and run kv recover again"
+		advice = "if that member has the data, join it with a new data directory; " +
+			"otherwise stop it, and run kv recover again"
 	}
 	var probes sync.WaitGroup
 	running := make(chan error, len(r.survivor.Servers))
@@ -206,8 +208,8 @@ func (r *Recovery) runsAt(ctx context.Context, address string, keyring *auth.Key
 	return err == nil || (r.Removed && kverr.FromStatus(err).Is(kverr.ErrUntrusted))
 }
 
-// succession returns consensus.Survivor.Succession for a new cluster. Only a recovery that gives up other voters makes a
-// successor. A member that has stopped for good is recovered to save its data, and its cluster may well be running.
+// succession returns consensus.Survivor.Succession for a new cluster. Only a recovery that gives up other voters makes
+// a successor. A member that has stopped for good is recovered to save its data, and its cluster may well be running.
 func (r *Recovery) succession(newID string) ([]byte, error) {
 	if r.Removed || r.Diverged || len(r.Voters) < 2 {
 		return nil, nil

@@ -39,8 +39,8 @@ func (s streams) recover() *command.Command {
 				}
 				defer r.Close()
 				found := survivor{
-					r.Name, r.ClusterName, r.ClusterID, r.LastTerm, r.LastIndex, r.LastTime, r.Keys, r.Revision, r.Voters,
-					r.Removed, r.Diverged,
+					r.Name, r.ClusterName, r.ClusterID, r.LastTerm, r.LastIndex, r.LastTime, r.Keys, r.Revision,
+					r.Voters, r.Removed, r.Diverged,
 				}
 				if *dryRun {
 					return found, nil

@@ -31,14 +31,14 @@ import (
 const (
 	admissionFile = "admission.json"
 	admissionKey  = "kv-admission-bin" // in the metadata of a call
-	// maxChain is how many admissions a member shows with each call, the newest ones. They fit into the 8 KiB of a call's
-	// headers.
+	// maxChain is how many admissions a member shows with each call, the newest ones. They fit into the 8 KiB of a
+	// call's headers.
 	maxChain = 10
 	// leaderAdmissionsFile has the whole chain of the leader that has added the member, if that is too long for
 	// admissionFile.
 	leaderAdmissionsFile = "leader-admissions.json"
-	// maxWholeChain is how many admissions a member shows in CompareLogs. A member that depends on them verifies them for
-	// each message until it has caught up, which takes up to 20 ms.
+	// maxWholeChain is how many admissions a member shows in CompareLogs. A member that depends on them verifies them
+	// for each message until it has caught up, which takes up to 20 ms.
 	maxWholeChain = 200
 )
 

@@ -13,8 +13,8 @@ import (
 // A member stops if another one shows that its log has forked, or that its cluster was replaced. This file decides whom
 // it believes. A certificate alone proves nothing, because a removed member keeps the CA.
 
-// checkOwnAdmissions calls Forgot if the chain has an admission that this member has signed, for an entry that it lacks.
-// A member signs only for an entry on its own disk. So whoever shows that admission, the disk is an old copy.
+// checkOwnAdmissions calls Forgot if the chain has an admission that this member has signed, for an entry that it
+// lacks. A member signs only for an entry on its own disk. So whoever shows that admission, the disk is an old copy.
 func (g *Guard) checkOwnAdmissions(chain []admission) {
 	if g.Lacks == nil || g.Newest == nil || len(chain) == 0 {
 		return

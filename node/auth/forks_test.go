@@ -3,6 +3,7 @@ package auth_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -43,10 +44,12 @@ func TestRemovedMemberStopsNobody(t *testing.T) {
 						return answer
 					}
 					answer := call(id, forked, nil)
-					if !answer.GetRefusesCaller() || answer.GetSummary().GetLineage().GetMembers()[0].GetAddress() != "" {
+					told := answer.GetSummary().GetLineage()
+					tellsStranger := id != n4.id() && len(told.GetTerms()) > 0
+					if !answer.GetRefusesCaller() || tellsStranger || strings.Contains(told.String(), "127.0.0.1") {
 						t.Errorf("%s answers %v", m.Name(), answer)
 					}
-					call(n1.id(), forked, kverr.ErrUnauthenticated)
+					call(n1.id(), forked, kverr.ErrUntrusted)
 					for _, survivor := range []string{id, n1.id(), c.members[1].id()} {
 						replaced := &kvv1.Predecessor{ClusterId: clusterID, Survivor: survivor}
 						successor := &kvv1.Lineage{ClusterId: "new", Predecessors: []*kvv1.Predecessor{replaced}}

@@ -179,7 +179,8 @@ func (k *lineageKeeper) note() {
 	defer k.writing.Unlock()
 	last := k.record.Last()
 	only := []*kvv1.TermRange{{Term: last.Term, FirstIndex: last.Index, LastIndex: last.Index}}
-	if last.Index > k.noted && k.write(k.stores.Lineage.SetCommitted, &kvv1.Lineage{ClusterId: k.clusterID, Terms: only}) {
+	record := &kvv1.Lineage{ClusterId: k.clusterID, Terms: only}
+	if last.Index > k.noted && k.write(k.stores.Lineage.SetCommitted, record) {
 		k.noted = last.Index
 	}
 }

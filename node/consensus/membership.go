@@ -185,7 +185,9 @@ func (m *membership) NotifyRemoved(s Server) {
 
 // CompareLogs exchanges summaries of the logs with whichever node runs at the address of a member or a former member.
 // Errors: those of transport.CompareLogs.
-func (m *membership) CompareLogs(ctx context.Context, s Server, own *kvv1.LogSummary) (*kvv1.CompareLogsResponse, error) {
+func (m *membership) CompareLogs(
+	ctx context.Context, s Server, own *kvv1.LogSummary,
+) (*kvv1.CompareLogsResponse, error) {
 	return m.library.transport.CompareLogs(ctx, raft.ServerID(s.ID), s.Address, own)
 }
 

@@ -16,8 +16,8 @@ import (
 	"kv/proto/kverr"
 )
 
-// CompareLogs sends a summary of this member's log to whichever node runs at the address of the member id. Errors: those
-// of the function CompareLogs.
+// CompareLogs sends a summary of this member's log to whichever node runs at the address of the member id. Errors:
+// those of the function CompareLogs.
 func (t *Transport) CompareLogs(
 	ctx context.Context, id raft.ServerID, address string, own *kvv1.LogSummary,
 ) (*kvv1.CompareLogsResponse, error) {
@@ -33,7 +33,8 @@ func (t *Transport) CompareLogs(
 
 // CompareLogs sends a summary to the node at an address, on a new connection. keyring is nil in an open cluster. With
 // it, the node must have the certificate of the member that its own summary names; it may still be no member.
-// Errors: kverr.ErrNotKV from a release before 0.5.0, kverr.ErrClusterMismatch, kverr.ErrUntrusted, and those of a call.
+// Errors: kverr.ErrNotKV from a release before 0.5.0, kverr.ErrClusterMismatch, kverr.ErrUntrusted, and those of a
+// call.
 func CompareLogs(
 	ctx context.Context, tcp *dial.TCP, keyring *auth.Keyring, address string, own *kvv1.LogSummary,
 	extra ...grpc.DialOption,
@@ -71,10 +72,8 @@ func (s *service) CompareLogs(ctx context.Context, in *kvv1.CompareLogsRequest) 
 	if cfg.CompareLogs == nil {
 		return s.UnimplementedRaftServer.CompareLogs(ctx, in)
 	}
-	if cfg.Guard != nil {
-		if err := cfg.Guard.CheckSender(ctx, in.GetSummary().GetMember()); err != nil {
-			return nil, kverr.ToStatus(err)
-		}
+	if in.GetSummary().GetMember() != string(Caller(ctx)) { // admit has checked the caller's certificate
+		return nil, kverr.ToStatus(kverr.ErrUntrusted.Withf("the summary is not that of the caller"))
 	}
 	resp, err := cfg.CompareLogs(ctx, in.GetSummary())
 	return resp, kverr.ToStatus(err)

@@ -45,8 +45,11 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	switch {
 	case from == "" && t.cfg.WrongPort != nil && !isRaftCall(method):
 		err = t.cfg.WrongPort
-	case method == kvv1.Raft_CompareLogs_FullMethodName: // it checks its caller itself
-		return nil
+	case method == kvv1.Raft_CompareLogs_FullMethodName: // for former members and other clusters, too
+		if t.cfg.Guard != nil {
+			err = t.cfg.Guard.CheckSender(ctx, from)
+		}
+		return kverr.ToStatus(err)
 	case method != kvv1.Raft_Join_FullMethodName:
 		err = t.checkMember(ctx, from)
 	case t.cfg.Guard != nil: // a removed member learns of its removal by Join

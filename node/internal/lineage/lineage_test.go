@@ -18,7 +18,8 @@ type logEntry struct {
 
 func configuration(ids []string) (members []*kvv1.LineageMember) {
 	for _, id := range ids {
-		members = append(members, &kvv1.LineageMember{Id: strings.TrimSuffix(id, "?"), Voter: !strings.HasSuffix(id, "?")})
+		name, learns := strings.CutSuffix(id, "?")
+		members = append(members, &kvv1.LineageMember{Id: name, Voter: !learns})
 	}
 	return members
 }
@@ -108,8 +109,8 @@ func TestEveryForkIsFoundAndStopsOneSide(t *testing.T) {
 		var sides [2]*kvv1.LogSummary
 		for i := range sides {
 			log := extend(r, common, 1+r.IntN(10))
-			members := membersAt(log)
-			sides[i] = &kvv1.LogSummary{Member: members[r.IntN(len(members))], Lineage: replay(NewRecord(new(kvv1.Lineage)), log)}
+			members, whole := membersAt(log), replay(NewRecord(new(kvv1.Lineage)), log)
+			sides[i] = &kvv1.LogSummary{Member: members[r.IntN(len(members))], Lineage: whole}
 		}
 		stops := 0
 		for i, ours := range sides {
@@ -122,7 +123,8 @@ func TestEveryForkIsFoundAndStopsOneSide(t *testing.T) {
 				stops++
 			}
 		}
-		removedEachOther := Former(sides[0].Lineage, sides[1].Member) != nil && Former(sides[1].Lineage, sides[0].Member) != nil
+		removedEachOther := Former(sides[0].Lineage, sides[1].Member) != nil &&
+			Former(sides[1].Lineage, sides[0].Member) != nil
 		if stops != 1 && !removedEachOther {
 			t.Fatalf("seed %d: %d sides stop: %v", seed, stops, sides)
 		}
@@ -133,7 +135,8 @@ func TestJudge(t *testing.T) {
 	// A side is its member, its members with ? for a learner, and its former members.
 	side := func(text string) *kvv1.LogSummary {
 		parts := strings.Split(text, "|")
-		l := &kvv1.Lineage{Members: configuration(strings.Fields(parts[1])), Former: configuration(strings.Fields(parts[2]))}
+		members, former := strings.Fields(parts[1]), strings.Fields(parts[2])
+		l := &kvv1.Lineage{Members: configuration(members), Former: configuration(former)}
 		return &kvv1.LogSummary{Member: parts[0], Lineage: l}
 	}
 	for _, c := range []struct {

@@ -121,8 +121,9 @@ func (r *Registration) register(ctx context.Context, others []consensus.Server) 
 			return last
 		case errors.Is(last, kverr.ErrRemoved), errors.Is(last, kverr.ErrMemberNotFound):
 			r.warnUnknown.Do(func() {
-				r.Logger.Warn("another member does not know this one: either this member was removed, or the other one "+
-					"runs on an old copy of its data directory; keep this member's data until you know which", "member", s.Name())
+				r.Logger.Warn("another member does not know this one: either this member was removed, or the other "+
+					"one runs on an old copy of its data directory; keep this member's data until you know which",
+					"member", s.Name())
 			})
 		}
 	}

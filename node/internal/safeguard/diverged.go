@@ -22,17 +22,17 @@ func (e divergedError) Unwrap() error { return consensus.ErrDiverged }
 
 // Diverged returns the consensus.ErrDiverged of a member that has stopped for a cause, with the operator's choices.
 func Diverged(dir *storage.Dir, cause string) error {
-	return divergedError(fmt.Sprintf("%s. This member does not start again, and keeps its data in %s, which may have the "+
-		"only copy of some writes. To save them, make it a cluster of its own with kv recover, and back that up. To return "+
-		"to the cluster, remove this member if the cluster still lists it, and join with a new data directory",
-		cause, dir.Path()))
+	return divergedError(fmt.Sprintf("%s. This member does not start again, and keeps its data in %s, which may have "+
+		"the only copy of some writes. To save them, make it a cluster of its own with kv recover, and back that up. "+
+		"To return to the cluster, remove this member if the cluster still lists it, and join with a new data "+
+		"directory", cause, dir.Path()))
 }
 
-// ForgotAdmission returns the consensus.ErrDiverged of a member that is shown an admission that it has signed itself, for
-// an entry that its log lacks.
+// ForgotAdmission returns the consensus.ErrDiverged of a member that is shown an admission that it has signed itself,
+// for an entry that its log lacks.
 func ForgotAdmission(index uint64, serverID string) error {
-	return divergedError(fmt.Sprintf("this member has lost log entries: it has added the member %q at index %d, but its log "+
-		"lacks that entry, so its data directory is an old copy", consensus.Name(serverID), index))
+	return divergedError(fmt.Sprintf("this member has lost log entries: it has added the member %q at index %d, but "+
+		"its log lacks that entry, so its data directory is an old copy", consensus.Name(serverID), index))
 }
 
 // MarkDiverged keeps the member in a directory from starting again.

@@ -19,7 +19,8 @@ import (
 )
 
 // Forks compares this member's log with those of other members, and stops the member if it must not go on. This file
-// judges what the members of its cluster say, and successor.go what those of another one say. calls.go decides whom to ask.
+// judges what the members of its cluster say, and successor.go what those of another one say. calls.go decides whom to
+// ask.
 type Forks struct {
 	*membership.Roster
 	guard *auth.Guard // nil in an open cluster
@@ -120,8 +121,8 @@ func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *conse
 	case f.believes(other):
 		f.judgeFork(other, resp.GetLeads(), nil)
 		if resp.GetRefusesCaller() && f.Consensus.IsLeader() && len(other.GetLineage().GetTerms()) == 0 {
-			f.warnOnce(other.GetMember(), "a member refuses this leader, because it has missed too many changes of the "+
-				"members to verify it: remove that member, and let it join again with an empty data directory")
+			f.warnOnce(other.GetMember(), "a member refuses this leader, because it has missed too many changes of "+
+				"the members to verify it: remove that member, and let it join again with an empty data directory")
 		}
 	}
 }
@@ -152,9 +153,9 @@ func (f *Forks) judgeFork(other *kvv1.LogSummary, leads bool, conflict *consensu
 		f.warnOnce(other.GetMember(), "the log of another member has forked from this member's log, because some "+
 			"member has started from an old copy of its data directory: keep the data of the members that stop")
 	case lineage.LostChange:
-		f.stop(divergedError(fmt.Sprintf("%v: the log of this member lacks changes of the members that %q has committed, "+
-			"and differs at index %d, because this or another member has lost data by starting from an old copy of its "+
-			"data directory", consensus.ErrDiverged, name, fork.Index)))
+		f.stop(divergedError(fmt.Sprintf("%v: the log of this member lacks changes of the members that %q has "+
+			"committed, and differs at index %d, because this or another member has lost data by starting from an old "+
+			"copy of its data directory", consensus.ErrDiverged, name, fork.Index)))
 	case lineage.LeftBehind:
 		f.stop(&consensus.Conflict{Leader: consensus.Server{ID: other.GetMember()}, Index: fork.Index})
 	}

@@ -28,8 +28,8 @@ func (f *Forks) judgeSuccessor(other *kvv1.LogSummary) {
 	select {
 	case <-f.ended: // that may be why the survivor did not answer
 	default:
-		f.stop(divergedError(fmt.Sprintf("the cluster of this member was replaced: kv recover has made the cluster %.64s "+
-			"from the member %q, and has given up the other members", later[0], others[i].Name())))
+		f.stop(divergedError(fmt.Sprintf("the cluster of this member was replaced: kv recover has made the cluster "+
+			"%.64s from the member %q, and has given up the other members", later[0], others[i].Name())))
 	}
 }
 
@@ -46,7 +46,7 @@ func (f *Forks) isCopy(survivor consensus.Server, successorID string) bool {
 	if f.Consensus.Connect(f.reachable(survivor)) != nil {
 		return false
 	}
-	f.Logger.Warn("another cluster was recovered from a copy of a member that still runs in this cluster; it is ignored",
+	f.Logger.Warn("another cluster was recovered from a copy of a member that still runs; it is ignored",
 		"member", survivor.Name(), "other-cluster", successorID)
 	if err := f.dir.WriteFile(copiesFile, fmt.Appendf(known, "%s\n", successorID)); err != nil {
 		f.Logger.Warn("cannot record the other cluster: stop it before that member restarts", "error", err)

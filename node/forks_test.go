@@ -264,6 +264,21 @@ func TestRestoredOnlyVoterStops(t *testing.T) {
 	}
 }
 
+// n1 returns as the only voter before n2 has noticed that its leader was away.
+func TestFollowerOfRestoredLeaderReadsNothingStale(t *testing.T) {
+	atSites(t, func(s *site) {
+		restore := s.copyRunning("n1")
+		s.join("n1", "n2")
+		s.put("n1", "real")
+		restore()
+		s.start("n1")
+		awaitReady(s.ctx, s.T, s.nodes["n1"])
+		if resp, err := api(s.T, s.nodes["n2"]).Get(s.ctx, &kvv1.GetRequest{Key: []byte("real")}); err == nil {
+			s.Errorf("n2 has no leader, but answers %v", resp)
+		}
+	})
+}
+
 // The real leader calls the restored n1, which it has removed since.
 func TestRestoredFormerMemberStops(t *testing.T) {
 	atSites(t, func(s *site) {

@@ -277,7 +277,13 @@ func (h handler) ReadIndex(ctx context.Context, req *kvv1.ReadIndexRequest) (*kv
 	if h.c.library.running() == nil {
 		return nil, h.starting()
 	}
-	index, err := h.c.reads.indexFor(ctx, string(transport.Caller(ctx)), req.GetTerm())
+	// If this member has restarted from a copy that is older than the caller's joining, the caller may still take it
+	// for its leader.
+	caller := string(transport.Caller(ctx))
+	if h.c.info.IsLeader() && h.c.info.server(caller).ID == "" {
+		return nil, kverr.ErrNoLeader.Withf("%q is not a member according to %q", Name(caller), Name(h.c.cfg.ID))
+	}
+	index, err := h.c.reads.indexFor(ctx, caller, req.GetTerm())
 	if err != nil {
 		return nil, err
 	}

@@ -139,7 +139,7 @@ func (r *run) read(name string) {
 		m.noteCommitted(keys)
 	}
 	// A member of a second history is excused until checkHistories looks at it.
-	isExcused := r.speaksForSecond(m, began)
+	isExcused := m.strayed
 	missing := except(except(expected, keys...), r.doubtful...)
 	if len(missing) > 0 && era == r.era && !isExcused {
 		r.violated(staleRead, "the answer of %s lacks %s", name, missing)

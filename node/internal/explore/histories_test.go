@@ -149,7 +149,7 @@ func (r *run) noteForwarded(from, to string) {
 	})
 }
 
-// speaksForSecond reports whether a machine's answer to a request may come from the second history. For example, n1
+// speaksForSecond reports whether a machine's answer to a write may come from the second history. For example, n1
 // returns with an old disk and elects itself before n2 has noticed that its leader was away. r.mu is held.
 func (r *run) speaksForSecond(m *machine, began time.Time) bool {
 	for leader, at := range m.asked {

@@ -222,8 +222,15 @@ func (r *Recovery) succession(newID string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := append(r.survivor.Predecessors(r.ClusterID), replaced)
-	return proto.Marshal(&kvv1.Lineage{ClusterId: newID, Predecessors: all})
+	succession := &kvv1.Lineage{ClusterId: newID, Predecessors: append(r.survivor.Predecessors(r.ClusterID), replaced)}
+	for _, s := range r.survivor.Servers {
+		if s.ID != r.serverID() { // the new leader calls its former members
+			succession.Former = append(succession.Former, &kvv1.LineageMember{
+				Id: s.ID, Address: s.Address, RemovedIndex: r.LastIndex + 1, RemovedAt: time.Now().UnixNano(),
+			})
+		}
+	}
+	return proto.Marshal(succession)
 }
 
 // Run creates the new cluster, with another id than the old one, so that members of the two never

@@ -113,9 +113,7 @@ func (k *lineageKeeper) add(e *raft.Log) {
 	var members []*kvv1.LineageMember
 	if e.Type == raft.LogConfiguration {
 		members = lineageMembers(raft.DecodeConfiguration(e.Data))
-		if predecessors := k.decode(e.Extensions).GetPredecessors(); len(predecessors) > 0 { // see Survivor.Succession
-			k.record.SetPredecessors(predecessors)
-		}
+		k.record.Succeed(k.decode(e.Extensions)) // see Survivor.Succession
 	}
 	k.record.Add(lineage.Entry{Index: e.Index, Term: e.Term, AppendedAt: appendedAt(e)}, members)
 }

@@ -23,9 +23,10 @@ type Survivor struct {
 	Servers []Server
 	// State has all entries applied, also those that may not be committed.
 	State *fsm.Machine
-	// Succession may be set before Recover. It is an encoded kvv1.Lineage with the ID of the new cluster and its
-	// predecessors. It becomes the extension of the new cluster's first configuration, so that each later member
-	// gets it with the log. Older releases store and send an extension without reading it.
+	// Succession may be set before Recover. It is an encoded kvv1.Lineage with the ID of the new cluster, its
+	// predecessors, and the members that are given up. It becomes the extension of the new cluster's first
+	// configuration entry, so that each later member gets it with the log.
+	// Older releases store and send an extension without reading it.
 	Succession []byte
 
 	stores *storage.Stores

@@ -94,11 +94,14 @@ func (r *Record) Install(e Entry, members []*kvv1.LineageMember, leaders *kvv1.L
 	configure(l, e, members)
 }
 
-// SetPredecessors records the clusters that this one has replaced.
-func (r *Record) SetPredecessors(predecessors []*kvv1.Predecessor) {
+// Succeed records what a recovery says of the new cluster: the clusters that it replaces, and the members that it has
+// given up. A recovery that is recorded already has no effect.
+func (r *Record) Succeed(succession *kvv1.Lineage) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.lineage.Predecessors = predecessors
+	if l := r.lineage; len(l.GetPredecessors()) == 0 {
+		l.Predecessors, l.Former = succession.GetPredecessors(), append(succession.GetFormer(), l.GetFormer()...)
+	}
 }
 
 // configure records the configuration of an entry.

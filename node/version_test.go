@@ -174,7 +174,8 @@ func TestOlderMembersAreRefused(t *testing.T) {
 			e01555d := metadata.AppendToOutgoingContext(ctx, "kv-cluster", self.GetHeader().GetClusterId(), "kv-from", "n2@i", "kv-to", "n1@"+self.GetSelf().GetIncarnation())
 			b749f9c := metadata.AppendToOutgoingContext(e01555d, "kv-process", "p@127.0.0.1:1")
 			for caller, want := range map[context.Context]error{e01555d: kverr.ErrVersion, b749f9c: wantB749f9c} {
-				_, err := kvv1.NewRaftClient(conn).ReadIndex(caller, new(kvv1.ReadIndexRequest))
+				from := &kvv1.Caller{ProtocolVersion: 3, Id: []byte("n2@i"), Addr: []byte("127.0.0.1:1")}
+				_, err := kvv1.NewRaftClient(conn).RequestPreVote(caller, &kvv1.RequestPreVoteRequest{Caller: from})
 				if (err == nil) != (want == nil) || err != nil && !errors.Is(kverr.FromStatus(err), want) {
 					t.Errorf("version %d, %v: got %v, want %v", version, caller, err, want)
 				}

@@ -82,7 +82,9 @@ var cases = []struct {
 	{"TransfersToStarvedVoter", 3, anyMode[:1], func(r *run) { // a transfer that blocks in the library stops all writes
 		defer r.starve("n2")()
 		r.put("n1")
-		r.expect(!r.transfer("n2") && !r.transfer("n2"), incomplete, "n2 lacks an entry, but leads")
+		for range 2 {
+			r.expect(!r.transfer("n2"), incomplete, "n2 lacks an entry, but leads")
+		}
 		r.expect(r.writes(time.Second/2), noWrite, "both transfers have failed")
 	}},
 	{"TwoOfFiveAreCutOff", 5, anyMode[:1], func(r *run) { // n1 and n2 do not know yet that the others have a leader

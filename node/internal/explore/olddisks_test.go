@@ -116,7 +116,8 @@ func (r *run) giveUp(survivor string) {
 	others := except(r.names(), survivor)
 	resume := r.halt(powerCut, survivor)
 	defer r.halt(powerCut, others...)()
-	recovered := r.recover(survivor) == nil
+	// A second fault may interrupt the recovery. The operator then runs it again, as its error says.
+	recovered := r.await(2*outage, func() bool { return r.recover(survivor) == nil })
 	if recovered {
 		r.noteSuccessor(survivor, others)
 	}

@@ -114,6 +114,7 @@ func TestUserCommands(t *testing.T) {
 	admin.kv(t, "user list").expect(t, 0, "admin", "bob", "bench/")
 	bob.kv(t, "put old/a 1").expect(t, 1, "may not write")
 	bob.prints(t, "n1", "whoami -credentials", filepath.Join(n1.dir, "member.pem"))
+	bob.kv(t, "whoami -ca").expect(t, 0, "BEGIN CERTIFICATE")
 	admin.prints(t, "bob", "repl -c whoami -credentials", file)
 	newAccount(t).kv(t, "bench -clients 1 -keys 2 -preload -warmup 1ms -duration 50ms -credentials", file).expect(t, 0)
 	admin.prints(t, "2", "repl -c", "list bench/ -count")

@@ -16,8 +16,10 @@ type oldFlags struct {
 
 func (o *oldFlags) define(f *flag.FlagSet, files *profile.TLSFiles) {
 	command.Value(f, &o.patience, "patience", command.Hidden, command.Duration)
-	defineText(f, &files.CA, "ca", command.Hidden)
-	command.Reword(f, "ca", command.Path)
+	if f.Lookup("ca") == nil { // whoami has a flag -ca of its own, without a value
+		defineText(f, &files.CA, "ca", command.Hidden)
+		command.Reword(f, "ca", command.Path)
+	}
 	defineText(f, &files.ServerName, "server-name", command.Hidden)
 }
 

@@ -75,14 +75,15 @@ func randomValue(fd protoreflect.FieldDescriptor) protoreflect.Value {
 	}
 }
 
-// methods returns the methods of the Raft service, or those of all others, without the ones that stop a
+// methods returns the methods of the Raft port, or those of all others, without the ones that stop a
 // node.
 func methods(ofRaft bool) (all []protoreflect.MethodDescriptor) {
 	protoregistry.GlobalFiles.RangeFilesByPackage("kv.v1", func(f protoreflect.FileDescriptor) bool {
 		for i := range f.Services().Len() {
 			s := f.Services().Get(i)
 			for j := range s.Methods().Len() {
-				if name := s.Methods().Get(j).Name(); (s.Name() == "Raft") == ofRaft && name != "Removed" && name != "RemoveMember" {
+				name, onRaftPort := s.Methods().Get(j).Name(), s.Name() == "Raft" || s.Name() == "Logs"
+				if onRaftPort == ofRaft && name != "Removed" && name != "RemoveMember" {
 					all = append(all, s.Methods().Get(j))
 				}
 			}

@@ -42,7 +42,10 @@ func methodOf(req proto.Message) protoreflect.MethodDescriptor {
 	return all[slices.IndexFunc(all, func(m protoreflect.MethodDescriptor) bool { return m.Input() == req.ProtoReflect().Descriptor() })]
 }
 
-func isRaft(m protoreflect.MethodDescriptor) bool { return m.Parent().Name() == "Raft" }
+// isRaft reports whether only the Raft port serves a method.
+func isRaft(m protoreflect.MethodDescriptor) bool {
+	return m.Parent().Name() == "Raft" || m.Parent().Name() == "Logs"
+}
 
 func empty(d protoreflect.MessageDescriptor) proto.Message {
 	return must(protoregistry.GlobalTypes.FindMessageByName(d.FullName())).New().Interface()

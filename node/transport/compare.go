@@ -56,7 +56,7 @@ func CompareLogs(
 	}
 	defer func() { _ = conn.Close() }()
 	ctx = metadata.AppendToOutgoingContext(ctx, keyFrom, own.GetMember())
-	resp, err := kvv1.NewRaftClient(conn).CompareLogs(ctx, &kvv1.CompareLogsRequest{Summary: own})
+	resp, err := kvv1.NewLogsClient(conn).CompareLogs(ctx, &kvv1.CompareLogsRequest{Summary: own})
 	if err != nil {
 		return nil, betweenNodes(err)
 	}
@@ -66,11 +66,11 @@ func CompareLogs(
 	return resp, nil
 }
 
-// CompareLogs implements kvv1.RaftServer.
+// CompareLogs implements kvv1.LogsServer.
 func (s *service) CompareLogs(ctx context.Context, in *kvv1.CompareLogsRequest) (*kvv1.CompareLogsResponse, error) {
 	cfg := &s.t.cfg
 	if cfg.CompareLogs == nil {
-		return s.UnimplementedRaftServer.CompareLogs(ctx, in)
+		return kvv1.UnimplementedLogsServer{}.CompareLogs(ctx, in)
 	}
 	if in.GetSummary().GetMember() != string(Caller(ctx)) { // admit has checked the caller's certificate
 		return nil, kverr.ToStatus(kverr.ErrUntrusted.Withf("the summary is not that of the caller"))

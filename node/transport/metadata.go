@@ -45,7 +45,7 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	switch {
 	case from == "" && t.cfg.WrongPort != nil && !isRaftCall(method):
 		err = t.cfg.WrongPort
-	case method == kvv1.Raft_CompareLogs_FullMethodName: // for former members and other clusters, too
+	case method == kvv1.Logs_CompareLogs_FullMethodName: // for former members and other clusters, too
 		if t.cfg.Guard != nil {
 			err = t.cfg.Guard.CheckSender(ctx, from)
 		}

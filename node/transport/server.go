@@ -40,6 +40,7 @@ func newServer(t *Transport) *connlimit.Server {
 		grpc.WaitForHandlers(true),
 	)
 	kvv1.RegisterRaftServer(s, &service{t: t})
+	kvv1.RegisterLogsServer(s, &service{t: t})
 	if t.cfg.Register != nil {
 		t.cfg.Register(s)
 	}

@@ -111,7 +111,7 @@ func (c *call) intercepted(response bool) bool {
 		return false
 	}
 	switch c.method {
-	case kvv1.Cluster_Members_FullMethodName, kvv1.Raft_Identify_FullMethodName, kvv1.Raft_CompareLogs_FullMethodName:
+	case kvv1.Cluster_Members_FullMethodName, kvv1.Raft_Identify_FullMethodName, kvv1.Logs_CompareLogs_FullMethodName:
 	default:
 		return true
 	}

@@ -2216,7 +2216,7 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x13CompareLogsResponse\x12+\n" +
 	"\asummary\x18\x01 \x01(\v2\x11.kv.v1.LogSummaryR\asummary\x12\x14\n" +
 	"\x05leads\x18\x02 \x01(\bR\x05leads\x12%\n" +
-	"\x0erefuses_caller\x18\x03 \x01(\bR\rrefusesCaller2\xee\x05\n" +
+	"\x0erefuses_caller\x18\x03 \x01(\bR\rrefusesCaller2\xa8\x05\n" +
 	"\x04Raft\x12N\n" +
 	"\rAppendEntries\x12\x1b.kv.v1.AppendEntriesRequest\x1a\x1c.kv.v1.AppendEntriesResponse(\x010\x01\x12D\n" +
 	"\vRequestVote\x12\x19.kv.v1.RequestVoteRequest\x1a\x1a.kv.v1.RequestVoteResponse\x12M\n" +
@@ -2228,7 +2228,8 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\tReadIndex\x12\x17.kv.v1.ReadIndexRequest\x1a\x18.kv.v1.ReadIndexResponse\x12/\n" +
 	"\x04Join\x12\x12.kv.v1.JoinRequest\x1a\x13.kv.v1.JoinResponse\x128\n" +
 	"\aRemoved\x12\x15.kv.v1.RemovedRequest\x1a\x16.kv.v1.RemovedResponse\x12;\n" +
-	"\bIdentify\x12\x16.kv.v1.IdentifyRequest\x1a\x17.kv.v1.IdentifyResponse\x12D\n" +
+	"\bIdentify\x12\x16.kv.v1.IdentifyRequest\x1a\x17.kv.v1.IdentifyResponse2L\n" +
+	"\x04Logs\x12D\n" +
 	"\vCompareLogs\x12\x19.kv.v1.CompareLogsRequest\x1a\x1a.kv.v1.CompareLogsResponseB\x15Z\x13kv/proto/kv/v1;kvv1b\x06proto3"
 
 var (
@@ -2312,7 +2313,7 @@ var file_kv_v1_raft_proto_depIdxs = []int32{
 	18, // 30: kv.v1.Raft.Join:input_type -> kv.v1.JoinRequest
 	20, // 31: kv.v1.Raft.Removed:input_type -> kv.v1.RemovedRequest
 	22, // 32: kv.v1.Raft.Identify:input_type -> kv.v1.IdentifyRequest
-	29, // 33: kv.v1.Raft.CompareLogs:input_type -> kv.v1.CompareLogsRequest
+	29, // 33: kv.v1.Logs.CompareLogs:input_type -> kv.v1.CompareLogsRequest
 	3,  // 34: kv.v1.Raft.AppendEntries:output_type -> kv.v1.AppendEntriesResponse
 	5,  // 35: kv.v1.Raft.RequestVote:output_type -> kv.v1.RequestVoteResponse
 	7,  // 36: kv.v1.Raft.RequestPreVote:output_type -> kv.v1.RequestPreVoteResponse
@@ -2323,7 +2324,7 @@ var file_kv_v1_raft_proto_depIdxs = []int32{
 	19, // 41: kv.v1.Raft.Join:output_type -> kv.v1.JoinResponse
 	21, // 42: kv.v1.Raft.Removed:output_type -> kv.v1.RemovedResponse
 	23, // 43: kv.v1.Raft.Identify:output_type -> kv.v1.IdentifyResponse
-	30, // 44: kv.v1.Raft.CompareLogs:output_type -> kv.v1.CompareLogsResponse
+	30, // 44: kv.v1.Logs.CompareLogs:output_type -> kv.v1.CompareLogsResponse
 	34, // [34:45] is the sub-list for method output_type
 	23, // [23:34] is the sub-list for method input_type
 	23, // [23:23] is the sub-list for extension type_name
@@ -2349,7 +2350,7 @@ func file_kv_v1_raft_proto_init() {
 			NumEnums:      0,
 			NumMessages:   31,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_kv_v1_raft_proto_goTypes,
 		DependencyIndexes: file_kv_v1_raft_proto_depIdxs,

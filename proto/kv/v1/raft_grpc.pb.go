@@ -33,7 +33,6 @@ const (
 	Raft_Join_FullMethodName            = "/kv.v1.Raft/Join"
 	Raft_Removed_FullMethodName         = "/kv.v1.Raft/Removed"
 	Raft_Identify_FullMethodName        = "/kv.v1.Raft/Identify"
-	Raft_CompareLogs_FullMethodName     = "/kv.v1.Raft/CompareLogs"
 )
 
 // RaftClient is the client API for Raft service.
@@ -65,10 +64,6 @@ type RaftClient interface {
 	// Identify returns which member answers at an address, and as which process. It is the only call that any member of the
 	// cluster answers, whichever the caller expects.
 	Identify(ctx context.Context, in *IdentifyRequest, opts ...grpc.CallOption) (*IdentifyResponse, error)
-	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
-	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
-	// From kv 0.5.0.
-	CompareLogs(ctx context.Context, in *CompareLogsRequest, opts ...grpc.CallOption) (*CompareLogsResponse, error)
 }
 
 type raftClient struct {
@@ -188,16 +183,6 @@ func (c *raftClient) Identify(ctx context.Context, in *IdentifyRequest, opts ...
 	return out, nil
 }
 
-func (c *raftClient) CompareLogs(ctx context.Context, in *CompareLogsRequest, opts ...grpc.CallOption) (*CompareLogsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(CompareLogsResponse)
-	err := c.cc.Invoke(ctx, Raft_CompareLogs_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // RaftServer is the server API for Raft service.
 // All implementations should embed UnimplementedRaftServer
 // for forward compatibility.
@@ -227,10 +212,6 @@ type RaftServer interface {
 	// Identify returns which member answers at an address, and as which process. It is the only call that any member of the
 	// cluster answers, whichever the caller expects.
 	Identify(context.Context, *IdentifyRequest) (*IdentifyResponse, error)
-	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
-	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
-	// From kv 0.5.0.
-	CompareLogs(context.Context, *CompareLogsRequest) (*CompareLogsResponse, error)
 }
 
 // UnimplementedRaftServer should be embedded to have
@@ -269,9 +250,6 @@ func (UnimplementedRaftServer) Removed(context.Context, *RemovedRequest) (*Remov
 }
 func (UnimplementedRaftServer) Identify(context.Context, *IdentifyRequest) (*IdentifyResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Identify not implemented")
-}
-func (UnimplementedRaftServer) CompareLogs(context.Context, *CompareLogsRequest) (*CompareLogsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method CompareLogs not implemented")
 }
 func (UnimplementedRaftServer) testEmbeddedByValue() {}
 
@@ -440,24 +418,6 @@ func _Raft_Identify_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Raft_CompareLogs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(CompareLogsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(RaftServer).CompareLogs(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Raft_CompareLogs_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(RaftServer).CompareLogs(ctx, req.(*CompareLogsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // Raft_ServiceDesc is the grpc.ServiceDesc for Raft service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -493,10 +453,6 @@ var Raft_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Identify",
 			Handler:    _Raft_Identify_Handler,
 		},
-		{
-			MethodName: "CompareLogs",
-			Handler:    _Raft_CompareLogs_Handler,
-		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
@@ -517,5 +473,113 @@ var Raft_ServiceDesc = grpc.ServiceDesc{
 			ClientStreams: true,
 		},
 	},
+	Metadata: "kv/v1/raft.proto",
+}
+
+const (
+	Logs_CompareLogs_FullMethodName = "/kv.v1.Logs/CompareLogs"
+)
+
+// LogsClient is the client API for Logs service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Logs is served on RAFT_PORT, too, from kv 0.5.0.
+type LogsClient interface {
+	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
+	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
+	CompareLogs(ctx context.Context, in *CompareLogsRequest, opts ...grpc.CallOption) (*CompareLogsResponse, error)
+}
+
+type logsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewLogsClient(cc grpc.ClientConnInterface) LogsClient {
+	return &logsClient{cc}
+}
+
+func (c *logsClient) CompareLogs(ctx context.Context, in *CompareLogsRequest, opts ...grpc.CallOption) (*CompareLogsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CompareLogsResponse)
+	err := c.cc.Invoke(ctx, Logs_CompareLogs_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// LogsServer is the server API for Logs service.
+// All implementations should embed UnimplementedLogsServer
+// for forward compatibility.
+//
+// Logs is served on RAFT_PORT, too, from kv 0.5.0.
+type LogsServer interface {
+	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
+	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
+	CompareLogs(context.Context, *CompareLogsRequest) (*CompareLogsResponse, error)
+}
+
+// UnimplementedLogsServer should be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedLogsServer struct{}
+
+func (UnimplementedLogsServer) CompareLogs(context.Context, *CompareLogsRequest) (*CompareLogsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CompareLogs not implemented")
+}
+func (UnimplementedLogsServer) testEmbeddedByValue() {}
+
+// UnsafeLogsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to LogsServer will
+// result in compilation errors.
+type UnsafeLogsServer interface {
+	mustEmbedUnimplementedLogsServer()
+}
+
+func RegisterLogsServer(s grpc.ServiceRegistrar, srv LogsServer) {
+	// If the following call panics, it indicates UnimplementedLogsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Logs_ServiceDesc, srv)
+}
+
+func _Logs_CompareLogs_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CompareLogsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LogsServer).CompareLogs(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Logs_CompareLogs_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LogsServer).CompareLogs(ctx, req.(*CompareLogsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Logs_ServiceDesc is the grpc.ServiceDesc for Logs service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Logs_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "kv.v1.Logs",
+	HandlerType: (*LogsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "CompareLogs",
+			Handler:    _Logs_CompareLogs_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "kv/v1/raft.proto",
 }

@@ -125,6 +125,7 @@ func New(config Config) *Consensus {
 // Start opens the port and runs the member. The member's functions are called from
 // then on, some of them before Start returns. Other methods must be called after Start.
 func (c *Consensus) Start() error {
+	c.library.lineage.prepare()
 	if err := c.openTransport(); err != nil {
 		return err
 	}

@@ -147,6 +147,14 @@ func appendedAt(e *raft.Log) int64 {
 	return e.AppendedAt.UnixNano()
 }
 
+// prepare creates the file that note overwrites, and keeps its content. It is called before the member runs: a file
+// that appears later could be left behind by an `rm -r` of the data directory.
+func (k *lineageKeeper) prepare() {
+	k.writing.Lock()
+	defer k.writing.Unlock()
+	k.write(k.stores.Lineage.SetCommitted, k.decode(k.stores.Lineage.Committed()))
+}
+
 // run stores the lineage until ctx ends.
 func (k *lineageKeeper) run(ctx context.Context) {
 	var syncDue <-chan time.Time // nil while all is durable

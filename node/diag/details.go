@@ -33,6 +33,19 @@ func detailsOf(commands []*kvv1.Command) []string {
 	return details
 }
 
+// putOf describes the only command if that stores a value, and returns nil otherwise.
+func putOf(commands []*kvv1.Command) *kvv1.LogEntry_Put {
+	if len(commands) != 1 {
+		return nil
+	}
+	put := commands[0].GetPut()
+	if put == nil || put.GetKeepValue() {
+		return nil
+	}
+	value := put.GetValue()
+	return &kvv1.LogEntry_Put{Key: shownKey(put.GetKey()), Value: shownKey(value), ValueSize: uint64(len(value))}
+}
+
 func detailOf(c *kvv1.Command) string {
 	_, text := describe(c)
 	if put := c.GetPut(); put != nil && !put.GetKeepValue() {

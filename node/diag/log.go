@@ -84,7 +84,7 @@ func describeEntry(l *raft.Log, details bool) *kvv1.LogEntry {
 		commands, e.Summary = describeCommands(l.Data)
 		e.Commands, e.Housekeeping = uint32(len(commands)), isHousekeeping(commands)
 		if details {
-			e.Details = detailsOf(commands)
+			e.Details, e.Put = detailsOf(commands), putOf(commands)
 		}
 	case raft.LogConfiguration:
 		e.Kind, e.Summary = kvv1.LogEntry_KIND_CONFIGURATION, describeConfiguration(l.Data)

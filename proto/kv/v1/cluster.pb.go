@@ -1143,8 +1143,10 @@ type MemberStatus struct {
 	LastLogIndex   uint64 `protobuf:"varint,8,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
 	// The highest cluster version that it supports and its operator allows; 0 if that is not known.
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// It answers the leader, but does not store the entries that it lacks. Absent before kv 0.5.0.
+	Stalled       *bool `protobuf:"varint,10,opt,name=stalled,proto3,oneof" json:"stalled,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
@@ -1238,6 +1240,13 @@ func (x *MemberStatus) GetMaxClusterVersion() uint32 {
 		return x.MaxClusterVersion
 	}
 	return 0
+}
+
+func (x *MemberStatus) GetStalled() bool {
+	if x != nil && x.Stalled != nil {
+		return *x.Stalled
+	}
+	return false
 }
 
 type MembersResponse struct {
@@ -2066,7 +2075,9 @@ type LogEntry struct {
 	// The cluster wrote it for itself: it has no client's write to keys or leases.
 	Housekeeping bool `protobuf:"varint,7,opt,name=housekeeping,proto3" json:"housekeeping,omitempty"`
 	// What its first commands do, with the beginnings of their values, such as "put color blue".
-	Details       []string `protobuf:"bytes,8,rep,name=details,proto3" json:"details,omitempty"`
+	Details []string `protobuf:"bytes,8,rep,name=details,proto3" json:"details,omitempty"`
+	// Set along with details if its only command is a put, from kv 0.5.0.
+	Put           *LogEntry_Put `protobuf:"bytes,9,opt,name=put,proto3" json:"put,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2153,6 +2164,13 @@ func (x *LogEntry) GetHousekeeping() bool {
 func (x *LogEntry) GetDetails() []string {
 	if x != nil {
 		return x.Details
+	}
+	return nil
+}
+
+func (x *LogEntry) GetPut() *LogEntry_Put {
+	if x != nil {
+		return x.Put
 	}
 	return nil
 }
@@ -2702,6 +2720,68 @@ func (x *TraceResponse) GetWallNs() int64 {
 	return 0
 }
 
+// Put has the beginnings of a key and a value as text for a person. What is not printable is escaped.
+type LogEntry_Put struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Value string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// The size of the whole value, in bytes.
+	ValueSize     uint64 `protobuf:"varint,3,opt,name=value_size,json=valueSize,proto3" json:"value_size,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LogEntry_Put) Reset() {
+	*x = LogEntry_Put{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LogEntry_Put) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LogEntry_Put) ProtoMessage() {}
+
+func (x *LogEntry_Put) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LogEntry_Put.ProtoReflect.Descriptor instead.
+func (*LogEntry_Put) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25, 0}
+}
+
+func (x *LogEntry_Put) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *LogEntry_Put) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *LogEntry_Put) GetValueSize() uint64 {
+	if x != nil {
+		return x.ValueSize
+	}
+	return 0
+}
+
 var File_kv_v1_cluster_proto protoreflect.FileDescriptor
 
 const file_kv_v1_cluster_proto_rawDesc = "" +
@@ -2795,7 +2875,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04txns\x18\x05 \x01(\x04R\x04txns\x12\x1f\n" +
 	"\vwrite_times\x18\x06 \x03(\x04R\n" +
 	"writeTimes\"\x10\n" +
-	"\x0eMembersRequest\"\xd6\x02\n" +
+	"\x0eMembersRequest\"\x81\x03\n" +
 	"\fMemberStatus\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\x04role\x18\x02 \x01(\x0e2\v.kv.v1.RoleR\x04role\x12\x14\n" +
@@ -2805,7 +2885,11 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0fnever_contacted\x18\x06 \x01(\bR\x0eneverContacted\x12#\n" +
 	"\rapplied_index\x18\a \x01(\x04R\fappliedIndex\x12$\n" +
 	"\x0elast_log_index\x18\b \x01(\x04R\flastLogIndex\x12.\n" +
-	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\"\xc4\x02\n" +
+	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\x12\x1d\n" +
+	"\astalled\x18\n" +
+	" \x01(\bH\x00R\astalled\x88\x01\x01B\n" +
+	"\n" +
+	"\b_stalled\"\xc4\x02\n" +
 	"\x0fMembersResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\fcluster_name\x18\x02 \x01(\tR\vclusterName\x12-\n" +
@@ -2859,7 +2943,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x18\n" +
-	"\adetails\x18\x04 \x01(\bR\adetails\"\xcf\x02\n" +
+	"\adetails\x18\x04 \x01(\bR\adetails\"\xc4\x03\n" +
 	"\bLogEntry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12(\n" +
@@ -2868,7 +2952,13 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\bcommands\x18\x05 \x01(\rR\bcommands\x12\x18\n" +
 	"\asummary\x18\x06 \x01(\tR\asummary\x12\"\n" +
 	"\fhousekeeping\x18\a \x01(\bR\fhousekeeping\x12\x18\n" +
-	"\adetails\x18\b \x03(\tR\adetails\"g\n" +
+	"\adetails\x18\b \x03(\tR\adetails\x12%\n" +
+	"\x03put\x18\t \x01(\v2\x13.kv.v1.LogEntry.PutR\x03put\x1aL\n" +
+	"\x03Put\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x1d\n" +
+	"\n" +
+	"value_size\x18\x03 \x01(\x04R\tvalueSize\"g\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_COMMAND\x10\x01\x12\x16\n" +
@@ -2960,7 +3050,7 @@ func file_kv_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_kv_v1_cluster_proto_goTypes = []any{
 	(LogEntry_Kind)(0),                 // 0: kv.v1.LogEntry.Kind
 	(TraceStep_Kind)(0),                // 1: kv.v1.TraceStep.Kind
@@ -2998,19 +3088,20 @@ var file_kv_v1_cluster_proto_goTypes = []any{
 	(*TraceStep)(nil),                  // 33: kv.v1.TraceStep
 	(*TraceRequest)(nil),               // 34: kv.v1.TraceRequest
 	(*TraceResponse)(nil),              // 35: kv.v1.TraceResponse
-	(*Header)(nil),                     // 36: kv.v1.Header
-	(*Member)(nil),                     // 37: kv.v1.Member
-	(Role)(0),                          // 38: kv.v1.Role
-	(*Freshness)(nil),                  // 39: kv.v1.Freshness
-	(*Leader)(nil),                     // 40: kv.v1.Leader
-	(*EventsRequest)(nil),              // 41: kv.v1.EventsRequest
-	(*EventsResponse)(nil),             // 42: kv.v1.EventsResponse
+	(*LogEntry_Put)(nil),               // 36: kv.v1.LogEntry.Put
+	(*Header)(nil),                     // 37: kv.v1.Header
+	(*Member)(nil),                     // 38: kv.v1.Member
+	(Role)(0),                          // 39: kv.v1.Role
+	(*Freshness)(nil),                  // 40: kv.v1.Freshness
+	(*Leader)(nil),                     // 41: kv.v1.Leader
+	(*EventsRequest)(nil),              // 42: kv.v1.EventsRequest
+	(*EventsResponse)(nil),             // 43: kv.v1.EventsResponse
 }
 var file_kv_v1_cluster_proto_depIdxs = []int32{
-	36, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
-	37, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
-	38, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
-	39, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
+	37, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
+	38, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
+	39, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
+	40, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
 	10, // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
 	9,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
 	8,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
@@ -3019,59 +3110,60 @@ var file_kv_v1_cluster_proto_depIdxs = []int32{
 	5,  // 9: kv.v1.PeerCheck.outsiders:type_name -> kv.v1.Outsider
 	28, // 10: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
 	7,  // 11: kv.v1.RaftState.candidacy:type_name -> kv.v1.Candidacy
-	37, // 12: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
-	38, // 13: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
-	36, // 14: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
+	38, // 12: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
+	39, // 13: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
+	37, // 14: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
 	12, // 15: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
-	36, // 16: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
-	37, // 17: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
-	36, // 18: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
-	37, // 19: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
-	36, // 20: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
-	40, // 21: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
-	37, // 22: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
-	36, // 23: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
-	36, // 24: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
+	37, // 16: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
+	38, // 17: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
+	37, // 18: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
+	38, // 19: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
+	37, // 20: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
+	41, // 21: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
+	38, // 22: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
+	37, // 23: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
+	37, // 24: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
 	0,  // 25: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
-	36, // 26: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
-	38, // 27: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
-	27, // 28: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
-	28, // 29: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
-	36, // 30: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
-	37, // 31: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
-	31, // 32: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
-	1,  // 33: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
-	36, // 34: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
-	33, // 35: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
-	2,  // 36: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
-	11, // 37: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
-	14, // 38: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
-	16, // 39: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
-	18, // 40: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
-	20, // 41: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
-	22, // 42: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
-	24, // 43: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
-	41, // 44: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
-	26, // 45: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
-	34, // 46: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
-	30, // 47: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
-	3,  // 48: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
-	13, // 49: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
-	15, // 50: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
-	17, // 51: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
-	19, // 52: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
-	21, // 53: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
-	23, // 54: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
-	25, // 55: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
-	42, // 56: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
-	29, // 57: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
-	35, // 58: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
-	32, // 59: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
-	48, // [48:60] is the sub-list for method output_type
-	36, // [36:48] is the sub-list for method input_type
-	36, // [36:36] is the sub-list for extension type_name
-	36, // [36:36] is the sub-list for extension extendee
-	0,  // [0:36] is the sub-list for field type_name
+	36, // 26: kv.v1.LogEntry.put:type_name -> kv.v1.LogEntry.Put
+	37, // 27: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
+	39, // 28: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
+	27, // 29: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
+	28, // 30: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
+	37, // 31: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
+	38, // 32: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
+	31, // 33: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
+	1,  // 34: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
+	37, // 35: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
+	33, // 36: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
+	2,  // 37: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
+	11, // 38: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
+	14, // 39: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
+	16, // 40: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
+	18, // 41: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
+	20, // 42: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
+	22, // 43: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
+	24, // 44: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
+	42, // 45: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
+	26, // 46: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
+	34, // 47: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
+	30, // 48: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
+	3,  // 49: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
+	13, // 50: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
+	15, // 51: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
+	17, // 52: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
+	19, // 53: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
+	21, // 54: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
+	23, // 55: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
+	25, // 56: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
+	43, // 57: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
+	29, // 58: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
+	35, // 59: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
+	32, // 60: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
+	49, // [49:61] is the sub-list for method output_type
+	37, // [37:49] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_cluster_proto_init() }
@@ -3083,13 +3175,14 @@ func file_kv_v1_cluster_proto_init() {
 	file_kv_v1_log_proto_init()
 	file_kv_v1_operation_proto_init()
 	file_kv_v1_cluster_proto_msgTypes[6].OneofWrappers = []any{}
+	file_kv_v1_cluster_proto_msgTypes[10].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_cluster_proto_rawDesc), len(file_kv_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   34,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -20,7 +20,7 @@ type Conflict struct {
 
 // Error implements error.
 func (c *Conflict) Error() string {
-	return fmt.Sprintf("%v: the leader %q lacks entry %d of this member's log, because another member has lost data "+
+	return fmt.Sprintf("%v: the log of %q lacks entry %d of this member's log, because another member has lost data "+
 		"that it had acknowledged, such as by starting from an old copy of its data directory",
 		ErrDiverged, c.Leader.Name(), c.Index)
 }
@@ -133,7 +133,7 @@ func (g *forkGuard) findFork(terms []*kvv1.TermRange) *lineage.Fork {
 	// Nothing is committed without the only voter. Its log is read last, because it grows before the voters change.
 	r, index := g.library.running(), terms[len(terms)-1].GetLastIndex()
 	if r != nil && isOnlyVoter(serversOf(r.GetConfiguration().Configuration()), g.cfg.ID) && index > r.LastIndex() {
-		return &lineage.Fork{Index: index, OursIsLater: true}
+		return &lineage.Fork{Index: index, IsFirst: true, OursIsLater: true}
 	}
 	return nil
 }

@@ -9,21 +9,26 @@ import (
 
 // Fork is the proof that two committed logs differ.
 type Fork struct {
-	// Index is that of an entry that only one of the logs has. The logs may differ before it, too.
+	// Index is that of an entry that only one of the logs has.
 	Index uint64
-	// OursIsLater says whose term began later there. It only breaks ties, so the clocks need not be right.
+	// IsFirst is set if the logs are known to agree before that entry.
+	IsFirst bool
+	// OursIsLater says whose term began later at that entry, by the clocks of the two leaders.
 	OursIsLater bool
 }
 
 // FindFork returns the proof that another member's committed log neither continues ours nor is a part of it; nil if
 // there is no proof. Members that have forgotten nothing never have one, however far apart they are.
 func FindFork(ours, theirs []*kvv1.TermRange) *Fork {
+	agreed := false
 	for i, j := 0, 0; i < len(ours) && j < len(theirs); {
 		a, b := ours[i], theirs[j]
 		first := max(a.GetFirstIndex(), b.GetFirstIndex())
-		if first <= min(a.GetLastIndex(), b.GetLastIndex()) && !sameLeader(a, b) {
-			return newFork(first, a, b)
+		overlap := first <= min(a.GetLastIndex(), b.GetLastIndex())
+		if overlap && !sameLeader(a, b) {
+			return &Fork{Index: first, IsFirst: agreed, OursIsLater: beganLater(a, b)}
 		}
+		agreed = agreed || overlap
 		if a.GetLastIndex() <= b.GetLastIndex() {
 			i++
 		} else {
@@ -36,14 +41,22 @@ func FindFork(ours, theirs []*kvv1.TermRange) *Fork {
 	// Their terms may begin after ours have ended. Terms never fall along a log, and each has one leader.
 	a, b := ours[len(ours)-1], theirs[0]
 	if b.GetFirstIndex() > a.GetLastIndex() && b.GetTerm() <= a.GetTerm() && !sameLeader(a, b) {
-		return newFork(a.GetLastIndex(), a, b)
+		return &Fork{Index: a.GetLastIndex(), OursIsLater: beganLater(a, b)}
 	}
 	return nil
 }
 
-func newFork(index uint64, ours, theirs *kvv1.TermRange) *Fork {
-	order := cmp.Or(cmp.Compare(ours.GetBeganAt(), theirs.GetBeganAt()), cmp.Compare(ours.GetTerm(), theirs.GetTerm()))
-	return &Fork{Index: index, OursIsLater: order > 0}
+// beganLater reports whether the term of a began after that of b.
+func beganLater(a, b *kvv1.TermRange) bool {
+	return cmp.Or(cmp.Compare(a.GetBeganAt(), b.GetBeganAt()), cmp.Compare(a.GetTerm(), b.GetTerm())) > 0
+}
+
+// firstIndex returns that of the first entry that a lineage covers, 0 if it covers none.
+func firstIndex(l *kvv1.Lineage) uint64 {
+	if len(l.GetTerms()) == 0 {
+		return 0
+	}
+	return l.GetTerms()[0].GetFirstIndex()
 }
 
 // sameLeader reports whether one leader may have written both ranges.
@@ -114,6 +127,10 @@ func Judge(ours, theirs *kvv1.LogSummary, fork Fork, theyLead bool) Verdict {
 	case Former(other, ours.GetMember()) != nil:
 		return LeftBehind
 
+	// The other member may have been removed before our lineage begins, for example before an upgrade.
+	case !weKnowThem && !fork.IsFirst && firstIndex(own) > firstIndex(other):
+		return GoesOn
+
 	// The sides have the same voters, so at most one side has a majority.
 	case slices.Equal(voters(own), voters(other)) || (!weMiss && !theyMiss):
 		return stopsIf(theyLead, LeftBehind)
@@ -123,11 +140,14 @@ func Judge(ours, theirs *kvv1.LogSummary, fork Fork, theyLead bool) Verdict {
 	case weMiss != theyMiss:
 		return stopsIf(weMiss, LostChange)
 
-	// Both sides have changed their members: a new node has joined the restored n1. n2 calls n1, which never had n2.
-	case weKnowThem != theyKnowUs:
-		return stopsIf(theyKnowUs, LostChange)
-	default:
+	// Both sides have changed their members: a new node has joined the restored n1. The entries that n1 has lost were
+	// written before it was restored, so its side has the later term at the first difference.
+	case fork.IsFirst || weKnowThem == theyKnowUs:
 		return stopsIf(fork.OursIsLater, LostChange)
+
+	// The first difference is not known. n2 calls n1, which never had n2.
+	default:
+		return stopsIf(theyKnowUs, LostChange)
 	}
 }
 

@@ -116,7 +116,7 @@ func TestEveryForkIsFoundAndStopsOneSide(t *testing.T) {
 		for i, ours := range sides {
 			theirs := sides[1-i]
 			fork := FindFork(ours.Lineage.GetTerms(), theirs.Lineage.GetTerms())
-			if fork == nil || fork.Index != uint64(len(common)+1) {
+			if fork == nil || fork.Index != uint64(len(common)+1) || !fork.IsFirst {
 				t.Fatalf("seed %d: the logs fork after entry %d, but the result is %+v", seed, len(common), fork)
 			}
 			if Judge(ours, theirs, *fork, i == 0) != GoesOn { // the second side leads
@@ -131,14 +131,43 @@ func TestEveryForkIsFoundAndStopsOneSide(t *testing.T) {
 	}
 }
 
-func TestJudge(t *testing.T) {
-	// A side is its member, its members with ? for a learner, and its former members.
-	side := func(text string) *kvv1.LogSummary {
-		parts := strings.Split(text, "|")
-		members, former := strings.Fields(parts[1]), strings.Fields(parts[2])
-		l := &kvv1.Lineage{Members: configuration(members), Former: configuration(former)}
-		return &kvv1.LogSummary{Member: parts[0], Lineage: l}
+// side returns the summary for a text that has a member, its members with ? for a learner, and its former members.
+func side(text string) *kvv1.LogSummary {
+	parts := strings.Split(text, "|")
+	members, former := strings.Fields(parts[1]), strings.Fields(parts[2])
+	l := &kvv1.Lineage{Members: configuration(members), Former: configuration(former)}
+	return &kvv1.LogSummary{Member: parts[0], Lineage: l}
+}
+
+// n9 has joined old copies, and calls a healthy member that has never heard of it.
+func TestLaterSideStops(t *testing.T) {
+	for healthy, joiner := range map[string]string{
+		"n1|n1 n2 n3|":      "n9|n1 n9|",       // n1 has its right disk again
+		"n1|n1 n4 n5|n2 n3": "n9|n1 n2 n3 n9|", // the copies are those of removed members
+	} {
+		if got := Judge(side(healthy), side(joiner), Fork{IsFirst: true}, true); got != GoesOn {
+			t.Errorf("%s: verdict %d", healthy, got)
+		}
+		if got := Judge(side(joiner), side(healthy), Fork{IsFirst: true, OursIsLater: true}, false); got != LostChange {
+			t.Errorf("%s: verdict %d", joiner, got)
+		}
 	}
+}
+
+// n2 and n3 were removed before the lineage of n1 begins. Their old copies lead, and call n1.
+func TestRemovalBeforeTheLineageStopsNobody(t *testing.T) {
+	for _, text := range []string{"n1|n1|", "n1|n1 n4 n5|"} {
+		healthy, copied := side(text), side("n2|n1 n2 n3|")
+		healthy.Lineage.Terms = []*kvv1.TermRange{{Term: 5, FirstIndex: 100, LastIndex: 110}}
+		copied.Lineage.Terms = []*kvv1.TermRange{{Term: 3, FirstIndex: 20, LastIndex: 105}}
+		fork := FindFork(healthy.Lineage.Terms, copied.Lineage.Terms)
+		if got := Judge(healthy, copied, *fork, true); got != GoesOn {
+			t.Errorf("%s: verdict %d", text, got)
+		}
+	}
+}
+
+func TestJudge(t *testing.T) {
 	for _, c := range []struct {
 		name, ours, theirs string
 		theyLead           bool

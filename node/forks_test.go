@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -27,33 +29,76 @@ const meetingTime = 10 * time.Second
 // site is a set of machines n1, n2, … whose disks can be copied and restored. It has one cluster at first.
 type site struct {
 	*testing.T
-	ctx     context.Context
-	secured bool
-	root    string
-	nodes   map[string]*node.Node // the last process of each machine
+	ctx context.Context
+	siteKind
+	root   string
+	secret string                // the file of -secret, "" for none
+	nodes  map[string]*node.Node // the last process of each machine
+}
+
+// siteKind says how the nodes of a site are started: with -peers, or with -bootstrap and -join.
+type siteKind struct{ secured, peers bool }
+
+// siteKinds returns the kinds by their names. TestForksAtAllSites has those that ordinary runs leave out.
+func siteKinds(t *testing.T) map[string]siteKind {
+	if strings.HasPrefix(t.Name(), "TestForksAtAllSites/") {
+		return map[string]siteKind{"open with peers": {peers: true}, "secured": {secured: true}}
+	}
+	return map[string]siteKind{"open": {}, "secured with peers": {secured: true, peers: true}}
+}
+
+func TestForksAtAllSites(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	for _, test := range []func(*testing.T){
+		TestRestoredOnlyVoterStops, TestFollowerOfRestoredLeaderReadsNothingStale, TestRestoredFormerMemberStops,
+		TestRestoredFormerMembersStopNobody, TestLastCopyOfAWriteIsKept, TestRestoredFollowerCatchesUp,
+		TestGivenUpMembersStop, TestRecoveredCopyStopsNobody, TestRemovedDirectoryIsRecovered,
+		TestRecoveredFormerMemberStopsNobody, TestRemovedMemberIsReminded,
+	} {
+		t.Run(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), test)
+	}
 }
 
 // atSites runs a test with an open and with a secured cluster, which has the member n1.
 func atSites(t *testing.T, test func(*site)) {
 	t.Parallel()
-	for name, secured := range map[string]bool{"open": false, "secured": true} {
+	for name, kind := range siteKinds(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			atSite(t, secured, test)
+			atSite(t, kind, test)
 		})
 	}
 }
 
-func atSite(t *testing.T, secured bool, test func(*site)) {
+func atSite(t *testing.T, kind siteKind, test func(*site)) {
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		s := &site{T: t, ctx: ctx, secured: secured, root: t.TempDir(), nodes: make(map[string]*node.Node)}
-		cfg := s.config("n1")
-		cfg.Bootstrap, cfg.Secure = true, secured
-		awaitReady(ctx, t, s.open(cfg))
+		s := &site{T: t, ctx: ctx, siteKind: kind, root: t.TempDir(), nodes: make(map[string]*node.Node)}
+		s.found()
+		awaitReady(ctx, t, s.nodes["n1"])
 		test(s)
 	})
+}
+
+// found creates the cluster with n1 as its only member.
+func (s *site) found() {
+	if !s.peers {
+		cfg := s.config("n1")
+		cfg.Bootstrap, cfg.Secure = true, s.secured
+		s.open(cfg)
+		return
+	}
+	if s.secured {
+		secret, err := node.NewSecret("", false)
+		s.secret = s.dir("secret")
+		s.must(errors.Join(err, os.WriteFile(s.secret, secret, 0o600)))
+	}
+	cfg := s.config("n1")
+	s.open(cfg)
+	_, err := node.Init{Addresses: cfg.Peers, SecretFile: s.secret, Network: cfg.Network}.Run(s.ctx)
+	s.must(err)
 }
 
 func (s *site) must(err error) {
@@ -69,10 +114,14 @@ func (s *site) config(name string) node.Config {
 	var number int
 	_, err := fmt.Sscanf(name, "n%d", &number)
 	s.must(err)
-	return node.Config{
+	cfg := node.Config{
 		Name: name, DataDir: s.dir(name), KVPort: 8000 + number, RaftPort: 9000 + number,
 		SegmentBytes: 64 << 10, Network: testsched.TCP(s.T).Network,
 	}
+	if s.peers {
+		cfg.Peers, cfg.SecretFile = []string{"127.0.0.1:8001"}, s.secret
+	}
+	return cfg
 }
 
 func (s *site) open(cfg node.Config) *node.Node {
@@ -102,6 +151,11 @@ func (s *site) join(through string, names ...string) {
 	s.Helper()
 	for _, name := range names {
 		cfg, member := s.config(name), s.nodes[through]
+		if s.peers {
+			cfg.Peers = []string{member.KVAddress()}
+			s.must(s.open(cfg).AwaitVoter(s.ctx))
+			continue
+		}
 		if s.secured {
 			token, err := whenLed(s.ctx, api(s.T, member).CreateToken, new(kvv1.CreateTokenRequest))
 			s.must(err)
@@ -279,6 +333,30 @@ func TestFollowerOfRestoredLeaderReadsNothingStale(t *testing.T) {
 	})
 }
 
+// The same, but the copy is from when n2 was a learner.
+func TestFormerLearnerOfRestoredLeaderReadsNothingStale(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		n2 := s.open(s.config("n2"))
+		s.must(n2.Join(s.ctx, []string{s.nodes["n1"].KVAddress()}))
+		s.kill("n2")
+		restore := s.copyRunning("n1")
+		awaitReady(s.ctx, s.T, s.nodes["n1"])
+		if voters := s.nodes["n1"].Voters(); len(voters) != 1 {
+			s.Fatalf("the copy has the voters %v", voters)
+		}
+		s.start("n2")
+		s.must(s.nodes["n2"].AwaitVoter(s.ctx))
+		s.put("n1", "real")
+		restore()
+		s.start("n1")
+		awaitReady(s.ctx, s.T, s.nodes["n1"])
+		if resp, err := api(s.T, s.nodes["n2"]).Get(s.ctx, &kvv1.GetRequest{Key: []byte("real")}); err == nil {
+			s.Errorf("n2 has no leader, but answers %v", resp)
+		}
+	})
+}
+
 // The real leader calls the restored n1, which it has removed since.
 func TestRestoredFormerMemberStops(t *testing.T) {
 	atSites(t, func(s *site) {
@@ -319,7 +397,7 @@ func TestRestoredFormerMembersStopNobody(t *testing.T) {
 // A member that was copied before another one joined does not know that one. It must not call it removed.
 func TestUnknownIsNotRemoved(t *testing.T) {
 	t.Parallel()
-	atSite(t, false, func(s *site) {
+	atSite(t, siteKind{}, func(s *site) {
 		restoreOnlyVoter(s, 0)
 		id := identityOf(s.T, s.dir("n2"))
 		n2 := s.nodes["n2"]
@@ -497,7 +575,7 @@ func TestRemovedMemberIsReminded(t *testing.T) {
 // Each of twelve members is added by the one before, and all that n3 knows are gone when it returns.
 func TestVoterHasMissedManyReplacements(t *testing.T) {
 	t.Parallel()
-	atSite(t, true, func(s *site) {
+	atSite(t, siteKind{secured: true}, func(s *site) {
 		s.join("n1", "n2", "n3")
 		s.kill("n3")
 		others := []string{"n2", "n1"}

@@ -278,11 +278,11 @@ func (h handler) ReadIndex(ctx context.Context, req *kvv1.ReadIndexRequest) (*kv
 	if h.c.library.running() == nil {
 		return nil, h.starting()
 	}
-	// If this member has restarted from a copy that is older than the caller's joining, the caller may still take it
-	// for its leader.
+	// If this member has restarted from a copy that is older than the caller's joining or promotion, the caller may
+	// still take it for its leader. A learner that has confirmed an entry of this term has the same log.
 	caller := string(transport.Caller(ctx))
-	if h.c.info.IsLeader() && h.c.info.server(caller).ID == "" {
-		return nil, kverr.ErrNoLeader.Withf("%q is not a member according to %q", Name(caller), Name(h.c.cfg.ID))
+	if h.c.info.IsLeader() && !h.c.info.server(caller).Voter && h.c.membership.Follower(caller).Match == 0 {
+		return nil, kverr.ErrNoLeader.Withf("%q does not follow %q yet", Name(caller), Name(h.c.cfg.ID))
 	}
 	index, err := h.c.reads.indexFor(ctx, caller, req.GetTerm())
 	if err != nil {

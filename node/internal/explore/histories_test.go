@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"kv/node"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -44,6 +45,7 @@ type memory struct {
 	givenUp    bool // by `kv recover`
 	successor  bool // `kv recover` has made it a new cluster
 	strayed    bool // it has led the second history, or a leader of that history has called it
+	outvoted   bool // a member of the second history counts it among its voters, which includes that member itself
 	guarded    bool // a guard has stopped it
 	saved      bool // it was recovered after that, and is no concern of the clients
 
@@ -123,6 +125,7 @@ func (r *run) noteLeader(name string, term uint64) {
 // noteAppend sees every append and heartbeat that is sent.
 func (r *run) noteAppend(from, to string, req *kvv1.AppendEntriesRequest) {
 	r.noteLeader(from, req.GetTerm())
+	r.noteVotersOf(from)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	leader, follower := r.machines[from], r.machines[to]
@@ -160,14 +163,30 @@ func (r *run) speaksForSecond(m *machine, began time.Time) bool {
 	return m.strayed
 }
 
-// noteOutvoted finds out whether a member of the second history counts a machine among its voters. That machine may
-// then hold the last copy of a write, even if it has only compared logs with the second history.
-func (r *run) noteOutvoted(name string) {
-	for _, other := range r.namesOf(func(m *machine) bool { return m.strayed && !m.successor }) {
-		if n := r.node(other); n != nil && slices.Contains(n.Voters(), name) {
-			r.with(name, r.stray)
-		}
+// noteVotersOf records whom a machine counts among its voters, if it is in the second history. Such a voter may hold
+// the last copy of a write, even if it has only compared logs with the second history.
+func (r *run) noteVotersOf(name string) {
+	n := r.node(name)
+	if n == nil || !r.is(name, func(m *machine) bool { return m.strayed && !m.successor }) {
+		return
 	}
+	for _, voter := range n.Voters() {
+		r.with(voter, func(m *machine) { m.outvoted = true })
+	}
+}
+
+// noteStop is called when a process has stopped by itself. It reports whether the process took itself for a voter.
+func (r *run) noteStop(name string, p *process) (wasVoter bool) {
+	for _, other := range r.names() {
+		r.noteVotersOf(other)
+	}
+	var n *node.Node
+	r.with(name, func(m *machine) {
+		if n = p.node; m.outvoted {
+			r.stray(m)
+		}
+	})
+	return n != nil && slices.Contains(n.Voters(), name)
 }
 
 // noteCommitted records the keys of a machine's answer to a linearizable read. r.mu is held.
@@ -187,10 +206,12 @@ func (m *machine) noteCrash() {
 	maps.DeleteFunc(m.committed, func(_ string, since time.Time) bool { return time.Since(since) < commitStoredWithin })
 }
 
-// mayBeGuarded reports whether a guard may stop a machine with an error. A member that has only seen the first history,
-// with its own disk, is healthy. So is the member that an operator has chosen for `kv recover`.
-func (m *machine) mayBeGuarded(err error) bool {
-	return errors.Is(err, consensus.ErrDiverged) && (m.rolledBack || m.strayed || m.givenUp) && !m.successor
+// mayBeGuarded reports whether a guard may stop a machine with an error. A voter with its own disk is healthy, unless
+// the second history has counted it among its voters or has removed it. So is the member that an operator has chosen
+// for `kv recover`.
+func (m *machine) mayBeGuarded(err error, wasVoter bool) bool {
+	isInSecond := m.outvoted || (m.strayed && (!wasVoter || m.dismissed))
+	return errors.Is(err, consensus.ErrDiverged) && (m.rolledBack || m.givenUp || isInSecond) && !m.successor
 }
 
 // namesOf returns the names of the machines that meet a condition.

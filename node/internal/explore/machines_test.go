@@ -252,9 +252,7 @@ func (r *run) ended(m *machine, p *process, err error) {
 	p.kill()
 	p.power.Cut()
 	p.Cut()
-	if !killed && err != nil {
-		r.noteOutvoted(m.name)
-	}
+	wasVoter := !killed && err != nil && r.noteStop(m.name, p)
 	r.mu.Lock()
 	conn, powerCut := p.conn, p.powerCut
 	r.mu.Unlock()
@@ -271,7 +269,7 @@ func (r *run) ended(m *machine, p *process, err error) {
 		return
 	}
 	r.story.tell("%s stops: %v", m.name, err)
-	if m.mayBeGuarded(err) {
+	if m.mayBeGuarded(err, wasVoter) {
 		m.guarded = true
 		return
 	}

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"kv/node"
 	"kv/node/consensus"
 	"kv/node/storage"
@@ -316,6 +318,30 @@ func TestRestoredOnlyVoterStops(t *testing.T) {
 			})
 		})
 	}
+}
+
+// n2 and n3 compare no logs, as members of 0.4.0 do not. Their calls still show the admissions that n1 has signed.
+func TestOwnAdmissionStopsRestoredMember(t *testing.T) {
+	t.Parallel()
+	withoutCompare := grpc.WithChainUnaryInterceptor(func(
+		ctx context.Context, method string, req, resp any, conn *grpc.ClientConn, next grpc.UnaryInvoker,
+		options ...grpc.CallOption,
+	) error {
+		if method == kvv1.Logs_CompareLogs_FullMethodName {
+			return context.Canceled
+		}
+		return next(ctx, method, req, resp, conn, options...)
+	})
+	atSite(t, siteKind{secured: true}, func(s *site) {
+		restoreOnlyVoter(s, 4)
+		for _, name := range []string{"n2", "n3"} {
+			cfg := s.config(name)
+			cfg.DialOptions = append(cfg.DialOptions, withoutCompare)
+			s.open(cfg)
+		}
+		s.expectStop("n1", consensus.ErrDiverged, "old copy")
+		s.expectKey("n2", "real")
+	})
 }
 
 // n1 returns as the only voter before n2 has noticed that its leader was away.

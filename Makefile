@@ -15,9 +15,10 @@ release:
 test:
 	$(GO) test ./...
 
-# The tests that call testsched.Long, in the packages that have them. They mostly wait.
-LONG_FILES = $(shell grep -rl --include='*_test.go' '^.testsched\.Long' .)
-LONG = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /^.testsched\.Long/ { print test }' $(LONG_FILES) | paste -sd '|' -)
+# The tests that call testsched.Long or testsched.Size, in the packages that have them.
+LONG_CALL = ^.testsched\.Long|testsched\.Size
+LONG_FILES = $(shell grep -rlE --include='*_test.go' '$(LONG_CALL)' .)
+LONG = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /$(LONG_CALL)/ { print test }' $(LONG_FILES) | paste -sd '|' -)
 long:
 	KV_LONG=1 $(GO) test -parallel 8 -run '^($(LONG))$$' $(sort $(dir $(LONG_FILES)))
 

@@ -10,5 +10,6 @@ import (
 func TestMain(m *testing.M) {
 	memdir.Use()
 	testsched.Spread()
+	testsched.CollectLess()
 	m.Run()
 }

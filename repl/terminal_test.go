@@ -39,6 +39,7 @@ func TestMain(m *testing.M) {
 		os.Exit(shell())
 	}
 	testsched.Spread()
+	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }
 

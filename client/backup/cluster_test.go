@@ -24,6 +24,7 @@ import (
 func TestMain(m *testing.M) {
 	memdir.Use()
 	testsched.Spread()
+	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }
 

@@ -29,6 +29,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testsched.Spread()
+	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }
 

@@ -11,10 +11,12 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/node/memdir"
+	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }
 

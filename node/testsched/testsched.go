@@ -63,13 +63,44 @@ func DialOption(t testing.TB) grpc.DialOption {
 // of the Test function.
 func Long(t *testing.T) {
 	t.Helper()
-	caller, _, _, _ := runtime.Caller(1)
-	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
-		t.Fatal("`make long` would not find this test: call testsched.Long in the Test function itself")
-	}
-	if os.Getenv("KV_LONG") == "" {
+	requireTestFunction(t, "Long")
+	if !IsLong() {
 		t.Skip("`make long` runs it")
 	}
+}
+
+// Size returns the size of a test: full if KV_LONG is set, else sample. `make long` finds the test by this call, which
+// is in the Test function itself.
+func Size[T any](t *testing.T, sample, full T) T {
+	t.Helper()
+	requireTestFunction(t, "Size")
+	if IsLong() {
+		return full
+	}
+	return sample
+}
+
+// IsLong reports whether KV_LONG is set. It is for a TestMain; `make long` finds no test by it.
+func IsLong() bool { return os.Getenv("KV_LONG") != "" }
+
+// requireTestFunction fails a test unless its Test function has called the caller, which has that name.
+func requireTestFunction(t *testing.T, name string) {
+	t.Helper()
+	caller, _, _, _ := runtime.Caller(2)
+	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
+		t.Fatalf("`make long` would not find this test: call testsched.%s in the Test function itself", name)
+	}
+}
+
+// ballast counts as live data for the garbage collector. Nothing touches its pages, so it takes no memory.
+var ballast []byte
+
+// CollectLess lets about 100 MiB more garbage pile up between two collections. A TestMain calls it. Go collects when
+// the heap has doubled, which with the small heap of a test is many times a second. A higher GOGC would also multiply
+// the large heaps that some tests have.
+func CollectLess() {
+	ballast = make([]byte, 100<<20)
+	runtime.KeepAlive(ballast)
 }
 
 // processors is more than the goroutines that tests of clusters keep busy at a time.

@@ -10,5 +10,6 @@ import (
 
 func TestMain(m *testing.M) {
 	testsched.Spread()
+	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }

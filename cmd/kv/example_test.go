@@ -37,21 +37,35 @@ func TestExamples(t *testing.T) {
 	for name, want := range examples {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			program := buildExample(t, name)
 			for range 2 {
-				r := runExample(t, name, addr)
+				r := runExample(t, program, addr)
 				if r.expect(t, 0); !regexp.MustCompile("^" + want + "$").MatchString(r.out) {
 					t.Errorf("it prints\n%s\nwant\n%s", r.out, want)
 				}
 			}
+			if name == "counter" {
+				runExample(t, program, "a:b:c").expect(t, 1, "counter: ", "HOST:PORT")
+				runExample(t, program, "").expect(t, 0, "starting a playground", "5 workers counted to 100;")
+			}
 		})
 	}
-	runExample(t, "counter", "a:b:c").expect(t, 1, "counter: ", "HOST:PORT")
-	runExample(t, "counter", "").expect(t, 0, "starting a playground", "5 workers counted to 100;")
 }
 
-func runExample(t *testing.T, name, addr string) result {
+// buildExample returns the file of an example's program. `go run` keeps a program in the build cache, whereas
+// `go build` would link it each time. Each call of go takes longer than an example, so the program is copied out.
+func buildExample(t *testing.T, name string) string {
 	t.Helper()
-	cmd := exec.Command("go", "run", "kv/examples/"+name) // go keeps the program for the next run
+	program := filepath.Join(t.TempDir(), name)
+	if out, err := exec.Command("go", "run", "-exec", "cp", "kv/examples/"+name, program).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return program
+}
+
+func runExample(t *testing.T, program, addr string) result {
+	t.Helper()
+	cmd := exec.Command(program)
 	cmd.Env = append(os.Environ(), "KV_ADDR="+addr)
 	return finish(t, cmd)
 }

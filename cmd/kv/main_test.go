@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -52,6 +55,9 @@ func TestMain(m *testing.M) {
 	}
 	os.Setenv("XDG_CONFIG_HOME", os.DevNull) // the developer's logins are not for tests
 	testsched.Spread()
+	testsched.CollectLess()
+	// The tests mostly wait for processes, so more of them run at a time than there are cores. -parallel overrides it.
+	flag.Set("test.parallel", strconv.Itoa(max(6, runtime.NumCPU())))
 	code := m.Run()
 	if shared.cluster != nil {
 		shared.cluster.Close()

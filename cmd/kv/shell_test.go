@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 // write writes a file into a directory of its own and returns its name.
@@ -259,11 +260,8 @@ func TestPlaygroundFlags(t *testing.T) {
 // TestChaos runs on playgrounds of all sizes. More of it is in repl/chaos and .ci/chaos.
 func TestChaos(t *testing.T) {
 	t.Parallel()
-	for _, nodes := range []string{"1", "5", "9"} {
+	for _, nodes := range testsched.Size(t, []string{"1", "5"}, []string{"1", "5", "9"}) {
 		t.Run(nodes, func(t *testing.T) { // one after the other: together they are 15 nodes
-			if nodes == "9" && testing.Short() {
-				t.Skip("takes half a minute with the race detector")
-			}
 			call(t, "", "playground", "-free-ports", "-nodes", nodes, "-c", "chaos -seed 5 -for 1s -faults kill,isolate,pause,delay,snapshot").
 				expect(t, 0, "PASS  ")
 		})

@@ -202,13 +202,15 @@ func TestMemoryOfUnfinishedRequests(t *testing.T) {
 // A watch keeps a message that its client does not read.
 func TestMemoryOfUnreadWatches(t *testing.T) {
 	skipInShort(t)
+	connections := testsched.Size[int64](t, 1, 3)
+	watches := 3000 * connections
 	ctx := testContext(t)
 	n := openNode(ctx, t, secured)
 	for i := range 250 {
 		put(ctx, t, n, fmt.Sprint("k", i), strings.Repeat("x", 100<<10))
 	}
 	before := heap()
-	for range 3 {
+	for range connections {
 		a := attack(t, n.KVAddress(), tlsOf(t, n))
 		for range 3000 {
 			a.request(a.call(kvv1.KV_Watch_FullMethodName), &kvv1.WatchRequest{StartRevision: 1})
@@ -217,10 +219,10 @@ func TestMemoryOfUnreadWatches(t *testing.T) {
 	}
 	await(ctx, t, "the watches", func() bool {
 		status, err := api(t, n).Status(ctx, &kvv1.StatusRequest{})
-		return err == nil && status.GetWatches() == 9000
+		return err == nil && int64(status.GetWatches()) == watches
 	})
-	if grown := heap() - before; grown > limit {
-		t.Errorf("9000 unread watches take %d MiB", grown>>20)
+	if grown := heap() - before; grown > limit*connections/3 {
+		t.Errorf("%d unread watches take %d MiB", watches, grown>>20)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"reflect"
 	"runtime"
@@ -41,11 +42,23 @@ type siteKind struct{ secured, peers bool }
 
 // siteKinds returns the kinds by their names. TestForksAtAllSites has those that ordinary runs leave out.
 func siteKinds(t *testing.T) map[string]siteKind {
-	if strings.HasPrefix(t.Name(), "TestForksAtAllSites/") {
-		return map[string]siteKind{"open with peers": {peers: true}, "secured": {secured: true}}
+	ordinary := map[string]siteKind{"open": {}}
+	long := map[string]siteKind{"open with peers": {peers: true}, "secured": {secured: true}}
+	securedWithPeers := siteKind{secured: true, peers: true}
+	if slices.Contains(furtherVariants, path.Base(t.Name())) {
+		long["secured with peers"] = securedWithPeers
+	} else {
+		ordinary["secured with peers"] = securedWithPeers
 	}
-	return map[string]siteKind{"open": {}, "secured with peers": {secured: true, peers: true}}
+	if strings.HasPrefix(t.Name(), "TestForksAtAllSites/") {
+		return long
+	}
+	return ordinary
 }
+
+// furtherVariants are the subtests that ordinary runs try only at an open site. Their tests have another variant that
+// runs at a secured one, which takes three times as long.
+var furtherVariants = []string{"same_term", "snapshot", "new_member"}
 
 func TestForksAtAllSites(t *testing.T) {
 	testsched.Long(t)

@@ -10,16 +10,14 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
 // hashicorp/raft forgets the futures of unapplied entries when it shuts down. A node that is killed must
 // answer those writes all the same. The test runs alone, because its load would cause elections in other tests.
 func TestKillAnswersAllWrites(t *testing.T) {
-	rounds := 40
-	if testing.Short() {
-		rounds = 10
-	}
+	rounds := testsched.Size(t, 10, 40)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	cfg := node.Config{Name: "n1", DataDir: t.TempDir(), Bootstrap: true, HeartbeatTimeout: 100 * time.Millisecond, StallTimeout: time.Minute}

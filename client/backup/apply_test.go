@@ -14,6 +14,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/node/testsched"
 	"kv/proto/kverr"
 )
 
@@ -24,7 +25,7 @@ func TestRestoreAgainstModel(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
-	for range 200 {
+	for range testsched.Size(t, 40, 200) {
 		m, keys := newMemory(), client.Range{}
 		if random.IntN(2) == 0 {
 			keys = client.Prefix("k1")

@@ -62,12 +62,10 @@ func testFlippedBits(t *testing.T, stride int) {
 // A snapshot that is too short or too long is refused.
 func TestTruncatedSnapshots(t *testing.T) {
 	t.Parallel()
+	stride := testsched.Size(t, sampleStride, 1)
 	m := rich(t)
 	file := persisted(t, m)
-	for n := range len(file) {
-		if testing.Short() && n%13 > 0 {
-			continue
-		}
+	for n := 0; n < len(file); n += stride {
 		refuses(t, m, file[:n], "cut to %d of %d bytes", n, len(file))
 		if zeroed := append(bytes.Clone(file[:n]), make([]byte, len(file)-n)...); !bytes.Equal(zeroed, file) {
 			refuses(t, m, zeroed, "zeros from byte %d on", n)

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -18,6 +19,10 @@ import (
 var rewrite = flag.Bool("rewrite", false, "rewrite the golden files in testdata")
 
 func TestMain(m *testing.M) {
+	testsched.CollectLess()
+	if !testsched.IsLong() {
+		flag.Set("rapid.checks", "20") // instead of 100; the command line overrides it
+	}
 	flag.Parse()
 	code := m.Run()
 	if err := goleak.Find(); code == 0 && err != nil {
@@ -25,6 +30,18 @@ func TestMain(m *testing.M) {
 		code = 1
 	}
 	os.Exit(code)
+}
+
+// TestPropertiesWithMoreInputs has the tests that call rapid.Check, for which TestMain otherwise chooses a sample.
+func TestPropertiesWithMoreInputs(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	t.Run("BatchesAreProtobuf", TestBatchesAreProtobuf)
+	t.Run("AgainstModel", TestAgainstModel)
+	t.Run("StateIsIndependentOfBatching", TestStateIsIndependentOfBatching)
+	t.Run("ManyAgainstModel", TestManyAgainstModel)
+	t.Run("WritesAreAppliedOnce", TestWritesAreAppliedOnce)
+	t.Run("TableAgainstMap", TestTableAgainstMap)
 }
 
 // entry is a committed command entry of term 1.

@@ -123,6 +123,7 @@ func TestStopLeaderUnderLoad(t *testing.T) {
 
 func TestTransferUnderLoad(t *testing.T) {
 	t.Parallel()
+	rounds := testsched.Size(t, 1, 3)
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, 3, nil)
 		cl := dial(t, c)
@@ -133,7 +134,7 @@ func TestTransferUnderLoad(t *testing.T) {
 				put(t, cl, fmt.Sprintf("k%06d", i), "x")
 			}
 		})
-		for range 3 {
+		for range rounds {
 			for _, name := range c.Names() {
 				waitFor(t, c, "the transfer to "+name, func() bool {
 					l, err := cl.TransferLeadership(testContext(t), name)

@@ -12,33 +12,38 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/testsched"
 )
-
-// writesPerKind is the number of increments and that of unconditional puts.
-var writesPerKind = int64(10_000)
 
 // While leaders are killed, every increment and every unconditional put is applied once. The version
 // of a key shows a put that was applied twice. It runs in real time, where its load is cheaper.
 func TestExactlyOnceWithLeaderKills(t *testing.T) {
 	t.Parallel()
+	writesPerKind := testsched.Size[int64](t, 400, 10_000) // at least
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	c := newCluster(t, 3, nil)
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	defer cancel()
-	var increments, puts atomic.Int64
+	var increments, puts, kills atomic.Int64
+	// The writes outlast the kills, however slow these are.
+	needsMore := func(writes *atomic.Int64, minKills int64) bool {
+		return ctx.Err() == nil && (writes.Load() < writesPerKind || kills.Load() < minKills)
+	}
 	var workers sync.WaitGroup
 	for id := range 16 {
 		cl := dial(t, c)
 		rnd := rand.New(rand.NewPCG(seed, uint64(id)))
 		workers.Go(func() {
-			for ctx.Err() == nil && increments.Add(1) <= writesPerKind {
+			for needsMore(&increments, 2) {
+				increments.Add(1)
 				if err := increment(ctx, cl, fmt.Sprintf("count/%d", rnd.IntN(8))); err != nil {
 					t.Errorf("increment: %v (%v)", err, client.OutcomeOf(err))
 					cancel()
 				}
 			}
-			for ctx.Err() == nil && puts.Add(1) <= writesPerKind {
+			for needsMore(&puts, 4) {
+				puts.Add(1)
 				if _, err := cl.Put(ctx, fmt.Sprintf("put/%d", rnd.IntN(8)), []byte("x")); err != nil {
 					t.Errorf("put: %v (%v)", err, client.OutcomeOf(err))
 					cancel()
@@ -46,14 +51,14 @@ func TestExactlyOnceWithLeaderKills(t *testing.T) {
 			}
 		})
 	}
-	kills := killLeaders(t, c, func() int { return int(increments.Load() + puts.Load()) },
-		func() bool { return puts.Load() > writesPerKind || ctx.Err() != nil })
+	killLeaders(t, c, &kills, writesPerKind/4, func() int64 { return increments.Load() + puts.Load() },
+		func() bool { return !needsMore(&puts, 4) })
 	workers.Wait()
 	if t.Failed() || ctx.Err() != nil {
 		t.Fatalf("not done in time: %d increments, %d puts", increments.Load(), puts.Load())
 	}
-	t.Logf("%d leaders were killed", kills)
-	if kills < 3 {
+	t.Logf("%d leaders were killed", kills.Load())
+	if kills := kills.Load(); kills < 3 {
 		t.Errorf("only %d leaders were killed, which is too few for this test", kills)
 	}
 	cl := dial(t, c)
@@ -69,8 +74,9 @@ func TestExactlyOnceWithLeaderKills(t *testing.T) {
 	for kv := range listed(t, cl, "put/") {
 		versions += kv.Version
 	}
-	if sum != uint64(writesPerKind) || versions != uint64(writesPerKind) {
-		t.Errorf("%d increments and %d puts were applied, want %d of each", sum, versions, writesPerKind)
+	if sum != uint64(increments.Load()) || versions != uint64(puts.Load()) {
+		t.Errorf("%d increments and %d puts were applied, want %d and %d",
+			sum, versions, increments.Load(), puts.Load())
 	}
 	waitAgree(t, c)
 }
@@ -96,20 +102,20 @@ func increment(ctx context.Context, cl *client.Client, key string) error {
 	}
 }
 
-// killLeaders regularly kills the leader and starts it again until done returns true. It returns the
-// number of kills.
-func killLeaders(t *testing.T, c *Cluster, writes func() int, done func() bool) (kills int) {
+// killLeaders kills the leader and starts it again each time that writes has grown by step, until done returns true.
+// It counts the kills.
+func killLeaders(t *testing.T, c *Cluster, kills *atomic.Int64, step int64, writes func() int64, done func() bool) {
 	t.Helper()
 	for {
-		next, leader := writes()+int(writesPerKind)/4, ""
+		next, leader := writes()+step, ""
 		waitFor(t, c, "more writes", func() bool { return writes() >= next || done() })
 		waitFor(t, c, "a leader", func() bool { leader = c.Leader(); return leader != "" || done() })
 		if done() {
-			return kills
+			return
 		}
 		must(t, c.Kill(testContext(t), leader))
-		kills++
 		waitLeader(t, c, leader)
+		kills.Add(1)
 		must(t, c.Start(testContext(t), leader))
 		waitFor(t, c, "all nodes to vote again", func() bool { return caughtUp(c) || done() })
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"kv/client"
+	"kv/node/testsched"
 	"kv/proto/kverr"
 )
 
@@ -155,7 +156,7 @@ func TestReadsAndWritesAreLinearizable(t *testing.T) {
 	c := newCluster(t, 3, nil)
 	h := &history{start: time.Now()}
 	stop := h.run(t, c, 5, seed)
-	for range 4 {
+	for range testsched.Size(t, 2, 4) {
 		h.grow(t, c)
 		victim := c.Names()[rnd.IntN(3)]
 		switch rnd.IntN(2) {

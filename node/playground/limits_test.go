@@ -16,16 +16,17 @@ func TestReplicateAboveOwnLimits(t *testing.T) {
 		t.Skip("the race detector takes long for 15 MB")
 	}
 	t.Parallel()
+	size := testsched.Size(t, 9<<20, 15<<20) // above the default limit of a message
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(cfg *node.Config) {
 			if cfg.Name == "n1" {
-				cfg.Limits.MaxValueBytes = 15 << 20
+				cfg.Limits.MaxValueBytes = size
 			}
 		})
 		cl, ctx := dial(t, c), testContext(t)
 		_, err := cl.Put(ctx, "small", nil) // finds the leader
 		must(t, err)
-		_, err = cl.Put(ctx, "large", make([]byte, 15<<20))
+		_, err = cl.Put(ctx, "large", make([]byte, size))
 		must(t, err)
 		waitAgree(t, c)
 	})
@@ -37,10 +38,11 @@ func TestRestoreLargeValue(t *testing.T) {
 		t.Skip("the race detector takes long for 15 MB")
 	}
 	t.Parallel()
+	size := testsched.Size(t, 9<<20, 15<<20) // above the default limit of a message
 	testsched.Virtual(t, func(t *testing.T) {
-		c := newCluster(t, 1, func(cfg *node.Config) { cfg.Limits.MaxKeyBytes, cfg.Limits.MaxValueBytes = 8, 15<<20 })
+		c := newCluster(t, 1, func(cfg *node.Config) { cfg.Limits.MaxKeyBytes, cfg.Limits.MaxValueBytes = 8, size })
 		cl, ctx := dial(t, c), testContext(t)
-		_, err := cl.Put(ctx, "largekey", make([]byte, 15<<20))
+		_, err := cl.Put(ctx, "largekey", make([]byte, size))
 		must(t, err)
 		var file bytes.Buffer
 		_, err = backup.Write(ctx, backup.Of(cl), &file, backup.Options{})
@@ -54,7 +56,7 @@ func TestRestoreLargeValue(t *testing.T) {
 		must(t, err)
 		got, err := cl.Get(ctx, "largekey")
 		must(t, err)
-		if r.Put != 1 || got.KV == nil || len(got.KV.Value) != 15<<20 {
+		if r.Put != 1 || got.KV == nil || len(got.KV.Value) != size {
 			t.Errorf("%+v", r)
 		}
 	})

@@ -67,6 +67,7 @@ func follow(ctx context.Context, t *testing.T, cl *client.Client, r client.Range
 // members are killed.
 func TestWatchesWithKills(t *testing.T) {
 	t.Parallel()
+	rounds := testsched.Size(t, 2, 4)
 	testsched.Virtual(t, func(t *testing.T) {
 		seed := rand.Uint64()
 		t.Logf("seed %d", seed)
@@ -90,7 +91,7 @@ func TestWatchesWithKills(t *testing.T) {
 			writers.Go(func() { writeRandomly(ctx, writing.Done(), cl, random, done) })
 		}
 		probe := dial(t, c)
-		for range 4 {
+		for range rounds {
 			waitFor(t, c, "some writes", progressed(ctx, t, probe, 100))
 			victim := c.Names()[rnd.IntN(3)]
 			if rnd.IntN(2) == 0 {

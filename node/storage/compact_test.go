@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"kv/node/testsched"
 )
 
 // TestAppendDuringCompaction blocks the disk during a compaction and stores
@@ -69,6 +71,7 @@ type appended struct{ first, tryFirst, last, tryLast uint64 }
 // TestPowerFailureDuringCompaction lets the power fail at every point of it.
 func TestPowerFailureDuringCompaction(t *testing.T) {
 	t.Parallel()
+	entries := testsched.Size[uint64](t, 20, 60)
 	seed := rand.Uint64()
 	r := rand.New(rand.NewPCG(seed, 1))
 	var d crashDisk
@@ -79,7 +82,7 @@ func TestPowerFailureDuringCompaction(t *testing.T) {
 	d.mark(func() { state.last = 2 })
 	compacted := make(chan error, 1)
 	go func() {
-		for range 15 {
+		for range entries / 4 {
 			last, err := l.LastIndex()
 			if err != nil {
 				compacted <- err
@@ -94,7 +97,7 @@ func TestPowerFailureDuringCompaction(t *testing.T) {
 		}
 		compacted <- nil
 	}()
-	for i := uint64(3); i < 60; i++ {
+	for i := uint64(3); i < entries; i++ {
 		d.mark(func() { state.tryLast = i })
 		store(t, l, entry(i, 1, r.IntN(900)))
 		d.mark(func() { state.last = i })

@@ -42,7 +42,7 @@ func TestEveryFlippedBit(t *testing.T) {
 
 func TestSomeFlippedBits(t *testing.T) {
 	t.Parallel()
-	flipBits(t, 13)
+	flipBits(t, 37)
 }
 
 // flipBits flips every nth bit that was written to a log, and some of the zeros after it:

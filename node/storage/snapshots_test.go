@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/testsched"
 )
 
 var members = raft.Configuration{Servers: []raft.Server{{ID: "a@1", Address: "127.0.0.1:9090"}}}
@@ -125,6 +127,7 @@ func flip(t *testing.T, path string, bit int) {
 // when the store is opened.
 func TestEveryFlippedBitOfASnapshot(t *testing.T) {
 	t.Parallel()
+	stride := testsched.Size(t, 7, 1)
 	dir := t.TempDir()
 	data := random(40)
 	id := writeSnapshot(t, mustOpenSnapshots(t, dir), 7, 3, data)
@@ -134,7 +137,7 @@ func TestEveryFlippedBitOfASnapshot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for bit := range int(info.Size()) * 8 {
+		for bit := 0; bit < int(info.Size())*8; bit += stride {
 			flip(t, path, bit)
 			s := mustOpenSnapshots(t, dir)
 			newest, ok := s.Newest()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 type ballot struct {
@@ -146,6 +148,7 @@ func TestVoteAndTermAreOneRecord(t *testing.T) {
 // TestEveryFlippedBitOfTheVote: each slot repairs the other.
 func TestEveryFlippedBitOfTheVote(t *testing.T) {
 	t.Parallel()
+	stride := testsched.Size(t, 7, 1)
 	path := filepath.Join(t.TempDir(), "vote")
 	s := mustOpenVote(t, path, Options{})
 	want := ballot{7, 7, "n1"}
@@ -156,7 +159,7 @@ func TestEveryFlippedBitOfTheVote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for bit := range len(image) * 8 {
+	for bit := 0; bit < len(image)*8; bit += stride {
 		if between := bit >= slotBytes*8 && bit < slotStride*8; between && bit%97 > 0 {
 			continue // unused
 		}

@@ -10,6 +10,7 @@ import (
 
 	"kv/node/internal/memnet"
 	"kv/node/storage"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -244,12 +245,12 @@ var cases = []struct {
 func TestCases(t *testing.T) {
 	t.Parallel()
 	for _, c := range cases {
-		for _, mode := range c.modes {
+		for _, mode := range testsched.Size(t, c.modes[:1], c.modes) {
 			t.Run(c.name+"/"+mode, func(t *testing.T) {
 				t.Parallel()
 				s := scenario{procedure: c.name, voters: c.voters}
 				s.security, s.addressing, _ = strings.Cut(mode, "/")
-				perform(t, s, "go test ./node/internal/explore -run "+t.Name(), func(r *run) {
+				perform(t, s, "KV_LONG=1 go test ./node/internal/explore -run "+t.Name(), func(r *run) {
 					if r.setUp() {
 						r.story.tell("PROCEDURE %s", c.name)
 						c.script(r)

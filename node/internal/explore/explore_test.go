@@ -4,6 +4,7 @@
 package explore
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -15,10 +16,11 @@ import (
 	"testing"
 
 	"kv/node/memdir"
+	"kv/node/testsched"
 )
 
 var (
-	runs     = flag.Int("runs", 10, "how many runs to make")
+	runs     = flag.Int("runs", 0, "how many runs to make (default 4, or 10 with KV_LONG)")
 	seed     = flag.Uint64("seed", 1, "random seed of the sample")
 	only     = flag.String("only", "", "make only runs with this `name`; fields that are * or missing are random, and the step may be 'all'")
 	showLogs = flag.Bool("logs", false, "print the story of each run, with the logs of the nodes")
@@ -154,7 +156,8 @@ const runsPerCluster = 10
 // TestExplore makes a random sample of all runs.
 func TestExplore(t *testing.T) {
 	t.Parallel()
-	for i := 0; i*runsPerCluster < *runs; i++ {
+	total := cmp.Or(*runs, testsched.Size(t, 4, runsPerCluster))
+	for i := 0; i*runsPerCluster < total; i++ {
 		p := pattern{strings.Split(*only, "/"), rand.New(rand.NewPCG(*seed, uint64(i)))}
 		cluster, valid := p.cluster()
 		for tries := 0; !valid; tries++ {
@@ -165,7 +168,7 @@ func TestExplore(t *testing.T) {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			t.Parallel()
 			steps := explore(t, cluster)
-			count, each := min(runsPerCluster, *runs-i*runsPerCluster)-1, p.choose(7, []string{""}) == "all"
+			count, each := min(runsPerCluster, total-i*runsPerCluster)-1, p.choose(7, []string{""}) == "all"
 			if each {
 				count = steps
 			}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -130,11 +131,11 @@ func TestPeerCases(t *testing.T) {
 // A member that has lost its data and is bootstrapped again must not tell its cluster's clients that their keys do not exist.
 func TestBootstrapByMistake(t *testing.T) {
 	t.Parallel()
-	for _, security := range []string{"secured", "external"} {
+	for _, security := range testsched.Size(t, []string{"secured"}, []string{"secured", "external"}) {
 		t.Run(security, func(t *testing.T) {
 			t.Parallel()
 			s := scenario{procedure: "join", voters: 3, security: security, addressing: "names"}
-			perform(t, s, "go test ./node/internal/explore -count 10 -run "+t.Name(), func(r *run) {
+			perform(t, s, "KV_LONG=1 go test ./node/internal/explore -count 10 -run "+t.Name(), func(r *run) {
 				r.setUp()
 				r.lose("n1")
 				r.newMachine("n1")

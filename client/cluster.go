@@ -68,6 +68,9 @@ type MemberStatus struct {
 	NeverContacted bool
 	AppliedIndex   uint64
 	LastLogIndex   uint64
+	// Stalled: the member answers the leader, but has stored none of the entries that it lacks for 2 s, so it cannot
+	// help to commit. It is always false on etcd, and with a leader before kv 0.5.0.
+	Stalled bool
 }
 
 // Membership is the result of Members.
@@ -128,6 +131,7 @@ func (c *Client) Members(ctx context.Context) (Membership, error) {
 			NeverContacted: m.GetNeverContacted(),
 			AppliedIndex:   m.GetAppliedIndex(),
 			LastLogIndex:   m.GetLastLogIndex(),
+			Stalled:        m.GetStalled(),
 		})
 	}
 	slices.SortStableFunc(out.Members, func(a, b MemberStatus) int { return cmp.Compare(a.Name, b.Name) })

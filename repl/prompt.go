@@ -49,7 +49,7 @@ func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*pr
 
 func (p *prompt) start(ctx context.Context) (client.Health, error) {
 	ctx, p.cancel = context.WithCancel(ctx)
-	p.cluster, p.done, p.lags = p.session.Connection(), make(chan struct{}), nil
+	p.cluster, p.done, p.lags = p.session.Connection(), make(chan struct{}), lags{}
 	p.shown = client.Health{}
 	h, err := p.update(ctx)
 	go p.run(ctx, h)
@@ -91,7 +91,7 @@ func (p *prompt) run(ctx context.Context, h client.Health) {
 // awaitChange returns when a member reports a change, refresh is called, or an update is due.
 func (p *prompt) awaitChange(ctx context.Context) {
 	longest := healthEvery
-	if len(p.session.Env.State.Status()) > 0 || len(p.lags) > 0 {
+	if len(p.session.Env.State.Status()) > 0 || p.lags.behind {
 		longest = statusEvery
 	}
 	ctx, cancel := context.WithTimeout(ctx, longest)
@@ -130,7 +130,7 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 		p.draw(withFaults(p.shown, left))
 	}
 	h, err := p.cluster.Client.Health(waiting) // after an error it says that no member answers
-	p.lags = p.lags.next(p.members(waiting, h), time.Now())
+	p.lags = lagsOf(p.members(waiting, h))
 	if ctx.Err() == nil {
 		p.draw(withFaults(h, left))
 	}
@@ -151,7 +151,7 @@ func (p *prompt) delayed() bool {
 
 func (p *prompt) draw(h client.Health) {
 	p.shown = h
-	text := promptText(h, p.lags.stalled(time.Now()), p.cluster.Name, p.session.Env.State.Status())
+	text := promptText(h, p.lags.stalled, p.cluster.Name, p.session.Env.State.Status())
 	if !p.session.Out.Color {
 		text = print.Uncolored(text)
 	}

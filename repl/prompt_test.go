@@ -54,6 +54,9 @@ func TestPromptAgreesWithAnswers(t *testing.T) {
 			if got := run("health"); !strings.Contains(got, c.health) {
 				t.Errorf("%s: health says %q, want %q", c.line, got, c.health)
 			}
+			if got := run("members"); strings.Count(got, "stalled") != strings.Count(c.prompt, "stalled") {
+				t.Errorf("%s: the prompt matches %q, but the members are\n%s", c.line, c.prompt, got)
+			}
 		}
 	})
 }

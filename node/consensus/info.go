@@ -106,7 +106,7 @@ func (i *info) unapplied() uint64 {
 }
 
 // Changes returns how often the role, the leader, the membership, the set of members that answer
-// the leader or the condition of the disk has changed, and a channel that the next change closes.
+// the leader or are stalled, or the condition of the disk has changed, and a channel that the next change closes.
 // Call it before looking at them.
 func (i *info) Changes() (count uint64, next <-chan struct{}) { return i.library.changed.state() }
 

@@ -40,6 +40,7 @@ type membership struct {
 	info    *info
 
 	learners learners
+	lags     lags
 }
 
 // Follower is what the leader knows of another member.
@@ -53,13 +54,18 @@ type Follower struct {
 	Match, Applied uint64
 	// MaxVersion is the highest cluster version that it supported when it last answered.
 	MaxVersion uint32
+	// Stalled is set if it answers, but has stored none of the entries that it lacks for 2 s.
+	Stalled bool
 }
 
 // Follower returns what this member, as the leader, knows of another.
 func (m *membership) Follower(id string) Follower {
-	f := m.library.replicator.Progress(raft.ServerID(id), m.info.Term())
-	answers := time.Since(f.Contact) <= m.cfg.ElectionTimeout
-	return Follower{Contact: f.Contact, Answers: answers, Match: f.Match, Applied: f.Applied, MaxVersion: f.MaxVersion}
+	term := m.info.Term()
+	p := m.library.replicator.Progress(raft.ServerID(id), term)
+	answers := time.Since(p.Contact) <= m.cfg.ElectionTimeout
+	f := Follower{Contact: p.Contact, Answers: answers, Match: p.Match, Applied: p.Applied, MaxVersion: p.MaxVersion}
+	f.Stalled = m.lags.stalled(id, term, f)
+	return f
 }
 
 // SetServer sets the address of a server in the configuration. A new server is added as a learner, a
@@ -98,12 +104,19 @@ func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
 	return m.info.Await(ctx, func() bool { return m.Follower(id).Answers }) == nil || m.Follower(id).Answers
 }
 
-// watchPeers reports which members answer this one, for as long as it leads. It must not
+// watchPeers reports which members answer this one and which are stalled, for as long as it leads. It must not
 // wait for anything else, or members would seem to be lost.
 func (m *membership) watchPeers(ctx context.Context) {
-	usual := m.cfg.HeartbeatTimeout / 4
+	defer m.lags.forget()
+	usual, stalled := m.cfg.HeartbeatTimeout/4, 0
 	for h, every := newPeerHealth(), usual; sleep(ctx, beat.Until(every)); {
 		every = usual
+		// A playground that holds entries pauses the clock, but lets heartbeats pass. So followers can stall then, too.
+		before := stalled
+		stalled = m.sampleLags()
+		if stalled != before {
+			m.library.changed.notify()
+		}
 		if m.cfg.Clock.Paused() { // no messages arrive
 			clear(h.since)
 			continue

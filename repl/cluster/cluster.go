@@ -24,8 +24,6 @@ type view struct {
 
 	// Only `health` sets what follows.
 
-	// stuck are the members that answer the leader, but store none of the entries that they lack.
-	stuck []string
 	// peers is what the members that answer have found at the addresses of their -peers.
 	peers []command.Answer[*kvv1.PeerCheck]
 	// network is the quorum that the faults of a playground leave; zero elsewhere.

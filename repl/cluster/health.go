@@ -42,7 +42,7 @@ var health = &command.Command{
 			return nil, &command.VerdictError{Text: text, Kind: command.Unavailable}
 		}
 		v.peers = v.checkPeers(ctx, env.Client)
-		v.stuck = v.awaitProgress(ctx, env.Client)
+		v.awaitProgress(ctx, env.Client.Members)
 		if p := env.Playground; p != nil {
 			v.network = QuorumNow(ctx, env)
 			v.held = slices.ContainsFunc(p.Faults(), func(f fault.Fault) bool { return f.Kind == fault.Hold })
@@ -239,8 +239,9 @@ func (v view) unlessHeld(advice string) string {
 // judgeMember returns the findings about one member, none if it is well.
 func (v view) judgeMember(i int) (found []finding) {
 	m, own := v.Members[i], v.own[i]
-	if slices.Contains(v.stuck, m.Name) {
-		found = append(found, finding{warning, m.Name, fmt.Sprintf("it answers the leader, but has stored none of the entries that it lacks for %v", progressWait),
+	if m.Stalled {
+		detail := "it answers the leader, but has stored none of the entries that it lacks for " + stalledAfter.String()
+		found = append(found, finding{warning, m.Name, detail,
 			v.unlessHeld("Unless it is receiving a snapshot, check its disk and the network. `events " + m.Name + "` may say more.")})
 	}
 	if f, replaced := v.judgeAddress(i); replaced {
@@ -263,7 +264,7 @@ func (v view) judgeMember(i int) (found []finding) {
 	if v.FromLeader && !v.reaches(i) {
 		found = append(found, finding{warning, m.Name, "it runs, but the leader does not reach it", "Check the network between the nodes."})
 	}
-	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !slices.Contains(v.stuck, m.Name) {
+	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !m.Stalled {
 		found = append(found, finding{warning, m.Name, print.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
 	}
 	if s := own.Value; !v.FromLeader && s.AppliedIndex <= s.LastSnapshotIndex && s.LastLogIndex > s.AppliedIndex {

@@ -84,7 +84,15 @@ func TestHealthOfStuckFollower(t *testing.T) {
 		})
 		hangs.Store(true)
 		expectHealth(t, s, 0, "the next failure stops the cluster", "stored none")
+		expectMember := func(state string) {
+			t.Helper()
+			if code, _ := s.Run(t.Context(), `expect members matches '^n3\sfollower\s`+state+`\s'`); code != 0 {
+				t.Errorf("`members` does not show n3 as %s", state)
+			}
+		}
+		expectMember("stalled")
 		release()
 		expectHealth(t, s, 0, "1 more failure tolerated")
+		expectMember("ok")
 	})
 }

@@ -13,6 +13,7 @@ var members = &command.Command{
 	More: "APPLIED is the last log entry that a member has applied, BEHIND the number of committed\n" +
 		"entries that it lacks, CONTACT the time since its last contact with the leader. The STATE is\n" +
 		"  ok         the member answers\n" +
+		"  stalled    it answers, but has stored none of the entries that it lacks for 2 s\n" +
 		"  cut off    it answers, but the leader does not reach it\n" +
 		"  no answer  it does not answer this client\n" +
 		"  down       neither this client nor the leader reaches it",
@@ -98,6 +99,8 @@ func roleState(r client.Role) print.State {
 func (v view) state(i int) print.State {
 	answers, reached := v.own[i].Err == nil, v.reaches(i)
 	switch {
+	case answers && v.Members[i].Stalled:
+		return print.State{Word: "stalled", Mood: print.Warning}
 	case answers && (reached || !v.FromLeader):
 		return print.State{Word: "ok", Mood: print.Good}
 	case answers:

@@ -8,39 +8,54 @@ import (
 	"kv/client"
 )
 
-// A follower that lacks entries has progressWait to store one. The leader is asked each progressPoll.
-const progressWait, progressPoll = 2 * time.Second, 20 * time.Millisecond
+const (
+	// stalledAfter is how long a follower has stored nothing when the leader calls it stalled.
+	stalledAfter = 2 * time.Second
+	// progressWait bounds the wait for that verdict. The leader is asked each progressPoll.
+	progressWait, progressPoll = stalledAfter + time.Second, 20 * time.Millisecond
+)
 
-// awaitProgress waits until each follower that lacks entries of the leader's log has stored some, or has lost contact with
-// the leader. It returns the others, and updates the leader's part of the view.
-func (v *view) awaitProgress(ctx context.Context, c *client.Client) (stuck []string) {
+// awaitProgress waits until each follower that lacks entries of the leader's log has stored some, has lost contact with
+// the leader, or is stalled. It updates the leader's part of the view. A follower that is stalled already gets
+// stalledAfter once more, because `health` often follows a repair at once.
+//
+// A leader before kv 0.5.0 calls no follower stalled. A follower for which the wait runs out has met the leader's rule
+// all the same, and is marked here.
+func (v *view) awaitProgress(ctx context.Context, members func(context.Context) (client.Membership, error)) {
 	ctx, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
-	before, last := v.Members, v.committed()
+	began, before, last := time.Now(), v.Members, v.committed()
 	for _, m := range before {
 		last = max(last, m.LastLogIndex) // if a majority stores nothing, what it lacks is not committed
 	}
-	for {
-		stuck = nil
+	for watched := time.Duration(0); ; {
+		var undecided []int
 		for i, m := range v.Members {
-			if v.reaches(i) && m.Role != client.RoleLeader && m.LastLogIndex < last && m.LastLogIndex <= before[i].LastLogIndex {
-				stuck = append(stuck, m.Name)
+			storedNone := m.LastLogIndex < last && m.LastLogIndex <= before[i].LastLogIndex
+			decided := m.Stalled && watched >= stalledAfter
+			if v.reaches(i) && m.Role != client.RoleLeader && storedNone && !decided {
+				undecided = append(undecided, i)
 			}
 		}
-		if len(stuck) == 0 {
-			return nil
+		if len(undecided) == 0 {
+			return
 		}
 		select {
 		case <-time.After(progressPoll):
 		case <-ctx.Done():
-			return stuck
+			for _, i := range undecided {
+				if watched >= stalledAfter { // a leader that has stopped answering proves nothing
+					v.Members[i].Stalled = true
+				}
+			}
+			return
 		}
-		switch now, err := c.Members(ctx); {
+		switch now, err := members(ctx); {
 		case err != nil:
 		case now.FromLeader && now.Term == v.Term && slices.Equal(now.Names(), v.Names()):
-			v.Membership = now
+			v.Membership, watched = now, time.Since(began)
 		default:
-			return nil // the leader or the members have changed, so there is nothing to compare
+			return // the leader or the members have changed, so there is nothing to compare
 		}
 	}
 }
@@ -48,7 +63,7 @@ func (v *view) awaitProgress(ctx context.Context, c *client.Client) (stuck []str
 // idleVoters returns the voters that the leader reaches, but that cannot help to commit.
 func (v view) idleVoters() (names []string) {
 	for i, m := range v.Members {
-		if m.Voter && v.reaches(i) && (slices.Contains(v.stuck, m.Name) || v.own[i].Value.Resources.Failure != "") {
+		if m.Voter && v.reaches(i) && (m.Stalled || v.own[i].Value.Resources.Failure != "") {
 			names = append(names, m.Name)
 		}
 	}

@@ -172,7 +172,8 @@ func (r *Roster) fillFollower(s *kvv1.MemberStatus) {
 	}
 	f := r.Consensus.Follower(ServerID(s.GetMember()))
 	s.AppliedIndex, s.LastLogIndex, s.Reachable, s.MaxClusterVersion = f.Applied, f.Match, f.Answers, f.MaxVersion
-	if s.NeverContacted = f.Contact.IsZero(); !s.NeverContacted {
+	s.Stalled, s.NeverContacted = new(f.Stalled), f.Contact.IsZero()
+	if !s.NeverContacted {
 		s.LastContactMs = uint64(time.Since(f.Contact).Milliseconds())
 	}
 }

@@ -90,10 +90,16 @@ func TestHelpOnWords(t *testing.T) {
 		for line, want := range map[string]string{
 			"help Terms": "term: ", "help majority": "quorum: ", "help next_index": "nextIndex: ", "help prevote": "pre-vote: ",
 			"help commit index": "commit: ", "help leader": "Show which", "help commit": "Change several",
+			"help raft": "Raft: ", "help safety": "safety: ", "help election safety": "Election Safety: ",
+			"help leader append-only": "Leader Append-Only: ", "help log matching": "Log Matching: ",
+			"help leader-completeness": "Leader Completeness: ", "help state machine safety": "State Machine Safety: ",
 		} {
 			if got := answer(line, false); !strings.HasPrefix(got, want) || strings.Count(got, "see it") != strings.Count(want, ":") {
 				t.Errorf("in a pipe, `%s` is\n%s", line, got)
 			}
+		}
+		if got := answer("help raft", true); !strings.HasPrefix(got, "Raft: ") || strings.Contains(got, "settings") {
+			t.Errorf("on a terminal, `help raft` is\n%s", got)
 		}
 		if got := answer("help leader", true); !strings.HasPrefix(got, answer("help leader", false)) {
 			t.Errorf("a terminal gets\n%s", got)

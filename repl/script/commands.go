@@ -53,7 +53,7 @@ func (s *Session) commands() []*command.Command {
 			More: "On a terminal, `help` shows what fits on a screen, chosen for this cluster. `help GROUP` lists the\n" +
 				"commands of a group, such as keys or cluster, and `help all` those of all groups. `help WORD` explains\n" +
 				"a word of Raft, such as term, quorum or nextIndex; `help words` lists them.",
-			Example: "help put", Run: s.help, Words: s.subjects,
+			Example: "help put", Run: s.help, Words: s.subjects, Translate: joinLongWord,
 		},
 		{
 			Name: "clear", Help: "Clear the screen.",

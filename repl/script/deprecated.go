@@ -70,12 +70,12 @@ func (s *Session) oldSource(f *flag.FlagSet) func(*command.Call) error {
 }
 
 // oldHelp answers `help @GROUP` with all groups.
-func oldHelp(*flag.FlagSet) func(*command.Call) error {
+func oldHelp(f *flag.FlagSet) func(*command.Call) error {
 	return func(c *command.Call) error {
 		if len(c.Args) == 1 && strings.HasPrefix(c.Args[0], "@") {
 			c.Args = nil
 		}
-		return nil
+		return joinLongWord(f)(c)
 	}
 }
 

@@ -28,14 +28,16 @@ func (s *Session) help(ctx context.Context, env *command.Env, args []string) (an
 	subject := s.helpOn(name)
 	word, isWord := glossary.Find(name)
 	c, named, err := s.table.Find(args)
+	// `help log repair` is not about the command `log`, and `help raft` is not about an old name of `settings`.
+	isCommand := err == nil && (!isWord || (named == len(args) && !c.Hidden))
 	switch {
-	case err == nil && !terminal:
+	case isCommand && !terminal:
 		return manual(c.Manual()), nil
-	case isWord && subject != nil && err != nil && terminal:
+	case isWord && subject != nil && !isCommand && terminal:
 		return pages{word, subject}, nil
-	case subject != nil && err != nil:
+	case subject != nil && !isCommand:
 		return subject, nil
-	case isWord && named < len(args): // `help log repair` is not about `log`
+	case isWord && !isCommand:
 		return word, nil
 	case err != nil:
 		return nil, err
@@ -51,6 +53,18 @@ func (s *Session) help(ctx context.Context, env *command.Env, args []string) (an
 		return all[0], nil
 	}
 	return all, nil
+}
+
+// joinLongWord lets a word of the glossary have more parts than the name of a command: `help state machine safety`.
+func joinLongWord(*flag.FlagSet) func(*command.Call) error {
+	return func(c *command.Call) error {
+		name := strings.Join(c.Args, " ")
+		_, isWord := glossary.Find(name)
+		if isWord && len(c.Args) > 2 {
+			c.Args = []string{name}
+		}
+		return nil
+	}
 }
 
 // helpOn returns the help for a name other than that of a command, nil if there is none. Each kind of subject has a

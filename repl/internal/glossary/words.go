@@ -99,7 +99,8 @@ var words = List{
 			"commitIndex as leaderCommit, and prevLogIndex and prevLogTerm for the consistency check.",
 	},
 	{
-		Name: "consistency check", also: "prevLogIndex, prevLogTerm, log repair, repair, log matching, conflict", Command: "log", Lesson: "log-repair", Paper: "§5.3, figure 7",
+		Name: "consistency check", also: "prevLogIndex, prevLogTerm, log repair, repair, conflict",
+		Command: "log", Lesson: "log-repair", Paper: "§5.3, figure 7",
 		Meaning: "A follower takes new entries only if it has the one before them, with the index prevLogIndex and the term " +
 			"prevLogTerm. Otherwise the leader goes back until the logs match, and the follower replaces what differs.",
 	},
@@ -127,6 +128,39 @@ var words = List{
 		Name: "state machine", also: "apply, applied, lastApplied", Command: "diff", Lesson: "race", Paper: "§2, figure 1",
 		Meaning: "The keys and values of a node. Each node applies the committed entries to them in the order of the log, so " +
 			"all get the same data. lastApplied is the index of the last entry that a node has applied.",
+	},
+	{
+		Name: "safety", also: "safety property, safety properties, figure 3",
+		Command: "diff", Lesson: "split-brain", Paper: "§5.4, figure 3",
+		Meaning: "What holds at all times, even if nodes crash and messages are late or lost. Raft guarantees five " +
+			"properties: Election Safety, Leader Append-Only, Log Matching, Leader Completeness and State Machine " +
+			"Safety. `help` explains each of them.",
+	},
+	{
+		Name: "Election Safety", Command: "timeline", Lesson: "split-vote", Paper: "§5.2, figure 3",
+		Meaning: "At most one leader is elected in a term. A node has one vote in each term, a leader needs the " +
+			"votes of a majority, and any two majorities have a node in common.",
+	},
+	{
+		Name: "Leader Append-Only", also: "append-only", Command: "log", Lesson: "log-repair", Paper: "§5.3, figure 3",
+		Meaning: "A leader never overwrites or deletes entries of its own log; it only appends new ones. A node's " +
+			"entries can be replaced only while it is a follower.",
+	},
+	{
+		Name: "Log Matching", Command: "log", Lesson: "log-repair", Paper: "§5.3, figure 3",
+		Meaning: "If two logs have an entry with the same index and term, they are identical up to that entry. A " +
+			"leader makes only one entry for an index, and a follower takes it only after the consistency check.",
+	},
+	{
+		Name: "Leader Completeness", Command: "log", Lesson: "old-log", Paper: "§5.4, figure 3",
+		Meaning: "An entry that is committed in a term is in the log of the leader of every later term. A majority " +
+			"has stored the entry, a leader needs a vote from one of those nodes, and no node votes for a log " +
+			"that is less up-to-date than its own.",
+	},
+	{
+		Name: "State Machine Safety", Command: "diff", Lesson: "own-term", Paper: "§5.4.3, figure 3",
+		Meaning: "If a node has applied an entry at an index, no node ever applies a different entry at that index. " +
+			"Nodes apply only committed entries, in the order of the log, and every later leader has those.",
 	},
 	{
 		Name: "snapshot", also: "InstallSnapshot, lastIncludedIndex, lastIncludedTerm, log compaction", Command: "log", Lesson: "snapshot", Paper: "§7, figure 13",

@@ -132,7 +132,8 @@ func (r *Recorder) explainCandidate(ev *kvv1.Event, lastContact time.Time) {
 	switch {
 	case r.forced.Cause != 0:
 		ev.Cause, ev.Peer = r.forced.Cause, r.forced.Peer
-		if ev.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT {
+		exited := ev.Cause == kvv1.Event_CAUSE_LEADER_EXITED && !lastContact.IsZero()
+		if exited || ev.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT {
 			ev.DurationNs = time.Since(lastContact).Nanoseconds()
 		}
 	case r.leader == r.self:

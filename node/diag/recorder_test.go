@@ -98,6 +98,21 @@ func TestCausesOfRoles(t *testing.T) {
 	})
 }
 
+// A leader that was killed records nothing more, so only its followers can tell how long it has been gone.
+func TestCandidateTellsSilenceOfExitedLeader(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const silence = 250 * time.Millisecond
+		events := NewEvents("n1")
+		r := NewRecorder(events, "n1", time.Second)
+		r.Observe(consensus.ElectionForced{Cause: kvv1.Event_CAUSE_LEADER_EXITED, Peer: "n2"})
+		r.Observe(consensus.RoleChanged{Role: candidate, Term: 3, LastContact: time.Now().Add(-silence)})
+		if all, _ := readAll(events, 0); len(all) != 1 || all[0].GetDurationNs() != silence.Nanoseconds() {
+			t.Errorf("the events are %v", all)
+		}
+	})
+}
+
 func TestCausesOfRefusedVotes(t *testing.T) {
 	t.Parallel()
 	vote := consensus.Vote{Candidate: "n2", Voter: "n1", Term: 5, LastIndex: 10, LastTerm: 4}

@@ -113,6 +113,15 @@ func recordingOf(t *kvv1.TraceResponse, asked, answered time.Time) recording {
 // at returns the time of a step by the clock of this process.
 func (r recording) at(s *kvv1.TraceStep) time.Time { return time.Unix(0, s.WallNs).Add(-r.ahead) }
 
+// writesAsLeader reports whether the member writes entries of its own in a step, not those that it has received.
+func (r recording) writesAsLeader(s *kvv1.TraceStep) bool {
+	if s.Kind != kvv1.TraceStep_KIND_WRITTEN {
+		return false
+	}
+	before := recording{steps: r.steps[:slices.Index(r.steps, s)]}
+	return !has(before, kvv1.TraceStep_KIND_RECEIVED, s.FirstIndex)
+}
+
 // write is a write and what the members recorded of it.
 type write struct {
 	key          string
@@ -137,8 +146,8 @@ func (w *write) entry() (index uint64, leader string) {
 			switch {
 			case w.err == nil && s.Kind == kvv1.TraceStep_KIND_ANSWERED && s.FirstRevision <= w.revision && w.revision <= s.LastRevision:
 				return s.FirstIndex, t.Member
-			case w.err != nil && client.OutcomeOf(w.err) == client.Unknown && s.Kind == kvv1.TraceStep_KIND_WRITTEN &&
-				!has(t.Value, kvv1.TraceStep_KIND_RECEIVED, s.FirstIndex) && (index == 0 || at.Before(earliest)):
+			case w.err != nil && client.OutcomeOf(w.err) == client.Unknown && t.Value.writesAsLeader(s) &&
+				(index == 0 || at.Before(earliest)):
 				index, leader, earliest = s.FirstIndex, t.Member, at // the first entry that a leader wrote since
 			}
 		}
@@ -176,6 +185,10 @@ type writeSteps struct {
 	voters   []string
 	stored   []string       // the voters that had the entry on disk, as the leader learned of it
 	majority print.Duration // after which a majority had it on disk
+	// commit is after how long the leader committed the entry, nil if it has not recorded that. The first deciding of
+	// stored are those that it had waited for.
+	commit   *print.Duration
+	deciding int
 }
 
 // step is one thing that a participant did: the client, or a member.
@@ -203,12 +216,8 @@ func (w *write) steps() (writeSteps, bool) {
 	all.add(w.began, clientName, leader, all.Title, false)
 	for _, t := range w.traces {
 		all.Members = append(all.Members, t.Member)
-		steps := slices.Clone(t.Value.steps)
-		slices.SortStableFunc(steps, func(a, b *kvv1.TraceStep) int { return cmp.Compare(a.WallNs, b.WallNs) })
-		for _, s := range steps {
-			if s.FirstIndex <= index && index <= s.LastIndex {
-				all.addStep(t.Member, s.Kind, t.Value.at(s), s.Peer)
-			}
+		for _, s := range w.stepsAt(t, index, leader) {
+			all.addStep(t.Member, s.Kind, t.Value.at(s), s.Peer)
 		}
 	}
 	if w.err == nil {
@@ -219,6 +228,28 @@ func (w *write) steps() (writeSteps, bool) {
 	slices.SortStableFunc(all.Steps, func(a, b step) int { return cmp.Compare(a.After, b.After) })
 	all.summarize(w)
 	return all, true
+}
+
+// stepsAt returns what a member recorded of the entry that a leader wrote at an index, in the order of time.
+//
+// A step has an index but no term, and another leader may write another entry there. So a step counts only while this
+// leader is the last one that the member has received the index from, unless the write is known to be committed.
+func (w *write) stepsAt(t command.Answer[recording], index uint64, leader string) (ours []*kvv1.TraceStep) {
+	steps := slices.Clone(t.Value.steps)
+	slices.SortStableFunc(steps, func(a, b *kvv1.TraceStep) int { return cmp.Compare(a.WallNs, b.WallNs) })
+	from := t.Member
+	for _, s := range steps {
+		if index < s.FirstIndex || s.LastIndex < index {
+			continue
+		}
+		if s.Kind == kvv1.TraceStep_KIND_RECEIVED {
+			from = s.Peer
+		}
+		if from == leader || (w.err == nil && s.Kind == kvv1.TraceStep_KIND_APPLIED) {
+			ours = append(ours, s)
+		}
+	}
+	return ours
 }
 
 func (all *writeSteps) add(at time.Time, from, to, text string, decisive bool) {
@@ -254,9 +285,9 @@ func (all *writeSteps) addStep(member string, kind kvv1.TraceStep_Kind, at time.
 	case kind == kvv1.TraceStep_KIND_DURABLE:
 		all.addOwnDisk(at)
 	case kind == kvv1.TraceStep_KIND_COMMITTED:
-		if len(all.stored) < all.needed() { // a leader may record its own disk a moment late
-			all.addOwnDisk(at)
-		}
+		all.addOwnDisk(at) // a leader commits only what its disk has, but may record that a moment late
+		all.commit = new(print.Duration(max(at.Sub(all.began), 0)))
+		all.deciding = max(all.needed(), slices.Index(all.stored, member)+1)
 		all.add(at, member, "", "committed", true)
 	}
 }
@@ -289,15 +320,72 @@ func (all *writeSteps) say(format string, args ...any) {
 	all.Notes = all.Summary
 }
 
-// summarize says in words what became of the write.
-func (all *writeSteps) summarize(w *write) {
+// sayCommit says when the leader committed the entry, and what it had waited for.
+func (all *writeSteps) sayCommit() {
 	switch n := all.needed(); {
-	case len(all.stored) < n:
-		all.say("Entry %d is not committed: it is on disk at %d of %d voters, and a majority is %d.", all.Index, len(all.stored), len(all.voters), n)
 	case len(all.voters) == 1:
 		all.say("Entry %d was committed as soon as %s, the only voter, had it on disk.", all.Index, all.Leader)
+	case len(all.stored) < n || all.majority > *all.commit: // steps are missing, or the voters have changed
+		all.say("Entry %d was committed after %s.", all.Index, *all.commit)
 	default:
-		all.say("Entry %d was committed after %s, when %s had it on disk: a majority of the %d voters.", all.Index, all.majority, words.List(all.stored[:n]), len(all.voters))
+		all.say("Entry %d was committed after %s, when %s had it on disk: a majority of the %d voters.",
+			all.Index, *all.commit, words.List(all.stored[:all.deciding]), len(all.voters))
+		if all.deciding > n {
+			all.say("%s were a majority after %s, but the leader also waits for its own disk.",
+				words.List(all.stored[:n]), all.majority)
+		}
+	}
+}
+
+// sayNoCommit says what is known of an entry whose leader has not recorded its commit.
+func (all *writeSteps) sayNoCommit(w *write) {
+	applied, onDisk, unknown := false, 0, 0
+	for _, t := range w.traces {
+		ours := recording{steps: w.stepsAt(t, all.Index, all.Leader)}
+		applied = applied || has(ours, kvv1.TraceStep_KIND_APPLIED, all.Index)
+		written := has(t.Value, kvv1.TraceStep_KIND_WRITTEN, all.Index)
+		switch {
+		case !slices.Contains(all.voters, t.Member):
+		case slices.Contains(all.stored, t.Member), has(ours, kvv1.TraceStep_KIND_DURABLE, all.Index):
+			onDisk++
+		case t.Err != nil, t.Value.dropped > 0, written, has(t.Value, kvv1.TraceStep_KIND_RECEIVED, all.Index):
+			unknown++
+		}
+	}
+	const notKnown = "Entry %d is not known to be committed: "
+	switch n := all.needed(); {
+	case applied || w.err == nil:
+		all.say("Entry %d was committed, but it is not known when.", all.Index)
+	case onDisk+unknown < n:
+		all.say("Entry %d is not committed: it is on disk at %d of %d voters, and a majority is %d.",
+			all.Index, onDisk, len(all.voters), n)
+	case len(all.stored) >= n && !slices.Contains(all.stored, all.Leader):
+		all.say(notKnown+"%s have it on disk, but the leader also waits for its own disk.",
+			all.Index, words.List(all.stored))
+	default:
+		all.say(notKnown+"%s knows it to be on disk at %d of %d voters, and a majority is %d.",
+			all.Index, all.Leader, len(all.stored), len(all.voters), n)
+	}
+}
+
+// hasRivals reports whether leaders have written other entries than the one at an index during the recording.
+func (w *write) hasRivals(index uint64) bool {
+	return slices.ContainsFunc(w.traces, func(t command.Answer[recording]) bool {
+		return slices.ContainsFunc(t.Value.steps, func(s *kvv1.TraceStep) bool {
+			return (s.FirstIndex != index || s.LastIndex != index) && t.Value.writesAsLeader(s)
+		})
+	})
+}
+
+// summarize says in words what became of the write.
+func (all *writeSteps) summarize(w *write) {
+	if all.commit != nil {
+		all.sayCommit()
+	} else {
+		all.sayNoCommit(w)
+	}
+	if w.err != nil && w.hasRivals(all.Index) {
+		all.say("Entry %d is the first of several new entries; it is not known which have the write.", all.Index)
 	}
 	if w.err == nil {
 		all.say("The client had its answer after %s.", print.Duration(w.ended.Sub(w.began)))

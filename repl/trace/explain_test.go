@@ -84,3 +84,40 @@ func TestExplain(t *testing.T) {
 		t.Error("a write that no member recorded was applied")
 	}
 }
+
+// TestExplainSaysOnlyWhatIsKnown: the client of each write gets no answer, and n1 has written entry 41.
+func TestExplainSaysOnlyWhatIsKnown(t *testing.T) {
+	t.Parallel()
+	const (
+		written  = "1 written 41 41\n"
+		own      = written + "2 durable 41 41\n"
+		stores   = "2 received 41 41 n1\n3 durable 41 41\n"
+		both     = written + "4 confirmed 41 41 n2\n5 confirmed 41 41 n3\n"
+		notKnown = "Entry 41 is not known to be committed: "
+		onlyN1   = notKnown + "n1 knows it to be on disk at 1 of 3 voters, and a majority is 2."
+	)
+	for name, c := range map[string]struct{ n1, n2, n3, want string }{
+		"no follower has it": {own, "", "",
+			"Entry 41 is not committed: it is on disk at 1 of 3 voters, and a majority is 2."},
+		"the answer of n2 is lost": {own, stores, "", onlyN1},
+		"the next leader commits it": {own, stores + "900 applied 41 42", "",
+			"Entry 41 was committed, but it is not known when."},
+		"the next leader replaces it": {own + "950 received 41 41 n2\n960 committed 41 41\n960 applied 41 41",
+			"900 written 41 41\n901 durable 41 41\n905 applied 41 41", "902 received 41 41 n2\n906 applied 41 41",
+			onlyN1},
+		"the disk of the leader hangs": {both, stores, stores,
+			notKnown + "n2 and n3 have it on disk, but the leader also waits for its own disk."},
+		"the disk of the leader is slow": {both + "400 durable 41 41\n401 committed 41 41", stores, stores,
+			"Entry 41 was committed after 401 ms, when n2, n3 and n1 had it on disk: a majority of the 3 voters. " +
+				"n2 and n3 were a majority after 5.0 ms, but the leader also waits for its own disk."},
+		"other clients write": {own + "3 written 42 42", stores, "",
+			onlyN1 + " Entry 41 is the first of several new entries; it is not known which have the write."},
+	} {
+		w := write{key: "a", began: at(0), ended: at(1), err: kverr.ErrTimeout, voters: []string{"n1", "n2", "n3"}}
+		w.traces = append(w.traces, recorded(t, "n1", c.n1), recorded(t, "n2", c.n2), recorded(t, "n3", c.n3))
+		steps, _ := w.steps()
+		if got := strings.Join(steps.Summary, " "); got != c.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", name, got, c.want)
+		}
+	}
+}

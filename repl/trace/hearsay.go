@@ -26,9 +26,9 @@ type hearsay struct {
 // following is what a follower tells about its leader.
 type following struct {
 	leader string
-	// left is the latest time at which it may have supported the leader; zero if it still does, or has only joined in an
-	// election.
-	left time.Time
+	// left is the latest time at which it may have supported the leader; zero if it still does.
+	left  time.Time
+	dated dating // how left is known
 	// ran is when it became a candidate; zero if it has not.
 	ran time.Time
 }
@@ -44,7 +44,7 @@ func (h *history) addFollowed(e client.Event) {
 	if stopped && e.Term > h.term {
 		h.untimed[e.Term] = true
 	}
-	h.beginTerm(e.Term, e.Time)
+	h.beginTerm(e.Peer, e.Term, e.Time)
 	if e.Term < h.term {
 		return
 	}
@@ -57,7 +57,7 @@ func (h *history) addFollowed(e client.Event) {
 // noteState is called when the state of a member changes.
 func (h *history) noteState(member string, at time.Time, s state) {
 	if f := h.followers[member]; f != nil && s != follower && h.now(member).State == follower {
-		f.left = at
+		f.left, f.dated = at, byNotice
 	}
 }
 
@@ -65,8 +65,11 @@ func (h *history) noteState(member string, at time.Time, s state) {
 func (h *history) addCandidate(e client.Event) {
 	if f := h.followers[e.Member]; f != nil && f.leader == e.Peer {
 		f.left, f.ran = e.Time.Add(-e.Duration), e.Time
+		if e.Duration > 0 { // before kv 0.5.0, a candidate does not tell that about a leader that has exited
+			f.dated = byLastContact
+		}
 	}
-	h.dropUnfollowed()
+	h.dropUnfollowed(e.Time)
 }
 
 // addVote notes the steps of elections, without pre-votes.
@@ -75,35 +78,45 @@ func (h *history) addVote(e client.Event) {
 	if answers || beginsTerm(e) {
 		h.contested[e.Term] = true
 	}
-	// A follower requests votes at once only if a majority has lost the leader as it has, before their own timeouts.
-	voter, rival := h.followers[e.Member], h.followers[e.Peer]
-	if answers && voter != nil && rival != nil && voter.ran.IsZero() && e.Time.Sub(rival.ran) < lateNews {
-		voter.left = time.Time{}
-	}
 }
 
-// lastHeard returns when a leader was last known to have support, zero if nobody tells.
-func (h *history) lastHeard(leader string) time.Time {
-	last := h.leaving[leader]
+// lastHeard returns when a leader was last known to have support, zero if nobody tells. winner is the member that has
+// replaced it, "" for none.
+//
+// A follower that left the leader only for the winner's election does not count. The winner has every committed entry,
+// so the leader has committed none that it wrote after its last contact with the winner.
+func (h *history) lastHeard(leader, winner string) (last time.Time, dated dating) {
+	var ran time.Time
+	if w := h.followers[winner]; w != nil {
+		ran = w.ran
+	}
 	for _, f := range h.followers {
-		if f.leader == leader {
-			last = latest(last, f.left)
+		joined := f.ran.IsZero() && !f.left.Before(ran) && f.left.Sub(ran) < lateNews
+		isLater := f.left.After(last) || (f.left.Equal(last) && f.dated < dated)
+		if f.leader == leader && !joined && isLater {
+			last, dated = f.left, f.dated
 		}
 	}
-	return last
+	if h.leaving[leader].After(last) {
+		return h.leaving[leader], byEvent
+	}
+	return last, dated
 }
 
 // dropUnfollowed ends the time of a leader that cannot tell, once no member follows it. One candidate proves nothing: it
 // may be the member that is cut off.
-func (h *history) dropUnfollowed() {
+func (h *history) dropUnfollowed(at time.Time) {
 	for member := range h.followers {
 		if h.now(member).State == follower {
 			return
 		}
 	}
 	for member := range h.spans {
-		if now, at := h.now(member), h.lastHeard(member); now.State == leading && !h.recorded[now.Term] && !at.IsZero() {
+		now := h.now(member)
+		heard, dated := h.lastHeard(member, "")
+		if now.State == leading && !h.recorded[now.Term] && !heard.IsZero() {
 			h.change(member, at, unknown, 0)
+			h.backdate(member, now.Term, heard, dated)
 		}
 	}
 }

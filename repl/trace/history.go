@@ -33,6 +33,10 @@ type span struct {
 	Term   uint64    `json:"term" print:"null"` // of a leader
 	From   time.Time `json:"from" print:"null"`
 	To     time.Time `json:"to" print:"null"`
+
+	dated   dating    // how To of a leader is known, or From of a time without a leader
+	noticed time.Time // To of a leader before it was backdated; zero if it was not
+	after   string    // the leader that a time without a leader follows
 }
 
 // within reports whether some of a span lies between two times.
@@ -63,6 +67,8 @@ type history struct {
 	stopped map[string]bool
 	// leaving has the leaders that shut down, and since when. They lead until they have handed over or exited.
 	leaving map[string]time.Time
+	// handedOver are the terms whose leader has asked another member to take over.
+	handedOver map[uint64]bool
 
 	hearsay
 }
@@ -71,7 +77,8 @@ type history struct {
 func historyOf(r record) *history {
 	h := &history{
 		spans: make(map[string][]span), recorded: make(map[uint64]bool), paused: make(map[string]span),
-		stopped: make(map[string]bool), leaving: make(map[string]time.Time), hearsay: newHearsay(),
+		stopped: make(map[string]bool), leaving: make(map[string]time.Time), handedOver: make(map[uint64]bool),
+		hearsay: newHearsay(),
 	}
 	for _, m := range r.members {
 		h.change(m, time.Time{}, unknown, 0)
@@ -131,7 +138,7 @@ func (h *history) add(e client.Event) {
 	}
 	switch e.Kind {
 	case kvv1.Event_KIND_STARTED:
-		h.dropUnfollowed()
+		h.dropUnfollowed(e.Time)
 		delete(h.leaving, e.Member)
 		delete(h.stopped, e.Member)
 		h.change(e.Member, e.Time, leaderless, 0)
@@ -173,6 +180,7 @@ func (h *history) addEnd(member string, e client.Event) {
 		return
 	}
 	h.change(member, e.Time, down, 0)
+	h.dateByEvent(member, e.Time)
 }
 
 func shutsDown(e client.Event) bool {
@@ -183,29 +191,41 @@ func (h *history) addRole(e client.Event) {
 	switch e.Role {
 	case client.RoleLeader:
 		h.recorded[e.Term] = true
-		h.beginTerm(e.Term, e.Time)
+		h.beginTerm(e.Member, e.Term, e.Time)
 		h.change(e.Member, e.Time, leading, e.Term)
 	case client.RoleCandidate:
 		h.change(e.Member, e.Time, candidate, 0)
 		h.addCandidate(e)
+		if e.Cause == kvv1.Event_CAUSE_TRANSFER {
+			h.handedOver[e.Term-1] = true
+		}
 	default:
 		h.change(e.Member, e.Time, leaderless, 0)
+		if e.Cause == kvv1.Event_CAUSE_QUORUM_TIMEOUT && e.Duration > 0 {
+			h.backdate(e.Member, e.Term, e.Time.Add(-e.Duration), byLastContact)
+		}
 	}
 }
 
-// beginTerm ends the leadership of earlier terms, whenever their leaders learned of that.
-func (h *history) beginTerm(term uint64, at time.Time) {
+// beginTerm adds that a member has won a term. That ends the leadership of earlier terms, whenever their leaders
+// learned of it.
+func (h *history) beginTerm(winner string, term uint64, at time.Time) {
 	if term <= h.term {
 		return
 	}
+	ended := h.term
 	h.term = term
 	for member := range h.spans {
+		heard, dated := h.lastHeard(member, winner)
 		switch now := h.now(member); {
-		case now.State != leading:
-		case h.recorded[now.Term]:
+		case now.State == leading && h.recorded[now.Term]:
 			h.change(member, at, cutOff, now.Term)
-		default:
-			h.change(member, cmp.Or(h.lastHeard(member), at), unknown, 0)
+			if dated == byLastContact {
+				h.backdate(member, ended, heard, dated)
+			}
+		case now.State == leading, now.State == unknown:
+			h.change(member, at, unknown, 0)
+			h.backdate(member, ended, heard, dated)
 		}
 	}
 	clear(h.followers)
@@ -218,6 +238,7 @@ func (h *history) addPause(member string, at time.Time, begins bool) {
 			now.State = unknown
 		}
 		h.change(member, at, paused, 0)
+		h.dateByEvent(member, at)
 		h.paused[member] = now
 	} else if _, ok := h.paused[member]; ok {
 		delete(h.paused, member)
@@ -230,9 +251,13 @@ func (h *history) leaders() []span {
 	var all []span
 	for _, spans := range h.spans {
 		for _, s := range spans {
-			if s.State == leading {
-				all = append(all, s)
+			if s.State != leading {
+				continue
 			}
+			if s.dated == byNotice && h.handedOver[s.Term] {
+				s.dated = byEvent
+			}
+			all = append(all, s)
 		}
 	}
 	slices.SortFunc(all, func(a, b span) int { return cmp.Or(cmp.Compare(a.Term, b.Term), a.From.Compare(b.From)) })
@@ -248,9 +273,9 @@ func (h *history) gaps() []span {
 		switch {
 		case s.To.IsZero():
 		case i+1 == len(leaders):
-			gaps = append(gaps, span{State: leaderless, From: s.To})
+			gaps = append(gaps, gapAfter(s, time.Time{}))
 		case s.To.Before(leaders[i+1].From) && h.consecutive(s, leaders[i+1]):
-			gaps = append(gaps, span{State: leaderless, From: s.To, To: leaders[i+1].From})
+			gaps = append(gaps, gapAfter(s, leaders[i+1].From))
 		}
 	}
 	return gaps

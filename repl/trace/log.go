@@ -23,7 +23,9 @@ var showLog = &command.Command{
 	Name: "log", Args: "[MEMBER] [FROM] [TO]", Help: "Compare the members' logs, or show one.",
 	More: "Without arguments, the logs of all members are drawn as rows, with a column for each index. The\n" +
 		"numbers are terms. With MEMBER, the newest entries of its log are listed, or those with an index\n" +
-		"between FROM and TO, with the beginnings of their values.",
+		"between FROM and TO, with the beginnings of their values. An entry beyond the member's commit\n" +
+		"index is \"not committed\" if a majority of the voters lacks it, and otherwise \"not known to be\n" +
+		"committed\".",
 	Example:   "log n2 40 60",
 	NotOnEtcd: noRaftLog,
 	Words: func(_ context.Context, _ *command.Env, name string) []string {
@@ -61,7 +63,9 @@ var showLog = &command.Command{
 		case len(l.Entries) == mostEntries && l.Entries[0].Index > max(r.From, l.FirstIndex):
 			env.Note("Only the newest %d of these entries are shown.", mostEntries)
 		}
-		return entryList(entriesOf(l)), nil
+		entries := entriesOf(l)
+		checkUncommitted(ctx, env.Client, l.GetHeader().GetMember(), entries)
+		return entryList(entries), nil
 	},
 }
 
@@ -105,7 +109,7 @@ func (t term) String() string { return colorTerm(uint64(t), strconv.FormatUint(u
 func entriesOf(l *kvv1.LogEntriesResponse) []entry {
 	entries := make([]entry, len(l.GetEntries()))
 	for i, e := range l.GetEntries() {
-		state := print.State{Word: "not committed", Mood: print.Warning}
+		state := maybeCommitted
 		switch {
 		case e.Index <= l.AppliedIndex:
 			state = print.State{Word: "applied"}
@@ -171,6 +175,9 @@ func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, erro
 	}
 	if logs.leader() == nil {
 		return nil, err
+	}
+	for _, m := range logs {
+		logs.markUncommitted(m.Entries, members.Voters())
 	}
 	r, _ := readRecord(ctx, c, "", 0) // the logs are of use without the events
 	for _, e := range r.events {

@@ -180,7 +180,11 @@ func (t timeline) sentences() []string {
 		add(e.Time, t.letter(i), e.Text)
 	}
 	for _, s := range t.Gaps {
-		add(s.From, ' ', bad("no leader for ", s.lasted(t.To)))
+		text := "no leader for "
+		if s.To.IsZero() && t.mayHide {
+			text = "no leader among the members that answered for "
+		}
+		add(s.From, ' ', bad(text+s.length(t.To)+s.origin()))
 	}
 	for _, s := range t.Leaders {
 		verb := "was"
@@ -188,7 +192,7 @@ func (t timeline) sentences() []string {
 			verb = "has been"
 		}
 		lasted := fmt.Sprint(s.lasted(t.To))
-		if !t.contested[s.Term] { // the record begins after its election
+		if !t.contested[s.Term] || s.dated == byLastContact { // its election, or its end, is not recorded
 			lasted = "at least " + lasted
 		}
 		add(s.From, ' ', fmt.Sprintf("%s %s leader of %s for %s", s.Member, verb, colorTerm(s.Term, fmt.Sprint("term ", s.Term)), lasted))

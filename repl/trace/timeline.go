@@ -52,6 +52,7 @@ type timeline struct {
 	Done          []event     `json:"done" csv:"9"`    // what was done to the nodes of a playground
 
 	contested map[uint64]bool // see hearsay
+	mayHide   bool            // the members that did not answer may have a leader
 }
 
 // faultSpan is the time of a fault.
@@ -75,6 +76,7 @@ func timelineOf(r record, since time.Duration) timeline {
 		t.Spans = append(t.Spans, visible(h.spans[m])...)
 	}
 	t.Leaders, t.Gaps, t.contested = visible(h.leaders()), visible(h.gaps()), h.contested
+	t.mayHide = h.mayHide(r)
 	t.Led, t.WithoutQuorum, t.Faults = t.Leaders, t.Gaps, faultsSince(r.events, t.From)
 	events := func(wanted func(client.Event) bool) []event {
 		return eventsOf(slices.DeleteFunc(slices.Clone(r.events), func(e client.Event) bool { return e.Time.Before(t.From) || !wanted(e) }))

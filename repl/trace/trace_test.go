@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/transcript"
 	"kv/repl/keys"
+	"kv/repl/playground"
 	"kv/repl/print"
 	"kv/repl/trace"
 )
@@ -92,6 +94,45 @@ func TestFailover(t *testing.T) {
 			t.Errorf("following ended with %v", err)
 		}
 	})
+}
+
+// TestTrueSentences breaks three nodes, of which n1 leads, and reads what the commands say about that.
+func TestTrueSentences(t *testing.T) {
+	all := append(slices.Clone(table), command.Group{Title: "Playground", Commands: playground.Commands})
+	for name, lines := range map[string][]string{
+		"the leader waits for its own disk": {
+			"slow-disk n1 400ms",
+			`expect explain city Rome -o json matches 'committed after 4\d\d ms, .* waits for its own disk'`,
+		},
+		"a partition costs a timeout": {
+			"isolate n1", "expect put b 1 -at n2 succeeds within 10s",
+			`expect why election matches 'no leader for 1\.\d\d s, counted from the last known contact with n1'`,
+		},
+		"a restart forgets the commit index": {
+			"kill n3", "kill n2 -y", "restart n1",
+			`expect log n1 -o csv matches 'put a,not known to be committed'`,
+		},
+		"only the leader has an entry": {
+			"isolate n1", "expect put b 1 -at n1 fails",
+			`expect log n1 -o csv matches 'put b,not committed'`,
+			`expect log -o json contains '"state":"not committed"'`,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				s := transcript.Start(t, all, 3)
+				var out strings.Builder
+				s.Out.Out, s.Err.Out = &out, &out
+				setup := []string{"expect events -o plain contains 'made n3 a voter' within 10s", "put a 1"}
+				for _, line := range append(setup, lines...) {
+					if code, _ := s.Run(t.Context(), line); code != print.ExitOK {
+						t.Fatalf("%s: exit code %d\n%s", line, code, &out)
+					}
+				}
+			})
+		})
+	}
 }
 
 // startFollowing runs `events -follow` and returns its lines.

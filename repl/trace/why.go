@@ -118,7 +118,7 @@ func (h *history) lastLeaders() (previous, now span) {
 		if s.Term != now.Term {
 			previous, now = now, s
 		}
-		now.To = s.To
+		now.To, now.dated, now.noticed = s.To, s.dated, s.noticed
 	}
 	if !now.To.IsZero() {
 		return now, span{}
@@ -137,14 +137,15 @@ func whyElection(r record) explanation {
 		x.LeaderlessSince = previous.To
 		now.From = r.now
 	}
-	ended := howItEnded(r, previous, now)
+	ended, gap := howItEnded(r, previous, now), gapAfter(previous, now.From)
 	switch {
 	case now.Term == 0 && previous.Term == 0:
 		x.say("No election is recorded.")
 	case now.Term == 0 && h.mayHide(r):
-		x.say("The members that answered have known no leader for %s, but the others may have one.", print.Duration(r.now.Sub(previous.To)))
+		x.say("The members that answered have known no leader for %s, but the others may have one.", gap.length(r.now))
 	case now.Term == 0:
-		x.say("There has been no leader for %s: %s, the leader of term %d, %s.", print.Duration(r.now.Sub(previous.To)), previous.Member, previous.Term, ended)
+		x.say("There has been no leader for %s: %s, the leader of term %d, %s.",
+			gap.length(r.now), previous.Member, previous.Term, ended)
 		x.sayCandidates(r, h)
 	case previous.Term == 0:
 		x.say("%s became leader in term %d. No earlier leader is recorded.", now.Member, now.Term)
@@ -155,20 +156,25 @@ func whyElection(r record) explanation {
 	default:
 		x.say("%s became leader in term %d because %s, the leader of term %d, %s.", now.Member, now.Term, previous.Member, previous.Term, ended)
 	}
-	if gap := now.From.Sub(previous.To); now.Term != 0 && previous.Term != 0 && gap > 0 && h.consecutive(previous, now) {
-		x.say("There was no leader for %s.", print.Duration(gap))
+	if now.Term != 0 && previous.Term != 0 && gap.To.After(gap.From) && h.consecutive(previous, now) {
+		x.say("There was no leader for %s%s.", gap.length(r.now), gap.origin())
+	}
+	if now.Term == 0 && gap.dated == byLastContact {
+		x.say("The time without a leader is counted from the last known contact with %s.", previous.Member)
 	}
 	x.Events = electionEvents(r, previous, now)
 	return x
 }
 
 // mayHide reports whether the members that did not answer may run, and are enough to have a leader.
-func (h *history) mayHide(r record) bool {
-	running := slices.DeleteFunc(slices.Clone(r.silent), func(member string) bool {
+func (h *history) mayHide(r record) bool { return len(h.mayRun(r)) > r.voters/2 }
+
+// mayRun returns the members that did not answer, and are not known to be down or paused.
+func (h *history) mayRun(r record) []string {
+	return slices.DeleteFunc(slices.Clone(r.silent), func(member string) bool {
 		_, isPaused := h.paused[member]
 		return isPaused || h.now(member).State == down
 	})
-	return len(running) > r.voters/2
 }
 
 // sayCandidates says why no candidate has won.
@@ -195,6 +201,8 @@ func (x *explanation) sayCandidates(r record, h *history) {
 		reached = max(reached, r.voters-len(peers))
 	}
 	switch {
+	case len(silent) == 0 && len(h.mayRun(r)) > 0:
+		x.say("None of the members that answered is a candidate.")
 	case len(silent) == 0:
 		x.say("No member is a candidate yet.")
 	case reached >= needed:
@@ -207,29 +215,16 @@ func (x *explanation) sayCandidates(r record, h *history) {
 // howItEnded says how a member stopped being the leader, as the end of a sentence about it. If there is no next
 // leader, next.From is now.
 func howItEnded(r record, leader, next span) string {
-	candidacies := make(map[string]client.Event) // the last one of each member
-	var challenge client.Event                   // the candidacy that has ended the leader's term
-	for _, e := range r.events {
-		if e.Time.Before(leader.From) || e.Time.After(next.From) {
-			continue
-		}
-		if text := ending(e, leader.Member); text != "" && (e.Time.Equal(leader.To) || shutsDown(e) && e.Time.Before(leader.To)) {
-			return text
-		}
-		switch {
-		case e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleCandidate:
-			candidacies[e.Member] = e
-		case challenge.Peer != leader.Member && e.Term > leader.Term && beginsTerm(e):
-			challenge = candidacies[e.Member]
-		}
+	events := slices.DeleteFunc(slices.Clone(r.events), func(e client.Event) bool {
+		return e.Time.Before(leader.From) || e.Time.After(next.From)
+	})
+	if text := recordedEnd(events, leader); text != "" {
+		return text
 	}
-	for _, member := range r.members { // none has got beyond pre-votes
-		if next.Term == 0 && challenge.Peer != leader.Member {
-			challenge = candidacies[member]
-		}
-	}
+	challenge := challengeOf(events, r.members, leader, next)
+	stillLed := next.Term != 0 && !leader.To.Before(next.From)
 	switch {
-	case challenge.Cause == kvv1.Event_CAUSE_NO_LEADER && next.Term != 0 && !leader.To.Before(next.From): // it still led
+	case challenge.Cause == kvv1.Event_CAUSE_NO_LEADER && stillLed:
 		return "did not reach " + challenge.Member + " in time"
 	case challenge.Peer != leader.Member:
 	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER && challenge.Member == next.Member:
@@ -242,6 +237,38 @@ func howItEnded(r record, leader, next span) string {
 		return "no longer reached " + challenge.Member
 	}
 	return "stopped leading"
+}
+
+// recordedEnd says what the leader itself or a playground has recorded about the leader's end, "" for nothing.
+func recordedEnd(events []client.Event, leader span) string {
+	for _, e := range events {
+		atEnd := e.Time.Equal(leader.To) || e.Time.Equal(leader.noticed)
+		text := ending(e, leader.Member)
+		if text != "" && (atEnd || (shutsDown(e) && e.Time.Before(leader.To))) {
+			return text
+		}
+	}
+	return ""
+}
+
+// challengeOf returns the candidacy that has ended a leader's term, the zero event for none. A candidacy that names the
+// leader is preferred.
+func challengeOf(events []client.Event, members []string, leader, next span) (challenge client.Event) {
+	candidacies := make(map[string]client.Event) // the last one of each member
+	for _, e := range events {
+		switch {
+		case e.Kind == kvv1.Event_KIND_ROLE && e.Role == client.RoleCandidate:
+			candidacies[e.Member] = e
+		case challenge.Peer != leader.Member && e.Term > leader.Term && beginsTerm(e):
+			challenge = candidacies[e.Member]
+		}
+	}
+	for _, member := range members { // none has got beyond pre-votes
+		if next.Term == 0 && challenge.Peer != leader.Member {
+			challenge = candidacies[member]
+		}
+	}
+	return challenge
 }
 
 // beginsTerm reports whether an event shows that a candidate has raised its term, which a pre-vote does not.

@@ -57,21 +57,24 @@ func TestWhySaysOnlyWhatIsKnown(t *testing.T) {
 		"a majority may run": {"n1 n2", `
 			1 n3 leader Peer=n1 Term=2
 			9 n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s`,
-			"The members that answered have known no leader for 52.0 s, but the others may have one."},
+			"The members that answered have known no leader for 52.0 s, but the others may have one. " +
+				"The time without a leader is counted from the last known contact with n1."},
 		"a candidate was cut off long before": {"n1", `
 			1  n2 leader Peer=n1 Term=2
 			1  n3 leader Peer=n1 Term=2
 			5  n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s
 			30 n2 role Role=candidate Term=3 Peer=n1 Cause=leader-exited
 			31 n2 role Role=leader Term=3`,
-			"n2 became leader in term 3 because n1, the leader of term 2, no longer accepted connections. There was no leader for 1.00 s."},
+			"n2 became leader in term 3 because n1, the leader of term 2, no longer accepted connections. " +
+				"There was no leader for at least 1.00 s."},
 		"a leader is slow to shut down": {"n1", `
 			1 n2 leader Peer=n1 Term=2
 			1 n3 leader Peer=n1 Term=2
 			5 - action Action=stop Peer=n1
 			7 n2 role Role=candidate Term=3 Peer=n1 Cause=leader-exited
 			8 n2 role Role=leader Term=3`,
-			"n2 became leader in term 3 because n1, the leader of term 2, was stopped. There was no leader for 1.00 s."},
+			"n2 became leader in term 3 because n1, the leader of term 2, was stopped. " +
+				"There was no leader for at least 1.00 s."},
 		"the only voter was restarted": {"", `
 			1 n1 role Role=leader Term=2
 			5 n1 stopped Cause=shut-down
@@ -85,11 +88,94 @@ func TestWhySaysOnlyWhatIsKnown(t *testing.T) {
 			3 n1 vote-unanswered Term=3 PreVote Peer=n2
 			3 n1 vote-unanswered Term=3 PreVote Peer=n3
 			9 n1 vote-denied Term=3 PreVote Peer=n3`,
-			"There has been no leader for 58.0 s: n1, the leader of term 2, lost contact with a majority. An election is under way."},
+			"There has been no leader for at least 58.0 s: n1, the leader of term 2, lost contact with a majority. " +
+				"An election is under way."},
+		"a member that does not answer may be a candidate": {"n3", `
+			1 n1 role Role=leader Term=2
+			2 n1 role Role=follower Term=2 Cause=disk-failed`,
+			"There has been no leader for at least 58.0 s: n1, the leader of term 2, had a disk failure. " +
+				"None of the members that answered is a candidate."},
 	} {
 		if got := strings.Join(whyElection(recordOf(t, "n1 n2 n3", c.silent, c.lines)).Summary, " "); got != c.want {
 			t.Errorf("%s:\ngot  %s\nwant %s", name, got, c.want)
 		}
+	}
+}
+
+// TestTimeWithoutLeader: the time begins when the leader could no longer commit, not when a member noticed that. `why`,
+// `timeline` and the page say the same.
+func TestTimeWithoutLeader(t *testing.T) {
+	t.Parallel()
+	const (
+		followed = `
+		1 n2 leader Peer=n1 Term=2
+		1 n3 leader Peer=n1 Term=2`
+		led = `
+		0.9 n1 role Role=leader Term=2` + followed
+		timesOut = `
+		11    n2 leader Term=2
+		11    n2 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s`
+		exited = `
+		11    n2 leader Term=2
+		11    n2 role Role=candidate Term=3 Peer=n1 Cause=leader-exited`
+		wins = `
+		11.01 n3 leader Term=3
+		11.02 n2 role Role=leader Term=3`
+		counted = ", counted from the last known contact with n1"
+	)
+	for name, c := range map[string]struct{ silent, lines, want string }{
+		"kill -9":                      {"n1", followed + exited + " Duration=250ms" + wins, "270 ms" + counted},
+		"kill -9 while a page is open": {"", led + exited + " Duration=250ms" + wins, "270 ms" + counted},
+		"kill -9 of an older release":  {"n1", followed + exited + wins, "at least 20 ms"},
+		"kill in a playground": {"n1", followed + `
+			10.8 - action Action=kill Peer=n1` + exited + " Duration=250ms" + wins, "220 ms"},
+		"the isolated leader steps down first": {"", led + `
+			10.9 n1 quorum-lost Term=2 Cause=voters-answering
+			11   n1 role Role=follower Term=2 Cause=quorum-timeout Duration=1s` + timesOut + wins, "1.02 s" + counted},
+		"the isolated leader steps down last": {"", led + timesOut + wins + `
+			11.1 n1 role Role=follower Term=2 Cause=quorum-timeout Duration=1s`, "1.02 s" + counted},
+		"the disk of the leader hangs": {"", led + `
+			11 n1 role Role=follower Term=2 Cause=disk-failed` + wins, "at least 20 ms"},
+		"the first candidate loses": {"n1", followed + `
+			10.5  n3 role Role=candidate Term=3 Peer=n1 Cause=leader-exited Duration=700ms
+			10.52 n2 leader Term=3
+			10.52 n2 vote-refused Term=3 Peer=n3 Cause=log-behind
+			11    n2 role Role=candidate Term=4 Cause=no-leader
+			11.02 n2 role Role=leader Term=4`, "at least 500 ms"},
+	} {
+		r := recordOf(t, "n1 n2 n3", c.silent, c.lines)
+		story := &Story{record: record{members: r.members, voters: r.voters}}
+		for _, e := range r.events {
+			story.add(e)
+		}
+		var told strings.Builder
+		for _, l := range story.Lines() {
+			told.WriteString(l.Text)
+		}
+		if !strings.Contains(told.String(), "There was no leader for "+c.want+".") {
+			t.Errorf("%s: the page says %q, want %q", name, &told, c.want)
+		}
+		if got := whyElection(r).Summary; got[len(got)-1] != "There was no leader for "+c.want+"." {
+			t.Errorf("%s: why says %q, want %q", name, got, c.want)
+		}
+		if got := draw(t, name, timelineOf(r, time.Minute), 120); !strings.Contains(got, "no leader for "+c.want+"\n") {
+			t.Errorf("%s: want %q in the timeline\n%s", name, c.want, got)
+		}
+	}
+}
+
+// TestSilentMajorityMayHaveLeader: neither `why write` nor `timeline` speaks for members that did not answer.
+func TestSilentMajorityMayHaveLeader(t *testing.T) {
+	t.Parallel()
+	r := recordOf(t, "n1 n2 n3", "n1 n2", `
+	1 n3 leader Peer=n1 Term=2
+	9 n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s`)
+	failed := &command.FailedWrite{Line: "put x 1", Err: kverr.ErrTimeout, Began: at(10), Ended: at(15)}
+	if text := whyWrite(r, failed).Plain(); !strings.Contains(text, "but the others may have one") {
+		t.Errorf("why says\n%s", text)
+	}
+	if drawn := timelineOf(r, time.Minute).Draw(200); !strings.Contains(drawn, "among the members that answered") {
+		t.Errorf("the timeline is\n%s", drawn)
 	}
 }
 

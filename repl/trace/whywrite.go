@@ -64,7 +64,7 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 		x.say("No member could be asked what happened. See `health`.")
 		return x
 	}
-	x.sayLeader(h, w)
+	x.sayLeader(r, h, w)
 	begin, end := w.Began.Add(-contextBefore), w.Ended.Add(contextAfter)
 	for _, s := range h.leaders() {
 		if !s.From.After(w.Began) {
@@ -87,14 +87,16 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 }
 
 // sayLeader says who was leader during a write, and who is now.
-func (x *explanation) sayLeader(h *history, w *command.FailedWrite) {
+func (x *explanation) sayLeader(r record, h *history, w *command.FailedWrite) {
 	for _, s := range h.gaps() {
 		switch {
 		case !s.within(w.Began, w.Ended):
+		case s.To.IsZero() && h.mayHide(r):
+			x.say("The members that answered have known no leader since %s, but the others may have one.", s.start())
 		case s.To.IsZero():
-			x.say("The cluster has had no leader since %s, and a write needs one.", s.From.Format(clock))
+			x.say("The cluster has had no leader since %s, and a write needs one.", s.start())
 		default:
-			x.say("The cluster had no leader from %s to %s, and a write needs one.", s.From.Format(clock), s.To.Format(clock))
+			x.say("The cluster had no leader from %s to %s, and a write needs one.", s.start(), s.To.Format(clock))
 		}
 	}
 	if _, now := h.lastLeaders(); now.Term != 0 {

@@ -132,6 +132,9 @@ func (p past) refuteRole(e *kvv1.Event, earlier []*kvv1.Event) string {
 	case kvv1.Event_CAUSE_ELECTION_TIMEOUT:
 		return cmp.Or(unless(p.led(peer, term-1), "%s has not led term %d", peer, term-1), p.refuteSilence(e, peer, self))
 	case kvv1.Event_CAUSE_LEADER_EXITED:
+		if e.GetDurationNs() > 0 && p.refuteSilence(e, peer, self) != "" {
+			return p.refuteSilence(e, peer, self)
+		}
 		if p.wasRefused(peer, at.Add(-2*time.Second), at) {
 			return ""
 		}

@@ -161,7 +161,7 @@ func TestMajorityReturnsEmpty(t *testing.T) {
 		out = s.expect(s.shell(addresses(1)), "health", print.ExitNoQuorum, lost...)
 		s.lacks(out, "Wait for the election", "network", "Start it")
 		s.lacks(s.expect(s.shell(addresses(2)), "get k", print.ExitFailed, "(n2, n3)", "`kv recover`"), "kv init")
-		s.expect(s.shell(three), "get k", print.ExitNoQuorum)
+		s.lacks(s.expect(s.shell(three), "get k", print.ExitNoQuorum, "nodes have no data"), "Wait for the election")
 
 		s.stop(1) // after a restart, it knows neither the users nor the others' client addresses
 		s.start(three, 1)

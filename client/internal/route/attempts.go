@@ -113,10 +113,25 @@ func (a *attempts) sum() *kverr.Error {
 	case !slices.ContainsFunc(a.failures, failure.isAboutAddress):
 		return a.best
 	}
-	if others := a.list(a.best); others != "" {
-		return a.best.Withf("%s (%s)", a.best.Error(), others)
+	best := a.best
+	if best.Is(kverr.ErrNoLeader) && a.manyAreEmpty() {
+		best = best.WithAdvice("An election may never succeed, because nodes have no data. See `health`.")
 	}
-	return a.best.Withf("%s", a.list(nil))
+	if others := a.list(a.best); others != "" {
+		return best.Withf("%s (%s)", best.Error(), others)
+	}
+	return best.Withf("%s", a.list(nil))
+}
+
+// manyAreEmpty reports whether at least half of the addresses have answered that they belong to no cluster.
+func (a *attempts) manyAreEmpty() bool {
+	empty := 0
+	for _, f := range a.failures {
+		if f.err.Is(kverr.ErrWaiting) {
+			empty++
+		}
+	}
+	return 2*empty >= len(a.failures)
 }
 
 // unreachable returns ErrUnreachable with a text that lists the failures. If the last one comes with advice, it stays the

@@ -25,6 +25,7 @@
 package lessons
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -153,7 +154,7 @@ func find(env *command.Env, word string) (*lesson, error) {
 		}
 		return all()[n-1], nil
 	}
-	l := named(word)
+	l := cmp.Or(named(word), placed(word))
 	if l == nil {
 		return nil, command.NotFound("lesson %q does not exist; `learn` lists the lessons", word)
 	}

@@ -22,6 +22,10 @@ type lesson struct {
 	text              string             // the script
 	prepare           []syntax.Statement // before the first step
 	steps             []step
+
+	nodes     int        // size of the cluster at the start
+	scenes    []*Scene   // one for each step and one for the end; nil for none
+	challenge *challenge // nil unless the lesson is one
 }
 
 // step is a part of a script.
@@ -41,6 +45,7 @@ type step struct {
 	recorded bool
 
 	prediction *prediction // nil unless the task is a question
+	directives []directive
 }
 
 // hint is a command of a step.
@@ -82,7 +87,15 @@ func parse(file, text string) (*lesson, error) {
 		return nil, fmt.Errorf("%s has no steps: a line that begins with ## says what to do", file)
 	}
 	name := strings.TrimLeft(strings.TrimSuffix(path.Base(file), ".kv"), "0123456789-")
-	l := &lesson{name: name, text: text, prepare: steps[0].commands, steps: steps[1:]}
+	l := &lesson{name: name, text: text, prepare: steps[0].commands, steps: steps[1:], nodes: 3}
+	l.scenes = make([]*Scene, len(steps))
+	for i, s := range steps {
+		for _, d := range s.directives {
+			if err := l.obey(d, i-1); err != nil {
+				return nil, fmt.Errorf("%s:%d: %w", file, d.line, err)
+			}
+		}
+	}
 	l.title, l.goal, _ = strings.Cut(steps[0].explanation, "\n")
 	for i := range l.steps {
 		if err := l.steps[i].sort(); err != nil {
@@ -110,8 +123,12 @@ func split(text string) ([]step, error) {
 		s.commands = append(s.commands, lexer.Feed(line)...)
 		line = strings.TrimSpace(line)
 		task, isTask := strings.CutPrefix(line, "##")
+		d, isDirective := directiveIn(line)
 		switch {
 		case quoted || strings.HasPrefix(line, "#!"): // the latter names the program that runs the script
+		case isDirective:
+			d.line, d.late = number, strings.TrimSpace(s.explanation) != ""
+			s.directives = append(s.directives, d)
 		case isTask && s.task != "" && s.explanation == "" && len(s.commands) == 0:
 			s.task += "\n" + strings.TrimSpace(task)
 		case isTask:

@@ -1,21 +1,61 @@
 package lessons
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 )
 
-// order is that in which to take the lessons. Their numbers never change, so a new lesson has the highest one wherever
-// it belongs.
-var order = []string{
-	"election", "no-quorum", "timeout", "split-vote",
-	"unknown", "split-brain", "log-repair", "old-log", "own-term", "power-cut",
-	"stale-read", "race", "once", "watch", "lock",
-	"slow-network", "slow-disk", "full-disk", "one-way-cut", "rolling-restart", "members", "snapshot",
+// chapter is a part of the course.
+type chapter struct {
+	title, question string
+	lessons         []string // names, in the order in which to take them
+	challenge       string
 }
+
+// chapters are the course. The number of a lesson never changes, so a new lesson has the highest one wherever it
+// belongs.
+var chapters = []chapter{
+	{
+		"Leaders and elections", "What does a leader do, and how do the nodes agree on one?",
+		[]string{"write", "election", "no-quorum", "timeout", "split-vote"}, "two-leaders",
+	},
+	{
+		"The log", "When is a write safe, and what becomes of one that is not?",
+		[]string{"unknown", "split-brain", "log-repair", "old-log", "own-term", "power-cut"}, "vanish",
+	},
+	{
+		"What clients see", "Which answers can a program rely on while nodes fail?",
+		[]string{"stale-read", "race", "once", "watch", "lock"}, "three-answers",
+	},
+	{
+		"Running a cluster", "What do slow networks, bad disks and new machines do to a cluster?",
+		[]string{"slow-network", "slow-disk", "full-disk", "one-way-cut", "rolling-restart", "members", "snapshot"},
+		"move",
+	},
+}
+
+// order has the names of all lessons and challenges, in the order in which to take them.
+var order = func() []string {
+	var names []string
+	for _, c := range chapters {
+		names = append(append(names, c.lessons...), c.challenge)
+	}
+	return names
+}()
 
 // named returns the lesson of the program that has a name, nil if there is none.
 func named(name string) *lesson {
-	i := slices.IndexFunc(all(), func(l *lesson) bool { return l.name == name })
+	return lessonWith(func(l *lesson) bool { return l.name == name })
+}
+
+// placed returns the lesson of the program at a place such as 2.5, nil if there is none.
+func placed(place string) *lesson {
+	return lessonWith(func(l *lesson) bool { return l.place() == place })
+}
+
+func lessonWith(property func(*lesson) bool) *lesson {
+	i := slices.IndexFunc(all(), property)
 	if i < 0 {
 		return nil
 	}
@@ -25,6 +65,23 @@ func named(name string) *lesson {
 // position returns the place of a lesson of the program in the order, from 1.
 func (l *lesson) position() int { return slices.Index(order, l.name) + 1 }
 
+// place returns the chapter and the position in it, such as 2.5. A challenge has only the chapter, and a lesson from a
+// file has no place.
+func (l *lesson) place() string {
+	if l.number == 0 {
+		return ""
+	}
+	for i, c := range chapters {
+		if c.challenge == l.name {
+			return strconv.Itoa(i + 1)
+		}
+		if at := slices.Index(c.lessons, l.name); at >= 0 {
+			return fmt.Sprintf("%d.%d", i+1, at+1)
+		}
+	}
+	return ""
+}
+
 // next returns the lesson that follows, nil if there is none.
 func (l *lesson) next() *lesson {
 	if l.number == 0 || l.position() == len(order) {
@@ -33,8 +90,17 @@ func (l *lesson) next() *lesson {
 	return named(order[l.position()])
 }
 
-// firstOpen returns the first lesson that is not done, or the first one if all are.
+// firstOpen returns the first lesson that is not done, or the first one if all are. A challenge that was left out
+// comes after all lessons.
 func firstOpen(done []string) *lesson {
-	i := slices.IndexFunc(order, func(name string) bool { return !slices.Contains(done, name) })
-	return named(order[max(i, 0)])
+	var open []*lesson
+	for _, name := range order {
+		if !slices.Contains(done, name) {
+			open = append(open, named(name))
+		}
+	}
+	if len(open) == 0 {
+		return named(order[0])
+	}
+	return open[max(0, slices.IndexFunc(open, func(l *lesson) bool { return l.challenge == nil }))]
 }

@@ -29,6 +29,15 @@ type Progress struct {
 	Next string `json:"next"`
 	// Choices are the answers to a prediction, nil in other steps. The pointer keeps Progress comparable.
 	Choices *[]Choice `json:"choices"`
+	// Place is the chapter and the position in it, such as "2.5". A challenge has only its chapter, such as "2", and a
+	// lesson from a file has "".
+	Place string `json:"place"`
+	// Challenge: Text is a goal, Commands is "", and Explanation has the hints that were given so far.
+	Challenge bool `json:"challenge"`
+	// NextPlace is the Place of the lesson that follows, "" if there is none.
+	NextPlace string `json:"next_place"`
+	// Scene is what a picture should point out during this step, or at the end; nil for nothing. Do not change it.
+	Scene *Scene `json:"scene"`
 }
 
 // Choice is an answer that a person may give to a prediction.
@@ -52,8 +61,9 @@ func (c *course) progress() *Progress {
 		at = len(l.steps)
 	}
 	p := &Progress{Name: l.name, Title: l.title, Step: at + 1, Steps: len(l.steps), Explanation: c.shown, Number: l.number}
+	p.Place, p.Challenge, p.Scene = l.place(), l.challenge != nil, l.scenes[at]
 	if next := l.next(); next != nil {
-		p.Next = next.title
+		p.Next, p.NextPlace = next.title, next.place()
 	}
 	p.Done = at == len(l.steps)
 	if p.Done {
@@ -65,6 +75,9 @@ func (c *course) progress() *Progress {
 		commands = append(commands, h.text)
 	}
 	p.Text, p.Commands = strings.TrimSpace(s.task+"\n\n"+c.turn.advice), strings.Join(commands, "; ")
+	if p.Challenge {
+		p.Commands = ""
+	}
 	if s.prediction != nil {
 		var choices []Choice
 		for i, text := range s.prediction.choices {

@@ -108,6 +108,9 @@ func (c *Call) Free() {
 	calls.Put(c)
 }
 
+// Message returns the call as it is sent. It is valid until Free.
+func (c *Call) Message() *kvv1.Call { return &c.message }
+
 // Key returns a key as bytes, which are valid until Free.
 func (c *Call) Key(key string) []byte { return append(c.key[:0], key...) }
 

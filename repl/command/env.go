@@ -58,6 +58,8 @@ type Env struct {
 	// Serve runs commands for somebody who has no access to this machine. It prints their answers and errors, and
 	// returns the exit code. Any goroutine may call it.
 	Serve func(ctx context.Context, g Guest, text string) int
+	// Complete returns the words that may follow words and begin with part, for the same people: it names no files.
+	Complete func(ctx context.Context, words []string, part string) []string
 	// Remote runs a command that needs a playground in that of another process; nil if there is none. If addresses are
 	// given, it must be the playground at them.
 	Remote func(ctx context.Context, g Guest, line string, addresses []string) error

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/requests"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -74,7 +75,14 @@ func (s *Session) bind(table command.Table) {
 		code, _ := s.inner(nil).Run(ctx, text)
 		return code
 	}
-	s.Env.Serve = s.serve
+	s.Env.Serve, s.Env.Complete = s.serve, s.completeForGuest
+}
+
+// completeForGuest implements command.Env.Complete.
+func (s *Session) completeForGuest(ctx context.Context, words []string, part string) []string {
+	inner := s.inner(nil)
+	inner.Global, inner.Env.Host = nil, nil
+	return inner.Complete(ctx, words, part)
 }
 
 // serve implements command.Env.Serve. Guests have variables of their own, as programs get those of the shell.
@@ -157,6 +165,8 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 	if env.Playground != nil {
 		env.Client = slowmotion.Of(&env).Client(env.Client)
 	}
+	ctx, endRequests := requests.Of(&env).Follow(ctx)
+	defer endRequests()
 	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	env.Confirm = func(question string) bool {
 		asked := time.Now()

@@ -51,11 +51,17 @@ type request struct {
 	address string // of the member At
 	end     time.Time
 	id      session.ID
+
+	attempted func(address string, succeeded bool) // see Observer; nil for none
 }
 
 // Do sends a Put, Get, Delete or Txn.
 func (r *Router) Do(ctx context.Context, o Options, call *mux.Call) error {
-	return r.run(ctx, &request{Options: o, call: call})
+	q := request{Options: o, call: call}
+	if observe, ok := ctx.Value(observerKey{}).(Observer); ok {
+		q.attempted = observe(call.Message())
+	}
+	return r.run(ctx, &q)
 }
 
 // Invoke sends a unary request. method is its full name.
@@ -288,6 +294,7 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, timeou
 	if q.At != "" {
 		c.redial(ctx)
 	}
+	q.report(address, false)
 	header, sent, err := r.send(ctx, c, q, max(timeout, 1))
 	if err == nil {
 		err = r.answered(address, header)
@@ -299,6 +306,7 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, timeou
 		if !q.Local {
 			r.waiters.wake()
 		}
+		q.report(address, true)
 		return nil
 	}
 	if r.ctx.Err() != nil && !sent {

@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen picture check
+.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -97,7 +97,7 @@ lint: style
 # Checks the JavaScript of the live page. Needs Node.js 18.18 or newer, and npm.
 lint-page:
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
-	cd repl/page && _lint/node_modules/.bin/eslint -c _lint/eslint.config.js web && _lint/node_modules/.bin/tsc -p _lint
+	cd repl/page && _lint/node_modules/.bin/eslint -c _lint/eslint.config.js web testdata && _lint/node_modules/.bin/tsc -p _lint
 
 # Checks examples/node-retry, whose test must fail without the fix and pass with it. Needs what lint-page needs.
 node-retry:
@@ -134,6 +134,10 @@ vuln:
 gen:
 	cd proto && $(TOOL) buf lint && $(TOOL) buf generate && $(TOOL) buf generate --template buf.gen.vtproto.yaml
 	cd proto && $(TOOL) buf generate ../node/etcd/internal/lockpb -o ../node/etcd/internal/lockpb
+
+# Takes the whole course in a browser, at three sizes of the window. SCREENSHOTS=DIRECTORY saves a picture of each step.
+course:
+	KV_LONG=1 $(GO) test -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)'
 
 # Takes the picture of the live page that the README shows.
 picture:

@@ -68,9 +68,10 @@ func TestPageOfARealCluster(t *testing.T) {
 	}
 	w := window{Page: browse.Open(t, link)}
 
+	w.Wait(`!document.querySelector("#motion button")`)
+	w.Click(button("nav", "Keys"))
 	w.Click(button("#keys", "users/…1,100 keys"))
 	w.shows("#found", `users/0000.*0099The first 100\.`)
-	w.Wait(`document.querySelector("#motion").hidden`)
 	w.Click(button("#found", "Show more"))
 	w.shows("#found", `0299The first 300\.`)
 	w.Click(button("#path", "All keys"))
@@ -81,17 +82,18 @@ func TestPageOfARealCluster(t *testing.T) {
 	browse.Eval[any](w.Page, `void (document.querySelector("#value").value = '"active":false')`)
 	w.Click(button("#search", "Find"))
 	w.shows("#found ul", `^<b>.xff/ö$`)
-	w.Click(button("#search", "Close"))
+	w.Click(button("nav", "Cluster"))
 
-	for _, words := range []string{"Start a load", "Put a key"} {
-		w.Click(button("#tools", words))
+	for _, words := range []string{"Start a load", "Write a key"} {
+		w.Click(button("body", words))
 		w.Click(`document.querySelector("#question[open] button[value=no]")`)
 	}
 	w.Click(member("n1"))
-	w.Click(button("#menu", "Hand over"))
+	w.Click(button("#details", "Hand over"))
 	w.Click(`document.querySelector("#question[open] button[value=no]")`)
-	w.Click(button("#tools", "Put a key"))
+	w.Type(keyEscape)
+	w.Click(button("#tools", "Write a key"))
 	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
-	w.ran("put color blue")
+	w.story("put city Lima")
 	w.Wait(`!/load|transfer|tree|find|history/.test(document.querySelector("#story").textContent)`)
 }

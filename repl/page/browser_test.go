@@ -3,6 +3,7 @@ package page_test
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,9 @@ import (
 	"kv/repl/internal/transcript"
 	"kv/repl/page"
 )
+
+// Special keys, as package kb of chromedp has them.
+const keyTab, keyEscape, keyRight, keyUp = "\t", "\x1b", "\u0303", "\u0304"
 
 // window is the page of a playground in a browser.
 type window struct {
@@ -32,9 +36,10 @@ func open(t *testing.T, nodes int) window {
 
 // leader waits until one of these members leads, and n others follow. It returns the leader.
 func (w window) leader(members []string, followers int) string {
-	const leaders = `[...document.querySelectorAll(".member.leader")].map(e => e.dataset.member)`
-	w.Wait(fmt.Sprintf(`%s.length === 1 && %q.includes(%s[0]) && document.querySelectorAll(".member.follower").length === %d`,
-		leaders, strings.Join(members, " "), leaders, followers))
+	const leaders = `[...document.querySelectorAll(".leader:not(.separate) [data-member]")].map(e => e.dataset.member)`
+	const following = `document.querySelectorAll(".member.follower:not(.separate)")`
+	w.Wait(fmt.Sprintf(`%s.length === 1 && %q.includes(%s[0]) && %s.length === %d`,
+		leaders, strings.Join(members, " "), leaders, following, followers))
 	return browse.Eval[string](w.Page, leaders+"[0]")
 }
 
@@ -42,15 +47,31 @@ func (w window) others(name string) []string {
 	return slices.DeleteFunc(slices.Clone(w.names), func(n string) bool { return n == name })
 }
 
-// says waits until the sentence at the top has a text.
+// says waits until the sentences at the top have a text.
 func (w window) says(text string) {
-	w.Wait(fmt.Sprintf(`document.querySelector("#sentence").textContent.includes(%q)`, text))
+	w.Wait(fmt.Sprintf(`document.querySelector("header").textContent.includes(%q)`, text))
 }
 
-// ran waits until the page lists a command among what happened.
+// ran waits until the output shows that a command has ended.
 func (w window) ran(command string) {
-	w.Wait(fmt.Sprintf(`[...document.querySelectorAll("#story .command")].some(e => e.textContent === %q)`, command))
+	const ended = `[...document.querySelectorAll("#output .job:not(.running) b")]`
+	w.Wait(fmt.Sprintf(`%s.some(e => e.textContent === %q)`, ended, command))
 }
+
+// tabTo presses Tab until the focus is on an element that a selector finds.
+func (w window) tabTo(selector string) {
+	w.Wait(fmt.Sprintf(`document.querySelector(%q)`, selector))
+	for range 40 {
+		if browse.Eval[bool](w.Page, fmt.Sprintf(`document.activeElement.matches(%q)`, selector)) {
+			return
+		}
+		w.Type(keyTab)
+	}
+	w.Wait(fmt.Sprintf(`document.activeElement.matches(%q)`, selector))
+}
+
+// quoted returns a regular expression for a text.
+func quoted(text string) string { return regexp.QuoteMeta(text) }
 
 // press clicks the button for a command in a part of the page, and waits until the command has run.
 func (w window) press(part, command string) {
@@ -60,7 +81,8 @@ func (w window) press(part, command string) {
 
 // enter types a command.
 func (w window) enter(command string) {
-	browse.Eval[any](w.Page, fmt.Sprintf(`(() => { document.querySelector("#line").value = %q; document.querySelector("#shell").requestSubmit() })()`, command))
+	const submit = `(line => { line.value = %q; line.form.requestSubmit() })(document.querySelector("#line"))`
+	browse.Eval[any](w.Page, fmt.Sprintf(submit, command))
 }
 
 // shows waits until the text of the first element that a selector finds matches a regular expression.
@@ -101,8 +123,20 @@ func openThree(t *testing.T) window {
 	return w
 }
 
+// story waits until the list of what happened matches a regular expression.
+func (w window) story(pattern string) { w.shows("#story", pattern) }
+
+// data waits until the data column of a member matches a regular expression.
+func (w window) data(name, pattern string) { w.shows("[data-log="+name+"] .data", pattern) }
+
+// entry is the selector of the entries of a member that are in a state.
+func entry(name, state string) string {
+	return "[data-log=" + name + "] .entry:not(.housekeeping)." + state
+}
+
 func TestPage(t *testing.T) {
 	testsched.Long(t)
+	t.Parallel()
 	w := openThree(t)
 	first := w.leader(w.names, 2)
 	w.says(first)
@@ -113,13 +147,13 @@ func TestPage(t *testing.T) {
 	w.says(second + " became leader")
 	w.says("because " + first + ", the leader of term")
 	w.Click(member(first))
-	w.press("#menu", "start "+first)
+	w.press("#details", "start "+first)
 	w.leader([]string{second}, 2)
 
 	t.Log("a link is cut")
 	w.Click(link(first, second))
 	pair := browse.Eval[string](w.Page, link(first, second)+".dataset.link")
-	w.press("#menu", "cut "+pair)
+	w.press("#details", "cut "+pair)
 	w.Wait(`document.querySelectorAll(".link.cut").length === 1`)
 	w.press("#tools", "heal")
 	w.Wait(`!document.querySelector(".link.cut")`)
@@ -130,146 +164,194 @@ func TestPage(t *testing.T) {
 	w.Wait(`document.querySelectorAll(".link.cut").length === 2`)
 	third := w.leader(w.others(second), 1)
 	w.says(third + " became leader")
-	w.Wait(fmt.Sprintf(`[...document.querySelectorAll("#story .command")].some(e => /^partition .*%s/.test(e.textContent))`, second))
+	w.story("partition ")
+	w.shows("#picture", "1 of 3: no majority")
+
+	t.Log("the past has the old leader")
+	w.tabTo("#timeline")
+	w.Type("\u0306") // Home
+	w.leader([]string{first}, 2)
+	w.says(first + " leads in term 2")
+	w.Click(button("#motion", "Back to now"))
 	w.press("#tools", "heal")
 	w.leader(w.names, 2)
 
-	t.Log("keys and values are text")
+	t.Log("a link is throttled")
+	w.Click(link("n1", "n3"))
+	w.press("#details", "throttle n1 n3 256kbit/s")
+	w.shows(".link.slow text", "^256 kbit/s$")
+}
+
+// TestPageKeys: keys and values are text, however long or binary they are.
+func TestPageKeys(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
 	w.enter(`put <b>a</b> "<img src=x onerror=document.title='run'>"`)
-	w.enter("put <b>c 2")
-	w.Wait(`document.querySelectorAll("#keys li").length === 2 && /<b>a<.b><img src=x/.test(document.querySelector("#keys").textContent)`)
-	w.Wait(`!document.querySelector("img, #keys b, #story b") && document.title === "kv"`)
+	w.enter(`put <b>` + strings.Repeat("W", 200) + ` "\xff\x00\u202e` + strings.Repeat("界", 300) + `"`)
+	w.Wait(`document.querySelectorAll("` + entry("n3", "applied") + `").length === 2`)
+	w.look(t, "long-keys")
+	w.Click(button("nav", "Keys"))
+	w.shows("#keys", "<b>a<.b><img src=x")
+	w.Wait(`!document.querySelector("img, #keys b, #picture b, #output pre b") && document.title === "kv"`)
 
 	t.Log("a question is asked first")
 	w.enter("delete -prefix <b>")
 	w.Click(`document.querySelector("#question[open] button[value=no]")`)
-	w.Wait(`/Nothing/.test(document.querySelector("#shell output").textContent) && document.querySelectorAll("#keys li").length === 2`)
-	w.Wait(`!/delete/.test(document.querySelector("#story").textContent)`)
+	w.shows("#output", "Nothing")
+	w.shows("#keys h2", "^2 keys$")
 	w.enter("delete -prefix <b>")
 	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
 	w.Wait(`!document.querySelector("#keys li")`)
-
-	t.Log("a link is throttled")
-	w.Click(link(first, w.others(first)[0]))
-	pair = browse.Eval[string](w.Page, link(first, w.others(first)[0])+".dataset.link")
-	w.press("#menu", "throttle "+pair+" 256kbit/s")
-	w.shows(".link.slow text", "^256 kbit/s$")
 }
 
-// TestPageLesson: a lesson shows the commands that it runs, and ends on the cluster that it describes.
+// TestPageCommandLine: Tab completes, and the arrow keys recall.
+func TestPageCommandLine(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	holds := func(text string) { w.Wait(fmt.Sprintf(`document.querySelector("#line").value === %q`, text)) }
+	w.tabTo("#line")
+	w.Type("put 'my city' Rome\r")
+	w.ran("put 'my city' Rome")
+	w.Type("get m" + keyTab)
+	w.Wait(`document.querySelector("#line").value.includes("city")`)
+	w.Type("\r")
+	w.shows("#output .job:last-child pre", "^Rome")
+	w.Type("kil" + keyTab)
+	holds("kill ")
+	w.Type("n" + keyTab)
+	w.shows("#candidates", "^n1 +n2 +n3$")
+	w.Type(keyUp + keyUp)
+	holds("put 'my city' Rome")
+}
+
+// TestPageLesson: the course leads into a lesson, and the page goes on with each fresh cluster.
 func TestPageLesson(t *testing.T) {
 	testsched.Long(t)
+	t.Parallel()
 	w := openThree(t)
-	w.Click(button("#tools", "Lessons"))
-	w.Click(button("#menu", "1. "))
-	w.shows("#lesson h2", `step\s1\s`)
-	w.enter("leader")
-	w.shows("#lesson h2", `step\s2\s`)
-	w.press("#lesson", "learn skip")
-	w.Wait(`document.querySelector("#line").value === "kill n1"`)
-	w.Wait(`/2 of 3 voters/.test(document.querySelector("#shell output").textContent + document.querySelector("#answer").textContent)`)
-	w.shows("#lesson h2", `step\s3\s`)
-	w.enter("why")
-	w.shows("#lesson h2", `step\s4\s`)
-
-	t.Log("a node that starts is not cut off")
-	w.leader(w.others("n1"), 1)
-	browse.Eval[any](w.Page, fmt.Sprintf(`(n1 => { window.words = ""; new MutationObserver(() => { words += n1.ariaLabel }).observe(n1, {attributes: true}) })(%s)`, member("n1")))
-	w.enter("start n1")
-	w.shows("#lesson .task", "^Next: Two of three")
-	w.leader(w.others("n1"), 2)
-	if words := browse.Eval[string](w.Page, "words"); !strings.Contains(words, "follower") || strings.Contains(words, "cut off") || strings.Contains(words, "leader,") {
-		t.Errorf("n1 was labelled %s", words)
+	w.Click(button("nav", "Course"))
+	w.Click(button("#course", "1.2"))
+	w.shows("#lesson .place", `^Lesson 1\.21 of`)
+	for step := 1; !browse.Eval[bool](w.Page, `/done$/.test(document.querySelector("#lesson .place").textContent)`); {
+		w.Click(`document.querySelector("#lesson :is(.go, .choice)")`)
+		step++
+		w.shows("#lesson .place", fmt.Sprintf(`(%d of \d+|done)$`, step))
 	}
+	w.shows("#output", "kv> kill n1")
+	w.leader(w.others("n1"), 2)
 	w.press("#lesson", "learn next")
-	w.shows("#lesson h2", `^2\. .*step\s1\s`)
+	w.shows("#lesson .place", `^Lesson 1\.31 of`)
 	w.leader([]string{"n1"}, 2)
 	w.press("#lesson", "learn stop")
-	w.Wait(`document.querySelector("#lesson").hidden`)
+	w.Wait(`!document.querySelector("#lesson").checkVisibility()`)
+	w.Click(button("nav", "Course"))
+	w.shows("#chapters", `1 of \d+ lessons done`)
 }
 
 // TestPageWithoutMajority: commands and numbers while nothing can be written.
 func TestPageWithoutMajority(t *testing.T) {
 	testsched.Long(t)
+	t.Parallel()
 	w := openThree(t)
-	w.enter("watch color")
-	w.shows("#answer", "Watching")
-	w.enter("put color red; load 200 -keys 50")
-	w.shows("#answer", "color  red")
-	w.Click(button("#answer", "Cancel"))
-	w.Wait("!" + button("#answer", "Cancel"))
-	w.shows("#keys ul", `^colorredload/…\d+ keys$`)
+	w.enter("watch city")
+	w.shows("#output", "Watching")
+	w.enter("put city Rome; load 200 -keys 50")
+	w.shows("#output", "city  Rome")
+	w.Click(button("#output", "Cancel"))
+	w.Wait("!" + button("#output", "Cancel"))
 	w.shows("#reads dd", "^[1-9]")
 
 	w.enter("kill n2; kill n3 -y")
-	w.shows("#story", "turned away [1-9][0-9]+ attempts")
-	w.enter("put color blue")
-	w.shows("#answer", "Waiting")
-	w.Click(button("#answer", "Cancel"))
-	w.shows("#answer", "error: ")
-	w.shows("#numbers", `No majority.*Writes/s0\s*Reads/s0`)
-	w.Wait(`(lines => new Set(lines).size === lines.length)([...document.querySelectorAll("#story li")].map(e => e.textContent.replace(/\d+ attempts?/, "")).filter(text => /turned away/.test(text)))`)
-	w.Wait(button("#tools", "Stop the load"))
+	w.story("turned away [1-9][0-9]+ attempts")
+	w.enter("put city Oslo")
+	w.shows("#client", "put city Oslo.*waits for OK")
+	w.Click(button("#output", "Cancel"))
+	w.shows("#output", "error: ")
+	w.shows("#client", "got no OK")
+	w.shows("#numbers", `No majority.*Writes a second0Reads a second0`)
+	w.Wait(`(lines => new Set(lines).size === lines.length)([...document.querySelectorAll("#story li")]
+		.map(e => e.textContent.replace(/\d+ attempts?/, "")).filter(text => /turned away/.test(text)))`)
+	w.Wait(button("#overview", "Stop the load"))
 }
 
-// TestPageMechanism: heartbeats, each node's own value, and the entries of the logs.
+// TestPageMechanism: timers, each node's own data, and the entries of the logs.
 func TestPageMechanism(t *testing.T) {
 	testsched.Long(t)
+	t.Parallel()
 	w := openThree(t)
-	w.enter("put color <i>red")
-	w.Click(button("#keys", "color"))
-	w.shows("[data-member=n3] .own text", "^<i>red$")
-	w.Wait(`!document.querySelector(".silence.late")`)
-	w.enter("isolate n3; put color blue")
-	w.Wait(`document.querySelector("[data-member=n3] .silence").getAttribute("stroke-dasharray") === "1.00 1"`)
-	w.shows("[data-member=n3] .own text", `^<i>red \(old\)$`)
-	w.shows("[data-member=n2] .own text", "^blue$")
-	w.shows("[data-member=n3] .role", "cut off")
+	w.enter("put pet <i>cat")
+	w.data("n3", "^pet = <i>cat$")
+	w.enter("isolate n3; put pet dog")
+	w.shows(".member.separate .role", "cut off")
+	w.data("n2", "^pet = dog$")
+	w.data("n3", "^pet = <i>cat$")
+	w.Click(button("nav", "Keys"))
+	w.Click(button("#keys", "pet"))
+	w.data("n3", "^pet = <i>catold$")
 
 	t.Log("a dead leader has the entry that it has just committed")
-	w.enter("heal; put color <b>green; kill n1")
-	const writes = `document.querySelectorAll(".log:first-child .applied:not(.housekeeping)")`
-	w.Wait(writes + `.length === 3 && document.querySelector(".log.down .housekeeping")`)
-	w.Click(writes + "[2]")
-	w.shows("#entry", "of n1, term 2, applied.*put color <b>green$")
+	w.enter("heal; put pet <b>fish; kill n1")
+	w.leader(w.others("n1"), 1)
+	w.Click(fmt.Sprintf(`document.querySelector("%s[aria-label*=fish]")`, entry("n1", "applied")))
+	w.shows("#details", "of n1, term 2, applied.*put pet <b>fish")
 }
 
-// TestPageSlowMotion: a write waits for the steps, and a click shows the fields of the Raft paper.
-func TestPageSlowMotion(t *testing.T) {
+// TestPageFirstWrite: the first screen's write goes through its stages, and the keys pause it and step.
+func TestPageFirstWrite(t *testing.T) {
 	testsched.Long(t)
+	t.Parallel()
 	w := openThree(t)
-	w.press("#motion", "hold -pace 1.5s")
-	w.press("#motion", "hold -pace step")
-	w.enter("put color <i>red")
-	w.shows("#answer", "Waiting")
-	details := func(element, pattern string) {
-		w.Click(fmt.Sprintf("document.querySelector(%q)", element))
-		w.shows("#facts", pattern)
-		browse.Eval[any](w.Page, `document.querySelector("#menu").hidePopover()`)
-	}
-	details(".held.next", `n\d → n\d: .*AppendEntries.*term\d`)
-	details(".member.leader", `currentTerm\d.*votedFor.*commitIndex\d.*lastApplied\d.*nextIndex.*matchIndex`)
+	w.shows("#welcome", "Three real Raft.nodes.*hold -pace 1.5s; put city Rome")
+	w.look(t, "welcome")
+	w.Type(" ")
+	w.ran("hold -pace step")
+	w.enter("put city Rome")
+	w.shows("#write .now", "Stored")
+	w.shows(entry("n1", "stored"), "term 2city = Romestored")
+	w.shows("#client", "put city Rome.*waits for OK")
+	w.shows("[data-log=n2] .ghost", "city = Romeon its way")
+	w.look(t, "first-write")
+	w.Click(`document.querySelector(".message.next .box")`)
+	w.shows("#details", `n1 → n\d: .*AppendEntries.*term2`)
+	w.Click(member("n1"))
+	w.shows("#details", `currentTerm2.*votedFor.*commitIndex\d.*lastApplied\d.*nextIndex.*matchIndex`)
+	w.Click(`document.querySelector("#fields")`)
+	w.shows("[data-log=n2] .progress", "matchIndex 12")
 
-	t.Log("steps are taken, each after the last has ended, until the write is done")
-	const done = `[...document.querySelectorAll("#story .command:not(.failed, .unknown)")].some(e => e.textContent === "put color <i>red")`
-	const idle = `(document.querySelector("#line").value !== "deliver" || document.querySelector("#shell output").textContent !== "…")`
-	w.Wait(done + " || " + idle + " && " + button("#motion", "Step") + ".click()")
-	details("#caption button:not(.none)", `n\d → n\d: .*AppendEntries`)
-	w.press("#motion", "release")
-	w.Wait(`document.querySelector("#caption").hidden && !/deliver/.test(document.querySelector("#story").textContent)`)
+	t.Log("one step takes the entry to one follower, and commits nothing")
+	w.Click(`document.querySelector("#sentence")`)
+	w.Type(keyEscape + keyRight)
+	w.says("Two of three have the write. n1 does not know that yet.")
+	w.Type(" ")
+	w.shows("#write .now", "Everywhere")
+	w.shows("#client", "got OK")
+	w.shows("[data-log=n2] .progress", "matchIndex 13")
+	w.data("n3", "^city = Rome$")
+	w.Type("+")
+	w.ran("hold -pace 1s")
 }
 
 // TestFiveNodes: the majority of a split network goes on.
 func TestFiveNodes(t *testing.T) {
 	w := open(t, 5)
-	old := w.leader(w.names, 4)
-	others := w.others(old)
-	w.enter(fmt.Sprintf("partition %s %s | %s", old, others[0], strings.Join(others[1:], " ")))
-	w.leader(others[1:], 2)
+	w.leader([]string{"n1"}, 4)
+	w.enter("partition n1 n2 | n3 n4 n5")
+	w.leader([]string{"n3", "n4", "n5"}, 2)
 	w.Wait(`document.querySelectorAll(".link.cut").length === 6`)
-	w.Wait(`/3 of 5/.test(document.querySelector("#quorum").textContent)`)
-	w.enter("heal")
-	w.leader(w.names, 4)
+	w.shows("#quorum", "3 of 5")
+	w.shows(".split", "2 of 5: no majority3 of 5: a majority")
+}
+
+// TestSevenNodesUnderLoad: the picture stays readable.
+func TestSevenNodesUnderLoad(t *testing.T) {
+	testsched.Long(t)
+	w := open(t, 7)
+	w.leader(w.names, 6)
+	w.enter("load 1000")
+	w.shows("[data-log=n7] .fold", `\d entries`)
+	w.look(t, "seven-nodes")
 }
 
 // TestPicture takes the picture of the README, into the file that KV_PICTURE names.
@@ -278,16 +360,14 @@ func TestPicture(t *testing.T) {
 	if file == "" {
 		t.Skip("`make picture` runs it")
 	}
-	w := open(t, 3)
-	first := w.leader(w.names, 2)
-	for _, pair := range []string{"color blue", "city Rome", "greeting hello"} {
-		w.enter("put " + pair)
-		w.ran("put " + pair)
-	}
-	w.press("#tools", "kill "+first)
-	w.leader(w.others(first), 1)
-	w.says("because " + first)
-	w.Wait(`!document.querySelector("#logs .proposed:not(.legend *)")`) // all is applied
+	w := openThree(t)
+	w.enter("put city Rome")
+	w.data("n3", "city = Rome")
+	w.enter("hold -pace step; put pet cat")
+	w.shows("[data-log=n3] .ghost", "on its way")
+	w.enter("deliver n1 n2")
+	w.says("Two of three have the write")
+	w.Wait(`import("/playback.js").then(p => p.isSettled())`)
 	if err := os.WriteFile(file, w.Screenshot(), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package page
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -12,9 +11,9 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
-	kvv1 "kv/proto/kv/v1"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/requests"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/lessons"
 	"kv/repl/trace"
@@ -33,32 +32,17 @@ type collector struct {
 	answer func()        // closes known once
 	// statusOnly is set once a member has said that it does not show its log.
 	statusOnly atomic.Bool
+	outdated   atomic.Bool // see isOfAnother
 
-	mu      sync.Mutex // guards all below
-	members map[string]*seen
-	cluster client.Membership
-	terms   map[uint64]uint64 // the first index that was seen of a term
-	keys    keyList
-	listed  uint64 // the revision of keys
-	load    bool
-	writes  rate
-}
-
-// seen is what a member has said about itself.
-type seen struct {
-	forget context.CancelFunc
-	silent bool
-	ended  bool                     // its node has been down since its last answer
-	log    *kvv1.LogEntriesResponse // nil before the first answer
-	// shared is what the logs of others have shown of its log since its last answer. It may have got more entries just
-	// before it went down.
-	shared  logState
-	status  client.Status
-	started time.Time     // follows from the uptime in status
-	timeout time.Duration // its heartbeat timeout; 0 if it is not known
-	reads   rate
-	times   client.WriteTimes // at the last update of reads
-	writeMs float64
+	mu        sync.Mutex // guards all below
+	members   map[string]*seen
+	cluster   client.Membership
+	clusterID string // of the first answer
+	request   requestFollower
+	keys      keyList
+	listed    uint64 // the revision of keys
+	load      bool
+	writes    rate
 }
 
 // rate turns a number that grows into one a second.
@@ -84,7 +68,8 @@ func (r *rate) update(value uint64) bool {
 }
 
 func newCollector(ctx context.Context, env *command.Env) *collector {
-	c := &collector{env: env, story: trace.Follow(env.Client), members: make(map[string]*seen), terms: make(map[uint64]uint64)}
+	c := &collector{env: env, story: trace.Follow(env.Client), members: make(map[string]*seen)}
+	c.request = requestFollower{log: requests.Of(env), since: time.Now()}
 	c.keys = unlistedKeys()
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.known = make(chan struct{})
@@ -102,6 +87,14 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 	})
 	c.asking.Go(func() { c.every(c.ctx, 2*frameEvery, c.askLoad) })
 	return c
+}
+
+// awaitAnswer returns when a member has answered, or when none does, which is to be seen, too.
+func (c *collector) awaitAnswer() {
+	select {
+	case <-c.known:
+	case <-time.After(askTimeout):
+	}
 }
 
 func (c *collector) close() {
@@ -137,6 +130,9 @@ func (c *collector) askCluster(ctx context.Context) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.isOfAnother(m.Header) {
+		return
+	}
 	c.cluster = m
 	for name, s := range c.members {
 		if !slices.Contains(m.Names(), name) {
@@ -154,60 +150,19 @@ func (c *collector) askCluster(ctx context.Context) {
 	}
 }
 
-// askMember asks a member for its log and its status. Only this goroutine changes s.silent and s.timeout.
-func (c *collector) askMember(ctx context.Context, name string, s *seen) {
-	timeout := s.timeout
-	status, err := c.env.Client.Status(ctx, name)
-	if err == nil && (timeout == 0 || s.silent) { // it may have restarted with other flags
-		timeout = heartbeatTimeout(ctx, c.env.Client, name)
+// isOfAnother reports whether an answer comes from another cluster than the first one did, as it does when a lesson has
+// begun on a fresh cluster. The collector is then outdated. c.mu is held.
+func (c *collector) isOfAnother(h client.Header) bool {
+	c.clusterID = cmp.Or(c.clusterID, h.ClusterID)
+	if h.ClusterID != "" && h.ClusterID != c.clusterID {
+		c.outdated.Store(true)
 	}
-	var log *kvv1.LogEntriesResponse
-	if err == nil {
-		log, err = c.env.Client.Log(ctx, name, &kvv1.LogEntriesRequest{Limit: newest, Details: true})
-	}
-	if errors.Is(err, client.ErrUnsupported) {
-		c.statusOnly.Store(true)
-		log, err = logOfStatus(status), nil
-	}
-	leaders := c.story.Leaders()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if s.silent = err != nil; s.silent {
-		s.reads, s.writeMs = rate{}, 0
-		return
-	}
-	s.log, s.shared, s.status, s.timeout, s.ended = log, logState{}, status, timeout, false
-	s.started = time.Now().Add(-status.Uptime)
-	if times := status.Requests.WriteTimes; s.reads.update(status.Requests.Gets) {
-		s.times, s.writeMs = times, float64(times.Median(s.times).Microseconds())/1000
-	}
-	revision := uint64(0)
-	for _, m := range c.members {
-		revision = max(revision, m.log.GetHeader().GetRevision())
-	}
-	c.writes.update(revision)
-	c.answer()
-	for _, e := range log.GetEntries() {
-		if first, ok := c.terms[e.GetTerm()]; !ok || e.GetIndex() < first {
-			c.terms[e.GetTerm()] = e.GetIndex()
-		}
-	}
-	for member, other := range c.members {
-		if shared := sharedWith(member, log, leaders); other != s && shared.Last >= other.shared.Last && len(shared.Log) > 0 {
-			other.shared = shared
-		}
-	}
+	return c.outdated.Load()
 }
 
-// heartbeatTimeout returns that of a member, 0 if it does not tell.
-func heartbeatTimeout(ctx context.Context, c *client.Client, member string) time.Duration {
-	settings, _ := c.Settings(ctx, member) // the next frame asks again
-	for _, s := range settings.GetSettings() {
-		if timeout, err := time.ParseDuration(s.GetValue()); err == nil && s.GetName() == "heartbeat-timeout" {
-			return timeout
-		}
-	}
-	return 0
+// timersWait reports whether the election timers stand still, because messages are held.
+func (c *collector) timersWait() bool {
+	return c.env.Playground != nil && c.env.Playground.Network().Clock().Paused()
 }
 
 // askKeys lists the keys of the member that has applied most, if they may have changed.
@@ -245,8 +200,9 @@ func (c *collector) askLoad(ctx context.Context) {
 // frame returns the present frame, without the commands.
 func (c *collector) frame() frame {
 	f := frame{
-		Time: millisOf(time.Now()), Playground: c.env.Playground != nil, Terms: []termStart{}, Leaders: []leader{}, Links: []linkState{}, Flow: []message{},
-		Held: []message{}, Story: []line{}, Lesson: lessons.ProgressOf(c.env.State),
+		Time: millisOf(time.Now()), Playground: c.env.Playground != nil,
+		Leaders: []leader{}, Links: []linkState{}, Flow: []message{}, Held: []message{}, Story: []line{},
+		TimersWait: c.timersWait(), Lesson: lessons.ProgressOf(c.env.State),
 	}
 	for _, l := range c.story.Leaders() {
 		f.Leaders = append(f.Leaders, leader{l.Member, l.Term, millisOf(l.From), millisOf(l.To)})
@@ -269,11 +225,8 @@ func (c *collector) frame() frame {
 		}
 	}
 	f.keyList, f.Load = c.keys, c.load
-	for term, index := range c.terms {
-		f.Terms = append(f.Terms, termStart{term, index})
-	}
-	slices.SortFunc(f.Terms, func(a, b termStart) int { return cmp.Compare(a.Term, b.Term) })
 	f.Members, f.StatusOnly = c.describe(), c.statusOnly.Load()
+	f.Cluster, f.ClusterName, f.Request = c.clusterID, c.cluster.ClusterName, c.request.next(f.Members, c.cluster)
 	if f.StatusOnly {
 		f.Quorum, f.Now = c.assessStatus(f.Members)
 		return f
@@ -321,6 +274,7 @@ func (c *collector) describe() []member {
 func (c *collector) describeMember(m client.MemberStatus, state playground.State) member {
 	s := c.members[m.Name]
 	d := member{Name: m.Name, State: string(state), Role: client.RoleUnknown, Voter: m.Voter, logState: logOf(s.log)}
+	d.Stalled = m.Stalled
 	if h := s.log.GetHeader(); h != nil {
 		d.Role, d.Term, d.Revision = client.RoleOf(s.log.GetRole()), h.GetTerm(), h.GetRevision()
 	}
@@ -335,12 +289,12 @@ func (c *collector) describeMember(m client.MemberStatus, state playground.State
 	case s.silent:
 		d.State = "silent"
 	default:
-		d.SilenceMs, d.Started = s.silence().Milliseconds(), millisOf(s.started)
+		d.SilenceMs, d.Started = s.timer.Milliseconds(), millisOf(s.started)
 		if !c.statusOnly.Load() {
-			d.Facts = factsOfMember(s.status)
+			d.Facts, d.Raft = factsOfMember(s.status), raftStateOf(s.status.Raft)
+			d.Data, d.KeyCount = s.data, s.status.Keys
 		}
-		paused := c.env.Playground != nil && c.env.Playground.Network().Clock().Paused()
-		if m.Voter && d.Role != client.RoleLeader && !paused {
+		if m.Voter && d.Role != client.RoleLeader {
 			d.TimeoutMs = s.timeout.Milliseconds()
 		}
 		return d
@@ -349,14 +303,6 @@ func (c *collector) describeMember(m client.MemberStatus, state playground.State
 		d.logState = s.shared
 	}
 	return d
-}
-
-// silence returns how long the member had been without a leader at its last answer.
-func (s *seen) silence() time.Duration {
-	if s.status.Freshness.NeverContacted {
-		return s.status.Uptime
-	}
-	return s.status.Freshness.LastContact
 }
 
 // setReachable sets which members can work together and, if one of them leads, are in contact with it. c.mu is held.

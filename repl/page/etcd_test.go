@@ -48,20 +48,23 @@ func TestPageOnEtcd(t *testing.T) {
 	w := window{browse.Open(t, link), []string{"n1", "n2", "n3"}}
 	leader := w.leader(w.names, 2)
 	w.says("All voters follow")
-	w.shows("#indexes tbody", `^(n\d\d+4){3}$`) // the revision is last
-	w.Wait(`["#logs", "#past", "#reads", "#latency"].every(part => !document.querySelector(part).checkVisibility())`)
+	w.shows("[data-log=n2]", `^committed up to \d+applied up to \d+revision 4$`)
+	w.Wait(`["#led", "#reads", "#latency"].every(part => !document.querySelector(part)?.checkVisibility())`)
+	w.look(t, "etcd")
 	w.Wait(`!document.querySelector("#tools").textContent.includes("why")`)
 	w.enter("put color blue")
+	w.Click(button("nav", "Keys"))
 	w.shows("#keys ul", "^colorblueusers/…1 key$")
 	w.Click(button("#keys", "users/…1 key"))
 	w.Click(button("#found ul", "1"))
 	w.shows("#versions", `now.*new.*old`)
 	w.Click(button("#search", "Close"))
 
+	w.Click(button("nav", "Cluster"))
 	etcd.Kill(int(leader[1] - '1'))
 	w.leader(w.others(leader), 1)
 	w.says("according to 2 of 3 voters")
-	w.shows("#indexes tbody", leader+"––––")
+	w.shows("[data-log="+leader+"]", "^not known–$")
 }
 
 // TestGrantsOnEtcd: a user sees the members, and only the keys that they may read.

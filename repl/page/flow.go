@@ -53,7 +53,7 @@ func (f *flow) slowMotion() *slowMotion {
 	if !on {
 		return nil
 	}
-	return &slowMotion{Playing: pace > 0, Timeout: f.motion.NextTimeout()}
+	return &slowMotion{PaceMs: pace.Milliseconds(), Timeout: f.motion.NextTimeout()}
 }
 
 func (f *flow) close() {
@@ -102,9 +102,9 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 		before := sums[key]
 		sum.ID, sum.Count, sum.Lost, sum.WasHeld = 0, before.Count, before.Lost, wasHeld
 		if lost {
-			sum.Lost, sum.Entries = sum.Lost+1, before.Entries
+			sum.Lost++
 		} else {
-			sum.Count, sum.Entries = sum.Count+1, sum.Entries+before.Entries
+			sum.Count++
 		}
 		sums[key] = sum
 		if last[key].Entries == 0 || m.Entries > 0 { // an empty append follows each entry
@@ -113,6 +113,9 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 	}
 	f.last = []message{}
 	for key, sum := range sums {
+		if m := last[key]; m.Entries > 0 {
+			sum.Index, sum.Entries = m.Index, m.Entries
+		}
 		sum.description = describe(last[key])
 		f.last = append(f.last, sum)
 	}
@@ -131,12 +134,4 @@ func messageOf(m faultnet.Message) message {
 		ID: m.ID, From: m.From, To: m.To, Response: m.Response, Kind: m.Kind,
 		Term: m.Term, Index: m.Index, Entries: m.Entries, Count: 1, Granted: m.Granted,
 	}
-}
-
-// describe is slow for a message with entries, which it decodes.
-func describe(m faultnet.Message) description {
-	if m.Kind == faultnet.Append && !m.Response && m.Entries == 0 { // its text has only the commit index
-		m.Text = "append without entries, " + m.Text
-	}
-	return description{m.Text, m.Reason, factsOfMessage(m)}
 }

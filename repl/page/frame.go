@@ -30,31 +30,35 @@ func millisOf(t time.Time) millis {
 
 // frame is the cluster at a moment. But for flow each is complete, so that a browser may miss some.
 type frame struct {
-	Time       millis            `json:"time"`
-	Playground bool              `json:"playground"`
-	StatusOnly bool              `json:"status_only"` // see status.go
-	Members    []member          `json:"members"`
-	Terms      []termStart       `json:"terms"`
-	Leaders    []leader          `json:"leaders"`
-	Links      []linkState       `json:"links"`
-	Flow       []message         `json:"flow"`
-	Held       []message         `json:"held"`
-	Load       bool              `json:"load"`     // one of the session is running
-	Writes     float64           `json:"writes"`   // a second
-	Reads      float64           `json:"reads"`    // at members in contact with a majority
-	WriteMs    float64           `json:"write_ms"` // the median of the last seconds
-	Quorum     quorum            `json:"quorum"`
-	Now        string            `json:"now"`
-	Story      []line            `json:"story"`
-	Commands   []typed           `json:"commands"`
-	Lesson     *lessons.Progress `json:"lesson"`
-	SlowMotion *slowMotion       `json:"slow_motion"` // nil for none
+	Time        millis            `json:"time"`
+	Playground  bool              `json:"playground"`
+	StatusOnly  bool              `json:"status_only"` // see status.go
+	Members     []member          `json:"members"`
+	Cluster     string            `json:"cluster"` // its ID
+	ClusterName string            `json:"cluster_name"`
+	Request     *clientRequest    `json:"request"`     // nil for none
+	TimersWait  bool              `json:"timers_wait"` // because messages are held
+	Leaders     []leader          `json:"leaders"`
+	Links       []linkState       `json:"links"`
+	Flow        []message         `json:"flow"`
+	Held        []message         `json:"held"`
+	Load        bool              `json:"load"`     // one of the session is running
+	Writes      float64           `json:"writes"`   // a second
+	Reads       float64           `json:"reads"`    // at members in contact with a majority
+	WriteMs     float64           `json:"write_ms"` // the median of the last seconds
+	Quorum      quorum            `json:"quorum"`
+	Now         string            `json:"now"`
+	Story       []line            `json:"story"`
+	Commands    []typed           `json:"commands"`
+	Lesson      *lessons.Progress `json:"lesson"`
+	SlowMotion  *slowMotion       `json:"slow_motion"` // nil for none
 	keyList
 }
 
 // slowMotion is the state of `hold -pace`.
 type slowMotion struct {
-	Playing bool `json:"playing"`
+	// PaceMs is the time between two messages; 0 while the person takes the steps.
+	PaceMs int64 `json:"pace_ms"`
 	// Timeout is the node whose election timer expires once no message waits, "" for none.
 	Timeout string `json:"timeout"`
 }
@@ -65,23 +69,22 @@ type member struct {
 	Role      client.Role `json:"role"`
 	Voter     bool        `json:"voter"`
 	Reachable bool        `json:"reachable"` // from the leader
+	Stalled   bool        `json:"stalled"`   // according to the leader
 	// Absence is why a running member is not reachable: cut off, starting, or no contact.
 	Absence  string `json:"absence"`
 	Term     uint64 `json:"term"`
 	Revision uint64 `json:"revision"`
 	Started  millis `json:"started"` // when its process did, by this clock; 0 unless it answers
-	// SilenceMs is the time since its last contact with a leader. After TimeoutMs it may start an election; that is 0
-	// if its election timer does not run.
-	SilenceMs int64  `json:"silence_ms"`
-	TimeoutMs int64  `json:"timeout_ms"`
-	Facts     []fact `json:"facts"` // nil unless it answers
+	// SilenceMs is the time since its last contact with a leader, without the time in which timers have waited. After
+	// TimeoutMs it may start an election; that is 0 if it has no election timer.
+	SilenceMs int64      `json:"silence_ms"`
+	TimeoutMs int64      `json:"timeout_ms"`
+	Facts     []fact     `json:"facts"` // nil unless it answers
+	Raft      *raftState `json:"raft"`  // likewise
+	// Data has the keys that it has changed last, of KeyCount.
+	Data     []shownKey `json:"data"`
+	KeyCount uint64     `json:"key_count"`
 	logState
-}
-
-// termStart is the first log entry of a term that was seen.
-type termStart struct {
-	Term  uint64 `json:"term"`
-	Index uint64 `json:"index"`
 }
 
 type leader struct {
@@ -132,15 +135,17 @@ func (s *server) live(w http.ResponseWriter, r *http.Request) {
 		s.viewers--
 	}()
 	c := newCollector(r.Context(), s.env)
-	defer c.close()
-	select {
-	case <-c.known:
-	case <-time.After(askTimeout): // nobody answers, which is to be seen, too
-	}
+	defer func() { c.close() }()
+	c.awaitAnswer()
 	send := stream(w)
 	tick := time.NewTicker(frameEvery)
 	defer tick.Stop()
 	for {
+		if c.outdated.Load() {
+			c.close()
+			c = newCollector(r.Context(), s.env)
+			c.awaitAnswer()
+		}
 		f := c.frame()
 		s.mu.Lock()
 		f.Commands = append([]typed{}, s.typed...)
@@ -171,11 +176,4 @@ type message struct {
 	Granted     bool          `json:"granted"`
 	WasHeld     bool          `json:"was_held"` // it has left a hold
 	description               // of one of them
-}
-
-// description is what a message says.
-type description struct {
-	Text   string `json:"text"`
-	Reason string `json:"reason"` // of a refusal
-	Facts  []fact `json:"facts"`
 }

@@ -23,6 +23,14 @@ type entry struct {
 	Housekeeping bool     `json:"housekeeping"`
 	Commands     uint32   `json:"commands"`
 	Details      []string `json:"details,omitempty"` // of the first commands
+	Put          *put     `json:"put,omitempty"`     // nil unless that is its only command
+}
+
+// put has the beginnings of a key and a value.
+type put struct {
+	Key   string `json:"key"`
+	Value string `json:"value"`
+	Size  uint64 `json:"size"` // of the whole value
 }
 
 func logOf(log *kvv1.LogEntriesResponse) logState {
@@ -31,7 +39,14 @@ func logOf(log *kvv1.LogEntriesResponse) logState {
 	for _, e := range log.GetEntries() {
 		// Members of older versions do not mark housekeeping.
 		housekeeping := e.GetHousekeeping() || e.GetKind() != kvv1.LogEntry_KIND_COMMAND
-		l.Log = append(l.Log, entry{e.GetIndex(), e.GetTerm(), shorten(e.GetSummary()), housekeeping, e.GetCommands(), e.GetDetails()})
+		shown := entry{
+			Index: e.GetIndex(), Term: e.GetTerm(), Text: shorten(e.GetSummary()), Housekeeping: housekeeping,
+			Commands: e.GetCommands(), Details: e.GetDetails(),
+		}
+		if p := e.GetPut(); p != nil {
+			shown.Put = &put{p.GetKey(), p.GetValue(), p.GetValueSize()}
+		}
+		l.Log = append(l.Log, shown)
 	}
 	return l
 }

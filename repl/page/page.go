@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/lessons"
 	"kv/repl/print"
 )
 
@@ -147,6 +148,7 @@ func (s *server) routes() http.Handler {
 	mux.Handle("POST /run/{id}/{signal}", s.authorized(s.signal))
 	mux.Handle("POST /values", s.authorized(s.values))
 	mux.Handle("POST /browse", s.authorized(s.browse))
+	mux.Handle("POST /complete", s.authorized(s.complete))
 	mux.Handle("GET /lessons", s.authorized(s.lessons))
 	return mux
 }
@@ -182,14 +184,9 @@ func (s *server) authorized(next http.HandlerFunc) http.Handler {
 	})
 }
 
-// lessons lists the lessons, as the command learn does.
-func (s *server) lessons(w http.ResponseWriter, r *http.Request) {
-	lessons, err := s.env.Ask(r.Context(), "learn")
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusNotFound)
-		return
-	}
-	write(w, lessons)
+// lessons lists the chapters of the course.
+func (s *server) lessons(w http.ResponseWriter, _ *http.Request) {
+	write(w, lessons.Outline(s.env.State))
 }
 
 func read(w http.ResponseWriter, r *http.Request, request any) bool {

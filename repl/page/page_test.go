@@ -28,6 +28,7 @@ import (
 
 func TestMain(m *testing.M) {
 	testsched.Spread()
+	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }
 
@@ -182,7 +183,10 @@ func TestProtection(t *testing.T) {
 		{"a foreign origin", func(r *http.Request) { r.Header.Set("Origin", "http://example.com") }, http.StatusForbidden},
 		{"an opaque origin", func(r *http.Request) { r.Header.Set("Origin", "null") }, http.StatusForbidden},
 	} {
-		for path, method := range map[string]string{"run": "POST", "values": "POST", "lessons": "GET", "live": "GET"} {
+		routes := map[string]string{
+			"run": "POST", "values": "POST", "complete": "POST", "lessons": "GET", "live": "GET",
+		}
+		for path, method := range routes {
 			response := v.ask(t.Context(), method, path, `{"line": "put hacked 1"}`, c.change)
 			if response.StatusCode != c.want {
 				t.Errorf("%s: %s gets status %d, want %d", c.name, path, response.StatusCode, c.want)
@@ -307,6 +311,14 @@ func TestNoFiles(t *testing.T) {
 	}
 	if now, err := os.ReadFile(file); err != nil || string(now) != text {
 		t.Errorf("the file was changed: %q, %v", now, err)
+	}
+	for _, command := range []string{"source ", "put k -file ", "get k > "} {
+		body, _ := json.Marshal(map[string]string{"line": command + dir + "/f"})
+		response := v.ask(t.Context(), "POST", "complete", string(body), nil)
+		if words, _ := io.ReadAll(response.Body); strings.Contains(string(words), "file.kv") {
+			t.Errorf("Tab names a file after %q: %s", command, words)
+		}
+		response.Body.Close()
 	}
 	if a := v.run("get secret"); a.Code == print.ExitOK {
 		t.Error("the file was read")

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 )
@@ -57,19 +59,31 @@ func do[T any](p *Page, action chromedp.Action[T]) T {
 	return value
 }
 
-// Eval returns the value of a JavaScript expression.
+// Eval returns the value of a JavaScript expression. It waits for a promise.
 func Eval[T any](p *Page, expression string) T {
 	p.t.Helper()
-	return do(p, chromedp.Evaluate[T](expression))
+	return do(p, chromedp.Evaluate[T](expression, func(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }))
 }
 
 // Wait waits until a JavaScript expression is true, for up to 30 seconds. If it stays false, the test fails with the
 // text of the page.
 func (p *Page) Wait(condition string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !Eval[bool](p, "Boolean("+condition+")"); time.Sleep(50 * time.Millisecond) {
+	isTrue := "Promise.resolve(" + condition + ").then(Boolean)"
+	for deadline := time.Now().Add(30 * time.Second); !Eval[bool](p, isTrue); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			p.t.Fatalf("this stays false: %s\nThe page shows:\n%s", condition, Eval[string](p, "document.body.innerText"))
+		}
+	}
+}
+
+// AwaitNone waits until a JavaScript expression returns an empty list, for up to 10 seconds. It returns the last list.
+func (p *Page) AwaitNone(expression string) []string {
+	p.t.Helper()
+	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+		found := Eval[[]string](p, expression)
+		if len(found) == 0 || time.Now().After(deadline) {
+			return found
 		}
 	}
 }
@@ -88,6 +102,28 @@ func (p *Page) Drag(x1, y1, x2, y2 float64) {
 	do(p, chromedp.MouseEvent("mousePressed", x1, y1, chromedp.ButtonLeft))
 	do(p, chromedp.MouseEvent("mouseMoved", x2, y2, chromedp.ButtonLeft))
 	do(p, chromedp.MouseEvent("mouseReleased", x2, y2, chromedp.ButtonLeft))
+}
+
+// Resize sets the size of the window in pixels, and whether the system prefers dark colors.
+func (p *Page) Resize(width, height int64, dark bool) {
+	p.t.Helper()
+	scheme := &emulation.MediaFeature{Name: "prefers-color-scheme", Value: "light"}
+	if dark {
+		scheme.Value = "dark"
+	}
+	do(p, chromedp.EmulateViewport(width, height))
+	do(p, chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{scheme}}
+		_, err := cdp.Call(ctx, t, emulation.SetEmulatedMedia, media)
+		return err
+	}))
+	Eval[any](p, "new Promise(drawn => setTimeout(requestAnimationFrame, 150, () => requestAnimationFrame(drawn)))")
+}
+
+// Type presses the keys of a text, in the element that has the focus. Package kb of chromedp has the special keys.
+func (p *Page) Type(keys string) {
+	p.t.Helper()
+	do(p, chromedp.KeyEvent(keys))
 }
 
 // Screenshot returns what the window shows, as a PNG.

@@ -8,7 +8,6 @@ import { bytesOf, indented, textOf } from './text.js'
 /** @typedef {{type: string, value: Data | null, revision: number, lease: number | null}} Version A line of `history`. */
 /** @typedef {{command: string, word: string, value?: string, regex?: boolean}} Query See browse.go. The word has a character per byte. */
 
-/** @type {HTMLDialogElement} */ const dialog = $('#browser')
 /** @type {HTMLFormElement} */ const form = $('#search')
 /** @type {HTMLInputElement} */ const pattern = $('#pattern')
 /** @type {HTMLInputElement} */ const value = $('#value')
@@ -119,10 +118,7 @@ function createVersion({ type, value, revision, lease }, index) {
 function openKey(key) {
   $('#versions').hidden = false
   say($('#versions h3'), textOf(key))
-  $('#compare').onclick = () => {
-    dialog.close()
-    compare(key)
-  }
+  $('#compare').onclick = () => compare(key)
   versions.show({ command: 'history', word: key }, firstVersions, createVersion)
 }
 
@@ -138,7 +134,6 @@ function closeKey() {
  */
 export function openBrowser(folder, onCompare) {
   compare = onCompare
-  dialog.showModal()
   openFolder(folder ? [folder] : [])
 }
 
@@ -150,9 +145,8 @@ form.addEventListener('submit', event => {
   found.show(query, firstRows, (/** @type {Row} */ row) => createRow(row, []))
 })
 $('#back').addEventListener('click', closeKey)
-$('#browser .close').addEventListener('click', () => dialog.close())
-dialog.addEventListener('close', () => {
-  if (dialog.open) return // again, since the event was queued
+addEventListener('tab', () => {
+  if ($('#browser').checkVisibility()) return
   found.connection.abort()
   closeKey()
 })

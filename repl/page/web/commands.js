@@ -1,74 +1,113 @@
-// @ts-nocheck
-// The commands that the page offers, each as [words, line of the shell], what is shown in its place if that differs,
-// and the question that is asked first.
-import { holds } from './motion.js'
+// The commands that the page offers.
+import { holds, isRunning, leaderOf } from './frame.js'
 
-const pairs = [
-  'color blue', 'city Rome', 'greeting hello', 'color green', 'city Oslo', 'greeting bonjour', 'color red', 'city Lima', 'greeting hola',
-]
+/** @import { Frame, Link, Member, Message } from './frame.js' */
+/** @import { Offer } from './shell.js' */
 
-const isRunning = member => member.state === 'running'
-const isFault = link => link.cut || link.delay_ms || link.loss || link.bits_per_second // a hold is ended in motion.js
+const pairs = ['city Lima', 'pet dog', 'city Oslo', 'pet fish', 'city Rome', 'pet cat']
 
-// changing returns the offer of a command that changes the cluster. Outside a playground, one click is not enough for that.
-const changing = (frame, words, line, question) => [words, line, line, frame.playground ? '' : `This cluster is not a playground. ${question}`]
+/**
+ * A hold is no fault: motion.js ends it.
+ * @param {Link} link
+ */
+const isFault = link => Boolean(link.cut || link.delay_ms || link.loss || link.bits_per_second)
 
-// general returns the commands that are of use now, for the row of buttons.
-export function general(frame) {
-  const leader = frame.members.find(m => m.role === 'leader' && isRunning(m) && m.reachable)
-  const down = frame.members.find(m => ['killed', 'stopped'].includes(m.state))
-  const broken = frame.links.some(isFault) || frame.members.some(m => m.state === 'paused')
-  const lastPut = frame.commands.map(c => pairs.findIndex(pair => c.text === `put ${pair}`)).findLast(i => i >= 0) ?? -1
-  return [ // what comes and goes is at the end, so that no button moves under the mouse
-    frame.playground && (!frame.lesson || frame.lesson.done) && ['Lessons', 'learn'],
-    changing(frame, 'Put a key', `put ${pairs[(lastPut + 1) % pairs.length]}`, 'Write this key, and replace the value that it may have?'),
-    frame.load ? ['Stop the load', 'load stop'] : !holds(frame) && changing(frame, 'Start a load', 'load 1000', 'Run 1,000 operations per second on keys below load/, until you stop them?'),
-    !frame.status_only && ['Why?', 'why'],
-    ...frame.playground ? [
-      leader && ['Kill the leader', `kill ${leader.name}`],
-      down && [`Start ${down.name}`, `start ${down.name}`],
-      broken && ['Repair', 'heal'],
-    ] : [],
-  ].filter(Boolean)
+/** @type {(words: string, command: string) => Offer} */
+const offer = (words, command) => ({ words, command })
+
+/**
+ * Returns the offer of a command that changes the cluster. Outside a playground, one click is not enough for that.
+ * @type {(frame: Frame, words: string, command: string, question: string) => Offer}
+ */
+const changing = (frame, words, command, question) =>
+  ({ words, command, question: frame.playground ? '' : `This cluster is not a playground. ${question}` })
+
+/** @param {Frame} frame */
+function ofWrite(frame) {
+  const last = frame.commands.map(c => pairs.findIndex(pair => c.text === `put ${pair}`)).findLast(i => i >= 0) ?? -1
+  const question = 'Write this key, and replace the value that it may have?'
+  return changing(frame, 'Write a key', `put ${pairs[(last + 1) % pairs.length]}`, question)
 }
 
-export function ofMember(frame, name) {
-  const member = frame.members.find(m => m.name === name)
-  const details = [['Details', `status ${name}`], ...frame.status_only ? [] : [['Log', `log ${name}`]]]
-  const transfer = changing(frame, ...member.role === 'leader' ? ['Hand over leadership', 'transfer'] : ['Make it the leader', `transfer ${name}`],
+/**
+ * Returns the commands beside the command line. Each keeps its place, so that no button moves under the mouse.
+ * @param {Frame} frame
+ * @returns {Offer[]}
+ */
+export function general(frame) {
+  if (!frame.playground) return [ofWrite(frame), offer('Health', 'health'), ...frame.status_only ? [] : [offer('Why?', 'why')]]
+  const leader = leaderOf(frame), down = frame.members.find(m => ['killed', 'stopped'].includes(m.state))
+  const isBroken = frame.links.some(isFault) || frame.members.some(m => m.state === 'paused')
+  return [
+    ofWrite(frame),
+    { words: 'Kill the leader', command: leader ? `kill ${leader.name}` : '', shown: `kill ${leader?.name ?? ''}`.trim() },
+    offer('Why?', 'why'),
+    down && !isBroken ? offer(`Start ${down.name}`, `start ${down.name}`) : offer('Repair', 'heal'),
+  ]
+}
+
+/**
+ * @param {Frame} frame
+ * @returns {Offer}
+ */
+export function ofLoad(frame) {
+  if (frame.load) return offer('Stop the load', 'load stop')
+  const question = 'Run 1,000 operations per second on keys below load/, until you stop them?'
+  return { ...changing(frame, 'Start a load', holds(frame) ? '' : 'load 1000', question), shown: 'load 1000' }
+}
+
+/**
+ * @param {Frame} frame
+ * @param {Member} member
+ * @returns {Offer[]}
+ */
+export function ofMember(frame, member) {
+  const { name } = member, leads = member.role === 'leader'
+  const on = (/** @type {string} */ words, /** @type {string} */ command) => offer(words, `${command} ${name}`)
+  const details = [on('Details', 'status'), ...frame.status_only ? [] : [on('Log', 'log')]]
+  const transfer = changing(frame, leads ? 'Hand over' : 'Make it lead', leads ? 'transfer' : `transfer ${name}`,
     'Change its leader? Writes wait meanwhile.')
   if (!frame.playground) return isRunning(member) ? [transfer, ...details] : details
+  const isBroken = frame.links.some(l => isFault(l) && (l.from === name || l.to === name))
   switch (member.state) {
     case 'running': return [
-      ['Kill', `kill ${name}`], ['Stop cleanly', `stop ${name}`], ['Pause', `pause ${name}`], ['Isolate', `isolate ${name}`],
-      holds(frame) && member.role !== 'leader' ? ['Start an election', `elect ${name}`] : transfer,
-      frame.links.some(l => isFault(l) && (l.from === name || l.to === name)) && ['Repair', `heal ${name}`], ...details].filter(Boolean)
-    case 'starting': case 'silent': return [['Kill', `kill ${name}`], ...details]
-    case 'paused': return [['Resume', `resume ${name}`], ['Kill', `kill ${name}`]]
-    case 'failed': return [['Repair and start', `heal ${name}; start ${name}`]]
-    case 'wiped': return [['Remove it from the cluster', `remove ${name}`]]
-    case 'removed': return [['Add it again', `add ${name}`]]
-    default: return [['Start', `start ${name}`]]
+      on('Kill', 'kill'), on('Stop', 'stop'), on('Pause', 'pause'), isBroken ? on('Repair', 'heal') : on('Isolate', 'isolate'),
+      holds(frame) && !leads ? on('Run for leader', 'elect') : transfer, ...details,
+    ]
+    case 'starting': case 'silent': return [on('Kill', 'kill'), ...details]
+    case 'paused': return [on('Resume', 'resume'), on('Kill', 'kill')]
+    case 'failed': return [offer('Repair and start', `heal ${name}; start ${name}`)]
+    case 'wiped': return [on('Remove it from the cluster', 'remove')]
+    case 'removed': return [on('Add it again', 'add')]
+    default: return [on('Start', 'start')]
   }
 }
 
+/**
+ * @param {Frame} frame
+ * @param {string} a
+ * @param {string} b
+ */
 export function ofLink(frame, a, b) {
-  const both = frame.links.filter(l => l.from === a && l.to === b || l.from === b && l.to === a)
+  const both = frame.links.filter(l => [a, b].includes(l.from) && [a, b].includes(l.to)), pair = `${a} ${b}`
   return [
-    ...ofHeld(frame, a, b), ...ofHeld(frame, b, a),
-    both.some(isFault) && ['Repair', `heal ${a} ${b}`],
-    ['Cut', `cut ${a} ${b}`], [`Cut ${a} to ${b} only`, `cut ${a} ${b} -one-way`], ['Slow down', `delay ${a} ${b} 100ms`],
-    ['Limit the bandwidth', `throttle ${a} ${b} 256kbit/s`], ['Lose messages', `drop ${a} ${b} 30`],
-    both.some(l => l.held) ? ['Release messages', `release ${a} ${b}`] : ['Hold messages', `hold ${a} ${b}`],
-  ].filter(Boolean)
+    ...both.some(isFault) ? [offer('Repair', `heal ${pair}`)] : [],
+    offer('Cut', `cut ${pair}`), offer(`Cut ${a} to ${b} only`, `cut ${pair} -one-way`), offer('Slow down', `delay ${pair} 100ms`),
+    offer('Limit the bandwidth', `throttle ${pair} 256kbit/s`), offer('Lose messages', `drop ${pair} 30`),
+    both.some(l => l.held) ? offer('Release messages', `release ${pair}`) : offer('Hold messages', `hold ${pair}`),
+  ]
 }
 
-// ofHeld returns the commands for the oldest messages that wait from one member to another.
-export function ofHeld(frame, from, to) {
-  const [first, ...others] = frame.held.filter(m => m.from === from && m.to === to)
-  if (!first) return []
+/**
+ * Returns the commands for a message if it is still held, and for those that wait with it.
+ * @param {Frame} frame
+ * @param {Message} message
+ */
+export function ofMessage(frame, { id, from, to }) {
+  const waiting = frame.held.filter(m => m.from === from && m.to === to)
+  if (!waiting.some(m => m.id === id)) return []
   return [
-    [`Deliver to ${to}: ${first.text}`, `deliver ${first.id}`], ['Discard it', `discard ${first.id}`],
-    ...others.slice(0, 3).map(m => [`Deliver first: ${m.text}`, `deliver ${m.id}`]),
+    offer('Deliver it', `deliver ${id}`), offer('Discard it', `discard ${id}`),
+    ...waiting.filter(m => m.id !== id).slice(0, 3).map(m => offer(`Deliver first: ${m.text}`, `deliver ${m.id}`)),
   ]
 }

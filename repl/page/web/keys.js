@@ -1,13 +1,13 @@
-// The list of keys. While one is selected, each member is asked for its own value of it.
+// The list of keys. While one is selected, the data column shows each member's own value of it.
 import { openBrowser } from './browser.js'
-import { $, make, set, say, list, grouped } from './dom.js'
+import { $ } from './dom.js'
+import { currentTab, openTab } from './panes.js'
+import { h, render } from './render.js'
 import { values } from './server.js'
 import { textOf } from './text.js'
+import { count, visible } from './words.js'
 
-/** @typedef {{bytes: string, key: string, value: string}} Key See keys.go. The bytes are in base64. */
-/** @typedef {{bytes: string, prefix: string, count: number}} Group */
-/** @typedef {{value: string, exists: boolean, old: boolean, bytes?: string}} OwnValue */
-/** @typedef {{name: string, state: string, applied: number, last: number, own?: OwnValue}} Member */
+/** @import { Frame, Key, Member, OwnValue } from './frame.js' */
 
 const pause = 200 // ms between two questions to the members
 
@@ -51,38 +51,33 @@ async function toggle(key) {
 }
 
 /**
- * Opens the browser of keys, which can select one.
+ * Shows a folder in the browser of keys, which can select a key.
  * @param {string} folder
  */
 const browse = folder => openBrowser(folder, key => {
   if (btoa(key) !== selected?.bytes) toggle({ bytes: btoa(key), key: textOf(key), value: '' })
+  openTab('cluster')
 })
-$('#keys h2 button').addEventListener('click', () => browse(''))
-
-/**
- * @param {() => void} click
- * @param {string} name
- */
-function createRow(click, name) {
-  const button = make('button', { type: 'button' }, make('span', {}, name), make('code'))
-  button.addEventListener('click', click)
-  return make('li', {}, button)
-}
+addEventListener('tab', () => { if (currentTab() === 'keys') browse('') })
 
 /**
  * Draws the keys of a frame. The selected key stays in the list, even if it was deleted: a member may still have it.
- * @param {{keys: Key[], groups: Group[], key_count: number, unlisted: boolean, members: Member[]}} frame
+ * @param {Frame} frame
  */
-export function drawKeys({ keys, groups, key_count: count, unlisted, members }) {
-  const none = members.some(m => m.state === 'running' && m.applied === m.last) ? 'none yet' : 'none applied yet' // as after a restart
-  say($('#keys small'), count ? `${grouped(count)}${keys.length && !selected ? ', click one' : ''}` : unlisted ? 'Browse lists them' : none)
+export function drawKeys({ keys, groups, key_count: total, unlisted, members, status_only: statusOnly }) {
+  const none = members.some(m => m.state === 'running' && m.applied === m.last) ? 'No keys yet' : 'No keys applied yet' // as after a restart
   const kept = selected && !keys.some(k => k.bytes === selected?.bytes) ? [{ ...selected, value: '' }] : []
-  /** @param {Key | Group} row */
-  const create = row => 'prefix' in row ? createRow(() => browse(atob(row.bytes)), `${row.prefix}…`) : createRow(() => toggle(row), row.key)
-  /** @type {(li: HTMLElement, row: Key | Group) => void} */
-  const update = ({ children: [button] }, row) => {
-    set(button, 'prefix' in row ? { class: 'group' } : { 'aria-pressed': String(row.bytes === selected?.bytes) })
-    say(button.lastChild, 'prefix' in row ? `${grouped(row.count)} ${row.count === 1 ? 'key' : 'keys'}` : row.value)
+  /** @type {(key: string, name: string, value: string, attributes: import('./render.js').Attributes) => import('./render.js').Shape} */
+  const row = (key, name, value, attributes) =>
+    h('li', { key }, h('button', { type: 'button', ...attributes }, h('span', {}, visible(name)), h('code', {}, visible(value))))
+  const select = (/** @type {Key} */ key) => {
+    toggle(key)
+    if (selected) openTab('cluster')
   }
-  list($('#keys ul'), [...kept, ...keys, ...groups], (/** @type {Key | Group} */ row) => 'prefix' in row ? `${row.bytes}…` : row.bytes, create, update)
+  render($('#keys'),
+    h('h2', {}, total ? count(total, 'key') : unlisted ? 'Keys' : none),
+    keys.length + kept.length > 0 && !statusOnly && h('small', {}, 'Click a key to follow it on each node, and again to stop.'),
+    h('ul', {},
+      [...kept, ...keys].map(key => row(key.bytes, key.key, key.value, { 'aria-pressed': String(key.bytes === selected?.bytes), onclick: () => select(key) })),
+      groups.map(({ bytes, prefix, count: number }) => row(`${bytes}…`, `${prefix}…`, count(number, 'key'), { onclick: () => browse(atob(bytes)) }))))
 }

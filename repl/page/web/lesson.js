@@ -1,89 +1,83 @@
 // The lesson that is being taken.
-import { $, byIndex, make, set, say, list } from './dom.js'
-import { run, showButtons } from './shell.js'
+import { $ } from './dom.js'
+import { h, render } from './render.js'
+import { button, run } from './shell.js'
 
-/** @typedef {{text: string, command: string}} Choice */
-/**
- * @typedef {object} Lesson See lessons.Progress.
- * @property {number} number
- * @property {string} title
- * @property {number} step
- * @property {number} steps
- * @property {boolean} done
- * @property {string} explanation
- * @property {string} text
- * @property {string} commands
- * @property {string} next
- * @property {Choice[] | null} choices
- */
+/** @import { Choice, Lesson } from './frame.js' */
+/** @import { Content } from './render.js' */
 
-/** @type {HTMLElement} */ const explanation = $('#lesson .explanation')
+/** @type {HTMLElement} */ const panel = $('#lesson')
 let shown = '' // the lesson and its step
-let shownAt = 0
 
 /**
- * Shows a text in which code stands between backticks.
- * @param {Element} element
+ * Highlights the words that stand for marked entries.
  * @param {string} text
+ * @param {string[]} phrases
+ * @returns {Content}
  */
-function sayWithCode(element, text) {
-  /** @type {(span: Element, part: string, i: number) => void} */
-  const update = (span, part, i) => {
-    set(span, { class: i % 2 ? 'code' : undefined })
-    say(span, part)
-  }
-  list(element, text.split('`'), byIndex, () => make('span'), update)
+function highlighted(text, [phrase, ...others]) {
+  if (!phrase) return text
+  return text.split(phrase).map((part, i) => [i > 0 && h('mark', {}, phrase), highlighted(part, others)])
 }
 
-/** @param {Choice} choice */
-function createChoice({ text, command }) {
-  const words = make('span'), button = make('button', { type: 'button' }, words, make('code', {}, command))
-  sayWithCode(words, text)
-  button.addEventListener('click', () => {
-    run(command)
-    explanation.focus({ preventScroll: true }) // the button disappears, and the answer appears there
-  })
-  return button
+/**
+ * Returns the paragraphs of a text in which code stands between backticks.
+ * @param {string} text
+ * @param {Lesson} lesson
+ * @returns {Content[][]}
+ */
+function paragraphsOf(text, { scene }) {
+  const phrases = scene?.marks.map(mark => mark.words).filter(Boolean) ?? []
+  return text.split(/\n\n|\n(?=Read on:)/).filter(Boolean).map(paragraph => paragraph.replaceAll('\n', ' ').split('`')
+    .map((part, i) => i % 2 ? h('code', {}, part) : highlighted(part, phrases)))
+}
+
+/**
+ * @param {Choice} choice
+ * @param {Lesson} lesson
+ */
+const choiceButton = ({ text, command }, lesson) =>
+  h('button', { key: command, type: 'button', class: 'choice', onclick: () => run(command) },
+    h('span', {}, paragraphsOf(text, { ...lesson, scene: null })), h('code', {}, command))
+
+/**
+ * Returns what the person can do now. The filled button is the next thing to do.
+ * @param {Lesson} lesson
+ */
+function actionsOf(lesson) {
+  const { done, challenge, next, next_place: place, choices, commands } = lesson, go = { key: 'go', class: 'button go' }
+  if (choices) return h('div', { id: 'choices', role: 'group', 'aria-label': 'Your prediction' }, choices.map(c => choiceButton(c, lesson)))
+  if (done) return next && button({ words: `Next: ${place.includes('.') ? `${place} ` : 'the challenge, '}${next} →`, command: 'learn next' }, go)
+  if (challenge) return button({ words: 'Give me a hint', command: 'learn hint' }, { key: 'go' })
+  return button({ words: 'Do it', command: 'learn skip', shown: commands }, go)
 }
 
 /** @param {Lesson} lesson */
-function offersOf({ done, next, choices, commands }) {
-  if (done) return next ? [['Next lesson', 'learn next']] : []
-  return choices ? [['Skip', 'learn skip']] : [['Hint', 'learn hint'], ['Do it for me', 'learn skip', commands]]
+function labelOf({ challenge, place }) {
+  if (challenge) return place ? `Challenge of chapter ${place}` : 'Challenge'
+  return `Lesson ${place}`.trim()
 }
 
 /** @param {Lesson | null} lesson */
 export function drawLesson(lesson) {
-  $('#lesson').hidden = !lesson
-  if (!lesson) {
-    shown = ''
-    return
-  }
-  const progress = lesson.done ? 'done' : ['step', lesson.step, 'of', lesson.steps].join('\u00a0')
-  const title = `${lesson.number ? `${lesson.number}. ` : ''}${lesson.title} (${progress})`
-  say($('#lesson h2'), title)
-  list(explanation, lesson.explanation.split('\n\n'), byIndex, () => make('p'), sayWithCode)
-  const task = lesson.done ? lesson.next && `Next: ${lesson.next}` : lesson.text
-  list($('#lesson .task'), task.split('\n\n'), byIndex, () => make('p'), sayWithCode)
-  list($('#choices'), lesson.choices ?? [], (/** @type {Choice} */ c) => `${c.command} ${c.text}`, createChoice)
-  showButtons($('#lesson .buttons'), [...offersOf(lesson), ['End', 'learn stop']])
-  if (title === shown) return
-  shown = title
-  shownAt = performance.now()
-  revealExplanation()
+  if (!lesson) return render(panel)
+  const { step, steps, done, title, challenge } = lesson, hadFocus = panel.contains(document.activeElement)
+  const [task, ...advice] = paragraphsOf(lesson.text, lesson), plain = { class: 'plain' }
+  const explanation = h('div', { class: 'explanation' }, paragraphsOf(lesson.explanation, lesson).map(p => h('p', {}, p)))
+  render(panel,
+    h('p', { class: 'place' }, h('small', {}, labelOf(lesson)), h('small', {}, done ? 'done' : !challenge && `${step} of ${steps}`)),
+    !challenge && h('p', { class: 'bar' }, Array.from({ length: steps }, (_, i) => h('i', { class: i < step && 'on' }))),
+    h('h2', {}, title),
+    h('div', { class: 'text', tabindex: 0, 'aria-live': 'polite' },
+      explanation, task && h('h3', { class: 'task' }, task), advice.map(p => h('p', {}, p))),
+    actionsOf(lesson),
+    h('p', { class: 'exits' },
+      lesson.choices ? button({ words: 'Skip', command: 'learn skip' }, plain) : h('span'),
+      button({ words: 'End', command: 'learn stop' }, plain)))
+
+  // The button that has ended a step may be gone, and the answer stands in the text.
+  const position = `${lesson.name} ${step} ${lesson.explanation}`, text = $('#lesson .text')
+  if (hadFocus && !panel.contains(document.activeElement)) text.focus()
+  if (position !== shown) text.scrollTop = challenge && !done ? text.scrollHeight : 0
+  shown = position
 }
-
-/** Shows the explanation from its beginning. On a narrow screen, the page scrolls until it stands above the task. */
-function revealExplanation() {
-  explanation.scrollTop = 0
-  const step = $('#lesson .step'), { position, marginTop } = getComputedStyle(step)
-  const room = innerHeight - $('footer').offsetHeight - step.offsetHeight - parseFloat(marginTop)
-  if (position === 'sticky') scrollBy(0, explanation.getBoundingClientRect().bottom - room)
-}
-
-// The answer of the command that has ended a step may come a moment later, and push the explanation down.
-new ResizeObserver(() => { if (shown && performance.now() - shownAt < 1000) revealExplanation() }).observe($('#answer'))
-new ResizeObserver(() => { if (shown) revealExplanation() }).observe($('#network')) // so does a caption
-
-// On a narrow screen the task stays right above the footer, whose height varies.
-new ResizeObserver(() => document.documentElement.style.setProperty('--footer', `${$('footer').offsetHeight}px`)).observe($('footer'))

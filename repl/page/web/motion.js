@@ -1,30 +1,23 @@
-// Slow motion: its control, and the caption of the message that is being delivered. The state is the playground's; each
-// button runs a command.
-import { $, set, say } from './dom.js'
-import { aboutMessage } from './facts.js'
-import { openMenu, run } from './shell.js'
+// The controls of time: Pause, Step and the speed, with their keys. The state is the playground's, and each control runs
+// a command.
+import { $, say, set } from './dom.js'
+import { holds, linkOf } from './frame.js'
+import { isPast, isPlaying, moment, show } from './playback.js'
+import { h, render } from './render.js'
+import { button, run } from './shell.js'
 
-/** @typedef {import('./facts.js').Message} Message */
-/**
- * @typedef {object} Frame See frame.go.
- * @property {boolean} playground
- * @property {{from: string, to: string, held: boolean, cut: boolean}[]} links
- * @property {Message[]} held
- * @property {number} [waiting] How many are held, with those that are not shown yet.
- * @property {{playing: boolean, timeout: string} | null} slow_motion
- * @property {{done: boolean, step: number, commands: string} | null} lesson
- */
+/** @import { Frame, Message } from './frame.js' */
+/** @import { Offer } from './shell.js' */
 
-const play = 'hold -pace 1.5s', stop = 'hold -pace step'
+const paces = [3000, 1500, 1000, 700] // ms for each step. The place after the last one is real time
+const stop = 'hold -pace step'
 
-/** @type {HTMLButtonElement[]} */
-const [normal, step, toggle] = $('#motion').children
-/** @type {HTMLButtonElement} */ const delivered = $('#caption button')
-/** @type {Message | undefined} */
-let captioned
+/** @type {HTMLInputElement} */ const speed = $('#speed input')
+let pace = paces[1] // at which Play goes on
+let isDragged = false
 
-/** @param {Frame} frame */
-export const holds = frame => frame.links.some(l => l.held)
+/** @param {number} ms */
+const playAt = ms => `hold -pace ${ms / 1000}s`
 
 /**
  * Returns the command by which the step of a lesson goes on delivering, and its message.
@@ -32,90 +25,111 @@ export const holds = frame => frame.links.some(l => l.held)
  */
 function askedFor({ held, lesson }) {
   for (const command of lesson?.commands.split('; ') ?? []) {
-    const [name, from, to] = command.split(' ')
-    const message = held.find(m => from === '-n' || m.from === from && m.to === to && m.kind !== 'heartbeat')
+    const [name, from, to] = command.split(' '), isAny = from === undefined || from === '-n'
+    const message = held.find(m => isAny || (m.from === from && m.to === to && m.kind !== 'heartbeat'))
     if (name === 'deliver' && message) return { command, message }
   }
+  return undefined
 }
-
-/**
- * Returns the message that the next step would deliver.
- * @param {Frame} frame
- */
-export const nextOf = frame =>
-  askedFor(frame)?.message ?? frame.held.find(m => !frame.links.some(l => l.cut && l.from === m.from && l.to === m.to))
 
 /**
  * Reports whether a lesson says which messages to deliver. Any other could take the nodes off its path.
  * @param {Frame} frame
  */
-const isGuided = frame => holds(frame) && !frame.slow_motion && frame.lesson?.done === false
+const isGuided = frame => holds(frame) && frame.lesson?.done === false && !frame.lesson.challenge
 
 /**
- * Returns the command for the next step, '' if there is none.
+ * Returns the message that the next step would deliver.
  * @param {Frame} frame
+ * @returns {Message | undefined}
+ */
+export const nextOf = frame => isGuided(frame) && !frame.slow_motion?.pace_ms
+  ? askedFor(frame)?.message : frame.held.find(m => !linkOf(frame, m.from, m.to)?.cut)
+
+/**
+ * @param {Frame} frame
+ * @returns {Offer}
  */
 function stepOf(frame) {
-  if (isGuided(frame)) return askedFor(frame)?.command ?? ''
-  return nextOf(frame) ? 'deliver' : frame.slow_motion?.timeout ? `elect ${frame.slow_motion.timeout}` : ''
+  const slow = frame.slow_motion, timeout = slow?.timeout ? `elect ${slow.timeout}` : ''
+  const next = isGuided(frame) ? askedFor(frame)?.command ?? '' : nextOf(frame) ? 'deliver' : timeout
+  const command = slow?.pace_ms ? [stop, next].filter(Boolean).join('; ') : next
+  return { words: 'Step', command: frame.lesson?.choices ? '' : command, shown: next || 'deliver' }
 }
 
 /**
- * Gives a button its words and its command. It stays the same element, and so keeps the focus.
- * @param {HTMLButtonElement} button
- * @param {string} words
- * @param {string} command Without one, the button does nothing.
- * @param {string} [shown]
- */
-function offer(button, words, command, shown = command) {
-  say(button.firstChild, words)
-  say(button.lastChild, shown)
-  set(button, { value: command, 'aria-disabled': !command && 'true' })
-}
-
-/** @param {Frame} frame */
-export function drawControl(frame) {
-  const slow = frame.slow_motion, next = stepOf(frame)
-  $('#motion').hidden = !frame.playground
-  normal.hidden = step.hidden = !holds(frame)
-  toggle.hidden = isGuided(frame)
-  offer(normal, 'Normal speed', 'release')
-  offer(step, 'Step', slow?.playing ? [stop, next].filter(Boolean).join('; ') : next, next || 'deliver')
-  if (slow?.playing) offer(toggle, 'Stop', stop)
-  else offer(toggle, slow ? 'Continue' : 'Slow motion', play)
-}
-
-/**
- * Says what happens next.
+ * Reports whether the speed must stay as it is, because a lesson delivers the messages or waits for a prediction.
  * @param {Frame} frame
  */
-function outlook(frame) {
-  const { slow_motion: slow, held } = frame, next = nextOf(frame)
-  if (next) return `Next: ${next.from} → ${next.to}, ${next.text}`
-  if ((frame.waiting ?? 0) > held.length) return ''
-  if (slow?.timeout) return `Next: the election timer of ${slow.timeout} runs out.`
-  if (held.length) return 'Messages wait on cut links only.'
-  return slow ? 'No message waits. Those that change nothing pass unseen.' : 'No message waits. Election timers stand still.'
-}
+const isLocked = frame => (isGuided(frame) && !frame.slow_motion?.pace_ms) || Boolean(frame.lesson?.choices)
 
 /**
  * @param {Frame} frame
- * @param {Message | undefined} message The last one that was delivered from a hold.
+ * @returns {Offer}
  */
-export function drawCaption(frame, message) {
-  if (isGuided(frame) && frame.lesson?.step === 1) message = undefined // it has prepared the lesson
-  captioned = message
-  $('#caption').hidden = !holds(frame)
-  set(delivered, { class: message ? undefined : 'none' })
-  say(delivered, message ? `${message.from} → ${message.to}: ${message.text}${message.reason && ` (“${message.reason}”)`}` : '')
-  say($('#caption p'), outlook(frame))
+function toggleOf(frame) {
+  const isPaused = holds(frame) && !frame.slow_motion?.pace_ms, shown = isPaused ? playAt(pace) : stop
+  return { words: isPaused ? 'Play' : 'Pause', command: isLocked(frame) ? '' : shown, shown }
 }
 
-for (const button of [normal, step, toggle]) button.addEventListener('click', () => {
-  if (button.value) run(button.value)
-  if (button === normal) toggle.focus() // this one disappears
+/** Returns the buttons that replay an earlier moment. They run no command, because they change nothing. */
+function replayButtons() {
+  /** @type {(words: string, hint: string, look: string, onclick: () => void) => import('./render.js').Shape} */
+  const plain = (words, hint, look, onclick) =>
+    h('button', { type: 'button', class: `button ${look}`, onclick }, h('span', {}, words), h('code', {}, hint))
+  return [
+    plain(isPlaying() ? 'Pause' : 'Play', 'the replay', isPlaying() ? 'pause' : 'play', () => show(moment(), !isPlaying())),
+    plain('Back to now', 'End', '', () => show(Infinity)),
+  ]
+}
+
+/** @param {Frame} frame The latest one. */
+export function drawControls(frame) {
+  pace = frame.slow_motion?.pace_ms || pace
+  const toggle = toggleOf(frame), look = `button ${toggle.words.toLowerCase()}`
+  render($('#motion'), isPast() ? replayButtons() : frame.playground && [
+    button(toggle, { class: look, title: 'Space' }), button(stepOf(frame), { title: 'Right arrow' }),
+  ])
+  $('#speed').hidden = !frame.playground
+  speed.disabled = isLocked(frame) || isPast()
+  if (isDragged) return
+  const place = holds(frame) ? paces.findLastIndex((ms, i) => i === 0 || ms >= pace) : paces.length
+  speed.valueAsNumber = place
+  describeSpeed(holds(frame) ? pace : 0)
+}
+
+/** @param {number} ms 0 for real time. */
+function describeSpeed(ms) {
+  const words = ms ? `${ms / 1000} s a step` : 'real time'
+  say($('#speed output'), words)
+  set(speed, { 'aria-valuetext': words, title: ms ? playAt(ms) : 'release' })
+}
+
+/** @param {number} place */
+function chooseSpeed(place) {
+  if (speed.disabled || $('#speed').hidden || place < 0 || place > paces.length) return
+  run(place < paces.length ? playAt(paces[place]) : 'release')
+}
+
+speed.addEventListener('input', () => {
+  isDragged = true
+  describeSpeed(paces[speed.valueAsNumber] ?? 0)
 })
-delivered.addEventListener('click', () => {
-  const message = captioned
-  if (message) openMenu(delivered, [], () => aboutMessage(message))
+speed.addEventListener('change', () => {
+  chooseSpeed(speed.valueAsNumber)
+  setTimeout(() => { isDragged = false }, 500) // until a frame has the new speed
+})
+
+// The keys act only where they have no other meaning.
+addEventListener('keydown', event => {
+  const target = /** @type {Element} */ (event.target), [toggle, step] = $('#motion').children
+  const isTaken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey
+  if (isTaken || target.closest('input, dialog') || !$('#time').checkVisibility()) return
+  if (event.key === ' ' && !target.closest('button')) toggle?.click()
+  else if (event.key === 'ArrowRight' && !isPast()) step?.click()
+  else if (event.key === '+' || event.key === '=') chooseSpeed(speed.valueAsNumber + 1)
+  else if (event.key === '-') chooseSpeed(speed.valueAsNumber - 1)
+  else if (event.key === 'End' && isPast()) show(Infinity)
+  else return
+  event.preventDefault()
 })

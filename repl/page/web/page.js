@@ -1,122 +1,100 @@
-// @ts-nocheck
-// The page: it takes the frames of the server and draws the moment that the person looks at.
-import { $, make, say, list, grouped } from './dom.js'
-import { add, delay, isEmpty, isPast, lastDelivered, latest, moment, onTheWay, view } from './playback.js'
-import { addOwnValues, drawKeys, selectedKey } from './keys.js'
-import { aboutMember, aboutMessage, drawFacts } from './facts.js'
+// The page: it takes the frames of the server, and draws the moment that the person looks at.
+import { drawColumn, isWelcome } from './column.js'
+import { general } from './commands.js'
+import { drawCourse, loadCourse } from './course.js'
+import { drawDetails } from './details.js'
+import { $ } from './dom.js'
+import { drawHeadline, sayHeadline } from './headline.js'
+import { addOwnValues, drawKeys } from './keys.js'
 import { drawLesson } from './lesson.js'
-import { drawCaption, drawControl, holds } from './motion.js'
-import { drawIndexes } from './indexes.js'
-import { drawLogs } from './logs.js'
-import { drawMessages, drawRing, onMessage, onSlice } from './ring.js'
-import { drawTimeline } from './timeline.js'
-import { general, ofHeld, ofLink, ofMember } from './commands.js'
-import { openMenu, preview, run, showButtons } from './shell.js'
+import { drawControls } from './motion.js'
+import { currentTab, openTab } from './panes.js'
+import { drawMotion, drawPicture } from './picture.js'
+import { add, isEmpty, isPast, latest, moment, view } from './playback.js'
+import { render } from './render.js'
 import { listen } from './server.js'
+import { button } from './shell.js'
+import { drawTimeline } from './timeline.js'
 
-const newsTime = 9000 // ms for which the sentence says what happened; then it says how things are
-const rate = 120 // ms between two drawings of all but the messages
-const unknown = 4 // the exit code of a write that may have happened
+/** @import { Frame, Lesson } from './frame.js' */
+
+const rate = 100 // ms between two drawings of all but the messages
+
+/** @type {HTMLInputElement} */ const fields = $('#fields')
+const body = document.body
 
 let lost = '' // why there is no connection
-let frame // that is shown
 let drawn = -rate
 
+/** @param {number} time */
+function drawMoment(time) {
+  const frame = view(time), now = latest()
+  body.classList.toggle('playground', now.playground)
+  body.classList.toggle('status-only', now.status_only)
+  body.classList.toggle('crowded', now.members.length > 3)
+  body.classList.toggle('past', isPast())
+  if (lost) sayHeadline(lost)
+  else drawHeadline(frame, now, time)
+  drawPicture(frame, time, { fields: fields.checked, isWelcome: isWelcome(now) })
+  drawControls(now)
+  drawTimeline(now)
+  drawDetails(frame)
+  render($('#tools'), general(now).map(offer => button(offer)))
+  const columns = {
+    cluster: () => drawColumn(frame, now), lesson: () => drawLesson(now.lesson), course: () => drawCourse(now.lesson), keys: () => drawKeys(now),
+  }
+  columns[currentTab()]()
+}
+
 function draw() {
-  const time = moment(), messages = isEmpty() ? [] : onTheWay(time)
-  if (messages.length) requestAnimationFrame(draw)
-  else setTimeout(requestAnimationFrame, rate, draw) // nothing moves: spare the processor
-  if (isEmpty()) return
-  drawMessages(messages, time)
-  if (performance.now() - drawn < rate) return
-  drawn = performance.now()
-  frame = view(time)
-  document.body.classList.toggle('status-only', frame.status_only)
-  drawSentence(time)
-  drawNumbers()
-  drawRing(frame)
-  if (frame.status_only) drawIndexes(frame)
-  else {
-    drawLogs(frame)
-    drawTimeline(latest())
-  }
-  drawKeys(frame)
-  drawStory()
-  drawLesson(latest().lesson)
-  drawFacts()
-  drawControl(latest())
-  drawCaption(frame, lastDelivered(time))
-  showButtons($('#tools'), general(latest()))
-  drawHint()
-  $('#ring').classList.toggle('fixed', !frame.playground || isPast())
-  $('#ring').classList.toggle('slow', holds(frame) || isPast())
-}
-
-function drawSentence(time) {
-  const repaired = Math.max(frame.repaired, ...frame.status_only ? [] : frame.members.map(m => m.started)) // a restart may fall between two frames
-  const news = frame.story.findLast(s => s.important && s.time <= time && s.time >= repaired)
-  const { needed, reachable, voters } = frame.quorum
-  const text = lost || voters > 0 && reachable < needed && frame.now || (news && time - news.time < newsTime + delay ? news.text : frame.now)
-  say($('#sentence'), text)
-  $('#sentence').classList.toggle('long', text.length > 90)
-}
-
-function drawNumbers() {
-  const { needed, reachable, voters } = frame.quorum, ms = frame.write_ms
-  const majority = reachable >= needed ? `✓ Majority, ${needed} needed` : `✕ No majority, ${needed} needed`
-  say($('#quorum dt'), frame.status_only ? 'Voters in contact' : majority) // one that does not answer here may still vote
-  say($('#quorum dd'), `${reachable} of ${voters}`)
-  say($('#writes dd'), frame.members.some(m => m.revision) ? grouped(frame.writes) : '–')
-  say($('#reads dd'), grouped(frame.reads))
-  say($('#latency dd'), !ms ? '–' : ms < 1000 ? `${grouped(ms)} ms` : `${grouped(ms / 1000)} s`)
-}
-
-// drawHint says how to use the ring or, while a key is selected, what the ring shows.
-function drawHint() {
-  const key = selectedKey()
-  $('#hint').hidden = key !== undefined || !frame.playground || isPast() || holds(frame) || latest().lesson !== null
-  $('#selected').hidden = key === undefined
-  say($('#selected code'), key ?? '')
-}
-
-// drawStory shows commands beside what they caused, the newest first.
-function drawStory() {
-  const all = [...frame.commands, ...frame.story].sort((a, b) => a.time - b.time).reverse() // a cause may share its millisecond
-  const isRepeated = (s, i) => 'code' in s && s.text === all[i + 1]?.text && s.code === all[i + 1].code
-  const kind = s => 'code' in s ? `command ${s.code === unknown ? 'unknown' : s.code ? 'failed' : ''}` : s.important ? 'important' : 'detail'
-  const create = s => make('li', { class: kind(s) })
-  list($('#story ul'), all.filter((s, i) => !isRepeated(s, i)), s => `${'code' in s} ${s.id}`, create, (li, s) => say(li, s.text))
-}
-
-function open(event) {
-  const target = event.target.closest('[role=button]'), { member, link, held } = target?.dataset ?? {}
-  if (member) openMenu(target, isPast() ? [] : ofMember(frame, member), () => aboutMember(frame.members.find(m => m.name === member)))
-  if (isPast() || !frame.playground) return
-  if (link) openMenu(target, ofLink(frame, ...link.split(' ')))
-  if (held) {
-    const first = frame.held.find(m => `${m.from} ${m.to}` === held)
-    openMenu(target, ofHeld(frame, first.from, first.to), () => aboutMessage(first))
+  let isMoving = false
+  try {
+    if (isEmpty()) return
+    if (performance.now() - drawn >= rate) {
+      drawn = performance.now()
+      drawMoment(moment())
+    }
+    isMoving = drawMotion(moment())
+  } finally {
+    if (isMoving) requestAnimationFrame(draw)
+    else setTimeout(requestAnimationFrame, rate, draw) // nothing moves: spare the processor
   }
 }
-onMessage((element, message) => openMenu(element, [], () => aboutMessage(message)))
-$('#ring').addEventListener('click', open)
-$('#ring').addEventListener('keydown', event => {
-  if (event.key !== 'Enter' && event.key !== ' ') return
-  event.preventDefault()
-  open(event)
-})
 
+/** @type {Lesson | null | undefined} That of the frame before. */
+let lesson
+
+/**
+ * Opens a lesson when it begins or goes on. A step may turn figure 2's fields on, and the person may change that.
+ * @param {Frame} frame
+ */
+function followLesson({ lesson: now, playground }) {
+  if (playground && (lesson === undefined || now?.done !== lesson?.done)) loadCourse()
+  if (now && (now.name !== lesson?.name || now.step !== lesson.step)) openTab('lesson')
+  if (!now && currentTab() === 'lesson') openTab('cluster')
+  if (Boolean(now?.scene?.fields) !== Boolean(lesson?.scene?.fields)) fields.checked = Boolean(now?.scene?.fields)
+  lesson = now
+}
+
+/** @param {string} reason */
 function setLost(reason) {
   lost = reason
-  document.body.classList.toggle('lost', lost !== '')
-  if (isEmpty() && lost) say($('#sentence'), lost)
+  body.classList.toggle('lost', lost !== '')
+  if (isEmpty() && lost) sayHeadline(lost)
 }
 
-onSlice(preview, run)
-listen(f => {
+$('nav').addEventListener('click', (/** @type {MouseEvent} */ { target }) => {
+  if (!(target instanceof HTMLButtonElement) || !target.value) return
+  const tab = /** @type {import('./panes.js').Tab} */ (target.value)
+  openTab(tab === 'course' && lesson && currentTab() !== 'lesson' ? 'lesson' : tab)
+})
+addEventListener('tab', () => { drawn = -rate })
+
+listen((/** @type {Frame} */ frame) => {
   setLost('')
-  addOwnValues(f.members)
-  add(f)
-  document.body.classList.remove('empty')
+  addOwnValues(frame.members)
+  add(frame)
+  followLesson(frame)
+  body.classList.remove('empty')
 }, setLost)
 draw()

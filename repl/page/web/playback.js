@@ -1,138 +1,241 @@
-// @ts-nocheck
 // The recent frames, and how the cluster looked at a moment. A message takes less than a millisecond, but is shown
-// for longer; so what a message causes is shown late, when the message has arrived on the page. All times are those
-// of the server, in ms.
+// for longer. So what a message causes is shown late, when the message has arrived on the page.
+import { entryAt, holds, isRunning, linkOf, memberOf } from './frame.js'
+
+/** @import { Frame, Member, Message } from './frame.js' */
+/** @typedef {Message & {serial: number, sent: number, arrives: number, isLost: boolean}} Flight */
+/**
+ * @typedef {object} Schedule When a frame is shown.
+ * @property {number} due When its state is.
+ * @property {boolean} busy There are too many writes to show single ones.
+ * @property {number} repaired When a fault last ended. Earlier news is out of date.
+ * @property {Flight[]} flights
+ */
+/** @typedef {Frame & Schedule} Moment */
 
 export const hop = 600 // ms that a message is on its way on the page
 export const delay = 2 * hop // after which everything that happened is shown, even an election
 
+const stage = 300 // ms between two effects of one message, such as "committed" and "applied"
+const lag = 150 // ms by which a frame's state is older than its messages: the members are asked between two frames
+const linger = 250 // ms for which an arrow stays after its arrival
+const heartbeatEvery = 3000 // ms between two heartbeats that are shown
 const most = 600 // frames: two minutes at five a second
-const busy = 20 // writes a second above which single messages are not shown
+const busyWrites = 20 // a second
 
+/** @type {Moment[]} */
 const frames = []
-const arrivals = new Map() // "n1 n2" to when the latest request from n1 arrives at n2
-const repeated = new Map() // "n1 n2" to when the latest heartbeat or pre-vote that is shown was sent
-const indexes = new Map() // "n1 n2" to the index in the latest append, or response to one
-let messages = 0
+/** @type {Map<string, number>} By "n1 n2": when the latest request from n1 arrives at n2. */
+const arrivals = new Map()
+/** @type {Map<string, number>} When the latest heartbeat or pre-vote that is shown was sent. */
+const repeated = new Map()
+/** @type {Map<string, number>} The index in the latest append, or response to one. */
+const indexes = new Map()
+let serial = 0
 
-// add keeps a frame, and decides when its messages and its state are shown.
-export function add(frame) {
+/**
+ * Keeps a frame, and decides when its messages and its state are shown.
+ * @param {Frame} arrived
+ */
+export function add(arrived) {
+  const before = frames.at(-1)
+  if (before && (arrived.time < before.time || arrived.cluster !== before.cluster)) forget()
   const last = frames.at(-1)
-  if (frame.time < last?.time) forget() // the server's clock was set back, or this is another server
-  frame.busy = frame.writes > busy
-  frame.repaired = last && faults(frame) < faults(last) ? last.time : last?.repaired ?? 0 // earlier news is out of date
-  frame.due = Math.max(frame.time, Math.min(last?.due ?? 0, frame.time + 2 * delay))
-  const voting = frame.flow.some(m => m.kind === 'vote')
-  const flow = frame.flow.filter(m => isShown(m, frame, voting)).sort((a, b) => a.response - b.response)
-  frame.messages = []
+  /** @type {Moment} */
+  const frame = {
+    ...arrived, busy: arrived.writes > busyWrites, flights: [],
+    repaired: last && faults(arrived) < faults(last) ? last.time : last?.repaired ?? 0,
+    due: Math.max(arrived.time, Math.min(last?.due ?? 0, arrived.time + 2 * delay)),
+  }
+  const flow = frame.flow.filter(m => isShown(m, frame)).sort((a, b) => Number(a.response) - Number(b.response))
   for (const m of flow.filter(isVote)) send(m, frame)
-  frame.due = Math.max(frame.due, ...frame.messages.map(m => m.sent + hop))
+  frame.due = Math.max(frame.due, ...frame.flights.map(m => m.sent + hop))
   for (const m of flow.filter(m => !isVote(m))) send(m, frame)
-  const delivered = frame.messages.filter(m => m.was_held && m.count)
-  if (last?.delivered?.sent > frame.time - hop) delivered.unshift(last.delivered) // one command may deliver in two frames
-  if (frame.links.some(l => l.held)) frame.delivered = delivered.findLast(m => m.kind !== 'heartbeat') ?? delivered.at(-1) ?? last?.delivered
   frames.push(frame)
   if (frames.length > most) frames.shift()
   synchronize(frame.time)
 }
 
-const faults = frame => frame.members.filter(m => m.state !== 'running').length + frame.links.filter(l => l.cut).length
+/** @param {Frame} frame */
+const faults = frame => frame.members.filter(m => !isRunning(m)).length + frame.links.filter(l => l.cut).length
 
+/** Forgets the frames of another cluster, or those from before the server's clock was set back. */
 function forget() {
   frames.length = 0
-  arrivals.clear()
-  repeated.clear()
-  indexes.clear()
-  offset = undefined
+  for (const map of [arrivals, repeated, indexes]) map.clear()
+  offset = chosen = undefined
 }
 
-const isVote = m => m.kind === 'vote' && !m.was_held // a held one and its response are in different frames
+/**
+ * A held request and its response are in different frames, so they need no special order.
+ * @param {Message} m
+ */
+const isVote = m => m.kind === 'vote' && !m.was_held
 
-function isShown(m, frame, voting) {
+/**
+ * @param {Message} m
+ * @param {Moment} frame
+ */
+function isShown(m, frame) {
   const link = `${m.from} ${m.to}`
   if (m.was_held) return true
   switch (m.kind) {
     case 'append': { // an idle leader repeats its commit index
-      const isNew = m.entries > 0 || m.index !== indexes.get(link)
-      indexes.set(link, m.index)
+      const isNew = m.entries > 0 || m.index !== (indexes.get(link) ?? m.index)
+      indexes.set(link, m.index + Math.max(m.entries - 1, 0))
       return isNew && !frame.busy
     }
-    case 'vote': case 'snapshot': case 'timeout-now': return true
-    case 'heartbeat': case 'pre-vote':
-      if (m.response && m.kind === 'heartbeat' || frame.busy || voting || frame.time - repeated.get(link) < 3000) return false
+    case 'vote': case 'snapshot': case 'timeout-now':
+      return true
+    case 'heartbeat': case 'pre-vote': {
+      const isQuiet = !frame.busy && !frame.flow.some(other => other.kind === 'vote')
+      const isDue = frame.time - (repeated.get(link) ?? 0) >= heartbeatEvery
+      if (!isQuiet || !isDue || (m.response && m.kind === 'heartbeat')) return false
       repeated.set(link, frame.time)
+      return true
+    }
+    case 'confirm': case 'read-index': case 'forwarded': // the page and the lessons read, too
+      return !frame.busy && frame.time - (frame.request?.began ?? 0) < hop
+    default:
+      return false
   }
-  return !frame.busy
 }
 
-// send adds a message to those of a frame. A response leaves when the request has arrived.
+/**
+ * Adds a message to the flights of a frame. A response leaves when the request has arrived.
+ * @param {Message} m
+ * @param {Moment} frame
+ */
 function send(m, frame) {
-  const link = frame.links.find(l => l.from === m.from && l.to === m.to)
+  const link = linkOf(frame, m.from, m.to)
   const sent = Math.max(frame.due, m.response ? arrivals.get(`${m.to} ${m.from}`) ?? 0 : 0)
   const arrives = sent + Math.max(hop, link?.delay_ms ?? 0)
-  if (!m.response) arrivals.set(`${m.from} ${m.to}`, arrives)
-  const reach = link?.cut ? 0.5 : m.lost >= m.count ? 0.65 : 1 // how far it gets
-  frame.messages.push({ ...m, id: ++messages, sent, arrives, reach })
+  if (!m.response && m.kind !== 'heartbeat') arrivals.set(`${m.from} ${m.to}`, arrives)
+  frame.flights.push({ ...m, serial: ++serial, sent, arrives, isLost: isLost(m, frame) })
 }
 
-// onTheWay returns the messages that are between two members at a time.
-export function onTheWay(time) {
-  const all = []
-  for (let i = frames.length - 1; i >= 0 && frames[i].time > time - 10_000; i--) {
-    for (const m of frames[i].messages) if (m.sent <= time && time < m.arrives) all.push(m)
-  }
-  return all
+/**
+ * @param {Message} m
+ * @param {Frame} frame
+ */
+function isLost(m, frame) {
+  const isDown = ['killed', 'stopped', 'failed', 'wiped'].includes(memberOf(frame, m.to)?.state ?? '')
+  return isDown || Boolean(linkOf(frame, m.from, m.to)?.cut) || m.lost >= m.count
 }
 
-export const latest = () => frames.at(-1)
+/**
+ * Returns the messages that are between two members at a time, or have just arrived.
+ * @param {number} time
+ * @param {number} [heartbeatLinger] ms for which the arrow of a heartbeat stays.
+ */
+export function flightsAt(time, heartbeatLinger = linger) {
+  const recent = frames.slice(frames.findLastIndex(f => f.time < time - 10_000) + 1)
+  const stays = (/** @type {Flight} */ m) => m.kind === 'heartbeat' && !m.was_held ? heartbeatLinger : linger
+  return recent.flatMap(f => f.flights.filter(m => m.sent <= time && time < m.arrives + stays(m)))
+}
+
+export const latest = () => frames[frames.length - 1]
+
+/** @param {number} time */
 const frameAt = time => frames.findLast(f => f.due <= time) ?? frames[0]
 
-// lastDelivered returns the last message that has left a hold at a time.
-export const lastDelivered = time => frames.findLast(f => f.time <= time && !(f.delivered?.sent > time))?.delivered
-
-// view returns the frame of a time, with roles and logs as the messages that have arrived explain them.
+/**
+ * Returns the frame of a time, with roles and logs as the messages that have arrived explain them.
+ * @param {number} time
+ * @returns {Moment}
+ */
 export function view(time) {
   const frame = frameAt(time)
-  if (frame.status_only) return frame
-  const requests = onTheWay(time).concat(onTheWay(time - hop)).filter(m => isVote(m) && !m.response)
-  const isHeld = frame.links.some(l => l.held) // each message is shown by itself, and so is its effect
-  const members = frame.members.map(member => {
-    const before = hops => {
-      const earlier = frameAt(time - hops * hop)
-      return frame.busy || earlier.busy ? member : earlier.members.find(m => m.name === member.name) ?? member
-    }
-    const leads = member.role === 'leader'
-    const log = leads && !isHeld || member.state === 'wiped' ? member : before(1)
-    const known = before(isHeld ? 1 : leads ? 2 : 3) // a follower learns last what is committed
-    const commit = Math.min(log.last, known.commit), applied = Math.min(log.last, known.applied)
-    const { own } = known.own?.bytes === member.own?.bytes ? known : member // unless another key was selected since
-    const shown = { ...member, last: log.last, log: log.log, commit, applied, own }
-    if (isHeld && member.facts && known.facts) return { ...shown, role: known.role, term: known.term, facts: known.facts }
-    const request = requests.find(m => m.from === member.name && m.term >= member.term)
-    return request && member.state === 'running' && !leads ? { ...shown, role: 'candidate', term: request.term } : shown
-  })
-  const sent = new Set(frameAt(time - hop).held.map(m => m.id))
-  return { ...frame, members, held: frame.held.filter(m => sent.has(m.id)), waiting: frame.held.length }
+  if (frame.status_only || frame.busy) return frame
+  const sent = new Set(frameAt(time - hop - lag).held.map(m => m.id))
+  const members = frame.members.map(member => viewMember(member, frame, time))
+  const shown = { ...frame, members, held: frame.held.filter(m => sent.has(m.id)) }
+  return { ...shown, request: viewRequest(shown) }
 }
 
-// writesSince returns the time and the writes a second of each frame.
-export const writesSince = time => frames.filter(f => f.time >= time).map(f => [f.time, f.writes])
+/**
+ * While messages are held, each is shown by itself, and its effect one hop later. Otherwise a write takes four hops: to
+ * the leader, to the followers, back, and with the commit to the followers again.
+ * @param {Member} member
+ * @param {Moment} frame
+ * @param {number} time
+ * @returns {Member}
+ */
+function viewMember(member, frame, time) {
+  if (member.state === 'wiped') return member
+  const before = (/** @type {number} */ ms) => {
+    const earlier = frameAt(time - Math.max(0, ms - lag))
+    return (!earlier.busy && memberOf(earlier, member.name)) || member
+  }
+  const isHeld = holds(frame), leads = member.role === 'leader'
+  const stores = leads && !isHeld ? 0 : hop, commits = isHeld ? hop : leads ? 2 * hop : 3 * hop
+  const [stored, committed, applied] = [stores, commits, commits + (isHeld ? 2 * stage : stage)].map(before)
+  const { last, log } = withReplaced(stored, before(stores + 2 * stage))
+  const shown = {
+    ...member, last, log, commit: Math.min(last, committed.commit), applied: Math.min(last, applied.applied),
+    data: applied.data, key_count: applied.key_count, own: applied.own?.bytes === member.own?.bytes ? applied.own : member.own,
+  }
+  if (!isRunning(member)) return shown
+  if (committed.facts && (isHeld || (leads && committed.term === member.term))) {
+    const { role, term, facts, raft } = committed
+    return isHeld ? { ...shown, role, term, facts, raft } : { ...shown, raft: role === 'leader' ? raft : member.raft }
+  }
+  const asked = [time, time - hop].flatMap(t => flightsAt(t))
+    .find(m => isVote(m) && !m.response && m.from === member.name && m.term >= member.term)
+  return asked && !leads ? { ...shown, role: 'candidate', term: asked.term } : shown
+}
 
-// The moment that is shown: now or, if the person has chosen one, an earlier one.
-let offset // from this page's clock to the server's
-let chosen // {time, at}: the time was chosen when this page's clock was at; undefined for now
+/**
+ * Returns a log or, if entries have just been replaced, the log from before, in which they are marked.
+ * @param {Member} now
+ * @param {Member} before
+ */
+function withReplaced(now, before) {
+  const first = before.log.find(e => (entryAt(now, e.index) ?? e).term !== e.term)
+  if (!first) return now
+  return { last: before.last, log: before.log.map(e => e.index >= first.index ? { ...e, replaced: true } : e) }
+}
+
+/**
+ * The client gets its OK when the leader is shown to have applied the entry.
+ * @param {Moment} frame
+ * @returns {Frame['request']}
+ */
+function viewRequest({ request, members }) {
+  const isPending = request?.state === 'succeeded' && request.index > 0 &&
+    members.some(m => m.role === 'leader' && m.term === request.term && isRunning(m) && m.applied < request.index)
+  return request && isPending ? { ...request, state: 'waiting' } : request
+}
+
+/** Reports whether the page has caught up: it shows the roles and the logs of the latest frame. Tests wait for that. */
+export function isSettled() {
+  const summary = (/** @type {Frame} */ { members, held }) =>
+    JSON.stringify([members.map(m => [m.state, m.role, m.last, m.applied]), held.filter(m => m.entries).length])
+  const shown = view(now())
+  return shown.busy || (summary(shown) === summary(latest()) && !flightsAt(now()).some(m => m.was_held && m.kind !== 'heartbeat'))
+}
+
+// The moment that is shown is now or, if the person has chosen one, an earlier one.
+
+/** @type {number | undefined} From this page's clock to the server's. */
+let offset
+/** @type {{time: number, at: number} | undefined} The time was chosen when this page's clock was at `at`. */
+let chosen
 let playing = false
 
-// synchronize learns the server's clock from the frame that took the least time.
+/**
+ * Learns the server's clock from the frame that took the least time.
+ * @param {number} time
+ */
 function synchronize(time) {
-  const latest = time - performance.now()
-  offset = Math.max(latest, (offset ?? latest) - 1) // 1 ms less each time, as clocks drift
+  const newest = time - performance.now()
+  offset = Math.max(newest, (offset ?? newest) - 1) // 1 ms less each time, as clocks drift
 }
 
 export const isEmpty = () => frames.length === 0
 export const isPast = () => chosen !== undefined
 export const isPlaying = () => playing
-export const now = () => performance.now() + offset
+export const now = () => performance.now() + (offset ?? 0)
 export const oldest = () => frames[0].time
 
 export function moment() {
@@ -140,8 +243,12 @@ export function moment() {
   return playing ? Math.min(now(), chosen.time + performance.now() - chosen.at) : chosen.time
 }
 
-// show chooses a moment; now or later means that the page is live again.
+/**
+ * Chooses a moment. Now or later means that the page is live again.
+ * @param {number} time
+ * @param {boolean} [play]
+ */
 export function show(time, play = false) {
   playing = play
-  chosen = time >= now() ? undefined : { time: Math.max(time, oldest()), at: performance.now() }
+  chosen = isEmpty() || time >= now() ? undefined : { time: Math.max(time, oldest()), at: performance.now() }
 }

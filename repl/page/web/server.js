@@ -87,7 +87,10 @@ export const signal = (id, word) => post(`/run/${id}/${word}`, {}, AbortSignal.t
 // values returns the own values of a key, by member.
 export const values = async (key, members) => (await post('/values', { key, members })).json()
 
-// lessons returns the lessons that there are.
+// complete returns the words that may follow the beginning of a line.
+export const complete = async line => (await post('/complete', { line })).json()
+
+// lessons returns the chapters of the course.
 export const lessons = async () => (await call('/lessons')).json()
 
 // browse passes each line of the answer to a query of the browser of keys to take. It returns why the answer is not

@@ -1,91 +1,101 @@
-// @ts-nocheck
 // The command line. Whatever the person clicks is run here, so that they see the command for it.
-import { $, make, say, list } from './dom.js'
+import { $, say } from './dom.js'
+import { confirm, start } from './output.js'
 import { show } from './playback.js'
-import { clear, confirm, start } from './answers.js'
-import { showFacts } from './facts.js'
-import { lessons } from './server.js'
+import { h } from './render.js'
+import { complete } from './server.js'
 
-const line = $('#line'), menu = $('#menu')
-const typed = [] // earlier commands, for the arrow keys
-let recalled = 0
+/**
+ * @typedef {object} Offer A command behind a button.
+ * @property {string} words
+ * @property {string} command '' if the button does nothing at the moment.
+ * @property {string} [shown] What the button and the output show in place of the command.
+ * @property {string} [question] What is asked first.
+ */
 
-// run runs a command. shown stands in its place on the command line.
+/** @type {HTMLInputElement} */ const line = $('#line')
+
+const mostRemembered = 200
+/** @type {string[]} Earlier commands, for the arrow keys. They outlast a reload. */
+const typed = JSON.parse(sessionStorage.getItem('history') ?? '[]')
+let recalled = typed.length
+let draft = '' // what the line held before a command was recalled, or shown as a preview
+let isPreview = false
+
+/**
+ * Runs a command.
+ * @param {string} command
+ * @param {string} [shown] Stands in its place in the output and the history.
+ */
 export function run(command, shown = command) {
-  line.value = shown
   if (typed.at(-1) !== shown) typed.push(shown)
+  typed.splice(0, typed.length - mostRemembered)
+  sessionStorage.setItem('history', JSON.stringify(typed))
   recalled = typed.length
   show(Infinity) // the effect is to be seen now
+  dispatchEvent(new Event('command'))
   start(command, shown)
 }
 
-// preview shows a command that is not run yet.
+/**
+ * Shows a command that is not run yet. '' brings back what the person has typed.
+ * @param {string} command
+ */
 export function preview(command) {
-  line.value = command
-  clear()
+  if (!isPreview) draft = line.value
+  isPreview = command !== ''
+  line.value = command || draft
 }
 
-export function createButton([words, command, shown, question]) {
-  const button = make('button', { type: 'button' }, make('span', {}, words), make('code', {}, command))
-  button.addEventListener('click', async () => {
-    menu.hidePopover()
-    if (command === 'learn') chooseLesson(button)
-    else if (!question || await confirm(question, command)) run(command, shown)
-  })
-  return button
+/**
+ * Describes the button for a command.
+ * @param {Offer} offer
+ * @param {import('./render.js').Attributes} [attributes]
+ */
+export function button({ words, command, shown = command, question }, attributes = {}) {
+  const onclick = async () => {
+    if (command && (!question || await confirm(question, command))) run(command, shown)
+  }
+  return h('button', { type: 'button', class: 'button', 'aria-disabled': !command && 'true', onclick, ...attributes },
+    h('span', {}, words), h('code', {}, shown))
 }
 
-// showButtons makes the buttons for commands the children of an element.
-export const showButtons = (parent, commands) => list(parent, commands, c => c.join('\n'), createButton)
-
-// openBeside shows a popover beside an element, or below it.
-export function openBeside(popover, element, below = false) {
-  const { left, top, width, height } = element.getBoundingClientRect()
-  popover.showPopover()
-  popover.style.left = `${Math.max(8, Math.min(innerWidth - popover.offsetWidth - 8, below ? left : left + width / 2 + 16))}px`
-  popover.style.top = `${Math.max(8, Math.min(innerHeight - popover.offsetHeight - 8, below ? top + height + 4 : top + height / 2 - 24))}px`
+/** Appends what all words that may follow have in common, and lists them if there are several. */
+async function completeLine() {
+  const before = line.value.slice(0, line.selectionStart ?? undefined), whole = line.value
+  /** @type {{word: string, tail: string}[]} */
+  const found = await complete(before).catch(() => []) // the page reports a lost connection
+  if (line.value !== whole || !found.length) return
+  let common = [...found[0].tail]
+  while (!found.every(({ tail }) => tail.startsWith(common.join('')))) common = common.slice(0, -1)
+  line.setRangeText(common.join(''), before.length, before.length, 'end')
+  say($('#candidates'), found.length > 1 ? found.map(({ word }) => word).join('  ') : '')
 }
 
-// openMenu offers commands beside an element, below the facts that about returns.
-export function openMenu(element, commands, about) {
-  showButtons($('#offers'), commands)
-  showFacts(about)
-  if ($('#facts').hidden && !commands.length) return
-  openBeside(menu, element)
-  const first = $('#offers').firstChild ?? menu
-  first.focus({ preventScroll: true })
-  menu.opener = element
-}
-menu.addEventListener('toggle', event => { if (event.newState === 'closed') menu.opener?.focus() })
-menu.addEventListener('keydown', event => {
-  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key], buttons = [...$('#offers').children]
-  if (!step || !buttons.length) return
-  event.preventDefault()
-  buttons[(buttons.indexOf(document.activeElement) + step + buttons.length) % buttons.length].focus()
-})
-
-// chooseLesson lists the lessons in the order in which to take them. The first that is not done has the focus.
-async function chooseLesson(button) {
-  const all = (await lessons()).sort((a, b) => a.position - b.position)
-  const offers = all.map(l => [`${l.number}. ${l.title}${l.done ? ' ✓\u00a0done' : ''}`, `learn ${l.number}`])
-  openMenu(button, offers, () => ({ title: 'Take the lessons from the top down.', facts: [] }))
-  $('#offers').children[all.findIndex(l => !l.done)]?.focus()
+/** @param {number} step */
+function recall(step) {
+  if (recalled === typed.length) draft = line.value
+  recalled = Math.max(0, Math.min(typed.length, recalled + step))
+  line.value = typed[recalled] ?? draft
 }
 
-$('#shell').addEventListener('submit', event => {
+$('#prompt').addEventListener('submit', (/** @type {Event} */ event) => {
   event.preventDefault()
   if (line.value.trim()) run(line.value.trim())
-  line.select()
+  line.value = ''
 })
 line.addEventListener('keydown', event => {
-  const step = { ArrowUp: -1, ArrowDown: 1 }[event.key]
-  if (!step || !typed.length) return
+  say($('#candidates'), '')
+  if (event.key === 'Tab' && !event.shiftKey && line.value) completeLine() // in an empty line, Tab moves the focus
+  else if (event.key === 'ArrowUp') recall(-1)
+  else if (event.key === 'ArrowDown') recall(1)
+  else if (event.key === 'Escape') line.blur()
+  else return
   event.preventDefault()
-  recalled = Math.max(0, Math.min(typed.length, recalled + step))
-  line.value = typed[recalled] ?? ''
 })
+line.addEventListener('blur', () => say($('#candidates'), ''))
 addEventListener('keydown', event => {
-  if (event.key === '/' && !event.target.matches('input') && !$('dialog[open]')) {
+  if (event.key === '/' && !(event.target instanceof HTMLInputElement) && !$('#question').open) {
     event.preventDefault()
     line.focus()
   }

@@ -1,0 +1,37 @@
+package page
+
+import (
+	"context"
+	"net/http"
+
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+// candidate is a word that may complete a line.
+type candidate struct {
+	Word string `json:"word"`
+	Tail string `json:"tail"` // what to append to the line
+}
+
+// complete answers the Tab key with the words that the shell would offer, but for those of files.
+func (s *server) complete(w http.ResponseWriter, r *http.Request) {
+	var req struct {
+		Line string `json:"line"`
+	}
+	if !read(w, r, &req) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), askTimeout)
+	defer cancel()
+	var lexer syntax.Lexer
+	lexer.Feed(req.Line)
+	begun, part := lexer.Begun()
+	found := []candidate{}
+	for _, word := range s.env.Complete(ctx, syntax.Texts(begun), part) {
+		if tail, ok := lexer.Tail(word); ok {
+			found = append(found, candidate{print.Visible(word), tail})
+		}
+	}
+	write(w, found)
+}

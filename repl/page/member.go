@@ -1,0 +1,150 @@
+package page
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"kv/client"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// ownKeys is how many of a member's keys a frame has.
+const ownKeys = 3
+
+// seen is what a member has said about itself.
+type seen struct {
+	forget context.CancelFunc
+	silent bool
+	ended  bool                     // its node has been down since its last answer
+	log    *kvv1.LogEntriesResponse // nil before the first answer
+	// shared is what the logs of others have shown of its log since its last answer. It may have got more entries just
+	// before it went down.
+	shared  logState
+	status  client.Status
+	data    []shownKey    // the keys that it has changed last
+	started time.Time     // follows from the uptime in status
+	timeout time.Duration // its heartbeat timeout; 0 if it is not known
+	timer   time.Duration // the last reading of its election timer
+	reads   rate
+	times   client.WriteTimes // at the last update of reads
+	writeMs float64
+}
+
+// silence returns how long the member had been without a leader at its last answer.
+func (s *seen) silence() time.Duration {
+	if s.status.Freshness.NeverContacted {
+		return s.status.Uptime
+	}
+	return s.status.Freshness.LastContact
+}
+
+// report is one round of answers of a member.
+type report struct {
+	status  client.Status
+	timeout time.Duration
+	log     *kvv1.LogEntriesResponse
+	data    []shownKey
+}
+
+// askMember asks a member for its status, and for its log and its keys if they may have changed.
+func (c *collector) askMember(ctx context.Context, name string, s *seen) {
+	c.mu.Lock()
+	var before report // of a silent member nothing is kept: it may have restarted with other flags
+	if !s.silent {
+		before = report{s.status, s.timeout, s.log, s.data}
+	}
+	c.mu.Unlock()
+	now, err := c.askReport(ctx, name, before)
+	leaders := c.story.Leaders()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err == nil && c.isOfAnother(now.status.Header) {
+		return
+	}
+	if s.silent = err != nil; s.silent {
+		s.reads, s.writeMs = rate{}, 0
+		return
+	}
+	s.log, s.status, s.timeout, s.data = now.log, now.status, now.timeout, now.data
+	s.shared, s.ended, s.started = logState{}, false, time.Now().Add(-now.status.Uptime)
+	// While messages are held, the timer stands still. A message from the leader still resets it.
+	if !c.timersWait() || s.silence() < s.timer {
+		s.timer = s.silence()
+	}
+	if times := now.status.Requests.WriteTimes; s.reads.update(now.status.Requests.Gets) {
+		s.times, s.writeMs = times, float64(times.Median(s.times).Microseconds())/1000
+	}
+	revision := uint64(0)
+	for member, other := range c.members {
+		revision = max(revision, other.log.GetHeader().GetRevision())
+		shared := sharedWith(member, now.log, leaders)
+		if other != s && shared.Last >= other.shared.Last && len(shared.Log) > 0 {
+			other.shared = shared
+		}
+	}
+	c.writes.update(revision)
+	c.answer()
+}
+
+// askReport returns the answers of a member. It keeps those of the round before that cannot have changed.
+func (c *collector) askReport(ctx context.Context, name string, before report) (now report, err error) {
+	now = before
+	if now.status, err = c.env.Client.Status(ctx, name); err != nil {
+		return now, err
+	}
+	if now.timeout == 0 {
+		now.timeout = heartbeatTimeout(ctx, c.env.Client, name)
+	}
+	if !isCurrent(before.log, now.status) || c.statusOnly.Load() {
+		now.log, err = c.env.Client.Log(ctx, name, &kvv1.LogEntriesRequest{Limit: newest, Details: true})
+	}
+	if errors.Is(err, client.ErrUnsupported) {
+		c.statusOnly.Store(true)
+		now.log = logOfStatus(now.status)
+		return now, nil
+	}
+	if err == nil && now.log.GetHeader().GetRevision() != before.log.GetHeader().GetRevision() {
+		now.data = ownData(ctx, c.env.Client, name, now.status.Keys)
+	}
+	return now, err
+}
+
+// isCurrent reports whether a member would send the same log again. Applied entries are never replaced.
+func isCurrent(log *kvv1.LogEntriesResponse, s client.Status) bool {
+	last := s.LastLogIndex
+	return log != nil && log.GetLastIndex() == last && log.GetAppliedIndex() == last && s.AppliedIndex == last &&
+		log.GetHeader().GetTerm() == s.Term && client.RoleOf(log.GetRole()) == s.Role &&
+		log.GetSnapshotIndex() == s.LastSnapshotIndex
+}
+
+// ownData returns the keys that a member has changed last, from its own state. It returns none if the member has too
+// many keys to sort, or does not show them.
+func ownData(ctx context.Context, c *client.Client, member string, total uint64) (keys []shownKey) {
+	if total > sortedKeys {
+		return nil
+	}
+	l, err := c.List(ctx, "", client.Stale(), client.At(member), client.Limit(ownKeys),
+		client.Sorted(client.SortByModRevision), client.Reverse())
+	if err != nil {
+		return nil
+	}
+	for kv, err := range l.All() {
+		if err != nil {
+			return nil
+		}
+		keys = append(keys, shownKey{[]byte(kv.Key), shorten(kv.Key), shorten(string(kv.Value))})
+	}
+	return keys
+}
+
+// heartbeatTimeout returns that of a member, 0 if it does not tell.
+func heartbeatTimeout(ctx context.Context, c *client.Client, member string) time.Duration {
+	settings, _ := c.Settings(ctx, member) // the next frame asks again
+	for _, s := range settings.GetSettings() {
+		if timeout, err := time.ParseDuration(s.GetValue()); err == nil && s.GetName() == "heartbeat-timeout" {
+			return timeout
+		}
+	}
+	return 0
+}

@@ -1,0 +1,86 @@
+package page
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"kv/client"
+	"kv/repl/internal/requests"
+)
+
+// clientRequest is the last request of the shell's client.
+type clientRequest struct {
+	ID        uint64         `json:"id"`
+	Operation string         `json:"operation"`
+	Key       string         `json:"key"`
+	Value     string         `json:"value"`
+	Member    string         `json:"member"` // that was asked last; "" if its address is not a member's
+	State     requests.State `json:"state"`
+	Began     millis         `json:"began"`
+	// Index and Term are those of the entry that a put has become; 0 if none was seen.
+	Index uint64 `json:"index"`
+	Term  uint64 `json:"term"`
+}
+
+// requestFollower finds the entry that the last request has become.
+type requestFollower struct {
+	log   *requests.Log
+	since time.Time // earlier requests are left out, unless they wait: they may have gone to another cluster
+	shown clientRequest
+	// known has the entries of the frame before. A request can only have become a newer one.
+	known map[position]bool
+}
+
+// position identifies an entry.
+type position struct{ index, term uint64 }
+
+// next returns the request for a frame, nil for none. It must be called for each frame.
+func (f *requestFollower) next(members []member, cluster client.Membership) *clientRequest {
+	r := f.log.Last()
+	if r.ID != f.shown.ID {
+		f.shown = clientRequest{
+			ID: r.ID, Operation: r.Operation, Key: shorten(r.Key), Value: shorten(r.Value), Began: millisOf(r.Began),
+		}
+	}
+	f.shown.State, f.shown.Member = r.State, ""
+	for _, m := range cluster.Members {
+		if m.KVAddress == r.Address {
+			f.shown.Member = m.Name
+		}
+	}
+	seen := make(map[position]bool)
+	for _, m := range members {
+		for _, e := range m.Log {
+			at := position{e.Index, e.Term}
+			seen[at] = true
+			if f.known != nil && !f.known[at] && isPutOf(e, r) && e.Term >= f.shown.Term {
+				f.shown.Index, f.shown.Term = e.Index, e.Term
+			}
+		}
+	}
+	if len(seen) > 0 {
+		f.known = seen
+	}
+	if r.ID == 0 || (r.Began.Before(f.since) && r.State != requests.Waiting) {
+		return nil
+	}
+	f.since = slices.MinFunc([]time.Time{f.since, r.Began}, time.Time.Compare)
+	return new(f.shown)
+}
+
+// isPutOf reports whether an entry stores the key and the value of a request.
+func isPutOf(e entry, r requests.Request) bool {
+	return r.Operation == "put" && e.Put != nil && e.Put.Size == uint64(r.ValueSize) &&
+		isShownAs(r.Key, e.Put.Key) && isShownAs(r.Value, e.Put.Value)
+}
+
+// isShownAs reports whether a text of kvv1.LogEntry_Put stands for some data.
+func isShownAs(data, shown string) bool {
+	text, isCut := strings.CutSuffix(shown, "…")
+	if unquoted, err := strconv.Unquote(text); err == nil && strings.HasPrefix(text, `"`) {
+		text = unquoted
+	}
+	return data == shown || data == text || (isCut && strings.HasPrefix(data, text))
+}

@@ -1,0 +1,48 @@
+// Draws the client, which is the shell, with its last request and the node that it has asked.
+import { isRunning, leaderOf } from './frame.js'
+import { clientX } from './layout.js'
+import { h } from './render.js'
+import { arrowhead, at, path, rect, span, text } from './svg.js'
+import { fitted } from './words.js'
+
+/** @import { Stage } from './picture.js' */
+
+const width = 116
+
+/**
+ * Returns the forms of what the client has asked, and what has become of it.
+ * @param {Stage} stage
+ * @returns {{asked: string[], outcome: string}}
+ */
+function wordsOf({ frame: { request, busy, load, playground } }) {
+  if (busy) return { asked: [load ? 'load' : 'many writes'], outcome: '' }
+  if (!request) return { asked: [], outcome: playground ? 'you' : 'this shell' }
+  const { operation, key, value, state } = request, answer = operation === 'put' ? 'OK' : 'answer'
+  const outcome = { waiting: `waits for ${answer}`, succeeded: `got ${answer === 'OK' ? '' : 'its '}${answer}`, failed: `got no ${answer}` }
+  return { asked: [`${operation} ${key} ${value}`.trim(), `${operation} ${key}`], outcome: outcome[state] }
+}
+
+const laptop = () => [rect(-23, -16, 46, 32, 5, 'ink screen'), path('M-29 21h58M-13-6l6 5-6 5m11 0h9', 'ink')]
+
+/** @param {Stage} stage */
+export function drawClient(stage) {
+  const { frame, layout, room } = stage, { asked, outcome } = wordsOf(stage), request = frame.busy ? null : frame.request
+  if (layout.phone) {
+    const to = request?.member ? ` → ${request.member}` : ''
+    return h('g', { id: 'client' }, h('g', { transform: 'translate(30 11) scale(.42)' }, laptop()),
+      text(50, 17, 13, '', span('bold', 'client'), asked.length > 0 && `\u2002${fitted(asked, 150, 13)}${to}`, span('soft', `\u2002${outcome}`)))
+  }
+  const node = layout.places.get(request?.member || (frame.playground || frame.busy ? leaderOf(frame)?.name ?? '' : ''))
+  const first = [...layout.places.values()][0], near = node ?? first ?? { y: 90 }
+  const y = Math.max(46, Math.min(layout.height - 66, near.y + (near.y < layout.height / 2 ? 1 : -1) * layout.pitch * 0.3))
+  room.take({ x: clientX, y: y + 12, width: asked.length ? width : 60, height: 104 })
+  const from = { x: clientX + 27, y }, angle = node ? Math.atan2(node.y - y, node.x - from.x) : 0
+  const to = node && { x: node.x - (layout.radius + 4) * Math.cos(angle), y: node.y - (layout.radius + 4) * Math.sin(angle) }
+  const isUp = frame.members.some(m => m.name === request?.member && isRunning(m))
+  const arrow = to && request && isUp && { waiting: arrowhead(from, to), succeeded: arrowhead(to, from), failed: undefined }[request.state]
+  return h('g', { id: 'client', class: request?.state },
+    to && path(`M${from.x} ${from.y}L${to.x} ${to.y}`, arrow ? 'ink' : 'line'), arrow,
+    h('g', { key: 'body', ...at(clientX, y) }, laptop(), text(0, -24, 15, 'bold middle', 'client'),
+      asked.length > 0 && text(0, 41, 13, 'bold middle', fitted(asked, width, 13, true)),
+      text(0, asked.length ? 58 : 41, 13, 'soft middle', outcome)))
+}

@@ -1,0 +1,131 @@
+// The two sentences above the picture. They are made from the frame that is shown, so they agree with the picture.
+import { $, grouped, say } from './dom.js'
+import { hides, holds, isRunning, leaderOf } from './frame.js'
+import { sidesOf } from './links.js'
+import { wordsOf } from './messages.js'
+import { nextOf } from './motion.js'
+import { delay, oldest } from './playback.js'
+import { count, listed, spelled } from './words.js'
+import { lastStage, writeOf } from './write.js'
+
+/** @import { Frame, Member } from './frame.js' */
+/** @import { Moment } from './playback.js' */
+
+const newsTime = 12_000 // ms for which the second sentence says what has happened; then it says how things are
+const mostNamed = 3 // followers
+
+/**
+ * Returns the sentences about the candidate that has got furthest, if there is one.
+ * @param {Frame} frame
+ */
+function aboutElection(frame) {
+  const [best] = frame.members.filter(m => m.role === 'candidate' && isRunning(m))
+    .flatMap(({ name, raft }) => raft?.candidacy ? [{ name, ...raft.candidacy }] : [])
+    .sort((a, b) => Number(a.pre_vote) - Number(b.pre_vote) || b.term - a.term || b.votes.length - a.votes.length)
+  const asking = frame.members.find(m => m.role === 'candidate' && isRunning(m))
+  if (!best) return asking && [`${asking.name} asks for votes in term ${asking.term}.`, '']
+  const missing = Math.max(1, best.needed - best.votes.length)
+  if (best.pre_vote) {
+    return [`${best.name} asks if it could win term ${best.term}.`, `That is only a pre-vote: ${best.name} raises its term when a majority says yes.`]
+  }
+  return [
+    `${best.name} needs ${spelled(missing)} more ${missing === 1 ? 'vote' : 'votes'} to lead in term ${best.term}.`,
+    `Each node has one vote in a term, and ${best.needed} of ${frame.quorum.voters} are needed.`,
+  ]
+}
+
+/**
+ * Says who leads and who follows.
+ * @param {Frame} frame
+ * @param {Member} leader
+ */
+function aboutLeader(frame, leader) {
+  const others = frame.members.filter(m => m !== leader && m.voter)
+  const names = others.filter(m => isRunning(m) && m.reachable && m.role === 'follower' && m.term === leader.term).map(m => m.name)
+  const who = names.length <= mostNamed ? listed(names) : names.length === others.length ? 'All others' : `${names.length} of ${others.length} others`
+  return `${leader.name} leads in term ${leader.term}.${names.length ? ` ${who} ${names.length === 1 ? 'follows' : 'follow'}.` : ''}`
+}
+
+/**
+ * Says what happens next while messages are held.
+ * @param {Frame} frame
+ * @param {Frame} latest It may have messages that are not shown yet.
+ */
+function outlook(frame, latest) {
+  const next = nextOf(frame), waiting = frame.held.filter(m => m.kind !== 'heartbeat').length
+  const timers = frame.timers_wait ? ' The timers wait.' : ''
+  if (next) return `Next, ${next.from} → ${next.to}: ${wordsOf(next, frame).filter(Boolean).join(', ')}${next.reason && ` (“${next.reason}”)`}`
+  if (frame.slow_motion?.timeout) return `Next, the election timer of ${frame.slow_motion.timeout} runs out.`
+  if (waiting) return `${count(waiting, 'message is', 'messages are')} held.${timers}`
+  if (latest.held.some(m => m.kind !== 'heartbeat')) return timers
+  return frame.slow_motion ? 'No message waits. Those that change nothing pass unseen.' : `Messages are held.${timers}`
+}
+
+/**
+ * Returns the last important event, while it is new and no fault has ended since.
+ * @param {Moment} frame
+ * @param {number} time
+ */
+function newsOf(frame, time) {
+  const since = Math.max(oldest(), frame.repaired, time - newsTime - delay, ...frame.members.map(m => m.started))
+  return frame.story.findLast(line => line.important && since <= line.time && line.time <= time)?.text
+}
+
+/**
+ * @param {Moment} frame
+ * @param {Member} leader
+ */
+function routine(frame, leader) {
+  const stalled = frame.members.find(m => m.stalled), [side, other] = sidesOf(frame)
+  if (other) return `The network is split, and ${listed(side)} cannot reach the ${frame.members.length - side.length === 1 ? 'other node' : 'others'}.`
+  if (stalled) return `${stalled.name} answers the leader, but stores no entries.`
+  const { reachable, needed, voters } = frame.quorum
+  if (reachable < voters) return `${reachable} of ${voters} voters are reachable, and ${needed} are needed. So writes go on.`
+  if (frame.busy) return `${grouped(frame.writes)} writes a second are too many to draw. Each node tells its count at a slightly different moment.`
+  if (frame.playground && voters > 1) return 'Each heartbeat resets their timers. If a timer runs out, an election can begin.'
+  return frame.members.every(m => m.applied === leader.last) ? `Each node has applied all ${count(leader.last, 'entry', 'entries')}.` : ''
+}
+
+/**
+ * @param {Moment} frame
+ * @param {Frame} latest
+ * @param {number} time
+ * @returns {(string | undefined)[]}
+ */
+function sentencesOf(frame, latest, time) {
+  if (frame.status_only) return [frame.now, 'etcd does not show its log, its events or the messages between its members.']
+  const { reachable, needed, voters } = frame.quorum, leader = leaderOf(frame), election = aboutElection(frame)
+  if (voters > 0 && reachable < needed) {
+    return [`No majority: ${reachable} of ${voters} voters can be reached.`, `Nothing can be written until ${needed} can.`]
+  }
+  const next = holds(frame) ? outlook(frame, latest) : undefined
+  if (!leader?.reachable) {
+    const lead = leader ? `${leader.name} is cut off.` : 'No leader.'
+    if (election) return [`${lead} ${election[0]}`, election[1]]
+    return [`${lead} Writes wait.`, next ?? newsOf(frame, time) ?? 'When a timer runs out, an election can begin.']
+  }
+  const write = holds(frame) && !hides(frame, 'commit') ? writeOf(frame) : undefined
+  if (write && (write.stage < lastStage || !frame.held.length)) return [write.headline, write.remark]
+  const challenger = next && election ? election[0] : undefined
+  return [aboutLeader(frame, leader), challenger ?? next ?? newsOf(frame, time) ?? routine(frame, leader)]
+}
+
+/**
+ * @param {string} headline
+ * @param {string} [remark]
+ */
+export function sayHeadline(headline, remark = '') {
+  say($('#sentence'), headline)
+  say($('#remark'), remark.trim())
+  $('#sentence').classList.toggle('long', headline.length > 52)
+}
+
+/**
+ * @param {Moment} frame
+ * @param {Frame} latest
+ * @param {number} time
+ */
+export function drawHeadline(frame, latest, time) {
+  const [headline = '', remark] = sentencesOf(frame, latest, time)
+  sayHeadline(headline, remark)
+}

@@ -1,0 +1,150 @@
+// Draws the lanes: the log of each member with its marks, and its data. commitIndex is a flag above a log, because the
+// member knows it. matchIndex and nextIndex are below the log, because they are the leader's view.
+import { edgeAfter } from './columns.js'
+import { colorOf, grouped } from './dom.js'
+import { drawCell, drawGhost } from './entries.js'
+import { hides, isRunning, leaderOf } from './frame.js'
+import { ownValue, selectedKey } from './keys.js'
+import { laneTop } from './layout.js'
+import { h } from './render.js'
+import { at, field, path, rect, span, text } from './svg.js'
+import { count, fitted, range, widthOf } from './words.js'
+
+/** @import { Member } from './frame.js' */
+/** @import { Stage } from './picture.js' */
+
+/**
+ * Draws the grey bands, which lie below the links.
+ * @param {Stage} stage
+ */
+export const drawBands = ({ layout }) => [...layout.places.values()].map(place => {
+  const left = layout.phone ? place.x + 28 : place.x, right = layout.logRight + (layout.phone ? 5 : 9)
+  return rect(left, laneTop(layout, place), right - left, layout.laneHeight, layout.phone ? 10 : 14, 'band')
+})
+
+/**
+ * Draws the row of indexes.
+ * @param {Stage} stage
+ */
+export function drawHead({ frame, layout: { headY, logLeft, phone }, columns: { columns, dataX, gap }, room }) {
+  room.take({ x: logLeft - 50, y: headY - 5, width: 80, height: 16 })
+  const isWhole = frame.busy || frame.status_only
+  return [
+    phone ? text(logLeft - 8, headY, 13, 'soft end', 'index')
+      : text(logLeft - 14, headY, 14, 'end', span('bold', 'Log'), !isWhole && span('soft', '\u2002index')),
+    !isWhole && columns.map(({ from, to, isFold, x, width }) => {
+      const size = isFold ? 12 : 15, forms = isFold ? [range(from, to), `–${to}`, '…'] : [`${from}`, `…${from % 100}`]
+      return h('g', { key: from, class: 'slides', ...at(x + width / 2, headY) },
+        text(0, 0, size, isFold ? 'soft middle' : 'bold middle', fitted(forms, width + gap, size, !isFold)))
+    }),
+    dataX > 0 && text(dataX, headY, 14, 'bold', 'Data'),
+  ]
+}
+
+/**
+ * Draws the flag of commitIndex. Without figure 2's fields, it appears with the first write.
+ * @param {Member} member
+ * @param {Stage} stage
+ */
+function drawFlag(member, { frame, layout, columns, fields }) {
+  const { entryHeight, hasMarkLabels, phone, logLeft } = layout
+  const isOfInterest = fields || frame.members.some(m => m.log.some(e => !e.housekeeping))
+  if (!isOfInterest || !isRunning(member) || frame.busy || frame.status_only || hides(frame, 'commit')) return undefined
+  const x = edgeAfter(columns, member.commit), spare = (layout.pitch - entryHeight) / 2
+  const top = -entryHeight / 2 - (phone ? (hasMarkLabels ? 13 : 3) : Math.min(23, spare - 3))
+  const isInFold = columns.columns.some(c => c.from <= member.commit && member.commit < c.to)
+  const plain = member.commit ? 'committed up to here' : 'knows of no commit yet'
+  const label = fields ? field('commitIndex', member.commit) : plain, isLeft = x - logLeft > (phone ? 130 : 100)
+  return h('g', { key: 'flag', class: 'flag slides', ...at(x, 0) },
+    path(`M0 ${isInFold ? -entryHeight / 2 : entryHeight / 2 - 2}V${top}`, 'ink'), path(`M0 ${top}v10l-8-5z`, 'ink filled'),
+    hasMarkLabels && text(isLeft ? -13 : 6, top + 9, spare > 24 && !phone ? 13 : 12, isLeft ? 'end' : '', label))
+}
+
+/**
+ * Draws matchIndex and nextIndex, as the leader knows them of a member.
+ * @param {Member} member
+ * @param {Stage} stage
+ */
+function drawProgress(member, { frame, layout, columns, fields, room }) {
+  const leader = leaderOf(frame), known = leader?.raft?.followers.find(f => f.name === member.name)
+  if (!fields || !leader || !known || frame.busy) return undefined
+  const { entryHeight, hasMarkLabels, phone, logLeft, logRight, pitch, places } = layout
+  const y = entryHeight / 2 + Math.min(phone ? 9 : 15, (pitch - entryHeight) / 4), size = pitch > 100 && !phone ? 13 : 12
+  const [left, right] = phone ? [logLeft - 6, logRight + 4] : [logLeft - 110, logRight + 30]
+  const match = Math.min(edgeAfter(columns, known.match), right - 20), next = Math.min(edgeAfter(columns, known.next - 1) + 18, right - 5)
+  const names = [`matchIndex ${known.match}`, known.next ? `nextIndex ${known.next}` : '']
+  const [matchWidth, nextWidth] = names.map(name => widthOf(name, size, true) + 10)
+
+  // Each label stands beside its mark. If one has no room there, both stand together and repeat their marks.
+  const isBetween = match - matchWidth < left && next - match > matchWidth + 10
+  let labels = [{ x: isBetween ? match + 10 : match - matchWidth, words: names[0] }, { x: next + 10, words: names[1] }]
+  if (labels[0].x < left || next + nextWidth > right || (known.next && next < match)) {
+    const words = `▲ ${names[0]}${names[1] && `\u2002↑ ${names[1]}`}`, width = widthOf(words, size, true) + 12
+    const before = Math.min(match, next) - width, after = Math.max(match, next) + 14
+    labels = [{ x: before >= left ? before : after + width <= right + 12 ? after : Math.min(match, next) + 14, words }]
+  }
+  const ownerX = Math.min(logLeft - 14, labels[0].x - 8, match - 12)
+  if (hasMarkLabels) room.take({ x: logLeft - 55, y: (places.get(member.name)?.y ?? 0) + y, width: 110, height: 12 })
+  return h('g', { key: 'progress', class: 'progress', ...colorOf(leader.term) },
+    h('g', { key: 'match', class: 'slides', ...at(match, y) }, path('M0-5l6 10h-12z', 'head')),
+    known.next > 0 && h('g', { key: 'next', class: 'slides', ...at(next, y) }, path('M0 5v-10m-4 4l4-4 4 4', 'pointer')),
+    hasMarkLabels && labels.map(({ x, words }) => h('g', { class: 'slides', ...at(x, y + 5) }, text(0, 0, size, 'term bold', words))),
+    hasMarkLabels && !phone && ownerX > logLeft - 50 && text(ownerX, y + 5, size, 'term end', `${leader.name}’s view:`))
+}
+
+/**
+ * Returns the lines of the data column: the member's own keys, or its value of the selected one.
+ * @param {Member} member
+ * @param {Stage} stage
+ * @returns {{forms: string[], look: string}[]}
+ */
+function dataOf(member, { frame, layout, isWelcome }) {
+  const note = (/** @type {string} */ words) => [{ forms: [words], look: 'soft' }], own = ownValue(member)
+  if (!isRunning(member)) return note('–')
+  if (own) return [{ forms: own.exists ? [`${selectedKey()} = ${own.value}`, own.value] : ['no such key'], look: '' }, ...own.old ? note('old') : []]
+  if (frame.status_only) return note(member.revision ? `revision ${grouped(member.revision)}` : '–')
+  if (!member.key_count) return note(isWelcome ? 'no keys yet' : 'no keys')
+  if (frame.busy || !member.data) return [{ forms: [count(member.key_count, 'key')], look: '' }]
+  const rows = Math.floor(layout.entryHeight / 17)
+  const shown = member.data.slice(0, member.key_count > rows ? rows - 1 : rows).sort((a, b) => a.key < b.key ? -1 : 1)
+  const more = member.key_count - shown.length
+  return [
+    ...shown.map(({ key, value }) => ({ forms: [`${key} = ${value}`, `${key}=${value}`], look: '' })),
+    ...more > 0 ? note(`and ${grouped(more)} more`) : [],
+  ]
+}
+
+/**
+ * @param {Member} member
+ * @param {Stage} stage
+ */
+function drawData(member, stage) {
+  const { columns: { dataX, gap }, layout: { entryHeight, logRight } } = stage
+  if (!dataX) return undefined
+  const lines = dataOf(member, stage), top = 5 - (lines.length - 1) * 8.5, width = logRight + 4 - dataX
+  return h('g', { key: 'data', class: 'data' }, path(`M${dataX - gap} ${-entryHeight / 2}v${entryHeight}`, 'divider'),
+    lines.map(({ forms, look }, i) => {
+      const size = widthOf(forms[0], 14) <= width ? 14 : 12
+      return text(dataX, top + i * 17, size, look, fitted(forms, width, size))
+    }))
+}
+
+/**
+ * On the first screen, an empty place in each log says what is going to be there.
+ * @param {Member} member
+ * @param {Stage} stage
+ */
+function drawInvitation(member, { isWelcome, columns: { columns, gap }, layout }) {
+  if (!isWelcome || columns.length !== 1) return undefined
+  const lines = member.role === 'leader' ? ['your first', 'write'] : ['a copy']
+  return h('g', { key: 'invitation', ...at(columns[0].x + columns[0].width + gap, 0) }, drawGhost(lines, 112, layout.entryHeight))
+}
+
+/**
+ * @param {Member} member
+ * @param {Stage} stage
+ */
+export const drawLane = (member, stage) =>
+  h('g', { key: member.name, class: isRunning(member) ? 'log' : 'log down', 'data-log': member.name, ...at(0, stage.layout.places.get(member.name)?.y ?? 0) },
+    stage.columns.columns.map(column => drawCell(member, column, stage)),
+    drawInvitation(member, stage), drawData(member, stage), drawFlag(member, stage), drawProgress(member, stage))

@@ -1,0 +1,171 @@
+// Where things stand in the picture. Each member has a lane. The nodes stand on a curve that opens to the left, so that
+// links are straight and cross no log. On a phone they form a column, and links bend around it.
+//
+// A unit is a pixel at 1280 by 720. A larger window has larger units.
+
+/** @typedef {{x: number, y: number}} Point */
+/** @typedef {{x: number, y: number, width: number, height: number}} Box Its x and y are those of its middle. */
+/**
+ * @typedef {object} Layout
+ * @property {number} width
+ * @property {number} height
+ * @property {number} scale Pixels for each unit.
+ * @property {boolean} phone
+ * @property {Map<string, Point & {textX: number}>} places The middle of each node, and where its words begin.
+ * @property {number} radius Of a node with its ring.
+ * @property {number} pitch The distance between two lanes.
+ * @property {number} laneHeight
+ * @property {number} entryHeight
+ * @property {boolean} hasMarkLabels There is room for words above and below each log.
+ * @property {number} headY The baseline of the indexes.
+ * @property {number} logLeft
+ * @property {number} logRight
+ */
+
+export const clientX = 62
+export const tallEntry = 54 // from this height on, an entry has three lines
+
+const curveLeft = 168
+const textWidth = 122
+const markRows = 34 // one row above a log, and one below
+const leastPitch = 52
+const leastWidth = 860
+
+/**
+ * Returns the height that the picture needs on a phone, where it does not fill the window.
+ * @param {number} count
+ */
+export const phoneHeight = count => 46 + count * (count <= 3 ? 108 : count <= 5 ? 68 : 56)
+
+/**
+ * @param {string[]} names
+ * @param {number} pixelsWide
+ * @param {number} pixelsHigh
+ * @param {number} unit Pixels for each unit, if there is enough room.
+ * @returns {Layout}
+ */
+export function arrange(names, pixelsWide, pixelsHigh, unit) {
+  const count = Math.max(names.length, 1), top = 28
+  const scale = Math.max(0.05, Math.min(unit, pixelsWide / leastWidth, pixelsHigh / (top + count * leastPitch)))
+  const width = pixelsWide / scale, height = pixelsHigh / scale
+  const pitch = Math.min(150, (height - top) / count), hasMarkLabels = pitch >= 40 + markRows
+  const entryHeight = Math.min(66, pitch - (hasMarkLabels ? markRows : 16))
+  const laneHeight = Math.min(82, Math.max(pitch - 24, entryHeight + 8)), radius = Math.min(37, laneHeight / 2 + 1)
+  const depth = count < 3 ? 0 : Math.min(count === 3 ? 164 : 196, width * 0.2) + Math.max(0, width - 1000) * 0.3
+  const points = names.map((_, i) => {
+    const across = count === 1 ? 0 : 2 * i / (count - 1) - 1
+    return { x: curveLeft + depth * (1 - across * across), y: top + (i + 0.5) * pitch }
+  })
+  const places = new Map(points.map((p, i) => [names[i], { ...p, textX: clearOfLinks(p, points, radius, laneHeight) }]))
+  const logLeft = Math.max(curveLeft + 150, ...[...places.values()].map(p => p.textX)) + textWidth
+  return {
+    width, height, scale, phone: false, places, radius, pitch, laneHeight, entryHeight, hasMarkLabels,
+    headY: 21, logLeft, logRight: width - 36,
+  }
+}
+
+/**
+ * Returns where the words of a node can begin, to the right of its links.
+ * @param {Point} node
+ * @param {Point[]} all
+ * @param {number} radius
+ * @param {number} laneHeight
+ */
+function clearOfLinks(node, all, radius, laneHeight) {
+  const reach = all.filter(p => p.x > node.x + 1).map(p => (p.x - node.x) / Math.abs(p.y - node.y) * laneHeight * 0.4)
+  return node.x + Math.max(radius, ...reach) + 12
+}
+
+/**
+ * @param {string[]} names
+ * @param {number} width
+ * @returns {Layout}
+ */
+export function arrangeOnPhone(names, width) {
+  const count = Math.max(names.length, 1), height = phoneHeight(count), top = 46, pitch = (height - top) / count
+  const hasMarkLabels = count <= 3, entryHeight = hasMarkLabels ? tallEntry : pitch - 28
+  const y = (/** @type {number} */ i) => top + i * pitch + (hasMarkLabels ? 34 : 20) + entryHeight / 2
+  return {
+    width, height, scale: 1, phone: true, pitch, entryHeight, hasMarkLabels, laneHeight: pitch - 4,
+    places: new Map(names.map((name, i) => [name, { x: 48, y: y(i), textX: 84 }])),
+    radius: Math.min(22, pitch / 3), headY: 40, logLeft: 86, logRight: width - 10,
+  }
+}
+
+/**
+ * Returns the top of a member's lane.
+ * @param {Layout} layout
+ * @param {Point} place
+ */
+export const laneTop = ({ phone, hasMarkLabels, entryHeight, laneHeight }, { y }) =>
+  phone ? y - entryHeight / 2 - (hasMarkLabels ? 34 : 20) : y - laneHeight / 2
+
+/**
+ * Returns the places of two members that the layout has.
+ * @param {Layout} layout
+ * @param {string} a
+ * @param {string} b
+ */
+export const pointsOf = ({ places }, a, b) => /** @type {[Point, Point]} */ (/** @type {unknown} */ ([places.get(a), places.get(b)]))
+
+/**
+ * Returns the way from one node to another, as a function from 0 to 1. It begins and ends outside of their rings.
+ * @param {Layout} layout
+ * @param {Point} a
+ * @param {Point} b
+ * @param {number} [aside] Keeps the two directions apart.
+ * @returns {(part: number) => Point}
+ */
+export function wayBetween({ phone, pitch, radius }, a, b, aside = 0) {
+  const length = Math.hypot(b.x - a.x, b.y - a.y), x = (b.x - a.x) / length, y = (b.y - a.y) / length
+  const skipped = Math.round(length / pitch) - 1
+  const bend = phone && skipped > 0 ? Math.min(42, radius + 6 + 4 * skipped) : 0
+  const gap = (radius + 3) / length * (bend ? 0.8 : 1)
+  return part => {
+    const t = gap + part * (1 - 2 * gap)
+    return { x: a.x + x * length * t - y * aside - bend * 4 * t * (1 - t), y: a.y + y * length * t + x * aside }
+  }
+}
+
+/**
+ * Returns the SVG path of a way up to a part of it.
+ * @param {(part: number) => Point} way
+ * @param {number} [end]
+ */
+export function pathOf(way, end = 1) {
+  const [p, m, q] = [0, end / 2, end].map(way), round = (/** @type {number} */ n) => n.toFixed(1)
+  const control = [2 * m.x - (p.x + q.x) / 2, 2 * m.y - (p.y + q.y) / 2]
+  return `M${round(p.x)} ${round(p.y)}Q${control.map(round).join(' ')} ${round(q.x)} ${round(q.y)}`
+}
+
+/** Keeps labels from covering each other, or anything else. */
+export class Room {
+  /** @type {Box[]} */
+  taken = []
+
+  /** @param {Layout} layout */
+  constructor(layout) {
+    this.layout = layout
+  }
+
+  /** @param {Box} box */
+  take(box) {
+    this.taken.push(box)
+  }
+
+  /**
+   * Takes the first of some places that is free, and returns it.
+   * @param {Box[]} boxes
+   */
+  find(boxes) {
+    const { logLeft, height } = this.layout, gap = 2
+    /** @type {(a: Box, b: Box) => boolean} */
+    const overlap = (a, b) =>
+      Math.abs(a.x - b.x) < (a.width + b.width) / 2 + gap && Math.abs(a.y - b.y) < (a.height + b.height) / 2 + gap
+    const isInside = (/** @type {Box} */ b) =>
+      b.x > b.width / 2 && b.x + b.width / 2 < logLeft - 8 && b.y > b.height / 2 && b.y + b.height / 2 < height
+    const free = boxes.find(box => isInside(box) && !this.taken.some(other => overlap(box, other)))
+    if (free) this.take(free)
+    return free
+  }
+}

@@ -1,0 +1,181 @@
+// Draws messages as arrows that grow from their senders and carry their content. A held one stops on the way, and a
+// lost one ends in a cross.
+import { showMessage } from './details.js'
+import { colorOf } from './dom.js'
+import { entryAt, hides, holds, linkOf, memberOf } from './frame.js'
+import { pathOf, pointsOf, wayBetween } from './layout.js'
+import { partUpToCut } from './links.js'
+import { nextOf } from './motion.js'
+import { classes, h } from './render.js'
+import { arrowhead, clickable, path, rect, text } from './svg.js'
+import { fitted, formsOf, range, widthOf } from './words.js'
+
+/** @import { Frame, Message } from './frame.js' */
+/** @import { Point } from './layout.js' */
+/** @import { Stage } from './picture.js' */
+/**
+ * @typedef {object} Arrow
+ * @property {Message} message
+ * @property {number} part How far it has got, from 0 to 1.
+ * @property {'moving' | 'lost' | 'next' | 'held' | 'blocked'} state A blocked one is held on a link that is cut.
+ * @property {number} behind How many more are held on its link.
+ */
+
+const heldAt = 0.8 // of the way
+const ranks = { moving: 0, next: 1, lost: 2, held: 3, blocked: 4 } // who gets a link, and the room for a label
+const widestLabel = 124
+const stillness = matchMedia('(prefers-reduced-motion: reduce)')
+
+/** @type {Map<string, number>} The place that the label of each link has had, so that labels do not jump. */
+const lastPlaces = new Map()
+
+/** @param {Message} m */
+const directionOf = m => `${m.from} ${m.to}`
+
+/** @param {Message} m */
+const isHeartbeat = m => m.kind === 'heartbeat'
+
+/**
+ * Returns what an append carries.
+ * @param {Message} m
+ * @param {Frame} frame
+ */
+function cargoOf(m, frame) {
+  if (m.entries > 1) return `entries ${range(m.index, m.index + m.entries - 1)}`
+  if (m.entries === 0) return hides(frame, 'commit') || !m.index ? 'no entries' : `${m.index} is committed`
+  const sender = memberOf(frame, m.from), entry = sender && entryAt(sender, m.index)
+  if (!entry || entry.term !== m.entry_terms[0]) return `entry ${m.index}`
+  return fitted(formsOf(entry).map(form => `${m.index}: ${form}`), widestLabel, 13, true)
+}
+
+/**
+ * Returns the name of a message, and its content in a few words.
+ * @param {Message} m
+ * @param {Frame} frame
+ * @returns {[string, string]}
+ */
+export function wordsOf(m, frame) {
+  switch (m.kind) {
+    case 'heartbeat':
+      return ['', m.response ? 'reply' : 'heartbeat']
+    case 'append':
+      if (!m.response) return [m.call, cargoOf(m, frame)]
+      return ['reply', m.fields.success ? `has up to ${m.index}` : 'refuses']
+    case 'vote': case 'pre-vote':
+      if (!m.response) return [m.call, `${m.from} for term ${m.term}?`]
+      return [m.kind, m.granted ? 'yes' : 'no']
+    case 'snapshot':
+      return m.response ? ['reply', m.text] : [m.call, m.index ? `up to ${m.index}` : 'data']
+    case 'forwarded':
+      return m.response ? ['reply', `to ${m.call}`] : [m.call, 'passed on']
+    default:
+      return [m.response ? 'reply' : m.call, m.text]
+  }
+}
+
+/**
+ * Returns the fields of figure 2 by which the receiver of a request judges it.
+ * @param {Message} m
+ */
+function checkedFields({ fields: { prevLogIndex, prevLogTerm, lastLogIndex, lastLogTerm } }) {
+  if (prevLogIndex !== undefined) return `prevLog ${prevLogIndex}, term ${prevLogTerm}`
+  if (lastLogTerm !== undefined) return `lastLog ${lastLogIndex}, term ${lastLogTerm}`
+  return lastLogIndex === undefined ? '' : `its log ends at ${lastLogIndex}`
+}
+
+/**
+ * Returns one arrow for each direction of a link, the most important one first: the message that moves there, or else the
+ * first one that is held.
+ * @param {Stage} stage
+ * @returns {Arrow[]}
+ */
+function arrowsOf(stage) {
+  const { frame, flights, time, layout } = stage, next = nextOf(frame)
+  const isDrawn = (/** @type {Message} */ m) => layout.places.has(m.from) && layout.places.has(m.to)
+  const isCut = (/** @type {Message} */ m) => linkOf(frame, m.from, m.to)?.cut
+  /** @type {Arrow[]} */
+  const moving = flights.filter(isDrawn).toReversed().map(m => {
+    const passed = stillness.matches || (m.was_held && m.isLost) ? 1 : Math.min(1, 1.3 * (time - m.sent) / (m.arrives - m.sent))
+    const end = isCut(m) ? partUpToCut(m.from, m.to, stage) : m.isLost ? heldAt : 1, begin = Math.min(end, m.was_held ? heldAt : 0.1)
+    return { message: m, part: begin + (end - begin) * passed * (2 - passed), state: m.isLost && passed === 1 ? 'lost' : 'moving', behind: 0 }
+  })
+  /** @type {Arrow[]} */
+  const held = [...Map.groupBy(frame.held.filter(isDrawn), directionOf).values()].map(all => {
+    const message = all.find(m => m === next) ?? all.find(m => !isHeartbeat(m)) ?? all[0]
+    const behind = all.filter(m => m !== message && !isHeartbeat(m)).length
+    if (isCut(message)) return { message, part: partUpToCut(message.from, message.to, stage), state: 'blocked', behind }
+    return { message, part: heldAt, state: message === next ? 'next' : 'held', behind }
+  })
+  const rank = (/** @type {Arrow} */ a) => ranks[a.state] + (a.state !== 'next' && isHeartbeat(a.message) ? 10 : 0)
+  const all = [...moving, ...held].sort((a, b) => rank(a) - rank(b))
+  return [...Map.groupBy(all, a => directionOf(a.message)).values()].map(([first]) => first)
+}
+
+/**
+ * Returns the forms of an arrow's label, the largest first. Each form is a list of lines.
+ * @param {Arrow} arrow
+ * @param {Stage} stage
+ */
+function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
+  const [name, content] = wordsOf(message, frame), checked = fields ? checkedFields(message) : ''
+  const body = { words: fitted([content], widestLabel + 16, 13, true), size: 13, look: 'bold' }
+  if (state === 'blocked') return []
+  if (!name) return isWelcome || state === 'next' ? [[{ ...body, size: 12, look: 'term bold' }]] : []
+  const title = { words: behind ? `${name} +${behind}` : name, size: 12, look: 'term bold' }
+  return [...checked ? [[title, body, { words: checked, size: 12, look: 'soft' }]] : [], [title, body], [{ ...body, size: 12 }]]
+}
+
+/**
+ * Draws the label of an arrow on its way or beside it, in the largest form for which there is room.
+ * @param {Arrow} arrow
+ * @param {(part: number) => Point} way
+ * @param {Stage} stage
+ */
+function drawLabel(arrow, way, stage) {
+  const link = directionOf(arrow.message)
+  for (const lines of labelsOf(arrow, stage)) {
+    const width = Math.max(...lines.map(l => widthOf(l.words, l.size, true))) + 14, height = lines.length * 15 + 7
+    const shifts = [[0, 0], [0.25, 0], [-0.25, 0], [0, -0.4], [0, 0.4], [0.48, 0], [-0.48, 0], [0.4, -0.45], [0.4, 0.45], [-0.4, 0.45], [-0.4, -0.45]]
+    const boxes = shifts.flatMap(([right, down]) => [0.4, 0.5, 0.3, 0.6, 0.2, 0.1].map(way)
+      .map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })))
+    const last = boxes[lastPlaces.get(link) ?? 0], box = stage.room.find([...boxes.slice(0, 1), last, ...boxes])
+    if (!box) continue
+    lastPlaces.set(link, boxes.indexOf(box))
+    const top = box.y - height / 2
+    return [
+      rect(box.x - width / 2, top, width, height, lines.length > 1 ? 9 : 11, 'box'),
+      lines.map((l, i) => text(box.x, top + 15.5 + i * 15, l.size, `middle ${l.look}`, l.words)),
+    ]
+  }
+  return undefined
+}
+
+/** @param {Stage} stage */
+export function drawMessages(stage) {
+  const { layout, frame, room } = stage, arrows = arrowsOf(stage)
+  const drawn = arrows.map(arrow => {
+    const { from, to } = arrow.message
+    const isOpposed = arrows.some(({ message }) => message.from === to && message.to === from)
+    const way = wayBetween(layout, ...pointsOf(layout, from, to), isOpposed ? 7 : 0)
+    if (arrow.state !== 'moving') room.take({ ...way(arrow.part - 0.03), width: 6, height: 6 }) // the head stays in view
+    return { arrow, way, key: `${from} ${to}` }
+  })
+  const canBeClicked = holds(frame) || stage.isPast // at other times it would take the clicks that are meant for its link
+  const labels = drawn.map(({ arrow, way }) => !layout.phone && drawLabel(arrow, way, stage))
+  /** @type {(arrow: Arrow) => import('./render.js').Attributes} */
+  const attributes = ({ message: m, state }) => ({
+    class: classes('message', state, (isHeartbeat(m) || state === 'blocked') && 'thin', m.response && 'response'), ...colorOf(m.term),
+    onclick: canBeClicked && (() => showMessage(m)),
+  })
+  return [
+    h('g', { key: 'arrows' }, drawn.map(({ arrow, way, key }) => {
+      const { message: m, part, state } = arrow, tip = way(part)
+      const label = `${state === 'moving' ? 'Message' : `Message, ${state}`}, ${m.from} to ${m.to}: ${m.text}`
+      return h('g', { key, ...canBeClicked && clickable(label, () => showMessage(m)), ...attributes(arrow) },
+        path(pathOf(way, Math.max(0, part - 0.02)), 'shaft'),
+        state === 'lost' ? path(`M${tip.x - 7} ${tip.y - 7}l14 14m0-14l-14 14`, 'cross')
+          : arrowhead(way(part - 0.02), tip, isHeartbeat(m) || state === 'blocked' ? 0.8 : 1))
+    })),
+    h('g', { key: 'labels' }, drawn.map(({ arrow, key }, i) => labels[i] && h('g', { key, ...attributes(arrow) }, labels[i]))),
+  ]
+}

@@ -1,0 +1,139 @@
+// Draws a node with its timer, its role and its term.
+import { showMember } from './details.js'
+import { colorOf } from './dom.js'
+import { isRunning } from './frame.js'
+import { laneTop, tallEntry } from './layout.js'
+import { classes, h } from './render.js'
+import { at, clickable, field, span, text } from './svg.js'
+import { fitted, widthOf } from './words.js'
+
+/** @import { Frame, Member } from './frame.js' */
+/** @import { Content } from './render.js' */
+/** @import { Stage } from './picture.js' */
+/** @typedef {{plain: string, content: Content}} Line */
+
+/**
+ * Returns the word for what a member does, and how it is drawn. Only from a majority can it be cut off.
+ * @param {Member} member
+ * @param {Frame} frame
+ * @returns {{word: string, look: string, remark: string}}
+ */
+function roleOf(member, { quorum: { reachable, needed }, status_only: statusOnly }) {
+  if (!isRunning(member)) return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: '' }
+  if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' } // but tells this user no more
+  const word = member.role === 'unknown' ? 'no leader' : member.role
+  const isSeparate = !member.reachable && reachable >= needed
+  if (isSeparate && member.role === 'leader') return { word: 'old leader', look: 'leader separate', remark: member.absence }
+  const look = classes(member.role, isSeparate && 'separate')
+  return { word, look, remark: isSeparate ? member.absence : member.stalled ? 'stalled' : '' }
+}
+
+/**
+ * Returns the reading of a member's election timer, '' if it has none.
+ * @param {Member} member
+ * @param {Frame} frame
+ */
+function timerOf({ name, role, silence_ms: silence, timeout_ms: timeout }, frame) {
+  if (!timeout || role !== 'follower') return ''
+  if (frame.timers_wait) return frame.slow_motion?.timeout === name ? 'timer runs out next' : 'timer waits'
+  return silence >= timeout ? 'timer ran out' : `timer ${(silence / 1000).toFixed(1)} of ${timeout / 1000} s`
+}
+
+/**
+ * @param {string} plain
+ * @param {string} look
+ * @returns {Line[]}
+ */
+const line = (plain, look) => plain ? [{ plain, content: span(look, plain) }] : []
+
+/**
+ * Returns what stands below the role of a member, the most important line first.
+ * @param {Member} member
+ * @param {Stage} stage
+ * @returns {Line[]}
+ */
+function linesOf(member, { frame, fields }) {
+  const { term, raft } = member, candidacy = member.role === 'candidate' && raft?.candidacy
+  const named = (/** @type {string} */ name, /** @type {string | number} */ value) =>
+    ({ plain: `${name}  ${value}`, content: field(name, value) })
+  if (!term) return []
+  const termLine = fields ? [named('currentTerm', term)] : line(`term ${term}`, 'term bold')
+  if (candidacy) {
+    const dots = '●'.repeat(candidacy.votes.length).padEnd(candidacy.needed, '○')
+    return [...termLine, ...line(`${dots} ${candidacy.pre_vote ? 'pre-votes' : 'votes'}`, 'bold')]
+  }
+  if (fields && raft) return [...termLine, named('votedFor', raft.voted_for || 'none')]
+  const isVoting = raft?.voted_for && raft.voted_for !== member.name &&
+    frame.members.some(m => m.name === raft.voted_for && m.role === 'candidate' && m.term === term)
+  const timer = isRunning(member) ? timerOf(member, frame) : ''
+  return [...termLine, ...isVoting ? line(`voted for ${raft.voted_for}`, '') : line(timer, 'soft')]
+}
+
+/**
+ * Draws the words of a member in as many rows as its lane has room for.
+ * @param {Member} member
+ * @param {Stage} stage
+ * @param {{x: number, y: number, textX: number}} place
+ */
+function drawWords(member, stage, place) {
+  const { layout, room, frame } = stage, { word, remark } = roleOf(member, frame)
+  const [first, second] = linesOf(member, stage), title = [span('bold', word), remark && span('soft', `, ${remark}`)]
+  const titleText = word + (remark && `, ${remark}`), space = layout.logLeft - 10 - place.textX
+  if (layout.phone) {
+    const all = [first, second].filter(Boolean), plain = [titleText, ...all.map(l => l.plain)].join('   ')
+    const shown = widthOf(plain, 13) < layout.logRight - place.textX ? all : all.slice(0, 1)
+    return text(place.textX, laneTop(layout, place) + 15, 13, '', title, shown.map(l => ['\u2002', l.content]))
+  }
+  const isTall = layout.entryHeight >= tallEntry, size = isTall ? 16 : 14
+  const fits = (/** @type {string} */ plain) => widthOf(plain, size, true) <= space
+  /** @type {Line[]} */
+  const rows = fits(titleText) ? [{ plain: titleText, content: title }, first, second]
+    : [...line(word, 'bold'), first, ...line(remark, 'soft')]
+  if (!isTall && rows[2] && fits(`${rows[0].plain} ${rows[1].plain}`)) {
+    rows.splice(0, 2, { plain: `${rows[0].plain} ${rows[1].plain}`, content: [rows[0].content, '\u2002', rows[1].content] })
+  }
+  const shown = rows.filter(Boolean).slice(0, isTall || layout.pitch >= 70 ? 3 : 2), step = isTall ? 18 : 15.5
+  const top = place.y - (shown.length - 1) * step / 2
+  return shown.map((row, i) => {
+    const rowSize = i === 0 ? size : isTall ? 13 : 12, width = widthOf(row.plain, rowSize, true)
+    room.take({ x: place.textX + width / 2, y: top + i * step, width, height: step })
+    return text(place.textX, top + i * step + 5, rowSize, '', row.content)
+  })
+}
+
+/**
+ * Draws the ring of a follower, which is full when it may start an election.
+ * @param {Member} member
+ * @param {number} radius
+ */
+function drawRing(member, radius) {
+  if (member.role !== 'follower' || !member.timeout_ms || !isRunning(member)) return undefined
+  const part = Math.min(1, member.silence_ms / member.timeout_ms)
+  return [
+    h('circle', { key: 'track', class: 'track', r: radius }),
+    h('circle', { key: 'timer', class: 'timer', r: radius, pathLength: 1, 'stroke-dasharray': `${part.toFixed(2)} 1` }),
+  ]
+}
+
+/**
+ * @param {Member} member
+ * @param {Stage} stage
+ */
+export function drawNode(member, stage) {
+  const { layout: { places, radius }, frame, room } = stage, place = places.get(member.name)
+  if (!place) return undefined
+  const { word, look, remark } = roleOf(member, frame), ring = drawRing(member, radius)
+  const label = [member.name, word, remark, ...linesOf(member, stage).map(l => l.plain)].filter(Boolean).join(', ')
+  const inner = ring ? radius - (radius > 28 ? 7 : 5) : radius
+  const size = member.name.length > 3 ? 12 : Math.max(14, Math.round(radius * 0.57))
+  const name = fitted([member.name, `…${member.name.slice(-6)}`, `…${member.name.slice(-3)}`], 2 * inner - 4, size, true)
+  room.take({ ...place, width: 1.8 * radius, height: 1.8 * radius })
+  return h('g', { key: member.name, class: `member ${look}`, ...colorOf(member.term) },
+    h('g', { 'data-member': member.name, ...at(place.x, place.y), ...clickable(label, () => showMember(member.name)) },
+      h('title', {}, member.name),
+      h('circle', { key: 'halo', class: 'halo', r: radius + 4 }),
+      h('circle', { key: 'body', class: 'body', r: inner }),
+      ring,
+      text(0, size * 0.35, size, 'name bold middle', name)),
+    h('g', { class: 'role' }, drawWords(member, stage, place)))
+}

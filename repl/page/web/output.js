@@ -1,0 +1,153 @@
+// The output of the shell: the commands that run or have ended, with their answers and their questions.
+import { $, say } from './dom.js'
+import { classes, h, render } from './render.js'
+import { run, signal } from './server.js'
+import { count } from './words.js'
+
+/**
+ * @typedef {object} Job A command that runs or has ended.
+ * @property {number} serial
+ * @property {string} title The commands as they are shown.
+ * @property {string} text The output so far.
+ * @property {boolean} slow It has run for long enough to get a button that cancels it.
+ * @property {boolean} canceled
+ * @property {AbortController} connection
+ * @property {number} [id] Its number at the server.
+ * @property {number} [code] Its exit code, once it has ended.
+ */
+/** @typedef {{id?: number, erase?: number, output?: string, question?: string, code?: number}} Reply See run.go. */
+
+/** @type {HTMLElement} */ const output = $('#output')
+/** @type {HTMLDialogElement} */ const dialog = $('#question')
+
+const patience = 400 // ms after which a command can be canceled with a button
+const mostRunning = 3 // each takes a connection, and a browser opens six to a server
+const movesMessages = /^(hold|deliver|release|elect)\b/ // the others may wait for such a command, so it is never refused
+const mostText = 200_000 // characters of an answer; the oldest are dropped
+const mostJobs = 30
+
+/** @type {Job[]} In the order in which they are shown: one that prints something moves to the end. */
+let jobs = []
+let serial = 0
+let isDue = false // a drawing is requested
+let asked = Promise.resolve(false) // the last question; the next one waits for it
+
+/** @param {Job} job */
+const isRunning = job => job.code === undefined
+
+/**
+ * Runs a line of the shell and shows its answer. Earlier commands go on.
+ * @param {string} line
+ * @param {string} title What is shown in its place.
+ */
+export async function start(line, title) {
+  /** @type {Job} */
+  const job = { serial: ++serial, title, text: '', slow: false, canceled: false, connection: new AbortController() }
+  const isRefused = jobs.filter(isRunning).length >= mostRunning && !movesMessages.test(line)
+  jobs = [...jobs.filter((other, i) => isRunning(other) || i > jobs.length - mostJobs), job]
+  if (isRefused) return take(job, { output: `${mostRunning} commands are running. Cancel one first.`, code: 1 })
+  const timer = setTimeout(() => {
+    job.slow = true
+    draw()
+  }, patience)
+  draw()
+  await run(line, columns(), job.connection.signal, (/** @type {Reply} */ reply) => take(job, reply))
+  clearTimeout(timer)
+}
+
+/**
+ * @param {Job} job
+ * @param {Reply} reply
+ */
+function take(job, { id, erase, output = '', question, code }) {
+  job.id ??= id
+  job.code ??= code
+  if (erase) job.text = job.text.split(/(?<=\n)/).slice(0, -erase).join('')
+  job.text += output
+  if (job.text.length > mostText) job.text = `(earlier output is left out)\n…${job.text.slice(-mostText / 2)}`
+  if (output && !erase) jobs = [...jobs.filter(other => other !== job), job]
+  if (question) confirm(question, job.title).then(yes => signal(job.id, yes ? 'yes' : 'no'))
+  if (!isDue) requestAnimationFrame(draw)
+  isDue = true
+}
+
+/**
+ * Cancels a command as Ctrl-C does in a terminal, so that it can still say how it ended. The second time, or if the
+ * server cannot be told, it closes the connection.
+ * @param {Job} job
+ */
+async function cancel(job) {
+  const again = job.canceled
+  job.canceled = true
+  draw()
+  if (again || !job.id || !await signal(job.id, 'cancel')) job.connection.abort()
+}
+
+/**
+ * Asks whether a command shall run, once the earlier questions are answered.
+ * @param {string} question
+ * @param {string} command
+ */
+export const confirm = (question, command) => asked = asked.then(() => ask(question, command))
+
+/**
+ * @param {string} question
+ * @param {string} command
+ * @returns {Promise<boolean>}
+ */
+function ask(question, command) {
+  say($('#asked'), question)
+  say($('#question code'), command)
+  dialog.returnValue = 'no' // Escape leaves it as it is
+  dialog.showModal()
+  return new Promise(resolve => dialog.addEventListener('close', () => resolve(dialog.returnValue === 'yes'), { once: true }))
+}
+
+/** Returns how many characters fit in a line of the output. */
+function columns() {
+  const style = getComputedStyle(output), ruler = new OffscreenCanvas(1, 1).getContext('2d')
+  if (!ruler) return 80
+  ruler.font = `${style.fontSize} ${style.fontFamily}`
+  const room = (output.offsetWidth || $('#shell').clientWidth - 32) - 16 // a scroll bar
+  return Math.floor(room / ruler.measureText('0').width)
+}
+
+/** @param {Job} job */
+function drawJob(job) {
+  const echo = `> ${job.title}\n` // of `learn skip`
+  const text = (job.text.startsWith(echo) ? job.text.slice(echo.length) : job.text).trimEnd()
+  const canBeCanceled = isRunning(job) && job.slow
+  return h('div', { key: job.serial, class: classes('job', isRunning(job) && 'running', job.code && 'failed') },
+    h('p', {}, 'kv> ', h('b', {}, job.title)),
+    text && h('pre', {}, text),
+    canBeCanceled && h('p', {}, 'running… ',
+      h('button', { type: 'button', onclick: () => cancel(job) }, job.canceled ? 'Canceling…' : 'Cancel')))
+}
+
+/** Shows the last answer from its beginning, or its end while it grows. */
+function draw() {
+  isDue = false
+  render(output, jobs.map(drawJob))
+  const last = /** @type {HTMLElement} */ (output.lastElementChild), job = jobs[jobs.length - 1]
+  output.scrollTop = isRunning(job) ? output.scrollHeight : last.offsetTop
+  say($('#reveal code'), job.title)
+  countHiddenLines()
+}
+
+/** Offers more room if the last answer does not fit. */
+function countHiddenLines() {
+  const last = /** @type {HTMLElement | null} */ (output.querySelector('.job:last-child'))
+  const lines = Math.round(((last?.offsetHeight ?? 0) - output.clientHeight) / parseFloat(getComputedStyle(output).lineHeight))
+  const isLarge = document.body.classList.contains('reading')
+  say($('#more'), isLarge ? 'Less ▾' : lines > 0 ? `${count(lines, 'more line')} ▴` : '')
+}
+
+new ResizeObserver(() => { if (jobs.length) draw() }).observe(output)
+
+addEventListener('keydown', event => {
+  const job = jobs.findLast(isRunning), copies = String(getSelection()) !== ''
+  if (event.key === 'c' && event.ctrlKey && job && !copies && !dialog.open) {
+    event.preventDefault()
+    cancel(job)
+  }
+})

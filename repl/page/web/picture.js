@@ -1,0 +1,85 @@
+// The picture: the client, the nodes with their lanes, and the messages between them.
+import { drawClient } from './client.js'
+import { chooseColumns } from './columns.js'
+import { $, set } from './dom.js'
+import { isMarked } from './entries.js'
+import { moveFocusWithin } from './focus.js'
+import { hides } from './frame.js'
+import { drawBands, drawHead, drawLane } from './lanes.js'
+import { Room, arrange, arrangeOnPhone } from './layout.js'
+import { drawLinks, drawSliceHint, drawSplit } from './links.js'
+import { drawMessages } from './messages.js'
+import { drawNode } from './nodes.js'
+import { flightsAt, isPast } from './playback.js'
+import { h, render } from './render.js'
+import { allowSlices } from './slice.js'
+
+/** @import { Flight, Moment } from './playback.js' */
+/**
+ * @typedef {object} Stage What all parts of one drawing share.
+ * @property {Moment} frame
+ * @property {number} time
+ * @property {Flight[]} flights
+ * @property {import('./layout.js').Layout} layout
+ * @property {import('./columns.js').Columns} columns
+ * @property {Room} room
+ * @property {boolean} fields The names of figure 2 are shown.
+ * @property {boolean} isWelcome This is the first screen.
+ * @property {boolean} isPast
+ */
+
+const welcomeLinger = 2200 // ms for which the first screen keeps a heartbeat, so that its name can be read
+
+/** @type {SVGSVGElement} */ const svg = $('#picture')
+/** @type {SVGGElement} */ const still = $('#still')
+/** @type {SVGGElement} */ const moving = $('#messages')
+const phone = matchMedia('(max-width: 700px)')
+
+/** @type {Stage | undefined} That of the last drawing, without its messages. */
+let stage
+
+/** @param {string[]} names */
+function layoutFor(names) {
+  const { width, height } = svg.getBoundingClientRect()
+  const unit = parseFloat(getComputedStyle(document.documentElement).fontSize) / 10
+  const layout = phone.matches ? arrangeOnPhone(names, width) : arrange(names, width, height, unit)
+  set(svg, { viewBox: `0 0 ${layout.width.toFixed(1)} ${layout.height.toFixed(1)}` })
+  svg.style.height = layout.phone ? `${layout.height}px` : ''
+  return layout
+}
+
+/**
+ * Draws all but the messages.
+ * @param {Moment} frame
+ * @param {number} time
+ * @param {{fields: boolean, isWelcome: boolean}} options
+ */
+export function drawPicture(frame, time, options) {
+  if (!svg.checkVisibility()) return
+  const layout = layoutFor(frame.members.map(m => m.name))
+  const marked = frame.members.flatMap(m => m.log.filter(e => isMarked(frame, m, e)).map(e => e.index))
+  const columns = chooseColumns(frame, layout, marked, !layout.phone && !hides(frame, 'data'))
+  const now = stage = { ...options, frame, time, layout, columns, flights: flightsAt(time), room: new Room(layout), isPast: isPast() }
+
+  // What is described first takes its room first.
+  const nodes = frame.members.map(m => drawNode(m, now)), client = drawClient(now), head = drawHead(now)
+  const lanes = frame.members.map(m => drawLane(m, now)), split = drawSplit(now), links = drawLinks(now)
+  const layers = { bands: drawBands(now), links, split, hint: drawSliceHint(now), client, nodes, head, lanes }
+  render(still, Object.entries(layers).map(([key, content]) => h('g', { key }, content)))
+  svg.classList.toggle('sliceable', frame.playground && !isPast())
+}
+
+/**
+ * Draws the messages where they are at a time, and reports whether some are moving.
+ * @param {number} time
+ */
+export function drawMotion(time) {
+  if (!stage) return false
+  const room = new Room(stage.layout), flights = flightsAt(time, stage.isWelcome ? welcomeLinger : undefined)
+  room.taken = [...stage.room.taken]
+  render(moving, drawMessages({ ...stage, time, flights, room }))
+  return flights.some(m => time < m.arrives)
+}
+
+moveFocusWithin(svg)
+allowSlices(svg, () => stage)

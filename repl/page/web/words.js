@@ -1,0 +1,96 @@
+// Puts numbers, names and entries into words, and measures text.
+import { grouped } from './dom.js'
+
+/** @import { Entry } from './frame.js' */
+
+const longValue = 24 // bytes; of a longer value, the size says more than the beginning
+const mostMeasured = 2000
+
+/**
+ * Returns "1 key" or "1,200 keys".
+ * @param {number} number
+ * @param {string} one
+ * @param {string} [many]
+ */
+export const count = (number, one, many = `${one}s`) => `${grouped(number)} ${number === 1 ? one : many}`
+
+/**
+ * Returns "n1, n2 and n3".
+ * @param {string[]} names
+ */
+export const listed = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
+
+/**
+ * Returns a small number as a word.
+ * @param {number} number
+ */
+export const spelled = number =>
+  ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven', 'eight', 'nine'][number] ?? String(number)
+
+/** @param {string} text */
+export const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1)
+
+/**
+ * Returns "17" or "17–19".
+ * @param {number} from
+ * @param {number} to
+ */
+export const range = (from, to) => from === to ? `${from}` : `${from}–${to}`
+
+/** @param {number} bytes */
+const size = bytes => bytes < 1024 ? `${bytes} B` : `${Math.round(bytes / 1024)} KiB`
+
+/**
+ * Returns what an entry does, in the longest and then in shorter forms.
+ * @param {Entry} entry
+ * @returns {string[]}
+ */
+export function formsOf({ put, housekeeping, commands, text }) {
+  if (put && put.size > longValue) return [`${put.key}, ${size(put.size)}`, put.key]
+  if (put) return [`${put.key} = ${put.value}`, `${put.key}=${put.value}`, put.value]
+  if (!housekeeping) return [commands > 1 ? count(commands, 'write') : text]
+  return [text, text.replace(/^(start of term) \d+$/, '$1'), text.split(' ')[0]]
+}
+
+/**
+ * Shows control and format characters, such as those that reverse the direction of a line, as a box.
+ * @param {string} text
+ */
+export const visible = text => text.replace(/[\p{Cc}\p{Cf}]/gu, '\ufffd')
+
+const ruler = /** @type {OffscreenCanvasRenderingContext2D} */ (new OffscreenCanvas(1, 1).getContext('2d'))
+const family = getComputedStyle(document.body).fontFamily
+/** @type {Map<string, number>} */
+const measured = new Map()
+
+/**
+ * Returns the width of a text in the page's font.
+ * @param {string} text
+ * @param {number} size
+ * @param {boolean} [bold]
+ */
+export function widthOf(text, size, bold = false) {
+  const font = `${bold ? 640 : 400} ${size}px`, key = `${font} ${text}`
+  if (measured.size > mostMeasured) measured.clear()
+  if (!measured.has(key)) {
+    ruler.font = `${font} ${family}`
+    measured.set(key, ruler.measureText(text).width)
+  }
+  return measured.get(key) ?? 0
+}
+
+/**
+ * Returns the first form of a text that fits a width, or else the beginning of the last one.
+ * @param {string[]} forms
+ * @param {number} width
+ * @param {number} size
+ * @param {boolean} [bold]
+ */
+export function fitted(forms, width, size, bold = false) {
+  const fits = (/** @type {string} */ text) => widthOf(text, size, bold) <= width
+  const whole = forms.map(visible).find(fits)
+  if (whole !== undefined) return whole
+  const characters = [...visible(forms.at(-1) ?? '')]
+  while (characters.length > 0 && !fits(`${characters.join('')}…`)) characters.pop()
+  return `${characters.join('')}…`
+}

@@ -2,16 +2,18 @@ package page_test
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"kv/client"
+	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/internal/browse"
-	"kv/repl/internal/transcript"
 	"kv/repl/page"
 )
 
@@ -24,14 +26,26 @@ type window struct {
 	names []string
 }
 
+// open opens the page of a temporary playground, whose lessons get fresh clusters.
 func open(t *testing.T, nodes int) window {
 	t.Helper()
-	s := transcript.Start(t, repl.Commands, nodes)
+	p, err := playground.Open(t.Context(), playground.Config{Nodes: nodes, FreePorts: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { p.Close() })
+	c, err := client.Dial(p.Addresses())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	s := repl.New(repl.Config{Client: c, Playground: p, Out: io.Discard, Err: io.Discard})
+	t.Cleanup(s.Close)
 	link, err := page.Open(s.Env)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return window{browse.Open(t, link), s.Env.Playground.Names()}
+	return window{browse.Open(t, link), p.Names()}
 }
 
 // leader waits until one of these members leads, and n others follow. It returns the leader.

@@ -165,7 +165,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 	if env.Playground != nil {
 		env.Client = slowmotion.Of(&env).Client(env.Client)
 	}
-	ctx, endRequests := requests.Of(&env).Follow(ctx)
+	ctx, endRequests := requests.Of(&env).Follow(ctx, true)
 	defer endRequests()
 	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	env.Confirm = func(question string) bool {
@@ -246,6 +246,8 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	env := inner.Env
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
 	env.Confirm = func(string) bool { return true }
+	ctx, endRequests := requests.Of(env).Follow(ctx, false) // nobody sees the answer of such a read
+	defer endRequests()
 	c, err := inner.parse(env, statements[0])
 	if err != nil {
 		return nil, err

@@ -56,13 +56,13 @@ func (l *Log) Last() Request {
 }
 
 // Follow returns the context for a command, and a function to call when the command has ended. What the command leaves
-// running, such as a load, is not followed after that.
-func (l *Log) Follow(ctx context.Context) (_ context.Context, end func()) {
+// running, such as a load, is not followed after that. Without withReads, a get is not followed either.
+func (l *Log) Follow(ctx context.Context, withReads bool) (_ context.Context, end func()) {
 	ended, own := false, uint64(0) // guarded by l.mu; own is the ID of the command's last request
 	observe := func(call *kvv1.Call) func(string, bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if ended {
+		if ended || (call.GetGet() != nil && !withReads) {
 			return nil
 		}
 		r := describe(call)

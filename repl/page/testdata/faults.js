@@ -48,7 +48,8 @@ async () => {
     const isSpokenOf = `${lesson.explanation} ${lesson.text}`.includes(field) && !(isHidden && field === 'commitIndex')
     if (isSpokenOf && !drawn.includes(field)) faults.push(`the step speaks of ${field}, which is not drawn`)
   }
-  if (isHidden && /commit|applied/.test(drawn + sentence.textContent)) faults.push('the picture gives the prediction away')
+  const told = [sentence, ...all('.flag, .marked, #messages')].map(e => e.textContent).join()
+  if (isHidden && /commit|applied/.test(told)) faults.push('the picture gives the prediction away')
 
   // On a phone the lesson scrolls below the picture.
   const text = document.querySelector('#lesson .text')

@@ -91,17 +91,17 @@ export function chooseColumns(frame, { logLeft, logRight, phone }, marked, wants
 
   // What room is left goes to the last write, and then to the entries before the news, the newest first.
   let shown = plan.needed
-  const tryToAdd = (/** @type {number} */ index) => {
-    const fits = widthWith([...shown, index], plan.room) >= plan.least
+  const tryToAdd = (/** @type {number} */ index, /** @type {number} */ least) => {
+    const fits = widthWith([...shown, index], plan.room) >= least
     if (fits) shown = [...shown, index]
     return fits
   }
-  plan.optional?.forEach(tryToAdd)
+  plan.optional?.forEach(index => tryToAdd(index, plan.least))
   if (plan.least > narrowest) {
-    indexes(old.filter(item => item.isWrite)).every(tryToAdd)
+    indexes(old.filter(item => item.isWrite)).every(index => tryToAdd(index, wide))
     const oldest = Math.min(...shown)
     const housekeeping = indexes(old).filter(index => index > oldest || oldest === Infinity)
-    if (widthWith([...shown, ...housekeeping], plan.room) >= plan.least) shown = [...shown, ...housekeeping]
+    if (widthWith([...shown, ...housekeeping], plan.room) >= wide) shown = [...shown, ...housekeeping]
   }
 
   // With the data column, entries keep the width that two of them would have, so that a write moves nothing.

@@ -2,7 +2,7 @@
 // take the place of the shell's output, so that nothing covers the picture.
 import { ofLink, ofMember, ofMessage } from './commands.js'
 import { $ } from './dom.js'
-import { entryAt, hides, memberOf, stateAt } from './frame.js'
+import { entryAt, memberOf, stateAt } from './frame.js'
 import { isPast } from './playback.js'
 import { h, render } from './render.js'
 import { button, run } from './shell.js'
@@ -60,7 +60,7 @@ export const showMessage = message => open(frame => ({
 export const showEntry = (name, index) => open(frame => {
   const member = memberOf(frame, name), entry = member && entryAt(member, index)
   if (!member || !entry) return undefined
-  const state = hides(frame, 'commit') ? 'stored' : stateAt(member, index)
+  const state = stateAt(frame, member, index)
   const commands = entry.details?.length ? entry.details : [entry.text], more = entry.commands - commands.length
   const facts = [...commands, ...more > 0 ? [`and ${more} more`] : []].map(value => ({ name: '', value }))
   return { title: `Entry ${index} of ${name}, term ${entry.term}, ${state}`, facts, offers: [] }

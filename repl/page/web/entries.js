@@ -1,7 +1,7 @@
 // Draws the cells of a log: entries, the folds that stand for several, and the places of entries that are on their way.
 import { showEntry, showFold } from './details.js'
 import { colorOf, grouped } from './dom.js'
-import { entryAt, hides, isRunning, linkOf, stateAt } from './frame.js'
+import { entryAt, isMarked, isRunning, linkOf, stateAt } from './frame.js'
 import { tallEntry } from './layout.js'
 import { classes, h } from './render.js'
 import { at, clickable, path, rect, span, text } from './svg.js'
@@ -14,25 +14,13 @@ import { count, fitted, formsOf, range, widthOf } from './words.js'
 const ticks = { stored: '', committed: '✓', applied: '✓✓' }
 
 /**
- * Reports whether the step of a lesson speaks of an entry.
- * @param {Frame} frame
- * @param {Member} member
- * @param {Entry} entry
- */
-export const isMarked = (frame, member, entry) => frame.lesson?.scene?.marks.some(mark =>
-  (mark.members.length === 0 || mark.members.includes(member.name)) &&
-  (!mark.key || mark.key === entry.put?.key) &&
-  (!mark.term || mark.term === entry.term) &&
-  (!mark.last || entry.index === member.last)) ?? false
-
-/**
  * @param {Member} member
  * @param {Entry} entry
  * @param {number} width
  * @param {Stage} stage
  */
 function drawEntry(member, entry, width, { frame, layout: { entryHeight: height } }) {
-  const state = hides(frame, 'commit') ? 'stored' : stateAt(member, entry.index), marked = isMarked(frame, member, entry)
+  const state = stateAt(frame, member, entry.index), marked = isMarked(frame, member, entry)
   const said = entry.replaced ? 'replaced' : state, tick = entry.replaced ? '' : ticks[state]
   const middle = width / 2, top = -height / 2, inner = width - 8, forms = formsOf(entry)
   const sizes = entry.housekeeping ? [14, 12] : [15.5, 14, 12]
@@ -78,11 +66,12 @@ function drawFold(member, { from, to, width }, { frame, layout: { entryHeight: h
   const last = Math.min(to, member.last), number = last - from + 1, top = -height / 2, middle = 3 + width / 2
   const known = member.log.filter(e => from <= e.index && e.index <= last)
   const isSetup = from === 1 && known.length === number && known.every(e => e.housekeeping)
-  const kind = last <= member.snapshot && !known.length ? 'snap.' : isSetup ? 'setup' : 'more'
+  const term = from > 1 && known.length === number && known.every(e => e.term === known[0].term) ? known[0].term : 0
+  const kind = last <= member.snapshot && !known.length ? 'snap.' : isSetup ? 'setup' : term && term < 10 ? `term ${term}` : 'more'
   const short = number < 1000 ? `${number}` : `${Math.round(number / 1000)}k`
   const [first, second] = width > 100 ? totalsOf(member, frame) : [short, width > 40 ? kind : '']
   const label = `Entries ${range(from, last)} of ${member.name}`
-  return h('g', { key: 'fold', class: 'fold', ...!frame.status_only && clickable(label, () => showFold(member.name, from, last)) },
+  return h('g', { key: 'fold', class: classes('fold', term && 'of-term'), ...colorOf(term), ...!frame.status_only && clickable(label, () => showFold(member.name, from, last)) },
     path(`M3 ${top + 5}v${height - 10}M0 ${top + 9}v${height - 18}`, 'edge'),
     rect(6, top + 1, width - 6, height - 2, 6, 'edge'),
     width > 100 ? text(middle, second ? -2 : 5, 14, 'bold middle', first)
@@ -97,7 +86,8 @@ function drawFold(member, { from, to, width }, { frame, layout: { entryHeight: h
  * @param {number} height
  */
 export function drawGhost(lines, width, height) {
-  const size = width > 90 && height >= tallEntry ? 14 : 12, top = 5 - (lines.length - 1) * (size + 2) / 2
+  const size = height >= tallEntry && lines.every(words => widthOf(words, 14) <= width - 8) ? 14 : 12
+  const top = 5 - (lines.length - 1) * (size + 2) / 2
   return h('g', { key: 'ghost', class: 'ghost' }, rect(0, -height / 2, width, height, 8, ''),
     lines.map((words, i) => text(width / 2, top + i * (size + 2), size, 'soft middle', fitted([words], width - 8, size))))
 }
@@ -127,6 +117,6 @@ export function drawCell(member, column, stage) {
   const coming = !isFold && from > member.last && width >= 70 && arriving(member, from, stage)
   const cell = entry ? drawEntry(member, entry, width, stage)
     : from <= member.last || stage.frame.status_only ? drawFold(member, column, stage)
-      : coming && drawGhost([fitted(formsOf(coming), width - 8, 14), 'on its way'], width, stage.layout.entryHeight)
+      : coming && drawGhost([fitted(formsOf(coming), width - 8, 12), 'on its way'], width, stage.layout.entryHeight)
   return cell && h('g', { key: from, class: 'slides', ...at(column.x, 0) }, cell)
 }

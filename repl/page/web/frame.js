@@ -184,16 +184,35 @@ export const leaderOf = frame =>
 export const entryAt = (member, index) => member.log.find(e => e.index === index)
 
 /**
- * Returns what a member knows of an entry of its log.
- * @param {Member} member
- * @param {number} index
- */
-export const stateAt = (member, index) =>
-  index <= member.applied ? 'applied' : index <= member.commit ? 'committed' : 'stored'
-
-/**
  * Reports whether the step of a lesson hides something, because it would give a prediction away.
  * @param {Frame} frame
  * @param {'commit' | 'data'} what
  */
 export const hides = (frame, what) => frame.lesson?.scene?.hide.includes(what) ?? false
+
+/**
+ * Reports whether the step of a lesson speaks of an entry.
+ * @param {Frame} frame
+ * @param {Member} member
+ * @param {Entry} entry
+ */
+export const isMarked = (frame, member, entry) => frame.lesson?.scene?.marks.some(mark =>
+  (mark.members.length === 0 || mark.members.includes(member.name)) &&
+  (!mark.key || mark.key === entry.put?.key) &&
+  (!mark.term || mark.term === entry.term) &&
+  (!mark.last || entry.index === member.last)) ?? false
+
+/** @param {Frame} frame */
+export const markedIndexes = frame => frame.members.flatMap(m => m.log.filter(e => isMarked(frame, m, e)).map(e => e.index))
+
+/**
+ * Returns what a member knows of an entry of its log. A step that hides the commit does so from its first marked entry on.
+ * @param {Frame} frame
+ * @param {Member} member
+ * @param {number} index
+ */
+export function stateAt(frame, member, index) {
+  const marked = hides(frame, 'commit') ? markedIndexes(frame) : [Infinity]
+  if (!marked.length || index >= Math.min(...marked)) return 'stored'
+  return index <= member.applied ? 'applied' : index <= member.commit ? 'committed' : 'stored'
+}

@@ -75,14 +75,14 @@ function drawProgress(member, { frame, layout, columns, fields, room }) {
   const names = [`matchIndex ${known.match}`, known.next ? `nextIndex ${known.next}` : '']
   const [matchWidth, nextWidth] = names.map(name => widthOf(name, size, true) + 10)
 
-  // Each label stands beside its mark. If one has no room there, both stand together and repeat their marks.
-  const isBetween = match - matchWidth < left && next - match > matchWidth + 10
-  let labels = [{ x: isBetween ? match + 10 : match - matchWidth, words: names[0] }, { x: next + 10, words: names[1] }]
-  if (labels[0].x < left || next + nextWidth > right || (known.next && next < match)) {
-    const words = `▲ ${names[0]}${names[1] && `\u2002↑ ${names[1]}`}`, width = widthOf(words, size, true) + 12
-    const before = Math.min(match, next) - width, after = Math.max(match, next) + 14
-    labels = [{ x: before >= left ? before : after + width <= right + 12 ? after : Math.min(match, next) + 14, words }]
-  }
+  // Each label stands beside its mark: outside if there is room, else between the marks. Otherwise both stand on one side.
+  const [low, high] = known.next ? [Math.min(match, next), Math.max(match, next)] : [match, match]
+  let [matchX, nextX] = [low - matchWidth, high + 10]
+  if (matchX < left) matchX = high - low > matchWidth + 10 ? low + 10 : high + 10
+  if (matchX > high) nextX = matchX + matchWidth
+  if (nextX + nextWidth > right + 10) nextX = high - Math.max(low, matchX + matchWidth) > nextWidth ? high - nextWidth : low - nextWidth
+  if (nextX < low) matchX = nextX - matchWidth
+  const labels = [{ x: matchX, words: names[0] }, { x: nextX, words: names[1] }]
   const ownerX = Math.min(logLeft - 14, labels[0].x - 8, match - 12)
   if (hasMarkLabels) room.take({ x: logLeft - 55, y: (places.get(member.name)?.y ?? 0) + y, width: 110, height: 12 })
   return h('g', { key: 'progress', class: 'progress', ...colorOf(leader.term) },

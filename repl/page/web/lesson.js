@@ -77,7 +77,7 @@ export function drawLesson(lesson) {
 
   // The button that has ended a step may be gone, and the answer stands in the text.
   const position = `${lesson.name} ${step} ${lesson.explanation}`, text = $('#lesson .text')
-  if (hadFocus && !panel.contains(document.activeElement)) text.focus()
+  if (hadFocus && !panel.contains(document.activeElement)) ($('#lesson .go') ?? text).focus()
   if (position !== shown) text.scrollTop = challenge && !done ? text.scrollHeight : 0
   shown = position
 }

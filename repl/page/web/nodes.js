@@ -1,7 +1,7 @@
 // Draws a node with its timer, its role and its term.
 import { showMember } from './details.js'
 import { colorOf } from './dom.js'
-import { isRunning } from './frame.js'
+import { holds, isRunning } from './frame.js'
 import { laneTop, tallEntry } from './layout.js'
 import { classes, h } from './render.js'
 import { at, clickable, field, span, text } from './svg.js'
@@ -18,14 +18,15 @@ import { fitted, widthOf } from './words.js'
  * @param {Frame} frame
  * @returns {{word: string, look: string, remark: string}}
  */
-function roleOf(member, { quorum: { reachable, needed }, status_only: statusOnly }) {
+function roleOf(member, frame) {
+  const { quorum: { reachable, needed }, status_only: statusOnly } = frame
   if (!isRunning(member)) return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: '' }
   if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' } // but tells this user no more
   const word = member.role === 'unknown' ? 'no leader' : member.role
   const isSeparate = !member.reachable && reachable >= needed
   if (isSeparate && member.role === 'leader') return { word: 'old leader', look: 'leader separate', remark: member.absence }
   const look = classes(member.role, isSeparate && 'separate')
-  return { word, look, remark: isSeparate ? member.absence : member.stalled ? 'stalled' : '' }
+  return { word, look, remark: isSeparate ? member.absence : member.stalled && !holds(frame) ? 'stalled' : '' }
 }
 
 /**

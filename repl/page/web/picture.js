@@ -2,9 +2,8 @@
 import { drawClient } from './client.js'
 import { chooseColumns } from './columns.js'
 import { $, set } from './dom.js'
-import { isMarked } from './entries.js'
 import { moveFocusWithin } from './focus.js'
-import { hides } from './frame.js'
+import { hides, markedIndexes } from './frame.js'
 import { drawBands, drawHead, drawLane } from './lanes.js'
 import { Room, arrange, arrangeOnPhone } from './layout.js'
 import { drawLinks, drawSliceHint, drawSplit } from './links.js'
@@ -57,8 +56,7 @@ function layoutFor(names) {
 export function drawPicture(frame, time, options) {
   if (!svg.checkVisibility()) return
   const layout = layoutFor(frame.members.map(m => m.name))
-  const marked = frame.members.flatMap(m => m.log.filter(e => isMarked(frame, m, e)).map(e => e.index))
-  const columns = chooseColumns(frame, layout, marked, !layout.phone && !hides(frame, 'data'))
+  const columns = chooseColumns(frame, layout, markedIndexes(frame), !layout.phone && !hides(frame, 'data'))
   const now = stage = { ...options, frame, time, layout, columns, flights: flightsAt(time), room: new Room(layout), isPast: isPast() }
 
   // What is described first takes its room first.

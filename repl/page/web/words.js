@@ -49,7 +49,7 @@ export function formsOf({ put, housekeeping, commands, text }) {
   if (put && put.size > longValue) return [`${put.key}, ${size(put.size)}`, put.key]
   if (put) return [`${put.key} = ${put.value}`, `${put.key}=${put.value}`, put.value]
   if (!housekeeping) return [commands > 1 ? count(commands, 'write') : text]
-  return [text, text.replace(/^(start of term) \d+$/, '$1'), text.split(' ')[0]]
+  return [text, text.replace(/^(start of term) \d+$/, '$1')]
 }
 
 /**

@@ -87,8 +87,13 @@ func missesChange(l, other *kvv1.Lineage) bool {
 		own := find(l.GetMembers(), m.GetId())
 		return !knows(l, m.GetId()) || (own != nil && m.GetVoter() && !own.GetVoter())
 	}
-	removed := func(m *kvv1.LineageMember) bool { return find(l.GetMembers(), m.GetId()) != nil }
-	return slices.ContainsFunc(other.GetMembers(), joinedOrPromoted) || slices.ContainsFunc(other.GetFormer(), removed)
+	return slices.ContainsFunc(other.GetMembers(), joinedOrPromoted) || hasFormerOf(l, other)
+}
+
+// hasFormerOf reports whether l has a member that other has removed.
+func hasFormerOf(l, other *kvv1.Lineage) bool {
+	isMember := func(m *kvv1.LineageMember) bool { return find(l.GetMembers(), m.GetId()) != nil }
+	return slices.ContainsFunc(other.GetFormer(), isMember)
 }
 
 // voters returns the sorted server IDs of the voters.
@@ -140,8 +145,12 @@ func Judge(ours, theirs *kvv1.LogSummary, fork Fork, theyLead bool) Verdict {
 	case weMiss != theyMiss:
 		return stopsIf(weMiss, LostChange)
 
-	// Both sides have changed their members: a new node has joined the restored n1. The entries that n1 has lost were
-	// written before it was restored, so its side has the later term at the first difference.
+	// Both sides have changed their members. A node that has joined members that we have removed is one of them.
+	case !weKnowThem && hasFormerOf(other, own):
+		return GoesOn
+
+	// A new node has joined the restored n1. The entries that n1 has lost were written before it was restored, so its
+	// side has the later term at the first difference.
 	case fork.IsFirst || weKnowThem == theyKnowUs:
 		return stopsIf(fork.OursIsLater, LostChange)
 

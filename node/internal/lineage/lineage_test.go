@@ -125,7 +125,11 @@ func TestEveryForkIsFoundAndStopsOneSide(t *testing.T) {
 		}
 		removedEachOther := Former(sides[0].Lineage, sides[1].Member) != nil &&
 			Former(sides[1].Lineage, sides[0].Member) != nil
-		if stops != 1 && !removedEachOther {
+		maySpare := func(ours, theirs *kvv1.LogSummary) bool {
+			return !knows(ours.Lineage, theirs.Member) && hasFormerOf(theirs.Lineage, ours.Lineage)
+		}
+		mayBothGoOn := removedEachOther || maySpare(sides[0], sides[1]) || maySpare(sides[1], sides[0])
+		if stops > 1 || (stops == 0 && !mayBothGoOn) {
 			t.Fatalf("seed %d: %d sides stop: %v", seed, stops, sides)
 		}
 	}
@@ -151,6 +155,14 @@ func TestLaterSideStops(t *testing.T) {
 		if got := Judge(side(joiner), side(healthy), Fork{IsFirst: true, OursIsLater: true}, false); got != LostChange {
 			t.Errorf("%s: verdict %d", joiner, got)
 		}
+	}
+}
+
+// The old copies of n1 and n2 have committed an entry that n1 had never sent, so their term is the earlier one.
+func TestJoinerOfRemovedMembersStopsNobody(t *testing.T) {
+	fork := Fork{IsFirst: true, OursIsLater: true}
+	if got := Judge(side("n3|n3 n4 n5|n1 n2"), side("n9|n1 n2 n3 n9|"), fork, true); got != GoesOn {
+		t.Errorf("verdict %d", got)
 	}
 }
 

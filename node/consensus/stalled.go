@@ -66,5 +66,5 @@ func (l *lags) stalled(id string, term uint64, f Follower) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	lag, ok := l.byID[id]
-	return ok && f.Answers && lag.term == term && lag.match == f.Match && time.Since(lag.since) >= stalledAfter
+	return ok && f.Answers && lag.term == term && lag.match == f.Match && f.Contact.Sub(lag.since) >= stalledAfter
 }

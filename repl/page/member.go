@@ -99,7 +99,7 @@ func (c *collector) askReport(ctx context.Context, name string, before report) (
 	if !isCurrent(before.log, now.status) || c.statusOnly.Load() {
 		now.log, err = c.env.Client.Log(ctx, name, &kvv1.LogEntriesRequest{Limit: newest, Details: true})
 	}
-	if errors.Is(err, client.ErrUnsupported) {
+	if errors.Is(err, client.ErrUnsupported) || errors.Is(err, client.ErrPermissionDenied) {
 		c.statusOnly.Store(true)
 		now.log = logOfStatus(now.status)
 		return now, nil

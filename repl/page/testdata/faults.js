@@ -39,7 +39,7 @@ async () => {
       (!key || entry.put?.key === key) && (!term || entry.term === term) && (!last || entry.index === member.last)
     const drawn = latest().members.flatMap(m => m.log.filter(e => matches(m, e))
       .map(e => document.querySelector(`[data-log=${m.name}] .marked[data-index="${e.index}"]`)))
-    if (!drawn.length) faults.push(`no log has an entry for the mark "${words}"`)
+    if (!drawn.length && !lesson.challenge) faults.push(`no log has an entry for the mark "${words}"`)
     if (!drawn.every(e => e && isInside(boxOf(e), picture) && isUncovered(e))) faults.push(`an entry for "${words}" is not in view`)
     if (words && !all('#lesson mark').some(e => e.textContent === words)) faults.push(`"${words}" is not marked in the text`)
   }

@@ -93,7 +93,7 @@ function routine(frame, leader) {
  * @returns {(string | undefined)[]}
  */
 function sentencesOf(frame, latest, time) {
-  if (frame.status_only) return [frame.now, 'etcd does not show its log, its events or the messages between its members.']
+  if (frame.status_only) return [frame.now, 'This cluster does not show you its log, its events or the messages between its members.']
   const { reachable, needed, voters } = frame.quorum, leader = leaderOf(frame), election = aboutElection(frame)
   if (voters > 0 && reachable < needed) {
     return [`No majority: ${reachable} of ${voters} voters can be reached.`, `Nothing can be written until ${needed} can.`]

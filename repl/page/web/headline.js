@@ -1,5 +1,5 @@
 // The two sentences above the picture. They are made from the frame that is shown, so they agree with the picture.
-import { $, grouped, say } from './dom.js'
+import { $, say } from './dom.js'
 import { hides, holds, isRunning, leaderOf } from './frame.js'
 import { sidesOf } from './links.js'
 import { wordsOf } from './messages.js'
@@ -81,7 +81,7 @@ function routine(frame, leader) {
   if (stalled) return `${stalled.name} answers the leader, but stores no entries.`
   const { reachable, needed, voters } = frame.quorum
   if (reachable < voters) return `${reachable} of ${voters} voters are reachable, and ${needed} are needed. So writes go on.`
-  if (frame.busy) return `${grouped(frame.writes)} writes a second are too many to draw. Each node tells its count at a slightly different moment.`
+  if (frame.busy) return `There are too many writes to draw. Each node tells its count at a slightly different moment.`
   if (frame.playground && voters > 1) return 'Each heartbeat resets their timers. If a timer runs out, an election can begin.'
   return frame.members.every(m => m.applied === leader.last) ? `Each node has applied all ${count(leader.last, 'entry', 'entries')}.` : ''
 }
@@ -117,7 +117,7 @@ function sentencesOf(frame, latest, time) {
 export function sayHeadline(headline, remark = '') {
   say($('#sentence'), headline)
   say($('#remark'), remark.trim())
-  $('#sentence').classList.toggle('long', headline.length > 52)
+  $('#sentence').classList.toggle('long', headline.length > (innerWidth > 700 ? 52 : 40))
 }
 
 /**

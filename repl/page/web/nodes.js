@@ -5,7 +5,7 @@ import { holds, isRunning } from './frame.js'
 import { laneTop, tallEntry } from './layout.js'
 import { classes, h } from './render.js'
 import { at, clickable, field, span, text } from './svg.js'
-import { fitted, widthOf } from './words.js'
+import { count, fitted, widthOf } from './words.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Content } from './render.js' */
@@ -22,7 +22,9 @@ function roleOf(member, frame) {
   const { quorum: { reachable, needed }, status_only: statusOnly } = frame
   if (!isRunning(member)) return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: '' }
   if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' } // but tells this user no more
-  const word = member.role === 'unknown' ? 'no leader' : member.role
+  const candidacy = member.role === 'candidate' && member.raft?.candidacy // it has a dot for each vote that it needs
+  const dots = candidacy ? ` ${'●'.repeat(candidacy.votes.length).padEnd(candidacy.needed, '○')}` : ''
+  const word = member.role === 'unknown' ? 'no leader' : member.role + dots
   const isSeparate = !member.reachable && reachable >= needed
   if (isSeparate && member.role === 'leader') return { word: 'old leader', look: 'leader separate', remark: member.absence }
   const look = classes(member.role, isSeparate && 'separate')
@@ -59,11 +61,8 @@ function linesOf(member, { frame, fields }) {
     ({ plain: `${name}  ${value}`, content: field(name, value) })
   if (!term) return []
   const termLine = fields ? [named('currentTerm', term)] : line(`term ${term}`, 'term bold')
-  if (candidacy) {
-    const dots = '●'.repeat(candidacy.votes.length).padEnd(candidacy.needed, '○')
-    return [...termLine, ...line(`${dots} ${candidacy.pre_vote ? 'pre-votes' : 'votes'}`, 'bold')]
-  }
   if (fields && raft) return [...termLine, named('votedFor', raft.voted_for || 'none')]
+  if (candidacy) return [...termLine, ...line(count(candidacy.votes.length, candidacy.pre_vote ? 'pre-vote' : 'vote'), '')]
   const isVoting = raft?.voted_for && raft.voted_for !== member.name &&
     frame.members.some(m => m.name === raft.voted_for && m.role === 'candidate' && m.term === term)
   const timer = isRunning(member) ? timerOf(member, frame) : ''
@@ -85,7 +84,7 @@ function drawWords(member, stage, place) {
     const shown = widthOf(plain, 13) < layout.logRight - place.textX ? all : all.slice(0, 1)
     return text(place.textX, laneTop(layout, place) + 15, 13, '', title, shown.map(l => ['\u2002', l.content]))
   }
-  const isTall = layout.entryHeight >= tallEntry, size = isTall ? 16 : 14
+  const isTall = layout.entryHeight >= tallEntry, size = isTall && widthOf(word, 16, true) <= space ? 16 : 14
   const fits = (/** @type {string} */ plain) => widthOf(plain, size, true) <= space
   /** @type {Line[]} */
   const rows = fits(titleText) ? [{ plain: titleText, content: title }, first, second]

@@ -7,7 +7,7 @@ import { entryAt, holds, isRunning, linkOf, memberOf } from './frame.js'
 /**
  * @typedef {object} Schedule When a frame is shown.
  * @property {number} due When its state is.
- * @property {boolean} busy There are too many writes to show single ones.
+ * @property {boolean} busy There are too many writes to show single ones, or there were during this load.
  * @property {number} repaired When a fault last ended. Earlier news is out of date.
  * @property {Flight[]} flights
  */
@@ -21,7 +21,7 @@ const lag = 150 // ms by which a frame's state is older than its messages: the m
 const linger = 250 // ms for which an arrow stays after its arrival
 const heartbeatEvery = 3000 // ms between two heartbeats that are shown
 const most = 600 // frames: two minutes at five a second
-const busyWrites = 20 // a second
+const busyWrites = 10 // a second
 
 /** @type {Moment[]} */
 const frames = []
@@ -43,7 +43,7 @@ export function add(arrived) {
   const last = frames.at(-1)
   /** @type {Moment} */
   const frame = {
-    ...arrived, busy: arrived.writes > busyWrites, flights: [],
+    ...arrived, busy: arrived.writes > busyWrites || (arrived.load && Boolean(last?.busy)), flights: [],
     repaired: last && faults(arrived) < faults(last) ? last.time : last?.repaired ?? 0,
     due: Math.max(arrived.time, Math.min(last?.due ?? 0, arrived.time + 2 * delay)),
   }

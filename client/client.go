@@ -99,6 +99,12 @@ func (c *Client) Close() error {
 	return nil
 }
 
+// Reconnect makes the client forget its cluster, and use the one that is at the addresses of Dial now. Without it, a
+// client refuses a cluster that has replaced its own. Calls in progress are not sent to the new cluster, and clones
+// stay with the old one. Revisions and leases of the old cluster mean nothing in the new one, so end watches and
+// sessions first.
+func (c *Client) Reconnect() { c.router.Forget() }
+
 // Addresses returns the client addresses of all known members, in the order in which a call tries
 // them. The caller owns the slice.
 func (c *Client) Addresses() []string { return slices.Clone(c.router.Addresses()) }

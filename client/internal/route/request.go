@@ -51,6 +51,8 @@ type request struct {
 	address string // of the member At
 	end     time.Time
 	id      session.ID
+	// sessions is the table of the Router when the request began, and so stands for its cluster.
+	sessions *session.Table
 }
 
 // Do sends a Put, Get, Delete or Txn.
@@ -88,6 +90,7 @@ func unary(method string, req proto.Message, resp Response) func(context.Context
 
 // run sends a request until an attempt succeeds, one fails for good, or the time is over.
 func (r *Router) run(ctx context.Context, q *request) error {
+	q.sessions = r.sessions.Load()
 	if q.Attempt == 0 {
 		q.end = time.Now().Add(max(q.Timeout, r.cfg.Timeout))
 	}
@@ -101,10 +104,10 @@ func (r *Router) run(ctx context.Context, q *request) error {
 		q.Kind = Once
 	}
 	if q.Kind == Write {
-		if err := r.sessions.Begin(ctx, q.end, r.members.applied.Load(), &q.id); err != nil {
+		if err := q.sessions.Begin(ctx, q.end, r.members.applied.Load(), &q.id); err != nil {
 			return err
 		}
-		defer r.sessions.End(&q.id)
+		defer q.sessions.End(&q.id)
 	}
 	var a attempts
 	e := r.try(ctx, q, &a)
@@ -160,6 +163,9 @@ func (r *Router) prepare(ctx context.Context, q *request) (err error) {
 // error sums up all of them.
 func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error {
 	for {
+		if e := r.outdated(q); e != nil {
+			return e
+		}
 		left := a.left(r.addresses(q))
 		if len(left) == 0 {
 			if e := r.endRound(ctx, q, a); e != nil {
@@ -207,7 +213,7 @@ func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error 
 			if a.unknown { // with another request ID, the write could be executed twice
 				return e
 			}
-			r.sessions.Renew(&q.id, e.AppliedIndex)
+			q.sessions.Renew(&q.id, e.AppliedIndex)
 			if err := r.backOff(ctx, q, a, e); err != nil {
 				return err
 			}
@@ -327,6 +333,11 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 		q.id.Fill(q.ID)
 	}
 	cluster := r.members.clusterID()
+	if q.sessions != nil { // after the line above, so that cluster is not the successor of that of q
+		if e := r.outdated(q); e != nil {
+			return nil, false, e
+		}
+	}
 	var obsolete func(time.Time) bool
 	if r.followsLeader(q) {
 		obsolete = r.obsolete

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -57,7 +58,7 @@ type Router struct {
 	cfg      Config
 	members  members
 	pool     pool
-	sessions *session.Table
+	sessions atomic.Pointer[session.Table] // Forget replaces it
 	waiters  waiters
 	obsolete func(sent time.Time) bool // leaderChangedSince, bound once
 
@@ -73,7 +74,8 @@ type Router struct {
 func New(cfg Config) *Router {
 	cfg.DialOptions = slices.Concat(cfg.DialOptions, cfg.Etcd.DialOptions())
 	cfg.TCP = cmp.Or(cfg.TCP, new(dial.TCP))
-	r := &Router{cfg: cfg, sessions: session.NewTable()}
+	r := &Router{cfg: cfg}
+	r.sessions.Store(session.NewTable())
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)
 	r.pool = pool{cfg: &r.cfg, conns: make(map[string]*conn)}

@@ -81,6 +81,10 @@ func (c *Cluster) slotFor(name string) (*slot, error) {
 	if !slices.Contains(allNames, name) {
 		return nil, fmt.Errorf("invalid node name %q: expected one of %s", name, strings.Join(allNames, ", "))
 	}
+	if s := c.retired[name]; s != nil {
+		c.nodes[name] = s
+		delete(c.retired, name)
+	}
 	if c.nodes[name] == nil {
 		c.nodes[name] = c.newSlot(name)
 	}

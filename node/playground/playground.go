@@ -62,14 +62,17 @@ type Cluster struct {
 	ports   sync.Map
 	records records
 
-	mu    sync.Mutex
-	nodes map[string]*slot // guarded by mu
+	resetting sync.Mutex // held by Reset
+
+	mu      sync.Mutex
+	nodes   map[string]*slot // guarded by mu
+	retired map[string]*slot // guarded by mu; wiped nodes that Reset had no use for, with their ports
 }
 
 // Open starts the nodes and returns once all of them are voters, or with an error when ctx ends. In an
 // existing directory, nodes that were removed from the cluster have the state Removed.
 func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
-	c := &Cluster{cfg: cfg, dir: cfg.Dir, nodes: make(map[string]*slot)}
+	c := &Cluster{cfg: cfg, dir: cfg.Dir, nodes: make(map[string]*slot), retired: make(map[string]*slot)}
 	c.net = faultnet.New(faultnet.Config{Seed: cfg.Seed, Names: c.Names, NameAt: c.nameAt})
 	if c.dir == "" {
 		c.temporary, err = owner.TempDir("kv-playground-")
@@ -269,6 +272,11 @@ func (c *Cluster) Close() error {
 	for _, s := range c.slots() {
 		all.Go(s.close)
 	}
+	c.mu.Lock()
+	for _, s := range c.retired {
+		all.Go(s.close)
+	}
+	c.mu.Unlock()
 	all.Wait()
 	c.net.Close()
 	if c.temporary != nil {

@@ -38,6 +38,13 @@ func (r *records) of(name string) *diag.Events {
 	return r.byName[name]
 }
 
+// clear forgets all events and actions. No node runs, and there are no faults.
+func (r *records) clear() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.byName, r.actions = nil, nil
+}
+
 // add records an event for every node. Each has another time, so that a reader recognizes the same event
 // at several nodes. r.mu is held.
 func (r *records) add(at time.Time, ev *kvv1.Event) {

@@ -1,0 +1,112 @@
+package playground
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+)
+
+// Temporary reports whether the data is deleted by Close, because Config.Dir is empty.
+func (c *Cluster) Temporary() bool { return c.temporary != nil }
+
+// Reset replaces the cluster by an empty one of so many nodes, which has another ID and is led by n1. All data, faults,
+// events and actions are gone. The nodes keep their ports, but a client has to reconnect. Each time, the logs have
+// the same entries, and all nodes have applied them.
+//
+// Only a Temporary playground can be reset. After another error, it may lack nodes until a Reset succeeds.
+func (c *Cluster) Reset(ctx context.Context, nodes int) error {
+	if !c.Temporary() {
+		return fmt.Errorf("the playground keeps its data in %s, so it cannot be reset", c.dir)
+	}
+	if nodes < 1 || nodes > MaxNodes {
+		return fmt.Errorf("the number of nodes is %d, but must be between 1 and %d", nodes, MaxNodes)
+	}
+	c.resetting.Lock()
+	defer c.resetting.Unlock()
+	if err := c.erase(allNames[:nodes]); err != nil {
+		return err
+	}
+	for i, name := range allNames[:nodes] {
+		if err := c.enlist(ctx, name, i == 0); err != nil {
+			return err
+		}
+	}
+	return c.await(ctx, "all nodes to apply the log", c.applied)
+}
+
+// erase kills and wipes all nodes, ends all faults, and forgets the nodes that are not kept.
+func (c *Cluster) erase(kept []string) error {
+	all := c.slots()
+	errs := make([]error, len(all))
+	var erasing sync.WaitGroup
+	for i, s := range all {
+		erasing.Go(func() { errs[i] = s.erase() })
+	}
+	erasing.Wait()
+	noWait, cancel := context.WithCancel(context.Background())
+	cancel()
+	for _, m := range c.net.InFlight() {
+		_, _ = c.net.Lose(noWait, m.ID) // fails if it has arrived meanwhile
+	}
+	_, healed := c.Heal()
+	c.net.Reseed(c.cfg.Seed)
+	c.records.clear()
+	for _, s := range all {
+		if !slices.Contains(kept, s.name) {
+			c.retire(s)
+		}
+	}
+	return errors.Join(append(errs, healed)...)
+}
+
+// erase kills the node and deletes its data, whatever its state.
+func (s *slot) erase() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.node != nil {
+		s.release()
+	}
+	s.state = Wiped
+	return errors.Join(os.RemoveAll(s.dir), s.disk.Forget())
+}
+
+// retire forgets a wiped node, but keeps its ports for the next node of its name.
+func (c *Cluster) retire(s *slot) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.nodes, s.name)
+	c.retired[s.name] = s
+}
+
+// enlist starts a new node, and waits until it is a voter. Nodes that join at the same time would get their entries in
+// any order.
+func (c *Cluster) enlist(ctx context.Context, name string, founder bool) error {
+	s, err := c.reserveSlot(name)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.known = true
+	err = c.open(s, founder)
+	if err != nil {
+		s.state = Wiped
+	}
+	s.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return c.assemble(ctx)
+}
+
+// applied reports whether all nodes have applied the same entries.
+func (c *Cluster) applied() bool {
+	var indexes []uint64
+	for _, name := range c.Names() {
+		_, index := c.Hash(name)
+		indexes = append(indexes, index)
+	}
+	return len(slices.Compact(indexes)) == 1
+}

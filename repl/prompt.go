@@ -38,6 +38,7 @@ type prompt struct {
 	done    chan struct{}
 	lags    lags
 	shown   client.Health // what the prompt says
+	reached client.Health // the last state with the name of the cluster
 }
 
 // watchHealth shows the first prompt, and keeps it up to date until close. It also returns the state of the cluster.
@@ -50,7 +51,7 @@ func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*pr
 func (p *prompt) start(ctx context.Context) (client.Health, error) {
 	ctx, p.cancel = context.WithCancel(ctx)
 	p.cluster, p.done, p.lags = p.session.Connection(), make(chan struct{}), nil
-	p.shown = client.Health{}
+	p.shown, p.reached = client.Health{}, client.Health{}
 	h, err := p.update(ctx)
 	go p.run(ctx, h)
 	return h, err
@@ -84,6 +85,9 @@ func (p *prompt) run(ctx context.Context, h client.Health) {
 		} else {
 			p.pause(ctx, retry)
 			retry = min(2*retry, lastRetry)
+			if p.reached.ClusterName == playgroundName { // a lesson may replace it at any time
+				retry = firstRetry
+			}
 		}
 	}
 }
@@ -130,9 +134,15 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 		p.draw(withFaults(p.shown, left))
 	}
 	h, err := p.cluster.Client.Health(waiting) // after an error it says that no member answers
+	if err != nil && p.rejoin(ctx) {
+		return p.update(ctx)
+	}
 	p.lags = p.lags.next(p.members(waiting, h), time.Now())
 	if ctx.Err() == nil {
 		p.draw(withFaults(h, left))
+	}
+	if h.ClusterName != "" { // a node that is starting does not know it yet
+		p.reached = h
 	}
 	if err == nil {
 		seen.In(p.session.Env).Look(waiting, p.session.Env.Client)

@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz explore chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen picture check
+.PHONY: build release test long race stall fuzz explore lessons chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -53,6 +53,15 @@ RUNS ?= 2000
 SEED ?= $(shell date +%s)
 explore:
 	$(GO) test -timeout 0 ./node/internal/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
+
+# Starts each lesson STARTS times beside two busy loops, and takes those with long preparations HARD_STARTS times.
+STARTS ?= 5
+HARD_STARTS ?= 50
+lessons:
+	dir=$$(mktemp -d) && trap 'kill $$busy; rm -rf "$$dir"' EXIT && trap 'exit 1' INT TERM && \
+		$(GO) test -c -o "$$dir/test" ./repl/lessons && \
+		for i in 1 2; do sh -c 'while :; do :; done' & busy="$$busy $$!"; done && \
+		KV_LONG=1 "$$dir/test" -test.v -test.run '^TestStarts$$' -starts $(STARTS) -hard-starts $(HARD_STARTS) $(FLAGS)
 
 # Checks that chaos finds the bugs of node/planted, and none in a build without them, and that events and why tell
 # the truth about it. CHAOS_SEEDS=200 for many seeds; .ci/chaos has the other settings.

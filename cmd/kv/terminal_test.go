@@ -179,3 +179,23 @@ func TestColors(t *testing.T) {
 		})
 	}
 }
+
+// TestShellFollowsLesson: a lesson asks before it deletes keys, and a shell in another process goes on with the new
+// cluster.
+func TestShellFollowsLesson(t *testing.T) {
+	t.Parallel()
+	x := open(t, []string{"NO_COLOR=1"}, "playground", "-free-ports")
+	x.Wait(`^playground n1\[leader\] .*>$`)
+	address := regexp.MustCompile(`kv repl (\S+)`).FindStringSubmatch(x.Screen())[1]
+	other := open(t, []string{"NO_COLOR=1"}, "repl", address)
+	other.Wait(` 3/3>$`)
+	other.Press("put mine 1\r")
+	other.Wait(`^OK `)
+	x.Press("learn three-answers\r")
+	x.Wait(`Delete your keys \(mine\)\? \[y/N\]`)
+	x.Press("y\r")
+	x.Wait(`^\[challenge\] playground n1\[leader\] t2 5/5>$`)
+	other.Wait(` 5/5>$`)
+	other.Press("get city\r")
+	other.Wait(`^Rome\n`)
+}

@@ -110,7 +110,8 @@ type State struct {
 
 // Of returns the session's value of a type, which is its zero value at the first call. If the value has a method
 // Close(), the session calls it at its end. If it has Status() string, the prompt shows the result. If it has
-// Ran(Ran), the session calls it after each command, except if the person did not confirm it.
+// Ran(Ran), the session calls it after each command, except if the person did not confirm it. If it has
+// Expand(string) string, see State.Expand.
 func Of[T any](s *State) *T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -151,6 +152,19 @@ func (s *State) Ran(r Ran) {
 			v.Ran(r)
 		}
 	}
+}
+
+// Expand returns the command that a word stands for at the moment, "" for none. The session asks for a word that is
+// typed alone and is not the name of a command.
+func (s *State) Expand(word string) string {
+	for _, v := range s.all() {
+		if v, ok := v.(interface{ Expand(string) string }); ok {
+			if text := v.Expand(word); text != "" {
+				return text
+			}
+		}
+	}
+	return ""
 }
 
 // Close ends what the commands left running, the newest first. Later commands begin with new values in their place.

@@ -21,12 +21,13 @@ var moving = []string{"deliver", "discard", "release", "elect"}
 // byHand reports whether l is a lesson of the program in which the person delivers messages.
 func (l *lesson) byHand() bool {
 	delivers := func(h hint) bool { return command.First(commandWords(h.text)) == "deliver" }
-	return l.number > 0 && slices.ContainsFunc(l.steps, func(s step) bool { return slices.ContainsFunc(s.hint, delivers) })
+	asks := func(s step) bool { return slices.ContainsFunc(s.hint, delivers) }
+	return l.number > 0 && l.challenge == nil && slices.ContainsFunc(l.steps, asks)
 }
 
 // wayBack says what to do if the nodes have left the path of a lesson.
 func (l *lesson) wayBack() string {
-	return fmt.Sprintf("If the lesson does not go on as its text says, `learn %d` starts it again.", l.number)
+	return fmt.Sprintf("If the lesson does not go on as its text says, `learn %s` starts it again.", l.handle())
 }
 
 // turn is what a person has done in the current step.

@@ -15,7 +15,9 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/advised"
 	"kv/repl/internal/marks"
+	"kv/repl/internal/slowmotion"
 	"kv/repl/print"
+	"kv/repl/script"
 )
 
 // pause is the time between two looks whether a step is done.
@@ -26,10 +28,12 @@ const pause = 200 * time.Millisecond
 type course struct {
 	// acting is held by a command that begins, skips or stops: the shell and the page run commands at the same time.
 	acting  sync.Mutex
-	env     *command.Env       // guarded by acting; of the command that began the lesson
-	reached *lesson            // guarded by acting; the last lesson of the program that was begun, nil for none
-	cancel  context.CancelFunc // guarded by acting; ends the goroutine; nil if none was started
-	ended   chan struct{}      // guarded by acting; closed by the goroutine
+	env     *command.Env // guarded by acting; of the command that began the lesson
+	reached *lesson      // guarded by acting; the last lesson of the program that was begun, nil for none
+	// expendable are the keys that lessons of the program have written to this cluster; guarded by acting.
+	expendable []string
+	cancel     context.CancelFunc // guarded by acting; ends the goroutine; nil if none was started
+	ended      chan struct{}      // guarded by acting; closed by the goroutine
 
 	interrupt atomic.Pointer[context.CancelFunc] // cancels the command that holds acting
 
@@ -44,8 +48,11 @@ type course struct {
 	typed    []command.Ran     // guarded by mu; commands that were typed in this step
 	values   *strings.Replacer // guarded by mu; see lesson.resolve
 	turn     *turn             // guarded by mu; nil if no lesson is taken
+	attempt  *attempt          // guarded by mu; nil unless the person tries to solve a challenge
 	strayed  bool              // guarded by mu; a command in this lesson went astray, see turn.take
 	above    func(string)      // guarded by mu; prints to the person; nil unless the goroutine runs
+
+	ask func(context.Context, string) (any, error) // guarded by mu; that of env
 }
 
 var (
@@ -64,13 +71,9 @@ func (c *course) act(ctx context.Context) (_ context.Context, done func(), _ err
 	return ctx, func() { cancel(); c.acting.Unlock() }, nil
 }
 
-// begin starts a lesson on a repaired cluster.
+// begin starts a lesson on a fresh or a repaired cluster.
 func (c *course) begin(ctx context.Context, env *command.Env, l *lesson) error {
-	if err := confirmRemoval(env, c.leftovers()); err != nil {
-		return err
-	}
-	c.end()
-	if err := l.setUp(ctx, env); err != nil {
+	if err := c.setUp(ctx, env, l); err != nil {
 		return err
 	}
 	l, values, err := l.resolve(env.Value)
@@ -82,7 +85,10 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson) error {
 		c.reached = l
 	}
 	c.mu.Lock()
-	c.values, c.strayed = values, false
+	c.values, c.strayed, c.ask = values, false, env.Ask
+	if l.challenge != nil {
+		c.attempt = newAttempt(l.challenge, env)
+	}
 	c.mu.Unlock()
 	c.enter(l, 0, l.goal)
 	c.print(l.opening() + l.task(0))
@@ -96,15 +102,18 @@ func (c *course) beginNext(ctx context.Context, env *command.Env) error {
 		return c.begin(ctx, env, firstOpen(command.Of[marks.Done](env.State).Names()))
 	}
 	if c.reached.next() == nil {
-		return command.NotFound("lesson %d is the last one; `learn` lists the lessons", c.reached.number)
+		return command.NotFound("the course ends with %s; `learn` lists the lessons", c.reached.heading())
 	}
 	return c.begin(ctx, env, c.reached.next())
 }
 
-// leftovers returns the nodes that the finished lesson has left.
+// leftovers returns the nodes that the current lesson began with, or that the finished one has left.
 func (c *course) leftovers() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.lesson != nil {
+		return slices.Concat(c.left, nodes[:c.lesson.nodes])
+	}
 	return c.left
 }
 
@@ -126,8 +135,13 @@ func (c *course) enter(l *lesson, at int, shown string) {
 	if c.turn != nil {
 		close(c.turn.over)
 	}
+	if c.env != nil {
+		slowmotion.Of(c.env).SetImpatient(l != nil && l.awaitsTimeout())
+	}
 	c.turn = nil
-	if l != nil {
+	if l == nil {
+		c.attempt = nil
+	} else {
 		c.turn = &turn{began: time.Now(), over: make(chan struct{}), open: slices.Clone(l.steps[at].hint)}
 	}
 }
@@ -152,7 +166,7 @@ func (c *course) watch(ctx context.Context) {
 	go func() {
 		defer close(c.ended)
 		for l, at := c.current(); l != nil && ctx.Err() == nil; l, at = c.current() {
-			if c.check(ctx, l.steps[at]) == nil {
+			if c.done(ctx, l, at) {
 				c.finish(l, at, noChoice)
 				continue
 			}
@@ -184,6 +198,14 @@ func (c *course) unwatch() {
 	c.above = nil
 }
 
+// done reports whether the current step is done.
+func (c *course) done(ctx context.Context, l *lesson, at int) bool {
+	if l.challenge != nil {
+		return c.judge(ctx)
+	}
+	return c.check(ctx, l.steps[at]) == nil
+}
+
 // check returns nil if the current step, which is s, is done.
 func (c *course) check(ctx context.Context, s step) error {
 	for _, expectation := range s.checks {
@@ -193,7 +215,7 @@ func (c *course) check(ctx context.Context, s step) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if missing, _ := s.typed(c.typed); len(missing) > 0 && len(s.checks) == 0 || s.prediction != nil {
+	if missing, _ := s.typed(c.typed); (len(missing) > 0 && len(s.checks) == 0) || s.prediction != nil {
 		return errNotDone
 	}
 	return nil
@@ -209,13 +231,19 @@ func (c *course) finish(l *lesson, at, choice int) {
 			mark = color.YellowString("→")
 		}
 	}
+	c.mu.Lock()
+	earned := l.challenge == nil || c.attempt != nil
+	c.mu.Unlock()
+	if !earned {
+		mark = color.YellowString("→")
+	}
 	done := "\n" + block(mark, shown)
 	if at++; at < len(l.steps) {
 		c.enter(l, at, shown)
 		c.print(done + l.task(at))
 		return
 	}
-	if l.number > 0 {
+	if l.number > 0 && earned {
 		if err := command.Of[marks.Done](c.env.State).Add(l.name); err != nil {
 			done += fmt.Sprintf("\nThe next shell will not know that this lesson is done: %v\n", err)
 		}
@@ -235,9 +263,14 @@ func (c *course) print(text string) {
 
 // hint returns the current step with commands that do it.
 func (c *course) hint() (any, error) {
-	l, at := c.current()
-	if l == nil {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	l, at := c.lesson, c.at
+	switch {
+	case l == nil:
 		return nil, errNoLesson
+	case c.attempt != nil:
+		return c.nextHint(), nil
 	}
 	text := l.task(at)
 	for _, h := range l.steps[at].hint {
@@ -259,6 +292,8 @@ func (c *course) skip(ctx context.Context, env *command.Env) error {
 	defer c.watch(ctx)
 	s := l.steps[at]
 	switch {
+	case l.challenge != nil:
+		return c.solve(ctx, env, l)
 	case s.prediction != nil:
 	case len(s.checks) == 0:
 		for _, h := range s.hint {
@@ -268,15 +303,29 @@ func (c *course) skip(ctx context.Context, env *command.Env) error {
 			return err
 		}
 	default:
-		for _, st := range s.commands {
-			if !slices.Contains(s.checks, st.Text) {
-				hint{text: st.Text}.run(ctx, env) // the expectations judge how it ended
-			} else if _, err := env.Ask(ctx, st.Text); err != nil {
-				return advised.Error(err, "If the playground is past this step, start the lesson again.")
-			}
+		if err := s.play(ctx, env); err != nil {
+			return advised.Error(err, "If the playground is past this step, start the lesson again.")
 		}
 	}
 	c.finish(l, at, noChoice)
+	return nil
+}
+
+// play shows and runs the commands of a step, and waits for its expectations.
+func (s step) play(ctx context.Context, env *command.Env) error {
+	for _, st := range s.commands {
+		text, fails, _ := script.Expected(strings.TrimPrefix(st.Text, "expect ")) // parse has checked it
+		switch {
+		case !slices.Contains(s.checks, st.Text):
+			hint{text: st.Text}.run(ctx, env) // the expectations judge how it ended
+		case fails && includes(text, "put"): // it is a part of the way, not a look at the result
+			hint{text: text, fails: true, within: within(st.Words)}.run(ctx, env)
+		default:
+			if _, err := env.Ask(ctx, st.Text); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 
@@ -305,12 +354,13 @@ func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
 		return nil, errNoLesson
 	}
 	if p.Done { // the user may have added nodes since
-		if err := confirmRemoval(env, c.leftovers()); err != nil {
+		if err := confirmRemoval(env, usualSize, c.leftovers()); err != nil {
 			return nil, err
 		}
 	}
 	c.end()
-	return page(repaired), repair(ctx, env)
+	calmDown(ctx, env)
+	return page(repaired), repair(ctx, env, usualSize)
 }
 
 // end ends the lesson. c.acting is held.
@@ -335,17 +385,24 @@ func (c *course) Status() string {
 	if l == nil {
 		return ""
 	}
+	if l.challenge != nil {
+		return "challenge"
+	}
 	return fmt.Sprintf("learn %d/%d", at+1, len(l.steps))
 }
 
 // Ran notes a command that was typed.
 func (c *course) Ran(r command.Ran) {
+	c.record(r)
 	c.mu.Lock()
-	if c.lesson != nil {
+	if c.lesson != nil && c.lesson.challenge == nil {
 		r.Text = c.values.Replace(r.Text)
 		c.typed = append(c.typed, r)
 		c.missed = c.lesson.steps[c.at].nearMiss(c.typed)
 	}
 	c.mu.Unlock()
 	c.keepUp(r)
+	ctx, cancel := context.WithTimeout(context.Background(), stepWait)
+	defer cancel()
+	c.judge(ctx) // the next command may end the state that this one has made
 }

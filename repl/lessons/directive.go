@@ -17,6 +17,9 @@ type directive struct {
 // directives are the names of all directives. With another word, `#:` begins an ordinary comment.
 var directives = []string{"nodes", "mark", "hide", "fields", "goal", "then", "never", "hint"}
 
+// continuation begins a further line of a directive.
+const continuation = "#:   "
+
 // directiveIn returns the directive that a line is, if it is one.
 func directiveIn(line string) (directive, bool) {
 	rest, marked := strings.CutPrefix(line, "#: ")

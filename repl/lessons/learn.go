@@ -22,6 +22,9 @@
 //	## [ ] Yes, because it was elected first.
 //	## [x] No, it follows the new leader.
 //	# The new leader has a higher term.
+//
+// A comment that begins with `#:` and one of a few words is a directive. It chooses the number of
+// nodes, says what a picture should point out, or makes the lesson a challenge: see docs/shell.md.
 package lessons
 
 import (
@@ -29,7 +32,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -38,7 +40,6 @@ import (
 
 	"kv/proto/textfile"
 	"kv/repl/command"
-	"kv/repl/internal/marks"
 	"kv/repl/print"
 )
 
@@ -47,14 +48,15 @@ var Commands = withOldForms(learn)
 
 var learn = &command.Command{
 	Name: "learn", Args: "[LESSON|CHOICE|next|hint|skip|stop]", Playground: true, Help: "Take a lesson, or list the lessons.",
-	More: "On a terminal, the list is in the order in which to take the lessons, and shows which are done. LESSON is\n" +
-		"a number or a name from it, or a file: see repl/lessons. `learn next` starts the lesson after the last\n" +
-		"one, or at first the first one that is not done. A lesson first repairs the playground, so that n1, n2\n" +
-		"and n3 run and n1 leads. Each step says what to do, waits until you have done it, and explains what\n" +
-		"happened. `learn hint` shows its commands, and `learn skip` runs them, also in a script. Some steps ask\n" +
-		"for a prediction: answer with the letter of a CHOICE, as in `learn b`. `learn stop` ends the lesson\n" +
-		"and repairs the playground.",
-	Example: "learn 1",
+	More: "On a terminal, the list has chapters, and shows which lessons are done. LESSON is a place such as 2.5,\n" +
+		"a name, a number, or a file: see repl/lessons. `learn next` starts the lesson after the last one, or at\n" +
+		"first the first one that is not done. A lesson starts on an empty cluster that n1 leads, and asks before\n" +
+		"it deletes your keys. After a no, in a script and with -data, it repairs the cluster instead.\n\n" +
+		"Each step says what to do, waits until you have done it, and explains what happened. `learn hint` shows\n" +
+		"its commands, and `learn skip` runs them, also in a script. Some steps ask for a prediction: answer with\n" +
+		"the letter of a CHOICE, as in `learn b` or just `b`. A chapter ends with a challenge, which has only a\n" +
+		"goal. There, each `learn hint` gives one more hint. `learn stop` ends the lesson and repairs the cluster.",
+	Example: "learn 1.1",
 	Words: func(context.Context, *command.Env, string) []string {
 		words := []string{"next", "hint", "skip", "stop"}
 		for _, l := range all() {
@@ -93,40 +95,6 @@ var learn = &command.Command{
 		}
 		return nil, c.begin(ctx, env, l)
 	},
-}
-
-// summary is a lesson in the list.
-type summary struct {
-	Number int    `json:"number" csv:"1" head:"#"`
-	Lesson string `json:"lesson" csv:"5"`
-	Title  string `json:"title" csv:"3"`
-	Name   string `json:"name" csv:"2" head:"-"` // the same as Lesson
-	Steps  int    `json:"steps" csv:"4" head:"-"`
-	// Position is the place of the lesson in the order in which to take them, from 1.
-	Position int  `json:"position" csv:"6" head:"-"`
-	Done     bool `json:"done" csv:"7" head:",omitempty"`
-}
-
-// Plain implements print.Plainer. Scripts expect the name in the first field.
-func (s summary) Plain() string { return s.Lesson + "\t" + s.Title }
-
-// list returns the lessons: for a person in the order in which to take them, for a program by their numbers.
-func list(env *command.Env) []summary {
-	done := command.Of[marks.Done](env.State).Names()
-	var lessons []summary
-	for _, l := range all() {
-		lessons = append(lessons, summary{
-			Number: l.number, Lesson: l.name, Title: l.title, Name: l.name, Steps: len(l.steps),
-			Position: l.position(), Done: slices.Contains(done, l.name),
-		})
-	}
-	if env.Screen {
-		slices.SortFunc(lessons, func(a, b summary) int { return a.Position - b.Position })
-	}
-	if env.Screen && env.Person() {
-		env.Note("Take them from the top down. Start one by its number or name, such as `learn %d`.", firstOpen(done).number)
-	}
-	return lessons
 }
 
 // find returns a lesson by its number or name, or reads it from a file.
@@ -176,20 +144,42 @@ func block(label, text string) string {
 	return label + strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", print.Width(label))) + "\n"
 }
 
+// heading returns what a lesson of the program is called, such as "lesson 2.5".
+func (l *lesson) heading() string {
+	if l.challenge != nil {
+		return "challenge " + l.place()
+	}
+	return "lesson " + l.place()
+}
+
+// handle returns the word by which a person starts a lesson of the program.
+func (l *lesson) handle() string {
+	if l.challenge != nil {
+		return l.name
+	}
+	return l.place()
+}
+
 // opening introduces a lesson.
 func (l *lesson) opening() string {
-	title := l.title
+	title, help := l.title, "`learn hint` helps, `learn skip` does the step, `learn stop` ends the lesson."
 	if l.number > 0 {
-		title = fmt.Sprintf("Lesson %d of %d: %s", l.number, len(all()), title)
+		title = strings.ToUpper(l.heading()[:1]) + l.heading()[1:] + ": " + title
 	}
-	return "\n" + color.New(color.Bold).Sprint(title) + "\n\n" + l.goal + "\n" +
-		print.Dim("`learn hint` helps, `learn skip` does the step, `learn stop` ends the lesson.") + "\n"
+	if l.challenge != nil {
+		help = "`learn hint` gives a hint, `learn skip` a solution, and `learn stop` ends it."
+	}
+	return "\n" + color.New(color.Bold).Sprint(title) + "\n" + strings.TrimRight("\n"+l.goal, "\n") + "\n" +
+		print.Dim(help) + "\n"
 }
 
 // task says what to do in a step.
 func (l *lesson) task(at int) string {
-	s := l.steps[at]
-	text := "\n" + block(color.CyanString("%d/%d", at+1, len(l.steps)), color.New(color.Bold).Sprint(s.task))
+	s, label := l.steps[at], fmt.Sprintf("%d/%d", at+1, len(l.steps))
+	if l.challenge != nil {
+		label = "Goal"
+	}
+	text := "\n" + block(color.CyanString(label), color.New(color.Bold).Sprint(s.task))
 	if s.prediction != nil {
 		text += s.prediction.offer()
 	}
@@ -199,10 +189,13 @@ func (l *lesson) task(at int) string {
 // closing ends a lesson, and offers the next.
 func (l *lesson) closing() string {
 	text := "The lesson is done. The playground stays as it is; `learn stop` repairs it.\n"
+	if l.challenge != nil {
+		text = "The challenge is over. The playground stays as it is; `learn stop` repairs it.\n"
+	}
 	if next := l.next(); next != nil {
-		text += color.New(color.Bold).Sprintf("`learn next` starts lesson %d: %s", next.number, next.title) + "\n"
+		text += color.New(color.Bold).Sprintf("`learn next` starts %s: %s", next.heading(), next.title) + "\n"
 	} else if l.number > 0 {
-		text += "That was the last lesson. `chaos -for 20s` injects such faults at random.\n"
+		text += "That was the end of the course. `chaos -for 20s` injects such faults at random.\n"
 	}
 	return "\n" + text
 }

@@ -87,7 +87,7 @@ func parse(file, text string) (*lesson, error) {
 		return nil, fmt.Errorf("%s has no steps: a line that begins with ## says what to do", file)
 	}
 	name := strings.TrimLeft(strings.TrimSuffix(path.Base(file), ".kv"), "0123456789-")
-	l := &lesson{name: name, text: text, prepare: steps[0].commands, steps: steps[1:], nodes: 3}
+	l := &lesson{name: name, text: text, prepare: steps[0].commands, steps: steps[1:], nodes: usualSize}
 	l.scenes = make([]*Scene, len(steps))
 	for i, s := range steps {
 		for _, d := range s.directives {
@@ -98,7 +98,13 @@ func parse(file, text string) (*lesson, error) {
 	}
 	l.title, l.goal, _ = strings.Cut(steps[0].explanation, "\n")
 	for i := range l.steps {
-		if err := l.steps[i].sort(); err != nil {
+		err := l.steps[i].sort()
+		if err == nil && l.challenge != nil {
+			err = l.challenge.complete(l.steps)
+		} else if err == nil && l.steps[i].prediction == nil && len(l.steps[i].hint) == 0 {
+			err = errors.New("the step has no command")
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", file, l.steps[i].line, err)
 		}
 	}
@@ -115,7 +121,7 @@ func parse(file, text string) (*lesson, error) {
 func split(text string) ([]step, error) {
 	steps := []step{{}}
 	var lexer syntax.Lexer
-	number := 0
+	number, continues := 0, false
 	for line := range strings.Lines(text) {
 		number++
 		s := &steps[len(steps)-1]
@@ -126,6 +132,9 @@ func split(text string) ([]step, error) {
 		d, isDirective := directiveIn(line)
 		switch {
 		case quoted || strings.HasPrefix(line, "#!"): // the latter names the program that runs the script
+		case continues && strings.HasPrefix(line, continuation):
+			s.directives[len(s.directives)-1].text += "\n" + strings.TrimSpace(line[len(continuation):])
+			isDirective = true
 		case isDirective:
 			d.line, d.late = number, strings.TrimSpace(s.explanation) != ""
 			s.directives = append(s.directives, d)
@@ -136,6 +145,7 @@ func split(text string) ([]step, error) {
 		case line == "" || line[0] == '#': // an empty line ends a paragraph
 			s.explanation += strings.TrimSpace(strings.TrimPrefix(line, "#")) + "\n"
 		}
+		continues = isDirective && !quoted
 	}
 	last := &steps[len(steps)-1]
 	last.commands = append(last.commands, lexer.Finish()...)
@@ -165,9 +175,6 @@ func (s *step) sort() error {
 	}
 	if len(s.hint) == 0 { // the step is about the commands that are expected to answer so
 		s.hint, s.checks = expected, nil
-	}
-	if len(s.hint) == 0 {
-		return errors.New("the step has no command")
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,8 +32,11 @@ type student struct {
 	above   chan string // what the course prints above the prompt
 }
 
-func newStudent(t *testing.T) *student {
-	s := &student{t: t, session: transcript.Start(t, table, 3)}
+// newStudent returns a student on a playground that keeps its data, so that lessons repair it.
+func newStudent(t *testing.T) *student { return newStudentOn(t, usualSize) }
+
+func newStudentOn(t *testing.T, nodes int) *student {
+	s := &student{t: t, session: transcript.Start(t, table, nodes)}
 	s.session.Out.Out, s.session.Err.Out = &s.printed, &s.printed
 	c := s.session.Env.Client.Clone(client.WithTimeout(4 * time.Second)) // some writes wait in vain
 	t.Cleanup(func() { c.Close() })
@@ -93,7 +95,7 @@ func TestLessons(t *testing.T) {
 				run = func(t *testing.T, test func(*testing.T)) { test(t) }
 			}
 			run(t, func(t *testing.T) {
-				s := newStudent(t)
+				s := newStudentOn(t, l.nodes)
 				for _, st := range l.prepare {
 					s.types(st.Text)
 				}
@@ -181,7 +183,7 @@ func TestSlowReader(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := newStudent(t)
 		s.atPrompt()
-		for _, name := range []string{"timeout", "log-repair", "old-log", "own-term"} {
+		for _, name := range []string{"write", "timeout", "log-repair", "old-log", "own-term"} {
 			s.types("learn " + name)
 			l := named(name)
 			for i, step := range l.steps {
@@ -238,13 +240,14 @@ func TestAstray(t *testing.T) {
 		s := newStudent(t)
 		s.atPrompt()
 		s.types("learn log-repair; log; status n3; messages; release")
-		s.awaits("This step did not ask for `release`. If the lesson does not go on as its text says, `learn 19` starts it again.")
-		s.types("expect get color -all == green within 30s; learn c")
-		if p := ProgressOf(s.session.Env.State); strings.Contains(p.Text, "`learn 19`") {
+		s.awaits("This step did not ask for `release`. " +
+			"If the lesson does not go on as its text says, `learn 2.3` starts it again.")
+		s.types("expect get city -all == Lima within 30s; c")
+		if p := ProgressOf(s.session.Env.State); strings.Contains(p.Text, "`learn 2.3`") {
 			t.Errorf("the next step begins with the advice: %s", p.Text)
 		}
 		s.session.Run(t.Context(), "deliver n3 n1") // fails: nothing is held
-		if p := ProgressOf(s.session.Env.State); !strings.Contains(p.Text, "`learn 19`") {
+		if p := ProgressOf(s.session.Env.State); !strings.Contains(p.Text, "`learn 2.3`") {
 			t.Errorf("the page shows no way back: %s", p.Text)
 		}
 	})
@@ -267,21 +270,29 @@ func TestNext(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s := newStudent(t)
-		s.types("learn next; learn skip; learn skip; learn skip; learn skip; expect leader != n1 within 30s")
-		for _, want := range []string{"Lesson 1 of 22: The leader fails", "`learn next` starts lesson 2: Two of three"} {
+		s.types("learn next; expect learn -o csv contains 23,write; learn next")
+		s.types("learn skip; learn skip; learn skip; learn skip; expect leader != n1 within 30s")
+		for _, want := range []string{
+			"Lesson 1.1: One write", "Lesson 1.2: The leader fails", "`learn next` starts lesson 1.3: Two of three",
+		} {
 			if !strings.Contains(s.printed.String(), want) {
 				t.Errorf("not printed: %s\n%s", want, &s.printed)
 			}
 		}
-		for _, c := range [][2]string{{"next", "no-quorum"}, {"05", "split-brain"}, {"2", "no-quorum"}, {"next", "timeout"}, {"18", "snapshot"}} {
+		for _, c := range [][2]string{
+			{"next", "no-quorum"}, {"05", "split-brain"}, {"2", "no-quorum"}, {"next", "timeout"}, {"3.2", "race"},
+			{"18", "snapshot"}, {"next", "move"},
+		} {
 			s.types("learn " + c[0] + "; expect leader == n1")
 			if p := ProgressOf(s.session.Env.State); p.Name != c[1] {
 				t.Errorf("learn %s starts %s, want %s", c[0], p.Name, c[1])
 			}
 		}
-		s.types("expect learn next fails with not-found; expect learn 0 fails with not-found; expect learn 23 fails with not-found")
+		for _, word := range []string{"next", "0", "28", "1.6"} {
+			s.types("expect learn " + word + " fails with not-found")
+		}
 		s.types(`expect learn matches '\Aelection\tThe leader fails'`)
-		s.types(`expect learn -o csv matches '^1,election,.*,true\n2,no-quorum,.*,false$'`)
+		s.types(`expect learn -o csv matches '^1,election,.*,true,1.2,false\n2,no-quorum,.*,false,1.3,false$'`)
 	})
 }
 
@@ -307,7 +318,8 @@ func TestTasks(t *testing.T) {
 	for _, l := range all() {
 		for _, s := range l.steps {
 			for _, h := range s.hint {
-				if want := "`" + strings.TrimSuffix(h.text, " -y") + "`"; !strings.Contains(s.task, want) {
+				want := "`" + strings.TrimSuffix(h.text, " -y") + "`"
+				if l.challenge == nil && !strings.Contains(s.task, want) {
 					t.Errorf("%s:%d: the task lacks %s", l.name, s.line, want)
 				}
 			}
@@ -347,19 +359,21 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// TestUnrecorded: where `check` has to find a stale read, a form that it does not record is a near miss.
-func TestUnrecorded(t *testing.T) {
-	for _, c := range []struct{ lesson, hint, typed, missed string }{
-		{"no-quorum", "get color -stale -at n1", "get color @n1", ""},
-		{"stale-read", "get seats -stale -at n3", "get seats @n3", "get seats -stale -at n3"},
-		{"stale-read", "get seats -stale -at n3", "get seats -all", "get seats -stale -at n3"},
-		{"once", "list load/", "ls load/", ""},
-	} {
-		steps := named(c.lesson).steps
-		s := steps[slices.IndexFunc(steps, func(s step) bool { return s.hint[0].text == c.hint })]
-		typed := []command.Ran{{Text: c.typed}}
-		if missing, _ := s.typed(typed); s.nearMiss(typed) != c.missed || (len(missing) > 0) != (c.missed != "") {
-			t.Errorf("%s: after %s the step lacks %v, and names %q", c.lesson, c.typed, missing, s.nearMiss(typed))
+// TestShortForms: a step accepts the short forms of its commands, also where `check` has to find a stale read, and
+// says what it waits for after a stale read in place of a normal one.
+func TestShortForms(t *testing.T) {
+	t.Parallel()
+	s := newPerson(t) // times tie in virtual time, so a stale read could pass
+	for _, short := range []string{"get seats @n3", "get seats -all"} {
+		s.types("learn stale-read; learn skip; learn skip; " + short)
+		s.awaits("4/6")
+		s.types("expect check fails with violated; get seats @n3")
+		s.awaits("This step waits for `get seats -at n3`.")
+	}
+	forms := map[string]string{"ls load/": "list load/", "status @n3": "status n3", "del a": "delete a -y"}
+	for typed, hint := range forms {
+		if !includes(typed, hint) {
+			t.Errorf("%s is not accepted for %s", typed, hint)
 		}
 	}
 }

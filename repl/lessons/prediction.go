@@ -68,6 +68,15 @@ func choiceOf(word string) int {
 // answerWith returns the command that answers with a choice.
 func answerWith(choice int) string { return "learn " + letters[choice:choice+1] }
 
+// Expand lets a person answer a prediction with the letter alone; see command.State.Expand.
+func (c *course) Expand(word string) string {
+	l, at := c.current()
+	if l == nil || l.steps[at].prediction == nil || choiceOf(word) == noChoice {
+		return ""
+	}
+	return answerWith(choiceOf(word))
+}
+
 // offer lists the choices, each behind its command.
 func (p *prediction) offer() string {
 	var text string

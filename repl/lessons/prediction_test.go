@@ -9,6 +9,7 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
+	"kv/repl/internal/marks"
 )
 
 const withPrediction = `# Mine
@@ -54,7 +55,10 @@ func TestPrediction(t *testing.T) {
 			s.session.Run(t.Context(), "get a @n1")
 			s.awaits("The lesson is done.")
 		}
-		s.types("expect learn -o csv matches '\\A(.*(done|false)\\n?)*\\z'") // a file is not in the list
+		if done := command.Of[marks.Done](s.session.Env.State).Names(); len(done) > 0 {
+			t.Errorf("a file is in the list: %q", done)
+		}
+		s.types("expect b fails with usage") // no prediction is open
 	})
 }
 
@@ -71,12 +75,10 @@ func TestOrder(t *testing.T) {
 	if l := firstOpen([]string{order[0], order[2]}); l.name != order[1] {
 		t.Errorf("the course goes on with %s", l.name)
 	}
-	for i, row := range list(&command.Env{State: new(command.State), Screen: true}) {
-		if row.Name != order[i] {
-			t.Errorf("row %d on a screen is %s", i+1, row.Name)
-		}
+	if l := firstOpen(chapters[0].lessons); l.place() != "2.1" {
+		t.Errorf("after a challenge that was left out, the course goes on with %s", l.name)
 	}
-	for i, row := range list(&command.Env{State: new(command.State)}) {
+	for i, row := range list(&command.Env{State: new(command.State)}).([]summary) {
 		if row.Number != i+1 || order[row.Position-1] != row.Name {
 			t.Errorf("row %d for a program is %+v", i+1, row)
 		}
@@ -87,6 +89,8 @@ func TestOrder(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	f.Add(withPrediction)
 	f.Add(all()[0].text)
+	f.Add(withScenes)
+	f.Add(ownChallenge)
 	f.Fuzz(func(t *testing.T, text string) {
 		l, err := parse("x.kv", text)
 		if err != nil {
@@ -95,7 +99,7 @@ func FuzzParse(f *testing.F) {
 		for i, s := range l.steps {
 			shown := l.task(i)
 			s.nearMiss([]command.Ran{{Text: text}})
-			if (s.prediction == nil) == (len(s.hint) == 0) {
+			if l.challenge == nil && (s.prediction == nil) == (len(s.hint) == 0) {
 				t.Fatalf("step %d needs either commands or choices: %+v", i+1, s)
 			}
 			if p := s.prediction; p != nil && (!strings.Contains(shown, answerWith(p.right)) || p.verdict(p.right) == p.verdict(noChoice)) {

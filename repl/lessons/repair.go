@@ -11,7 +11,6 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/advised"
 )
 
 const (
@@ -19,51 +18,37 @@ const (
 	repairPause   = 50 * time.Millisecond
 )
 
-// nodes are those of a lesson. The first one is the leader when it begins.
-var nodes = []string{"n1", "n2", "n3"}
+// nodes are those that a lesson may begin with. It has the first three or all, and n1 is the leader.
+var nodes = []string{"n1", "n2", "n3", "n4", "n5"}
+
+// usualSize is the number of nodes of a lesson that does not ask for more, and after `learn stop`.
+const usualSize = 3
 
 const repaired = "All nodes are running, and n1 is the leader."
 
 // confirmRemoval asks before a lesson removes nodes that it does not use, except the leftovers of another lesson.
-func confirmRemoval(env *command.Env, leftovers []string) error {
+func confirmRemoval(env *command.Env, size int, leftovers []string) error {
 	var more []string
 	for _, n := range env.Playground.Nodes() {
-		if !slices.Contains(slices.Concat(nodes, leftovers), n.Name) && n.State != playground.Removed && n.State != playground.Wiped {
+		gone := n.State == playground.Removed || n.State == playground.Wiped
+		if !gone && !slices.Contains(slices.Concat(nodes[:size], leftovers), n.Name) {
 			more = append(more, n.Name)
 		}
 	}
-	if len(more) > 0 && !env.Confirm("Lessons use n1, n2 and n3 only. Remove "+strings.Join(more, ", ")+"?") {
-		return errors.New("lessons use the nodes n1, n2 and n3 only")
+	used := strings.Join(nodes[:size-1], ", ") + " and " + nodes[size-1]
+	if len(more) > 0 && !env.Confirm("The lesson uses "+used+" only. Remove "+strings.Join(more, ", ")+"?") {
+		return errors.New("the lesson uses the nodes " + used + " only")
 	}
 	return nil
 }
 
-// setUp repairs the playground, and runs the commands that stand before the first step.
-func (l *lesson) setUp(ctx context.Context, env *command.Env) error {
-	if env.Person() {
-		defer time.AfterFunc(time.Second, func() { env.Above("Preparing the lesson takes some seconds.\n") }).Stop()
-	}
-	if err := repair(ctx, env); err != nil {
-		return err
-	}
-	env.History.Reset() // `check` is about this lesson
-	for _, st := range l.prepare {
-		if _, err := env.Ask(ctx, st.Text); err != nil {
-			err = fmt.Errorf("prepare the lesson: %s: %w", st.Text, err)
-			return advised.Error(err, "Faults may be left. Starting a lesson repairs the playground.")
-		}
-	}
-	return nil
-}
-
-// repair ends all faults, makes n1, n2 and n3 the members of the cluster, and n1 the leader. It tries
+// repair ends all faults, makes so many nodes the members of the cluster, and n1 the leader. It tries
 // until all is well, since nodes need time to start, to catch up and to elect a leader.
-func repair(ctx context.Context, env *command.Env) error {
-	_, _ = env.Ask(ctx, "load stop") // fails if none is running
+func repair(ctx context.Context, env *command.Env, size int) error {
 	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()
 	for {
-		err := tryRepair(ctx, env)
+		err := tryRepair(ctx, env, nodes[:size])
 		if err == nil {
 			return nil
 		}
@@ -76,7 +61,7 @@ func repair(ctx context.Context, env *command.Env) error {
 }
 
 // tryRepair goes as far as it can, and returns an error unless all is well.
-func tryRepair(ctx context.Context, env *command.Env) error {
+func tryRepair(ctx context.Context, env *command.Env, used []string) error {
 	if err := repairNodes(ctx, env.Playground); err != nil {
 		return err
 	}
@@ -87,18 +72,14 @@ func tryRepair(ctx context.Context, env *command.Env) error {
 	if !m.FromLeader { // other nodes may have missed a change of the members
 		return errors.New("there is no leader")
 	}
-	for _, name := range m.Names() {
+	wiped := func(name string) bool {
 		n, err := env.Playground.Describe(name)
-		if !slices.Contains(nodes, name) || err == nil && n.State == playground.Wiped {
-			if _, err := env.Client.RemoveMember(ctx, name); err != nil {
-				return err
-			}
-		}
+		return err == nil && n.State == playground.Wiped
 	}
-	if err := wipeOthers(ctx, env.Playground); err != nil {
+	if err := removeMembers(ctx, env.Client, m.Names(), wiped); err != nil {
 		return err
 	}
-	for _, name := range nodes {
+	for _, name := range used {
 		i := slices.IndexFunc(m.Members, func(s client.MemberStatus) bool { return s.Name == name })
 		if i < 0 {
 			_, _, err := env.Playground.Add(ctx, name)
@@ -108,17 +89,32 @@ func tryRepair(ctx context.Context, env *command.Env) error {
 			return fmt.Errorf("the leader does not reach %s yet", name)
 		}
 	}
-	if m.Leader.Name == nodes[0] {
+	if m.Leader.Name != used[0] {
+		_, err = env.Client.TransferLeadership(ctx, used[0])
+		return errors.Join(err, fmt.Errorf("%s has just become the leader", used[0]))
+	}
+	// The others go last, because they may have been the only ones with the data.
+	unused := func(name string) bool { return !slices.Contains(used, name) }
+	if err := removeMembers(ctx, env.Client, m.Names(), unused); err != nil {
+		return err
+	}
+	return wipeOthers(ctx, env.Playground, used)
+}
+
+// removeMembers removes the first of the members that is unwanted. It returns nil only if there is none.
+func removeMembers(ctx context.Context, c *client.Client, members []string, unwanted func(string) bool) error {
+	i := slices.IndexFunc(members, unwanted)
+	if i < 0 {
 		return nil
 	}
-	_, err = env.Client.TransferLeadership(ctx, nodes[0])
-	return errors.Join(err, fmt.Errorf("%s has just become the leader", nodes[0]))
+	_, err := c.RemoveMember(ctx, members[i])
+	return errors.Join(err, fmt.Errorf("%s has just been removed", members[i]))
 }
 
 // wipeOthers deletes the nodes that lessons do not use, once they are no members, so that a lesson can add them again.
-func wipeOthers(ctx context.Context, p *playground.Cluster) error {
+func wipeOthers(ctx context.Context, p *playground.Cluster, used []string) error {
 	for _, n := range p.Nodes() {
-		if slices.Contains(nodes, n.Name) || n.State == playground.Wiped {
+		if slices.Contains(used, n.Name) || n.State == playground.Wiped {
 			continue
 		}
 		_ = p.Kill(ctx, n.Name) // fails if it has learned of its removal, and stopped

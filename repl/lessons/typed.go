@@ -1,6 +1,8 @@
 package lessons
 
 import (
+	"cmp"
+	"context"
 	"slices"
 	"strings"
 
@@ -13,7 +15,8 @@ func (s step) typed(all []command.Ran) (missing []hint, after []command.Ran) {
 	missing = slices.Clone(s.hint)
 	for i, r := range all {
 		before := len(missing)
-		missing = slices.DeleteFunc(missing, func(h hint) bool { return h.fails == (r.Err != nil) && s.accepts(r.Text, h) })
+		done := func(h hint) bool { return h.fails == (r.Err != nil) && includes(r.Text, h.text) }
+		missing = slices.DeleteFunc(missing, done)
 		if len(missing) < before {
 			after = all[i+1:]
 		}
@@ -28,7 +31,8 @@ func (s step) nearMiss(all []command.Ran) string {
 		return ""
 	}
 	last := all[len(all)-1].Text
-	if slices.ContainsFunc(s.hint, func(h hint) bool { return s.accepts(last, h) }) {
+	same := func(h hint) bool { return includes(last, h.text) && isStale(last) == isStale(h.text) }
+	if slices.ContainsFunc(s.hint, same) {
 		return ""
 	}
 	missing, _ := s.typed(all)
@@ -40,13 +44,26 @@ func (s step) nearMiss(all []command.Ran) string {
 	return ""
 }
 
-// accepts reports whether a command does the same as one of the hint.
-func (s step) accepts(typed string, h hint) bool {
+// isStale reports whether a command reads from the state of one member.
+func isStale(text string) bool { return includes(text, "get -stale") }
+
+// record repeats a read of the current step in its long form, if it was typed in one that `check` does not record, and
+// the lesson relies on `check`.
+func (c *course) record(r command.Ran) {
+	c.mu.Lock()
+	l, at, ask := c.lesson, c.at, c.ask
+	c.mu.Unlock()
 	unrecorded := func(text string) bool { return strings.Contains(text, " @") || includes(text, "get -all") }
-	if s.recorded && unrecorded(typed) && !unrecorded(h.text) {
-		return false
+	if l == nil || !l.steps[at].recorded || !unrecorded(r.Text) {
+		return
 	}
-	return includes(typed, h.text)
+	for _, s := range l.steps[at:min(at+2, len(l.steps))] { // a person may type ahead
+		for _, h := range s.hint {
+			if isStale(h.text) && !unrecorded(h.text) && includes(r.Text, h.text) {
+				_, _ = ask(context.Background(), h.text) // the person has seen the answer
+			}
+		}
+	}
 }
 
 // includes reports whether a command has all words of another one, in any order.
@@ -58,6 +75,9 @@ func includes(typed, wanted string) bool {
 	return !slices.ContainsFunc(commandWords(wanted), func(w string) bool { return !slices.Contains(words, w) })
 }
 
+// aliases are the other names of commands.
+var aliases = map[string]string{"ls": "list", "del": "delete", "cp": "copy", "mv": "move", "rename": "move"}
+
 // commandWords returns the words of a command in one of the forms that mean the same: its name in lower case, flags with
 // one dash and apart from their values, and flags in place of @MEMBER.
 func commandWords(text string) []string {
@@ -67,11 +87,10 @@ func commandWords(text string) []string {
 	}
 	written := syntax.Texts(statements[0].Words)
 	words := []string{strings.ToLower(written[0])}
-	if words[0] == "ls" {
-		words[0] = "list"
-	}
+	words[0] = cmp.Or(aliases[words[0]], words[0])
 	for _, w := range written[1:] {
 		switch {
+		case w == "-y" || w == "--y": // a person is asked instead
 		case w == "@all":
 			words = append(words, "-all")
 		case strings.HasPrefix(w, "@"):

@@ -351,7 +351,7 @@ func (s *Session) flags(c *call) func(*flag.FlagSet) {
 
 // parse turns a statement into a call. With an error, the call has what was read.
 func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
-	st = rewriteOld(st)
+	st = s.expand(rewriteOld(st))
 	if b := s.block.Load(); b != nil && st.Words[0].Keyword("commit") {
 		return s.parseCommit(env, st, b)
 	}
@@ -363,6 +363,20 @@ func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 		err = s.checkMistaken(env, st, c)
 	}
 	return c, err
+}
+
+// expand replaces a single word that is no command by the command that it stands for, if there is one.
+func (s *Session) expand(st syntax.Statement) syntax.Statement {
+	if len(st.Words) != 1 {
+		return st
+	}
+	if _, _, unknown := s.table.Find(syntax.Texts(st.Words)); unknown == nil {
+		return st
+	}
+	if meant, _ := syntax.Parse(s.Env.State.Expand(st.Words[0].Text)); len(meant) == 1 {
+		st.Text, st.Words = meant[0].Text, meant[0].Words
+	}
+	return st
 }
 
 // parseCommand finds the command of a statement in the table, and reads its arguments.

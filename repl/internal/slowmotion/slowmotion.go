@@ -35,6 +35,8 @@ type Motion struct {
 	lastNews  time.Time            // when a message that is not routine was last delivered or lost
 	campaigns map[string]time.Time // when each node last asked for votes
 	patient   *client.Client       // nil until it is needed
+	original  *client.Client       // of which patient is a clone
+	impatient bool                 // see SetImpatient
 }
 
 // Of returns the slow motion of a session.
@@ -95,6 +97,17 @@ func (m *Motion) Close() {
 	if m.patient != nil {
 		_ = m.patient.Close() // it returns nil
 	}
+	m.patient = nil
+}
+
+// Original returns the client for which Client has returned c.
+func (m *Motion) Original(c *client.Client) *client.Client {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c == m.patient {
+		return m.original
+	}
+	return c
 }
 
 // Pace returns the argument of Start, and whether there is slow motion.
@@ -124,10 +137,21 @@ func (m *Motion) Client(c *client.Client) *client.Client {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.impatient {
+		return c
+	}
 	if m.patient == nil {
-		m.patient = c.Clone(client.WithTimeout(patience))
+		m.patient, m.original = c.Clone(client.WithTimeout(patience)), c
 	}
 	return m.patient
+}
+
+// SetImpatient chooses whether commands keep their usual timeout in slow motion. A person at a terminal can deliver the
+// messages of a write only after its command has given up.
+func (m *Motion) SetImpatient(impatient bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.impatient = impatient
 }
 
 // watch lets routine messages pass, until ctx ends or no link is held any more.

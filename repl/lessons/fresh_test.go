@@ -1,0 +1,235 @@
+package lessons
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/node"
+	"kv/node/playground"
+	"kv/node/testsched"
+	"kv/repl/check"
+	"kv/repl/command"
+	"kv/repl/print"
+	"kv/repl/script"
+)
+
+// newPerson returns a student at the prompt of a temporary playground, whose lessons get fresh clusters.
+func newPerson(t *testing.T) *student {
+	p, err := playground.Open(t.Context(), playground.Config{FreePorts: true, Tune: func(c *node.Config) {
+		c.HeartbeatTimeout, c.Network = time.Second, testsched.TCP(t).Network
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { p.Close() })
+	c, err := client.Dial(p.Addresses(), client.WithDialOptions(testsched.DialOption(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	s := &student{t: t}
+	out := &print.Printer{Out: &s.printed, Format: print.Table}
+	env := &command.Env{Client: c, Playground: p, History: check.NewHistory(0), Host: &command.Host{}}
+	s.session = script.New(env, table, out, out)
+	t.Cleanup(s.session.Close)
+	s.atPrompt()
+	return s
+}
+
+// asks returns the answer to a command, as a script sees it.
+func (s *student) asks(line string) string {
+	s.t.Helper()
+	answer, err := s.session.Ask(s.t.Context(), line)
+	if err != nil {
+		s.t.Fatalf("%s: %v", line, err)
+	}
+	text, _ := print.Render(answer, print.Plain)
+	return text
+}
+
+// clusterID returns the ID of the cluster that n1 belongs to.
+func (s *student) clusterID() string {
+	id, _ := s.session.Env.Playground.Node("n1").Cluster()
+	return id
+}
+
+// logs returns the index, term and summary of the entries of each running node.
+func (s *student) logs() string {
+	var text strings.Builder
+	for _, name := range s.session.Env.Playground.Names() {
+		if s.session.Env.Playground.Node(name) == nil {
+			continue
+		}
+		for line := range strings.Lines(s.asks("log " + name + " 1 1000")) {
+			fields := strings.Split(strings.TrimSpace(line), "\t")
+			fmt.Fprintln(&text, name, fields[0], fields[1], fields[len(fields)-1])
+		}
+	}
+	return text.String()
+}
+
+// takes does the steps of the current lesson. Like a person, it repeats a command for as long as the lesson allows.
+func (s *student) takes() {
+	s.t.Helper()
+	l, _ := command.Of[course](s.session.Env.State).current()
+	for i, step := range l.steps {
+		s.awaits(l.task(i))
+		if step.prediction != nil {
+			s.types(letters[step.prediction.right : step.prediction.right+1])
+		}
+		if len(step.checks) == 0 {
+			for _, h := range step.hint {
+				h.run(s.t.Context(), s.session.Env)
+			}
+			continue
+		}
+		for _, st := range step.commands { // its expectations stand for the time that a person takes
+			s.types(st.Text)
+		}
+	}
+	s.awaits(l.closing())
+}
+
+// TestFresh: whatever was done before, a lesson starts with the same logs, at the same ports, and without what the
+// session knew about the old cluster.
+func TestFresh(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newPerson(t)
+		env := s.session.Env
+		env.Confirm = func(question string) bool {
+			if strings.Contains(question, "empty cluster") {
+				t.Errorf("asked without a key of the user: %s", question)
+			}
+			return true
+		}
+		addresses := env.Playground.Addresses()
+		s.types("learn 2.1")
+		first, id := s.logs(), s.clusterID()
+		s.types("learn vanish; expect members contains n5")
+		five := env.Playground.Addresses()
+		s.types("load 50; transfer n2; kill n4; slow-disk n3 50ms")
+		s.types("expect put city Oslo -if-absent fails; hold -pace 1s")
+		s.types("learn 2.1")
+		if got := s.logs(); got != first || s.clusterID() == id {
+			t.Errorf("cluster %s after %s has the logs\n%s\nwant\n%s", s.clusterID(), id, got, first)
+		}
+		if got := env.Playground.Addresses(); !slices.Equal(got, addresses) {
+			t.Errorf("the addresses are %q, want %q", got, addresses)
+		}
+		if got := env.State.Status(); !slices.Equal(got, []string{"learn 1/4"}) || env.State.FailedWrite.Load() != nil {
+			t.Errorf("the prompt shows %q, and the failed write is %v", got, env.State.FailedWrite.Load())
+		}
+		s.types("expect faults == ''; expect check == linearizable")
+		if events := s.asks("events"); strings.Contains(events, "n4") {
+			t.Errorf("events of the old cluster:\n%s", events)
+		}
+		s.types("hold -pace 10ms; put city Lima; learn vanish")
+		if got := env.Playground.Addresses(); !slices.Equal(got, five) {
+			t.Errorf("the addresses of five nodes are %q, want %q", got, five)
+		}
+	})
+}
+
+// TestOwnKeys: keys of the user are deleted only after a yes, and never without a person.
+func TestOwnKeys(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newPerson(t)
+		env, id := s.session.Env, s.clusterID()
+		var asked []string
+		yes := false
+		env.Confirm = func(question string) bool { asked = append(asked, question); return yes }
+		s.types("put mine 1; put zoo 2; put load/1 3; kill n1; kill n2 -y; learn 1.3; expect get mine == 1")
+		if len(asked) != 1 || !strings.Contains(asked[0], "(mine, zoo)") || s.clusterID() != id {
+			t.Fatalf("after a no: asked %q, cluster %s, want %s", asked, s.clusterID(), id)
+		}
+		yes, env.Above = true, nil
+		s.types("learn 1.3; expect get mine == 1")
+		s.atPrompt()
+		s.types("learn 1.3; expect get mine fails with not-found; learn race; learn lock")
+		if len(asked) != 2 {
+			t.Errorf("asked %q", asked)
+		}
+	})
+}
+
+// TestKeptData: a playground whose directory was named is repaired, also to five nodes and back.
+func TestKeptData(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.atPrompt()
+		id := s.clusterID()
+		s.types("learn vanish; expect members contains n5; learn move; learn skip; learn stop; expect leader == n1")
+		s.types(`expect members matches '\An1\s.*\nn2\s.*\nn3\s.*\z'; expect get city == Rome`)
+		if s.clusterID() != id {
+			t.Error("the cluster was replaced")
+		}
+	})
+}
+
+// TestCourse takes all lessons in their order: each on a fresh cluster, and all on one that is repaired.
+func TestCourse(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	for kind, start := range map[string]func(*testing.T) *student{"fresh": newPerson, "repaired": newStudent} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			s := start(t)
+			s.atPrompt()
+			for _, name := range order {
+				s.types("learn next")
+				if p := ProgressOf(s.session.Env.State); p.Name != name {
+					t.Fatalf("learn next starts %s, want %s", p.Name, name)
+				}
+				s.takes()
+				s.saw(shows[name]...)
+				s.printed.Reset()
+			}
+		})
+	}
+}
+
+var (
+	starts     = flag.Int("starts", 2, "how often TestStarts starts each lesson")
+	hardStarts = flag.Int("hard-starts", 2, "how often TestStarts starts the lessons with long preparations")
+)
+
+// TestStarts starts each lesson several times, in real time. It begins with the same logs each time. `make lessons`
+// runs it on a busy machine.
+func TestStarts(t *testing.T) {
+	testsched.Long(t)
+	testsched.Spread()
+	for _, l := range all() {
+		t.Run(l.name, func(t *testing.T) {
+			s, times, first := newPerson(t), *starts, ""
+			hard := slices.Contains([]string{"log-repair", "old-log", "own-term"}, l.name)
+			if hard {
+				times = *hardStarts
+			}
+			for i := range times {
+				s.atPrompt()
+				s.types("learn " + l.name)
+				if l.challenge == nil && !hard { // a follower may still lack the last write of the preparation
+					s.types("expect diff succeeds within 30s")
+				}
+				logs := s.logs()
+				if i == 0 {
+					first = logs
+				}
+				if logs != first {
+					t.Fatalf("start %d has the logs\n%s\nthe first one had\n%s", i+1, logs, first)
+				}
+				if hard { // the steps depend on the messages that are held, too
+					s.takes()
+				}
+			}
+		})
+	}
+}

@@ -153,6 +153,8 @@ type Config struct {
 	DialOptions []grpc.DialOption
 	// AnyPassword lets etcd's clients log in to an open cluster with any user and password. For a playground.
 	AnyPassword bool
+	// ClusterIDPrefix is the first hex digits of the ID of a cluster that the node bootstraps. For a playground.
+	ClusterIDPrefix string
 	// FailInterruptedWrites makes a write of an etcd client fail, as on etcd, if it meets a change of the leader. Some of
 	// these writes happen. By default the member repeats them. For fault injection.
 	FailInterruptedWrites bool

@@ -227,7 +227,9 @@ func (n *Node) start() error {
 		}
 		return n.becomeMember(id)
 	case n.cfg.Bootstrap:
-		id.ClusterID, id.ClusterName, id.Founding = randomID(), n.cfg.ClusterName, true
+		random := randomID()
+		id.ClusterID = (n.cfg.ClusterIDPrefix + random)[:len(random)]
+		id.ClusterName, id.Founding = n.cfg.ClusterName, true
 		if err := n.createCA(); err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package repl
 
 import (
 	"context"
+	"strings"
 
 	"kv/client"
 )
@@ -9,8 +10,15 @@ import (
 // playgroundName is the name of the cluster of every playground.
 const playgroundName = "playground"
 
-// rejoin moves the shell to the playground that has taken the ports of its own, as each lesson in another process makes
-// one do. It reports whether there is one. Any other cluster may have been replaced by mistake, so it is not followed.
+// isReset reports whether a playground's Reset has replaced one cluster by another. It keeps the first half of the ID.
+func isReset(before, now client.Health) bool {
+	half := before.ClusterID[:len(before.ClusterID)/2]
+	return now.ClusterName == playgroundName && now.ClusterID != before.ClusterID &&
+		half != "" && strings.HasPrefix(now.ClusterID, half)
+}
+
+// rejoin moves the shell to the fresh cluster that a lesson in another process has begun, and reports whether there is
+// one. Any other cluster at these ports, even that of another playground, may be there by mistake, and is not followed.
 func (p *prompt) rejoin(ctx context.Context) bool {
 	env := p.session.Env
 	if env.Playground != nil || p.reached.ClusterName != playgroundName {
@@ -24,7 +32,7 @@ func (p *prompt) rejoin(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, healthWait)
 	defer cancel()
 	h, err := probe.Health(ctx)
-	if err != nil || h.ClusterName != playgroundName || h.ClusterID == p.reached.ClusterID {
+	if err != nil || !isReset(p.reached, h) {
 		return false
 	}
 	_, _ = p.session.Ask(ctx, "load stop") // fails if none is running
@@ -32,5 +40,8 @@ func (p *prompt) rejoin(ctx context.Context) bool {
 	env.History.Reset()
 	env.State.FailedWrite.Store(nil)
 	p.reached, p.lags = h, lags{}
+	if env.Person() {
+		env.Above("A lesson has begun on a fresh cluster. This shell goes on with that one.\n")
+	}
 	return true
 }

@@ -29,7 +29,7 @@ func TestStalledFollower(t *testing.T) {
 			var l lags
 			var got bool
 			for _, s := range c.samples {
-				f := Follower{Answers: !s.silent, Match: s.match}
+				f := Follower{Answers: !s.silent, Match: s.match, Contact: time.Now()}
 				l.note("n2", s.term, f, s.last)
 				got = l.stalled("n2", s.term, f)
 				time.Sleep(time.Second)
@@ -37,7 +37,10 @@ func TestStalledFollower(t *testing.T) {
 			if got != c.want {
 				t.Errorf("a follower that %s: stalled is %v", name, got)
 			}
-			if l.stalled("n2", 2, Follower{Answers: true, Match: 6}) {
+			if l.stalled("n2", 2, Follower{Answers: true, Match: 5, Contact: time.Now().Add(-3 * time.Second)}) {
+				t.Errorf("a follower that %s is stalled although it has been silent since", name)
+			}
+			if l.stalled("n2", 2, Follower{Answers: true, Match: 6, Contact: time.Now()}) {
 				t.Errorf("a follower that %s is stalled after it has stored an entry", name)
 			}
 		})

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -57,6 +58,7 @@ type Cluster struct {
 	cfg       Config
 	dir       string
 	temporary *owner.Temp // of dir; nil if the caller has named the directory
+	idPrefix  string      // begins the ID of each cluster of this playground; see Reset
 	net       *faultnet.Network
 	// ports are the names of the nodes by the addresses of their Raft ports.
 	ports   sync.Map
@@ -73,6 +75,7 @@ type Cluster struct {
 // existing directory, nodes that were removed from the cluster have the state Removed.
 func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	c := &Cluster{cfg: cfg, dir: cfg.Dir, nodes: make(map[string]*slot), retired: make(map[string]*slot)}
+	c.idPrefix = fmt.Sprintf("%08x", rand.Uint32())
 	c.net = faultnet.New(faultnet.Config{Seed: cfg.Seed, Names: c.Names, NameAt: c.nameAt})
 	if c.dir == "" {
 		c.temporary, err = owner.TempDir("kv-playground-")

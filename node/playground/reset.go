@@ -16,6 +16,8 @@ func (c *Cluster) Temporary() bool { return c.temporary != nil }
 // events and actions are gone. The nodes keep their ports, but a client has to reconnect. Each time, the logs have
 // the same entries, and all nodes have applied them.
 //
+// The first half of the ID stays, so that a shell can tell the new cluster from that of another playground.
+//
 // Only a Temporary playground can be reset. After another error, it may lack nodes until a Reset succeeds.
 func (c *Cluster) Reset(ctx context.Context, nodes int) error {
 	if !c.Temporary() {

@@ -134,6 +134,7 @@ func (c *Cluster) config(s *slot) node.Config {
 		WrapListener: s.process.Listener,
 		Now:          s.clock.Now,
 
+		ClusterIDPrefix:       c.idPrefix,
 		AnyPassword:           true,
 		FailInterruptedWrites: c.cfg.LikeEtcd,
 	}

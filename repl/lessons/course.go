@@ -28,12 +28,10 @@ const pause = 200 * time.Millisecond
 type course struct {
 	// acting is held by a command that begins, skips or stops: the shell and the page run commands at the same time.
 	acting  sync.Mutex
-	env     *command.Env // guarded by acting; of the command that began the lesson
-	reached *lesson      // guarded by acting; the last lesson of the program that was begun, nil for none
-	// expendable are the keys that lessons of the program have written to this cluster; guarded by acting.
-	expendable []string
-	cancel     context.CancelFunc // guarded by acting; ends the goroutine; nil if none was started
-	ended      chan struct{}      // guarded by acting; closed by the goroutine
+	env     *command.Env       // guarded by acting; of the command that began the lesson
+	reached *lesson            // guarded by acting; the last lesson of the program that was begun, nil for none
+	cancel  context.CancelFunc // guarded by acting; ends the goroutine; nil if none was started
+	ended   chan struct{}      // guarded by acting; closed by the goroutine
 
 	interrupt atomic.Pointer[context.CancelFunc] // cancels the command that holds acting
 

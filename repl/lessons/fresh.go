@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"kv/client"
@@ -22,33 +23,40 @@ const (
 	keysNamed, keyRunes = 3, 24
 )
 
-// outsideLoad are all keys but those of the command `load`.
-var outsideLoad = []client.Range{{To: "load/"}, {From: "load0"}}
+// loadKey matches the keys of the command `load`.
+var loadKey = regexp.MustCompile(`^load/[0-9a-f]{6}/`)
 
-// written finds the keys that a lesson writes, also within a transaction.
-var written = regexp.MustCompile(`\b(?:put|explain) +([^\s;'"]+)`)
+// written finds the keys and values that a lesson writes, also within a transaction.
+var written = regexp.MustCompile(`\b(?:put|explain) +([^\s;'"]+) +([^\s;'"]+)`)
 
-// keys returns the keys that the commands of a lesson write.
-func (l *lesson) keys() []string {
-	statements := slices.Clone(l.prepare)
-	for _, s := range l.steps {
-		statements = append(statements, s.commands...)
-	}
-	var keys []string
-	for _, st := range statements {
-		for _, match := range written.FindAllStringSubmatch(st.Text, -1) {
-			keys = append(keys, match[1])
+// lessonValues returns the values that the lessons of the program write, by key. "" stands for any value, if a lesson
+// takes it from a variable.
+var lessonValues = sync.OnceValue(func() map[string][]string {
+	values := make(map[string][]string)
+	for _, l := range all() {
+		for _, match := range written.FindAllStringSubmatch(l.text, -1) {
+			key, value := match[1], match[2]
+			if strings.HasPrefix(value, "$") {
+				value = ""
+			}
+			values[key] = append(values[key], value)
 		}
 	}
-	return keys
+	return values
+})
+
+// isExpendable reports whether a key has a value that `load` or a lesson writes. Any other key is the user's own.
+func isExpendable(kv client.KeyValue) bool {
+	values := lessonValues()[kv.Key]
+	return loadKey.MatchString(kv.Key) || slices.Contains(values, string(kv.Value)) || slices.Contains(values, "")
 }
 
-// mayReset reports whether a lesson may replace the cluster. It asks if that deletes keys other than the expendable
-// ones, or if that is not known.
-func mayReset(ctx context.Context, env *command.Env, expendable []string) bool {
+// mayReset reports whether a lesson may replace the cluster. It asks if that deletes keys of the user, or if that
+// is not known.
+func mayReset(ctx context.Context, env *command.Env) bool {
 	// Only a majority knows all keys. Whatever the answer is, the lesson ends these faults.
 	_ = repairNodes(ctx, env.Playground)
-	own, err := otherKeys(ctx, env.Client, expendable)
+	own, err := ownKeys(ctx, env.Client)
 	const offer = "Lessons start on an empty cluster. "
 	switch {
 	case ctx.Err() != nil:
@@ -61,26 +69,26 @@ func mayReset(ctx context.Context, env *command.Env, expendable []string) bool {
 	return env.Confirm(offer + "Delete your keys (" + nameKeys(own) + ")?")
 }
 
-// otherKeys returns some of the keys that are neither known nor those of a load.
-func otherKeys(ctx context.Context, c *client.Client, known []string) ([]string, error) {
+// ownKeys returns the first keys that are not expendable, one more than a question names.
+func ownKeys(ctx context.Context, c *client.Client) (own []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	var others []string
-	for _, keys := range outsideLoad {
-		found, err := c.List(ctx, "", client.Within(keys), client.KeysOnly(), client.Limit(len(known)+keysNamed+1))
+	found, err := c.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for kv, err := range found.All() {
 		if err != nil {
 			return nil, err
 		}
-		for kv, err := range found.All() {
-			if err != nil {
-				return nil, err
-			}
-			if !slices.Contains(known, kv.Key) {
-				others = append(others, kv.Key)
-			}
+		if !isExpendable(kv) {
+			own = append(own, kv.Key)
+		}
+		if len(own) > keysNamed {
+			break
 		}
 	}
-	return others, nil
+	return own, nil
 }
 
 // nameKeys names the first keys for a question.

@@ -145,8 +145,9 @@ func TestOwnKeys(t *testing.T) {
 		var asked []string
 		yes := false
 		env.Confirm = func(question string) bool { asked = append(asked, question); return yes }
-		s.types("put mine 1; put zoo 2; put load/1 3; kill n1; kill n2 -y; learn 1.3; expect get mine == 1")
-		if len(asked) != 1 || !strings.Contains(asked[0], "(mine, zoo)") || s.clusterID() != id {
+		s.types("put mine 1; put city home; put load/1 3; put load/abcdef/1 4; put pet cat")
+		s.types("kill n1; kill n2 -y; learn 1.3; expect get mine == 1")
+		if len(asked) != 1 || !strings.Contains(asked[0], "(city, load/1, mine)") || s.clusterID() != id {
 			t.Fatalf("after a no: asked %q, cluster %s, want %s", asked, s.clusterID(), id)
 		}
 		yes, env.Above = true, nil

@@ -3,7 +3,6 @@ package lessons
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"kv/repl/command"
@@ -17,15 +16,13 @@ func (c *course) setUp(ctx context.Context, env *command.Env, l *lesson) error {
 	if env.Person() && env.Playground.Temporary() {
 		c.end()
 		calmDown(ctx, env)
-		fresh = mayReset(ctx, env, slices.Concat(c.expendable, l.keys()))
+		fresh = mayReset(ctx, env)
 	}
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
 	prepare := reset
-	if fresh {
-		c.expendable = nil
-	} else {
+	if !fresh {
 		if err := confirmRemoval(env, l.nodes, leftovers); err != nil {
 			return err
 		}
@@ -38,9 +35,6 @@ func (c *course) setUp(ctx context.Context, env *command.Env, l *lesson) error {
 	}
 	if err := prepare(ctx, env, l.nodes); err != nil {
 		return err
-	}
-	if l.number > 0 { // the next file of a teacher may need the keys of this one
-		c.expendable = append(c.expendable, l.keys()...)
 	}
 	env.History.Reset() // `check` is about this lesson, and so is `why`
 	defer env.State.FailedWrite.Store(nil)

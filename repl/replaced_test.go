@@ -1,0 +1,28 @@
+package repl
+
+import (
+	"testing"
+
+	"kv/client"
+)
+
+func TestIsReset(t *testing.T) {
+	health := func(name, id string) (h client.Health) {
+		h.ClusterName, h.ClusterID = name, id
+		return h
+	}
+	before := health(playgroundName, "0123456700000000")
+	for what, c := range map[string]struct {
+		now  client.Health
+		want bool
+	}{
+		"a lesson's cluster": {health(playgroundName, "01234567ffffffff"), true},
+		"the same cluster":   {before, false},
+		"another playground": {health(playgroundName, "ffffffff00000000"), false},
+		"another name":       {health("prod", "01234567ffffffff"), false},
+	} {
+		if got := isReset(before, c.now); got != c.want {
+			t.Errorf("%s is taken for a reset: %t", what, got)
+		}
+	}
+}

@@ -217,6 +217,7 @@ func TestPastReturns(t *testing.T) {
 		"transfer/3/healthy/open/ip/old-disk/n1/31/3", // the copy is from when n1 was the only voter
 		"transfer/3/healthy/open/ip/old-majority-unseen/n2/31/4",
 		"transfer/3/healthy/open/ip/give-up/n3/31/4",
+		"join-by-snapshot/4/healthy/open/ip/old-majority-unseen/n2/95/503", // a learner has the last copy of a write
 	} {
 		exploreNamed(t, name)
 	}

@@ -181,12 +181,21 @@ func (r *run) noteStop(name string, p *process) (wasVoter bool) {
 		r.noteVotersOf(other)
 	}
 	var n *node.Node
+	r.with(name, func(*machine) { n = p.node })
+	var voters []string
+	if n != nil {
+		voters = n.Voters()
+	}
+	wasVoter = slices.Contains(voters, name)
+	// A learner is left behind if the voters that it knows have gone on without it, even if they never call it.
+	stayed := except(voters, r.namesOf(func(m *machine) bool { return m.strayed && !m.successor })...)
+	isLeftBehind := !wasVoter && 2*len(stayed) < len(voters)
 	r.with(name, func(m *machine) {
-		if n = p.node; m.outvoted {
+		if m.outvoted || isLeftBehind {
 			r.stray(m)
 		}
 	})
-	return n != nil && slices.Contains(n.Voters(), name)
+	return wasVoter
 }
 
 // noteCommitted records the keys of a machine's answer to a linearizable read. r.mu is held.

@@ -97,7 +97,7 @@ func (f *failover) lostLeader(ctx context.Context) (Server, kvv1.Event_Cause) {
 
 // campaign starts an election at once.
 func (f *failover) campaign(ctx context.Context, cause kvv1.Event_Cause, leader string) {
-	f.cfg.Observer.Observe(ElectionForced{Cause: cause, Peer: leader})
+	f.cfg.Observer.Observe(ElectionForced{Cause: cause, Peer: leader, LastContact: f.info.lastHeard()})
 	if err := f.library.replicator.Campaign(ctx); err != nil {
 		f.cfg.Observer.Observe(ElectionNotStarted{})
 		f.cfg.Logger.Debug("cannot start an election", "error", err)

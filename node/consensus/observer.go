@@ -56,6 +56,8 @@ type (
 	ElectionForced struct {
 		Cause kvv1.Event_Cause
 		Peer  string
+		// LastContact is when the member had last heard from a leader; zero if that plays no part.
+		LastContact time.Time
 	}
 
 	// ElectionNotStarted: the election that ElectionForced announced could not start.

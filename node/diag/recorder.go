@@ -133,7 +133,9 @@ func (r *Recorder) explainCandidate(ev *kvv1.Event, lastContact time.Time) {
 	case r.forced.Cause != 0:
 		ev.Cause, ev.Peer = r.forced.Cause, r.forced.Peer
 		exited := ev.Cause == kvv1.Event_CAUSE_LEADER_EXITED && !lastContact.IsZero()
-		if exited || ev.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT {
+		// If the member's disk hangs, the election waits behind an append, whose end counts as a contact.
+		heardSince := !r.forced.LastContact.IsZero() && lastContact.After(r.forced.LastContact)
+		if (exited || ev.Cause == kvv1.Event_CAUSE_ELECTION_TIMEOUT) && !heardSince {
 			ev.DurationNs = time.Since(lastContact).Nanoseconds()
 		}
 	case r.leader == r.self:

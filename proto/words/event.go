@@ -172,6 +172,9 @@ func reason(e *kvv1.Event) string {
 	case kvv1.Event_CAUSE_NO_NEW_LEADER:
 		return "it had heard from no leader since it stepped down"
 	case kvv1.Event_CAUSE_ELECTION_TIMEOUT:
+		if e.DurationNs == 0 {
+			return "it had lost contact with the leader " + e.Peer
+		}
 		return fmt.Sprintf("no contact with the leader %s for %s", e.Peer, duration(e))
 	case kvv1.Event_CAUSE_LEADER_EXITED:
 		return "the leader " + e.Peer + " no longer accepted connections"

@@ -130,7 +130,10 @@ func (p past) refuteRole(e *kvv1.Event, earlier []*kvv1.Event) string {
 	case kvv1.Event_CAUSE_ONLY_VOTER:
 		return unless(!p.sent(query{method: vote, from: self, term: term, since: at, until: at.Add(time.Second / 10)}), "it has requested votes")
 	case kvv1.Event_CAUSE_ELECTION_TIMEOUT:
-		return cmp.Or(unless(p.led(peer, term-1), "%s has not led term %d", peer, term-1), p.refuteSilence(e, peer, self))
+		if !p.led(peer, term-1) || e.GetDurationNs() == 0 { // without a duration, the event names no silence
+			return unless(p.led(peer, term-1), "%s has not led term %d", peer, term-1)
+		}
+		return p.refuteSilence(e, peer, self)
 	case kvv1.Event_CAUSE_LEADER_EXITED:
 		if e.GetDurationNs() > 0 && p.refuteSilence(e, peer, self) != "" {
 			return p.refuteSilence(e, peer, self)

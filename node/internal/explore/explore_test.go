@@ -205,6 +205,8 @@ func TestRareStories(t *testing.T) {
 		"remove-leader/5/starved/external/names/stop/n2/53/366", // it is shut down between them
 		"election/2/healthy/external/names/stall/n1/43/684",     // a leader regains its majority without an election
 		"transfer/3/hung/open/names/exit/n2/7/465",              // a term begins without a request for votes
+		// An election waits behind an append.
+		"remove-leader/3/starved/open/names/stall/n2/11/50/pause/n1/7",
 	} {
 		exploreNamed(t, name)
 	}

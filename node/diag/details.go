@@ -43,7 +43,10 @@ func putOf(commands []*kvv1.Command) *kvv1.LogEntry_Put {
 		return nil
 	}
 	value := put.GetValue()
-	return &kvv1.LogEntry_Put{Key: shownKey(put.GetKey()), Value: shownKey(value), ValueSize: uint64(len(value))}
+	return &kvv1.LogEntry_Put{
+		Key: shownKey(put.GetKey()), Value: shownKey(value), ValueSize: uint64(len(value)),
+		Conditional: put.IfModRevision != nil,
+	}
 }
 
 func detailOf(c *kvv1.Command) string {

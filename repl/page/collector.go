@@ -274,7 +274,7 @@ func (c *collector) describe() []member {
 func (c *collector) describeMember(m client.MemberStatus, state playground.State) member {
 	s := c.members[m.Name]
 	d := member{Name: m.Name, State: string(state), Role: client.RoleUnknown, Voter: m.Voter, logState: logOf(s.log)}
-	d.Stalled = m.Stalled
+	d.Stalled, d.Fault = m.Stalled, faultOf(c.env.Playground, m.Name)
 	if h := s.log.GetHeader(); h != nil {
 		d.Role, d.Term, d.Revision = client.RoleOf(s.log.GetRole()), h.GetTerm(), h.GetRevision()
 	}

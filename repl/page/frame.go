@@ -70,6 +70,8 @@ type member struct {
 	Voter     bool        `json:"voter"`
 	Reachable bool        `json:"reachable"` // from the leader
 	Stalled   bool        `json:"stalled"`   // according to the leader
+	// Fault is one of its disk or its clock in a playground, in two words; "" for none.
+	Fault string `json:"fault"`
 	// Absence is why a running member is not reachable: cut off, starting, or no contact.
 	Absence  string `json:"absence"`
 	Term     uint64 `json:"term"`

@@ -31,6 +31,8 @@ type put struct {
 	Key   string `json:"key"`
 	Value string `json:"value"`
 	Size  uint64 `json:"size"` // of the whole value
+	// Conditional is set if applying it may change nothing.
+	Conditional bool `json:"conditional"`
 }
 
 func logOf(log *kvv1.LogEntriesResponse) logState {
@@ -44,7 +46,7 @@ func logOf(log *kvv1.LogEntriesResponse) logState {
 			Commands: e.GetCommands(), Details: e.GetDetails(),
 		}
 		if p := e.GetPut(); p != nil {
-			shown.Put = &put{p.GetKey(), p.GetValue(), p.GetValueSize()}
+			shown.Put = &put{p.GetKey(), p.GetValue(), p.GetValueSize(), p.GetConditional()}
 		}
 		l.Log = append(l.Log, shown)
 	}

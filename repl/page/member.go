@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/playground"
+	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -147,4 +149,25 @@ func heartbeatTimeout(ctx context.Context, c *client.Client, member string) time
 		}
 	}
 	return 0
+}
+
+// faultOf returns member.Fault. p may be nil.
+func faultOf(p *playground.Cluster, name string) string {
+	if p == nil {
+		return ""
+	}
+	for _, f := range p.Faults() {
+		switch {
+		case f.Node != name:
+		case f.Kind == fault.SlowDisk:
+			return "slow disk"
+		case f.Kind == fault.FailDisk && f.Full:
+			return "full disk"
+		case f.Kind == fault.FailDisk:
+			return "broken disk"
+		case f.Kind == fault.Clock:
+			return "wrong clock"
+		}
+	}
+	return ""
 }

@@ -2726,7 +2726,9 @@ type LogEntry_Put struct {
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Value string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	// The size of the whole value, in bytes.
-	ValueSize     uint64 `protobuf:"varint,3,opt,name=value_size,json=valueSize,proto3" json:"value_size,omitempty"`
+	ValueSize uint64 `protobuf:"varint,3,opt,name=value_size,json=valueSize,proto3" json:"value_size,omitempty"`
+	// It has a condition, so applying it may change nothing.
+	Conditional   bool `protobuf:"varint,4,opt,name=conditional,proto3" json:"conditional,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2780,6 +2782,13 @@ func (x *LogEntry_Put) GetValueSize() uint64 {
 		return x.ValueSize
 	}
 	return 0
+}
+
+func (x *LogEntry_Put) GetConditional() bool {
+	if x != nil {
+		return x.Conditional
+	}
+	return false
 }
 
 var File_kv_v1_cluster_proto protoreflect.FileDescriptor
@@ -2943,7 +2952,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\x04R\x02to\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x18\n" +
-	"\adetails\x18\x04 \x01(\bR\adetails\"\xc4\x03\n" +
+	"\adetails\x18\x04 \x01(\bR\adetails\"\xe6\x03\n" +
 	"\bLogEntry\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12(\n" +
@@ -2953,12 +2962,13 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\asummary\x18\x06 \x01(\tR\asummary\x12\"\n" +
 	"\fhousekeeping\x18\a \x01(\bR\fhousekeeping\x12\x18\n" +
 	"\adetails\x18\b \x03(\tR\adetails\x12%\n" +
-	"\x03put\x18\t \x01(\v2\x13.kv.v1.LogEntry.PutR\x03put\x1aL\n" +
+	"\x03put\x18\t \x01(\v2\x13.kv.v1.LogEntry.PutR\x03put\x1an\n" +
 	"\x03Put\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x1d\n" +
 	"\n" +
-	"value_size\x18\x03 \x01(\x04R\tvalueSize\"g\n" +
+	"value_size\x18\x03 \x01(\x04R\tvalueSize\x12 \n" +
+	"\vconditional\x18\x04 \x01(\bR\vconditional\"g\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_COMMAND\x10\x01\x12\x16\n" +

@@ -3,6 +3,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -33,8 +34,10 @@ type Request struct {
 	// Key and Value are the first bytes of those in the request, and ValueSize is the size of the whole value.
 	Key, Value string
 	ValueSize  int
-	// Address is that of the member that was asked last.
+	// Address is that of the member that was asked last. After a failure, it is that of the member that was asked
+	// first: the client has only looked for a leader at the others.
 	Address string
+	first   string
 	State   State
 	Began   time.Time
 }
@@ -62,7 +65,8 @@ func (l *Log) Follow(ctx context.Context, withReads bool) (_ context.Context, en
 	observe := func(call *kvv1.Call) func(string, bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if ended || (call.GetGet() != nil && !withReads) {
+		isProbe := call.GetTxn() != nil && len(call.GetTxn().GetSuccess())+len(call.GetTxn().GetFailure()) == 0
+		if ended || isProbe || (call.GetGet() != nil && !withReads) {
 			return nil
 		}
 		r := describe(call)
@@ -75,7 +79,7 @@ func (l *Log) Follow(ctx context.Context, withReads bool) (_ context.Context, en
 		defer l.mu.Unlock()
 		ended = true
 		if l.last.ID == own && l.last.State == Waiting {
-			l.last.State = Failed
+			l.last.State, l.last.Address = Failed, l.last.first
 		}
 	}
 }
@@ -87,7 +91,7 @@ func (l *Log) attempted(id uint64, address string, succeeded bool) {
 	if l.last.ID != id {
 		return
 	}
-	l.last.Address = address
+	l.last.Address, l.last.first = address, cmp.Or(l.last.first, address)
 	if succeeded {
 		l.last.State = Succeeded
 	}

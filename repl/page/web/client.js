@@ -1,4 +1,5 @@
 // Draws the client, which is the shell, with its last request and the node that it has asked.
+import { grouped } from './dom.js'
 import { isRunning, leaderOf } from './frame.js'
 import { clientX } from './layout.js'
 import { h } from './render.js'
@@ -14,8 +15,8 @@ const width = 116
  * @param {Stage} stage
  * @returns {{asked: string[], outcome: string}}
  */
-function wordsOf({ frame: { request, busy, load, playground } }) {
-  if (busy) return { asked: [load ? 'load' : 'many writes'], outcome: '' }
+function wordsOf({ frame: { request, busy, load, writes, playground } }) {
+  if (busy) return { asked: [load ? 'load' : 'many writes'], outcome: `${grouped(writes)} writes/s` }
   if (!request) return { asked: [], outcome: playground ? 'you' : 'this shell' }
   const { operation, key, value, state } = request, answer = operation === 'put' ? 'OK' : 'answer'
   const outcome = { waiting: `waits for ${answer}`, succeeded: `got ${answer === 'OK' ? '' : 'its '}${answer}`, failed: `got no ${answer}` }
@@ -40,6 +41,7 @@ export function drawClient(stage) {
   const to = node && { x: node.x - (layout.radius + 4) * Math.cos(angle), y: node.y - (layout.radius + 4) * Math.sin(angle) }
   const isUp = frame.members.some(m => m.name === request?.member && isRunning(m))
   const arrow = to && request && isUp && { waiting: arrowhead(from, to), succeeded: arrowhead(to, from), failed: undefined }[request.state]
+  if (to && arrow) for (const part of [0.2, 0.4, 0.6, 0.8]) room.take({ x: from.x + (to.x - from.x) * part, y: y + (to.y - y) * part, width: 20, height: 2 })
   return h('g', { id: 'client', class: request?.state },
     to && path(`M${from.x} ${from.y}L${to.x} ${to.y}`, arrow ? 'ink' : 'line'), arrow,
     h('g', { key: 'body', ...at(clientX, y) }, laptop(), text(0, -24, 15, 'bold middle', 'client'),

@@ -2,7 +2,8 @@
 // entries that all logs share, then the data column goes, then housekeeping folds, and then entries narrow.
 import { entryAt, isRunning } from './frame.js'
 
-/** @import { Frame, Member } from './frame.js' */
+/** @import { Member } from './frame.js' */
+/** @import { Moment } from './playback.js' */
 /** @typedef {{from: number, to: number, isFold: boolean, x: number, width: number}} Column Its x is its left edge. */
 /** @typedef {{columns: Column[], gap: number, dataX: number}} Columns Without a data column, dataX is 0. */
 /** @typedef {{index: number, isNews: boolean, isWrite: boolean, isConflict: boolean}} Item An index at which some entry is known. */
@@ -22,19 +23,20 @@ function sharedUpTo(members) {
 }
 
 /**
- * Returns the indexes that could have a column. One is news if the logs differ there, or a member is still applying it.
- * @param {Frame} frame
+ * Returns the indexes that could have a column. One is news if the logs differ or have just differed there, or if a member is still applying it.
+ * @param {Moment} frame
  * @returns {Item[]}
  */
 function itemsOf(frame) {
   const members = frame.members.filter(m => m.last > 0)
   if (!members.length) return []
   const applying = members.filter(m => isRunning(m) && m.applied > 0)
-  const settled = Math.min(sharedUpTo(members), ...applying.map(m => m.applied))
+  const settled = Math.min(sharedUpTo(members), ...frame.disputed.map(index => index - 1), ...applying.map(m => m.applied))
   const byIndex = Map.groupBy(members.flatMap(m => m.log), e => e.index)
   const items = [...byIndex].sort(([a], [b]) => a - b)
     .map(([index, entries]) => ({
-      index, isNews: index > settled, isWrite: entries.some(e => !e.housekeeping), isConflict: entries.some(e => e.term !== entries[0].term),
+      index, isNews: index > settled, isWrite: entries.some(e => !e.housekeeping),
+      isConflict: frame.disputed.includes(index) || entries.some(e => e.term !== entries[0].term),
     }))
   const first = items.findIndex(item => item.isNews || item.isWrite) // what comes before has set the cluster up
   return first < 0 ? [] : items.slice(first)
@@ -57,7 +59,7 @@ function runsOf(shown, last) {
 }
 
 /**
- * @param {Frame & {busy: boolean}} frame
+ * @param {Moment} frame
  * @param {import('./layout.js').Layout} layout
  * @param {number[]} marked Indexes that must have a column.
  * @param {boolean} wantsData

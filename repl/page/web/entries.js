@@ -1,7 +1,7 @@
 // Draws the cells of a log: entries, the folds that stand for several, and the places of entries that are on their way.
 import { showEntry, showFold } from './details.js'
 import { colorOf, grouped } from './dom.js'
-import { entryAt, isMarked, isRunning, linkOf, stateAt } from './frame.js'
+import { entryAt, hides, isMarked, isRunning, linkOf, stateAt } from './frame.js'
 import { tallEntry } from './layout.js'
 import { classes, h } from './render.js'
 import { at, clickable, path, rect, span, text } from './svg.js'
@@ -21,7 +21,7 @@ const ticks = { stored: '', committed: '✓', applied: '✓✓' }
  */
 function drawEntry(member, entry, width, { frame, layout: { entryHeight: height } }) {
   const state = stateAt(frame, member, entry.index), marked = isMarked(frame, member, entry)
-  const said = entry.replaced ? 'replaced' : state, tick = entry.replaced ? '' : ticks[state]
+  const said = entry.replaced ? 'replaced' : marked && hides(frame, 'commit') ? 'state: ?' : state, tick = entry.replaced ? '' : ticks[state]
   const middle = width / 2, top = -height / 2, inner = width - 8, forms = formsOf(entry)
   const sizes = entry.housekeeping ? [14, 12] : [15.5, 14, 12]
   const size = sizes.find(s => widthOf(forms[0], s, !entry.housekeeping) <= inner && s <= height / 2.8) ?? 12
@@ -51,7 +51,8 @@ function drawEntry(member, entry, width, { frame, layout: { entryHeight: height 
  * @param {Frame} frame
  */
 function totalsOf(member, frame) {
-  if (!frame.status_only) return [count(member.last, 'entry', 'entries'), `${grouped(member.applied)} applied`]
+  const about = (/** @type {number} */ number) => Number(number.toPrecision(2)) // members are asked at different moments
+  if (!frame.status_only) return [`about ${count(about(member.last), 'entry', 'entries')}`, `about ${grouped(about(member.applied))} applied`]
   if (!isRunning(member) || !member.commit) return ['not known', '']
   return [`committed up to ${grouped(member.commit)}`, `applied up to ${grouped(member.applied)}`]
 }
@@ -69,12 +70,14 @@ function drawFold(member, { from, to, width }, { frame, layout: { entryHeight: h
   const term = from > 1 && known.length === number && known.every(e => e.term === known[0].term) ? known[0].term : 0
   const kind = last <= member.snapshot && !known.length ? 'snap.' : isSetup ? 'setup' : term && term < 10 ? `term ${term}` : 'more'
   const short = number < 1000 ? `${number}` : `${Math.round(number / 1000)}k`
-  const [first, second] = width > 100 ? totalsOf(member, frame) : [short, width > 40 ? kind : '']
+  const isWhole = frame.busy || frame.status_only, isWide = !isWhole && width > 70
+  const [first, second] = isWhole ? totalsOf(member, frame)
+    : isWide ? ['in the', kind === 'snap.' ? 'snapshot' : 'log'] : [short, width > 40 ? kind : '']
   const label = `Entries ${range(from, last)} of ${member.name}`
   return h('g', { key: 'fold', class: classes('fold', term && 'of-term'), ...colorOf(term), ...!frame.status_only && clickable(label, () => showFold(member.name, from, last)) },
     path(`M3 ${top + 5}v${height - 10}M0 ${top + 9}v${height - 18}`, 'edge'),
     rect(6, top + 1, width - 6, height - 2, 6, 'edge'),
-    width > 100 ? text(middle, second ? -2 : 5, 14, 'bold middle', first)
+    isWhole ? text(middle, second ? -2 : 5, 14, 'bold middle', first)
       : text(middle, second ? -2 : 4, 12, 'soft bold middle', fitted([first, '··'], width - 8, 12, true)),
     second && text(middle, 13, 12, 'soft middle', second))
 }

@@ -13,7 +13,7 @@
  * @property {boolean} housekeeping
  * @property {number} commands
  * @property {string[]} [details]
- * @property {{key: string, value: string, size: number}} [put]
+ * @property {{key: string, value: string, size: number, conditional: boolean}} [put]
  * @property {boolean} [replaced] Set by playback.js: the entry is about to leave the log.
  */
 
@@ -28,6 +28,7 @@
  * @property {boolean} voter
  * @property {boolean} reachable
  * @property {boolean} stalled
+ * @property {string} fault
  * @property {string} absence
  * @property {number} term
  * @property {number} revision

@@ -19,19 +19,20 @@ const mostNamed = 3 // followers
  * @param {Frame} frame
  */
 function aboutElection(frame) {
-  const [best] = frame.members.filter(m => m.role === 'candidate' && isRunning(m))
+  const [best, ...others] = frame.members.filter(m => m.role === 'candidate' && isRunning(m))
     .flatMap(({ name, raft }) => raft?.candidacy ? [{ name, ...raft.candidacy }] : [])
     .sort((a, b) => Number(a.pre_vote) - Number(b.pre_vote) || b.term - a.term || b.votes.length - a.votes.length)
   const asking = frame.members.find(m => m.role === 'candidate' && isRunning(m))
   if (!best) return asking && [`${asking.name} asks for votes in term ${asking.term}.`, '']
+  const rivals = others.filter(c => c.term === best.term && c.pre_vote === best.pre_vote).map(c => c.name)
+  const all = listed([best.name, ...rivals].sort()), rule = `Each node has one vote in a term, and ${best.needed} of ${frame.quorum.voters} are needed.`
+  if (rivals.length && best.pre_vote) return [`${all} ask for pre-votes.`, 'A node raises its term only when a majority says that it could win.']
+  if (rivals.length) return [`${all} ask for votes in term ${best.term}.`, rule]
   const missing = Math.max(1, best.needed - best.votes.length)
   if (best.pre_vote) {
     return [`${best.name} asks if it could win term ${best.term}.`, `That is only a pre-vote: ${best.name} raises its term when a majority says yes.`]
   }
-  return [
-    `${best.name} needs ${spelled(missing)} more ${missing === 1 ? 'vote' : 'votes'} to lead in term ${best.term}.`,
-    `Each node has one vote in a term, and ${best.needed} of ${frame.quorum.voters} are needed.`,
-  ]
+  return [`${best.name} needs ${spelled(missing)} more ${missing === 1 ? 'vote' : 'votes'} to lead in term ${best.term}.`, rule]
 }
 
 /**
@@ -81,7 +82,7 @@ function routine(frame, leader) {
   if (stalled) return `${stalled.name} answers the leader, but stores no entries.`
   const { reachable, needed, voters } = frame.quorum
   if (reachable < voters) return `${reachable} of ${voters} voters are reachable, and ${needed} are needed. So writes go on.`
-  if (frame.busy) return `There are too many writes to draw. Each node tells its count at a slightly different moment.`
+  if (frame.busy) return 'There are too many writes to draw them one by one.'
   if (frame.playground && voters > 1) return 'Each heartbeat resets their timers. If a timer runs out, an election can begin.'
   return frame.members.every(m => m.applied === leader.last) ? `Each node has applied all ${count(leader.last, 'entry', 'entries')}.` : ''
 }
@@ -100,7 +101,8 @@ function sentencesOf(frame, latest, time) {
   }
   const next = holds(frame) ? outlook(frame, latest) : undefined
   if (!leader?.reachable) {
-    const lead = leader ? `${leader.name} is cut off.` : 'No leader.'
+    const paused = frame.members.find(m => m.role === 'leader' && m.state === 'paused')
+    const lead = leader ? `${leader.name} is cut off.` : paused ? `${paused.name} is silent.` : 'No leader.'
     if (election) return [`${lead} ${election[0]}`, election[1]]
     return [`${lead} Writes wait.`, next ?? newsOf(frame, time) ?? 'When a timer runs out, an election can begin.']
   }

@@ -46,15 +46,18 @@ export function drawHead({ frame, layout: { headY, logLeft, phone }, columns: { 
  * @param {Member} member
  * @param {Stage} stage
  */
-function drawFlag(member, { frame, layout, columns, fields }) {
+function drawFlag(member, { frame, layout, columns, fields, room }) {
   const { entryHeight, hasMarkLabels, phone, logLeft } = layout
   const isOfInterest = fields || frame.members.some(m => m.log.some(e => !e.housekeeping))
   if (!isOfInterest || !isRunning(member) || frame.busy || frame.status_only || hides(frame, 'commit')) return undefined
   const x = edgeAfter(columns, member.commit), spare = (layout.pitch - entryHeight) / 2
   const top = -entryHeight / 2 - (phone ? (hasMarkLabels ? 13 : 3) : Math.min(23, spare - 3))
   const isInFold = columns.columns.some(c => c.from <= member.commit && member.commit < c.to)
-  const plain = member.commit ? 'committed up to here' : 'knows of no commit yet'
-  const label = fields ? field('commitIndex', member.commit) : plain, isLeft = x - logLeft > (phone ? 130 : 100)
+  // Plain words stand to the left of the flag, above the entries that they are about.
+  const isLeft = member.commit > 0 && (!phone || x - logLeft > 130)
+  const plain = !member.commit ? 'knows of no commit yet' : isLeft ? 'committed up to here' : '← committed'
+  const label = fields ? field('commitIndex', member.commit) : plain
+  if (hasMarkLabels && isLeft) room.take({ x: x - 78, y: (layout.places.get(member.name)?.y ?? 0) + top + 5, width: 130, height: 12 })
   return h('g', { key: 'flag', class: 'flag slides', ...at(x, 0) },
     path(`M0 ${isInFold ? -entryHeight / 2 : entryHeight / 2 - 2}V${top}`, 'ink'), path(`M0 ${top}v10l-8-5z`, 'ink filled'),
     hasMarkLabels && text(isLeft ? -13 : 6, top + 9, spare > 24 && !phone ? 13 : 12, isLeft ? 'end' : '', label))

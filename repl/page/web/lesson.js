@@ -7,6 +7,7 @@ import { button, run } from './shell.js'
 /** @import { Content } from './render.js' */
 
 /** @type {HTMLElement} */ const panel = $('#lesson')
+const unbroken = 28 // characters of a command that fit in a line
 let shown = '' // the lesson and its step
 
 /**
@@ -29,7 +30,7 @@ function highlighted(text, [phrase, ...others]) {
 function paragraphsOf(text, { scene }) {
   const phrases = scene?.marks.map(mark => mark.words).filter(Boolean) ?? []
   return text.split(/\n\n|\n(?=Read on:)/).filter(Boolean).map(paragraph => paragraph.replaceAll('\n', ' ').split('`')
-    .map((part, i) => i % 2 ? h('code', {}, part) : highlighted(part, phrases)))
+    .map((part, i) => i % 2 ? h('code', { class: part.length <= unbroken && 'unbroken' }, part) : highlighted(part, phrases)))
 }
 
 /**

@@ -118,12 +118,12 @@ export function drawSplit(stage) {
   const sideOf = (/** @type {string} */ name) => sides.find(side => side.includes(name)) ?? []
   const told = new Set()
 
-  /** @type {(name: string, left: number, y: number) => import('./render.js').Content} */
-  const drawVerdict = (name, left, y) => {
+  /** @type {(name: string, y: number) => import('./render.js').Content} */
+  const drawVerdict = (name, y) => {
     if (told.has(sideOf(name))) return undefined
     const voters = sideOf(name).map(other => memberOf(frame, other)).filter(m => m?.voter && isRunning(m)).length
     const words = `${voters} of ${frame.quorum.voters}: ${voters >= frame.quorum.needed ? 'a' : 'no'} majority`
-    const note = drawNote(words, Array.from({ length: 24 }, (_, i) => ({ x: left + 70 + 16 * i, y })), stage, 14)
+    const note = drawNote(words, Array.from({ length: 28 }, (_, i) => ({ x: layout.logLeft - 76 - 16 * i, y })), stage, 14)
     if (note) told.add(sideOf(name))
     return note
   }
@@ -134,7 +134,7 @@ export function drawSplit(stage) {
     const isClean = places.slice(0, i + 1).every(([a]) => places.slice(i + 1).every(([b]) => isCut(frame, a, b)))
     const left = isClean ? (layout.phone ? 4 : 126) : (before.x + place.x) / 2 - (layout.phone ? 12 : 34)
     return h('g', { key: below, class: 'split' }, path(`M${left} ${y}H${layout.logRight + 9}`, 'ink'),
-      drawVerdict(above, isClean ? 8 : left + 70, y - 12), drawVerdict(below, isClean ? 8 : left + 70, y + 13))
+      drawVerdict(above, y - 12), drawVerdict(below, y + 13))
   })
 }
 

@@ -80,7 +80,7 @@ export function wordsOf(m, frame) {
 function checkedFields({ fields: { prevLogIndex, prevLogTerm, lastLogIndex, lastLogTerm } }) {
   if (prevLogIndex !== undefined) return `prevLog ${prevLogIndex}, term ${prevLogTerm}`
   if (lastLogTerm !== undefined) return `lastLog ${lastLogIndex}, term ${lastLogTerm}`
-  return lastLogIndex === undefined ? '' : `its log ends at ${lastLogIndex}`
+  return lastLogIndex === undefined ? '' : `lastLogIndex ${lastLogIndex}`
 }
 
 /**
@@ -91,7 +91,8 @@ function checkedFields({ fields: { prevLogIndex, prevLogTerm, lastLogIndex, last
  */
 function arrowsOf(stage) {
   const { frame, flights, time, layout } = stage, next = nextOf(frame)
-  const isDrawn = (/** @type {Message} */ m) => layout.places.has(m.from) && layout.places.has(m.to)
+  const isDrawn = (/** @type {Message} */ m) => layout.places.has(m.from) && layout.places.has(m.to) &&
+    memberOf(frame, m.from)?.state !== 'paused' // what a paused process sends does not leave it
   const isCut = (/** @type {Message} */ m) => linkOf(frame, m.from, m.to)?.cut
   /** @type {Arrow[]} */
   const moving = flights.filter(isDrawn).toReversed().map(m => {

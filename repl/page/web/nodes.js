@@ -20,7 +20,7 @@ import { count, fitted, widthOf } from './words.js'
  */
 function roleOf(member, frame) {
   const { quorum: { reachable, needed }, status_only: statusOnly } = frame
-  if (!isRunning(member)) return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: '' }
+  if (!isRunning(member)) return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: member.fault }
   if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' } // but tells this user no more
   const candidacy = member.role === 'candidate' && member.raft?.candidacy // it has a dot for each vote that it needs
   const dots = candidacy ? ` ${'●'.repeat(candidacy.votes.length).padEnd(candidacy.needed, '○')}` : ''
@@ -28,7 +28,7 @@ function roleOf(member, frame) {
   const isSeparate = !member.reachable && reachable >= needed
   if (isSeparate && member.role === 'leader') return { word: 'old leader', look: 'leader separate', remark: member.absence }
   const look = classes(member.role, isSeparate && 'separate')
-  return { word, look, remark: isSeparate ? member.absence : member.stalled && !holds(frame) ? 'stalled' : '' }
+  return { word, look, remark: isSeparate ? member.absence : member.fault || (member.stalled && !holds(frame) ? 'stalled' : '') }
 }
 
 /**
@@ -59,7 +59,7 @@ function linesOf(member, { frame, fields }) {
   const { term, raft } = member, candidacy = member.role === 'candidate' && raft?.candidacy
   const named = (/** @type {string} */ name, /** @type {string | number} */ value) =>
     ({ plain: `${name}  ${value}`, content: field(name, value) })
-  if (!term) return []
+  if (!term || (!isRunning(member) && member.state !== 'paused')) return [] // its term may have risen since its last answer
   const termLine = fields ? [named('currentTerm', term)] : line(`term ${term}`, 'term bold')
   if (fields && raft) return [...termLine, named('votedFor', raft.voted_for || 'none')]
   if (candidacy) return [...termLine, ...line(count(candidacy.votes.length, candidacy.pre_vote ? 'pre-vote' : 'vote'), '')]

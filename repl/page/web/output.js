@@ -129,7 +129,8 @@ function draw() {
   isDue = false
   render(output, jobs.map(drawJob))
   const last = /** @type {HTMLElement} */ (output.lastElementChild), job = jobs[jobs.length - 1]
-  output.scrollTop = isRunning(job) ? output.scrollHeight : last.offsetTop
+  const hasRoom = output.clientHeight > 2.5 * parseFloat(getComputedStyle(output).lineHeight) // for the command above its answer
+  output.scrollTop = isRunning(job) ? output.scrollHeight : ((!hasRoom && last.querySelector('pre')) || last).offsetTop
   say($('#reveal code'), job.title)
   countHiddenLines()
 }

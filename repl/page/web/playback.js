@@ -9,6 +9,7 @@ import { entryAt, holds, isRunning, linkOf, memberOf } from './frame.js'
  * @property {number} due When its state is.
  * @property {boolean} busy There are too many writes to show single ones, or there were during this load.
  * @property {number} repaired When a fault last ended. Earlier news is out of date.
+ * @property {number[]} disputed The indexes at which logs differ, or did a few entries ago.
  * @property {Flight[]} flights
  */
 /** @typedef {Frame & Schedule} Moment */
@@ -21,6 +22,7 @@ const lag = 150 // ms by which a frame's state is older than its messages: the m
 const linger = 250 // ms for which an arrow stays after its arrival
 const heartbeatEvery = 3000 // ms between two heartbeats that are shown
 const most = 600 // frames: two minutes at five a second
+const disputeLasts = 5 // entries
 const busyWrites = 10 // a second
 
 /** @type {Moment[]} */
@@ -44,6 +46,7 @@ export function add(arrived) {
   /** @type {Moment} */
   const frame = {
     ...arrived, busy: arrived.writes > busyWrites || (arrived.load && Boolean(last?.busy)), flights: [],
+    disputed: disputedIn(arrived, last?.disputed ?? []),
     repaired: last && faults(arrived) < faults(last) ? last.time : last?.repaired ?? 0,
     due: Math.max(arrived.time, Math.min(last?.due ?? 0, arrived.time + 2 * delay)),
   }
@@ -58,6 +61,19 @@ export function add(arrived) {
 
 /** @param {Frame} frame */
 const faults = frame => frame.members.filter(m => !isRunning(m)).length + frame.links.filter(l => l.cut).length
+
+/**
+ * Returns the indexes at which the logs have different entries. After a repair they stay for a while, so that one can
+ * see what has replaced an entry.
+ * @param {Frame} frame
+ * @param {number[]} before
+ */
+function disputedIn({ members }, before) {
+  const now = [...Map.groupBy(members.flatMap(m => m.log), e => e.index)]
+    .filter(([, entries]) => entries.some(e => e.term !== entries[0].term)).map(([index]) => index)
+  const isRecent = Math.max(0, ...members.map(m => m.last)) <= Math.max(...before) + disputeLasts
+  return now.length ? now : isRecent ? before : []
+}
 
 /** Forgets the frames of another cluster, or those from before the server's clock was set back. */
 function forget() {

@@ -47,6 +47,7 @@ const size = bytes => bytes < 1024 ? `${bytes} B` : `${Math.round(bytes / 1024)}
  */
 export function formsOf({ put, housekeeping, commands, text }) {
   if (put && put.size > longValue) return [`${put.key}, ${size(put.size)}`, put.key]
+  if (put?.conditional) return [`${put.key} = ${put.value}, if…`, `${put.key}=${put.value} if…`, `${put.value}, if…`]
   if (put) return [`${put.key} = ${put.value}`, `${put.key}=${put.value}`, put.value]
   if (!housekeeping) return [commands > 1 ? count(commands, 'write') : text]
   return [text, text.replace(/^(start of term) \d+$/, '$1')]

@@ -380,7 +380,7 @@ func TestPicture(t *testing.T) {
 	w.enter("hold -pace step; put pet cat")
 	w.shows("[data-log=n3] .ghost", "on its way")
 	w.enter("deliver n1 n2")
-	w.says("Two of three have the write")
+	w.shows("#messages", "has up to 14")
 	w.Wait(`import("/playback.js").then(p => p.isSettled())`)
 	if err := os.WriteFile(file, w.Screenshot(), 0o644); err != nil {
 		t.Fatal(err)

@@ -100,7 +100,7 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 		sum := messageOf(m)
 		key := kindOnLink{m.From, m.To, m.Kind, m.Response, m.Granted}
 		before := sums[key]
-		sum.ID, sum.Count, sum.Lost, sum.WasHeld = 0, before.Count, before.Lost, wasHeld
+		sum.ID, sum.Count, sum.Lost, sum.WasHeld = 0, before.Count, before.Lost, wasHeld || before.WasHeld
 		if lost {
 			sum.Lost++
 		} else {

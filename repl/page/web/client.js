@@ -18,8 +18,13 @@ const width = 116
 function wordsOf({ frame: { request, busy, load, writes, playground } }) {
   if (busy) return { asked: [load ? 'load' : 'many writes'], outcome: `${grouped(writes)} writes/s` }
   if (!request) return { asked: [], outcome: playground ? 'you' : 'this shell' }
-  const { operation, key, value, state } = request, answer = operation === 'put' ? 'OK' : 'answer'
-  const outcome = { waiting: `waits for ${answer}`, succeeded: `got ${answer === 'OK' ? '' : 'its '}${answer}`, failed: `got no ${answer}` }
+  const { operation, key, value, state } = request
+  const answer = operation === 'put' ? 'OK' : 'answer'
+  const outcome = {
+    waiting: `waits for ${answer}`,
+    succeeded: `got ${answer === 'OK' ? '' : 'its '}${answer}`,
+    failed: `got no ${answer}`,
+  }
   return { asked: [`${operation} ${key} ${value}`.trim(), `${operation} ${key}`], outcome: outcome[state] }
 }
 
@@ -27,24 +32,63 @@ const laptop = () => [rect(-23, -16, 46, 32, 5, 'ink screen'), path('M-29 21h58M
 
 /** @param {Stage} stage */
 export function drawClient(stage) {
-  const { frame, layout, room } = stage, { asked, outcome } = wordsOf(stage), request = frame.busy ? null : frame.request
+  const { frame, layout, room } = stage
+  const { asked, outcome } = wordsOf(stage)
+  const request = frame.busy ? null : frame.request
   if (layout.phone) {
     const to = request?.member ? ` → ${request.member}` : ''
-    return h('g', { id: 'client' }, h('g', { transform: 'translate(30 11) scale(.42)' }, laptop()),
-      text(50, 17, 13, '', span('bold', 'client'), asked.length > 0 && `\u2002${fitted(asked, 150, 13)}${to}`, span('soft', `\u2002${outcome}`)))
+    return h(
+      'g',
+      { id: 'client' },
+      h('g', { transform: 'translate(30 11) scale(.42)' }, laptop()),
+      text(
+        50,
+        17,
+        13,
+        '',
+        span('bold', 'client'),
+        asked.length > 0 && `\u2002${fitted(asked, 150, 13)}${to}`,
+        span('soft', `\u2002${outcome}`),
+      ),
+    )
   }
-  const node = layout.places.get(request?.member || (frame.playground || frame.busy ? leaderOf(frame)?.name ?? '' : ''))
-  const first = [...layout.places.values()][0], near = node ?? first ?? { y: 90 }
-  const y = Math.max(46, Math.min(layout.height - 66, near.y + (near.y < layout.height / 2 ? 1 : -1) * layout.pitch * 0.3))
+  const node = layout.places.get(
+    request?.member || (frame.playground || frame.busy ? (leaderOf(frame)?.name ?? '') : ''),
+  )
+  const first = [...layout.places.values()][0]
+  const near = node ?? first ?? { y: 90 }
+  const y = Math.max(
+    46,
+    Math.min(layout.height - 66, near.y + (near.y < layout.height / 2 ? 1 : -1) * layout.pitch * 0.3),
+  )
   room.take({ x: clientX, y: y + 12, width: asked.length ? width : 60, height: 104 })
-  const from = { x: clientX + 27, y }, angle = node ? Math.atan2(node.y - y, node.x - from.x) : 0
-  const to = node && { x: node.x - (layout.radius + 4) * Math.cos(angle), y: node.y - (layout.radius + 4) * Math.sin(angle) }
+  const from = { x: clientX + 27, y }
+  const angle = node ? Math.atan2(node.y - y, node.x - from.x) : 0
+  const to = node && {
+    x: node.x - (layout.radius + 4) * Math.cos(angle),
+    y: node.y - (layout.radius + 4) * Math.sin(angle),
+  }
   const isUp = frame.members.some(m => m.name === request?.member && isRunning(m))
-  const arrow = to && request && isUp && { waiting: arrowhead(from, to), succeeded: arrowhead(to, from), failed: undefined }[request.state]
-  if (to && arrow) for (const part of [0.2, 0.4, 0.6, 0.8]) room.take({ x: from.x + (to.x - from.x) * part, y: y + (to.y - y) * part, width: 20, height: 2 })
-  return h('g', { id: 'client', class: request?.state },
-    to && path(`M${from.x} ${from.y}L${to.x} ${to.y}`, arrow ? 'ink' : 'line'), arrow,
-    h('g', { key: 'body', ...at(clientX, y) }, laptop(), text(0, -24, 15, 'bold middle', 'client'),
+  const arrow =
+    to &&
+    request &&
+    isUp &&
+    { waiting: arrowhead(from, to), succeeded: arrowhead(to, from), failed: undefined }[request.state]
+  if (to && arrow)
+    for (const part of [0.2, 0.4, 0.6, 0.8])
+      room.take({ x: from.x + (to.x - from.x) * part, y: y + (to.y - y) * part, width: 20, height: 2 })
+  return h(
+    'g',
+    { id: 'client', class: request?.state },
+    to && path(`M${from.x} ${from.y}L${to.x} ${to.y}`, arrow ? 'ink' : 'line'),
+    arrow,
+    h(
+      'g',
+      { key: 'body', ...at(clientX, y) },
+      laptop(),
+      text(0, -24, 15, 'bold middle', 'client'),
       asked.length > 0 && text(0, 41, 13, 'bold middle', fitted(asked, width, 13, true)),
-      text(0, asked.length ? 58 : 41, 13, 'soft middle', outcome)))
+      text(0, asked.length ? 58 : 41, 13, 'soft middle', outcome),
+    ),
+  )
 }

@@ -1,14 +1,20 @@
-// Chooses the columns of the logs. An index has the same column in all lanes. What does not fit is folded: first the old
-// entries that all logs share, then the data column goes, then housekeeping folds, and then entries narrow.
+// Chooses the columns of the logs. An index has the same column in all lanes. What does not fit is folded: first the
+// old entries that all logs share, then the data column goes, then housekeeping folds, and then entries narrow.
 import { entryAt, isRunning } from './frame.js'
 
 /** @import { Member } from './frame.js' */
 /** @import { Moment } from './playback.js' */
 /** @typedef {{from: number, to: number, isFold: boolean, x: number, width: number}} Column Its x is its left edge. */
 /** @typedef {{columns: Column[], gap: number, dataX: number}} Columns Without a data column, dataX is 0. */
-/** @typedef {{index: number, isNews: boolean, isWrite: boolean, isConflict: boolean}} Item An index at which some entry is known. */
+/**
+ * @typedef {{index: number, isNews: boolean, isWrite: boolean, isConflict: boolean}} Item An index at which some entry
+ *   is known.
+ */
 
-const widest = 124, wide = 100, narrow = 80, narrowest = 52
+const widest = 124
+const wide = 100
+const narrow = 80
+const narrowest = 52
 const dataWidth = 112
 
 /**
@@ -23,7 +29,8 @@ function sharedUpTo(members) {
 }
 
 /**
- * Returns the indexes that could have a column. One is news if the logs differ or have just differed there, or if a member is still applying it.
+ * Returns the indexes that could have a column. One is news if the logs differ or have just differed there, or if a
+ * member is still applying it.
  * @param {Moment} frame
  * @returns {Item[]}
  */
@@ -31,11 +38,21 @@ function itemsOf(frame) {
   const members = frame.members.filter(m => m.last > 0)
   if (!members.length) return []
   const applying = members.filter(m => isRunning(m) && m.applied > 0)
-  const settled = Math.min(sharedUpTo(members), ...frame.disputed.map(index => index - 1), ...applying.map(m => m.applied))
-  const byIndex = Map.groupBy(members.flatMap(m => m.log), e => e.index)
-  const items = [...byIndex].sort(([a], [b]) => a - b)
+  const settled = Math.min(
+    sharedUpTo(members),
+    ...frame.disputed.map(index => index - 1),
+    ...applying.map(m => m.applied),
+  )
+  const byIndex = Map.groupBy(
+    members.flatMap(m => m.log),
+    e => e.index,
+  )
+  const items = [...byIndex]
+    .sort(([a], [b]) => a - b)
     .map(([index, entries]) => ({
-      index, isNews: index > settled, isWrite: entries.some(e => !e.housekeeping),
+      index,
+      isNews: index > settled,
+      isWrite: entries.some(e => !e.housekeeping),
       isConflict: frame.disputed.includes(index) || entries.some(e => e.term !== entries[0].term),
     }))
   const first = items.findIndex(item => item.isNews || item.isWrite) // what comes before has set the cluster up
@@ -67,26 +84,36 @@ function runsOf(shown, last) {
  */
 export function chooseColumns(frame, { logLeft, logRight, phone }, marked, wantsData) {
   const last = Math.max(0, ...frame.members.map(m => m.last))
-  const gap = phone ? 5 : 8, foldWidth = phone ? 26 : 46, whole = logRight - logLeft
-  if (frame.busy || frame.status_only) { // one wide fold, whose numbers run
-    const width = Math.min(whole, 250), dataX = wantsData && whole >= width + dataWidth ? logLeft + width + 2 * gap : 0
+  const gap = phone ? 5 : 8
+  const foldWidth = phone ? 26 : 46
+  const whole = logRight - logLeft
+  if (frame.busy || frame.status_only) {
+    // one wide fold, whose numbers run
+    const width = Math.min(whole, 250)
+    const dataX = wantsData && whole >= width + dataWidth ? logLeft + width + 2 * gap : 0
     return { columns: [{ from: 1, to: last, isFold: true, x: logLeft, width }], gap, dataX }
   }
 
   /** @type {(shown: number[], room: number) => number} Returns how wide entries can be. */
   const widthWith = (shown, room) => {
-    const runs = runsOf(shown, last), folds = runs.filter(r => r.isFold).length
+    const runs = runsOf(shown, last)
+    const folds = runs.filter(r => r.isFold).length
     return (room - folds * foldWidth - (runs.length - 1) * gap) / Math.max(runs.length - folds, 1)
   }
-  const items = itemsOf(frame), indexes = (/** @type {Item[]} */ some) => some.map(item => item.index)
-  const news = items.filter(item => item.isNews), old = items.filter(item => !item.isNews).reverse()
-  const all = [...marked, ...indexes(news)], writes = [...marked, ...indexes(news.filter(item => item.isWrite))]
-  const conflicts = [...marked, ...indexes(news.filter(item => item.isConflict))], newest = indexes(news).reverse()
+  const items = itemsOf(frame)
+  const indexes = (/** @type {Item[]} */ some) => some.map(item => item.index)
+  const news = items.filter(item => item.isNews)
+  const old = items.filter(item => !item.isNews).reverse()
+  const all = [...marked, ...indexes(news)]
+  const writes = [...marked, ...indexes(news.filter(item => item.isWrite))]
+  const conflicts = [...marked, ...indexes(news.filter(item => item.isConflict))]
+  const newest = indexes(news).reverse()
   const plans = [
     { needed: all, room: wantsData ? whole - dataWidth : -1, least: wide },
     { needed: all, room: whole, least: narrow },
     { needed: [...writes, ...conflicts], room: whole, least: narrow, optional: newest },
-    { needed: conflicts, room: whole, least: narrow, optional: newest }, // a log that is only short needs no narrow entries
+    // A log that is only short needs no narrow entries.
+    { needed: conflicts, room: whole, least: narrow, optional: newest },
     { needed: marked, room: whole, least: narrowest, optional: [...conflicts, ...writes, ...newest] },
   ]
   const plan = plans.find(p => widthWith(p.needed, p.room) >= p.least) ?? plans[plans.length - 1]
@@ -107,7 +134,8 @@ export function chooseColumns(frame, { logLeft, logRight, phone }, marked, wants
   }
 
   // With the data column, entries keep the width that two of them would have, so that a write moves nothing.
-  const hasData = plan === plans[0], steady = (plan.room - foldWidth - 2 * gap) / 2
+  const hasData = plan === plans[0]
+  const steady = (plan.room - foldWidth - 2 * gap) / 2
   const width = Math.max(24, Math.min(widest, widthWith(shown, plan.room), hasData && steady >= wide ? steady : widest))
   let x = logLeft
   const columns = runsOf(shown, last).map(run => {

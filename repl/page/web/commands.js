@@ -19,8 +19,11 @@ const offer = (words, command) => ({ words, command })
  * Returns the offer of a command that changes the cluster. Outside a playground, one click is not enough for that.
  * @type {(frame: Frame, words: string, command: string, question: string) => Offer}
  */
-const changing = (frame, words, command, question) =>
-  ({ words, command, question: frame.playground ? '' : `This cluster is not a playground. ${question}` })
+const changing = (frame, words, command, question) => ({
+  words,
+  command,
+  question: frame.playground ? '' : `This cluster is not a playground. ${question}`,
+})
 
 /** @param {Frame} frame */
 function ofWrite(frame) {
@@ -35,12 +38,18 @@ function ofWrite(frame) {
  * @returns {Offer[]}
  */
 export function general(frame) {
-  if (!frame.playground) return [ofWrite(frame), offer('Health', 'health'), ...frame.status_only ? [] : [offer('Why?', 'why')]]
-  const leader = leaderOf(frame), down = frame.members.find(m => ['killed', 'stopped'].includes(m.state))
+  if (!frame.playground)
+    return [ofWrite(frame), offer('Health', 'health'), ...(frame.status_only ? [] : [offer('Why?', 'why')])]
+  const leader = leaderOf(frame)
+  const down = frame.members.find(m => ['killed', 'stopped'].includes(m.state))
   const isBroken = frame.links.some(isFault) || frame.members.some(m => m.state === 'paused')
   return [
     ofWrite(frame),
-    { words: 'Kill the leader', command: leader ? `kill ${leader.name}` : '', shown: `kill ${leader?.name ?? ''}`.trim() },
+    {
+      words: 'Kill the leader',
+      command: leader ? `kill ${leader.name}` : '',
+      shown: `kill ${leader?.name ?? ''}`.trim(),
+    },
     offer('Why?', 'why'),
     down && !isBroken ? offer(`Start ${down.name}`, `start ${down.name}`) : offer('Repair', 'heal'),
   ]
@@ -62,24 +71,41 @@ export function ofLoad(frame) {
  * @returns {Offer[]}
  */
 export function ofMember(frame, member) {
-  const { name } = member, leads = member.role === 'leader'
+  const { name } = member
+  const leads = member.role === 'leader'
   const on = (/** @type {string} */ words, /** @type {string} */ command) => offer(words, `${command} ${name}`)
-  const details = [on('Details', 'status'), ...frame.status_only ? [] : [on('Log', 'log')]]
-  const transfer = changing(frame, leads ? 'Hand over' : 'Make it lead', leads ? 'transfer' : `transfer ${name}`,
-    'Change its leader? Writes wait meanwhile.')
+  const details = [on('Details', 'status'), ...(frame.status_only ? [] : [on('Log', 'log')])]
+  const transfer = changing(
+    frame,
+    leads ? 'Hand over' : 'Make it lead',
+    leads ? 'transfer' : `transfer ${name}`,
+    'Change its leader? Writes wait meanwhile.',
+  )
   if (!frame.playground) return isRunning(member) ? [transfer, ...details] : details
   const isBroken = frame.links.some(l => isFault(l) && (l.from === name || l.to === name))
   switch (member.state) {
-    case 'running': return [
-      on('Kill', 'kill'), on('Stop', 'stop'), on('Pause', 'pause'), isBroken ? on('Repair', 'heal') : on('Isolate', 'isolate'),
-      holds(frame) && !leads ? on('Run for leader', 'elect') : transfer, ...details,
-    ]
-    case 'starting': case 'silent': return [on('Kill', 'kill'), ...details]
-    case 'paused': return [on('Resume', 'resume'), on('Kill', 'kill')]
-    case 'failed': return [offer('Repair and start', `heal ${name}; start ${name}`)]
-    case 'wiped': return [on('Remove it from the cluster', 'remove')]
-    case 'removed': return [on('Add it again', 'add')]
-    default: return [on('Start', 'start')]
+    case 'running':
+      return [
+        on('Kill', 'kill'),
+        on('Stop', 'stop'),
+        on('Pause', 'pause'),
+        isBroken ? on('Repair', 'heal') : on('Isolate', 'isolate'),
+        holds(frame) && !leads ? on('Run for leader', 'elect') : transfer,
+        ...details,
+      ]
+    case 'starting':
+    case 'silent':
+      return [on('Kill', 'kill'), ...details]
+    case 'paused':
+      return [on('Resume', 'resume'), on('Kill', 'kill')]
+    case 'failed':
+      return [offer('Repair and start', `heal ${name}; start ${name}`)]
+    case 'wiped':
+      return [on('Remove it from the cluster', 'remove')]
+    case 'removed':
+      return [on('Add it again', 'add')]
+    default:
+      return [on('Start', 'start')]
   }
 }
 
@@ -89,11 +115,15 @@ export function ofMember(frame, member) {
  * @param {string} b
  */
 export function ofLink(frame, a, b) {
-  const both = frame.links.filter(l => [a, b].includes(l.from) && [a, b].includes(l.to)), pair = `${a} ${b}`
+  const both = frame.links.filter(l => [a, b].includes(l.from) && [a, b].includes(l.to))
+  const pair = `${a} ${b}`
   return [
-    ...both.some(isFault) ? [offer('Repair', `heal ${pair}`)] : [],
-    offer('Cut', `cut ${pair}`), offer(`Cut ${a} to ${b} only`, `cut ${pair} -one-way`), offer('Slow down', `delay ${pair} 100ms`),
-    offer('Limit the bandwidth', `throttle ${pair} 256kbit/s`), offer('Lose messages', `drop ${pair} 30`),
+    ...(both.some(isFault) ? [offer('Repair', `heal ${pair}`)] : []),
+    offer('Cut', `cut ${pair}`),
+    offer(`Cut ${a} to ${b} only`, `cut ${pair} -one-way`),
+    offer('Slow down', `delay ${pair} 100ms`),
+    offer('Limit the bandwidth', `throttle ${pair} 256kbit/s`),
+    offer('Lose messages', `drop ${pair} 30`),
     both.some(l => l.held) ? offer('Release messages', `release ${pair}`) : offer('Hold messages', `hold ${pair}`),
   ]
 }
@@ -107,7 +137,11 @@ export function ofMessage(frame, { id, from, to }) {
   const waiting = frame.held.filter(m => m.from === from && m.to === to)
   if (!waiting.some(m => m.id === id)) return []
   return [
-    offer('Deliver it', `deliver ${id}`), offer('Discard it', `discard ${id}`),
-    ...waiting.filter(m => m.id !== id).slice(0, 3).map(m => offer(`Deliver first: ${m.text}`, `deliver ${m.id}`)),
+    offer('Deliver it', `deliver ${id}`),
+    offer('Discard it', `discard ${id}`),
+    ...waiting
+      .filter(m => m.id !== id)
+      .slice(0, 3)
+      .map(m => offer(`Deliver first: ${m.text}`, `deliver ${m.id}`)),
   ]
 }

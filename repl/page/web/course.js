@@ -7,8 +7,14 @@ import { button, run } from './shell.js'
 import { count, spelled } from './words.js'
 
 /** @import { Lesson } from './frame.js' */
-/** @typedef {{name: string, place: string, title: string, goal: string, minutes: number, nodes: number, done: boolean}} Item */
-/** @typedef {{number: number, title: string, question: string, lessons: Item[], challenge: Item}} Chapter See lessons.Outline. */
+/**
+ * @typedef {{name: string, place: string, title: string, goal: string, minutes: number, nodes: number, done: boolean}}
+ *   Item
+ */
+/**
+ * @typedef {{number: number, title: string, question: string, lessons: Item[], challenge: Item}} Chapter See
+ *   lessons.Outline.
+ */
 
 /** @type {Chapter[]} */
 let chapters = []
@@ -30,52 +36,111 @@ const countDone = items => items.filter(item => item.done).length
  * Returns the lesson with a name, or without a name the first one that is not done.
  * @param {string} [name]
  */
-export const nextLesson = name => chapters.flatMap(c => c.lessons).find(item => name ? item.name === name : !item.done)
+export const nextLesson = name =>
+  chapters.flatMap(c => c.lessons).find(item => (name ? item.name === name : !item.done))
 
 /**
  * @param {Chapter} chapter
  * @param {Chapter} shown
  */
 function chapterButton(chapter, shown) {
-  const { number, title, lessons } = chapter, done = countDone(lessons), isDone = done === lessons.length
+  const { number, title, lessons } = chapter
+  const done = countDone(lessons)
+  const isDone = done === lessons.length
   const minutes = itemsOf(chapter).reduce((sum, item) => sum + item.minutes, 0)
-  const onclick = () => { chosen = number }
-  return h('button', { type: 'button', class: classes(isDone && 'done', chapter === shown && 'now'), 'aria-pressed': String(chapter === shown), onclick },
+  const onclick = () => {
+    chosen = number
+  }
+  return h(
+    'button',
+    {
+      type: 'button',
+      class: classes(isDone && 'done', chapter === shown && 'now'),
+      'aria-pressed': String(chapter === shown),
+      onclick,
+    },
     h('i', { class: 'tick' }, isDone ? '✓' : number),
-    h('p', {}, h('b', {}, title), `${done ? `${done} of ${lessons.length} done` : count(lessons.length, 'lesson')} · ${minutes} min`))
+    h(
+      'p',
+      {},
+      h('b', {}, title),
+      `${done ? `${done} of ${lessons.length} done` : count(lessons.length, 'lesson')} · ${minutes} min`,
+    ),
+  )
 }
 
 /**
  * @param {Item} item
  * @param {boolean} isNext
  */
-const lessonRow = ({ name, place, title, minutes, done }, isNext) => h('li', { key: name },
-  h('button', { type: 'button', class: classes(done && 'done', isNext && 'now'), onclick: () => run(`learn ${name}`) },
-    h('i', { class: 'tick', 'aria-label': done && 'done' }, done ? '✓' : isNext && '→'),
-    h('span', {}, `${place}\u2002${title}`), h('code', {}, `learn ${name}`), h('small', {}, `${minutes} min`)))
+const lessonRow = ({ name, place, title, minutes, done }, isNext) =>
+  h(
+    'li',
+    { key: name },
+    h(
+      'button',
+      { type: 'button', class: classes(done && 'done', isNext && 'now'), onclick: () => run(`learn ${name}`) },
+      h('i', { class: 'tick', 'aria-label': done && 'done' }, done ? '✓' : isNext && '→'),
+      h('span', {}, `${place}\u2002${title}`),
+      h('code', {}, `learn ${name}`),
+      h('small', {}, `${minutes} min`),
+    ),
+  )
 
 /** @param {Item} challenge */
-const challengeCard = ({ name, title, goal, nodes, minutes, done }) => h('div', { id: 'goal' },
-  h('small', {}, h('b', {}, done ? '✓ Challenge, solved' : 'Challenge'), ` · ${spelled(nodes)} nodes · about ${minutes} min`),
-  h('h3', {}, title), h('p', {}, goal.replaceAll('`', '')),
-  button({ words: 'Take the challenge', command: `learn ${name}` }))
+const challengeCard = ({ name, title, goal, nodes, minutes, done }) =>
+  h(
+    'div',
+    { id: 'goal' },
+    h(
+      'small',
+      {},
+      h('b', {}, done ? '✓ Challenge, solved' : 'Challenge'),
+      ` · ${spelled(nodes)} nodes · about ${minutes} min`,
+    ),
+    h('h3', {}, title),
+    h('p', {}, goal.replaceAll('`', '')),
+    button({ words: 'Take the challenge', command: `learn ${name}` }),
+  )
 
 /** @param {Lesson | null} running */
 export function drawCourse(running) {
-  const all = chapters.flatMap(c => c.lessons), next = nextLesson(running?.done === false ? running.name : undefined)
+  const all = chapters.flatMap(c => c.lessons)
+  const next = nextLesson(running?.done === false ? running.name : undefined)
   const shown = chapters[chosen - 1] ?? chapters.find(c => itemsOf(c).some(item => item === next)) ?? chapters[0]
   if (!shown) return
-  const solved = countDone(chapters.map(c => c.challenge)), start = countDone(all) ? 'Continue' : 'Begin'
-  const back = h('button', { type: 'button', class: 'button go', onclick: () => openTab('lesson') },
-    h('span', {}, 'Back to the lesson →'), h('code', {}, running?.name))
-  render($('#chapters'),
+  const solved = countDone(chapters.map(c => c.challenge))
+  const start = countDone(all) ? 'Continue' : 'Begin'
+  const back = h(
+    'button',
+    { type: 'button', class: 'button go', onclick: () => openTab('lesson') },
+    h('span', {}, 'Back to the lesson →'),
+    h('code', {}, running?.name),
+  )
+  render(
+    $('#chapters'),
     h('h2', {}, 'Learn Raft by breaking it'),
     h('p', {}, `${countDone(all)} of ${all.length} lessons done, ${solved} of ${chapters.length} challenges`),
-    h('div', { class: 'steps' }, chapters.map(chapter => chapterButton(chapter, shown))),
-    running?.done === false ? back
-      : next && button({ words: `${start} with ${next.place} →`, command: `learn ${next.name}` }, { class: 'button go' }),
-    h('small', {}, 'Chapters 1 and 2 follow §5 of the Raft paper. Each lesson starts on a fresh cluster.'))
-  render($('#course'),
-    h('h2', {}, `Chapter ${shown.number}: ${shown.title}`), h('p', {}, shown.question),
-    h('ol', {}, shown.lessons.map(item => lessonRow(item, item === next))), challengeCard(shown.challenge))
+    h(
+      'div',
+      { class: 'steps' },
+      chapters.map(chapter => chapterButton(chapter, shown)),
+    ),
+    running?.done === false
+      ? back
+      : next &&
+          button({ words: `${start} with ${next.place} →`, command: `learn ${next.name}` }, { class: 'button go' }),
+    h('small', {}, 'Chapters 1 and 2 follow §5 of the Raft paper. Each lesson starts on a fresh cluster.'),
+  )
+  render(
+    $('#course'),
+    h('h2', {}, `Chapter ${shown.number}: ${shown.title}`),
+    h('p', {}, shown.question),
+    h(
+      'ol',
+      {},
+      shown.lessons.map(item => lessonRow(item, item === next)),
+    ),
+    challengeCard(shown.challenge),
+  )
 }

@@ -37,34 +37,42 @@ function close() {
 }
 
 /** @param {string} name */
-export const showMember = name => open(frame => {
-  const member = memberOf(frame, name)
-  return member && { title: name, facts: member.facts ?? [], offers: ofMember(frame, member) }
-})
+export const showMember = name =>
+  open(frame => {
+    const member = memberOf(frame, name)
+    return member && { title: name, facts: member.facts ?? [], offers: ofMember(frame, member) }
+  })
 
 /**
  * @param {string} a
  * @param {string} b
  */
-export const showLink = (a, b) => open(frame => ({ title: `The link between ${a} and ${b}`, facts: [], offers: ofLink(frame, a, b) }))
+export const showLink = (a, b) =>
+  open(frame => ({ title: `The link between ${a} and ${b}`, facts: [], offers: ofLink(frame, a, b) }))
 
 /** @param {Message} message */
-export const showMessage = message => open(frame => ({
-  title: `${message.from} → ${message.to}: ${message.text}`, facts: message.facts, offers: ofMessage(frame, message),
-}))
+export const showMessage = message =>
+  open(frame => ({
+    title: `${message.from} → ${message.to}: ${message.text}`,
+    facts: message.facts,
+    offers: ofMessage(frame, message),
+  }))
 
 /**
  * @param {string} name
  * @param {number} index
  */
-export const showEntry = (name, index) => open(frame => {
-  const member = memberOf(frame, name), entry = member && entryAt(member, index)
-  if (!member || !entry) return undefined
-  const state = stateAt(frame, member, index)
-  const commands = entry.details?.length ? entry.details : [entry.text], more = entry.commands - commands.length
-  const facts = [...commands, ...more > 0 ? [`and ${more} more`] : []].map(value => ({ name: '', value }))
-  return { title: `Entry ${index} of ${name}, term ${entry.term}, ${state}`, facts, offers: [] }
-})
+export const showEntry = (name, index) =>
+  open(frame => {
+    const member = memberOf(frame, name)
+    const entry = member && entryAt(member, index)
+    if (!member || !entry) return undefined
+    const state = stateAt(frame, member, index)
+    const commands = entry.details?.length ? entry.details : [entry.text]
+    const more = entry.commands - commands.length
+    const facts = [...commands, ...(more > 0 ? [`and ${more} more`] : [])].map(value => ({ name: '', value }))
+    return { title: `Entry ${index} of ${name}, term ${entry.term}, ${state}`, facts, offers: [] }
+  })
 
 const mostListed = 50 // entries of a fold
 
@@ -81,13 +89,22 @@ export function drawDetails(frame) {
   const about = subject?.(frame)
   if (!about) return subject && close()
   document.body.classList.add('detailed')
-  render(panel,
+  render(
+    panel,
     h('h3', {}, about.title),
-    h('dl', {}, about.facts.map(({ name, value }) =>
-      h('div', {}, name && h('dt', {}, name), h('dd', {}, value.split('\n').map(visible).join('; '))))),
+    h(
+      'dl',
+      {},
+      about.facts.map(({ name, value }) =>
+        h('div', {}, name && h('dt', {}, name), h('dd', {}, value.split('\n').map(visible).join('; '))),
+      ),
+    ),
     h('div', { class: 'offers' }, !isPast() && about.offers.map(offer => button(offer, { key: offer.command }))),
-    h('button', { type: 'button', class: 'close', onclick: close }, 'Close'))
+    h('button', { type: 'button', class: 'close', onclick: close }, 'Close'),
+  )
 }
 
 addEventListener('command', close)
-addEventListener('keydown', event => { if (event.key === 'Escape') close() })
+addEventListener('keydown', event => {
+  if (event.key === 'Escape') close()
+})

@@ -11,7 +11,56 @@ import { count, fitted, formsOf, range, widthOf } from './words.js'
 /** @import { Column } from './columns.js' */
 /** @import { Stage } from './picture.js' */
 
-const ticks = { stored: '', committed: '✓', applied: '✓✓' }
+/** @type {Record<string, string | undefined>} */
+const ticks = { committed: '✓', applied: '✓✓' }
+
+/**
+ * Draws what an entry does, as large as it fits.
+ * @param {Entry} entry
+ * @param {number} y
+ * @param {number} width
+ * @param {number} height
+ */
+function drawContent(entry, y, width, height) {
+  const forms = formsOf(entry)
+  const isBold = !entry.housekeeping
+  const fits = (/** @type {number} */ size) => widthOf(forms[0], size, isBold) <= width - 8 && size <= height / 2.8
+  const size = (isBold ? [15.5, 14] : [14]).find(fits) ?? 12
+  const look = `what middle ${isBold ? 'bold' : 'soft italic'}`
+  return text(width / 2, y, size, look, fitted(forms, width - 8, size, isBold))
+}
+
+/**
+ * Draws the term, the content and the state of an entry, one below the other.
+ * @param {Entry} entry
+ * @param {string} state
+ * @param {number} width
+ * @param {number} height
+ */
+function drawThreeLines(entry, state, width, height) {
+  const tick = ticks[state] ?? ''
+  const stateForms = [`${tick} ${state}`.trim(), state, tick || state]
+  return [
+    text(width / 2, 17 - height / 2, width < 68 ? 12 : 13, 'term bold middle', `term ${entry.term}`),
+    drawContent(entry, 6.5, width, height),
+    text(width / 2, height / 2 - 6.5, 12, 'soft middle', fitted(stateForms, width - 8, 12)),
+  ]
+}
+
+/**
+ * Draws a low entry, whose term and state share a line. The state becomes a tick if its word does not fit.
+ * @param {Entry} entry
+ * @param {string} state
+ * @param {number} width
+ * @param {number} height
+ */
+function drawTwoLines(entry, state, width, height) {
+  const term = `term ${entry.term}`
+  const room = width - 8 - widthOf(term, 12, true)
+  const end = [` ${state}`, ` ${ticks[state] ?? ''}`].find(form => widthOf(form, 12) <= room)
+  const words = [span('term bold', term), span('soft', end)]
+  return [drawContent(entry, -2, width, height), text(width / 2, 13, 12, 'middle', words)]
+}
 
 /**
  * @param {Member} member
@@ -20,29 +69,25 @@ const ticks = { stored: '', committed: '✓', applied: '✓✓' }
  * @param {Stage} stage
  */
 function drawEntry(member, entry, width, { frame, layout: { entryHeight: height } }) {
-  const state = stateAt(frame, member, entry.index), marked = isMarked(frame, member, entry)
-  const said = entry.replaced ? 'replaced' : marked && hides(frame, 'commit') ? 'state: ?' : state, tick = entry.replaced ? '' : ticks[state]
-  const middle = width / 2, top = -height / 2, inner = width - 8, forms = formsOf(entry)
-  const sizes = entry.housekeeping ? [14, 12] : [15.5, 14, 12]
-  const size = sizes.find(s => widthOf(forms[0], s, !entry.housekeeping) <= inner && s <= height / 2.8) ?? 12
-  const what = fitted(forms, inner, size, !entry.housekeeping), look = entry.housekeeping ? 'soft italic' : 'bold'
-  const term = `term ${entry.term}`, isTall = height >= tallEntry
-  const words = isTall ? [
-    marked && rect(middle - Math.min(30, inner / 2), top + 4, Math.min(60, inner), 17, 8.5, 'pill'),
-    text(middle, top + 17, inner < 60 ? 12 : 13, 'term bold middle', term),
-    text(middle, 6.5, size, `what middle ${look}`, what),
-    text(middle, -top - 6.5, 12, 'soft middle', fitted([`${tick} ${said}`.trim(), said, tick || said], inner, 12)),
-  ] : [
-    text(middle, -2, size, `what middle ${look}`, what),
-    text(middle, 13, 12, 'middle', span('term bold', term), [` ${said}`, ` ${tick}`]
-      .filter(end => widthOf(term, 12, true) + widthOf(end, 12) <= inner).slice(0, 1).map(end => span('soft', end))),
-  ]
-  const label = `Entry ${entry.index} of ${member.name}, ${term}, ${forms[0]}, ${said}`
-  const kinds = classes('entry', state, entry.housekeeping && 'housekeeping', marked && 'marked', entry.replaced && 'replaced')
-  return h('g', {
-    key: `term ${entry.term}`, class: classes(kinds, isTall && 'tall'), 'data-index': entry.index, ...colorOf(entry.term),
+  const state = stateAt(frame, member, entry.index)
+  const marked = isMarked(frame, member, entry)
+  const isTall = height >= tallEntry
+  const word = entry.replaced ? 'replaced' : marked && hides(frame, 'commit') ? 'state: ?' : state
+  const label = `Entry ${entry.index} of ${member.name}, term ${entry.term}, ${formsOf(entry)[0]}, ${word}`
+  const kinds = classes(entry.housekeeping && 'housekeeping', marked && 'marked', entry.replaced && 'replaced')
+  const pillWidth = Math.min(60, width - 8)
+  const attributes = {
+    key: `term ${entry.term}`,
+    class: classes('entry', state, kinds, isTall && 'tall'),
+    'data-index': entry.index,
+    ...colorOf(entry.term),
     ...clickable(label, () => showEntry(member.name, entry.index)),
-  }, rect(0, top, width, height, 8, 'box'), words)
+  }
+  return h('g', attributes, [
+    rect(0, -height / 2, width, height, 8, 'box'),
+    marked && isTall && rect((width - pillWidth) / 2, 4 - height / 2, pillWidth, 17, 8.5, 'pill'),
+    (isTall ? drawThreeLines : drawTwoLines)(entry, word, width, height),
+  ])
 }
 
 /**
@@ -51,10 +96,34 @@ function drawEntry(member, entry, width, { frame, layout: { entryHeight: height 
  * @param {Frame} frame
  */
 function totalsOf(member, frame) {
-  const about = (/** @type {number} */ number) => Number(number.toPrecision(2)) // members are asked at different moments
-  if (!frame.status_only) return [`about ${count(about(member.last), 'entry', 'entries')}`, `about ${grouped(about(member.applied))} applied`]
-  if (!isRunning(member) || !member.commit) return ['not known', '']
-  return [`committed up to ${grouped(member.commit)}`, `applied up to ${grouped(member.applied)}`]
+  if (frame.status_only) {
+    const isKnown = isRunning(member) && member.commit > 0
+    if (!isKnown) return ['not known', '']
+    return [`committed up to ${grouped(member.commit)}`, `applied up to ${grouped(member.applied)}`]
+  }
+  // The members are asked at different moments, so exact numbers could put a follower ahead of its leader.
+  const [last, applied] = [member.last, member.applied].map(number => Number(number.toPrecision(2)))
+  return [`about ${count(last, 'entry', 'entries')}`, `about ${grouped(applied)} applied`]
+}
+
+/**
+ * Returns the two lines of a fold, and the term of its entries if that is worth showing.
+ * @param {Member} member
+ * @param {Column} column It ends with the member's log at the latest.
+ * @returns {{lines: string[], term?: number}}
+ */
+function summaryOf(member, { from, to, isFold }) {
+  const number = to - from + 1
+  const known = member.log.filter(e => from <= e.index && e.index <= to)
+  const isInSnapshot = to <= member.snapshot && known.length === 0
+  if (!isFold) return { lines: ['in the', isInSnapshot ? 'snapshot' : 'log'] }
+  const short = number < 1000 ? `${number}` : `${Math.round(number / 1000)}k`
+  if (isInSnapshot) return { lines: [short, 'snap.'] }
+  if (known.length < number) return { lines: [short, 'more'] }
+  if (from === 1) return { lines: [short, known.every(e => e.housekeeping) ? 'setup' : 'more'] }
+  const { term } = known[0]
+  if (known.some(e => e.term !== term)) return { lines: [short, 'more'] }
+  return { lines: [short, term < 10 ? `term ${term}` : 'more'], term }
 }
 
 /**
@@ -63,23 +132,23 @@ function totalsOf(member, frame) {
  * @param {Column} column
  * @param {Stage} stage
  */
-function drawFold(member, { from, to, width }, { frame, layout: { entryHeight: height } }) {
-  const last = Math.min(to, member.last), number = last - from + 1, top = -height / 2, middle = 3 + width / 2
-  const known = member.log.filter(e => from <= e.index && e.index <= last)
-  const isSetup = from === 1 && known.length === number && known.every(e => e.housekeeping)
-  const term = from > 1 && known.length === number && known.every(e => e.term === known[0].term) ? known[0].term : 0
-  const kind = last <= member.snapshot && !known.length ? 'snap.' : isSetup ? 'setup' : term && term < 10 ? `term ${term}` : 'more'
-  const short = number < 1000 ? `${number}` : `${Math.round(number / 1000)}k`
-  const isWhole = frame.busy || frame.status_only, isWide = !isWhole && width > 70
-  const [first, second] = isWhole ? totalsOf(member, frame)
-    : isWide ? ['in the', kind === 'snap.' ? 'snapshot' : 'log'] : [short, width > 40 ? kind : '']
-  const label = `Entries ${range(from, last)} of ${member.name}`
-  return h('g', { key: 'fold', class: classes('fold', term && 'of-term'), ...colorOf(term), ...!frame.status_only && clickable(label, () => showFold(member.name, from, last)) },
+function drawFold(member, column, { frame, layout: { entryHeight: height } }) {
+  const { from, width } = column
+  const to = Math.min(column.to, member.last)
+  const isWhole = frame.busy || frame.status_only
+  const { lines, term } = isWhole ? { lines: totalsOf(member, frame) } : summaryOf(member, { ...column, to })
+  const size = isWhole ? 14 : 12
+  const first = fitted([lines[0], '··'], width - 8, size, true)
+  const second = width > 40 && lines[1]
+  const top = -height / 2
+  const label = `Entries ${range(from, to)} of ${member.name}`
+  const click = !frame.status_only && clickable(label, () => showFold(member.name, from, to))
+  return h('g', { key: 'fold', class: classes('fold', term && 'of-term'), ...colorOf(term), ...click }, [
     path(`M3 ${top + 5}v${height - 10}M0 ${top + 9}v${height - 18}`, 'edge'),
     rect(6, top + 1, width - 6, height - 2, 6, 'edge'),
-    isWhole ? text(middle, second ? -2 : 5, 14, 'bold middle', first)
-      : text(middle, second ? -2 : 4, 12, 'soft bold middle', fitted([first, '··'], width - 8, 12, true)),
-    second && text(middle, 13, 12, 'soft middle', second))
+    text(3 + width / 2, second ? -2 : 4, size, classes('bold middle', !isWhole && 'soft'), first),
+    second && text(3 + width / 2, 13, 12, 'soft middle', second),
+  ])
 }
 
 /**
@@ -90,9 +159,15 @@ function drawFold(member, { from, to, width }, { frame, layout: { entryHeight: h
  */
 export function drawGhost(lines, width, height) {
   const size = height >= tallEntry && lines.every(words => widthOf(words, 14) <= width - 8) ? 14 : 12
-  const top = 5 - (lines.length - 1) * (size + 2) / 2
-  return h('g', { key: 'ghost', class: 'ghost' }, rect(0, -height / 2, width, height, 8, ''),
-    lines.map((words, i) => text(width / 2, top + i * (size + 2), size, 'soft middle', fitted([words], width - 8, size))))
+  const top = 5 - ((lines.length - 1) * (size + 2)) / 2
+  return h(
+    'g',
+    { key: 'ghost', class: 'ghost' },
+    rect(0, -height / 2, width, height, 8, ''),
+    lines.map((words, i) =>
+      text(width / 2, top + i * (size + 2), size, 'soft middle', fitted([words], width - 8, size)),
+    ),
+  )
 }
 
 /**
@@ -103,7 +178,8 @@ export function drawGhost(lines, width, height) {
  */
 function arriving(member, index, { frame, flights }) {
   for (const m of [...flights.filter(f => !f.isLost), ...frame.held.filter(m => !linkOf(frame, m.from, m.to)?.cut)]) {
-    const sender = frame.members.find(other => other.name === m.from), entry = sender && entryAt(sender, index)
+    const sender = frame.members.find(other => other.name === m.from)
+    const entry = sender && entryAt(sender, index)
     if (m.to === member.name && entry && m.entry_terms[index - m.index] === entry.term) return entry
   }
   return undefined
@@ -116,10 +192,13 @@ function arriving(member, index, { frame, flights }) {
  * @param {Stage} stage
  */
 export function drawCell(member, column, stage) {
-  const { from, isFold, width } = column, entry = isFold ? undefined : entryAt(member, from)
+  const { from, isFold, width } = column
+  const entry = isFold ? undefined : entryAt(member, from)
   const coming = !isFold && from > member.last && width >= 70 && arriving(member, from, stage)
-  const cell = entry ? drawEntry(member, entry, width, stage)
-    : from <= member.last || stage.frame.status_only ? drawFold(member, column, stage)
+  const cell = entry
+    ? drawEntry(member, entry, width, stage)
+    : from <= member.last || stage.frame.status_only
+      ? drawFold(member, column, stage)
       : coming && drawGhost([fitted(formsOf(coming), width - 8, 12), 'on its way'], width, stage.layout.entryHeight)
   return cell && h('g', { key: from, class: 'slides', ...at(column.x, 0) }, cell)
 }

@@ -17,16 +17,23 @@ function middleOf(element) {
  */
 function nearest(all, from, [right, down]) {
   const [x, y] = middleOf(from)
-  return all.map(element => {
-    const [otherX, otherY] = middleOf(element), dx = otherX - x, dy = otherY - y
-    return { element, ahead: dx * right + dy * down, aside: Math.abs(dx * down + dy * right) }
-  }).filter(c => c.ahead > 1).sort((a, b) => a.ahead + 2 * a.aside - b.ahead - 2 * b.aside).at(0)?.element
+  return all
+    .map(element => {
+      const [otherX, otherY] = middleOf(element)
+      const dx = otherX - x
+      const dy = otherY - y
+      return { element, ahead: dx * right + dy * down, aside: Math.abs(dx * down + dy * right) }
+    })
+    .filter(c => c.ahead > 1)
+    .sort((a, b) => a.ahead + 2 * a.aside - b.ahead - 2 * b.aside)
+    .at(0)?.element
 }
 
 /** @param {SVGSVGElement} svg */
 export function moveFocusWithin(svg) {
   svg.addEventListener('keydown', event => {
-    const here = /** @type {Element} */ (event.target), direction = directions[event.key]
+    const here = /** @type {Element} */ (event.target)
+    const direction = directions[event.key]
     const all = /** @type {SVGElement[]} */ ([...svg.querySelectorAll('[role=button]')])
     if (direction) {
       const next = here === svg ? all.find(element => element.dataset.member) : nearest(all, here, direction)

@@ -176,7 +176,10 @@ export const memberOf = (frame, name) => frame.members.find(m => m.name === name
  * @param {Frame} frame
  */
 export const leaderOf = frame =>
-  frame.members.filter(m => m.role === 'leader' && isRunning(m)).sort((a, b) => b.term - a.term).at(0)
+  frame.members
+    .filter(m => m.role === 'leader' && isRunning(m))
+    .sort((a, b) => b.term - a.term)
+    .at(0)
 
 /**
  * @param {Member} member
@@ -197,17 +200,22 @@ export const hides = (frame, what) => frame.lesson?.scene?.hide.includes(what) ?
  * @param {Member} member
  * @param {Entry} entry
  */
-export const isMarked = (frame, member, entry) => frame.lesson?.scene?.marks.some(mark =>
-  (mark.members.length === 0 || mark.members.includes(member.name)) &&
-  (!mark.key || mark.key === entry.put?.key) &&
-  (!mark.term || mark.term === entry.term) &&
-  (!mark.last || entry.index === member.last)) ?? false
+export const isMarked = (frame, member, entry) =>
+  frame.lesson?.scene?.marks.some(
+    mark =>
+      (mark.members.length === 0 || mark.members.includes(member.name)) &&
+      (!mark.key || mark.key === entry.put?.key) &&
+      (!mark.term || mark.term === entry.term) &&
+      (!mark.last || entry.index === member.last),
+  ) ?? false
 
 /** @param {Frame} frame */
-export const markedIndexes = frame => frame.members.flatMap(m => m.log.filter(e => isMarked(frame, m, e)).map(e => e.index))
+export const markedIndexes = frame =>
+  frame.members.flatMap(m => m.log.filter(e => isMarked(frame, m, e)).map(e => e.index))
 
 /**
- * Returns what a member knows of an entry of its log. A step that hides the commit does so from its first marked entry on.
+ * Returns what a member knows of an entry of its log. A step that hides the commit does so from its first marked entry
+ * on.
  * @param {Frame} frame
  * @param {Member} member
  * @param {number} index

@@ -19,20 +19,29 @@ const mostNamed = 3 // followers
  * @param {Frame} frame
  */
 function aboutElection(frame) {
-  const [best, ...others] = frame.members.filter(m => m.role === 'candidate' && isRunning(m))
-    .flatMap(({ name, raft }) => raft?.candidacy ? [{ name, ...raft.candidacy }] : [])
+  const [best, ...others] = frame.members
+    .filter(m => m.role === 'candidate' && isRunning(m))
+    .flatMap(({ name, raft }) => (raft?.candidacy ? [{ name, ...raft.candidacy }] : []))
     .sort((a, b) => Number(a.pre_vote) - Number(b.pre_vote) || b.term - a.term || b.votes.length - a.votes.length)
   const asking = frame.members.find(m => m.role === 'candidate' && isRunning(m))
   if (!best) return asking && [`${asking.name} asks for votes in term ${asking.term}.`, '']
   const rivals = others.filter(c => c.term === best.term && c.pre_vote === best.pre_vote).map(c => c.name)
-  const all = listed([best.name, ...rivals].sort()), rule = `Each node has one vote in a term, and ${best.needed} of ${frame.quorum.voters} are needed.`
-  if (rivals.length && best.pre_vote) return [`${all} ask for pre-votes.`, 'A node raises its term only when a majority says that it could win.']
+  const all = listed([best.name, ...rivals].sort())
+  const rule = `Each node has one vote in a term, and ${best.needed} of ${frame.quorum.voters} are needed.`
+  if (rivals.length && best.pre_vote)
+    return [`${all} ask for pre-votes.`, 'A node raises its term only when a majority says that it could win.']
   if (rivals.length) return [`${all} ask for votes in term ${best.term}.`, rule]
   const missing = Math.max(1, best.needed - best.votes.length)
   if (best.pre_vote) {
-    return [`${best.name} asks if it could win term ${best.term}.`, `That is only a pre-vote: ${best.name} raises its term when a majority says yes.`]
+    return [
+      `${best.name} asks if it could win term ${best.term}.`,
+      `That is only a pre-vote: ${best.name} raises its term when a majority says yes.`,
+    ]
   }
-  return [`${best.name} needs ${spelled(missing)} more ${missing === 1 ? 'vote' : 'votes'} to lead in term ${best.term}.`, rule]
+  return [
+    `${best.name} needs ${spelled(missing)} more ${missing === 1 ? 'vote' : 'votes'} to lead in term ${best.term}.`,
+    rule,
+  ]
 }
 
 /**
@@ -42,9 +51,17 @@ function aboutElection(frame) {
  */
 function aboutLeader(frame, leader) {
   const others = frame.members.filter(m => m !== leader && m.voter)
-  const names = others.filter(m => isRunning(m) && m.reachable && m.role === 'follower' && m.term === leader.term).map(m => m.name)
-  const who = names.length <= mostNamed ? listed(names) : names.length === others.length ? 'All others' : `${names.length} of ${others.length} others`
-  return `${leader.name} leads in term ${leader.term}.${names.length ? ` ${who} ${names.length === 1 ? 'follows' : 'follow'}.` : ''}`
+  const names = others
+    .filter(m => isRunning(m) && m.reachable && m.role === 'follower' && m.term === leader.term)
+    .map(m => m.name)
+  const who =
+    names.length <= mostNamed
+      ? listed(names)
+      : names.length === others.length
+        ? 'All others'
+        : `${names.length} of ${others.length} others`
+  const leads = `${leader.name} leads in term ${leader.term}.`
+  return names.length ? `${leads} ${who} ${names.length === 1 ? 'follows' : 'follow'}.` : leads
 }
 
 /**
@@ -53,9 +70,13 @@ function aboutLeader(frame, leader) {
  * @param {Frame} latest It may have messages that are not shown yet.
  */
 function outlook(frame, latest) {
-  const next = nextOf(frame), waiting = frame.held.filter(m => m.kind !== 'heartbeat').length
+  const next = nextOf(frame)
+  const waiting = frame.held.filter(m => m.kind !== 'heartbeat').length
   const timers = frame.timers_wait ? ' The timers wait.' : ''
-  if (next) return `Next, ${next.from} → ${next.to}: ${wordsOf(next, frame).filter(Boolean).join(', ')}${next.reason && ` (“${next.reason}”)`}`
+  if (next) {
+    const what = wordsOf(next, frame).filter(Boolean).join(', ')
+    return `Next, ${next.from} → ${next.to}: ${what}${next.reason && ` (“${next.reason}”)`}`
+  }
   if (frame.slow_motion?.timeout) return `Next, the election timer of ${frame.slow_motion.timeout} runs out.`
   if (waiting) return `${count(waiting, 'message is', 'messages are')} held.${timers}`
   if (latest.held.some(m => m.kind !== 'heartbeat')) return timers
@@ -77,14 +98,19 @@ function newsOf(frame, time) {
  * @param {Member} leader
  */
 function routine(frame, leader) {
-  const stalled = frame.members.find(m => m.stalled), [side, other] = sidesOf(frame)
-  if (other) return `The network is split, and ${listed(side)} cannot reach the ${frame.members.length - side.length === 1 ? 'other node' : 'others'}.`
+  const stalled = frame.members.find(m => m.stalled)
+  const [side, other] = sidesOf(frame)
+  if (other) return `The network is split between ${listed(side)} and the rest.`
   if (stalled) return `${stalled.name} answers the leader, but stores no entries.`
   const { reachable, needed, voters } = frame.quorum
-  if (reachable < voters) return `${reachable} of ${voters} voters are reachable, and ${needed} are needed. So writes go on.`
+  if (reachable < voters)
+    return `${reachable} of ${voters} voters are reachable, and ${needed} are needed. So writes go on.`
   if (frame.busy) return 'There are too many writes to draw them one by one.'
-  if (frame.playground && voters > 1) return 'Each heartbeat resets their timers. If a timer runs out, an election can begin.'
-  return frame.members.every(m => m.applied === leader.last) ? `Each node has applied all ${count(leader.last, 'entry', 'entries')}.` : ''
+  if (frame.playground && voters > 1)
+    return 'Each heartbeat resets their timers. If a timer runs out, an election can begin.'
+  return frame.members.every(m => m.applied === leader.last)
+    ? `Each node has applied all ${count(leader.last, 'entry', 'entries')}.`
+    : ''
 }
 
 /**
@@ -94,10 +120,16 @@ function routine(frame, leader) {
  * @returns {(string | undefined)[]}
  */
 function sentencesOf(frame, latest, time) {
-  if (frame.status_only) return [frame.now, 'This cluster does not show you its log, its events or the messages between its members.']
-  const { reachable, needed, voters } = frame.quorum, leader = leaderOf(frame), election = aboutElection(frame)
+  if (frame.status_only)
+    return [frame.now, 'This cluster does not show you its log, its events or the messages between its members.']
+  const { reachable, needed, voters } = frame.quorum
+  const leader = leaderOf(frame)
+  const election = aboutElection(frame)
   if (voters > 0 && reachable < needed) {
-    return [`No majority: ${reachable} of ${voters} voters can be reached.`, `Nothing can be written until ${needed} can.`]
+    return [
+      `No majority: ${reachable} of ${voters} voters can be reached.`,
+      `Nothing can be written until ${needed} can.`,
+    ]
   }
   const next = holds(frame) ? outlook(frame, latest) : undefined
   if (!leader?.reachable) {

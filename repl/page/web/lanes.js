@@ -17,10 +17,12 @@ import { count, fitted, range, widthOf } from './words.js'
  * Draws the grey bands, which lie below the links.
  * @param {Stage} stage
  */
-export const drawBands = ({ layout }) => [...layout.places.values()].map(place => {
-  const left = layout.phone ? place.x + 28 : place.x, right = layout.logRight + (layout.phone ? 5 : 9)
-  return rect(left, laneTop(layout, place), right - left, layout.laneHeight, layout.phone ? 10 : 14, 'band')
-})
+export const drawBands = ({ layout }) =>
+  [...layout.places.values()].map(place => {
+    const left = layout.phone ? place.x + 28 : place.x
+    const right = layout.logRight + (layout.phone ? 5 : 9)
+    return rect(left, laneTop(layout, place), right - left, layout.laneHeight, layout.phone ? 10 : 14, 'band')
+  })
 
 /**
  * Draws the row of indexes.
@@ -30,13 +32,19 @@ export function drawHead({ frame, layout: { headY, logLeft, phone }, columns: { 
   room.take({ x: logLeft - 50, y: headY - 5, width: 80, height: 16 })
   const isWhole = frame.busy || frame.status_only
   return [
-    phone ? text(logLeft - 8, headY, 13, 'soft end', 'index')
+    phone
+      ? text(logLeft - 8, headY, 13, 'soft end', 'index')
       : text(logLeft - 14, headY, 14, 'end', span('bold', 'Log'), !isWhole && span('soft', '\u2002index')),
-    !isWhole && columns.map(({ from, to, isFold, x, width }) => {
-      const size = isFold ? 12 : 15, forms = isFold ? [range(from, to), `–${to}`, '…'] : [`${from}`, `…${from % 100}`]
-      return h('g', { key: from, class: 'slides', ...at(x + width / 2, headY) },
-        text(0, 0, size, isFold ? 'soft middle' : 'bold middle', fitted(forms, width + gap, size, !isFold)))
-    }),
+    !isWhole &&
+      columns.map(({ from, to, isFold, x, width }) => {
+        const size = isFold ? 12 : 15
+        const forms = isFold ? [range(from, to), `–${to}`, '…'] : [`${from}`, `…${from % 100}`]
+        return h(
+          'g',
+          { key: from, class: 'slides', ...at(x + width / 2, headY) },
+          text(0, 0, size, isFold ? 'soft middle' : 'bold middle', fitted(forms, width + gap, size, !isFold)),
+        )
+      }),
     dataX > 0 && text(dataX, headY, 14, 'bold', 'Data'),
   ]
 }
@@ -50,17 +58,23 @@ function drawFlag(member, { frame, layout, columns, fields, room }) {
   const { entryHeight, hasMarkLabels, phone, logLeft } = layout
   const isOfInterest = fields || frame.members.some(m => m.log.some(e => !e.housekeeping))
   if (!isOfInterest || !isRunning(member) || frame.busy || frame.status_only || hides(frame, 'commit')) return undefined
-  const x = edgeAfter(columns, member.commit), spare = (layout.pitch - entryHeight) / 2
+  const x = edgeAfter(columns, member.commit)
+  const spare = (layout.pitch - entryHeight) / 2
   const top = -entryHeight / 2 - (phone ? (hasMarkLabels ? 13 : 3) : Math.min(23, spare - 3))
   const isInFold = columns.columns.some(c => c.from <= member.commit && member.commit < c.to)
   // Plain words stand to the left of the flag, above the entries that they are about.
   const isLeft = member.commit > 0 && (!phone || x - logLeft > 130)
   const plain = !member.commit ? 'knows of no commit yet' : isLeft ? 'committed up to here' : '← committed'
   const label = fields ? field('commitIndex', member.commit) : plain
-  if (hasMarkLabels && isLeft) room.take({ x: x - 78, y: (layout.places.get(member.name)?.y ?? 0) + top + 5, width: 130, height: 12 })
-  return h('g', { key: 'flag', class: 'flag slides', ...at(x, 0) },
-    path(`M0 ${isInFold ? -entryHeight / 2 : entryHeight / 2 - 2}V${top}`, 'ink'), path(`M0 ${top}v10l-8-5z`, 'ink filled'),
-    hasMarkLabels && text(isLeft ? -13 : 6, top + 9, spare > 24 && !phone ? 13 : 12, isLeft ? 'end' : '', label))
+  if (hasMarkLabels && isLeft)
+    room.take({ x: x - 78, y: (layout.places.get(member.name)?.y ?? 0) + top + 5, width: 130, height: 12 })
+  return h(
+    'g',
+    { key: 'flag', class: 'flag slides', ...at(x, 0) },
+    path(`M0 ${isInFold ? -entryHeight / 2 : entryHeight / 2 - 2}V${top}`, 'ink'),
+    path(`M0 ${top}v10l-8-5z`, 'ink filled'),
+    hasMarkLabels && text(isLeft ? -13 : 6, top + 9, spare > 24 && !phone ? 13 : 12, isLeft ? 'end' : '', label),
+  )
 }
 
 /**
@@ -69,30 +83,43 @@ function drawFlag(member, { frame, layout, columns, fields, room }) {
  * @param {Stage} stage
  */
 function drawProgress(member, { frame, layout, columns, fields, room }) {
-  const leader = leaderOf(frame), known = leader?.raft?.followers.find(f => f.name === member.name)
+  const leader = leaderOf(frame)
+  const known = leader?.raft?.followers.find(f => f.name === member.name)
   if (!fields || !leader || !known || frame.busy) return undefined
   const { entryHeight, hasMarkLabels, phone, logLeft, logRight, pitch, places } = layout
-  const y = entryHeight / 2 + Math.min(phone ? 9 : 15, (pitch - entryHeight) / 4), size = pitch > 100 && !phone ? 13 : 12
+  const y = entryHeight / 2 + Math.min(phone ? 9 : 15, (pitch - entryHeight) / 4)
+  const size = pitch > 100 && !phone ? 13 : 12
   const [left, right] = phone ? [logLeft - 6, logRight + 4] : [logLeft - 110, logRight + 30]
-  const match = Math.min(edgeAfter(columns, known.match), right - 20), next = Math.min(edgeAfter(columns, known.next - 1) + 18, right - 5)
+  const match = Math.min(edgeAfter(columns, known.match), right - 20)
+  const next = Math.min(edgeAfter(columns, known.next - 1) + 18, right - 5)
   const names = [`matchIndex ${known.match}`, known.next ? `nextIndex ${known.next}` : '']
   const [matchWidth, nextWidth] = names.map(name => widthOf(name, size, true) + 10)
 
-  // Each label stands beside its mark: outside if there is room, else between the marks. Otherwise both stand on one side.
+  // Each label stands beside its mark: outside if there is room, else between the marks. Otherwise both stand on one
+  // side.
   const [low, high] = known.next ? [Math.min(match, next), Math.max(match, next)] : [match, match]
   let [matchX, nextX] = [low - matchWidth, high + 10]
   if (matchX < left) matchX = high - low > matchWidth + 10 ? low + 10 : high + 10
   if (matchX > high) nextX = matchX + matchWidth
-  if (nextX + nextWidth > right + 10) nextX = high - Math.max(low, matchX + matchWidth) > nextWidth ? high - nextWidth : low - nextWidth
+  if (nextX + nextWidth > right + 10)
+    nextX = high - Math.max(low, matchX + matchWidth) > nextWidth ? high - nextWidth : low - nextWidth
   if (nextX < low) matchX = nextX - matchWidth
-  const labels = [{ x: matchX, words: names[0] }, { x: nextX, words: names[1] }]
+  const labels = [
+    { x: matchX, words: names[0] },
+    { x: nextX, words: names[1] },
+  ]
   const ownerX = Math.min(logLeft - 14, labels[0].x - 8, match - 12)
   if (hasMarkLabels) room.take({ x: logLeft - 55, y: (places.get(member.name)?.y ?? 0) + y, width: 110, height: 12 })
-  return h('g', { key: 'progress', class: 'progress', ...colorOf(leader.term) },
+  return h(
+    'g',
+    { key: 'progress', class: 'progress', ...colorOf(leader.term) },
     h('g', { key: 'match', class: 'slides', ...at(match, y) }, path('M0-5l6 10h-12z', 'head')),
-    known.next > 0 && h('g', { key: 'next', class: 'slides', ...at(next, y) }, path('M0 5v-10m-4 4l4-4 4 4', 'pointer')),
-    hasMarkLabels && labels.map(({ x, words }) => h('g', { class: 'slides', ...at(x, y + 5) }, text(0, 0, size, 'term bold', words))),
-    hasMarkLabels && !phone && ownerX > logLeft - 50 && text(ownerX, y + 5, size, 'term end', `${leader.name}’s view:`))
+    known.next > 0 &&
+      h('g', { key: 'next', class: 'slides', ...at(next, y) }, path('M0 5v-10m-4 4l4-4 4 4', 'pointer')),
+    hasMarkLabels &&
+      labels.map(({ x, words }) => h('g', { class: 'slides', ...at(x, y + 5) }, text(0, 0, size, 'term bold', words))),
+    hasMarkLabels && !phone && ownerX > logLeft - 50 && text(ownerX, y + 5, size, 'term end', `${leader.name}’s view:`),
+  )
 }
 
 /**
@@ -102,18 +129,23 @@ function drawProgress(member, { frame, layout, columns, fields, room }) {
  * @returns {{forms: string[], look: string}[]}
  */
 function dataOf(member, { frame, layout, isWelcome }) {
-  const note = (/** @type {string} */ words) => [{ forms: [words], look: 'soft' }], own = ownValue(member)
+  const note = (/** @type {string} */ words) => [{ forms: [words], look: 'soft' }]
+  const own = ownValue(member)
   if (!isRunning(member)) return note('–')
-  if (own) return [{ forms: own.exists ? [`${selectedKey()} = ${own.value}`, own.value] : ['no such key'], look: '' }, ...own.old ? note('old') : []]
+  if (own)
+    return [
+      { forms: own.exists ? [`${selectedKey()} = ${own.value}`, own.value] : ['no such key'], look: '' },
+      ...(own.old ? note('old') : []),
+    ]
   if (frame.status_only) return note(member.revision ? `revision ${grouped(member.revision)}` : '–')
   if (!member.key_count) return note(isWelcome ? 'no keys yet' : 'no keys')
   if (frame.busy || !member.data) return [{ forms: [count(member.key_count, 'key')], look: '' }]
   const rows = Math.floor(layout.entryHeight / 17)
-  const shown = member.data.slice(0, member.key_count > rows ? rows - 1 : rows).sort((a, b) => a.key < b.key ? -1 : 1)
+  const shown = member.data.slice(0, member.key_count > rows ? rows - 1 : rows).sort((a, b) => (a.key < b.key ? -1 : 1))
   const more = member.key_count - shown.length
   return [
     ...shown.map(({ key, value }) => ({ forms: [`${key} = ${value}`, `${key}=${value}`], look: '' })),
-    ...more > 0 ? note(`and ${grouped(more)} more`) : [],
+    ...(more > 0 ? note(`and ${grouped(more)} more`) : []),
   ]
 }
 
@@ -122,14 +154,23 @@ function dataOf(member, { frame, layout, isWelcome }) {
  * @param {Stage} stage
  */
 function drawData(member, stage) {
-  const { columns: { dataX, gap }, layout: { entryHeight, logRight } } = stage
+  const {
+    columns: { dataX, gap },
+    layout: { entryHeight, logRight },
+  } = stage
   if (!dataX) return undefined
-  const lines = dataOf(member, stage), top = 5 - (lines.length - 1) * 8.5, width = logRight + 4 - dataX
-  return h('g', { key: 'data', class: 'data' }, path(`M${dataX - gap} ${-entryHeight / 2}v${entryHeight}`, 'divider'),
+  const lines = dataOf(member, stage)
+  const top = 5 - (lines.length - 1) * 8.5
+  const width = logRight + 4 - dataX
+  return h(
+    'g',
+    { key: 'data', class: 'data' },
+    path(`M${dataX - gap} ${-entryHeight / 2}v${entryHeight}`, 'divider'),
     lines.map(({ forms, look }, i) => {
       const size = widthOf(forms[0], 14) <= width ? 14 : 12
       return text(dataX, top + i * 17, size, look, fitted(forms, width, size))
-    }))
+    }),
+  )
 }
 
 /**
@@ -140,7 +181,11 @@ function drawData(member, stage) {
 function drawInvitation(member, { isWelcome, columns: { columns, gap }, layout }) {
   if (!isWelcome || columns.length !== 1) return undefined
   const lines = member.role === 'leader' ? ['your first', 'write'] : ['a copy']
-  return h('g', { key: 'invitation', ...at(columns[0].x + columns[0].width + gap, 0) }, drawGhost(lines, 112, layout.entryHeight))
+  return h(
+    'g',
+    { key: 'invitation', ...at(columns[0].x + columns[0].width + gap, 0) },
+    drawGhost(lines, 112, layout.entryHeight),
+  )
 }
 
 /**
@@ -148,6 +193,17 @@ function drawInvitation(member, { isWelcome, columns: { columns, gap }, layout }
  * @param {Stage} stage
  */
 export const drawLane = (member, stage) =>
-  h('g', { key: member.name, class: isRunning(member) ? 'log' : 'log down', 'data-log': member.name, ...at(0, stage.layout.places.get(member.name)?.y ?? 0) },
+  h(
+    'g',
+    {
+      key: member.name,
+      class: isRunning(member) ? 'log' : 'log down',
+      'data-log': member.name,
+      ...at(0, stage.layout.places.get(member.name)?.y ?? 0),
+    },
     stage.columns.columns.map(column => drawCell(member, column, stage)),
-    drawInvitation(member, stage), drawData(member, stage), drawFlag(member, stage), drawProgress(member, stage))
+    drawInvitation(member, stage),
+    drawData(member, stage),
+    drawFlag(member, stage),
+    drawProgress(member, stage),
+  )

@@ -45,22 +45,37 @@ export const phoneHeight = count => 46 + count * (count <= 3 ? 108 : count <= 5 
  * @returns {Layout}
  */
 export function arrange(names, pixelsWide, pixelsHigh, unit) {
-  const count = Math.max(names.length, 1), top = 28
+  const count = Math.max(names.length, 1)
+  const top = 28
   const scale = Math.max(0.05, Math.min(unit, pixelsWide / leastWidth, pixelsHigh / (top + count * leastPitch)))
-  const width = pixelsWide / scale, height = pixelsHigh / scale
-  const pitch = Math.min(150, (height - top) / count), hasMarkLabels = pitch >= 40 + markRows
+  const width = pixelsWide / scale
+  const height = pixelsHigh / scale
+  const pitch = Math.min(150, (height - top) / count)
+  const hasMarkLabels = pitch >= 40 + markRows
   const entryHeight = Math.min(66, pitch - (hasMarkLabels ? markRows : 16))
-  const laneHeight = Math.min(82, Math.max(pitch - 24, entryHeight + 8)), radius = Math.min(37, laneHeight / 2 + 1)
+  const laneHeight = Math.min(82, Math.max(pitch - 24, entryHeight + 8))
+  const radius = Math.min(37, laneHeight / 2 + 1)
   const depth = count < 3 ? 0 : Math.min(count === 3 ? 164 : 196, width * 0.2) + Math.max(0, width - 1000) * 0.3
   const points = names.map((_, i) => {
-    const across = count === 1 ? 0 : 2 * i / (count - 1) - 1
+    const across = count === 1 ? 0 : (2 * i) / (count - 1) - 1
     return { x: curveLeft + depth * (1 - across * across), y: top + (i + 0.5) * pitch }
   })
   const places = new Map(points.map((p, i) => [names[i], { ...p, textX: clearOfLinks(p, points, radius, laneHeight) }]))
   const logLeft = Math.max(curveLeft + 150, ...[...places.values()].map(p => p.textX)) + textWidth
   return {
-    width, height, scale, phone: false, places, radius, pitch, laneHeight, entryHeight, hasMarkLabels,
-    headY: 21, logLeft, logRight: width - 36,
+    width,
+    height,
+    scale,
+    phone: false,
+    places,
+    radius,
+    pitch,
+    laneHeight,
+    entryHeight,
+    hasMarkLabels,
+    headY: 21,
+    logLeft,
+    logRight: width - 36,
   }
 }
 
@@ -72,7 +87,7 @@ export function arrange(names, pixelsWide, pixelsHigh, unit) {
  * @param {number} laneHeight
  */
 function clearOfLinks(node, all, radius, laneHeight) {
-  const reach = all.filter(p => p.x > node.x + 1).map(p => (p.x - node.x) / Math.abs(p.y - node.y) * laneHeight * 0.4)
+  const reach = all.filter(p => p.x > node.x + 1).map(p => ((p.x - node.x) / Math.abs(p.y - node.y)) * laneHeight * 0.4)
   return node.x + Math.max(radius, ...reach) + 12
 }
 
@@ -82,13 +97,27 @@ function clearOfLinks(node, all, radius, laneHeight) {
  * @returns {Layout}
  */
 export function arrangeOnPhone(names, width) {
-  const count = Math.max(names.length, 1), height = phoneHeight(count), top = 46, pitch = (height - top) / count
-  const hasMarkLabels = count <= 3, entryHeight = hasMarkLabels ? tallEntry : pitch - 28
+  const count = Math.max(names.length, 1)
+  const height = phoneHeight(count)
+  const top = 46
+  const pitch = (height - top) / count
+  const hasMarkLabels = count <= 3
+  const entryHeight = hasMarkLabels ? tallEntry : pitch - 28
   const y = (/** @type {number} */ i) => top + i * pitch + (hasMarkLabels ? 34 : 20) + entryHeight / 2
   return {
-    width, height, scale: 1, phone: true, pitch, entryHeight, hasMarkLabels, laneHeight: pitch - 4,
+    width,
+    height,
+    scale: 1,
+    phone: true,
+    pitch,
+    entryHeight,
+    hasMarkLabels,
+    laneHeight: pitch - 4,
     places: new Map(names.map((name, i) => [name, { x: 48, y: y(i), textX: 84 }])),
-    radius: Math.min(22, pitch / 3), headY: 40, logLeft: 86, logRight: width - 10,
+    radius: Math.min(22, pitch / 3),
+    headY: 40,
+    logLeft: 86,
+    logRight: width - 10,
   }
 }
 
@@ -106,7 +135,8 @@ export const laneTop = ({ phone, hasMarkLabels, entryHeight, laneHeight }, { y }
  * @param {string} a
  * @param {string} b
  */
-export const pointsOf = ({ places }, a, b) => /** @type {[Point, Point]} */ (/** @type {unknown} */ ([places.get(a), places.get(b)]))
+export const pointsOf = ({ places }, a, b) =>
+  /** @type {[Point, Point]} */ (/** @type {unknown} */ ([places.get(a), places.get(b)]))
 
 /**
  * Returns the way from one node to another, as a function from 0 to 1. It begins and ends outside of their rings.
@@ -117,10 +147,12 @@ export const pointsOf = ({ places }, a, b) => /** @type {[Point, Point]} */ (/**
  * @returns {(part: number) => Point}
  */
 export function wayBetween({ phone, pitch, radius }, a, b, aside = 0) {
-  const length = Math.hypot(b.x - a.x, b.y - a.y), x = (b.x - a.x) / length, y = (b.y - a.y) / length
+  const length = Math.hypot(b.x - a.x, b.y - a.y)
+  const x = (b.x - a.x) / length
+  const y = (b.y - a.y) / length
   const skipped = Math.round(length / pitch) - 1
   const bend = phone && skipped > 0 ? Math.min(42, radius + 6 + 4 * skipped) : 0
-  const gap = (radius + 3) / length * (bend ? 0.8 : 1)
+  const gap = ((radius + 3) / length) * (bend ? 0.8 : 1)
   return part => {
     const t = gap + part * (1 - 2 * gap)
     return { x: a.x + x * length * t - y * aside - bend * 4 * t * (1 - t), y: a.y + y * length * t + x * aside }
@@ -133,7 +165,8 @@ export function wayBetween({ phone, pitch, radius }, a, b, aside = 0) {
  * @param {number} [end]
  */
 export function pathOf(way, end = 1) {
-  const [p, m, q] = [0, end / 2, end].map(way), round = (/** @type {number} */ n) => n.toFixed(1)
+  const [p, m, q] = [0, end / 2, end].map(way)
+  const round = (/** @type {number} */ n) => n.toFixed(1)
   const control = [2 * m.x - (p.x + q.x) / 2, 2 * m.y - (p.y + q.y) / 2]
   return `M${round(p.x)} ${round(p.y)}Q${control.map(round).join(' ')} ${round(q.x)} ${round(q.y)}`
 }
@@ -158,7 +191,8 @@ export class Room {
    * @param {Box[]} boxes
    */
   find(boxes) {
-    const { logLeft, height } = this.layout, gap = 2
+    const { logLeft, height } = this.layout
+    const gap = 2
     /** @type {(a: Box, b: Box) => boolean} */
     const overlap = (a, b) =>
       Math.abs(a.x - b.x) < (a.width + b.width) / 2 + gap && Math.abs(a.y - b.y) < (a.height + b.height) / 2 + gap

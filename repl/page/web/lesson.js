@@ -29,8 +29,17 @@ function highlighted(text, [phrase, ...others]) {
  */
 function paragraphsOf(text, { scene }) {
   const phrases = scene?.marks.map(mark => mark.words).filter(Boolean) ?? []
-  return text.split(/\n\n|\n(?=Read on:)/).filter(Boolean).map(paragraph => paragraph.replaceAll('\n', ' ').split('`')
-    .map((part, i) => i % 2 ? h('code', { class: part.length <= unbroken && 'unbroken' }, part) : highlighted(part, phrases)))
+  return text
+    .split(/\n\n|\n(?=Read on:)/)
+    .filter(Boolean)
+    .map(paragraph =>
+      paragraph
+        .replaceAll('\n', ' ')
+        .split('`')
+        .map((part, i) =>
+          i % 2 ? h('code', { class: part.length <= unbroken && 'unbroken' }, part) : highlighted(part, phrases),
+        ),
+    )
 }
 
 /**
@@ -38,17 +47,34 @@ function paragraphsOf(text, { scene }) {
  * @param {Lesson} lesson
  */
 const choiceButton = ({ text, command }, lesson) =>
-  h('button', { key: command, type: 'button', class: 'choice', onclick: () => run(command) },
-    h('span', {}, paragraphsOf(text, { ...lesson, scene: null })), h('code', {}, command))
+  h(
+    'button',
+    { key: command, type: 'button', class: 'choice', onclick: () => run(command) },
+    h('span', {}, paragraphsOf(text, { ...lesson, scene: null })),
+    h('code', {}, command),
+  )
 
 /**
  * Returns what the person can do now. The filled button is the next thing to do.
  * @param {Lesson} lesson
  */
 function actionsOf(lesson) {
-  const { done, challenge, next, next_place: place, choices, commands } = lesson, go = { key: 'go', class: 'button go' }
-  if (choices) return h('div', { id: 'choices', role: 'group', 'aria-label': 'Your prediction' }, choices.map(c => choiceButton(c, lesson)))
-  if (done) return next && button({ words: `Next: ${place.includes('.') ? `${place} ` : 'the challenge, '}${next} →`, command: 'learn next' }, go)
+  const { done, challenge, next, next_place: place, choices, commands } = lesson
+  const go = { key: 'go', class: 'button go' }
+  if (choices)
+    return h(
+      'div',
+      { id: 'choices', role: 'group', 'aria-label': 'Your prediction' },
+      choices.map(c => choiceButton(c, lesson)),
+    )
+  if (done)
+    return (
+      next &&
+      button(
+        { words: `Next: ${place.includes('.') ? `${place} ` : 'the challenge, '}${next} →`, command: 'learn next' },
+        go,
+      )
+    )
   if (challenge) return button({ words: 'Give me a hint', command: 'learn hint' }, { key: 'go' })
   return button({ words: 'Do it', command: 'learn skip', shown: commands }, go)
 }
@@ -62,22 +88,49 @@ function labelOf({ challenge, place }) {
 /** @param {Lesson | null} lesson */
 export function drawLesson(lesson) {
   if (!lesson) return render(panel)
-  const { step, steps, done, title, challenge } = lesson, hadFocus = panel.contains(document.activeElement)
-  const [task, ...advice] = paragraphsOf(lesson.text, lesson), plain = { class: 'plain' }
-  const explanation = h('div', { class: 'explanation' }, paragraphsOf(lesson.explanation, lesson).map(p => h('p', {}, p)))
-  render(panel,
-    h('p', { class: 'place' }, h('small', {}, labelOf(lesson)), h('small', {}, done ? 'done' : !challenge && `${step} of ${steps}`)),
-    !challenge && h('p', { class: 'bar' }, Array.from({ length: steps }, (_, i) => h('i', { class: i < step && 'on' }))),
+  const { step, steps, done, title, challenge } = lesson
+  const hadFocus = panel.contains(document.activeElement)
+  const [task, ...advice] = paragraphsOf(lesson.text, lesson)
+  const plain = { class: 'plain' }
+  const explanation = h(
+    'div',
+    { class: 'explanation' },
+    paragraphsOf(lesson.explanation, lesson).map(p => h('p', {}, p)),
+  )
+  render(
+    panel,
+    h(
+      'p',
+      { class: 'place' },
+      h('small', {}, labelOf(lesson)),
+      h('small', {}, done ? 'done' : !challenge && `${step} of ${steps}`),
+    ),
+    !challenge &&
+      h(
+        'p',
+        { class: 'bar' },
+        Array.from({ length: steps }, (_, i) => h('i', { class: i < step && 'on' })),
+      ),
     h('h2', {}, title),
-    h('div', { class: 'text', tabindex: 0, 'aria-live': 'polite' },
-      explanation, task && h('h3', { class: 'task' }, task), advice.map(p => h('p', {}, p))),
+    h(
+      'div',
+      { class: 'text', tabindex: 0, 'aria-live': 'polite' },
+      explanation,
+      task && h('h3', { class: 'task' }, task),
+      advice.map(p => h('p', {}, p)),
+    ),
     actionsOf(lesson),
-    h('p', { class: 'exits' },
+    h(
+      'p',
+      { class: 'exits' },
       lesson.choices ? button({ words: 'Skip', command: 'learn skip' }, plain) : h('span'),
-      button({ words: 'End', command: 'learn stop' }, plain)))
+      button({ words: 'End', command: 'learn stop' }, plain),
+    ),
+  )
 
   // The button that has ended a step may be gone, and the answer stands in the text.
-  const position = `${lesson.name} ${step} ${lesson.explanation}`, text = $('#lesson .text')
+  const position = `${lesson.name} ${step} ${lesson.explanation}`
+  const text = $('#lesson .text')
   if (hadFocus && !panel.contains(document.activeElement)) ($('#lesson .go') ?? text).focus()
   if (position !== shown) text.scrollTop = challenge && !done ? text.scrollHeight : 0
   shown = position

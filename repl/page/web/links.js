@@ -14,7 +14,7 @@ import { widthOf } from './words.js'
 const crowd = 5 // above this many members, links that carry nothing are faint
 
 /** @param {number} bits */
-const rate = bits => bits < 1e6 ? `${Math.round(bits / 1e3)} kbit/s` : `${Math.round(bits / 1e5) / 10} Mbit/s`
+const rate = bits => (bits < 1e6 ? `${Math.round(bits / 1e3)} kbit/s` : `${Math.round(bits / 1e5) / 10} Mbit/s`)
 
 /**
  * @param {Frame} frame
@@ -30,12 +30,20 @@ const isCut = (frame, a, b) => Boolean(linkOf(frame, a, b)?.cut && linkOf(frame,
  * @param {string} b
  */
 function faultsOf(frame, a, b) {
-  const both = [linkOf(frame, a, b), linkOf(frame, b, a)].filter(l => l !== undefined), cut = both.find(l => l.cut)
+  const both = [linkOf(frame, a, b), linkOf(frame, b, a)].filter(l => l !== undefined)
+  const cut = both.find(l => l.cut)
   if (isCut(frame, a, b)) return ''
-  const delay = Math.max(0, ...both.map(l => l.delay_ms)), loss = Math.max(0, ...both.map(l => l.loss))
+  const delay = Math.max(0, ...both.map(l => l.delay_ms))
+  const loss = Math.max(0, ...both.map(l => l.loss))
   const rates = both.map(l => l.bits_per_second).filter(Boolean)
-  return [cut && `cut ${cut.from} → ${cut.to}`, delay && `${delay} ms`, rates.length && rate(Math.min(...rates)), loss && `${loss} % lost`]
-    .filter(Boolean).join(', ')
+  return [
+    cut && `cut ${cut.from} → ${cut.to}`,
+    delay && `${delay} ms`,
+    rates.length && rate(Math.min(...rates)),
+    loss && `${loss} % lost`,
+  ]
+    .filter(Boolean)
+    .join(', ')
 }
 
 /**
@@ -56,26 +64,46 @@ function drawNote(words, points, { room }, size = 13) {
  */
 export function pairsOf(frame) {
   const leader = leaderOf(frame)
-  return frame.members.flatMap((a, i) => frame.members.slice(i + 1).map(b => [a, b]))
+  return frame.members
+    .flatMap((a, i) => frame.members.slice(i + 1).map(b => [a, b]))
     .filter(pair => !frame.status_only || (pair.some(m => m === leader) && pair.every(m => m.reachable)))
     .map(pair => pair.map(m => m.name))
 }
 
 /** @param {Stage} stage */
 export function drawLinks(stage) {
-  const { frame, layout } = stage, leader = leaderOf(frame)
+  const { frame, layout } = stage
+  const leader = leaderOf(frame)
   return pairsOf(frame).map(([a, b]) => {
-    const way = wayBetween(layout, ...pointsOf(layout, a, b)), faults = faultsOf(frame, a, b), cut = isCut(frame, a, b)
-    const isUsed = [a, b].includes(leader?.name ?? '') && frame.members.every(m => ![a, b].includes(m.name) || isRunning(m))
-    const look = cut ? 'cut' : faults ? 'slow' : isUsed ? frame.busy && 'stream' : frame.members.length > crowd && 'faint'
-    const label = `Link ${a} to ${b}, ${cut ? 'cut' : faults || 'connected'}`, middle = way(0.5)
+    const way = wayBetween(layout, ...pointsOf(layout, a, b))
+    const faults = faultsOf(frame, a, b)
+    const cut = isCut(frame, a, b)
+    const isUsed =
+      [a, b].includes(leader?.name ?? '') && frame.members.every(m => ![a, b].includes(m.name) || isRunning(m))
+    const look = cut
+      ? 'cut'
+      : faults
+        ? 'slow'
+        : isUsed
+          ? frame.busy && 'stream'
+          : frame.members.length > crowd && 'faint'
+    const label = `Link ${a} to ${b}, ${cut ? 'cut' : faults || 'connected'}`
+    const middle = way(0.5)
     const isLone = cut && sidesOf(frame).every(side => side.includes(a) === side.includes(b))
-    return h('g', {
-      key: `${a} ${b}`, class: classes('link', look), 'data-link': `${a} ${b}`, ...colorOf(leader?.term),
-      ...frame.playground && clickable(label, () => showLink(a, b)),
-    }, path(pathOf(way), 'target'), path(pathOf(way), 'line'),
-    isLone && path(`M${middle.x - 6} ${middle.y - 6}l12 12m0-12l-12 12`, 'ink'),
-    faults && drawNote(faults, [0.5, 0.35, 0.65, 0.2, 0.8].map(way), stage))
+    return h(
+      'g',
+      {
+        key: `${a} ${b}`,
+        class: classes('link', look),
+        'data-link': `${a} ${b}`,
+        ...colorOf(leader?.term),
+        ...(frame.playground && clickable(label, () => showLink(a, b))),
+      },
+      path(pathOf(way), 'target'),
+      path(pathOf(way), 'line'),
+      isLone && path(`M${middle.x - 6} ${middle.y - 6}l12 12m0-12l-12 12`, 'ink'),
+      faults && drawNote(faults, [0.5, 0.35, 0.65, 0.2, 0.8].map(way), stage),
+    )
   })
 }
 
@@ -100,12 +128,15 @@ export function sidesOf(frame) {
  * @param {Stage} stage
  */
 export function partUpToCut(from, to, { frame, layout }) {
-  const names = [...layout.places.keys()], [begin, end] = [from, to].map(name => names.indexOf(name)), step = Math.sign(end - begin)
+  const names = [...layout.places.keys()]
+  const [begin, end] = [from, to].map(name => names.indexOf(name))
+  const step = Math.sign(end - begin)
   const side = sidesOf(frame).find(members => members.includes(from)) ?? []
   if (side.includes(to)) return 0.5
   let last = begin
   while (side.includes(names[last + step])) last += step
-  const way = wayBetween(layout, ...pointsOf(layout, from, to)), y = (layout.places.get(names[last])?.y ?? 0) + step * layout.pitch / 2
+  const way = wayBetween(layout, ...pointsOf(layout, from, to))
+  const y = (layout.places.get(names[last])?.y ?? 0) + (step * layout.pitch) / 2
   return Math.max(0.1, Math.min(0.9, (y - way(0).y) / (way(1).y - way(0).y)))
 }
 
@@ -114,16 +145,25 @@ export function partUpToCut(from, to, { frame, layout }) {
  * @param {Stage} stage
  */
 export function drawSplit(stage) {
-  const { frame, layout } = stage, sides = sidesOf(frame), places = [...layout.places]
+  const { frame, layout } = stage
+  const sides = sidesOf(frame)
+  const places = [...layout.places]
   const sideOf = (/** @type {string} */ name) => sides.find(side => side.includes(name)) ?? []
   const told = new Set()
 
   /** @type {(name: string, y: number) => import('./render.js').Content} */
   const drawVerdict = (name, y) => {
     if (told.has(sideOf(name))) return undefined
-    const voters = sideOf(name).map(other => memberOf(frame, other)).filter(m => m?.voter && isRunning(m)).length
+    const voters = sideOf(name)
+      .map(other => memberOf(frame, other))
+      .filter(m => m?.voter && isRunning(m)).length
     const words = `${voters} of ${frame.quorum.voters}: ${voters >= frame.quorum.needed ? 'a' : 'no'} majority`
-    const note = drawNote(words, Array.from({ length: 28 }, (_, i) => ({ x: layout.logLeft - 76 - 16 * i, y })), stage, 14)
+    const note = drawNote(
+      words,
+      Array.from({ length: 28 }, (_, i) => ({ x: layout.logLeft - 76 - 16 * i, y })),
+      stage,
+      14,
+    )
     if (note) told.add(sideOf(name))
     return note
   }
@@ -133,8 +173,13 @@ export function drawSplit(stage) {
     const y = layout.phone ? laneTop(layout, place) - 2 : (before.y + place.y) / 2
     const isClean = places.slice(0, i + 1).every(([a]) => places.slice(i + 1).every(([b]) => isCut(frame, a, b)))
     const left = isClean ? (layout.phone ? 4 : 126) : (before.x + place.x) / 2 - (layout.phone ? 12 : 34)
-    return h('g', { key: below, class: 'split' }, path(`M${left} ${y}H${layout.logRight + 9}`, 'ink'),
-      drawVerdict(above, y - 12), drawVerdict(below, y + 13))
+    return h(
+      'g',
+      { key: below, class: 'split' },
+      path(`M${left} ${y}H${layout.logRight + 9}`, 'ink'),
+      drawVerdict(above, y - 12),
+      drawVerdict(below, y + 13),
+    )
   })
 }
 
@@ -145,7 +190,12 @@ export function drawSplit(stage) {
 export function drawSliceHint({ isWelcome, layout }) {
   const [, a, b] = layout.places.values()
   if (!isWelcome || layout.phone || layout.places.size !== 3 || layout.pitch - layout.laneHeight < 22) return undefined
-  const x = (a.x + b.x) / 2, y = (a.y + b.y) / 2
-  return h('g', { class: 'hint' }, path(`M${x - 30} ${y - 26}q34 8 62 44`, 'ink dotted'),
-    text(x + 44, y + 5, 13, 'soft', '✂\u2002Draw a line through a link to cut it.'))
+  const x = (a.x + b.x) / 2
+  const y = (a.y + b.y) / 2
+  return h(
+    'g',
+    { class: 'hint' },
+    path(`M${x - 30} ${y - 26}q34 8 62 44`, 'ink dotted'),
+    text(x + 44, y + 5, 13, 'soft', '✂\u2002Draw a line through a link to cut it.'),
+  )
 }

@@ -43,9 +43,15 @@ const isHeartbeat = m => m.kind === 'heartbeat'
 function cargoOf(m, frame) {
   if (m.entries > 1) return `entries ${range(m.index, m.index + m.entries - 1)}`
   if (m.entries === 0) return hides(frame, 'commit') || !m.index ? 'no entries' : `${m.index} is committed`
-  const sender = memberOf(frame, m.from), entry = sender && entryAt(sender, m.index)
+  const sender = memberOf(frame, m.from)
+  const entry = sender && entryAt(sender, m.index)
   if (!entry || entry.term !== m.entry_terms[0]) return `entry ${m.index}`
-  return fitted(formsOf(entry).map(form => `${m.index}: ${form}`), widestLabel, 13, true)
+  return fitted(
+    formsOf(entry).map(form => `${m.index}: ${form}`),
+    widestLabel,
+    13,
+    true,
+  )
 }
 
 /**
@@ -61,7 +67,8 @@ export function wordsOf(m, frame) {
     case 'append':
       if (!m.response) return [m.call, cargoOf(m, frame)]
       return ['reply', m.fields.success ? `has up to ${m.index}` : 'refuses']
-    case 'vote': case 'pre-vote':
+    case 'vote':
+    case 'pre-vote':
       if (!m.response) return [m.call, `${m.from} for term ${m.term}?`]
       return [m.kind, m.granted ? 'yes' : 'no']
     case 'snapshot':
@@ -84,22 +91,34 @@ function checkedFields({ fields: { prevLogIndex, prevLogTerm, lastLogIndex, last
 }
 
 /**
- * Returns one arrow for each direction of a link, the most important one first: the message that moves there, or else the
- * first one that is held.
+ * Returns one arrow for each direction of a link, the most important one first: the message that moves there, or else
+ * the first one that is held.
  * @param {Stage} stage
  * @returns {Arrow[]}
  */
 function arrowsOf(stage) {
-  const { frame, flights, time, layout } = stage, next = nextOf(frame)
-  const isDrawn = (/** @type {Message} */ m) => layout.places.has(m.from) && layout.places.has(m.to) &&
-    memberOf(frame, m.from)?.state !== 'paused' // what a paused process sends does not leave it
+  const { frame, flights, time, layout } = stage
+  const next = nextOf(frame)
+  const isDrawn = (/** @type {Message} */ m) =>
+    // What a paused process sends does not leave it.
+    layout.places.has(m.from) && layout.places.has(m.to) && memberOf(frame, m.from)?.state !== 'paused'
   const isCut = (/** @type {Message} */ m) => linkOf(frame, m.from, m.to)?.cut
   /** @type {Arrow[]} */
-  const moving = flights.filter(isDrawn).toReversed().map(m => {
-    const passed = stillness.matches || (m.was_held && m.isLost) ? 1 : Math.min(1, 1.3 * (time - m.sent) / (m.arrives - m.sent))
-    const end = isCut(m) ? partUpToCut(m.from, m.to, stage) : m.isLost ? heldAt : 1, begin = Math.min(end, m.was_held ? heldAt : 0.1)
-    return { message: m, part: begin + (end - begin) * passed * (2 - passed), state: m.isLost && passed === 1 ? 'lost' : 'moving', behind: 0 }
-  })
+  const moving = flights
+    .filter(isDrawn)
+    .toReversed()
+    .map(m => {
+      const passed =
+        stillness.matches || (m.was_held && m.isLost) ? 1 : Math.min(1, (1.3 * (time - m.sent)) / (m.arrives - m.sent))
+      const end = isCut(m) ? partUpToCut(m.from, m.to, stage) : m.isLost ? heldAt : 1
+      const begin = Math.min(end, m.was_held ? heldAt : 0.1)
+      return {
+        message: m,
+        part: begin + (end - begin) * passed * (2 - passed),
+        state: m.isLost && passed === 1 ? 'lost' : 'moving',
+        behind: 0,
+      }
+    })
   /** @type {Arrow[]} */
   const held = [...Map.groupBy(frame.held.filter(isDrawn), directionOf).values()].map(all => {
     const message = all.find(m => m === next) ?? all.find(m => !isHeartbeat(m)) ?? all[0]
@@ -118,12 +137,17 @@ function arrowsOf(stage) {
  * @param {Stage} stage
  */
 function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
-  const [name, content] = wordsOf(message, frame), checked = fields ? checkedFields(message) : ''
+  const [name, content] = wordsOf(message, frame)
+  const checked = fields ? checkedFields(message) : ''
   const body = { words: fitted([content], widestLabel + 16, 13, true), size: 13, look: 'bold' }
   if (state === 'blocked') return []
   if (!name) return isWelcome || state === 'next' ? [[{ ...body, size: 12, look: 'term bold' }]] : []
   const title = { words: behind ? `${name} +${behind}` : name, size: 12, look: 'term bold' }
-  return [...checked ? [[title, body, { words: checked, size: 12, look: 'soft' }]] : [], [title, body], [{ ...body, size: 12 }]]
+  return [
+    ...(checked ? [[title, body, { words: checked, size: 12, look: 'soft' }]] : []),
+    [title, body],
+    [{ ...body, size: 12 }],
+  ]
 }
 
 /**
@@ -135,11 +159,28 @@ function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
 function drawLabel(arrow, way, stage) {
   const link = directionOf(arrow.message)
   for (const lines of labelsOf(arrow, stage)) {
-    const width = Math.max(...lines.map(l => widthOf(l.words, l.size, true))) + 14, height = lines.length * 15 + 7
-    const shifts = [[0, 0], [0.25, 0], [-0.25, 0], [0, -0.4], [0, 0.4], [0.48, 0], [-0.48, 0], [0.4, -0.45], [0.4, 0.45], [-0.4, 0.45], [-0.4, -0.45]]
-    const boxes = shifts.flatMap(([right, down]) => [0.4, 0.5, 0.3, 0.6, 0.2, 0.1].map(way)
-      .map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })))
-    const last = boxes[lastPlaces.get(link) ?? 0], box = stage.room.find([...boxes.slice(0, 1), last, ...boxes])
+    const width = Math.max(...lines.map(l => widthOf(l.words, l.size, true))) + 14
+    const height = lines.length * 15 + 7
+    const shifts = [
+      [0, 0],
+      [0.25, 0],
+      [-0.25, 0],
+      [0, -0.4],
+      [0, 0.4],
+      [0.48, 0],
+      [-0.48, 0],
+      [0.4, -0.45],
+      [0.4, 0.45],
+      [-0.4, 0.45],
+      [-0.4, -0.45],
+    ]
+    const boxes = shifts.flatMap(([right, down]) =>
+      [0.4, 0.5, 0.3, 0.6, 0.2, 0.1]
+        .map(way)
+        .map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })),
+    )
+    const last = boxes[lastPlaces.get(link) ?? 0]
+    const box = stage.room.find([...boxes.slice(0, 1), last, ...boxes])
     if (!box) continue
     lastPlaces.set(link, boxes.indexOf(box))
     const top = box.y - height / 2
@@ -153,30 +194,47 @@ function drawLabel(arrow, way, stage) {
 
 /** @param {Stage} stage */
 export function drawMessages(stage) {
-  const { layout, frame, room } = stage, arrows = arrowsOf(stage)
+  const { layout, frame, room } = stage
+  const arrows = arrowsOf(stage)
   const drawn = arrows.map(arrow => {
     const { from, to } = arrow.message
     const isOpposed = arrows.some(({ message }) => message.from === to && message.to === from)
     const way = wayBetween(layout, ...pointsOf(layout, from, to), isOpposed ? 7 : 0)
-    if (arrow.state !== 'moving') room.take({ ...way(arrow.part - 0.03), width: 6, height: 6 }) // the head stays in view
+    // The head stays in view.
+    if (arrow.state !== 'moving') room.take({ ...way(arrow.part - 0.03), width: 6, height: 6 })
     return { arrow, way, key: `${from} ${to}` }
   })
-  const canBeClicked = holds(frame) || stage.isPast // at other times it would take the clicks that are meant for its link
+  // At other times it would take the clicks that are meant for its link.
+  const canBeClicked = holds(frame) || stage.isPast
   const labels = drawn.map(({ arrow, way }) => !layout.phone && drawLabel(arrow, way, stage))
   /** @type {(arrow: Arrow) => import('./render.js').Attributes} */
   const attributes = ({ message: m, state }) => ({
-    class: classes('message', state, (isHeartbeat(m) || state === 'blocked') && 'thin', m.response && 'response'), ...colorOf(m.term),
+    class: classes('message', state, (isHeartbeat(m) || state === 'blocked') && 'thin', m.response && 'response'),
+    ...colorOf(m.term),
     onclick: canBeClicked && (() => showMessage(m)),
   })
   return [
-    h('g', { key: 'arrows' }, drawn.map(({ arrow, way, key }) => {
-      const { message: m, part, state } = arrow, tip = way(part)
-      const label = `${state === 'moving' ? 'Message' : `Message, ${state}`}, ${m.from} to ${m.to}: ${m.text}`
-      return h('g', { key, ...canBeClicked && clickable(label, () => showMessage(m)), ...attributes(arrow) },
-        path(pathOf(way, Math.max(0, part - 0.02)), 'shaft'),
-        state === 'lost' ? path(`M${tip.x - 7} ${tip.y - 7}l14 14m0-14l-14 14`, 'cross')
-          : arrowhead(way(part - 0.02), tip, isHeartbeat(m) || state === 'blocked' ? 0.8 : 1))
-    })),
-    h('g', { key: 'labels' }, drawn.map(({ arrow, key }, i) => labels[i] && h('g', { key, ...attributes(arrow) }, labels[i]))),
+    h(
+      'g',
+      { key: 'arrows' },
+      drawn.map(({ arrow, way, key }) => {
+        const { message: m, part, state } = arrow
+        const tip = way(part)
+        const label = `${state === 'moving' ? 'Message' : `Message, ${state}`}, ${m.from} to ${m.to}: ${m.text}`
+        return h(
+          'g',
+          { key, ...(canBeClicked && clickable(label, () => showMessage(m))), ...attributes(arrow) },
+          path(pathOf(way, Math.max(0, part - 0.02)), 'shaft'),
+          state === 'lost'
+            ? path(`M${tip.x - 7} ${tip.y - 7}l14 14m0-14l-14 14`, 'cross')
+            : arrowhead(way(part - 0.02), tip, isHeartbeat(m) || state === 'blocked' ? 0.8 : 1),
+        )
+      }),
+    ),
+    h(
+      'g',
+      { key: 'labels' },
+      drawn.map(({ arrow, key }, i) => labels[i] && h('g', { key, ...attributes(arrow) }, labels[i])),
+    ),
   ]
 }

@@ -1,5 +1,5 @@
-// The controls of time: Pause, Step and the speed, with their keys. The state is the playground's, and each control runs
-// a command.
+// The controls of time: Pause, Step and the speed, with their keys. The state is the playground's, and each control
+// runs a command.
 import { $, say, set } from './dom.js'
 import { holds, linkOf } from './frame.js'
 import { isPast, isPlaying, moment, show } from './playback.js'
@@ -25,7 +25,8 @@ const playAt = ms => `hold -pace ${ms / 1000}s`
  */
 function askedFor({ held, lesson }) {
   for (const command of lesson?.commands.split('; ') ?? []) {
-    const [name, from, to] = command.split(' '), isAny = from === undefined || from === '-n'
+    const [name, from, to] = command.split(' ')
+    const isAny = from === undefined || from === '-n'
     const message = held.find(m => isAny || (m.from === from && m.to === to && m.kind !== 'heartbeat'))
     if (name === 'deliver' && message) return { command, message }
   }
@@ -43,16 +44,19 @@ const isGuided = frame => holds(frame) && frame.lesson?.done === false && !frame
  * @param {Frame} frame
  * @returns {Message | undefined}
  */
-export const nextOf = frame => isGuided(frame) && !frame.slow_motion?.pace_ms
-  ? askedFor(frame)?.message : frame.held.find(m => !linkOf(frame, m.from, m.to)?.cut)
+export const nextOf = frame =>
+  isGuided(frame) && !frame.slow_motion?.pace_ms
+    ? askedFor(frame)?.message
+    : frame.held.find(m => !linkOf(frame, m.from, m.to)?.cut)
 
 /**
  * @param {Frame} frame
  * @returns {Offer}
  */
 function stepOf(frame) {
-  const slow = frame.slow_motion, timeout = slow?.timeout ? `elect ${slow.timeout}` : ''
-  const next = isGuided(frame) ? askedFor(frame)?.command ?? '' : nextOf(frame) ? 'deliver' : timeout
+  const slow = frame.slow_motion
+  const timeout = slow?.timeout ? `elect ${slow.timeout}` : ''
+  const next = isGuided(frame) ? (askedFor(frame)?.command ?? '') : nextOf(frame) ? 'deliver' : timeout
   const command = slow?.pace_ms ? [stop, next].filter(Boolean).join('; ') : next
   return { words: 'Step', command: frame.lesson?.choices ? '' : command, shown: next || 'deliver' }
 }
@@ -68,7 +72,8 @@ const isLocked = frame => (isGuided(frame) && !frame.slow_motion?.pace_ms) || Bo
  * @returns {Offer}
  */
 function toggleOf(frame) {
-  const isPaused = holds(frame) && !frame.slow_motion?.pace_ms, shown = isPaused ? playAt(pace) : stop
+  const isPaused = holds(frame) && !frame.slow_motion?.pace_ms
+  const shown = isPaused ? playAt(pace) : stop
   return { words: isPaused ? 'Play' : 'Pause', command: isLocked(frame) ? '' : shown, shown }
 }
 
@@ -78,7 +83,9 @@ function replayButtons() {
   const plain = (words, hint, look, onclick) =>
     h('button', { type: 'button', class: `button ${look}`, onclick }, h('span', {}, words), h('code', {}, hint))
   return [
-    plain(isPlaying() ? 'Pause' : 'Play', 'the replay', isPlaying() ? 'pause' : 'play', () => show(moment(), !isPlaying())),
+    plain(isPlaying() ? 'Pause' : 'Play', 'the replay', isPlaying() ? 'pause' : 'play', () =>
+      show(moment(), !isPlaying()),
+    ),
     plain('Back to now', 'End', '', () => show(Infinity)),
   ]
 }
@@ -86,10 +93,17 @@ function replayButtons() {
 /** @param {Frame} frame The latest one. */
 export function drawControls(frame) {
   pace = frame.slow_motion?.pace_ms || pace
-  const toggle = toggleOf(frame), look = `button ${toggle.words.toLowerCase()}`
-  render($('#motion'), isPast() ? replayButtons() : frame.playground && [
-    button(toggle, { class: look, title: 'Space' }), button(stepOf(frame), { title: 'Right arrow' }),
-  ])
+  const toggle = toggleOf(frame)
+  const look = `button ${toggle.words.toLowerCase()}`
+  render(
+    $('#motion'),
+    isPast()
+      ? replayButtons()
+      : frame.playground && [
+          button(toggle, { class: look, title: 'Space' }),
+          button(stepOf(frame), { title: 'Right arrow' }),
+        ],
+  )
   $('#speed').hidden = !frame.playground
   speed.disabled = isLocked(frame) || isPast()
   if (isDragged) return
@@ -117,12 +131,15 @@ speed.addEventListener('input', () => {
 })
 speed.addEventListener('change', () => {
   chooseSpeed(speed.valueAsNumber)
-  setTimeout(() => { isDragged = false }, 500) // until a frame has the new speed
+  setTimeout(() => {
+    isDragged = false
+  }, 500) // until a frame has the new speed
 })
 
 // The keys act only where they have no other meaning.
 addEventListener('keydown', event => {
-  const target = /** @type {Element} */ (event.target), [toggle, step] = $('#motion').children
+  const target = /** @type {Element} */ (event.target)
+  const [toggle, step] = $('#motion').children
   const isTaken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey
   if (isTaken || target.closest('input, dialog') || !$('#time').checkVisibility()) return
   if (event.key === ' ' && !target.closest('button')) toggle?.click()

@@ -19,16 +19,26 @@ import { count, fitted, widthOf } from './words.js'
  * @returns {{word: string, look: string, remark: string}}
  */
 function roleOf(member, frame) {
-  const { quorum: { reachable, needed }, status_only: statusOnly } = frame
-  if (!isRunning(member)) return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: member.fault }
-  if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' } // but tells this user no more
+  const {
+    quorum: { reachable, needed },
+    status_only: statusOnly,
+  } = frame
+  if (!isRunning(member))
+    return { word: member.state === 'silent' ? 'no answer' : member.state, look: 'down', remark: member.fault }
+  // But tells this user no more.
+  if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' }
   const candidacy = member.role === 'candidate' && member.raft?.candidacy // it has a dot for each vote that it needs
   const dots = candidacy ? ` ${'●'.repeat(candidacy.votes.length).padEnd(candidacy.needed, '○')}` : ''
   const word = member.role === 'unknown' ? 'no leader' : member.role + dots
   const isSeparate = !member.reachable && reachable >= needed
-  if (isSeparate && member.role === 'leader') return { word: 'old leader', look: 'leader separate', remark: member.absence }
+  if (isSeparate && member.role === 'leader')
+    return { word: 'old leader', look: 'leader separate', remark: member.absence }
   const look = classes(member.role, isSeparate && 'separate')
-  return { word, look, remark: isSeparate ? member.absence : member.fault || (member.stalled && !holds(frame) ? 'stalled' : '') }
+  return {
+    word,
+    look,
+    remark: isSeparate ? member.absence : member.fault || (member.stalled && !holds(frame) ? 'stalled' : ''),
+  }
 }
 
 /**
@@ -47,7 +57,7 @@ function timerOf({ name, role, silence_ms: silence, timeout_ms: timeout }, frame
  * @param {string} look
  * @returns {Line[]}
  */
-const line = (plain, look) => plain ? [{ plain, content: span(look, plain) }] : []
+const line = (plain, look) => (plain ? [{ plain, content: span(look, plain) }] : [])
 
 /**
  * Returns what stands below the role of a member, the most important line first.
@@ -56,17 +66,24 @@ const line = (plain, look) => plain ? [{ plain, content: span(look, plain) }] : 
  * @returns {Line[]}
  */
 function linesOf(member, { frame, fields }) {
-  const { term, raft } = member, candidacy = member.role === 'candidate' && raft?.candidacy
-  const named = (/** @type {string} */ name, /** @type {string | number} */ value) =>
-    ({ plain: `${name}  ${value}`, content: field(name, value) })
-  if (!term || (!isRunning(member) && member.state !== 'paused')) return [] // its term may have risen since its last answer
+  const { term, raft } = member
+  const candidacy = member.role === 'candidate' && raft?.candidacy
+  const named = (/** @type {string} */ name, /** @type {string | number} */ value) => ({
+    plain: `${name}  ${value}`,
+    content: field(name, value),
+  })
+  // Its term may have risen since its last answer.
+  if (!term || (!isRunning(member) && member.state !== 'paused')) return []
   const termLine = fields ? [named('currentTerm', term)] : line(`term ${term}`, 'term bold')
   if (fields && raft) return [...termLine, named('votedFor', raft.voted_for || 'none')]
-  if (candidacy) return [...termLine, ...line(count(candidacy.votes.length, candidacy.pre_vote ? 'pre-vote' : 'vote'), '')]
-  const isVoting = raft?.voted_for && raft.voted_for !== member.name &&
+  if (candidacy)
+    return [...termLine, ...line(count(candidacy.votes.length, candidacy.pre_vote ? 'pre-vote' : 'vote'), '')]
+  const isVoting =
+    raft?.voted_for &&
+    raft.voted_for !== member.name &&
     frame.members.some(m => m.name === raft.voted_for && m.role === 'candidate' && m.term === term)
   const timer = isRunning(member) ? timerOf(member, frame) : ''
-  return [...termLine, ...isVoting ? line(`voted for ${raft.voted_for}`, '') : line(timer, 'soft')]
+  return [...termLine, ...(isVoting ? line(`voted for ${raft.voted_for}`, '') : line(timer, 'soft'))]
 }
 
 /**
@@ -76,26 +93,44 @@ function linesOf(member, { frame, fields }) {
  * @param {{x: number, y: number, textX: number}} place
  */
 function drawWords(member, stage, place) {
-  const { layout, room, frame } = stage, { word, remark } = roleOf(member, frame)
-  const [first, second] = linesOf(member, stage), title = [span('bold', word), remark && span('soft', `, ${remark}`)]
-  const titleText = word + (remark && `, ${remark}`), space = layout.logLeft - 10 - place.textX
+  const { layout, room, frame } = stage
+  const { word, remark } = roleOf(member, frame)
+  const [first, second] = linesOf(member, stage)
+  const title = [span('bold', word), remark && span('soft', `, ${remark}`)]
+  const titleText = word + (remark && `, ${remark}`)
+  const space = layout.logLeft - 10 - place.textX
   if (layout.phone) {
-    const all = [first, second].filter(Boolean), plain = [titleText, ...all.map(l => l.plain)].join('   ')
+    const all = [first, second].filter(Boolean)
+    const plain = [titleText, ...all.map(l => l.plain)].join('   ')
     const shown = widthOf(plain, 13) < layout.logRight - place.textX ? all : all.slice(0, 1)
-    return text(place.textX, laneTop(layout, place) + 15, 13, '', title, shown.map(l => ['\u2002', l.content]))
+    return text(
+      place.textX,
+      laneTop(layout, place) + 15,
+      13,
+      '',
+      title,
+      shown.map(l => ['\u2002', l.content]),
+    )
   }
-  const isTall = layout.entryHeight >= tallEntry, size = isTall && widthOf(word, 16, true) <= space ? 16 : 14
+  const isTall = layout.entryHeight >= tallEntry
+  const size = isTall && widthOf(word, 16, true) <= space ? 16 : 14
   const fits = (/** @type {string} */ plain) => widthOf(plain, size, true) <= space
   /** @type {Line[]} */
-  const rows = fits(titleText) ? [{ plain: titleText, content: title }, first, second]
+  const rows = fits(titleText)
+    ? [{ plain: titleText, content: title }, first, second]
     : [...line(word, 'bold'), first, ...line(remark, 'soft')]
   if (!isTall && rows[2] && fits(`${rows[0].plain} ${rows[1].plain}`)) {
-    rows.splice(0, 2, { plain: `${rows[0].plain} ${rows[1].plain}`, content: [rows[0].content, '\u2002', rows[1].content] })
+    rows.splice(0, 2, {
+      plain: `${rows[0].plain} ${rows[1].plain}`,
+      content: [rows[0].content, '\u2002', rows[1].content],
+    })
   }
-  const shown = rows.filter(Boolean).slice(0, isTall || layout.pitch >= 70 ? 3 : 2), step = isTall ? 18 : 15.5
-  const top = place.y - (shown.length - 1) * step / 2
+  const shown = rows.filter(Boolean).slice(0, isTall || layout.pitch >= 70 ? 3 : 2)
+  const step = isTall ? 18 : 15.5
+  const top = place.y - ((shown.length - 1) * step) / 2
   return shown.map((row, i) => {
-    const rowSize = i === 0 ? size : isTall ? 13 : 12, width = widthOf(row.plain, rowSize, true)
+    const rowSize = i === 0 ? size : isTall ? 13 : 12
+    const width = widthOf(row.plain, rowSize, true)
     room.take({ x: place.textX + width / 2, y: top + i * step, width, height: step })
     return text(place.textX, top + i * step + 5, rowSize, '', row.content)
   })
@@ -120,20 +155,37 @@ function drawRing(member, radius) {
  * @param {Stage} stage
  */
 export function drawNode(member, stage) {
-  const { layout: { places, radius }, frame, room } = stage, place = places.get(member.name)
+  const {
+    layout: { places, radius },
+    frame,
+    room,
+  } = stage
+  const place = places.get(member.name)
   if (!place) return undefined
-  const { word, look, remark } = roleOf(member, frame), ring = drawRing(member, radius)
+  const { word, look, remark } = roleOf(member, frame)
+  const ring = drawRing(member, radius)
   const label = [member.name, word, remark, ...linesOf(member, stage).map(l => l.plain)].filter(Boolean).join(', ')
   const inner = ring ? radius - (radius > 28 ? 7 : 5) : radius
   const size = member.name.length > 3 ? 12 : Math.max(14, Math.round(radius * 0.57))
-  const name = fitted([member.name, `…${member.name.slice(-6)}`, `…${member.name.slice(-3)}`], 2 * inner - 4, size, true)
+  const name = fitted(
+    [member.name, `…${member.name.slice(-6)}`, `…${member.name.slice(-3)}`],
+    2 * inner - 4,
+    size,
+    true,
+  )
   room.take({ ...place, width: 1.8 * radius, height: 1.8 * radius })
-  return h('g', { key: member.name, class: `member ${look}`, ...colorOf(member.term) },
-    h('g', { 'data-member': member.name, ...at(place.x, place.y), ...clickable(label, () => showMember(member.name)) },
+  return h(
+    'g',
+    { key: member.name, class: `member ${look}`, ...colorOf(member.term) },
+    h(
+      'g',
+      { 'data-member': member.name, ...at(place.x, place.y), ...clickable(label, () => showMember(member.name)) },
       h('title', {}, member.name),
       h('circle', { key: 'halo', class: 'halo', r: radius + 4 }),
       h('circle', { key: 'body', class: 'body', r: inner }),
       ring,
-      text(0, size * 0.35, size, 'name bold middle', name)),
-    h('g', { class: 'role' }, drawWords(member, stage, place)))
+      text(0, size * 0.35, size, 'name bold middle', name),
+    ),
+    h('g', { class: 'role' }, drawWords(member, stage, place)),
+  )
 }

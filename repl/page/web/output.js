@@ -22,7 +22,8 @@ import { count } from './words.js'
 
 const patience = 400 // ms after which a command can be canceled with a button
 const mostRunning = 3 // each takes a connection, and a browser opens six to a server
-const movesMessages = /^(hold|deliver|release|elect)\b/ // the others may wait for such a command, so it is never refused
+// The others may wait for such a command, so it is never refused.
+const movesMessages = /^(hold|deliver|release|elect)\b/
 const mostText = 200_000 // characters of an answer; the oldest are dropped
 const mostJobs = 30
 
@@ -62,7 +63,11 @@ export async function start(line, title) {
 function take(job, { id, erase, output = '', question, code }) {
   job.id ??= id
   job.code ??= code
-  if (erase) job.text = job.text.split(/(?<=\n)/).slice(0, -erase).join('')
+  if (erase)
+    job.text = job.text
+      .split(/(?<=\n)/)
+      .slice(0, -erase)
+      .join('')
   job.text += output
   if (job.text.length > mostText) job.text = `(earlier output is left out)\n…${job.text.slice(-mostText / 2)}`
   if (output && !erase) jobs = [...jobs.filter(other => other !== job), job]
@@ -80,7 +85,7 @@ async function cancel(job) {
   const again = job.canceled
   job.canceled = true
   draw()
-  if (again || !job.id || !await signal(job.id, 'cancel')) job.connection.abort()
+  if (again || !job.id || !(await signal(job.id, 'cancel'))) job.connection.abort()
 }
 
 /**
@@ -88,7 +93,7 @@ async function cancel(job) {
  * @param {string} question
  * @param {string} command
  */
-export const confirm = (question, command) => asked = asked.then(() => ask(question, command))
+export const confirm = (question, command) => (asked = asked.then(() => ask(question, command)))
 
 /**
  * @param {string} question
@@ -100,12 +105,15 @@ function ask(question, command) {
   say($('#question code'), command)
   dialog.returnValue = 'no' // Escape leaves it as it is
   dialog.showModal()
-  return new Promise(resolve => dialog.addEventListener('close', () => resolve(dialog.returnValue === 'yes'), { once: true }))
+  return new Promise(resolve =>
+    dialog.addEventListener('close', () => resolve(dialog.returnValue === 'yes'), { once: true }),
+  )
 }
 
 /** Returns how many characters fit in a line of the output. */
 function columns() {
-  const style = getComputedStyle(output), ruler = new OffscreenCanvas(1, 1).getContext('2d')
+  const style = getComputedStyle(output)
+  const ruler = new OffscreenCanvas(1, 1).getContext('2d')
   if (!ruler) return 80
   ruler.font = `${style.fontSize} ${style.fontFamily}`
   const room = (output.offsetWidth || $('#shell').clientWidth - 32) - 16 // a scroll bar
@@ -117,19 +125,29 @@ function drawJob(job) {
   const echo = `> ${job.title}\n` // of `learn skip`
   const text = (job.text.startsWith(echo) ? job.text.slice(echo.length) : job.text).trimEnd()
   const canBeCanceled = isRunning(job) && job.slow
-  return h('div', { key: job.serial, class: classes('job', isRunning(job) && 'running', job.code && 'failed') },
+  return h(
+    'div',
+    { key: job.serial, class: classes('job', isRunning(job) && 'running', job.code && 'failed') },
     h('p', {}, 'kv> ', h('b', {}, job.title)),
     text && h('pre', {}, text),
-    canBeCanceled && h('p', {}, 'running… ',
-      h('button', { type: 'button', onclick: () => cancel(job) }, job.canceled ? 'Canceling…' : 'Cancel')))
+    canBeCanceled &&
+      h(
+        'p',
+        {},
+        'running… ',
+        h('button', { type: 'button', onclick: () => cancel(job) }, job.canceled ? 'Canceling…' : 'Cancel'),
+      ),
+  )
 }
 
 /** Shows the last answer from its beginning, or its end while it grows. */
 function draw() {
   isDue = false
   render(output, jobs.map(drawJob))
-  const last = /** @type {HTMLElement} */ (output.lastElementChild), job = jobs[jobs.length - 1]
-  const hasRoom = output.clientHeight > 2.5 * parseFloat(getComputedStyle(output).lineHeight) // for the command above its answer
+  const last = /** @type {HTMLElement} */ (output.lastElementChild)
+  const job = jobs[jobs.length - 1]
+  // For the command above its answer.
+  const hasRoom = output.clientHeight > 2.5 * parseFloat(getComputedStyle(output).lineHeight)
   output.scrollTop = isRunning(job) ? output.scrollHeight : ((!hasRoom && last.querySelector('pre')) || last).offsetTop
   say($('#reveal code'), job.title)
   countHiddenLines()
@@ -138,15 +156,20 @@ function draw() {
 /** Offers more room if the last answer does not fit. */
 function countHiddenLines() {
   const last = /** @type {HTMLElement | null} */ (output.querySelector('.job:last-child'))
-  const lines = Math.round(((last?.offsetHeight ?? 0) - output.clientHeight) / parseFloat(getComputedStyle(output).lineHeight))
+  const lines = Math.round(
+    ((last?.offsetHeight ?? 0) - output.clientHeight) / parseFloat(getComputedStyle(output).lineHeight),
+  )
   const isLarge = document.body.classList.contains('reading')
   say($('#more'), isLarge ? 'Less ▾' : lines > 0 ? `${count(lines, 'more line')} ▴` : '')
 }
 
-new ResizeObserver(() => { if (jobs.length) draw() }).observe(output)
+new ResizeObserver(() => {
+  if (jobs.length) draw()
+}).observe(output)
 
 addEventListener('keydown', event => {
-  const job = jobs.findLast(isRunning), copies = String(getSelection()) !== ''
+  const job = jobs.findLast(isRunning)
+  const copies = String(getSelection()) !== ''
   if (event.key === 'c' && event.ctrlKey && job && !copies && !dialog.open) {
     event.preventDefault()
     cancel(job)

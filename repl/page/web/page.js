@@ -28,7 +28,8 @@ let drawn = -rate
 
 /** @param {number} time */
 function drawMoment(time) {
-  const frame = view(time), now = latest()
+  const frame = view(time)
+  const now = latest()
   body.classList.toggle('playground', now.playground)
   body.classList.toggle('status-only', now.status_only)
   body.classList.toggle('crowded', now.members.length > 3)
@@ -39,9 +40,15 @@ function drawMoment(time) {
   drawControls(now)
   drawTimeline(now)
   drawDetails(frame)
-  render($('#tools'), general(now).map(offer => button(offer)))
+  render(
+    $('#tools'),
+    general(now).map(offer => button(offer)),
+  )
   const columns = {
-    cluster: () => drawColumn(frame, now), lesson: () => drawLesson(now.lesson), course: () => drawCourse(now.lesson), keys: () => drawKeys(now),
+    cluster: () => drawColumn(frame, now),
+    lesson: () => drawLesson(now.lesson),
+    course: () => drawCourse(now.lesson),
+    keys: () => drawKeys(now),
   }
   columns[currentTab()]()
 }
@@ -88,7 +95,9 @@ $('nav').addEventListener('click', (/** @type {MouseEvent} */ { target }) => {
   const tab = /** @type {import('./panes.js').Tab} */ (target.value)
   openTab(tab === 'course' && lesson && currentTab() !== 'lesson' ? 'lesson' : tab)
 })
-addEventListener('tab', () => { drawn = -rate })
+addEventListener('tab', () => {
+  drawn = -rate
+})
 
 listen((/** @type {Frame} */ frame) => {
   setLost('')

@@ -27,7 +27,9 @@ function resizeShell(pixels) {
 }
 
 grip.addEventListener('pointerdown', event => grip.setPointerCapture(event.pointerId))
-grip.addEventListener('pointermove', event => { if (grip.hasPointerCapture(event.pointerId)) resizeShell(innerHeight - event.clientY) })
+grip.addEventListener('pointermove', event => {
+  if (grip.hasPointerCapture(event.pointerId)) resizeShell(innerHeight - event.clientY)
+})
 grip.addEventListener('keydown', event => {
   const step = { ArrowUp: 40, ArrowDown: -40 }[event.key]
   if (!step) return
@@ -36,9 +38,14 @@ grip.addEventListener('keydown', event => {
 })
 
 // A long answer gets more room on request, until the next command.
-for (const button of [$('#more'), $('#reveal')]) button.addEventListener('click', () => body.classList.toggle('reading'))
-addEventListener('command', () => { if (!shell.contains(document.activeElement)) body.classList.remove('reading') })
-addEventListener('keydown', event => { if (event.key === 'Escape') body.classList.remove('reading') })
+for (const button of [$('#more'), $('#reveal')])
+  button.addEventListener('click', () => body.classList.toggle('reading'))
+addEventListener('command', () => {
+  if (!shell.contains(document.activeElement)) body.classList.remove('reading')
+})
+addEventListener('keydown', event => {
+  if (event.key === 'Escape') body.classList.remove('reading')
+})
 
 $('#projector').addEventListener('click', () => {
   set($('#projector'), { 'aria-pressed': String(body.classList.toggle('projector')) })

@@ -57,13 +57,29 @@ export function drawPicture(frame, time, options) {
   if (!svg.checkVisibility()) return
   const layout = layoutFor(frame.members.map(m => m.name))
   const columns = chooseColumns(frame, layout, markedIndexes(frame), !layout.phone && !hides(frame, 'data'))
-  const now = stage = { ...options, frame, time, layout, columns, flights: flightsAt(time), room: new Room(layout), isPast: isPast() }
+  const now = (stage = {
+    ...options,
+    frame,
+    time,
+    layout,
+    columns,
+    flights: flightsAt(time),
+    room: new Room(layout),
+    isPast: isPast(),
+  })
 
   // What is described first takes its room first.
-  const nodes = frame.members.map(m => drawNode(m, now)), client = drawClient(now), head = drawHead(now)
-  const lanes = frame.members.map(m => drawLane(m, now)), split = drawSplit(now), links = drawLinks(now)
+  const nodes = frame.members.map(m => drawNode(m, now))
+  const client = drawClient(now)
+  const head = drawHead(now)
+  const lanes = frame.members.map(m => drawLane(m, now))
+  const split = drawSplit(now)
+  const links = drawLinks(now)
   const layers = { bands: drawBands(now), links, split, hint: drawSliceHint(now), client, nodes, head, lanes }
-  render(still, Object.entries(layers).map(([key, content]) => h('g', { key }, content)))
+  render(
+    still,
+    Object.entries(layers).map(([key, content]) => h('g', { key }, content)),
+  )
   svg.classList.toggle('sliceable', frame.playground && !isPast())
 }
 
@@ -73,7 +89,8 @@ export function drawPicture(frame, time, options) {
  */
 export function drawMotion(time) {
   if (!stage) return false
-  const room = new Room(stage.layout), flights = flightsAt(time, stage.isWelcome ? welcomeLinger : undefined)
+  const room = new Room(stage.layout)
+  const flights = flightsAt(time, stage.isWelcome ? welcomeLinger : undefined)
   room.taken = [...stage.room.taken]
   render(moving, drawMessages({ ...stage, time, flights, room }))
   return flights.some(m => time < m.arrives)

@@ -45,9 +45,11 @@ export function add(arrived) {
   const last = frames.at(-1)
   /** @type {Moment} */
   const frame = {
-    ...arrived, busy: arrived.writes > busyWrites || (arrived.load && Boolean(last?.busy)), flights: [],
+    ...arrived,
+    busy: arrived.writes > busyWrites || (arrived.load && Boolean(last?.busy)),
+    flights: [],
     disputed: disputedIn(arrived, last?.disputed ?? []),
-    repaired: last && faults(arrived) < faults(last) ? last.time : last?.repaired ?? 0,
+    repaired: last && faults(arrived) < faults(last) ? last.time : (last?.repaired ?? 0),
     due: Math.max(arrived.time, Math.min(last?.due ?? 0, arrived.time + 2 * delay)),
   }
   const flow = frame.flow.filter(m => isShown(m, frame)).sort((a, b) => Number(a.response) - Number(b.response))
@@ -69,8 +71,14 @@ const faults = frame => frame.members.filter(m => !isRunning(m)).length + frame.
  * @param {number[]} before
  */
 function disputedIn({ members }, before) {
-  const now = [...Map.groupBy(members.flatMap(m => m.log), e => e.index)]
-    .filter(([, entries]) => entries.some(e => e.term !== entries[0].term)).map(([index]) => index)
+  const now = [
+    ...Map.groupBy(
+      members.flatMap(m => m.log),
+      e => e.index,
+    ),
+  ]
+    .filter(([, entries]) => entries.some(e => e.term !== entries[0].term))
+    .map(([index]) => index)
   const isRecent = Math.max(0, ...members.map(m => m.last)) <= Math.max(...before) + disputeLasts
   return now.length ? now : isRecent ? before : []
 }
@@ -96,21 +104,27 @@ function isShown(m, frame) {
   const link = `${m.from} ${m.to}`
   if (m.was_held) return true
   switch (m.kind) {
-    case 'append': { // an idle leader repeats its commit index
+    case 'append': {
+      // an idle leader repeats its commit index
       const isNew = m.entries > 0 || m.index !== (indexes.get(link) ?? m.index)
       indexes.set(link, m.index + Math.max(m.entries - 1, 0))
       return isNew && !frame.busy
     }
-    case 'vote': case 'snapshot': case 'timeout-now':
+    case 'vote':
+    case 'snapshot':
+    case 'timeout-now':
       return true
-    case 'heartbeat': case 'pre-vote': {
+    case 'heartbeat':
+    case 'pre-vote': {
       const isQuiet = !frame.busy && !frame.flow.some(other => other.kind === 'vote')
       const isDue = frame.time - (repeated.get(link) ?? 0) >= heartbeatEvery
       if (!isQuiet || !isDue || (m.response && m.kind === 'heartbeat')) return false
       repeated.set(link, frame.time)
       return true
     }
-    case 'confirm': case 'read-index': case 'forwarded': // the page and the lessons read, too
+    case 'confirm':
+    case 'read-index':
+    case 'forwarded': // the page and the lessons read, too
       return !frame.busy && frame.time - (frame.request?.began ?? 0) < hop
     default:
       return false
@@ -124,7 +138,7 @@ function isShown(m, frame) {
  */
 function send(m, frame) {
   const link = linkOf(frame, m.from, m.to)
-  const sent = Math.max(frame.due, m.response ? arrivals.get(`${m.to} ${m.from}`) ?? 0 : 0)
+  const sent = Math.max(frame.due, m.response ? (arrivals.get(`${m.to} ${m.from}`) ?? 0) : 0)
   const arrives = sent + Math.max(hop, link?.delay_ms ?? 0)
   if (!m.response && m.kind !== 'heartbeat') arrivals.set(`${m.from} ${m.to}`, arrives)
   frame.flights.push({ ...m, serial: ++serial, sent, arrives, isLost: isLost(m, frame) })
@@ -146,7 +160,7 @@ function isLost(m, frame) {
  */
 export function flightsAt(time, heartbeatLinger = linger) {
   const recent = frames.slice(frames.findLastIndex(f => f.time < time - 10_000) + 1)
-  const stays = (/** @type {Flight} */ m) => m.kind === 'heartbeat' && !m.was_held ? heartbeatLinger : linger
+  const stays = (/** @type {Flight} */ m) => (m.kind === 'heartbeat' && !m.was_held ? heartbeatLinger : linger)
   return recent.flatMap(f => f.flights.filter(m => m.sent <= time && time < m.arrives + stays(m)))
 }
 
@@ -183,20 +197,29 @@ function viewMember(member, frame, time) {
     const earlier = frameAt(time - Math.max(0, ms - lag))
     return (!earlier.busy && memberOf(earlier, member.name)) || member
   }
-  const isHeld = holds(frame), leads = member.role === 'leader'
-  const stores = leads && !isHeld ? 0 : hop, commits = isHeld ? hop : leads ? 2 * hop : 3 * hop
+  const isHeld = holds(frame)
+  const leads = member.role === 'leader'
+  const stores = leads && !isHeld ? 0 : hop
+  const commits = isHeld ? hop : leads ? 2 * hop : 3 * hop
   const [stored, committed, applied] = [stores, commits, commits + (isHeld ? 2 * stage : stage)].map(before)
   const { last, log } = withReplaced(stored, before(stores + 2 * stage))
   const shown = {
-    ...member, last, log, commit: Math.min(last, committed.commit), applied: Math.min(last, applied.applied),
-    data: applied.data, key_count: applied.key_count, own: applied.own?.bytes === member.own?.bytes ? applied.own : member.own,
+    ...member,
+    last,
+    log,
+    commit: Math.min(last, committed.commit),
+    applied: Math.min(last, applied.applied),
+    data: applied.data,
+    key_count: applied.key_count,
+    own: applied.own?.bytes === member.own?.bytes ? applied.own : member.own,
   }
   if (!isRunning(member)) return shown
   if (committed.facts && (isHeld || (leads && committed.term === member.term))) {
     const { role, term, facts, raft } = committed
     return isHeld ? { ...shown, role, term, facts, raft } : { ...shown, raft: role === 'leader' ? raft : member.raft }
   }
-  const asked = [time, time - hop].flatMap(t => flightsAt(t))
+  const asked = [time, time - hop]
+    .flatMap(t => flightsAt(t))
     .find(m => isVote(m) && !m.response && m.from === member.name && m.term >= member.term)
   return asked && !leads ? { ...shown, role: 'candidate', term: asked.term } : shown
 }
@@ -209,7 +232,7 @@ function viewMember(member, frame, time) {
 function withReplaced(now, before) {
   const first = before.log.find(e => (entryAt(now, e.index) ?? e).term !== e.term)
   if (!first) return now
-  return { last: before.last, log: before.log.map(e => e.index >= first.index ? { ...e, replaced: true } : e) }
+  return { last: before.last, log: before.log.map(e => (e.index >= first.index ? { ...e, replaced: true } : e)) }
 }
 
 /**
@@ -218,7 +241,9 @@ function withReplaced(now, before) {
  * @returns {Frame['request']}
  */
 function viewRequest({ request, members }) {
-  const isPending = request?.state === 'succeeded' && request.index > 0 &&
+  const isPending =
+    request?.state === 'succeeded' &&
+    request.index > 0 &&
     members.some(m => m.role === 'leader' && m.term === request.term && isRunning(m) && m.applied < request.index)
   return request && isPending ? { ...request, state: 'waiting' } : request
 }
@@ -228,7 +253,10 @@ export function isSettled() {
   const summary = (/** @type {Frame} */ { members, held }) =>
     JSON.stringify([members.map(m => [m.state, m.role, m.last, m.applied]), held.filter(m => m.entries).length])
   const shown = view(now())
-  return shown.busy || (summary(shown) === summary(latest()) && !flightsAt(now()).some(m => m.was_held && m.kind !== 'heartbeat'))
+  return (
+    shown.busy ||
+    (summary(shown) === summary(latest()) && !flightsAt(now()).some(m => m.was_held && m.kind !== 'heartbeat'))
+  )
 }
 
 // The moment that is shown is now or, if the person has chosen one, an earlier one.

@@ -54,15 +54,20 @@ export function preview(command) {
  */
 export function button({ words, command, shown = command, question }, attributes = {}) {
   const onclick = async () => {
-    if (command && (!question || await confirm(question, command))) run(command, shown)
+    if (command && (!question || (await confirm(question, command)))) run(command, shown)
   }
-  return h('button', { type: 'button', class: 'button', 'aria-disabled': !command && 'true', onclick, ...attributes },
-    h('span', {}, words), h('code', {}, shown))
+  return h(
+    'button',
+    { type: 'button', class: 'button', 'aria-disabled': !command && 'true', onclick, ...attributes },
+    h('span', {}, words),
+    h('code', {}, shown),
+  )
 }
 
 /** Appends what all words that may follow have in common, and lists them if there are several. */
 async function completeLine() {
-  const before = line.value.slice(0, line.selectionStart ?? undefined), whole = line.value
+  const before = line.value.slice(0, line.selectionStart ?? undefined)
+  const whole = line.value
   /** @type {{word: string, tail: string}[]} */
   const found = await complete(before).catch(() => []) // the page reports a lost connection
   if (line.value !== whole || !found.length) return
@@ -86,7 +91,8 @@ $('#prompt').addEventListener('submit', (/** @type {Event} */ event) => {
 })
 line.addEventListener('keydown', event => {
   say($('#candidates'), '')
-  if (event.key === 'Tab' && !event.shiftKey && line.value) completeLine() // in an empty line, Tab moves the focus
+  if (event.key === 'Tab' && !event.shiftKey && line.value)
+    completeLine() // in an empty line, Tab moves the focus
   else if (event.key === 'ArrowUp') recall(-1)
   else if (event.key === 'ArrowDown') recall(1)
   else if (event.key === 'Escape') line.blur()

@@ -21,14 +21,15 @@ const isLeft = (a, b, point) => (b.x - a.x) * (point.y - a.y) - (b.y - a.y) * (p
  * @param {Point} stop
  * @param {Stage} stage
  */
-const crossedBy = (start, stop, { frame, layout }) => pairsOf(frame).filter(pair => {
-  const [from, to] = pointsOf(layout, pair[0], pair[1])
-  const points = [from, ...[0, 0.25, 0.5, 0.75, 1].map(wayBetween(layout, from, to)), to]
-  return points.slice(1).some((b, i) => {
-    const a = points[i]
-    return isLeft(start, stop, a) !== isLeft(start, stop, b) && isLeft(a, b, start) !== isLeft(a, b, stop)
+const crossedBy = (start, stop, { frame, layout }) =>
+  pairsOf(frame).filter(pair => {
+    const [from, to] = pointsOf(layout, pair[0], pair[1])
+    const points = [from, ...[0, 0.25, 0.5, 0.75, 1].map(wayBetween(layout, from, to)), to]
+    return points.slice(1).some((b, i) => {
+      const a = points[i]
+      return isLeft(start, stop, a) !== isLeft(start, stop, b) && isLeft(a, b, start) !== isLeft(a, b, stop)
+    })
   })
-})
 
 /**
  * Returns a partition if the links are all those between two sides, and otherwise a cut for each.
@@ -36,10 +37,15 @@ const crossedBy = (start, stop, { frame, layout }) => pairsOf(frame).filter(pair
  * @param {string[]} names
  */
 function commandFor(crossed, names) {
-  const isCrossed = (/** @type {string} */ a, /** @type {string} */ b) => crossed.some(pair => pair.includes(a) && pair.includes(b))
-  const far = names.slice(1).filter(name => isCrossed(names[0], name)), near = names.filter(name => !far.includes(name))
-  const isPartition = far.length > 0 && crossed.length === near.length * far.length && near.every(a => far.every(b => isCrossed(a, b)))
-  return isPartition ? `partition ${near.join(' ')} | ${far.join(' ')}` : crossed.map(pair => `cut ${pair.join(' ')}`).join('; ')
+  const isCrossed = (/** @type {string} */ a, /** @type {string} */ b) =>
+    crossed.some(pair => pair.includes(a) && pair.includes(b))
+  const far = names.slice(1).filter(name => isCrossed(names[0], name))
+  const near = names.filter(name => !far.includes(name))
+  const isPartition =
+    far.length > 0 && crossed.length === near.length * far.length && near.every(a => far.every(b => isCrossed(a, b)))
+  return isPartition
+    ? `partition ${near.join(' ')} | ${far.join(' ')}`
+    : crossed.map(pair => `cut ${pair.join(' ')}`).join('; ')
 }
 
 /**
@@ -63,8 +69,10 @@ export function allowSlices(svg, currentStage) {
     if (event.isPrimary && event.button === 0 && svg.classList.contains('sliceable')) start = pointOf(event)
   })
   svg.addEventListener('pointermove', event => {
-    const stop = pointOf(event), stage = currentStage()
-    if (!start || !stage || (command === undefined && Math.hypot(stop.x - start.x, stop.y - start.y) < leastLength)) return
+    const stop = pointOf(event)
+    const stage = currentStage()
+    if (!start || !stage || (command === undefined && Math.hypot(stop.x - start.x, stop.y - start.y) < leastLength))
+      return
     svg.setPointerCapture(event.pointerId)
     set($('#slice'), { d: `M${start.x} ${start.y}L${stop.x} ${stop.y}` })
     command = commandFor(crossedBy(start, stop, stage), [...stage.layout.places.keys()])
@@ -72,5 +80,7 @@ export function allowSlices(svg, currentStage) {
   })
   addEventListener('pointerup', () => end(true))
   addEventListener('pointercancel', () => end(false))
-  addEventListener('keydown', event => { if (event.key === 'Escape') end(false) })
+  addEventListener('keydown', event => {
+    if (event.key === 'Escape') end(false)
+  })
 }

@@ -57,7 +57,7 @@ export const at = (x, y) => ({ style: { transform: `translate(${x.toFixed(1)}px,
  * @param {number} [size]
  */
 export function arrowhead(from, to, size = 1) {
-  const angle = Math.atan2(to.y - from.y, to.x - from.x) * 180 / Math.PI
+  const angle = (Math.atan2(to.y - from.y, to.x - from.x) * 180) / Math.PI
   const transform = `translate(${to.x.toFixed(1)} ${to.y.toFixed(1)}) rotate(${angle.toFixed(1)}) scale(${size})`
   return h('path', { d: 'M-12-6.5L1 0-12 6.5z', class: 'head', transform })
 }

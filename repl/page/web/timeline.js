@@ -8,7 +8,8 @@ import { widthOf } from './words.js'
 
 /** @type {HTMLElement} */ const track = $('#timeline')
 
-const shortest = 1000, longest = 120_000 // ms that are shown
+const shortest = 1000
+const longest = 120_000 // ms that are shown
 let span = shortest
 let isDragged = false
 
@@ -35,14 +36,19 @@ function intervals(leaders, begin, end) {
 
 /** @param {Frame} frame The latest one. */
 export function drawTimeline({ leaders, status_only: statusOnly }) {
-  const end = now(), unit = parseFloat(getComputedStyle(track).fontSize) / 12
+  const end = now()
+  const unit = parseFloat(getComputedStyle(track).fontSize) / 12
   if (!isDragged) span = Math.min(longest, Math.max(shortest, end - Math.min(oldest(), leaders[0]?.from || end)))
-  const percent = (/** @type {number} */ ms) => `${(100 * ms / span).toFixed(1)}%`
+  const percent = (/** @type {number} */ ms) => `${((100 * ms) / span).toFixed(1)}%`
   const bars = intervals(leaders, end - span, end).map(({ member, term, from, to }) => {
-    const whole = member ? `${member}, term ${term}` : 'no leader', room = (to - from) / span * track.clientWidth / unit - 16
+    const whole = member ? `${member}, term ${term}` : 'no leader'
+    const room = (((to - from) / span) * track.clientWidth) / unit - 16
     const style = { left: percent(from - end + span), width: percent(to - from) }
-    return h('div', { class: member ? 'led' : 'gap', style, title: whole, ...colorOf(term) },
-      [whole, member].find(words => widthOf(words, 12, true) < room))
+    return h(
+      'div',
+      { class: member ? 'led' : 'gap', style, title: whole, ...colorOf(term) },
+      [whole, member].find(words => widthOf(words, 12, true) < room),
+    )
   })
   render(track, bars, h('i', { style: { left: percent(Math.max(0, moment() - end + span)) } }))
   const [min, value, max] = [oldest(), moment(), end].map(ms => Math.round(ms / 1000))
@@ -60,10 +66,16 @@ track.addEventListener('pointerdown', event => {
   isDragged = true
   choose(event)
 })
-track.addEventListener('pointermove', event => { if (isDragged) choose(event) })
-track.addEventListener('lostpointercapture', () => { isDragged = false })
+track.addEventListener('pointermove', event => {
+  if (isDragged) choose(event)
+})
+track.addEventListener('lostpointercapture', () => {
+  isDragged = false
+})
 track.addEventListener('keydown', event => {
-  const step = { ArrowLeft: -200, ArrowRight: 200, PageUp: -5000, PageDown: 5000, Home: -Infinity, End: Infinity }[event.key]
+  const step = { ArrowLeft: -200, ArrowRight: 200, PageUp: -5000, PageDown: 5000, Home: -Infinity, End: Infinity }[
+    event.key
+  ]
   if (event.key === ' ') show(moment(), !isPlaying())
   else if (step) show(moment() + step)
   else return

@@ -18,7 +18,8 @@ export const count = (number, one, many = `${one}s`) => `${grouped(number)} ${nu
  * Returns "n1, n2 and n3".
  * @param {string[]} names
  */
-export const listed = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
+export const listed = names =>
+  names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
 
 /**
  * Returns a small number as a word.
@@ -35,10 +36,10 @@ export const capitalized = text => text.charAt(0).toUpperCase() + text.slice(1)
  * @param {number} from
  * @param {number} to
  */
-export const range = (from, to) => from === to ? `${from}` : `${from}–${to}`
+export const range = (from, to) => (from === to ? `${from}` : `${from}–${to}`)
 
 /** @param {number} bytes */
-const size = bytes => bytes < 1024 ? `${bytes} B` : `${Math.round(bytes / 1024)} KiB`
+const size = bytes => (bytes < 1024 ? `${bytes} B` : `${Math.round(bytes / 1024)} KiB`)
 
 /**
  * Returns what an entry does, in the longest and then in shorter forms.
@@ -71,7 +72,8 @@ const measured = new Map()
  * @param {boolean} [bold]
  */
 export function widthOf(text, size, bold = false) {
-  const font = `${bold ? 640 : 400} ${size}px`, key = `${font} ${text}`
+  const font = `${bold ? 640 : 400} ${size}px`
+  const key = `${font} ${text}`
   if (measured.size > mostMeasured) measured.clear()
   if (!measured.has(key)) {
     ruler.font = `${font} ${family}`

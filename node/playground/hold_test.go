@@ -1,11 +1,13 @@
 package playground
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"kv/client"
 	"kv/node/playground/faultnet"
 	"kv/node/testsched"
 	"kv/proto/fault"
@@ -116,6 +118,51 @@ func TestManualElection(t *testing.T) {
 		}
 		put(t, cl, "k", "w")
 		waitAgree(t, c)
+	})
+}
+
+// The old leader has confirmed a write, and the new one does not know yet that it is committed. A majority follows the
+// new leader, but it must not read before it has committed an entry of its own term.
+func TestNewLeaderReadsNothingOld(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, old, rest, _, _ := quiet(t, 3)
+		a, b := rest[0], rest[1]
+		h := hold(t, c)
+		written := make(chan error, 1)
+		go func() {
+			_, err := dial(t, c, old).Put(testContext(t), "k", []byte("new"))
+			written <- err
+		}()
+		h.entries(old, a)
+		h.call(old, a, "append")
+		must(t, <-written)
+
+		h.expireElectionTimer(b)
+		h.expireElectionTimer(a)
+		h.expect("pre-vote granted", h.call(a, b, "pre-vote"))
+		h.expect("vote granted", h.call(a, b, "vote"))
+		h.leads(a)
+		reader, read := dial(t, c, a), make(chan string, 1)
+		go func() {
+			defer close(read)
+			ctx, cancel := context.WithTimeout(testContext(t), time.Second)
+			defer cancel()
+			if got, err := reader.Get(ctx, "k", client.At(kvAddress(c, a))); err == nil {
+				read <- string(got.KV.Value)
+			}
+		}()
+		for range 10 { // only the confirmations of its term arrive
+			time.Sleep(50 * time.Millisecond)
+			for _, m := range c.Network().InFlight() {
+				if m.Kind == faultnet.Confirm && m.From != old && m.To != old {
+					h.deliver(m)
+				}
+			}
+		}
+		if value, answered := <-read; answered && value != "new" {
+			t.Errorf("the new leader has read %q", value)
+		}
 	})
 }
 

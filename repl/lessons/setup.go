@@ -7,6 +7,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/advised"
+	"kv/repl/syntax"
 )
 
 // setUp ends the current lesson, gives l a fresh or else a repaired cluster, and runs the commands that stand before
@@ -38,7 +39,7 @@ func (c *course) setUp(ctx context.Context, env *command.Env, l *lesson) error {
 	}
 	env.History.Reset() // `check` is about this lesson, and so is `why`
 	defer env.State.FailedWrite.Store(nil)
-	for _, st := range l.prepare {
+	for _, st := range l.preparation(fresh) {
 		var err error
 		if write, ok := l.unanswered(st.Text); ok {
 			err = store(ctx, env, write)
@@ -51,4 +52,14 @@ func (c *course) setUp(ctx context.Context, env *command.Env, l *lesson) error {
 		}
 	}
 	return nil
+}
+
+// preparation returns the commands before the first step. On a fresh cluster, a lesson of the program leaves out the
+// deletions at their beginning, which would only add entries that nothing explains.
+func (l *lesson) preparation(fresh bool) []syntax.Statement {
+	rest := l.prepare
+	for fresh && l.number > 0 && len(rest) > 0 && rest[0].Words[0].Text == "delete" {
+		rest = rest[1:]
+	}
+	return rest
 }

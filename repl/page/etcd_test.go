@@ -58,7 +58,6 @@ func TestPageOnEtcd(t *testing.T) {
 	w.Click(button("#keys", "users/…1 key"))
 	w.Click(button("#found ul", "1"))
 	w.shows("#versions", `now.*new.*old`)
-	w.Click(button("#search", "Close"))
 
 	w.Click(button("nav", "Cluster"))
 	etcd.Kill(int(leader[1] - '1'))

@@ -40,7 +40,7 @@ func logOf(log *kvv1.LogEntriesResponse) logState {
 	l := logState{last, log.GetCommitIndex(), log.GetAppliedIndex(), log.GetSnapshotIndex(), []entry{}}
 	for _, e := range log.GetEntries() {
 		// Members of older versions do not mark housekeeping.
-		housekeeping := e.GetHousekeeping() || e.GetKind() != kvv1.LogEntry_KIND_COMMAND
+		housekeeping := e.GetHousekeeping() || e.GetKind() != kvv1.LogEntry_KIND_COMMAND || e.GetSize() == 0
 		shown := entry{
 			Index: e.GetIndex(), Term: e.GetTerm(), Text: shorten(e.GetSummary()), Housekeeping: housekeeping,
 			Commands: e.GetCommands(), Details: e.GetDetails(),

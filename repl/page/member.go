@@ -120,24 +120,11 @@ func isCurrent(log *kvv1.LogEntriesResponse, s client.Status) bool {
 		log.GetSnapshotIndex() == s.LastSnapshotIndex
 }
 
-// ownData returns the keys that a member has changed last, from its own state. It returns none if the member has too
-// many keys to sort, or does not show them.
-func ownData(ctx context.Context, c *client.Client, member string, total uint64) (keys []shownKey) {
-	if total > sortedKeys {
-		return nil
-	}
-	l, err := c.List(ctx, "", client.Stale(), client.At(member), client.Limit(ownKeys),
-		client.Sorted(client.SortByModRevision), client.Reverse())
-	if err != nil {
-		return nil
-	}
-	for kv, err := range l.All() {
-		if err != nil {
-			return nil
-		}
-		keys = append(keys, shownKey{[]byte(kv.Key), shorten(kv.Key), shorten(string(kv.Value))})
-	}
-	return keys
+// ownData returns the keys that a member has changed last, without those of a load. It returns none if the member has
+// too many keys to sort, or does not show them.
+func ownData(ctx context.Context, c *client.Client, member string, total uint64) []shownKey {
+	newest, _ := newestKeys(ctx, c, member, total)
+	return newest.Keys[:min(len(newest.Keys), ownKeys)]
 }
 
 // heartbeatTimeout returns that of a member, 0 if it does not tell.

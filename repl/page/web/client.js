@@ -34,7 +34,10 @@ const laptop = () => [rect(-23, -16, 46, 32, 5, 'ink screen'), path('M-29 21h58M
 export function drawClient(stage) {
   const { frame, layout, room } = stage
   const { asked, outcome } = wordsOf(stage)
-  const request = frame.busy ? null : frame.request
+  // Once another command has run, the words about the last request stay, but not its arrow.
+  const isCurrent =
+    frame.request?.state === 'waiting' || frame.commands.every(c => c.time <= (frame.request?.began ?? 0))
+  const request = isCurrent && !frame.busy ? frame.request : null
   if (layout.phone) {
     const to = request?.member ? ` → ${request.member}` : ''
     return h(

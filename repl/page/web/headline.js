@@ -99,8 +99,8 @@ function newsOf(frame, time) {
  */
 function routine(frame, leader) {
   const stalled = frame.members.find(m => m.stalled)
-  const [side, other] = sidesOf(frame)
-  if (other) return `The network is split between ${listed(side)} and the rest.`
+  const sides = sidesOf(frame)
+  if (sides.length > 1) return `The network is split: ${sides.map(listed).join(' | ')}.`
   if (stalled) return `${stalled.name} answers the leader, but stores no entries.`
   const { reachable, needed, voters } = frame.quorum
   if (reachable < voters)

@@ -139,7 +139,7 @@ function dataOf(member, { frame, layout, isWelcome }) {
     ]
   if (frame.status_only) return note(member.revision ? `revision ${grouped(member.revision)}` : '–')
   if (!member.key_count) return note(isWelcome ? 'no keys yet' : 'no keys')
-  if (frame.busy || !member.data) return [{ forms: [count(member.key_count, 'key')], look: '' }]
+  if (!member.data?.length) return [{ forms: [count(member.key_count, 'key')], look: '' }]
   const rows = Math.floor(layout.entryHeight / 17)
   const shown = member.data.slice(0, member.key_count > rows ? rows - 1 : rows).sort((a, b) => (a.key < b.key ? -1 : 1))
   const more = member.key_count - shown.length

@@ -23,6 +23,9 @@ import { fitted, formsOf, range, widthOf } from './words.js'
 
 const heldAt = 0.8 // of the way
 const ranks = { moving: 0, next: 1, lost: 2, held: 3, blocked: 4 } // who gets a link, and the room for a label
+// A label tries these parts of its way, and then the same places shifted by these parts of its width and its height.
+const labelParts = [0.4, 0.5, 0.3, 0.6, 0.2, 0.1]
+const shifts = [0, 0.25, -0.25, 0.48, -0.48].flatMap(right => [0, -0.4, 0.4].map(down => [right, down]))
 const widestLabel = 124
 const stillness = matchMedia('(prefers-reduced-motion: reduce)')
 
@@ -140,7 +143,7 @@ function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
   const [name, content] = wordsOf(message, frame)
   const checked = fields ? checkedFields(message) : ''
   const body = { words: fitted([content], widestLabel + 16, 13, true), size: 13, look: 'bold' }
-  if (state === 'blocked') return []
+  if (linkOf(frame, message.from, message.to)?.cut) return [] // the arrow is too short for a label
   if (!name) return isWelcome || state === 'next' ? [[{ ...body, size: 12, look: 'term bold' }]] : []
   const title = { words: behind ? `${name} +${behind}` : name, size: 12, look: 'term bold' }
   return [
@@ -154,30 +157,16 @@ function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
  * Draws the label of an arrow on its way or beside it, in the largest form for which there is room.
  * @param {Arrow} arrow
  * @param {(part: number) => Point} way
+ * @param {number} side 1 or -1 if another arrow comes the other way, and the label should keep to the right or left.
  * @param {Stage} stage
  */
-function drawLabel(arrow, way, stage) {
+function drawLabel(arrow, way, side, stage) {
   const link = directionOf(arrow.message)
   for (const lines of labelsOf(arrow, stage)) {
     const width = Math.max(...lines.map(l => widthOf(l.words, l.size, true))) + 14
     const height = lines.length * 15 + 7
-    const shifts = [
-      [0, 0],
-      [0.25, 0],
-      [-0.25, 0],
-      [0, -0.4],
-      [0, 0.4],
-      [0.48, 0],
-      [-0.48, 0],
-      [0.4, -0.45],
-      [0.4, 0.45],
-      [-0.4, 0.45],
-      [-0.4, -0.45],
-    ]
-    const boxes = shifts.flatMap(([right, down]) =>
-      [0.4, 0.5, 0.3, 0.6, 0.2, 0.1]
-        .map(way)
-        .map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })),
+    const boxes = [...(side ? [[side * 0.48, 0]] : []), ...shifts].flatMap(([right, down]) =>
+      labelParts.map(way).map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })),
     )
     const last = boxes[lastPlaces.get(link) ?? 0]
     const box = stage.room.find([...boxes.slice(0, 1), last, ...boxes])
@@ -202,11 +191,11 @@ export function drawMessages(stage) {
     const way = wayBetween(layout, ...pointsOf(layout, from, to), isOpposed ? 7 : 0)
     // The head stays in view.
     if (arrow.state !== 'moving') room.take({ ...way(arrow.part - 0.03), width: 6, height: 6 })
-    return { arrow, way, key: `${from} ${to}` }
+    return { arrow, way, side: isOpposed ? Math.sign(way(0).y - way(1).y) : 0, key: `${from} ${to}` }
   })
   // At other times it would take the clicks that are meant for its link.
   const canBeClicked = holds(frame) || stage.isPast
-  const labels = drawn.map(({ arrow, way }) => !layout.phone && drawLabel(arrow, way, stage))
+  const labels = drawn.map(({ arrow, way, side }) => !layout.phone && drawLabel(arrow, way, side, stage))
   /** @type {(arrow: Arrow) => import('./render.js').Attributes} */
   const attributes = ({ message: m, state }) => ({
     class: classes('message', state, (isHeartbeat(m) || state === 'blocked') && 'thin', m.response && 'response'),

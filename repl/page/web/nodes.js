@@ -1,11 +1,11 @@
 // Draws a node with its timer, its role and its term.
 import { showMember } from './details.js'
 import { colorOf } from './dom.js'
-import { holds, isRunning } from './frame.js'
+import { holds, isRunning, leaderOf } from './frame.js'
 import { laneTop, tallEntry } from './layout.js'
 import { classes, h } from './render.js'
 import { at, clickable, field, span, text } from './svg.js'
-import { count, fitted, widthOf } from './words.js'
+import { fitted, widthOf } from './words.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Content } from './render.js' */
@@ -29,10 +29,11 @@ function roleOf(member, frame) {
   if (statusOnly && !member.commit) return { word: 'answers', look: 'unknown', remark: '' }
   const candidacy = member.role === 'candidate' && member.raft?.candidacy // it has a dot for each vote that it needs
   const dots = candidacy ? ` ${'●'.repeat(candidacy.votes.length).padEnd(candidacy.needed, '○')}` : ''
-  const word = member.role === 'unknown' ? 'no leader' : member.role + dots
+  const word =
+    member.role === 'unknown' ? 'no leader' : candidacy && candidacy.pre_vote ? 'pre-candidate' : member.role + dots
   const isSeparate = !member.reachable && reachable >= needed
-  if (isSeparate && member.role === 'leader')
-    return { word: 'old leader', look: 'leader separate', remark: member.absence }
+  if (member.role === 'leader' && (isSeparate || member !== leaderOf(frame)))
+    return { word: 'old leader', look: 'leader separate', remark: member.absence || member.fault }
   const look = classes(member.role, isSeparate && 'separate')
   return {
     word,
@@ -76,8 +77,7 @@ function linesOf(member, { frame, fields }) {
   if (!term || (!isRunning(member) && member.state !== 'paused')) return []
   const termLine = fields ? [named('currentTerm', term)] : line(`term ${term}`, 'term bold')
   if (fields && raft) return [...termLine, named('votedFor', raft.voted_for || 'none')]
-  if (candidacy)
-    return [...termLine, ...line(count(candidacy.votes.length, candidacy.pre_vote ? 'pre-vote' : 'vote'), '')]
+  if (candidacy) return [...termLine, ...line(`${candidacy.votes.length} yes, ${candidacy.needed} needed`, '')]
   const isVoting =
     raft?.voted_for &&
     raft.voted_for !== member.name &&

@@ -148,7 +148,9 @@ function draw() {
   const job = jobs[jobs.length - 1]
   // For the command above its answer.
   const hasRoom = output.clientHeight > 2.5 * parseFloat(getComputedStyle(output).lineHeight)
-  output.scrollTop = isRunning(job) ? output.scrollHeight : ((!hasRoom && last.querySelector('pre')) || last).offsetTop
+  const endsWithResult = job.title.startsWith('explain ')
+  output.scrollTop =
+    isRunning(job) || endsWithResult ? output.scrollHeight : ((!hasRoom && last.querySelector('pre')) || last).offsetTop
   say($('#reveal code'), job.title)
   countHiddenLines()
 }

@@ -16,7 +16,6 @@ import (
 	"kv/repl/command"
 	"kv/repl/keys"
 	"kv/repl/lessons"
-	"kv/repl/line"
 	"kv/repl/page"
 	labcommands "kv/repl/playground"
 	"kv/repl/print"
@@ -72,15 +71,15 @@ func New(cfg Config) *script.Session {
 
 // printer returns the printer for a stream.
 func printer(cfg Config, w io.Writer) *print.Printer {
-	p := &print.Printer{Out: w, Format: cfg.Format, Terminal: line.IsTerminal(w), Color: Color(cfg.Color, w)}
+	p := &print.Printer{Out: w, Format: cfg.Format, Terminal: isTerminal(w), Color: Color(cfg.Color, w)}
 	if p.Format == "" {
 		if p.Format = print.Plain; p.Terminal {
 			p.Format = print.Table
 		}
 	}
 	if p.Terminal {
-		p.Mute = func() func() { return line.DisableEcho(cfg.In) }
-		p.Size = func() (int, int) { return line.Size(w) }
+		p.Mute = func() func() { return disableEcho(cfg.In) }
+		p.Size = func() (int, int) { return terminalSize(w) }
 	}
 	return p
 }
@@ -95,5 +94,5 @@ func Color(choice string, w io.Writer) bool {
 	case "never":
 		return false
 	}
-	return line.IsTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	return isTerminal(w) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }

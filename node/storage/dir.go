@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-
-	"github.com/gofrs/flock"
 )
 
 // ErrLocked is wrapped by OpenDir's error when another process has the directory.
@@ -22,7 +20,7 @@ const (
 // Dir is the data directory of a member, held by this process alone.
 type Dir struct {
 	disk   disk
-	lock   *flock.Flock
+	lock   *fileLock
 	format atomic.Uint32 // see format.go
 	close  sync.Once
 	err    error // of close
@@ -77,7 +75,7 @@ func (d *Dir) tryLock() error {
 	}
 	defer f.Close()
 	d.disk.giveAway(lockFile)
-	lock := flock.New(f.Name())
+	lock := newFileLock(f.Name())
 	ok, err := lock.TryLock()
 	if err != nil {
 		return fmt.Errorf("lock data directory: %w", err)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"kv/proto/owner"
@@ -21,7 +22,12 @@ import (
 // Host and return an error then.
 type Host struct{}
 
-var errNoHost = errors.New("files and programs are not available here")
+var errNoHost = func() error {
+	if runtime.GOOS == "js" {
+		return errors.New("this needs the installed kv, because a browser tab has no files and no programs")
+	}
+	return errors.New("files and programs are not available here")
+}()
 
 // Open opens a file for reading. The caller closes it.
 func (h *Host) Open(name string) (*os.File, error) {

@@ -97,8 +97,14 @@ var learn = &command.Command{
 	},
 }
 
+// givenFile is a lesson that a session has without reading a file: in a browser tab, a link can carry one.
+type givenFile struct{ name, text string }
+
 // find returns a lesson by its number or name, or reads it from a file.
 func find(env *command.Env, word string) (*lesson, error) {
+	if given := command.Of[givenFile](env.State); given.name == word {
+		return parse(given.name, given.text)
+	}
 	if filepath.Ext(word) == ".kv" {
 		path, err := command.Path(word)
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +33,9 @@ var web = &command.Command{
 		"On etcd it shows the members and the keys, but no logs, events or messages.",
 	Example: "web",
 	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
+		if runtime.GOOS == "js" {
+			return nil, errors.New("this tab is the live page; serving one needs the installed kv")
+		}
 		url, err := Open(env)
 		return answerLink{url}, err
 	},
@@ -141,8 +145,14 @@ func (s *server) routes() http.Handler {
 	if err != nil {
 		panic(err) // the directory is part of the program
 	}
-	mux := http.NewServeMux()
+	mux := s.queries()
 	mux.Handle("GET /", http.FileServerFS(web))
+	return mux
+}
+
+// queries returns the routes that the page calls once it is loaded.
+func (s *server) queries() *http.ServeMux {
+	mux := http.NewServeMux()
 	mux.Handle("GET /live", s.authorized(s.live))
 	mux.Handle("POST /run", s.authorized(s.run))
 	mux.Handle("POST /run/{id}/{signal}", s.authorized(s.signal))

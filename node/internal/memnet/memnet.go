@@ -1,5 +1,5 @@
 // Package memnet is a TCP network in memory, for tests in virtual time (package testing/synctest). A wait for a real
-// socket would stop the virtual clock. It is not part of the program.
+// socket would stop the virtual clock. The playground in a browser tab uses it, too, but the installed kv does not.
 package memnet
 
 import (

@@ -13,8 +13,8 @@ import (
 // ends for another reason, and in any case when stop is closed.
 func Supervise(ctx context.Context, cmd *exec.Cmd, stop <-chan struct{}) (code int, err error) {
 	ending := []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT}
-	if !signal.Ignored(syscall.SIGHUP) { // as by nohup
-		ending = append(ending, syscall.SIGHUP)
+	if !signal.Ignored(syscall.Signal(1)) { // as by nohup
+		ending = append(ending, syscall.Signal(1))
 	}
 	passed, seen := make(chan os.Signal, 8), make(chan os.Signal, 1)
 	signal.Notify(passed, ending...)

@@ -19,6 +19,7 @@ type Done struct {
 	host  *command.Host // guarded by mu
 	file  string        // guarded by mu; one name per line; "" for none
 	names []string      // guarded by mu; sorted
+	added func(string)  // guarded by mu; may be nil
 }
 
 // KeepIn keeps the names in a file, too, which other shells may share. The file is created for the first name.
@@ -26,6 +27,14 @@ func (d *Done) KeepIn(host *command.Host, file string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.host, d.file = host, file
+}
+
+// KeepWith is for a browser tab, which has no files. It begins with the given names, and passes each new one to save.
+func (d *Done) KeepWith(names []string, save func(name string)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.merge(names)
+	d.added = save
 }
 
 // Names returns the names, without those of a file that cannot be read.
@@ -41,6 +50,9 @@ func (d *Done) Add(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.merge([]string{name})
+	if d.added != nil {
+		d.added(name)
+	}
 	if err := d.read(); err != nil || d.file == "" {
 		return err
 	}

@@ -1,0 +1,45 @@
+// Tab is the playground in a browser tab. It runs as WebAssembly in a Web Worker, and answers the requests of the live
+// page. DESIGN.md explains the parts, and `make site` builds them.
+package main
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"syscall/js"
+
+	"kv/client"
+	"kv/node/playground"
+	"kv/repl"
+	"kv/repl/command"
+	"kv/repl/internal/marks"
+	"kv/repl/lessons"
+	"kv/repl/page"
+)
+
+// worker is the object that web/worker.js offers to this program. The type Bridge there describes it.
+var worker = js.Global().Get("kv")
+
+func main() {
+	ctx := context.Background()
+	cluster, dialOption, err := playground.OpenInTab(ctx)
+	must(err)
+	c, err := client.Dial(cluster.Addresses(), client.WithDialOptions(dialOption))
+	must(err)
+	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr}).Env
+
+	done := strings.Fields(worker.Get("lessonsDone").String())
+	command.Of[marks.Done](env.State).KeepWith(done, func(name string) { worker.Call("markDone", name) })
+	if lesson := worker.Get("lesson"); lesson.Truthy() {
+		lessons.Give(env.State, lesson.Get("file").String(), lesson.Get("text").String())
+	}
+	serve(ctx, page.Handler(env))
+}
+
+// must ends the program after an error. The page then shows the message, and offers to start again.
+func must(err error) {
+	if err != nil {
+		panic(err)
+	}
+}

@@ -48,6 +48,7 @@ func newStudentOn(t *testing.T, nodes int) *student {
 func (s *student) types(line string) {
 	s.t.Helper()
 	if code, _ := s.session.Run(s.t.Context(), line); code != print.ExitOK {
+		s.session.Run(s.t.Context(), "timeline") // it shows an election that the lesson did not expect
 		s.t.Fatalf("%s: exit code %d\n%s", line, code, &s.printed)
 	}
 }

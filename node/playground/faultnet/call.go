@@ -67,6 +67,8 @@ type call struct {
 	receiver         func() string // returns to
 	invoke           func(ctx context.Context, reply any) error
 	request          any // that of a callStream, even if it was sent before run
+	// beganBeforeHold is set for a heartbeat that began while the link of its response was not held.
+	beganBeforeHold bool
 }
 
 // run makes the call. The network may intercept the response without having intercepted the
@@ -86,7 +88,11 @@ func (c *call) run(ctx context.Context, req, reply any) error {
 		return err // gRPC returned it, not the receiver
 	}
 	if c.intercepted(true) {
-		if lost := c.n.wait(ctx, c.n.send(c.response(request, reply, err), true)); lost != nil {
+		response := c.n.send(c.response(request, reply, err), true)
+		if c.beganBeforeHold {
+			c.n.passHold(request, response)
+		}
+		if lost := c.n.wait(ctx, response); lost != nil {
 			return lost
 		}
 	}

@@ -40,3 +40,26 @@ func TestHoldBeginsDuringCall(t *testing.T) {
 		})
 	}
 }
+
+// A heartbeat passes a link that is not held, and a hold begins before its response is sent. The response passes, too,
+// so that the first held message is always a heartbeat.
+func TestHoldBeginsAfterHeartbeatHasPassed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := three(t, 0)
+		n.Break(fault.Fault{Kind: fault.Hold, From: "n1", To: "n3"})
+		c := call{n: n, from: "n1", to: "n2", method: kvv1.Raft_AppendEntries_FullMethodName}
+		c.invoke = func(context.Context, any) error {
+			n.Break(fault.Fault{Kind: fault.Hold, From: "n1", To: "n2"})
+			return nil
+		}
+		heartbeat := &kvv1.AppendEntriesRequest{Term: 1}
+		if err := c.heartbeat(t.Context(), heartbeat, new(kvv1.AppendEntriesResponse)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		if held := n.InFlight(); len(held) != 0 {
+			t.Errorf("held: %+v", held)
+		}
+	})
+}

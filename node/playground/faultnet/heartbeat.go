@@ -18,6 +18,7 @@ const detachedTimeout = 5 * time.Second
 // once. The heartbeat itself stays in flight and has its effect on the receiver. At most one such
 // heartbeat is in flight on a link.
 func (c *call) heartbeat(ctx context.Context, req *kvv1.AppendEntriesRequest, reply *kvv1.AppendEntriesResponse) error {
+	c.beganBeforeHold = !c.n.holds(c.to, c.from)
 	paused, changed := c.n.cfg.Clock.State()
 	if paused && !c.detach() {
 		succeed(req, reply)
@@ -49,6 +50,23 @@ func (c *call) heartbeat(ctx context.Context, req *kvv1.AppendEntriesRequest, re
 	c.detach()
 	succeed(req, reply)
 	return nil
+}
+
+// holds reports whether a link holds its messages.
+func (n *Network) holds(from, to string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.link(from, to).held
+}
+
+// passHold delivers the response to a heartbeat if a hold has begun after the request had passed. Otherwise a hold
+// would begin with a held heartbeat or with a held response, by chance, and a lesson could not say what to deliver.
+func (n *Network) passHold(request, response *pending) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if response.State == Held && (request == nil || !request.wasHeld) {
+		n.deliver(response)
+	}
 }
 
 // succeed fills in the response of a follower that accepts the heartbeat.

@@ -34,6 +34,7 @@ type pending struct {
 	delay           time.Duration
 	due             time.Time     // once unsent is 0
 	delivered, lost chan struct{} // one of them is closed at the end, unless the sender gives up
+	wasHeld         bool          // it was delivered out of a hold
 }
 
 // configure applies the faults that affect the link.
@@ -141,6 +142,7 @@ func (n *Network) deliverAfter(l *link, wait time.Duration) {
 
 // deliver delivers a message. n.mu is held.
 func (n *Network) deliver(p *pending) {
+	p.wasHeld = p.State == Held
 	n.end(p, Delivered)
 	close(p.delivered)
 }

@@ -306,8 +306,10 @@ func TestPageMechanism(t *testing.T) {
 	w.data("n3", "^pet = <i>catold$")
 
 	t.Log("a dead leader has the entry that it has just committed")
+	w.Click(`document.querySelector("#projector")`) // otherwise the entries of the next leader take all the room
 	w.enter("heal; put pet <b>fish; kill n1")
 	w.leader(w.others("n1"), 1)
+	w.Wait(`import("/playback.js").then(p => p.isSettled())`)
 	w.Click(fmt.Sprintf(`document.querySelector("%s[aria-label*=fish]")`, entry("n1", "applied")))
 	w.shows("#details", "of n1, term 2, applied.*put pet <b>fish")
 }

@@ -28,7 +28,7 @@ type collector struct {
 	asking sync.WaitGroup
 	story  *trace.Story
 	flow   *flow         // nil without a playground
-	known  chan struct{} // closed when a member has answered
+	known  chan struct{} // closed when each member has answered, or has failed to
 	answer func()        // closes known once
 	// statusOnly is set once a member has said that it does not show its log.
 	statusOnly atomic.Bool
@@ -89,7 +89,18 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 	return c
 }
 
-// awaitAnswer returns when a member has answered, or when none does, which is to be seen, too.
+// noteAsked closes c.known once something is known about each member. An earlier frame would show a member that has
+// only been slow as one without a leader. c.mu is held.
+func (c *collector) noteAsked() {
+	for _, s := range c.members {
+		if s.log == nil && !s.silent {
+			return
+		}
+	}
+	c.answer()
+}
+
+// awaitAnswer returns when all members have answered, or when some do not, which is to be seen, too.
 func (c *collector) awaitAnswer() {
 	select {
 	case <-c.known:

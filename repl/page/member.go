@@ -64,6 +64,7 @@ func (c *collector) askMember(ctx context.Context, name string, s *seen) {
 	if err == nil && c.isOfAnother(now.status.Header) {
 		return
 	}
+	defer c.noteAsked()
 	if s.silent = err != nil; s.silent {
 		s.reads, s.writeMs = rate{}, 0
 		return
@@ -86,7 +87,6 @@ func (c *collector) askMember(ctx context.Context, name string, s *seen) {
 		}
 	}
 	c.writes.update(revision)
-	c.answer()
 }
 
 // askReport returns the answers of a member. It keeps those of the round before that cannot have changed.

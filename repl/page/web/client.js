@@ -11,12 +11,19 @@ import { fitted } from './words.js'
 const width = 116
 
 /**
+ * Reports whether there are too many writes to show one. A load that gets nothing through hides no request.
+ * @param {Stage['frame']} frame
+ */
+const isCrowded = ({ busy, writes, request }) => busy && (writes > 0 || !request || request.state === 'succeeded')
+
+/**
  * Returns the forms of what the client has asked, and what has become of it.
  * @param {Stage} stage
  * @returns {{asked: string[], outcome: string}}
  */
-function wordsOf({ frame: { request, busy, load, writes, playground } }) {
-  if (busy) return { asked: [load ? 'load' : 'many writes'], outcome: `${grouped(writes)} writes/s` }
+function wordsOf({ frame }) {
+  const { request, load, writes, playground } = frame
+  if (isCrowded(frame)) return { asked: [load ? 'load' : 'many writes'], outcome: `${grouped(writes)} writes/s` }
   if (!request) return { asked: [], outcome: playground ? 'you' : 'this shell' }
   const { operation, key, value, state } = request
   const answer = operation === 'put' ? 'OK' : 'answer'
@@ -37,7 +44,7 @@ export function drawClient(stage) {
   // Once another command has run, the words about the last request stay, but not its arrow.
   const isCurrent =
     frame.request?.state === 'waiting' || frame.commands.every(c => c.time <= (frame.request?.began ?? 0))
-  const request = isCurrent && !frame.busy ? frame.request : null
+  const request = isCurrent && !isCrowded(frame) ? frame.request : null
   if (layout.phone) {
     const to = request?.member ? ` → ${request.member}` : ''
     return h(

@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz explore lessons chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
+.PHONY: build release site test long race stall fuzz explore lessons chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -11,6 +11,10 @@ build:
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 release:
 	GO="$(GO)" bash cmd/kv/packaging/build $(PLATFORMS)
+
+# Writes the playground for a browser tab as static files.
+site:
+	$(GO) run ./repl/internal/tab/site dist/site
 
 test:
 	$(GO) test ./...

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"syscall/js"
+	"time"
 
 	"kv/client"
 	"kv/node/playground"
@@ -25,7 +26,8 @@ func main() {
 	ctx := context.Background()
 	cluster, dialOption, err := playground.OpenInTab(ctx)
 	must(err)
-	c, err := client.Dial(cluster.Addresses(), client.WithDialOptions(dialOption))
+	c, err := client.Dial(cluster.Addresses(),
+		client.WithDialOptions(dialOption), client.WithConnectTimeout(2*time.Second))
 	must(err)
 	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr}).Env
 

@@ -40,8 +40,8 @@ const onward = (title, remark, onclick) =>
 
 const toCourse = () => onward('Take the course', 'Lessons, from one write to snapshots', () => openTab('course'))
 
-/** @param {Frame} frame */
-const welcome = ({ members: { length } }) =>
+/** @param {number} length The number of nodes. */
+export const welcome = length =>
   h(
     'div',
     { key: 'welcome', id: 'welcome' },
@@ -150,5 +150,5 @@ export function drawColumn(frame, latest) {
   if (frame.slow_motion && request?.state === 'waiting') slowWrite = request.id
   const isLast = request?.id === slowWrite && commands.every(c => c.time < request.began || movesMessages.test(c.text))
   const write = isLast && !frame.lesson ? writeOf(frame) : undefined
-  render($('#cluster'), isWelcome(latest) ? welcome(frame) : write ? stagesOf(write) : overview(frame))
+  render($('#cluster'), isWelcome(latest) ? welcome(frame.members.length) : write ? stagesOf(write) : overview(frame))
 }

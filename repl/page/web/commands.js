@@ -1,5 +1,7 @@
 // The commands that the page offers.
+import { grouped } from './dom.js'
 import { holds, isRunning, leaderOf } from './frame.js'
+import { loadRate } from './host.js'
 
 /** @import { Frame, Link, Member, Message } from './frame.js' */
 /** @import { Offer } from './shell.js' */
@@ -61,8 +63,9 @@ export function general(frame) {
  */
 export function ofLoad(frame) {
   if (frame.load) return offer('Stop the load', 'load stop')
-  const question = 'Run 1,000 operations per second on keys below load/, until you stop them?'
-  return { ...changing(frame, 'Start a load', holds(frame) ? '' : 'load 1000', question), shown: 'load 1000' }
+  const question = `Run ${grouped(loadRate)} operations per second on keys below load/, until you stop them?`
+  const command = `load ${loadRate}`
+  return { ...changing(frame, 'Start a load', holds(frame) ? '' : command, question), shown: command }
 }
 
 /**

@@ -40,13 +40,17 @@ const isRunning = job => job.code === undefined
  * Runs a line of the shell and shows its answer. Earlier commands go on.
  * @param {string} line
  * @param {string} title What is shown in its place.
+ * @returns {Promise<{canceled: boolean}>}
  */
 export async function start(line, title) {
   /** @type {Job} */
   const job = { serial: ++serial, title, text: '', slow: false, canceled: false, connection: new AbortController() }
   const isRefused = jobs.filter(isRunning).length >= mostRunning && !movesMessages.test(line)
   jobs = [...jobs.filter((other, i) => isRunning(other) || i > jobs.length - mostJobs), job]
-  if (isRefused) return take(job, { output: `${mostRunning} commands are running. Cancel one first.`, code: 1 })
+  if (isRefused) {
+    take(job, { output: `${mostRunning} commands are running. Cancel one first.`, code: 1 })
+    return job
+  }
   const timer = setTimeout(() => {
     job.slow = true
     draw()
@@ -54,6 +58,7 @@ export async function start(line, title) {
   draw()
   await run(line, columns(), job.connection.signal, (/** @type {Reply} */ reply) => take(job, reply))
   clearTimeout(timer)
+  return job
 }
 
 /**

@@ -23,6 +23,7 @@ const linger = 250 // ms for which an arrow stays after its arrival
 const heartbeatEvery = 3000 // ms between two heartbeats that are shown
 const most = 600 // frames: two minutes at five a second
 const disputeLasts = 5 // entries
+const maxClockLead = 300 // ms by which the page may be ahead of the newest frame
 const busyWrites = 10 // a second
 
 /** @type {Moment[]} */
@@ -273,7 +274,9 @@ let playing = false
  */
 function synchronize(time) {
   const newest = time - performance.now()
-  offset = Math.max(newest, (offset ?? newest) - 1) // 1 ms less each time, as clocks drift
+  // In a browser tab the server's clock is simulated, and may be slow or stand still.
+  if (offset === undefined || offset - newest > maxClockLead) offset = newest
+  else offset = Math.max(newest, offset - 1) // 1 ms less each time, as clocks drift
 }
 
 export const isEmpty = () => frames.length === 0

@@ -1,26 +1,11 @@
 // @ts-nocheck
 // The connection to the server: frames come in, commands go out.
-
-const silence = 5000 // ms without a frame after which the connection is given up; the server sends one a second
-
-let token = ''
-
-// readToken moves the token from the address bar into this tab, so that it is in no bookmark or screenshot.
-function readToken() {
-  const fresh = location.hash.slice(1)
-  if (fresh) {
-    sessionStorage.setItem('token', fresh)
-    history.replaceState(null, '', location.pathname)
-  }
-  token = fresh || sessionStorage.getItem('token') || ''
-}
-readToken()
-addEventListener('hashchange', readToken)
+import { maxSilence, request } from './host.js'
 
 class Refused extends Error {}
 
 async function call(path, options = {}) {
-  const response = await fetch(path, { ...options, headers: { Authorization: `Bearer ${token}` } })
+  const response = await request(path, options)
   if (response.status === 401) throw new Refused('This link is no longer valid. Open the one that kv printed last.')
   if (!response.ok) throw new Refused(await response.text())
   return response
@@ -46,7 +31,7 @@ export async function listen(onFrame, onLost) {
     let timer
     const expectFrame = () => {
       clearTimeout(timer)
-      timer = setTimeout(() => connection.abort(), silence)
+      if (maxSilence) timer = setTimeout(() => connection.abort(), maxSilence)
     }
     try {
       expectFrame()
@@ -82,7 +67,7 @@ export async function run(line, columns, abort, onReply) {
 }
 
 // signal tells a running command to cancel, or answers its question with yes or no. It reports whether kv got that.
-export const signal = (id, word) => post(`/run/${id}/${word}`, {}, AbortSignal.timeout(5000)).then(() => true, error => error instanceof Refused)
+export const signal = (id, word) => post(`/run/${id}/${word}`, {}, maxSilence ? AbortSignal.timeout(maxSilence) : undefined).then(() => true, error => error instanceof Refused)
 
 // values returns the own values of a key, by member.
 export const values = async (key, members) => (await post('/values', { key, members })).json()

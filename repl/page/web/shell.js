@@ -4,6 +4,7 @@ import { confirm, start } from './output.js'
 import { show } from './playback.js'
 import { h } from './render.js'
 import { complete } from './server.js'
+import { readList, writeList } from './stored.js'
 
 /**
  * @typedef {object} Offer A command behind a button.
@@ -17,24 +18,31 @@ import { complete } from './server.js'
 
 const mostRemembered = 200
 /** @type {string[]} Earlier commands, for the arrow keys. They outlast a reload. */
-const typed = JSON.parse(sessionStorage.getItem('history') ?? '[]')
+const typed = readList('sessionStorage', 'history')
 let recalled = typed.length
 let draft = '' // what the line held before a command was recalled, or shown as a preview
 let isPreview = false
 
 /**
- * Runs a command.
+ * @typedef {object} Started The detail of the event `command`.
+ * @property {string} command
+ * @property {Promise<{canceled: boolean}>} ended
+ */
+
+/**
+ * Runs a command, and returns when it has ended.
  * @param {string} command
  * @param {string} [shown] Stands in its place in the output and the history.
  */
 export function run(command, shown = command) {
   if (typed.at(-1) !== shown) typed.push(shown)
   typed.splice(0, typed.length - mostRemembered)
-  sessionStorage.setItem('history', JSON.stringify(typed))
+  writeList('sessionStorage', 'history', typed)
   recalled = typed.length
   show(Infinity) // the effect is to be seen now
-  dispatchEvent(new Event('command'))
-  start(command, shown)
+  const ended = start(command, shown)
+  dispatchEvent(new CustomEvent('command', { detail: { command, ended } }))
+  return ended
 }
 
 /**

@@ -1,0 +1,58 @@
+// Reads and writes the part of a link behind the #. The manual has its format.
+
+/**
+ * @typedef {object} Scenario
+ * @property {string} lesson The name of a lesson or, if it has several lines, the text of one; '' for none.
+ * @property {Line[]} lines
+ */
+/** @typedef {{command: string, waits: boolean}} Line It waits until the command before it has ended, or does not. */
+
+/** The most characters that a link may have behind the #. */
+export const maxLength = 32_000
+
+/**
+ * People also write links without a tool. So an & or a % that encodes nothing is text, and so is a + unless it stands
+ * for the spaces.
+ * @param {string} value
+ */
+function decodeValue(value) {
+  const hasSpaces = / |%20/.test(value)
+  const escaped = value.replace(hasSpaces ? /[&+]/g : /&/g, encodeURIComponent)
+  return new URLSearchParams(`value=${escaped}`).get('value') ?? ''
+}
+
+/**
+ * Returns what a link asks for. A fragment without `run=` and `lesson=` asks for nothing.
+ * @param {string} fragment Without the #.
+ * @returns {Scenario}
+ */
+export function parseLink(fragment) {
+  const parameters = fragment.split(/&(?=(?:run|lesson)=)/)
+  const valuesOf = (/** @type {string} */ start) =>
+    parameters.filter(p => p.startsWith(start)).map(p => decodeValue(p.slice(start.length)))
+  const lines = valuesOf('run=')
+    .flatMap(value => value.split('\n'))
+    .map(line => ({ command: line.replace(/^&/, '').trim(), waits: !line.startsWith('&') }))
+  return { lesson: valuesOf('lesson=')[0]?.trim() ?? '', lines: lines.filter(line => line.command) }
+}
+
+/**
+ * Also encodes the characters at which a chat program or Markdown would end a link.
+ * @param {string} value
+ */
+const encodeValue = value =>
+  encodeURIComponent(value.toWellFormed()).replace(/[!'()*]|[._~-]$/g, c => `%${c.charCodeAt(0).toString(16)}`)
+
+/**
+ * Returns the fragment of a link.
+ * @param {Scenario} scenario
+ */
+export function formatLink({ lesson, lines }) {
+  // A space keeps a command that begins with & from being read as one that does not wait.
+  const prefixOf = (/** @type {Line} */ line) => (!line.waits ? '&' : line.command.startsWith('&') ? ' ' : '')
+  const run = lines.map(line => prefixOf(line) + line.command).join('\n')
+  return Object.entries({ lesson, run })
+    .filter(([, value]) => value)
+    .map(([name, value]) => `${name}=${encodeValue(value)}`)
+    .join('&')
+}

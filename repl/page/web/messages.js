@@ -168,7 +168,7 @@ function drawLabel(arrow, way, side, stage) {
     const boxes = [...(side ? [[side * 0.48, 0]] : []), ...shifts].flatMap(([right, down]) =>
       labelParts.map(way).map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })),
     )
-    const last = boxes[lastPlaces.get(link) ?? 0]
+    const last = boxes[lastPlaces.get(link) ?? 0] ?? boxes[0] // there were more places beside an opposed arrow
     const box = stage.room.find([...boxes.slice(0, 1), last, ...boxes])
     if (!box) continue
     lastPlaces.set(link, boxes.indexOf(box))

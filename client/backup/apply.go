@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"sync"
 
@@ -68,23 +67,41 @@ func (r *Result) noteChanged(key string) {
 // It stops after the first error. The result then has the changes that were made, and a new plan
 // for the same backup has the rest.
 func (p *Plan) Apply(ctx context.Context, st Store, progress func(Result)) (Result, error) {
-	a := &apply{store: newPatient(st), allOrNothing: p.isImport && p.Atomic(), progress: progress,
-		slots: make(chan struct{}, inFlight), result: Result{Header: p.Present}}
-	a.most, a.mostBytes = p.limits()
-	if err := p.check(ctx, a.store); err != nil {
-		return a.result, err
+	store, result := newPatient(st), Result{Header: p.Present}
+	if err := p.check(ctx, store); err != nil {
+		return result, err
 	}
 	if p.transfer != nil {
-		return p.applyTransfer(ctx, a.store, progress)
+		return p.applyTransfer(ctx, store, progress)
 	}
-	if err := p.advance(ctx, a.store, &a.result); err != nil {
-		return a.result, err
+	if err := p.advance(ctx, store, &result); err != nil {
+		return result, err
 	}
+	a := &apply{store: store, rules: restoreRules{allOrNothing: p.isImport && p.Atomic()}, progress: progress}
+	a.most, a.mostBytes = p.limits()
+	a.result = result
 	return a.run(ctx, p)
+}
+
+// rules are what differs between a restore or an import (restore.go) and a copy or a move (move.go).
+type rules interface {
+	// txnOf returns the transaction for a batch.
+	txnOf(batch []Difference) client.Txn
+	// settle reads the keys of a batch whose conditions were false, and decides what becomes of each change.
+	settle(ctx context.Context, store *patient, batch []Difference) (settled, error)
+}
+
+// settled sorts the changes of a batch by what is left to do.
+type settled struct {
+	header  client.Header
+	todo    []Difference // for the next transaction
+	done    []Difference // the cluster is as the plan wants it, perhaps by an earlier attempt
+	changed []Difference // given up, because another client has changed the key
 }
 
 // run executes the changes of a plan.
 func (a *apply) run(ctx context.Context, p *Plan) (Result, error) {
+	a.slots = make(chan struct{}, inFlight)
 	a.add(ctx, p.spool, 0)
 	if !p.Atomic() { // the other changes may need the space
 		a.send(ctx)
@@ -98,13 +115,13 @@ func (a *apply) run(ctx context.Context, p *Plan) (Result, error) {
 
 // apply is a plan that is being executed.
 type apply struct {
-	store        *patient
-	transfer     *transfer // nil for a restore or an import
-	allOrNothing bool
-	mostBytes    int // in a transaction
-	progress     func(Result)
-	slots        chan struct{} // has an element for each running transaction
-	running      sync.WaitGroup
+	store       *patient
+	rules       rules
+	indivisible bool // a batch that is too large for the cluster fails, instead of being split
+	mostBytes   int  // in a transaction
+	progress    func(Result)
+	slots       chan struct{} // has an element for each running transaction
+	running     sync.WaitGroup
 
 	// The next transaction and its bytes; only the goroutine of Apply uses them.
 	batch []Difference
@@ -153,14 +170,10 @@ func (a *apply) send(ctx context.Context) {
 // execute executes a batch as one transaction, without the keys that have changed since the
 // comparison. If that is too large for the cluster, it executes the halves in their order.
 func (a *apply) execute(ctx context.Context, batch []Difference) {
-	txnOf, divisible := txnOf, true
-	if a.transfer != nil {
-		txnOf, divisible = a.transfer.txnOf, !a.allOrNothing
-	}
 	for len(batch) > 0 && !a.failed() {
-		r, unsure, err := a.store.txn(ctx, txnOf(batch))
+		r, unsure, err := a.store.txn(ctx, a.rules.txnOf(batch))
 		switch {
-		case isOneOf(err, tooLarge) && len(batch) > 1 && divisible && !unsure:
+		case isOneOf(err, tooLarge) && len(batch) > 1 && !a.indivisible && !unsure:
 			a.shrink(len(batch) / 2)
 			a.execute(ctx, batch[:len(batch)/2])
 			a.execute(ctx, batch[len(batch)/2:])
@@ -180,53 +193,18 @@ func (a *apply) execute(ctx context.Context, batch []Difference) {
 	}
 }
 
-// settle finds out why the conditions of a batch were false, and returns the changes that are still
-// to do. A key that has changed may be as in the plan now, perhaps by an earlier attempt.
+// settle returns the changes that are still to do after the conditions of a batch were false.
 func (a *apply) settle(ctx context.Context, batch []Difference) ([]Difference, error) {
-	if a.transfer != nil {
-		return a.transfer.settle(ctx, a, batch)
-	}
-	keys := make([]string, len(batch))
-	for i, d := range batch {
-		keys[i] = d.Key
-	}
-	var todo, done, changed []Difference
-	h, err := a.store.lookUp(ctx, keys, func(now *client.KeyValue) {
-		switch d := batch[len(todo)+len(done)+len(changed)]; {
-		case now == nil && d.Kind == Delete, now != nil && d.Kind == Put && now.Lease == 0 && bytes.Equal(now.Value, d.Value):
-			done = append(done, d)
-		case now == nil && d.ModRevision == 0, now != nil && now.ModRevision == d.ModRevision:
-			todo = append(todo, d)
-		default:
-			changed = append(changed, d)
-		}
-	})
-	if err == nil && a.allOrNothing && len(changed) > 0 {
-		err = client.ErrConflict.Withf("another client changed %q during the import", changed[0].Key)
-	}
+	s, err := a.rules.settle(ctx, a.store, batch)
 	if err != nil {
 		return batch, err
 	}
-	a.record(h, done, changed)
-	return todo, nil
+	a.record(s.header, s.done, s.changed)
+	return s.todo, nil
 }
 
 // size returns the bytes of a difference in a transaction, which has the key twice.
 func (d Difference) size() int { return 2*len(d.Key) + len(d.Value) }
-
-// txnOf returns the transaction for a batch.
-func txnOf(batch []Difference) client.Txn {
-	var t client.Txn
-	for _, d := range batch {
-		t.If = append(t.If, client.ModRevisionIs(d.Key, d.ModRevision))
-		if d.Kind == Delete {
-			t.Then = append(t.Then, client.OpDelete(d.Key))
-		} else {
-			t.Then = append(t.Then, client.OpPut(d.Key, d.Value))
-		}
-	}
-	return t
-}
 
 // limit returns how many changes a transaction may have.
 func (a *apply) limit() int {

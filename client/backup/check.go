@@ -27,7 +27,7 @@ func (p *Plan) check(ctx context.Context, st *patient) error {
 	}
 	for _, d := range []Difference{*p.longestKey, *p.longestValue} {
 		d.ModRevision = math.MaxInt64 // a member validates the put, and the false condition keeps it from happening
-		_, _, err := st.txn(ctx, txnOf([]Difference{d}))
+		_, _, err := st.txn(ctx, restoreRules{}.txnOf([]Difference{d}))
 		if errors.Is(err, client.ErrKeyTooLarge) || errors.Is(err, client.ErrValueTooLarge) {
 			e := kverr.From(err)
 			return e.Withf("key %.100q: %s", d.Key, e.Text)

@@ -167,8 +167,8 @@ func (t *transfer) conditionsPerKey() uint64 {
 func (p *Plan) applyTransfer(ctx context.Context, store *patient, progress func(Result)) (Result, error) {
 	t := p.transfer
 	run := func(keys, bytes int) (Result, error) {
-		a := &apply{store: store, transfer: t, allOrNothing: t.atomic, progress: progress,
-			most: keys, mostBytes: bytes, slots: make(chan struct{}, inFlight), result: Result{Header: p.Present}}
+		a := &apply{store: store, rules: t, indivisible: t.atomic, progress: progress,
+			most: keys, mostBytes: bytes, result: Result{Header: p.Present}}
 		return a.run(ctx, p)
 	}
 	t.atomic = p.Changes() <= 1 || p.Changes() <= mostTried && p.size <= p.txnBytes
@@ -200,90 +200,4 @@ func (t *transfer) countLeft(ctx context.Context, store *patient, r Result) (Res
 		r.noteChanged(kv.Key)
 	}
 	return r, nil
-}
-
-// txnOf returns the transaction for a batch. A move loses no write, because it writes or deletes a key only while both
-// the key and its counterpart are as they were read. A copy has the values of the comparison, whatever becomes of the
-// source, but needs the lease to be alive: the end of a lease deletes its keys, which makes the condition false.
-func (t *transfer) txnOf(batch []Difference) client.Txn {
-	var txn client.Txn
-	for _, d := range batch {
-		source := t.sourceOf(d.Key)
-		txn.If = append(txn.If, client.ModRevisionIs(d.Key, d.ModRevision))
-		if t.dependsOnSource(d) {
-			txn.If = append(txn.If, client.ModRevisionIs(source, d.origin.revision))
-		}
-		if d.Kind == Put {
-			txn.Then = append(txn.Then, client.OpPut(d.Key, d.Value, client.WithLease(d.origin.lease)))
-		}
-		if t.Move {
-			txn.Then = append(txn.Then, client.OpDelete(source))
-		}
-	}
-	if t.atomic && t.Move && t.Prefix { // no key was created in the source
-		txn.If = append(txn.If, client.Compare{
-			Range: new(t.keys(t.From)), Field: client.FieldCreateRevision, Relation: client.LessOrEqual, Number: t.revision,
-		})
-	}
-	return txn
-}
-
-func (t *transfer) dependsOnSource(d Difference) bool { return t.Move || d.origin.lease != 0 }
-
-// settle is apply.settle for a transfer. It follows a source key that has changed, and drops one that is gone. It gives
-// up a key whose target another client has changed, unless that now equals the source.
-func (t *transfer) settle(ctx context.Context, a *apply, batch []Difference) ([]Difference, error) {
-	var keys []string
-	for _, d := range batch {
-		keys = append(keys, t.sourceOf(d.Key), d.Key)
-	}
-	var now []*client.KeyValue
-	h, err := a.store.lookUp(ctx, keys, func(kv *client.KeyValue) { now = append(now, kv) })
-	if err != nil {
-		return batch, err
-	}
-	var todo, done, changed []Difference
-	explained := false
-	for i, d := range batch {
-		source, target := now[2*i], now[2*i+1]
-		sourceChanged := t.dependsOnSource(d) && revisionOf(source) != d.origin.revision
-		targetChanged := revisionOf(target) != d.ModRevision
-		explained = explained || sourceChanged || targetChanged
-		switch {
-		case !sourceChanged && !targetChanged:
-			todo = append(todo, d)
-		case !t.Move && d.isDoneBy(target), t.Move && source == nil && (d.Kind == Delete || d.isDoneBy(target)):
-			done = append(done, d) // perhaps by an earlier attempt
-		case !t.dependsOnSource(d), source == nil && targetChanged:
-			changed = append(changed, d)
-		case source == nil: // deleted, or its lease has ended
-		default:
-			next := t.changeOf(*source, target).Difference
-			next.rereads = d.rereads + 1
-			switch {
-			case next.Kind == Same:
-				done = append(done, d)
-			case next.Kind == Put && (targetChanged || d.Kind == Delete), next.rereads > mostRereads:
-				changed = append(changed, d) // a Put in place of a Delete would overwrite a key that the plan did not
-			default:
-				todo = append(todo, next)
-			}
-		}
-	}
-	switch {
-	case a.allOrNothing && len(changed) > 0:
-		return batch, client.ErrConflict.Withf("another client changed %.100q or %.100q meanwhile", t.sourceOf(changed[0].Key), changed[0].Key)
-	case a.allOrNothing && !explained:
-		return batch, client.ErrConflict.Withf("another client created a key in %.100q or %.100q meanwhile", t.From, t.To)
-	}
-	a.record(h, done, changed)
-	return todo, nil
-}
-
-// revisionOf returns the revision of the last change of a key, and 0 for nil.
-func revisionOf(kv *client.KeyValue) uint64 {
-	if kv == nil {
-		return 0
-	}
-	return kv.ModRevision
 }

@@ -1,0 +1,58 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+
+	"kv/client"
+)
+
+// restoreRules are the rules of a restore and of an import: a key is written only while it is as it was compared.
+type restoreRules struct {
+	allOrNothing bool // a key that another client has changed fails the whole import
+}
+
+func (restoreRules) txnOf(batch []Difference) client.Txn {
+	var t client.Txn
+	for _, d := range batch {
+		t.If = append(t.If, client.ModRevisionIs(d.Key, d.ModRevision))
+		if d.Kind == Delete {
+			t.Then = append(t.Then, client.OpDelete(d.Key))
+		} else {
+			t.Then = append(t.Then, client.OpPut(d.Key, d.Value))
+		}
+	}
+	return t
+}
+
+func (r restoreRules) settle(ctx context.Context, store *patient, batch []Difference) (s settled, err error) {
+	keys := make([]string, len(batch))
+	for i, d := range batch {
+		keys[i] = d.Key
+	}
+	s.header, err = store.lookUp(ctx, keys, func(now *client.KeyValue) {
+		d := batch[0]
+		batch = batch[1:]
+		switch {
+		case now == nil && d.Kind == Delete,
+			now != nil && d.Kind == Put && now.Lease == 0 && bytes.Equal(now.Value, d.Value):
+			s.done = append(s.done, d)
+		case revisionOf(now) == d.ModRevision:
+			s.todo = append(s.todo, d)
+		default:
+			s.changed = append(s.changed, d)
+		}
+	})
+	if err == nil && r.allOrNothing && len(s.changed) > 0 {
+		err = client.ErrConflict.Withf("another client changed %q during the import", s.changed[0].Key)
+	}
+	return s, err
+}
+
+// revisionOf returns the revision of the last change of a key, and 0 for nil.
+func revisionOf(kv *client.KeyValue) uint64 {
+	if kv == nil {
+		return 0
+	}
+	return kv.ModRevision
+}

@@ -3,7 +3,7 @@ package main
 import (
 	"errors"
 	"flag"
-	"slices"
+	"strings"
 	"time"
 
 	"kv/client"
@@ -50,7 +50,7 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 		}
 		if c.client == nil || c.target != c.dialed {
 			err := c.dial(env)
-			if err != nil && (!worksAlone(f) || errors.As(err, new(*command.UsageError))) {
+			if err != nil && (!c.worksAlone(f) || errors.As(err, new(*command.UsageError))) {
 				return err
 			}
 		}
@@ -64,18 +64,16 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 }
 
 // worksAlone reports whether a command with these flags needs no cluster.
-func worksAlone(f *flag.FlagSet) bool {
-	if f.Name() == "backup" {
-		return f.Lookup("verify").Value.String() == "true"
-	}
-	return slices.Contains([]string{"help", "version", "echo"}, f.Name())
+func (c *connection) worksAlone(f *flag.FlagSet) bool {
+	offline := commandOf(c.session, strings.Split(f.Name(), " ")).Offline
+	return offline != nil && offline(f)
 }
 
 // announce tells a person at a terminal which cluster a command with these flags uses, if they may expect another one.
 func (c *connection) announce(f *flag.FlagSet) {
 	out, remarks := c.session.Out, c.session.Err
 	forPerson := out.Terminal && remarks.Terminal && remarks.Format == print.Table && !command.Given(f, "o")
-	if c.notice == "" || !forPerson || worksAlone(f) {
+	if c.notice == "" || !forPerson || c.worksAlone(f) {
 		return
 	}
 	_ = remarks.Line(print.Dim(print.Wrap(print.Visible(c.notice), remarks.Width(), 0))) // there is nowhere to report it

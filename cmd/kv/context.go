@@ -54,6 +54,7 @@ func contextCommand(shell *switcher) *command.Command {
 			}
 			return names
 		},
+		Asks: true,
 	}
 }
 

@@ -45,7 +45,7 @@ var login = &command.Command{
 }
 
 var logout = &command.Command{
-	Name: "logout", Help: "Delete the credentials of the latest login.", Example: "kv logout",
+	Name: "logout", Help: "Delete the credentials of the latest login.", Example: "kv logout", Asks: true,
 	MoreExamples: []string{"kv logout -y"},
 	More: "Copies of them stay valid until `kv user remove`. To change to another cluster and keep the login, see\n" +
 		"`kv help context`.",

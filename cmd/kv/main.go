@@ -81,13 +81,22 @@ func run(ctx context.Context, args []string, s streams) int {
 	if err != nil {
 		return session.Err.Error(err, "")
 	}
-	session.Single, session.Env.Piped = true, strings.EqualFold(args[0], "put") && s.piped()
+	c := commandOf(session, args)
+	session.Single, session.Env.Piped = true, c.ReadsPipe && s.piped()
 	defer session.Close()
-	if session.Global != nil || args[0] == "logout" || args[0] == "context" { // which may ask
-		return s.runSingle(ctx, session, args)
+	if session.Global != nil || c.Asks {
+		return s.runSingle(ctx, session, c, args)
 	}
 	code, _ := session.Run(ctx, script.Quote(args))
 	return code
+}
+
+// commandOf returns the command that words begin with, or an empty one if they name none.
+func commandOf(session *script.Session, words []string) *command.Command {
+	if c, _, err := session.Table().Find(words); err == nil {
+		return c
+	}
+	return new(command.Command)
 }
 
 // flagsLast moves the flags at the beginning to the end, for arguments that name no known subcommand. It

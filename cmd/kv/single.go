@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"kv/client"
 	"kv/repl"
@@ -15,12 +14,12 @@ import (
 )
 
 // runSingle runs a command of the shell that was given as the arguments of kv, and returns the exit code.
-func (s streams) runSingle(ctx context.Context, session *script.Session, args []string) int {
+func (s streams) runSingle(ctx context.Context, session *script.Session, c *command.Command, args []string) int {
 	editor := &editor{streams: s}
 	ctx, stop := editor.interruptible(ctx)
 	defer stop()
 	declined := false
-	if !strings.EqualFold(args[0], "source") { // which runs a script
+	if !c.RunsScript {
 		session.Env.Confirm = func(question string) bool {
 			declined = (editor.used || s.typed()) && !s.ask(ctx, question)
 			return !declined
@@ -34,7 +33,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, args []
 	if advice := single.advice(); advice != "" {
 		_ = session.Err.Line(print.Dim(print.Wrap(advice, session.Err.Width(), 0))) // there is nowhere to report it
 	}
-	interrupted := ctx.Err() != nil && !strings.EqualFold(args[0], "lock") // which a signal ends in order
+	interrupted := ctx.Err() != nil && !c.EndsBySignal
 	if code == print.ExitOK && (declined || interrupted) {
 		code = print.ExitFailed
 	}

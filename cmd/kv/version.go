@@ -25,6 +25,7 @@ var version = &command.Command{
 			return build{node.Version, commit(), runtime.Version(), node.ProtocolVersion, node.DataFormat, node.SnapshotFormat, backup.Format}, nil
 		}
 	},
+	Offline: func(*flag.FlagSet) bool { return true },
 }
 
 // build describes this binary.

@@ -54,6 +54,29 @@ type Command struct {
 	// NotOnEtcd says what to use instead if the cluster is an etcd, where the shell then refuses the command. It is empty
 	// for a command that works there.
 	NotOnEtcd string
+	// InTransaction says what the command does while a transaction is being written line by line.
+	InTransaction TransactionRole
+	// Overwrites marks a command that sounds as if it ran another one, but writes the key or file that its first
+	// argument names. If that is the name of a command, as in `explain get counter`, the prompt refuses the line.
+	Overwrites bool
+	// Remark returns what a person should know about valid arguments before the command runs, "" for nothing; may be
+	// nil. named is the command whose name the arguments begin with, unless that is quoted; nil for none. instead is a
+	// line to show after the text, or "". With Overwrites, Remark only adds a sentence to that refusal.
+	Remark func(env *Env, args []string, named *Command) (text, instead string)
+
+	// The next five fields matter only if the command is given as the arguments of kv.
+
+	// Offline reports whether the command needs no cluster with these flags; nil if it always needs one.
+	Offline func(f *flag.FlagSet) bool
+	// ReadsPipe marks a command that takes a missing argument from a pipe or a file on standard input; see Env.Piped.
+	ReadsPipe bool
+	// RunsScript marks a command that runs a script, whose commands ask no questions and open no editor.
+	RunsScript bool
+	// EndsBySignal marks a command for which a signal is a regular end, and not a failure.
+	EndsBySignal bool
+	// Asks marks a program of kv that may call Env.Confirm. The commands of the shell always may.
+	Asks bool
+
 	// Words returns what Tab offers for an argument name that only this command knows; may
 	// be nil.
 	Words func(ctx context.Context, env *Env, name string) []string
@@ -64,6 +87,16 @@ type Command struct {
 
 	member string // see On
 }
+
+// TransactionRole is what a command does while a transaction is open. With the zero value, the command is refused.
+type TransactionRole uint8
+
+const (
+	// JoinsTransaction: the command becomes a line of the transaction.
+	JoinsTransaction TransactionRole = iota + 1
+	// BesideTransaction: the command runs at once, as usual.
+	BesideTransaction
+)
 
 // Run carries out a command and returns its answer, which package print shows: a struct, a
 // slice or a sequence of structs, or a text; nil for none.

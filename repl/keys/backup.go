@@ -57,6 +57,8 @@ var backupCommand = &command.Command{
 			return b.toFile(ctx, env, args[0])
 		}
 	},
+	Overwrites: true,
+	Offline:    func(f *flag.FlagSet) bool { return f.Lookup("verify").Value.String() == "true" },
 }
 
 // checkBackupLine returns an error for flags and arguments that exclude each other.

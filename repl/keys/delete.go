@@ -41,6 +41,7 @@ var deleteKeys = &command.Command{
 			return answer, err
 		}
 	},
+	InTransaction: command.JoinsTransaction,
 }
 
 // deleteRange deletes the keys of a range. If there are several, it asks first.

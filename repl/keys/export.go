@@ -66,6 +66,7 @@ var exportCommand = &command.Command{
 			return exported{name, format, saved.Count, saved.Leased, saved.Revision}, err
 		}
 	},
+	Overwrites: true,
 }
 
 // exportFormat returns the format that was given, or else that of the file's name.

@@ -34,7 +34,7 @@ func (r read) options(more ...client.ReadOption) []client.ReadOption {
 }
 
 var get = &command.Command{
-	Name: "get", Args: "KEY", Help: "Read a key.", Paged: true,
+	Name: "get", Args: "KEY", Help: "Read a key.", Paged: true, InTransaction: command.JoinsTransaction,
 	More: "A read is linearizable: it sees every write that was confirmed before it began. With -stale, one\n" +
 		"member answers from its own state, which also works without a leader; with -all, every member does.",
 	Example:      "get greeting",

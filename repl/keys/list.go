@@ -53,6 +53,7 @@ var list = &command.Command{
 			return l.all(ctx, env, limit(env)), nil
 		}
 	},
+	InTransaction: command.JoinsTransaction,
 }
 
 var orders = map[string]client.SortBy{

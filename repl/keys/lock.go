@@ -48,6 +48,7 @@ var lock = &command.Command{
 			return nil, h.run(ctx, env, string(*program))
 		}
 	},
+	EndsBySignal: true,
 }
 
 // locked is the answer to `lock` without a program.

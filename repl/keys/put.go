@@ -19,7 +19,7 @@ import (
 const maxValue = 16 << 20
 
 var put = &command.Command{
-	Name: "put", Args: "KEY [VALUE]", Help: "Set a key.", Writes: true,
+	Name: "put", Args: "KEY [VALUE]", Help: "Set a key.", Writes: true, ReadsPipe: true,
 	More:    "The command succeeds once a majority of the voters has the write on disk.",
 	Example: "put greeting 'hello world' -ttl 30s", Words: leaseIDs,
 	MoreExamples: []string{
@@ -57,6 +57,7 @@ var put = &command.Command{
 			return storedOf(args[0], r, w.prev), err
 		}
 	},
+	InTransaction: command.JoinsTransaction,
 }
 
 // stored is the answer to a put.

@@ -77,6 +77,16 @@ var watch = &command.Command{
 			return events, nil
 		}
 	},
+	Remark: func(env *command.Env, args []string, named *command.Command) (text, instead string) {
+		if named == nil || !env.Screen {
+			return "", ""
+		}
+		if _, _, err := named.Parse(nil, nil); err != nil { // it is no command without arguments
+			return "", ""
+		}
+		text = "This watches the keys that begin with `" + args[0] + "`. To repeat the command, write"
+		return text, "every 1s " + args[0]
+	},
 }
 
 // event is a change that is shown when it happens.

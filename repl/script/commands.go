@@ -23,7 +23,8 @@ func (s *Session) commands() []*command.Command {
 			Name: "set", Args: "[NAME] [VALUE|=COMMAND…]", Help: "Set a variable, or list the variables.",
 			More: "`set n 5` stores text, `set n = list -count` the output of a command. $n or ${n} stands for\n" +
 				"the value, also in double quotes. $? is the exit code of the last command.",
-			Example: "set who = leader; kill $who", Run: s.set,
+			Example: "set who = leader; kill $who", Run: s.set, Remark: notAKey,
+			InTransaction: command.BesideTransaction,
 		},
 		{
 			Name: "expect", Args: "COMMAND…", Help: "Fail unless a command answers as expected.",
@@ -32,6 +33,7 @@ func (s *Session) commands() []*command.Command {
 				"at the end retries until the expectation holds. Only unquoted words count as operators.\n" +
 				"With @all after the expectation, each member's own state must meet it; with @MEMBER, that of one.",
 			Example: "expect get color == red within 5s", Run: s.runExpect,
+			InTransaction: command.BesideTransaction,
 		},
 		{
 			Name: "every", Args: "TIME COMMAND…", Help: "Repeat a command until Ctrl-C.",
@@ -40,10 +42,12 @@ func (s *Session) commands() []*command.Command {
 		{
 			Name: "source", Args: "FILE [ARGUMENT…]", Help: "Run the commands of a file.",
 			More:    "The file sees the arguments as $1, $2 and so on. A relative name is relative to the file that sources it.",
-			Example: "source setup.kv n1", Run: s.source,
+			Example: "source setup.kv n1", Run: s.source, RunsScript: true,
+			InTransaction: command.BesideTransaction,
 		},
 		{
 			Name: "echo", Args: "[TEXT…]", Help: "Print words.", Example: `echo "$who was the leader"`,
+			Offline: always, InTransaction: command.BesideTransaction,
 			Run: func(_ context.Context, _ *command.Env, args []string) (any, error) {
 				return strings.Join(args, " "), nil
 			},
@@ -54,9 +58,10 @@ func (s *Session) commands() []*command.Command {
 				"commands of a group, such as keys or cluster, and `help all` those of all groups. `help WORD` explains\n" +
 				"a word of Raft, such as term, quorum or nextIndex; `help words` lists them.",
 			Example: "help put", Run: s.help, Words: s.subjects, Translate: joinLongWord,
+			Offline: always, InTransaction: command.BesideTransaction,
 		},
 		{
-			Name: "clear", Help: "Clear the screen.",
+			Name: "clear", Help: "Clear the screen.", InTransaction: command.BesideTransaction,
 			Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
 				if !s.Out.Terminal || env.Host == nil { // a page shows only the latest answer
 					return nil, nil
@@ -67,11 +72,27 @@ func (s *Session) commands() []*command.Command {
 		},
 		{
 			Name: "exit", Aliases: []string{"quit"}, Help: "Leave the shell; Ctrl-D does, too.",
+			InTransaction: command.BesideTransaction,
 			Run: func(context.Context, *command.Env, []string) (any, error) {
 				return nil, &command.ScriptError{Exit: true}
 			},
 		},
 	}
+}
+
+func always(*flag.FlagSet) bool { return true }
+
+// notAKey is the Remark of `set`, which stores a key in Redis.
+func notAKey(_ *command.Env, args []string, _ *command.Command) (text, instead string) {
+	if len(args) != 2 || strings.HasPrefix(args[1], "=") {
+		return "", ""
+	}
+	value := args[1]
+	if words, _ := syntax.Parse(value); len(words) == 1 && len(words[0].Words) > 1 {
+		value = syntax.Quote(strings.Join(syntax.Texts(words[0].Words), " "))
+	}
+	return "This sets the variable $" + args[0] + " of the shell, not a key. To store a key, write",
+		"put " + syntax.Quote(args[0]) + " " + value
 }
 
 // variable is a variable in the list of `set`.

@@ -40,7 +40,8 @@ func (s *Session) withOldCommands(all []*command.Command) []*command.Command {
 	return append(all,
 		s.formatCommand(),
 		&command.Command{Name: "repeat", Args: "N COMMAND…", Hidden: true, Help: "Run a command several times.", Translate: s.repeat},
-		&command.Command{Name: "unset", Args: "NAME", Hidden: true, Help: "Remove a variable.", Run: s.unset})
+		&command.Command{Name: "unset", Args: "NAME", Hidden: true, Help: "Remove a variable.", Run: s.unset,
+			InTransaction: command.BesideTransaction})
 }
 
 func ignore(_ context.Context, env *command.Env, _ []string) (any, error) {
@@ -127,12 +128,10 @@ func (s *Session) repeated(n uint64, st syntax.Statement, given print.Format) co
 		return print.Stream(func(w io.Writer) error {
 			for range n {
 				once := *env
-				c, err := s.parse(&once, st)
-				if err != nil {
-					return err
-				}
-				err = s.run(ctx, &once, c, func(answer any) error {
-					return c.print(print.Printer{Out: w, Format: cmp.Or(c.format, format), Hex: s.Out.Hex}, answer)
+				_, err := s.execute(&once, st, nil, func(c *call) error {
+					return s.run(ctx, &once, c, func(answer any) error {
+						return c.print(print.Printer{Out: w, Format: cmp.Or(c.format, format), Hex: s.Out.Hex}, answer)
+					})
 				})
 				if err != nil || ctx.Err() != nil {
 					return cmp.Or(err, ctx.Err())

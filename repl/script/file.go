@@ -15,6 +15,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/proto/textfile"
+	"kv/repl/internal/advice"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -79,7 +80,7 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 		if s.Echo && of.outer == nil {
 			s.echo(line)
 		}
-		code, exit := s.runAll(ctx, lexer.Feed(line+"\n"), line)
+		code, exit := s.runAll(ctx, lexer.Feed(line+"\n"), advice.Origin{Source: line})
 		if first == print.ExitOK {
 			first = code
 		}

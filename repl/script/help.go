@@ -86,8 +86,9 @@ func (s *Session) helpOn(name string) print.Drawer {
 	case len(family) > 0:
 		return family
 	case slices.Contains([]string{"commit", "abort", "if", "else"}, name):
-		if txn, _, err := s.table.Find([]string{"txn"}); err == nil {
-			return manual(txn.Manual())
+		all := s.table.All()
+		if i := slices.IndexFunc(all, takesBlock); i >= 0 {
+			return manual(all[i].Manual())
 		}
 	}
 	return nil
@@ -169,7 +170,7 @@ func topicOf(group string, c *command.Command) topic {
 	t := topic{
 		Group: group, Command: c.Name, Aliases: append([]string{}, c.Aliases...), Usage: strings.TrimSpace(c.Name + " " + c.Args),
 		Help: c.Help, Summary: c.Help, Options: []option{}, Example: c.Example,
-		Playground: c.Playground, InBlock: slices.Contains(blockLines, c.Name), Writes: c.Writes,
+		Playground: c.Playground, InBlock: c.InTransaction == command.JoinsTransaction, Writes: c.Writes,
 	}
 	flags := new(flag.FlagSet)
 	if c.New != nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/advice"
 	"kv/repl/internal/requests"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/print"
@@ -129,23 +130,23 @@ func (s *Session) Run(ctx context.Context, text string) (code int, exit bool) {
 	if err != nil {
 		return s.conclude(err, 0, ""), false
 	}
+	origin := advice.Origin{Source: text}
 	if text != written {
-		s.noteVariables(statements, written)
+		origin.Unquoted = written
 	}
-	code, exit = s.runAll(ctx, statements, text)
+	code, exit = s.runAll(ctx, statements, origin)
 	return s.endScript(code), exit
 }
 
-// runAll runs statements. source is the text that they come from, or its last line.
-func (s *Session) runAll(ctx context.Context, statements []syntax.Statement, source string) (first int, exit bool) {
-	var before syntax.Statement
-	for _, st := range statements {
+// runAll runs the statements of a text.
+func (s *Session) runAll(ctx context.Context, all []syntax.Statement, from advice.Origin) (first int, exit bool) {
+	for _, st := range all {
 		if ctx.Err() != nil { // Ctrl-C is for all of them
 			return cmp.Or(first, print.ExitFailed), false
 		}
-		st = s.asTyped(st)
-		code, exit := s.do(ctx, st, func(c *call, err error) { s.advise(c, err, st, before, source) })
-		if before = st; first == print.ExitOK {
+		st = withoutKV(st)
+		code, exit := s.do(ctx, st, &from)
+		if from.Before = st; first == print.ExitOK {
 			first = code
 		}
 		if exit || code != print.ExitOK && !s.KeepGoing {
@@ -156,8 +157,8 @@ func (s *Session) runAll(ctx context.Context, statements []syntax.Statement, sou
 }
 
 // do runs a command and prints its answer, its notes and its error. It returns the exit code, and whether the session
-// shall end. advise may add to the error.
-func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call, error)) (code int, exit bool) {
+// shall end.
+func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Origin) (code int, exit bool) {
 	var notes []string
 	began, declined := time.Now(), false
 	env := *s.Env
@@ -176,17 +177,11 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 		return yes
 	}
 	env.Screen = s.Out.Format == print.Table
-	read := s.parse
-	if s.collects(st) {
-		read = s.collect
-	}
-	c, err := read(&env, st)
-	if err == nil {
+	c, err := s.execute(&env, st, from, func(c *call) error {
 		remarks := *s.Err
 		remarks.Format = cmp.Or(c.format, remarks.Format)
 		env.Progress = remarks.Progress()
-		s.remark(&env, st, c)
-		err = s.runPaged(ctx, &env, c, func(p print.Printer, answer any) error {
+		return s.runPaged(ctx, &env, c, func(p print.Printer, answer any) error {
 			var took time.Duration
 			p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex
 			if s.Env.Person() || p.Format != print.Table {
@@ -194,11 +189,10 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 			}
 			return p.Value(answer, took)
 		})
-	}
+	})
 	s.spoilBlock(err)
-	advise(c, err)
 	for _, note := range notes {
-		s.say(note)
+		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width())) // there is nowhere else to report it
 	}
 	if !declined {
 		s.Env.State.Ran(command.Ran{Text: st.Text, Err: err, Began: began})
@@ -209,9 +203,22 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, advise func(*call
 	return s.conclude(err, st.Line, c.format), false
 }
 
-// say prints a remark.
-func (s *Session) say(text string) {
-	_ = s.Err.Line(print.Prose(print.Visible(text)).Draw(s.Err.Width())) // standard error is the last place to report it
+// execute parses a statement, and hands the call to run in the step of advice. from is nil for a statement that another
+// command runs.
+func (s *Session) execute(
+	env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
+) (*call, error) {
+	parse := s.parse
+	if from != nil && s.collects(st) {
+		parse = s.collect
+	}
+	c, err := parse(env, st)
+	line := advice.Line{
+		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
+		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err, Place: s.script.place(st.Line),
+		Typed: s.typed(), Single: s.Single,
+	}
+	return c, line.Run(err, func() error { return run(c) })
 }
 
 // conclude prints an error unless it is nil, and returns the exit code. line is that in the script, 0 for none, and
@@ -248,15 +255,13 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	env.Confirm = func(string) bool { return true }
 	ctx, endRequests := requests.Of(env).Follow(ctx, false) // nobody sees the answer of such a read
 	defer endRequests()
-	c, err := inner.parse(env, statements[0])
-	if err != nil {
-		return nil, err
-	}
-	err = inner.run(ctx, env, c, func(v any) (err error) {
-		if answer = v; c.format != "" || c.hex {
-			answer, err = c.render(v)
-		}
-		return err
+	_, err = inner.execute(env, statements[0], nil, func(c *call) error {
+		return inner.run(ctx, env, c, func(v any) (err error) {
+			if answer = v; c.format != "" || c.hex {
+				answer, err = c.render(v)
+			}
+			return err
+		})
 	})
 	if printed.Len() > 0 {
 		answer = strings.TrimSuffix(printed.String(), "\n")
@@ -300,7 +305,6 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 		}
 		err = errors.Join(shown, err)
 	}
-	err = adviseStale(c.flags, err)
 	var usage *command.UsageError
 	switch {
 	case errors.As(err, &usage):
@@ -368,11 +372,8 @@ func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 		return s.parseCommit(env, st, b)
 	}
 	c, err := s.parseCommand(env, st)
-	if err == nil && c.Args == "BLOCK" {
+	if err == nil && takesBlock(c.Command) {
 		c.args[0], err = s.keepJSON(c.args[0])
-	}
-	if err == nil {
-		err = s.checkMistaken(env, st, c)
 	}
 	return c, err
 }

@@ -17,31 +17,38 @@ import (
 
 // block is a transaction that is being written. It is replaced, never changed.
 type block struct {
-	lines []string
+	command string // the word that has opened it
+	lines   []string
 	// spoiled: a command of a script has failed since `txn`, so a line may be missing.
 	spoiled bool
 }
 
-// The commands that are lines of a transaction, and those that run as usual while one is open.
-var (
-	blockLines   = []string{"if", "put", "get", "delete", "del", "list", "ls", "else"}
-	besidesBlock = []string{"clear", "commit", "echo", "exit", "expect", "help", "quit", "set", "source", "unset"}
-)
-
 // blockWords are the words that only an open transaction knows, for hints, completion and `help`.
 var blockWords = command.Table{{Commands: []*command.Command{
-	{Name: "if", Args: "value|mod|create|version|lease|absent|present KEY [RELATION] [VALUE]"},
-	{Name: "else"}, {Name: "commit"}, {Name: "abort"}, {Name: "show"}, {Name: "drop", Args: "N"}, {Name: "edit", Args: "N COMMAND…"},
+	{Name: "if", Args: "value|mod|create|version|lease|absent|present KEY [RELATION] [VALUE]",
+		InTransaction: command.JoinsTransaction},
+	{Name: "else", InTransaction: command.JoinsTransaction},
+	{Name: "commit", InTransaction: command.BesideTransaction},
+	{Name: "abort"}, {Name: "show"}, {Name: "drop", Args: "N"}, {Name: "edit", Args: "N COMMAND…"},
 }}}
+
+// takesBlock reports whether a command runs a transaction. Its name alone opens one, and `commit` runs the command.
+func takesBlock(c *command.Command) bool { return c.Args == "BLOCK" }
+
+// roleOf returns what a statement with this first word does while a transaction is open.
+func roleOf(table command.Table, word string) command.TransactionRole {
+	if c, _, err := slices.Concat(blockWords, table).Find([]string{word}); err == nil {
+		return c.InTransaction
+	}
+	return 0
+}
 
 // offered returns the commands that can be typed now.
 func (s *Session) offered() command.Table {
 	if s.block.Load() == nil {
 		return s.table
 	}
-	usual := slices.DeleteFunc(s.table.All(), func(c *command.Command) bool {
-		return !slices.Contains(blockLines, c.Name) && !slices.Contains(besidesBlock, c.Name)
-	})
+	usual := slices.DeleteFunc(s.table.All(), func(c *command.Command) bool { return c.InTransaction == 0 })
 	return append(slices.Clone(blockWords), command.Group{Commands: usual})
 }
 
@@ -59,15 +66,19 @@ func (b *blockStatus) Status() string {
 
 // collects reports whether a statement opens a transaction or belongs to the open one.
 func (s *Session) collects(st syntax.Statement) bool {
-	if s.block.Load() == nil {
-		return st.Text == "txn" && !s.Single
+	if s.block.Load() != nil {
+		return roleOf(s.table, st.Words[0].Text) != command.BesideTransaction
 	}
-	return !slices.Contains(besidesBlock, st.Words[0].Text)
+	if s.Single || len(st.Words) > 1 || st.Words[0].Literal {
+		return false
+	}
+	c, _, err := s.table.Find([]string{st.Text})
+	return err == nil && takesBlock(c)
 }
 
 // collect applies such a statement. It returns a call that only answers.
 func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) {
-	next, answer := new(block), any(nil)
+	next, answer := &block{command: st.Text}, any(nil)
 	if open := s.block.Load(); open != nil {
 		var err error
 		if next, answer, err = s.editBlock(*open, st.Words); err != nil {
@@ -93,7 +104,7 @@ func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer
 	number, _ := command.Uint[uint64](command.First(words[1:]))
 	exists := number > 0 && number <= uint64(len(b.lines))
 	switch name := words[0]; {
-	case slices.Contains(blockLines, name):
+	case roleOf(s.table, name) == command.JoinsTransaction:
 		b.lines = append(b.lines, Quote(words))
 	case name == "abort":
 		return nil, nil, nil
@@ -121,7 +132,8 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 		s.block.Store(nil)
 		return new(call), command.Misuse("a line of the transaction has failed, so nothing was sent")
 	}
-	c, err := s.parseCommand(env, replaceStart(st, len("commit"), "txn "+syntax.Quote(strings.Join(b.lines, "\n"))))
+	whole := b.command + " " + syntax.Quote(strings.Join(b.lines, "\n"))
+	c, err := s.parseCommand(env, replaceStart(st, len("commit"), whole))
 	run := c.run
 	c.run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		answer, err := run(ctx, env, args)
@@ -136,7 +148,7 @@ func (s *Session) parseCommit(env *command.Env, st syntax.Statement, b *block) (
 // spoilBlock keeps a script from committing the open transaction after an error.
 func (s *Session) spoilBlock(err error) {
 	if b := s.block.Load(); b != nil && err != nil && (!s.Env.Person() || s.script != nil) {
-		s.block.Store(&block{b.lines, true})
+		s.block.Store(&block{b.command, b.lines, true})
 	}
 }
 

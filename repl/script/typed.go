@@ -1,18 +1,8 @@
 package script
 
-import (
-	"errors"
-	"regexp"
-	"slices"
-	"strings"
+import "kv/repl/syntax"
 
-	"kv/repl/internal/document"
-	"kv/repl/print"
-	"kv/repl/syntax"
-)
-
-// This file finds words that lose characters to the quoting rules although their author hardly meant that: JSON, and
-// paths of Windows.
+// This file turns what a person has typed into the language of scripts.
 
 // typed reports whether a person types the commands at a prompt.
 func (s *Session) typed() bool { return s.script == nil && (s.Env.Person() || s.asked) }
@@ -26,32 +16,10 @@ func (s *Session) keepJSON(text string) (string, error) {
 	return text, err
 }
 
-// noteVariables says so if JSON that was written without quotes names a variable that is set.
-func (s *Session) noteVariables(statements []syntax.Statement, written string) {
-	for _, st := range statements {
-		for _, w := range st.Words {
-			kept := s.spell(w.Text)
-			if kept != syntax.Quote(w.Text) && document.Is([]byte(w.Text)) && strings.Contains(written, " "+w.Text) {
-				s.say("In JSON, $ is an ordinary character. For the values of the variables, write the word as" + suggestion(kept))
-				return
-			}
-		}
-	}
-}
-
-// asTyped returns a statement without a `kv` before the command, as in a line copied from a terminal. If a word loses
-// characters, it prints a warning with the line that keeps them.
-func (s *Session) asTyped(st syntax.Statement) syntax.Statement {
+// withoutKV returns a statement without a `kv` before the command, as in a line copied from a terminal.
+func withoutKV(st syntax.Statement) syntax.Statement {
 	if len(st.Words) > 1 && (st.Words[0].Keyword("kv") || st.Words[0].Keyword("./kv")) {
-		st = replaceStart(st, st.Words[1].At, "")
-	}
-	lost, kept := s.loss(st)
-	if lost == "" {
-		lost, kept = s.lossInBlock(st)
-	}
-	if lost != "" {
-		warning := "warning: the shell removes the " + lost + " of this word. To keep them, write" + s.suggest(kept)
-		_ = s.Err.Line(s.script.place(st.Line) + print.Visible(warning)) // standard error is the last place to report it
+		return replaceStart(st, st.Words[1].At, "")
 	}
 	return st
 }
@@ -61,109 +29,4 @@ func replaceStart(st syntax.Statement, offset int, words string) syntax.Statemen
 	statements, _ := syntax.Parse(words + st.Text[offset:]) // whole words are one statement again
 	statements[0].Line = st.Line
 	return statements[0]
-}
-
-// span is a part of the text of a statement.
-type span struct{ from, to int }
-
-// spanOf returns where a word stands in its statement.
-func spanOf(st syntax.Statement, i int) span {
-	end := len(st.Text)
-	if i+1 < len(st.Words) {
-		end = st.Words[i+1].At
-	}
-	from := st.Words[i].At
-	return span{from, from + len(strings.TrimRight(st.Text[from:end], " \t\r"))}
-}
-
-// arguments returns how many words of a statement stand before the text for another program.
-func arguments(st syntax.Statement) int {
-	if i := slices.IndexFunc(st.Words, func(w syntax.Word) bool { return w.Operator && w.Text[0] == '|' }); i >= 0 {
-		return i
-	}
-	return len(st.Words)
-}
-
-func hasVariables(w syntax.Word) bool {
-	_, err := w.Expand(func(string) (string, error) { return "", errors.ErrUnsupported })
-	return err != nil
-}
-
-var (
-	singleQuoted = regexp.MustCompile(`'[^']*'`)
-	// lostBackslash matches a backslash that escapes a letter, outside quotes and between double quotes. There \n, \t,
-	// \r, \0 and \x are escapes, unless they follow a drive.
-	lostBackslash       = regexp.MustCompile(`(^|[^\\])(\\\\)*\\[\pL\d]`)
-	lostBackslashQuoted = regexp.MustCompile(`^"[a-zA-Z]:\\[^\\"]|[^\\](\\\\)*\\[A-Za-mo-qsu-wyz1-9]`)
-)
-
-// loss finds the first word of a statement that loses characters. It returns "quotes", "backslashes" or "" for none, and
-// the statement that keeps them.
-func (s *Session) loss(st syntax.Statement) (lost, kept string) {
-	for i := 1; i < arguments(st); i++ {
-		at := spanOf(st, i)
-		typed, lost := st.Text[at.from:at.to], "backslashes"
-		switch {
-		case (typed[0] == '{' || typed[0] == '[') && strings.ContainsAny(typed, `"'`) && !strings.Contains(typed, `\"`):
-			lost = "quotes"
-			if next := i + 1; next < len(st.Words) && !strings.ContainsAny(typed[len(typed)-1:], "}]") {
-				return "", "" // the value goes on in the next word, which the command refuses
-			}
-		case !strings.Contains(typed, `\`):
-			continue
-		case typed[0] == '"' && lostBackslashQuoted.MatchString(typed):
-			typed = strings.TrimSuffix(typed[1:], `"`)
-		case strings.Contains(typed, `"`) || !lostBackslash.MatchString(singleQuoted.ReplaceAllString(typed, "")):
-			continue
-		}
-		return lost, st.Text[:at.from] + s.spell(typed) + st.Text[at.to:]
-	}
-	return "", ""
-}
-
-// lossInBlock is loss for the lines of a transaction, which are read a second time.
-func (s *Session) lossInBlock(st syntax.Statement) (lost, kept string) {
-	for i, w := range st.Words {
-		if i == 0 || !strings.ContainsAny(w.Text, `"\`) || s.expects(st, i) != "BLOCK" {
-			continue
-		}
-		block, _ := s.keepJSON(w.Text) // the command reports the errors
-		lines, _ := syntax.Parse(block)
-		for _, line := range lines {
-			if what, whole := s.loss(line); what != "" {
-				lost, block = what, strings.Replace(block, line.Text, whole, 1)
-			}
-		}
-		word, at := s.spell(block), spanOf(st, i)
-		if s.Single { // for the shell of the system
-			word = "'" + strings.ReplaceAll(block, "'", `'\''`) + "'"
-		}
-		return lost, st.Text[:at.from] + word + st.Text[at.to:]
-	}
-	return "", ""
-}
-
-// variables matches what may be a variable.
-var variables = regexp.MustCompile(`\$\{?(\w+|\?)`)
-
-// spell returns the word that keeps all characters of a text. Its variables stay variables if all of them are set.
-func (s *Session) spell(text string) string {
-	found := variables.FindAllStringSubmatch(text, -1)
-	unset := func(match []string) bool {
-		_, err := s.Value(match[1])
-		return err != nil
-	}
-	if len(found) == 0 || slices.ContainsFunc(found, unset) {
-		return syntax.Quote(text)
-	}
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
-}
-
-// suggestion returns a line to type, as the end of a message. A long one is cut.
-func suggestion(line string) string {
-	const most = 500
-	if runes := []rune(line); len(runes) > most {
-		line = string(runes[:most]) + "…"
-	}
-	return "\n  " + line
 }

@@ -14,6 +14,7 @@ import (
 	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
+	"kv/repl/syntax"
 )
 
 const (
@@ -40,6 +41,13 @@ var explain = &command.Command{
 			}
 			return explainWrite(ctx, env, args)
 		}
+	},
+	Overwrites: true,
+	Remark: func(_ *command.Env, args []string, named *command.Command) (text, instead string) {
+		if named == nil || named.Name != "delete" {
+			return "", ""
+		}
+		return "To explain a deletion, write `explain " + syntax.Quote(args[1]) + " -delete`.", ""
 	},
 }
 

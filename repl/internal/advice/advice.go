@@ -1,0 +1,107 @@
+// Package advice tells the author of a line what it does differently from what they may expect, and shows the line
+// that works. It knows no command by name: it goes by signatures, flags and the fields of command.Command.
+package advice
+
+import (
+	"errors"
+	"flag"
+
+	"kv/client"
+	"kv/repl/command"
+	"kv/repl/internal/advised"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+// Line is a statement, what the shell has made of it, and where it comes from.
+type Line struct {
+	syntax.Statement
+	// Origin is nil for a line that another command runs, such as `expect`. That command's line has had its advice.
+	*Origin
+
+	// Command, Args and Flags are what could be parsed. Each may be nil.
+	Command *command.Command
+	Args    []string
+	Flags   *flag.FlagSet
+
+	Table command.Table
+	// Common defines the flags that all commands take.
+	Common func(*flag.FlagSet)
+	Env    *command.Env
+	// Err prints warnings, and Place is their beginning, such as "setup.kv:3: ".
+	Err   *print.Printer
+	Place string
+	// Typed: a person has typed the line at a prompt. Single: the line is the arguments of kv.
+	Typed, Single bool
+}
+
+// Origin is the text around a statement.
+type Origin struct {
+	// Before is the statement before this one, or has no words.
+	Before syntax.Statement
+	// Source is the text that both statements come from, or its last line.
+	Source string
+	// Unquoted is Source as it was typed, if the shell has put JSON in quotes; otherwise "".
+	Unquoted string
+}
+
+// Run is the one step of advice. It calls run, unless the line could not be parsed or is refused:
+//
+//  1. It warns of words that lose characters (quoting.go).
+//  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
+//  3. It adds the line that works to an error of parsing or of run (instead.go).
+func (l *Line) Run(unparsed error, run func() error) error {
+	if l.Origin != nil {
+		l.warnOfVariables()
+		l.warnOfLoss()
+	}
+	err := unparsed
+	if err == nil {
+		err = l.checkOverwrite()
+	}
+	if err == nil {
+		if l.Origin != nil {
+			l.remark()
+		}
+		err = run()
+	}
+	if l.Origin != nil {
+		l.addInstead(err)
+	}
+	return adviseStale(l.Flags, err)
+}
+
+// say prints a remark at once. A note would come only when the command ends, which a watch never does.
+func (l *Line) say(text string) {
+	_ = l.Err.Line(print.Prose(print.Visible(text)).Draw(l.Err.Width())) // there is nowhere else to report it
+}
+
+// mostWords is how many words of a statement are looked at.
+const mostWords = 32
+
+// expects returns the name of the argument that a word of a statement stands for, such as KEY; "" if that is not known.
+func (l *Line) expects(st syntax.Statement, i int) string {
+	if i > mostWords {
+		return ""
+	}
+	return l.Table.Expects(syntax.Texts(st.Words[:i]), l.Common)
+}
+
+// suggest returns a line as the end of a message: for the shell, or for the command line if it came from there.
+func (l *Line) suggest(line string) string {
+	if l.Single {
+		line = "kv " + line
+	}
+	return suggestion(line)
+}
+
+// adviseStale keeps a read with -stale that fails for lack of a leader from the usual advice, which is -stale.
+func adviseStale(flags *flag.FlagSet, err error) error {
+	if flags == nil || (!errors.Is(err, client.ErrNoLeader) && !errors.Is(err, client.ErrNoQuorum)) {
+		return err
+	}
+	if f := flags.Lookup("stale"); f == nil || f.Value.String() != "true" {
+		return err
+	}
+	return advised.Error(err, "Even a stale read needs a leader here, as for a login to etcd. See `health`.")
+}

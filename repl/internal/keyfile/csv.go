@@ -148,7 +148,7 @@ func (h *header) rows(s *source, row func(s *source, line int, cells []string) e
 	}
 	_, _ = s.in.Discard(h.offset) // they are in the buffer
 	l := newLines(s.in, h.line)
-	rows := h.reader(l)
+	rows := h.reader(&cellCounter{in: l, separator: byte(h.separator), line: h.line})
 	for first := true; ; first = false {
 		cells, err := rows.Read()
 		var wrong *csv.ParseError
@@ -169,6 +169,42 @@ func (h *header) rows(s *source, row func(s *source, line int, cells []string) e
 			}
 		}
 	}
+}
+
+// cellCounter ends a table at a row with more than maxCells cells, before the parser has stored them.
+type cellCounter struct {
+	in         io.Reader
+	separator  byte
+	line       int
+	separators int // in the current row, outside quotes
+	quoted     bool
+	err        error
+}
+
+// Read implements io.Reader.
+func (c *cellCounter) Read(p []byte) (int, error) {
+	if c.err != nil {
+		return 0, c.err
+	}
+	n, err := c.in.Read(p)
+	for i, b := range p[:n] {
+		if b == '\n' {
+			c.line++
+		}
+		switch {
+		case b == '"':
+			c.quoted = !c.quoted
+		case c.quoted:
+		case b == '\n':
+			c.separators = 0
+		case b == c.separator:
+			if c.separators++; c.separators == maxCells {
+				c.err = errorAt(c.line, "the row has more than %d cells", maxCells)
+				return i, c.err
+			}
+		}
+	}
+	return n, err
 }
 
 func allBlank(cells []string) bool {

@@ -27,6 +27,8 @@ type envReader struct {
 	read  int64  // bytes
 	line  int    // the number of the current one
 	rest  string // of the current line, with its newline
+	// backquote is the line of a value that begins with a backquote and has no second one; 0 for none.
+	backquote int
 }
 
 // assignment matches a line up to the equals sign.
@@ -42,15 +44,24 @@ func readEnv(s *source) error {
 		} else if err != nil {
 			return err
 		}
+		if e.backquote > 0 && strings.Contains(e.rest, "`") {
+			return errBackquotes(e.backquote)
+		}
 		if isBlankOrComment(e.rest) {
 			continue
 		}
 		line, match := e.line, assignment.FindStringSubmatch(e.rest)
+		if match == nil && e.backquote > 0 {
+			return errBackquotes(e.backquote)
+		}
 		if match == nil {
 			return noAssignment{line, strings.TrimSpace(e.rest)}
 		}
 		e.rest = e.rest[len(match[0]):]
 		if err := s.checkNotProperties(line, match[1], e.rest); err != nil {
+			return err
+		}
+		if err := e.checkBackquotes(s); err != nil {
 			return err
 		}
 		value, err := e.value()
@@ -106,6 +117,29 @@ func (e *envReader) nextLine() (err error) {
 }
 
 var comment = regexp.MustCompile(`[ \t]#`)
+
+// checkBackquotes looks at a value that begins with a backquote. For Node.js that is a quote, for a shell a command,
+// and here text. So the value is refused if the readers disagree on where it ends: at a comment or a line end within
+// the backquotes.
+func (e *envReader) checkBackquotes(s *source) error {
+	text, begins := strings.CutPrefix(strings.TrimLeft(e.rest, " \t"), "`")
+	if !begins {
+		return nil
+	}
+	switch end := strings.IndexByte(text, '`'); {
+	case end < 0:
+		e.backquote = e.line
+	case comment.MatchString(text[:end]):
+		return errBackquotes(e.line)
+	default:
+		s.note("Backquotes, as in line %d, are part of the value. Node.js would take them for quotes.", e.line)
+	}
+	return nil
+}
+
+func errBackquotes(line int) error {
+	return errorAt(line, "only Node.js takes backquotes for quotes; put the value in single or double quotes")
+}
 
 // value reads what follows an equals sign.
 func (e *envReader) value() (value []byte, err error) {

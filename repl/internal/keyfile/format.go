@@ -152,7 +152,8 @@ func hasSection(head []byte) bool {
 	}
 	ignore := func(int, string, []byte) error { return nil }
 	var other noAssignment
-	if err := readEnv(&source{in: bufio.NewReader(bytes.NewReader(head)), emit: ignore}); !errors.As(err, &other) {
+	trial := &source{in: bufio.NewReader(bytes.NewReader(head)), emit: ignore, note: func(string, ...any) {}}
+	if err := readEnv(trial); !errors.As(err, &other) {
 		return false
 	}
 	return slices.ContainsFunc(strings.Split(string(head), "\n")[other.line-1:], func(line string) bool {

@@ -27,6 +27,8 @@ const (
 	maxValue = 16 << 20
 	// maxRecord bounds the text of one key and its value, in which an escape takes up to six bytes.
 	maxRecord = 100 << 20
+	// maxCells bounds the cells in a row of CSV. Each takes some 40 bytes of memory, even if it is empty.
+	maxCells = 100_000
 	// maxDepth bounds the nesting of objects, lists and folders.
 	maxDepth = 100
 	// maxParent bounds the path of a nested object or list, which is copied into each of its keys.

@@ -234,6 +234,8 @@ func FuzzRead(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
+	f.Add("A=`a #b`\nB=`\n`")
+	f.Add("a: \"\\/\"\nb: *c")
 	f.Fuzz(func(t *testing.T, file string) {
 		for format := range strings.SplitSeq(keyfile.ReadFormats+"|", "|") {
 			for r, err := range keyfile.Read(strings.NewReader(file), keyfile.Options{Format: keyfile.Format(format)}, func(string) {}) {
@@ -294,4 +296,48 @@ func TestForeignFormats(t *testing.T) {
 	} {
 		checkAs(t, keyfile.Options{Name: c.name}, map[string]string{c.file: c.want})
 	}
+}
+
+// TestEnvBackquotes: no value is cut between the backquotes that Node.js takes for quotes.
+func TestEnvBackquotes(t *testing.T) {
+	t.Parallel()
+	const refused = "error: line 2: only Node.js takes backquotes for quotes…"
+	check(t, keyfile.Env, map[string]string{
+		"A=1\nNOTE=`order #12`":     refused,
+		"A=1\nB=`x\nC=2`":           refused,
+		"A=1\nB=`x\n# y\n# z`\nC=2": refused,
+		"A=1\nB=`x\ny\n`":           refused,
+		"A=`date` # now":            "A=`date` note: Backquotes, as in line 1, are part of the value…",
+		"A=`x\nB=2":                 "A=`x B=2",
+		"A='`order #12`'":           "A=`order #12`",
+	})
+}
+
+func TestYAMLEscapedSlash(t *testing.T) {
+	t.Parallel()
+	check(t, keyfile.YAML, map[string]string{
+		`url: "http:\/\/x"`:                        "url=http://x",
+		`"a\/b": ["\\/", "\\\/", 'c\/', d\/ ] #\/`: `a/b/0=\/ a/b/1=\/ a/b/2=c\/ a/b/3=d\/`,
+		"a: |\n  \"\\/\"\n":                        "a=\"\\/\"\n",
+	})
+}
+
+func TestYAMLErrorsHaveLines(t *testing.T) {
+	t.Parallel()
+	check(t, keyfile.YAML, map[string]string{
+		`a: "\q"`:             "error: line 1: found unknown escape character",
+		"a: b: c\nd: 1":       "error: line 1: mapping values are not allowed…",
+		"a: 1\nb: *x\nc: 2":   "error: line 2: unknown anchor…",
+		"a: 1\nb: 2\nc: \x7f": "error: line 3: control characters are not allowed",
+	})
+}
+
+func TestCSVCells(t *testing.T) {
+	t.Parallel()
+	commas := strings.Repeat(",", 100_000)
+	check(t, keyfile.CSV, map[string]string{
+		"key,value\na,\"1\n2\"\n" + commas + "\n":         "error: line 4: the row has more than 100000 cells",
+		"key,value\na,\"" + commas + "\"":                 "a=" + commas,
+		"key,value\n" + commas[1:] + "\na,1" + commas[2:]: "a=1",
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"sort"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -39,17 +40,9 @@ func (s *source) document() (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []*yaml.Node
-	for dec := yaml.NewDecoder(bytes.NewReader(text)); ; {
-		var document yaml.Node
-		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, explainYAML(err, text)
-		}
-		if n := document.Content[0]; n.Kind != yaml.ScalarNode || n.Value != "" {
-			all = append(all, n)
-		}
+	all, err := parseYAML(text)
+	if err != nil {
+		return nil, explainYAML(err, text)
 	}
 	switch {
 	case s.Document > uint64(len(all)):
@@ -64,6 +57,56 @@ func (s *source) document() (*yaml.Node, error) {
 	return nil, nil
 }
 
+// escapedSlash is the escape \/ of YAML 1.2 and JSON in a form that the parser knows, and that nobody writes.
+const escapedSlash = `\U0000002f`
+
+// parseYAML returns the documents of a file that are not empty.
+func parseYAML(text []byte) (all []*yaml.Node, err error) {
+	replaces := bytes.Contains(text, []byte(`\/`)) && !bytes.Contains(text, []byte(escapedSlash))
+	if replaces {
+		text = []byte(strings.NewReplacer(`\\`, `\\`, `\/`, escapedSlash).Replace(string(text)))
+	}
+	for dec := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var document yaml.Node
+		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
+			return all, nil
+		} else if err != nil {
+			return nil, err
+		}
+		if replaces {
+			restoreSlashes(&document)
+		}
+		if n := document.Content[0]; n.Kind != yaml.ScalarNode || n.Value != "" {
+			all = append(all, n)
+		}
+	}
+}
+
+// restoreSlashes undoes the replacement of \/ outside double quotes, where it is no escape.
+func restoreSlashes(n *yaml.Node) {
+	if n.Style&yaml.DoubleQuotedStyle == 0 {
+		n.Value = strings.ReplaceAll(n.Value, escapedSlash, `\/`)
+	}
+	for _, inner := range n.Content {
+		restoreSlashes(inner)
+	}
+}
+
+// lineOf finds the line of an error that names none: the first line with which the beginning of the file has the error.
+// The parser leaves out line 1, and knows no line for a control character or an unknown alias.
+func lineOf(wrong error, text []byte) int {
+	var ends []int
+	end := 0
+	for line := range bytes.Lines(text) {
+		end += len(line)
+		ends = append(ends, end)
+	}
+	return 1 + sort.Search(len(ends)-1, func(i int) bool {
+		_, err := parseYAML(text[:ends[i]])
+		return err != nil && err.Error() == wrong.Error()
+	})
+}
+
 // invisible are mistakes that one does not see in a file, and that the parser does not name.
 var invisible = []struct {
 	pattern *regexp.Regexp
@@ -73,9 +116,12 @@ var invisible = []struct {
 	{regexp.MustCompile("(?m)(^ *|:)\u00a0"), "has a no-break space in place of a space"},
 }
 
-// explainYAML puts an error of the parser, which names the line, in the form of the others.
+// explainYAML puts an error of the parser in the form of the others.
 func explainYAML(err error, text []byte) error {
 	what := strings.TrimPrefix(err.Error(), "yaml: ")
+	if !strings.HasPrefix(what, "line ") {
+		what = errorAt(lineOf(err, text), "%s", what).Error()
+	}
 	for _, mistake := range invisible {
 		if at := mistake.pattern.FindIndex(text); at != nil {
 			what += fmt.Sprintf("; line %d %s", 1+bytes.Count(text[:at[0]], []byte("\n")), mistake.what)

@@ -59,7 +59,9 @@ func (c *contextCall) all(env *command.Env) (all []shownContext, inUse target.Cl
 	}
 	if c.shell != nil || env.Screen || c.logins {
 		inUse, _ = c.inUse() // the list helps to repair a choice that fails
-	} else if _, chosen := saved.Chosen(); chosen {
+	} else if _, chosen, err := saved.Chosen(); err != nil {
+		return nil, inUse, err
+	} else if chosen {
 		inUse.Context = saved.Current
 	}
 	for _, name := range slices.Sorted(maps.Keys(saved.All)) {

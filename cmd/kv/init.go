@@ -13,7 +13,6 @@ import (
 	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/proto/kverr"
-	"kv/proto/owner"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -91,13 +90,6 @@ func logInAsAdmin(ctx context.Context, cluster *node.Initialized) (file string, 
 	}
 	dir, err := profile.MakeLoginDir()
 	if err != nil {
-		return "", err
-	}
-	probe, temp, err := owner.TempFile(dir, ".kv-")
-	if err != nil {
-		return "", err
-	}
-	if err := errors.Join(probe.Close(), temp.Remove()); err != nil {
 		return "", err
 	}
 	credentials, err := cluster.Login(ctx, firstAdmin)

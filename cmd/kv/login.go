@@ -33,7 +33,7 @@ var login = &command.Command{
 			}
 			dir, err := profile.MakeLoginDir() // before the token is used up
 			if err != nil {
-				return nil, err
+				return nil, fmt.Errorf("cannot save a login, so the token was not used: %w", err)
 			}
 			l, err := target.LogIn(ctx, dir, target.Addresses(args...), token, o.timeout)
 			if err != nil {
@@ -52,6 +52,9 @@ var logout = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
+			if _, err := profile.LatestLogin(time.Time{}); err != nil { // or else another login would be deleted
+				return nil, err
+			}
 			logins := profile.Logins()
 			if len(logins) == 0 {
 				return nil, errors.New("you are not logged in")

@@ -65,6 +65,9 @@ func TestSecuredCluster(t *testing.T) {
 	n2.start(t, n2.environment(), strings.Fields(join)[1:]...)
 	n2.waitWritten(t, "n2 is a member")
 	login := suggested(t, admin.kv(t, "user add alice -read shared/ -write app/ -o table").out)
+	full := kvCommand(t, alice, strings.Fields(login)...) // as on a full disk
+	full.Path, full.Args = "/bin/sh", append([]string{"sh", "-c", `ulimit -f 0; exec "$@"`, "sh"}, full.Args...)
+	finish(t, full).expect(t, 1, "the token was not used")
 	alice.kv(t, login).expect(t, 0, "logged in as alice")
 	file := filepath.Join(t.TempDir(), "billing.pem")
 	admin.kv(t, "user add billing -write billing/ -out", file).expect(t, 0)

@@ -2,10 +2,8 @@ package profile
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -57,7 +55,7 @@ func ReadContexts() (*Contexts, error) {
 	}
 	c := &Contexts{file: filepath.Join(dir, "kv", "contexts.json")}
 	data, err := os.ReadFile(c.file)
-	if errors.Is(err, fs.ErrNotExist) {
+	if err != nil && isAbsent(c.file) {
 		return c, nil
 	}
 	if err == nil {
@@ -81,13 +79,19 @@ func (c *Contexts) Find(name string) (Context, error) {
 // Chosen returns when the current context was chosen, which a second file records. The release with protocol 1 wrote no
 // such file, and Chosen returns false. Its choice does not count: the release with protocol 2 ignored contexts, and
 // scripts for that one must not begin to write to another cluster.
-func (c *Contexts) Chosen() (time.Time, bool) {
-	name, _ := os.ReadFile(c.choiceFile())
-	info, err := os.Stat(c.choiceFile())
-	if err != nil || string(name) != c.Current {
-		return time.Time{}, false
+func (c *Contexts) Chosen() (at time.Time, chosen bool, err error) {
+	name, err := os.ReadFile(c.choiceFile())
+	if err != nil && isAbsent(c.choiceFile()) {
+		return time.Time{}, false, nil
 	}
-	return info.ModTime(), true
+	if err != nil || string(name) != c.Current {
+		return time.Time{}, false, err
+	}
+	info, err := os.Stat(c.choiceFile())
+	if err != nil {
+		return time.Time{}, false, err
+	}
+	return info.ModTime(), true, nil
 }
 
 func (c *Contexts) choiceFile() string { return c.file + ".current" }

@@ -24,7 +24,7 @@ func expect(t *testing.T, err error, current string, chosen bool, count int) *Co
 	if err := errors.Join(err, readErr); err != nil {
 		t.Fatal(err)
 	}
-	if _, got := c.Chosen(); c.Current != current || got != chosen || len(c.All) != count {
+	if _, got, err := c.Chosen(); err != nil || c.Current != current || got != chosen || len(c.All) != count {
 		t.Errorf("%q of %d contexts is current (chosen: %t), want %q of %d (%t)", c.Current, len(c.All), got, current, count, chosen)
 	}
 	return c

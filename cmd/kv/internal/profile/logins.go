@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"kv/proto/owner"
 	"kv/proto/pki"
 	"kv/repl/command"
 )
@@ -36,13 +37,29 @@ func loginDir() (string, error) {
 	return filepath.Join(dir, "kv", "credentials"), err
 }
 
-// MakeLoginDir creates the directory of the logins, and returns it. A token works once, so this comes before its use.
+// loginBytes is more than the file of a login takes, also with the addresses of many members.
+const loginBytes = 4 << 10
+
+// MakeLoginDir creates the directory of the logins, and returns it. A token works once, so this comes before its use,
+// and proves by a trial that a login can be saved there.
 func MakeLoginDir() (string, error) {
 	dir, err := loginDir()
 	if err != nil {
 		return "", err
 	}
-	return dir, os.MkdirAll(dir, 0o700)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
+	trial, temp, err := owner.TempFile(dir, ".kv-")
+	if err != nil {
+		return "", err
+	}
+	defer temp.Remove()
+	defer trial.Close()
+	if _, err := trial.Write(make([]byte, loginBytes)); err != nil {
+		return "", err
+	}
+	return dir, trial.Sync() // some file systems report a full disk only now
 }
 
 // SaveLogin saves credentials in the directory from MakeLoginDir. Many clusters have the same name, so the name of the

@@ -95,7 +95,11 @@ func LogIn(ctx context.Context, dir string, addresses []string, token string, ti
 	if err != nil {
 		return profile.Login{}, err
 	}
-	return profile.SaveLogin(dir, c, time.Now())
+	l, err := profile.SaveLogin(dir, c, time.Now())
+	if err != nil {
+		err = fmt.Errorf("the login was not saved, and its token is used up; ask an admin for a new token: %w", err)
+	}
+	return l, err
 }
 
 // Check returns an error if the addresses or the files of a context cannot be used. It does not connect.

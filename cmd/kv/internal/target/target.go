@@ -114,7 +114,11 @@ func (t Target) Choose(timeout time.Duration, warn io.Writer) (Cluster, error) {
 		return Cluster{}, command.Misuse("-secret excludes -credentials and the flags for etcd")
 	}
 	c := Cluster{Timeout: timeout, Target: t, warn: warn}
-	if name := t.contextName(warn); name != "" {
+	name, err := t.contextName(warn)
+	if err != nil {
+		return Cluster{}, err
+	}
+	if name != "" {
 		saved, err := findContext(name)
 		if err != nil {
 			return Cluster{}, err
@@ -170,27 +174,24 @@ func (t Target) secretFile(c Cluster) string {
 }
 
 // contextName returns the context that gives the addresses, "" if something else does.
-func (t Target) contextName(warn io.Writer) string {
-	if t.Addr != "" || t.Context == "" && os.Getenv("KV_ADDR") != "" {
-		return ""
+func (t Target) contextName(warn io.Writer) (string, error) {
+	if t.Addr != "" || (t.Context == "" && os.Getenv("KV_ADDR") != "") {
+		return "", nil
 	}
 	if name := cmp.Or(t.Context, os.Getenv("KV_CONTEXT")); name != "" || t.namedCredentials() != "" {
-		return name
+		return name, nil
 	}
-	all, err := profile.ReadContexts()
-	if err != nil || all.Current == "" {
-		return "" // a command that names no context does not depend on the file
+	name, chosen, err := profile.Choice()
+	if err != nil {
+		return "", fmt.Errorf("it is not known which cluster you have chosen: %w; "+
+			"repair or delete that file, or name the cluster with -addr", err)
 	}
-	at, chosen := all.Chosen()
-	if logins := profile.Logins(); len(logins) > 0 && logins[0].At.After(at) {
-		return ""
+	if name != "" && !chosen {
+		fmt.Fprintf(warn, "The context %q of an earlier release is not in use. "+
+			"Select it with `kv context use %s`, or none with `kv context use -`.\n", name, print.Visible(name))
+		return "", nil
 	}
-	if !chosen {
-		fmt.Fprintf(warn, "The context %q of an earlier release is not in use. Select it with `kv context use %s`, or none with `kv context use -`.\n",
-			all.Current, print.Visible(all.Current))
-		return ""
-	}
-	return all.Current
+	return name, nil
 }
 
 func findContext(name string) (profile.Context, error) {

@@ -151,6 +151,35 @@ func TestContextOfOldRelease(t *testing.T) {
 	}
 }
 
+// TestUnreadableChoice: a file that cannot be read never sends a command to the cluster that was chosen before.
+func TestUnreadableChoice(t *testing.T) {
+	garble := func(file string) error { return os.WriteFile(file, []byte(`{"current": "prod",}`), 0o600) }
+	toFolder := func(file string) error { return errors.Join(os.Remove(file), os.Mkdir(file, 0o700)) }
+	toDeadLink := func(file string) error { return errors.Join(os.Remove(file), os.Symlink(file+".gone", file)) }
+	for name, damages := range map[string][]func(string) error{
+		"contexts.json":         {garble, toFolder, toDeadLink},
+		"contexts.json.current": {toFolder, toDeadLink},
+		"":                      {garble, toDeadLink}, // the latest login
+	} {
+		for _, damage := range damages {
+			newAccount(t)
+			logIn(t, time.Hour, "before:1")
+			file := logIn(t, time.Minute, "latest:1").File
+			if name != "" {
+				must(t, profile.AddContext("prod", profile.Context{Addresses: []string{"prod:1"}}))
+				dir, err := os.UserConfigDir()
+				must(t, err)
+				file = filepath.Join(dir, "kv", name)
+			}
+			must(t, damage(file))
+			if c, err := (servers{}).resolve(t, ""); err == nil || !strings.Contains(err.Error(), file) {
+				t.Errorf("without %s, a command goes to %q: %v", file, c.Addresses, err)
+			}
+			servers{}.expect(t, "-addr named:1", "named:1", "")
+		}
+	}
+}
+
 func TestLoginForAddress(t *testing.T) {
 	newAccount(t)
 	remote, local := logIn(t, time.Hour, "db1:1"), logIn(t, time.Minute, "127.0.0.1:1")

@@ -227,7 +227,11 @@ func (d divergence) Draw(width int) string {
 		}
 		return title + "  " + print.Dim(value)
 	}
-	lines := []string{title}
+	return strings.Join(append([]string{title}, d.changes()...), "\n")
+}
+
+// changes returns the lines that show how a key has changed.
+func (d divergence) changes() (lines []string) {
 	if d.From.Lease != d.To.Lease {
 		lines = append(lines, print.Dim(fmt.Sprintf("@@ %s, then %s @@", leaseText(d.From.Lease), leaseText(d.To.Lease))))
 	}
@@ -238,7 +242,7 @@ func (d divergence) Draw(width int) string {
 	for line := range strings.Lines(strings.TrimPrefix(d.Diff, "@@ -1 +1 @@\n")) {
 		lines = append(lines, diffLine(strings.TrimSuffix(line, "\n")))
 	}
-	return strings.Join(lines, "\n")
+	return lines
 }
 
 func leaseText(id client.LeaseID) string {

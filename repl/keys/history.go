@@ -50,7 +50,8 @@ func (c change) line(quote func(string) string) string {
 var history = &command.Command{
 	Name: "history", Args: "KEY", Help: "Show the versions of a key, newest first.", Paged: true,
 	More: "Old versions are kept until the history is compacted. In a script, each line is put REV KEY VALUE or\n" +
-		"delete REV KEY, separated by tabs.",
+		"delete REV KEY, separated by tabs. If the values do not fit in a table, a terminal shows what each\n" +
+		"version has changed, as `compare` does.",
 	Example: "history greeting -limit 10",
 	New: func(f *flag.FlagSet) command.Run {
 		var r read
@@ -63,7 +64,7 @@ var history = &command.Command{
 				return nil, err
 			}
 			noteAge(ctx, env, h.Header, h.Freshness)
-			var all []change // a history is bounded, and a member does not wait for a slow reader
+			var all versions // a history is bounded, and a member does not wait for a slow reader
 			for c, err := range h.All() {
 				if err != nil {
 					return nil, err

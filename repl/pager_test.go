@@ -28,3 +28,13 @@ func TestPager(t *testing.T) {
 	x.Wait(`^x\nend\nrevision .*\n.*>$`)
 	x.leave()
 }
+
+// TestPagerSettings: less shows colors and UTF-8 whatever else the user has set.
+func TestPagerSettings(t *testing.T) {
+	t.Parallel()
+	pager := program(t, `cat >/dev/null; echo "with $LESS $LESSCHARSET"`)
+	x := newTerminal(t, 1, "PAGER="+pager, "LESS=-i", "LESSCHARSET=")
+	x.Press("help all\r")
+	x.Wait(`^with -R -i utf-8\n.*>$`)
+	x.leave()
+}

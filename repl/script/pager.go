@@ -1,11 +1,13 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 
 	"kv/repl/command"
@@ -33,6 +35,19 @@ func pagerProgram() string {
 	return "less"
 }
 
+// lessSettings returns the variables with which less shows an answer as the terminal would. Without -R it shows colors
+// as ESC[1m, and in the C locale it shows the bytes of UTF-8. A user's own options follow, and so they count more.
+func lessSettings() []string {
+	options, chosen := os.LookupEnv("LESS")
+	if !chosen { // as git does: leave the text on the screen
+		options = "-FX"
+	}
+	return []string{"LESS=-R " + options, "LESSCHARSET=" + cmp.Or(os.Getenv("LESSCHARSET"), "utf-8")}
+}
+
+// showsColors reports whether the pager is known to show colors. Others, such as an editor, may show their codes.
+func (p *pager) showsColors() bool { return filepath.Base(strings.Fields(p.name)[0]) == "less" }
+
 // pagerFor returns the pager for a call, or nil unless a person has typed it at the prompt. quit is called when they leave
 // the program.
 func (s *Session) pagerFor(c *call, quit func()) *pager {
@@ -47,9 +62,7 @@ func (s *Session) pagerFor(c *call, quit func()) *pager {
 		return nil
 	}
 	cmd.Stdout, cmd.Stderr = s.Out.Out, s.Err.Out
-	if _, chosen := os.LookupEnv("LESS"); !chosen { // as git does: keep colors, and leave the text on the screen
-		cmd.Env = append(os.Environ(), "LESS=FRX")
-	}
+	cmd.Env = append(os.Environ(), lessSettings()...)
 	p.program = &reader{cmd: cmd, exited: make(chan struct{}), onExit: quit}
 	return p
 }
@@ -83,7 +96,7 @@ func (p *pager) started() bool { return p.program.in != nil }
 // Write implements io.Writer.
 func (p *pager) Write(b []byte) (int, error) {
 	if p.started() {
-		return p.program.Write(b)
+		return len(b), p.pass(string(b))
 	}
 	all := p.shown + string(b)
 	if p.rowsAbove(all) < p.rows {
@@ -94,8 +107,16 @@ func (p *pager) Write(b []byte) (int, error) {
 		fmt.Fprintf(p.terminal, "\x1b[%dA", n)
 	}
 	fmt.Fprint(p.terminal, "\r\x1b[J")
-	_, err := io.WriteString(p.program, all)
-	return len(b), err
+	return len(b), p.pass(all)
+}
+
+// pass writes to the program.
+func (p *pager) pass(text string) error {
+	if !p.showsColors() {
+		text = print.Uncolored(text)
+	}
+	_, err := io.WriteString(p.program, text)
+	return err
 }
 
 // rowsAbove returns how many rows of the terminal a text takes above that in which it ends.

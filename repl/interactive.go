@@ -31,7 +31,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	c := &completer{ctx: ctx, session: s}
 	editor, err := line.Open(line.Config{
 		In: in, Out: out, HistoryFile: historyFile, Color: s.Out.Color,
-		Complete: c.complete, Hint: c.hint, Unfinished: unfinished,
+		Complete: c.complete, Hint: c.hint, Unfinished: unfinished, Paste: syntax.QuotePaste,
 	})
 	if err != nil {
 		return err
@@ -46,10 +46,11 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 
 	var running atomic.Pointer[context.CancelFunc] // what Ctrl-C calls; nil for nothing
 	defer handleInterrupts(&running)()
-	s.Env.Edit = func(text []byte) ([]byte, error) {
+	s.Env.EditFile = func(name string, text []byte) ([]byte, error) {
 		defer running.Store(running.Swap(nil)) // Ctrl-C is a key of the editor
-		return editor.Edit(text)
+		return editor.EditFile(name, text)
 	}
+	s.Env.Edit = func(text []byte) ([]byte, error) { return s.Env.EditFile("", text) }
 	s.Env.Above = func(text string) {
 		if !s.Out.Color {
 			text = print.Uncolored(text)
@@ -60,6 +61,10 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	s.Env.Confirm = func(question string) bool {
 		answer, err := editor.Read(question + " [y/N] ")
 		return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
+	}
+	s.Env.Offer = func(question string) bool {
+		answer, err := editor.Read(question + " [Y/n] ")
+		return err == nil && !strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
 	}
 	if historyFile != "" && s.Env.Host != nil {
 		command.Of[marks.Done](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
@@ -100,13 +105,16 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 }
 
 // Edit lets a person change a text in their editor, on a terminal that has no prompt.
-func Edit(in, out *os.File, text []byte) ([]byte, error) {
+func Edit(in, out *os.File, text []byte) ([]byte, error) { return EditFile(in, out, "", text) }
+
+// EditFile is Edit for a text that has a name; see command.Env.EditFile.
+func EditFile(in, out *os.File, name string, text []byte) ([]byte, error) {
 	editor, err := line.Open(line.Config{In: in, Out: out})
 	if err != nil {
 		return nil, err
 	}
 	defer editor.Close()
-	return editor.Edit(text)
+	return editor.EditFile(name, text)
 }
 
 // handleInterrupts calls what running holds at each Ctrl-C, until stop is called.

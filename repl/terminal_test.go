@@ -154,6 +154,31 @@ func TestDocuments(t *testing.T) {
 	x.leave()
 }
 
+// TestPastedFile: lines that are pasted as a value are stored whole, whether or not the terminal brackets the paste.
+func TestPastedFile(t *testing.T) {
+	t.Parallel()
+	const text = "A=1\n# it's $x\n\nexport B=\"C:\\dir\"; c\n\tlast\n"
+	sent, dir := strings.ReplaceAll(text, "\n", "\r"), t.TempDir()
+	x := newTerminal(t, 1)
+	for i, c := range []struct{ quote, paste string }{
+		{"", "\x1b[200~" + sent + "\x1b[201~"}, {"'", "\x1b[200~" + sent + "\x1b[201~"}, {"", sent},
+	} {
+		file := filepath.Join(dir, strconv.Itoa(i))
+		x.Press(fmt.Sprintf("clear; echo ready %d\r", i))
+		x.Wait(fmt.Sprintf(`^ready %d\n.*>$`, i))
+		x.Press(fmt.Sprintf("put k%d %s", i, c.quote))
+		x.Wait(fmt.Sprintf(`> put k%d`, i))
+		x.Press(c.paste)
+		x.Wait(`last$`)
+		x.Press(fmt.Sprintf("%s\rget k%d -raw > %s; echo saved\r", c.quote, i, file))
+		x.Wait(`^saved\n.*>$`)
+		if got, err := os.ReadFile(file); err != nil || string(got) != text || strings.Contains(x.Screen(), "warning") {
+			t.Errorf("%q stores %q, %v\n%s", c, got, err, x.Screen())
+		}
+	}
+	x.leave()
+}
+
 // TestLesson: what happens in the background is told above the line that is being typed, and changes the
 // prompt. The line and its cursor stay as they are.
 func TestLesson(t *testing.T) {

@@ -20,13 +20,13 @@ type editor struct {
 	edited []byte      // the latest text that the person has changed, nil for none
 }
 
-// edit implements command.Env.Edit.
-func (e *editor) edit(text []byte) ([]byte, error) {
+// edit implements command.Env.EditFile.
+func (e *editor) edit(name string, text []byte) ([]byte, error) {
 	e.used = true
 	e.open.Store(true)
 	defer e.open.Store(false)
-	edited, err := repl.Edit(e.in.(*os.File), e.out.(*os.File), text)
-	if err == nil && !bytes.Equal(edited, text) {
+	edited, err := repl.EditFile(e.in.(*os.File), e.out.(*os.File), name, text)
+	if edited != nil && !bytes.Equal(edited, text) {
 		e.edited = edited
 	}
 	return edited, err

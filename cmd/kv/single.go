@@ -25,7 +25,11 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 			return !declined
 		}
 		if repl.Terminal(s.in, s.out) {
-			session.Env.Edit = editor.edit
+			session.Env.EditFile = editor.edit
+			session.Env.Edit = func(text []byte) ([]byte, error) { return editor.edit("", text) }
+			session.Env.Offer = func(question string) bool {
+				return (!editor.used && !s.typed()) || s.offer(ctx, question)
+			}
 		}
 	}
 	single := command.Of[singleAddress](session.Env.State)

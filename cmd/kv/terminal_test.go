@@ -142,7 +142,7 @@ func TestEditAsSingleCommand(t *testing.T) {
 		return x
 	}
 	x := edit("tru")
-	x.Wait(`line 2: .* Edit it again\? \[y/N\]$`)
+	x.Wait(`line 2: .* Edit it again\? \[Y/n\]$`)
 	x.Press("n\r")
 	x.Wait(`\] Store it`) // the terminal of a test does not echo the Enter
 	x.Press("n\r")
@@ -154,6 +154,27 @@ func TestEditAsSingleCommand(t *testing.T) {
 		t.Error(x.Screen())
 	}
 	call(t, "", "get", "edited", "-addr", addr).expect(t, 0, `{"on":true}`)
+}
+
+// TestEditAgain: the file has the key's extension, Enter opens it again after a typo, and the text of an editor that
+// fails is not lost.
+func TestEditAgain(t *testing.T) {
+	t.Parallel()
+	addr, editor := sharedCluster(t), filepath.Join(t.TempDir(), "editor")
+	call(t, "", "put", "again.tfstate", `[1]`, "-addr", addr).expect(t, 0)
+	script := `grep -q x "$1" && echo "[2]" >"$1" && exit 1; echo "editing ${1##*/}"; echo x >>"$1"`
+	must(t, os.WriteFile(editor, []byte(script), 0o600))
+	x := open(t, []string{"VISUAL=sh " + editor}, "edit", "again.tfstate", "-addr", addr)
+	x.Wait(`^editing value.tfstate\n.* Edit it again\? \[Y/n\]$`)
+	x.Press("\r")
+	x.Until("question", func(screen string) bool {
+		return strings.HasSuffix(strings.ReplaceAll(screen, "\n", ""), "[y/N]")
+	})
+	x.Press("y\r")
+	if x.Exit() != 0 {
+		t.Error(x.Screen())
+	}
+	call(t, "", "get", "again.tfstate", "-addr", addr).expect(t, 0, `[2]`)
 }
 
 func TestColors(t *testing.T) {

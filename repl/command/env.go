@@ -41,6 +41,9 @@ type Env struct {
 	Print func(answer any) error
 	// Confirm asks the person a yes-or-no question. Without a person it returns true.
 	Confirm func(question string) bool
+	// Offer is Confirm for a question whose default answer is yes, because a yes loses nothing.
+	// If it is nil, use Confirm.
+	Offer func(question string) bool
 	// Note prints a remark beside the answer: to the person or to standard error.
 	Note func(format string, args ...any)
 	// Progress shows how far a long command has come, and "" removes that before the command prints or asks anything.
@@ -49,8 +52,11 @@ type Env struct {
 	// Above prints text above the line that is being typed, from any goroutine; nil unless
 	// a person types at a prompt.
 	Above func(text string)
-	// Edit lets the person change a text in their editor; nil without a person.
+	// Edit lets the person change a text in their editor; nil without a person. If the editor fails after it has saved
+	// another text, Edit returns both that text and the error.
 	Edit func(text []byte) ([]byte, error)
+	// EditFile is Edit in a file that has the extension of a name, such as a key. If it is nil, use Edit.
+	EditFile func(name string, text []byte) ([]byte, error)
 	// Program runs a program through the Host, as Host.Run does, and returns its exit code. It inherits the cluster, gets
 	// the signals that would end the command, and writes where the answer goes. It is nil outside of a running command.
 	Program func(ctx context.Context, p Program) (code int, err error)

@@ -66,6 +66,9 @@ func (e *Editor) kill(before, after string) {
 // insert inserts text that was pasted. A newline at the end of a complete text is left out, because Enter
 // follows anyway.
 func (e *Editor) insert(text string) {
+	if e.cfg.Paste != nil && e.question == "" {
+		text = e.cfg.Paste(e.before, text)
+	}
 	e.before += text
 	if trimmed := strings.TrimRight(e.before, "\n"); trimmed != e.before && e.after == "" && !e.cfg.Unfinished(trimmed) {
 		e.before = trimmed

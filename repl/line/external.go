@@ -1,6 +1,7 @@
 package line
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"os"
@@ -9,6 +10,7 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"unicode/utf8"
 
 	"kv/proto/owner"
 )
@@ -16,33 +18,68 @@ import (
 // beginsJSON matches a JSON object or array, also a broken one, but neither a template nor a section of an INI file.
 var beginsJSON = regexp.MustCompile(`^\s*(\{\s*["}\n]|\[[\s[]*([]"{\n\d-]|(true|false|null)\b))`)
 
-// Edit opens text in the editor that $VISUAL or $EDITOR names, or in vi, and returns the edited text. It
-// removes the newline that editors add at the end. The file of JSON ends in .json. Call Edit between two calls of Read.
-func (e *Editor) Edit(text []byte) ([]byte, error) {
+// extension matches that of a file name.
+var extension = regexp.MustCompile(`\.[A-Za-z][A-Za-z0-9]{0,15}$`)
+
+// Edit is EditFile for a text without a name.
+func (e *Editor) Edit(text []byte) ([]byte, error) { return e.EditFile("", text) }
+
+// EditFile opens text in the editor that $VISUAL or $EDITOR names, or in vi, and returns the edited text. If the
+// editor fails after it has saved another text, EditFile returns both that text and the error: vi ends with exit code 1
+// after a failed search. Call EditFile between two calls of Read.
+func (e *Editor) EditFile(name string, text []byte) ([]byte, error) {
 	dir, err := owner.TempDir("kv-edit-") // removed with all that the editor leaves in it
 	if err != nil {
 		return nil, fmt.Errorf("create temporary directory: %w", err)
 	}
 	defer dir.Remove()
-	file := filepath.Join(dir.Path, "value")
-	if beginsJSON.Match(text) {
-		file += ".json"
-	}
+	file := filepath.Join(dir.Path, fileName(name, text))
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		return nil, fmt.Errorf("write temporary file: %w", err)
 	}
 	command := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
-	if err := e.runEditor(command, file, dir.Lock); err != nil {
-		return nil, fmt.Errorf("editor %s: %w; set $EDITOR to use another one", command, err)
-	}
-	edited, err := os.ReadFile(file)
-	if err != nil {
+	failed := e.runEditor(command, file, dir.Lock)
+	_ = e.restore() // an editor that was killed leaves its own settings
+	saved, err := os.ReadFile(file)
+	edited := withoutAdditions(saved, text)
+	switch {
+	case failed != nil && (err != nil || bytes.Equal(edited, text)):
+		return nil, fmt.Errorf("editor %s: %w; set $EDITOR to use another one", command, failed)
+	case failed != nil:
+		return edited, fmt.Errorf("editor %s: %w", command, failed)
+	case err != nil:
 		return nil, fmt.Errorf("read edited file: %w", err)
 	}
-	if !strings.HasSuffix(string(text), "\n") {
-		edited = []byte(strings.TrimSuffix(string(edited), "\n"))
-	}
 	return edited, nil
+}
+
+// fileName returns the name from which an editor chooses its mode. It has the extension of name, or else .json for
+// JSON. Binary data gets none, because an editor would unpack a .gz file, and pack it differently.
+func fileName(name string, text []byte) string {
+	switch own := extension.FindString(name); {
+	case own != "" && utf8.Valid(text):
+		return "value" + own
+	case beginsJSON.Match(text):
+		return "value.json"
+	}
+	return "value"
+}
+
+// withoutAdditions removes what editors add by themselves, unless the original had it: a byte order mark, and the end
+// of the last line.
+func withoutAdditions(saved, original []byte) []byte {
+	const mark = "\ufeff"
+	if !bytes.HasPrefix(original, []byte(mark)) {
+		saved = bytes.TrimPrefix(saved, []byte(mark))
+	}
+	if bytes.HasSuffix(original, []byte("\n")) {
+		return saved
+	}
+	saved, cut := bytes.CutSuffix(saved, []byte("\n"))
+	if cut && !bytes.HasSuffix(original, []byte("\r")) {
+		saved = bytes.TrimSuffix(saved, []byte("\r"))
+	}
+	return saved
 }
 
 // runEditor gives the editor the lock of its directory, if there is one, because the editor may outlive this process.
@@ -60,11 +97,13 @@ func (e *Editor) runEditor(command, file string, lock *os.File) error {
 	return cmd.Run()
 }
 
-// editLine returns a line as it was edited in $EDITOR. If that fails, the line stays as it is.
+// editLine returns a line as $EDITOR has saved it. The line runs only after Enter, so a failure is just reported.
 func (e *Editor) editLine(text string) string {
 	edited, err := e.Edit([]byte(text))
 	if err != nil {
 		e.Above(err.Error())
+	}
+	if err != nil && edited == nil {
 		return text
 	}
 	return clean(string(edited))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 	"unicode/utf8"
 
 	"github.com/chzyer/readline"
@@ -65,13 +66,29 @@ type keyReader struct {
 	sent    []rune      // read, but not yet translated
 	ready   string      // translated
 	waiting atomic.Bool // more keys are ready
+
+	// For a paste that is not bracketed; see Read.
+	awaitsWord func() bool
+	midRow     bool          // the keys that came last had no Enter
+	peeked     chan struct{} // is closed when in may be used again; nil if it is not in use
 }
 
-// Read implements io.Reader.
+// pasteGap is the longest pause within a paste that is not bracketed.
+const pasteGap = 250 * time.Millisecond
+
+// rowsOfText matches a row of text, and the beginning of another one.
+var rowsOfText = regexp.MustCompile(`^[\t\PC]+[\r\n]+[\t\PC]`)
+
+// Read implements io.Reader. Without bracketed paste, a terminal sends a paste as keys, and its first Enter would run
+// the line. Nobody types several rows at once, so these count as a paste if they come where a typed line awaits a word.
 func (k *keyReader) Read(p []byte) (int, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for k.ready == "" {
+	for pasting := false; k.ready == ""; {
+		if k.peeked != nil {
+			<-k.peeked
+			k.peeked = nil
+		}
 		r, _, err := k.in.ReadRune()
 		if err != nil {
 			return 0, err
@@ -79,8 +96,15 @@ func (k *keyReader) Read(p []byte) (int, error) {
 		if k.sent = append(k.sent, r); k.in.Buffered() > 0 || r == ctrlX {
 			continue // the Esc key is an ESC without more
 		}
-		if text := string(k.sent); strings.LastIndex(text, pasteBegin) <= strings.LastIndex(text, pasteDone) {
+		text := string(k.sent)
+		pasting = pasting || (k.midRow && rowsOfText.MatchString(text) && k.awaitsWord())
+		switch {
+		case pasting && k.comesSoon():
+		case pasting:
+			k.ready, k.sent = translate(pasteBegin+text+pasteDone), nil
+		case strings.LastIndex(text, pasteBegin) <= strings.LastIndex(text, pasteDone):
 			k.ready, k.sent = input.ReplaceAllStringFunc(text, translate), nil
+			k.midRow = !strings.ContainsAny(text, "\r\n")
 		}
 	}
 	_, n := utf8.DecodeRuneInString(k.ready)
@@ -88,6 +112,22 @@ func (k *keyReader) Read(p []byte) (int, error) {
 	k.ready = k.ready[n:]
 	k.waiting.Store(k.ready != "")
 	return n, nil
+}
+
+// comesSoon reports whether more input comes within pasteGap. If none does, the next Read takes over the wait.
+func (k *keyReader) comesSoon() bool {
+	peeked := make(chan struct{})
+	k.peeked = peeked
+	go func() {
+		defer close(peeked)
+		_, _ = k.in.Peek(1) // the next read meets the same error
+	}()
+	select {
+	case <-peeked:
+		return true
+	case <-time.After(pasteGap):
+		return false
+	}
 }
 
 // takeRow removes the keys up to the next Enter and returns their text, if they have come and are only text. Call it

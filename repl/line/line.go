@@ -34,6 +34,8 @@ type Config struct {
 	Hint func(text string) string
 	// Unfinished reports whether text continues in the next row, for example inside quotes.
 	Unfinished func(text string) bool
+	// Paste returns what to insert for a text that is pasted after another one; nil inserts the text as it is.
+	Paste func(before, pasted string) string
 	// Color allows colors.
 	Color bool
 }

@@ -293,6 +293,16 @@ func TestExternalEditor(t *testing.T) {
 	x.wait("editor exit 3;: exit status 3; set $EDITOR to use another one\n> put a")
 }
 
+// No t.Parallel: it sets EDITOR.
+func TestEditorThatSavesAndFails(t *testing.T) {
+	x := newTerminal(t, 80, 24)
+	t.Setenv("VISUAL", `save() { echo b >"$1"; exit 1; }; save`)
+	if edited, err := x.editor.Edit([]byte("a")); string(edited) != "b" || err == nil {
+		t.Errorf("got %q, %v", edited, err)
+	}
+	x.expect("a\x18\x05\r", "b")
+}
+
 // Others may draw at any time. Run it with -race.
 func TestConcurrentOutput(t *testing.T) {
 	t.Parallel()

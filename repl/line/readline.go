@@ -23,7 +23,7 @@ type callbacks struct{ *Editor }
 
 func (e *Editor) startReadline() (err error) {
 	e.menuWidth = 80
-	e.keys = &keyReader{in: bufio.NewReader(e.in)}
+	e.keys = &keyReader{in: bufio.NewReader(e.in), awaitsWord: e.awaitsWord}
 	c := callbacks{e}
 	e.readline, err = readline.NewEx(&readline.Config{
 		Stdin: io.NopCloser(e.keys), Stdout: c, Stderr: c,
@@ -126,6 +126,14 @@ func (e *Editor) nextRows() string {
 // only the keys that wait behind it tell it from the Tab key.
 func (e *Editor) tabIsText() bool {
 	return (strings.Contains(e.before, "\n") || e.keys.waiting.Load()) && e.cfg.Unfinished(e.before)
+}
+
+// awaitsWord reports whether a line has been begun, and ends with a blank or a quote. Any goroutine may call it.
+func (e *Editor) awaitsWord() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	begun := e.cfg.Paste != nil && e.question == "" && strings.TrimSpace(e.before) != ""
+	return begun && strings.ContainsAny(e.before[len(e.before)-1:], ` '"`)
 }
 
 // readText reads what follows keyText.

@@ -93,6 +93,7 @@ func (s *Session) serve(ctx context.Context, g command.Guest, text string) int {
 	inner.Global = nil // its flags name files and other clusters
 	env := inner.Env
 	env.Host, env.In, env.Edit, env.Remote = nil, nil, nil, nil
+	env.EditFile, env.Offer = nil, nil
 	env.Confirm, env.Above = g.Confirm, g.Above
 	inner.Out = &print.Printer{Out: g.Out, Format: print.Table, Terminal: g.Columns > 0, Size: func() (int, int) { return g.Columns, 0 }}
 	inner.Err = &print.Printer{Out: g.Out, Format: print.Table, Size: inner.Out.Size} // progress comes in lines
@@ -252,6 +253,7 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	inner.Out, inner.Err = &print.Printer{Out: &printed, Format: print.Plain}, &print.Printer{Out: &failed, Format: print.Plain}
 	env := inner.Env
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
+	env.EditFile, env.Offer = nil, nil
 	env.Confirm = func(string) bool { return true }
 	ctx, endRequests := requests.Of(env).Follow(ctx, false) // nobody sees the answer of such a read
 	defer endRequests()

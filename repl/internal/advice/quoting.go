@@ -74,8 +74,8 @@ var (
 	lostBackslashQuoted = regexp.MustCompile(`^"[a-zA-Z]:\\[^\\"]|[^\\](\\\\)*\\[A-Za-mo-qsu-wyz1-9]`)
 )
 
-// loss finds the first word of a statement that loses characters. It returns "quotes", "backslashes" or "" for none, and
-// the statement that keeps them.
+// loss finds the first word of a statement that loses characters. It returns "quotes", "backslashes" or "" for none,
+// and the statement that keeps them.
 func (l *Line) loss(st syntax.Statement) (lost, kept string) {
 	for i := 1; i < arguments(st); i++ {
 		at := spanOf(st, i)

@@ -18,8 +18,10 @@ const referenceHead = `# Commands
 <!-- Generated from the command table by: go test ./cmd/kv -run TestReference -rewrite -->
 
 Each command works at the prompt, in a script, and as arguments of ` + "`kv`" + `, as in ` + "`kv put a 1`" + `. The programs are for
-the command line only, and the commands of a playground need ` + "`kv playground`" + `.
-` + "`help COMMAND`" + ` prints the same text with the first example. [shell.md](shell.md) describes quoting, formats and exit codes.
+the command line only, except for ` + "`context`" + `, which also works at the prompt of ` + "`kv repl`" + `.
+The commands of a playground need ` + "`kv playground`" + `.
+` + "`help COMMAND`" + ` prints the same text with the first example.
+[Scripts](scripts.md) describes quoting, formats and exit codes.
 
 `
 

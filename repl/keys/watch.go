@@ -78,7 +78,7 @@ var watch = &command.Command{
 		}
 	},
 	Remark: func(env *command.Env, args []string, named *command.Command) (text, instead string) {
-		if named == nil || !env.Screen {
+		if named == nil || len(args) > 1 || !env.Screen {
 			return "", ""
 		}
 		if _, _, err := named.Parse(nil, nil); err != nil { // it is no command without arguments

@@ -24,7 +24,7 @@
 //	# The new leader has a higher term.
 //
 // A comment that begins with `#:` and one of a few words is a directive. It chooses the number of
-// nodes, says what a picture should point out, or makes the lesson a challenge: see docs/shell.md.
+// nodes, says what a picture should point out, or makes the lesson a challenge: see docs/lessons.md.
 package lessons
 
 import (

@@ -33,7 +33,7 @@ var login = &command.Command{
 			}
 			dir, err := profile.MakeLoginDir() // before the token is used up
 			if err != nil {
-				return nil, err
+				return nil, fmt.Errorf("cannot save a login, so the token was not used: %w", err)
 			}
 			l, err := target.LogIn(ctx, dir, target.Addresses(args...), token, o.timeout)
 			if err != nil {
@@ -45,13 +45,16 @@ var login = &command.Command{
 }
 
 var logout = &command.Command{
-	Name: "logout", Help: "Delete the credentials of the latest login.", Example: "kv logout",
+	Name: "logout", Help: "Delete the credentials of the latest login.", Example: "kv logout", Asks: true,
 	MoreExamples: []string{"kv logout -y"},
 	More: "Copies of them stay valid until `kv user remove`. To change to another cluster and keep the login, see\n" +
 		"`kv help context`.",
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
+			if _, err := profile.LatestLogin(time.Time{}); err != nil { // or else another login would be deleted
+				return nil, err
+			}
 			logins := profile.Logins()
 			if len(logins) == 0 {
 				return nil, errors.New("you are not logged in")

@@ -2,12 +2,12 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release site test long race stall fuzz explore lessons chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
+.PHONY: build release site site-test site-bench workflow test long race stall fuzz explore lessons chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
 
-# Builds static, stripped programs, archives, packages and their checksums in dist; PLATFORMS=linux-amd64 for one.
+# Builds static, stripped programs, archives, packages, the site and their checksums in dist; PLATFORMS=linux-amd64 for one.
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 release:
 	GO="$(GO)" bash cmd/kv/packaging/build $(PLATFORMS)
@@ -15,6 +15,15 @@ release:
 # Writes the playground for a browser tab as static files.
 site:
 	$(GO) run ./repl/internal/tab/site dist/site
+
+# Tests and measures these files in Chromium. `make site course FLAGS=-site=../../dist/site` takes the course in a tab.
+ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site $(CURDIR)/dist/site
+site-test: site
+	$(ON_SITE) -run '^TestTab' $(FLAGS)
+site-bench: site
+	$(ON_SITE) -run '^$$' -bench 'TabStart' -benchtime 3x
+	$(ON_SITE) -run '^$$' -bench 'TabIdle' -benchtime 30x
+	$(ON_SITE) -run '^$$' -bench 'TabCourse' -benchtime 2x
 
 test:
 	$(GO) test ./...
@@ -100,17 +109,24 @@ style:
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
 	$(GO) run ./cmd/kv/internal/style $(STYLE_BASE)
 
+# The program of a tab, with the tags of repl/internal/tab/site.
+TAB_TAGS = -tags grpcnotrace,nethttpomithttp2
+TAB_PACKAGES = ./repl/internal/tab
+
 lint: style
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
 	GOOS=linux $(GO) vet -tags kubernetes ./cmd/kv/internal/kubernetes
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
+	staticcheck=$$($(TOOL) -n staticcheck) && export GOOS=js GOARCH=wasm && \
+		$(GO) vet $(TAB_TAGS) $(TAB_PACKAGES) && $$staticcheck -tests=false $(TAB_TAGS) $(TAB_PACKAGES)
 
-# Checks the JavaScript of the live page. Needs Node.js 18.18 or newer, and npm.
+# Checks the JavaScript of the live page and of the tab. Needs Node.js 18.18 or newer, and npm.
 lint-page:
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
-	cd repl/page && _lint/node_modules/.bin/eslint -c _lint/eslint.config.js web testdata && _lint/node_modules/.bin/tsc -p _lint
+	cd repl && page/_lint/node_modules/.bin/eslint -c page/_lint/eslint.config.js page/web page/testdata internal/tab/web
+	cd repl/page/_lint && node_modules/.bin/tsc
 
 # Checks examples/node-retry, whose test must fail without the fix and pass with it. Needs what lint-page needs.
 node-retry:
@@ -129,6 +145,10 @@ alerts:
 # Checks the Helm chart with helm lint and helm template.
 chart:
 	bash .ci/chart
+
+# Checks the workflow for GitHub. Needs actionlint, or micromamba.
+workflow:
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && . .ci/need && need "$$dir" actionlint actionlint && actionlint
 
 # Installs the chart on a real API server, and operates its cluster under load. Needs root on Linux.
 kubernetes:
@@ -150,11 +170,11 @@ gen:
 
 # Takes the whole course in a browser, at three sizes of the window. SCREENSHOTS=DIRECTORY saves a picture of each step.
 course:
-	KV_LONG=1 $(GO) test -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)'
+	KV_LONG=1 $(GO) test -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)' $(FLAGS)
 
-# Takes the picture of the live page that the README shows.
+# Films the live page for the README.
 picture:
-	KV_PICTURE=page.png $(GO) test -count 1 -run '^TestPicture$$' ./repl/page
+	$(GO) test -count 1 -v ./repl/page -run '^TestPicture$$' -picture page.gif
 
 # What CI runs. STEPS='style test' for some of its steps, STEPS=-list for their names.
 check:

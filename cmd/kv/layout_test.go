@@ -38,7 +38,7 @@ var restrictions = []struct {
 }{
 	{"github.com/hashicorp/raft", []string{
 		"kv/node/consensus", "kv/node/internal/replication", "kv/node/transport", "kv/node/storage", "kv/node/fsm/...", "kv/node/diag",
-	}, "the library's traps stay behind package consensus"},
+	}, "only these packages have to know the library's traps"},
 	{"google.golang.org/grpc/...", []string{"kv/proto/...", "kv/client/...", "kv/node/...", "kv/repl/load", "kv/repl/internal/transcript"},
 		"the shell reaches a cluster through the client"},
 	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", "kv/repl/internal/transcript"},
@@ -54,7 +54,8 @@ var restrictions = []struct {
 	{"kv/node/server", []string{"kv/node", "kv/node/internal/...", "kv/node/etcd"}, "the gate calls the parts, not the reverse"},
 	{"kv/node/playground/...", []string{"kv/node/playground/...", "kv/repl/...", "kv/cmd/...", "kv/examples/..."},
 		"faults are injected from outside a node"},
-	{"kv/repl", []string{"kv/repl/kvtest", "kv/cmd/..."}, "commands do not know the shell that lists them"},
+	{"kv/repl", []string{"kv/repl/kvtest", "kv/repl/internal/tab", "kv/cmd/..."},
+		"commands do not know the shell that lists them"},
 	{"kv/repl/line", []string{"kv/repl"}, "commands ask through command.Env, which also serves scripts and the page"},
 }
 

@@ -27,7 +27,7 @@ var edit = &command.Command{
 
 func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) {
 	if env.Edit == nil {
-		return nil, errors.New("an editor needs a terminal, with the prompt or `kv edit KEY`; use `put`")
+		return nil, errors.New("an editor needs the installed kv at a terminal, as in `kv edit KEY`; use `put`")
 	}
 	key := args[0]
 	r, err := read{}.get(ctx, env, key)

@@ -3,7 +3,6 @@ package page_test
 import (
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"kv/repl"
 	"kv/repl/internal/browse"
 	"kv/repl/page"
+	"kv/repl/syntax"
 )
 
 // Special keys, as package kb of chromedp has them.
@@ -60,6 +60,14 @@ func (w window) leader(members []string, followers int) string {
 func (w window) others(name string) []string {
 	return slices.DeleteFunc(slices.Clone(w.names), func(n string) bool { return n == name })
 }
+
+// module is the JavaScript that imports a module of the page. In a tab, the modules have no paths.
+func module(name string) string {
+	return fmt.Sprintf(`import((document.querySelector("[type=importmap]") ? "" : "/") + %q)`, name)
+}
+
+// settle waits until the picture has caught up with the cluster.
+func (w window) settle() { w.Wait(module("playback.js") + ".then(p => p.isSettled())") }
 
 // says waits until the sentences at the top have a text.
 func (w window) says(text string) {
@@ -129,9 +137,12 @@ func (w window) cutOff(name string) {
 	w.Drag(x[0]-dx, y[0]-dy, x[1]+dx, y[1]+dy)
 }
 
-// openThree opens the page of three nodes, and waits until it shows their leader.
+// openThree opens the page of three nodes, and waits until it shows their leader. With -site, they run in the tab.
 func openThree(t *testing.T) window {
 	t.Helper()
+	if *site != "" {
+		return openTab(t, serveSite(t))
+	}
 	w := open(t, 3)
 	w.leader(w.names, 2)
 	return w
@@ -309,7 +320,7 @@ func TestPageMechanism(t *testing.T) {
 	w.Click(`document.querySelector("#projector")`) // otherwise the entries of the next leader take all the room
 	w.enter("heal; put pet <b>fish; kill n1")
 	w.leader(w.others("n1"), 1)
-	w.Wait(`import("/playback.js").then(p => p.isSettled())`)
+	w.settle()
 	w.Click(fmt.Sprintf(`document.querySelector("%s[aria-label*=fish]")`, entry("n1", "applied")))
 	w.shows("#details", "of n1, term 2, applied.*put pet <b>fish")
 }
@@ -370,21 +381,43 @@ func TestSevenNodesUnderLoad(t *testing.T) {
 	w.look(t, "seven-nodes")
 }
 
-// TestPicture takes the picture of the README, into the file that KV_PICTURE names.
-func TestPicture(t *testing.T) {
-	file := os.Getenv("KV_PICTURE")
-	if file == "" {
-		t.Skip("`make picture` runs it")
+// TestPageRunsNoLink: only a tab runs the commands of a link. Here they could reach a real cluster.
+func TestPageRunsNoLink(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := open(t, 1)
+	w.Wait(`document.querySelector("#welcome")`)
+	w.Go(browse.Eval[string](w.Page, "location.href") + "#lesson=1.1&run=put%20a%201")
+	w.Wait(`document.querySelector("#welcome")`)
+	browse.Eval[any](w.Page, `location.hash = "run=put a 1"`)
+	w.Wait(`location.hash === ""`)
+	w.enter("get a")
+	w.shows("#output", `^kv> get aerror: `)
+}
+
+// TestPagePaste: several pasted lines are one value, or nothing is pasted.
+func TestPagePaste(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := open(t, 1)
+	const text = "A=\"$b\"\r\n\t# it's \\n é 🙂\n"
+	pasteAfter := func(before string) string {
+		return browse.Eval[string](w.Page, fmt.Sprintf(`(line => {
+			const clipboardData = new DataTransfer()
+			clipboardData.setData("text/plain", %q)
+			line.value = %q
+			line.dispatchEvent(new ClipboardEvent("paste", { clipboardData }))
+			return line.value
+		})(document.querySelector("#line"))`, text, before))
 	}
-	w := openThree(t)
-	w.enter("put city Rome")
-	w.data("n3", "city = Rome")
-	w.enter("hold -pace step; put pet cat")
-	w.shows("[data-log=n3] .ghost", "on its way")
-	w.enter("deliver n1 n2")
-	w.shows("#messages", "has up to 14")
-	w.Wait(`import("/playback.js").then(p => p.isSettled())`)
-	if err := os.WriteFile(file, w.Screenshot(), 0o644); err != nil {
-		t.Fatal(err)
+	for _, before := range []string{"", "get a; ", "put k 'x "} {
+		if got := pasteAfter(before); got != before {
+			t.Errorf("after %q, the line is %q", before, got)
+		}
+		w.shows("#candidates", "^Nothing was pasted")
+	}
+	statements, err := syntax.Parse(pasteAfter("put 'my key' "))
+	if err != nil || len(statements) != 1 || len(statements[0].Words) != 3 || statements[0].Words[2].Text != text {
+		t.Errorf("the line is %+v, %v", statements, err)
 	}
 }

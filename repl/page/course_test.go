@@ -39,7 +39,7 @@ func (w window) look(t *testing.T, name string) {
 	t.Helper()
 	for _, s := range screens {
 		w.Resize(s.width, s.height, s.dark)
-		if faults := w.AwaitNone("(" + faultsScript + ")()"); len(faults) > 0 {
+		if faults := w.AwaitNone(module("playback.js") + ".then(" + faultsScript + ")"); len(faults) > 0 {
 			t.Errorf("%s at %d by %d: %s", name, s.width, s.height, strings.Join(faults, "; "))
 		}
 		if *screenshots == "" {
@@ -58,7 +58,7 @@ func (w window) take(t *testing.T, item lessons.Item, isChallenge bool) {
 	w.Type("learn " + item.Name + "\r")
 	w.shows("#lesson h2", "^"+quoted(item.Title)+"$")
 	for step := 1; ; step++ {
-		w.Wait(`import("/playback.js").then(p => p.isSettled())`)
+		w.settle()
 		w.look(t, fmt.Sprintf("%s-%s-%d", item.Place, item.Name, step))
 		place := browse.Eval[string](w.Page, `document.querySelector("#lesson .place").textContent`)
 		if isChallenge || strings.HasSuffix(place, "done") {

@@ -21,13 +21,13 @@ var names = []string{"chromium", "chromium-browser", "google-chrome", "headless-
 
 // Page is a page in a browser. A call that fails ends the test, and an error in a script of the page fails it.
 type Page struct {
-	t   *testing.T
+	t   testing.TB
 	ctx context.Context
 }
 
 // Open opens a URL in a window of 1280 by 720 pixels. The browser ends with the test, which is skipped if there is no
 // browser.
-func Open(t *testing.T, url string) *Page {
+func Open(t testing.TB, url string) *Page {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(browser(t)), chromedp.NoSandbox, chromedp.DisableGPU,
 		chromedp.WSURLReadTimeout(time.Minute), chromedp.UserDataDir(t.TempDir()), chromedp.Flag("disable-quic", true))
@@ -142,7 +142,7 @@ func Look[T any](t *testing.T, page []byte, expression string) T {
 	return Eval[T](Open(t, "file://"+file), expression)
 }
 
-func browser(t *testing.T) string {
+func browser(t testing.TB) string {
 	t.Helper()
 	for _, name := range names {
 		if path, err := exec.LookPath(name); err == nil {

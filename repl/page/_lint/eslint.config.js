@@ -1,9 +1,9 @@
-// Run from the directory above. Files that begin with @ts-nocheck have no types, and are left out here, too.
+// Run from the directory repl. Files that begin with @ts-nocheck have no types, and are left out here, too.
 import { readdirSync, readFileSync } from 'node:fs'
 import js from '@eslint/js'
 import globals from 'globals'
 
-const untyped = readdirSync('web').map(name => `web/${name}`).filter(file => readFileSync(file, 'utf8').startsWith('// @ts-nocheck'))
+const untyped = readdirSync('page/web').map(name => `page/web/${name}`).filter(file => readFileSync(file, 'utf8').startsWith('// @ts-nocheck'))
 
 export default [
   { ignores: untyped },

@@ -1,6 +1,6 @@
-// Returns what is wrong with the page as it is drawn now. course_test.go calls it at each step of each lesson.
-async () => {
-  const { latest } = await import('/playback.js')
+// Returns what is wrong with the page as it is drawn now. course_test.go calls it at each step of each lesson,
+// with the module playback.js.
+({ latest }) => {
   const { lesson } = latest(), faults = [], isPhone = innerWidth <= 700
   const all = selector => [...document.querySelectorAll(selector)].filter(e => e.checkVisibility())
   const boxOf = element => element.getBoundingClientRect()

@@ -27,4 +27,5 @@ export function say(element, text) {
 export const colorOf = term => ({ 'data-term': term ? term % 4 : undefined })
 
 // grouped writes a number as 0.4, 12 or 12,345.
-export const grouped = number => number.toLocaleString('en', { maximumFractionDigits: number < 10 ? 1 : 0 })
+export const grouped = number => (number < 10 ? withDecimal : whole).format(number)
+const [whole, withDecimal] = [0, 1].map(maximumFractionDigits => new Intl.NumberFormat('en', { maximumFractionDigits }))

@@ -144,9 +144,11 @@ function drawWords(member, stage, place) {
 function drawRing(member, radius) {
   if (member.role !== 'follower' || !member.timeout_ms || !isRunning(member)) return undefined
   const part = Math.min(1, member.silence_ms / member.timeout_ms)
+  // Between two heartbeats the ring only twitches. To animate that would keep an idle page painting all the time.
+  const look = classes('timer', part > 0.25 && 'late')
   return [
     h('circle', { key: 'track', class: 'track', r: radius }),
-    h('circle', { key: 'timer', class: 'timer', r: radius, pathLength: 1, 'stroke-dasharray': `${part.toFixed(2)} 1` }),
+    h('circle', { key: 'timer', class: look, r: radius, pathLength: 1, 'stroke-dasharray': `${part.toFixed(2)} 1` }),
   ]
 }
 

@@ -10,7 +10,7 @@ import { drawLesson } from './lesson.js'
 import { drawControls } from './motion.js'
 import { currentTab, openTab } from './panes.js'
 import { drawMotion, drawPicture } from './picture.js'
-import { add, isEmpty, isPast, latest, moment, view } from './playback.js'
+import { add, isEmpty, isPast, isSettled, latest, moment, view } from './playback.js'
 import { render } from './render.js'
 import { listen } from './server.js'
 import { button } from './shell.js'
@@ -19,12 +19,13 @@ import { drawTimeline } from './timeline.js'
 /** @import { Frame, Lesson } from './frame.js' */
 
 const rate = 100 // ms between two drawings of all but the messages
+const idleRate = 200 // the same while only a new frame can change the picture
 
 /** @type {HTMLInputElement} */ const fields = $('#fields')
 const body = document.body
 
 let lost = '' // why there is no connection
-let drawn = -rate
+let drawn = -Infinity
 
 /** @param {number} time */
 function drawMoment(time) {
@@ -53,6 +54,8 @@ function drawMoment(time) {
   columns[currentTab()]()
 }
 
+const isIdle = () => !isEmpty() && !isPast() && isSettled()
+
 function draw() {
   let isMoving = false
   try {
@@ -64,7 +67,7 @@ function draw() {
     isMoving = drawMotion(moment())
   } finally {
     if (isMoving) requestAnimationFrame(draw)
-    else setTimeout(requestAnimationFrame, rate, draw) // nothing moves: spare the processor
+    else setTimeout(requestAnimationFrame, isIdle() ? idleRate : rate, draw) // nothing moves: spare the processor
   }
 }
 
@@ -96,7 +99,7 @@ $('nav').addEventListener('click', (/** @type {MouseEvent} */ { target }) => {
   openTab(tab === 'course' && lesson && currentTab() !== 'lesson' ? 'lesson' : tab)
 })
 addEventListener('tab', () => {
-  drawn = -rate
+  drawn = -Infinity
 })
 
 listen((/** @type {Frame} */ frame) => {

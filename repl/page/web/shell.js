@@ -85,6 +85,29 @@ async function completeLine() {
   say($('#candidates'), found.length > 1 ? found.map(({ word }) => word).join('  ') : '')
 }
 
+/**
+ * The command line has one line, and would join pasted ones by spaces. So several lines that are pasted as an argument
+ * become one quoted word, as in the terminal. Anywhere else they are refused.
+ * @param {ClipboardEvent} event
+ */
+function paste(event) {
+  const text = event.clipboardData?.getData('text/plain') ?? ''
+  if (!/[\r\n]/.test(text.replace(/[\r\n]+$/, ''))) return
+  event.preventDefault()
+  const [from, to] = [line.selectionStart ?? 0, line.selectionEnd ?? 0]
+  const before = line.value.slice(0, from)
+  const beginsArgument = /[^\s;]\s+$/.test(before) && !/['"#]/.test(before.replace(/'[^']*'|"(\\.|[^"\\])*"/g, 'x'))
+  if (!beginsArgument) {
+    return say($('#candidates'), 'Nothing was pasted. Several lines can only be a value, as after `put KEY `.')
+  }
+  const hex = (/** @type {string} */ c) => c.charCodeAt(0).toString(16).padStart(2, '0')
+  const escaped = text
+    .replace(/["\\$]/g, '\\$&')
+    .replaceAll('\n', '\\n')
+    .replace(/[^ -\uffff]/g, c => `\\x${hex(c)}`)
+  line.setRangeText(`"${escaped}"`, from, to, 'end')
+}
+
 /** @param {number} step */
 function recall(step) {
   if (recalled === typed.length) draft = line.value
@@ -107,6 +130,7 @@ line.addEventListener('keydown', event => {
   else return
   event.preventDefault()
 })
+line.addEventListener('paste', paste)
 line.addEventListener('blur', () => say($('#candidates'), ''))
 addEventListener('keydown', event => {
   if (event.key === '/' && !(event.target instanceof HTMLInputElement) && !$('#question').open) {

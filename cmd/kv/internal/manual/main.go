@@ -19,7 +19,7 @@ import (
 var shipped = map[string]string{
 	"docs":               ".",
 	"README.md":          "README.md",
-	"repl/page/page.png": "page.png", // the README shows it
+	"repl/page/page.gif": "page.gif", // the README shows it
 	"examples/operate":   "examples/operate",
 }
 

@@ -70,7 +70,7 @@ func (s *sources) page(program []byte, file string) []byte {
 	html = s.replace(html, `<script type="module" src="page.js"></script>`,
 		"<style>\n"+s.read(tabDir, "tab.css")+"</style>")
 	html = s.replace(html, "<title>kv</title>",
-		`<meta http-equiv="Content-Security-Policy" content="`+policy+`">`+"\n<title>kv: real Raft nodes to break</title>")
+		`<meta http-equiv="Content-Security-Policy" content="`+policy+`">`+"\n<title>kv playground</title>")
 	return []byte(s.replace(html, "</body>", s.additions(program, file)+"</body>"))
 }
 
@@ -119,7 +119,7 @@ func (s *sources) importMap() string {
 			}
 			// A module from a data: URL cannot import by a relative path.
 			code := relativeImport.ReplaceAllString(s.read(dir, name), "$1$2") + "//# sourceURL=" + name
-			modules[name] = "data:text/javascript;charset=utf-8;base64," + base64.StdEncoding.EncodeToString([]byte(code))
+			modules[name] = "data:text/javascript;base64," + base64.StdEncoding.EncodeToString([]byte(code))
 		}
 	}
 	text, err := json.Marshal(map[string]any{"imports": modules})

@@ -22,7 +22,7 @@ export const ownLesson = ({ lesson }) => (lesson.includes('\n') ? { file: lesson
 async function awaitSimulated(ms) {
   const look = () => new Promise(resolve => setTimeout(resolve, 50))
   while (isEmpty()) await look()
-  for (const end = latest().time + ms; latest().time < end; ) await look()
+  for (const end = latest().time + ms; latest().time < end;) await look()
 }
 
 /**
@@ -75,7 +75,11 @@ function tell(text) {
  * @param {Scenario} scenario That of the link which was opened.
  */
 export function offerLink({ lesson }) {
-  const button = make('button', { id: 'share', type: 'button', title: 'Copy a link that runs your commands again' }, 'Copy link')
+  const button = make(
+    'button',
+    { id: 'share', type: 'button', title: 'Copy a link that runs your commands again' },
+    'Copy link',
+  )
   button.addEventListener('blur', () => tell(''))
   button.addEventListener('click', async () => {
     const fragment = formatLink({ lesson, lines: recorded })

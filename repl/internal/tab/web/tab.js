@@ -48,6 +48,7 @@ function follow({ data }) {
 function drawFirstScreen() {
   render($('#cluster'), welcome(nodes))
   say($('#sentence'), '')
+  document.body.classList.add('playground')
   $('nav b').after(make('small', { id: 'simulated', title: simulated }, 'times are simulated'))
   $('main').append($('#loading'))
 }

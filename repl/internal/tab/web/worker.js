@@ -137,7 +137,9 @@ onmessage = (/** @type {MessageEvent<ToWorker>} */ { data }) => {
     case 'start':
       return start(data.settings).catch(reportError)
     case 'program':
-      return (data.bytes ? downloaded.write(/** @type {BufferSource} */ (data.bytes)) : downloaded.close()).catch(ignore)
+      return (data.bytes ? downloaded.write(/** @type {BufferSource} */ (data.bytes)) : downloaded.close()).catch(
+        ignore,
+      )
     case 'visibility':
       isHidden = data.isHidden
       return work()

@@ -1,0 +1,76 @@
+package browse
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/systeminfo"
+	"github.com/chromedp/cdproto/target"
+	"github.com/chromedp/chromedp"
+)
+
+// call sends a command of the DevTools protocol to the page.
+func call[P, R any](p *Page, command cdp.Command[P, R], params P) {
+	p.t.Helper()
+	do(p, chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, command, params)
+		return err
+	}))
+}
+
+// callBrowser sends a command of the DevTools protocol to the browser.
+func callBrowser[P, R any](p *Page, command cdp.Command[P, R], params P) R {
+	p.t.Helper()
+	result, err := cdp.Call(p.ctx, chromedp.FromContext(p.ctx).Browser, command, params)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return result
+}
+
+// Go loads a URL, even if it differs from the present one only behind the #.
+func (p *Page) Go(url string) {
+	p.t.Helper()
+	do(p, chromedp.Navigate("about:blank"))
+	do(p, chromedp.Navigate(url))
+}
+
+// Prepare runs a script at the start of each page that is loaded from now on.
+func (p *Page) Prepare(script string) {
+	p.t.Helper()
+	call(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+}
+
+// Hide opens another tab in front of the page, until show is called.
+func (p *Page) Hide() (show func()) {
+	p.t.Helper()
+	callBrowser(p, target.CreateTarget, target.CreateTargetParams{URL: "about:blank"})
+	p.Wait("document.hidden")
+	return func() {
+		call(p, page.BringToFront, cdp.Empty{})
+		p.Wait("!document.hidden")
+	}
+}
+
+// Process is one of the browser's processes that run or paint pages.
+type Process struct {
+	ID  int
+	CPU time.Duration
+	// IsRenderer: it runs pages with their workers. The others paint.
+	IsRenderer bool
+}
+
+// Processes returns the processes that run or paint pages.
+func (p *Page) Processes() (all []Process) {
+	p.t.Helper()
+	for _, info := range callBrowser(p, systeminfo.GetProcessInfo, cdp.Empty{}).ProcessInfo {
+		if kind := strings.ToLower(info.Type); kind == "renderer" || kind == "gpu" {
+			cpu := time.Duration(info.CPUTime * float64(time.Second))
+			all = append(all, Process{int(info.ID), cpu, kind == "renderer"})
+		}
+	}
+	return all
+}

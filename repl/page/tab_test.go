@@ -1,0 +1,216 @@
+package page_test
+
+import (
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/repl/internal/browse"
+)
+
+var site = flag.String("site", "", "test the playground in a tab, which `make site` has written to this directory")
+
+// siteFiles serves the site below a path, as GitHub Pages does. Without -site, the test is skipped.
+func siteFiles(t testing.TB) http.Handler {
+	t.Helper()
+	if *site == "" {
+		t.Skip("`make site-test` runs it")
+	}
+	return http.StripPrefix("/some/path", http.FileServer(http.Dir(*site)))
+}
+
+// serve returns the URL of the site at a server.
+func serve(t testing.TB, handler http.Handler) string {
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server.URL + "/some/path/"
+}
+
+func serveSite(t testing.TB) string { return serve(t, siteFiles(t)) }
+
+func openURL(t testing.TB, link string) window {
+	return window{browse.Open(t, link), []string{"n1", "n2", "n3"}}
+}
+
+// openTab opens a link to the site, and waits until the nodes run.
+func openTab(t testing.TB, link string) window {
+	t.Helper()
+	w := openURL(t, link)
+	w.started()
+	return w
+}
+
+// started waits until a tab shows its nodes. On a busy machine, compiling the program takes longer than one wait.
+func (w window) started() {
+	browse.Eval[any](w.Page, `import("host.js").then(host => host.started)`)
+	w.Wait(`!document.querySelector("#loading") && document.querySelector("[data-member]")`)
+}
+
+// answer runs a command, and returns its output.
+func (w window) answer(command string) string {
+	const run = `.then(shell => shell.run(%q)).then(job => job.text)`
+	return browse.Eval[string](w.Page, module("shell.js")+fmt.Sprintf(run, command))
+}
+
+// answers fails the test unless the output of a command has a text, wherever its lines are wrapped.
+func (w window) answers(t testing.TB, command, want string) {
+	t.Helper()
+	if got := w.answer(command); !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
+		t.Errorf("%s prints\n%s\nwhich lacks %q", command, got, want)
+	}
+}
+
+// commands returns the commands that the output shows.
+func (w window) commands() []string {
+	return browse.Eval[[]string](w.Page, `[...document.querySelectorAll("#output .job b")].map(e => e.textContent)`)
+}
+
+// TestTab does what people do first. It also fails if a new release of Go changes what the worker needs of
+// wasm_exec.js.
+func TestTab(t *testing.T) {
+	link := serveSite(t)
+	t.Parallel()
+	w := openTab(t, link)
+	w.shows("nav", "times are simulated")
+	w.answers(t, "put city Rome", "OK revision 2")
+	w.answers(t, "kill n1", "n1 was killed")
+	w.answers(t, "get city", "Rome")
+	w.answers(t, "why", "because n1, the leader of term 2, was killed")
+	w.leader(w.others("n1"), 1)
+	for _, command := range []string{"backup b.kv", "get city | wc", "lock l -run true", "edit city", "web"} {
+		w.answers(t, command, "needs the installed kv")
+	}
+	w.answers(t, "start n1; chaos -for 3s -clients 2", "PASS")
+
+	t.Log("a lesson that is done survives a reload, and a link names a lesson")
+	w.Go(link + "#lesson=election")
+	w.started()
+	w.shows("#lesson .place", "^Lesson 1.2")
+	w.skipLesson()
+	w.Go(link)
+	w.started()
+	w.Click(button("nav", "Course"))
+	w.shows("#course .done", "learn election")
+
+	t.Log("a panic")
+	browse.Eval[any](w.Page, `import("host.js").then(host => { host.request("/", { method: "no method" }) })`)
+	w.shows(".stopped #notice", "kv has stopped.*panic: net/http: invalid method.*Start again")
+}
+
+// skipLesson lets kv do all steps of the current lesson.
+func (w window) skipLesson() {
+	const place = `document.querySelector("#lesson .place").textContent`
+	for {
+		at := browse.Eval[string](w.Page, place)
+		if strings.HasSuffix(at, "done") {
+			return
+		}
+		w.answer("learn skip")
+		w.Wait(fmt.Sprintf("%s !== %q", place, at))
+	}
+}
+
+const ownLesson = "# <i>My</i> lesson\n# 100% & more.\n\n## Write: `put sum 1+1`.\nput sum 1+1\nexpect get sum == 1+1\n"
+
+// TestTabLinks opens kv.html without a server. A link carries a teacher's lesson and commands, and the button makes a
+// link that does the same again.
+func TestTabLinks(t *testing.T) {
+	siteFiles(t)
+	t.Parallel()
+	file, err := filepath.Abs(filepath.Join(*site, "kv.html"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const markup = "put tag '<img src=x onerror=alert(1)> 5% & é'"
+	w := openTab(t, "file://"+file+"#lesson="+url.QueryEscape(ownLesson)+"&run=put sum 1+1%0A"+markup)
+	w.ran(markup)
+	w.shows("#lesson h2", "^<i>My</i> lesson$")
+	w.shows("#lesson .place", "done$")
+	w.enter("watch sum")
+	w.shows("#output", "Watching")
+	w.answers(t, "get tag", "<img src=x onerror=alert(1)> 5% & é")
+	want := w.commands()
+
+	browse.Eval[any](w.Page, `void (navigator.clipboard.writeText = async link => { window.copied = link })`)
+	w.Click(button("#prompt", "Copy link"))
+	w.shows("#candidates", "Copied a link that runs 4 commands")
+	w.Go(browse.Eval[string](w.Page, "copied"))
+	w.started()
+	w.ran("get tag") // although the watch goes on
+	if got := w.commands(); !slices.Equal(got, want) {
+		t.Errorf("the copied link runs %q, want %q", got, want)
+	}
+	if browse.Eval[bool](w.Page, `document.querySelector("img, #lesson i:not([class])") !== null`) {
+		t.Error("a text of the link has become an element")
+	}
+
+	t.Log("whatever is typed comes back out of a link")
+	if wrong := browse.Eval[string](w.Page, module("link.js")+".then("+read(t, "testdata/links.js")+")"); wrong != "" {
+		t.Error(wrong)
+	}
+
+	t.Log("time stands still in a hidden tab, unless a command runs")
+	w.Click(button("#output", "Cancel"))
+	w.Wait(`!document.querySelector("#output .running")`)
+	clock := module("playback.js") + ".then(p => p.latest().time)"
+	show := w.Hide()
+	before := browse.Eval[float64](w.Page, clock)
+	time.Sleep(3 * time.Second) // three election timeouts
+	if passed := browse.Eval[float64](w.Page, clock) - before; passed > 1000 {
+		t.Errorf("%.0f ms have passed in a hidden tab", passed)
+	}
+	w.answers(t, "every -n 2 1s leader; put a 1", "OK")
+	show()
+	w.says("n1 leads in term 2")
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// TestTabCannotStart: the first screen does not wait for the program, and each failure has its message.
+func TestTabCannotStart(t *testing.T) {
+	files := siteFiles(t)
+	t.Parallel()
+	downloads := make(chan http.HandlerFunc)
+	link := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if filepath.Ext(r.URL.Path) != ".bin" {
+			files.ServeHTTP(w, r)
+			return
+		}
+		select {
+		case answer := <-downloads:
+			answer(w, r)
+		case <-r.Context().Done():
+		}
+	}))
+	w := openURL(t, link)
+	w.shows("#welcome", "Three real Raft")
+	w.Wait(`document.querySelector("progress").checkVisibility()`)
+	downloads <- http.NotFound
+	w.shows(".stopped #notice", "could not be downloaded.*404")
+
+	w.Click(button("#notice", "Start again"))
+	downloads <- func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<h1>Log in to this Wi-Fi</h1>") }
+	w.shows(".stopped #notice", "could not be downloaded")
+
+	w.Go(link + "#run=" + strings.Repeat("x", 32_000))
+	w.shows(".stopped #notice", "too long.*32,000")
+
+	w.Prepare("delete window.WebAssembly")
+	w.Go(link)
+	w.shows(".stopped #notice", "has no WebAssembly.*kv playground")
+}

@@ -88,6 +88,9 @@ func TestTab(t *testing.T) {
 	for _, command := range []string{"backup b.kv", "get city | wc", "lock l -run true", "edit city", "web"} {
 		w.answers(t, command, "needs the installed kv")
 	}
+	w.enter("every 0s echo busy") // it leaves time for the nodes, and for Cancel
+	w.Click(button("#output", "Cancel"))
+	w.ran("every 0s echo busy")
 	w.answers(t, "start n1; chaos -for 3s -clients 2", "PASS")
 
 	t.Log("a lesson that is done survives a reload, and a link names a lesson")
@@ -137,14 +140,22 @@ func TestTabLinks(t *testing.T) {
 	w.enter("watch sum")
 	w.shows("#output", "Watching")
 	w.answers(t, "get tag", "<img src=x onerror=alert(1)> 5% & é")
+	w.Click(button("#output", "Cancel"))
+	w.Wait(`!document.querySelector("#output .running")`)
+	w.enter("learn race")
+	w.Click(`document.querySelector("#question[open] [value=no]")`)
+	w.ran("learn race")
+	w.answers(t, "get sum", "1+1")
 	want := w.commands()
 
 	browse.Eval[any](w.Page, `void (navigator.clipboard.writeText = async link => { window.copied = link })`)
 	w.Click(button("#prompt", "Copy link"))
-	w.shows("#candidates", "Copied a link that runs 4 commands")
+	w.shows("#candidates", "Copied a link that runs 6 commands")
 	w.Go(browse.Eval[string](w.Page, "copied"))
 	w.started()
 	w.ran("get tag") // although the watch goes on
+	w.ran("get sum") // after the watch was canceled, and the question answered
+	w.shows("#output .job:last-child", `1\+1`)
 	if got := w.commands(); !slices.Equal(got, want) {
 		t.Errorf("the copied link runs %q, want %q", got, want)
 	}
@@ -158,8 +169,6 @@ func TestTabLinks(t *testing.T) {
 	}
 
 	t.Log("time stands still in a hidden tab, unless a command runs")
-	w.Click(button("#output", "Cancel"))
-	w.Wait(`!document.querySelector("#output .running")`)
 	clock := module("playback.js") + ".then(p => p.latest().time)"
 	show := w.Hide()
 	before := browse.Eval[float64](w.Page, clock)
@@ -201,11 +210,11 @@ func TestTabCannotStart(t *testing.T) {
 	w.shows("#welcome", "Three real Raft")
 	w.Wait(`document.querySelector("progress").checkVisibility()`)
 	downloads <- http.NotFound
-	w.shows(".stopped #notice", "could not be downloaded.*404")
+	w.shows(".stopped #notice", "could not be loaded.*404")
 
 	w.Click(button("#notice", "Start again"))
 	downloads <- func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<h1>Log in to this Wi-Fi</h1>") }
-	w.shows(".stopped #notice", "could not be downloaded")
+	w.shows(".stopped #notice", "could not be loaded")
 
 	w.Go(link + "#run=" + strings.Repeat("x", 32_000))
 	w.shows(".stopped #notice", "too long.*32,000")

@@ -172,7 +172,7 @@ func (s *Session) every(f *flag.FlagSet) command.Run {
 				select {
 				case <-ctx.Done():
 					return
-				case <-time.After(pause):
+				case <-time.After(max(pause, time.Microsecond)): // in a browser tab, time passes only during a wait
 				}
 			}
 		}), nil

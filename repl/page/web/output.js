@@ -40,7 +40,7 @@ const isRunning = job => job.code === undefined
  * Runs a line of the shell and shows its answer. Earlier commands go on.
  * @param {string} line
  * @param {string} title What is shown in its place.
- * @returns {Promise<{canceled: boolean}>}
+ * @returns {Promise<{text: string}>}
  */
 export async function start(line, title) {
   /** @type {Job} */
@@ -89,8 +89,18 @@ function take(job, { id, erase, output = '', question, code }) {
 async function cancel(job) {
   const again = job.canceled
   job.canceled = true
+  if (!again) dispatchEvent(new CustomEvent('canceled', { detail: job.title }))
   draw()
   if (again || !job.id || !(await signal(job.id, 'cancel'))) job.connection.abort()
+}
+
+/**
+ * Cancels the last command that runs with a title, or with any if that is ''.
+ * @param {string} title
+ */
+export function cancelLast(title) {
+  const job = jobs.findLast(job => isRunning(job) && !job.canceled && (!title || job.title === title))
+  if (job) cancel(job)
 }
 
 /**

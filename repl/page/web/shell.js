@@ -26,7 +26,7 @@ let isPreview = false
 /**
  * @typedef {object} Started The detail of the event `command`.
  * @property {string} command
- * @property {Promise<{canceled: boolean}>} ended
+ * @property {Promise<unknown>} ended
  */
 
 /**

@@ -5,7 +5,7 @@
  * @property {string} lesson The name of a lesson or, if it has several lines, the text of one; '' for none.
  * @property {Line[]} lines
  */
-/** @typedef {{command: string, waits: boolean}} Line It waits until the command before it has ended, or does not. */
+/** @typedef {{command: string, waits: boolean}} Line It waits until all earlier commands have ended, or does not. */
 
 /** The most characters that a link may have behind the #. */
 export const maxLength = 32_000

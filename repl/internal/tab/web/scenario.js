@@ -1,7 +1,9 @@
 // Plays the scenario of the link, and records the commands for a new link.
 import { $, make, say } from '../../../page/web/dom.js'
+import { cancelLast } from '../../../page/web/output.js'
 import { isEmpty, latest } from '../../../page/web/playback.js'
 import { run } from '../../../page/web/shell.js'
+import { count } from '../../../page/web/words.js'
 import { formatLink, maxLength } from './link.js'
 
 /** @import { Line, Scenario } from './link.js' */
@@ -18,11 +20,18 @@ const pause = 2000 // simulated ms between two lines, in which the picture catch
  */
 export const ownLesson = ({ lesson }) => (lesson.includes('\n') ? { file: lessonFile, text: `${lesson}\n` } : undefined)
 
+/** @type {HTMLDialogElement} */ const question = $('#question')
+
+/** @param {() => boolean} condition */
+async function until(condition) {
+  while (!condition()) await new Promise(resolve => setTimeout(resolve, 50))
+}
+
 /** @param {number} ms */
 async function awaitSimulated(ms) {
-  const look = () => new Promise(resolve => setTimeout(resolve, 50))
-  while (isEmpty()) await look()
-  for (const end = latest().time + ms; latest().time < end;) await look()
+  await until(() => !isEmpty())
+  const end = latest().time + ms
+  await until(() => latest().time >= end)
 }
 
 /**
@@ -31,35 +40,60 @@ async function awaitSimulated(ms) {
  */
 const learn = name => `learn ${/^[\w.][\w.-]*$/.test(name) ? name : `'${name.replaceAll("'", `'"'"'`)}'`}`
 
-/** @type {Line[]} The commands that were given in this tab, after the lesson of the link. */
+/** @type {Line[]} What was done in this tab, after the lesson of the link. */
 const recorded = []
+/** @type {Line[]} The lines of the link that are still to come. */
+let unplayed = []
+let running = 0 // commands
+
+/** @param {Promise<unknown>} ended */
+function countRunning(ended) {
+  running++
+  ended.then(() => running--)
+}
 
 function record() {
-  let hasEnded = true // the last command has, and by itself
   addEventListener('command', event => {
     const { command, ended } = /** @type {CustomEvent<Started>} */ (event).detail
-    const position = recorded.push({ command, waits: hasEnded })
-    hasEnded = false
-    ended.then(({ canceled }) => {
-      if (position === recorded.length) hasEnded = !canceled
-    })
+    recorded.push({ command, waits: running === 0 })
+    countRunning(ended)
+  })
+  addEventListener('canceled', event => {
+    recorded.push({ command: `^C ${/** @type {CustomEvent<string>} */ (event).detail}`, waits: true })
+  })
+  question.addEventListener('close', () => {
+    recorded.push({ command: question.returnValue === 'yes' ? '^Y' : '^N', waits: true })
   })
 }
 
 /**
- * Runs the commands of a scenario as if they were typed.
+ * Runs a command, cancels one, or answers its question.
+ * @param {Line} line
+ */
+async function playLine({ command, waits }) {
+  if (command === '^Y' || command === '^N') {
+    await until(() => question.open || running === 0)
+    await awaitSimulated(pause) // so that the question can be read
+    question.close(command === '^Y' ? 'yes' : 'no')
+  } else if (/^\^C( |$)/.test(command)) {
+    await awaitSimulated(pause)
+    cancelLast(command.slice(2).trim())
+  } else {
+    const isFirst = recorded.length === 0 && running === 0
+    if (waits) await until(() => running === 0)
+    if (!isFirst) await awaitSimulated(pause)
+    run(command)
+  }
+}
+
+/**
+ * Plays a scenario as if its lines were typed.
  * @param {Scenario} scenario
  */
 export async function play(scenario) {
-  /** @type {Promise<unknown> | undefined} */
-  let previous
-  if (scenario.lesson) previous = run(learn(ownLesson(scenario)?.file ?? scenario.lesson))
+  if (scenario.lesson) countRunning(run(learn(ownLesson(scenario)?.file ?? scenario.lesson)))
   record()
-  for (const { command, waits } of scenario.lines) {
-    if (waits) await previous
-    if (previous) await awaitSimulated(pause)
-    previous = run(command)
-  }
+  for (unplayed = [...scenario.lines]; unplayed.length > 0; unplayed.shift()) await playLine(unplayed[0])
 }
 
 /**
@@ -82,14 +116,17 @@ export function offerLink({ lesson }) {
   )
   button.addEventListener('blur', () => tell(''))
   button.addEventListener('click', async () => {
-    const fragment = formatLink({ lesson, lines: recorded })
+    const lines = [...recorded, ...unplayed]
+    const fragment = formatLink({ lesson, lines })
     if (fragment.length > maxLength) {
       return tell(`The commands are too long for a link, which holds ${maxLength.toLocaleString('en')} characters.`)
     }
     const link = location.href.split('#')[0] + (fragment && `#${fragment}`)
     try {
       await navigator.clipboard.writeText(link)
-      tell(`Copied a link that runs ${recorded.length === 1 ? '1 command' : `${recorded.length} commands`}.`)
+      const commands = count(lines.filter(line => !line.command.startsWith('^')).length, 'command')
+      const isLocal = location.protocol === 'file:'
+      tell(`Copied a link that runs ${commands}.${isLocal ? ' Others add the part from # on to their kv.html.' : ''}`)
     } catch {
       prompt('Copy this link:', link) // a page from plain HTTP has no clipboard
     }

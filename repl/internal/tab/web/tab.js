@@ -12,6 +12,7 @@ import { offerLink, ownLesson, play } from './scenario.js'
 /** @import { FromWorker } from './worker.js' */
 
 const nodes = 3
+const maxQuiet = 45 // seconds
 const lessonsKey = 'kv.lessons'
 const simulated =
   'The nodes run in this tab, with a simulated clock. It waits for a slow device, so times here measure nothing.'
@@ -24,8 +25,33 @@ function stop(notice) {
 }
 
 /** @param {string} details */
-const downloadFailed = details =>
-  stop({ title: 'kv could not be downloaded.', advice: 'Check your connection, and start again.', details })
+function loadFailed(details) {
+  const cause = $('#loading progress').dataset.file
+    ? 'Check your connection, and start again.'
+    : 'This file may be incomplete. If so, get it again.'
+  stop({ title: 'kv could not be loaded.', advice: `${cause} The tab also needs about 400 MB of memory.`, details })
+}
+
+/**
+ * Calls giveUp if nothing happens for maxQuiet seconds in which the tab is visible. It counts ticks and not time, so
+ * that the sleep of a laptop does not count.
+ * @param {() => void} giveUp
+ */
+function watchdog(giveUp) {
+  let quiet = 0
+  const timer = setInterval(() => {
+    if (!document.hidden && ++quiet === maxQuiet) giveUp()
+  }, 1000)
+  return { feed: () => (quiet = 0), end: () => clearInterval(timer) }
+}
+
+/** The nodes share one thread with the commands, so an endless computation stops all of them. */
+const hung = () =>
+  stop({
+    title: 'kv does not answer.',
+    advice: `It has computed for ${maxQuiet} seconds without a pause. The keys are lost. Finished lessons are kept.`,
+    dropsLink: true,
+  })
 
 /** @param {string} details */
 const crashed = details =>
@@ -38,7 +64,7 @@ const crashed = details =>
 
 /** @param {MessageEvent<FromWorker>} event */
 function follow({ data }) {
-  if (data.kind === 'damaged') downloadFailed(data.details)
+  if (data.kind === 'damaged') loadFailed(data.details)
   if (data.kind === 'exited') crashed(data.details)
   if (data.kind === 'lessonDone') {
     writeList('localStorage', lessonsKey, [...new Set([...readList('localStorage', lessonsKey), data.name])])
@@ -72,15 +98,22 @@ async function main() {
   tellVisibility()
   const lessonsDone = readList('localStorage', lessonsKey).join(' ')
   post({ kind: 'start', settings: { lessonsDone, lesson: ownLesson(scenario) } })
+  const stalled = watchdog(() => loadFailed(`Nothing has arrived for ${maxQuiet} seconds.`))
   try {
-    await download($('#loading progress'), bytes => post({ kind: 'program', bytes }))
+    await download($('#loading progress'), bytes => {
+      stalled.feed()
+      post({ kind: 'program', bytes })
+    })
   } catch (error) {
-    return downloadFailed(String(error))
+    return loadFailed(String(error))
+  } finally {
+    stalled.end()
   }
   post({ kind: 'program' })
   say($('#loading b'), 'Starting three nodes…')
   await started
   $('#loading').remove()
+  worker.addEventListener('message', watchdog(hung).feed)
 }
 
 addEventListener('hashchange', () => location.reload()) // another link is another scenario

@@ -2,10 +2,15 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 
 	"kv/repl/load"
 )
@@ -17,6 +22,30 @@ type cluster struct {
 	etcdPerConnection int
 	members           []*process
 	addresses         []string // for clients
+	// In a secured cluster, all ports have TLS and require certificates. In an open one, both are nil.
+	ca  *authority
+	tls *tls.Config // of clients
+}
+
+func (c *cluster) common() *cluster { return c }
+
+// url returns the URL of a member's port.
+func (c *cluster) url(address string) string {
+	if c.ca != nil {
+		return "https://" + address
+	}
+	return "http://" + address
+}
+
+// dial connects etcd's client. It retries a connection every 20 ms, so that it notices at once when a member is back.
+func (c *cluster) dial(endpoints ...string) (*clientv3.Client, error) {
+	const pause = 20 * time.Millisecond
+	soon := grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff: backoff.Config{BaseDelay: pause, Multiplier: 1, MaxDelay: pause}, MinConnectTimeout: opTimeout,
+	})
+	return clientv3.New(clientv3.Config{
+		Endpoints: endpoints, TLS: c.tls, DialOptions: []grpc.DialOption{soon}, Logger: zap.NewNop(),
+	})
 }
 
 func (c *cluster) name() string          { return c.title }
@@ -55,7 +84,7 @@ func (c *cluster) connectEtcd(ctx context.Context, clients int, all bool) ([]loa
 	var targets []load.Target
 	var opened []*clientv3.Client
 	for range connections(clients, c.etcdPerConnection) {
-		conn, err := dialEtcd(endpoints...)
+		conn, err := c.dial(endpoints...)
 		if err != nil {
 			closers(opened)()
 			return nil, nil, err
@@ -68,7 +97,7 @@ func (c *cluster) connectEtcd(ctx context.Context, clients int, all bool) ([]loa
 
 // statuses asks each member.
 func (c *cluster) statuses(ctx context.Context) (all []*clientv3.StatusResponse, err error) {
-	conn, err := dialEtcd(c.addresses...)
+	conn, err := c.dial(c.addresses...)
 	if err != nil {
 		return nil, err
 	}

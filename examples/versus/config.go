@@ -20,6 +20,8 @@ type config struct {
 	roundTrips        string
 	points            string
 	unaryPoints       string
+	workloads         string
+	restartMB         int
 	pairs             int
 	duration          time.Duration
 	warmup            time.Duration
@@ -46,6 +48,9 @@ func (c *config) define(f *flag.FlagSet) {
 	f.StringVar(&c.roundTrips, "rtt", "0,2ms,20ms", "measure the points with these round trip `TIMES` between members; 0 is loopback")
 	f.StringVar(&c.points, "points", "put=1,put=16,put=256,get=1,get=16,get=256", "`OPERATION=CLIENTS,…` to measure; gets are linearizable")
 	f.StringVar(&c.unaryPoints, "unary-points", "put=256,get=256", "unary: `OPERATION=CLIENTS,…` to measure, with a gRPC call for each operation")
+	f.StringVar(&c.workloads, "workloads", "all",
+		"workloads: measure these `NAMES`: all, or some of "+strings.Join(workloadNames(), ","))
+	f.IntVar(&c.restartMB, "restart-mb", 500, "restart: put `N` MB into each system first")
 	f.IntVar(&c.pairs, "pairs", 3, "measure each point `N` times on each system, in turn")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "measure a point for this `TIME`")
 	f.DurationVar(&c.warmup, "warmup", 500*time.Millisecond, "run for this `TIME` before measuring a point")
@@ -67,6 +72,7 @@ func (c *config) define(f *flag.FlagSet) {
 type plan struct {
 	groups                      []string
 	systems                     []string
+	workloads                   []string
 	points                      []point
 	roundTrips, faultRoundTrips []time.Duration
 }
@@ -80,6 +86,8 @@ func (c *config) check() (*plan, error) {
 		return nil, fmt.Errorf("-per-connection is %d and -etcd-per-connection %d: give 0 or more", c.perConnection, c.etcdPerConnection)
 	case min(c.pairs, c.failover, c.frozen, c.catchUps) < 0:
 		return nil, fmt.Errorf("-pairs is %d, -failover %d, -frozen %d and -catch-ups %d: give 0 or more", c.pairs, c.failover, c.frozen, c.catchUps)
+	case c.restartMB < 1:
+		return nil, fmt.Errorf("-restart-mb is %d: give 1 or more", c.restartMB)
 	case c.duration <= 0:
 		return nil, fmt.Errorf("-duration is %s: give more than 0", c.duration)
 	case c.missed < 1 || !(c.mbits >= 0.1 && c.mbits <= 1e6):
@@ -91,6 +99,9 @@ func (c *config) check() (*plan, error) {
 		return nil, err
 	}
 	if p.systems, err = choose("-systems", c.systems, systemNames); err != nil {
+		return nil, err
+	}
+	if p.workloads, err = choose("-workloads", c.workloads, workloadNames()); err != nil {
 		return nil, err
 	}
 	if c.oldBinary == "" {

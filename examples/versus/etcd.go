@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"kv/proto/pki"
 	"kv/repl/load"
 )
 
@@ -36,12 +37,20 @@ func (s *etcdSystem) start(ctx context.Context, dir string) error {
 	var names, peers []string
 	for i, port := range ports {
 		names = append(names, fmt.Sprintf("e%d", i+1))
-		peers = append(peers, names[i]+"=http://"+port.advertise)
+		peers = append(peers, names[i]+"="+s.url(port.advertise))
 	}
 	for i, name := range names {
+		args := []string{memberCommand, name, filepath.Join(dir, name),
+			s.url(s.addresses[i]), s.url(ports[i].listen), s.url(ports[i].advertise), strings.Join(peers, ",")}
+		if s.ca != nil {
+			if _, err := s.ca.issue(pki.Member, name); err != nil {
+				return err
+			}
+			ca, cert, key := s.ca.files(name)
+			args = append(args, ca, cert, key)
+		}
 		p := &process{name: name, log: filepath.Join(dir, name+".log"), port: ports[i], command: func() *exec.Cmd {
-			return exec.Command(self, memberCommand, name, filepath.Join(dir, name),
-				"http://"+s.addresses[i], "http://"+ports[i].listen, "http://"+ports[i].advertise, strings.Join(peers, ","))
+			return exec.Command(self, args...)
 		}}
 		s.members = append(s.members, p)
 		if err := p.start(); err != nil {

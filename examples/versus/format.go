@@ -79,6 +79,9 @@ func (r *results) head() []string {
 			}
 		}
 	}
+	if len(r.Workloads) > 0 {
+		lines = append(lines, fmt.Sprintf("workloads: %d runs of %.1f s on each system, in turn", r.Pairs, r.Seconds))
+	}
 	for _, name := range slices.Sorted(maps.Keys(r.RoundTrips)) {
 		lines = append(lines, fmt.Sprintf("%s between members: measured %.2f ms", name, r.RoundTrips[name]))
 	}
@@ -100,7 +103,7 @@ func (r *results) writeTail(w io.Writer) error {
 	for _, note := range r.Notes {
 		fmt.Fprintf(w, "\n%s\n", note)
 	}
-	for _, m := range r.Runs {
+	for _, m := range slices.Concat(r.Runs, r.Workloads) {
 		for _, e := range m.ErrorList {
 			fmt.Fprintf(w, "\n%s, %s: %d errors %s (%s): %s\n", m.System, m.condition, e.Count, e.Reason, e.Outcome, e.Example)
 		}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"kv/proto/pki"
 )
 
 // faults are the groups that measure a recovery, in this order.
@@ -18,8 +20,14 @@ var faults = []struct {
 	{"catch-up", catchUps},
 }
 
+// These groups have secured clusters on loopback.
+const workloadsGroup, restartGroup = "workloads", "restart"
+
 var (
-	groupNames  = []string{string(ownClient), string(unaryCalls), string(etcdAtLeader), string(etcdAtAll), "failover", "frozen", "catch-up"}
+	groupNames = []string{
+		string(ownClient), string(unaryCalls), string(etcdAtLeader), string(etcdAtAll), workloadsGroup, restartGroup,
+		"failover", "frozen", "catch-up",
+	}
 	systemNames = []string{"kv", "etcd", "redis", "old", "control"}
 )
 
@@ -32,6 +40,9 @@ func measureGroups(ctx context.Context, cfg *config, p *plan, dir string, r *res
 				return err
 			}
 		}
+	}
+	if err := measureSecured(ctx, cfg, p, dir, r); err != nil {
+		return err
 	}
 	for _, roundTrip := range p.faultRoundTrips {
 		for _, f := range faults {
@@ -47,10 +58,32 @@ func measureGroups(ctx context.Context, cfg *config, p *plan, dir string, r *res
 	return nil
 }
 
+// measureSecured measures the workloads and the restart, each with new clusters.
+func measureSecured(ctx context.Context, cfg *config, p *plan, dir string, r *results) error {
+	s, systems := &setup{secured: true}, withoutRedis(p.systems)
+	for _, w := range workloads {
+		if cfg.pairs == 0 || !slices.Contains(p.groups, workloadsGroup) || !slices.Contains(p.workloads, w.name) {
+			continue
+		}
+		measure := func() error { return measureWorkload(ctx, cfg, s, w, r) }
+		if err := s.run(ctx, cfg, systems, dir, r, measure); err != nil {
+			return fmt.Errorf("%s: %w", w.name, err)
+		}
+	}
+	if cfg.pairs == 0 || !slices.Contains(p.groups, restartGroup) {
+		return nil
+	}
+	if err := s.run(ctx, cfg, systems, dir, r, func() error { return restarts(ctx, cfg, s, r) }); err != nil {
+		return fmt.Errorf("%s: %w", restartGroup, err)
+	}
+	return nil
+}
+
 // setup is the systems on one network.
 type setup struct {
 	roundTrip time.Duration
 	proxied   bool // false for plain loopback
+	secured   bool
 	network   *network
 	systems   []system
 }
@@ -69,8 +102,7 @@ func (s *setup) run(ctx context.Context, cfg *config, names []string, dir string
 		r.RoundTrips[roundTripText(s.roundTrip)] = milliseconds(measured)
 		names = withoutRedis(names)
 	}
-	var stop func()
-	s.systems, stop, err = startAll(ctx, cfg, names, s.network, dir)
+	stop, err := s.startAll(ctx, cfg, names, dir)
 	defer stop()
 	if err != nil {
 		return err
@@ -80,30 +112,39 @@ func (s *setup) run(ctx context.Context, cfg *config, names []string, dir string
 
 // startAll starts the systems one after the other; stop ends all that were started, also after
 // an error.
-func startAll(ctx context.Context, cfg *config, names []string, n *network, dir string) (all []system, stop func(), err error) {
+func (s *setup) startAll(ctx context.Context, cfg *config, names []string, dir string) (stop func(), err error) {
+	s.systems = nil
 	stop = func() {
-		for _, s := range all {
-			s.stop()
+		for _, sys := range s.systems {
+			sys.stop()
 		}
 		os.RemoveAll(dir)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, stop, err
+		return stop, err
 	}
-	for _, name := range names {
-		s := newSystem(cfg, name, n)
-		say("start %s", s.name())
-		all = append(all, s)
-		if err := s.start(ctx, dir); err != nil {
-			return all, stop, fmt.Errorf("start %s: %w", s.name(), err)
+	c := cluster{network: s.network, etcdPerConnection: cfg.etcdPerConnection}
+	if s.secured {
+		if c.ca, err = newAuthority(dir); err != nil {
+			return stop, err
+		}
+		if c.tls, err = c.ca.issue(pki.User, appUser); err != nil {
+			return stop, err
 		}
 	}
-	return all, stop, nil
+	for _, c.title = range names {
+		sys := newSystem(cfg, c)
+		say("start %s", sys.name())
+		s.systems = append(s.systems, sys)
+		if err := sys.start(ctx, dir); err != nil {
+			return stop, fmt.Errorf("start %s: %w", sys.name(), err)
+		}
+	}
+	return stop, nil
 }
 
-func newSystem(cfg *config, name string, n *network) system {
-	c := cluster{title: name, network: n, etcdPerConnection: cfg.etcdPerConnection}
-	switch name {
+func newSystem(cfg *config, c cluster) system {
+	switch c.title {
 	case "kv":
 		return &kvSystem{cluster: c, binary: cfg.kvBinary, perConnection: cfg.perConnection}
 	case "old", "control":

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/proto/pki"
 	"kv/repl/load"
 )
 
@@ -44,28 +45,55 @@ func (s *kvSystem) start(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	if s.c, err = client.Dial(s.addresses); err != nil {
+	var opts []client.Option
+	if s.ca != nil { // before there are users, only a member may administer the cluster
+		member, err := s.ca.issue(pki.Member, s.title+"1")
+		if err != nil {
+			return err
+		}
+		opts = append(opts, client.WithTLS(member))
+	}
+	if s.c, err = client.Dial(s.addresses, opts...); err != nil {
 		return err
 	}
 	for i, port := range ports {
-		if err := s.startMember(dir, port); err != nil {
+		if err := s.startMember(ctx, dir, port); err != nil {
 			return err
 		}
 		if err := await(ctx, s.members, func(ctx context.Context) error { return s.up(ctx, i+1) }); err != nil {
 			return err
 		}
 	}
+	if s.ca != nil {
+		return s.c.AddUser(ctx, appUser, client.Grants{Admin: true})
+	}
 	return nil
 }
 
 // startMember starts the next member. The first one creates the cluster, and the others
 // join it. A member that is started again needs neither flag.
-func (s *kvSystem) startMember(dir string, raft port) error {
+func (s *kvSystem) startMember(ctx context.Context, dir string, raft port) error {
 	i := len(s.members)
 	name := fmt.Sprintf("%s%d", s.title, i+1)
 	first := []string{"-bootstrap"}
 	if i > 0 {
 		first = []string{"-join", strings.Join(s.addresses[:i], ",")}
+	}
+	var secure []string
+	if s.ca != nil {
+		ca, cert, key := s.ca.files(name)
+		secure = []string{"-tls-ca", ca, "-tls-cert", cert, "-tls-key", key}
+	}
+	if s.ca != nil && i > 0 {
+		_, err := s.ca.issue(pki.Member, name)
+		if err != nil {
+			return err
+		}
+		token, err := s.c.CreateToken(ctx, client.TokenRequest{})
+		if err != nil {
+			return err
+		}
+		first = append(first, "-token", token)
 	}
 	_, kvPort, _ := net.SplitHostPort(s.addresses[i])
 	_, raftPort, _ := net.SplitHostPort(raft.listen)
@@ -73,7 +101,7 @@ func (s *kvSystem) startMember(dir string, raft port) error {
 		args := append([]string{"node", "-node-id", name, "-data-dir", filepath.Join(dir, name), "-log-level", "warn",
 			"-kv-port", kvPort, "-raft-port", raftPort, "-advertise-raft", raft.advertise}, first...)
 		first = nil
-		return exec.Command(s.binary, args...)
+		return exec.Command(s.binary, append(args, secure...)...)
 	}}
 	s.members = append(s.members, p)
 	return p.start()

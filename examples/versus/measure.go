@@ -142,12 +142,16 @@ func connections(clients, perConnection int) int {
 
 // measure measures one system at one point once.
 func measure(ctx context.Context, cfg *config, s system, p point) (measurement, error) {
+	return timed(s, loadOf(cfg, p), func(c load.Config) (load.Report, error) { return runOn(ctx, s, p.via, c) })
+}
+
+// timed runs a load, and measures the processor time of a system and of this program meanwhile.
+func timed(s system, c load.Config, run func(load.Config) (load.Report, error)) (measurement, error) {
 	servers := stopwatch{read: func() (time.Duration, bool) { return cpu(s.processes()) }}
 	client := stopwatch{read: func() (time.Duration, bool) { return cpuOf(os.Getpid()) }}
-	c := loadOf(cfg, p)
 	c.AtStart = func() { servers.start(); client.start() }
 	c.AtEnd = func() { servers.end(); client.end() }
-	report, err := runOn(ctx, s, p.via, c)
+	report, err := run(c)
 	if err != nil {
 		return measurement{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	"go.etcd.io/etcd/server/v3/embed"
 )
 
@@ -19,13 +20,14 @@ const memberCommand = "etcd-member"
 const etcdQuota = 8 << 30
 
 // runMember runs a member until SIGTERM, or until standard input ends: NAME DIR CLIENT-URL
-// PEER-URL ADVERTISED-PEER-URL CLUSTER. All other settings are etcd's defaults, which sync every write.
+// PEER-URL ADVERTISED-PEER-URL CLUSTER [CA CERT KEY]. All other settings are etcd's defaults, which sync every write.
 func runMember(args []string) int {
-	if len(args) != 6 {
-		fmt.Fprintln(os.Stderr, "usage: versus "+memberCommand+" NAME DIR CLIENT-URL PEER-URL ADVERTISED-PEER-URL CLUSTER")
+	if len(args) != 6 && len(args) != 9 {
+		fmt.Fprintln(os.Stderr, "usage: versus", memberCommand,
+			"NAME DIR CLIENT-URL PEER-URL ADVERTISED-PEER-URL CLUSTER [CA CERT KEY]")
 		return 2
 	}
-	e, err := startMember(args[0], args[1], args[2], args[3], args[4], args[5])
+	e, err := startMember(args[0], args[1], args[2], args[3], args[4], args[5], args[6:]...)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -49,7 +51,7 @@ func runMember(args []string) int {
 	}
 }
 
-func startMember(name, dir, client, peer, advertised, cluster string) (*embed.Etcd, error) {
+func startMember(name, dir, client, peer, advertised, cluster string, tlsFiles ...string) (*embed.Etcd, error) {
 	clientURL, err := url.Parse(client)
 	if err != nil {
 		return nil, err
@@ -68,5 +70,11 @@ func startMember(name, dir, client, peer, advertised, cluster string) (*embed.Et
 	cfg.ListenPeerUrls, cfg.AdvertisePeerUrls = []url.URL{*peerURL}, []url.URL{*advertisedURL}
 	cfg.LogLevel = "error"
 	cfg.QuotaBackendBytes = etcdQuota
+	if len(tlsFiles) > 0 {
+		cfg.ClientTLSInfo = transport.TLSInfo{
+			TrustedCAFile: tlsFiles[0], CertFile: tlsFiles[1], KeyFile: tlsFiles[2], ClientCertAuth: true,
+		}
+		cfg.PeerTLSInfo = cfg.ClientTLSInfo
+	}
 	return embed.StartEtcd(cfg)
 }

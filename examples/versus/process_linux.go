@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"fmt"
-	"os"
 	"os/exec"
-	"strconv"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // endWithParent lets a process end when this one does. It does not get the Ctrl-C of the
@@ -18,19 +16,10 @@ func endWithParent(cmd *exec.Cmd) {
 
 // cpuOf returns the processor time that a process has used.
 func cpuOf(pid int) (time.Duration, bool) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return 0, false
-	}
-	// The name in parentheses may contain anything; after it, utime and stime are
-	// the 12th and 13th field, in hundredths of a second.
-	fields := bytes.Fields(data[bytes.LastIndexByte(data, ')')+1:])
-	if len(fields) < 13 {
-		return 0, false
-	}
-	user, err1 := strconv.Atoi(string(fields[11]))
-	system, err2 := strconv.Atoi(string(fields[12]))
-	return time.Duration(user+system) * 10 * time.Millisecond, err1 == nil && err2 == nil
+	// The clock that clock_getcpuclockid(3) returns. /proc has only hundredths of a second.
+	var t unix.Timespec
+	err := unix.ClockGettime(int32(^pid<<3|2), &t)
+	return time.Duration(t.Nano()), pid != 0 && err == nil
 }
 
 // memoryDisk reports whether dir is in memory, where a sync costs nothing.

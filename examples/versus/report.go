@@ -23,6 +23,8 @@ type results struct {
 	Interrupted bool     `json:"interrupted"`
 
 	Runs []measurement `json:"runs"`
+	// Workloads has the runs of the group of that name. The point of each is the name of its workload.
+	Workloads []measurement `json:"workloads"`
 	// Failovers has, for each system, the seconds from kill -9 of the leader to the first
 	// confirmed put that was sent after it.
 	Failovers  map[string][]float64 `json:"failover_seconds"`
@@ -60,7 +62,12 @@ func (c condition) path() string {
 	return roundTripText(time.Duration(c.RoundTrip*float64(time.Millisecond))) + ", " + accessTitles[c.Access]
 }
 
-func (c condition) String() string { return c.path() + ", " + c.Point }
+func (c condition) String() string {
+	if c.Access == workloadsGroup {
+		return c.Point
+	}
+	return c.path() + ", " + c.Point
+}
 
 func roundTripText(d time.Duration) string {
 	if d == 0 {

@@ -42,6 +42,7 @@ type system interface {
 // replicated is a system that survives the loss of its leader.
 type replicated interface {
 	system
+	common() *cluster
 	// endpoints returns the addresses of etcd's API, in the order of the processes.
 	endpoints() []string
 	// leader waits for a leader, and returns the index of its process.

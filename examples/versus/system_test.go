@@ -23,7 +23,7 @@ func TestAllGroups(t *testing.T) {
 	cfg := defaults()
 	cfg.dir, cfg.only, cfg.systems, cfg.points, cfg.unaryPoints = t.TempDir(), "all", "kv,etcd", "put=4", "get=4"
 	cfg.pairs, cfg.failover, cfg.keys, cfg.valueBytes = 1, 1, 100, 16
-	cfg.roundTrips, cfg.frozen, cfg.missed = "0,2ms", 1, 3
+	cfg.roundTrips, cfg.frozen, cfg.missed, cfg.restartMB = "0,2ms", 1, 3, 1
 	cfg.duration, cfg.warmup, cfg.settle = 200*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond
 	p, err := cfg.check()
 	if err != nil {
@@ -41,7 +41,12 @@ func TestAllGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Log(b.String())
-	if len(r.Runs) != 2*4*2 || len(r.Failovers["etcd"]) != 1 || len(r.Recoveries) != 6 || r.RoundTrips["2 ms"] < 2 {
+	recoveries := 7
+	if _, known := cpuOf(os.Getpid()); known {
+		recoveries++
+	}
+	if len(r.Runs) != 2*4*2 || len(r.Workloads) != 2*len(workloads) || len(r.Failovers["etcd"]) != 1 ||
+		len(r.Recoveries) != recoveries || r.RoundTrips["2 ms"] < 2 {
 		t.Errorf("results are missing: %+v", r)
 	}
 	if left, err := os.ReadDir(cfg.dir); err != nil || len(left) > 0 {

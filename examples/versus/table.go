@@ -10,6 +10,7 @@ type table struct {
 	titles []string
 	rows   [][]string
 	note   string // follows the table
+	ratios []comparison
 }
 
 // comparison is the ratio of system a to system b.
@@ -32,8 +33,21 @@ func comparisons(systems []string) (all []comparison) {
 
 // newTable makes a table that compares systems: a title, a column for each, and their ratios.
 func newTable(title string, systems []string) *table {
-	t := &table{titles: append([]string{title}, systems...)}
+	return tableWith(title, systems, comparisons(systems))
+}
+
+// newInverseTable is newTable with the inverse of each ratio.
+func newInverseTable(title string, systems []string) *table {
+	var inverse []comparison
 	for _, c := range comparisons(systems) {
+		inverse = append(inverse, comparison{c.b, c.a})
+	}
+	return tableWith(title, systems, inverse)
+}
+
+func tableWith(title string, systems []string, ratios []comparison) *table {
+	t := &table{titles: append([]string{title}, systems...), ratios: ratios}
+	for _, c := range ratios {
 		t.titles = append(t.titles, c.String())
 	}
 	return t
@@ -47,7 +61,7 @@ func (t *table) add(title, format string, systems []string, of func(system strin
 		there = there || len(values) > 0
 		row = append(row, spreadOf(slices.Collect(maps.Values(values))).text(format))
 	}
-	for _, c := range comparisons(systems) {
+	for _, c := range t.ratios {
 		row = append(row, spreadOf(ratios(of(c.a), of(c.b))).text("%.2f"))
 	}
 	if there {
@@ -64,7 +78,7 @@ func (r *results) tables() (all []*table) {
 		}
 		all = append(all, t)
 	}
-	all = append(append(all, r.summaries()...), r.recoveryTable())
+	all = append(append(all, r.summaries()...), r.costTable(), r.recoveryTable())
 	return slices.DeleteFunc(all, func(t *table) bool { return len(t.rows) == 0 })
 }
 

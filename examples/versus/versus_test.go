@@ -44,6 +44,7 @@ func TestCheck(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*config){
 		"points": func(c *config) { c.points = "" }, "format": func(c *config) { c.format = "xml" },
+		"workload": func(c *config) { c.workloads = "no" }, "restart": func(c *config) { c.restartMB = 0 },
 		"unary points":   func(c *config) { c.unaryPoints = "x" },
 		"per connection": func(c *config) { c.perConnection = -1 }, "pairs": func(c *config) { c.pairs = -1 },
 		"group": func(c *config) { c.only = "stream,no" }, "system": func(c *config) { c.systems = "" },
@@ -67,7 +68,7 @@ func TestCheck(t *testing.T) {
 // Every group that has a name can be run.
 func TestGroups(t *testing.T) {
 	t.Parallel()
-	var names []string
+	names := []string{workloadsGroup, restartGroup}
 	for _, g := range faults {
 		names = append(names, g.name)
 	}
@@ -127,11 +128,16 @@ func TestEachSystemGoesFirst(t *testing.T) {
 
 func someResults() *results {
 	cpu, put := 0.5, condition{2, ownClient, "put C=1"}
+	more, rewatch := 0.75, condition{0, workloadsGroup, "rewatch"}
 	gone := load.ErrorCount{Count: 3, Reason: "Unavailable", Outcome: "unknown", Example: "it is gone"}
 	return &results{
 		Date: "2026-11-24", Machine: "two cores", Systems: []string{"kv", "etcd", "redis"}, Keys: 10, KeyBytes: 16, ValueBytes: 256,
 		Seconds: 5, Pairs: 2, EtcdPerConn: 64, Interrupted: true, MemoryDisk: true,
 		Recoveries: []recovery{{"killed leader, s", map[string][]float64{"kv": {0.5, 0.7}, "etcd": {1.5}}}},
+		Workloads: []measurement{
+			{System: "kv", condition: rewatch, Pair: 1, CPU: &cpu},
+			{System: "etcd", condition: rewatch, Pair: 1, CPU: &more},
+		},
 		Runs: []measurement{
 			{System: "kv", condition: put, Pair: 1, outcome: outcome{Throughput: 900, P50: 1, P99: 2}, CPU: &cpu},
 			{System: "etcd", condition: put, Pair: 1, outcome: outcome{Throughput: 600, P50: 2, P99: 3}, CPU: &cpu, ClientCPU: &cpu},
@@ -154,6 +160,7 @@ func TestWriteText(t *testing.T) {
 		"operations a second, kv : etcd put C=1 2 ms, kv's client 1.50 The lowest is 1.50: 2 ms, kv's client, put C=1.",
 		"p50 in round trips, kv put C=1 2 ms, kv's client 0.50",
 		"recovery kv etcd kv : etcd killed leader, s 0.60 (0.50–0.70) 1.50 0.33",
+		"with TLS kv etcd etcd : kv rewatch 500 750 1.50",
 		"THE DATA IS IN MEMORY", "interrupted", "for all clients", "for 64 clients",
 		"etcd, 2 ms, kv's client, put C=1: 3 errors Unavailable (unknown): it is gone",
 	} {

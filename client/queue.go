@@ -142,10 +142,11 @@ func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) 
 // isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own, and from other
 // data. etcd's clients wait for all keys below the name, and so for ours. The keys of their locks are empty, and named by their
 // lease in hexadecimal. The name alone is not enough: IDs count from 1, so workers/1 may well be data with the lease 1.
+// A key without a lease, such as report/2026-11, is data whatever its name: no session would ever delete it.
 func isInQueue(name string, kv KeyValue) bool {
 	rest, ok := strings.CutPrefix(kv.Key, name+"/")
-	ofEtcd := kv.Lease != 0 && len(kv.Value) == 0 && rest == fmt.Sprintf("%x", int64(kv.Lease))
-	return ok && (ofEtcd || queueKey.MatchString(rest))
+	ofEtcd := len(kv.Value) == 0 && rest == fmt.Sprintf("%x", int64(kv.Lease))
+	return ok && kv.Lease != 0 && (ofEtcd || queueKey.MatchString(rest))
 }
 
 var queueKey = regexp.MustCompile(`^\d+-\d+$`)

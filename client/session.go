@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"kv/client/internal/route"
 )
 
 // Session.Err wraps one of these.
@@ -22,8 +24,9 @@ var (
 //
 // The session ends when its lease does. If the cluster cannot be reached, it ends when the lease
 // may have ended: its time to live after the start of the last successful renewal, by the local
-// monotonic clock. From then on other sessions may hold its locks. A program that was paused
-// notices that late; see Mutex.Held for the protection against it.
+// monotonic clock. It also ends when a renewal finds that the cluster was replaced, as by a
+// restore. From then on other sessions may hold its locks. A program that was paused notices that
+// late; see Mutex.Held for the protection against it.
 type Session struct {
 	client *Client
 	lease  LeaseID
@@ -73,13 +76,21 @@ func (c *Client) NewSession(ctx context.Context, ttl time.Duration, opts ...Sess
 			if existing != 0 {
 				s.takenOver = k.Revision
 			}
-			s.start(renewed, k.TTL, func(ctx context.Context) (time.Duration, error) {
-				k, err := c.KeepAlive(ctx, s.lease)
-				return k.TTL, err
-			})
+			s.start(renewed, k.TTL, s.renew)
 			return s, nil
 		}
 	}
+}
+
+// renew renews the lease, and returns its new time to live. It ends the session if another cluster has taken the place
+// of its own, because others can get its locks there at once. Only a request that has ended shows that, so a request
+// does not last for the whole of a long time to live.
+func (s *Session) renew(ctx context.Context) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(s.client.cfg.Timeout, defaultTimeout))
+	defer cancel()
+	ctx = route.OnReplaced(ctx, func(err error) { s.end(fmt.Errorf("%w: %w", ErrSessionLost, err)) })
+	k, err := s.client.KeepAlive(ctx, s.lease)
+	return k.TTL, err
 }
 
 // start begins to renew the lease, which lasts for ttl after renewed.

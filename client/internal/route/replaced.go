@@ -1,6 +1,7 @@
 package route
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -52,6 +53,21 @@ func (a *attempts) errReplaced() *kverr.Error {
 	const text = "the cluster was replaced, as by kv recover or a restore; connect again and read the current state"
 	e := a.failures[slices.IndexFunc(a.failures, failure.isOther)].err
 	return e.Withf("%s (%s)", text, a.list(nil)).WithAdvice("Start this program again to connect to the new cluster.")
+}
+
+type onReplacedKey struct{}
+
+// OnReplaced returns a context whose requests call f with their error if they fail because the cluster seems to be gone
+// for good. The error alone does not tell: one stray node causes the same while the cluster has no leader.
+func OnReplaced(ctx context.Context, f func(error)) context.Context {
+	return context.WithValue(ctx, onReplacedKey{}, f)
+}
+
+// reportReplaced calls the function of OnReplaced if that applies to the last error e of a request.
+func (a *attempts) reportReplaced(ctx context.Context, e *kverr.Error, cluster string) {
+	if f, ok := ctx.Value(onReplacedKey{}).(func(error)); ok && a.onlyOthers(cluster) {
+		f(e)
+	}
 }
 
 // explainReplaced returns the last error e of a request with a deadline, in the words of replaced if they apply. An

@@ -127,6 +127,7 @@ func (r *Router) run(ctx context.Context, q *request) error {
 	}
 	if e != nil && q.At == "" {
 		e = a.explainReplaced(e, r.members.clusterID())
+		a.reportReplaced(ctx, e, r.members.clusterID())
 	}
 	if e != nil {
 		return a.outcome(ofMember(e, q.At))

@@ -74,12 +74,17 @@ type Env struct {
 // Program is a line for the operating system's shell.
 type Program struct {
 	Line string
+	// Args, unless it is nil, is a program and its arguments, which run without a shell in place of Line.
+	Args []string
 	// In is its standard input. nil is the terminal at the prompt, and elsewhere none.
 	In io.Reader
 	// Variables are added to its environment as NAME=VALUE. A NAME alone is removed from it.
 	Variables []string
 	// Stop, once it is closed, ends the program and its children; may be nil.
 	Stop <-chan struct{}
+	// LockTTL is the time to live of the lock under which the program runs, 0 for none. On Linux, all descendants of
+	// such a program end with it. It also ends if this process is stopped for two thirds of that time.
+	LockTTL time.Duration
 }
 
 // Guest is a person or a program elsewhere, such as at a web page. Their commands reach neither files nor programs.

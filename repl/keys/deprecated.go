@@ -24,7 +24,7 @@ func withOldForms(current ...*command.Command) []*command.Command {
 		get:     translated(get, consistent, getPrefix(oldList)),
 		list:    oldList,
 		history: translated(history, consistent),
-		watch:   translated(watch, consistent),
+		watch:   translated(watch, watch.Translate, consistent),
 	}
 	var all []*command.Command
 	for _, c := range current {

@@ -17,16 +17,21 @@ import (
 
 var lock = &command.Command{
 	Name: "lock", Args: "KEY", Help: "Hold a lock, or run a program while it is held.", Writes: true,
-	More: "Waits for the lock without a time limit. It is the lock of `etcdctl lock`, of etcd's clients and of kv's\n" +
-		"Go client; its keys begin with KEY/. Without -run, it prints its key and holds the lock until Ctrl-C.\n\n" +
+	More: "It is the lock of `etcdctl lock`, of etcd's clients and of kv's Go client; its keys begin with KEY/.\n" +
+		"Without a program, it prints its key and holds the lock until Ctrl-C. To run a program without sh,\n" +
+		"write lock KEY -- PROGRAM ARGUMENT…\n\n" +
 		"The program gets the fencing token in $KV_LOCK_TOKEN, the key in $KV_LOCK_KEY, and the signals that kv gets.\n" +
 		"Its exit code is that of `lock`. If the lock is lost, the program and its children get SIGTERM, and SIGKILL\n" +
 		"after 2 s; the exit code is then 1.",
 	Example:      "lock jobs/report -run 'echo $KV_LOCK_TOKEN'",
-	MoreExamples: []string{"lock deploy -ttl 30s"},
+	MoreExamples: []string{"lock deploy -ttl 30s", "lock jobs/backup -wait 0 -- ./backup.sh --full"},
+	Translate:    programAfterDashes,
 	New: func(f *flag.FlagSet) command.Run {
 		ttl := 10 * time.Second
 		command.Value(f, &ttl, "ttl", "lose the lock after `TIME` without contact to the cluster (default 10s)", command.Seconds)
+		wait := unlimited
+		command.Value(f, &wait, "wait", "give up with exit code 75 after `TIME`; 0 tries once (default: no limit)",
+			command.Seconds)
 		program := programFlag(f, "run `PROGRAM` with sh, and release the lock when it ends")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			if args[0] == "" {
@@ -35,17 +40,17 @@ var lock = &command.Command{
 			if err := program.check(env); err != nil {
 				return nil, err
 			}
-			h, err := acquire(ctx, env, args[0], ttl)
+			h, err := acquire(ctx, env, args[0], ttl, wait)
 			if errors.Is(err, client.ErrCanceled) { // a place in the queue ends with the lease, so the outcome is certain
 				err = client.ErrCanceled.Withf("canceled while waiting for the lock %s", syntax.Quote(args[0])).WithOutcome(client.NotDone)
 			}
 			if err != nil {
 				return nil, err
 			}
-			if *program == "" {
+			if !program.given() {
 				return h.hold(ctx), nil
 			}
-			return nil, h.run(ctx, env, string(*program))
+			return nil, h.run(ctx, env, program, ttl)
 		}
 	},
 }
@@ -79,30 +84,21 @@ type holder struct {
 
 var errLockKeyDeleted = errors.New("its key was deleted, or its lease has ended")
 
-// acquire waits for a lock until ctx ends.
-func acquire(ctx context.Context, env *command.Env, name string, ttl time.Duration) (*holder, error) {
+// acquire waits for a lock until ctx ends or the time of -wait is over.
+func acquire(ctx context.Context, env *command.Env, name string, ttl, wait time.Duration) (*holder, error) {
 	session, err := env.Client.NewSession(ctx, ttl)
 	if err != nil {
 		return nil, err
 	}
 	mutex := client.NewMutex(session, name)
-	if env.Screen {
-		err = mutex.TryLock(ctx)
-	}
-	if errors.Is(err, client.ErrLocked) {
-		_ = env.Print("Waiting for the lock. Press Ctrl-C to stop.") // only a remark
-	}
-	if !env.Screen || errors.Is(err, client.ErrLocked) {
-		err = mutex.Lock(ctx)
-	}
-	if err != nil {
+	if err := (waiter{env, name, session, mutex}).lock(ctx, wait); err != nil {
 		abandon(session)
 		return nil, err
 	}
 	h := &holder{locked: locked{print.Bytes(mutex.Held().Key), mutex.Token()}, name: name, session: session, mutex: mutex}
 	h.held, h.lose = context.WithCancelCause(context.Background())
 	h.release = sync.OnceValue(h.unlock)
-	go func() { h.lose(h.awaitDeletion(env.Client)) }()
+	go func() { h.lose(h.awaitLoss(env.Client)) }()
 	go func() {
 		<-session.Done()
 		h.lose(session.Err())
@@ -117,38 +113,46 @@ func abandon(session *client.Session) {
 	_ = session.Close(ctx) // the lease ends by itself
 }
 
-// awaitDeletion returns when the key of the lock is gone, or h.held has ended. It retries after any error: while the
+// awaitLoss returns why the lock is lost, or nil when h.held has ended. It retries after other errors: while the
 // cluster is out of reach, the session decides how long the lock lasts.
-func (h *holder) awaitDeletion(c *client.Client) error {
-	for !h.seesDeletion(c) {
+func (h *holder) awaitLoss(c *client.Client) error {
+	for {
+		// A watch has no deadline, so it fails in these ways only if the cluster was replaced, as by a restore. The
+		// session would notice that at its next renewal, which may be minutes away.
+		err := h.watchKey(c)
+		if err == errLockKeyDeleted || errors.Is(err, client.ErrClusterMismatch) || errors.Is(err, client.ErrUntrusted) {
+			return err
+		}
 		select {
 		case <-h.held.Done():
 			return nil
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
-	return errLockKeyDeleted
 }
 
-// seesDeletion watches the key of the lock until it is deleted, or until an error.
-func (h *holder) seesDeletion(c *client.Client) bool {
-	now, err := c.Get(h.held, string(h.Key))
+// watchKey watches the key of the lock until it is deleted, which is errLockKeyDeleted, or until the watch fails.
+func (h *holder) watchKey(c *client.Client) error {
+	seen := h.Token
+	if now, err := c.Get(h.held, string(h.Key)); err == nil { // the history may no longer reach back to the token
+		if now.KV == nil || now.KV.CreateRevision != h.Token {
+			return errLockKeyDeleted
+		}
+		seen = now.Revision
+	}
+	w, err := c.WatchKey(h.held, string(h.Key), client.FromRevision(seen+1), client.WithoutPuts())
 	if err != nil {
-		return false
+		return err
 	}
-	if now.KV == nil || now.KV.CreateRevision != h.Token {
-		return true
-	}
-	w, err := c.WatchKey(h.held, string(h.Key), client.FromRevision(now.Revision+1), client.WithoutPuts())
-	if err != nil {
-		return false
-	}
-	for changes := range w.All() {
+	for changes, err := range w.All() {
+		if err != nil {
+			return err
+		}
 		if len(changes.Changes) > 0 {
-			return true
+			return errLockKeyDeleted
 		}
 	}
-	return false
+	return nil
 }
 
 // unlock gives the lock to the next waiter. It returns an error if the lock was lost before.
@@ -184,10 +188,10 @@ func (h *holder) hold(ctx context.Context) print.Live[locked] {
 	}
 }
 
-// run runs a program, and releases the lock when it and its children have ended.
-func (h *holder) run(ctx context.Context, env *command.Env, line string) error {
-	code, err := env.Program(ctx, command.Program{
-		Line: line, In: env.In, Stop: h.held.Done(),
+// run runs a program, and releases the lock when it and its descendants have ended.
+func (h *holder) run(ctx context.Context, env *command.Env, p *program, ttl time.Duration) error {
+	code, err := p.run(ctx, env, command.Program{
+		In: env.In, Stop: h.held.Done(), LockTTL: ttl,
 		Variables: []string{fmt.Sprint("KV_LOCK_TOKEN=", h.Token), "KV_LOCK_KEY=" + string(h.Key)},
 	})
 	if err := cmp.Or(h.release(), err); err != nil || code == 0 {

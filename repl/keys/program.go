@@ -7,6 +7,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
+	"slices"
 	"strings"
 
 	"kv/repl/command"
@@ -14,32 +16,90 @@ import (
 	"kv/repl/syntax"
 )
 
-// program is the value of -run, a line for sh; "" if the flag is not given.
-type program string
+// The exit codes of sh for a program that cannot be executed or found.
+const exitNotExecutable, exitNotFound = 126, 127
+
+// program is the value of -run. At most one of its fields is set.
+type program struct {
+	line string   // for sh
+	args []string // the words after --
+}
 
 func programFlag(f *flag.FlagSet, help string) *program {
 	p := new(program)
-	command.Value(f, p, "run", help, func(line string) (program, error) {
-		if strings.TrimSpace(line) == "" {
-			return "", errors.New("the command is empty")
-		}
-		return program(line), nil
-	})
+	f.Var(p, "run", help)
 	return p
 }
 
-// check refuses a program where none can run, before the command waits for anything.
-func (p program) check(env *command.Env) error {
-	if p == "" {
+// Set implements flag.Value.
+func (p *program) Set(line string) error {
+	if strings.TrimSpace(line) == "" {
+		return errors.New("the command is empty")
+	}
+	p.line = line
+	return nil
+}
+
+// String implements flag.Value.
+func (p *program) String() string { return p.line }
+
+func (p *program) given() bool { return p.line != "" || p.args != nil }
+
+// programAfterDashes is the translation of `NAME -- PROGRAM ARGUMENT…`, for a command with one argument and a
+// programFlag. A -- before NAME only ends the flags.
+func programAfterDashes(f *flag.FlagSet) func(*command.Call) error {
+	p := f.Lookup("run").Value.(*program)
+	return func(c *command.Call) error {
+		if len(c.Args) < 2 {
+			return nil
+		}
+		words := c.Args[1:]
+		dashes := len(c.Words) - len(words) - 1
+		switch {
+		case len(words) == 1 && strings.HasPrefix(words[0], "@"): // a member, as in `watch a -- @n1`
+			return nil
+		case c.Words[dashes] == "--" && slices.Equal(c.Words[dashes+1:], words):
+		case words[0] == "--" && len(words) > 1: // the second one, as in `lock -- -name -- true`
+			words = words[1:]
+		default:
+			return nil
+		}
+		if p.line != "" {
+			return command.Misuse("give -run or a program after --, not both")
+		}
+		p.args, c.Args = slices.Clone(words), c.Args[:1]
 		return nil
 	}
-	_, err := env.Host.Shell(string(p))
+}
+
+// check refuses a program where none can run, before the command waits for anything.
+func (p *program) check(env *command.Env) error {
+	if !p.given() {
+		return nil
+	}
+	_, err := env.Host.Shell(p.line)
 	return err
+}
+
+// run runs the program with the other settings of how. If it cannot start, the error has the exit code of sh.
+func (p *program) run(ctx context.Context, env *command.Env, how command.Program) (code int, err error) {
+	how.Line, how.Args = p.line, p.args
+	code, err = env.Program(ctx, how)
+	var failed *fs.PathError
+	if p.args == nil || !errors.As(err, &failed) {
+		return code, err
+	}
+	code = exitNotExecutable
+	if errors.Is(failed, fs.ErrNotExist) {
+		code = exitNotFound
+	}
+	text := fmt.Sprintf("cannot run %s: %v", syntax.Quote(p.args[0]), failed.Err)
+	return 0, &command.ScriptError{ExitCode: code, Text: text}
 }
 
 // runForEach runs the program for one change after the other, until it fails or ctx ends. It asks for a change only when
 // the program has ended, so those that are still to come wait in the history of the cluster.
-func (p program) runForEach(ctx context.Context, env *command.Env, events print.Live[event]) error {
+func (p *program) runForEach(ctx context.Context, env *command.Env, events print.Live[event]) error {
 	for e, err := range events {
 		switch {
 		case ctx.Err() != nil: // Ctrl-C is how a watch ends
@@ -49,7 +109,11 @@ func (p program) runForEach(ctx context.Context, env *command.Env, events print.
 		case e.Key == nil: // a notice of -progress
 			continue
 		}
-		code, err := env.Program(ctx, command.Program{Line: string(p), In: bytes.NewReader(e.Value), Variables: e.variables()})
+		code, err := p.run(ctx, env, command.Program{In: bytes.NewReader(e.Value), Variables: e.variables()})
+		if failed := new(command.ScriptError); errors.As(err, &failed) {
+			failed.Text += fmt.Sprintf("; to continue with this change, add -from-rev %d", e.Revision)
+			return failed
+		}
 		if err != nil {
 			return fmt.Errorf("the program did not run for revision %d: %v", e.Revision, err)
 		}

@@ -19,9 +19,15 @@ var watch = &command.Command{
 		"one. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs.\n\n" +
 		"With -run, the program runs for one change after the other. It gets the value on standard input, and\n" +
 		"$KV_WATCH_TYPE (put or delete), $KV_WATCH_KEY, $KV_WATCH_VALUE and $KV_WATCH_REV; with -prev, also\n" +
-		"$KV_WATCH_PREV. If it fails, the watch ends with its exit code.",
-	Example:      "watch user/ -from-rev 1 -count 10",
-	MoreExamples: []string{"watch user/ -prev -at n2", "watch config/ -count 1 -run 'echo \"$KV_WATCH_KEY\"; cat'"},
+		"$KV_WATCH_PREV. If it fails, the watch ends with its exit code. To run a program without sh, write\n" +
+		"watch PREFIX -- PROGRAM ARGUMENT…",
+	Example: "watch user/ -from-rev 1 -count 10",
+	MoreExamples: []string{
+		"watch user/ -prev -at n2",
+		"watch config/ -count 1 -run 'echo \"$KV_WATCH_KEY\"; cat'",
+		"watch config/ -- systemctl reload app",
+	},
+	Translate: programAfterDashes,
 	New: func(f *flag.FlagSet) command.Run {
 		var from, count uint64
 		command.Value(f, &from, "from-rev", "start with the changes of revision `REV`", command.Uint)
@@ -71,7 +77,7 @@ var watch = &command.Command{
 					}
 				}
 			})
-			if *program != "" {
+			if program.given() {
 				return nil, program.runForEach(ctx, env, events)
 			}
 			return events, nil

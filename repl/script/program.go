@@ -18,6 +18,9 @@ func (s *Session) programRunner(r *reader) func(context.Context, command.Program
 		if err != nil {
 			return 0, err
 		}
+		if len(p.Args) > 0 {
+			cmd.Path, cmd.Args, cmd.Err = p.Args[0], p.Args, nil
+		}
 		cmd.Env = s.programEnvironment(true, p.Variables)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = p.In, s.Out.Out, s.Err.Out
 		if p.In == nil && s.Env.Person() {
@@ -30,7 +33,7 @@ func (s *Session) programRunner(r *reader) func(context.Context, command.Program
 			}
 			cmd.Stdout, cmd.Stderr = pipe, r.cmd.Stderr
 		}
-		return job.Supervise(ctx, cmd, p.Stop)
+		return job.Supervise(ctx, cmd, job.Terms{Stop: p.Stop, LockTTL: p.LockTTL})
 	}
 }
 

@@ -110,3 +110,19 @@ func TestTerminalComesBack(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", code, x.Screen())
 	}
 }
+
+func TestKilledSupervisor(t *testing.T) {
+	t.Parallel()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	cmd := exec.Command("/bin/sh", "-c", "sleep 3600 & kill -s KILL $PPID; wait")
+	cmd.Stdout = w
+	if _, err := Run(t.Context(), cmd, nil); err == nil {
+		t.Error("there is no error")
+	}
+	w.Close()
+	_, _ = io.Copy(io.Discard, r) // until the group has ended
+}

@@ -5,21 +5,33 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"syscall"
+	"time"
 )
 
+// Terms say how long a job may run.
+type Terms struct {
+	// Stop, once it is closed, ends the job; may be nil.
+	Stop <-chan struct{}
+	// LockTTL is the time to live of the lock under which the job runs, 0 for none. Under a lock, the job consists of
+	// all descendants of the program, and it ends if this process is stopped for so long that the lock may expire.
+	LockTTL time.Duration
+}
+
+// Run runs cmd as a job and returns the exit code of its program, or 128 plus the number of the signal that has killed
+// it. It passes on the signals of the channel, and those that would not end this process. The end of ctx ends the job.
+// If cmd.Path has no slash, it is looked up in the PATH of the program.
+func Run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal) (code int, err error) {
+	return run(ctx, cmd, signals, Terms{})
+}
+
 // Supervise is Run for a program that a command of the shell starts. The signals that would end this process go to the
-// program, which decides how long it takes to end, even if such a signal also ends ctx. The program is stopped when ctx
-// ends for another reason, and in any case when stop is closed.
-func Supervise(ctx context.Context, cmd *exec.Cmd, stop <-chan struct{}) (code int, err error) {
-	ending := []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT}
-	if !signal.Ignored(syscall.SIGHUP) { // as by nohup
-		ending = append(ending, syscall.SIGHUP)
-	}
+// program, which decides how long it takes to end, even if such a signal also ends ctx. The job ends when ctx ends for
+// another reason.
+func Supervise(ctx context.Context, cmd *exec.Cmd, terms Terms) (code int, err error) {
 	passed, seen := make(chan os.Signal, 8), make(chan os.Signal, 1)
-	signal.Notify(passed, ending...)
+	signal.Notify(passed, endingSignals()...)
 	defer signal.Stop(passed)
-	signal.Notify(seen, ending...)
+	signal.Notify(seen, endingSignals()...)
 	defer signal.Stop(seen)
 	if err := ctx.Err(); err != nil {
 		return 0, err
@@ -32,12 +44,5 @@ func Supervise(ctx context.Context, cmd *exec.Cmd, stop <-chan struct{}) (code i
 			end()
 		}
 	})()
-	go func() {
-		select {
-		case <-stop:
-			end()
-		case <-running.Done():
-		}
-	}()
-	return Run(running, cmd, passed)
+	return run(running, cmd, passed, terms)
 }

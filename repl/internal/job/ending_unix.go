@@ -1,0 +1,129 @@
+//go:build unix
+
+package job
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	// graceTime is how long the processes of a job have between SIGTERM and SIGKILL, and how long after SIGKILL the
+	// supervisor names those that are left.
+	graceTime = 2 * time.Second
+	// pollInterval is how often the supervisor looks at a job that is ending, and stuckInterval at one that is stuck.
+	pollInterval, stuckInterval = 10 * time.Millisecond, 250 * time.Millisecond
+)
+
+// ending is the state of a supervisor that ends its job: SIGTERM once, then SIGKILL until nothing is left.
+type ending struct {
+	poll     <-chan time.Time // nil until the job begins to end
+	killAt   time.Time
+	killedAt time.Time // of the first SIGKILL; zero before
+	// stuck: processes have survived SIGKILL for graceTime. abandon: nobody wants to wait for such processes.
+	stuck, abandon bool
+	failure        string // why the exit code of the program does not count; "" if it does
+}
+
+// process is a process that has not ended.
+type process struct {
+	id, group int
+	name      string
+}
+
+// tracksAll reports whether the job consists of all descendants of the program, and not only of its process group.
+func (s *supervisor) tracksAll() bool { return s.Locked && s.adopts }
+
+// finished reports whether the job has ended, or has been abandoned.
+func (s *supervisor) finished() bool {
+	switch {
+	case s.stuck && s.abandon:
+		return true
+	case s.program != 0:
+		return false
+	case s.adopts && s.childless: // each descendant has an ancestor among the children
+		return true
+	case s.tracksAll():
+		return false
+	}
+	return !s.killedAt.IsZero() || syscall.Kill(-s.Group, 0) != nil
+}
+
+// end begins to end the job. A later call can only shorten the grace.
+func (s *supervisor) end(grace time.Duration) {
+	killAt := time.Now().Add(grace)
+	if s.poll == nil && grace > 0 {
+		s.signalAll(syscall.SIGTERM)
+	}
+	if s.poll == nil || killAt.Before(s.killAt) {
+		s.killAt, s.poll = killAt, time.After(0)
+	}
+}
+
+// escalate kills the job once its grace is over. It does so again at each call, because a process may have forked
+// while the supervisor was listing them.
+func (s *supervisor) escalate() {
+	now := time.Now()
+	s.poll = time.After(pollInterval)
+	if now.Before(s.killAt) {
+		return
+	}
+	if s.killedAt.IsZero() {
+		s.killedAt = now
+	}
+	s.signalAll(syscall.SIGKILL)
+	s.collect()
+	if s.stuck {
+		s.poll = time.After(stuckInterval)
+	} else if now.Sub(s.killedAt) > graceTime && !s.finished() {
+		s.stuck = true
+		s.warn()
+	}
+}
+
+// signalAll signals each process of the job once.
+func (s *supervisor) signalAll(sig syscall.Signal) {
+	stray := s.strayGroup()
+	signalGroup(s.Group, sig)
+	signalGroup(stray, sig)
+	if !s.tracksAll() {
+		return
+	}
+	for _, p := range descendants() {
+		if p.group != s.Group && p.group != stray {
+			deliver(p.id, sig)
+		}
+	}
+}
+
+// warn names the processes that cannot be killed, such as those of another user. It writes to standard error itself,
+// because kv may be dead.
+func (s *supervisor) warn() {
+	text := "warning: cannot end " + survivors() + "."
+	if s.Locked && !s.abandon {
+		text += " kv keeps the lock and waits. Ctrl-C or SIGTERM releases the lock anyway."
+	}
+	fmt.Fprintln(os.Stderr, text)
+}
+
+// outcome returns the last report of a job that is finished.
+func (s *supervisor) outcome() report {
+	if s.stuck && !s.childless && s.failure == "" {
+		return report{Failure: "gave up waiting for " + survivors()}
+	}
+	return report{Status: s.status, Failure: s.failure}
+}
+
+func survivors() string {
+	var names []string
+	for _, p := range descendants() {
+		names = append(names, fmt.Sprintf("process %d %q", p.id, p.name))
+	}
+	if len(names) == 0 {
+		return "a process of the program that kv cannot see"
+	}
+	return strings.Join(names, ", ")
+}

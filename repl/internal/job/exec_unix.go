@@ -1,0 +1,70 @@
+//go:build unix
+
+package job
+
+import (
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// withExec returns the arguments of a program. If they are sh -c LINE, the last command of LINE gets an exec, where
+// that is sure to keep its meaning. bash does the same by itself, but dash stays as the parent of the command. It then
+// dies of a signal that the command handles, which would end the job.
+func withExec(path string, args []string) []string {
+	if filepath.Base(path) != "sh" || len(args) < 3 || args[1] != "-c" {
+		return args
+	}
+	line := args[2]
+	at := execOffset(line)
+	if at < 0 {
+		return args
+	}
+	return slices.Concat(args[:2], []string{line[:at] + "exec " + line[at:]}, args[3:])
+}
+
+// The part of sh's grammar in which the end of a command is plain to see. It has no subshells, command substitutions,
+// pipes, background commands, here-documents or comments.
+const (
+	parameter  = `\$[\w@*#?$!]|\$\{\w+\}`
+	word       = `(?:[^\s;&|()<>{}'"\\$#\x60]|\\.|'[^']*'|"(?:[^"\\$\x60]|\\.|` + parameter + `)*"|` + parameter + `)+`
+	assignment = `[A-Za-z_]\w*=(?:` + word + `)?`
+	redirect   = `(?:>>|[<>]&?)[ \t]*` + word
+	// simpleCommand has the name of the command as its group.
+	simpleCommand = `^\s*(?:` + assignment + `[ \t]+)*(` + word + `)(?:[ \t]+` + word + `|[ \t]*` + redirect + `)*` +
+		`[ \t]*(?:&&|\|\||;|\n|$)`
+)
+
+var (
+	// trapSetters are the commands after which the shell may have work to do at its end, or may read a name as another
+	// command. The keywords among them begin a compound command, in which a trap could hide.
+	trapSetters = strings.Fields("trap . source eval command builtin alias time ! if while until for select case")
+	// builtins are the commands of a shell that also exist as files on some systems.
+	builtins = strings.Fields(": [ alias bg cd command echo exec false fc fg getopts hash jobs kill printf pwd read " +
+		"test time true type ulimit umask unalias wait")
+)
+
+// execOffset returns where the name of the last command of a line begins, or -1 if exec must not stand there.
+func execOffset(line string) int {
+	next := regexp.MustCompile(simpleCommand) // not at the start of each kv: only a supervisor needs it
+	for from := 0; ; {
+		m := next.FindStringSubmatchIndex(line[from:])
+		if m == nil {
+			return -1
+		}
+		at, name := from+m[2], line[from+m[2]:from+m[3]]
+		isPath := strings.Contains(name, "/") && !strings.Contains(name, "=")
+		from += m[1]
+		if strings.TrimSpace(line[from:]) == "" {
+			if _, err := exec.LookPath(name); isPath || (err == nil && !slices.Contains(builtins, name)) {
+				return at
+			}
+			return -1
+		}
+		if slices.Contains(trapSetters, name) || (!strings.ContainsAny(name, "/=") && strings.ContainsAny(name, `'"\$`)) {
+			return -1
+		}
+	}
+}

@@ -1,0 +1,43 @@
+//go:build unix
+
+package job
+
+import (
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"syscall"
+)
+
+// The names under which this executable is a helper. They do not contain "kv", because `pkill -9 kv` must leave the
+// helpers alive to end the job.
+const (
+	supervisorName = "job-supervisor"
+	relayName      = "job-relay"
+)
+
+// helpers take one number as their argument.
+var helpers = map[string]func(int){supervisorName: supervisorMain, relayName: relayMain}
+
+func init() {
+	if len(os.Args) != 2 || helpers[os.Args[0]] == nil {
+		return
+	}
+	argument, err := strconv.Atoi(os.Args[1])
+	if err != nil {
+		return
+	}
+	setName(os.Args[0])
+	// A helper survives these signals. It catches them, because the program would inherit that they are ignored.
+	stops := []os.Signal{syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU}
+	signal.Notify(make(chan os.Signal, 1), slices.Concat(endingSignals(), stops, []os.Signal{syscall.SIGPIPE})...)
+	helpers[os.Args[0]](argument)
+	syscall.Exit(0) // os.Exit would run the hooks of the race detector and of coverage
+}
+
+// helperArgs returns the arguments that make this executable a helper.
+func helperArgs(name string, argument int) []string { return []string{name, strconv.Itoa(argument)} }
+
+// notIgnored leaves out the signals that this process ignores, as it does SIGHUP under nohup.
+func notIgnored(signals ...os.Signal) []os.Signal { return slices.DeleteFunc(signals, signal.Ignored) }

@@ -1,0 +1,182 @@
+//go:build unix
+
+package job
+
+import (
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// plan is kv's first message to the supervisor. The program inherits all else from the supervisor.
+type plan struct {
+	Path string
+	Args []string
+	// Group is the job's process group. Caller is kv's, or 0 if that is outside of kv's PID namespace.
+	Group, Caller int
+	// Locked: the job runs under a lock. It ends after MaxSilence without an order.
+	Locked     bool
+	MaxSilence time.Duration
+}
+
+// order is any further message to the supervisor.
+type order struct {
+	Kind   orderKind
+	Signal syscall.Signal
+}
+
+type orderKind uint8
+
+const (
+	heartbeat   orderKind = iota
+	signalJob             // send the signal to the job's group and the program
+	signalStray           // the job's group has got the signal; send it to the program if that has left the group
+	resumeJob             // kv continues after a stop
+	endJob                // end the job
+	abortJob              // end the job, and do not wait for processes that cannot be killed
+)
+
+// report is a message from the supervisor.
+type report struct {
+	Kind    reportKind
+	Program int                // of programStarted: its process ID
+	Status  syscall.WaitStatus // of programStopped and jobEnded
+	// With jobEnded, one of these may take the place of Status.
+	StartError syscall.Errno
+	Failure    string
+}
+
+type reportKind uint8
+
+const (
+	jobEnded reportKind = iota // the last report
+	programStarted
+	programStopped
+	programEnded // other processes of the job may be left
+)
+
+// link is kv's connection to a supervisor. Each side learns of the other's death by the end of the connection.
+type link struct {
+	cmd     *exec.Cmd
+	socket  *os.File
+	reports <-chan report
+
+	mu     sync.Mutex
+	orders *gob.Encoder // guarded by mu
+}
+
+// startSupervisor starts a supervisor in the place of cmd's program: with its files, environment and directory.
+func startSupervisor(cmd *exec.Cmd) (*link, error) {
+	self, err := executable()
+	if err != nil {
+		return nil, err
+	}
+	ours, theirs, err := socketPair()
+	if err != nil {
+		return nil, err
+	}
+	defer theirs.Close()
+	inherited := inheritedFiles(3 + len(cmd.ExtraFiles))
+	path, args, extra := cmd.Path, cmd.Args, cmd.ExtraFiles
+	cmd.ExtraFiles = slices.Concat(extra, inherited, []*os.File{theirs})
+	cmd.Path, cmd.Args = self, helperArgs(supervisorName, 2+len(cmd.ExtraFiles))
+	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, graceTime
+	err = cmd.Start()
+	cmd.Path, cmd.Args, cmd.ExtraFiles = path, args, extra
+	for _, f := range inherited {
+		f.Close()
+	}
+	if err != nil {
+		ours.Close()
+		if failed := new(fs.PathError); errors.As(err, &failed) && failed.Path == self {
+			err = fmt.Errorf("start the supervisor of the program: %w", failed.Err)
+		}
+		return nil, err
+	}
+	return &link{cmd: cmd, socket: ours, orders: gob.NewEncoder(ours), reports: receive[report](gob.NewDecoder(ours))}, nil
+}
+
+func socketPair() (a, b *os.File, err error) {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return nil, nil, os.NewSyscallError("socketpair", err)
+	}
+	syscall.CloseOnExec(fds[0])
+	syscall.CloseOnExec(fds[1])
+	return os.NewFile(uintptr(fds[0]), "supervisor"), os.NewFile(uintptr(fds[1]), "kv"), nil
+}
+
+// inheritedFiles returns copies of the descriptors that a child inherits, as after `3>log`, from first up to the first
+// number that is free for the supervisor's socket. Descriptors above that number reach the program by themselves.
+func inheritedFiles(first int) (files []*os.File) {
+	for fd := uintptr(first); ; fd++ {
+		flags, err := unix.FcntlInt(fd, unix.F_GETFD, 0)
+		if err != nil || flags&unix.FD_CLOEXEC != 0 {
+			return files
+		}
+		copied, err := unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0)
+		if err != nil {
+			return files
+		}
+		files = append(files, os.NewFile(uintptr(copied), "inherited"))
+	}
+}
+
+// receive returns the messages of the other side, and closes the channel at the end of the connection.
+func receive[M any](from *gob.Decoder) <-chan M {
+	messages := make(chan M)
+	go func() {
+		defer close(messages)
+		for {
+			var m M
+			if from.Decode(&m) != nil {
+				return
+			}
+			messages <- m
+		}
+	}()
+	return messages
+}
+
+// send sends the plan or an order.
+func (l *link) send(message any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_ = l.orders.Encode(message) // the end of the reports tells of a supervisor that is gone
+}
+
+// beat sends heartbeats until stop is called.
+func (l *link) beat(interval time.Duration) (stop func()) {
+	stopped := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-time.After(interval):
+				l.send(order{Kind: heartbeat})
+			case <-stopped:
+				return
+			}
+		}
+	}()
+	return func() { close(stopped) }
+}
+
+// close waits for the end of the supervisor, and for the output of the job.
+func (l *link) close() {
+	_ = syscall.Shutdown(int(l.socket.Fd()), syscall.SHUT_WR)
+	for range l.reports {
+	}
+	l.socket.Close()
+	_ = l.cmd.Wait() // the reports have the result
+}

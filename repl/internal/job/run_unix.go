@@ -1,0 +1,202 @@
+//go:build unix
+
+package job
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// job is kv's side of a running job.
+type job struct {
+	supervisor *link
+	relay      *relay
+	// given has the caller's signals, and own the others that the job gets.
+	given <-chan os.Signal
+	own   chan os.Signal
+	// releaseStop ends the catching of SIGTSTP.
+	releaseStop func()
+	// echoes counts the signals that kv has sent to the job's group, and that the relay has yet to report.
+	echoes map[os.Signal]int
+	// stopAlone: kv has got SIGTSTP. The others in its group have got their own, or are not meant.
+	stopAlone bool
+}
+
+// endingSignals returns the signals that would end this process.
+func endingSignals() []os.Signal {
+	return notIgnored(syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT, syscall.SIGHUP)
+}
+
+func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Terms) (code int, err error) {
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
+	j := &job{given: signals, own: make(chan os.Signal, 8), echoes: make(map[os.Signal]int)}
+	signal.Notify(j.own, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGALRM, syscall.SIGWINCH)
+	defer signal.Stop(j.own)
+	j.releaseStop = catchStop(j.own)
+	defer func() { j.releaseStop() }()
+
+	if j.relay, err = startRelay(); err != nil {
+		return 0, err
+	}
+	defer j.relay.close()
+	if j.supervisor, err = startSupervisor(cmd); err != nil {
+		return 0, err
+	}
+	defer j.supervisor.close()
+	if err := j.relay.ready(); err != nil {
+		return 0, err
+	}
+	// A session renews its lease after a third of the TTL, so two thirds are left at any moment.
+	p := plan{Path: cmd.Path, Args: cmd.Args, Group: j.relay.group(), Caller: syscall.Getpgrp()}
+	p.Locked, p.MaxSilence = terms.LockTTL > 0, terms.LockTTL/3*2
+	j.supervisor.send(p)
+	if p.Locked {
+		defer j.supervisor.beat(p.MaxSilence / beatsPerSilence)()
+	}
+	return j.follow(ctx.Done(), terms.Stop).result(cmd.Path)
+}
+
+// beatsPerSilence is how many heartbeats must be missing before the supervisor ends a job.
+const beatsPerSilence = 20
+
+// follow serves the job until it has ended, and returns the supervisor's last report.
+func (j *job) follow(canceled, stop <-chan struct{}) report {
+	program := 0
+	for {
+		select {
+		case s := <-j.given:
+			j.forward(s)
+		case s := <-j.own:
+			j.forward(s)
+		case s, open := <-j.relay.heard:
+			if !open {
+				j.relay.heard = nil
+				continue
+			}
+			j.heard(s)
+		case <-canceled:
+			canceled = nil
+			j.supervisor.send(order{Kind: endJob})
+		case <-stop:
+			stop = nil
+			j.supervisor.send(order{Kind: abortJob})
+		case r, open := <-j.supervisor.reports:
+			switch {
+			case !open: // closing the relay kills the job's group
+				if program != 0 {
+					_ = syscall.Kill(-program, syscall.SIGKILL) // if it has made a group of its own
+				}
+				return report{Failure: "the supervisor of the program was killed; some of its processes may still run"}
+			case r.Kind == programStarted:
+				program = r.Program
+			case r.Kind == programStopped:
+				j.suspend(r.Status.StopSignal())
+			case r.Kind == programEnded:
+				program = 0
+				j.dismissRelay()
+			default:
+				j.dismissRelay()
+				return r
+			}
+		}
+	}
+}
+
+// forward passes on a signal that kv has got.
+func (j *job) forward(s os.Signal) {
+	j.echoes[s]++
+	j.stopAlone = j.stopAlone || s == syscall.SIGTSTP
+	j.supervisor.send(order{Kind: signalJob, Signal: s.(syscall.Signal)})
+}
+
+// heard handles a signal that the job's group has got. Unless it came from kv, it came from the terminal, which would
+// have sent it to kv's group if the job were not in the foreground. So kv sends it there: a script that has called kv
+// sees Ctrl-C, and so does kv itself.
+func (j *job) heard(s syscall.Signal) {
+	if j.echoes[s] > 0 {
+		j.echoes[s]--
+		return
+	}
+	j.supervisor.send(order{Kind: signalStray, Signal: s})
+	if !j.relay.hasTerminal || s == syscall.SIGTSTP { // kv stops only when the program has stopped
+		return
+	}
+	_ = syscall.Kill(0, s)
+	for timeout := time.After(time.Second); ; { // the caller may catch this signal without passing it on
+		var got os.Signal
+		select {
+		case got = <-j.given:
+		case got = <-j.own:
+		case <-timeout:
+			return
+		}
+		if got == s { // kv's own copy, which the job must not get again
+			return
+		}
+		j.forward(got)
+	}
+}
+
+// dismissRelay lets the relay end, and handles its last signals, such as the Ctrl-C that has ended the program.
+func (j *job) dismissRelay() {
+	for _, s := range j.relay.dismiss() {
+		j.heard(s)
+	}
+}
+
+// suspend stops kv as the program was stopped, so that the user's shell sees it. It resumes the job when kv continues.
+func (j *job) suspend(by syscall.Signal) {
+	wantsTerminal := by == syscall.SIGTTIN || by == syscall.SIGTTOU
+	if !wantsTerminal {
+		by = syscall.SIGTSTP // not SIGSTOP, which would also stop a group that no shell can continue
+	}
+	target := 0 // kv's group
+	if j.stopAlone {
+		target = os.Getpid()
+	}
+	j.releaseStop()
+	continued := stopUntilContinued(target, by)
+	j.releaseStop, j.stopAlone = catchStop(j.own), false
+	if wantsTerminal && !continued { // no shell will ever bring kv to the foreground
+		j.forward(syscall.SIGHUP)
+	}
+	j.supervisor.send(order{Kind: resumeJob})
+}
+
+// stopUntilContinued sends a stop signal to this process or its group. It returns false if the kernel has discarded the
+// signal, as it does for an orphaned group and for process 1.
+func stopUntilContinued(target int, by syscall.Signal) bool {
+	continued := make(chan os.Signal, 1)
+	signal.Notify(continued, syscall.SIGCONT)
+	defer signal.Stop(continued)
+	_ = syscall.Kill(target, by)
+	for range 50 { // not one timer, which would expire while the process is stopped
+		select {
+		case <-continued:
+			return true
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+	return false
+}
+
+// result returns what Run does.
+func (r report) result(path string) (code int, err error) {
+	switch {
+	case r.StartError != 0:
+		return 0, &fs.PathError{Op: "run", Path: path, Err: r.StartError}
+	case r.Failure != "":
+		return 0, errors.New(r.Failure)
+	case r.Status.Signaled():
+		return 128 + int(r.Status.Signal()), nil
+	}
+	return r.Status.ExitStatus(), nil
+}

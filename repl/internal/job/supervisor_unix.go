@@ -1,0 +1,214 @@
+//go:build unix
+
+package job
+
+import (
+	"cmp"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// supervisor is the parent of the program. It runs in a process and a process group of its own, so it goes on when kv
+// is stopped or killed. One goroutine does all its work.
+type supervisor struct {
+	plan
+	reports *gob.Encoder
+	// adopts: the orphans among the program's descendants become children of this process.
+	adopts bool
+
+	program   int                // its process ID; 0 once it has ended
+	status    syscall.WaitStatus // of the program, once it has ended
+	childless bool
+	// foreground: the job has had the terminal, and gets it whenever kv is in the foreground.
+	foreground bool
+
+	ending
+}
+
+// supervisorMain runs the job that kv describes on the socket.
+func supervisorMain(fd int) {
+	syscall.CloseOnExec(fd)
+	socket := os.NewFile(uintptr(fd), "kv")
+	orders := gob.NewDecoder(socket)
+	s := &supervisor{reports: gob.NewEncoder(socket), adopts: adoptOrphans()}
+	children := make(chan os.Signal, 1)
+	signal.Notify(children, syscall.SIGCHLD)
+	if orders.Decode(&s.plan) != nil {
+		return
+	}
+	last := report{StartError: s.start()}
+	signal.Ignore(syscall.SIGTTOU) // see setForeground
+	if last.StartError == 0 {
+		s.report(report{Kind: programStarted, Program: s.program})
+		s.serve(receive[order](orders), children)
+		last = s.outcome()
+	}
+	s.returnTerminal()
+	s.report(last)
+}
+
+func (s *supervisor) report(r report) { _ = s.reports.Encode(r) } // the end of the orders tells of a kv that is gone
+
+// start starts the program, and returns why that has failed, or 0.
+func (s *supervisor) start() syscall.Errno {
+	path := s.Path
+	if !strings.Contains(path, "/") {
+		found, err := exec.LookPath(path)
+		if err != nil && !errors.Is(err, exec.ErrDot) { // a shell obeys a dot in PATH, too
+			return syscall.ENOENT
+		}
+		path = found
+	}
+	// In a pipeline, or behind & in a script, other processes of kv's group may need the terminal.
+	s.foreground = s.Caller != 0 && foregroundOf(0) == s.Caller && foregroundOf(1) == s.Caller
+	var err error
+	s.program, err = syscall.ForkExec(path, withExec(path, s.Args), &syscall.ProcAttr{
+		Env: os.Environ(), Files: []uintptr{0, 1, 2},
+		Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: s.Group, Foreground: s.foreground},
+	})
+	errno, _ := err.(syscall.Errno) // ForkExec has no other errors
+	return errno
+}
+
+// serve returns when the job has ended.
+func (s *supervisor) serve(orders <-chan order, children <-chan os.Signal) {
+	silence := s.silence()
+	for !s.finished() {
+		select {
+		case o, open := <-orders:
+			if open {
+				silence = s.silence()
+				s.obey(o)
+				continue
+			}
+			// Nobody renews the lock any more, and its time to live may be shorter than graceTime.
+			orders, s.abandon = nil, true
+			s.end(0)
+		case <-silence:
+			s.failure = fmt.Sprintf("the program was ended, because kv was stopped for more than %s and could "+
+				"not renew the lock", s.MaxSilence.Round(100*time.Millisecond))
+			s.abandon = true
+			s.end(graceTime)
+		case <-children:
+			s.collect()
+		case <-s.poll:
+			s.escalate()
+		}
+	}
+}
+
+// silence returns a channel that receives when kv has been silent for too long; nil without a lock.
+func (s *supervisor) silence() <-chan time.Time {
+	if !s.Locked {
+		return nil
+	}
+	return time.After(s.MaxSilence)
+}
+
+func (s *supervisor) obey(o order) {
+	switch o.Kind {
+	case signalJob, signalStray:
+		if o.Kind == signalJob {
+			signalGroup(s.Group, o.Signal)
+		}
+		signalGroup(s.strayGroup(), o.Signal)
+		s.abandon = s.abandon || (s.stuck && (o.Signal == syscall.SIGINT || o.Signal == syscall.SIGTERM))
+	case resumeJob:
+		s.resume()
+	case endJob, abortJob:
+		s.abandon = s.abandon || o.Kind == abortJob
+		s.end(graceTime)
+	}
+}
+
+// strayGroup returns the process group of a running program that has left the job's group, as timeout(1) does; else 0.
+func (s *supervisor) strayGroup() int {
+	if s.program == 0 {
+		return 0
+	}
+	if group, err := syscall.Getpgid(s.program); err != nil || group != s.program {
+		return 0
+	}
+	return s.program
+}
+
+// signalGroup signals a process group, unless that is 0.
+func signalGroup(group int, sig syscall.Signal) {
+	if group != 0 {
+		deliver(-group, sig)
+	}
+}
+
+// deliver is kill(2) that also continues a stopped process, which would not handle the signal.
+func deliver(target int, sig syscall.Signal) {
+	_ = syscall.Kill(target, sig) // it may just have ended
+	switch sig {
+	case syscall.SIGTSTP, syscall.SIGWINCH, syscall.SIGCONT:
+	default:
+		_ = syscall.Kill(target, syscall.SIGCONT)
+	}
+}
+
+// collect takes the status of each child that has ended or stopped.
+func (s *supervisor) collect() {
+	for {
+		var status syscall.WaitStatus
+		child, err := syscall.Wait4(-1, &status, syscall.WNOHANG|syscall.WUNTRACED, nil)
+		switch {
+		case err == syscall.EINTR:
+		case child <= 0:
+			s.childless = err == syscall.ECHILD
+			if s.program == 0 && !s.finished() {
+				s.end(graceTime)
+			}
+			return
+		case child != s.program:
+		case status.Stopped():
+			s.stopped(status)
+		default:
+			s.program, s.status = 0, status
+			s.returnTerminal()
+			s.report(report{Kind: programEnded})
+		}
+	}
+}
+
+// stopped does for a program that has stopped what a shell would do.
+func (s *supervisor) stopped(status syscall.WaitStatus) {
+	by, owner := status.StopSignal(), foreground()
+	wantsTerminal := by == syscall.SIGTTIN || by == syscall.SIGTTOU
+	s.foreground = s.foreground || wantsTerminal
+	switch {
+	case wantsTerminal && owner == s.Caller:
+		s.resume()
+	case by == syscall.SIGSTOP && owner != s.Group && owner != s.program: // whoever has sent it will continue it
+	case s.poll == nil: // a job that is ending is killed soon
+		s.report(report{Kind: programStopped, Status: status})
+	}
+}
+
+// resume continues a job that has stopped, with the terminal if that is its due.
+func (s *supervisor) resume() {
+	stray := s.strayGroup()
+	if s.foreground && s.program != 0 && foreground() == s.Caller {
+		setForeground(cmp.Or(stray, s.Group))
+	}
+	signalGroup(s.Group, syscall.SIGCONT)
+	signalGroup(stray, syscall.SIGCONT)
+}
+
+// returnTerminal gives the terminal back to kv if the job has it, or a group that has ended, such as one of a shell
+// that ran as the program.
+func (s *supervisor) returnTerminal() {
+	owner := foreground()
+	if s.foreground && owner > 0 && (owner == s.Group || syscall.Kill(-owner, 0) == syscall.ESRCH) {
+		setForeground(s.Caller)
+	}
+}

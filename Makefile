@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release test long race stall fuzz explore lessons chaos bench versus etcd on-etcd style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
+.PHONY: build release test long race stall fuzz explore lessons chaos bench versus etcd on-etcd programs style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -80,6 +80,11 @@ on-etcd:
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
 		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/backup ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
 
+# Programs under kv lock: the same jobs under flock(1), five competing processes for two minutes, and the real etcdctl.
+# Needs Linux with user namespaces, util-linux, dash, bash and etcdctl. FLAGS='-compete 20s' for a shorter run.
+programs:
+	$(GO) test -tags programs -count 1 -timeout 30m -v -run '^TestProof' ./cmd/kv $(FLAGS)
+
 # Compares kv with etcd, in 20 minutes; examples/versus/README.md has FLAGS for shorter runs.
 FLAGS ?=
 versus:
@@ -99,6 +104,7 @@ style:
 lint: style
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
+	GOOS=linux $(GO) vet -tags programs ./cmd/kv
 	GOOS=linux $(GO) vet -tags kubernetes ./cmd/kv/internal/kubernetes
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...

@@ -37,6 +37,7 @@ func (e *editor) interruptible(ctx context.Context) (_ context.Context, stop fun
 	ctx, cancel := context.WithCancel(ctx)
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt)
+	stopNoting := noteInterrupts()
 	go func() {
 		for range interrupts {
 			if !e.open.Load() {
@@ -45,6 +46,7 @@ func (e *editor) interruptible(ctx context.Context) (_ context.Context, stop fun
 		}
 	}()
 	return ctx, func() {
+		stopNoting()
 		signal.Stop(interrupts)
 		close(interrupts)
 		cancel()

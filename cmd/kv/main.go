@@ -26,9 +26,10 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), ending...)
 	context.AfterFunc(ctx, stop) // a second signal ends the program at once
+	go collectOrphans()
 	code := run(ctx, os.Args[1:], streams{os.Stdin, os.Stdout, os.Stderr})
 	stop()
-	os.Exit(code)
+	exit(code)
 }
 
 // streams are standard input, output and error.

@@ -80,6 +80,7 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, endingSignals()...)
 	defer signal.Stop(signals)
+	defer noteInterrupts()()
 	work, err := newWorkspace()
 	if err != nil {
 		return err
@@ -117,7 +118,7 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 
 // runProgram runs the line of -run, and returns its exit code.
 func (p *playgroundFlags) runProgram(ctx context.Context, work *workspace, v variables, signals <-chan os.Signal) (int, error) {
-	env, err := work.environment(v.environment())
+	env, err := work.environment(v)
 	if err != nil {
 		return 0, err
 	}

@@ -113,6 +113,7 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
+	defer noteInterrupts()()
 	if code := sf.play(ctx, session, args); code != print.ExitOK {
 		return &command.ScriptError{ExitCode: code}
 	}

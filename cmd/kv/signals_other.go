@@ -7,3 +7,5 @@ import "os"
 func ignoreTerminal() {}
 
 func endingSignals() []os.Signal { return []os.Signal{os.Interrupt} }
+
+func dieOfInterrupt() {}

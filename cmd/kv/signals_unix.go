@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 )
 
 // ignoreTerminal keeps the process running when its terminal closes, when the reader of its output ends, and when it
@@ -19,4 +20,17 @@ func endingSignals() []os.Signal {
 		signals = append(signals, syscall.SIGHUP)
 	}
 	return signals
+}
+
+// ignoresInterrupt: this process was started with SIGINT ignored, as behind & in a script.
+var ignoresInterrupt = signal.Ignored(syscall.SIGINT)
+
+// dieOfInterrupt lets SIGINT kill this process. It returns if that cannot happen, as for process 1.
+func dieOfInterrupt() {
+	if ignoresInterrupt || os.Getpid() == 1 {
+		return
+	}
+	signal.Reset(syscall.SIGINT)
+	_ = syscall.Kill(os.Getpid(), syscall.SIGINT)
+	time.Sleep(10 * time.Second) // another thread may get the signal
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"strings"
+	"sync"
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
@@ -13,11 +15,21 @@ import (
 	"kv/repl/script"
 )
 
+var noteOwnEndpoints sync.Once
+
 // connectionTo returns the connection of a session that uses a client of a cluster.
 func connectionTo(cluster target.Cluster, c *client.Client) script.Connection {
 	return script.Connection{
 		Client: c, Name: cluster.Name(),
-		Variables: func(inherit bool) []string { return cluster.Variables(c.Addresses(), inherit) },
+		Variables: func(inherit bool) []string {
+			if own := target.OwnEndpoints(); inherit && own != "" {
+				noteOwnEndpoints.Do(func() {
+					fmt.Fprintf(os.Stderr, "note: ETCDCTL_ENDPOINTS is set, so kv leaves etcdctl's variables alone: "+
+						"etcdctl uses %s\n", print.Visible(own))
+				})
+			}
+			return cluster.Variables(c.Addresses(), inherit)
+		},
 	}
 }
 

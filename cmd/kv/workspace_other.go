@@ -10,4 +10,4 @@ func newWorkspace() (*workspace, error) { return nil, errors.New("-run and -serv
 
 func (*workspace) close() {}
 
-func (*workspace) environment([]string) ([]string, error) { return nil, errors.ErrUnsupported }
+func (*workspace) environment(variables) ([]string, error) { return nil, errors.ErrUnsupported }

@@ -11,9 +11,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
+	"kv/cmd/kv/internal/target"
 	"kv/proto/owner"
 )
 
@@ -50,7 +50,7 @@ func (w *workspace) close() {
 }
 
 // environment returns that of the program. In it, `kv` is this very program, and has no credentials for another cluster.
-func (w *workspace) environment(variables []string) ([]string, error) {
+func (w *workspace) environment(v variables) ([]string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -59,8 +59,6 @@ func (w *workspace) environment(variables []string) ([]string, error) {
 	if err := cmp.Or(err, os.Mkdir(bin, 0o700), os.Symlink(self, filepath.Join(bin, "kv"))); err != nil {
 		return nil, err
 	}
-	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "KV_CREDENTIALS=") || strings.HasPrefix(v, "KV_SECRET_FILE=")
-	})
-	return slices.Concat(inherited, variables, []string{"PATH=" + bin + ":" + cmp.Or(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin")}), nil
+	path := "PATH=" + bin + ":" + cmp.Or(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin")
+	return slices.Concat(target.PlaygroundEnvironment(v.Endpoints), v.environment(), []string{path}), nil
 }

@@ -21,6 +21,9 @@ import (
 //	addr         the $KV_ADDR that was passed on. There the other variables count, and no login does
 //	server-name  the name in the certificates of that cluster
 //	access       the digest of accessVariables, if the shell has set them. They are then for no other cluster
+//	endpoints    the $ETCDCTL_ENDPOINTS that was passed on. Any other value is the user's own
+//	etcdctl      in place of endpoints: the user's own ETCDCTL variables were left alone. Fields with their names have
+//	             the values for addr
 //	script       in place of these: the addresses of a script that has passed on nothing
 //	env          with script: the variables that named a cluster to the script
 const parentVariable = "KV_PARENT"
@@ -74,7 +77,13 @@ func (t Target) inherits() bool {
 
 // variable returns one of accessVariables, unless a shell has set them for another cluster.
 func (t Target) variable(name string) string {
-	if !t.inherits() && parent().Get("access") == accessOfProcess().digest() {
+	passed := parent()
+	setByShell := passed.Get("access") == accessOfProcess().digest()
+	leftAlone := passed.Has("etcdctl") && isEtcdctl(name)
+	switch {
+	case setByShell && leftAlone && t.inherits():
+		return passed.Get(name)
+	case setByShell && !leftAlone && !t.inherits():
 		return ""
 	}
 	return os.Getenv(name)
@@ -126,19 +135,30 @@ func (c Cluster) Variables(members []string, inherit bool) []string {
 		addr = scheme + strings.Join(members, ","+scheme)
 	}
 	values := url.Values{"addr": {addr}, "server-name": {c.Target.tls.ServerName}}
-	if own := accessOfProcess().digest(); a.digest() != own || parent().Get("access") == own {
-		values.Set("access", a.digest())
-	}
 	// etcd's clients do not notice if a member advertises the address of another cluster, so they get those that were given.
 	endpoints := scheme + strings.Join(c.Addresses, ","+scheme)
-	all := []string{"KV_ADDR=" + addr, "ETCDCTL_ENDPOINTS=" + endpoints, "ETCD_ENDPOINTS=" + endpoints, parentVariable + "=" + values.Encode()}
-	for _, name := range accessVariables {
-		if a[name] != "" {
-			name += "=" + a[name]
-		}
-		all = append(all, name)
+	all := []string{"KV_ADDR=" + addr, "ETCD_ENDPOINTS=" + endpoints}
+	leftAlone := OwnEndpoints() != ""
+	if leftAlone {
+		a.leaveEtcdctlAlone(values)
+	} else {
+		a["ETCDCTL_CACERT"] = certificatesOnly(a["ETCDCTL_CACERT"])
+		values.Set("endpoints", endpoints)
+		all = append(all, "ETCDCTL_ENDPOINTS="+endpoints)
 	}
-	return all
+	if own := accessOfProcess().digest(); leftAlone || a.digest() != own || parent().Get("access") == own {
+		values.Set("access", a.digest())
+	}
+	for _, name := range accessVariables {
+		switch {
+		case leftAlone && isEtcdctl(name):
+		case a[name] != "":
+			all = append(all, name+"="+a[name])
+		default:
+			all = append(all, name)
+		}
+	}
+	return append(all, parentVariable+"="+values.Encode())
 }
 
 // absolute returns a path that holds in any directory; "" stays empty.

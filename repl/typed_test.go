@@ -188,7 +188,7 @@ func TestAdviceKeepsAllWords(t *testing.T) {
 		"lock x -run ./deploy.sh -v > log":      "  lock x -run './deploy.sh -v' > log\n",
 		"watch app/ -run systemctl reload app":  "  watch app/ -run 'systemctl reload app'\n",
 		"lock x ./deploy.sh":                    "`lock x -run ./deploy.sh`",
-		"lock x -- ./deploy.sh -v prod":         "`lock x -run './deploy.sh -v prod'`",
+		"lock -- x ./deploy.sh -v prod":         "`lock x -run './deploy.sh -v prod'`",
 		"diff a b":                              "`compare a b`",
 		"diff a/ b/ -prefix":                    "`compare a/ b/`",
 		"grep blue":                             "`find -value blue`",

@@ -15,6 +15,7 @@ import (
 
 	"kv/client"
 	"kv/client/concurrency"
+	"kv/node"
 	"kv/node/memdir"
 	"kv/node/playground"
 	"kv/node/testsched"
@@ -569,4 +570,37 @@ func TestNestedNamesAreSeparateQueues(t *testing.T) {
 	if err != nil || kv.CreateRevision != last.Token() {
 		t.Errorf("%+v, %v", kv, err)
 	}
+}
+
+// A cluster of three is replaced by one of one node, as in a restore. The other two addresses refuse connections.
+func TestSessionEndsWithItsCluster(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := within(t, time.Hour)
+		inMemory := func(c *node.Config) { c.Network = testsched.TCP(t).Network }
+		nodes, err := playground.Open(ctx, playground.Config{FreePorts: true, Tune: inMemory})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer nodes.Close()
+		c, err := client.Dial(nodes.Addresses(), client.WithDialOptions(testsched.DialOption(t)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		const ttl = time.Minute
+		began := time.Now()
+		s, err := c.NewSession(ctx, ttl)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := nodes.Reset(ctx, 1); err != nil {
+			t.Fatal(err)
+		}
+		<-s.Done()
+		lost := errors.Is(s.Err(), client.ErrSessionLost) && errors.Is(s.Err(), client.ErrClusterMismatch)
+		if lived := time.Since(began); !lost || lived > ttl/2 {
+			t.Errorf("the session ended after %s: %v", lived, s.Err())
+		}
+	})
 }

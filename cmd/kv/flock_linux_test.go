@@ -254,7 +254,8 @@ func (c jobCase) script(r *trial) string {
 		line = args
 	}
 	// Until its exec, the wrapper finds its ID in the /proc of the test, also in a namespace.
-	wrapper, alive := `sh -c 'read -r id rest </proc/self/stat; echo $id >wrapper; exec "$@"' sh`, "kill -0 $(cat child)"
+	wrapper := `sh -c 'read -r id rest </proc/self/stat; echo $id >wrapper; exec "$@"' sh`
+	alive := "kill -0 $(cat child)"
 	if c.first {
 		wrapper, alive = "unshare -rpf "+wrapper+" unshare -m --mount-proc", "false"
 	}

@@ -132,7 +132,8 @@ func TestProofEtcdctl(t *testing.T) {
 		file := filepath.Join(tmp, "app.pem")
 		me.kv(t, "user add app -read which -write l/ -read l/ -out", file).expect(t, 0)
 		me.prints(t, "secured", "lock l -credentials "+file+" -run", read)
-		me.prints(t, "secured", fmt.Sprintf("lock l -addr %s -cacert %s -cert %[2]s -key %[2]s -run", secured, file), read)
+		asEtcd := fmt.Sprintf("lock l -addr %s -cacert %s -cert %[2]s -key %[2]s -run", secured, file)
+		me.prints(t, "secured", asEtcd, read)
 	})
 	t.Run("an outer kv has set the endpoints", func(t *testing.T) {
 		me.prints(t, "open", "lock l -run", "kv "+onOpen+" '"+read+"'")
@@ -154,6 +155,37 @@ func TestProofEtcdctl(t *testing.T) {
 		inner := etcdctl + "lock both -- kv lock both -wait 0 -- true"
 		me.kv(t, onOpen, inner+"; :").expect(t, 0, "did not get the lock both, which is held as both/")
 	})
+}
+
+// TestProofSurvivor: kv runs without the right to signal a child of another user, as a user does beside sudo.
+func TestProofSurvivor(t *testing.T) {
+	if os.Getuid() != 0 {
+		t.Skip("only root can start a process of another user")
+	}
+	c := dialEtcd(t, []string{sharedCluster(t)})
+	for name, givesUp := range map[string]bool{"waits": false, "gives up": true} {
+		cmd := kvCommand(t, nil, "lock", "survivor", "-addr", sharedCluster(t), "-run",
+			`setpriv --reuid 65534 sh -c 'echo "daemon $$"; exec sleep 600 >/dev/null 2>&1' &
+			until grep -q sleep /proc/$!/comm; do sleep 0.02; done`)
+		var err error
+		cmd.Path, err = exec.LookPath("setpriv")
+		must(t, err)
+		cmd.Args = append([]string{"setpriv", "--bounding-set", "-kill", "--inh-caps", "-kill"}, cmd.Args...)
+		p := startCommand(t, cmd)
+		survivor := daemonOf(t, p)
+		p.waitWritten(t, fmt.Sprintf(`cannot end process %d "sleep"`, survivor))
+		queueOf(t, c, "survivor", 1)
+		if givesUp {
+			p.signal(t, syscall.SIGTERM)
+			p.ends(t, 1, "gave up waiting")
+		}
+		must(t, syscall.Kill(survivor, syscall.SIGKILL))
+		if !givesUp {
+			p.ends(t, 0, "")
+		}
+		queueOf(t, c, "survivor", 0)
+		t.Logf("%s: %s", name, p.text())
+	}
 }
 
 // TestProofWatchAsProcess1: the first program leaves an orphan and a daemon. The second one finds the daemon running,

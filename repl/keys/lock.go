@@ -117,10 +117,11 @@ func abandon(session *client.Session) {
 // cluster is out of reach, the session decides how long the lock lasts.
 func (h *holder) awaitLoss(c *client.Client) error {
 	for {
+		err := h.watchKey(c)
 		// A watch has no deadline, so it fails in these ways only if the cluster was replaced, as by a restore. The
 		// session would notice that at its next renewal, which may be minutes away.
-		err := h.watchKey(c)
-		if err == errLockKeyDeleted || errors.Is(err, client.ErrClusterMismatch) || errors.Is(err, client.ErrUntrusted) {
+		replaced := errors.Is(err, client.ErrClusterMismatch) || errors.Is(err, client.ErrUntrusted)
+		if replaced || err == errLockKeyDeleted {
 			return err
 		}
 		select {

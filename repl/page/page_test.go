@@ -263,14 +263,14 @@ var reaching = map[string][]string{
 	"get":      {"get k > NEW", "get k >> FILE", "get k | tee NEW"},
 	"import":   {"import FILE"},
 	"learn":    {"learn FILE"},
-	"lock":     {"lock l -run 'touch NEW'", "lock l -run 'source FILE' | tee NEW"},
+	"lock":     {"lock l -run 'touch NEW'", "lock l -run 'source FILE' | tee NEW", "lock l -- touch NEW"},
 	"put":      {"put k -file FILE"},
 	"restore":  {"restore FILE"},
 	"set":      {"set x = source FILE", "set x = get k | tee NEW", "set x = lock l -run 'cat FILE'"},
 	"source":   {"source FILE"},
 	"token":    {"token alice -out NEW"},
 	"user add": {"user add alice -out NEW"},
-	"watch":    {"watch k -from-rev 1 -count 1 -run 'touch NEW'"},
+	"watch":    {"watch k -from-rev 1 -count 1 -run 'touch NEW'", "watch k -from-rev 1 -count 1 -- touch NEW"},
 }
 
 // TestNoFiles: commands of the page reach neither files nor programs. The shell's own do.

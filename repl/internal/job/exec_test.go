@@ -16,6 +16,7 @@ func TestExecOffset(t *testing.T) {
 		"echo a", "kill $$", "exit 3", "exec ./server", "no-such-program", "$PROGRAM", "A=/bin/x", "./server; :",
 		"./a | ./b", "./a & ./b", "./a &", "(./a)", "{ ./a; }", "./a $(b)", "./a `b`", "./a # b", "./a <<E\nb\nE",
 		"trap ./b EXIT; ./a", ". ./env; ./a", "'trap' ./b EXIT; ./a", "$T ./b EXIT; ./a", "! ./a",
+		"[[ -e a && ./a -nt b ]]",
 		"if true; then trap ./b EXIT; fi; ./a", "echo ${x:-a; ./b }", `echo "${x:-"a; ./b "}"`, "echo 'a; ./b",
 	} {
 		line := strings.Replace(marked, "^", "", 1)

@@ -40,7 +40,7 @@ const (
 var (
 	// trapSetters are the commands after which the shell may have work to do at its end, or may read a name as another
 	// command. The keywords among them begin a compound command, in which a trap could hide.
-	trapSetters = strings.Fields("trap . source eval command builtin alias time ! if while until for select case")
+	trapSetters = strings.Fields("trap . source eval command builtin alias time ! [[ if while until for select case")
 	// builtins are the commands of a shell that also exist as files on some systems.
 	builtins = strings.Fields(": [ alias bg cd command echo exec false fc fg getopts hash jobs kill printf pwd read " +
 		"test time true type ulimit umask unalias wait")
@@ -63,7 +63,8 @@ func execOffset(line string) int {
 			}
 			return -1
 		}
-		if slices.Contains(trapSetters, name) || (!strings.ContainsAny(name, "/=") && strings.ContainsAny(name, `'"\$`)) {
+		disguised := !strings.ContainsAny(name, "/=") && strings.ContainsAny(name, `'"\$`)
+		if disguised || slices.Contains(trapSetters, name) {
 			return -1
 		}
 	}

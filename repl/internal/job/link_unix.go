@@ -102,7 +102,8 @@ func startSupervisor(cmd *exec.Cmd) (*link, error) {
 		}
 		return nil, err
 	}
-	return &link{cmd: cmd, socket: ours, orders: gob.NewEncoder(ours), reports: receive[report](gob.NewDecoder(ours))}, nil
+	reports := receive[report](gob.NewDecoder(ours))
+	return &link{cmd: cmd, socket: ours, orders: gob.NewEncoder(ours), reports: reports}, nil
 }
 
 func socketPair() (a, b *os.File, err error) {

@@ -18,7 +18,8 @@ import (
 func relayMain(caller int) {
 	signal.Ignore(syscall.SIGTTOU) // see setForeground
 	heard := make(chan os.Signal, 16)
-	signal.Notify(heard, notIgnored(syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGTSTP, syscall.SIGWINCH)...)
+	ofTerminal := notIgnored(syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGTSTP, syscall.SIGWINCH)
+	signal.Notify(heard, ofTerminal...)
 	_, _ = os.Stdout.Write([]byte{0})
 	written := make(chan struct{})
 	go func() {

@@ -38,7 +38,7 @@ func setForeground(group int) {
 		return
 	}
 	defer syscall.Close(fd)
-	_ = unix.IoctlSetPointerInt(fd, unix.TIOCSPGRP, group) // if the group has ended, the user's shell takes the terminal
+	_ = unix.IoctlSetPointerInt(fd, unix.TIOCSPGRP, group) // if the group has ended, the user's shell takes over
 }
 
 func openTerminal() (fd int, err error) {

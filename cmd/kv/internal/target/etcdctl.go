@@ -50,7 +50,8 @@ func PlaygroundEnvironment(endpoints string) []string {
 		name, _, _ := strings.Cut(v, "=")
 		return slices.Contains(accessVariables, name) || strings.HasPrefix(name, "ETCDCTL_DISCOVERY_SRV")
 	})
-	return append(kept, "ETCDCTL_ENDPOINTS="+endpoints, parentVariable+"="+url.Values{"endpoints": {endpoints}}.Encode())
+	fields := url.Values{"endpoints": {endpoints}}
+	return append(kept, "ETCDCTL_ENDPOINTS="+endpoints, parentVariable+"="+fields.Encode())
 }
 
 // copies is the directory of the files of certificatesOnly.

@@ -128,8 +128,10 @@ var jobCases = []jobCase{
 		act: func(r *trial) {
 			r.write("hold", "")
 			r.signal(syscall.SIGKILL)
-			if r.isKV {
-				r.awaitState(r.pid("child"), "")
+			if child := r.pid("child"); r.isKV { // the script would take a zombie for a process that is left
+				waitFor(r.t, "the child to go", func() (bool, any) {
+					return syscall.Kill(child, 0) != nil, stateOf(child)
+				})
 			}
 			must(r.t, os.Remove(r.path("hold")))
 		}},

@@ -208,3 +208,15 @@ func TestProofWatchAsProcess1(t *testing.T) {
 	cmd.Args = append([]string{"unshare", "-rpf", "--mount-proc", "--kill-child"}, cmd.Args...)
 	finish(t, cmd).expect(t, 0)
 }
+
+// TestProofReplacedSecuredCluster: the new cluster has another CA, so the holder cannot even learn its ID.
+func TestProofReplacedSecuredCluster(t *testing.T) {
+	me := newAccount(t)
+	n1 := me.bootstrap(t)
+	p := startCommand(t, kvCommand(t, me, "lock", "l", "-ttl", "1h", "-run", "echo ready; sleep 600"))
+	p.waitWritten(t, "ready")
+	n1.kill(t)
+	n1.dir = filepath.Join(t.TempDir(), "new")
+	n1.start(t, append(n1.environment(), newAccount(t)...), "-bootstrap", "-secure")
+	p.ends(t, 1, "lost the lock")
+}

@@ -91,7 +91,7 @@ func TestTab(t *testing.T) {
 	w.enter("every 0s echo busy") // it leaves time for the nodes, and for Cancel
 	w.Click(button("#output", "Cancel"))
 	w.ran("every 0s echo busy")
-	w.answers(t, "start n1; chaos -for 3s -clients 2", "PASS")
+	w.answers(t, "start n1; chaos -for 3s -rate 50", "PASS")
 
 	t.Log("a lesson that is done survives a reload, and a link names a lesson")
 	w.Go(link + "#lesson=election")
@@ -159,7 +159,7 @@ func TestTabLinks(t *testing.T) {
 	if got := w.commands(); !slices.Equal(got, want) {
 		t.Errorf("the copied link runs %q, want %q", got, want)
 	}
-	if browse.Eval[bool](w.Page, `document.querySelector("img, #lesson i:not([class])") !== null`) {
+	if browse.Eval[bool](w.Page, `document.querySelector("img, #lesson h2 i") !== null`) {
 		t.Error("a text of the link has become an element")
 	}
 

@@ -392,7 +392,7 @@ func TestPageRunsNoLink(t *testing.T) {
 	browse.Eval[any](w.Page, `location.hash = "run=put a 1"`)
 	w.Wait(`location.hash === ""`)
 	w.enter("get a")
-	w.shows("#output", `^kv> get aerror: `)
+	w.shows("#output", `^kv> get akey not found$`)
 }
 
 // TestPagePaste: several pasted lines are one value, or nothing is pasted.

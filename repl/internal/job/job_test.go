@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
+	"time"
 
 	"kv/repl/ptytest"
 )
@@ -125,4 +126,37 @@ func TestKilledSupervisor(t *testing.T) {
 	}
 	w.Close()
 	_, _ = io.Copy(io.Discard, r) // until the group has ended
+}
+
+func TestSilenceLimits(t *testing.T) {
+	t.Parallel()
+	for _, ttl := range []time.Duration{time.Second, 3 * time.Second, 10 * time.Second, time.Hour} {
+		silence, grace := silenceLimits(ttl)
+		if silence < ttl/2-time.Millisecond || grace <= 0 || silence+grace >= ttl/3*2 {
+			t.Errorf("TTL %s: SIGTERM after %s, and SIGKILL %s later", ttl, silence, grace)
+		}
+	}
+}
+
+// The supervisor takes the grace from the plan. With none, SIGKILL is the first signal that the program gets.
+func TestSilenceEndsTheJob(t *testing.T) {
+	t.Parallel()
+	relay, err := startRelay()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer relay.close()
+	cmd := exec.Command("sleep", "3600")
+	supervisor, err := startSupervisor(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer supervisor.close()
+	supervisor.send(plan{Path: cmd.Path, Args: cmd.Args, Group: relay.group(), Locked: true})
+	var last report
+	for last = range supervisor.reports {
+	}
+	if last.Failure == "" || last.Status.Signal() != syscall.SIGKILL {
+		t.Errorf("the last report is %+v", last)
+	}
 }

@@ -23,9 +23,10 @@ type plan struct {
 	Args []string
 	// Group is the job's process group. Caller is kv's, or 0 if that is outside of kv's PID namespace.
 	Group, Caller int
-	// Locked: the job runs under a lock. It ends after MaxSilence without an order.
-	Locked     bool
-	MaxSilence time.Duration
+	// Locked: the job runs under a lock. After MaxSilence without an order it gets SIGTERM, and after
+	// SilenceGrace more, SIGKILL.
+	Locked                   bool
+	MaxSilence, SilenceGrace time.Duration
 }
 
 // order is any further message to the supervisor.

@@ -54,14 +54,21 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 	if err := j.relay.ready(); err != nil {
 		return 0, err
 	}
-	// A session renews its lease after a third of the TTL, so two thirds are left at any moment.
 	p := plan{Path: cmd.Path, Args: cmd.Args, Group: j.relay.group(), Caller: syscall.Getpgrp()}
-	p.Locked, p.MaxSilence = terms.LockTTL > 0, terms.LockTTL/3*2
+	p.Locked = terms.LockTTL > 0
+	p.MaxSilence, p.SilenceGrace = silenceLimits(terms.LockTTL)
 	j.supervisor.send(p)
 	if p.Locked {
 		defer j.supervisor.beat(p.MaxSilence / beatsPerSilence)()
 	}
 	return j.follow(ctx.Done(), terms.Stop).result(cmd.Path)
+}
+
+// silenceLimits returns how long kv may be silent before its job gets SIGTERM, and the time from then to SIGKILL.
+// A session renews its lease after a third of the TTL, so two thirds are left at any moment.
+func silenceLimits(ttl time.Duration) (silence, grace time.Duration) {
+	reserve := min(graceTime, ttl/6)
+	return ttl/3*2 - reserve, reserve / 4 * 3 // the last quarter is for SIGKILL to take effect
 }
 
 // beatsPerSilence is how many heartbeats must be missing before the supervisor ends a job.

@@ -91,11 +91,20 @@ func (s *supervisor) serve(orders <-chan order, children <-chan os.Signal) {
 			// Nobody renews the lock any more, and its time to live may be shorter than graceTime.
 			orders, s.abandon = nil, true
 			s.end(0)
-		case <-silence:
+		case due := <-silence:
+			select {
+			case o, open := <-orders: // on a busy machine, it may be this process that has not run
+				if open {
+					silence = s.silence()
+					s.obey(o)
+					continue
+				}
+			case <-time.After(pollInterval):
+			}
 			s.failure = fmt.Sprintf("the program was ended, because kv was stopped for more than %s and could "+
 				"not renew the lock", s.MaxSilence.Round(100*time.Millisecond))
 			s.abandon = true
-			s.end(graceTime)
+			s.end(s.SilenceGrace - time.Since(due))
 		case <-children:
 			s.collect()
 		case <-s.poll:

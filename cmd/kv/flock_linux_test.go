@@ -135,6 +135,15 @@ var jobCases = []jobCase{
 			}
 			must(r.t, os.Remove(r.path("hold")))
 		}},
+	{name: "killed supervisor", line: "echo $PPID >parent; timeout 600 setsid ./work; :", sample: true,
+		want: "code 1", flock: notRun,
+		act: func(r *trial) {
+			r.write("hold", "")
+			must(r.t, syscall.Kill(r.pid("parent"), syscall.SIGKILL))
+			r.awaitState(r.pid("child"), "")
+			must(r.t, os.Remove(r.path("child"))) // the script would take a zombie for a process that is left
+			must(r.t, os.Remove(r.path("hold")))
+		}},
 
 	{name: "foreground from the start", terminal: true, line: inForeground, want: "foreground, code 0", sample: true},
 	{name: "input", terminal: true, line: readLine, act: press("word\r"), want: "read word, code 0"},
@@ -170,7 +179,8 @@ var jobCases = []jobCase{
 	{name: "process 1 and its exit code", first: true, line: "exit 42", want: "code 42"},
 }
 
-// notRun marks a case that would never end under flock, which as process 1 gets no signal and collects no orphan.
+// notRun marks a case that flock cannot run: it has no supervisor, and as process 1 it gets no signal and collects no
+// orphan.
 const notRun = "not run"
 
 func resize(r *trial) {

@@ -21,6 +21,8 @@ import (
 type plan struct {
 	Path string
 	Args []string
+	// Mark is an entry for the program's environment that only this job has; "" without a lock.
+	Mark string
 	// Group is the job's process group. Caller is kv's, or 0 if that is outside of kv's PID namespace.
 	Group, Caller int
 	// Locked: the job runs under a lock. After MaxSilence without an order it gets SIGTERM, and after

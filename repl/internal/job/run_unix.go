@@ -4,6 +4,7 @@ package job
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
@@ -17,6 +18,7 @@ import (
 type job struct {
 	supervisor *link
 	relay      *relay
+	mark       string // see plan
 	// given has the caller's signals, and own the others that the job gets.
 	given <-chan os.Signal
 	own   chan os.Signal
@@ -57,6 +59,10 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 	p := plan{Path: cmd.Path, Args: cmd.Args, Group: j.relay.group(), Caller: syscall.Getpgrp()}
 	p.Locked = terms.LockTTL > 0
 	p.MaxSilence, p.SilenceGrace = silenceLimits(terms.LockTTL)
+	if p.Locked {
+		j.mark = "KV_JOB_" + rand.Text() + "=1" // the name is unique, so a job within the job keeps both marks
+		p.Mark = j.mark
+	}
 	j.supervisor.send(p)
 	if p.Locked {
 		defer j.supervisor.beat(p.MaxSilence / beatsPerSilence)()
@@ -97,10 +103,8 @@ func (j *job) follow(canceled, stop <-chan struct{}) report {
 			j.supervisor.send(order{Kind: abortJob})
 		case r, open := <-j.supervisor.reports:
 			switch {
-			case !open: // closing the relay kills the job's group
-				if program != 0 {
-					_ = syscall.Kill(-program, syscall.SIGKILL) // if it has made a group of its own
-				}
+			case !open:
+				j.killSurvivors(program)
 				return report{Failure: "the supervisor of the program was killed; some of its processes may still run"}
 			case r.Kind == programStarted:
 				program = r.Program
@@ -113,6 +117,26 @@ func (j *job) follow(canceled, stop <-chan struct{}) report {
 				j.dismissRelay()
 				return r
 			}
+		}
+	}
+}
+
+// killSurvivors kills what it can find of a job whose supervisor is dead. program is 0 if the program has ended.
+func (j *job) killSurvivors(program int) {
+	if program != 0 {
+		_ = syscall.Kill(-program, syscall.SIGKILL) // if it has made a group of its own
+	}
+	j.relay.close() // which kills the job's group
+	if j.mark == "" {
+		return
+	}
+	// One empty listing proves little: a process shows no environment during an exec, and may fork during the listing.
+	deadline := time.Now().Add(graceTime)
+	for empty := 0; empty < 2 && time.Now().Before(deadline); time.Sleep(pollInterval) {
+		empty++
+		for _, id := range marked(j.mark) {
+			empty = 0
+			_ = syscall.Kill(id, syscall.SIGKILL) // it may just have ended
 		}
 	}
 }

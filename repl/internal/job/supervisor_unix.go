@@ -68,9 +68,13 @@ func (s *supervisor) start() syscall.Errno {
 	}
 	// In a pipeline, or behind & in a script, other processes of kv's group may need the terminal.
 	s.foreground = s.Caller != 0 && foregroundOf(0) == s.Caller && foregroundOf(1) == s.Caller
+	env := os.Environ()
+	if s.Mark != "" {
+		env = append(env, s.Mark)
+	}
 	var err error
 	s.program, err = syscall.ForkExec(path, withExec(path, s.Args), &syscall.ProcAttr{
-		Env: os.Environ(), Files: []uintptr{0, 1, 2},
+		Env: env, Files: []uintptr{0, 1, 2},
 		Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: s.Group, Foreground: s.foreground},
 	})
 	errno, _ := err.(syscall.Errno) // ForkExec has no other errors

@@ -5,7 +5,9 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -28,15 +30,35 @@ func setName(name string) { _ = os.WriteFile("/proc/self/comm", []byte(name), 0)
 // adoptOrphans makes this process the parent of the orphans among its descendants, and reports whether it could.
 func adoptOrphans() bool { return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == nil }
 
-// descendants returns those of this process. It returns none if /proc is that of another PID namespace, in which the
-// same numbers mean other processes.
-func descendants() []process {
+// procEntries lists /proc. It returns nothing if /proc is that of another PID namespace, in which the same numbers mean
+// other processes.
+func procEntries() []os.DirEntry {
 	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
 		return nil
 	}
 	entries, _ := os.ReadDir("/proc")
+	return entries
+}
+
+// marked returns the processes that were started with an entry in their environment.
+func marked(entry string) (ids []int) {
+	for _, e := range procEntries() {
+		id, err := strconv.Atoi(e.Name())
+		if err != nil {
+			continue
+		}
+		environ, _ := os.ReadFile("/proc/" + e.Name() + "/environ") // fails for a process of another user
+		if slices.Contains(strings.Split(string(environ), "\x00"), entry) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// descendants returns those of this process.
+func descendants() []process {
 	children := make(map[int][]process)
-	for _, e := range entries {
+	for _, e := range procEntries() {
 		if p, parent, ok := readProcess(e.Name()); ok {
 			children[parent] = append(children[parent], p)
 		}

@@ -12,6 +12,8 @@ func setName(string) {}
 
 func adoptOrphans() bool { return false }
 
+func marked(string) []int { return nil }
+
 func descendants() []process { return nil }
 
 // catchStop leaves SIGTSTP alone, because its default action could not be restored.

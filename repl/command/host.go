@@ -115,6 +115,9 @@ func (h *Host) Shell(line string, args ...string) (*exec.Cmd, error) {
 // Run runs a program in a process group of its own and returns its exit code, as a shell reports it. The program gets the
 // terminal when it needs it, and the signals that arrive on the channel, which may be nil. When the program or ctx ends,
 // the group gets SIGTERM, and SIGKILL after 2 s. It does not outlive this process. Run needs Unix.
+//
+// Run starts this executable twice more, as helper processes, so package initializers may run again there; main does
+// not. What an initializer prints becomes part of the program's output.
 func (h *Host) Run(ctx context.Context, program *exec.Cmd, signals <-chan os.Signal) (code int, err error) {
 	if h == nil {
 		return 0, errNoHost

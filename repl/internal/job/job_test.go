@@ -160,3 +160,25 @@ func TestSilenceEndsTheJob(t *testing.T) {
 		t.Errorf("the last report is %+v", last)
 	}
 }
+
+// This initializer runs before the relay does, like that of a package that the executable imports.
+var _ = func() bool {
+	if os.Args[0] == relayName {
+		os.Stdout.Write([]byte{byte(syscall.SIGWINCH), byte(syscall.SIGWINCH)})
+	}
+	return true
+}()
+
+func TestOutputOfAnInitializerIsNoSignal(t *testing.T) {
+	t.Parallel()
+	relay, err := startRelay()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := relay.ready(); err != nil {
+		t.Error(err)
+	}
+	if heard := relay.dismiss(); len(heard) > 0 {
+		t.Errorf("the relay reports %v", heard)
+	}
+}

@@ -5,7 +5,6 @@ package job
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -15,20 +14,23 @@ import (
 // relayMain is the process that leads the job's group. It writes a zero when it is ready, and then the number of each
 // signal that may come from the terminal. A byte on its input dismisses it. If its input ends without one, kv or the
 // supervisor is dead, and it kills the group. caller is kv's process group.
+//
+// Its input and output are the descriptors 3 and 4, because the initializers of other packages may use 0 and 1.
 func relayMain(caller int) {
+	in, out := os.NewFile(3, "input"), os.NewFile(4, "output")
 	signal.Ignore(syscall.SIGTTOU) // see setForeground
 	heard := make(chan os.Signal, 16)
 	ofTerminal := notIgnored(syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGTSTP, syscall.SIGWINCH)
 	signal.Notify(heard, ofTerminal...)
-	_, _ = os.Stdout.Write([]byte{0})
+	_, _ = out.Write([]byte{0})
 	written := make(chan struct{})
 	go func() {
 		defer close(written)
 		for s := range heard {
-			_, _ = os.Stdout.Write([]byte{byte(s.(syscall.Signal))})
+			_, _ = out.Write([]byte{byte(s.(syscall.Signal))})
 		}
 	}()
-	if n, _ := os.Stdin.Read(make([]byte, 1)); n == 0 {
+	if n, _ := in.Read(make([]byte, 1)); n == 0 {
 		if foreground() == os.Getpid() {
 			setForeground(caller)
 		}
@@ -42,7 +44,7 @@ func relayMain(caller int) {
 // relay is kv's side of the relay.
 type relay struct {
 	cmd         *exec.Cmd
-	in          io.WriteCloser
+	in          *os.File
 	heard       chan syscall.Signal // nil once the relay has ended
 	hasTerminal bool                // kv had one when the job began
 }
@@ -54,14 +56,23 @@ func startRelay() (*relay, error) {
 	}
 	cmd := &exec.Cmd{Path: self, Args: helperArgs(relayName, syscall.Getpgrp())}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	in, inErr := cmd.StdinPipe()
-	out, outErr := cmd.StdoutPipe()
-	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
+	theirIn, in, inErr := os.Pipe()
+	defer theirIn.Close()
+	out, theirOut, outErr := os.Pipe()
+	defer theirOut.Close()
+	cmd.ExtraFiles = []*os.File{theirIn, theirOut}
+	if err = errors.Join(inErr, outErr); err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		in.Close()
+		out.Close()
 		return nil, fmt.Errorf("start the relay of the program: %v", err)
 	}
 	heard := make(chan syscall.Signal)
 	go func() {
 		defer close(heard)
+		defer out.Close()
 		for b := make([]byte, 1); ; {
 			if _, err := out.Read(b); err != nil {
 				return

@@ -76,8 +76,9 @@ type keyReader struct {
 // pasteGap is the longest pause within a paste that is not bracketed.
 const pasteGap = 250 * time.Millisecond
 
-// rowsOfText matches a row of text, and the beginning of another one.
-var rowsOfText = regexp.MustCompile(`^[\t\PC]+[\r\n]+[\t\PC]`)
+// rowsOfText matches a row of text, and the beginning of another one. Empty rows before them do not count: an Enter
+// with one row behind it may have been typed over a slow connection.
+var rowsOfText = regexp.MustCompile(`^[\r\n]*[\t\P{Cc}]+[\r\n]+[\t\P{Cc}]`)
 
 // Read implements io.Reader. Without bracketed paste, a terminal sends a paste as keys, and its first Enter would run
 // the line. Nobody types several rows at once, so these count as a paste if they come where a typed line awaits a word.

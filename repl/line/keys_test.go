@@ -25,3 +25,15 @@ func FuzzKeys(f *testing.F) {
 		}
 	})
 }
+
+func TestPasteThatIsNotBracketed(t *testing.T) {
+	t.Parallel()
+	for sent, isPaste := range map[string]bool{
+		"a\rb": true, "\ufeffa\rb\r": true, "a\u200db\rc": true, "\ra\rb": true, "\r\n\r\na\r\nb": true,
+		"\r": false, "\r\r": false, "a\r": false, "\rg": false, "\rget k\r": false, "\x1b[A\ra": false,
+	} {
+		if got := rowsOfText.MatchString(sent); got != isPaste {
+			t.Errorf("%q counts as a paste: %v", sent, got)
+		}
+	}
+}

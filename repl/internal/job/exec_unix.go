@@ -28,13 +28,21 @@ func withExec(path string, args []string) []string {
 // The part of sh's grammar in which the end of a command is plain to see. It has no subshells, command substitutions,
 // pipes, background commands, here-documents or comments.
 const (
-	parameter  = `\$[\w@*#?$!]|\$\{\w+\}`
-	word       = `(?:[^\s;&|()<>{}'"\\$#\x60]|\\.|'[^']*'|"(?:[^"\\$\x60]|\\.|` + parameter + `)*"|` + parameter + `)+`
-	assignment = `[A-Za-z_]\w*=(?:` + word + `)?`
-	redirect   = `(?:>>|[<>]&?)[ \t]*` + word
+	// braced is ${NAME}, or a form such as ${NAME:-8080} with plain text in it.
+	braced    = `\$\{\w+(?:(?::?[-+=?]|[#%])(?:[\w./:@,%#+=*-]|\$\w)*)?\}`
+	parameter = `\$[\w@*#?$!]|` + braced
+	quoted    = `'[^']*'|"(?:[^"\\$\x60]|\\.|\\\n|` + parameter + `)*"`
+	piece     = `[^\s;&|()<>{}'"\\$#\x60]|\{\}|\\.|` + quoted + `|` + parameter
+	wordRest  = `(?:#|` + piece + `)*` // only at the start of a word does # begin a comment
+	word      = `(?:` + piece + `)` + wordRest
+	// A backslash and a newline join two lines, so only with a blank are they a gap between words.
+	blanks     = `(?:[ \t]|\\\n)*`
+	gap        = blanks + `[ \t]` + blanks
+	assignment = `[A-Za-z_]\w*=` + wordRest
+	redirect   = `(?:>>|[<>]&?)` + blanks + word
 	// simpleCommand has the name of the command as its group.
-	simpleCommand = `^\s*(?:` + assignment + `[ \t]+)*(` + word + `)(?:[ \t]+` + word + `|[ \t]*` + redirect + `)*` +
-		`[ \t]*(?:&&|\|\||;|\n|$)`
+	simpleCommand = `^(?:\s|\\\n)*(?:(?:` + assignment + `|\d?` + redirect + `)` + gap + `)*(` + word + `)` +
+		`(?:` + gap + word + `|` + blanks + redirect + `)*` + blanks + `(?:&&|\|\||;|\n|$)`
 )
 
 var (
@@ -49,12 +57,15 @@ var (
 // execOffset returns where the name of the last command of a line begins, or -1 if exec must not stand there.
 func execOffset(line string) int {
 	next := regexp.MustCompile(simpleCommand) // not at the start of each kv: only a supervisor needs it
+	expansion, plainQuoted := regexp.MustCompile(braced), regexp.MustCompile(`^(?:"([\w.+-]+)"|'([\w.+-]+)')$`)
 	for from := 0; ; {
 		m := next.FindStringSubmatchIndex(line[from:])
 		if m == nil {
 			return -1
 		}
 		at, name := from+m[2], line[from+m[2]:from+m[3]]
+		name = expansion.ReplaceAllLiteralString(name, "$X") // a slash in ${X:-/a} does not make the name a path
+		name = plainQuoted.ReplaceAllString(name, "$1$2")
 		isPath := strings.Contains(name, "/") && !strings.Contains(name, "=")
 		from += m[1]
 		if strings.TrimSpace(line[from:]) == "" {

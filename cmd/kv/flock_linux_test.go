@@ -100,6 +100,8 @@ var jobCases = []jobCase{
 	{name: "arguments", args: `sh -c 'echo "$1" >>log' sh '$x; -h'`, want: "$x; -h, code 0"},
 	{name: "no such program", args: "missing-command", want: "code 127", flock: "code 69"},
 	{name: "not executable", args: "./log", want: "code 126", flock: "code 69"},
+	{name: "not executable in PATH", args: "noexec", want: "code 126", flock: "code 69", sample: true},
+	{name: "script without #!", args: "bare word", want: "word, code 0", sample: true},
 	{name: "setsid as the program", args: "setsid sh -c 'sleep 0.1; exit 3'", want: "code 3"},
 	{name: "inherited descriptors", line: "echo three >&3; echo five >&5", pipe: "3>>log 5>>log",
 		want: "three, five, code 0", sample: true},
@@ -216,8 +218,10 @@ func (c jobCase) run(t *testing.T, under, shell string, terminal bool) {
 	must(t, err)
 	must(t, os.Symlink(shellPath, r.path("sh")))
 	must(t, os.WriteFile(r.path("log"), nil, 0o600))
+	must(t, os.WriteFile(r.path("noexec"), nil, 0o600))
 	r.write("server", serverScript)
 	r.write("work", workScript)
+	r.write("bare", `echo "$1" >>log`)
 	r.write("caller", c.script(r))
 	self, err := os.Executable()
 	must(t, err)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -180,5 +181,13 @@ func TestOutputOfAnInitializerIsNoSignal(t *testing.T) {
 	}
 	if heard := relay.dismiss(); len(heard) > 0 {
 		t.Errorf("the relay reports %v", heard)
+	}
+}
+
+func TestArgsDefaultToThePath(t *testing.T) {
+	t.Parallel()
+	cmd := &exec.Cmd{Path: "/bin/sh", Stdin: strings.NewReader(`[ "$0" = /bin/sh ]`)}
+	if code, err := Run(t.Context(), cmd, nil); code != 0 || err != nil {
+		t.Errorf("exit code %d: %v", code, err)
 	}
 }

@@ -57,6 +57,9 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 		return 0, err
 	}
 	p := plan{Path: cmd.Path, Args: cmd.Args, Group: j.relay.group(), Caller: syscall.Getpgrp()}
+	if len(p.Args) == 0 { // as in package exec
+		p.Args = []string{cmd.Path}
+	}
 	p.Locked = terms.LockTTL > 0
 	p.MaxSilence, p.SilenceGrace = silenceLimits(terms.LockTTL)
 	if p.Locked {

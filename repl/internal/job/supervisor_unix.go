@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -58,13 +59,9 @@ func (s *supervisor) report(r report) { _ = s.reports.Encode(r) } // the end of 
 
 // start starts the program, and returns why that has failed, or 0.
 func (s *supervisor) start() syscall.Errno {
-	path := s.Path
-	if !strings.Contains(path, "/") {
-		found, err := exec.LookPath(path)
-		if err != nil && !errors.Is(err, exec.ErrDot) { // a shell obeys a dot in PATH, too
-			return syscall.ENOENT
-		}
-		path = found
+	path, errno := findProgram(s.Path)
+	if errno != 0 {
+		return errno
 	}
 	// In a pipeline, or behind & in a script, other processes of kv's group may need the terminal.
 	s.foreground = s.Caller != 0 && foregroundOf(0) == s.Caller && foregroundOf(1) == s.Caller
@@ -72,13 +69,33 @@ func (s *supervisor) start() syscall.Errno {
 	if s.Mark != "" {
 		env = append(env, s.Mark)
 	}
-	var err error
-	s.program, err = syscall.ForkExec(path, withExec(path, s.Args), &syscall.ProcAttr{
+	attr := &syscall.ProcAttr{
 		Env: env, Files: []uintptr{0, 1, 2},
 		Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: s.Group, Foreground: s.foreground},
-	})
-	errno, _ := err.(syscall.Errno) // ForkExec has no other errors
+	}
+	var err error
+	s.program, err = syscall.ForkExec(path, withExec(path, s.Args), attr)
+	if err == syscall.ENOEXEC { // a script without #!, which execvp(3) runs with sh
+		s.program, err = syscall.ForkExec("/bin/sh", append([]string{"sh", "--", path}, s.Args[1:]...), attr)
+	}
+	errno, _ = err.(syscall.Errno) // ForkExec has no other errors
 	return errno
+}
+
+// findProgram looks for a name without a slash in PATH. It returns EACCES if it finds only files that cannot be run.
+func findProgram(name string) (path string, errno syscall.Errno) {
+	if strings.Contains(name, "/") {
+		return name, 0
+	}
+	if path, err := exec.LookPath(name); err == nil || errors.Is(err, exec.ErrDot) { // a shell obeys a dot in PATH, too
+		return path, 0
+	}
+	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() {
+			return "", syscall.EACCES
+		}
+	}
+	return "", syscall.ENOENT
 }
 
 // serve returns when the job has ended.

@@ -4,6 +4,7 @@ package job
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"io/fs"
 	"os"
@@ -17,6 +18,7 @@ import (
 type job struct {
 	supervisor *link
 	relay      *relay
+	mark       string // see plan
 	// given has the caller's signals, and own the others that the job gets.
 	given <-chan os.Signal
 	own   chan os.Signal
@@ -54,14 +56,28 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 	if err := j.relay.ready(); err != nil {
 		return 0, err
 	}
-	// A session renews its lease after a third of the TTL, so two thirds are left at any moment.
 	p := plan{Path: cmd.Path, Args: cmd.Args, Group: j.relay.group(), Caller: syscall.Getpgrp()}
-	p.Locked, p.MaxSilence = terms.LockTTL > 0, terms.LockTTL/3*2
+	if len(p.Args) == 0 { // as in package exec
+		p.Args = []string{cmd.Path}
+	}
+	p.Locked = terms.LockTTL > 0
+	p.MaxSilence, p.SilenceGrace = silenceLimits(terms.LockTTL)
+	if p.Locked {
+		j.mark = "KV_JOB_" + rand.Text() + "=1" // the name is unique, so a job within the job keeps both marks
+		p.Mark = j.mark
+	}
 	j.supervisor.send(p)
 	if p.Locked {
 		defer j.supervisor.beat(p.MaxSilence / beatsPerSilence)()
 	}
 	return j.follow(ctx.Done(), terms.Stop).result(cmd.Path)
+}
+
+// silenceLimits returns how long kv may be silent before its job gets SIGTERM, and the time from then to SIGKILL.
+// A session renews its lease after a third of the TTL, so two thirds are left at any moment.
+func silenceLimits(ttl time.Duration) (silence, grace time.Duration) {
+	reserve := min(graceTime, ttl/6)
+	return ttl/3*2 - reserve, reserve / 4 * 3 // the last quarter is for SIGKILL to take effect
 }
 
 // beatsPerSilence is how many heartbeats must be missing before the supervisor ends a job.
@@ -90,10 +106,8 @@ func (j *job) follow(canceled, stop <-chan struct{}) report {
 			j.supervisor.send(order{Kind: abortJob})
 		case r, open := <-j.supervisor.reports:
 			switch {
-			case !open: // closing the relay kills the job's group
-				if program != 0 {
-					_ = syscall.Kill(-program, syscall.SIGKILL) // if it has made a group of its own
-				}
+			case !open:
+				j.killSurvivors(program)
 				return report{Failure: "the supervisor of the program was killed; some of its processes may still run"}
 			case r.Kind == programStarted:
 				program = r.Program
@@ -106,6 +120,26 @@ func (j *job) follow(canceled, stop <-chan struct{}) report {
 				j.dismissRelay()
 				return r
 			}
+		}
+	}
+}
+
+// killSurvivors kills what it can find of a job whose supervisor is dead. program is 0 if the program has ended.
+func (j *job) killSurvivors(program int) {
+	if program != 0 {
+		_ = syscall.Kill(-program, syscall.SIGKILL) // if it has made a group of its own
+	}
+	j.relay.close() // which kills the job's group
+	if j.mark == "" {
+		return
+	}
+	// One empty listing proves little: a process shows no environment during an exec, and may fork during the listing.
+	deadline := time.Now().Add(graceTime)
+	for empty := 0; empty < 2 && time.Now().Before(deadline); time.Sleep(pollInterval) {
+		empty++
+		for _, id := range marked(j.mark) {
+			empty = 0
+			_ = syscall.Kill(id, syscall.SIGKILL) // it may just have ended
 		}
 	}
 }

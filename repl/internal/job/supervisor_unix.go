@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -58,23 +59,43 @@ func (s *supervisor) report(r report) { _ = s.reports.Encode(r) } // the end of 
 
 // start starts the program, and returns why that has failed, or 0.
 func (s *supervisor) start() syscall.Errno {
-	path := s.Path
-	if !strings.Contains(path, "/") {
-		found, err := exec.LookPath(path)
-		if err != nil && !errors.Is(err, exec.ErrDot) { // a shell obeys a dot in PATH, too
-			return syscall.ENOENT
-		}
-		path = found
+	path, errno := findProgram(s.Path)
+	if errno != 0 {
+		return errno
 	}
 	// In a pipeline, or behind & in a script, other processes of kv's group may need the terminal.
 	s.foreground = s.Caller != 0 && foregroundOf(0) == s.Caller && foregroundOf(1) == s.Caller
-	var err error
-	s.program, err = syscall.ForkExec(path, withExec(path, s.Args), &syscall.ProcAttr{
-		Env: os.Environ(), Files: []uintptr{0, 1, 2},
+	env := os.Environ()
+	if s.Mark != "" {
+		env = append(env, s.Mark)
+	}
+	attr := &syscall.ProcAttr{
+		Env: env, Files: []uintptr{0, 1, 2},
 		Sys: &syscall.SysProcAttr{Setpgid: true, Pgid: s.Group, Foreground: s.foreground},
-	})
-	errno, _ := err.(syscall.Errno) // ForkExec has no other errors
+	}
+	var err error
+	s.program, err = syscall.ForkExec(path, withExec(path, s.Args), attr)
+	if err == syscall.ENOEXEC { // a script without #!, which execvp(3) runs with sh
+		s.program, err = syscall.ForkExec("/bin/sh", append([]string{"sh", "--", path}, s.Args[1:]...), attr)
+	}
+	errno, _ = err.(syscall.Errno) // ForkExec has no other errors
 	return errno
+}
+
+// findProgram looks for a name without a slash in PATH. It returns EACCES if it finds only files that cannot be run.
+func findProgram(name string) (path string, errno syscall.Errno) {
+	if strings.Contains(name, "/") {
+		return name, 0
+	}
+	if path, err := exec.LookPath(name); err == nil || errors.Is(err, exec.ErrDot) { // a shell obeys a dot in PATH, too
+		return path, 0
+	}
+	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() {
+			return "", syscall.EACCES
+		}
+	}
+	return "", syscall.ENOENT
 }
 
 // serve returns when the job has ended.
@@ -91,11 +112,20 @@ func (s *supervisor) serve(orders <-chan order, children <-chan os.Signal) {
 			// Nobody renews the lock any more, and its time to live may be shorter than graceTime.
 			orders, s.abandon = nil, true
 			s.end(0)
-		case <-silence:
+		case due := <-silence:
+			select {
+			case o, open := <-orders: // on a busy machine, it may be this process that has not run
+				if open {
+					silence = s.silence()
+					s.obey(o)
+					continue
+				}
+			case <-time.After(pollInterval):
+			}
 			s.failure = fmt.Sprintf("the program was ended, because kv was stopped for more than %s and could "+
 				"not renew the lock", s.MaxSilence.Round(100*time.Millisecond))
 			s.abandon = true
-			s.end(graceTime)
+			s.end(s.SilenceGrace - time.Since(due))
 		case <-children:
 			s.collect()
 		case <-s.poll:

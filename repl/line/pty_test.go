@@ -452,6 +452,19 @@ func TestDisableEcho(t *testing.T) {
 	}
 }
 
+// Readline panics if the typed part of a word is wider, by its own count, than it has characters.
+func TestMenuForWordWithTab(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, 30, 8, func(c *Config) {
+		c.Complete = func(string) Completion {
+			return Completion{Words: []string{"a\tbx", "a\tby"}, Tails: []string{"x", "y"}}
+		}
+	})
+	if _, typed := (callbacks{x.editor}).Do([]rune("a\tb"), 3); typed != 0 {
+		t.Errorf("the menu shows %d typed characters, among them the tab", typed)
+	}
+}
+
 // Whatever is pressed, the editor goes on. Readline panics after some keys in a menu or a search.
 func TestAnyKeys(t *testing.T) {
 	t.Parallel()

@@ -211,15 +211,21 @@ func (c callbacks) Do(line []rune, cursor int) (tails [][]rune, typed int) {
 		return nil, 0
 	}
 	for n := range min(cursor, len(found.Words[0])) + 1 {
-		if end := string(line[cursor-n : cursor]); strings.HasPrefix(found.Words[0], end) && runewidth.StringWidth(end) <= n {
+		if end := string(line[cursor-n : cursor]); strings.HasPrefix(found.Words[0], end) && widthInMenu(end) <= n {
 			typed = n
 		}
 	}
 	c.menuWidth, _ = c.size()
 	for _, tail := range found.Tails {
 		tails = append(tails, []rune(tail))
-		c.menuWidth = max(c.menuWidth, typed+runewidth.StringWidth(tail)+2)
+		c.menuWidth = max(c.menuWidth, typed+widthInMenu(tail)+2)
 	}
 	c.setWidth() // readline divides by zero if a candidate is wider (https://github.com/chzyer/readline/issues/111)
 	return tails, typed
+}
+
+// widthInMenu returns the width of a text on the screen or by readline's count, whichever is larger. Readline counts a
+// tab as four columns.
+func widthInMenu(text string) int {
+	return max(runewidth.StringWidth(text), readline.Runes{}.WidthAll([]rune(text)))
 }

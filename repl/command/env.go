@@ -89,7 +89,7 @@ type Program struct {
 	// Stop, once it is closed, ends the program and its children; may be nil.
 	Stop <-chan struct{}
 	// LockTTL is the time to live of the lock under which the program runs, 0 for none. On Linux, all descendants of
-	// such a program end with it. It also ends if this process is stopped for two thirds of that time.
+	// such a program end with it. If this process is stopped, it ends within two thirds of that time.
 	LockTTL time.Duration
 }
 

@@ -102,10 +102,10 @@ type givenFile struct{ name, text string }
 
 // find returns a lesson by its number or name, or reads it from a file.
 func find(env *command.Env, word string) (*lesson, error) {
-	if given := command.Of[givenFile](env.State); given.name == word {
-		return parse(given.name, given.text)
-	}
 	if filepath.Ext(word) == ".kv" {
+		if given := command.Of[givenFile](env.State); given.name == word {
+			return parse(given.name, given.text)
+		}
 		path, err := command.Path(word)
 		if err != nil {
 			return nil, command.Misuse("invalid LESSON %q: %v", word, err)

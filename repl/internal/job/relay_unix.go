@@ -56,15 +56,19 @@ func startRelay() (*relay, error) {
 	}
 	cmd := &exec.Cmd{Path: self, Args: helperArgs(relayName, syscall.Getpgrp())}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	theirIn, in, inErr := os.Pipe()
+	theirIn, in, err := os.Pipe()
+	if err != nil {
+		return nil, fmt.Errorf("make a pipe to the relay of the program: %v", err)
+	}
 	defer theirIn.Close()
-	out, theirOut, outErr := os.Pipe()
+	out, theirOut, err := os.Pipe()
+	if err != nil {
+		in.Close()
+		return nil, fmt.Errorf("make a pipe from the relay of the program: %v", err)
+	}
 	defer theirOut.Close()
 	cmd.ExtraFiles = []*os.File{theirIn, theirOut}
-	if err = errors.Join(inErr, outErr); err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
+	if err := cmd.Start(); err != nil {
 		in.Close()
 		out.Close()
 		return nil, fmt.Errorf("start the relay of the program: %v", err)

@@ -9,8 +9,10 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"kv/repl/ptytest"
 )
@@ -108,5 +110,84 @@ func TestTerminalComesBack(t *testing.T) {
 	}
 	if code := x.Exit(); code != 0 {
 		t.Errorf("exit code %d:\n%s", code, x.Screen())
+	}
+}
+
+func TestKilledSupervisor(t *testing.T) {
+	t.Parallel()
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	cmd := exec.Command("/bin/sh", "-c", "sleep 3600 & kill -s KILL $PPID; wait")
+	cmd.Stdout = w
+	if _, err := Run(t.Context(), cmd, nil); err == nil {
+		t.Error("there is no error")
+	}
+	w.Close()
+	_, _ = io.Copy(io.Discard, r) // until the group has ended
+}
+
+func TestSilenceLimits(t *testing.T) {
+	t.Parallel()
+	for _, ttl := range []time.Duration{time.Second, 3 * time.Second, 10 * time.Second, time.Hour} {
+		silence, grace := silenceLimits(ttl)
+		if silence < ttl/2-time.Millisecond || grace <= 0 || silence+grace >= ttl/3*2 {
+			t.Errorf("TTL %s: SIGTERM after %s, and SIGKILL %s later", ttl, silence, grace)
+		}
+	}
+}
+
+// The supervisor takes the grace from the plan. With none, SIGKILL is the first signal that the program gets.
+func TestSilenceEndsTheJob(t *testing.T) {
+	t.Parallel()
+	relay, err := startRelay()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer relay.close()
+	cmd := exec.Command("sleep", "3600")
+	supervisor, err := startSupervisor(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer supervisor.close()
+	supervisor.send(plan{Path: cmd.Path, Args: cmd.Args, Group: relay.group(), Locked: true})
+	var last report
+	for last = range supervisor.reports {
+	}
+	if last.Failure == "" || last.Status.Signal() != syscall.SIGKILL {
+		t.Errorf("the last report is %+v", last)
+	}
+}
+
+// This initializer runs before the relay does, like that of a package that the executable imports.
+var _ = func() bool {
+	if os.Args[0] == relayName {
+		os.Stdout.Write([]byte{byte(syscall.SIGWINCH), byte(syscall.SIGWINCH)})
+	}
+	return true
+}()
+
+func TestOutputOfAnInitializerIsNoSignal(t *testing.T) {
+	t.Parallel()
+	relay, err := startRelay()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := relay.ready(); err != nil {
+		t.Error(err)
+	}
+	if heard := relay.dismiss(); len(heard) > 0 {
+		t.Errorf("the relay reports %v", heard)
+	}
+}
+
+func TestArgsDefaultToThePath(t *testing.T) {
+	t.Parallel()
+	cmd := &exec.Cmd{Path: "/bin/sh", Stdin: strings.NewReader(`[ "$0" = /bin/sh ]`)}
+	if code, err := Run(t.Context(), cmd, nil); code != 0 || err != nil {
+		t.Errorf("exit code %d: %v", code, err)
 	}
 }

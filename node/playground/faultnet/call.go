@@ -69,6 +69,7 @@ type call struct {
 	request          any // that of a callStream, even if it was sent before run
 	// beganBeforeHold is set for a heartbeat that began while the link of its response was not held.
 	beganBeforeHold bool
+	hasEnded        bool // of a heartbeat; guarded by n.mu
 }
 
 // run makes the call. The network may intercept the response without having intercepted the

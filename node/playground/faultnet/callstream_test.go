@@ -63,3 +63,32 @@ func TestHoldBeginsAfterHeartbeatHasPassed(t *testing.T) {
 		}
 	})
 }
+
+// A hold begins just as a heartbeat ends. That heartbeat must not count as in flight, or its link would carry no other
+// one. Which of the two the sender notices first is up to the scheduler, so the test makes many attempts.
+func TestHoldBeginsAsHeartbeatEnds(t *testing.T) {
+	t.Parallel()
+	for range 100 {
+		synctest.Test(t, func(t *testing.T) {
+			n := three(t, 0)
+			send := func(whenReceived func()) {
+				c := call{n: n, from: "n1", to: "n3", method: kvv1.Raft_AppendEntries_FullMethodName}
+				c.invoke = func(context.Context, any) error { whenReceived(); return nil }
+				heartbeat := &kvv1.AppendEntriesRequest{Term: 1}
+				if err := c.heartbeat(t.Context(), heartbeat, new(kvv1.AppendEntriesResponse)); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+			}
+			send(func() {
+				time.Sleep(time.Millisecond) // the sender waits by now
+				n.Break(fault.Fault{Kind: fault.Hold, From: "n1", To: "n2"})
+			})
+			n.Break(fault.Fault{Kind: fault.Hold, From: "n1", To: "n3"})
+			send(func() {})
+			if held := n.InFlight(); len(held) != 1 || held[0].Kind != Heartbeat {
+				t.Fatalf("held: %+v, want the second heartbeat", held)
+			}
+		})
+	}
+}

@@ -74,12 +74,13 @@ func succeed(req *kvv1.AppendEntriesRequest, reply *kvv1.AppendEntriesResponse) 
 	reply.Term, reply.Success = req.GetTerm(), true
 }
 
-// detach makes this the detached heartbeat of its link. It reports false if there is another one.
+// detach makes this the detached heartbeat of its link. It reports false if there is another one, or if this one has
+// ended meanwhile.
 func (c *call) detach() bool {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
 	l := c.n.link(c.from, c.to)
-	if l.heartbeat == nil {
+	if l.heartbeat == nil && !c.hasEnded {
 		l.heartbeat = c
 	}
 	return l.heartbeat == c
@@ -89,6 +90,7 @@ func (c *call) detach() bool {
 func (c *call) ended() {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
+	c.hasEnded = true
 	if l := c.n.link(c.from, c.to); l.heartbeat == c {
 		l.heartbeat = nil
 	}

@@ -95,3 +95,32 @@ func TestWaitingNodeIsAlive(t *testing.T) {
 	defer n.Kill()
 	web{t: t, base: "http://" + n.KVAddress()}.expect("GET /livez", "", 200, "ok")
 }
+
+// HAProxy's health check is HTTP/1.0 without a Host.
+func TestHealthCheckWithoutHost(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		address := newCluster(t, 1).Addresses()[0]
+		for request, want := range map[string]int{
+			"GET /health HTTP/1.0":                             200,
+			"GET /readyz HTTP/1.0":                             200,
+			"GET /health HTTP/1.0\r\nOrigin: http://a.example": 403,
+		} {
+			conn := must(testsched.TCP(t).Dial(t.Context(), address, 0))
+			must(conn.Write([]byte(request + "\r\n\r\n")))
+			expect(t, request, must(http.ReadResponse(bufio.NewReader(conn), nil)).StatusCode, want)
+			conn.Close()
+		}
+	})
+}
+
+func TestRefusalsNameTheAlternative(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		w := web{t: t, base: "http://" + newCluster(t, 1).Addresses()[0]}
+		w.header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}}
+		w.expect("GET /v3/watch", "", 405, "kv does not support WebSocket: use gRPC, or POST")
+		w.header.Set("Origin", w.base) // as most libraries do, also outside a browser
+		w.expect("GET /v3/watch", "", 405, "kv does not support WebSocket")
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,10 +60,13 @@ func (l *listener) Accept() (net.Conn, error) {
 	c.handshake = sync.OnceValue(c.shakeHands)
 	c.tls = tls.Server(raw, &tls.Config{
 		MinVersion:             tls.VersionTLS13,
-		NextProtos:             []string{"http/1.1", "h2"}, // gRPC offers only h2; all others get HTTP/1
+		NextProtos:             []string{"h2", "http/1.1"},
 		ClientAuth:             tls.RequestClientCert,
 		SessionTicketsDisabled: true,
-		GetCertificate:         l.certificate,
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			c.offersHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
+			return l.certificate(hello)
+		},
 	})
 	return c, nil
 }
@@ -93,8 +97,9 @@ type conn struct {
 	anonymous atomic.Bool // it was added to listener.anonymous
 
 	// Set by the handshake.
-	peer Peer
-	err  error // why there is no peer
+	peer        Peer
+	err         error // why there is no peer
+	offersHTTP1 bool
 }
 
 func (c *conn) shakeHands() error {
@@ -176,6 +181,10 @@ type address struct {
 	net.Addr
 	conn *conn
 }
+
+// OffersHTTP1 reports whether the caller has offered HTTP/1.1 in its handshake, which gRPC's clients do not. Package
+// server asks after its first read.
+func (a *address) OffersHTTP1() bool { return a.conn.offersHTTP1 }
 
 // LocalAddr implements net.Conn.
 func (c *conn) LocalAddr() net.Addr { return &address{c.Conn.LocalAddr(), c} }

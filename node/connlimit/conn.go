@@ -20,10 +20,10 @@ type conn struct {
 	answers *budget      // of the messages that wait to be sent
 	written atomic.Int64 // bytes
 	refusal *refusal     // nil unless the connection is beyond Limits.Conns
+	begun   atomic.Int64 // calls since the last read
 
 	// For the goroutine that reads.
 	frames frames
-	begun  int       // calls since the last read
 	paid   time.Time // up to when the calls that began use up the rate
 
 	mu        sync.Mutex // guards all below
@@ -66,7 +66,7 @@ func (c *conn) Write(b []byte) (int, error) {
 
 // Read implements net.Conn.
 func (c *conn) Read(b []byte) (int, error) {
-	if c.begun > 0 {
+	if c.begun.Load() > 0 {
 		c.pause()
 	}
 	n, err := c.Conn.Read(b)
@@ -82,8 +82,7 @@ func (c *conn) pause() {
 	if earliest := now.Add(-time.Second); c.paid.Before(earliest) {
 		c.paid = earliest
 	}
-	c.paid = c.paid.Add(time.Duration(c.begun) * time.Second / time.Duration(c.server.limits.CallRate))
-	c.begun = 0
+	c.paid = c.paid.Add(time.Duration(c.begun.Swap(0)) * time.Second / time.Duration(c.server.limits.CallRate))
 	if c.paid.After(now) {
 		time.Sleep(c.paid.Sub(now))
 	}

@@ -106,9 +106,9 @@ func NewServer(l Limits, codec encoding.CodecV2, maxMessage int, options ...grpc
 	return s
 }
 
-// countCall runs on the goroutine that reads the connection, before gRPC begins a call.
+// countCall runs on the goroutine that reads its frames, before gRPC begins a call.
 func countCall(ctx context.Context, _ *tap.Info) (context.Context, error) {
-	connOf(ctx).begun++
+	connOf(ctx).begun.Add(1)
 	return ctx, nil
 }
 

@@ -15,76 +15,130 @@ import (
 	"kv/node/connlimit"
 )
 
-// HandleHTTP sets the handler of HTTP/1 requests to the client port, before Serve. Their contexts have a gRPC peer.
-func (s *Server) HandleHTTP(h http.Handler) {
-	s.http.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer connlimit.Begin(r.Context())()
-		h.ServeHTTP(w, r)
-	})
-}
+// HandleHTTP sets the handler of the requests to the client port that are not gRPC, before Serve. Their contexts have
+// a gRPC peer.
+func (s *Server) HandleHTTP(h http.Handler) { s.http.handler = h }
 
-// httpPort takes the connections that speak HTTP/1 from gRPC. To gRPC it is the handshake of a connection, and to
-// its http.Server a listener. So the limits of connections and TLS apply to both protocols.
+// httpPort takes the connections from gRPC that may have other requests. To gRPC it is the handshake of a connection,
+// and to its http.Server a listener. So the limits of connections and TLS apply to both protocols.
 type httpPort struct {
 	credentials.TransportCredentials
-	server *http.Server
-	conns  chan net.Conn
-	open   context.Context
-	close  context.CancelFunc
+	server  *http.Server
+	handler http.Handler
+	conns   *connQueue // for server
+	relayed *connQueue // for gRPC; see relay.go
 }
 
 func newHTTPPort(logger *slog.Logger) *httpPort {
-	p := &httpPort{TransportCredentials: insecure.NewCredentials(), conns: make(chan net.Conn)}
-	p.open, p.close = context.WithCancel(context.Background())
+	p := &httpPort{
+		TransportCredentials: insecure.NewCredentials(), handler: http.NotFoundHandler(),
+		conns: newConnQueue(), relayed: newConnQueue(),
+	}
 	p.server = &http.Server{
-		Handler:           http.NotFoundHandler(),
+		Handler:           p,
 		ReadHeaderTimeout: connectionTimeout,
 		IdleTimeout:       5 * time.Minute,
 		MaxHeaderBytes:    8 << 10,
 		ErrorLog:          slog.NewLogLogger(logger.Handler(), slog.LevelError),
+		Protocols:         new(http.Protocols),
+		HTTP2: &http.HTTP2Config{
+			MaxReadFrameSize: 16 << 10,
+			// A call that does not read its requests must not use up the window of its connection.
+			MaxReceiveBufferPerStream: window / 4, MaxReceiveBufferPerConnection: 3 * window,
+			SendPingTimeout: pingAfter, PingTimeout: pingTimeout,
+		},
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return peer.NewContext(ctx, &peer.Peer{Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr()})
+			return context.WithValue(withPeer(ctx, c), sharedKey{}, c)
 		},
 	}
+	p.server.Protocols.SetHTTP1(true)
+	p.server.Protocols.SetUnencryptedHTTP2(true) // TLS is part of the listener
 	return p
+}
+
+func withPeer(ctx context.Context, c net.Conn) context.Context {
+	return peer.NewContext(ctx, &peer.Peer{Addr: c.RemoteAddr(), LocalAddr: c.LocalAddr()})
+}
+
+// ServeHTTP implements http.Handler.
+func (p *httpPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	defer connlimit.Begin(r.Context())()
+	if isGRPC(r) {
+		relayCall(w, r)
+	} else {
+		p.handler.ServeHTTP(w, r)
+	}
 }
 
 // ServerHandshake implements credentials.TransportCredentials. HTTP/2 begins with "PRI", HTTP/1 with another word.
 func (p *httpPort) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	if _, relayed := c.(relayedConn); relayed {
+		return p.TransportCredentials.ServerHandshake(c)
+	}
 	first := make([]byte, len("PRI"))
 	if _, err := io.ReadFull(c, first); err != nil {
 		return nil, nil, io.EOF // which gRPC does not log
 	}
 	c = &peekedConn{c, first}
-	if string(first) == "PRI" || first[0] < 'A' || first[0] > 'Z' {
+	switch http2 := string(first) == "PRI"; {
+	case http2 && offersHTTP1(c):
+		c = p.share(c)
+	case http2 || first[0] < 'A' || first[0] > 'Z':
 		return p.TransportCredentials.ServerHandshake(c)
 	}
-	select {
-	case p.conns <- c:
-		return nil, nil, credentials.ErrConnDispatched
-	case <-p.open.Done():
+	if !p.conns.push(c) {
 		return nil, nil, io.EOF
+	}
+	return nil, nil, credentials.ErrConnDispatched
+}
+
+// offersHTTP1 reports whether the caller has offered HTTP/1.1 in a TLS handshake of package auth.
+func offersHTTP1(c net.Conn) bool {
+	address, ok := c.LocalAddr().(interface{ OffersHTTP1() bool })
+	return ok && address.OffersHTTP1()
+}
+
+// connQueue is a listener for connections that are open already.
+type connQueue struct {
+	conns chan net.Conn
+	open  context.Context
+	close context.CancelFunc
+}
+
+func newConnQueue() *connQueue {
+	q := &connQueue{conns: make(chan net.Conn)}
+	q.open, q.close = context.WithCancel(context.Background())
+	return q
+}
+
+// push waits until a connection is accepted. It reports false if the listener is closed.
+func (q *connQueue) push(c net.Conn) bool {
+	select {
+	case q.conns <- c:
+		return true
+	case <-q.open.Done():
+		return false
 	}
 }
 
 // Accept implements net.Listener.
-func (p *httpPort) Accept() (net.Conn, error) {
+func (q *connQueue) Accept() (net.Conn, error) {
 	select {
-	case c := <-p.conns:
+	case c := <-q.conns:
 		return c, nil
-	case <-p.open.Done():
+	case <-q.open.Done():
 		return nil, net.ErrClosed
 	}
 }
 
 // Close implements net.Listener.
-func (p *httpPort) Close() error {
-	p.close()
+func (q *connQueue) Close() error {
+	q.close()
 	return nil
 }
 
 // Addr implements net.Listener.
-func (p *httpPort) Addr() net.Addr { return new(net.TCPAddr) }
+func (q *connQueue) Addr() net.Addr { return new(net.TCPAddr) }
 
 // peekedConn is a connection whose first bytes were read.
 type peekedConn struct {

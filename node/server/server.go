@@ -104,8 +104,11 @@ func (s *Server) RegisterForwarded(r grpc.ServiceRegistrar) {
 func (s *Server) Serve(l net.Listener) error {
 	var http sync.WaitGroup
 	defer http.Wait()
-	defer s.http.Close()
-	http.Go(func() { _ = s.http.server.Serve(s.http) }) // fails when it is closed
+	defer s.http.conns.Close()
+	defer s.http.relayed.Close()
+	// Both end when their listeners are closed. A relayed connection counts as part of its real one.
+	http.Go(func() { _ = s.http.server.Serve(s.http.conns) })
+	http.Go(func() { _ = s.grpc.Server.Serve(s.http.relayed) })
 	if err := s.grpc.Serve(l); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 		return fmt.Errorf("serve clients on %s: %w", l.Addr(), err)
 	}

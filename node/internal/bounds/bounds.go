@@ -23,6 +23,16 @@ const (
 	Call = 16 * kib
 )
 
+// gRPC calls on a connection that net/http serves (package server). They count towards Held.
+const (
+	// RelayBuffer is the size of a call's two buffers for its response, and RelayCall what the call takes beside Call.
+	RelayBuffer = 16 * kib
+	RelayCall   = 2 * RelayBuffer
+	// RelayPipe is the buffer of a connection in memory in each direction, and RelayConn all that the connection takes.
+	RelayPipe = 64 * kib
+	RelayConn = 4 * RelayPipe
+)
+
 // Requests that are being executed (package server).
 const (
 	// Requests is the default of -max-request-bytes: the size of all requests in flight. The requests of watches

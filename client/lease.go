@@ -29,13 +29,25 @@ func (c *Client) Grant(ctx context.Context, ttl time.Duration) (GrantResult, err
 // GrantID is Grant with an ID that the caller chooses; 0 lets the store choose. The ID is free again when
 // the lease has ended. Errors: ErrLeaseExists, and those of Grant.
 func (c *Client) GrantID(ctx context.Context, lease LeaseID, ttl time.Duration) (GrantResult, error) {
+	return c.grant(ctx, lease, ttl, false)
+}
+
+// GrantMigrated is GrantID for the copy of a lease of another cluster, whose holder is not known. In a secured cluster,
+// any user who may write all of its keys may use it. It needs cluster version 4. Errors: ErrUpgrading,
+// ErrPermissionDenied unless the caller is an admin, and those of GrantID.
+func (c *Client) GrantMigrated(ctx context.Context, lease LeaseID, ttl time.Duration) (GrantResult, error) {
+	return c.grant(ctx, lease, ttl, true)
+}
+
+func (c *Client) grant(ctx context.Context, lease LeaseID, ttl time.Duration, migrated bool) (GrantResult, error) {
 	ms, err := ttlMillis(ttl)
 	if err != nil {
 		return GrantResult{}, err
 	}
 	id := new(kvv1.RequestID)
 	resp, err := invoke[kvv1.GrantLeaseResponse](ctx, c, route.Options{Kind: route.Write, ID: id},
-		kvv1.Leases_GrantLease_FullMethodName, &kvv1.GrantLeaseRequest{Lease: uint64(lease), TtlMs: ms, RequestId: id})
+		kvv1.Leases_GrantLease_FullMethodName,
+		&kvv1.GrantLeaseRequest{Lease: uint64(lease), TtlMs: ms, RequestId: id, Migrated: migrated})
 	return GrantResult{headerOf(resp.GetHeader()), LeaseID(resp.GetLease())}, err
 }
 

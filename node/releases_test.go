@@ -251,7 +251,9 @@ func TestReleaseOpensWhole(t *testing.T) {
 					c.check(ctx, cl, order[:2]...)
 					nodes = append(nodes, must(c.open(order[2], nil)))
 					for _, n := range nodes {
-						await(ctx, t, "the newest format", func() bool { return format(filepath.Join(c.dir, n.Name())) == "kv data format 6" })
+						await(ctx, t, "the newest format", func() bool {
+							return format(filepath.Join(c.dir, n.Name())) == "kv data format 7"
+						})
 					}
 					c.check(ctx, cl, order...)
 					if quota := must(cl.Status(ctx, order[0])).QuotaBytes; quota != 100_000 {
@@ -359,7 +361,7 @@ func TestReleaseIsRecovered(t *testing.T) {
 				t.Errorf("a dry run has changed the directory to %s", format(dir))
 			}
 			r = must(node.OpenRecovery(canceled(), dir))
-			if err := errors.Join(r.Run(), r.Close()); err != nil || format(dir) != "kv data format 6" {
+			if err := errors.Join(r.Run(), r.Close()); err != nil || format(dir) != "kv data format 7" {
 				t.Fatalf("%s: %v", format(dir), err)
 			}
 			must(c.open("n1", nil))

@@ -18,7 +18,7 @@ func (n *Node) seed(id storage.Identity, backup *join.Backup) error {
 		return err
 	}
 	empty.Restoring = true
-	if err := cmp.Or(n.saveIdentity(empty), n.dir.UseNewestFormat()); err != nil {
+	if err := cmp.Or(n.saveIdentity(empty), n.dir.UseFormatOf(backup.State.Version())); err != nil {
 		return err
 	}
 	stores, err := n.dir.OpenStores(storage.Options{SegmentBytes: n.cfg.SegmentBytes, Logger: n.cfg.Logger})

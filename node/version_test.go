@@ -51,10 +51,38 @@ func TestVersionIsHeldBackAndRises(t *testing.T) {
 		refused("the cluster has version 2: start or remove n2")
 		must(c.open("n2", nil))
 		for _, name := range []string{"n1", "n2", "n3"} {
-			await(ctx, t, "the newest format", func() bool { return format(filepath.Join(c.dir, name)) == "kv data format 6" })
+			await(ctx, t, "the newest format", func() bool {
+				return format(filepath.Join(c.dir, name)) == "kv data format 7"
+			})
 		}
 		if h, err := cl.AdvanceRevision(ctx, 5); err != nil || h.Revision != c.want.Revision {
 			t.Errorf("a store in use is at revision %d: %v", h.Revision, err)
+		}
+	})
+}
+
+// At version 3 the directory has the format of 0.4.0, and that release may join. At version 4 it is refused.
+func TestRelease040UntilVersion4(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := testContext(t)
+		row := &kvv1.Member{Name: "n2", Incarnation: "i", KvAddress: "127.0.0.1:1", RaftAddress: "127.0.0.1:2"}
+		row.Version = "0.4.0"
+		for version, want := range map[uint32]struct {
+			format string
+			join   error
+		}{kvv1.Version3: {"kv data format 6", nil}, kvv1.Version4: {"kv data format 7", kverr.ErrVersion}} {
+			dir := t.TempDir()
+			n := openNode(ctx, t, func(cfg *node.Config) { cfg.DataDir, cfg.MaxClusterVersion = dir, version })
+			await(ctx, t, want.format, func() bool { return format(dir) == want.format })
+			_, err := transport.Join(ctx, n.RaftAddress(), &kvv1.JoinRequest{Member: row}, testsched.DialOption(t))
+			if !errors.Is(err, want.join) {
+				t.Errorf("version %d, join: %v", version, err)
+			}
+		}
+		members := &kvv1.MembersResponse{Members: []*kvv1.MemberStatus{{Member: row, MaxClusterVersion: kvv1.Version3}}}
+		if got := kverr.UpgradeSteps(kvv1.Version4, members); got != "upgrade n2" {
+			t.Errorf("the advice is %q", got)
 		}
 	})
 }

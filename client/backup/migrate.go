@@ -38,7 +38,7 @@ type Migrated struct {
 // Migrate copies one revision of a cluster, usually etcd, into a new kv cluster, and verifies the copy. Leases keep
 // their IDs and keys, and begin their time to live again. The target continues far above the revision of the source,
 // with all earlier ones compacted. Migrate only reads the source. progress is called from time to time with a step
-// such as "read" and its number of keys; it may be nil.
+// such as "read" and its number of keys; it may be nil. client.Client.GrantMigrated says who may use the leases.
 //
 // Errors: ErrSourceChanged unless only leases have ended in the source meanwhile, ErrTargetInUse, and those of the two
 // clients. After any error but ErrTargetInUse, another call continues the work.

@@ -34,6 +34,9 @@ func (c *Caller) Authorize(req any) error {
 		return c.txn(r)
 
 	case *kvv1.GrantLeaseRequest: // counts towards the quota
+		if r.GetMigrated() {
+			return c.require(false, "is not an admin")
+		}
 		return c.require(len(c.user.GetGrants().GetWrite()) > 0, "may not write any key, and so may not create a lease")
 	case *kvv1.RevokeLeaseRequest, *kvv1.KeepAliveLeaseRequest, *kvv1.ListLeasesRequest,
 		*kvv1.StatusRequest, *kvv1.MembersRequest, // clients find the leader by them

@@ -46,7 +46,13 @@ func (a *api) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.Le
 func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	out := &pb.LeaseTimeToLiveResponse{ID: r.GetID()}
 	response := newCollector(ctx, "ask without the keys of the lease")
-	for req := (&kvv1.ListLeasesRequest{Lease: uint64(r.GetID())}); ; req.AfterKey = out.Keys[len(out.Keys)-1] {
+	m, err := a.Member()
+	if err != nil {
+		return nil, err
+	}
+	noKeys := !r.GetKeys() && m.Machine.Version() >= kvv1.Version4 // an older leader would refuse the field
+	req := &kvv1.ListLeasesRequest{Lease: uint64(r.GetID()), NoKeys: noKeys}
+	for ; ; req.AfterKey = out.Keys[len(out.Keys)-1] {
 		resp, err := call(ctx, a, kvv1.LeasesServer.ListLeases, req)
 		if r.GetID() == 0 || errors.Is(err, kverr.ErrLeaseNotFound) {
 			return &pb.LeaseTimeToLiveResponse{Header: a.currentHeader(), ID: r.GetID(), TTL: -1}, nil

@@ -38,6 +38,8 @@ var fieldVersions = map[protoreflect.FullName]uint32{
 	"kv.v1.SnapshotState.cluster_version":       kvv1.Version3,
 	"kv.v1.SnapshotState.history_limits":        kvv1.Version3,
 	"kv.v1.SnapshotState.migration_index":       kvv1.Version3,
+
+	"kv.v1.GrantLeaseRequest.migrated": kvv1.Version4,
 }
 
 func versionOf(name protoreflect.FullName) uint32 { return cmp.Or(fieldVersions[name], kvv1.Version2) }

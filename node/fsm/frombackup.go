@@ -16,7 +16,8 @@ func FromBackup(clusterID, clusterName string, head *kvv1.BackupHead, parts iter
 	}
 	l, revision := &loader{in: new(recordReader), state: newState()}, head.GetRevision()+RevisionGap
 	if err := l.head(&kvv1.SnapshotState{
-		Format: SnapshotFormat, ClusterVersion: kvv1.Version3, ClusterId: clusterID, ClusterName: clusterName, AppliedIndex: 1, AppliedTerm: 1,
+		Format: 6, ClusterVersion: kvv1.Version3, // the leader raises it if all members support a higher one
+		ClusterId: clusterID, ClusterName: clusterName, AppliedIndex: 1, AppliedTerm: 1,
 		Revision: revision, OldestRevision: revision, LastLease: revision,
 		QuotaBytes: head.GetQuotaBytes(), HistoryLimits: head.GetHistoryLimits(),
 	}); err != nil {

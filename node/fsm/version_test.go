@@ -25,7 +25,7 @@ func advanceCommand(revision uint64) *kvv1.Command {
 
 func TestSnapshotFormatFollowsTheVersion(t *testing.T) {
 	t.Parallel()
-	for version, format := range map[uint32]uint32{0: 5, kvv1.Version3: 6} {
+	for version, format := range map[uint32]uint32{0: 5, kvv1.Version3: 6, kvv1.Version4: 7} {
 		m := atVersion(t, version)
 		do(t, m, must(grantCommand(1000)))
 		do(t, m, must(setCluster("id", "a command without a version does not lower it")))
@@ -40,7 +40,7 @@ func TestSnapshotFormatFollowsTheVersion(t *testing.T) {
 		if got := head.GetState(); got.GetFormat() != format || got.GetClusterVersion() != version || again.Hash() != m.Hash() {
 			t.Errorf("version %d: the snapshot begins with %v", version, got)
 		}
-		if (lease.Checkpoint != 0) != (version == kvv1.Version3) {
+		if (lease.Checkpoint != 0) != (version >= kvv1.Version3) {
 			t.Errorf("version %d: %+v", version, lease)
 		}
 	}

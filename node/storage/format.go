@@ -1,6 +1,10 @@
 package storage
 
-import "fmt"
+import (
+	"fmt"
+
+	kvv1 "kv/proto/kv/v1"
+)
 
 // The formats of a data directory that a release has written. The number rises when anything in the
 // directory changes in a way that an older program would misread: the identity, the log, the snapshots,
@@ -8,8 +12,9 @@ import "fmt"
 const (
 	format1 = 1 // see format1.go
 	format5 = 5 // cluster version 2; a new directory has it, so that its member can go back to b749f9c
-	// DataFormat is the newest format, that of cluster version 3.
-	DataFormat = 6
+	format6 = 6 // cluster version 3
+	// DataFormat is the newest format, that of cluster version 4.
+	DataFormat = 7
 )
 
 func formatText(format uint32) string { return fmt.Sprintf("kv data format %d\n", format) }
@@ -36,6 +41,17 @@ func (d *Dir) readFormat() error {
 
 // UseNewestFormat gives the directory the format DataFormat, so that older releases refuse it.
 func (d *Dir) UseNewestFormat() error { return d.raiseFormat(DataFormat) }
+
+// UseFormatOf gives the directory the format of a cluster version, so that releases without that version refuse it.
+func (d *Dir) UseFormatOf(clusterVersion uint32) error {
+	switch {
+	case clusterVersion >= kvv1.Version4:
+		return d.raiseFormat(DataFormat)
+	case clusterVersion == kvv1.Version3:
+		return d.raiseFormat(format6)
+	}
+	return nil
+}
 
 // raiseFormat writes the file FORMAT, unless the directory has that format or a newer one.
 func (d *Dir) raiseFormat(format uint32) error {

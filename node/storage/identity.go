@@ -118,7 +118,7 @@ func (d *Dir) SaveIdentity(id Identity) error {
 		return fmt.Errorf("write identity: %w", err)
 	}
 	if id.Migrated {
-		return d.UseNewestFormat()
+		return d.raiseFormat(format6)
 	}
 	return d.raiseFormat(format5)
 }

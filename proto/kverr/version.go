@@ -30,7 +30,7 @@ func UpgradeSteps(version uint32, cluster *kvv1.MembersResponse) string {
 	var old, holding, down []string
 	for _, m := range cluster.GetMembers() {
 		switch name := m.GetMember().GetName(); {
-		case m.GetMember().Unversioned():
+		case !m.GetMember().Supports(version):
 			old = append(old, name)
 		case m.GetMaxClusterVersion() != 0 && m.GetMaxClusterVersion() < version:
 			holding = append(holding, name)

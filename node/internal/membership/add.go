@@ -78,19 +78,16 @@ const cannotJoin = "runs a version of kv with protocol 1, which cannot join this
 
 // checkVersion returns ErrVersion if a node is too old to become or stay a member.
 func (m *Manager) checkVersion(ctx context.Context, row *kvv1.Member, isNew bool) error {
-	if !row.Unversioned() {
-		return nil
-	}
 	who := fmt.Sprintf("node %q", row.GetName())
 	// If the node does not answer, it is admitted. Package transport still sends nothing to a node with protocol 1.
-	if isNew && !m.Identity.Secured {
+	if row.Unversioned() && isNew && !m.Identity.Secured {
 		ctx, cancel := context.WithTimeout(ctx, m.ElectionTimeout)
 		defer cancel()
 		if _, err := clientport.Status(ctx, m.dialer.TCP, row.GetKvAddress(), nil); errors.Is(err, kverr.ErrVersion) {
 			return kverr.ErrVersion.Withf("%s %s", who, cannotJoin)
 		}
 	}
-	if version := m.Machine.Version(); version > kvv1.Version2 {
+	if version := m.Machine.Version(); !row.Supports(version) {
 		return kverr.TooOld(who, version)
 	}
 	return nil

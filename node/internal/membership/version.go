@@ -26,7 +26,7 @@ func (m *Manager) supportedVersion() uint32 {
 		supported = min(supported, f.MaxVersion)
 	}
 	for _, row := range m.Machine.Members() { // a node that has begun to join is not a server yet
-		if row.Unversioned() {
+		if !row.Supports(supported) {
 			return 0
 		}
 	}

@@ -26,13 +26,11 @@ func NewVersionGate(roster *Roster, dir *storage.Dir) *VersionGate {
 // Follow gives the data directory the format of the cluster version. It must be called after entries were applied, before
 // a snapshot has that format. Errors: those of the disk.
 func (g *VersionGate) Follow() error {
-	if g.newest.Load() || g.Machine.Version() < kvv1.ProtocolVersion {
-		return nil
-	}
-	if err := g.dir.UseNewestFormat(); err != nil {
+	version := g.Machine.Version()
+	if err := g.dir.UseFormatOf(version); err != nil {
 		return err
 	}
-	g.newest.Store(true)
+	g.newest.Store(version == kvv1.ProtocolVersion)
 	return nil
 }
 

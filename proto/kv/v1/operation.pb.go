@@ -2146,7 +2146,10 @@ type GrantLeaseRequest struct {
 	TtlMs     uint64     `protobuf:"varint,1,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	RequestId *RequestID `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The ID of the lease; 0 lets the store choose. Fails with LEASE_EXISTS if it is in use.
-	Lease         uint64 `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	Lease uint64 `protobuf:"varint,3,opt,name=lease,proto3" json:"lease,omitempty"`
+	// The lease comes from another cluster, and its holder is not known. So it belongs to no user: whoever
+	// may write all of its keys may use it. Only for admins. Fails with UPGRADING below cluster version 4.
+	Migrated      bool `protobuf:"varint,4,opt,name=migrated,proto3" json:"migrated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2200,6 +2203,13 @@ func (x *GrantLeaseRequest) GetLease() uint64 {
 		return x.Lease
 	}
 	return 0
+}
+
+func (x *GrantLeaseRequest) GetMigrated() bool {
+	if x != nil {
+		return x.Migrated
+	}
+	return false
 }
 
 type GrantLeaseResponse struct {
@@ -3103,12 +3113,13 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"request_id\x18\x02 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\x12\x18\n" +
 	"\aadvance\x18\x03 \x01(\bR\aadvance\"8\n" +
 	"\x0fCompactResponse\x12%\n" +
-	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\"q\n" +
+	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\"\x8d\x01\n" +
 	"\x11GrantLeaseRequest\x12\x15\n" +
 	"\x06ttl_ms\x18\x01 \x01(\x04R\x05ttlMs\x12/\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\v2\x10.kv.v1.RequestIDR\trequestId\x12\x14\n" +
-	"\x05lease\x18\x03 \x01(\x04R\x05lease\"Q\n" +
+	"\x05lease\x18\x03 \x01(\x04R\x05lease\x12\x1a\n" +
+	"\bmigrated\x18\x04 \x01(\bR\bmigrated\"Q\n" +
 	"\x12GrantLeaseResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12\x14\n" +
 	"\x05lease\x18\x02 \x01(\x04R\x05lease\"[\n" +

@@ -10,9 +10,11 @@ const (
 	Version2 = 2
 	// Version3 is that of kv 0.3.0, the first release that sends its version.
 	Version3 = 3
+	// Version4 is that of kv 0.5.0.
+	Version4 = 4
 
 	// ProtocolVersion is the version of this program.
-	ProtocolVersion = Version3
+	ProtocolVersion = Version4
 )
 
 // ProtocolKey is the key of the metadata in which clients and members send their protocol version.
@@ -36,6 +38,17 @@ func (s *StatusResponse) Protocol() uint32 {
 
 // Unversioned reports whether a member runs a release that sends no protocol version.
 func (m *Member) Unversioned() bool { return m.GetVersion() == "0.1.0" || m.GetVersion() == "0.2.0" }
+
+// Supports reports whether a member's release can run at a cluster version. An unknown release can.
+func (m *Member) Supports(version uint32) bool {
+	switch {
+	case m.Unversioned():
+		return version <= Version2
+	case m.GetVersion() == "0.3.0", m.GetVersion() == "0.4.0":
+		return version <= Version3
+	}
+	return true
+}
 
 // Version returns the cluster version. A node that does not send it has version 2.
 func (m *MembersResponse) Version() uint32 { return max(m.GetClusterVersion(), Version2) }

@@ -20,6 +20,7 @@ func TestRecoveryBetweenUpgrades(t *testing.T) {
 			r.startRelease()
 			r.finish("founded")
 
+			r.members[2].flags = "-max-cluster-version 3" // so that the members can go back
 			r.restartEach(current)
 			r.finish("upgraded")
 			r.restartEach(current) // so that this version, too, is ended by both signals

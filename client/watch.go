@@ -42,8 +42,8 @@ type Changes struct {
 // member after the last revision that it has delivered, without gaps or duplicates.
 //
 // A Watch is for one goroutine, except for Close, and has no goroutine of its own: flow control
-// makes the member wait for a slow receiver. If the history is compacted past the receiver, the
-// watch fails with ErrCompacted. Iterate it to the end, or close it.
+// makes the member wait for a slow receiver. If a change that the receiver still needs may have been
+// compacted, the watch fails with ErrCompacted. Iterate it to the end, or close it.
 type Watch struct {
 	// Header is that of the first answer. The watch delivers the changes after its Revision.
 	Header

@@ -152,8 +152,8 @@ func (m *member) connectStore(gate *server.Gate) {
 		Current: m.historyLimits,
 		Now:     cfg.Now,
 		Compact: func(ctx context.Context, revision uint64) error {
-			compact := &kvv1.CompactRequest{Revision: revision}
-			return m.write(ctx, &kvv1.Command{Op: &kvv1.Command_Compact{Compact: compact}})
+			compact := &kvv1.Command_Compact{Compact: &kvv1.CompactRequest{Revision: revision}}
+			return m.write(ctx, &kvv1.Command{Op: compact, Automatic: m.machine.Version() >= kvv1.Version4})
 		},
 		Logger: cfg.Logger,
 	})

@@ -74,7 +74,7 @@ func (s *watchStream) collect(w *watcher, resp *kvv1.WatchResponse) (err error) 
 		if c.GetKind() == kvv1.Change_KIND_DELETE {
 			event.Type = mvccpb.Event_DELETE
 		}
-		if c.GetKv().GetModRevision() == w.oldest { // etcd has compacted the previous version, and Kubernetes tests that
+		if c.GetKv().GetModRevision() == w.compacted { // etcd has lost the previous version, and Kubernetes tests that
 			event.PrevKv = nil
 		}
 		p.events = append(p.events, event)

@@ -50,7 +50,7 @@ type watcher struct {
 	id               int64
 	notify, fragment bool // as requested
 	release          func()
-	oldest           uint64 // revision in the history when it was created
+	compacted        uint64 // the revision of the last compaction that etcd would have had, when it was created
 	active           bool   // it has sent events in this progress interval
 	notified         uint64 // the revision of its last progress notification
 	notifiedAt       time.Time
@@ -134,7 +134,7 @@ func (s *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		s.awaitOwnWrites(ctx)
 	}
 	created := &pb.WatchResponse{Header: s.currentHeader(), WatchId: w.id, Created: true}
-	w.oldest = s.member.Machine.Stats().Oldest
+	w.compacted = s.member.Machine.Stats().Resumable
 	var before uint64
 	w.Watch, before, err = s.group.Add(req, func(resp *kvv1.WatchResponse) error { return s.send(w, resp) })
 	if err != nil {

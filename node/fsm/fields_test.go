@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -39,7 +40,14 @@ var fieldVersions = map[protoreflect.FullName]uint32{
 	"kv.v1.SnapshotState.history_limits":        kvv1.Version3,
 	"kv.v1.SnapshotState.migration_index":       kvv1.Version3,
 
-	"kv.v1.GrantLeaseRequest.migrated": kvv1.Version4,
+	"kv.v1.Command.automatic":                 kvv1.Version4,
+	"kv.v1.GrantLeaseRequest.migrated":        kvv1.Version4,
+	"kv.v1.SnapshotRecord.tombstone":          kvv1.Version4,
+	"kv.v1.SnapshotState.covered_revisions":   kvv1.Version4,
+	"kv.v1.SnapshotTombstone.delete_revision": kvv1.Version4,
+	"kv.v1.SnapshotTombstone.key":             kvv1.Version4,
+	"kv.v1.SnapshotTombstone.prefix":          kvv1.Version4,
+	"kv.v1.SnapshotTombstone.put_revision":    kvv1.Version4,
 }
 
 func versionOf(name protoreflect.FullName) uint32 { return cmp.Or(fieldVersions[name], kvv1.Version2) }
@@ -239,8 +247,18 @@ func TestSnapshotHasNoNewerField(t *testing.T) {
 	for version := uint32(kvv1.Version2); version <= kvv1.ProtocolVersion; version++ {
 		machines = append(machines, atVersion(t, version))
 	}
+	// The tombstone of so long a key is that of a prefix.
+	long, automatic := strings.Repeat("k", maxTombstoneBytes), compactCommand(4)
+	automatic.Automatic = true
+	buried := atVersion(t, kvv1.Version4)
+	for _, c := range [][]byte{put(long, ""), del(long), put("a", ""), must(automatic)} {
+		do(t, buried, c)
+	}
 	commands := slices.Concat([]*kvv1.Command{termMarker()}, goldenCommands(), exampleCommands())
 	untested := fieldsOf(recordType)
+	for _, name := range fieldsInSnapshot(t, buried) {
+		delete(untested, name)
+	}
 	for _, m := range machines {
 		for _, c := range commands {
 			if c.GetOp() == nil || NeededVersion(c) > max(m.Version(), kvv1.Version2) {

@@ -107,6 +107,7 @@ func (m *model) checkMachine(t *rapid.T, machine *Machine) {
 	want := Stats{
 		Revision: m.revision, Oldest: m.oldest, Keys: len(m.live), Leases: len(m.leases), LastGrant: m.lastGrant,
 		LiveBytes: m.bytes(), Quota: m.quota, HistoryChanges: len(m.changes(0)), Sessions: len(m.sessions),
+		Resumable: m.oldest,
 	}
 	for _, c := range m.changes(0) {
 		if c.Prev != nil {

@@ -10,15 +10,15 @@ import kvv1 "kv/proto/kv/v1"
 //	2        what protocol 2 can apply        writes snapshots of format 5
 //	3        see NeededVersion                limits the work of a transaction (work.go), gives a new
 //	                                          lease a checkpoint, and writes snapshots of format 6
-//	4        see NeededVersion                lets users share a migrated lease (migrated.go), and writes
-//	                                          snapshots of format 7
+//	4        see NeededVersion                lets users share a migrated lease (migrated.go), keeps
+//	                                          tombstones (resume.go), and writes snapshots of format 7
 
 // NeededVersion returns the lowest cluster version at which a command may be proposed. Below it
 // there may be members that would stop at the command. The command that raises the version is an
 // exception: the leader proposes it once all members support the new one.
 func NeededVersion(c *kvv1.Command) uint32 {
 	switch {
-	case c.GetGrantLease().GetMigrated():
+	case c.GetGrantLease().GetMigrated(), c.GetAutomatic():
 		return kvv1.Version4
 	case c.GetCompact().GetAdvance(), c.GetSetCluster().GetRecovered(), c.GetCheckpointLeases() != nil, c.GetSetHistoryLimits() != nil:
 		return kvv1.Version3

@@ -59,7 +59,9 @@ type page struct {
 // Errors: ErrCompacted.
 func readPage(v *fsm.View, f *filter, from position, limit int) (p page, err error) {
 	if from.revision < v.Oldest() {
-		return p, compacted(from.revision, v.Oldest())
+		p.complete, p.next = v.Oldest()-1, position{revision: v.Oldest()}
+		p.changes, err = f.missed(v, from)
+		return p, err
 	}
 	p.complete, p.next = v.Revision(), position{revision: v.Revision() + 1}
 	bytes, at := 0, position{}
@@ -82,6 +84,23 @@ func readPage(v *fsm.View, f *filter, from position, limit int) (p page, err err
 		return true
 	})
 	return p, nil
+}
+
+// missed returns the changes that match from a position up to the history, which are mostly none. Errors: ErrCompacted
+// if they are not known.
+func (f *filter) missed(v *fsm.View, from position) ([]fsm.Change, error) {
+	keys := f.within
+	if f.key != "" {
+		keys = fsm.Range{From: f.key, To: f.key + "\x00"}
+	}
+	only, ok := v.Missed(keys, from.revision, !f.noPuts, !f.noDeletes)
+	switch {
+	case ok && only == nil && from.offset == 0:
+		return nil, nil
+	case ok && from.offset == 0 && (!f.withPrev || only.Version == 1): // a new key has no previous version
+		return []fsm.Change{{Item: only}}, nil
+	}
+	return nil, compacted(from.revision, v.Oldest())
 }
 
 // endBefore ends a page that has no room for the change at a position.

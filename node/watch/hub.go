@@ -3,7 +3,7 @@
 // The history that the state machine keeps is the buffer of all watches. A Hub looks at
 // each change once and offers it to the watchers of its key. A watcher that is slow, or
 // starts in the past, reads the history itself until it has caught up, so it does not delay
-// the others. If the history that it needs is compacted, its watch ends.
+// the others. If a change that it needs may have been compacted, its watch ends.
 package watch
 
 import (
@@ -133,7 +133,7 @@ func (h *Hub) offer(v *fsm.View) {
 }
 
 // skip has the watchers that need a revision in [from, oldest) look for it in the history.
-// It is compacted, so their watches end.
+// It is compacted, so their watches end unless they have missed nothing.
 func (h *Hub) skip(from, oldest uint64) {
 	check := func(w *watcher) {
 		if next := max(from, w.next); w.lag == (position{}) && next < oldest {
@@ -159,9 +159,18 @@ func (h *Hub) add(f filter, from uint64, wake chan struct{}) (w *watcher, before
 	if from == 0 {
 		from = v.Revision() + 1
 	}
+	before = from - 1
 	if from < v.Oldest() {
-		h.watches.Add(-1)
-		return nil, 0, compacted(from, v.Oldest())
+		h.reading <- struct{}{}
+		missed, err := f.missed(v, position{revision: from})
+		<-h.reading
+		if err != nil {
+			h.watches.Add(-1)
+			return nil, 0, err
+		}
+		if len(missed) == 0 { // so the keys are not read again
+			from = v.Oldest()
+		}
 	}
 	w = &watcher{filter: f, wake: wake, next: from}
 	h.mu.Lock()
@@ -180,7 +189,7 @@ func (h *Hub) add(f filter, from uint64, wake chan struct{}) (w *watcher, before
 	default:
 		h.byKey[f.key][w] = struct{}{}
 	}
-	return w, from - 1, nil
+	return w, before, nil
 }
 
 func (h *Hub) remove(w *watcher) {

@@ -104,6 +104,18 @@ func (m *Command) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		}
 		i -= size
 	}
+	if m.Automatic {
+		i--
+		if m.Automatic {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x1
+		i--
+		dAtA[i] = 0xb8
+	}
 	if m.ExpiredGrant != 0 {
 		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ExpiredGrant))
 		i--
@@ -1438,6 +1450,9 @@ func (m *Command) SizeVT() (n int) {
 	}
 	if m.ExpiredGrant != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.ExpiredGrant))
+	}
+	if m.Automatic {
+		n += 3
 	}
 	n += len(m.unknownFields)
 	return n
@@ -2964,6 +2979,26 @@ func (m *Command) UnmarshalVTUnsafe(dAtA []byte) error {
 				m.Op = &Command_SetHistoryLimits{SetHistoryLimits: v}
 			}
 			iNdEx = postIndex
+		case 23:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field Automatic", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.Automatic = bool(v != 0)
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

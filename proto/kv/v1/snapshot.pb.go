@@ -25,7 +25,7 @@ const (
 
 // SnapshotRecord is one record of a snapshot. They are in this order: the state; members by name;
 // users by name; tokens by hash;
-// leases by ID; sessions, the least recently used first; the keys as they were right before the
+// leases by ID; sessions, the least recently used first; tombstones by key; the keys as they were right before the
 // oldest revision, in their order; the versions that changes since then have made, in the order of
 // the changes; the trailer.
 type SnapshotRecord struct {
@@ -40,6 +40,7 @@ type SnapshotRecord struct {
 	//	*SnapshotRecord_Trailer
 	//	*SnapshotRecord_User
 	//	*SnapshotRecord_Token
+	//	*SnapshotRecord_Tombstone
 	Record        isSnapshotRecord_Record `protobuf_oneof:"record"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -154,6 +155,15 @@ func (x *SnapshotRecord) GetToken() *Token {
 	return nil
 }
 
+func (x *SnapshotRecord) GetTombstone() *SnapshotTombstone {
+	if x != nil {
+		if x, ok := x.Record.(*SnapshotRecord_Tombstone); ok {
+			return x.Tombstone
+		}
+	}
+	return nil
+}
+
 type isSnapshotRecord_Record interface {
 	isSnapshotRecord_Record()
 }
@@ -191,6 +201,10 @@ type SnapshotRecord_Token struct {
 	Token *Token `protobuf:"bytes,8,opt,name=token,proto3,oneof"`
 }
 
+type SnapshotRecord_Tombstone struct {
+	Tombstone *SnapshotTombstone `protobuf:"bytes,9,opt,name=tombstone,proto3,oneof"`
+}
+
 func (*SnapshotRecord_State) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Member) isSnapshotRecord_Record() {}
@@ -206,6 +220,8 @@ func (*SnapshotRecord_Trailer) isSnapshotRecord_Record() {}
 func (*SnapshotRecord_User) isSnapshotRecord_Record() {}
 
 func (*SnapshotRecord_Token) isSnapshotRecord_Record() {}
+
+func (*SnapshotRecord_Tombstone) isSnapshotRecord_Record() {}
 
 // SnapshotState is the part of the state that is not a list.
 type SnapshotState struct {
@@ -230,8 +246,10 @@ type SnapshotState struct {
 	HistoryLimits  *HistoryLimits `protobuf:"bytes,13,opt,name=history_limits,json=historyLimits,proto3" json:"history_limits,omitempty"`
 	// Index of the first log entry after those of release e01555d; 0 if the cluster never had any.
 	MigrationIndex uint64 `protobuf:"varint,14,opt,name=migration_index,json=migrationIndex,proto3" json:"migration_index,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The number of revisions before the oldest one whose deletions the tombstones cover. From format 7.
+	CoveredRevisions uint64 `protobuf:"varint,15,opt,name=covered_revisions,json=coveredRevisions,proto3" json:"covered_revisions,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *SnapshotState) Reset() {
@@ -362,6 +380,84 @@ func (x *SnapshotState) GetMigrationIndex() uint64 {
 	return 0
 }
 
+func (x *SnapshotState) GetCoveredRevisions() uint64 {
+	if x != nil {
+		return x.CoveredRevisions
+	}
+	return 0
+}
+
+// SnapshotTombstone is what an automatic compaction has left of deleted keys. From format 7.
+type SnapshotTombstone struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// It stands for all keys that begin with key.
+	Prefix bool `protobuf:"varint,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// The last revision that deleted such a key, and the last one that wrote a version which was deleted.
+	DeleteRevision uint64 `protobuf:"varint,3,opt,name=delete_revision,json=deleteRevision,proto3" json:"delete_revision,omitempty"`
+	PutRevision    uint64 `protobuf:"varint,4,opt,name=put_revision,json=putRevision,proto3" json:"put_revision,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *SnapshotTombstone) Reset() {
+	*x = SnapshotTombstone{}
+	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SnapshotTombstone) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SnapshotTombstone) ProtoMessage() {}
+
+func (x *SnapshotTombstone) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SnapshotTombstone.ProtoReflect.Descriptor instead.
+func (*SnapshotTombstone) Descriptor() ([]byte, []int) {
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SnapshotTombstone) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *SnapshotTombstone) GetPrefix() bool {
+	if x != nil {
+		return x.Prefix
+	}
+	return false
+}
+
+func (x *SnapshotTombstone) GetDeleteRevision() uint64 {
+	if x != nil {
+		return x.DeleteRevision
+	}
+	return 0
+}
+
+func (x *SnapshotTombstone) GetPutRevision() uint64 {
+	if x != nil {
+		return x.PutRevision
+	}
+	return 0
+}
+
 type SnapshotLease struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Lease uint64                 `protobuf:"varint,1,opt,name=lease,proto3" json:"lease,omitempty"`
@@ -381,7 +477,7 @@ type SnapshotLease struct {
 
 func (x *SnapshotLease) Reset() {
 	*x = SnapshotLease{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -393,7 +489,7 @@ func (x *SnapshotLease) String() string {
 func (*SnapshotLease) ProtoMessage() {}
 
 func (x *SnapshotLease) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[2]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -406,7 +502,7 @@ func (x *SnapshotLease) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotLease.ProtoReflect.Descriptor instead.
 func (*SnapshotLease) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{2}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *SnapshotLease) GetLease() uint64 {
@@ -474,7 +570,7 @@ type SnapshotSession struct {
 
 func (x *SnapshotSession) Reset() {
 	*x = SnapshotSession{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -486,7 +582,7 @@ func (x *SnapshotSession) String() string {
 func (*SnapshotSession) ProtoMessage() {}
 
 func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[3]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -499,7 +595,7 @@ func (x *SnapshotSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotSession.ProtoReflect.Descriptor instead.
 func (*SnapshotSession) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *SnapshotSession) GetSession() uint64 {
@@ -564,7 +660,7 @@ type SessionResult struct {
 
 func (x *SessionResult) Reset() {
 	*x = SessionResult{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +672,7 @@ func (x *SessionResult) String() string {
 func (*SessionResult) ProtoMessage() {}
 
 func (x *SessionResult) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[4]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +685,7 @@ func (x *SessionResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionResult.ProtoReflect.Descriptor instead.
 func (*SessionResult) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SessionResult) GetSequence() uint64 {
@@ -747,7 +843,7 @@ type SnapshotTrailer struct {
 
 func (x *SnapshotTrailer) Reset() {
 	*x = SnapshotTrailer{}
-	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -759,7 +855,7 @@ func (x *SnapshotTrailer) String() string {
 func (*SnapshotTrailer) ProtoMessage() {}
 
 func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_snapshot_proto_msgTypes[5]
+	mi := &file_kv_v1_snapshot_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -772,7 +868,7 @@ func (x *SnapshotTrailer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotTrailer.ProtoReflect.Descriptor instead.
 func (*SnapshotTrailer) Descriptor() ([]byte, []int) {
-	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_snapshot_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SnapshotTrailer) GetRecords() uint64 {
@@ -786,7 +882,7 @@ var File_kv_v1_snapshot_proto protoreflect.FileDescriptor
 
 const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\n" +
-	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xf7\x02\n" +
+	"\x14kv/v1/snapshot.proto\x12\x05kv.v1\x1a\x0fkv/v1/log.proto\x1a\x15kv/v1/operation.proto\"\xb1\x03\n" +
 	"\x0eSnapshotRecord\x12,\n" +
 	"\x05state\x18\x01 \x01(\v2\x14.kv.v1.SnapshotStateH\x00R\x05state\x12'\n" +
 	"\x06member\x18\x02 \x01(\v2\r.kv.v1.MemberH\x00R\x06member\x12%\n" +
@@ -795,8 +891,9 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"\asession\x18\x05 \x01(\v2\x16.kv.v1.SnapshotSessionH\x00R\asession\x122\n" +
 	"\atrailer\x18\x06 \x01(\v2\x16.kv.v1.SnapshotTrailerH\x00R\atrailer\x12!\n" +
 	"\x04user\x18\a \x01(\v2\v.kv.v1.UserH\x00R\x04user\x12$\n" +
-	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05tokenB\b\n" +
-	"\x06record\"\x8d\x04\n" +
+	"\x05token\x18\b \x01(\v2\f.kv.v1.TokenH\x00R\x05token\x128\n" +
+	"\ttombstone\x18\t \x01(\v2\x18.kv.v1.SnapshotTombstoneH\x00R\ttombstoneB\b\n" +
+	"\x06record\"\xba\x04\n" +
 	"\rSnapshotState\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x1d\n" +
 	"\n" +
@@ -816,7 +913,13 @@ const file_kv_v1_snapshot_proto_rawDesc = "" +
 	"last_grant\x18\v \x01(\x04R\tlastGrant\x12'\n" +
 	"\x0fcluster_version\x18\f \x01(\rR\x0eclusterVersion\x12;\n" +
 	"\x0ehistory_limits\x18\r \x01(\v2\x14.kv.v1.HistoryLimitsR\rhistoryLimits\x12'\n" +
-	"\x0fmigration_index\x18\x0e \x01(\x04R\x0emigrationIndex\"\xd4\x01\n" +
+	"\x0fmigration_index\x18\x0e \x01(\x04R\x0emigrationIndex\x12+\n" +
+	"\x11covered_revisions\x18\x0f \x01(\x04R\x10coveredRevisions\"\x89\x01\n" +
+	"\x11SnapshotTombstone\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\bR\x06prefix\x12'\n" +
+	"\x0fdelete_revision\x18\x03 \x01(\x04R\x0edeleteRevision\x12!\n" +
+	"\fput_revision\x18\x04 \x01(\x04R\vputRevision\"\xd4\x01\n" +
 	"\rSnapshotLease\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x15\n" +
 	"\x06ttl_ms\x18\x02 \x01(\x04R\x05ttlMs\x12\x1c\n" +
@@ -863,50 +966,52 @@ func file_kv_v1_snapshot_proto_rawDescGZIP() []byte {
 	return file_kv_v1_snapshot_proto_rawDescData
 }
 
-var file_kv_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_kv_v1_snapshot_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_kv_v1_snapshot_proto_goTypes = []any{
 	(*SnapshotRecord)(nil),      // 0: kv.v1.SnapshotRecord
 	(*SnapshotState)(nil),       // 1: kv.v1.SnapshotState
-	(*SnapshotLease)(nil),       // 2: kv.v1.SnapshotLease
-	(*SnapshotSession)(nil),     // 3: kv.v1.SnapshotSession
-	(*SessionResult)(nil),       // 4: kv.v1.SessionResult
-	(*SnapshotTrailer)(nil),     // 5: kv.v1.SnapshotTrailer
-	(*Member)(nil),              // 6: kv.v1.Member
-	(*KeyValue)(nil),            // 7: kv.v1.KeyValue
-	(*User)(nil),                // 8: kv.v1.User
-	(*Token)(nil),               // 9: kv.v1.Token
-	(*HistoryLimits)(nil),       // 10: kv.v1.HistoryLimits
-	(*PutResponse)(nil),         // 11: kv.v1.PutResponse
-	(*DeleteResponse)(nil),      // 12: kv.v1.DeleteResponse
-	(*TxnResponse)(nil),         // 13: kv.v1.TxnResponse
-	(*RevertResponse)(nil),      // 14: kv.v1.RevertResponse
-	(*CompactResponse)(nil),     // 15: kv.v1.CompactResponse
-	(*GrantLeaseResponse)(nil),  // 16: kv.v1.GrantLeaseResponse
-	(*RevokeLeaseResponse)(nil), // 17: kv.v1.RevokeLeaseResponse
+	(*SnapshotTombstone)(nil),   // 2: kv.v1.SnapshotTombstone
+	(*SnapshotLease)(nil),       // 3: kv.v1.SnapshotLease
+	(*SnapshotSession)(nil),     // 4: kv.v1.SnapshotSession
+	(*SessionResult)(nil),       // 5: kv.v1.SessionResult
+	(*SnapshotTrailer)(nil),     // 6: kv.v1.SnapshotTrailer
+	(*Member)(nil),              // 7: kv.v1.Member
+	(*KeyValue)(nil),            // 8: kv.v1.KeyValue
+	(*User)(nil),                // 9: kv.v1.User
+	(*Token)(nil),               // 10: kv.v1.Token
+	(*HistoryLimits)(nil),       // 11: kv.v1.HistoryLimits
+	(*PutResponse)(nil),         // 12: kv.v1.PutResponse
+	(*DeleteResponse)(nil),      // 13: kv.v1.DeleteResponse
+	(*TxnResponse)(nil),         // 14: kv.v1.TxnResponse
+	(*RevertResponse)(nil),      // 15: kv.v1.RevertResponse
+	(*CompactResponse)(nil),     // 16: kv.v1.CompactResponse
+	(*GrantLeaseResponse)(nil),  // 17: kv.v1.GrantLeaseResponse
+	(*RevokeLeaseResponse)(nil), // 18: kv.v1.RevokeLeaseResponse
 }
 var file_kv_v1_snapshot_proto_depIdxs = []int32{
 	1,  // 0: kv.v1.SnapshotRecord.state:type_name -> kv.v1.SnapshotState
-	6,  // 1: kv.v1.SnapshotRecord.member:type_name -> kv.v1.Member
-	7,  // 2: kv.v1.SnapshotRecord.item:type_name -> kv.v1.KeyValue
-	2,  // 3: kv.v1.SnapshotRecord.lease:type_name -> kv.v1.SnapshotLease
-	3,  // 4: kv.v1.SnapshotRecord.session:type_name -> kv.v1.SnapshotSession
-	5,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
-	8,  // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
-	9,  // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
-	10, // 8: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
-	4,  // 9: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
-	11, // 10: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
-	12, // 11: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
-	13, // 12: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
-	14, // 13: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
-	15, // 14: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
-	16, // 15: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
-	17, // 16: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
-	17, // [17:17] is the sub-list for method output_type
-	17, // [17:17] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	7,  // 1: kv.v1.SnapshotRecord.member:type_name -> kv.v1.Member
+	8,  // 2: kv.v1.SnapshotRecord.item:type_name -> kv.v1.KeyValue
+	3,  // 3: kv.v1.SnapshotRecord.lease:type_name -> kv.v1.SnapshotLease
+	4,  // 4: kv.v1.SnapshotRecord.session:type_name -> kv.v1.SnapshotSession
+	6,  // 5: kv.v1.SnapshotRecord.trailer:type_name -> kv.v1.SnapshotTrailer
+	9,  // 6: kv.v1.SnapshotRecord.user:type_name -> kv.v1.User
+	10, // 7: kv.v1.SnapshotRecord.token:type_name -> kv.v1.Token
+	2,  // 8: kv.v1.SnapshotRecord.tombstone:type_name -> kv.v1.SnapshotTombstone
+	11, // 9: kv.v1.SnapshotState.history_limits:type_name -> kv.v1.HistoryLimits
+	5,  // 10: kv.v1.SnapshotSession.results:type_name -> kv.v1.SessionResult
+	12, // 11: kv.v1.SessionResult.put:type_name -> kv.v1.PutResponse
+	13, // 12: kv.v1.SessionResult.delete:type_name -> kv.v1.DeleteResponse
+	14, // 13: kv.v1.SessionResult.txn:type_name -> kv.v1.TxnResponse
+	15, // 14: kv.v1.SessionResult.revert:type_name -> kv.v1.RevertResponse
+	16, // 15: kv.v1.SessionResult.compact:type_name -> kv.v1.CompactResponse
+	17, // 16: kv.v1.SessionResult.grant_lease:type_name -> kv.v1.GrantLeaseResponse
+	18, // 17: kv.v1.SessionResult.revoke_lease:type_name -> kv.v1.RevokeLeaseResponse
+	18, // [18:18] is the sub-list for method output_type
+	18, // [18:18] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_snapshot_proto_init() }
@@ -925,8 +1030,9 @@ func file_kv_v1_snapshot_proto_init() {
 		(*SnapshotRecord_Trailer)(nil),
 		(*SnapshotRecord_User)(nil),
 		(*SnapshotRecord_Token)(nil),
+		(*SnapshotRecord_Tombstone)(nil),
 	}
-	file_kv_v1_snapshot_proto_msgTypes[4].OneofWrappers = []any{
+	file_kv_v1_snapshot_proto_msgTypes[5].OneofWrappers = []any{
 		(*SessionResult_Put)(nil),
 		(*SessionResult_Delete)(nil),
 		(*SessionResult_Txn)(nil),
@@ -941,7 +1047,7 @@ func file_kv_v1_snapshot_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_snapshot_proto_rawDesc), len(file_kv_v1_snapshot_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

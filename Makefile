@@ -90,6 +90,7 @@ versus:
 	cd examples/versus && $(GO) run . $(FLAGS)
 
 # Runs tests of Kubernetes and etcd against kv. FLAGS are those of go test, such as '-run TestWatch'.
+# etcd-programs is not part of etcd, because it needs haproxy, traefik and curl in the PATH.
 etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness
 etcd-%:
 	GO="$(GO)" bash examples/etcd/run $* $(FLAGS)

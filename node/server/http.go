@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"io"
+	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -13,6 +15,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"kv/node/connlimit"
+	"kv/node/internal/loglimit"
 )
 
 // HandleHTTP sets the handler of the requests to the client port that are not gRPC, before Serve. Their contexts have
@@ -39,7 +42,7 @@ func newHTTPPort(logger *slog.Logger) *httpPort {
 		ReadHeaderTimeout: connectionTimeout,
 		IdleTimeout:       5 * time.Minute,
 		MaxHeaderBytes:    8 << 10,
-		ErrorLog:          slog.NewLogLogger(logger.Handler(), slog.LevelError),
+		ErrorLog:          log.New(httpLog{loglimit.New(logger)}, "", 0),
 		Protocols:         new(http.Protocols),
 		HTTP2: &http.HTTP2Config{
 			MaxReadFrameSize: 16 << 10,
@@ -54,6 +57,15 @@ func newHTTPPort(logger *slog.Logger) *httpPort {
 	p.server.Protocols.SetHTTP1(true)
 	p.server.Protocols.SetUnencryptedHTTP2(true) // TLS is part of the listener
 	return p
+}
+
+// httpLog takes the messages of net/http. Anyone can cause them with a malformed frame of HTTP/2.
+type httpLog struct{ *loglimit.Logger }
+
+// Write implements io.Writer.
+func (l httpLog) Write(message []byte) (int, error) {
+	l.Warn("cannot serve HTTP", "error", string(bytes.TrimSpace(message)))
+	return len(message), nil
 }
 
 func withPeer(ctx context.Context, c net.Conn) context.Context {

@@ -281,7 +281,7 @@ func TestCallRate(t *testing.T) {
 		c := &conn{server: &Server{limits: Limits{CallRate: 1000}}}
 		begin := time.Now()
 		for range 50 {
-			c.begun = 100
+			c.begun.Store(100)
 			c.pause()
 		}
 		if took := time.Since(begin); took != 4*time.Second {
@@ -289,7 +289,7 @@ func TestCallRate(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		begin = time.Now()
-		c.begun = 1000
+		c.begun.Store(1000)
 		if c.pause(); time.Since(begin) > 0 {
 			t.Errorf("a burst after a rest took %v", time.Since(begin))
 		}

@@ -19,8 +19,6 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"kv/node/connlimit"
-	"kv/node/internal/reuse"
-	kvv1 "kv/proto/kv/v1"
 	"kv/proto/wire"
 )
 
@@ -95,11 +93,6 @@ func New(g *Gate, services []Service, limits connlimit.Limits) *Server {
 func (s *Server) RegisterForwarded(r grpc.ServiceRegistrar) {
 	g := *s.gate
 	g.Counts, g.raftPort = nil, true
-	// The gate checks the member and the user of each call, also of those that share a stream.
-	r = reuse.Registrar{
-		ServiceRegistrar: r, Method: kvv1.Leases_KeepAliveLease_FullMethodName,
-		Request: new(kvv1.KeepAliveLeaseRequest),
-	}
 	for _, service := range s.services {
 		d := *service.Desc
 		d.Streams = slices.DeleteFunc(slices.Clone(d.Streams), func(s grpc.StreamDesc) bool { return !s.ClientStreams })

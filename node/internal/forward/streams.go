@@ -15,9 +15,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/consensus"
-	"kv/node/internal/reuse"
 	"kv/node/server"
-	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/mux"
 )
@@ -52,10 +50,9 @@ type leaderStream struct {
 	unsupported atomic.Bool // the leader has protocol 2
 
 	// Guarded by leaderStreams.mu.
-	calls    int         // in flight, on the stream or not
-	conn     *mux.Conn   // nil until two calls have overlapped: a lone call has nothing to share a message with
-	renewals *reuse.Pool // nil as long as conn is
-	idle     *time.Timer
+	calls int       // in flight, on the stream or not
+	conn  *mux.Conn // nil until two calls have overlapped: a lone call has nothing to share a message with
+	idle  *time.Timer
 }
 
 // send sends a call to the leader, on a stream if it can and otherwise by unary. sent reports whether the leader
@@ -63,17 +60,11 @@ type leaderStream struct {
 func (l *leaderStreams) send(ctx context.Context, leader consensus.Server, method string, req, resp proto.Message) (sent bool, err error) {
 	call := mux.NewCall()
 	defer call.Free()
-	if renews := method == kvv1.Leases_KeepAliveLease_FullMethodName; renews || call.Set(req) {
+	if call.Set(req) {
 		key := streamKey{leader, l.consensus.Term(), auth.CallerOf(ctx).ID()}
 		s, conn := l.acquire(ctx, key)
 		defer l.release(key, s)
-		switch {
-		case conn == nil || s.unsupported.Load():
-		case renews:
-			if sent, err = s.renewals.Call(ctx, req, resp); err != reuse.ErrNoStream {
-				return sent, err
-			}
-		default:
+		if conn != nil && !s.unsupported.Load() {
 			if sent, err = s.do(ctx, conn, call, resp); err != errNeedsUnary {
 				return sent, err
 			}
@@ -81,7 +72,7 @@ func (l *leaderStreams) send(ctx context.Context, leader consensus.Server, metho
 	}
 	ctx, mark := kverr.WithSentMark(server.WithForwarded(ctx))
 	err = l.consensus.Conn(leader).Invoke(ctx, method, req, resp)
-	return sent || mark.Sent(), err
+	return mark.Sent(), err
 }
 
 func (s *leaderStream) do(ctx context.Context, conn *mux.Conn, call *mux.Call, resp proto.Message) (sent bool, err error) {
@@ -115,9 +106,7 @@ func (l *leaderStreams) acquire(ctx context.Context, key streamKey) (*leaderStre
 	}
 	if s.calls++; s.calls > 1 && s.conn == nil {
 		caller, _ := metadata.FromOutgoingContext(server.WithForwarded(ctx))
-		conn := leaderConn{l.consensus, key.leader, caller}
-		s.conn = mux.New(conn, false)
-		s.renewals = &reuse.Pool{Conn: conn, Method: kvv1.Leases_KeepAliveLease_FullMethodName}
+		s.conn = mux.New(leaderConn{l.consensus, key.leader, caller}, false)
 		s.idle = time.AfterFunc(streamIdleTime, func() { l.closeIdle(key, s) })
 	}
 	return s, s.conn

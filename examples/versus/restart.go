@@ -11,10 +11,8 @@ const restartValueBytes = 10_000
 
 // restarts fills the systems, and restarts a follower of each, in turn.
 func restarts(ctx context.Context, cfg *config, s *setup, r *results) error {
-	data := workload{clients: 64, atLeader: true, keys: cfg.restartMB * 1e6 / restartValueBytes}
-	data.valueBytes = restartValueBytes
 	for _, sys := range replicatedOf(s.systems) {
-		if err := fill(ctx, sys.common(), data); err != nil {
+		if err := fillAndOverwrite(ctx, sys.common(), cfg.restartMB*1e6/restartValueBytes); err != nil {
 			return fmt.Errorf("%s: %w", sys.name(), err)
 		}
 	}
@@ -32,6 +30,27 @@ func restarts(ctx context.Context, cfg *config, s *setup, r *results) error {
 		}
 	}
 	return nil
+}
+
+// fillAndOverwrite puts keys, overwrites three fifths of them, and compacts the history. That leaves a snapshot and a
+// long log, as in a store that has been in use.
+func fillAndOverwrite(ctx context.Context, to *cluster, keys int) error {
+	for _, n := range []int{keys, keys * 3 / 5} {
+		if err := fill(ctx, to, workload{clients: 64, atLeader: true, keys: n, valueBytes: restartValueBytes}); err != nil {
+			return err
+		}
+	}
+	conn, err := to.dial(to.addresses...)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	now, err := conn.Get(ctx, keyPrefix)
+	if err != nil {
+		return err
+	}
+	_, err = conn.Compact(ctx, now.Header.Revision)
+	return err
 }
 
 // restart kills a follower and starts it again. It returns the time from then until the follower has answered a

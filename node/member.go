@@ -59,7 +59,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 		Logger:           cfg.Logger,
 	}
 	m.files = safeguard.NewFiles(m.replica, n.dir, stores)
-	m.forwarder = forward.New(m.consensus, m.replica.ID)
+	m.forwarder = forward.New(m.consensus, m.replica.ID, m.machine.Version)
 	n.connectMembership(m)
 	m.connectStore(n.server.Gate())
 	if err := m.consensus.Start(); err != nil {
@@ -173,5 +173,6 @@ func (m *member) connectStore(gate *server.Gate) {
 		Watch:          m.watches.Serve,
 		Header:         m.replica.Header,
 		Freshness:      m.replica.Freshness,
+		Renew:          m.lessor.Renew,
 	}, gate)
 }

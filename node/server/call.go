@@ -126,6 +126,9 @@ func (c *call) answer() *kvv1.Answer {
 		a.Result = &kvv1.Answer_Delete{Delete: r}
 	case *kvv1.TxnResponse:
 		a.Result = &kvv1.Answer_Txn{Txn: r}
+	case *kvv1.KeepAliveLeaseResponse:
+		a.Revision, a.AppliedIndex = r.GetHeader().GetRevision(), r.GetHeader().GetAppliedIndex()
+		a.Result = &kvv1.Answer_TtlMs{TtlMs: r.GetTtlMs()}
 	}
 	return a
 }

@@ -17,7 +17,7 @@ import (
 	"kv/proto/wire"
 )
 
-// KVConfig connects the service KV to its member. All fields are required.
+// KVConfig connects the service KV to its member. Fields are required unless they say otherwise.
 type KVConfig struct {
 	Machine *fsm.Machine
 	// Propose proposes clients' writes. The errors that Batch.Done gets are of package kverr.
@@ -32,6 +32,8 @@ type KVConfig struct {
 	Header func(revision uint64) *kvv1.Header
 	// Freshness says how old the state may be.
 	Freshness func() *kvv1.Freshness
+	// Renew renews leases, and returns a response or an error for each. If it is nil, streams refuse renewals.
+	Renew func(ctx context.Context, leases []uint64) ([]*kvv1.KeepAliveLeaseResponse, []error)
 }
 
 // KV is the service KV of a member. Unary calls and those on a stream take the same path: writes.go has

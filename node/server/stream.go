@@ -48,6 +48,8 @@ func (s *callStream) parse(m *kvv1.StreamRequest) []*call {
 			c.request = r.Delete
 		case *kvv1.Call_Txn:
 			c.request = r.Txn
+		case *kvv1.Call_KeepAlive:
+			c.request = &kvv1.KeepAliveLeaseRequest{Lease: r.KeepAlive}
 		case *kvv1.Call_Cancel:
 			s.cancel(m.GetCalls()[i].GetId())
 			continue
@@ -88,16 +90,19 @@ func (s *callStream) register(calls []*call) error {
 	return nil
 }
 
-// start executes the calls of a message: writes and reads of the same consistency together.
+// start executes the calls of a message: writes, renewals, and reads of the same consistency together.
 func (s *callStream) start(calls []*call) {
-	var refused, stale, linearizable, writes []*call
+	var refused, stale, linearizable, writes, renewals []*call
 	for _, c := range calls {
 		get, _ := c.request.(*kvv1.GetRequest)
+		_, renews := c.request.(*kvv1.KeepAliveLeaseRequest)
 		switch {
 		case c.err != nil:
 			refused = append(refused, c)
 		case c.forward:
 			s.forward(c)
+		case renews:
+			renewals = append(renewals, c)
 		case hasRange(c.request):
 			s.scan(c)
 		case c.rule.write:
@@ -110,6 +115,9 @@ func (s *callStream) start(calls []*call) {
 	}
 	if len(refused) > 0 {
 		s.done(refused)
+	}
+	if len(renewals) > 0 {
+		s.spawn(renewals, func(ctx context.Context) { s.renew(ctx, renewals) })
 	}
 	if len(linearizable) > 0 {
 		s.spawn(linearizable, func(ctx context.Context) { s.read(ctx, linearizable) })
@@ -124,6 +132,24 @@ func (s *callStream) start(calls []*call) {
 
 func (s *callStream) read(ctx context.Context, calls []*call) {
 	s.kv.read(ctx, calls)
+	s.done(calls)
+}
+
+// renew renews the leases of calls, with one quorum round for all.
+func (s *callStream) renew(ctx context.Context, calls []*call) {
+	if s.kv.Renew == nil {
+		failAll(calls, errUnknownRequest(calls[0].request))
+		s.done(calls)
+		return
+	}
+	leases := make([]uint64, len(calls))
+	for i, c := range calls {
+		leases[i] = c.request.(*kvv1.KeepAliveLeaseRequest).GetLease()
+	}
+	responses, errs := s.kv.Renew(ctx, leases)
+	for i, c := range calls {
+		c.response, c.err = responses[i], errs[i]
+	}
 	s.done(calls)
 }
 

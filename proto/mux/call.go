@@ -126,8 +126,8 @@ func (c *Call) Get() *kvv1.GetRequest {
 	return &c.get.request
 }
 
-// Set makes a PutRequest, a DeleteRequest or a TxnRequest the request of the call. It reports false for any other
-// message.
+// Set makes a PutRequest, a DeleteRequest, a TxnRequest or a KeepAliveLeaseRequest the request of the call. It reports
+// false for any other message. A member before protocol version 4 refuses a KeepAliveLeaseRequest on a stream.
 func (c *Call) Set(write proto.Message) bool {
 	switch r := write.(type) {
 	case *kvv1.PutRequest:
@@ -136,6 +136,8 @@ func (c *Call) Set(write proto.Message) bool {
 		c.Delete(r)
 	case *kvv1.TxnRequest:
 		c.Txn(r)
+	case *kvv1.KeepAliveLeaseRequest:
+		c.message.Request = &kvv1.Call_KeepAlive{KeepAlive: r.GetLease()}
 	default:
 		return false
 	}
@@ -160,7 +162,7 @@ func (c *Call) finish(a *wire.Answer, header *kvv1.Header) error {
 		return kverr.FromFailure(f)
 	}
 	var (
-		response wire.Message
+		response proto.Message
 		own      **kvv1.Header
 		result   protowire.Number
 	)
@@ -180,12 +182,17 @@ func (c *Call) finish(a *wire.Answer, header *kvv1.Header) error {
 	case *kvv1.Call_Txn:
 		r := new(kvv1.TxnResponse)
 		response, own, result = r, &r.Header, wire.AnswerTxn
+	case *kvv1.Call_KeepAlive:
+		r := &kvv1.KeepAliveLeaseResponse{TtlMs: a.TTLMs}
+		response, own, result = r, &r.Header, wire.AnswerTTL
 	}
 	if a.Result != result {
 		return kverr.ErrInternal.Withf("the answer does not match the request")
 	}
-	if err := response.UnmarshalVTUnsafe(body); err != nil {
-		return err
+	if encoded, ok := response.(wire.Message); ok { // all but the response of a renewal
+		if err := encoded.UnmarshalVTUnsafe(body); err != nil {
+			return err
+		}
 	}
 	if c.get.kv.ModRevision == 0 {
 		c.get.response.Kv = nil

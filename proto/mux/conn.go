@@ -109,6 +109,9 @@ func (c *Conn) invoke(ctx context.Context, timeout time.Duration, call *Call) (s
 			call.Response, err = kv.Delete(ctx, r.Delete)
 		case *kvv1.Call_Txn:
 			call.Response, err = kv.Txn(ctx, r.Txn)
+		case *kvv1.Call_KeepAlive:
+			req := &kvv1.KeepAliveLeaseRequest{Lease: r.KeepAlive}
+			call.Response, err = kvv1.NewLeasesClient(c.grpc).KeepAliveLease(ctx, req)
 		}
 		return err
 	})

@@ -13,6 +13,7 @@ const (
 	AnswerDelete  protowire.Number = 6
 	AnswerTxn     protowire.Number = 7
 	AnswerFailure protowire.Number = 8
+	AnswerTTL     protowire.Number = 9
 )
 
 // Answer is a kvv1.Answer whose result is still encoded. A client decodes it into memory that the
@@ -23,6 +24,8 @@ type Answer struct {
 	// the result's message.
 	Result protowire.Number
 	Body   []byte
+	// TTLMs is the result if that is AnswerTTL, which is not a message.
+	TTLMs uint64
 }
 
 // AppendAnswers decodes a kvv1.StreamResponse. It appends the answers to answers, and returns the
@@ -64,6 +67,8 @@ func (a *Answer) decode(data []byte) int {
 			a.AppliedIndex = value.number
 		case AnswerPut <= num && num <= AnswerFailure && typ == protowire.BytesType:
 			a.Result, a.Body = num, value.bytes
+		case num == AnswerTTL && typ == protowire.VarintType:
+			a.Result, a.Body, a.TTLMs = num, nil, value.number
 		}
 	}
 	return 0

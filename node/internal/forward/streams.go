@@ -16,6 +16,7 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/server"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/mux"
 )
@@ -30,10 +31,11 @@ const (
 // errNeedsUnary is the error of a call that no stream has executed, and that must be sent as a unary one.
 var errNeedsUnary = errors.New("the call cannot be sent on a stream")
 
-// leaderStreams forwards puts, deletes and transactions in batches, on KV.Stream of the leader's Raft port. The
+// leaderStreams forwards writes and renewals of leases in batches, on KV.Stream of the leader's Raft port. The
 // calls that wait here were admitted by the gate, which bounds their memory. It is safe for concurrent use.
 type leaderStreams struct {
 	consensus *consensus.Consensus
+	version   func() uint32 // of the cluster
 
 	mu      sync.Mutex
 	streams map[streamKey]*leaderStream // guarded by mu
@@ -44,6 +46,7 @@ type streamKey struct {
 	leader consensus.Server
 	term   uint64 // in a later term the leader may run another release
 	user   uint64 // the metadata of the stream names the caller of all its calls
+	renews bool   // the calls are renewals, and not writes
 }
 
 type leaderStream struct {
@@ -60,8 +63,9 @@ type leaderStream struct {
 func (l *leaderStreams) send(ctx context.Context, leader consensus.Server, method string, req, resp proto.Message) (sent bool, err error) {
 	call := mux.NewCall()
 	defer call.Free()
-	if call.Set(req) {
-		key := streamKey{leader, l.consensus.Term(), auth.CallerOf(ctx).ID()}
+	_, renews := req.(*kvv1.KeepAliveLeaseRequest)
+	if call.Set(req) && (!renews || l.version() >= kvv1.Version4) {
+		key := streamKey{leader, l.consensus.Term(), auth.CallerOf(ctx).ID(), renews}
 		s, conn := l.acquire(ctx, key)
 		defer l.release(key, s)
 		if conn != nil && !s.unsupported.Load() {

@@ -64,7 +64,7 @@ type KVClient interface {
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 	// Stream carries the Put, Get, Delete and Txn calls of a process: many at a time, many in a
 	// message, answered in any order. Each has the effect of a unary call. Before a member ends a
-	// stream with STOPPING, it answers all calls that it has started.
+	// stream with STOPPING, it answers all calls that it has started. It also carries renewals of leases.
 	Stream(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[StreamRequest, StreamResponse], error)
 }
 
@@ -237,7 +237,7 @@ type KVServer interface {
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	// Stream carries the Put, Get, Delete and Txn calls of a process: many at a time, many in a
 	// message, answered in any order. Each has the effect of a unary call. Before a member ends a
-	// stream with STOPPING, it answers all calls that it has started.
+	// stream with STOPPING, it answers all calls that it has started. It also carries renewals of leases.
 	Stream(grpc.BidiStreamingServer[StreamRequest, StreamResponse]) error
 }
 

@@ -2439,6 +2439,7 @@ type Call struct {
 	//	*Call_Delete
 	//	*Call_Txn
 	//	*Call_Cancel
+	//	*Call_KeepAlive
 	Request       isCall_Request `protobuf_oneof:"request"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2540,6 +2541,15 @@ func (x *Call) GetCancel() bool {
 	return false
 }
 
+func (x *Call) GetKeepAlive() uint64 {
+	if x != nil {
+		if x, ok := x.Request.(*Call_KeepAlive); ok {
+			return x.KeepAlive
+		}
+	}
+	return 0
+}
+
 type isCall_Request interface {
 	isCall_Request()
 }
@@ -2566,6 +2576,11 @@ type Call_Cancel struct {
 	Cancel bool `protobuf:"varint,7,opt,name=cancel,proto3,oneof"`
 }
 
+type Call_KeepAlive struct {
+	// Renews the lease with this ID, as KeepAliveLease does. Needs protocol version 4.
+	KeepAlive uint64 `protobuf:"varint,8,opt,name=keep_alive,json=keepAlive,proto3,oneof"`
+}
+
 func (*Call_Put) isCall_Request() {}
 
 func (*Call_Get) isCall_Request() {}
@@ -2575,6 +2590,8 @@ func (*Call_Delete) isCall_Request() {}
 func (*Call_Txn) isCall_Request() {}
 
 func (*Call_Cancel) isCall_Request() {}
+
+func (*Call_KeepAlive) isCall_Request() {}
 
 // StreamResponse is the answers that were ready at one moment.
 type StreamResponse struct {
@@ -2648,6 +2665,7 @@ type Answer struct {
 	//	*Answer_Delete
 	//	*Answer_Txn
 	//	*Answer_Failure
+	//	*Answer_TtlMs
 	Result        isAnswer_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2756,6 +2774,15 @@ func (x *Answer) GetFailure() *Failure {
 	return nil
 }
 
+func (x *Answer) GetTtlMs() uint64 {
+	if x != nil {
+		if x, ok := x.Result.(*Answer_TtlMs); ok {
+			return x.TtlMs
+		}
+	}
+	return 0
+}
+
 type isAnswer_Result interface {
 	isAnswer_Result()
 }
@@ -2780,6 +2807,11 @@ type Answer_Failure struct {
 	Failure *Failure `protobuf:"bytes,8,opt,name=failure,proto3,oneof"`
 }
 
+type Answer_TtlMs struct {
+	// The result of keep_alive, as in KeepAliveLeaseResponse.
+	TtlMs uint64 `protobuf:"varint,9,opt,name=ttl_ms,json=ttlMs,proto3,oneof"`
+}
+
 func (*Answer_Put) isAnswer_Result() {}
 
 func (*Answer_Get) isAnswer_Result() {}
@@ -2789,6 +2821,8 @@ func (*Answer_Delete) isAnswer_Result() {}
 func (*Answer_Txn) isAnswer_Result() {}
 
 func (*Answer_Failure) isAnswer_Result() {}
+
+func (*Answer_TtlMs) isAnswer_Result() {}
 
 // Failure is the error of a call: what a unary call has as its gRPC status.
 type Failure struct {
@@ -3133,7 +3167,7 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\rStreamRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
-	"\x05calls\x18\x02 \x03(\v2\v.kv.v1.CallR\x05calls\"\xff\x01\n" +
+	"\x05calls\x18\x02 \x03(\v2\v.kv.v1.CallR\x05calls\"\xa0\x02\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1d\n" +
 	"\n" +
@@ -3142,11 +3176,13 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\x03get\x18\x04 \x01(\v2\x11.kv.v1.GetRequestH\x00R\x03get\x12.\n" +
 	"\x06delete\x18\x05 \x01(\v2\x14.kv.v1.DeleteRequestH\x00R\x06delete\x12%\n" +
 	"\x03txn\x18\x06 \x01(\v2\x11.kv.v1.TxnRequestH\x00R\x03txn\x12\x18\n" +
-	"\x06cancel\x18\a \x01(\bH\x00R\x06cancelB\t\n" +
+	"\x06cancel\x18\a \x01(\bH\x00R\x06cancel\x12\x1f\n" +
+	"\n" +
+	"keep_alive\x18\b \x01(\x04H\x00R\tkeepAliveB\t\n" +
 	"\arequest\"`\n" +
 	"\x0eStreamResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12'\n" +
-	"\aanswers\x18\x02 \x03(\v2\r.kv.v1.AnswerR\aanswers\"\xb8\x02\n" +
+	"\aanswers\x18\x02 \x03(\v2\r.kv.v1.AnswerR\aanswers\"\xd1\x02\n" +
 	"\x06Answer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12#\n" +
@@ -3155,7 +3191,8 @@ const file_kv_v1_operation_proto_rawDesc = "" +
 	"\x03get\x18\x05 \x01(\v2\x12.kv.v1.GetResponseH\x00R\x03get\x12/\n" +
 	"\x06delete\x18\x06 \x01(\v2\x15.kv.v1.DeleteResponseH\x00R\x06delete\x12&\n" +
 	"\x03txn\x18\a \x01(\v2\x12.kv.v1.TxnResponseH\x00R\x03txn\x12*\n" +
-	"\afailure\x18\b \x01(\v2\x0e.kv.v1.FailureH\x00R\afailureB\b\n" +
+	"\afailure\x18\b \x01(\v2\x0e.kv.v1.FailureH\x00R\afailure\x12\x17\n" +
+	"\x06ttl_ms\x18\t \x01(\x04H\x00R\x05ttlMsB\b\n" +
 	"\x06result\"]\n" +
 	"\aFailure\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\rR\x04code\x12\x12\n" +
@@ -3336,6 +3373,7 @@ func file_kv_v1_operation_proto_init() {
 		(*Call_Delete)(nil),
 		(*Call_Txn)(nil),
 		(*Call_Cancel)(nil),
+		(*Call_KeepAlive)(nil),
 	}
 	file_kv_v1_operation_proto_msgTypes[30].OneofWrappers = []any{
 		(*Answer_Put)(nil),
@@ -3343,6 +3381,7 @@ func file_kv_v1_operation_proto_init() {
 		(*Answer_Delete)(nil),
 		(*Answer_Txn)(nil),
 		(*Answer_Failure)(nil),
+		(*Answer_TtlMs)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

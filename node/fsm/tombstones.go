@@ -86,7 +86,7 @@ func (ts tombstones) with(changes []change, limit int) tombstones {
 		}
 		*next = (*next)[1:]
 	}
-	return all.shrink(all[:0], limit) // it never writes beyond what it has read
+	return all.shrink(nil, limit) // the array of all would keep the merged keys in memory
 }
 
 // shrink appends tombstones to out that cover ts in at most limit bytes, which is at least tombstoneOverhead.

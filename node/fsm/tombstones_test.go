@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -32,6 +33,9 @@ func TestTombstonesLoseNothing(t *testing.T) {
 			}
 			if ts = ts.with(changes, limit); ts.bytes() > limit {
 				t.Fatalf("%d bytes with a limit of %d", ts.bytes(), limit)
+			}
+			if slices.ContainsFunc(ts[len(ts):cap(ts)], func(t tombstone) bool { return t.key != "" }) {
+				t.Fatal("the array keeps the keys of merged tombstones in memory")
 			}
 			for i := 1; i < len(ts); i++ {
 				if ts[i-1].key >= ts[i].key || ts[i-1].covers(ts[i].key) {

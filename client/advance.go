@@ -11,7 +11,8 @@ import (
 
 // AdvanceRevision prepares a new cluster for the data of another, whose last known revision is above. A store that never
 // had a key continues 10^12 above that revision, with all earlier ones compacted, so that clients of the other cluster
-// notice what they have missed. Any other store stays as it is. The header has the store's revision.
+// notice what they have missed. Any other store keeps its revision and its history, but no watch resumes from before
+// that history. The header has the store's revision.
 //
 // Errors: ErrUpgrading, which names the members to upgrade, ErrPermissionDenied unless the caller is an admin, and
 // those of a write.

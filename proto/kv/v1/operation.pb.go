@@ -2039,7 +2039,8 @@ type CompactRequest struct {
 	RequestId *RequestID `protobuf:"bytes,2,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Prepares a restore: revision is the last one of the cluster that the data comes from. A store
 	// that never had a key continues 10^12 above it, with all earlier revisions compacted. Any other
-	// store stays as it is. Fails with UPGRADING below cluster version 3.
+	// store keeps its revision and its history, but no watch resumes from before that history.
+	// Fails with UPGRADING below cluster version 3.
 	Advance       bool `protobuf:"varint,3,opt,name=advance,proto3" json:"advance,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

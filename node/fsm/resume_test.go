@@ -1,0 +1,96 @@
+package fsm
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	kvv1 "kv/proto/kv/v1"
+)
+
+func automaticCompaction(revision uint64) []byte {
+	return must(&kvv1.Command{Op: compactCommand(revision).GetOp(), Automatic: true})
+}
+
+// A member that restarts from its snapshot after each compaction agrees with one that applies the whole log, also when
+// tombstones are merged. So does every later release: the golden hash covers the bound and the way of merging.
+func TestGoldenTombstones(t *testing.T) {
+	t.Parallel()
+	replayed, restarted := atVersion(t, kvv1.Version4), atVersion(t, kvv1.Version4)
+	apply := func(data []byte) {
+		results(t, replayed, data)
+		results(t, restarted, data)
+	}
+	padding := strings.Repeat("_", maxTombstoneBytes/100)
+	for round := range 4 {
+		for i := range 40 {
+			key := fmt.Sprint(i%3, "/", i*round, padding)
+			apply(join(put(key, "v"), del(key), put(fmt.Sprint("short/", i), "v")))
+		}
+		apply(must(deleteRange("short/1", "short/3")))
+		apply(automaticCompaction(replayed.Revision() - 1))
+		restarted = restored(t, persisted(t, restarted))
+	}
+	hash := replayed.Hash()
+	if sameAsGolden(t, "hash-tombstones.hex", hash[:]); restarted.Hash() != hash {
+		t.Error("the members differ")
+	}
+	merged := 0
+	for _, stone := range replayed.state.tombstones {
+		if stone.prefix {
+			merged++
+		}
+	}
+	if merged == 0 {
+		t.Error("no tombstones were merged")
+	}
+}
+
+// A migration accepts a store that has had keys if its history begins above the source's revision. That store does not
+// jump, and knows nothing of what the watchers of the source have missed.
+func TestNoWatchResumesFromBeforeAdvance(t *testing.T) {
+	t.Parallel()
+	m := atVersion(t, kvv1.Version4)
+	results(t, m, join(put("a", "1"), del("a"), put("a", "2"), del("a"), automaticCompaction(5)))
+	resumes := func() bool {
+		v := m.View()
+		defer v.Release()
+		_, ok := v.Missed(prefixed("services/"), 3, true, true)
+		return ok
+	}
+	if !resumes() {
+		t.Fatal("a quiet watch does not resume")
+	}
+	do(t, m, must(advanceCommand(2)))
+	if s := m.Stats(); resumes() || s.Revision != 5 || s.Oldest != 5 || s.HistoryChanges != 1 {
+		t.Errorf("the watch resumes: %t, with %+v", resumes(), s)
+	}
+}
+
+func TestInvalidTombstones(t *testing.T) {
+	t.Parallel()
+	file := func(format, version uint32, covered uint64, ts ...tombstone) []byte {
+		records := []*kvv1.SnapshotRecord{stateRecord(format, 9)}
+		records[0].GetState().ClusterVersion, records[0].GetState().CoveredRevisions = version, covered
+		for _, stone := range ts {
+			record := &kvv1.SnapshotRecord_Tombstone{Tombstone: stone.message()}
+			records = append(records, &kvv1.SnapshotRecord{Record: record})
+		}
+		return framed(t, append(records, trailerRecord(uint64(len(ts)), 0))...)
+	}
+	a, b := tombstone{"a", true, 5, 4}, tombstone{"b", false, 9, 2}
+	m := restored(t, file(7, kvv1.Version4, 5, a, b))
+	for name, bad := range map[string][]byte{
+		"covered revisions in format 6": file(6, kvv1.Version3, 5),
+		"a tombstone in format 6":       file(6, kvv1.Version3, 0, b),
+		"revision 0 is covered":         file(7, kvv1.Version4, 10),
+		"out of order":                  file(7, kvv1.Version4, 5, b, a),
+		"twice":                         file(7, kvv1.Version4, 5, b, b),
+		"within a prefix":               file(7, kvv1.Version4, 5, a, tombstone{"ab", false, 5, 4}),
+		"before the covered revisions":  file(7, kvv1.Version4, 4, a),
+		"in the history":                file(7, kvv1.Version4, 5, tombstone{"a", false, 10, 4}),
+		"deleted before its put":        file(7, kvv1.Version4, 5, tombstone{"a", false, 5, 5}),
+	} {
+		refuses(t, m, bad, "%s", name)
+	}
+}

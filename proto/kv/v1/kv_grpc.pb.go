@@ -59,8 +59,8 @@ type KVClient interface {
 	// Compact drops the history before a revision.
 	Compact(ctx context.Context, in *CompactRequest, opts ...grpc.CallOption) (*CompactResponse, error)
 	// Watch streams the changes of a range in the order of their revisions, without gaps or
-	// duplicates, until it is canceled. It fails with COMPACTED if the watcher falls behind the
-	// history that is kept.
+	// duplicates, until it is canceled. It fails with COMPACTED if a change that the watcher still
+	// needs may have been compacted.
 	Watch(ctx context.Context, in *WatchRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchResponse], error)
 	// Stream carries the Put, Get, Delete and Txn calls of a process: many at a time, many in a
 	// message, answered in any order. Each has the effect of a unary call. Before a member ends a
@@ -232,8 +232,8 @@ type KVServer interface {
 	// Compact drops the history before a revision.
 	Compact(context.Context, *CompactRequest) (*CompactResponse, error)
 	// Watch streams the changes of a range in the order of their revisions, without gaps or
-	// duplicates, until it is canceled. It fails with COMPACTED if the watcher falls behind the
-	// history that is kept.
+	// duplicates, until it is canceled. It fails with COMPACTED if a change that the watcher still
+	// needs may have been compacted.
 	Watch(*WatchRequest, grpc.ServerStreamingServer[WatchResponse]) error
 	// Stream carries the Put, Get, Delete and Txn calls of a process: many at a time, many in a
 	// message, answered in any order. Each has the effect of a unary call. Before a member ends a

@@ -16,7 +16,8 @@ func oldChartSteps(s *scenario) []step {
 func (s *scenario) installOldChart() {
 	s.follow("Install", 1)
 	const values = "secret=kv,init=true,podSecurityContext=null,image=" + oldImage
-	s.sh(`helm install kv "$0" --wait --set "$1"`, *oldChart, values)
+	const hold = "extraArgs={-max-cluster-version=3}" // so that the members can go back
+	s.sh(`helm install kv "$0" --wait --set "$1" --set "$2"`, *oldChart, values, hold)
 	s.members = s.awaitMembers(3)
 	s.connect()
 }

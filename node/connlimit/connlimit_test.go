@@ -362,7 +362,8 @@ func TestReserve(t *testing.T) {
 func TestBeginKeepsTheConnection(t *testing.T) {
 	s := NewServer(Limits{Conns: 2}, wire.Codec{}, 1<<20)
 	busy, idle := pipeCall(t, s), pipeCall(t, s)
-	defer Begin(busy)()
+	_, end := Begin(busy, nil)
+	defer end()
 	if pipeCall(t, s); !connOf(idle).closed {
 		t.Error("the new connection did not replace the idle one")
 	}

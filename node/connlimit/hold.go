@@ -2,6 +2,7 @@ package connlimit
 
 import (
 	"context"
+	"io"
 
 	"kv/node/internal/bounds"
 	"kv/proto/kverr"
@@ -41,5 +42,23 @@ func Reserve(ctx context.Context, bytes int) (release func(), err error) {
 	return Hold(ctx, bytes), nil
 }
 
-// Begin counts a call that gRPC does not serve, until end is called. ctx must have the peer of its connection.
-func Begin(ctx context.Context) (end func()) { return connOf(ctx).begin().end }
+// Begin counts a call that gRPC does not serve, until end is called. ctx must have the peer of its connection. What the
+// handler reads from counted no longer counts as an incomplete request.
+func Begin(ctx context.Context, body io.ReadCloser) (counted io.ReadCloser, end func()) {
+	c := connOf(ctx)
+	c.begun.Add(1)
+	k := c.begin()
+	return countedBody{body, k}, k.end
+}
+
+type countedBody struct {
+	io.ReadCloser
+	call *call
+}
+
+// Read implements io.Reader.
+func (b countedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.call.received(n, err != nil)
+	return n, err
+}

@@ -49,6 +49,7 @@ func newHTTPPort(logger *slog.Logger) *httpPort {
 			// A call that does not read its requests must not use up the window of its connection.
 			MaxReceiveBufferPerStream: window / 4, MaxReceiveBufferPerConnection: 3 * window,
 			SendPingTimeout: pingAfter, PingTimeout: pingTimeout,
+			WriteByteTimeout: pingAfter, // the deadline of a stream cannot end a write to a full socket
 		},
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(withPeer(ctx, c), sharedKey{}, c)
@@ -74,11 +75,19 @@ func withPeer(ctx context.Context, c net.Conn) context.Context {
 
 // ServeHTTP implements http.Handler.
 func (p *httpPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	defer connlimit.Begin(r.Context())()
-	if isGRPC(r) {
+	if isGRPC(r) { // which counts its own calls
 		relayCall(w, r)
-	} else {
-		p.handler.ServeHTTP(w, r)
+		return
+	}
+	body, end := connlimit.Begin(r.Context(), r.Body)
+	defer end()
+	counted := *r // net/http needs the original body
+	counted.Body = body
+	p.handler.ServeHTTP(w, &counted)
+	if r.ProtoMajor == 2 {
+		// net/http resets a stream whose request is incomplete, and curl and HAProxy then drop the refusal.
+		defer time.AfterFunc(time.Second, func() { _ = body.Close() }).Stop()
+		_, _ = io.Copy(io.Discard, body)
 	}
 }
 

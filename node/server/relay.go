@@ -85,8 +85,9 @@ func (c relayedConn) LocalAddr() net.Addr { return c.real.LocalAddr() }
 // RemoteAddr implements net.Conn.
 func (c relayedConn) RemoteAddr() net.Addr { return c.real.RemoteAddr() }
 
+// isGRPC leaves out the requests of web pages, which the handler refuses. Browsers send an Origin with each POST.
 func isGRPC(r *http.Request) bool {
-	return strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
+	return strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") && r.Header["Origin"] == nil
 }
 
 // relayCall passes a call to gRPC's server, and its response back.

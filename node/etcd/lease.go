@@ -50,7 +50,8 @@ func (a *api) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest)
 	if err != nil {
 		return nil, err
 	}
-	noKeys := !r.GetKeys() && m.Machine.Version() >= kvv1.Version4 // an older leader would refuse the field
+	// An older leader ignores NoKeys, and the answer must not depend on which member leads.
+	noKeys := !r.GetKeys() && m.Machine.Version() >= kvv1.Version4
 	req := &kvv1.ListLeasesRequest{Lease: uint64(r.GetID()), NoKeys: noKeys}
 	for ; ; req.AfterKey = out.Keys[len(out.Keys)-1] {
 		resp, err := call(ctx, a, kvv1.LeasesServer.ListLeases, req)

@@ -64,8 +64,14 @@ func TestWhoMayUseALease(t *testing.T) {
 				}
 			}
 		}
+		// An empty page would tell that no key follows, so a search could find the name of the last key.
+		blind := connect(t, n.Node, n.addUser("blind", client.Grants{Read: []string{"a/"}, Write: both}))
+		page := &kvv1.ListLeasesRequest{Lease: migrated, AfterKey: []byte("b/1")}
+		_, err := kvv1.NewLeasesClient(blind.conn).ListLeases(ctx, page)
+		expect(t, "the page after a hidden key", status.Code(err), codes.PermissionDenied)
+
 		expect(t, "the holder revokes", errOf(c.LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: migrated})), nil)
-		_, err := kvv1.NewLeasesClient(c.conn).GrantLease(ctx, &kvv1.GrantLeaseRequest{TtlMs: 1000, Migrated: true})
+		_, err = kvv1.NewLeasesClient(c.conn).GrantLease(ctx, &kvv1.GrantLeaseRequest{TtlMs: 1000, Migrated: true})
 		expect(t, "a user's migrated lease", status.Code(err), codes.PermissionDenied)
 	})
 }

@@ -15,13 +15,25 @@ const migratedOwner = math.MaxUint64
 
 // Shares reports whether a lease is a migrated one that a user may use.
 func (m *Machine) Shares(l Lease, user uint64) bool {
+	return m.granted(l, user, (*kvv1.Grants).GetWrite)
+}
+
+// Shows reports whether a lease is a migrated one of which a user may read all keys.
+func (m *Machine) Shows(l Lease, user uint64) bool { return m.granted(l, user, (*kvv1.Grants).GetRead) }
+
+func (m *Machine) granted(l Lease, user uint64, prefixes func(*kvv1.Grants) [][]byte) bool {
 	return read(m, func(s *state) bool {
 		current := s.leases.get(l.ID)
-		return current != nil && current.grant == l.Grant && s.shares(current, user)
+		return current != nil && current.grant == l.Grant && s.granted(current, user, prefixes)
 	})
 }
 
 func (s *state) shares(l *lease, user uint64) bool {
+	return s.granted(l, user, (*kvv1.Grants).GetWrite)
+}
+
+// granted reports whether a lease is a migrated one, and a user has prefixes that cover all of its keys.
+func (s *state) granted(l *lease, user uint64, prefixes func(*kvv1.Grants) [][]byte) bool {
 	if l.owner != migratedOwner || s.version < kvv1.Version4 {
 		return false
 	}
@@ -29,7 +41,7 @@ func (s *state) shares(l *lease, user uint64) bool {
 	if i < 0 {
 		return false
 	}
-	grants := s.users.users[i].GetGrants().GetWrite()
+	grants := prefixes(s.users.users[i].GetGrants())
 	// One lookup for each grant, not for each key: a put with the lease must not take longer as the lease grows.
 	for from := ""; len(grants) > 0; {
 		next := s.leases.keys(l.id, from, 1)

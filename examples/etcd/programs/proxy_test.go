@@ -111,6 +111,9 @@ func (p proxy) test(t *testing.T) {
 		}
 	}
 	use("before")
+	const page = "/etcdserverpb.KV/Put -d x -H Content-Type:application/grpc -H Origin:http://a.example"
+	out, _ := c.command("curl", "-sS "+curl+page).CombinedOutput()
+	require.Contains(t, string(out), "kv does not answer requests from web pages")
 	if p.secured {
 		_, err := etcd.Put(ctx, "other", "")
 		require.ErrorIs(t, err, rpctypes.ErrPermissionDenied)

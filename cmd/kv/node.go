@@ -80,6 +80,7 @@ func (s streams) node() *command.Command {
 			"kv node -max-key-bytes 1KiB -max-value-bytes 64KiB -max-txn-ops 512",
 			"kv node -max-requests 4096 -max-request-bytes 64MiB -max-conn-requests 256 -max-conn-request-bytes 16MiB",
 		},
+		ForeignFlags: etcdServerFlags(),
 		New: func(f *flag.FlagSet) command.Run {
 			n := &nodeFlags{streams: s}
 			n.define(f)
@@ -89,6 +90,9 @@ func (s streams) node() *command.Command {
 				}
 				if n.cfg.Bootstrap && n.join != "" {
 					return nil, command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
+				}
+				if strings.Contains(n.join, "unix:/") || strings.Contains(n.join, "unixs:/") {
+					return nil, command.Misuse("kv has no unix sockets; give -join a HOST:PORT, such as localhost:8080")
 				}
 				if len(n.cfg.Peers) > 0 && n.cfg.Token == os.Getenv(environment["token"]) {
 					n.cfg.Token = "" // left over from the member's join, or meant for `kv login`

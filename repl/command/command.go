@@ -54,6 +54,8 @@ type Command struct {
 	// NotOnEtcd says what to use instead if the cluster is an etcd, where the shell then refuses the command. It is empty
 	// for a command that works there.
 	NotOnEtcd string
+	// ForeignFlags says what to use instead of flags that only a similar program has, by their names without dashes.
+	ForeignFlags map[string]string
 	// InTransaction says what the command does while a transaction is being written line by line.
 	InTransaction TransactionRole
 	// Overwrites marks a command that sounds as if it ran another one, but writes the key or file that its first

@@ -9,6 +9,8 @@ import (
 type UsageError struct {
 	Command *Command // nil until the session adds it
 	Text    string
+
+	unknownFlag string // its name, if that is the mistake
 }
 
 // Error implements error.

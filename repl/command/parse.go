@@ -33,6 +33,9 @@ func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, ar
 	var usage *UsageError
 	if errors.As(err, &usage) {
 		usage.Command = c
+		if instead := c.ForeignFlags[usage.unknownFlag]; instead != "" {
+			usage.Text = "unknown flag --" + usage.unknownFlag + "; " + instead
+		}
 	}
 	return call.Run, call.Args, err
 }
@@ -118,10 +121,11 @@ func isSwitch(f *flag.Flag) bool {
 func unknownFlag(word, name string, f *flag.FlagSet) error {
 	var names []string
 	visible(f, func(f *flag.Flag) { names = append(names, f.Name) })
+	advice := "to pass it as text, put -- before it"
 	if near := Nearest(name, names); near != "" {
-		return Misuse("unknown flag %s; did you mean -%s?", word, near)
+		advice = "did you mean -" + near + "?"
 	}
-	return Misuse("unknown flag %s; to pass it as text, put -- before it", word)
+	return &UsageError{Text: "unknown flag " + word + "; " + advice, unknownFlag: name}
 }
 
 // Nearest returns the candidate that word is most likely a misspelling of, "" if there is none.

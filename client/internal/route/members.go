@@ -233,6 +233,10 @@ func (m *members) find(name string) (string, bool) {
 
 // CheckAddress returns ErrInvalid unless a is HOST:PORT with a port of 1 to 65535.
 func CheckAddress(a string) error {
+	if strings.HasPrefix(a, "unix:/") || strings.HasPrefix(a, "unixs:/") {
+		return kverr.ErrInvalid.Withf("invalid address %q: kv has no unix sockets; use a port on loopback, "+
+			"such as localhost:8080", a)
+	}
 	host, port, err := net.SplitHostPort(a)
 	if err != nil {
 		return kverr.ErrInvalid.Withf("invalid address %q: expected HOST:PORT, such as localhost:8080", a)

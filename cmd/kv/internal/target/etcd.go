@@ -117,7 +117,7 @@ func (e etcdAccess) login(variable func(name string) string) (user, password str
 	}
 	switch in := int(os.Stdin.Fd()); {
 	case user == "" && e.password != "":
-		return "", "", command.Misuse("-password needs -user")
+		return "", "", command.Misuse("-password needs -user, and is for etcd; users of kv log in with `kv login`")
 	case password != "": // then the name may have a colon
 	case e.user == "" || strings.Contains(user, ":"):
 		user, password, _ = strings.Cut(user, ":")

@@ -46,6 +46,7 @@ type instance struct {
 	leadership chan bool
 	failure    atomic.Pointer[error]  // of a store; see exitGoroutine
 	stuck      atomic.Pointer[string] // why it must be replaced; nil while it need not
+	scanning   atomic.Bool            // see scanningTransport
 	closing    lock.Once
 	shut       chan struct{} // closed when the library's goroutines have ended
 	ended      chan struct{} // closed when the leader's work has ended, too
@@ -111,7 +112,9 @@ func (l *library) newRaft(i *instance) error {
 		}()
 		log, vote := logStore{l.cfg.Stores.Log, l, i}, voteStore{l.cfg.Stores.Vote, l, i}
 		snapshots := &snapshotStore{SnapshotStore: l.cfg.Stores.Snapshots, logger: l.cfg.Logger}
-		i.raft, err = raft.NewRaft(l.raftConfig(i.leadership), l.applier, log, vote, snapshots, l.replicator)
+		i.scanning.Store(true)
+		transport := scanningTransport{l.replicator, i}
+		i.raft, err = raft.NewRaft(l.raftConfig(i.leadership), l.applier, log, vote, snapshots, transport)
 	}()
 	return <-started
 }

@@ -83,10 +83,10 @@ func (k *lineageKeeper) endsInLog(l *kvv1.Lineage) bool {
 	return ok && snapshot.Index == last.Index && snapshot.Term == last.Term
 }
 
-// entry returns an entry of the log.
+// entry returns an entry of the log. A command may come without its data.
 func (k *lineageKeeper) entry(index uint64) (*raft.Log, bool) {
 	e := new(raft.Log)
-	return e, k.stores.Log.GetLog(index, e) == nil
+	return e, k.stores.Log.GetOutline(index, e) == nil
 }
 
 // readLog adds the entries of the log up to an index, which is committed.

@@ -5,6 +5,8 @@ import (
 	"runtime"
 
 	"github.com/hashicorp/raft"
+
+	"kv/node/internal/replication"
 )
 
 // This file works around bugs and gaps of the library, as of v1.8.0. ../internal/replication/DESIGN.md lists them with
@@ -23,6 +25,20 @@ func answered[F raft.Future](future F, shut chan struct{}) F {
 		f.Set(reflect.ValueOf(shut))
 	}
 	return future
+}
+
+// scanningTransport notices when the library has scanned the log. At its start the library reads every entry after the
+// snapshot, only to find the configurations among them. Until that scan has ended, logStore leaves out the data of
+// commands, which may be hundreds of megabytes.
+type scanningTransport struct {
+	*replication.Replicator
+	instance *instance
+}
+
+// SetHeartbeatHandler implements raft.Transport. The library calls it after the scan, and before it starts a goroutine.
+func (t scanningTransport) SetHeartbeatHandler(handler func(raft.RPC)) {
+	t.instance.scanning.Store(false)
+	t.Replicator.SetHeartbeatHandler(handler)
 }
 
 // exitGoroutine ends the library's goroutine whose call to a store has failed. The failure

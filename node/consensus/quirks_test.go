@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -177,6 +178,55 @@ func TestLibraryCountsQueuedEntriesAsApplied(t *testing.T) {
 		t.Errorf("entry %d of %d: %v", future.Index(), r.LastIndex(), err)
 	}
 	_ = r.Shutdown().Error()
+}
+
+// handlerHook is a transport that calls a function when the library sets its heartbeat handler.
+type handlerHook struct {
+	*peers
+	called func()
+}
+
+func (h handlerHook) SetHeartbeatHandler(func(raft.RPC)) { h.called() }
+
+// countedReads counts the entries that are read.
+type countedReads struct {
+	monotonicStore
+	reads atomic.Int64
+}
+
+func (s *countedReads) GetLog(index uint64, out *raft.Log) error {
+	s.reads.Add(1)
+	return s.monotonicStore.GetLog(index, out)
+}
+
+// Before the library sets its heartbeat handler, it has read the log, but has neither applied an entry nor started a
+// goroutine that could apply or send one. scanningTransport depends on that.
+func TestLibraryOnlyScansBeforeItSetsTheHeartbeatHandler(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log, snapshots := &countedReads{monotonicStore: monotonicStore{raft.NewInmemStore()}}, raft.NewInmemSnapshotStore()
+		c := raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "n1"}}}
+		if err := raft.BootstrapCluster(libraryConfig(quick), log, log, snapshots, newPeers(), c); err != nil {
+			t.Fatal(err)
+		}
+		if err := log.StoreLogs(entriesOf(1, 2, 10)); err != nil {
+			t.Fatal(err)
+		}
+		fsm, calls := blockingFSM{make(chan struct{})}, 0
+		r, err := raft.NewRaft(libraryConfig(quick), fsm, log, log, snapshots, handlerHook{newPeers(), func() {
+			calls++
+			time.Sleep(100 * quick) // a running node would elect itself, and add an entry
+			last, _ := log.LastIndex()
+			if reads := log.reads.Load(); reads != 11 || last != 10 {
+				t.Errorf("%d reads, and the log ends at %d; want a read of the last entry and one of all 10", reads, last)
+			}
+			close(fsm.blocked) // an entry that was applied before would have blocked the start
+		}})
+		if err != nil || calls != 1 {
+			t.Fatalf("the handler was set %d times: %v", calls, err)
+		}
+		_ = r.Shutdown().Error()
+	})
 }
 
 // failingVotes fails to store votes, and ends the library's goroutine then.

@@ -65,7 +65,11 @@ func (s logStore) DeleteRange(first, last uint64) error {
 
 // GetLog implements raft.LogStore.
 func (s logStore) GetLog(index uint64, out *raft.Log) error {
-	err := s.Log.GetLog(index, out)
+	get := s.Log.GetLog
+	if s.instance.scanning.Load() {
+		get = s.Log.GetOutline
+	}
+	err := get(index, out)
 	if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
 		s.instance.exitGoroutine(err)
 	}

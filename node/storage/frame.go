@@ -185,10 +185,7 @@ func decodeEntry(b []byte, l *raft.Log) (int, error) {
 	if want != got {
 		return 0, fmt.Errorf("entry checksum: expected %08x, found %08x", want, got)
 	}
-	*l = raft.Log{Index: binary.LittleEndian.Uint64(b[8:]), Term: binary.LittleEndian.Uint64(b[16:]), Type: raft.LogType(b[24])}
-	if at := int64(binary.LittleEndian.Uint64(b[25:])); at != math.MinInt64 {
-		l.AppendedAt = time.Unix(0, at)
-	}
+	decodeEntryHeader(b, l)
 	if n > 0 {
 		l.Data = b[entryHeader : entryHeader+n : entryHeader+n]
 	}
@@ -196,4 +193,14 @@ func decodeEntry(b []byte, l *raft.Log) (int, error) {
 		l.Extensions = b[entryHeader+n : size : size]
 	}
 	return size, nil
+}
+
+// decodeEntryHeader reads the entry at the start of b without its data and extensions. It verifies nothing.
+func decodeEntryHeader(b []byte, l *raft.Log) {
+	*l = raft.Log{
+		Index: binary.LittleEndian.Uint64(b[8:]), Term: binary.LittleEndian.Uint64(b[16:]), Type: raft.LogType(b[24]),
+	}
+	if at := int64(binary.LittleEndian.Uint64(b[25:])); at != math.MinInt64 {
+		l.AppendedAt = time.Unix(0, at)
+	}
 }

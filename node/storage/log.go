@@ -128,7 +128,15 @@ func (l *Log) last() uint64 {
 
 // GetLog fills out with the entry at index, or returns raft.ErrLogNotFound. Its Data and Extensions
 // may be shared with the cache: they are read-only. Damage is fatal and gives ErrCorrupt.
-func (l *Log) GetLog(index uint64, out *raft.Log) error {
+func (l *Log) GetLog(index uint64, out *raft.Log) error { return l.get(index, out, location.read) }
+
+// GetOutline is GetLog, but may leave out the Data and Extensions of a command, and then cannot verify the rest. It is
+// for a member that starts: every entry was verified when the log was opened.
+func (l *Log) GetOutline(index uint64, out *raft.Log) error {
+	return l.get(index, out, location.readOutline)
+}
+
+func (l *Log) get(index uint64, out *raft.Log, read func(location, uint64, *raft.Log) error) error {
 	defer l.failure.report()
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -141,7 +149,7 @@ func (l *Log) GetLog(index uint64, out *raft.Log) error {
 	if l.cache.get(l.last()-index, out) {
 		return nil
 	}
-	if err := l.entries[index-l.first].read(index, out); err != nil {
+	if err := read(l.entries[index-l.first], index, out); err != nil {
 		return l.failure.fail(err)
 	}
 	return nil

@@ -145,8 +145,22 @@ type location struct {
 
 // read reads and verifies the sectors that hold the entry, and no others.
 func (at location) read(index uint64, out *raft.Log) error {
+	return at.decode(index, at.size, out, func(b []byte) error { _, err := decodeEntry(b, out); return err })
+}
+
+// readOutline is read without the data of a command.
+func (at location) readOutline(index uint64, out *raft.Log) error {
+	err := at.decode(index, entryHeader, out, func(b []byte) error { decodeEntryHeader(b, out); return nil })
+	if err != nil || out.Type == raft.LogCommand {
+		return err
+	}
+	return at.read(index, out)
+}
+
+// decode reads the first bytes of the entry, and passes them to a function that fills out.
+func (at location) decode(index uint64, bytes int, out *raft.Log, fill func([]byte) error) error {
 	first := at.offset / perSector
-	b := make([]byte, (sectorsFor(at.offset+at.size)-first)*sector)
+	b := make([]byte, (sectorsFor(at.offset+bytes)-first)*sector)
 	from := at.frame + int64(first)*sector
 	file := at.segment.file
 	if _, err := file.ReadAt(b, from); errors.Is(err, io.EOF) {
@@ -159,7 +173,7 @@ func (at location) read(index uint64, out *raft.Log) error {
 		s = append(s, b[i+1:i+sector]...)
 	}
 	start := at.offset - first*perSector
-	if _, err := decodeEntry(s[start:start+at.size], out); err != nil {
+	if err := fill(s[start : start+bytes]); err != nil {
 		return corrupt(file.Name(), from, "%v", err)
 	}
 	if out.Index != index {

@@ -213,9 +213,12 @@ func (a *api) requireLeader(ctx context.Context, cancel context.CancelCauseFunc)
 	}
 }
 
-// receive returns the requests of a stream, and then the error that ends them. Recv itself ignores the stream's context.
-func receive[Req, Resp any](a *api, stream grpc.BidiStreamingServer[Req, Resp]) (<-chan *Req, <-chan error) {
-	requests, end := make(chan *Req), make(chan error, 1)
+// receive sends what take makes of each request of a stream to a channel. The channel that it returns gets the error
+// that ends the requests. Recv itself ignores the stream's context.
+func receive[Req, Resp, T any](
+	a *api, stream grpc.BidiStreamingServer[Req, Resp], requests chan<- T, take func(*Req) T,
+) <-chan error {
+	end := make(chan error, 1)
 	pass := func() (err error) {
 		defer a.gate.Recover(&err)
 		for {
@@ -224,14 +227,14 @@ func receive[Req, Resp any](a *api, stream grpc.BidiStreamingServer[Req, Resp]) 
 				return err
 			}
 			select {
-			case requests <- req:
+			case requests <- take(req):
 			case <-stream.Context().Done():
 				return stream.Context().Err()
 			}
 		}
 	}
 	go func() { end <- pass() }()
-	return requests, end
+	return end
 }
 
 // header translates a header. It names this member, even if the leader answered.

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// maxRenewals bounds the renewals of a stream that are not answered yet. Further requests wait in gRPC.
+	// maxRenewals bounds the renewals of a stream that run together, and those that wait for them. Further requests wait
+	// in gRPC.
 	maxRenewals = 512
 	// renewalBytes is about the memory of a renewal, with its goroutine.
 	renewalBytes = 16 << 10
@@ -23,45 +24,28 @@ const (
 	overloadPause = 50 * time.Millisecond
 )
 
-// renewal is a request of a keep-alive stream.
+// renewal is a request of a keep-alive stream, and its result.
 type renewal struct {
-	release func()        // of its memory
-	done    chan struct{} // closed when what follows is set
-	resp    *pb.LeaseKeepAliveResponse
-	err     error
+	lease int64
+	resp  *pb.LeaseKeepAliveResponse
+	err   error
 }
 
-// LeaseKeepAlive implements pb.LeaseServer. Renewals run concurrently, so that they share the leader's quorum rounds.
-// They are answered in the order of the requests, as by etcd.
+// LeaseKeepAlive implements pb.LeaseServer. The renewals that wait at one moment run concurrently, so that they share
+// the leader's quorum rounds. They are answered in the order of the requests, as by etcd.
 func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
-	var running sync.WaitGroup
-	defer running.Wait()
-	ctx, cancel := context.WithCancel(to.Context())
-	defer cancel()
-	var queue []*renewal
-	for requests, end := receive(a, to); end != nil || len(queue) > 0; {
-		next := requests
-		if len(queue) == maxRenewals {
-			next = nil
-		}
-		var oldest <-chan struct{}
-		if len(queue) > 0 {
-			oldest = queue[0].done
-		}
+	ctx, leases := to.Context(), make(chan int64, maxRenewals)
+	end := receive(a, to, leases, (*pb.LeaseKeepAliveRequest).GetID)
+	for end != nil || len(leases) > 0 {
 		select {
-		case req := <-next:
-			r := &renewal{release: connlimit.Hold(ctx, renewalBytes), done: make(chan struct{})}
-			queue = append(queue, r)
-			running.Go(func() {
-				defer close(r.done)
-				defer a.gate.Recover(&r.err)
-				r.resp, r.err = a.keepAlive(ctx, req.GetID())
-			})
-		case <-oldest:
-			if err := queue[0].answer(to); err != nil {
+		case first := <-leases:
+			batch := []renewal{{lease: first}}
+			for len(leases) > 0 && len(batch) < maxRenewals {
+				batch = append(batch, renewal{lease: <-leases})
+			}
+			if err := a.renewAll(to, batch); err != nil {
 				return err
 			}
-			queue = queue[1:]
 		case err := <-end:
 			if !errors.Is(err, io.EOF) {
 				return err
@@ -74,12 +58,30 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 	return nil
 }
 
-func (r *renewal) answer(to pb.Lease_LeaseKeepAliveServer) error {
-	defer r.release()
-	if r.err != nil {
-		return r.err
+// renewAll makes renewals concurrently, and answers them. The first one needs no goroutine of its own, whose stack
+// would have to grow each time.
+func (a *api) renewAll(to pb.Lease_LeaseKeepAliveServer, batch []renewal) error {
+	ctx := to.Context()
+	defer connlimit.Hold(ctx, (len(batch)-1)*renewalBytes)()
+	renew := func(r *renewal) {
+		defer a.gate.Recover(&r.err)
+		r.resp, r.err = a.keepAlive(ctx, r.lease)
 	}
-	return to.Send(r.resp)
+	var others sync.WaitGroup
+	for i := range batch[1:] {
+		others.Go(func() { renew(&batch[1+i]) })
+	}
+	renew(&batch[0])
+	others.Wait()
+	for _, r := range batch {
+		if r.err != nil {
+			return r.err
+		}
+		if err := to.Send(r.resp); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // keepAlive renews a lease. The TTL of an unknown one is 0. It waits for the end of an overload, since an error would

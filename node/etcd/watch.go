@@ -26,7 +26,7 @@ const (
 	repeatInterval = 10 * time.Second
 	// A stream may wait for the quorum rounds of new watches for roundsBurst, and beyond that for one part in
 	// roundsShare of its time.
-	roundsBurst, roundsShare = 50 * time.Millisecond, 10
+	roundsBurst, roundsShare = 50 * time.Millisecond, 100
 )
 
 // watchStream is the watches of one stream. One goroutine serves it, which orders events and progress.
@@ -69,7 +69,8 @@ func (a *api) Watch(to pb.Watch_WatchServer) error {
 			s.remove(w)
 		}
 	}()
-	requests, end := receive(a, to)
+	requests := make(chan *pb.WatchRequest)
+	end := receive(a, to, requests, func(req *pb.WatchRequest) *pb.WatchRequest { return req })
 	for err == nil {
 		var again <-chan time.Time
 		if s.wanted != 0 { // changes of other keys do not wake the group

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -73,6 +75,56 @@ func TestForwardOnStream(t *testing.T) {
 				running.Wait()
 				if opened.Err() == nil && termOf(c.Node(name)) == term {
 					t.Error("no stream was opened")
+				}
+			})
+		})
+	}
+}
+
+// Renewals that overlap are forwarded on a stream, each with its own result, once every leader can take them there.
+func TestForwardRenewals(t *testing.T) {
+	t.Parallel()
+	for version, onStream := range map[uint32]bool{kvv1.Version3: false, kvv1.Version4: true} {
+		t.Run(fmt.Sprint("cluster version ", version), func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				ctx := testContext(t)
+				var unary atomic.Int64
+				slowRenewals := func(
+					ctx context.Context, method string, req, resp any, cc *grpc.ClientConn,
+					invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+				) error {
+					if method == kvv1.Leases_KeepAliveLease_FullMethodName {
+						unary.Add(1)
+						time.Sleep(100 * time.Millisecond) // so that the others overlap with this one
+					}
+					return invoke(ctx, method, req, resp, cc, opts...)
+				}
+				c := newCluster(ctx, t, func(cfg *node.Config) {
+					cfg.MaxClusterVersion = version
+					cfg.DialOptions = append(cfg.DialOptions, grpc.WithChainUnaryInterceptor(slowRenewals))
+				})
+				follower := api(t, c.Node(otherThan(c, c.Leader())))
+				const leases = 20 // those with an odd ID exist
+				for id := uint64(1); id <= leases; id += 2 {
+					if _, err := follower.GrantLease(ctx, &kvv1.GrantLeaseRequest{Lease: id, TtlMs: id * 60_000}); err != nil {
+						t.Fatal(err)
+					}
+				}
+				var running sync.WaitGroup
+				for id := uint64(1); id <= leases; id++ {
+					running.Go(func() {
+						resp, err := follower.KeepAliveLease(ctx, &kvv1.KeepAliveLeaseRequest{Lease: id})
+						if id%2 == 0 {
+							fails(t, "renew an unknown lease", err, kverr.ErrLeaseNotFound)
+						} else if h := resp.GetHeader(); resp.GetTtlMs() != id*60_000 || h.GetRevision() == 0 || h.GetTerm() == 0 {
+							t.Errorf("renew lease %d: %v, %v", id, resp, err)
+						}
+					})
+				}
+				running.Wait()
+				if n := unary.Load(); (n < leases) != onStream {
+					t.Errorf("%d of %d renewals were unary calls", n, leases)
 				}
 			})
 		})

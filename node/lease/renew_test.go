@@ -1,0 +1,93 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"kv/node/fsm/fsmtest"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// Leases that are renewed together share one quorum round and one log entry, and each has its own result.
+func TestRenewSeveral(t *testing.T) {
+	t.Parallel()
+	for name, writeError := range map[string]error{"the log works": nil, "the log fails": kverr.ErrLostLeadership} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := fsmtest.New(t)
+			cluster := &kvv1.SetClusterCommand{Id: "id", Version: kvv1.Version3}
+			m.Try(&kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: cluster}})
+			l, now := newLessor(m), time.Now()
+			l.cfg.Now = func() time.Time { return now }
+			l.setDeadlines(l.newTerm())
+			expired, renewed := m.Grant(time.Second), m.Grant(time.Minute)
+			first, second := m.Grant(time.Hour), m.Grant(2*time.Hour) // a grant is a checkpoint
+			const unknown = 1000
+			l.addNew(l.deadlines)
+			if _, errs := l.Renew(t.Context(), []uint64{renewed}); errs[0] != nil {
+				t.Fatal(errs[0])
+			}
+			now = now.Add(5 * time.Second)
+			l.deadlines.expire(now, 10)
+
+			rounds, entries, write := 0, 0, l.cfg.WriteOwn
+			l.cfg.Confirm = func(context.Context) error { rounds++; return nil }
+			l.cfg.WriteOwn = func(ctx context.Context, c *kvv1.Command) error {
+				if entries++; writeError != nil {
+					return writeError
+				}
+				return write(ctx, c)
+			}
+			want := []struct {
+				lease uint64
+				ttl   time.Duration
+				err   error
+			}{
+				{first, time.Hour, writeError},
+				{expired, 0, kverr.ErrLeaseNotFound},
+				{renewed, time.Minute, nil},
+				{unknown, 0, kverr.ErrLeaseNotFound},
+				{second, 2 * time.Hour, writeError},
+				{first, time.Hour, writeError},
+			}
+			var leases []uint64
+			for _, w := range want {
+				leases = append(leases, w.lease)
+			}
+			responses, errs := l.Renew(t.Context(), leases)
+			if rounds != 1 || entries != 1 {
+				t.Errorf("%d quorum rounds and %d log entries, want one of each", rounds, entries)
+			}
+			for i, w := range want {
+				if !errors.Is(errs[i], w.err) {
+					t.Errorf("renewal %d: %v, want %v", i, errs[i], w.err)
+				}
+				if w.err != nil {
+					continue
+				}
+				lease, _ := m.Lease(w.lease)
+				left := l.deadlines.remaining(lease.Grant, now)
+				if responses[i].GetTtlMs() != uint64(w.ttl.Milliseconds()) || left != w.ttl || lease.Checkpoint != 0 {
+					t.Errorf("renewal %d: %v, with %v left and checkpoint %d", i, responses[i], left, lease.Checkpoint)
+				}
+			}
+		})
+	}
+}
+
+func TestRenewSeveralWithoutMajority(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	l := newLessor(m)
+	l.setDeadlines(l.newTerm())
+	l.cfg.Confirm = func(context.Context) error { return kverr.ErrNoQuorum }
+	_, errs := l.Renew(t.Context(), []uint64{m.Grant(time.Hour), 1000})
+	for i, err := range errs { // a deposed leader may not know the second lease
+		if !errors.Is(err, kverr.ErrNoQuorum) {
+			t.Errorf("renewal %d: %v", i, err)
+		}
+	}
+}

@@ -1,0 +1,41 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// An outline has all of an entry, except the data of a command. The sizes move the headers over the ends of sectors.
+func TestOutline(t *testing.T) {
+	t.Parallel()
+	l := mustOpen(t, t.TempDir(), Options{CacheBytes: 1})
+	var logs []*raft.Log
+	for i := range uint64(sector) {
+		logs = append(logs, &raft.Log{
+			Index: i + 1, Term: 1 + i/100, Type: []raft.LogType{raft.LogCommand, raft.LogConfiguration}[i%2],
+			AppendedAt: time.Unix(0, int64(i)), Data: bytes.Repeat([]byte{byte(i)}, sector-entryHeader),
+		})
+	}
+	if err := l.StoreLogs(logs); err != nil {
+		t.Fatal(err)
+	}
+	var got raft.Log
+	for _, want := range logs {
+		err := l.GetOutline(want.Index, &got)
+		data := want.Data
+		if want.Type == raft.LogCommand {
+			data = nil
+		}
+		same := got.Index == want.Index && got.Term == want.Term && got.Type == want.Type
+		if err != nil || !same || !got.AppendedAt.Equal(want.AppendedAt) || !bytes.Equal(got.Data, data) {
+			t.Fatalf("entry %d: %+v, %v", want.Index, got, err)
+		}
+	}
+	if err := l.GetOutline(sector+1, &got); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Errorf("after the last entry: %v", err)
+	}
+}

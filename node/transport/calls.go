@@ -28,11 +28,6 @@ func (t *Transport) Confirm(ctx context.Context, id raft.ServerID, addr raft.Ser
 	return p.confirms.call(ctx, t.calls.context(), p.pooled, c, &kvv1.ConfirmRequest{Term: term})
 }
 
-// ReadIndex asks the leader for an index at which a linearizable read may be served. It tells this node's term.
-func (t *Transport) ReadIndex(ctx context.Context, id raft.ServerID, addr raft.ServerAddress) (*kvv1.ReadIndexResponse, error) {
-	return ask(ctx, t, call{name: "read index", id: id, target: addr}, kvv1.RaftClient.ReadIndex, &kvv1.ReadIndexRequest{Term: t.replicator.Term()})
-}
-
 // Join sends a member's own request to join, or to record its addresses, to the leader.
 func (t *Transport) Join(ctx context.Context, id raft.ServerID, addr raft.ServerAddress, req *kvv1.JoinRequest) (*kvv1.JoinResponse, error) {
 	return ask(ctx, t, call{name: "join", id: id, target: addr}, kvv1.RaftClient.Join, req)

@@ -112,7 +112,8 @@ func (c *peerConn) resetIfMisdirected(err error) {
 
 // prepare returns the context and the options of a call.
 func (c *peerConn) prepare(ctx context.Context, method string, opts []grpc.CallOption) (context.Context, []grpc.CallOption) {
-	if c.named && isRaftCall(method) { // the errors of a forwarded call may be about its client
+	own := isRaftCall(method) || method == kvv1.Reads_ReadIndex_FullMethodName
+	if c.named && own { // the errors of a forwarded call may be about its client
 		opts = append(slices.Clip(opts), grpc.OnFinish(c.resetIfMisdirected))
 	}
 	if c.guard != nil && isRaftCall(method) && method != kvv1.Raft_ReadIndex_FullMethodName { // a leader knows all members

@@ -32,6 +32,7 @@ type peer struct {
 	appends  streamPool[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse] // on bulk
 	signals  streamPool[kvv1.AppendEntriesRequest, kvv1.AppendEntriesResponse] // heartbeats and commit indexes
 	confirms streamPool[kvv1.ConfirmRequest, kvv1.ConfirmResponse]
+	reads    streamPool[kvv1.ReadIndexRequest, kvv1.ReadIndexResponse]
 
 	failure atomic.Pointer[dialFailure] // of the last attempt to connect; nil if it succeeded
 	checked atomic.Bool                 // see checkReceiver
@@ -53,6 +54,7 @@ func (p *peer) close() {
 	p.appends.close()
 	p.signals.close()
 	p.confirms.close()
+	p.reads.close()
 	for _, conn := range []*peerConn{p.pooled, p.control, p.bulk} {
 		_ = conn.Close() // an error would only say that it is closed
 	}
@@ -98,8 +100,10 @@ func (ps *peers) get(id raft.ServerID, address raft.ServerAddress) (*peer, error
 
 func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, error) {
 	p := &peer{address: address}
-	p.appends.open, p.signals.open, p.confirms.open = kvv1.RaftClient.AppendEntries, kvv1.RaftClient.AppendEntries, kvv1.RaftClient.Confirm
-	p.appends.clock, p.signals.clock, p.confirms.clock = ps.cfg.Clock, ps.cfg.Clock, ps.cfg.Clock
+	p.appends.method, p.appends.clock = kvv1.Raft_AppendEntries_FullMethodName, ps.cfg.Clock
+	p.signals.method, p.signals.clock = kvv1.Raft_AppendEntries_FullMethodName, ps.cfg.Clock
+	p.confirms.method, p.confirms.clock = kvv1.Raft_Confirm_FullMethodName, ps.cfg.Clock
+	p.reads.method, p.reads.clock = kvv1.Reads_ReadIndex_FullMethodName, ps.cfg.Clock
 	for conn, deadAfter := range map[**peerConn]time.Duration{&p.pooled: ps.cfg.deadAfter(), &p.control: ps.cfg.deadAfter(), &p.bulk: bulkDeadAfter} {
 		var err error
 		if *conn, err = ps.dial(id, p, deadAfter); err != nil {

@@ -13,22 +13,19 @@ import (
 
 	"kv/node/clock"
 	"kv/node/internal/replication"
-	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
 // streamPool keeps open streams of one method to one peer. Each carries one call at a time: a request, then its answer.
 // To set up and take down a stream costs more than the two messages.
 type streamPool[Req, Resp any] struct {
-	open  openStream[Req, Resp]
-	clock *clock.Clock
+	method string
+	clock  *clock.Clock
 
 	mu     sync.Mutex
 	free   []*pooledStream[Req, Resp] // guarded by mu; the one used last is the last
 	closed bool                       // guarded by mu
 }
-
-type openStream[Req, Resp any] func(kvv1.RaftClient, context.Context, ...grpc.CallOption) (grpc.BidiStreamingClient[Req, Resp], error)
 
 type pooledStream[Req, Resp any] struct {
 	grpc.BidiStreamingClient[Req, Resp] // nil before the first call
@@ -46,7 +43,7 @@ func (p *streamPool[Req, Resp]) call(ctx, parent context.Context, conn grpc.Clie
 	deadline := time.Now().Add(c.timeout)
 	for {
 		s, used := p.take(parent, deadline)
-		resp, err := s.call(ctx, p.open, conn, c, req)
+		resp, err := s.call(ctx, p.method, conn, c, req)
 		if err == nil {
 			p.put(s)
 			return resp, nil
@@ -107,7 +104,9 @@ func (s *pooledStream[Req, Resp]) close() {
 }
 
 // call makes one call. The end of ctx ends the stream, too.
-func (s *pooledStream[Req, Resp]) call(ctx context.Context, open openStream[Req, Resp], conn grpc.ClientConnInterface, c call, req *Req) (*Resp, error) {
+func (s *pooledStream[Req, Resp]) call(
+	ctx context.Context, method string, conn grpc.ClientConnInterface, c call, req *Req,
+) (*Resp, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -115,10 +114,12 @@ func (s *pooledStream[Req, Resp]) call(ctx context.Context, open openStream[Req,
 		defer context.AfterFunc(ctx, func() { s.cancel(context.Cause(ctx)) })()
 	}
 	if s.BidiStreamingClient == nil {
-		var err error
-		if s.BidiStreamingClient, err = open(kvv1.NewRaftClient(conn), s.ctx, grpc.WaitForReady(c.wait)); err != nil {
+		both := &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}
+		stream, err := conn.NewStream(s.ctx, both, method, grpc.WaitForReady(c.wait))
+		if err != nil {
 			return nil, err
 		}
+		s.BidiStreamingClient = &grpc.GenericClientStream[Req, Resp]{ClientStream: stream}
 	}
 	if err := s.Send(req); err != nil && !errors.Is(err, io.EOF) {
 		return nil, err

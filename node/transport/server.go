@@ -41,6 +41,7 @@ func newServer(t *Transport) *connlimit.Server {
 	)
 	kvv1.RegisterRaftServer(s, &service{t: t})
 	kvv1.RegisterLogsServer(s, &service{t: t})
+	kvv1.RegisterReadsServer(s, readsService{t: t})
 	if t.cfg.Register != nil {
 		t.cfg.Register(s)
 	}
@@ -149,8 +150,7 @@ func (s *service) Confirm(stream grpc.BidiStreamingServer[kvv1.ConfirmRequest, k
 
 // ReadIndex implements kvv1.RaftServer.
 func (s *service) ReadIndex(ctx context.Context, in *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
-	resp, err := s.t.cfg.Handler.ReadIndex(ctx, in)
-	s.t.replicator.Reading(Caller(ctx), resp.GetIndex())
+	resp, err := s.t.answerReadIndex(ctx, in)
 	return resp, kverr.ToStatus(err)
 }
 

@@ -2230,7 +2230,9 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\aRemoved\x12\x15.kv.v1.RemovedRequest\x1a\x16.kv.v1.RemovedResponse\x12;\n" +
 	"\bIdentify\x12\x16.kv.v1.IdentifyRequest\x1a\x17.kv.v1.IdentifyResponse2L\n" +
 	"\x04Logs\x12D\n" +
-	"\vCompareLogs\x12\x19.kv.v1.CompareLogsRequest\x1a\x1a.kv.v1.CompareLogsResponseB\x15Z\x13kv/proto/kv/v1;kvv1b\x06proto3"
+	"\vCompareLogs\x12\x19.kv.v1.CompareLogsRequest\x1a\x1a.kv.v1.CompareLogsResponse2K\n" +
+	"\x05Reads\x12B\n" +
+	"\tReadIndex\x12\x17.kv.v1.ReadIndexRequest\x1a\x18.kv.v1.ReadIndexResponse(\x010\x01B\x15Z\x13kv/proto/kv/v1;kvv1b\x06proto3"
 
 var (
 	file_kv_v1_raft_proto_rawDescOnce sync.Once
@@ -2314,19 +2316,21 @@ var file_kv_v1_raft_proto_depIdxs = []int32{
 	20, // 31: kv.v1.Raft.Removed:input_type -> kv.v1.RemovedRequest
 	22, // 32: kv.v1.Raft.Identify:input_type -> kv.v1.IdentifyRequest
 	29, // 33: kv.v1.Logs.CompareLogs:input_type -> kv.v1.CompareLogsRequest
-	3,  // 34: kv.v1.Raft.AppendEntries:output_type -> kv.v1.AppendEntriesResponse
-	5,  // 35: kv.v1.Raft.RequestVote:output_type -> kv.v1.RequestVoteResponse
-	7,  // 36: kv.v1.Raft.RequestPreVote:output_type -> kv.v1.RequestPreVoteResponse
-	11, // 37: kv.v1.Raft.InstallSnapshot:output_type -> kv.v1.InstallSnapshotResponse
-	13, // 38: kv.v1.Raft.TimeoutNow:output_type -> kv.v1.TimeoutNowResponse
-	15, // 39: kv.v1.Raft.Confirm:output_type -> kv.v1.ConfirmResponse
-	17, // 40: kv.v1.Raft.ReadIndex:output_type -> kv.v1.ReadIndexResponse
-	19, // 41: kv.v1.Raft.Join:output_type -> kv.v1.JoinResponse
-	21, // 42: kv.v1.Raft.Removed:output_type -> kv.v1.RemovedResponse
-	23, // 43: kv.v1.Raft.Identify:output_type -> kv.v1.IdentifyResponse
-	30, // 44: kv.v1.Logs.CompareLogs:output_type -> kv.v1.CompareLogsResponse
-	34, // [34:45] is the sub-list for method output_type
-	23, // [23:34] is the sub-list for method input_type
+	16, // 34: kv.v1.Reads.ReadIndex:input_type -> kv.v1.ReadIndexRequest
+	3,  // 35: kv.v1.Raft.AppendEntries:output_type -> kv.v1.AppendEntriesResponse
+	5,  // 36: kv.v1.Raft.RequestVote:output_type -> kv.v1.RequestVoteResponse
+	7,  // 37: kv.v1.Raft.RequestPreVote:output_type -> kv.v1.RequestPreVoteResponse
+	11, // 38: kv.v1.Raft.InstallSnapshot:output_type -> kv.v1.InstallSnapshotResponse
+	13, // 39: kv.v1.Raft.TimeoutNow:output_type -> kv.v1.TimeoutNowResponse
+	15, // 40: kv.v1.Raft.Confirm:output_type -> kv.v1.ConfirmResponse
+	17, // 41: kv.v1.Raft.ReadIndex:output_type -> kv.v1.ReadIndexResponse
+	19, // 42: kv.v1.Raft.Join:output_type -> kv.v1.JoinResponse
+	21, // 43: kv.v1.Raft.Removed:output_type -> kv.v1.RemovedResponse
+	23, // 44: kv.v1.Raft.Identify:output_type -> kv.v1.IdentifyResponse
+	30, // 45: kv.v1.Logs.CompareLogs:output_type -> kv.v1.CompareLogsResponse
+	17, // 46: kv.v1.Reads.ReadIndex:output_type -> kv.v1.ReadIndexResponse
+	35, // [35:47] is the sub-list for method output_type
+	23, // [23:35] is the sub-list for method input_type
 	23, // [23:23] is the sub-list for extension type_name
 	23, // [23:23] is the sub-list for extension extendee
 	0,  // [0:23] is the sub-list for field type_name
@@ -2350,7 +2354,7 @@ func file_kv_v1_raft_proto_init() {
 			NumEnums:      0,
 			NumMessages:   31,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_kv_v1_raft_proto_goTypes,
 		DependencyIndexes: file_kv_v1_raft_proto_depIdxs,

@@ -583,3 +583,103 @@ var Logs_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "kv/v1/raft.proto",
 }
+
+const (
+	Reads_ReadIndex_FullMethodName = "/kv.v1.Reads/ReadIndex"
+)
+
+// ReadsClient is the client API for Reads service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Reads is served on RAFT_PORT, too, from kv 0.5.0.
+type ReadsClient interface {
+	// ReadIndex is Raft.ReadIndex on a stream that stays open. It carries one call after the other.
+	ReadIndex(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse], error)
+}
+
+type readsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewReadsClient(cc grpc.ClientConnInterface) ReadsClient {
+	return &readsClient{cc}
+}
+
+func (c *readsClient) ReadIndex(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse], error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	stream, err := c.cc.NewStream(ctx, &Reads_ServiceDesc.Streams[0], Reads_ReadIndex_FullMethodName, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	x := &grpc.GenericClientStream[ReadIndexRequest, ReadIndexResponse]{ClientStream: stream}
+	return x, nil
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Reads_ReadIndexClient = grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse]
+
+// ReadsServer is the server API for Reads service.
+// All implementations should embed UnimplementedReadsServer
+// for forward compatibility.
+//
+// Reads is served on RAFT_PORT, too, from kv 0.5.0.
+type ReadsServer interface {
+	// ReadIndex is Raft.ReadIndex on a stream that stays open. It carries one call after the other.
+	ReadIndex(grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]) error
+}
+
+// UnimplementedReadsServer should be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedReadsServer struct{}
+
+func (UnimplementedReadsServer) ReadIndex(grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]) error {
+	return status.Error(codes.Unimplemented, "method ReadIndex not implemented")
+}
+func (UnimplementedReadsServer) testEmbeddedByValue() {}
+
+// UnsafeReadsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ReadsServer will
+// result in compilation errors.
+type UnsafeReadsServer interface {
+	mustEmbedUnimplementedReadsServer()
+}
+
+func RegisterReadsServer(s grpc.ServiceRegistrar, srv ReadsServer) {
+	// If the following call panics, it indicates UnimplementedReadsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Reads_ServiceDesc, srv)
+}
+
+func _Reads_ReadIndex_Handler(srv interface{}, stream grpc.ServerStream) error {
+	return srv.(ReadsServer).ReadIndex(&grpc.GenericServerStream[ReadIndexRequest, ReadIndexResponse]{ServerStream: stream})
+}
+
+// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
+type Reads_ReadIndexServer = grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]
+
+// Reads_ServiceDesc is the grpc.ServiceDesc for Reads service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Reads_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "kv.v1.Reads",
+	HandlerType: (*ReadsServer)(nil),
+	Methods:     []grpc.MethodDesc{},
+	Streams: []grpc.StreamDesc{
+		{
+			StreamName:    "ReadIndex",
+			Handler:       _Reads_ReadIndex_Handler,
+			ServerStreams: true,
+			ClientStreams: true,
+		},
+	},
+	Metadata: "kv/v1/raft.proto",
+}

@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -144,6 +145,8 @@ func (c *Cluster) config(s *slot) node.Config {
 	if c.cfg.Tune != nil {
 		c.cfg.Tune(&cfg)
 	}
+	// A timeout that is given is never shortened, so the timers of the page and of the lessons run to their end.
+	cfg.HeartbeatTimeout = cmp.Or(cfg.HeartbeatTimeout, time.Second)
 	s.process.TCP.Network = cfg.Network
 	return cfg
 }

@@ -39,6 +39,21 @@ func ExampleClient_Grant() {
 	// Output: 1m0s [grant/a grant/b] 2
 }
 
+// A tool that copies a cluster gives each lease its old ID and its time to live.
+func ExampleClient_GrantMigrated() {
+	c, ctx, done := exampleClient()
+	defer done()
+	lease, err := c.GrantMigrated(ctx, 0x694d_7a3c, time.Minute)
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := c.Revoke(ctx, lease.ID); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("%x\n", uint64(lease.ID))
+	// Output: 694d7a3c
+}
+
 func ExampleClient_KeepAlive() {
 	c, ctx, done := exampleClient()
 	defer done()

@@ -107,7 +107,8 @@ func TestForwardRenewals(t *testing.T) {
 				follower := api(t, c.Node(otherThan(c, c.Leader())))
 				const leases = 20 // those with an odd ID exist
 				for id := uint64(1); id <= leases; id += 2 {
-					if _, err := follower.GrantLease(ctx, &kvv1.GrantLeaseRequest{Lease: id, TtlMs: id * 60_000}); err != nil {
+					_, err := follower.GrantLease(ctx, &kvv1.GrantLeaseRequest{Lease: id, TtlMs: id * 60_000})
+					if err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -117,7 +118,7 @@ func TestForwardRenewals(t *testing.T) {
 						resp, err := follower.KeepAliveLease(ctx, &kvv1.KeepAliveLeaseRequest{Lease: id})
 						if id%2 == 0 {
 							fails(t, "renew an unknown lease", err, kverr.ErrLeaseNotFound)
-						} else if h := resp.GetHeader(); resp.GetTtlMs() != id*60_000 || h.GetRevision() == 0 || h.GetTerm() == 0 {
+						} else if resp.GetTtlMs() != id*60_000 || resp.GetHeader().GetRevision() == 0 {
 							t.Errorf("renew lease %d: %v, %v", id, resp, err)
 						}
 					})

@@ -164,6 +164,8 @@ var ownSockets = map[string][]string{
 	"kv/client/internal/route/pool.go":          {"grpc.NewClient"},
 	"kv/node/internal/clientport/clientport.go": {"grpc.NewClient"},
 	"kv/node/transport/conn.go":                 {"grpc.NewClient"},
+	// Its connection is in memory.
+	"kv/node/server/relay.go": {"http.Transport"},
 	// A playground reserves real ports unless it has a dial.Network.
 	"kv/node/playground/ports.go":          {"net.Listen", "net.ListenPacket"},
 	"kv/node/playground/bindport_linux.go": {"unix.Socket"},

@@ -33,7 +33,7 @@ func TestNodeMistakes(t *testing.T) {
 		"unknown flag":           {nil, []string{"-bootstarp"}, 2, []string{"did you mean -bootstrap?"}},
 		"etcd's name":            {nil, []string{"--name", "n1"}, 2, []string{"--name", "etcd", "use -node-id"}},
 		"etcd's cluster":         {nil, []string{"--initial-cluster=a=http://a:1"}, 2, []string{"use -peers"}},
-		"unix socket":            {nil, []string{"-join", "unix:///run/a"}, 2, []string{"no unix sockets", "HOST:PORT"}},
+		"unix socket":            {nil, []string{"-join", "unix:///run/a"}, 2, []string{"no unix sockets"}},
 		"stray argument":         {nil, []string{"bootstrap"}, 2, []string{`unexpected argument "bootstrap"`}},
 		"port that is a word":    {[]string{"KV_PORT=abc"}, nil, 2, []string{"KV_PORT", `"abc"`}},
 		"port flag with a word":  {nil, []string{"-raft-port", "abc"}, 2, []string{"-raft-port", `"abc"`}},

@@ -36,7 +36,8 @@ func restarts(ctx context.Context, cfg *config, s *setup, r *results) error {
 // long log, as in a store that has been in use.
 func fillAndOverwrite(ctx context.Context, to *cluster, keys int) error {
 	for _, n := range []int{keys, keys * 3 / 5} {
-		if err := fill(ctx, to, workload{clients: 64, atLeader: true, keys: n, valueBytes: restartValueBytes}); err != nil {
+		data := workload{clients: 64, atLeader: true, keys: n, valueBytes: restartValueBytes}
+		if err := fill(ctx, to, data); err != nil {
 			return err
 		}
 	}

@@ -204,7 +204,8 @@ func (s *countedReads) GetLog(index uint64, out *raft.Log) error {
 func TestLibraryOnlyScansBeforeItSetsTheHeartbeatHandler(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		log, snapshots := &countedReads{monotonicStore: monotonicStore{raft.NewInmemStore()}}, raft.NewInmemSnapshotStore()
+		log := &countedReads{monotonicStore: monotonicStore{raft.NewInmemStore()}}
+		snapshots := raft.NewInmemSnapshotStore()
 		c := raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: "n1"}}}
 		if err := raft.BootstrapCluster(libraryConfig(quick), log, log, snapshots, newPeers(), c); err != nil {
 			t.Fatal(err)
@@ -218,7 +219,7 @@ func TestLibraryOnlyScansBeforeItSetsTheHeartbeatHandler(t *testing.T) {
 			time.Sleep(100 * quick) // a running node would elect itself, and add an entry
 			last, _ := log.LastIndex()
 			if reads := log.reads.Load(); reads != 11 || last != 10 {
-				t.Errorf("%d reads, and the log ends at %d; want a read of the last entry and one of all 10", reads, last)
+				t.Errorf("%d reads, and the log ends at %d; want the last entry and then all 10", reads, last)
 			}
 			close(fsm.blocked) // an entry that was applied before would have blocked the start
 		}})

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// maxRenewals bounds the renewals of a stream that run together, and those that wait for them. Further requests wait
-	// in gRPC.
+	// maxRenewals bounds the renewals of a stream that run together, and those that wait for them. Further requests
+	// wait in gRPC.
 	maxRenewals = 512
 	// renewalBytes is about the memory of a renewal, with its goroutine.
 	renewalBytes = 16 << 10

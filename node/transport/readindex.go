@@ -38,12 +38,13 @@ type readsService struct {
 // ReadIndex implements kvv1.ReadsServer. It admits each request anew, as if it were a unary call: the request counts
 // towards the leader's majority, and its sender may have been removed or replaced since the stream began.
 func (s readsService) ReadIndex(stream grpc.BidiStreamingServer[kvv1.ReadIndexRequest, kvv1.ReadIndexResponse]) error {
-	return servePooled(s.t, stream, func(ctx context.Context, in *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
+	answer := func(ctx context.Context, in *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
 		if err := s.t.admit(ctx, kvv1.Reads_ReadIndex_FullMethodName); err != nil {
 			return nil, err
 		}
 		return s.t.answerReadIndex(ctx, in)
-	})
+	}
+	return servePooled(s.t, stream, answer)
 }
 
 // answerReadIndex answers a follower, and has it told at once if it lacks that commit index.

@@ -27,6 +27,8 @@ func messages() (requests []*kvv1.StreamRequest, responses []*kvv1.StreamRespons
 		{Id: 7, Request: &kvv1.Call_Txn{Txn: &kvv1.TxnRequest{Compare: []*kvv1.Compare{{Key: []byte("k")}}, RequestId: id}}},
 		{Id: 8, Request: &kvv1.Call_Cancel{Cancel: true}},
 		{Id: 9},
+		{Id: 10, Request: &kvv1.Call_KeepAlive{KeepAlive: 1<<64 - 1}},
+		{Id: 11, Request: &kvv1.Call_KeepAlive{}},
 		{},
 	}
 	pair := &kvv1.KeyValue{Key: []byte("k"), Value: make([]byte, 300), CreateRevision: 1, ModRevision: 1 << 40, Version: 3, Lease: 9}
@@ -41,6 +43,8 @@ func messages() (requests []*kvv1.StreamRequest, responses []*kvv1.StreamRespons
 		{Id: 7, Result: &kvv1.Answer_Delete{Delete: &kvv1.DeleteResponse{Deleted: 2}}},
 		{Id: 8, Result: &kvv1.Answer_Txn{Txn: &kvv1.TxnResponse{Succeeded: true}}},
 		{Id: 9, Result: &kvv1.Answer_Failure{Failure: &kvv1.Failure{Code: 4, Text: "too late"}}},
+		{Id: 10, Revision: 2, Result: &kvv1.Answer_TtlMs{TtlMs: 5000}},
+		{Id: 11, Result: &kvv1.Answer_TtlMs{}},
 	}
 	header := &kvv1.Header{ClusterId: "cluster", Member: "n1", Leader: &kvv1.Leader{Name: "n1"}}
 	requests = []*kvv1.StreamRequest{{}, {ClusterId: "cluster"}, {ClusterId: "cluster", Calls: calls}, {Calls: slices.Repeat(calls, 40)}}
@@ -163,6 +167,12 @@ func FuzzAppendAnswers(f *testing.F) {
 			result := m.WhichOneof(m.Descriptor().Oneofs().ByName("result"))
 			if result == nil {
 				if a.Result != 0 {
+					t.Fatalf("answer %+v, want %v", a, w)
+				}
+				continue
+			}
+			if result.Number() == AnswerTTL {
+				if a.Result != AnswerTTL || a.TTLMs != w.GetTtlMs() {
 					t.Fatalf("answer %+v, want %v", a, w)
 				}
 				continue

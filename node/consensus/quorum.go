@@ -17,7 +17,8 @@ const (
 )
 
 // quickest is the voters that made the majority in an earlier round. Later rounds ask the others only if one of these
-// refuses or is late, which saves half of the messages.
+// refuses or is late, which saves half of the messages. While the clock is paused, each round asks all voters, so that
+// the messages that a playground holds do not depend on real time.
 //
 // It decides only who is asked when. Each round counts its own answers, from a majority of the present voters, and any
 // majority proves the same. So neither an outdated choice nor the clock can make a read stale.
@@ -48,7 +49,7 @@ func (r *reads) quorumInTerm(ctx context.Context, term uint64) bool {
 	}
 	needed := (len(others)+self)/2 + 1 - self
 	began, patience := time.Now(), time.Duration(0)
-	if q := r.quickest.Load(); q != nil && began.Before(q.until) {
+	if q := r.quickest.Load(); q != nil && began.Before(q.until) && !r.cfg.Clock.Paused() {
 		others, patience = q.first(others), q.patience
 	}
 	ctx, cancel := r.cfg.Clock.WithTimeout(ctx, r.cfg.ElectionTimeout)

@@ -166,6 +166,29 @@ func TestNewLeaderReadsNothingOld(t *testing.T) {
 	})
 }
 
+// While messages are held, a read asks all voters at once, whoever was the quickest before.
+func TestHeldReadAsksAllVoters(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, leader, rest, _, _ := quiet(t, 3)
+		reader, h := dial(t, c, leader), hold(t, c)
+		for round := range 2 {
+			read := make(chan error, 1)
+			go func() {
+				_, err := reader.Get(testContext(t), "k", client.At(kvAddress(c, leader)))
+				read <- err
+			}()
+			time.Sleep(100 * time.Millisecond)
+			if asked := strings.Count(h.drawn(), "asks for the term"); asked != 2 {
+				t.Errorf("round %d asks %d voters:\n%s", round, asked, h.drawn())
+			}
+			h.call(leader, rest[0], faultnet.Confirm)
+			must(t, <-read)
+			time.Sleep(100 * time.Millisecond) // the leader gives up the other call
+		}
+	})
+}
+
 // Two candidates in the same term vote for themselves, so neither gets a majority. The next timer that
 // expires decides.
 func TestManualSplitVote(t *testing.T) {

@@ -112,7 +112,7 @@ func (l *library) newRaft(i *instance) error {
 		}()
 		log, vote := logStore{l.cfg.Stores.Log, l, i}, voteStore{l.cfg.Stores.Vote, l, i}
 		snapshots := &snapshotStore{SnapshotStore: l.cfg.Stores.Snapshots, logger: l.cfg.Logger}
-		i.scanning.Store(true)
+		i.scanning.Store(l.instance.Load() == nil) // later, the log may have been damaged since it was opened
 		transport := scanningTransport{l.replicator, i}
 		i.raft, err = raft.NewRaft(l.raftConfig(i.leadership), l.applier, log, vote, snapshots, transport)
 	}()

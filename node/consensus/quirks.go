@@ -29,7 +29,7 @@ func answered[F raft.Future](future F, shut chan struct{}) F {
 
 // scanningTransport notices when the library has scanned the log. At its start the library reads every entry after the
 // snapshot, only to find the configurations among them. Until that scan has ended, logStore leaves out the data of
-// commands, which may be hundreds of megabytes.
+// commands, which may be hundreds of megabytes. It does so only for a member's first instance.
 type scanningTransport struct {
 	*replication.Replicator
 	instance *instance

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// maxRenewals bounds the renewals of a stream that run together, and those that wait for them. Further requests wait
-	// in gRPC.
+	// maxRenewals bounds the renewals of a stream that wait for the answer to an earlier one. Further requests wait in
+	// gRPC.
 	maxRenewals = 512
 	// renewalBytes is about the memory of a renewal, with its goroutine.
 	renewalBytes = 16 << 10
@@ -26,24 +26,48 @@ const (
 
 // renewal is a request of a keep-alive stream, and its result.
 type renewal struct {
-	lease int64
-	resp  *pb.LeaseKeepAliveResponse
-	err   error
+	lease   int64
+	done    chan struct{} // closed when the result is set; nil if the renewal has no goroutine
+	release func()        // of the goroutine's memory
+	resp    *pb.LeaseKeepAliveResponse
+	err     error
 }
 
-// LeaseKeepAlive implements pb.LeaseServer. The renewals that wait at one moment run concurrently, so that they share
-// the leader's quorum rounds. They are answered in the order of the requests, as by etcd.
+// LeaseKeepAlive implements pb.LeaseServer. Each renewal starts when it arrives: if it waited for an earlier one, its
+// lease might expire. Renewals are answered in the order of the requests, as by etcd. One that overlaps with no earlier
+// one needs no goroutine of its own, whose stack would have to grow each time.
 func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
-	ctx, leases := to.Context(), make(chan int64, maxRenewals)
-	end := receive(a, to, leases, (*pb.LeaseKeepAliveRequest).GetID)
-	for end != nil || len(leases) > 0 {
+	ctx, queue := to.Context(), make(chan *renewal, maxRenewals)
+	renew := func(r *renewal) {
+		defer a.gate.Recover(&r.err)
+		r.resp, r.err = a.keepAlive(ctx, r.lease)
+	}
+	var unanswered atomic.Int32
+	end := receive(a, to, queue, func(req *pb.LeaseKeepAliveRequest) *renewal {
+		r := &renewal{lease: req.GetID()}
+		if unanswered.Add(1) > 1 {
+			r.done, r.release = make(chan struct{}), connlimit.Hold(ctx, renewalBytes)
+			go func() { // ends with ctx
+				defer close(r.done)
+				renew(r)
+			}()
+		}
+		return r
+	})
+	for end != nil || len(queue) > 0 {
 		select {
-		case first := <-leases:
-			batch := []renewal{{lease: first}}
-			for len(leases) > 0 && len(batch) < maxRenewals {
-				batch = append(batch, renewal{lease: <-leases})
+		case r := <-queue:
+			if r.done == nil {
+				renew(r)
+			} else {
+				<-r.done
+				r.release()
 			}
-			if err := a.renewAll(to, batch); err != nil {
+			unanswered.Add(-1)
+			if r.err != nil {
+				return r.err
+			}
+			if err := to.Send(r.resp); err != nil {
 				return err
 			}
 		case err := <-end:
@@ -53,32 +77,6 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 			end = nil
 		case <-ctx.Done():
 			return ctx.Err()
-		}
-	}
-	return nil
-}
-
-// renewAll makes renewals concurrently, and answers them. The first one needs no goroutine of its own, whose stack
-// would have to grow each time.
-func (a *api) renewAll(to pb.Lease_LeaseKeepAliveServer, batch []renewal) error {
-	ctx := to.Context()
-	defer connlimit.Hold(ctx, (len(batch)-1)*renewalBytes)()
-	renew := func(r *renewal) {
-		defer a.gate.Recover(&r.err)
-		r.resp, r.err = a.keepAlive(ctx, r.lease)
-	}
-	var others sync.WaitGroup
-	for i := range batch[1:] {
-		others.Go(func() { renew(&batch[1+i]) })
-	}
-	renew(&batch[0])
-	others.Wait()
-	for _, r := range batch {
-		if r.err != nil {
-			return r.err
-		}
-		if err := to.Send(r.resp); err != nil {
-			return err
 		}
 	}
 	return nil

@@ -8,9 +8,11 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
 
 	"kv/node/testsched"
 	"kv/proto/fault"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // With a quorum round for each, the renewals and the watches would take a minute.
@@ -54,5 +56,35 @@ func TestRenewalsAndWatchesShareQuorumRounds(t *testing.T) {
 			})
 		}
 		running.Wait()
+	})
+}
+
+// If a renewal started only after the one before it, its lease could expire meanwhile.
+func TestRenewalDoesNotWaitForAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const delay, slow, short = 3 * time.Second, 1, 2
+		delayOne := func(
+			ctx context.Context, method string, req, resp any, c *grpc.ClientConn,
+			invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+		) error {
+			if r, ok := req.(*kvv1.KeepAliveLeaseRequest); ok && r.GetLease() == slow {
+				time.Sleep(delay)
+			}
+			return invoke(ctx, method, req, resp, c, opts...)
+		}
+		c := connect(t, newCluster(t, 3, grpc.WithChainUnaryInterceptor(delayOne)).Node("n2"), nil)
+		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: slow, TTL: 60}))
+		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: short, TTL: 2}))
+		renewals := must(c.LeaseKeepAlive(c.ctx))
+		leases := []int64{slow, short, short, short, short, short}
+		for _, id := range leases {
+			_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv has the error
+			time.Sleep(delay / 5)
+		}
+		for _, id := range leases {
+			resp := must(renewals.Recv())
+			expect(t, "ID and whether it is alive", []any{resp.GetID(), resp.GetTTL() > 0}, []any{id, true})
+		}
 	})
 }

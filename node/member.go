@@ -110,7 +110,7 @@ func (n *Node) newConsensus(m *member, id storage.Identity) *consensus.Consensus
 		Removed: func(ctx context.Context, req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
 			return m.registration.HandleRemoved(string(transport.Caller(ctx)), req)
 		},
-		HeartbeatTimeout: cfg.HeartbeatTimeout,
+		HeartbeatTimeout: n.givenTimeout,
 		ElectionTimeout:  cfg.ElectionTimeout,
 		StallTimeout:     cfg.StallTimeout,
 		SnapshotBytes:    cfg.SnapshotBytes,

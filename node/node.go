@@ -31,7 +31,8 @@ import (
 type Node struct {
 	cfg          Config
 	given        givenLimits
-	self         *kvv1.Member // this node's row in the member table
+	givenTimeout time.Duration // Config.HeartbeatTimeout without its default
+	self         *kvv1.Member  // this node's row in the member table
 	started      time.Time
 	dir          *storage.Dir
 	tcp          *dial.TCP

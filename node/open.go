@@ -126,7 +126,7 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	}
 	cfg = portsOf(cfg)
 	chosen := cfg
-	n.cfg, n.given = cfg.withDefaults(n.id), limitsOf(cfg)
+	n.cfg, n.given, n.givenTimeout = cfg.withDefaults(n.id), limitsOf(cfg), cfg.HeartbeatTimeout
 	if err := cmp.Or(n.cfg.validate(), chosen.checkHosts(n.id), n.cfg.checkPeers()); err != nil {
 		return nil, err
 	}

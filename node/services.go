@@ -106,6 +106,7 @@ func (n *Node) newClusterService(counts *server.Counts) *admin.Service {
 			HeartbeatTimeout: c.HeartbeatTimeout,
 			ElectionTimeout:  c.ElectionTimeout,
 			StallTimeout:     c.StallTimeout,
+			DefaultTimeout:   n.givenTimeout == 0,
 			SnapshotBytes:    c.SnapshotBytes,
 			TrailingEntries:  c.TrailingEntries,
 			QuotaBytes:       c.QuotaBytes,

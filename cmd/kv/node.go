@@ -127,7 +127,8 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 		c.ExtraHosts = append(append([]string{}, c.ExtraHosts...), target.Split(list)...) // not nil, even without names
 		return nil
 	})
-	command.Value(f, &c.HeartbeatTimeout, "heartbeat-timeout", "start an election after `TIME` without a heartbeat (default 1s)", heartbeat)
+	command.Value(f, &c.HeartbeatTimeout, "heartbeat-timeout",
+		"start an election after `TIME` without a heartbeat (default: 1s, or 500ms on a calm network)", heartbeat)
 	command.Value(f, &c.HistoryRevisions, "history-revisions", "keep the last `N` changes as history (default: as before, or 100000)", count)
 	command.Value(f, &c.HistoryAge, "history-age", "keep history for `TIME` (default: as before, or 1h)", command.Duration)
 	command.Value(f, &c.HistoryBytes, "history-bytes", "keep at most `SIZE` of history (default: as before, or 256MiB but at most 1/8 of the memory)", command.Size)

@@ -48,7 +48,8 @@ type Config struct {
 
 	// A follower starts an election after HeartbeatTimeout without a leader, a candidate starts
 	// another after ElectionTimeout, and a leader steps down after HeartbeatTimeout without a
-	// majority.
+	// majority. HeartbeatTimeout is optional: without it the timeout is 1 s, and on a calm network
+	// a majority replaces a silent leader after half of it.
 	HeartbeatTimeout, ElectionTimeout time.Duration
 	// StallTimeout is how long an fsync may last before the member neither leads nor votes.
 	// After four times as long it fails with ErrStalled.
@@ -72,6 +73,8 @@ type Config struct {
 	Conflict func(*Conflict)
 	Observer Observer
 	Logger   *slog.Logger
+
+	adaptive bool // HeartbeatTimeout was not given; see failover.timeout
 }
 
 // Errors that Config.Fatal gets, wrapped.
@@ -105,6 +108,9 @@ type Consensus struct {
 // New returns a member that has not started. Close must be called in any case.
 func New(config Config) *Consensus {
 	cfg, t := &config, newTasks()
+	if cfg.HeartbeatTimeout == 0 {
+		cfg.HeartbeatTimeout, cfg.adaptive = time.Second, true
+	}
 	cfg.Transport.TCP = cmp.Or(cfg.Transport.TCP, new(dial.TCP))
 	l := newLibrary(cfg, t)
 	i := &info{cfg, l, &wakefulness{cfg: cfg}}

@@ -28,11 +28,13 @@ const (
 	// log and an earlier name. Two candidates would split the votes and lose an election
 	// timeout.
 	tieBreakDelay = time.Second
+	// calmAfter is after how long without a late heartbeat the network counts as calm.
+	calmAfter = time.Minute
 )
 
-// failover starts an election as soon as the leader's process has exited, or the leader has been silent for a heartbeat
-// timeout. The library looks at the time only every one or two timeouts, and then needs the pre-vote of a member that has
-// looked, too.
+// failover starts an election as soon as the leader's process has exited, or the leader has been silent for too
+// long (see timeout). The library looks at the time only every one or two heartbeat timeouts, and then needs the
+// pre-vote of a member that has looked, too.
 //
 // Such an election has no pre-vote, and members vote even if they have a leader. It is safe at any time, but it could
 // replace a healthy leader: the silence may be this member's own broken link, and a firewall refuses connections like a
@@ -63,7 +65,7 @@ func (f *failover) run(ctx context.Context) {
 		if now, silent := f.info.silentLeader(); !silent || now.ID != leader.ID {
 			continue // it is back, or another was elected meanwhile
 		}
-		if cause != kvv1.Event_CAUSE_LEADER_EXITED && f.info.silence() < f.cfg.HeartbeatTimeout {
+		if cause != kvv1.Event_CAUSE_LEADER_EXITED && f.info.silence() < f.timeout() {
 			continue
 		}
 		f.campaign(ctx, cause, leader.Name())
@@ -71,9 +73,22 @@ func (f *failover) run(ctx context.Context) {
 	}
 }
 
-// longSilence is the silence from which a voter has lost its leader. Followers get their heartbeats up to a fifth of the
-// timeout apart, so all have reached it when the first has reached the timeout.
-func (f *failover) longSilence() time.Duration { return f.cfg.HeartbeatTimeout * 3 / 4 }
+// timeout is the silence after which this member starts an election: the heartbeat timeout, or half of the default one
+// on a calm network. A pause of the leader adds to the 200 ms between two heartbeats, so half a second outlasts a pause
+// of 300 ms. A member that has heard nothing for the whole timeout no longer knows whether the network is calm.
+func (f *failover) timeout() time.Duration {
+	whole := f.cfg.HeartbeatTimeout
+	calm := time.Since(f.library.replicator.LastLateHeartbeat()) > calmAfter && time.Since(f.info.lastHeard()) < whole
+	if f.cfg.adaptive && calm {
+		return whole / 2
+	}
+	return whole
+}
+
+// longSilence is the silence from which a voter has lost its leader. Followers get their heartbeats up to a fifth of
+// the heartbeat timeout apart, so all have reached three quarters of it when the first has reached the whole. Half of
+// it leaves no such margin: each voter of the majority must have reached that.
+func (f *failover) longSilence() time.Duration { return min(f.timeout(), f.cfg.HeartbeatTimeout*3/4) }
 
 // lostLeader returns the leader and how this member has lost it: CAUSE_LEADER_EXITED, CAUSE_ELECTION_TIMEOUT if the
 // timeout is near or over, or no cause.
@@ -88,7 +103,7 @@ func (f *failover) lostLeader(ctx context.Context) (Server, kvv1.Event_Cause) {
 	switch {
 	case refuses(ctx, f.cfg.Transport.TCP, leader.Address):
 		return leader, kvv1.Event_CAUSE_LEADER_EXITED
-	case left <= 0:
+	case f.info.silence() >= f.longSilence(): // the dial may have used up the time that was left
 		return leader, kvv1.Event_CAUSE_ELECTION_TIMEOUT
 	default:
 		return leader, kvv1.Event_CAUSE_UNSPECIFIED
@@ -111,7 +126,7 @@ func (f *failover) onlyVoter() bool {
 // untilCheck returns how long to sleep: until the leader can have been silent for too long, or the timeout is over.
 func (f *failover) untilCheck() time.Duration {
 	leader, silent := f.info.silentLeader()
-	switch left := f.cfg.HeartbeatTimeout - f.info.silence(); {
+	switch left := f.timeout() - f.info.silence(); {
 	case silent && left > 0:
 		return min(checkEvery, left)
 	case silent:

@@ -11,6 +11,7 @@ import (
 
 	"kv/node/clock"
 	"kv/node/fsm"
+	"kv/node/testsched"
 )
 
 const (
@@ -137,5 +138,27 @@ func TestWakefulness(t *testing.T) {
 		runFor(1100 * time.Millisecond)
 		w.cfg.Clock.Resume()
 		expect("after a pause of the clock", 100*time.Millisecond)
+	})
+}
+
+// A short pause of the member, or of its whole machine, does not add up to the timeout of a calm network.
+func TestSilenceAfterAShortPause(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.cfg.HeartbeatTimeout, m.cfg.ElectionTimeout, m.cfg.adaptive = time.Second, time.Second, true
+		m.start(t)
+		time.Sleep(520 * time.Millisecond)
+		m.awake.mu.Lock()
+		m.awake.tick = time.Now().Add(-310 * time.Millisecond)
+		m.awake.mu.Unlock()
+		if got := m.silence(); got != 0 {
+			t.Errorf("a silence of %v right after the pause", got)
+		}
+		m.awake.look(true)
+		time.Sleep(280 * time.Millisecond)
+		if got := m.silence(); got != 800*time.Millisecond {
+			t.Errorf("a silence that the pause cannot explain counts as %v", got)
+		}
 	})
 }

@@ -17,6 +17,7 @@ type wakefulness struct {
 
 	mu          sync.Mutex
 	since, tick time.Time // guarded by mu; the end of the last pause, and when run last looked
+	delayed     time.Time // guarded by mu; the end of the last delay, see lastDelay
 }
 
 func (w *wakefulness) run(ctx context.Context) {
@@ -33,10 +34,21 @@ func (w *wakefulness) look(tick bool) time.Time {
 	if now.Sub(w.tick) > w.cfg.HeartbeatTimeout/2 || w.cfg.Clock.Paused() {
 		w.since = now
 	}
+	if now.Sub(w.tick) > w.cfg.HeartbeatTimeout*3/10 {
+		w.delayed = now
+	}
 	if tick {
 		w.tick = now
 	}
 	return w.since
+}
+
+// lastDelay returns when look last found run late by a twentieth of the heartbeat timeout. It does so after each pause
+// of more than three tenths of the timeout, but also on a busy machine.
+func (w *wakefulness) lastDelay() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.delayed
 }
 
 // lastHeard returns when the last message of a leader arrived, zero for never.
@@ -45,11 +57,19 @@ func (i *info) lastHeard() time.Time {
 }
 
 // silence returns how long this member has been running without a message from a leader, zero if it leads.
+//
+// A pause that is too short for look adds less than half a heartbeat timeout to the fifth between two heartbeats. That
+// could pass for the shorter timeout of a calm network, so a silence that it can explain counts from the last delay. A
+// longer silence counts in full, or a busy member would never lose its leader.
 func (i *info) silence() time.Duration {
 	if i.IsLeader() {
 		return 0
 	}
-	return time.Since(latest(i.lastHeard(), i.awake.look(false)))
+	since := latest(i.lastHeard(), i.awake.look(false))
+	if i.cfg.adaptive && time.Since(since) < i.cfg.HeartbeatTimeout*3/4 {
+		since = latest(since, i.awake.lastDelay())
+	}
+	return time.Since(since)
 }
 
 func (i *info) maxSilence() time.Duration { return min(i.cfg.HeartbeatTimeout/4, MaxSilence) }

@@ -16,6 +16,8 @@ import (
 // Settings are the values of a node's configuration that operators see, with their defaults.
 type Settings struct {
 	HeartbeatTimeout, ElectionTimeout, StallTimeout time.Duration
+	// DefaultTimeout says that HeartbeatTimeout was not given.
+	DefaultTimeout bool
 
 	SnapshotBytes   int64
 	TrailingEntries uint64
@@ -48,8 +50,12 @@ func (s *Service) Settings(context.Context, *kvv1.SettingsRequest) (*kvv1.Settin
 }
 
 func electionSettings(c Settings, add func(name, value, note string)) {
+	after := "this long without a leader"
+	if c.DefaultTimeout {
+		after += ", or half as long on a calm network"
+	}
 	add("heartbeat-timeout", c.HeartbeatTimeout.String(),
-		"followers start an election after this long without a leader; 1 to 3 times as long unless a majority has lost it")
+		"followers start an election after "+after+"; 1 to 3 times as long unless a majority has lost it")
 	add("election-timeout", c.ElectionTimeout.String(), "a candidate starts another election after 1 to 2 times this long")
 	add("leader-lease", c.HeartbeatTimeout.String(), "a leader steps down after this long without a majority")
 	add("pre-vote", "on", "a member starts an election only if it could win, or a majority has lost the leader")

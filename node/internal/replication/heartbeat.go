@@ -17,20 +17,40 @@ func isHeartbeat(r *raft.AppendEntriesRequest) bool {
 // and two values could be committed at one index: https://github.com/hashicorp/raft/issues/695.
 func (r *Replicator) SetHeartbeatHandler(func(raft.RPC)) {}
 
+// arrivals is what a follower remembers of the heartbeats that it has received.
+type arrivals struct {
+	term       uint64    // of the last one
+	last, late time.Time // see LastHeartbeat and LastLateHeartbeat
+}
+
 // noteHeartbeat records the arrival of a heartbeat, unless its leader is deposed.
 func (r *Replicator) noteHeartbeat(req *raft.AppendEntriesRequest) {
-	if req.Term >= r.Term() {
-		r.heartbeatAt.Store(new(time.Now()))
+	if req.Term < r.Term() {
+		return
 	}
+	r.arrivalsMu.Lock()
+	defer r.arrivalsMu.Unlock()
+	a, now := &r.arrivals, time.Now()
+	if req.Term == a.term && now.Sub(a.last) > r.cfg.HeartbeatTimeout/4 {
+		a.late = now
+	}
+	a.term, a.last = req.Term, now
 }
 
 // LastHeartbeat returns when the last heartbeat of a current leader arrived, zero for never. Raft learns of it later or
 // not at all while it is busy with its disk or a snapshot.
 func (r *Replicator) LastHeartbeat() time.Time {
-	if at := r.heartbeatAt.Load(); at != nil {
-		return *at
-	}
-	return time.Time{}
+	r.arrivalsMu.Lock()
+	defer r.arrivalsMu.Unlock()
+	return r.arrivals.last
+}
+
+// LastLateHeartbeat returns when a heartbeat last arrived more than a quarter of the heartbeat timeout after the one
+// before it in the same term, zero for never. A leader waits at most a fifth of the timeout between two heartbeats.
+func (r *Replicator) LastLateHeartbeat() time.Time {
+	r.arrivalsMu.Lock()
+	defer r.arrivalsMu.Unlock()
+	return r.arrivals.late
 }
 
 // answerForRaft answers a heartbeat while Raft's main loop is busy with a slow disk or a snapshot, so that a leader that

@@ -123,9 +123,10 @@ type Replicator struct {
 	commits   chan struct{} // buffered by one: a follower may lack the commit index
 
 	// As a follower:
-	requests    chan raft.RPC // unbuffered, so that a request whose caller has given up never reaches Raft
-	logTurn     chan struct{} // a semaphore of one; see lockLog
-	heartbeatAt atomic.Pointer[time.Time]
+	requests   chan raft.RPC // unbuffered, so that a request whose caller has given up never reaches Raft
+	logTurn    chan struct{} // a semaphore of one; see lockLog
+	arrivalsMu sync.Mutex
+	arrivals   arrivals // guarded by arrivalsMu
 
 	mu      sync.Mutex // keeps Stop apart from spawn
 	stopped chan struct{}

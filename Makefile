@@ -2,7 +2,7 @@
 GO ?= go
 TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
 
-.PHONY: build release site site-test site-bench workflow test long race stall fuzz explore lessons chaos bench versus etcd on-etcd programs style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
+.PHONY: build release site site-test site-bench workflow test long race stall fuzz explore lessons chaos bench versus etcd on-etcd programs failover style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
 
 build:
 	$(GO) build -o kv ./cmd/kv
@@ -98,6 +98,11 @@ on-etcd:
 programs:
 	$(GO) test -tags programs -count 1 -timeout 30m -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
+# Counts needless elections beside release 0.4.0, and times the replacement of a frozen leader, in half an hour. Needs
+# Linux, strace, taskset and the git history. FLAGS='-stress 1m -pauses 1 -freezes 3' for a shorter run.
+failover:
+	$(GO) test -tags failover -count 1 -timeout 0 -parallel 8 -v -run '^TestProof' ./cmd/kv $(FLAGS)
+
 # Compares kv with etcd, in 20 minutes; examples/versus/README.md has FLAGS for shorter runs.
 FLAGS ?=
 versus:
@@ -122,6 +127,7 @@ lint: style
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
 	GOOS=linux $(GO) vet -tags programs ./cmd/kv
+	GOOS=linux $(GO) vet -tags failover ./cmd/kv
 	GOOS=linux $(GO) vet -tags kubernetes ./cmd/kv/internal/kubernetes
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...

@@ -19,7 +19,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // These tests run with `make failover`. They compare this code with a release that always waits for the whole
@@ -116,7 +120,8 @@ func (c condition) countElections(t *testing.T, trio []*member) uint64 {
 	return elections
 }
 
-// TestProofFrozenLeader times a write that a follower gets right after its leader was frozen.
+// TestProofFrozenLeader times two writes that begin when the leader is frozen. A follower forwards one. The other is of
+// kv's client, which talks to the leader and has to find the next one.
 func TestProofFrozenLeader(t *testing.T) {
 	programs := buildBoth(t)
 	var trios [2][]*member
@@ -124,24 +129,41 @@ func TestProofFrozenLeader(t *testing.T) {
 		trios[i] = condition{}.start(t, program)
 		defer writeLightly(t, connect(t, trios[i]...))()
 	}
-	var times [2][]time.Duration
+	times := make(map[string][]time.Duration)
 	for range *freezes {
 		for i, trio := range trios {
 			time.Sleep(2*time.Second + rand.N(time.Second))
 			leader := waitLeader(t, trio...)
 			c := connect(t, others(trio, leader)...)
 			put(t, c, "k", "before")
+			follower, err := grpc.NewClient(others(trio, leader)[rand.N(2)].address(),
+				grpc.WithTransportCredentials(insecure.NewCredentials()))
+			must(t, err)
+			defer follower.Close()
 			began := time.Now()
 			leader.signal(t, syscall.SIGSTOP)
 			time.Sleep(5 * time.Millisecond) // a signal does not stop all threads at once
+			forwarded := make(chan time.Duration, 1)
+			go func() {
+				for kv := kvv1.NewKVClient(follower); t.Context().Err() == nil; {
+					if _, err := kv.Put(t.Context(), &kvv1.PutRequest{Key: []byte("f")}); err == nil {
+						break
+					}
+					time.Sleep(5 * time.Millisecond)
+				}
+				forwarded <- time.Since(began)
+			}()
 			put(t, c, "k", "after")
-			times[i] = append(times[i], time.Since(began).Round(time.Millisecond))
+			for way, took := range map[string]time.Duration{"kv's client": time.Since(began), "follower": <-forwarded} {
+				name := filepath.Base(programs[i]) + ", " + way
+				times[name] = append(times[name], took.Round(time.Millisecond))
+			}
 			leader.signal(t, syscall.SIGCONT)
 		}
 	}
-	for i, program := range programs {
-		median := slices.Sorted(slices.Values(times[i]))[*freezes/2]
-		t.Logf("%s: median %v of %v; load average %s", filepath.Base(program), median, times[i], loadAverage(t))
+	for name, all := range times {
+		median := slices.Sorted(slices.Values(all))[*freezes/2]
+		t.Logf("%s: median %v of %v; load average %s", name, median, all, loadAverage(t))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 // response to the last one. The network treats each of them as a unary call.
 type callStream struct {
 	grpc.ClientStream
+	ctx              context.Context // the caller's: that of the stream ends before an error has passed the link
 	n                *Network
 	from, to, method string
 	// open opens another such stream.
@@ -27,7 +28,7 @@ func (s *callStream) begin(ctx context.Context) (grpc.ClientStream, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.ClientStream = inner
+	s.ClientStream, s.ctx = inner, ctx
 	return s, nil
 }
 
@@ -53,7 +54,7 @@ func (s *callStream) RecvMsg(reply any) error {
 	c.invoke = func(_ context.Context, reply any) error { return exchange(s.ClientStream, request, reply) }
 	switch {
 	case s.heartbeat == nil:
-		return c.run(s.Context(), request, reply)
+		return c.run(s.ctx, request, reply)
 	case request == nil || !c.intercepted(false):
 		// A hold that begins now must not catch the response: the leader would send no more heartbeats, and step down.
 		return c.invoke(s.Context(), reply)

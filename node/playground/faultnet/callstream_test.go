@@ -10,6 +10,7 @@ import (
 
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // answeringStream answers each request at once.
@@ -29,7 +30,7 @@ func TestHoldBeginsDuringCall(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 			defer cancel()
-			s := &callStream{ClientStream: answeringStream{ctx: ctx}, n: three(t, 0), from: "n1", to: "n2"}
+			s := &callStream{ClientStream: answeringStream{ctx: ctx}, ctx: ctx, n: three(t, 0), from: "n1", to: "n2"}
 			if err := s.SendMsg(request); err != nil {
 				t.Fatal(err)
 			}
@@ -39,6 +40,36 @@ func TestHoldBeginsDuringCall(t *testing.T) {
 			}
 		})
 	}
+}
+
+// refusingStream answers with an error of the receiver, which ends the stream's context, as in gRPC.
+type refusingStream struct {
+	answeringStream
+	end context.CancelFunc
+}
+
+func (s refusingStream) RecvMsg(any) error {
+	s.end()
+	return kverr.ToStatus(kverr.ErrNoQuorum)
+}
+
+func TestRefusalOnAStreamIsDelivered(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &callStream{n: three(t, 0), from: "n1", to: "n2", method: kvv1.Reads_ReadIndex_FullMethodName}
+		s.open = func(ctx context.Context) (grpc.ClientStream, error) {
+			ctx, cancel := context.WithCancel(ctx)
+			return refusingStream{answeringStream{ctx: ctx}, cancel}, nil
+		}
+		if _, err := s.begin(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.n.Break(fault.Fault{Kind: fault.Delay, Delay: time.Second})
+		err := exchange(s, new(kvv1.ReadIndexRequest), new(kvv1.ReadIndexResponse))
+		if !kverr.FromStatus(err).Is(kverr.ErrNoQuorum) {
+			t.Errorf("the caller gets %v", err)
+		}
+	})
 }
 
 // A heartbeat passes a link that is not held, and a hold begins before its response is sent. The response passes, too,

@@ -12,6 +12,7 @@ import (
 	"kv/node/playground/pause"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // pausable is a cluster of three nodes outside a playground, which would give them a heartbeat timeout.
@@ -104,6 +105,22 @@ func TestShortPauseOfTheLeader(t *testing.T) {
 				t.Fatal("there was an election")
 			}
 			time.Sleep(61*time.Second + rand.N(time.Second))
+		}
+	})
+}
+
+// A read at a follower does not wait for a frozen leader once another member leads.
+func TestReadAfterFrozenLeader(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newPausable(t, 0)
+		c.leader.Pause()
+		defer c.leader.Resume()
+		began := time.Now()
+		_, err := api(t, c.nodes[2]).Get(testContext(t), &kvv1.GetRequest{Key: []byte("k")})
+		took := time.Since(began)
+		if !kverr.FromStatus(err).Is(kverr.ErrNoQuorum) || took > 900*time.Millisecond {
+			t.Errorf("after %v: %v", took, err)
 		}
 	})
 }

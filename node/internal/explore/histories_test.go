@@ -190,8 +190,12 @@ func (r *run) noteStop(name string, p *process) (wasVoter bool) {
 	// A learner is left behind if the voters that it knows have gone on without it, even if they never call it.
 	stayed := except(voters, r.namesOf(func(m *machine) bool { return m.strayed && !m.successor })...)
 	isLeftBehind := !wasVoter && 2*len(stayed) < len(voters)
+	// A voter is outvoted if most of the voters that it knows have gone on from old disks, even if they have forgotten
+	// its promotion.
+	others := except(voters, r.namesOf(func(m *machine) bool { return m.strayed && m.rolledBack })...)
+	isOutvoted := wasVoter && 2*len(others) < len(voters)
 	r.with(name, func(m *machine) {
-		if m.outvoted || isLeftBehind {
+		if m.outvoted = m.outvoted || isOutvoted; m.outvoted || isLeftBehind {
 			r.stray(m)
 		}
 	})

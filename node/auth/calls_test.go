@@ -44,7 +44,7 @@ func methodOf(req proto.Message) protoreflect.MethodDescriptor {
 
 // isRaft reports whether only the Raft port serves a method.
 func isRaft(m protoreflect.MethodDescriptor) bool {
-	return m.Parent().Name() == "Raft" || m.Parent().Name() == "Logs"
+	return m.Parent().Name() == "Raft" || m.Parent().Name() == "Logs" || m.Parent().Name() == "Reads"
 }
 
 func empty(d protoreflect.MessageDescriptor) proto.Message {

@@ -28,7 +28,7 @@ const (
 	// log and an earlier name. Two candidates would split the votes and lose an election
 	// timeout.
 	tieBreakDelay = time.Second
-	// calmAfter is after how long without a late heartbeat the network counts as calm.
+	// calmAfter is after how long without a late heartbeat or a delay of this member the network counts as calm.
 	calmAfter = time.Minute
 )
 
@@ -78,7 +78,8 @@ func (f *failover) run(ctx context.Context) {
 // of 300 ms. A member that has heard nothing for the whole timeout no longer knows whether the network is calm.
 func (f *failover) timeout() time.Duration {
 	whole := f.cfg.HeartbeatTimeout
-	calm := time.Since(f.library.replicator.LastLateHeartbeat()) > calmAfter && time.Since(f.info.lastHeard()) < whole
+	disturbed := latest(f.library.replicator.LastLateHeartbeat(), f.info.awake.lastDelay())
+	calm := time.Since(disturbed) > calmAfter && time.Since(f.info.lastHeard()) < whole
 	if f.cfg.adaptive && calm {
 		return whole / 2
 	}

@@ -12,6 +12,7 @@ import (
 	"kv/node/clock"
 	"kv/node/fsm"
 	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 )
 
 const (
@@ -141,24 +142,40 @@ func TestWakefulness(t *testing.T) {
 	})
 }
 
-// A short pause of the member, or of its whole machine, does not add up to the timeout of a calm network.
-func TestSilenceAfterAShortPause(t *testing.T) {
+// After a short pause of the member or of its machine, the timeout is whole for a minute. A long pause is not counted
+// as silence, so it need not change the timeout.
+func TestTimeoutAfterAPause(t *testing.T) {
 	t.Parallel()
-	testsched.Virtual(t, func(t *testing.T) {
-		m := newMember(t, "n1")
-		m.cfg.HeartbeatTimeout, m.cfg.ElectionTimeout, m.cfg.adaptive = time.Second, time.Second, true
-		m.start(t)
-		time.Sleep(520 * time.Millisecond)
-		m.awake.mu.Lock()
-		m.awake.tick = time.Now().Add(-310 * time.Millisecond)
-		m.awake.mu.Unlock()
-		if got := m.silence(); got != 0 {
-			t.Errorf("a silence of %v right after the pause", got)
-		}
-		m.awake.look(true)
-		time.Sleep(280 * time.Millisecond)
-		if got := m.silence(); got != 800*time.Millisecond {
-			t.Errorf("a silence that the pause cannot explain counts as %v", got)
-		}
-	})
+	const half = 500 * time.Millisecond
+	for gap, want := range map[time.Duration]time.Duration{
+		290 * time.Millisecond: half, 310 * time.Millisecond: time.Second, 2 * time.Second: half,
+	} {
+		testsched.Virtual(t, func(t *testing.T) {
+			m := newMember(t, "n1")
+			m.cfg.HeartbeatTimeout, m.cfg.ElectionTimeout, m.cfg.adaptive = time.Second, time.Second, true
+			m.start(t)
+			f := &failover{m.Consensus.cfg, m.library, m.info}
+			timeoutAfter := func(d time.Duration) time.Duration {
+				time.Sleep(d)
+				heartbeat := &kvv1.AppendEntriesRequest{Term: 1 + m.info.Term(), Caller: &kvv1.Caller{
+					ProtocolVersion: 3, Id: []byte("n2"), Addr: []byte("n2"),
+				}}
+				if _, err := m.library.replicator.HandleAppend(t.Context(), heartbeat); err != nil {
+					t.Fatal(err)
+				}
+				return f.timeout()
+			}
+			time.Sleep(time.Second)
+			m.awake.mu.Lock()
+			m.awake.tick = time.Now().Add(-gap)
+			m.awake.mu.Unlock()
+			m.awake.look(true)
+			if got := timeoutAfter(calmAfter - time.Second); got != want {
+				t.Errorf("after a gap of %v, the timeout is %v, want %v", gap, got, want)
+			}
+			if got := timeoutAfter(2 * time.Second); got != half {
+				t.Errorf("a minute after a gap of %v, the timeout is %v", gap, got)
+			}
+		})
+	}
 }

@@ -31,10 +31,10 @@ func (w *wakefulness) look(tick bool) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
-	if now.Sub(w.tick) > w.cfg.HeartbeatTimeout/2 || w.cfg.Clock.Paused() {
+	switch gap := now.Sub(w.tick); {
+	case gap > w.cfg.HeartbeatTimeout/2 || w.cfg.Clock.Paused():
 		w.since = now
-	}
-	if now.Sub(w.tick) > w.cfg.HeartbeatTimeout*3/10 {
+	case gap > w.cfg.HeartbeatTimeout*3/10:
 		w.delayed = now
 	}
 	if tick {
@@ -43,8 +43,9 @@ func (w *wakefulness) look(tick bool) time.Time {
 	return w.since
 }
 
-// lastDelay returns when look last found run late by a twentieth of the heartbeat timeout. It does so after each pause
-// of more than three tenths of the timeout, but also on a busy machine.
+// lastDelay returns when run was last late by a twentieth of the heartbeat timeout, but not so late that look took it
+// for a pause. That is the sign of a busy machine. Each pause of more than three tenths of the timeout is noticed as
+// one or the other.
 func (w *wakefulness) lastDelay() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -57,19 +58,11 @@ func (i *info) lastHeard() time.Time {
 }
 
 // silence returns how long this member has been running without a message from a leader, zero if it leads.
-//
-// A pause that is too short for look adds less than half a heartbeat timeout to the fifth between two heartbeats. That
-// could pass for the shorter timeout of a calm network, so a silence that it can explain counts from the last delay. A
-// longer silence counts in full, or a busy member would never lose its leader.
 func (i *info) silence() time.Duration {
 	if i.IsLeader() {
 		return 0
 	}
-	since := latest(i.lastHeard(), i.awake.look(false))
-	if i.cfg.adaptive && time.Since(since) < i.cfg.HeartbeatTimeout*3/4 {
-		since = latest(since, i.awake.lastDelay())
-	}
-	return time.Since(since)
+	return time.Since(latest(i.lastHeard(), i.awake.look(false)))
 }
 
 func (i *info) maxSilence() time.Duration { return min(i.cfg.HeartbeatTimeout/4, MaxSilence) }

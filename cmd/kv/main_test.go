@@ -54,10 +54,13 @@ func TestMain(m *testing.M) {
 		os.Setenv("GOENV", strings.TrimSpace(string(file)))
 	}
 	os.Setenv("XDG_CONFIG_HOME", os.DevNull) // the developer's logins are not for tests
-	testsched.Spread()
-	testsched.CollectLess()
 	// The tests mostly wait for processes, so more of them run at a time than there are cores. -parallel overrides it.
 	flag.Set("test.parallel", strconv.Itoa(max(6, runtime.NumCPU())))
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" { // Linux counts this process's memory in the peak of a child
+		testsched.Spread()
+		testsched.CollectLess()
+	}
 	code := m.Run()
 	if shared.cluster != nil {
 		shared.cluster.Close()

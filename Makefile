@@ -103,7 +103,7 @@ programs:
 failover:
 	$(GO) test -tags failover -count 1 -timeout 0 -parallel 8 -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
-# Compares kv with etcd, in 20 minutes; examples/versus/README.md has FLAGS for shorter runs.
+# Compares kv with etcd, in 30 minutes; examples/versus/README.md has FLAGS for shorter runs.
 FLAGS ?=
 versus:
 	cd examples/versus && $(GO) run . $(FLAGS)

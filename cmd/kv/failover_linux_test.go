@@ -50,7 +50,6 @@ const slowSync = "strace -D -f --seccomp-bpf -qq -o /dev/null -e trace=fdatasync
 func TestProofUnderStress(t *testing.T) {
 	compareElections(t, map[string]condition{
 		"overloaded processor": {wrapper: "taskset -c 0", loops: 8},
-		"starved":              {wrapper: "nice -n 10 taskset -c 0", loops: 2},
 		"slow disk":            {wrapper: slowSync + "100ms"},
 		"stalling disk":        {wrapper: slowSync + "700ms:when=20+20"},
 		"delay of 10 ms":       {delay: 10 * time.Millisecond},

@@ -56,7 +56,7 @@ var words = List{
 		Name: "election timeout", also: "timeout, heartbeat timeout, election timer, timer", Command: "settings", Lesson: "timeout", Paper: "§5.2, §5.6",
 		Meaning: "How long a follower waits for a silent leader before it starts an election. It is random, so that nodes " +
 			"rarely start together: in kv, one to three times the heartbeat timeout, which is 1 s by default. If a " +
-			"majority has lost the leader, one starts without the random part; kv node halves 1 s on a calm network.",
+			"majority has lost the leader, one of them starts without the random part.",
 	},
 	{
 		Name: "vote", also: "votedFor, voteGranted", Command: "status -all", Lesson: "timeout", Paper: "§5.2, §5.4.1",

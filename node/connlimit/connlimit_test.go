@@ -362,7 +362,7 @@ func TestReserve(t *testing.T) {
 func TestBeginKeepsTheConnection(t *testing.T) {
 	s := NewServer(Limits{Conns: 2}, wire.Codec{}, 1<<20)
 	busy, idle := pipeCall(t, s), pipeCall(t, s)
-	_, end := Begin(busy, nil)
+	end := Begin(busy)
 	defer end()
 	if pipeCall(t, s); !connOf(idle).closed {
 		t.Error("the new connection did not replace the idle one")

@@ -79,7 +79,7 @@ func (p *httpPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		relayCall(w, r)
 		return
 	}
-	body, end := connlimit.Begin(r.Context(), r.Body)
+	body, end := connlimit.BeginWithBody(r.Context(), r.Body)
 	defer end()
 	counted := *r // net/http needs the original body
 	counted.Body = body

@@ -34,8 +34,10 @@ type machine struct {
 	token     string
 	tls       node.TLSFiles // with an external CA
 
-	founds     bool           // it starts with -bootstrap
-	seeks      bool           // it starts with -join and the addresses of all others: it is new, or it has moved
+	founds bool // it starts with -bootstrap
+	seeks  bool // it starts with -join and the addresses of all others: it is new, or it has moved
+
+	formerIPs  []netip.Addr   // from which it has moved
 	maxVersion uint32         // its -max-cluster-version
 	holds      int            // how many faults and procedures keep it down
 	lost       bool           // it is down for good

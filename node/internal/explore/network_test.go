@@ -3,6 +3,7 @@ package explore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -54,6 +55,7 @@ func (r *run) clientAddresses(but *machine) (all []string) {
 // readdress gives a machine that is down another IP address. Without names, its operator tells it where the others are.
 func (r *run) readdress(m *machine, ip netip.Addr) {
 	r.story.tell("%s moves to %s", m.name, ip)
+	m.formerIPs = append(m.formerIPs, m.ip)
 	m.ip, m.seeks = ip, m.seeks || !r.named()
 }
 
@@ -173,7 +175,13 @@ func (f firewalled) Dial(ctx context.Context, address string) (net.Conn, error) 
 		}
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	}
-	return f.Host.Dial(ctx, address)
+	conn, err := f.Host.Dial(ctx, address)
+	if errors.Is(err, syscall.ECONNREFUSED) { // a member that has moved runs, but not where the caller expects it
+		for _, name := range f.run.namesOf(func(m *machine) bool { return slices.Contains(m.formerIPs, to.Addr()) }) {
+			f.run.witness.refused(name)
+		}
+	}
+	return conn, err
 }
 
 // link is the network as a process sees it. It implements dial.Network.

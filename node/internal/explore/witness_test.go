@@ -154,7 +154,7 @@ func (w *witness) wrote(key string, began time.Time, acknowledged bool) {
 	w.writes = append(w.writes, write{key, began, time.Now(), acknowledged})
 }
 
-// refused records that a firewall has just refused a connection to a member.
+// refused records that a connection to a member was just refused, by a firewall or at an address that it has left.
 func (w *witness) refused(member string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

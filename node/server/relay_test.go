@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"testing"
@@ -57,10 +58,10 @@ func dialAsProxy(t *testing.T, limits connlimit.Limits, h http.HandlerFunc) net.
 }
 
 // post returns once the response has begun.
-func post(t *testing.T, c *http2.ClientConn, path string, header http.Header, body []byte) *http.Response {
+func post(t *testing.T, c *http.ClientConn, path string, header http.Header, body []byte) *http.Response {
 	t.Helper()
 	req, _ := http.NewRequestWithContext(t.Context(), "POST", "http://kv"+path, bytes.NewReader(body))
-	req.Header = header
+	maps.Copy(req.Header, header)
 	resp, err := c.RoundTrip(req)
 	if err != nil {
 		t.Fatal(err)
@@ -68,8 +69,13 @@ func post(t *testing.T, c *http2.ClientConn, path string, header http.Header, bo
 	return resp
 }
 
-func clientOf(t *testing.T, c net.Conn) *http2.ClientConn {
-	client, err := (&http2.Transport{AllowHTTP: true}).NewClientConn(c)
+func clientOf(t *testing.T, c net.Conn) *http.ClientConn {
+	transport := &http.Transport{
+		Protocols:   new(http.Protocols),
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return c, nil },
+	}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	client, err := transport.NewClientConn(t.Context(), "http", "kv:80")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -209,13 +209,24 @@ func (g *Guard) admitted(chain []admission, p Peer) bool {
 	if g.Newest == nil {
 		return false
 	}
-	view := g.Newest()
-	if own := parseChain([]byte(g.Keyring.chain())); len(own) > 0 && view.Before(own[len(own)-1].Term, own[len(own)-1].Index) {
-		return false // it may name members that were removed before this one joined
-	}
+	view := g.view()
 	if slices.ContainsFunc(view.with(chain), p.Is) {
 		return true
 	}
 	long := g.longChain.Load()
 	return long != nil && slices.ContainsFunc(view.with(slices.Concat(*long, chain)), p.Is)
+}
+
+// view returns the view by which this member judges admissions. A log that ends before the member's own admission may
+// name members that were removed before it joined. Then the members that it trusts anyway take the place of that
+// log's configuration, and only later admissions than its own count. For example, n2 joins n1 and fails before it has
+// an entry, and n3 replaces n1. n2 was told of n1, and n1 has admitted n3.
+func (g *Guard) view() View {
+	view := g.Newest()
+	if chain := parseChain([]byte(g.Keyring.chain())); len(chain) > 0 {
+		if own := chain[len(chain)-1]; view.Before(own.Term, own.Index) {
+			view.Members, view.Term, view.Index = g.Members(), own.Term, own.Index
+		}
+	}
+	return view
 }

@@ -41,7 +41,7 @@ func (g *Guard) Verifies(summary *kvv1.LogSummary) bool {
 	if g.checkNewcomer(p, chain) != nil {
 		return slices.Contains(g.joinedInFork(chain), summary.GetMember())
 	}
-	if len(chain) > maxChain && slices.Contains(g.Newest().with(chain), summary.GetMember()) {
+	if len(chain) > maxChain && slices.Contains(g.view().with(chain), summary.GetMember()) {
 		g.longChain.Store(&chain)
 	}
 	return true

@@ -143,6 +143,14 @@ var cases = []struct {
 		r.expect(replaced, incomplete, "n4 and n5 do not replace n1 and n2")
 		r.lose("n4")
 	}},
+	{"EmptyLearnerHasMissedAllItsPeers", 1, secured, func(r *run) { // n3 has its admission from n1, which n2 was told of
+		heal := r.starve("n2")
+		r.expect(!r.add("n2"), incomplete, "n2 gets no entries, but votes")
+		defer r.halt(powerCut, "n2")()
+		heal()
+		r.with("n2", func(m *machine) { m.seeks = false })
+		r.expect(r.add("n3") && r.remove("n1"), incomplete, "n3 does not replace n1")
+	}},
 	{"VoterHasMissedAJoinAndAnotherThePromotion", 4, secured[:1], func(r *run) {
 		defer r.halt(powerCut, "n4")()
 		heal := func() {}

@@ -50,6 +50,7 @@ type memory struct {
 	saved      bool // it was recovered after that, and is no concern of the clients
 
 	lastEntry position             // the last one that it has sent or was sent
+	promotion uint64               // the index of the first entry that it was sent and that names it as a voter
 	asked     map[string]time.Time // when it last passed a client's request on to another machine
 	committed map[string]time.Time // since when it has known that a key is committed
 }
@@ -136,6 +137,9 @@ func (r *run) noteAppend(from, to string, req *kvv1.AppendEntriesRequest) {
 		for _, m := range []*machine{leader, follower} {
 			m.lastEntry = slices.MaxFunc([]position{m.lastEntry, {e.GetTerm(), e.GetIndex()}}, position.compare)
 		}
+		if follower.promotion == 0 && slices.Contains(votersIn(e), to) {
+			follower.promotion = e.GetIndex()
+		}
 	}
 	if leader.strayed {
 		r.stray(follower)
@@ -190,10 +194,11 @@ func (r *run) noteStop(name string, p *process) (wasVoter bool) {
 	// A learner is left behind if the voters that it knows have gone on without it, even if they never call it.
 	stayed := except(voters, r.namesOf(func(m *machine) bool { return m.strayed && !m.successor })...)
 	isLeftBehind := !wasVoter && 2*len(stayed) < len(voters)
-	// A voter is outvoted if most of the voters that it knows have gone on from old disks, even if they have forgotten
-	// its promotion.
+	// So is a new voter that does not know that its promotion is committed, if most of its voters have gone on from old
+	// disks. They may have forgotten that promotion.
+	isUnsure := wasVoter && r.is(name, func(m *machine) bool { return p.applied < m.promotion })
 	others := except(voters, r.namesOf(func(m *machine) bool { return m.strayed && m.rolledBack })...)
-	isOutvoted := wasVoter && 2*len(others) < len(voters)
+	isOutvoted := isUnsure && 2*len(others) < len(voters)
 	r.with(name, func(m *machine) {
 		if m.outvoted = m.outvoted || isOutvoted; m.outvoted || isLeftBehind {
 			r.stray(m)

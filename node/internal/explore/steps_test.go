@@ -181,12 +181,7 @@ func describeEntry(e *kvv1.Entry) string {
 	var words []string
 	switch raft.LogType(e.GetType()) {
 	case raft.LogConfiguration:
-		words = append(words, "voters")
-		for _, s := range raft.DecodeConfiguration(e.GetData()).Servers {
-			if name, _, _ := strings.Cut(string(s.ID), "@"); s.Suffrage == raft.Voter {
-				words = append(words, name)
-			}
-		}
+		words = append([]string{"voters"}, votersIn(e)...)
 	case raft.LogCommand:
 		batch := new(kvv1.Batch)
 		_ = proto.Unmarshal(e.GetData(), batch) // the nodes check it
@@ -196,6 +191,19 @@ func describeEntry(e *kvv1.Entry) string {
 		}
 	}
 	return "(" + strings.Join(words, " ") + ")"
+}
+
+// votersIn returns the names of the voters in an entry, none unless it is a configuration.
+func votersIn(e *kvv1.Entry) (names []string) {
+	if raft.LogType(e.GetType()) != raft.LogConfiguration {
+		return nil
+	}
+	for _, s := range raft.DecodeConfiguration(e.GetData()).Servers {
+		if name, _, _ := strings.Cut(string(s.ID), "@"); s.Suffrage == raft.Voter {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // received is called with a response, before the node gets it.

@@ -69,6 +69,48 @@ func TestAdmissionCountsOnlyForAnOlderLog(t *testing.T) {
 	}
 }
 
+// n2 has joined at entry 10, and was told of n1. By then, the members "gone" and an earlier n2 had been removed.
+func TestMemberWithoutLogAdmitsOnlyLaterMembers(t *testing.T) {
+	n1 := newSigner("n1")
+	gone, predecessor := n1.admits(t, "gone", "c", 5), n1.admits(t, "n2", "c", 7)
+	n2, n3 := n1.admits(t, "n2", "c", 10), n1.admits(t, "n3", "c", 20)
+	var empty View
+	view := func(term, index uint64, members ...string) View { return View{"c", members, term, index} }
+	for name, tc := range map[string]struct {
+		newest View
+		caller signer
+		want   bool
+	}{
+		"joined later":                    {empty, n3, true},
+		"admitted by a later member":      {empty, n3.admits(t, "n4", "c", 30), true},
+		"joined later, old view":          {view(2, 6, gone.id), n3, true},
+		"removed before":                  {empty, gone, false},
+		"removed before, old view":        {view(2, 4, n1.id), gone, false},
+		"predecessor":                     {empty, predecessor, false},
+		"admitted at the same entry":      {empty, n1.admits(t, "n4", "c", 10), false},
+		"admitted by a removed member":    {empty, gone.admits(t, "n4", "c", 30), false},
+		"old view has the removed signer": {view(2, 6, n1.id, gone.id), gone.admits(t, "n4", "c", 30), false},
+		"admitted by the predecessor":     {empty, predecessor.admits(t, "n4", "c", 30), false},
+		"admitted to another cluster":     {empty, n1.admits(t, "n4", "other", 30), false},
+		"another key shows the admission": {empty, signer{n3.Keyring, newSigner("n3").id}, false},
+		"newer view has its removal":      {view(2, 25, n1.id, n2.id), n3, false},
+		"newer view lacks the signer":     {view(2, 15, n2.id), n3, false},
+		"shorter view of a later term":    {view(3, 5, n1.id, n2.id), n3, false},
+	} {
+		tc.newest.ClusterID = "c"
+		g := &Guard{Config: Config{
+			Keyring: n2.Keyring,
+			Members: func() []string { return []string{n2.id, n1.id} },
+			Newest:  func() View { return tc.newest },
+		}}
+		member, key, _ := strings.Cut(tc.caller.id, "@")
+		caller := Peer{Identity: pki.Identity{Kind: pki.Member, Name: member}, key: key}
+		if got := g.admitted(tc.caller.shown(), caller); got != tc.want {
+			t.Errorf("%s: admitted is %t", name, got)
+		}
+	}
+}
+
 func TestLongestChainFitsIntoHeaders(t *testing.T) {
 	s := newSigner("n1")
 	for i := range 2 * maxChain {

@@ -29,6 +29,7 @@ type renewal struct {
 	lease   int64
 	done    chan struct{} // closed when the result is set; nil if the renewal has no goroutine
 	release func()        // of the goroutine's memory
+	began   time.Time     // when the goroutine was started
 	resp    *pb.LeaseKeepAliveResponse
 	err     error
 }
@@ -46,7 +47,7 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 	end := receive(a, to, queue, func(req *pb.LeaseKeepAliveRequest) *renewal {
 		r := &renewal{lease: req.GetID()}
 		if unanswered.Add(1) > 1 {
-			r.done, r.release = make(chan struct{}), connlimit.Hold(ctx, renewalBytes)
+			r.done, r.release, r.began = make(chan struct{}), connlimit.Hold(ctx, renewalBytes), time.Now()
 			go func() { // ends with ctx
 				defer close(r.done)
 				renew(r)
@@ -62,6 +63,9 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 			} else {
 				<-r.done
 				r.release()
+				if a.expiredSince(r) {
+					renew(r)
+				}
 			}
 			unanswered.Add(-1)
 			if r.err != nil {
@@ -80,6 +84,20 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 		}
 	}
 	return nil
+}
+
+// expiredSince reports whether a lease seems to have expired while the answer to its renewal waited. etcd's client
+// counts the TTL from the answer. This member may lag, so only another renewal can tell.
+func (a *api) expiredSince(r *renewal) bool {
+	if ttl := r.resp.GetTTL(); r.err != nil || ttl == 0 || time.Since(r.began).Seconds() < float64(ttl) {
+		return false
+	}
+	m, err := a.Member()
+	if err != nil {
+		return true
+	}
+	_, exists := m.Machine.Lease(uint64(r.lease))
+	return !exists
 }
 
 // keepAlive renews a lease. The TTL of an unknown one is 0. It waits for the end of an overload, since an error would

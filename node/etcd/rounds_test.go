@@ -59,21 +59,25 @@ func TestRenewalsAndWatchesShareQuorumRounds(t *testing.T) {
 	})
 }
 
+// delayRenewals delays the renewals of a lease on their way to the leader.
+func delayRenewals(lease uint64, delay time.Duration) grpc.DialOption {
+	return grpc.WithChainUnaryInterceptor(func(
+		ctx context.Context, method string, req, resp any, c *grpc.ClientConn,
+		invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+	) error {
+		if r, ok := req.(*kvv1.KeepAliveLeaseRequest); ok && r.GetLease() == lease {
+			time.Sleep(delay)
+		}
+		return invoke(ctx, method, req, resp, c, opts...)
+	})
+}
+
 // If a renewal started only after the one before it, its lease could expire meanwhile.
 func TestRenewalDoesNotWaitForAnEarlierOne(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		const delay, slow, short = 3 * time.Second, 1, 2
-		delayOne := func(
-			ctx context.Context, method string, req, resp any, c *grpc.ClientConn,
-			invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
-		) error {
-			if r, ok := req.(*kvv1.KeepAliveLeaseRequest); ok && r.GetLease() == slow {
-				time.Sleep(delay)
-			}
-			return invoke(ctx, method, req, resp, c, opts...)
-		}
-		c := connect(t, newCluster(t, 3, grpc.WithChainUnaryInterceptor(delayOne)).Node("n2"), nil)
+		c := connect(t, newCluster(t, 3, delayRenewals(slow, delay)).Node("n2"), nil)
 		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: slow, TTL: 60}))
 		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: short, TTL: 2}))
 		renewals := must(c.LeaseKeepAlive(c.ctx))
@@ -86,5 +90,26 @@ func TestRenewalDoesNotWaitForAnEarlierOne(t *testing.T) {
 			resp := must(renewals.Recv())
 			expect(t, "ID and whether it is alive", []any{resp.GetID(), resp.GetTTL() > 0}, []any{id, true})
 		}
+	})
+}
+
+// A lease may expire while the answer to its renewal waits for that of an earlier one.
+func TestLateAnswerDoesNotConfirmAnExpiredLease(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const slow, short = 1, 2
+		c := connect(t, newCluster(t, 3, delayRenewals(slow, 6*time.Second)).Node("n2"), nil)
+		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: slow, TTL: 60}))
+		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: short, TTL: 2}))
+		renewals := must(c.LeaseKeepAlive(c.ctx))
+		for _, id := range []int64{slow, short} {
+			_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv has the error
+			time.Sleep(100 * time.Millisecond)
+		}
+		time.Sleep(5 * time.Second)
+		left := must(c.LeaseTimeToLive(c.ctx, &pb.LeaseTimeToLiveRequest{ID: short}))
+		expect(t, "the time that is left", left.GetTTL(), int64(-1))
+		must(renewals.Recv())
+		expect(t, "the TTL of the answer", must(renewals.Recv()).GetTTL(), int64(0))
 	})
 }

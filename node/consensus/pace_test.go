@@ -179,3 +179,32 @@ func TestTimeoutAfterAPause(t *testing.T) {
 		})
 	}
 }
+
+// A candidate that was not paused keeps its half timeout. So a voter must not report its own short pause as silence.
+func TestShortPauseIsNoSilence(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.cfg.HeartbeatTimeout, m.cfg.ElectionTimeout, m.cfg.adaptive = time.Second, time.Second, true
+		m.start(t)
+		time.Sleep(time.Second)
+		heartbeat := &kvv1.AppendEntriesRequest{Term: 1 + m.info.Term(), Caller: &kvv1.Caller{
+			ProtocolVersion: 3, Id: []byte("n2"), Addr: []byte("n2"),
+		}}
+		if _, err := m.library.replicator.HandleAppend(t.Context(), heartbeat); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(550 * time.Millisecond) // a pause of 400 ms begins 150 ms after the heartbeat
+		m.awake.mu.Lock()
+		m.awake.tick = time.Now().Add(-400 * time.Millisecond)
+		m.awake.mu.Unlock()
+		if got := m.info.silence(); got >= 500*time.Millisecond {
+			t.Errorf("right after the pause, the silence is %v", got)
+		}
+		m.awake.look(true)
+		time.Sleep(250 * time.Millisecond)
+		if got := m.info.silence(); got != 800*time.Millisecond {
+			t.Errorf("800 ms after the heartbeat, the silence is %v", got)
+		}
+	})
+}

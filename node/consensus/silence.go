@@ -58,11 +58,19 @@ func (i *info) lastHeard() time.Time {
 }
 
 // silence returns how long this member has been running without a message from a leader, zero if it leads.
+//
+// A pause that is too short for look adds less than half a heartbeat timeout to the fifth between two heartbeats. A
+// candidate that was not paused could take that for the timeout of a calm network, so a silence that it can explain
+// counts from the last delay. A longer silence counts in full, or a busy member would never lose its leader.
 func (i *info) silence() time.Duration {
 	if i.IsLeader() {
 		return 0
 	}
-	return time.Since(latest(i.lastHeard(), i.awake.look(false)))
+	since := latest(i.lastHeard(), i.awake.look(false))
+	if i.cfg.adaptive && time.Since(since) < i.cfg.HeartbeatTimeout*3/4 {
+		since = latest(since, i.awake.lastDelay())
+	}
+	return time.Since(since)
 }
 
 func (i *info) maxSilence() time.Duration { return min(i.cfg.HeartbeatTimeout/4, MaxSilence) }

@@ -27,6 +27,8 @@ import (
 // openMember opens what is in the data directory, connects the parts and starts them.
 func (n *Node) openMember(id storage.Identity) (*member, error) {
 	cfg := n.cfg
+	preload := consensus.StartPreload(n.dir)
+	defer preload.Close()
 	stores, err := n.dir.OpenStores(storage.Options{
 		SegmentBytes: cfg.SegmentBytes,
 		OnFatal:      n.failDisk,
@@ -46,7 +48,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	m.limits = limits{given: n.given, cfg: &m.cfg, machine: m.machine}
 	m.lastIndexAtStart, _ = stores.Log.LastIndex() // Start reports a broken log
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.consensus = n.newConsensus(m, id)
+	m.consensus = n.newConsensus(m, id, preload)
 	m.replica = &replica.Replica{
 		Consensus:        m.consensus,
 		Machine:          m.machine,
@@ -76,13 +78,14 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 }
 
 // newConsensus returns the member's Raft instance. Its callbacks use parts that exist only when it starts.
-func (n *Node) newConsensus(m *member, id storage.Identity) *consensus.Consensus {
+func (n *Node) newConsensus(m *member, id storage.Identity, preload *consensus.Preload) *consensus.Consensus {
 	cfg := n.cfg
 	return consensus.New(consensus.Config{
 		ID:      membership.ServerID(n.self),
 		Create:  id.Founding,
 		Stores:  m.stores,
 		Machine: m.machine,
+		Preload: preload,
 		Transport: transport.Config{
 			ClusterID:         id.ClusterID,
 			Advertise:         n.self.GetRaftAddress(),

@@ -147,6 +147,14 @@ func (a *applier) restore(r io.ReadCloser) error {
 	return err
 }
 
+// install is restore for a snapshot that has been read.
+func (a *applier) install(snapshot raft.SnapshotMeta, loaded *fsm.Loaded) {
+	a.configure(snapshot.ConfigurationIndex, snapshot.Configuration)
+	a.machine.Install(loaded)
+	a.wake(a.applied())
+	a.changed(true)
+}
+
 // wake ends the waits for indexes up to index, which is applied.
 func (a *applier) wake(index uint64) {
 	a.mu.Lock()

@@ -39,6 +39,8 @@ type Config struct {
 	// Stores are closed by Close.
 	Stores  *storage.Stores
 	Machine *fsm.Machine
+	// Preload is optional. It may be closed when Start has returned.
+	Preload *Preload
 	// Transport needs ClusterID, Advertise, Listener, TCP, Guard, Register, Watched, MaxEntryBytes and DialOptions;
 	// Open sets the rest.
 	Transport transport.Config

@@ -80,7 +80,9 @@ func (l *library) start() error {
 	// The library says no more of a damaged snapshot than that it cannot be loaded.
 	if newest, _ := l.cfg.Stores.Snapshots.Newest(); newest.Index > l.applier.applied() {
 		l.lineage.installed(newest) // the last instance may have ended in the middle of the installation
-		if err := l.cfg.Stores.Snapshots.Restore(l.applier.restore); err != nil {
+		if loaded := l.cfg.Preload.take(newest.ID); loaded != nil {
+			l.applier.install(newest, loaded)
+		} else if err := l.cfg.Stores.Snapshots.Restore(l.applier.restore); err != nil {
 			return err
 		}
 	}

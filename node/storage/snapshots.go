@@ -102,6 +102,20 @@ func openSnapshots(d disk, logger *slog.Logger) (*SnapshotStore, error) {
 	return s, nil
 }
 
+// PeekSnapshot opens the newest snapshot before the stores are open. It changes and reports nothing, and returns nil if
+// there is no snapshot that it can open.
+func (d *Dir) PeekSnapshot() (id string, state io.ReadCloser) {
+	s := &SnapshotStore{disk: d.disk.in(snapshotsDir), logger: slog.New(slog.DiscardHandler)}
+	all, _, err := s.scan()
+	if err != nil || len(all) == 0 {
+		return "", nil
+	}
+	if _, state, err = s.Open(all[0].ID); err != nil {
+		return "", nil
+	}
+	return all[0].ID, state
+}
+
 // scan returns all snapshots, the newest first, and apart from them those without a valid
 // description.
 func (s *SnapshotStore) scan() (all []*snapshotMeta, unreadable []unreadableSnapshot, err error) {

@@ -55,8 +55,8 @@ var words = List{
 	{
 		Name: "election timeout", also: "timeout, heartbeat timeout, election timer, timer", Command: "settings", Lesson: "timeout", Paper: "§5.2, §5.6",
 		Meaning: "How long a follower waits for a silent leader before it starts an election. It is random, so that nodes " +
-			"rarely start together: in kv, one to three times the heartbeat timeout, which is 1 s by default. If a " +
-			"majority has lost the leader, one of them starts without the random part.",
+			"rarely start together: in kv, one to three times the heartbeat timeout, by default 1 s. If a majority " +
+			"has lost the leader, one starts after 1 s, or outside a playground often after 0.5 s.",
 	},
 	{
 		Name: "vote", also: "votedFor, voteGranted", Command: "status -all", Lesson: "timeout", Paper: "§5.2, §5.4.1",

@@ -34,12 +34,13 @@ func StartPreload(dir *storage.Dir) *Preload {
 // take waits for the state of a snapshot, and gives it away. It returns nil if p does not have that state.
 func (p *Preload) take(id string) *fsm.Loaded {
 	if p == nil || p.id != id {
+		p.Close() // or the memory would hold two states
 		return nil
 	}
 	return <-p.result
 }
 
-// Close ends the reading, and drops a state that Start has not taken.
+// Close ends the reading, and drops a state that Start has not taken. It is idempotent.
 func (p *Preload) Close() {
 	if p == nil {
 		return

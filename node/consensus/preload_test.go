@@ -5,11 +5,13 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"kv/node/fsm"
 	"kv/node/storage"
 )
 
-// preloadCopy preloads a copy of the snapshots of a member that runs.
+// preloadCopy preloads a copy of the snapshots of a member whose directory is in use.
 func preloadCopy(t *testing.T, path string) *Preload {
 	t.Helper()
 	copied := t.TempDir()
@@ -26,34 +28,54 @@ func preloadCopy(t *testing.T, path string) *Preload {
 	return p
 }
 
-func TestPreloadGivesItsOwnSnapshotOnce(t *testing.T) {
+// newMemberWithSnapshot returns a member that has not started, and the ID of its snapshot, which ends at entry 5.
+func newMemberWithSnapshot(t *testing.T, path string) (*testMember, string) {
+	t.Helper()
+	m := newMemberIn(t, "n1", path, storage.Options{})
+	source := fsm.New(fsm.Options{})
+	source.ApplyBatch([]*raft.Log{{Index: 5, Term: 1, Type: raft.LogCommand, Data: putCommand(t, "k")}})
+	state := source.TakeSnapshot()
+	defer state.Release()
+	members := raft.Configuration{Servers: []raft.Server{{ID: "n9@1", Address: "127.0.0.1:1"}}}
+	sink, err := m.cfg.Stores.Snapshots.Create(1, 5, 1, members, 1, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := state.Persist(sink); err != nil {
+		t.Fatal(err)
+	}
+	return m, sink.ID()
+}
+
+func TestStartTakesThePreloadedState(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir()
-	m := newMemberIn(t, "n1", path, storage.Options{})
+	m, id := newMemberWithSnapshot(t, path)
+	m.cfg.Preload = preloadCopy(t, path)
+	if err := os.Truncate(filepath.Join(path, "snapshots", id, "state.bin"), 0); err != nil {
+		t.Fatal(err)
+	}
 	m.start(t)
-	leader := leaderOf(t, m)
-	waitUntil(t, "the snapshot", func() bool { leader.install(t, 1, 5, 5); return m.library.applier.applied() == 5 })
-	newest, _ := m.cfg.Stores.Snapshots.Newest()
+	if item, _, applied := m.cfg.Machine.Get([]byte("k")); item == nil || applied != 5 {
+		t.Errorf("the key is %v at entry %d", item, applied)
+	}
+	if servers := m.CommittedServers(); len(servers) != 1 {
+		t.Errorf("the committed members are %v", servers)
+	}
+	if m.cfg.Preload.take(id) != nil {
+		t.Error("the state is given twice")
+	}
+}
+
+func TestPreloadOfAnotherSnapshotIsDropped(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir()
+	_, id := newMemberWithSnapshot(t, path)
 	p := preloadCopy(t, path)
 	if p.take("1-9-0") != nil {
-		t.Error("it gives its state for another snapshot")
+		t.Error("the state is given for another snapshot")
 	}
-	loaded := p.take(newest.ID)
-	if loaded == nil {
-		t.Fatal("it has no state")
-	}
-	machine := fsm.New(fsm.Options{})
-	machine.Install(loaded)
-	if index, term := machine.Applied(); index != 5 || term != 1 {
-		t.Errorf("the state is that of entry %d of term %d", index, term)
-	}
-	if p.take(newest.ID) != nil {
-		t.Error("it gives its state twice")
-	}
-
-	unused := preloadCopy(t, path)
-	unused.Close()
-	if unused.take(newest.ID) != nil {
-		t.Error("it keeps its state after Close")
+	if p.take(id) != nil {
+		t.Error("the state is still in memory")
 	}
 }

@@ -143,7 +143,7 @@ var cases = []struct {
 		r.expect(replaced, incomplete, "n4 and n5 do not replace n1 and n2")
 		r.lose("n4")
 	}},
-	{"EmptyLearnerHasMissedAllItsPeers", 1, secured, func(r *run) { // n3 has its admission from n1, which n2 was told of
+	{"EmptyLearnerHasMissedAllItsPeers", 1, secured, func(r *run) { // n2 knows only n1, which admits n3
 		heal := r.starve("n2")
 		r.expect(!r.add("n2"), incomplete, "n2 gets no entries, but votes")
 		defer r.halt(powerCut, "n2")()

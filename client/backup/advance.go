@@ -24,28 +24,27 @@ const revisionGap = 1_000_000_000_000
 func withClock(known uint64) uint64 { return known + kvv1.ClockJump(known, time.Now()) }
 
 // advance makes a cluster that never had a key continue far above the revision of the backup, which the clients of the
-// old cluster may know. It leaves any other cluster as it is, and says so if that may mislead those clients.
+// old cluster may know. Any other cluster keeps its revisions. If that may mislead those clients, advance says so, and
+// has the cluster resume no watch from before its history.
 func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 	c, ok := st.store.(fullStore)
 	if !ok || !p.reusesRevisions(p.Present.Revision) {
 		return nil
 	}
 	why := errInUse
-	if p.Present.Revision < p.Backup.Revision {
-		done, err := st.repeat(ctx, unsteady, func(ctx context.Context) error {
-			h, err := c.AdvanceRevision(ctx, withClock(p.Backup.Revision))
-			if err == nil {
-				r.Header = h
-			}
-			return err
-		})
-		done()
-		if err != nil && !isOneOf(err, cannotAdvance) {
-			return notDone(err)
+	done, err := st.repeat(ctx, unsteady, func(ctx context.Context) error {
+		h, err := c.AdvanceRevision(ctx, withClock(p.Backup.Revision))
+		if err == nil {
+			r.Header = h
 		}
-		if err != nil && p.Present.Revision == emptyRevision {
-			why = err
-		}
+		return err
+	})
+	done()
+	if err != nil && !isOneOf(err, cannotAdvance) {
+		return notDone(err)
+	}
+	if err != nil && p.Present.Revision == emptyRevision {
+		why = err
 	}
 	if p.reusesRevisions(r.Revision) {
 		r.NotAdvanced = why

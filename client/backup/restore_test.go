@@ -122,6 +122,27 @@ func TestRevisionsAfterRestore(t *testing.T) {
 	}
 }
 
+// A cluster in use does not know what a watcher of the backup's cluster has missed, such as a deletion.
+func TestNoWatchResumesFromBeforeRestore(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, p := t.Context(), startPeers(t, 1, "", func(c *node.Config) { c.HistoryRevisions = 10 })
+		must(0, p.init(nil))
+		used := p.dial()
+		for range 40 {
+			must(used.Put(ctx, "other", nil))
+		}
+		for must(used.Status(ctx, "n1")).OldestRevision < 10 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		must(used.WatchKey(ctx, "deleted", client.FromRevision(3))).Close()
+		restored(t, backup.Of(used), backupAt(t, 5, "a"))
+		if _, err := used.WatchKey(ctx, "deleted", client.FromRevision(3)); !errors.Is(err, client.ErrCompacted) {
+			t.Errorf("a watch from before the restore: %v", err)
+		}
+	})
+}
+
 func TestRestoreWithoutTemporaryDirectory(t *testing.T) {
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
 	from, to := filled("k", 100, strings.Repeat("v", 10_000)), newMemory()

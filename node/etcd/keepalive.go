@@ -30,6 +30,7 @@ type renewal struct {
 	done    chan struct{} // closed when the result is set; nil if the renewal has no goroutine
 	release func()        // of the goroutine's memory
 	began   time.Time     // when the goroutine was started
+	ended   time.Time     // when the goroutine had the result
 	resp    *pb.LeaseKeepAliveResponse
 	err     error
 }
@@ -51,6 +52,7 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 			go func() { // ends with ctx
 				defer close(r.done)
 				renew(r)
+				r.ended = time.Now()
 			}()
 		}
 		return r
@@ -65,6 +67,8 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 				r.release()
 				if a.expiredSince(r) {
 					renew(r)
+				} else {
+					r.deductWait()
 				}
 			}
 			unanswered.Add(-1)
@@ -84,6 +88,14 @@ func (a *api) LeaseKeepAlive(to pb.Lease_LeaseKeepAliveServer) error {
 		}
 	}
 	return nil
+}
+
+// deductWait shortens the TTL by the whole seconds for which the answer has waited behind earlier ones. One second
+// always remains, because a TTL of 0 says that the lease is gone, and a later request may have renewed it.
+func (r *renewal) deductWait() {
+	if ttl := r.resp.GetTTL(); ttl > 0 {
+		r.resp.TTL = max(ttl-int64(time.Since(r.ended)/time.Second), 1)
+	}
 }
 
 // expiredSince reports whether a lease seems to have expired while the answer to its renewal waited. etcd's client

@@ -113,3 +113,20 @@ func TestLateAnswerDoesNotConfirmAnExpiredLease(t *testing.T) {
 		expect(t, "the TTL of the answer", must(renewals.Recv()).GetTTL(), int64(0))
 	})
 }
+
+// etcd's client counts the TTL from the answer, so it must not be promised time that has already passed.
+func TestLateAnswerHasTheTimeThatIsLeft(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const slow, waiting = 1, 2
+		c := connect(t, newCluster(t, 3, delayRenewals(slow, 3500*time.Millisecond)).Node("n2"), nil)
+		renewals := must(c.LeaseKeepAlive(c.ctx))
+		for _, id := range []int64{slow, waiting} {
+			must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: id, TTL: 10}))
+			_ = renewals.Send(&pb.LeaseKeepAliveRequest{ID: id}) // Recv has the error
+			time.Sleep(100 * time.Millisecond)
+		}
+		expect(t, "the TTL of the slow renewal", must(renewals.Recv()).GetTTL(), int64(10))
+		expect(t, "the TTL of the answer that has waited", must(renewals.Recv()).GetTTL(), int64(7))
+	})
+}

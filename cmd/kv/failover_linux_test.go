@@ -167,10 +167,10 @@ func TestProofFrozenLeader(t *testing.T) {
 	}
 }
 
-// buildBoth returns the programs of this code and of the baseline.
+// buildBoth returns the programs of this code and of the baseline, without cgo like a release.
 func buildBoth(t *testing.T) [2]string {
 	dir := t.TempDir()
-	const script = `go build -trimpath -o "$1/new" . &&
+	const script = `export CGO_ENABLED=0 && go build -trimpath -o "$1/new" . &&
 		mkdir "$1/tree" && git -C ../.. archive $2 | tar -xC "$1/tree" &&
 		go build -C "$1/tree" -trimpath -buildvcs=false -o "$1/$2" ./cmd/kv`
 	if out, err := exec.Command("sh", "-c", script, "sh", dir, baseline).CombinedOutput(); err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"kv/cmd/kv/internal/memory"
 	"kv/cmd/kv/internal/target"
+	"kv/cmd/kv/internal/timerslack"
 	"kv/node"
 	"kv/node/metrics"
 	"kv/proto/kverr"
@@ -195,6 +196,7 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the transfer of leadership
 	log, flush := n.startLog()
 	defer flush()
+	timerslack.Raise()
 	limit := memory.SetLimit() // before the data is loaded
 	n.cfg.Logger, n.cfg.MemoryBytes = log, limit.Bytes
 	if n.metricsAddr != "" { // before the data is loaded: a large store must not fail its liveness probe

@@ -22,7 +22,7 @@ type kvSystem struct {
 }
 
 // buildKV builds the kv of this repository in dir, unless -kv names a program. It uses the
-// libraries of kv's own go.mod.
+// libraries of kv's own go.mod and, like a release, no cgo.
 func buildKV(ctx context.Context, cfg *config, dir string) error {
 	if cfg.kvBinary != "" {
 		return nil
@@ -34,6 +34,7 @@ func buildKV(ctx context.Context, cfg *config, dir string) error {
 	cfg.kvBinary = filepath.Join(dir, "kv")
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", cfg.kvBinary, "./cmd/kv")
 	cmd.Dir = strings.TrimSpace(string(root))
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("build kv: %w: %s", err, out)
 	}

@@ -14,11 +14,13 @@ func TestRaise(t *testing.T) {
 	for _, c := range []struct {
 		name         string
 		processors   int
+		signals      uint64
 		before, want time.Duration
 	}{
-		{"default", 2, kernelDefault, raised},
-		{"chosen by the operator", 2, 10 * time.Microsecond, 10 * time.Microsecond},
-		{"one processor", 1, kernelDefault, kernelDefault},
+		{"default", 2, minPendingSignals, kernelDefault, raised},
+		{"chosen by the operator", 2, minPendingSignals, 10 * time.Microsecond, 10 * time.Microsecond},
+		{"one processor", 1, minPendingSignals, kernelDefault, kernelDefault},
+		{"ulimit -i 0", 2, 0, kernelDefault, kernelDefault},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(c.processors))
@@ -28,6 +30,7 @@ func TestRaise(t *testing.T) {
 			} else if errno != 0 {
 				t.Fatal(errno)
 			}
+			limitPendingSignals(t, c.signals)
 			Raise()
 			for _, got := range slackOfThreads(16) {
 				if got != c.want {
@@ -36,6 +39,18 @@ func TestRaise(t *testing.T) {
 			}
 		})
 	}
+}
+
+// limitPendingSignals sets `ulimit -i` until the test ends.
+func limitPendingSignals(t *testing.T, n uint64) {
+	var before unix.Rlimit
+	if err := unix.Getrlimit(unix.RLIMIT_SIGPENDING, &before); err != nil {
+		t.Fatal(err)
+	}
+	if err := unix.Setrlimit(unix.RLIMIT_SIGPENDING, &unix.Rlimit{Cur: n, Max: before.Max}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = unix.Setrlimit(unix.RLIMIT_SIGPENDING, &before) })
 }
 
 // slackOfThreads returns the slack of n different threads. Those that are missing are started.

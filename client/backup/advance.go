@@ -24,8 +24,8 @@ const revisionGap = 1_000_000_000_000
 func withClock(known uint64) uint64 { return known + kvv1.ClockJump(known, time.Now()) }
 
 // advance makes a cluster that never had a key continue far above the revision of the backup, which the clients of the
-// old cluster may know. Any other cluster keeps its revisions. If that may mislead those clients, advance says so, and
-// has the cluster resume no watch from before its history.
+// old cluster may know. Any other cluster keeps its revisions. If that may mislead those clients, advance says so. The
+// cluster then resumes no watch from before its history, provided that the caller is an admin.
 func (p *Plan) advance(ctx context.Context, st *patient, r *Result) error {
 	c, ok := st.store.(fullStore)
 	if !ok || !p.reusesRevisions(p.Present.Revision) {

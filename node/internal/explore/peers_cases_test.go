@@ -92,6 +92,21 @@ var peerCases = map[string]func(*run){
 		resume()
 		r.expect(r.await(patience, func() bool { return r.put("n3") }), noWrite, "n3 serves no clients")
 	},
+	"LearnerCatchesUpWhileItAsksTheOthers": func(r *run) { // its own log then says that the cluster is open
+		var resume func()
+		stopped := r.when("gets a confirmation from n3", func() { resume = r.halt(sigkill, "n3") })
+		r.init("n1")
+		<-stopped
+		defer r.drop("the questions of n3", func(from, _ string, req any) bool {
+			_, asks := req.(*kvv1.DescribeRequest)
+			return asks && from == "n3"
+		})()
+		heal := r.block("n3", inbound)
+		asked := r.when("n3 sends n1 Describe", heal)
+		resume()
+		<-asked
+		r.expect(r.settles(patience) && r.put("n3"), noWrite, "n3 serves no clients")
+	},
 }
 
 // grown founds the cluster, adds nodes that are not among the peers, and writes a key to all.

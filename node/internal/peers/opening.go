@@ -36,6 +36,9 @@ func (o *Opening) Founders() []string {
 
 // Check returns ErrNoLeader until the cluster is open.
 func (o *Opening) Check() error {
+	if !o.open.Load() && o.majorityVotes() { // Await may be waiting for a slow member
+		o.open.Store(true)
+	}
 	if founders := o.Founders(); founders != nil {
 		return kverr.ErrNoLeader.Withf("the new cluster serves no clients until a majority of %s vote", strings.Join(founders, ", "))
 	}
@@ -45,7 +48,7 @@ func (o *Opening) Check() error {
 // Await opens the cluster when that is due. It returns false if ctx ends first.
 func (o *Opening) Await(ctx context.Context) bool {
 	const checks = 20 // in an election timeout, after which the others are asked
-	for i := 1; !o.majorityVotes() && (i%checks != 0 || !o.openElsewhere(ctx)); i++ {
+	for i := 1; !o.open.Load() && !o.majorityVotes() && (i%checks != 0 || !o.openElsewhere(ctx)); i++ {
 		if !wait.Sleep(ctx, o.replica.ElectionTimeout/checks) {
 			return false
 		}

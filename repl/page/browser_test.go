@@ -207,6 +207,34 @@ func TestPage(t *testing.T) {
 	w.shows(".link.slow text", "^256 kbit/s$")
 }
 
+// TestPageDrawsAtOnce: another moment or tab is drawn before the next click can land on the old one.
+func TestPageDrawsAtOnce(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	first := w.leader(w.names, 2)
+	w.press("#tools", "kill "+first)
+	w.leader(w.others(first), 1)
+
+	const home = `document.querySelector("#timeline").dispatchEvent(new KeyboardEvent("keydown", { key: "Home" }))`
+	past := "body.past .leader [data-member=" + first + "]"
+	present := "body:not(.past) .member:not(.leader) [data-member=" + first + "]"
+	for _, step := range []struct{ action, want string }{
+		{home, past},
+		{button("#motion", "Back to now") + ".click()", present},
+		{home, past},
+		{button("#tools", "Write a key") + ".click()", present},
+		{button("nav", "Keys") + ".click()", "#keys h2"},
+	} {
+		// No timer can run between the action and the look.
+		const look = `Promise.resolve(%s).then(() => document.querySelector(%q) !== null)`
+		if !browse.Eval[bool](w.Page, fmt.Sprintf(look, step.action, step.want)) {
+			t.Errorf("right after %s, the page has no %s", step.action, step.want)
+			w.shows(step.want, ".")
+		}
+	}
+}
+
 // TestPageKeys: keys and values are text, however long or binary they are.
 func TestPageKeys(t *testing.T) {
 	testsched.Long(t)

@@ -29,6 +29,7 @@ let drawn = -Infinity
 
 /** @param {number} time */
 function drawMoment(time) {
+  drawn = performance.now()
   const frame = view(time)
   const now = latest()
   body.classList.toggle('playground', now.playground)
@@ -60,15 +61,24 @@ function draw() {
   let isMoving = false
   try {
     if (isEmpty()) return
-    if (performance.now() - drawn >= rate) {
-      drawn = performance.now()
-      drawMoment(moment())
-    }
+    if (performance.now() - drawn >= rate) drawMoment(moment())
     isMoving = drawMotion(moment())
   } finally {
     if (isMoving) requestAnimationFrame(draw)
     else setTimeout(requestAnimationFrame, isIdle() ? idleRate : rate, draw) // nothing moves: spare the processor
   }
+}
+
+/**
+ * Draws another tab or moment as soon as the code that chose it has ended. If that waited for the next regular drawing,
+ * a click could land on what was shown before.
+ */
+function drawAtOnce() {
+  queueMicrotask(() => {
+    if (isEmpty()) return
+    drawMoment(moment())
+    drawMotion(moment())
+  })
 }
 
 /** @type {Lesson | null | undefined} That of the frame before. */
@@ -98,9 +108,8 @@ $('nav').addEventListener('click', (/** @type {MouseEvent} */ { target }) => {
   const tab = /** @type {import('./panes.js').Tab} */ (target.value)
   openTab(tab === 'course' && lesson && currentTab() !== 'lesson' ? 'lesson' : tab)
 })
-addEventListener('tab', () => {
-  drawn = -Infinity
-})
+addEventListener('tab', drawAtOnce)
+addEventListener('moment', drawAtOnce)
 
 listen((/** @type {Frame} */ frame) => {
   setLost('')

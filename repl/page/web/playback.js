@@ -291,11 +291,13 @@ export function moment() {
 }
 
 /**
- * Chooses a moment. Now or later means that the page is live again.
+ * Chooses a moment, and tells the page by the event `moment`. Now or later means that the page is live again.
  * @param {number} time
  * @param {boolean} [play]
  */
 export function show(time, play = false) {
+  const before = chosen
   playing = play
   chosen = isEmpty() || time >= now() ? undefined : { time: Math.max(time, oldest()), at: performance.now() }
+  if (chosen !== before) dispatchEvent(new Event('moment'))
 }

@@ -75,9 +75,12 @@ func (w window) says(text string) {
 }
 
 // ran waits until the output shows that a command has ended.
-func (w window) ran(command string) {
+func (w window) ran(command string) { w.Wait(runsOf(command) + " > 0") }
+
+// runsOf is the JavaScript for the number of times that the output shows a command as ended.
+func runsOf(command string) string {
 	const ended = `[...document.querySelectorAll("#output .job:not(.running) b")]`
-	w.Wait(fmt.Sprintf(`%s.some(e => e.textContent === %q)`, ended, command))
+	return fmt.Sprintf(`%s.filter(e => e.textContent === %q).length`, ended, command)
 }
 
 // tabTo presses Tab until the focus is on an element that a selector finds.
@@ -97,8 +100,9 @@ func quoted(text string) string { return regexp.QuoteMeta(text) }
 
 // press clicks the button for a command in a part of the page, and waits until the command has run.
 func (w window) press(part, command string) {
+	before := browse.Eval[int](w.Page, runsOf(command))
 	w.Click(fmt.Sprintf(`[...document.querySelectorAll("%s button")].find(b => b.lastChild.textContent === %q)`, part, command))
-	w.ran(command)
+	w.Wait(fmt.Sprintf("%s > %d", runsOf(command), before))
 }
 
 // enter types a command.
@@ -217,7 +221,7 @@ func TestPageDrawsAtOnce(t *testing.T) {
 	w.leader(w.others(first), 1)
 
 	const home = `document.querySelector("#timeline").dispatchEvent(new KeyboardEvent("keydown", { key: "Home" }))`
-	past := "body.past .leader [data-member=" + first + "]"
+	const past = "body.past #picture:not(.sliceable)"
 	present := "body:not(.past) .member:not(.leader) [data-member=" + first + "]"
 	for _, step := range []struct{ action, want string }{
 		{home, past},
@@ -252,6 +256,7 @@ func TestPageKeys(t *testing.T) {
 	w.enter("delete -prefix <b>")
 	w.Click(`document.querySelector("#question[open] button[value=no]")`)
 	w.shows("#output", "Nothing")
+	w.answers(t, "get <b>a</b>", "<img src=x")
 	w.shows("#keys h2", "^2 keys$")
 	w.enter("delete -prefix <b>")
 	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
@@ -312,6 +317,7 @@ func TestPageWithoutMajority(t *testing.T) {
 	w.shows("#output", "Watching")
 	w.enter("put city Rome; load 200 -keys 50")
 	w.shows("#output", "city  Rome")
+	w.ran("put city Rome; load 200 -keys 50") // its output moves the button
 	w.Click(button("#output", "Cancel"))
 	w.Wait("!" + button("#output", "Cancel"))
 	w.shows("#reads dd", "^[1-9]")
@@ -433,6 +439,7 @@ func TestPagePaste(t *testing.T) {
 		return browse.Eval[string](w.Page, fmt.Sprintf(`(line => {
 			const clipboardData = new DataTransfer()
 			clipboardData.setData("text/plain", %q)
+			document.querySelector("#candidates").textContent = ""
 			line.value = %q
 			line.dispatchEvent(new ClipboardEvent("paste", { clipboardData }))
 			return line.value

@@ -140,6 +140,7 @@ func TestTabLinks(t *testing.T) {
 	w.enter("watch sum")
 	w.shows("#output", "Watching")
 	w.answers(t, "get tag", "<img src=x onerror=alert(1)> 5% & é")
+	w.ran("get tag") // its output moves the button
 	w.Click(button("#output", "Cancel"))
 	w.Wait(`!document.querySelector("#output .running")`)
 	w.enter("learn race")
@@ -178,6 +179,7 @@ func TestTabLinks(t *testing.T) {
 	}
 	w.answers(t, "every -n 2 1s leader; put a 1", "OK")
 	show()
+	w.answers(t, "leader", "n1")
 	w.says("n1 leads in term 2")
 }
 

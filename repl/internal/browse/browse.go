@@ -88,11 +88,25 @@ func (p *Page) AwaitNone(expression string) []string {
 	}
 }
 
-// Click clicks the middle of the element that a JavaScript expression returns, once it returns one.
+// standsStill is a JavaScript function. It reports whether the element that find returns is visible and keeps its place
+// while the browser paints twice. It leaves the middle of the element in window.middleToClick.
+const standsStill = `(async find => {
+	const middle = () => {
+		const box = find()?.checkVisibility() && find().getBoundingClientRect()
+		return box && [box.x + box.width / 2, box.y + box.height / 2]
+	}
+	const before = middle()
+	await new Promise(requestAnimationFrame)
+	await new Promise(requestAnimationFrame)
+	window.middleToClick = middle()
+	return before && String(before) === String(window.middleToClick)
+})`
+
+// Click clicks the middle of the element that a JavaScript expression returns, once it is visible and stands still.
 func (p *Page) Click(element string) {
 	p.t.Helper()
-	p.Wait(element)
-	at := Eval[[2]float64](p, "(({x, y, width, height}) => [x + width / 2, y + height / 2])(("+element+").getBoundingClientRect())")
+	p.Wait(standsStill + "(() => " + element + ")")
+	at := Eval[[2]float64](p, "window.middleToClick")
 	do(p, chromedp.MouseClickXY(at[0], at[1]))
 }
 

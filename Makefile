@@ -10,11 +10,11 @@ build:
 # Builds static, stripped programs, archives, packages, the site and their checksums in dist; PLATFORMS=linux-amd64 for one.
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 release:
-	GO="$(GO)" bash cmd/kv/packaging/build $(PLATFORMS)
+	GO="$(GO)" bash cmd/release/packaging/build $(PLATFORMS)
 
 # Writes the playground for a browser tab as static files.
 site:
-	$(GO) run ./repl/internal/tab/site dist/site
+	$(GO) run ./cmd/release/site dist/site
 
 # Tests and measures these files in Chromium. `make site course FLAGS=-site=../../dist/site` takes the course in a tab.
 ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site $(CURDIR)/dist/site
@@ -114,22 +114,22 @@ etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness
 etcd-%:
 	GO="$(GO)" bash examples/etcd/run $* $(FLAGS)
 
-# Takes seconds: gofmt, and the rules of cmd/kv/internal/style for the lines that have changed since STYLE_BASE.
+# Takes seconds: gofmt, and the rules of cmd/release/style for the lines that have changed since STYLE_BASE.
 STYLE_BASE = c781929
 style:
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
-	$(GO) run ./cmd/kv/internal/style $(STYLE_BASE)
+	$(GO) run ./cmd/release/style $(STYLE_BASE)
 
-# The program of a tab, with the tags of repl/internal/tab/site.
+# The program of a tab, with the tags of cmd/release/site.
 TAB_TAGS = -tags grpcnotrace,nethttpomithttp2
-TAB_PACKAGES = ./repl/internal/tab
+TAB_PACKAGES = ./cmd/tab
 
 lint: style
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
 	GOOS=linux $(GO) vet -tags programs ./cmd/kv
 	GOOS=linux $(GO) vet -tags failover ./cmd/kv
-	GOOS=linux $(GO) vet -tags kubernetes ./cmd/kv/internal/kubernetes
+	GOOS=linux $(GO) vet -tags kubernetes ./cmd/release/kubernetes
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
 	staticcheck=$$($(TOOL) -n staticcheck) && export GOOS=js GOARCH=wasm && \
@@ -138,7 +138,7 @@ lint: style
 # Checks the JavaScript of the live page and of the tab. Needs Node.js 18.18 or newer, and npm.
 lint-page:
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
-	cd repl && page/_lint/node_modules/.bin/eslint -c page/_lint/eslint.config.js page/web page/testdata internal/tab/web
+	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/testdata cmd/tab/web
 	cd repl/page/_lint && node_modules/.bin/tsc
 
 # Checks examples/node-retry, whose test must fail without the fix and pass with it. Needs what lint-page needs.

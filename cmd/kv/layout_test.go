@@ -54,8 +54,9 @@ var restrictions = []struct {
 	{"kv/node/server", []string{"kv/node", "kv/node/internal/...", "kv/node/etcd"}, "the gate calls the parts, not the reverse"},
 	{"kv/node/playground/...", []string{"kv/node/playground/...", "kv/repl/...", "kv/cmd/...", "kv/examples/..."},
 		"faults are injected from outside a node"},
-	{"kv/repl", []string{"kv/repl/kvtest", "kv/repl/internal/tab", "kv/cmd/..."},
+	{"kv/repl", []string{"kv/repl/kvtest", "kv/cmd/..."},
 		"commands do not know the shell that lists them"},
+	{"kv/cmd/release/...", []string{"kv/cmd/release/..."}, "the tools for a release are no part of a program"},
 	{"kv/repl/line", []string{"kv/repl"}, "commands ask through command.Env, which also serves scripts and the page"},
 }
 
@@ -207,6 +208,17 @@ func TestProgramHasNoTestCode(t *testing.T) {
 	for _, path := range []string{"kv/node/internal/memnet", "kv/node/testsched", "testing/synctest"} {
 		if slices.Contains(program.Deps, path) {
 			t.Errorf("the program imports %s", path)
+		}
+	}
+}
+
+func TestProgramFolderHoldsOnlyTheProgram(t *testing.T) {
+	t.Parallel()
+	all := packages(t)
+	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
+	for _, p := range all {
+		if strings.HasPrefix(p.ImportPath, "kv/cmd/kv/") && !slices.Contains(program.Deps, p.ImportPath) {
+			t.Errorf("the program does not import %s; a tool belongs in cmd/release", p.ImportPath)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func reference() string {
 		var links []string
 		for _, c := range g.Commands {
 			fmt.Fprintf(&pages, "\n### %s\n\n%s", c.Name, referenceBlock(c))
-			links = append(links, fmt.Sprintf("[%s](#%s)", c.Name, anchor(c.Name)))
+			links = append(links, fmt.Sprintf("[%s](#%s)", c.Name, strings.ReplaceAll(c.Name, " ", "-")))
 		}
 		fmt.Fprintf(&index, "| %s | %s |\n", g.Title, strings.Join(links, ", "))
 	}

@@ -1,6 +1,15 @@
 package lessons
 
-import "kv/repl/command"
+import (
+	"kv/repl/command"
+	"kv/repl/internal/marks"
+)
 
 // Give lets `learn FILE` start a lesson in a browser tab, which has no files. Call it before the first command.
 func Give(s *command.State, file, text string) { *command.Of[givenFile](s) = givenFile{file, text} }
+
+// KeepDone lets a browser tab remember the finished lessons. done has the names of those from earlier visits, and save
+// is called for each lesson that is finished from now on. Call KeepDone before the first command.
+func KeepDone(s *command.State, done []string, save func(name string)) {
+	command.Of[marks.Done](s).KeepWith(done, save)
+}

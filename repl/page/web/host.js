@@ -1,4 +1,4 @@
-// What the page knows about the kv that serves it. In a browser tab, repl/internal/tab/web/host.js replaces this file.
+// What the page knows about the kv that serves it. In a browser tab, cmd/tab/web/host.js replaces this file.
 
 /** After so many ms without a frame, the connection is given up. The server sends five a second. */
 export const maxSilence = 5000

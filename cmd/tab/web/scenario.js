@@ -1,13 +1,13 @@
 // Plays the scenario of the link, and records the commands for a new link.
-import { $, make, say } from '../../../page/web/dom.js'
-import { cancelLast } from '../../../page/web/output.js'
-import { isEmpty, latest } from '../../../page/web/playback.js'
-import { run } from '../../../page/web/shell.js'
-import { count } from '../../../page/web/words.js'
+import { $, make, say } from '../../../repl/page/web/dom.js'
+import { cancelLast } from '../../../repl/page/web/output.js'
+import { isEmpty, latest } from '../../../repl/page/web/playback.js'
+import { run } from '../../../repl/page/web/shell.js'
+import { count } from '../../../repl/page/web/words.js'
 import { formatLink, maxLength } from './link.js'
 
 /** @import { Line, Scenario } from './link.js' */
-/** @import { Started } from '../../../page/web/shell.js' */
+/** @import { Started } from '../../../repl/page/web/shell.js' */
 
 /** The name by which `learn` starts the lesson that a link carries. */
 const lessonFile = 'link.kv'

@@ -1,6 +1,6 @@
 // Site writes the playground for a browser tab as static files. `make site` runs it in the root of the repository.
 //
-//	go run ./repl/internal/tab/site DIRECTORY
+//	go run ./cmd/release/site DIRECTORY
 //
 // index.html loads the program from a file beside it. kv.html has the program in it, and also works without a server.
 package main
@@ -80,7 +80,7 @@ func compile() ([]byte, error) {
 	file := filepath.Join(dir, "kv.wasm")
 	// The tags leave out gRPC's debug pages and the HTTP/2 of net/http, which nothing in a tab can use.
 	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-tags=grpcnotrace,nethttpomithttp2",
-		"-o", file, "./repl/internal/tab")
+		"-o", file, "./cmd/tab")
 	build.Env, build.Stderr = append(os.Environ(), "GOOS=js", "GOARCH=wasm"), os.Stderr
 	if err := build.Run(); err != nil {
 		return nil, fmt.Errorf("compile the program: %w", err)

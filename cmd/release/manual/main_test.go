@@ -5,6 +5,15 @@ import (
 	"testing"
 )
 
+const repository = "../../.."
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestRelink(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ file, text, want string }{

@@ -3,7 +3,6 @@ package main
 import (
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 )
@@ -15,11 +14,11 @@ func TestShippedManual(t *testing.T) {
 	dirs := filepath.SplitList(os.Getenv("KV_TEST_MANUALS"))
 	if len(dirs) == 0 {
 		dirs = []string{t.TempDir()}
-		if out, err := exec.Command("go", "run", "./internal/manual", "../..", dirs[0]).CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+		for root := range shipped {
+			must(t, ship(os.DirFS(repository), root, dirs[0]))
 		}
 	}
-	pages, err := fs.Glob(os.DirFS("../../docs"), "*.md")
+	pages, err := fs.Glob(os.DirFS(repository+"/docs"), "*.md")
 	must(t, err)
 	for _, dir := range dirs {
 		for _, file := range append(pages, "examples/operate/alerts.yml", "examples/operate/dashboard.json") {

@@ -15,7 +15,7 @@ import (
 
 var (
 	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
-	codeSpan    = regexp.MustCompile("`[^`\n]*`")
+	inlineCode  = regexp.MustCompile(codeSpan)
 	link        = regexp.MustCompile(`(?m)\]\(([^)\s]+)[^)]*\)|^\[[^\]]+\]: +(\S+)|\b(?:src|href)="([^"]+)"`)
 	heading     = regexp.MustCompile(`(?m)^#+ +(.*)$`)
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
@@ -71,7 +71,7 @@ func brokenLinks(t *testing.T, root fs.FS) (broken []string) {
 			return err
 		}
 		text, err := fs.ReadFile(root, file)
-		prose := codeSpan.ReplaceAllString(codeBlock.ReplaceAllString(string(text), ""), "")
+		prose := inlineCode.ReplaceAllString(codeBlock.ReplaceAllString(string(text), ""), "")
 		for _, match := range link.FindAllStringSubmatch(prose, -1) {
 			if target := strings.Join(match[1:], ""); !leadsSomewhere(root, known, file, target) {
 				broken = append(broken, file+": "+target)
@@ -84,14 +84,14 @@ func brokenLinks(t *testing.T, root fs.FS) (broken []string) {
 
 func TestLinks(t *testing.T) {
 	t.Parallel()
-	for _, link := range brokenLinks(t, os.DirFS("../..")) {
+	for _, link := range brokenLinks(t, os.DirFS(repository)) {
 		t.Errorf("%s does not exist", link)
 	}
 }
 
 func TestArchitectureLinksEachDesign(t *testing.T) {
 	t.Parallel()
-	root := os.DirFS("../..")
+	root := os.DirFS(repository)
 	page, err := fs.ReadFile(root, "docs/architecture.md")
 	must(t, err)
 	for _, top := range []string{"client", "cmd", "node", "proto", "repl"} {
@@ -142,7 +142,7 @@ func misplacedCommits(t *testing.T, root fs.FS, commits []string) (faults []stri
 // Users know no commits. Each release has a stored cluster that is named after its commit.
 func TestManualNamesCommitsOnlyInTheTableOfFormats(t *testing.T) {
 	t.Parallel()
-	root := os.DirFS("../..")
+	root := os.DirFS(repository)
 	archives, err := fs.Glob(root, "node/testdata/releases/*.tar.gz")
 	must(t, err)
 	if len(archives) == 0 {

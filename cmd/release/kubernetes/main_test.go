@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	repository = "../../../.."
+	repository = "../../.."
 	// chart is also the directory of the Dockerfile.
 	chart = repository + "/examples/operate"
 	// scratch has all files of the test. It is a file system in memory that no other process sees.

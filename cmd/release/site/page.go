@@ -16,7 +16,7 @@ import (
 
 const (
 	pageDir = "repl/page/web"
-	tabDir  = "repl/internal/tab/web"
+	tabDir  = "cmd/tab/web"
 
 	// partSize is how many bytes of the program stand in one element of kv.html. The progress bar moves by parts.
 	partSize = 256 << 10

@@ -13,8 +13,6 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/command"
-	"kv/repl/internal/marks"
 	"kv/repl/lessons"
 	"kv/repl/page"
 )
@@ -32,7 +30,7 @@ func main() {
 	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr}).Env
 
 	done := strings.Fields(worker.Get("lessonsDone").String())
-	command.Of[marks.Done](env.State).KeepWith(done, func(name string) { worker.Call("markDone", name) })
+	lessons.KeepDone(env.State, done, func(name string) { worker.Call("markDone", name) })
 	if lesson := worker.Get("lesson"); lesson.Truthy() {
 		lessons.Give(env.State, lesson.Get("file").String(), lesson.Get("text").String())
 	}

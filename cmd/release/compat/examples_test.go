@@ -8,7 +8,7 @@ import (
 )
 
 // examples has unchanged copies of the examples of a release. They import a package that is internal to examples.
-const examples = "../../../../examples/testdata/e01555d"
+const examples = "../../../examples/testdata/e01555d"
 
 // endings has a part of what each example prints.
 var endings = map[string]string{

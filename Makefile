@@ -147,7 +147,7 @@ node-retry:
 
 # Fails if a program or the data of a release no longer works. CONTRIBUTING.md says how to add a release.
 # The release with protocol 1 is not listed, because later ones conflict with it; its data and examples are checked.
-RELEASES = b749f9c e9dbe03 c781929
+RELEASES = b749f9c e9dbe03 c781929 cc740fc
 compat:
 	GO="$(GO)" bash .ci/compat $(RELEASES)
 

@@ -20,7 +20,7 @@ import (
 )
 
 // releasesWithFullBackups are the archives of testdata/releases that have the directory full.
-var releasesWithFullBackups = []string{"c781929"}
+var releasesWithFullBackups = []string{"c781929", "cc740fc"}
 
 func forEachFullBackup(t *testing.T, test func(t *testing.T, c *storedCluster)) {
 	t.Parallel()

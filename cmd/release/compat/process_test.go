@@ -35,8 +35,16 @@ func programs(t *testing.T) (releases []string, current string) {
 
 // forEachRelease runs a test for all releases at once, so that their waits overlap.
 func forEachRelease(t *testing.T, test func(t *testing.T, release, current string)) {
+	forEachReleaseFrom(t, version{}, test)
+}
+
+// forEachReleaseFrom is forEachRelease without the releases before a version.
+func forEachReleaseFrom(t *testing.T, oldest version, test func(t *testing.T, release, current string)) {
 	releases, current := programs(t)
 	for _, release := range releases {
+		if slices.Compare(newPlace(t).version(release), oldest) < 0 {
+			continue
+		}
 		t.Run(filepath.Base(release), func(t *testing.T) {
 			t.Parallel()
 			test(t, release, current)
@@ -103,6 +111,18 @@ func (p place) decode(program, line string, v any) bool {
 	p.t.Helper()
 	r := p.run(program, line+" -o json")
 	return r.code == 0 && json.Unmarshal([]byte(r.out), v) == nil
+}
+
+// version has the three numbers that `kv version` prints.
+type version []int
+
+func (p place) version(program string) version {
+	p.t.Helper()
+	v := make(version, 3)
+	if _, err := fmt.Sscanf(p.output(program, "version"), "kv %d.%d.%d", &v[0], &v[1], &v[2]); err != nil {
+		p.t.Fatalf("read the version of %s: %v", program, err)
+	}
+	return v
 }
 
 func (p place) await(what string, cond func() bool) {

@@ -8,19 +8,22 @@ import (
 	"testing"
 )
 
-// A cluster is upgraded, goes back to the newest release, is recovered by that release, and is upgraded again. The
+// A cluster is upgraded, goes back to a release, is recovered by that release, and is upgraded again. The
 // release ignores the files that only this version writes, so they are out of date afterwards. They must do no harm.
 func TestRecoveryBetweenUpgrades(t *testing.T) {
-	releases, current := programs(t)
+	forEachReleaseFrom(t, version{0, 4, 0}, testRecoveryBetweenUpgrades)
+}
+
+func testRecoveryBetweenUpgrades(t *testing.T, release, current string) {
 	for name, secured := range map[string]bool{"open": false, "secured": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			release := releases[len(releases)-1]
 			r := &stages{upgrade: upgrade{place: newPlace(t), release: release, current: current, secured: secured}}
 			r.startRelease()
 			r.finish("founded")
 
-			r.members[2].flags = "-max-cluster-version 3" // so that the members can go back
+			// The cluster keeps its version, so that the members can go back.
+			r.members[2].flags = fmt.Sprint("-max-cluster-version ", r.clusterVersion(r.members[0]))
 			r.restartEach(current)
 			r.finish("upgraded")
 			r.restartEach(current) // so that this version, too, is ended by both signals

@@ -45,15 +45,13 @@ func TestMain(m *testing.M) {
 		}
 		main()
 	}
-	for _, name := range []string{"KV_PORT", "RAFT_PORT", "DATA_DIR", "NODE_ID", "KV_ADDR", "NO_COLOR", "XDG_STATE_HOME",
-		"KV_TOKEN", "KV_CREDENTIALS", "KV_PLAYGROUND", "KV_CONTEXT", "KV_PARENT",
-		"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDCTL_USER", "ETCDCTL_PASSWORD"} {
-		os.Unsetenv(name) // of the developer's shell
+	home, err := os.MkdirTemp("", "kv-home")
+	if err == nil {
+		err = isolate(home)
 	}
-	if file, err := exec.Command("go", "env", "GOENV").Output(); err == nil { // which is found by XDG_CONFIG_HOME
-		os.Setenv("GOENV", strings.TrimSpace(string(file)))
+	if err != nil {
+		panic(err)
 	}
-	os.Setenv("XDG_CONFIG_HOME", os.DevNull) // the developer's logins are not for tests
 	// The tests mostly wait for processes, so more of them run at a time than there are cores. -parallel overrides it.
 	flag.Set("test.parallel", strconv.Itoa(max(6, runtime.NumCPU())))
 	flag.Parse()
@@ -65,6 +63,7 @@ func TestMain(m *testing.M) {
 	if shared.cluster != nil {
 		shared.cluster.Close()
 	}
+	os.RemoveAll(home)
 	os.Exit(code)
 }
 

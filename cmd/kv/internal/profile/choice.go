@@ -17,7 +17,7 @@ import (
 // A file that decides this and cannot be read is an error. If it counted as missing, a command would go to the cluster
 // that the user chose before.
 func Choice() (context string, chosen bool, err error) {
-	if _, err := os.UserConfigDir(); err != nil { // a service has no home directory
+	if _, err := configDir(); err != nil { // a service has no home directory
 		return "", false, nil
 	}
 	all, err := ReadContexts()

@@ -49,11 +49,11 @@ type TLSFiles struct {
 
 // ReadContexts reads the file, which need not exist.
 func ReadContexts() (*Contexts, error) {
-	dir, err := os.UserConfigDir()
+	file, err := contextsFile()
 	if err != nil {
 		return nil, err
 	}
-	c := &Contexts{file: filepath.Join(dir, "kv", "contexts.json")}
+	c := &Contexts{file: file}
 	data, err := os.ReadFile(c.file)
 	if err != nil && isAbsent(c.file) {
 		return c, nil

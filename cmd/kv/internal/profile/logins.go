@@ -29,14 +29,6 @@ type Login struct {
 // String returns the user and the first address.
 func (l Login) String() string { return l.Identity().Name + " at " + command.First(l.Addresses) }
 
-func loginDir() (string, error) {
-	dir, err := os.UserConfigDir()
-	if xdg := os.Getenv("XDG_CONFIG_HOME"); filepath.IsAbs(xdg) { // also on macOS
-		dir, err = xdg, nil
-	}
-	return filepath.Join(dir, "kv", "credentials"), err
-}
-
 // loginBytes is more than the file of a login takes, also with the addresses of many members.
 const loginBytes = 4 << 10
 

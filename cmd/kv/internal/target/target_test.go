@@ -167,9 +167,7 @@ func TestUnreadableChoice(t *testing.T) {
 			file := logIn(t, time.Minute, "latest:1").File
 			if name != "" {
 				must(t, profile.AddContext("prod", profile.Context{Addresses: []string{"prod:1"}}))
-				dir, err := os.UserConfigDir()
-				must(t, err)
-				file = filepath.Join(dir, "kv", name)
+				file = filepath.Join(os.Getenv("XDG_CONFIG_HOME"), "kv", name)
 			}
 			must(t, damage(file))
 			if c, err := (servers{}).resolve(t, ""); err == nil || !strings.Contains(err.Error(), file) {

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// testSettings are the variables that are meant for the tests, and not for kv.
+var testSettings = []string{"KV_LONG", "KV_ETCD", "KV_BENCH_BINARY"}
+
+// isolate keeps the developer's variables, logins and contexts away from the tests, which could otherwise write to a
+// real cluster. home is an empty directory.
+func isolate(home string) error {
+	if err := pinGoDirectories(); err != nil {
+		return err
+	}
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		isSetting := slices.Contains(testSettings, name) || strings.HasPrefix(name, "KV_TEST_")
+		if (strings.HasPrefix(name, "KV_") && !isSetting) || strings.HasPrefix(name, "ETCDCTL_") {
+			os.Unsetenv(name)
+		}
+	}
+	for _, name := range []string{"RAFT_PORT", "DATA_DIR", "NODE_ID", "NO_COLOR", "XDG_STATE_HOME", "VISUAL"} {
+		os.Unsetenv(name)
+	}
+	os.Setenv("HOME", home)
+	os.Setenv("AppData", home)
+	return os.Setenv("XDG_CONFIG_HOME", os.DevNull) // a test that saves a login has to bring its own directory
+}
+
+// pinGoDirectories lets the go command find its settings and caches after the home directory has changed.
+func pinGoDirectories() error {
+	out, err := exec.Command("go", "env", "-json", "GOENV", "GOCACHE", "GOPATH", "GOMODCACHE").Output()
+	if err != nil {
+		return nil // a compiled test also runs without Go, apart from the tests that call it
+	}
+	var settings map[string]string
+	if err := json.Unmarshal(out, &settings); err != nil {
+		return fmt.Errorf("read the output of go env: %w", err)
+	}
+	for name, value := range settings {
+		os.Setenv(name, value)
+	}
+	return nil
+}

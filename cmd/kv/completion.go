@@ -20,7 +20,7 @@ func (s streams) completion() *command.Command {
 		Name: "completion", Args: "SHELL…", Help: "Print a script that completes kv in your shell.",
 		More: "SHELL is bash, fish or zsh. The first lines of the script say how to install it. It asks kv for the\n" +
 			"candidates: commands, flags and, if the cluster answers at once, keys and members.",
-		Example: "source <(kv completion bash)",
+		Example: `eval "$(kv completion bash)"`,
 		Words:   func(context.Context, *command.Env, string) []string { return []string{"bash", "fish", "zsh"} },
 		Run: func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 			switch {

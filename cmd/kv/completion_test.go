@@ -69,7 +69,8 @@ func waitOffered(t *testing.T, words []string, run func() *exec.Cmd) {
 }
 
 func completeInBash(t *testing.T, start func(args ...string) *exec.Cmd, line string, want []string) {
-	const script = `source <(kv completion bash); COMP_LINE=$1; COMP_POINT=${#1}; COMP_WORDS=(kv); _kv; printf '%s\n' "${COMPREPLY[@]}"`
+	const script = `eval "$(kv completion bash)" && complete -p kv >/dev/null || exit
+		COMP_LINE=$1; COMP_POINT=${#1}; COMP_WORDS=(kv); _kv; printf '%s\n' "${COMPREPLY[@]}"`
 	want = slices.Clone(want)
 	for i, word := range want {
 		if before, after, ok := strings.Cut(word, ":"); ok && strings.Contains(line, before+":") {

@@ -16,4 +16,4 @@ _kv() {
         done
     } < <("${COMP_WORDS[0]}" completion line -- "${COMP_LINE:0:COMP_POINT}" 2>/dev/null)
 }
-complete -o nosort -F _kv kv
+complete -o nosort -F _kv kv 2>/dev/null || complete -F _kv kv # the bash 3.2 of macOS lacks nosort

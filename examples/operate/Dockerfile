@@ -10,10 +10,12 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /kv ./cmd/kv
+RUN go run ./cmd/release/notices ./cmd/kv >/NOTICES.txt
 RUN mkdir /data /image && mkdir -m 1777 /image/tmp
 
 FROM scratch
 COPY --from=build /kv /bin/kv
+COPY --from=build /NOTICES.txt /usr/share/licenses/kv/NOTICES.txt
 # A node needs no /tmp, but a playground does.
 COPY --from=build /image /
 # A new volume inherits the owner of this directory. For a bind mount, set the owner yourself.

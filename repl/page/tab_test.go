@@ -103,6 +103,12 @@ func TestTab(t *testing.T) {
 	w.Click(button("nav", "Course"))
 	w.shows("#course .done", "learn election")
 
+	t.Log("the licenses")
+	w.Click(button("aside", "Licenses"))
+	w.shows("#licenses:popover-open", "github.com/hashicorp/raft@v")
+	w.Click(button("#licenses", "Close"))
+	w.Wait(`!document.querySelector("#licenses").checkVisibility()`)
+
 	t.Log("a panic")
 	browse.Eval[any](w.Page, `import("host.js").then(host => { host.request("/", { method: "no method" }) })`)
 	w.shows(".stopped #notice", "kv has stopped.*panic: net/http: invalid method.*Start again")

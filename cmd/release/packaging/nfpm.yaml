@@ -23,8 +23,9 @@ contents:
   - {src: completion/kv.fish, dst: /usr/share/fish/vendor_completions.d/kv.fish}
   - {src: completion/kv.zsh, dst: /usr/share/zsh/vendor-completions/_kv, packager: deb}
   - {src: completion/kv.zsh, dst: /usr/share/zsh/site-functions/_kv, packager: rpm}
-  - {src: LICENSE, dst: /usr/share/doc/kv/copyright, packager: deb}
+  - {src: NOTICES.txt, dst: /usr/share/doc/kv/copyright, packager: deb}
   - {src: LICENSE, dst: /usr/share/licenses/kv/LICENSE, packager: rpm, type: license}
+  - {src: NOTICES.txt, dst: /usr/share/licenses/kv/NOTICES.txt, packager: rpm, type: license}
   - {dst: /usr/share/licenses/kv, packager: rpm, type: dir}
   - {src: docs, dst: /usr/share/doc/kv, type: tree}
 

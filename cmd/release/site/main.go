@@ -3,6 +3,7 @@
 //	go run ./cmd/release/site DIRECTORY
 //
 // index.html loads the program from a file beside it. kv.html has the program in it, and also works without a server.
+// Both pages contain the text of NOTICES.txt, because people pass them on without that file.
 package main
 
 import (
@@ -28,6 +29,12 @@ func main() {
 	}
 }
 
+const (
+	tabPackage = "./cmd/tab"
+	// tagsFlag leaves out gRPC's debug pages and the HTTP/2 of net/http, which nothing in a tab can use.
+	tagsFlag = "-tags=grpcnotrace,nethttpomithttp2"
+)
+
 // programPattern matches the name of the program's file. A hash in the name keeps a cache from mixing two builds. The
 // name does not end in .gz, because some servers would then have the browser unpack it.
 const programPattern = "kv-*.bin"
@@ -37,17 +44,17 @@ func writeSite(dir string) error {
 	if err != nil {
 		return err
 	}
-	goRoot, err := exec.Command("go", "env", "GOROOT").Output()
+	source, err := openSources()
 	if err != nil {
-		return fmt.Errorf("find the files of Go: %w", err)
+		return err
 	}
-	source := &sources{goRoot: strings.TrimSpace(string(goRoot))}
 	hash := sha256.Sum256(program)
 	name := strings.Replace(programPattern, "*", fmt.Sprintf("%x", hash[:6]), 1)
 	files := map[string][]byte{
-		name:         program,
-		"index.html": source.page(program, name),
-		"kv.html":    source.page(program, ""),
+		name:          program,
+		"index.html":  source.page(program, name),
+		"kv.html":     source.page(program, ""),
+		"NOTICES.txt": []byte(source.notices),
 	}
 	if err := errors.Join(source.err, os.MkdirAll(dir, 0o755), removeOldPrograms(dir)); err != nil {
 		return err
@@ -58,6 +65,24 @@ func writeSite(dir string) error {
 		}
 	}
 	return nil
+}
+
+func openSources() (*sources, error) {
+	goRoot, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		return nil, fmt.Errorf("find the files of Go: %w", err)
+	}
+	wasmExec, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(goRoot)), "lib/wasm/wasm_exec.js"))
+	if err != nil {
+		return nil, err
+	}
+	collect := exec.Command("go", "run", "./cmd/release/notices", "-os=js", "-arch=wasm", tagsFlag, tabPackage)
+	collect.Stderr = os.Stderr
+	notices, err := collect.Output()
+	if err != nil {
+		return nil, fmt.Errorf("collect the licenses: %w", err)
+	}
+	return &sources{project: os.DirFS("."), wasmExec: string(wasmExec), notices: string(notices)}, nil
 }
 
 func removeOldPrograms(dir string) error {
@@ -78,9 +103,7 @@ func compile() ([]byte, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "kv.wasm")
-	// The tags leave out gRPC's debug pages and the HTTP/2 of net/http, which nothing in a tab can use.
-	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-tags=grpcnotrace,nethttpomithttp2",
-		"-o", file, "./cmd/tab")
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", tagsFlag, "-o", file, tabPackage)
 	build.Env, build.Stderr = append(os.Environ(), "GOOS=js", "GOARCH=wasm"), os.Stderr
 	if err := build.Run(); err != nil {
 		return nil, fmt.Errorf("compile the program: %w", err)

@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,16 +40,19 @@ var (
 
 // sources reads the files of the page. It collects its errors, so that the steps need not check each.
 type sources struct {
-	goRoot string
-	err    error
+	project  fs.FS
+	wasmExec string // Go's wasm_exec.js, which has to be that of the compiler
+	notices  string
+	err      error
 }
 
 func (s *sources) note(err error) { s.err = errors.Join(s.err, err) }
 
-func (s *sources) read(path ...string) string {
-	content, err := os.ReadFile(filepath.Join(path...))
+// read returns a file with LF line endings, which the patterns above expect. An editor on Windows may save CRLF.
+func (s *sources) read(dir, name string) string {
+	content, err := fs.ReadFile(s.project, path.Join(dir, name))
 	s.note(err)
-	return string(content)
+	return strings.ReplaceAll(string(content), "\r\n", "\n")
 }
 
 // replace replaces a text that the live page must have once.
@@ -71,6 +74,8 @@ func (s *sources) page(program []byte, file string) []byte {
 		"<style>\n"+s.read(tabDir, "tab.css")+"</style>")
 	html = s.replace(html, "<title>kv</title>",
 		`<meta http-equiv="Content-Security-Policy" content="`+policy+`">`+"\n<title>kv playground</title>")
+	html = s.replace(html, "</aside>",
+		`<button id="show-licenses" type="button" popovertarget="licenses">Licenses</button></aside>`)
 	return []byte(s.replace(html, "</body>", s.additions(program, file)+"</body>"))
 }
 
@@ -82,7 +87,7 @@ func (s *sources) additions(program []byte, file string) string {
 			parts = append(parts, base64.StdEncoding.EncodeToString(part))
 		}
 	}
-	layout, err := template.ParseFiles(filepath.Join(tabDir, "tab.html"))
+	layout, err := template.New("tab.html").Parse(s.read(tabDir, "tab.html"))
 	if err != nil {
 		s.note(err)
 		return ""
@@ -90,15 +95,15 @@ func (s *sources) additions(program []byte, file string) string {
 	var html bytes.Buffer
 	s.note(layout.Execute(&html, map[string]any{
 		"Size": len(program), "Megabytes": (len(program) + 5e5) / 1e6, "File": file, "Parts": parts,
-		"Notice": s.read(tabDir, noticeFile), "Worker": s.worker(), "ImportMap": s.importMap(),
+		"Notice": s.read(tabDir, noticeFile), "Worker": s.worker(), "ImportMap": s.importMap(), "Licenses": s.notices,
 	}))
 	return html.String()
 }
 
 // worker returns the script of the worker. It is a classic script, because a page from file:// cannot start a module as
-// a worker. wasm_exec.js has to be that of the compiler, and comes with Go's license.
+// a worker.
 func (s *sources) worker() string {
-	script := "/*\n" + s.read(tabDir, "GO-LICENSE") + "*/\n" + s.read(s.goRoot, "lib/wasm/wasm_exec.js")
+	script := s.wasmExec
 	for _, name := range workerFiles {
 		script += importOrExport.ReplaceAllString(s.read(tabDir, name), "")
 	}
@@ -110,11 +115,11 @@ func (s *sources) worker() string {
 func (s *sources) importMap() string {
 	modules := make(map[string]string)
 	for _, dir := range []string{pageDir, tabDir} {
-		entries, err := os.ReadDir(dir)
+		entries, err := fs.ReadDir(s.project, dir)
 		s.note(err)
 		for _, e := range entries {
 			name := e.Name()
-			if filepath.Ext(name) != ".js" || name == noticeFile || slices.Contains(workerFiles, name) {
+			if path.Ext(name) != ".js" || name == noticeFile || slices.Contains(workerFiles, name) {
 				continue
 			}
 			// A module from a data: URL cannot import by a relative path.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"runtime"
-	"syscall"
 	"testing"
 	"time"
 
@@ -41,17 +40,6 @@ func filled(n, size int, key func(int) []byte) *Machine {
 		}
 	}
 	return m
-}
-
-// cpu returns the CPU time of the process so far. On a machine that others use too it
-// says more than the time that passes.
-func cpu(b *testing.B) time.Duration {
-	b.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 // reportCPU reports the CPU time since then of each of n operations.

@@ -283,7 +283,7 @@ func TestHistory(t *testing.T) {
 func TestExternalEditor(t *testing.T) {
 	x := newTerminal(t, 80, 24)
 	t.Setenv("VISUAL", "")
-	t.Setenv("EDITOR", "sed -i s/a/b/")
+	t.Setenv("EDITOR", `edit() { sed s/a/b/ "$1" >"$1.new" && mv "$1.new" "$1"; }; edit`)
 	x.expect("put a\x18\x05!\r", "put b!")
 	if edited, err := x.editor.Edit([]byte("a\n")); string(edited) != "b\n" || err != nil {
 		t.Errorf("got %q, %v", edited, err)

@@ -11,6 +11,7 @@ package transcript
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -160,7 +162,6 @@ var masks = []struct {
 	{regexp.MustCompile(`\d\d:\d\d:\d\d\.\d+`), "CLOCK"},
 	{regexp.MustCompile(`\b(\d+h)?(\d+m)?\d+(\.\d+)? ?(ms|s|µs)\b`), "TIME"},
 	{regexp.MustCompile(`_ms":[0-9.e-]+`), `_ms":TIME`},
-	{regexp.MustCompile(`(/tmp|/dev/shm)/[^\s"]*`), "PATH"},
 	{regexp.MustCompile(`\b[0-9a-f]{16}\b`), "ID"},
 	{regexp.MustCompile(`\b[0-9a-f]{64}\b`), "HASH"},
 	{regexp.MustCompile(`(snapshot of \w+ up to entry \d+), \d+ B`), "$1, SIZE"},
@@ -169,8 +170,15 @@ var masks = []struct {
 	{regexp.MustCompile(`(?m)  (-|TIME)  (\d+\.\d+\.\d+)$`), "  CONTACT  $2"},
 }
 
+// temporaryPath matches the paths that t.TempDir returns. Their directory is known only after memdir.Use.
+var temporaryPath = sync.OnceValue(func() *regexp.Regexp {
+	dir := filepath.Clean(cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir()))
+	return regexp.MustCompile(regexp.QuoteMeta(dir) + `/[^\s"]*`)
+})
+
 // Mask replaces what differs from run to run: addresses, times, temporary paths and the widths of columns.
 func Mask(text string) string {
+	text = temporaryPath().ReplaceAllString(text, "PATH")
 	for _, m := range masks {
 		text = m.pattern.ReplaceAllString(text, m.with)
 	}

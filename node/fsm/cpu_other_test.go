@@ -1,0 +1,13 @@
+//go:build !unix
+
+package fsm
+
+import (
+	"testing"
+	"time"
+)
+
+func cpu(b *testing.B) time.Duration {
+	b.Skip("this benchmark measures processor time with getrusage")
+	return 0
+}

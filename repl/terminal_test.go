@@ -40,6 +40,7 @@ func TestMain(m *testing.M) {
 	}
 	testsched.Spread()
 	testsched.CollectLess()
+	os.Unsetenv("NO_COLOR") // of the developer's shell
 	goleak.VerifyTestMain(m)
 }
 
@@ -226,8 +227,8 @@ func TestInterrupt(t *testing.T) {
 		{"watch", `^Watching. Press Ctrl-C to stop.$`, `to stop.\n.*>$`},
 		{"every 10ms echo tick", `^tick$`, `echo tick\ntick\n.*>$`}, // each in the place of the last
 		{"every 10ms echo tock | cat", `^tock$`, `cat\ntock\n.*>$`},
-		// Between two commands, Ctrl-C causes no error.
-		{"source " + file, `^begun$`, `^begun\n(.*slow.kv:2: .*canceled.*\n(.*\n)*)?.*>$`},
+		// Between two commands, Ctrl-C causes no error. After a long path, the error wraps at any space.
+		{"source " + file, `^begun$`, `^begun\n(.*slow.kv:2:\s+error:\s+.*canceled.*\n(.*\n)*)?.*>$`},
 		{"pause n1 -y; get a", `get a\nOK`, `get a\nOK.*\n(.*canceled.*\n(.*\n)*)?.*>$`},
 	} {
 		x.Press(c.line + "\r")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -346,6 +347,8 @@ func TestWrongStates(t *testing.T) {
 // openFiles returns the number of open files in a directory.
 func openFiles(t *testing.T, dir string) (n int) {
 	t.Helper()
+	dir, err := filepath.EvalSymlinks(dir)
+	must(t, err)
 	all, err := os.ReadDir("/proc/self/fd")
 	must(t, err)
 	for _, f := range all {

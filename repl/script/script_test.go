@@ -72,8 +72,8 @@ func TestScripts(t *testing.T) {
 		"an invalid pattern":                     {files: map[string]string{"main.kv": "set p (; expect echo a matches $p within 1h"}, code: print.ExitUsage, errs: "main.kv:1: error: expect: invalid pattern: error parsing regexp: missing closing ): `(`\nmain.kv:1: usage: expect COMMAND…\n"},
 		"a misspelled expectation":               {files: map[string]string{"main.kv": "expect ehco a != b within 1h"}, code: print.ExitUsage, errs: "main.kv:1: error: unknown command \"ehco\"; did you mean echo?\n"},
 		"a value is never syntax":                {files: map[string]string{"main.kv": "set v '> f; fail'; echo $v; set w = echo $v; echo \"$w\""}, out: "> f; fail\n> f; fail\n"},
-		"programs and files": {files: map[string]string{"main.kv": "set f out.txt; lines b a | sort > $f; lines c >> $f; " +
-			"echo x | cat $f -; set n = lines a b | grep -c ^; echo $n; fail > $f; echo y"},
+		"programs and files": {files: map[string]string{"main.kv": "set f out.txt; lines b a | sort > $f; " +
+			"lines c >> $f; echo x | cat $f -; set n = lines a b | grep -c ^; echo $n; fail > $f; echo y"},
 			keepGoing: true, code: print.ExitFailed, out: "a\nb\nc\nx\n2\ny\n", errs: "main.kv:1: error: it broke\n"},
 		"the arguments of a script in a program": {files: map[string]string{"main.kv": "echo x > $1; echo \"$1\" | cat - \"$1\""}, args: []string{"a file"}, out: "a file\nx\n"},
 		"an answer is what a script prints":      {files: map[string]string{"main.kv": "set x = source a.kv 1; echo \"[$x]\"; expect source a.kv 2 contains 2", "a.kv": "echo a; echo $1"}, out: "[a\n1]\n"},

@@ -1,38 +1,40 @@
-# `make` builds; the other targets are what contributors and CI run.
+# `make help` prints the comments that begin with ##.
 GO ?= go
-TOOL = $(GO) tool -modfile=$(CURDIR)/proto/tools/go.mod
+TOOL = $(GO) tool -modfile="$(CURDIR)/proto/tools/go.mod"
+FLAGS ?=
 
-.PHONY: build release site site-test site-bench workflow test long race stall fuzz explore lessons chaos bench versus etcd on-etcd programs failover style lint lint-page node-retry compat alerts chart kubernetes vuln gen course picture check
+.PHONY: $(shell sed -n 's/^\([a-z-]*\):.*/\1/p' Makefile)
 
-build:
-	$(GO) build -o kv ./cmd/kv
+## Every day
 
-# Builds static, stripped programs, archives, packages, the site and their checksums in dist; PLATFORMS=linux-amd64 for one.
-PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
-release:
-	GO="$(GO)" bash cmd/release/packaging/build $(PLATFORMS)
+# With cgo, a node could not set its timer slack; see docs/performance.md.
+build: ## build ./kv
+	CGO_ENABLED=0 $(GO) build -o kv ./cmd/kv
 
-# Writes the playground for a browser tab as static files.
-site:
-	$(GO) run ./cmd/release/site dist/site
+STYLE_BASE = c781929
+style: ## run gofmt, and check the lines of Go that have changed since 0.4.0
+	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
+	@. .ci/checkout; if has_commit $(STYLE_BASE) 'the check of new lines'; then $(GO) run ./cmd/release/style $(STYLE_BASE); fi
 
-# Tests and measures these files in Chromium. `make site course FLAGS=-site=../../dist/site` takes the course in a tab.
-ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site $(CURDIR)/dist/site
-site-test: site
-	$(ON_SITE) -run '^TestTab' $(FLAGS)
-site-bench: site
-	$(ON_SITE) -run '^$$' -bench 'TabStart' -benchtime 3x
-	$(ON_SITE) -run '^$$' -bench 'TabIdle' -benchtime 30x
-	$(ON_SITE) -run '^$$' -bench 'TabCourse' -benchtime 2x
-
-test:
+test: ## run the tests
 	$(GO) test ./...
 
-# The tests that call testsched.Long or testsched.Size, in the packages that have them.
+check: ## run what CI runs on each change. STEPS=-all for every step, STEPS=-list for their names
+	@bash .ci/run $(STEPS)
+
+gen: ## generate the Go code of the .proto files
+	cd proto && $(TOOL) buf lint && $(TOOL) buf generate && $(TOOL) buf generate --template buf.gen.vtproto.yaml
+	cd proto && $(TOOL) buf generate ../node/etcd/internal/lockpb -o ../node/etcd/internal/lockpb
+
+help: ## list the targets
+	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z%-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' Makefile
+
+## More tests
+
 LONG_CALL = ^.testsched\.Long|testsched\.Size
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '$(LONG_CALL)' .)
 LONG = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /$(LONG_CALL)/ { print test }' $(LONG_FILES) | paste -sd '|' -)
-long:
+long: ## run the tests that call testsched.Long or testsched.Size, at their full size
 	KV_LONG=1 $(GO) test -parallel 8 -run '^($(LONG))$$' $(sort $(dir $(LONG_FILES)))
 
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
@@ -44,151 +46,158 @@ RACE = $(GO) test -race -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. Its tests
 # mostly wait for processes.
-race:
+race: ## run the tests with the race detector
 	$(RACE) -parallel 4 ./cmd/kv
 	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
-# The tests, frozen at random moments: finds those that depend on timing. FLAGS are those of go test.
-stall:
-	KV_LONG=1 $(GO) test -exec 'bash $(CURDIR)/.ci/stall' $(FLAGS) ./...
+RACE_CORE = ./node/consensus ./node/internal/replication ./node/transport ./node/storage ./node/fsm ./node/server \
+	./node/watch ./node/lease ./client ./client/internal/route ./proto/mux ./proto/session
+race-core: ## the same, only for the packages through which each write, read and watch goes
+	$(RACE) $(RACE_CORE)
 
-# Each fuzz target for a short while; FUZZTIME=10m for a long one. Go minimizes each input that finds new coverage, in a number
-# of runs that is quadratic in its length, and fuzzes nothing meanwhile. Its default limit for one input is a minute.
+stall: ## freeze the tests at random moments. FLAGS='-count 20 -run TestNew' for one test
+	KV_LONG=1 $(GO) test -exec 'bash "$(CURDIR)/.ci/stall"' $(FLAGS) ./...
+
+# Go minimizes each input that finds new coverage, in a number of runs that is quadratic in its length, and fuzzes nothing
+# meanwhile. Its default limit for one input is a minute.
 FUZZTIME ?= 10s
-fuzz:
+fuzz: ## run each fuzz target for FUZZTIME=10s
 	@for p in $$($(GO) list ./...); do \
 		for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
 			echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x $$p || exit 1; \
 		done; \
 	done
 
-# Interrupts the procedures of a cluster at random steps; node/internal/explore/DESIGN.md explains ONLY.
+# node/internal/explore/DESIGN.md explains ONLY.
 RUNS ?= 2000
 SEED ?= $(shell date +%s)
-explore:
+explore: ## interrupt joins, removals and elections at random steps, RUNS=2000 times
 	$(GO) test -timeout 0 ./node/internal/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
-# Starts each lesson STARTS times beside two busy loops, and takes those with long preparations HARD_STARTS times.
+# It also checks that events and why tell the truth about the faults. .ci/chaos has more settings.
+chaos: ## check that chaos finds the planted bugs, and none without them. CHAOS_SEEDS=200 for many seeds
+	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
+	$(GO) test -timeout 0 ./node/internal/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
+	GO="$(GO)" bash .ci/chaos
+
 STARTS ?= 5
 HARD_STARTS ?= 50
-lessons:
+lessons: ## start each lesson many times beside two busy loops. STARTS=1 HARD_STARTS=2 for a short run
 	dir=$$(mktemp -d) && trap 'kill $$busy; rm -rf "$$dir"' EXIT && trap 'exit 1' INT TERM && \
 		$(GO) test -c -o "$$dir/test" ./repl/lessons && \
 		for i in 1 2; do sh -c 'while :; do :; done' & busy="$$busy $$!"; done && \
 		KV_LONG=1 "$$dir/test" -test.v -test.run '^TestStarts$$' -starts $(STARTS) -hard-starts $(HARD_STARTS) $(FLAGS)
 
-# Checks that chaos finds the bugs of node/planted, and none in a build without them, and that events and why tell
-# the truth about it. CHAOS_SEEDS=200 for many seeds; .ci/chaos has the other settings.
-chaos:
-	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
-	$(GO) test -timeout 0 ./node/internal/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
-	GO="$(GO)" bash .ci/chaos
+copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
+	bash .ci/copies
 
-bench:
-	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...
-	$(GO) run ./cmd/kv bench -playground -preload -duration 5s
+## The page and the site (all but site need Chromium)
 
-# The shell and kv migrate on a real etcd: that of examples/versus, or the program ETCD.
-on-etcd:
-	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
-		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/backup ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
+site: ## write the playground for a browser tab to dist/site
+	$(GO) run ./cmd/release/site dist/site
 
-# Programs under kv lock: the same jobs under flock(1), five competing processes for two minutes, and the real etcdctl.
-# Needs Linux with user namespaces, util-linux, dash, bash and etcdctl. FLAGS='-compete 20s' for a shorter run.
-programs:
-	$(GO) test -tags programs -count 1 -timeout 30m -v -run '^TestProof' ./cmd/kv $(FLAGS)
+ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site "$(CURDIR)/dist/site"
+site-test: site ## test the site
+	$(ON_SITE) -run '^TestTab' $(FLAGS)
 
-# Counts needless elections beside release 0.4.0, and times the replacement of a frozen leader, in half an hour. Needs
-# Linux, strace, taskset and the git history. FLAGS='-stress 1m -pauses 1 -freezes 3' for a shorter run.
-failover:
-	$(GO) test -tags failover -count 1 -timeout 0 -parallel 8 -v -run '^TestProof' ./cmd/kv $(FLAGS)
+site-bench: site ## measure the site
+	$(ON_SITE) -run '^$$' -bench 'TabStart' -benchtime 3x
+	$(ON_SITE) -run '^$$' -bench 'TabIdle' -benchtime 30x
+	$(ON_SITE) -run '^$$' -bench 'TabCourse' -benchtime 2x
 
-# Compares kv with etcd, in 30 minutes; examples/versus/README.md has FLAGS for shorter runs.
-FLAGS ?=
-versus:
-	cd examples/versus && $(GO) run . $(FLAGS)
+# `make site course FLAGS=-site=../../dist/site` takes the course in a tab.
+course: ## take every lesson at three window sizes. SCREENSHOTS=DIRECTORY saves a picture of each step
+	KV_LONG=1 $(GO) test -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)' $(FLAGS)
 
-# Runs tests of Kubernetes and etcd against kv. FLAGS are those of go test, such as '-run TestWatch'.
-# etcd-programs is not part of etcd, because it needs haproxy, traefik and curl in the PATH.
-etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness
-etcd-%:
-	GO="$(GO)" bash examples/etcd/run $* $(FLAGS)
+picture: ## film the page for the README
+	$(GO) test -count 1 -v ./repl/page -run '^TestPicture$$' -picture page.gif
 
-# Takes seconds: gofmt, and the rules of cmd/release/style for the lines that have changed since STYLE_BASE.
-STYLE_BASE = c781929
-style:
-	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
-	$(GO) run ./cmd/release/style $(STYLE_BASE)
+## Linters
 
 # The program of a tab, with the tags of cmd/release/site.
 TAB_TAGS = -tags grpcnotrace,nethttpomithttp2
 TAB_PACKAGES = ./cmd/tab
 
-lint: style
-	$(GO) vet ./...
+lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
+	GOOS=linux $(GO) vet ./...
 	GOOS=darwin $(GO) vet ./...
+	GOOS=windows $(GO) vet ./...
 	GOOS=linux $(GO) vet -tags programs ./cmd/kv
 	GOOS=linux $(GO) vet -tags failover ./cmd/kv
 	GOOS=linux $(GO) vet -tags kubernetes ./cmd/release/kubernetes
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
 	staticcheck=$$($(TOOL) -n staticcheck) && export GOOS=js GOARCH=wasm && \
-		$(GO) vet $(TAB_TAGS) $(TAB_PACKAGES) && $$staticcheck -tests=false $(TAB_TAGS) $(TAB_PACKAGES)
+		$(GO) vet $(TAB_TAGS) $(TAB_PACKAGES) && "$$staticcheck" -tests=false $(TAB_TAGS) $(TAB_PACKAGES)
 
-# Checks the JavaScript of the live page and of the tab. Needs Node.js 18.18 or newer, and npm.
-lint-page:
+lint-page: ## run eslint and tsc on the page and the tab. Needs Node.js 18.18 or newer, and npm
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
 	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/testdata cmd/tab/web
 	cd repl/page/_lint && node_modules/.bin/tsc
 
-# Checks examples/node-retry, whose test must fail without the fix and pass with it. Needs what lint-page needs.
-node-retry:
-	GO="$(GO)" bash .ci/node-retry
-
-# Fails if a program or the data of a release no longer works. CONTRIBUTING.md says how to add a release.
-# The release with protocol 1 is not listed, because later ones conflict with it; its data and examples are checked.
-RELEASES = b749f9c e9dbe03 c781929 cc740fc
-compat:
-	GO="$(GO)" bash .ci/compat $(RELEASES)
-
-# Tests the alert rules. promtool is part of Prometheus.
-alerts:
+alerts: ## test the alert rules. Needs promtool, which is part of Prometheus
 	promtool test rules examples/operate/alerts_test.yml
 
-# Checks the Helm chart with helm lint and helm template.
-chart:
+chart: ## check the Helm chart. Needs helm or micromamba
 	bash .ci/chart
 
-# Checks the workflow for GitHub. Needs actionlint, or micromamba.
-workflow:
+workflow: ## check the workflow for GitHub. Needs actionlint or micromamba
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && . .ci/need && need "$$dir" actionlint actionlint && actionlint
 
-# Installs the chart on a real API server, and operates its cluster under load. Needs root on Linux.
-kubernetes:
-	GO="$(GO)" bash .ci/kubernetes $(FLAGS)
-
-# Looks for known vulnerabilities. curl tries the database first, because govulncheck has no
-# exit code for a network failure. curl's are 5 and 6 (DNS), 7 (connect) and 28 (timeout).
+# curl tries the database first, because govulncheck has no exit code for a network failure. curl's are 5 and 6 (DNS),
+# 7 (connect) and 28 (timeout).
 VULNDB ?= https://vuln.go.dev
-vuln:
+vuln: ## look for known vulnerabilities, if their database can be reached
 	@curl -sS -m 5 -o /dev/null $(VULNDB)/index/db.json; case $$? in \
 		5|6|7|28) echo "govulncheck is skipped: cannot reach $(VULNDB)" ;; \
 		*) $(TOOL) govulncheck -db $(VULNDB) ./... ;; \
 	esac
 
-# Regenerates the code in proto/kv/v1 and node/etcd/internal/lockpb.
-gen:
-	cd proto && $(TOOL) buf lint && $(TOOL) buf generate && $(TOOL) buf generate --template buf.gen.vtproto.yaml
-	cd proto && $(TOOL) buf generate ../node/etcd/internal/lockpb -o ../node/etcd/internal/lockpb
+## kv with other programs
 
-# Takes the whole course in a browser, at three sizes of the window. SCREENSHOTS=DIRECTORY saves a picture of each step.
-course:
-	KV_LONG=1 $(GO) test -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)' $(FLAGS)
+on-etcd: ## run the shell and kv migrate on a real etcd. ETCD=PROGRAM for another release than 3.7
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/backup ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
 
-# Films the live page for the README.
-picture:
-	$(GO) test -count 1 -v ./repl/page -run '^TestPicture$$' -picture page.gif
+# FLAGS are those of go test, such as '-run TestWatch'.
+etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness ## run tests of Kubernetes and etcd on kv, in 9 minutes
+etcd-%: ## run one suite: kubernetes, cacher, common, robustness, or programs (needs haproxy, traefik, curl)
+	GO="$(GO)" bash examples/etcd/run $* $(FLAGS)
 
-# What CI runs. STEPS='style test' for some of its steps, STEPS=-list for their names.
-check:
-	@bash .ci/run $(STEPS)
+# It also needs user namespaces, util-linux, dash and bash. FLAGS='-compete 20s' for a shorter run.
+programs: ## compare kv lock with flock(1), in 3 minutes. Needs Linux and etcdctl
+	$(GO) test -tags programs -count 1 -timeout 30m -v -run '^TestProof' ./cmd/kv $(FLAGS)
+
+node-retry: ## lint examples/node-retry, and check that its test finds the bug. Needs Node.js and npm
+	GO="$(GO)" bash .ci/node-retry
+
+kubernetes: ## run docs/kubernetes.md on a real API server. Needs root on Linux, and Kubernetes or micromamba
+	GO="$(GO)" bash .ci/kubernetes $(FLAGS)
+
+## Measurements
+
+bench: ## run the Go benchmarks, and kv bench on a playground
+	$(GO) test -run '^$$' -bench . -benchmem -timeout 1h ./...
+	$(GO) run ./cmd/kv bench -playground -preload -duration 5s
+
+versus: ## compare kv with etcd, in 30 minutes. examples/versus/README.md has FLAGS for shorter runs
+	cd examples/versus && $(GO) run . $(FLAGS)
+
+# FLAGS='-stress 1m -pauses 1 -freezes 3' for a shorter run.
+failover: ## compare elections and failover with 0.4.0, in 30 minutes. Needs Linux, strace and taskset
+	@. .ci/checkout; has_commit c781929 'the comparison with 0.4.0' || exit 0; \
+		$(GO) test -tags failover -count 1 -timeout 0 -parallel 8 -v -run '^TestProof' ./cmd/kv $(FLAGS)
+
+## Releases (see cmd/release/README.md)
+
+PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
+release: ## write programs, archives, packages and the site to dist. PLATFORMS=linux-amd64 for one platform
+	GO="$(GO)" bash cmd/release/packaging/build $(PLATFORMS)
+
+# The oldest comes first. The release with protocol 1 is not listed, because later ones conflict with it.
+RELEASES = b749f9c e9dbe03 c781929 cc740fc
+compat: ## check that the programs and the data of all releases still work
+	GO="$(GO)" bash .ci/compat $(RELEASES)
+
+compat-last: ## the same, for the programs of the newest release only
+	GO="$(GO)" bash .ci/compat $(lastword $(RELEASES))

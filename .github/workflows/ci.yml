@@ -1,4 +1,4 @@
-# Runs .ci/run on each change, and publishes the playground for a browser tab from main.
+# Runs .ci/run on each change and .ci/run -all each night, and publishes the playground for a browser tab from main.
 # In the settings of the repository, choose "GitHub Actions" as the source of Pages.
 name: ci
 
@@ -6,6 +6,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
 
 permissions:
@@ -14,7 +16,7 @@ permissions:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     # As root in Debian, .ci/run installs what it needs.
     container:
       image: golang:1.26-trixie
@@ -29,15 +31,32 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: bash .ci/run
-      - run: make site
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: bash .ci/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: bash .ci/run -all
+
+  # The site depends only on its own tests and those of the lessons, so that a new advisory, for example, cannot stop it.
+  site:
+    if: github.ref == 'refs/heads/main' && github.event_name != 'schedule'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container:
+      image: golang:1.26-trixie
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory '*'
+      - run: go test ./repl/lessons
+      - run: bash .ci/run site-test
       - uses: actions/upload-pages-artifact@v4
         with:
           path: dist/site
 
   publish:
-    if: github.ref == 'refs/heads/main'
-    needs: check
+    needs: site
     runs-on: ubuntu-24.04
     concurrency: pages
     permissions:

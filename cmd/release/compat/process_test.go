@@ -22,11 +22,11 @@ import (
 // timeout bounds each command and each wait.
 const timeout = time.Minute
 
-// programs returns the paths of the releases and of this version.
+// programs returns the paths of the releases and of this version. A copy without the history has no releases.
 func programs(t *testing.T) (releases []string, current string) {
 	t.Helper()
 	releases, current = filepath.SplitList(os.Getenv("KV_RELEASES")), os.Getenv("KV_NEW")
-	if len(releases) == 0 || current == "" {
+	if current == "" {
 		t.Skip("run by make compat")
 	}
 	t.Parallel()

@@ -196,7 +196,7 @@ func (r *release) awaitMembers(n int, old ...pod) (pods []pod) {
 	return pods
 }
 
-// awaitAnswers waits until the Pods with these names are not ready, and their probes give a reason that contains a text.
+// awaitAnswers waits until the Pods with these names are not ready, and their probes give a reason with a text.
 func (r *release) awaitAnswers(text string, of ...pod) {
 	r.t.Helper()
 	await(r.t, func() error {

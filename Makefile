@@ -14,7 +14,7 @@ build: ## build ./kv
 STYLE_BASE = c781929
 style: ## run gofmt, and check the lines of Go that have changed since 0.4.0
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
-	@. .ci/checkout; if has_commit $(STYLE_BASE) 'the check of new lines'; then $(GO) run ./cmd/release/style $(STYLE_BASE); fi
+	@. .ci/checkout; if has_commit $(STYLE_BASE) 'the check of new lines'; then $(GO) run ./cmd/internal/style $(STYLE_BASE); fi
 
 test: ## run the tests
 	$(GO) test ./...
@@ -94,7 +94,7 @@ copies: ## try a source archive, a shallow clone and a clone with core.autocrlf.
 ## The page and the site (all but site need Chromium)
 
 site: ## write the playground for a browser tab to dist/site
-	$(GO) run ./cmd/release/site dist/site
+	$(GO) run ./cmd/internal/site dist/site
 
 ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site "$(CURDIR)/dist/site"
 site-test: site ## test the site
@@ -114,7 +114,7 @@ picture: ## film the page for the README
 
 ## Linters
 
-# The program of a tab, with the tags of cmd/release/site.
+# The program of a tab, with the tags of cmd/internal/site.
 TAB_TAGS = -tags grpcnotrace,nethttpomithttp2
 TAB_PACKAGES = ./cmd/tab
 
@@ -124,7 +124,7 @@ lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
 	GOOS=windows $(GO) vet ./...
 	GOOS=linux $(GO) vet -tags programs ./cmd/kv
 	GOOS=linux $(GO) vet -tags failover ./cmd/kv
-	GOOS=linux $(GO) vet -tags kubernetes ./cmd/release/kubernetes
+	GOOS=linux $(GO) vet -tags kubernetes ./cmd/internal/kubernetes
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
 	staticcheck=$$($(TOOL) -n staticcheck) && export GOOS=js GOARCH=wasm && \
@@ -188,11 +188,11 @@ failover: ## compare elections and failover with 0.4.0, in 30 minutes. Needs Lin
 	@. .ci/checkout; has_commit c781929 'the comparison with 0.4.0' || exit 0; \
 		$(GO) test -tags failover -count 1 -timeout 0 -parallel 8 -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
-## Releases (see cmd/release/README.md)
+## Releases (see cmd/internal/README.md)
 
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
 release: ## write programs, archives, packages and the site to dist. PLATFORMS=linux-amd64 for one platform
-	GO="$(GO)" bash cmd/release/packaging/build $(PLATFORMS)
+	GO="$(GO)" bash cmd/internal/packaging/build $(PLATFORMS)
 
 # The oldest comes first. The release with protocol 1 is not listed, because later ones conflict with it.
 RELEASES = b749f9c e9dbe03 c781929 cc740fc

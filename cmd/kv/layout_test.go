@@ -56,7 +56,7 @@ var restrictions = []struct {
 		"faults are injected from outside a node"},
 	{"kv/repl", []string{"kv/repl/kvtest", "kv/cmd/..."},
 		"commands do not know the shell that lists them"},
-	{"kv/cmd/release/...", []string{"kv/cmd/release/..."}, "the tools for a release are no part of a program"},
+	{"kv/cmd/internal/...", []string{"kv/cmd/internal/..."}, "the tools for a release are no part of a program"},
 	{"kv/repl/line", []string{"kv/repl"}, "commands ask through command.Env, which also serves scripts and the page"},
 }
 
@@ -218,7 +218,7 @@ func TestProgramFolderHoldsOnlyTheProgram(t *testing.T) {
 	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
 	for _, p := range all {
 		if strings.HasPrefix(p.ImportPath, "kv/cmd/kv/") && !slices.Contains(program.Deps, p.ImportPath) {
-			t.Errorf("the program does not import %s; a tool belongs in cmd/release", p.ImportPath)
+			t.Errorf("the program does not import %s; a tool belongs in cmd/internal", p.ImportPath)
 		}
 	}
 }

@@ -10,7 +10,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags '-s -w' -o /kv ./cmd/kv
-RUN go run ./cmd/release/notices ./cmd/kv >/NOTICES.txt
+RUN go run ./cmd/internal/notices ./cmd/kv >/NOTICES.txt
 RUN mkdir /data /image && mkdir -m 1777 /image/tmp
 
 FROM scratch

@@ -3,7 +3,7 @@
 //
 // `make style` runs it in the root of the repository:
 //
-//	go run ./cmd/release/style COMMIT
+//	go run ./cmd/internal/style COMMIT
 package main
 
 import (

@@ -2,7 +2,7 @@
 // files for operators. Links among them keep working. A link to any other part of the source becomes text that names
 // its path, because the source has no public address.
 //
-//	go run ./cmd/release/manual SOURCE DIRECTORY
+//	go run ./cmd/internal/manual SOURCE DIRECTORY
 package main
 
 import (

@@ -1,5 +1,5 @@
 // nfpm, for `make release`. A module of its own keeps its dependencies out of kv.
-module kv/cmd/release/packaging
+module kv/cmd/internal/packaging
 
 go 1.26.4
 

@@ -1,7 +1,7 @@
 // Notices prints the licenses and notices of all code that is linked into a program: kv's own, Go's, and those of the
 // modules. It fails if a module has no license. The archives, the packages, the image and the site carry its output.
 //
-//	go run ./cmd/release/notices [-os GOOS] [-arch GOARCH] [-tags TAGS] PACKAGE
+//	go run ./cmd/internal/notices [-os GOOS] [-arch GOARCH] [-tags TAGS] PACKAGE
 package main
 
 import (

@@ -1,6 +1,6 @@
 // Site writes the playground for a browser tab as static files. `make site` runs it in the root of the repository.
 //
-//	go run ./cmd/release/site DIRECTORY
+//	go run ./cmd/internal/site DIRECTORY
 //
 // index.html loads the program from a file beside it. kv.html has the program in it, and also works without a server.
 // Both pages contain the text of NOTICES.txt, because people pass them on without that file.
@@ -76,7 +76,7 @@ func openSources() (*sources, error) {
 	if err != nil {
 		return nil, err
 	}
-	collect := exec.Command("go", "run", "./cmd/release/notices", "-os=js", "-arch=wasm", tagsFlag, tabPackage)
+	collect := exec.Command("go", "run", "./cmd/internal/notices", "-os=js", "-arch=wasm", tagsFlag, tabPackage)
 	collect.Stderr = os.Stderr
 	notices, err := collect.Output()
 	if err != nil {

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 )
 
 // testSettings are the variables that are meant for the tests, and not for kv.
@@ -31,6 +33,16 @@ func isolate(home string) error {
 	os.Setenv("HOME", home)
 	os.Setenv("AppData", home)
 	return os.Setenv("XDG_CONFIG_HOME", os.DevNull) // a test that saves a login has to bring its own directory
+}
+
+// restoreSignals lets the processes of the tests get SIGHUP and SIGINT, even under `nohup go test &`. A child inherits
+// that a signal is ignored, but not that it is caught.
+func restoreSignals() {
+	for _, s := range []os.Signal{syscall.SIGHUP, os.Interrupt} {
+		if signal.Ignored(s) {
+			signal.Notify(make(chan os.Signal, 1), s)
+		}
+	}
 }
 
 // pinGoDirectories lets the go command find its settings and caches after the home directory has changed.

@@ -56,7 +56,6 @@ var restrictions = []struct {
 		"faults are injected from outside a node"},
 	{"kv/repl", []string{"kv/repl/kvtest", "kv/cmd/..."},
 		"commands do not know the shell that lists them"},
-	{"kv/cmd/internal/...", []string{"kv/cmd/internal/..."}, "the tools for a release are no part of a program"},
 	{"kv/repl/line", []string{"kv/repl"}, "commands ask through command.Env, which also serves scripts and the page"},
 }
 

@@ -52,6 +52,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		panic(err)
 	}
+	restoreSignals()
 	// The tests mostly wait for processes, so more of them run at a time than there are cores. -parallel overrides it.
 	flag.Set("test.parallel", strconv.Itoa(max(6, runtime.NumCPU())))
 	flag.Parse()

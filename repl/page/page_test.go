@@ -205,6 +205,7 @@ func TestProtection(t *testing.T) {
 
 // TestRunning: output comes while a command runs, a canceled command says how it ended, and a question repeats nothing.
 func TestRunning(t *testing.T) {
+	t.Setenv("TERM", "dumb") // the terminal of the process must not matter to the page
 	v := visit(t, transcript.Start(t, repl.Commands, 1))
 	watch := v.start("watch")
 	watch.next() // it has begun

@@ -8,9 +8,17 @@ import (
 	"strings"
 )
 
+// canRedraw reports whether printed lines can be replaced. The page's output has a width but no height, and TERM
+// says nothing about that output.
+func (p *Printer) canRedraw() bool {
+	columns, rows := p.size()
+	onPage := columns > 0 && rows == 0
+	return p.Terminal && (onPage || os.Getenv("TERM") != "dumb")
+}
+
 // frames prints answers of which each replaces the one before, if the terminal can do that.
 func (p *Printer) frames(all Frames) error {
-	inPlace := p.Terminal && p.Format == Table && os.Getenv("TERM") != "dumb"
+	inPlace := p.canRedraw() && p.Format == Table
 	if inPlace && p.Mute != nil {
 		defer p.Mute()()
 	}

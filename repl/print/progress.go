@@ -2,7 +2,6 @@ package print
 
 import (
 	"io"
-	"os"
 	"time"
 
 	"github.com/mattn/go-runewidth"
@@ -18,7 +17,7 @@ const (
 // Progress returns command.Env.Progress for a command that begins now. A terminal gets one line that is redrawn, and a
 // log a line now and then. A program that reads JSON gets none.
 func (p *Printer) Progress() func(text string) {
-	inPlace := p.Terminal && os.Getenv("TERM") != "dumb"
+	inPlace := p.canRedraw()
 	next, shown := time.Now().Add(progressLog), false
 	if inPlace {
 		next = time.Now().Add(progressAfter)

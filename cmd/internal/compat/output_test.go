@@ -140,8 +140,8 @@ func TestJSONAndMetrics(t *testing.T) {
 		}
 		for _, m := range metricLabel.FindAllStringSubmatch(string(text), -1) {
 			for label := range strings.SplitSeq(m[2], ",") {
-				if strings.HasPrefix(label, "version=") {
-					label = "version"
+				if name, _, _ := strings.Cut(label, "="); name == "version" || name == "cluster_id" {
+					label = name // the value differs between the two programs
 				}
 				f[fmt.Sprintf("the metric %s has the label %s", m[1], label)] = true
 			}

@@ -50,9 +50,9 @@ race: ## run the tests with the race detector
 	$(RACE) -parallel 4 ./cmd/kv
 	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
-RACE_CORE = ./node/consensus ./node/internal/replication ./node/transport ./node/storage ./node/fsm ./node/server \
+RACE_CORE = ./node ./node/consensus ./node/internal/replication ./node/transport ./node/storage ./node/fsm ./node/server \
 	./node/watch ./node/lease ./client ./client/internal/route ./proto/mux ./proto/session
-race-core: ## the same, only for the packages through which each write, read and watch goes
+race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
 
 stall: ## freeze the tests at random moments. FLAGS='-count 20 -run TestNew' for one test

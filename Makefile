@@ -91,7 +91,10 @@ lessons: ## start each lesson many times beside two busy loops. STARTS=1 HARD_ST
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies
 
-## The page and the site (all but site need Chromium)
+## The page and the site (all but page-logic and site need Chromium)
+
+page-logic: ## test what the page decides, without a browser. Needs Node.js 18.18 or newer
+	node --test repl/page/webtest/*.test.js
 
 site: ## write the playground for a browser tab to dist/site
 	$(GO) run ./cmd/internal/site dist/site
@@ -132,7 +135,7 @@ lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
 
 lint-page: ## run eslint and tsc on the page and the tab. Needs Node.js 18.18 or newer, and npm
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
-	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/testdata cmd/tab/web
+	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/webtest repl/page/testdata cmd/tab/web
 	cd repl/page/_lint && node_modules/.bin/tsc
 
 alerts: ## test the alert rules. Needs promtool, which is part of Prometheus

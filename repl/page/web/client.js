@@ -2,9 +2,9 @@
 import { grouped } from './dom.js'
 import { isRunning, leaderOf } from './frame.js'
 import { clientX } from './layout.js'
+import { fitted } from './measure.js'
 import { h } from './render.js'
 import { arrowhead, at, path, rect, span, text } from './svg.js'
-import { fitted } from './words.js'
 
 /** @import { Stage } from './picture.js' */
 

@@ -3,9 +3,10 @@ import { showEntry, showFold } from './details.js'
 import { colorOf, grouped } from './dom.js'
 import { entryAt, hides, isMarked, isRunning, linkOf, stateAt } from './frame.js'
 import { tallEntry } from './layout.js'
+import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
 import { at, clickable, path, rect, span, text } from './svg.js'
-import { count, fitted, formsOf, range, widthOf } from './words.js'
+import { count, formsOf, range } from './words.js'
 
 /** @import { Entry, Frame, Member } from './frame.js' */
 /** @import { Column } from './columns.js' */

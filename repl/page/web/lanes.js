@@ -6,9 +6,10 @@ import { drawCell, drawGhost } from './entries.js'
 import { hides, isRunning, leaderOf } from './frame.js'
 import { ownValue, selectedKey } from './keys.js'
 import { laneTop } from './layout.js'
+import { fitted, widthOf } from './measure.js'
 import { h } from './render.js'
 import { at, field, path, rect, span, text } from './svg.js'
-import { count, fitted, range, widthOf } from './words.js'
+import { count, range } from './words.js'
 
 /** @import { Member } from './frame.js' */
 /** @import { Stage } from './picture.js' */

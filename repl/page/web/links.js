@@ -3,9 +3,9 @@ import { showLink } from './details.js'
 import { colorOf } from './dom.js'
 import { isRunning, leaderOf, linkOf, memberOf } from './frame.js'
 import { laneTop, pathOf, pointsOf, wayBetween } from './layout.js'
+import { widthOf } from './measure.js'
 import { classes, h } from './render.js'
 import { clickable, path, text } from './svg.js'
-import { widthOf } from './words.js'
 
 /** @import { Frame } from './frame.js' */
 /** @import { Point } from './layout.js' */

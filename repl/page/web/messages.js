@@ -5,10 +5,11 @@ import { colorOf } from './dom.js'
 import { entryAt, hides, holds, linkOf, memberOf } from './frame.js'
 import { pathOf, pointsOf, wayBetween } from './layout.js'
 import { partUpToCut } from './links.js'
+import { fitted, widthOf } from './measure.js'
 import { nextOf } from './motion.js'
 import { classes, h } from './render.js'
 import { arrowhead, clickable, path, rect, text } from './svg.js'
-import { fitted, formsOf, range, widthOf } from './words.js'
+import { formsOf, range } from './words.js'
 
 /** @import { Frame, Message } from './frame.js' */
 /** @import { Point } from './layout.js' */

@@ -3,9 +3,9 @@ import { showMember } from './details.js'
 import { colorOf } from './dom.js'
 import { holds, isRunning, leaderOf } from './frame.js'
 import { laneTop, tallEntry } from './layout.js'
+import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
 import { at, clickable, field, span, text } from './svg.js'
-import { fitted, widthOf } from './words.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Content } from './render.js' */

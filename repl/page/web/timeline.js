@@ -1,8 +1,8 @@
 // Who led. The person can drag it back to see an earlier moment again.
 import { $, colorOf, say, set } from './dom.js'
+import { widthOf } from './measure.js'
 import { isPast, isPlaying, moment, now, oldest, show } from './playback.js'
 import { h, render } from './render.js'
-import { widthOf } from './words.js'
 
 /** @import { Frame, Leader } from './frame.js' */
 

@@ -81,10 +81,10 @@ type member struct {
 	// TimeoutMs it may start an election; that is 0 if it has no election timer.
 	SilenceMs int64      `json:"silence_ms"`
 	TimeoutMs int64      `json:"timeout_ms"`
-	Facts     []fact     `json:"facts"` // nil unless it answers
-	Raft      *raftState `json:"raft"`  // likewise
+	Facts     []fact     `json:"facts,omitzero"` // nil unless it answers
+	Raft      *raftState `json:"raft"`           // nil unless it answers
 	// Data has the keys that it has changed last, of KeyCount.
-	Data     []shownKey `json:"data"`
+	Data     []shownKey `json:"data,omitzero"`
 	KeyCount uint64     `json:"key_count"`
 	logState
 }

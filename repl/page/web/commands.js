@@ -3,7 +3,8 @@ import { grouped } from './dom.js'
 import { holds, isRunning, leaderOf } from './frame.js'
 import { loadRate } from './host.js'
 
-/** @import { Frame, Link, Member, Message } from './frame.js' */
+/** @import { Frame, Member } from './frame.js' */
+/** @import { Link, Message } from './types.js' */
 /** @import { Offer } from './shell.js' */
 
 const pairs = ['city Lima', 'pet dog', 'city Oslo', 'pet fish', 'city Rome', 'pet cat']

@@ -6,15 +6,7 @@ import { lessons } from './server.js'
 import { button, run } from './shell.js'
 import { count, spelled } from './words.js'
 
-/** @import { Lesson } from './frame.js' */
-/**
- * @typedef {{name: string, place: string, title: string, goal: string, minutes: number, nodes: number, done: boolean}}
- *   Item
- */
-/**
- * @typedef {{number: number, title: string, question: string, lessons: Item[], challenge: Item}} Chapter See
- *   lessons.Outline.
- */
+/** @import { Chapter, Item, Lesson } from './types.js' */
 
 /** @type {Chapter[]} */
 let chapters = []

@@ -8,7 +8,8 @@ import { h, render } from './render.js'
 import { button, run } from './shell.js'
 import { visible } from './words.js'
 
-/** @import { Fact, Frame, Message } from './frame.js' */
+/** @import { Frame } from './frame.js' */
+/** @import { Fact, Message } from './types.js' */
 /** @typedef {{title: string, facts: Fact[], offers: import('./shell.js').Offer[]}} About */
 
 /** @type {HTMLElement} */ const panel = $('#details')

@@ -7,7 +7,8 @@ import { values } from './server.js'
 import { textOf } from './text.js'
 import { count, visible } from './words.js'
 
-/** @import { Frame, Key, Member, OwnValue } from './frame.js' */
+/** @import { Frame, Member, OwnValue } from './frame.js' */
+/** @import { Key } from './types.js' */
 
 const pause = 200 // ms between two questions to the members
 

@@ -3,7 +3,7 @@ import { $ } from './dom.js'
 import { h, render } from './render.js'
 import { button, run } from './shell.js'
 
-/** @import { Choice, Lesson } from './frame.js' */
+/** @import { Choice, Lesson } from './types.js' */
 /** @import { Content } from './render.js' */
 
 /** @type {HTMLElement} */ const panel = $('#lesson')

@@ -11,7 +11,8 @@ import { classes, h } from './render.js'
 import { arrowhead, clickable, path, rect, text } from './svg.js'
 import { formsOf, range } from './words.js'
 
-/** @import { Frame, Message } from './frame.js' */
+/** @import { Frame } from './frame.js' */
+/** @import { Message } from './types.js' */
 /** @import { Point } from './layout.js' */
 /** @import { Stage } from './picture.js' */
 /**

@@ -6,7 +6,8 @@ import { isPast, isPlaying, moment, show } from './playback.js'
 import { h, render } from './render.js'
 import { button, run } from './shell.js'
 
-/** @import { Frame, Message } from './frame.js' */
+/** @import { Frame } from './frame.js' */
+/** @import { Message } from './types.js' */
 /** @import { Offer } from './shell.js' */
 
 const paces = [3000, 1500, 1000, 700] // ms for each step. The place after the last one is real time

@@ -4,6 +4,7 @@ import { classes, h, render } from './render.js'
 import { run, signal } from './server.js'
 import { count } from './words.js'
 
+/** @import { Reply } from './types.js' */
 /**
  * @typedef {object} Job A command that runs or has ended.
  * @property {number} serial
@@ -15,7 +16,6 @@ import { count } from './words.js'
  * @property {number} [id] Its number at the server.
  * @property {number} [code] Its exit code, once it has ended.
  */
-/** @typedef {{id?: number, erase?: number, output?: string, question?: string, code?: number}} Reply See run.go. */
 
 /** @type {HTMLElement} */ const output = $('#output')
 /** @type {HTMLDialogElement} */ const dialog = $('#question')

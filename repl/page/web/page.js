@@ -16,7 +16,8 @@ import { listen } from './server.js'
 import { button } from './shell.js'
 import { drawTimeline } from './timeline.js'
 
-/** @import { Frame, Lesson } from './frame.js' */
+/** @import { Frame } from './frame.js' */
+/** @import { Lesson } from './types.js' */
 
 const rate = 100 // ms between two drawings of all but the messages
 const idleRate = 200 // the same while only a new frame can change the picture

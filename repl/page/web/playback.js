@@ -2,7 +2,8 @@
 // for longer. So what a message causes is shown late, when the message has arrived on the page.
 import { entryAt, holds, isRunning, linkOf, memberOf } from './frame.js'
 
-/** @import { Frame, Member, Message } from './frame.js' */
+/** @import { Frame, Member } from './frame.js' */
+/** @import { Message } from './types.js' */
 /** @typedef {Message & {serial: number, sent: number, arrives: number, isLost: boolean}} Flight */
 /**
  * @typedef {object} Schedule When a frame is shown.

@@ -76,7 +76,7 @@ export function button({ words, command, shown = command, question }, attributes
 async function completeLine() {
   const before = line.value.slice(0, line.selectionStart ?? undefined)
   const whole = line.value
-  /** @type {{word: string, tail: string}[]} */
+  /** @type {import('./types.js').Candidate[]} */
   const found = await complete(before).catch(() => []) // the page reports a lost connection
   if (line.value !== whole || !found.length) return
   let common = [...found[0].tail]

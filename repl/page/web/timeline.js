@@ -4,7 +4,8 @@ import { widthOf } from './measure.js'
 import { isPast, isPlaying, moment, now, oldest, show } from './playback.js'
 import { h, render } from './render.js'
 
-/** @import { Frame, Leader } from './frame.js' */
+/** @import { Frame } from './frame.js' */
+/** @import { Leader } from './types.js' */
 
 /** @type {HTMLElement} */ const track = $('#timeline')
 

@@ -2,7 +2,8 @@
 import { entryAt, isRunning, leaderOf } from './frame.js'
 import { capitalized, listed, spelled } from './words.js'
 
-/** @import { ClientRequest, Frame, Member } from './frame.js' */
+/** @import { Frame, Member } from './frame.js' */
+/** @import { ClientRequest } from './types.js' */
 /**
  * @typedef {object} Write
  * @property {number} stage From 0, sent, to 4, everywhere.

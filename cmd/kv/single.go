@@ -53,6 +53,8 @@ type singleAddress struct {
 	unreachable bool
 }
 
+var _ command.Observer = (*singleAddress)(nil)
+
 // Ran is called by the session; see command.Of.
 func (a *singleAddress) Ran(r command.Ran) { a.unreachable = errors.Is(r.Err, client.ErrUnreachable) }
 

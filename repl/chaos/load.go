@@ -184,6 +184,11 @@ func (b *background) runs() bool {
 	return b.clients != nil
 }
 
+var (
+	_ command.Closer   = (*background)(nil)
+	_ command.Statuser = (*background)(nil)
+)
+
 // Close ends the load with the session.
 func (b *background) Close() { _, _ = b.stop() } // an error says that none runs
 

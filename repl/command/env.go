@@ -35,6 +35,8 @@ type Env struct {
 	Value func(name string) (string, error)
 	// Ask runs another command, written as at the prompt, and returns its answer. Any goroutine may call it.
 	Ask func(ctx context.Context, text string) (any, error)
+	// Parse reads a command, written as in a script, without running it. Any goroutine may call it.
+	Parse func(text string) (*Parsed, error)
 	// Run runs other commands as if they had been typed: it prints their answers and errors, and returns the exit code.
 	Run func(ctx context.Context, text string) int
 	// Print prints an answer now, before the command ends.
@@ -121,10 +123,20 @@ type State struct {
 	values []any // guarded by mu; in order of creation
 }
 
-// Of returns the session's value of a type, which is its zero value at the first call. If the value has a method
-// Close(), the session calls it at its end. If it has Status() string, the prompt shows the result. If it has
-// Ran(Ran), the session calls it after each command, except if the person did not confirm it. If it has
-// Expand(string) string, see State.Expand.
+// The hooks of a session. A value of a State may implement any of them, and should assert that it does.
+type (
+	// Closer is closed at the end of the session.
+	Closer interface{ Close() }
+	// Statuser has a Status that the prompt shows, "" for none.
+	Statuser interface{ Status() string }
+	// Observer is told of each command after it has run, except if the person did not confirm it.
+	Observer interface{ Ran(Ran) }
+	// Expander lets a word stand for a command; see State.Expand.
+	Expander interface{ Expand(word string) string }
+)
+
+// Of returns the session's value of a type, which is its zero value at the first call. The session calls the methods
+// of the value that belong to Closer, Statuser, Observer and Expander.
 func Of[T any](s *State) *T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +154,7 @@ func Of[T any](s *State) *T {
 func (s *State) Status() []string {
 	var all []string
 	for _, v := range s.all() {
-		if v, ok := v.(interface{ Status() string }); ok {
+		if v, ok := v.(Statuser); ok {
 			if text := v.Status(); text != "" {
 				all = append(all, text)
 			}
@@ -151,17 +163,19 @@ func (s *State) Status() []string {
 	return all
 }
 
-// Ran is a command that was run, as it was written.
+// Ran is a command that was run.
 type Ran struct {
-	Text  string
+	Text  string // as it was written
 	Err   error
 	Began time.Time
+	// Parsed is nil if Text is no valid command, only asks for its help, or is a line of an open transaction.
+	Parsed *Parsed
 }
 
 // Ran reports a command that was run to the values that ask for it.
 func (s *State) Ran(r Ran) {
 	for _, v := range s.all() {
-		if v, ok := v.(interface{ Ran(Ran) }); ok {
+		if v, ok := v.(Observer); ok {
 			v.Ran(r)
 		}
 	}
@@ -171,7 +185,7 @@ func (s *State) Ran(r Ran) {
 // typed alone and is not the name of a command.
 func (s *State) Expand(word string) string {
 	for _, v := range s.all() {
-		if v, ok := v.(interface{ Expand(string) string }); ok {
+		if v, ok := v.(Expander); ok {
 			if text := v.Expand(word); text != "" {
 				return text
 			}
@@ -183,7 +197,7 @@ func (s *State) Expand(word string) string {
 // Close ends what the commands left running, the newest first. Later commands begin with new values in their place.
 func (s *State) Close() {
 	for _, v := range slices.Backward(s.all()) {
-		if running, ok := v.(interface{ Close() }); ok {
+		if running, ok := v.(Closer); ok {
 			running.Close()
 			s.mu.Lock()
 			s.values = slices.DeleteFunc(s.values, func(other any) bool { return other == v })

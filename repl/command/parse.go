@@ -5,18 +5,37 @@ import (
 	"flag"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
+
+// Parsed is a valid command in the one form that all ways to write it share. Do not change it.
+type Parsed struct {
+	// Name is that of the Command, also if an alias was written: "delete", "lease grant".
+	Name string `json:"name"`
+	// Args are the arguments, with the values of variables and without quotes.
+	Args []string `json:"args"`
+	// Flags has the values of the flags that were given, by their names without dashes. A switch has the value "true",
+	// or is left out. @MEMBER and @all have become the flags or the argument that they stand for.
+	Flags map[string]string `json:"flags"`
+}
 
 // Parse reads the words after the name of the command. Flags may stand anywhere, with one
 // dash or two; "--" ends them. If the command wraps another one, its flags end at the first
 // argument. common defines flags that all commands share; it may be nil. The error is a
 // *UsageError, or flag.ErrHelp after -help.
 func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, args []string, err error) {
+	run, parsed, err := c.Read(words, common)
+	return run, parsed.Args, err
+}
+
+// Read is Parse, but also returns the flags. With an error, Parsed has what was read.
+func (c *Command) Read(words []string, common func(*flag.FlagSet)) (run Run, parsed Parsed, err error) {
 	f, run := c.flags(common)
 	translate := c.translator(f)
 	call := &Call{Run: run, Words: words}
-	call.Args, err = SetFlags(f, words, c.Wraps())
+	written := make(map[string]string)
+	call.Args, err = setFlags(f, words, c.Wraps(), written)
 	if err == nil {
 		err = translate(call)
 	}
@@ -37,7 +56,25 @@ func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, ar
 			usage.Text = "unknown flag --" + usage.unknownFlag + "; " + instead
 		}
 	}
-	return call.Run, call.Args, err
+	return call.Run, Parsed{Name: c.Name, Args: call.Args, Flags: givenFlags(f, written)}, err
+}
+
+// givenFlags returns Parsed.Flags. written has the values of the flags that stood in the line, since a flag that is a
+// function does not remember its value.
+func givenFlags(f *flag.FlagSet, written map[string]string) map[string]string {
+	given := make(map[string]string)
+	f.Visit(func(set *flag.Flag) {
+		value, ok := written[set.Name]
+		if !ok {
+			value = set.Value.String()
+		}
+		if !isSwitch(set) {
+			given[set.Name] = value
+		} else if on, err := strconv.ParseBool(value); on || err != nil {
+			given[set.Name] = "true"
+		}
+	})
+	return given
 }
 
 // checkCount returns an error if the command does not take so many arguments.
@@ -55,6 +92,11 @@ func (c *Command) checkCount(args []string) error {
 // SetFlags sets flags and returns the other words; see Parse. With early set, the flags end at the
 // first other word.
 func SetFlags(f *flag.FlagSet, words []string, early bool) (args []string, err error) {
+	return setFlags(f, words, early, make(map[string]string))
+}
+
+// setFlags is SetFlags, and adds the value of each flag to written.
+func setFlags(f *flag.FlagSet, words []string, early bool, written map[string]string) (args []string, err error) {
 	for len(words) > 0 {
 		switch word := words[0]; {
 		case word == "--":
@@ -64,7 +106,7 @@ func SetFlags(f *flag.FlagSet, words []string, early bool) (args []string, err e
 		case !isFlag(f, word):
 			args, words = append(args, word), words[1:]
 		default:
-			n, err := setFlag(f, words)
+			n, err := setFlag(f, words, written)
 			if err != nil {
 				return nil, err
 			}
@@ -84,7 +126,7 @@ func isFlag(f *flag.FlagSet, word string) bool {
 }
 
 // setFlag sets the flag that words begin with, and returns how many words it took.
-func setFlag(f *flag.FlagSet, words []string) (int, error) {
+func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, error) {
 	name, value, joined := strings.Cut(flagName(words[0]), "=")
 	if name == "help" || name == "h" {
 		return 0, flag.ErrHelp
@@ -106,6 +148,7 @@ func setFlag(f *flag.FlagSet, words []string) (int, error) {
 	if err := setValue(f, known, value); err != nil {
 		return 0, Misuse("invalid value %q for -%s: %v", value, name, err)
 	}
+	written[known.Name] = value
 	return taken, nil
 }
 

@@ -3,6 +3,7 @@ package command
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -67,6 +68,31 @@ func TestNearest(t *testing.T) {
 	} {
 		if got := Nearest(word, []string{"get", "put", "history", "learn", "members", "status"}); got != want {
 			t.Errorf("%q: did you mean %q? want %q", word, got, want)
+		}
+	}
+}
+
+func TestRead(t *testing.T) {
+	t.Parallel()
+	get := &Command{Name: "get", Args: "KEY", New: func(f *flag.FlagSet) Run {
+		f.Bool("stale", false, "")
+		f.Bool("y", false, "")
+		f.String("at", "", "")
+		Value(f, new(uint64), "rev", "", Uint)
+		return nil
+	}}
+	for line, want := range map[string]string{
+		"a":                "{get [a] map[]}",
+		"--at=n1 a -stale": "{get [a] map[at:n1 stale:true]}",
+		"a @n1":            "{get [a] map[at:n1 stale:true]}",
+		"a -rev 7 --yes":   "{get [a] map[rev:7 y:true]}",
+		"a -stale=0 -y=1":  "{get [a] map[y:true]}",
+		"-rev 1 -rev 2 a":  "{get [a] map[rev:2]}",
+		"-stale -- -at":    "{get [-at] map[stale:true]}",
+	} {
+		_, parsed, err := get.Read(strings.Fields(line), nil)
+		if got := fmt.Sprint(parsed); err != nil || got != want {
+			t.Errorf("%q: %s, %v; want %s", line, got, err, want)
 		}
 	}
 }

@@ -119,6 +119,8 @@ func (l shownLease) Draw(int) string {
 // consistency says whether all reads of a session are stale.
 type consistency struct{ stale atomic.Bool }
 
+var _ command.Statuser = (*consistency)(nil)
+
 // Status shows stale reads in the prompt.
 func (c *consistency) Status() string {
 	if c.stale.Load() {

@@ -108,6 +108,11 @@ func (s *server) open(env *command.Env) (string, error) {
 	return "http://" + s.host + "/#" + s.token, nil
 }
 
+var (
+	_ command.Closer   = (*server)(nil)
+	_ command.Observer = (*server)(nil)
+)
+
 // Close ends the page. The session calls it at its end.
 func (s *server) Close() {
 	s.mu.Lock()

@@ -67,15 +67,12 @@ func number(text string) (n *big.Float, isTime, ok bool) {
 // readExpectation reads `COMMAND… [OPERATOR WORD [@all]] [within TIME]`. Only unquoted words are
 // operators.
 func readExpectation(text string) (*expectation, error) {
-	statements, err := syntax.Parse(text)
+	st, err := single(text)
 	if err != nil {
 		return nil, err
 	}
-	if len(statements) != 1 {
-		return nil, command.Misuse("write one command, not %d", len(statements))
-	}
-	e := &expectation{text: statements[0].Text, operator: "succeeds"}
-	words, end := statements[0].Words, len(statements[0].Text)
+	e := &expectation{text: st.Text, operator: "succeeds"}
+	words, end := st.Words, len(st.Text)
 	if n := len(words); n > 3 && isAddress(words[n-1]) && words[n-3].Keyword("within") {
 		e.address, words = words[n-1].Text, words[:n-1]
 	}

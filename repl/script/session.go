@@ -70,7 +70,7 @@ func New(env *command.Env, table command.Table, out, err *print.Printer) *Sessio
 // bind makes the commands of table use this session, together with those of this package.
 func (s *Session) bind(table command.Table) {
 	s.table = append(table[:len(table):len(table)], command.Group{Title: "Shell", Commands: s.withOldCommands(s.commands())})
-	s.Env.Ask, s.Env.Value = s.Ask, s.Value
+	s.Env.Ask, s.Env.Parse, s.Env.Value = s.Ask, s.parseText, s.Value
 	s.Env.Print = func(answer any) error { return s.Out.Value(answer, 0) }
 	s.Env.Run = func(ctx context.Context, text string) int {
 		code, _ := s.inner(nil).Run(ctx, text)
@@ -196,7 +196,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width())) // there is nowhere else to report it
 	}
 	if !declined {
-		s.Env.State.Ran(command.Ran{Text: st.Text, Err: err, Began: began})
+		s.Env.State.Ran(command.Ran{Text: st.Text, Err: err, Began: began, Parsed: c.parsed})
 	}
 	if stopped := new(command.ScriptError); errors.As(err, &stopped) && stopped.Exit {
 		return stopped.ExitCode, true
@@ -240,12 +240,9 @@ func (s *Session) conclude(err error, line int, format print.Format) (code int) 
 // Ask runs one command and returns its answer instead of printing it, without questions to the person. What a
 // script or a program prints is its answer.
 func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) {
-	statements, err := syntax.Parse(text)
+	st, err := single(text)
 	if err != nil {
 		return nil, err
-	}
-	if len(statements) != 1 {
-		return nil, command.Misuse("write one command, not %d", len(statements))
 	}
 	var printed, failed bytes.Buffer
 	inner := s.inner(s.script)
@@ -257,7 +254,7 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	env.Confirm = func(string) bool { return true }
 	ctx, endRequests := requests.Of(env).Follow(ctx, false) // nobody sees the answer of such a read
 	defer endRequests()
-	_, err = inner.execute(env, statements[0], nil, func(c *call) error {
+	_, err = inner.execute(env, st, nil, func(c *call) error {
 		return inner.run(ctx, env, c, func(v any) (err error) {
 			if answer = v; c.format != "" || c.hex {
 				answer, err = c.render(v)
@@ -272,6 +269,33 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 		err = &command.ScriptError{ExitCode: print.Describe(err).ExitCode, Text: strings.TrimSuffix(failed.String(), "\n")}
 	}
 	return answer, err
+}
+
+// single returns the only statement of a text.
+func single(text string) (syntax.Statement, error) {
+	statements, err := syntax.Parse(text)
+	if err != nil {
+		return syntax.Statement{}, err
+	}
+	if len(statements) != 1 {
+		return syntax.Statement{}, command.Misuse("write one command, not %d", len(statements))
+	}
+	return statements[0], nil
+}
+
+// parseText implements command.Env.Parse.
+func (s *Session) parseText(text string) (*command.Parsed, error) {
+	st, err := single(text)
+	if err != nil {
+		return nil, err
+	}
+	inner := s.inner(s.script)
+	inner.Global = nil // its flags would connect to a cluster
+	c, err := inner.parseCommand(inner.Env, rewriteOld(withoutKV(st)))
+	if err == nil && c.parsed == nil {
+		err = command.Misuse("-help does not run the command")
+	}
+	return c.parsed, err
 }
 
 // run runs a command and hands its answer to show.
@@ -324,6 +348,7 @@ type call struct {
 	text    string // as it was written
 	run     command.Run
 	args    []string
+	parsed  *command.Parsed // nil unless the command is valid
 	flags   *flag.FlagSet
 	format  print.Format // "" if none was given
 	hex     bool
@@ -410,7 +435,9 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 			return c, err
 		}
 	}
-	c.run, c.args, err = found.Parse(texts, s.flags(c))
+	var parsed command.Parsed
+	c.run, parsed, err = found.Read(texts, s.flags(c))
+	c.args = slices.Clone(parsed.Args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		c.Command, c.run = new(command.Command), func(context.Context, *command.Env, []string) (any, error) {
@@ -424,6 +451,7 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	case c.prepare != nil:
 		err = c.prepare(env)
 	}
+	c.parsed = &parsed
 	if found.Playground && env.Playground == nil {
 		c.run = s.remote(c, texts)
 	}

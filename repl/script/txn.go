@@ -55,6 +55,8 @@ func (s *Session) offered() command.Table {
 // blockStatus shows the open transaction of a session in its prompt; see command.Of.
 type blockStatus struct{ of atomic.Pointer[memory] }
 
+var _ command.Statuser = (*blockStatus)(nil)
+
 // Status returns "" unless a transaction is open.
 func (b *blockStatus) Status() string {
 	open := b.of.Load().block.Load()

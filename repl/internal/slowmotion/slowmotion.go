@@ -39,6 +39,11 @@ type Motion struct {
 	impatient bool                 // see SetImpatient
 }
 
+var (
+	_ command.Closer   = (*Motion)(nil)
+	_ command.Statuser = (*Motion)(nil)
+)
+
 // Of returns the slow motion of a session.
 func Of(env *command.Env) *Motion { return command.Of[Motion](env.State) }
 

@@ -15,12 +15,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-// block returns the block of the manual that begins with a comment.
+// block returns the block that begins with a comment, from the manual or from the README of these examples.
 func block(t *testing.T, comment string) string {
 	manual, err := os.ReadFile("../../../docs/etcd.md")
 	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(manual), "\n# "+comment+"\n")
-	require.True(t, found, "docs/etcd.md has no block %q", comment)
+	readme, err := os.ReadFile("../README.md")
+	require.NoError(t, err)
+	_, rest, found := strings.Cut(string(manual)+string(readme), "\n# "+comment+"\n")
+	require.True(t, found, "neither docs/etcd.md nor the README has a block %q", comment)
 	text, _, _ := strings.Cut(rest, "```")
 	return text
 }

@@ -10,7 +10,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// The sum is that of the table in docs/sizing.md.
+// The sum is that of the table in node/connlimit/DESIGN.md.
 func TestSum(t *testing.T) {
 	for requests, want := range map[int]uint64{Requests: 2464 * mib, 16 * mib: 1954 * mib} {
 		if got := Sum(requests); got != want {

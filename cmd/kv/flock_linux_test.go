@@ -51,6 +51,8 @@ const (
 	readLine   = `echo $$ >child; echo ready >>log; read -r word; echo "read $word" >>log`
 	// inForeground compares the process group with that of the terminal.
 	inForeground = `set -- $(cat /proc/$$/stat); [ $5 = $8 ] && echo foreground >>log`
+	// finishLater starts a child that has work left when the program ends.
+	finishLater = "(sleep 0.3; echo finished >>log) &"
 	// leaveOrphan waits until an orphan that has ended is no zombie.
 	leaveOrphan = `(sleep 0.05 & echo $! >orphan); while [ -e /proc/$(cat orphan) ]; do sleep 0.02; done`
 )
@@ -122,9 +124,11 @@ var jobCases = []jobCase{
 		want: "code 143", flock: "code 143, left"},
 	{name: "background child", line: "./work & " + awaitChild, want: "code 0", flock: "code 0, left"},
 	{name: "daemon that forks twice", line: "(setsid sh -c './work &' &); " + awaitChild,
-		want: "code 0", flock: "code 0, left", sample: true},
+		want: "code 0", flock: "code 0, left"},
 	{name: "daemon that ignores SIGTERM", line: "(trap '' TERM; setsid ./work &); " + awaitChild,
 		want: "code 0", flock: "code 0, left"},
+	{name: "child that finishes the output", line: finishLater, want: "finished, code 0", sample: true},
+	{name: "child that finishes after a failure", line: finishLater + " exit 3", want: "finished, code 3"},
 	{name: "SIGKILL", line: "(setsid sh -c './work &' &); exec sleep 600", sample: true,
 		want: "code 137", flock: "code 137, left",
 		act: func(r *trial) {

@@ -42,6 +42,21 @@ func TestLostLockEndsAllDescendants(t *testing.T) {
 	}
 }
 
+// After the program has exited, kv keeps the lock for the daemon, until a signal ends the wait.
+func TestSignalEndsTheWaitForLeftovers(t *testing.T) {
+	t.Parallel()
+	c := dialEtcd(t, []string{sharedCluster(t)})
+	const job = `(while kill -0 $$ 2>/dev/null; do sleep 0.02; done; ` + daemonJob + `) & exit 3`
+	p := background(t, "lock", "job/left", "-addr", sharedCluster(t), "-ttl", "1h", "-run", job)
+	daemon := daemonOf(t, p)
+	queueOf(t, c, "job/left", 1)
+	p.signal(t, syscall.SIGTERM)
+	p.ends(t, 3, fmt.Sprint("process ", daemon))
+	if state := stateOf(daemon); state != "" {
+		t.Errorf("the daemon is in the state %s", state)
+	}
+}
+
 func TestJobEndsWhileKVIsStopped(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()

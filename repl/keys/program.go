@@ -50,6 +50,10 @@ func (p *program) given() bool { return p.line != "" || p.args != nil }
 func programAfterDashes(f *flag.FlagSet) func(*command.Call) error {
 	p := f.Lookup("run").Value.(*program)
 	return func(c *command.Call) error {
+		endsWithDashes := len(c.Args) == 1 && c.Args[0] != "--" && c.Words[len(c.Words)-1] == "--"
+		if endsWithDashes && p.line == "" { // as from `lock nightly -- $UNSET`
+			return command.Misuse("the command after -- is empty")
+		}
 		if len(c.Args) < 2 {
 			return nil
 		}

@@ -14,12 +14,20 @@ const (
 	// graceTime is how long the processes of a job have between SIGTERM and SIGKILL, and how long after SIGKILL the
 	// supervisor names those that are left.
 	graceTime = 2 * time.Second
+	// lingerTime is how long the processes of a job under a lock may go on after the program has exited.
+	lingerTime = 10 * time.Second
 	// pollInterval is how often the supervisor looks at a job that is ending, and stuckInterval at one that is stuck.
 	pollInterval, stuckInterval = 10 * time.Millisecond, 250 * time.Millisecond
 )
 
 // ending is the state of a supervisor that ends its job: SIGTERM once, then SIGKILL until nothing is left.
 type ending struct {
+	// lingering is not nil while processes that the program has left may finish their work. It receives when the
+	// supervisor is to look at them again.
+	lingering <-chan time.Time
+	// interrupted: the job has got a signal that asks it to end, so nothing may linger.
+	interrupted bool
+
 	poll     <-chan time.Time // nil until the job begins to end
 	killAt   time.Time
 	killedAt time.Time // of the first SIGKILL; zero before
@@ -52,8 +60,28 @@ func (s *supervisor) finished() bool {
 	return !s.killedAt.IsZero() || syscall.Kill(-s.Group, 0) != nil
 }
 
+// handleLeftovers waits for the processes that have outlived the program, or ends them. Under a lock they get some
+// time, because they may still be writing the program's output: bash does not wait for the gzip in `dump > >(gzip)`.
+func (s *supervisor) handleLeftovers() {
+	switch {
+	case s.poll != nil: // the job is ending already
+	case !s.Locked || s.status.Signaled():
+		s.end(graceTime)
+	case !s.interrupted && time.Since(s.programEndedAt) < s.Linger:
+		s.lingering = time.After(pollInterval)
+	default:
+		// A job whose work is cut off must not look like a success, even if a signal has asked for its end.
+		if s.lingering != nil || (s.status.ExitStatus() == 0 && len(descendants()) > 0) {
+			fmt.Fprintf(os.Stderr, "warning: kv ends %s, which the program has left running. To let such a process "+
+				"finish, end the script with `wait`.\n", survivors())
+		}
+		s.end(graceTime)
+	}
+}
+
 // end begins to end the job. A later call can only shorten the grace.
 func (s *supervisor) end(grace time.Duration) {
+	s.lingering = nil
 	killAt := time.Now().Add(grace)
 	if s.poll == nil && grace > 0 {
 		s.signalAll(syscall.SIGTERM)

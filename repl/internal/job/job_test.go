@@ -4,11 +4,13 @@ package job
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -160,6 +162,62 @@ func TestSilenceEndsTheJob(t *testing.T) {
 	if last.Failure == "" || last.Status.Signal() != syscall.SIGKILL {
 		t.Errorf("the last report is %+v", last)
 	}
+}
+
+// Each program leaves a child that would run for an hour. With a wait of an hour, the test hangs if the job lingers.
+func TestLeftoversUnderALock(t *testing.T) {
+	t.Parallel()
+	const short = 50 * time.Millisecond
+	canName := runtime.GOOS == "linux"
+	for name, c := range map[string]struct {
+		signal syscall.Signal // ends the wait of the program
+		then   string
+		linger time.Duration
+		warns  bool
+	}{
+		"a normal end":             {syscall.SIGUSR1, "exit 3", short, true},
+		"the program is killed":    {syscall.SIGUSR1, "kill -s KILL $$", time.Hour, false},
+		"a failure after a signal": {syscall.SIGTERM, "exit 3", time.Hour, false},
+		"a success after a signal": {syscall.SIGTERM, "exit 0", time.Hour, canName},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			line := fmt.Sprintf("trap '' USR1 TERM; sleep 3600 & trap '%s' USR1 TERM; echo; wait", c.then)
+			warning := runLocked(t, line, c.linger, c.signal)
+			if strings.Contains(warning, "`wait`") != c.warns {
+				t.Errorf("standard error has %q", warning)
+			}
+		})
+	}
+}
+
+// runLocked runs a line under a lock, and signals the job once it has printed something. It returns standard error.
+func runLocked(t *testing.T, line string, linger time.Duration, sig syscall.Signal) string {
+	relay, err := startRelay()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer relay.close()
+	r, w := io.Pipe()
+	var stderr strings.Builder
+	cmd := exec.Command("/bin/sh", "-c", line)
+	cmd.Stdout, cmd.Stderr = w, &stderr
+	supervisor, err := startSupervisor(cmd)
+	if err := cmp.Or(err, relay.ready()); err != nil {
+		t.Fatal(err)
+	}
+	supervisor.send(plan{
+		Path: cmd.Path, Args: cmd.Args, Group: relay.group(), Locked: true, MaxSilence: time.Hour, Linger: linger,
+	})
+	_, _ = r.Read(make([]byte, 1))
+	supervisor.send(order{Kind: signalJob, Signal: sig})
+	for report := range supervisor.reports {
+		if report.Kind == programEnded {
+			relay.dismiss()
+		}
+	}
+	supervisor.close()
+	return stderr.String()
 }
 
 // This initializer runs before the relay does, like that of a package that the executable imports.

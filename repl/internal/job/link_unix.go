@@ -29,6 +29,8 @@ type plan struct {
 	// SilenceGrace more, SIGKILL.
 	Locked                   bool
 	MaxSilence, SilenceGrace time.Duration
+	// Linger is how long the other processes of a job under a lock may go on after the program has exited.
+	Linger time.Duration
 }
 
 // order is any further message to the supervisor.

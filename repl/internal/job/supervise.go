@@ -14,6 +14,7 @@ type Terms struct {
 	Stop <-chan struct{}
 	// LockTTL is the time to live of the lock under which the job runs, 0 for none. Under a lock, the job consists of
 	// all descendants of the program, and it ends if this process is stopped for so long that the lock may expire.
+	// After the program has exited, the other descendants have 10 s to finish.
 	LockTTL time.Duration
 }
 

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -27,6 +28,8 @@ type supervisor struct {
 	program   int                // its process ID; 0 once it has ended
 	status    syscall.WaitStatus // of the program, once it has ended
 	childless bool
+	// programEndedAt is zero while the program runs.
+	programEndedAt time.Time
 	// foreground: the job has had the terminal, and gets it whenever kv is in the foreground.
 	foreground bool
 
@@ -128,6 +131,8 @@ func (s *supervisor) serve(orders <-chan order, children <-chan os.Signal) {
 			s.end(s.SilenceGrace - time.Since(due))
 		case <-children:
 			s.collect()
+		case <-s.lingering:
+			s.collect()
 		case <-s.poll:
 			s.escalate()
 		}
@@ -145,6 +150,10 @@ func (s *supervisor) silence() <-chan time.Time {
 func (s *supervisor) obey(o order) {
 	switch o.Kind {
 	case signalJob, signalStray:
+		s.interrupted = s.interrupted || slices.Contains(endingSignals(), os.Signal(o.Signal))
+		if s.lingering != nil { // the signal is meant for the program, which has ended
+			return
+		}
 		if o.Kind == signalJob {
 			signalGroup(s.Group, o.Signal)
 		}
@@ -196,14 +205,14 @@ func (s *supervisor) collect() {
 		case child <= 0:
 			s.childless = err == syscall.ECHILD
 			if s.program == 0 && !s.finished() {
-				s.end(graceTime)
+				s.handleLeftovers()
 			}
 			return
 		case child != s.program:
 		case status.Stopped():
 			s.stopped(status)
 		default:
-			s.program, s.status = 0, status
+			s.program, s.status, s.programEndedAt = 0, status, time.Now()
 			s.returnTerminal()
 			s.report(report{Kind: programEnded})
 		}

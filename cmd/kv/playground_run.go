@@ -37,7 +37,7 @@ func (t *testFlags) define(f *flag.FlagSet) {
 		}
 		return line, nil
 	})
-	f.BoolVar(&t.serve, "serve", false, "print the variables that -run sets, and run until a signal")
+	f.BoolVar(&t.serve, "serve", false, "print the variables that name the cluster, and run until a signal")
 	f.BoolVar(&t.chaos, "chaos", false, "inject random faults during -run or -serve")
 }
 
@@ -60,10 +60,32 @@ type variables struct {
 	Addresses  string `json:"KV_ADDR"`
 	Endpoints  string `json:"ETCD_ENDPOINTS"`
 	Playground string `json:"KV_PLAYGROUND"`
+	// These are nil unless -serve replaces a variable of its caller; see overrideEtcdctl.
+	EtcdctlEndpoints *string `json:"ETCDCTL_ENDPOINTS,omitempty"`
+	EtcdctlDiscovery *string `json:"ETCDCTL_DISCOVERY_SRV,omitempty"`
+}
+
+// overrideEtcdctl adds the variables with which the caller has pointed etcdctl to another cluster. It adds them only
+// then, because etcdctl refuses --endpoints beside ETCDCTL_ENDPOINTS.
+func (v *variables) overrideEtcdctl() {
+	discovers := os.Getenv("ETCDCTL_DISCOVERY_SRV") != ""
+	if discovers {
+		v.EtcdctlDiscovery = new(string)
+	}
+	if discovers || os.Getenv("ETCDCTL_ENDPOINTS") != "" {
+		v.EtcdctlEndpoints = &v.Endpoints
+	}
 }
 
 func (v variables) environment() []string {
-	return []string{"KV_ADDR=" + v.Addresses, "ETCD_ENDPOINTS=" + v.Endpoints, "KV_PLAYGROUND=" + v.Playground}
+	all := []string{"KV_ADDR=" + v.Addresses, "ETCD_ENDPOINTS=" + v.Endpoints, "KV_PLAYGROUND=" + v.Playground}
+	if v.EtcdctlEndpoints != nil {
+		all = append(all, "ETCDCTL_ENDPOINTS="+*v.EtcdctlEndpoints)
+	}
+	if v.EtcdctlDiscovery != nil {
+		all = append(all, "ETCDCTL_DISCOVERY_SRV="+*v.EtcdctlDiscovery)
+	}
+	return all
 }
 
 // Text implements print.Texter.
@@ -98,7 +120,10 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 			return err
 		}
 		addresses := cfg.Playground.Addresses()
-		v := variables{strings.Join(addresses, ","), "http://" + strings.Join(addresses, ",http://"), link}
+		v := variables{
+			Addresses: strings.Join(addresses, ","), Endpoints: "http://" + strings.Join(addresses, ",http://"),
+			Playground: link,
+		}
 		stopChaos := p.startChaos(ctx, session)
 		defer stopChaos()
 		if p.serve {
@@ -131,6 +156,7 @@ func (p *playgroundFlags) runProgram(ctx context.Context, work *workspace, v var
 
 // serve prints the variables, and waits for a signal.
 func serve(ctx context.Context, session *script.Session, v variables, signals <-chan os.Signal) error {
+	v.overrideEtcdctl()
 	if err := session.Out.Value(v, 0); err != nil {
 		return err
 	}

@@ -89,6 +89,39 @@ func TestServe(t *testing.T) {
 	kv(t, env, "heal").expect(t, 1, "if it has ended")
 }
 
+func TestServeOverridesEtcdctl(t *testing.T) {
+	const endpoints = "http://127.0.0.1:1"
+	for _, c := range []struct{ endpoints, discovery, want string }{
+		{"", "", ""},
+		{"own:2379", "", "ETCDCTL_ENDPOINTS=" + endpoints},
+		{"", "example.com", "ETCDCTL_ENDPOINTS=" + endpoints + " ETCDCTL_DISCOVERY_SRV="},
+	} {
+		t.Setenv("ETCDCTL_ENDPOINTS", c.endpoints)
+		t.Setenv("ETCDCTL_DISCOVERY_SRV", c.discovery)
+		v := variables{Endpoints: endpoints}
+		v.overrideEtcdctl()
+		if got := strings.Join(v.environment()[3:], " "); got != c.want {
+			t.Errorf("%+v: the added variables are %q", c, got)
+		}
+	}
+}
+
+// A stand-in for etcdctl tells whether it has got the variable. `make programs` runs the real etcdctl.
+func TestRunWrapsEtcdctl(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "it's a $dir")
+	must(t, os.Mkdir(dir, 0o700))
+	const standIn = "#!/bin/sh\necho \"$# ${ETCDCTL_ENDPOINTS:+variable}\"\n"
+	syscall.ForkLock.RLock() // a file cannot be executed while a fork holds it open for writing
+	err := os.WriteFile(filepath.Join(dir, "etcdctl"), []byte(standIn), 0o700)
+	syscall.ForkLock.RUnlock()
+	must(t, err)
+	const line = `etcdctl put a 'b c'; etcdctl --endpoints $KV_ADDR get a; etcdctl get a --endpoints=$KV_ADDR
+		etcdctl put a -- --endpoints`
+	r := kv(t, []string{"PATH=" + dir + ":" + os.Getenv("PATH")}, "playground", "-nodes", "1", "-run", line)
+	r.expect(t, 0, "3 variable\n4 \n3 \n4 variable\n")
+}
+
 func TestRunUnderChaos(t *testing.T) {
 	t.Parallel()
 	kv(t, nil, "playground", "-chaos", "-seed", "7", "-run", `until [ -n "$(kv faults -all)" ]; do sleep 0.2; done`).expect(t, 0, "-seed 7")

@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// These tests run with `make programs`. They need flock, unshare, dash, bash and etcdctl.
+// These tests run with `make programs`. They need flock, unshare, dash, bash, gzip and etcdctl.
 
 var competeFor = flag.Duration("compete", 2*time.Minute, "how long processes compete for a lock")
 
@@ -37,13 +37,29 @@ func TestProofLikeFlock(t *testing.T) {
 	}
 }
 
+// TestProofWholeOutput: bash ends while the gzip behind its process substitution is still at work.
+func TestProofWholeOutput(t *testing.T) {
+	const job = `bash -c 'seq 200000 > >(gzip -9 >out.gz)'`
+	me := newAccount(t).withKV(t).with("KV_ADDR=" + sharedCluster(t))
+	for range 6 {
+		for _, lock := range []string{"flock lock", "kv lock whole --"} {
+			line := fmt.Sprintf("%s %s && %[1]s sh -c 'gzip -dc out.gz | wc -l'", lock, job)
+			cmd := kvCommand(t, me)
+			cmd.Path, cmd.Args, cmd.Dir = "/bin/sh", []string{"sh", "-c", line}, t.TempDir()
+			if r := finish(t, cmd); r.code != 0 || r.out != "200000\n" || r.err != "" {
+				t.Errorf("%s: %+v", line, r)
+			}
+		}
+	}
+}
+
 // competingJob has three workers, each of which appends the fencing token to one file as long as it lives. One is under
 // timeout, and two are in sessions of their own. One of these ignores SIGTERM in every fourth job.
 const competingJob = `work='while :; do echo $KV_LOCK_TOKEN >>"$WORK"; sleep 0.02; done'
 setsid sh -c "$work" &
 (if [ $((KV_LOCK_TOKEN % 4)) = 0 ]; then trap '' TERM; fi; setsid sh -c "$work" &)
 echo $KV_OF_JOB >"$WORK.holder"
-timeout 0.6 sh -c "$work"
+timeout 1.5 sh -c "$work"
 exit 0`
 
 // TestProofOneHolder: if two jobs ever worked at once, a token would follow a higher one in the file.
@@ -146,6 +162,20 @@ func TestProofEtcdctl(t *testing.T) {
 	t.Run("playground", func(t *testing.T) {
 		test := etcdctl + "put which playground >/dev/null; kv get which; kv lock l -- " + read
 		own.with("ETCDCTL_CACERT=/none").prints(t, "playground\nplayground", "playground -nodes 1 -run", test)
+		me.prints(t, "open", "get which -addr "+unsecured)
+	})
+	t.Run("--endpoints in a playground", func(t *testing.T) {
+		test := etcdctl + "--endpoints $KV_ADDR put which flag >/dev/null; " + read + "; bash -c '" + read +
+			" --endpoints=" + unsecured + "'"
+		me.prints(t, "flag\nopen", "playground -nodes 1 -run", test)
+	})
+	t.Run("-serve", func(t *testing.T) {
+		p := startCommand(t, kvCommand(t, own, "playground", "-serve", "-nodes", "1"))
+		p.waitWritten(t, "ETCDCTL_ENDPOINTS=")
+		cmd := kvCommand(t, own)
+		line := "export $1; " + etcdctl + "put which served >/dev/null; kv get which"
+		cmd.Path, cmd.Args = "/bin/sh", []string{"sh", "-c", line, "sh", p.text()}
+		finish(t, cmd).expect(t, 0, "served")
 		me.prints(t, "open", "get which -addr "+unsecured)
 	})
 	t.Run("--endpoints", func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"kv/cmd/kv/internal/target"
@@ -59,6 +60,36 @@ func (w *workspace) environment(v variables) ([]string, error) {
 	if err := cmp.Or(err, os.Mkdir(bin, 0o700), os.Symlink(self, filepath.Join(bin, "kv"))); err != nil {
 		return nil, err
 	}
+	if err := wrapEtcdctl(bin); err != nil {
+		return nil, err
+	}
 	path := "PATH=" + bin + ":" + cmp.Or(os.Getenv("PATH"), "/usr/local/bin:/usr/bin:/bin")
 	return slices.Concat(target.PlaygroundEnvironment(v.Endpoints), v.environment(), []string{path}), nil
+}
+
+// etcdctlWrapper is a script that runs the etcdctl whose quoted path takes the place of %s.
+const etcdctlWrapper = `#!/bin/sh
+# kv playground -run sets ETCDCTL_ENDPOINTS, and etcdctl refuses --endpoints beside that variable.
+for argument do
+	case $argument in
+	--) break ;;
+	--endpoints | --endpoints=*) unset ETCDCTL_ENDPOINTS ;;
+	esac
+done
+exec %s "$@"
+`
+
+// wrapEtcdctl writes etcdctlWrapper to a directory. Without an etcdctl in PATH it writes nothing, so that a test can
+// still find out that etcdctl is missing.
+func wrapEtcdctl(dir string) error {
+	found, err := exec.LookPath("etcdctl")
+	if err != nil && !errors.Is(err, exec.ErrDot) { // a shell obeys a relative directory in PATH, too
+		return nil
+	}
+	path, err := filepath.Abs(found)
+	if err != nil {
+		return err
+	}
+	quoted := "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	return os.WriteFile(filepath.Join(dir, "etcdctl"), fmt.Appendf(nil, etcdctlWrapper, quoted), 0o700)
 }

@@ -300,3 +300,28 @@ func TestResumeAgainstModel(t *testing.T) {
 		t.Error("no watch has resumed")
 	}
 }
+
+// One compaction may cover more changes than the state machine looks at in one step, which are 65,536. A deletion in
+// the first step must still be known afterwards.
+func TestResumeAfterALargeCompaction(t *testing.T) {
+	t.Parallel()
+	w := &world{store: newStore(t), t: t}
+	w.setCluster(&kvv1.SetClusterCommand{Version: kvv1.Version4})
+	w.Put("v", "deleted")
+	start := w.Revision() + 1
+	w.Put("v", "other")
+	w.Delete("deleted")
+	for range 70_000 {
+		w.Put("v", "other")
+	}
+	compact := &kvv1.CompactRequest{Revision: w.Revision()}
+	w.Do(&kvv1.Command{Op: &kvv1.Command_Compact{Compact: compact}, Automatic: true})
+
+	for key, want := range map[string]error{"deleted": kverr.ErrCompacted, "quiet": nil} {
+		req := &kvv1.WatchRequest{Key: []byte(key), StartRevision: start}
+		_, _, err := w.hub.NewGroup().Add(req, func(*kvv1.WatchResponse) error { return nil })
+		if !errors.Is(err, want) {
+			t.Errorf("a watch of the key %q resumes with the error %v, want %v", key, err, want)
+		}
+	}
+}

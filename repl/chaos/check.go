@@ -12,6 +12,7 @@ import (
 
 	"kv/repl/check"
 	"kv/repl/command"
+	"kv/repl/internal/running"
 	"kv/repl/print"
 )
 
@@ -28,7 +29,7 @@ var checkCommand = &command.Command{
 		reset := f.Bool("reset", false, "discard all results after the check")
 		file := pageFlag(f)
 		return func(_ context.Context, env *command.Env, _ []string) (any, error) {
-			if *reset && command.Of[background](env.State).runs() {
+			if *reset && command.Of[running.Load](env.State).Load() {
 				return nil, errors.New("a load is running; end it with `load stop` before you reset the results")
 			}
 			run := env.History.Check

@@ -14,6 +14,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/running"
 	"kv/repl/load"
 	"kv/repl/print"
 )
@@ -29,18 +30,18 @@ var loadCommand = &command.Command{
 		flags := defineLoad(f, 8)
 		f.BoolVar(&flags.stale, "stale", false, "allow stale reads")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			running := command.Of[background](env.State)
+			b := command.Of[background](env.State)
 			switch rate := command.First(args); rate {
 			case "":
-				return running.show()
+				return b.show()
 			case "stop":
-				return running.stop()
+				return b.stop()
 			default:
 				var err error
 				if flags.rate, err = upTo(maxRate)(rate); err != nil {
 					return nil, command.Misuse("invalid RATE %q: %v", rate, err)
 				}
-				return running.start(ctx, env, flags)
+				return b.start(ctx, env, flags)
 			}
 		}
 	},
@@ -122,6 +123,8 @@ func (c *clients) close() {
 type background struct {
 	mu      sync.Mutex
 	clients *clients // guarded by mu; nil if none runs
+	// running tells the page whether clients is set; nil before the first load. Guarded by mu.
+	running *running.Load
 }
 
 var errNoLoad = errors.New("no load is running; start one with `load 500`")
@@ -136,6 +139,8 @@ func (b *background) start(ctx context.Context, env *command.Env, flags *loadFla
 	cfg := load.Config{Prefix: fmt.Sprintf("load/%06x/", rand.Uint32N(1<<24)), Seed: rand.Uint64(), History: env.History}
 	var err error
 	b.clients, err = startClients(ctx, env.Client, flags, cfg)
+	b.running = command.Of[running.Load](env.State)
+	b.running.Store(err == nil)
 	return loadStarted{Rate: flags.rate, Clients: flags.clients, Prefix: cfg.Prefix, keys: flags.keys}, err
 }
 
@@ -175,19 +180,9 @@ func (b *background) stop() (any, error) {
 	}
 	results := b.clients.stop()
 	b.clients = nil
+	b.running.Store(false)
 	return results, nil
 }
-
-func (b *background) runs() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.clients != nil
-}
-
-var (
-	_ command.Closer   = (*background)(nil)
-	_ command.Statuser = (*background)(nil)
-)
 
 // Close ends the load with the session.
 func (b *background) Close() { _, _ = b.stop() } // an error says that none runs

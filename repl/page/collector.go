@@ -14,6 +14,7 @@ import (
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/requests"
+	"kv/repl/internal/running"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/lessons"
 	"kv/repl/trace"
@@ -41,7 +42,6 @@ type collector struct {
 	request   requestFollower
 	keys      keyList
 	listed    uint64 // the revision of keys
-	load      bool
 	writes    rate
 }
 
@@ -85,7 +85,6 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 		case <-c.ctx.Done():
 		}
 	})
-	c.asking.Go(func() { c.every(c.ctx, 2*frameEvery, c.askLoad) })
 	return c
 }
 
@@ -201,13 +200,6 @@ func (c *collector) askKeys(ctx context.Context) {
 	}
 }
 
-func (c *collector) askLoad(ctx context.Context) {
-	_, err := c.env.Ask(ctx, "load") // fails if none is running
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.load = err == nil
-}
-
 // frame returns the present frame, without the commands.
 func (c *collector) frame() frame {
 	f := frame{
@@ -235,7 +227,7 @@ func (c *collector) frame() frame {
 			f.Writes = c.writes.second
 		}
 	}
-	f.keyList, f.Load = c.keys, c.load
+	f.keyList, f.Load = c.keys, command.Of[running.Load](c.env.State).Load()
 	f.Members, f.StatusOnly = c.describe(), c.statusOnly.Load()
 	f.Cluster, f.ClusterName, f.Request = c.clusterID, c.cluster.ClusterName, c.request.next(f.Members, c.cluster)
 	if f.StatusOnly {

@@ -128,7 +128,7 @@ func (s *server) live(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Unlock()
 	if full {
-		http.Error(w, "too many pages are open", http.StatusTooManyRequests)
+		http.Error(w, "Too many pages of this cluster are open. Close one.", http.StatusTooManyRequests)
 		return
 	}
 	defer func() {

@@ -5,7 +5,6 @@ package page
 import (
 	"context"
 	"crypto/rand"
-	"crypto/subtle"
 	"embed"
 	"encoding/json"
 	"errors"
@@ -14,7 +13,6 @@ import (
 	"net/http"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -76,6 +74,7 @@ type typed struct {
 	ID   uint64 `json:"id"`
 	Time millis `json:"time"`
 	Text string `json:"text"`
+	Name string `json:"name"` // see command.Parsed; "" if the text is no valid command
 	Code int    `json:"code"`
 }
 
@@ -83,6 +82,8 @@ const (
 	mostTyped   = 30
 	mostViewers = 8
 	mostRequest = 64 << 10
+	// requestTimeout is how long a new connection may take to send its request.
+	requestTimeout = 5 * time.Second
 )
 
 func (s *server) open(env *command.Env) (string, error) {
@@ -97,7 +98,7 @@ func (s *server) open(env *command.Env) (string, error) {
 		s.jobs = make(map[uint64]*job)
 		s.requests, s.cancel = context.WithCancel(context.Background())
 		s.http = &http.Server{
-			Handler: s.protect(s.routes()), ReadHeaderTimeout: 5 * time.Second, MaxHeaderBytes: 16 << 10,
+			Handler: protect(s.routes()), ReadHeaderTimeout: requestTimeout, MaxHeaderBytes: 16 << 10,
 			BaseContext: func(net.Listener) context.Context { return s.requests },
 		}
 		go func() {
@@ -128,7 +129,11 @@ func (s *server) Close() {
 
 // Ran notes a command that was run in the shell or on the page. Single steps would push all others out of the list.
 func (s *server) Ran(r command.Ran) {
-	if r.Text == "deliver" {
+	name := ""
+	if r.Parsed != nil {
+		name = r.Parsed.Name
+	}
+	if name == "deliver" {
 		return
 	}
 	code := print.ExitOK
@@ -138,7 +143,7 @@ func (s *server) Ran(r command.Ran) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lastID++
-	s.typed = append(s.typed, typed{s.lastID, millisOf(r.Began), r.Text, code})
+	s.typed = append(s.typed, typed{s.lastID, millisOf(r.Began), r.Text, name, code})
 	s.typed = slices.Clone(s.typed[max(0, len(s.typed)-mostTyped):])
 }
 
@@ -151,6 +156,7 @@ func (s *server) routes() http.Handler {
 		panic(err) // the directory is part of the program
 	}
 	mux := s.queries()
+	mux.Handle("GET /socket", overSocket(s.queries()))
 	mux.Handle("GET /", http.FileServerFS(web))
 	return mux
 }
@@ -166,37 +172,6 @@ func (s *server) queries() *http.ServeMux {
 	mux.Handle("POST /complete", s.authorized(s.complete))
 	mux.Handle("GET /lessons", s.authorized(s.lessons))
 	return mux
-}
-
-// protect refuses what another web site can make a browser send, and limits what the page may do.
-func (s *server) protect(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		h := w.Header()
-		h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; "+
-			"base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
-		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("Referrer-Policy", "no-referrer")
-		h.Set("Cross-Origin-Resource-Policy", "same-origin")
-		h.Set("Cache-Control", "no-store")
-		origin := r.Header.Get("Origin")
-		if r.Host != s.host || origin != "" && origin != "http://"+s.host {
-			http.Error(w, "this page answers only at http://"+s.host, http.StatusForbidden)
-			return
-		}
-		next.ServeHTTP(w, r)
-	})
-}
-
-// authorized lets only requests with the token pass.
-func (s *server) authorized(next http.HandlerFunc) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		token, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-		if subtle.ConstantTimeCompare([]byte(token), []byte(s.token)) != 1 {
-			http.Error(w, "open the link that the shell has printed", http.StatusUnauthorized)
-			return
-		}
-		next(w, r)
-	})
 }
 
 // lessons lists the chapters of the course.

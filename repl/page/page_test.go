@@ -135,6 +135,7 @@ type frame struct {
 	Members    []struct{ Name, Role, State string }
 	Now        string
 	Links      []any
+	Commands   []struct{ Name string }
 	Keys       []struct{ Key, Value string }
 	KeyCount   int `json:"key_count"`
 	Unlisted   bool
@@ -166,6 +167,14 @@ func (v visitor) watch(wanted func(frame) bool) {
 
 func all(f frame) bool { return len(f.Members) > 0 && strings.Contains(f.Now, "All voters follow") }
 
+// at returns a change that gives a request a Host and an Origin.
+func at(host, origin string) func(*http.Request) {
+	return func(r *http.Request) {
+		r.Host = host
+		r.Header.Set("Origin", origin)
+	}
+}
+
 // TestProtection: another site, or somebody without the link, gets nothing.
 func TestProtection(t *testing.T) {
 	v := visit(t, transcript.Start(t, repl.Commands, 1))
@@ -179,7 +188,15 @@ func TestProtection(t *testing.T) {
 		{"no token", func(r *http.Request) { r.Header.Del("Authorization") }, http.StatusUnauthorized},
 		{"a wrong token", func(r *http.Request) { r.Header.Set("Authorization", "Bearer x") }, http.StatusUnauthorized},
 		{"a foreign host", func(r *http.Request) { r.Host = "example.com" }, http.StatusForbidden},
-		{"localhost", func(r *http.Request) { r.Host = strings.Replace(r.URL.Host, "127.0.0.1", "localhost", 1) }, http.StatusForbidden},
+		{"localhost", at("localhost:8000", "http://localhost:8000"), http.StatusOK},
+		{"a tunnel over IPv6", at("[::1]:8000", "http://[::1]:8000"), http.StatusOK},
+		{"a tunnel at port 80", at("127.0.0.1", "http://127.0.0.1"), http.StatusOK},
+		{"a site at another port", at("localhost:8000", "http://localhost:3000"), http.StatusForbidden},
+		{"a site at another name", at("localhost:8000", "http://127.0.0.1:8000"), http.StatusForbidden},
+		{"a name that leads to loopback", at("a.example:8000", "http://a.example:8000"), http.StatusForbidden},
+		{"a name that begins like loopback", at("localhost.example", ""), http.StatusForbidden},
+		{"a name that ends like loopback", at("a.localhost", ""), http.StatusForbidden},
+		{"every address", at("0.0.0.0:8000", ""), http.StatusForbidden},
 		{"a foreign origin", func(r *http.Request) { r.Header.Set("Origin", "http://example.com") }, http.StatusForbidden},
 		{"an opaque origin", func(r *http.Request) { r.Header.Set("Origin", "null") }, http.StatusForbidden},
 	} {

@@ -49,7 +49,7 @@ func Remote(link string) func(ctx context.Context, g command.Guest, line string,
 // post sends a command to the page, and returns the replies.
 func post(ctx context.Context, link string, r request) (io.ReadCloser, error) {
 	page, err := url.Parse(link)
-	if err != nil || page.Scheme != "http" || page.Hostname() != "127.0.0.1" || page.Fragment == "" {
+	if err != nil || page.Scheme != "http" || !isLoopback(page.Hostname()) || page.Fragment == "" {
 		return nil, errors.New("KV_PLAYGROUND is not the link of a playground, such as http://127.0.0.1:PORT/#TOKEN; `kv playground -serve` and `web` print one")
 	}
 	body, err := json.Marshal(r)
@@ -87,7 +87,7 @@ func (s *server) checkAddresses(addresses []string) error {
 	own := s.env.Playground.Addresses()
 	for _, address := range addresses {
 		host, port, _ := net.SplitHostPort(address)
-		if (host == "localhost" || net.ParseIP(host).IsLoopback()) && slices.Contains(own, "127.0.0.1:"+port) {
+		if isLoopback(host) && slices.Contains(own, "127.0.0.1:"+port) {
 			return nil
 		}
 	}

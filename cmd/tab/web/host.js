@@ -8,6 +8,8 @@ export const maxSilence = 0
 /** A tab is slower than the installed kv. A larger load would slow down the simulated time. */
 export const loadRate = 100
 
+export const canUndo = false
+
 const source = document.querySelector('#worker')?.textContent ?? ''
 export const worker = new Worker(URL.createObjectURL(new Blob([source], { type: 'text/javascript' })))
 

@@ -21,9 +21,6 @@ import { count } from './words.js'
 /** @type {HTMLDialogElement} */ const dialog = $('#question')
 
 const patience = 400 // ms after which a command can be canceled with a button
-const mostRunning = 3 // each takes a connection, and a browser opens six to a server
-// The others may wait for such a command, so it is never refused.
-const movesMessages = /^(hold|deliver|release|elect)\b/
 const mostText = 200_000 // characters of an answer; the oldest are dropped
 const mostJobs = 30
 
@@ -45,12 +42,7 @@ const isRunning = job => job.code === undefined
 export async function start(line, title) {
   /** @type {Job} */
   const job = { serial: ++serial, title, text: '', slow: false, canceled: false, connection: new AbortController() }
-  const isRefused = jobs.filter(isRunning).length >= mostRunning && !movesMessages.test(line)
   jobs = [...jobs.filter((other, i) => isRunning(other) || i > jobs.length - mostJobs), job]
-  if (isRefused) {
-    take(job, { output: `${mostRunning} commands are running. Cancel one first.`, code: 1 })
-    return job
-  }
   const timer = setTimeout(() => {
     job.slow = true
     draw()

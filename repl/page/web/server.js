@@ -6,7 +6,7 @@ class Refused extends Error {}
 
 async function call(path, options = {}) {
   const response = await request(path, options)
-  if (response.status === 401) throw new Refused('This link is no longer valid. Open the one that kv printed last.')
+  if (response.status === 401) throw new Refused('Open the whole link that kv printed last. The command web prints it again.')
   if (!response.ok) throw new Refused(await response.text())
   return response
 }

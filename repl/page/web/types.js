@@ -164,6 +164,7 @@ export {}
  * @property {number} id
  * @property {number} time
  * @property {string} text
+ * @property {string} name
  * @property {number} code
  */
 

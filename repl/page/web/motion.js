@@ -1,13 +1,13 @@
 // The controls of time: Pause, Step and the speed, with their keys. The state is the playground's, and each control
 // runs a command.
+import { askedFor, isGuided, nextOf } from './controls.js'
 import { $, say, set } from './dom.js'
-import { holds, linkOf } from './frame.js'
+import { holds } from './frame.js'
 import { isPast, isPlaying, moment, show } from './playback.js'
 import { h, render } from './render.js'
 import { button, run } from './shell.js'
 
 /** @import { Frame } from './frame.js' */
-/** @import { Message } from './types.js' */
 /** @import { Offer } from './shell.js' */
 
 const paces = [3000, 1500, 1000, 700] // ms for each step. The place after the last one is real time
@@ -19,36 +19,6 @@ let isDragged = false
 
 /** @param {number} ms */
 const playAt = ms => `hold -pace ${ms / 1000}s`
-
-/**
- * Returns the command by which the step of a lesson goes on delivering, and its message.
- * @param {Frame} frame
- */
-function askedFor({ held, lesson }) {
-  for (const command of lesson?.commands.split('; ') ?? []) {
-    const [name, from, to] = command.split(' ')
-    const isAny = from === undefined || from === '-n'
-    const message = held.find(m => isAny || (m.from === from && m.to === to && m.kind !== 'heartbeat'))
-    if (name === 'deliver' && message) return { command, message }
-  }
-  return undefined
-}
-
-/**
- * Reports whether a lesson says which messages to deliver. Any other could take the nodes off its path.
- * @param {Frame} frame
- */
-const isGuided = frame => holds(frame) && frame.lesson?.done === false && !frame.lesson.challenge
-
-/**
- * Returns the message that the next step would deliver.
- * @param {Frame} frame
- * @returns {Message | undefined}
- */
-export const nextOf = frame =>
-  isGuided(frame) && !frame.slow_motion?.pace_ms
-    ? askedFor(frame)?.message
-    : frame.held.find(m => !linkOf(frame, m.from, m.to)?.cut)
 
 /**
  * @param {Frame} frame

@@ -27,6 +27,9 @@ const (
 	stateGoesBack   violation = "the applied index of a process falls"
 	lostWrite       violation = "an acknowledged write is lost"
 	staleRead       violation = "a linearizable read returns an old state"
+	missedEvent     violation = "a watch misses an event"
+	repeatedEvent   violation = "a watch gets an event twice, out of order or unasked"
+	earlyExpiry     violation = "a lease ends before its time to live is over"
 	erased          violation = "the last copy of a committed write is gone, or its member does not say that it has it"
 	stopsByItself   violation = "a node stops although it was not removed and its disk works"
 	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
@@ -246,6 +249,11 @@ func (r *run) checkEnd() bool {
 			lost := except(acknowledged, keys...)
 			r.expect(len(lost) == 0, lostWrite, "%s lacks %s (%v)", name, lost, err)
 		}
+	}
+	if r.hasWatchers {
+		cluster := r.clusterOf(r.leader())
+		r.checkDeadlines(cluster)
+		r.checkWatchesGoOn(cluster)
 	}
 	return true
 }

@@ -13,9 +13,9 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// The clients only add keys, and each key once. So a linearizable read must return every key that was acknowledged, or
-// returned by another read, before the read began. Virtual times tie, so "before" is the order in which the clients
-// take run.mu: a read copies run.acknowledged before it sends its request.
+// The clients of this file only add keys, and each key once. So a linearizable read must return every such key that was
+// acknowledged, or returned by another read, before the read began. Virtual times tie, so "before" is the order in
+// which the clients take run.mu: a read copies run.acknowledged before it sends its request.
 
 const (
 	// requestTime is how long a client waits for an answer.
@@ -32,9 +32,7 @@ func (r *run) put(name string) bool {
 	r.mu.Unlock()
 	n, resp := r.node(name), new(kvv1.PutResponse)
 	began := time.Now()
-	err := r.invoke(name, requestTime, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, resp)
-	r.witness.wrote(key, began, err == nil)
-	if err != nil {
+	if !r.write(name, key, kvv1.KV_Put_FullMethodName, &kvv1.PutRequest{Key: []byte(key)}, resp) {
 		return false
 	}
 	cluster := resp.GetHeader().GetClusterId()
@@ -42,7 +40,7 @@ func (r *run) put(name string) bool {
 		cluster, _ = n.Cluster()
 	}
 	r.checkServes(cluster)
-	r.story.tell("client: %s is written", key)
+	r.recordWrite(resp.GetHeader(), change{key: key})
 	r.mu.Lock()
 	r.acknowledge(era, r.speaksForSecond(r.machines[name], began), key)
 	r.mu.Unlock()
@@ -69,13 +67,20 @@ func (r *run) writes(within time.Duration) bool {
 
 // load writes through all nodes in turn, until stop is called.
 func (r *run) load(every time.Duration) (stop func()) {
+	return r.every(every, func(i int) {
+		if names := r.names(); len(names) > 0 {
+			r.put(names[i%len(names)])
+		}
+	})
+}
+
+// every begins a task at once and then after each pause, until stop is called. It numbers the tasks from 0.
+func (r *run) every(pause time.Duration, task func(i int)) (stop func()) {
 	ctx, stop := context.WithCancel(r.ctx)
 	r.tasks.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
-			if names := r.names(); len(names) > 0 {
-				r.tasks.Go(func() { r.put(names[i%len(names)]) })
-			}
-			time.Sleep(every)
+			r.tasks.Go(func() { task(i) })
+			time.Sleep(pause)
 		}
 	})
 	return stop
@@ -163,7 +168,7 @@ func (r *run) keys(name string) ([]string, error) {
 	return r.list(name, attemptTime, kvv1.Consistency_CONSISTENCY_STALE, grpc.WaitForReady(true))
 }
 
-// list asks a node for all keys.
+// list asks a node for all keys that are never deleted.
 func (r *run) list(name string, timeout time.Duration, c kvv1.Consistency, opts ...grpc.CallOption) ([]string, error) {
 	conn, err := r.connect(name)
 	if err != nil {
@@ -172,7 +177,8 @@ func (r *run) list(name string, timeout time.Duration, c kvv1.Consistency, opts 
 	ctx, cancel := context.WithTimeout(r.ctx, timeout)
 	defer cancel()
 	var keys []string
-	pages, err := kvv1.NewKVClient(conn).List(ctx, &kvv1.ListRequest{Consistency: c, KeysOnly: true}, opts...)
+	req := &kvv1.ListRequest{Range: &kvv1.Range{To: []byte(changingPrefix)}, Consistency: c, KeysOnly: true}
+	pages, err := kvv1.NewKVClient(conn).List(ctx, req, opts...)
 	for err == nil {
 		var page *kvv1.ListResponse
 		page, err = pages.Recv()

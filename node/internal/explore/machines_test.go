@@ -205,7 +205,7 @@ func (r *run) config(m *machine, p *process) node.Config {
 		Name: m.name, DataDir: m.dir, Host: m.ip.String(), Advertise: r.host(m),
 		Bootstrap: m.founds, Secure: m.founds && r.secured(), TLS: m.tls, Token: m.token, MaxClusterVersion: m.maxVersion,
 		Peers: r.peers, SecretFile: r.secret,
-		SegmentBytes: 64 << 10,
+		SegmentBytes: 64 << 10, HistoryRevisions: r.history,
 		Network:      link{r.network.Host(m.ip), r, p},
 		WrapListener: p.Listener,
 		DialOptions:  r.tap(m.name),

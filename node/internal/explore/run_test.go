@@ -30,11 +30,13 @@ type run struct {
 	witness *witness
 	tasks   sync.WaitGroup
 
-	degraded    string   // the machine in the scenario's condition, "" for none
-	copiesDisks bool     // see considerCopy
+	degraded    string // the machine in the scenario's condition, "" for none
+	copiesDisks bool   // see considerCopy
+	hasWatchers bool
 	maxVersion  uint32   // of new machines
 	peers       []string // the -peers of all machines; nil for none
 	secret      string   // the file of their -secret
+	history     int      // their -history-revisions; 0 for the default
 
 	mu       sync.Mutex // guards what follows, the machines and their processes
 	random   *rand.Rand
@@ -53,7 +55,10 @@ type run struct {
 	acknowledged []string // the keys that clients have written or read
 	era          int      // how often a cluster was given up; see forgetCluster
 	hasReaders   bool
-	lastRead     time.Time // when a read last began
+	lastRead     time.Time          // when a read last began
+	ledgers      map[string]*ledger // by the IDs of their clusters
+	grants       int
+	clientRandom *rand.Rand
 	histories
 	facts      map[fact]string
 	violations map[violation]string
@@ -74,6 +79,7 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 		r := newRun(ctx, s, dir)
 		script(r)
 		r.disarm()
+		r.checkLedgers()
 		if !r.hasPast() { // the witness knows only one history
 			r.checkStory()
 		}
@@ -94,13 +100,15 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 func newRun(ctx context.Context, s scenario, dir string) *run {
 	r := &run{
 		scenario: s, ctx: ctx, dir: dir, network: memnet.New(), story: story{began: time.Now()},
-		witness:    newWitness(),
-		random:     rand.New(rand.NewPCG(s.seed, 0)),
-		machines:   make(map[string]*machine),
-		lastIP:     netip.MustParseAddr("127.0.0.0"),
-		commitSent: make(map[string]uint64),
-		facts:      make(map[fact]string),
-		violations: make(map[violation]string),
+		witness:      newWitness(),
+		random:       rand.New(rand.NewPCG(s.seed, 0)),
+		machines:     make(map[string]*machine),
+		lastIP:       netip.MustParseAddr("127.0.0.0"),
+		commitSent:   make(map[string]uint64),
+		ledgers:      make(map[string]*ledger),
+		clientRandom: rand.New(rand.NewPCG(s.seed, 2)),
+		facts:        make(map[fact]string),
+		violations:   make(map[violation]string),
 	}
 	// Members that are far apart have pipelines, and near ones do not.
 	latency := []time.Duration{50 * time.Microsecond, 200 * time.Microsecond, 3 * time.Millisecond}[s.seed%3]
@@ -114,9 +122,14 @@ func newRun(ctx context.Context, s scenario, dir string) *run {
 // explore runs the scenario's procedure with its faults, and returns how many steps came before the first one.
 func (r *run) explore() (steps int) {
 	r.copiesDisks = faults[r.fault].needsCopies
+	r.history = []int{2, 6}[r.seed/4%2] // so short that the leader compacts during the run
 	r.startReaders()
+	r.startWatchers()
 	if !r.setUp() {
 		return 0
+	}
+	if !procedures[r.procedure].founds {
+		r.prepareData()
 	}
 	r.degraded = r.weakest()
 	repair := conditions[r.condition](r, r.degraded)
@@ -175,6 +188,7 @@ func (r *run) explore() (steps int) {
 // injectFaults injects the first fault now, and the second one at its step. It returns when both have ended.
 func (r *run) injectFaults() {
 	defer r.load(outage / 5)()
+	defer r.churn(outage / 6)()
 	defer r.greetLeaders()()
 	if second := r.second; second.fault != "" {
 		steps := 0

@@ -184,6 +184,16 @@ func (n *Node) Members() int {
 	return len(m.machine.Members())
 }
 
+// AppliedIndex returns the index of the last entry that the node has applied. It also works after the node has stopped.
+func (n *Node) AppliedIndex() uint64 {
+	m := n.member.Load()
+	if m == nil {
+		return 0
+	}
+	index, _ := m.machine.Applied()
+	return index
+}
+
 // Hash returns the hash of the node's state and the index of the last entry that was applied to it. All
 // members have the same hash at the same index.
 func (n *Node) Hash() (hash string, applied uint64) {
@@ -205,6 +215,15 @@ func (n *Node) ExpireElectionTimer(ctx context.Context) error {
 		return err
 	}
 	return m.consensus.ExpireElectionTimer(ctx)
+}
+
+// Campaign is like ExpireElectionTimer, but starts an election without a pre-vote. See consensus.Campaign.
+func (n *Node) Campaign(ctx context.Context) error {
+	m, err := n.currentMember()
+	if err != nil {
+		return err
+	}
+	return m.consensus.Campaign(ctx)
 }
 
 // catchUp returns when the node has applied what was committed before the call.

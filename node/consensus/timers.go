@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/internal/lock"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -128,6 +129,24 @@ func (t *timers) ExpireElectionTimer(ctx context.Context) error {
 		}
 	}()
 	return t.info.Await(ctx, func() bool { return !t.cfg.Clock.Paused() || t.library.raft().State() != raft.Follower })
+}
+
+// Campaign starts the election that failover would start if Config.Clock were running: it has no pre-vote, and members
+// vote even if they still follow the old leader. The caller must know that a majority has lost that leader. A member
+// that is no follower gets ExpireElectionTimer.
+func (t *timers) Campaign(ctx context.Context) error {
+	if !t.cfg.Clock.Paused() || t.library.raft().State() != raft.Follower {
+		return t.ExpireElectionTimer(ctx)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.set(never, never) // the pause may have only just begun
+	cause, leader := kvv1.Event_CAUSE_ELECTION_TIMEOUT, t.info.Leader()
+	if leader.ID == "" {
+		cause = kvv1.Event_CAUSE_NO_LEADER
+	}
+	(&failover{cfg: t.cfg, library: t.library, info: t.info}).campaign(ctx, cause, leader.Name())
+	return nil
 }
 
 // expireCandidate ends a candidate's wait. The library adopts a shorter timeout at once and

@@ -20,6 +20,8 @@ type NodeInfo struct {
 	// KVAddress and RaftAddress are HOST:PORT, or those of the last run if the node does not run.
 	KVAddress, RaftAddress string
 	DataDir                string
+	// AppliedIndex is that of the node, or of its last run. It is 0 for a wiped node.
+	AppliedIndex uint64
 }
 
 // Nodes describes all nodes, in the order of their names.
@@ -44,7 +46,11 @@ func (s *slot) info() NodeInfo {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	state, err := s.is()
-	return NodeInfo{Name: s.name, State: state, Err: err, KVAddress: s.kvAddr, RaftAddress: s.raftAddr, DataDir: s.dir}
+	n := NodeInfo{Name: s.name, State: state, Err: err, KVAddress: s.kvAddr, RaftAddress: s.raftAddr, DataDir: s.dir}
+	if s.node != nil && state != Wiped {
+		n.AppliedIndex = s.node.AppliedIndex()
+	}
+	return n
 }
 
 // StateError is the error of an action that the State of a node does not allow.

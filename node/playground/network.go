@@ -15,13 +15,26 @@ func (c *Cluster) Network() *faultnet.Network { return c.net }
 // Reseed restarts the random delays and losses of the network, as with Config.Seed.
 func (c *Cluster) Reseed(seed uint64) { c.net.Reseed(seed) }
 
-// campaignWait is how long expireElectionTimer waits for a vote request before it tries again.
+// campaignWait is how long startElection waits for a vote request before it tries again.
 const campaignWait = time.Second
 
 // ExpireElectionTimer lets the election timer of a node expire once, while messages are held and the
 // timers are paused. It returns when the node has requested votes. A node that still receives messages
 // from a leader starts no election, and the error is that of ctx.
 func (c *Cluster) ExpireElectionTimer(ctx context.Context, name string) error {
+	return c.elect(ctx, name, (*node.Node).ExpireElectionTimer)
+}
+
+// Campaign is like ExpireElectionTimer, but starts the election that a node starts in real time when a majority has
+// lost the leader. That election has no pre-vote, and it would replace a healthy leader, too.
+func (c *Cluster) Campaign(ctx context.Context, name string) error {
+	return c.elect(ctx, name, (*node.Node).Campaign)
+}
+
+// electionStart is a method that makes a node start an election.
+type electionStart func(*node.Node, context.Context) error
+
+func (c *Cluster) elect(ctx context.Context, name string, start electionStart) error {
 	info, err := c.Describe(name)
 	if err != nil {
 		return err
@@ -31,18 +44,18 @@ func (c *Cluster) ExpireElectionTimer(ctx context.Context, name string) error {
 		return &StateError{name, info.State, info.Err}
 	}
 	began := time.Now()
-	if err := c.expireElectionTimer(ctx, n, name); err != nil {
+	if err := c.startElection(ctx, n, name, start); err != nil {
 		return err
 	}
 	c.records.act(began, kvv1.Event_ACTION_ELECT, name)
 	return nil
 }
 
-func (c *Cluster) expireElectionTimer(ctx context.Context, n *node.Node, name string) error {
+func (c *Cluster) startElection(ctx context.Context, n *node.Node, name string, start electionStart) error {
 	w := c.net.Watch(1024)
 	defer w.Close()
 	for {
-		if err := n.ExpireElectionTimer(ctx); err != nil {
+		if err := start(n, ctx); err != nil {
 			return err
 		}
 		if c.campaigns(ctx, w, name) {

@@ -3,7 +3,6 @@ package page
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -75,7 +74,7 @@ func newCollector(ctx context.Context, env *command.Env) *collector {
 	c.known = make(chan struct{})
 	c.answer = sync.OnceFunc(func() { close(c.known) })
 	if env.Playground != nil {
-		c.flow = newFlow(env.Playground.Network(), slowmotion.Of(env))
+		c.flow = newFlow(env.Playground, slowmotion.Of(env))
 	}
 	c.asking.Go(func() { c.every(c.ctx, statusEvery, c.askCluster) })
 	c.asking.Go(func() {
@@ -234,7 +233,7 @@ func (c *collector) frame() frame {
 		f.Quorum, f.Now = c.assessStatus(f.Members)
 		return f
 	}
-	f.Quorum, f.Now = assess(f.Members)
+	f.Quorum = quorumOf(f.Members)
 	for _, m := range f.Members {
 		// A member counts the reads that it rejects, too. Without a majority these are all but the stale ones.
 		if s := c.members[m.Name]; s != nil && m.Reachable && f.Quorum.Reachable >= f.Quorum.Needed {
@@ -250,32 +249,32 @@ func (c *collector) frame() frame {
 
 // describe returns the members and, in a playground, the nodes that are none. c.mu is held.
 func (c *collector) describe() []member {
-	states := make(map[string]playground.State)
+	nodes := make(map[string]playground.NodeInfo)
 	if c.env.Playground != nil {
 		for _, n := range c.env.Playground.Nodes() {
-			states[n.Name] = n.State
+			nodes[n.Name] = n
 		}
 	}
 	all := []member{}
 	for _, m := range c.cluster.Members {
-		all = append(all, c.describeMember(m, cmp.Or(states[m.Name], playground.Running)))
-		delete(states, m.Name)
+		all = append(all, c.describeMember(m, nodes[m.Name]))
+		delete(nodes, m.Name)
 	}
 	if !c.statusOnly.Load() {
 		c.setReachable(all)
 	}
-	for name, state := range states {
-		if state != playground.Wiped { // nothing is left of it
-			all = append(all, member{Name: name, State: string(state), Role: client.RoleWaiting, logState: logOf(nil)})
+	for name, n := range nodes {
+		if n.State != playground.Wiped { // nothing is left of it
+			all = append(all, member{Name: name, State: string(n.State), Role: client.RoleWaiting, logState: logOf(nil)})
 		}
 	}
 	slices.SortFunc(all, func(a, b member) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }
 
-// describeMember describes a member whose node is in a state. c.mu is held.
-func (c *collector) describeMember(m client.MemberStatus, state playground.State) member {
-	s := c.members[m.Name]
+// describeMember describes a member. Outside a playground, node is the zero value. c.mu is held.
+func (c *collector) describeMember(m client.MemberStatus, node playground.NodeInfo) member {
+	s, state := c.members[m.Name], cmp.Or(node.State, playground.Running)
 	d := member{Name: m.Name, State: string(state), Role: client.RoleUnknown, Voter: m.Voter, logState: logOf(s.log)}
 	d.Stalled, d.Fault = m.Stalled, faultOf(c.env.Playground, m.Name)
 	if h := s.log.GetHeader(); h != nil {
@@ -304,6 +303,10 @@ func (c *collector) describeMember(m client.MemberStatus, state playground.State
 	}
 	if s.shared.Last > d.Last || s.shared.Last == d.Last && s.shared.Commit > d.Commit {
 		d.logState = s.shared
+	}
+	if state != playground.Running { // it may have applied more entries after its last answer
+		d.Applied = min(d.Last, node.AppliedIndex)
+		d.Commit = max(d.Commit, d.Applied)
 	}
 	return d
 }
@@ -340,32 +343,17 @@ func (c *collector) setReachable(all []member) {
 	}
 }
 
-// assess says whether there is a majority, and how the cluster is, in a sentence.
-func assess(members []member) (quorum, string) {
+// quorumOf counts the voters among some members.
+func quorumOf(members []member) quorum {
 	var q quorum
-	var leader *member
-	for i, m := range members {
+	for _, m := range members {
 		if m.Voter {
 			q.Voters++
 			if m.Reachable {
 				q.Reachable++
 			}
 		}
-		if m.Role == client.RoleLeader && m.Reachable && (leader == nil || m.Term > leader.Term) {
-			leader = &members[i]
-		}
 	}
 	q.Needed = q.Voters/2 + 1
-	dissents := func(m member) bool { return m.Reachable && (m.Term != leader.Term || m.Role == client.RoleCandidate) }
-	switch {
-	case q.Reachable < q.Needed:
-		return q, fmt.Sprintf("Only %d of %d voters can be reached. Nothing can be written until %d can.", q.Reachable, q.Voters, q.Needed)
-	case leader == nil:
-		return q, "There is no leader at the moment, so writes wait."
-	case slices.ContainsFunc(members, dissents):
-		return q, fmt.Sprintf("%s leads in term %d.", leader.Name, leader.Term) // not all have heard of it yet
-	case q.Reachable == q.Voters:
-		return q, fmt.Sprintf("%s leads in term %d. All voters follow.", leader.Name, leader.Term)
-	}
-	return q, fmt.Sprintf("%s leads in term %d with %d of %d voters.", leader.Name, leader.Term, q.Reachable, q.Voters)
+	return q
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"kv/node/playground"
 	"kv/node/playground/faultnet"
 	"kv/repl/internal/slowmotion"
 )
@@ -18,7 +19,8 @@ const (
 
 // flow sums up the messages between the nodes of a playground.
 type flow struct {
-	network *faultnet.Network
+	cluster *playground.Cluster
+	network *faultnet.Network // of the cluster
 	motion  *slowmotion.Motion
 	watch   *faultnet.Watch // nil between two samples
 	skip    int             // frames until the next sample
@@ -33,8 +35,8 @@ type kindOnLink struct {
 	response, granted bool
 }
 
-func newFlow(n *faultnet.Network, motion *slowmotion.Motion) *flow {
-	f := &flow{network: n, motion: motion}
+func newFlow(cluster *playground.Cluster, motion *slowmotion.Motion) *flow {
+	f := &flow{cluster: cluster, network: cluster.Network(), motion: motion}
 	f.beginWatch()
 	return f
 }
@@ -65,10 +67,11 @@ func (f *flow) close() {
 // next returns the messages since the last call, those that are held, and the links with faults.
 func (f *flow) next() (sent, held []message, links []linkState) {
 	held, links = []message{}, []linkState{}
+	next, _ := f.motion.Next(f.cluster)
 	for _, m := range f.network.InFlight() {
-		if m.State == faultnet.Held && len(held) < mostHeld {
+		if m.State == faultnet.Held && (len(held) < mostHeld || m.ID == next.ID) {
 			shown := messageOf(m)
-			shown.description = describe(m)
+			shown.Next, shown.description = m.ID == next.ID, describe(m)
 			held = append(held, shown)
 		}
 	}

@@ -47,7 +47,7 @@ type frame struct {
 	Reads       float64           `json:"reads"`    // at members in contact with a majority
 	WriteMs     float64           `json:"write_ms"` // the median of the last seconds
 	Quorum      quorum            `json:"quorum"`
-	Now         string            `json:"now"`
+	Now         string            `json:"now"` // the headline if StatusOnly is set; otherwise the page makes it
 	Story       []line            `json:"story"`
 	Commands    []typed           `json:"commands"`
 	Lesson      *lessons.Progress `json:"lesson"`
@@ -177,5 +177,6 @@ type message struct {
 	Lost        int           `json:"lost"`
 	Granted     bool          `json:"granted"`
 	WasHeld     bool          `json:"was_held"` // it has left a hold
+	Next        bool          `json:"next"`     // it is held, and the next step of slow motion delivers it
 	description               // of one of them
 }

@@ -134,6 +134,7 @@ type frame struct {
 	Playground bool
 	Members    []struct{ Name, Role, State string }
 	Now        string
+	Quorum     struct{ Reachable, Voters int }
 	Links      []any
 	Commands   []struct{ Name string }
 	Keys       []struct{ Key, Value string }
@@ -165,7 +166,8 @@ func (v visitor) watch(wanted func(frame) bool) {
 	}
 }
 
-func all(f frame) bool { return len(f.Members) > 0 && strings.Contains(f.Now, "All voters follow") }
+// all reports whether all voters are in contact.
+func all(f frame) bool { return f.Quorum.Voters > 0 && f.Quorum.Reachable == f.Quorum.Voters }
 
 // at returns a change that gives a request a Host and an Origin.
 func at(host, origin string) func(*http.Request) {

@@ -19,6 +19,8 @@ type clientRequest struct {
 	Member    string         `json:"member"` // that was asked last; "" if its address is not a member's
 	State     requests.State `json:"state"`
 	Began     millis         `json:"began"`
+	// SentAgain is set for a write whose first attempt got no OK, so that the client has made another.
+	SentAgain bool `json:"sent_again"`
 	// Index and Term are those of the entry that a put has become; 0 if none was seen.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
@@ -45,6 +47,7 @@ func (f *requestFollower) next(members []member, cluster client.Membership) *cli
 		}
 	}
 	f.shown.State, f.shown.Member = r.State, ""
+	f.shown.SentAgain = r.Attempts > 1 && r.Operation != "get"
 	for _, m := range cluster.Members {
 		if m.KVAddress == r.Address {
 			f.shown.Member = m.Name

@@ -55,8 +55,9 @@ func (c *collector) askFewKeys(ctx context.Context, ahead client.Status) {
 	c.keys, c.listed = keys, revision
 }
 
-// assessStatus is assess by what the members say of themselves. It takes those as reachable that name the newest leader.
-// A member that does not answer here may still follow, as behind a tunnel. c.mu is held.
+// assessStatus returns the quorum and the headline, from what the members say of themselves. It takes those as reachable
+// that name the newest leader. A member that does not answer here may still follow, as behind a
+// tunnel. c.mu is held.
 func (c *collector) assessStatus(all []member) (quorum, string) {
 	var leader client.Leader
 	answers, told := 0, false
@@ -78,7 +79,7 @@ func (c *collector) assessStatus(all []member) (quorum, string) {
 			all[i].Absence = "no contact"
 		}
 	}
-	q, _ := assess(all)
+	q := quorumOf(all)
 	switch {
 	case answers == 0:
 		return q, "No member answers."

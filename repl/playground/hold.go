@@ -16,9 +16,9 @@ var hold = paced(breaks(fault.Hold, nil, command.Command{
 	Args: "[NODE] [NODE]", Help: "Hold back messages until you deliver them.", Example: "hold n1 n2",
 	MoreExamples: []string{"hold n1 n2 -one-way", "hold -pace 1.5s"},
 	More: "Without nodes it holds all messages. No node starts an election by itself meanwhile: use `elect`.\n\n" +
-		"-pace is slow motion, until `release`. Messages that change nothing, such as most heartbeats, pass\n" +
-		"at once. If a majority has lost the leader, the election timers expire one after the other. With\n" +
-		"`-pace step` the other messages wait for `deliver`, and the timers for `elect`.",
+		"-pace is slow motion, until `release`. A reply follows its request, and messages that change nothing,\n" +
+		"such as most heartbeats, pass at once. If a majority has lost the leader, one of them starts an\n" +
+		"election. With `-pace step`, messages wait for `deliver`, and the election waits for `elect`.",
 }, between))
 
 // paced adds slow motion to the command that holds messages.
@@ -27,7 +27,7 @@ func paced(c *command.Command) *command.Command {
 	c.New = func(f *flag.FlagSet) command.Run {
 		run := define(f)
 		var pace time.Duration
-		command.Value(f, &pace, "pace", "deliver one message every `TIME`, or with step none", parsePace)
+		command.Value(f, &pace, "pace", "deliver one message every `TIME`; step waits for deliver", parsePace)
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			answer, err := run(ctx, env, args)
 			if err != nil {
@@ -41,7 +41,7 @@ func paced(c *command.Command) *command.Command {
 			changed := answer.(networkChanged)
 			changed.what = "Slow motion: one message every " + pace.String() + ", until `release`"
 			if pace == 0 {
-				changed.what = "Slow motion is stopped: `deliver` takes a step"
+				changed.what = "Messages are held. `deliver` delivers the next one"
 			}
 			return changed, nil
 		}

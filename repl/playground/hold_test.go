@@ -1,6 +1,8 @@
 package playground_test
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -38,8 +40,8 @@ func TestSlowWrite(t *testing.T) {
 		leader := s.Env.Playground.Node(s.Env.Playground.Leader())
 		last, began := leader.Stats().Status.GetLastLogIndex(), time.Now()
 		run("put a 1")
-		if took := time.Since(began); took < 2*4*time.Second || took > 4*4*time.Second {
-			t.Errorf("two appends and a response took %s", took)
+		if took := time.Since(began); took < 4*time.Second || took >= 3*4*time.Second {
+			t.Errorf("an append and its response took %s", took)
 		}
 		if added := leader.Stats().Status.GetLastLogIndex() - last; added != 1 {
 			t.Errorf("the write added %d entries", added)
@@ -47,6 +49,71 @@ func TestSlowWrite(t *testing.T) {
 		run("get a; release")
 		if status := s.Env.State.Status(); len(status) > 0 {
 			t.Errorf("after release the prompt shows %q", status)
+		}
+	})
+}
+
+// TestSlowWriteNeedsOnlyMajority: the client gets its OK while the minority still lacks the write.
+func TestSlowWriteNeedsOnlyMajority(t *testing.T) {
+	for _, nodes := range []int{3, 5} {
+		t.Run(strconv.Itoa(nodes), func(t *testing.T) {
+			inSlowMotion(t, nodes, func(t *testing.T, s *script.Session, run func(string)) {
+				run("put a 1")
+				p, copies := s.Env.Playground, 0
+				index := p.Node(p.Leader()).AppliedIndex()
+				for _, name := range p.Names() {
+					if p.Node(name).Stats().Status.GetLastLogIndex() == index {
+						copies++
+					}
+				}
+				if copies != nodes/2+1 {
+					t.Errorf("%d of %d nodes have the committed write", copies, nodes)
+				}
+			})
+		})
+	}
+}
+
+// TestReplyFromBeforeHold: the reply to an empty append passes, although its request has passed before slow motion
+// began. If it stayed held, the leader would send that follower no entry.
+func TestReplyFromBeforeHold(t *testing.T) {
+	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
+		network := s.Env.Playground.Network()
+		isReply := func(m faultnet.Message) bool { return m.Response && m.Kind == faultnet.Append }
+		run("release; hold n2 n1 -one-way")
+		for !slices.ContainsFunc(network.InFlight(), isReply) {
+			time.Sleep(100 * time.Millisecond)
+		}
+		run("hold -pace step")
+		time.Sleep(time.Second)
+		for _, m := range network.InFlight() {
+			if time.Since(m.Sent) >= time.Second {
+				t.Errorf("this stays held: %+v", m)
+			}
+		}
+	})
+}
+
+// TestFirstCandidateWins: after the leader is killed, the first node that asks is elected, in the next term.
+func TestFirstCandidateWins(t *testing.T) {
+	inSlowMotion(t, 7, func(t *testing.T, s *script.Session, run func(string)) {
+		term, _ := s.Env.Playground.Node("n1").Leads()
+		run("hold -pace 1s; kill n1")
+		time.Sleep(9 * time.Second) // a step for the timer, two for each of three votes, and two to spare
+		if now, leads := s.Env.Playground.Node("n2").Leads(); !leads || now != term+1 {
+			t.Errorf("after term %d, n2 is in term %d, and leads: %t", term, now, leads)
+		}
+	})
+}
+
+// TestElectWithoutNode: the node with the longest log asks for votes, and wins although the other has not timed out.
+func TestElectWithoutNode(t *testing.T) {
+	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
+		run("expect elect fails")
+		run("cut n1 n2; put a 1; hold -pace step; kill n1; elect")
+		run("deliver n3 n2; deliver n2 n3")
+		if _, leads := s.Env.Playground.Node("n3").Leads(); !leads {
+			t.Error("n3 does not lead")
 		}
 	})
 }
@@ -66,7 +133,7 @@ func TestSlowElection(t *testing.T) {
 	}
 }
 
-// TestSteps: while slow motion is stopped, only what changes something waits. A plain hold keeps heartbeats, too.
+// TestSteps: while slow motion waits for steps, only what changes something waits. A plain hold keeps heartbeats, too.
 func TestSteps(t *testing.T) {
 	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
 		waiting := func() (kinds string) {

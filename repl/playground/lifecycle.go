@@ -39,7 +39,10 @@ var (
 		action{"started", "started", down, false, (*playground.Cluster).Start})
 	restart = onNodes("restart", "Shut nodes down cleanly and start them again.", "A node that does not run is only started.",
 		action{"restarted", "restarted", slices.Concat(up, down), false, restartNode})
-	pause = onNodes("pause", "Freeze nodes.", "A node neither answers nor writes, but its connections stay open, as after SIGSTOP.",
+	pause = onNodes("pause", "Freeze nodes.",
+		"A node neither answers nor writes, but its connections stay open, as after SIGSTOP. Unlike after\n"+
+			"SIGSTOP, its timers run on. So `events` can show that it stepped down or asked for votes while it\n"+
+			"was paused. No other node hears of that before `resume`.",
 		action{"paused", "paused", up, true, pauseNode}, "pause n1 n2 -y")
 	resume = onNodes("resume", "Resume paused nodes.", "",
 		action{"resumed", "goes on", []playground.State{playground.Paused}, false, (*playground.Cluster).Resume})

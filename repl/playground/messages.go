@@ -11,6 +11,7 @@ import (
 
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
+	"kv/repl/internal/slowmotion"
 	"kv/repl/print"
 )
 
@@ -232,8 +233,10 @@ func heldMessages(_ context.Context, env *command.Env, name string) []string {
 var electWait = 10 * time.Second
 
 var elect = &command.Command{
-	Name: "elect", Args: "NODE", Playground: true, Help: "Make a node start an election.",
-	More:    "Messages must be held, and the node must have no contact with a leader. Then `deliver` its vote requests.",
+	Name: "elect", Args: "[NODE]", Playground: true, Help: "Make a node start an election.",
+	More: "Messages must be held, and the node must have no contact with a leader. Then `deliver` its vote requests.\n\n" +
+		"Without a node, it starts the election that would begin in real time after a majority has lost\n" +
+		"the leader: a node with the longest log asks for votes, without a pre-vote.",
 	Example: "hold; elect n2; messages",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		args, err := byRole(env, args)
@@ -242,10 +245,23 @@ var elect = &command.Command{
 		}
 		waiting, cancel := context.WithTimeout(ctx, electWait)
 		defer cancel()
+		if len(args) == 0 {
+			return electNext(waiting, env)
+		}
 		err = env.Playground.ExpireElectionTimer(waiting, args[0])
 		if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			err = fmt.Errorf("%s is in contact with a leader, so it starts no election: hold or cut that connection, too", args[0])
 		}
 		return acted{Node: args[0], Outcome: "timed out"}, err
 	},
+}
+
+// electNext starts the election that slow motion would start next.
+func electNext(ctx context.Context, env *command.Env) (any, error) {
+	name := slowmotion.Of(env).NextCandidate(env.Playground)
+	if name == "" {
+		return nil, errors.New("no election is due, because no majority has lost the leader. " +
+			"To let the timer of one node run out, name it: `elect n2`")
+	}
+	return acted{Node: name, Outcome: "timed out"}, env.Playground.Campaign(ctx, name)
 }

@@ -38,8 +38,10 @@ type Request struct {
 	// first: the client has only looked for a leader at the others.
 	Address string
 	first   string
-	State   State
-	Began   time.Time
+	// Attempts counts how often the client has sent the request, or has tried to.
+	Attempts int
+	State    State
+	Began    time.Time
 }
 
 // Log has the last request of a session. Its methods are safe for concurrent use.
@@ -94,6 +96,8 @@ func (l *Log) attempted(id uint64, address string, succeeded bool) {
 	l.last.Address, l.last.first = address, cmp.Or(l.last.first, address)
 	if succeeded {
 		l.last.State = Succeeded
+	} else {
+		l.last.Attempts++
 	}
 }
 

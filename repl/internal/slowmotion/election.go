@@ -1,6 +1,7 @@
 package slowmotion
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -28,8 +29,8 @@ func (m *Motion) note(message faultnet.Message) {
 	}
 }
 
-// NextTimeout returns the node whose election timer expires once no message waits, "" for none. The timers stand still
-// while messages are held, so the nodes that could elect a leader take turns.
+// NextTimeout returns the node whose election timer expires once no message waits. It returns "" if there is none, or
+// if the nodes may still be acting on the last message.
 func (m *Motion) NextTimeout() string {
 	m.mu.Lock()
 	cluster, quiet := m.cluster, time.Since(m.lastNews) >= quietTime
@@ -37,17 +38,30 @@ func (m *Motion) NextTimeout() string {
 	if cluster == nil || !quiet {
 		return ""
 	}
-	names := candidates(cluster)
+	return m.NextCandidate(cluster)
+}
+
+// NextCandidate returns the node that should start the next election, "" for none. The timers stand still while
+// messages are held, so the nodes that could elect a leader take turns. As in real time, the longest log goes first.
+func (m *Motion) NextCandidate(cluster *playground.Cluster) string {
+	names, lastIndex := candidates(cluster), make(map[string]uint64)
 	if len(names) == 0 {
 		return ""
 	}
+	for _, name := range names {
+		if n := cluster.Node(name); n != nil {
+			lastIndex[name] = n.Stats().Status.GetLastLogIndex()
+		}
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.MinFunc(names, func(a, b string) int { return m.campaigns[a].Compare(m.campaigns[b]) })
+	return slices.MinFunc(names, func(a, b string) int {
+		return cmp.Or(m.campaigns[a].Compare(m.campaigns[b]), cmp.Compare(lastIndex[b], lastIndex[a]))
+	})
 }
 
 // candidates returns the voters that have lost the leader, and reach a majority that has lost it, too. The others would
-// ask for pre-votes forever.
+// ask for votes forever.
 func candidates(cluster *playground.Cluster) []string {
 	lost := slices.DeleteFunc(cluster.Names(), func(name string) bool { return !hasLostLeader(cluster, name) })
 	var names []string
@@ -83,7 +97,6 @@ func hasLostLeader(cluster *playground.Cluster, name string) bool {
 			return false
 		}
 		term, leads := leader.Leads()
-		isCut := func(l faultnet.LinkState) bool { return l.From == other && l.To == name && l.Cut }
-		return leads && term >= own && !slices.ContainsFunc(links, isCut)
+		return leads && term >= own && !isCut(links, other, name)
 	})
 }

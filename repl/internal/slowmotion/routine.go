@@ -2,9 +2,11 @@ package slowmotion
 
 import (
 	"context"
+	"slices"
 
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // passRoutine delivers the routine messages that are held. They would take most of the turns, and a leader sends a
@@ -13,7 +15,7 @@ func (m *Motion) passRoutine(ctx context.Context, cluster *playground.Cluster) {
 	unsettled, cancel := context.WithCancel(ctx) // so that Deliver does not wait for what follows
 	cancel()
 	for _, message := range cluster.Network().InFlight() {
-		if message.State != faultnet.Held || !m.isRoutine(cluster, message) {
+		if message.State != faultnet.Held || !isRoutine(cluster, message) {
 			continue
 		}
 		m.mark(message.ID, message.ID) // before the delivery, which others watch
@@ -24,7 +26,7 @@ func (m *Motion) passRoutine(ctx context.Context, cluster *playground.Cluster) {
 }
 
 // isRoutine reports whether a message would change nothing at its receiver.
-func (m *Motion) isRoutine(cluster *playground.Cluster, message faultnet.Message) bool {
+func isRoutine(cluster *playground.Cluster, message faultnet.Message) bool {
 	receiver := cluster.Node(message.To)
 	switch {
 	case receiver == nil: // it is down or paused
@@ -38,12 +40,22 @@ func (m *Motion) isRoutine(cluster *playground.Cluster, message faultnet.Message
 	term, leader := status.GetHeader().GetTerm(), status.GetHeader().GetLeader().GetName()
 	switch {
 	case message.Response:
-		return message.Term == term && message.Reason == "" && m.WasRoutine(message.Call)
+		return message.Term == term && message.Reason == "" && isConfirmed(message, status.GetRaft())
 	case message.Term < term: // only the answer to an append reaches the old leader
 		return message.Kind == faultnet.Heartbeat
 	default:
 		return message.Term == term && message.From == leader && message.Index <= status.GetCommitIndex()
 	}
+}
+
+// isConfirmed reports whether the response to an append accepts it, and the leader already knows that the follower has
+// the log up to there. That depends on no earlier message, which may have passed before the hold began.
+func isConfirmed(response faultnet.Message, leader *kvv1.RaftState) bool {
+	accepts := func(f faultnet.Field) bool { return f.Name == "success" && f.Value == true }
+	isBehind := func(p *kvv1.Progress) bool {
+		return p.GetMember() == response.From && p.GetMatchIndex() < response.Index
+	}
+	return slices.ContainsFunc(response.Fields(), accepts) && !slices.ContainsFunc(leader.GetFollowers(), isBehind)
 }
 
 func (m *Motion) mark(id, value uint64) {

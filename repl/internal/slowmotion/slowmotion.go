@@ -3,7 +3,9 @@
 package slowmotion
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -128,7 +130,7 @@ func (m *Motion) Status() string {
 	case !on:
 		return ""
 	case pace == 0:
-		return "slow motion, stopped"
+		return "step by step"
 	default:
 		return "slow motion"
 	}
@@ -191,13 +193,53 @@ func (m *Motion) play(ctx context.Context, cluster *playground.Cluster, pace tim
 		case <-ctx.Done():
 			return
 		}
-		if _, err := cluster.Network().Step(ctx); err == nil {
-			continue
-		}
-		if name := m.NextTimeout(); name != "" {
+		// A step fails only if a command has delivered the message, or has changed the nodes, since it was chosen.
+		if message, waits := m.Next(cluster); waits {
+			_, _ = cluster.Network().Deliver(ctx, message.ID)
+		} else if name := m.NextTimeout(); name != "" {
 			expiring, cancel := context.WithTimeout(ctx, electWait)
-			_ = cluster.ExpireElectionTimer(expiring, name) // the node was killed or has found a leader meanwhile
+			_ = cluster.Campaign(expiring, name)
 			cancel()
 		}
 	}
+}
+
+// Next returns the held message that the next step delivers. A response goes first, then the news of a commit, and then
+// the oldest request. So a leader commits a write while the last follower still lacks it. In the order of sending,
+// every follower would have the write before the first response arrives.
+func (m *Motion) Next(cluster *playground.Cluster) (next faultnet.Message, waits bool) {
+	_, slow := m.Pace()
+	links := cluster.Network().Links()
+	var first []faultnet.Message // of each link
+	for _, message := range cluster.Network().InFlight() {
+		sharesLink := func(other faultnet.Message) bool { return other.From == message.From && other.To == message.To }
+		switch {
+		case message.State != faultnet.Held || isCut(links, message.From, message.To):
+		case slices.ContainsFunc(first, sharesLink):
+		case slow && isRoutine(cluster, message): // it is about to pass
+		default:
+			first = append(first, message)
+		}
+	}
+	if len(first) == 0 {
+		return faultnet.Message{}, false
+	}
+	return slices.MinFunc(first, func(a, b faultnet.Message) int { return cmp.Compare(turnOf(a), turnOf(b)) }), true
+}
+
+// turnOf returns a lower number for a message that Next prefers.
+func turnOf(message faultnet.Message) int {
+	switch {
+	case message.Response:
+		return 0
+	case message.Kind == faultnet.Append && message.Entries == 0:
+		return 1
+	default:
+		return 2
+	}
+}
+
+// isCut reports whether the link from one node to another is cut.
+func isCut(links []faultnet.LinkState, from, to string) bool {
+	return slices.ContainsFunc(links, func(l faultnet.LinkState) bool { return l.From == from && l.To == to && l.Cut })
 }

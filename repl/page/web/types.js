@@ -99,6 +99,7 @@ export {}
  * @property {string} member
  * @property {'waiting' | 'succeeded' | 'failed'} state
  * @property {number} began
+ * @property {boolean} sent_again
  * @property {number} index
  * @property {number} term
  */
@@ -136,6 +137,7 @@ export {}
  * @property {number} lost
  * @property {boolean} granted
  * @property {boolean} was_held
+ * @property {boolean} next
  * @property {string} call
  * @property {string} text
  * @property {string} reason

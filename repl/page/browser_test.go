@@ -370,7 +370,7 @@ func TestPageFirstWrite(t *testing.T) {
 	w.ran("hold -pace step")
 	w.enter("put city Rome")
 	w.shows("#write .now", "Stored")
-	w.shows(entry("n1", "stored"), "term 2city = Romestored")
+	w.shows(entry("n1", "stored"), "term 2 city = Rome stored")
 	w.shows("#client", "put city Rome.*waits for OK")
 	w.shows("[data-log=n2] .ghost", "city = Romeon its way")
 	w.look(t, "first-write")

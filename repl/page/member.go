@@ -12,7 +12,7 @@ import (
 )
 
 // ownKeys is how many of a member's keys a frame has.
-const ownKeys = 3
+const ownKeys = 4
 
 // seen is what a member has said about itself.
 type seen struct {

@@ -2,13 +2,13 @@
 import { grouped } from './dom.js'
 import { isRunning, leaderOf } from './frame.js'
 import { clientX } from './layout.js'
-import { fitted } from './measure.js'
+import { fitted, widthOf } from './measure.js'
 import { h } from './render.js'
 import { arrowhead, at, path, rect, span, text } from './svg.js'
 
 /** @import { Stage } from './picture.js' */
 
-const width = 116
+const width = 112
 
 /**
  * Reports whether there are too many writes to show one. A load that gets nothing through hides no request.
@@ -19,7 +19,7 @@ const isCrowded = ({ busy, writes, request }) => busy && (writes > 0 || !request
 /**
  * Returns the forms of what the client has asked, and what has become of it.
  * @param {Stage} stage
- * @returns {{asked: string[], outcome: string}}
+ * @returns {{asked: string[], outcome: string, again?: string}}
  */
 function wordsOf({ frame }) {
   const { request, load, writes, playground } = frame
@@ -32,7 +32,11 @@ function wordsOf({ frame }) {
     succeeded: `got ${answer === 'OK' ? '' : 'its '}${answer}`,
     failed: `got no ${answer}`,
   }
-  return { asked: [`${operation} ${key} ${value}`.trim(), `${operation} ${key}`], outcome: outcome[state] }
+  return {
+    asked: [`${operation} ${key} ${value}`.trim(), `${operation} ${key}`],
+    outcome: outcome[state],
+    again: request.sent_again ? 'sent again' : undefined,
+  }
 }
 
 const laptop = () => [rect(-23, -16, 46, 32, 5, 'ink screen'), path('M-29 21h58M-13-6l6 5-6 5m11 0h9', 'ink')]
@@ -40,13 +44,15 @@ const laptop = () => [rect(-23, -16, 46, 32, 5, 'ink screen'), path('M-29 21h58M
 /** @param {Stage} stage */
 export function drawClient(stage) {
   const { frame, layout, room } = stage
-  const { asked, outcome } = wordsOf(stage)
+  const { asked, outcome, again } = wordsOf(stage)
   // Once another command has run, the words about the last request stay, but not its arrow.
   const isCurrent =
     frame.request?.state === 'waiting' || frame.commands.every(c => c.time <= (frame.request?.began ?? 0))
   const request = isCurrent && !isCrowded(frame) ? frame.request : null
   if (layout.phone) {
     const to = request?.member ? ` → ${request.member}` : ''
+    const end = [again, outcome].filter(Boolean).join(', ')
+    const space = layout.width - 116 - widthOf(to + end, 13)
     return h(
       'g',
       { id: 'client' },
@@ -57,8 +63,8 @@ export function drawClient(stage) {
         13,
         '',
         span('bold', 'client'),
-        asked.length > 0 && `\u2002${fitted(asked, 150, 13)}${to}`,
-        span('soft', `\u2002${outcome}`),
+        asked.length > 0 && `\u2002${fitted(asked, space, 13)}${to}`,
+        span('soft', `\u2002${end}`),
       ),
     )
   }
@@ -67,11 +73,12 @@ export function drawClient(stage) {
   )
   const first = [...layout.places.values()][0]
   const near = node ?? first ?? { y: 90 }
+  const extra = again ? 17 : 0
   const y = Math.max(
     46,
-    Math.min(layout.height - 66, near.y + (near.y < layout.height / 2 ? 1 : -1) * layout.pitch * 0.3),
+    Math.min(layout.height - 66 - extra, near.y + (near.y < layout.height / 2 ? 1 : -1) * layout.pitch * 0.3),
   )
-  room.take({ x: clientX, y: y + 12, width: asked.length ? width : 60, height: 104 })
+  room.take({ x: clientX, y: y + 12 + extra / 2, width: asked.length ? width : 60, height: 104 + extra })
   const from = { x: clientX + 27, y }
   const angle = node ? Math.atan2(node.y - y, node.x - from.x) : 0
   const to = node && {
@@ -98,7 +105,8 @@ export function drawClient(stage) {
       laptop(),
       text(0, -24, 15, 'bold middle', 'client'),
       asked.length > 0 && text(0, 41, 13, 'bold middle', fitted(asked, width, 13, true)),
-      text(0, asked.length ? 58 : 41, 13, 'soft middle', outcome),
+      again && text(0, 58, 13, 'bold italic middle', again),
+      text(0, asked.length ? 58 + extra : 41, 13, 'soft middle', outcome),
     ),
   )
 }

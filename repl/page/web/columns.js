@@ -1,21 +1,26 @@
-// Chooses the columns of the logs. An index has the same column in all lanes. What does not fit is folded: first the
-// old entries that all logs share, then the data column goes, then housekeeping folds, and then entries narrow.
+// Chooses the columns of the logs. An index has the same column in all lanes. The user's writes come first:
+// housekeeping is slim, and folds before any write does. Then entries narrow, then old writes fold, and the data column
+// goes last.
 import { entryAt, isRunning } from './frame.js'
 
 /** @import { Member } from './frame.js' */
 /** @import { Moment } from './playback.js' */
-/** @typedef {{from: number, to: number, isFold: boolean, x: number, width: number}} Column Its x is its left edge. */
+/** @typedef {{from: number, to: number, kind: 'entry' | 'slim' | 'fold'}} Run Only a fold has several indexes. */
+/** @typedef {Run & {x: number, width: number}} Column Its x is its left edge. */
 /** @typedef {{columns: Column[], gap: number, dataX: number}} Columns Without a data column, dataX is 0. */
 /**
  * @typedef {{index: number, isNews: boolean, isWrite: boolean, isConflict: boolean}} Item An index at which some entry
  *   is known.
  */
 
-const widest = 124
-const wide = 100
-const narrow = 80
+const widest = 116 // an entry
+const roomy = 78 // an entry becomes narrower only for what matters most
+const narrow = 62 // or for housekeeping
 const narrowest = 52
-const dataWidth = 112
+const slimWidth = 34
+const dataWidth = 104
+const gap = 5
+const leastWrites = 4 // so many are shown, even if they have to be narrow
 
 /**
  * Returns the last index up to which all logs are known to be the same.
@@ -61,89 +66,87 @@ function itemsOf(frame) {
 
 /**
  * Gives some indexes a column each, and each run of the others one fold.
- * @param {Iterable<number>} shown
+ * @param {number[]} shown
+ * @param {Set<number>} slim The indexes whose column is slim.
  * @param {number} last
+ * @returns {Run[]}
  */
-function runsOf(shown, last) {
+function runsOf(shown, slim, last) {
+  /** @type {Run[]} */
   const runs = []
   let next = 1
   for (const index of [...new Set(shown)].sort((a, b) => a - b)) {
-    if (index > next) runs.push({ from: next, to: index - 1, isFold: true })
-    runs.push({ from: index, to: index, isFold: false })
+    if (index > next) runs.push({ from: next, to: index - 1, kind: 'fold' })
+    runs.push({ from: index, to: index, kind: slim.has(index) ? 'slim' : 'entry' })
     next = index + 1
   }
-  return next <= last ? [...runs, { from: next, to: last, isFold: true }] : runs
+  return next <= last ? [...runs, { from: next, to: last, kind: 'fold' }] : runs
 }
+
+/** @param {Item[]} items */
+const indexesOf = items => items.map(item => item.index)
 
 /**
  * @param {Moment} frame
- * @param {import('./layout.js').Layout} layout
- * @param {number[]} marked Indexes that must have a column.
+ * @param {Pick<import('./layout.js').Layout, 'logLeft' | 'logRight' | 'phone'>} layout
+ * @param {number[]} marked Indexes that must have a column of full width.
  * @param {boolean} wantsData
  * @returns {Columns}
  */
 export function chooseColumns(frame, { logLeft, logRight, phone }, marked, wantsData) {
   const last = Math.max(0, ...frame.members.map(m => m.last))
-  const gap = phone ? 5 : 8
-  const foldWidth = phone ? 26 : 46
   const whole = logRight - logLeft
   if (frame.busy || frame.status_only) {
     // one wide fold, whose numbers run
     const width = Math.min(whole, 250)
-    const dataX = wantsData && whole >= width + dataWidth ? logLeft + width + 2 * gap : 0
-    return { columns: [{ from: 1, to: last, isFold: true, x: logLeft, width }], gap, dataX }
+    const dataX = wantsData && whole >= width + dataWidth ? logLeft + width + 3 * gap : 0
+    return { columns: [{ from: 1, to: last, kind: 'fold', x: logLeft, width }], gap, dataX }
   }
 
+  const items = itemsOf(frame).reverse() // the newest first
+  const slim = new Set(indexesOf(items.filter(item => !item.isWrite && !marked.includes(item.index))))
+  const widths = { fold: phone ? 26 : 46, slim: slimWidth, entry: 0 }
   /** @type {(shown: number[], room: number) => number} Returns how wide entries can be. */
   const widthWith = (shown, room) => {
-    const runs = runsOf(shown, last)
-    const folds = runs.filter(r => r.isFold).length
-    return (room - folds * foldWidth - (runs.length - 1) * gap) / Math.max(runs.length - folds, 1)
+    const runs = runsOf(shown, slim, last)
+    const left = runs.reduce((rest, run) => rest - widths[run.kind] - gap, room + gap)
+    return Math.min(widest, left / Math.max(runs.filter(run => run.kind === 'entry').length, 1))
   }
-  const items = itemsOf(frame)
-  const indexes = (/** @type {Item[]} */ some) => some.map(item => item.index)
-  const news = items.filter(item => item.isNews)
-  const old = items.filter(item => !item.isNews).reverse()
-  const all = [...marked, ...indexes(news)]
-  const writes = [...marked, ...indexes(news.filter(item => item.isWrite))]
-  const conflicts = [...marked, ...indexes(news.filter(item => item.isConflict))]
-  const newest = indexes(news).reverse()
-  const plans = [
-    { needed: all, room: wantsData ? whole - dataWidth : -1, least: wide },
-    { needed: all, room: whole, least: narrow },
-    { needed: [...writes, ...conflicts], room: whole, least: narrow, optional: newest },
-    // A log that is only short needs no narrow entries.
-    { needed: conflicts, room: whole, least: narrow, optional: newest },
-    { needed: marked, room: whole, least: narrowest, optional: [...conflicts, ...writes, ...newest] },
-  ]
-  const plan = plans.find(p => widthWith(p.needed, p.room) >= p.least) ?? plans[plans.length - 1]
 
-  // What room is left goes to the last write, and then to the entries before the news, the newest first.
-  let shown = plan.needed
-  const tryToAdd = (/** @type {number} */ index, /** @type {number} */ least) => {
-    const fits = widthWith([...shown, index], plan.room) >= least
-    if (fits) shown = [...shown, index]
+  const conflicts = indexesOf(items.filter(item => item.isConflict))
+  const hasData = wantsData && widthWith([...marked, ...conflicts], whole - dataWidth) >= narrowest
+  const room = hasData ? whole - dataWidth : whole
+  let shown = marked
+  /** @type {(indexes: number[], least: number) => boolean} Adds them, unless entries would be too narrow. */
+  const tryToShow = (indexes, least) => {
+    const fits = widthWith([...shown, ...indexes], room) >= Math.min(least, widthWith(shown, room))
+    if (fits) shown = [...shown, ...indexes]
     return fits
   }
-  plan.optional?.forEach(index => tryToAdd(index, plan.least))
-  if (plan.least > narrowest) {
-    indexes(old.filter(item => item.isWrite)).every(index => tryToAdd(index, wide))
-    const oldest = Math.min(...shown)
-    const housekeeping = indexes(old).filter(index => index > oldest || oldest === Infinity)
-    if (widthWith([...shown, ...housekeeping], plan.room) >= wide) shown = [...shown, ...housekeeping]
+  const tryHousekeeping = (/** @type {Item[]} */ some) => {
+    const allowed = indexesOf(some).filter(index => slim.has(index))
+    for (const { from, to } of runsOf(shown, slim, last).reverse()) {
+      const inside = allowed.filter(index => from <= index && index <= to)
+      tryToShow(inside, narrow)
+    }
   }
 
-  // With the data column, entries keep the width that two of them would have, so that a write moves nothing.
-  const hasData = plan === plans[0]
-  const steady = (plan.room - foldWidth - 2 * gap) / 2
-  const width = Math.max(24, Math.min(widest, widthWith(shown, plan.room), hasData && steady >= wide ? steady : widest))
+  const writes = indexesOf(items.filter(item => item.isWrite))
+  for (const index of conflicts.reverse()) tryToShow([index], narrowest) // a conflict begins at the oldest
+  writes.slice(0, leastWrites).every(index => tryToShow([index], narrowest))
+  tryHousekeeping(items.filter(item => item.isNews))
+  writes.slice(leastWrites).every(index => tryToShow([index], roomy))
+  const oldestWrite = Math.min(...shown.filter(index => !slim.has(index)))
+  tryHousekeeping(items.filter(item => item.index > oldestWrite))
+
+  widths.entry = Math.max(24, widthWith(shown, room))
   let x = logLeft
-  const columns = runsOf(shown, last).map(run => {
-    const column = { ...run, x, width: run.isFold ? foldWidth : width }
+  const columns = runsOf(shown, slim, last).map(run => {
+    const column = { ...run, x, width: widths[run.kind] }
     x += column.width + gap
     return column
   })
-  return { columns, gap, dataX: hasData ? logRight - dataWidth + 2 * gap : 0 }
+  return { columns, gap, dataX: hasData ? logRight - dataWidth + 3 * gap : 0 }
 }
 
 /**

@@ -1,11 +1,11 @@
 // Draws the cells of a log: entries, the folds that stand for several, and the places of entries that are on their way.
 import { showEntry, showFold } from './details.js'
 import { colorOf, grouped } from './dom.js'
-import { entryAt, hides, isMarked, isRunning, linkOf, stateAt } from './frame.js'
-import { tallEntry } from './layout.js'
+import { entryAt, entryOnItsWay, hides, isMarked, isRunning, stateAt } from './frame.js'
+import { tallEntry, tallestEntry } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
-import { at, clickable, path, rect, span, text } from './svg.js'
+import { at, caption, clickable, path, rect, span, text } from './svg.js'
 import { count, formsOf, range } from './words.js'
 
 /** @import { Entry, Frame, Member } from './frame.js' */
@@ -32,19 +32,51 @@ function drawContent(entry, y, width, height) {
 }
 
 /**
+ * Returns the two lines of a put whose key and value do not fit into one, and undefined for other entries.
+ * @param {Entry} entry
+ * @param {number} width
+ */
+function keyAboveValue(entry, width) {
+  const [whole] = formsOf(entry)
+  const { put } = entry
+  if (!put || whole !== `${put.key} = ${put.value}` || widthOf(whole, 12, true) <= width - 8) return undefined
+  return [fitted([`${put.key} =`, put.key], width - 6, 12), fitted([put.value], width - 6, 13, true)]
+}
+
+/**
  * Draws the term, the content and the state of an entry, one below the other.
  * @param {Entry} entry
  * @param {string} state
  * @param {number} width
  * @param {number} height
  */
-function drawThreeLines(entry, state, width, height) {
+function drawTall(entry, state, width, height) {
   const tick = ticks[state] ?? ''
   const stateForms = [`${tick} ${state}`.trim(), state, tick || state]
+  const [key, value] = (height >= tallestEntry && keyAboveValue(entry, width)) || []
   return [
-    text(width / 2, 17 - height / 2, width < 68 ? 12 : 13, 'term bold middle', `term ${entry.term}`),
-    drawContent(entry, 6.5, width, height),
-    text(width / 2, height / 2 - 6.5, 12, 'soft middle', fitted(stateForms, width - 8, 12)),
+    text(width / 2, 17 - height / 2, width < 68 || key ? 12 : 13, 'term bold middle', `term ${entry.term}`),
+    key
+      ? [text(width / 2, -2.5, 12, 'what middle', key), text(width / 2, 12.5, 13, 'what bold middle', value)]
+      : drawContent(entry, 6.5, width, height),
+    text(width / 2, height / 2 - 6.5, 12, 'soft middle', fitted(stateForms, width - 6, 12)),
+  ]
+}
+
+/**
+ * Draws housekeeping in a slim column: its term and, if there is room, the tick of its state.
+ * @param {Entry} entry
+ * @param {string} state
+ * @param {number} width
+ * @param {number} height
+ */
+function drawSlim(entry, state, width, height) {
+  const isTall = height >= tallEntry
+  const top = isTall ? 17 - height / 2 : -2
+  return [
+    text(width / 2, top, 12, 'term middle', 'term'),
+    text(width / 2, top + 14, 12, 'term bold middle', entry.term),
+    isTall && text(width / 2, height / 2 - 6.5, 12, 'soft middle', ticks[state]),
   ]
 }
 
@@ -55,7 +87,7 @@ function drawThreeLines(entry, state, width, height) {
  * @param {number} width
  * @param {number} height
  */
-function drawTwoLines(entry, state, width, height) {
+function drawLow(entry, state, width, height) {
   const term = `term ${entry.term}`
   const room = width - 8 - widthOf(term, 12, true)
   const end = [` ${state}`, ` ${ticks[state] ?? ''}`].find(form => widthOf(form, 12) <= room)
@@ -66,15 +98,18 @@ function drawTwoLines(entry, state, width, height) {
 /**
  * @param {Member} member
  * @param {Entry} entry
- * @param {number} width
+ * @param {Column} column
  * @param {Stage} stage
  */
-function drawEntry(member, entry, width, { frame, layout: { entryHeight: height } }) {
+function drawEntry(member, entry, { kind, width }, { frame, layout: { entryHeight: height } }) {
   const state = stateAt(frame, member, entry.index)
   const marked = isMarked(frame, member, entry)
   const isTall = height >= tallEntry
   const word = entry.replaced ? 'replaced' : marked && hides(frame, 'commit') ? 'state: ?' : state
-  const label = `Entry ${entry.index} of ${member.name}, term ${entry.term}, ${formsOf(entry)[0]}, ${word}`
+  const draw = kind === 'slim' ? drawSlim : isTall ? drawTall : drawLow
+  const { texts, words } = caption(draw(entry, word, width, height))
+  const omitted = [formsOf(entry)[0], word].filter(part => !words.includes(part))
+  const label = [`Entry ${entry.index} of ${member.name}`, words, ...omitted].join(', ')
   const kinds = classes(entry.housekeeping && 'housekeeping', marked && 'marked', entry.replaced && 'replaced')
   const pillWidth = Math.min(60, width - 8)
   const attributes = {
@@ -87,7 +122,8 @@ function drawEntry(member, entry, width, { frame, layout: { entryHeight: height 
   return h('g', attributes, [
     rect(0, -height / 2, width, height, 8, 'box'),
     marked && isTall && rect((width - pillWidth) / 2, 4 - height / 2, pillWidth, 17, 8.5, 'pill'),
-    (isTall ? drawThreeLines : drawTwoLines)(entry, word, width, height),
+    texts,
+    kind === 'slim' && h('title', {}, entry.text),
   ])
 }
 
@@ -113,11 +149,11 @@ function totalsOf(member, frame) {
  * @param {Column} column It ends with the member's log at the latest.
  * @returns {{lines: string[], term?: number}}
  */
-function summaryOf(member, { from, to, isFold }) {
+function summaryOf(member, { from, to, kind }) {
   const number = to - from + 1
   const known = member.log.filter(e => from <= e.index && e.index <= to)
   const isInSnapshot = to <= member.snapshot && known.length === 0
-  if (!isFold) return { lines: ['in the', isInSnapshot ? 'snapshot' : 'log'] }
+  if (kind === 'entry') return { lines: ['in the', isInSnapshot ? 'snapshot' : 'log'] }
   const short = number < 1000 ? `${number}` : `${Math.round(number / 1000)}k`
   if (isInSnapshot) return { lines: [short, 'snap.'] }
   if (known.length < number) return { lines: [short, 'more'] }
@@ -142,13 +178,16 @@ function drawFold(member, column, { frame, layout: { entryHeight: height } }) {
   const first = fitted([lines[0], '··'], width - 8, size, true)
   const second = width > 40 && lines[1]
   const top = -height / 2
-  const label = `Entries ${range(from, to)} of ${member.name}`
+  const { texts, words } = caption(
+    text(3 + width / 2, second ? -2 : 4, size, classes('bold middle', !isWhole && 'soft'), first),
+    second && text(3 + width / 2, 13, 12, 'soft middle', second),
+  )
+  const label = `Entries ${range(from, to)} of ${member.name}, ${words}`
   const click = !frame.status_only && clickable(label, () => showFold(member.name, from, to))
   return h('g', { key: 'fold', class: classes('fold', term && 'of-term'), ...colorOf(term), ...click }, [
     path(`M3 ${top + 5}v${height - 10}M0 ${top + 9}v${height - 18}`, 'edge'),
     rect(6, top + 1, width - 6, height - 2, 6, 'edge'),
-    text(3 + width / 2, second ? -2 : 4, size, classes('bold middle', !isWhole && 'soft'), first),
-    second && text(3 + width / 2, 13, 12, 'soft middle', second),
+    texts,
   ])
 }
 
@@ -172,18 +211,17 @@ export function drawGhost(lines, width, height) {
 }
 
 /**
- * Returns the entry that a message is taking to an index of a member's log, if there is one.
+ * Draws the place of the entry that a message is taking to a column of a member's log, if there is one.
  * @param {Member} member
- * @param {number} index
+ * @param {Column} column
  * @param {Stage} stage
  */
-function arriving(member, index, { frame, flights }) {
-  for (const m of [...flights.filter(f => !f.isLost), ...frame.held.filter(m => !linkOf(frame, m.from, m.to)?.cut)]) {
-    const sender = frame.members.find(other => other.name === m.from)
-    const entry = sender && entryAt(sender, index)
-    if (m.to === member.name && entry && m.entry_terms[index - m.index] === entry.term) return entry
-  }
-  return undefined
+function drawComing(member, { from, kind, width }, { frame, flights, layout }) {
+  const messages = [...flights.filter(m => !m.isLost), ...frame.held]
+  const entry = kind !== 'fold' && entryOnItsWay(frame, messages, member, from)
+  if (!entry) return undefined
+  const way = ['on its way', 'coming'].find(words => widthOf(words, 12) <= width - 8)
+  return drawGhost(way ? [fitted(formsOf(entry), width - 8, 12), way] : [], width, layout.entryHeight)
 }
 
 /**
@@ -193,13 +231,12 @@ function arriving(member, index, { frame, flights }) {
  * @param {Stage} stage
  */
 export function drawCell(member, column, stage) {
-  const { from, isFold, width } = column
-  const entry = isFold ? undefined : entryAt(member, from)
-  const coming = !isFold && from > member.last && width >= 70 && arriving(member, from, stage)
+  const { from, kind } = column
+  const entry = kind !== 'fold' && entryAt(member, from)
   const cell = entry
-    ? drawEntry(member, entry, width, stage)
+    ? drawEntry(member, entry, column, stage)
     : from <= member.last || stage.frame.status_only
       ? drawFold(member, column, stage)
-      : coming && drawGhost([fitted(formsOf(coming), width - 8, 12), 'on its way'], width, stage.layout.entryHeight)
+      : drawComing(member, column, stage)
   return cell && h('g', { key: from, class: 'slides', ...at(column.x, 0) }, cell)
 }

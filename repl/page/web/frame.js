@@ -26,6 +26,28 @@ export const holds = frame => frame.links.some(l => l.held)
 export const linkOf = (frame, from, to) => frame.links.find(l => l.from === from && l.to === to)
 
 /**
+ * Reports whether the link between two members is cut in both directions.
+ * @param {Frame} frame
+ * @param {string} a
+ * @param {string} b
+ */
+export const isCut = (frame, a, b) => Boolean(linkOf(frame, a, b)?.cut && linkOf(frame, b, a)?.cut)
+
+/**
+ * Returns the groups of members between which all links are cut.
+ * @param {Frame} frame
+ */
+export function sidesOf(frame) {
+  /** @type {string[][]} */
+  let sides = []
+  for (const { name } of frame.members) {
+    const joined = sides.filter(side => side.some(other => !isCut(frame, name, other)))
+    sides = [...sides.filter(side => !joined.includes(side)), [...joined.flat(), name]]
+  }
+  return sides
+}
+
+/**
  * @param {Frame} frame
  * @param {string} name
  */
@@ -46,6 +68,28 @@ export const leaderOf = frame =>
  * @param {number} index
  */
 export const entryAt = (member, index) => member.log.find(e => e.index === index)
+
+/**
+ * Returns the entry that one of some messages is taking to an index of a member's log. An entry that the member would
+ * refuse is not on its way there: the sender's term must be current, and the logs must match before the entry.
+ * @param {Frame} frame
+ * @param {Sent.Message[]} messages
+ * @param {Member} member
+ * @param {number} index
+ */
+export function entryOnItsWay(frame, messages, member, index) {
+  const isAcceptable = (/** @type {Sent.Message} */ { term, fields: { prevLogIndex, prevLogTerm } }) =>
+    term >= member.term &&
+    prevLogIndex <= member.last &&
+    (entryAt(member, prevLogIndex)?.term ?? prevLogTerm) === prevLogTerm
+  if (!isRunning(member)) return undefined
+  for (const m of messages.filter(m => m.to === member.name && !linkOf(frame, m.from, m.to)?.cut)) {
+    const sender = memberOf(frame, m.from)
+    const entry = sender && entryAt(sender, index)
+    if (entry && m.entry_terms[index - m.index] === entry.term && isAcceptable(m)) return entry
+  }
+  return undefined
+}
 
 /**
  * Reports whether the step of a lesson hides something, because it would give a prediction away.

@@ -1,148 +1,10 @@
-// The two sentences above the picture. They are made from the frame that is shown, so they agree with the picture.
+// Shows the two sentences above the picture. sentences.js chooses them.
 import { $, say } from './dom.js'
-import { hides, holds, isRunning, leaderOf } from './frame.js'
-import { sidesOf } from './links.js'
-import { wordsOf } from './messages.js'
-import { nextOf } from './controls.js'
-import { delay, oldest } from './playback.js'
-import { count, listed, spelled } from './words.js'
-import { lastStage, writeOf } from './write.js'
+import { oldest } from './playback.js'
+import { sentencesOf } from './sentences.js'
 
-/** @import { Frame, Member } from './frame.js' */
+/** @import { Frame } from './frame.js' */
 /** @import { Moment } from './playback.js' */
-
-const newsTime = 12_000 // ms for which the second sentence says what has happened; then it says how things are
-const mostNamed = 3 // followers
-
-/**
- * Returns the sentences about the candidate that has got furthest, if there is one.
- * @param {Frame} frame
- */
-function aboutElection(frame) {
-  const [best, ...others] = frame.members
-    .filter(m => m.role === 'candidate' && isRunning(m))
-    .flatMap(({ name, raft }) => (raft?.candidacy ? [{ name, ...raft.candidacy }] : []))
-    .sort((a, b) => Number(a.pre_vote) - Number(b.pre_vote) || b.term - a.term || b.votes.length - a.votes.length)
-  const asking = frame.members.find(m => m.role === 'candidate' && isRunning(m))
-  if (!best) return asking && [`${asking.name} asks for votes in term ${asking.term}.`, '']
-  const rivals = others.filter(c => c.term === best.term && c.pre_vote === best.pre_vote).map(c => c.name)
-  const all = listed([best.name, ...rivals].sort())
-  const rule = `Each node has one vote in a term, and ${best.needed} of ${frame.quorum.voters} are needed.`
-  if (rivals.length && best.pre_vote)
-    return [`${all} ask for pre-votes.`, 'A node raises its term only when a majority says that it could win.']
-  if (rivals.length) return [`${all} ask for votes in term ${best.term}.`, rule]
-  const missing = Math.max(1, best.needed - best.votes.length)
-  if (best.pre_vote) {
-    return [
-      `${best.name} asks if it could win term ${best.term}.`,
-      `That is only a pre-vote: ${best.name} raises its term when a majority says yes.`,
-    ]
-  }
-  return [
-    `${best.name} needs ${spelled(missing)} more ${missing === 1 ? 'vote' : 'votes'} to lead in term ${best.term}.`,
-    rule,
-  ]
-}
-
-/**
- * Says who leads and who follows.
- * @param {Frame} frame
- * @param {Member} leader
- */
-function aboutLeader(frame, leader) {
-  const others = frame.members.filter(m => m !== leader && m.voter)
-  const names = others
-    .filter(m => isRunning(m) && m.reachable && m.role === 'follower' && m.term === leader.term)
-    .map(m => m.name)
-  const who =
-    names.length <= mostNamed
-      ? listed(names)
-      : names.length === others.length
-        ? 'All others'
-        : `${names.length} of ${others.length} others`
-  const leads = `${leader.name} leads in term ${leader.term}.`
-  return names.length ? `${leads} ${who} ${names.length === 1 ? 'follows' : 'follow'}.` : leads
-}
-
-/**
- * Says what happens next while messages are held.
- * @param {Frame} frame
- * @param {Frame} latest It may have messages that are not shown yet.
- */
-function outlook(frame, latest) {
-  const next = nextOf(frame)
-  const waiting = frame.held.filter(m => m.kind !== 'heartbeat').length
-  const timers = frame.timers_wait ? ' The timers wait.' : ''
-  if (next) {
-    const what = wordsOf(next, frame).filter(Boolean).join(', ')
-    return `Next, ${next.from} → ${next.to}: ${what}${next.reason && ` (“${next.reason}”)`}`
-  }
-  if (frame.slow_motion?.timeout) return `Next, the election timer of ${frame.slow_motion.timeout} runs out.`
-  if (waiting) return `${count(waiting, 'message is', 'messages are')} held.${timers}`
-  if (latest.held.some(m => m.kind !== 'heartbeat')) return timers
-  return frame.slow_motion ? 'No message waits. Those that change nothing pass unseen.' : `Messages are held.${timers}`
-}
-
-/**
- * Returns the last important event, while it is new and no fault has ended since.
- * @param {Moment} frame
- * @param {number} time
- */
-function newsOf(frame, time) {
-  const since = Math.max(oldest(), frame.repaired, time - newsTime - delay, ...frame.members.map(m => m.started))
-  return frame.story.findLast(line => line.important && since <= line.time && line.time <= time)?.text
-}
-
-/**
- * @param {Moment} frame
- * @param {Member} leader
- */
-function routine(frame, leader) {
-  const stalled = frame.members.find(m => m.stalled)
-  const sides = sidesOf(frame)
-  if (sides.length > 1) return `The network is split: ${sides.map(listed).join(' | ')}.`
-  if (stalled) return `${stalled.name} answers the leader, but stores no entries.`
-  const { reachable, needed, voters } = frame.quorum
-  if (reachable < voters)
-    return `${reachable} of ${voters} voters are reachable, and ${needed} are needed. So writes go on.`
-  if (frame.busy) return 'There are too many writes to draw them one by one.'
-  if (frame.playground && voters > 1)
-    return 'Each heartbeat resets their timers. If a timer runs out, an election can begin.'
-  return frame.members.every(m => m.applied === leader.last)
-    ? `Each node has applied all ${count(leader.last, 'entry', 'entries')}.`
-    : ''
-}
-
-/**
- * @param {Moment} frame
- * @param {Frame} latest
- * @param {number} time
- * @returns {(string | undefined)[]}
- */
-function sentencesOf(frame, latest, time) {
-  if (frame.status_only)
-    return [frame.now, 'This cluster does not show you its log, its events or the messages between its members.']
-  const { reachable, needed, voters } = frame.quorum
-  const leader = leaderOf(frame)
-  const election = aboutElection(frame)
-  if (voters > 0 && reachable < needed) {
-    return [
-      `No majority: ${reachable} of ${voters} voters can be reached.`,
-      `Nothing can be written until ${needed} can.`,
-    ]
-  }
-  const next = holds(frame) ? outlook(frame, latest) : undefined
-  if (!leader?.reachable) {
-    const paused = frame.members.find(m => m.role === 'leader' && m.state === 'paused')
-    const lead = leader ? `${leader.name} is cut off.` : paused ? `${paused.name} is silent.` : 'No leader.'
-    if (election) return [`${lead} ${election[0]}`, election[1]]
-    return [`${lead} Writes wait.`, next ?? newsOf(frame, time) ?? 'When a timer runs out, an election can begin.']
-  }
-  const write = holds(frame) && !hides(frame, 'commit') ? writeOf(frame) : undefined
-  if (write && (write.stage < lastStage || !frame.held.length)) return [write.headline, write.remark]
-  const challenger = next && election ? election[0] : undefined
-  return [aboutLeader(frame, leader), challenger ?? next ?? newsOf(frame, time) ?? routine(frame, leader)]
-}
 
 /**
  * @param {string} headline
@@ -160,6 +22,6 @@ export function sayHeadline(headline, remark = '') {
  * @param {number} time
  */
 export function drawHeadline(frame, latest, time) {
-  const [headline = '', remark] = sentencesOf(frame, latest, time)
+  const [headline = '', remark] = sentencesOf(frame, { latest, time, oldest: oldest() })
   sayHeadline(headline, remark)
 }

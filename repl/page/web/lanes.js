@@ -37,13 +37,14 @@ export function drawHead({ frame, layout: { headY, logLeft, phone }, columns: { 
       ? text(logLeft - 8, headY, 13, 'soft end', 'index')
       : text(logLeft - 14, headY, 14, 'end', span('bold', 'Log'), !isWhole && span('soft', '\u2002index')),
     !isWhole &&
-      columns.map(({ from, to, isFold, x, width }) => {
-        const size = isFold ? 12 : 15
-        const forms = isFold ? [range(from, to), `–${to}`, '…'] : [`${from}`, `…${from % 100}`]
+      columns.map(({ from, to, kind, x, width }) => {
+        const isBold = kind === 'entry'
+        const size = isBold ? 15 : 12
+        const forms = kind === 'fold' ? [range(from, to), `–${to}`, '…'] : [`${from}`, `…${from % 100}`]
         return h(
           'g',
           { key: from, class: 'slides', ...at(x + width / 2, headY) },
-          text(0, 0, size, isFold ? 'soft middle' : 'bold middle', fitted(forms, width + gap, size, !isFold)),
+          text(0, 0, size, isBold ? 'bold middle' : 'soft middle', fitted(forms, width + gap - 1, size, isBold)),
         )
       }),
     dataX > 0 && text(dataX, headY, 14, 'bold', 'Data'),
@@ -64,8 +65,9 @@ function drawFlag(member, { frame, layout, columns, fields, room }) {
   const top = -entryHeight / 2 - (phone ? (hasMarkLabels ? 13 : 3) : Math.min(23, spare - 3))
   const isInFold = columns.columns.some(c => c.from <= member.commit && member.commit < c.to)
   // Plain words stand to the left of the flag, above the entries that they are about.
-  const isLeft = member.commit > 0 && (!phone || x - logLeft > 130)
-  const plain = !member.commit ? 'knows of no commit yet' : isLeft ? 'committed up to here' : '← committed'
+  const isCramped = phone && x - logLeft < 130
+  const isLeft = member.commit > 0 && !(fields && isCramped)
+  const plain = !member.commit ? 'knows of no commit yet' : isCramped ? 'committed' : 'committed up to here'
   const label = fields ? field('commitIndex', member.commit) : plain
   if (hasMarkLabels && isLeft)
     room.take({ x: x - 78, y: (layout.places.get(member.name)?.y ?? 0) + top + 5, width: 130, height: 12 })
@@ -90,7 +92,7 @@ function drawProgress(member, { frame, layout, columns, fields, room }) {
   const { entryHeight, hasMarkLabels, phone, logLeft, logRight, pitch, places } = layout
   const y = entryHeight / 2 + Math.min(phone ? 9 : 15, (pitch - entryHeight) / 4)
   const size = pitch > 100 && !phone ? 13 : 12
-  const [left, right] = phone ? [logLeft - 6, logRight + 4] : [logLeft - 110, logRight + 30]
+  const [left, right] = phone ? [logLeft - 6, logRight + 4] : [logLeft - 110, logRight + 14]
   const match = Math.min(edgeAfter(columns, known.match), right - 20)
   const next = Math.min(edgeAfter(columns, known.next - 1) + 18, right - 5)
   const names = [`matchIndex ${known.match}`, known.next ? `nextIndex ${known.next}` : '']
@@ -162,15 +164,13 @@ function drawData(member, stage) {
   if (!dataX) return undefined
   const lines = dataOf(member, stage)
   const top = 5 - (lines.length - 1) * 8.5
-  const width = logRight + 4 - dataX
+  const width = logRight + 6 - dataX
+  const size = [14, 13].find(size => lines.every(({ forms }) => widthOf(forms[0], size) <= width)) ?? 12
   return h(
     'g',
     { key: 'data', class: 'data' },
-    path(`M${dataX - gap} ${-entryHeight / 2}v${entryHeight}`, 'divider'),
-    lines.map(({ forms, look }, i) => {
-      const size = widthOf(forms[0], 14) <= width ? 14 : 12
-      return text(dataX, top + i * 17, size, look, fitted(forms, width, size))
-    }),
+    path(`M${dataX - 1.5 * gap} ${-entryHeight / 2}v${entryHeight}`, 'divider'),
+    lines.map(({ forms, look }, i) => text(dataX, top + i * 17, size, look, fitted(forms, width, size))),
   )
 }
 

@@ -22,20 +22,16 @@
  * @property {number} logRight
  */
 
-export const clientX = 62
+export const clientX = 60
 export const tallEntry = 54 // from this height on, an entry has three lines
+export const tallestEntry = 70 // this one has room for four
 
-const curveLeft = 168
-const textWidth = 122
+const curveLeft = 158
+const textWidth = 114
 const markRows = 34 // one row above a log, and one below
 const leastPitch = 52
 const leastWidth = 860
-
-/**
- * Returns the height that the picture needs on a phone, where it does not fill the window.
- * @param {number} count
- */
-export const phoneHeight = count => 46 + count * (count <= 3 ? 108 : count <= 5 ? 68 : 56)
+const tallPhonePitch = 108
 
 /**
  * @param {string[]} names
@@ -52,16 +48,16 @@ export function arrange(names, pixelsWide, pixelsHigh, unit) {
   const height = pixelsHigh / scale
   const pitch = Math.min(150, (height - top) / count)
   const hasMarkLabels = pitch >= 40 + markRows
-  const entryHeight = Math.min(66, pitch - (hasMarkLabels ? markRows : 16))
-  const laneHeight = Math.min(82, Math.max(pitch - 24, entryHeight + 8))
-  const radius = Math.min(37, laneHeight / 2 + 1)
-  const depth = count < 3 ? 0 : Math.min(count === 3 ? 164 : 196, width * 0.2) + Math.max(0, width - 1000) * 0.3
+  const entryHeight = Math.min(tallestEntry, pitch - (hasMarkLabels ? markRows : 16))
+  const laneHeight = Math.min(84, Math.max(pitch - 24, entryHeight + 8))
+  const radius = Math.min(31, laneHeight / 2 + 1)
+  const depth = count < 3 ? 0 : Math.min(count === 3 ? 94 : 150, width * 0.16) + Math.max(0, width - 1000) * 0.15
   const points = names.map((_, i) => {
     const across = count === 1 ? 0 : (2 * i) / (count - 1) - 1
     return { x: curveLeft + depth * (1 - across * across), y: top + (i + 0.5) * pitch }
   })
   const places = new Map(points.map((p, i) => [names[i], { ...p, textX: clearOfLinks(p, points, radius, laneHeight) }]))
-  const logLeft = Math.max(curveLeft + 150, ...[...places.values()].map(p => p.textX)) + textWidth
+  const logLeft = Math.max(curveLeft + 130, ...[...places.values()].map(p => p.textX)) + textWidth
   return {
     width,
     height,
@@ -75,7 +71,7 @@ export function arrange(names, pixelsWide, pixelsHigh, unit) {
     hasMarkLabels,
     headY: 21,
     logLeft,
-    logRight: width - 36,
+    logRight: width - 26,
   }
 }
 
@@ -94,14 +90,15 @@ function clearOfLinks(node, all, radius, laneHeight) {
 /**
  * @param {string[]} names
  * @param {number} width
+ * @param {number} wantedHeight If tall lanes would exceed it, the lanes are low, and have no words above and below.
  * @returns {Layout}
  */
-export function arrangeOnPhone(names, width) {
+export function arrangeOnPhone(names, width, wantedHeight) {
   const count = Math.max(names.length, 1)
-  const height = phoneHeight(count)
   const top = 46
-  const pitch = (height - top) / count
-  const hasMarkLabels = count <= 3
+  const hasMarkLabels = count <= 3 && top + count * tallPhonePitch <= wantedHeight
+  const pitch = hasMarkLabels ? tallPhonePitch : count <= 5 ? 68 : 56
+  const height = top + count * pitch
   const entryHeight = hasMarkLabels ? tallEntry : pitch - 28
   const y = (/** @type {number} */ i) => top + i * pitch + (hasMarkLabels ? 34 : 20) + entryHeight / 2
   return {

@@ -1,11 +1,11 @@
 // Draws the links between the nodes with their faults, and the line that splits the network.
 import { showLink } from './details.js'
 import { colorOf } from './dom.js'
-import { isRunning, leaderOf, linkOf, memberOf } from './frame.js'
+import { isCut, isRunning, leaderOf, linkOf, memberOf, sidesOf } from './frame.js'
 import { laneTop, pathOf, pointsOf, wayBetween } from './layout.js'
 import { widthOf } from './measure.js'
 import { classes, h } from './render.js'
-import { clickable, path, text } from './svg.js'
+import { clickable, path, rect, text } from './svg.js'
 
 /** @import { Frame } from './frame.js' */
 /** @import { Point } from './layout.js' */
@@ -15,13 +15,6 @@ const crowd = 5 // above this many members, links that carry nothing are faint
 
 /** @param {number} bits */
 const rate = bits => (bits < 1e6 ? `${Math.round(bits / 1e3)} kbit/s` : `${Math.round(bits / 1e5) / 10} Mbit/s`)
-
-/**
- * @param {Frame} frame
- * @param {string} a
- * @param {string} b
- */
-const isCut = (frame, a, b) => Boolean(linkOf(frame, a, b)?.cut && linkOf(frame, b, a)?.cut)
 
 /**
  * Returns the faults of a link in words, except for a cut in both directions.
@@ -51,9 +44,9 @@ function faultsOf(frame, a, b) {
  * @param {string} words
  * @param {Point[]} points
  * @param {Stage} stage
- * @param {number} [size]
  */
-function drawNote(words, points, { room }, size = 13) {
+function drawNote(words, points, { room }) {
+  const size = 13
   const box = room.find(points.map(p => ({ ...p, width: widthOf(words, size, true) + 4, height: size + 3 })))
   return box && text(box.x, box.y + size * 0.35, size, 'note bold middle', words)
 }
@@ -108,20 +101,6 @@ export function drawLinks(stage) {
 }
 
 /**
- * Returns the groups of members between which all links are cut.
- * @param {Frame} frame
- */
-export function sidesOf(frame) {
-  /** @type {string[][]} */
-  let sides = []
-  for (const { name } of frame.members) {
-    const joined = sides.filter(side => side.some(other => !isCut(frame, name, other)))
-    sides = [...sides.filter(side => !joined.includes(side)), [...joined.flat(), name]]
-  }
-  return sides
-}
-
-/**
  * Returns how far a message gets on a link that is cut: to the first line that splits the network, or else halfway.
  * @param {string} from
  * @param {string} to
@@ -158,21 +137,22 @@ export function drawSplit(stage) {
       .map(other => memberOf(frame, other))
       .filter(m => m?.voter && isRunning(m)).length
     const words = `${voters} of ${frame.quorum.voters}: ${voters >= frame.quorum.needed ? 'a' : 'no'} majority`
-    const note = drawNote(
-      words,
-      Array.from({ length: 28 }, (_, i) => ({ x: layout.logLeft - 76 - 16 * i, y })),
-      stage,
-      14,
-    )
-    if (note) told.add(sideOf(name))
-    return note
+    const width = widthOf(words, 14, true) + 10
+    const right = layout.logLeft - 10 - width / 2
+    const box = stage.room.find(Array.from({ length: 56 }, (_, i) => ({ x: right - 8 * i, y, width, height: 17 })))
+    if (!box) return undefined
+    told.add(sideOf(name))
+    return [
+      rect(box.x - width / 2, y - 9, width, 18, 9, 'halo'),
+      text(box.x, y + 5, 14, 'bold middle', words),
+    ]
   }
   return places.slice(1).map(([below, place], i) => {
     const [above, before] = places[i]
     if (sideOf(above) === sideOf(below)) return undefined
     const y = layout.phone ? laneTop(layout, place) - 2 : (before.y + place.y) / 2
     const isClean = places.slice(0, i + 1).every(([a]) => places.slice(i + 1).every(([b]) => isCut(frame, a, b)))
-    const left = isClean ? (layout.phone ? 4 : 126) : (before.x + place.x) / 2 - (layout.phone ? 12 : 34)
+    const left = isClean ? (layout.phone ? 4 : 122) : (before.x + place.x) / 2 - (layout.phone ? 12 : 34)
     return h(
       'g',
       { key: below, class: 'split' },

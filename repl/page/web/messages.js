@@ -2,16 +2,15 @@
 // lost one ends in a cross.
 import { showMessage } from './details.js'
 import { colorOf } from './dom.js'
-import { entryAt, hides, holds, linkOf, memberOf } from './frame.js'
+import { holds, linkOf, memberOf } from './frame.js'
 import { pathOf, pointsOf, wayBetween } from './layout.js'
 import { partUpToCut } from './links.js'
 import { fitted, widthOf } from './measure.js'
 import { nextOf } from './controls.js'
 import { classes, h } from './render.js'
 import { arrowhead, clickable, path, rect, text } from './svg.js'
-import { formsOf, range } from './words.js'
+import { wordsOf } from './words.js'
 
-/** @import { Frame } from './frame.js' */
 /** @import { Message } from './types.js' */
 /** @import { Point } from './layout.js' */
 /** @import { Stage } from './picture.js' */
@@ -26,9 +25,9 @@ import { formsOf, range } from './words.js'
 const heldAt = 0.8 // of the way
 const ranks = { moving: 0, next: 1, lost: 2, held: 3, blocked: 4 } // who gets a link, and the room for a label
 // A label tries these parts of its way, and then the same places shifted by these parts of its width and its height.
-const labelParts = [0.4, 0.5, 0.3, 0.6, 0.2, 0.1]
+const labelParts = [0.4, 0.5, 0.3, 0.6, 0.2, 0.1, 0.7]
 const shifts = [0, 0.25, -0.25, 0.48, -0.48].flatMap(right => [0, -0.4, 0.4].map(down => [right, down]))
-const widestLabel = 124
+const widestLabel = 132
 const stillness = matchMedia('(prefers-reduced-motion: reduce)')
 
 /** @type {Map<string, number>} The place that the label of each link has had, so that labels do not jump. */
@@ -39,51 +38,6 @@ const directionOf = m => `${m.from} ${m.to}`
 
 /** @param {Message} m */
 const isHeartbeat = m => m.kind === 'heartbeat'
-
-/**
- * Returns what an append carries.
- * @param {Message} m
- * @param {Frame} frame
- */
-function cargoOf(m, frame) {
-  if (m.entries > 1) return `entries ${range(m.index, m.index + m.entries - 1)}`
-  if (m.entries === 0) return hides(frame, 'commit') || !m.index ? 'no entries' : `${m.index} is committed`
-  const sender = memberOf(frame, m.from)
-  const entry = sender && entryAt(sender, m.index)
-  if (!entry || entry.term !== m.entry_terms[0]) return `entry ${m.index}`
-  return fitted(
-    formsOf(entry).map(form => `${m.index}: ${form}`),
-    widestLabel,
-    13,
-    true,
-  )
-}
-
-/**
- * Returns the name of a message, and its content in a few words.
- * @param {Message} m
- * @param {Frame} frame
- * @returns {[string, string]}
- */
-export function wordsOf(m, frame) {
-  switch (m.kind) {
-    case 'heartbeat':
-      return ['', m.response ? 'reply' : 'heartbeat']
-    case 'append':
-      if (!m.response) return [m.call, cargoOf(m, frame)]
-      return ['reply', m.fields.success ? `has up to ${m.index}` : 'refuses']
-    case 'vote':
-    case 'pre-vote':
-      if (!m.response) return [m.call, `${m.from} for term ${m.term}?`]
-      return [m.kind, m.granted ? 'yes' : 'no']
-    case 'snapshot':
-      return m.response ? ['reply', m.text] : [m.call, m.index ? `up to ${m.index}` : 'data']
-    case 'forwarded':
-      return m.response ? ['reply', `to ${m.call}`] : [m.call, 'passed on']
-    default:
-      return [m.response ? 'reply' : m.call, m.text]
-  }
-}
 
 /**
  * Returns the fields of figure 2 by which the receiver of a request judges it.
@@ -142,9 +96,9 @@ function arrowsOf(stage) {
  * @param {Stage} stage
  */
 function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
-  const [name, content] = wordsOf(message, frame)
+  const [name, ...content] = wordsOf(message, frame)
   const checked = fields ? checkedFields(message) : ''
-  const body = { words: fitted([content], widestLabel + 16, 13, true), size: 13, look: 'bold' }
+  const body = { words: fitted(content, widestLabel, 13, true), size: 13, look: 'bold' }
   if (linkOf(frame, message.from, message.to)?.cut) return [] // the arrow is too short for a label
   if (!name) return isWelcome || state === 'next' ? [[{ ...body, size: 12, look: 'term bold' }]] : []
   const title = { words: behind ? `${name} +${behind}` : name, size: 12, look: 'term bold' }
@@ -160,9 +114,10 @@ function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
  * @param {Arrow} arrow
  * @param {(part: number) => Point} way
  * @param {number} side 1 or -1 if another arrow comes the other way, and the label should keep to the right or left.
+ * @param {Point[]} others Points on the arrows of other links. A label that covers one seems to belong to that arrow.
  * @param {Stage} stage
  */
-function drawLabel(arrow, way, side, stage) {
+function drawLabel(arrow, way, side, others, stage) {
   const link = directionOf(arrow.message)
   for (const lines of labelsOf(arrow, stage)) {
     const width = Math.max(...lines.map(l => widthOf(l.words, l.size, true))) + 14
@@ -171,7 +126,10 @@ function drawLabel(arrow, way, side, stage) {
       labelParts.map(way).map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })),
     )
     const last = boxes[lastPlaces.get(link) ?? 0] ?? boxes[0] // there were more places beside an opposed arrow
-    const box = stage.room.find([...boxes.slice(0, 1), last, ...boxes])
+    const wanted = [...boxes.slice(0, 1), last, ...boxes]
+    const isClear = (/** @type {Point} */ b) =>
+      others.every(p => Math.abs(p.x - b.x) > width / 2 + 4 || Math.abs(p.y - b.y) > height / 2 + 4)
+    const box = stage.room.find([...wanted.filter(isClear), ...wanted])
     if (!box) continue
     lastPlaces.set(link, boxes.indexOf(box))
     const top = box.y - height / 2
@@ -197,7 +155,12 @@ export function drawMessages(stage) {
   })
   // At other times it would take the clicks that are meant for its link.
   const canBeClicked = holds(frame) || stage.isPast
-  const labels = drawn.map(({ arrow, way, side }) => !layout.phone && drawLabel(arrow, way, side, stage))
+  const labels = drawn.map(({ arrow, way, side }) => {
+    const { from, to } = arrow.message
+    const others = drawn.filter(d => d.key !== `${from} ${to}` && d.key !== `${to} ${from}`)
+    const points = others.flatMap(d => labelParts.map(d.way))
+    return !layout.phone && drawLabel(arrow, way, side, points, stage)
+  })
   /** @type {(arrow: Arrow) => import('./render.js').Attributes} */
   const attributes = ({ message: m, state }) => ({
     class: classes('message', state, (isHeartbeat(m) || state === 'blocked') && 'thin', m.response && 'response'),

@@ -2,10 +2,11 @@
 import { showMember } from './details.js'
 import { colorOf } from './dom.js'
 import { holds, isRunning, leaderOf } from './frame.js'
-import { laneTop, tallEntry } from './layout.js'
+import { laneTop, tallEntry, tallestEntry } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
 import { at, clickable, field, span, text } from './svg.js'
+import { shortName } from './words.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Content } from './render.js' */
@@ -32,7 +33,9 @@ function roleOf(member, frame) {
   const word =
     member.role === 'unknown' ? 'no leader' : candidacy && candidacy.pre_vote ? 'pre-candidate' : member.role + dots
   const isSeparate = !member.reachable && reachable >= needed
-  if (member.role === 'leader' && (isSeparate || member !== leaderOf(frame)))
+  const rivals = frame.members.filter(m => m.role === 'leader' && isRunning(m) && m.term === member.term)
+  const isOld = member.term !== leaderOf(frame)?.term || (isSeparate && rivals.length === 1)
+  if (member.role === 'leader' && isOld)
     return { word: 'old leader', look: 'leader separate', remark: member.absence || member.fault }
   const look = classes(member.role, isSeparate && 'separate')
   return {
@@ -49,7 +52,7 @@ function roleOf(member, frame) {
  */
 function timerOf({ name, role, silence_ms: silence, timeout_ms: timeout }, frame) {
   if (!timeout || role !== 'follower') return ''
-  if (frame.timers_wait) return frame.slow_motion?.timeout === name ? 'timer runs out next' : 'timer waits'
+  if (frame.timers_wait) return frame.slow_motion?.timeout === name ? 'times out next' : 'timer waits'
   return silence >= timeout ? 'timer ran out' : `timer ${(silence / 1000).toFixed(1)} of ${timeout / 1000} s`
 }
 
@@ -91,18 +94,19 @@ function linesOf(member, { frame, fields }) {
  * @param {Member} member
  * @param {Stage} stage
  * @param {{x: number, y: number, textX: number}} place
+ * @param {string} name Its whole name if the circle has only a part of it, and otherwise ''.
  */
-function drawWords(member, stage, place) {
+function drawWords(member, stage, place, name) {
   const { layout, room, frame } = stage
   const { word, remark } = roleOf(member, frame)
   const [first, second] = linesOf(member, stage)
   const title = [span('bold', word), remark && span('soft', `, ${remark}`)]
   const titleText = word + (remark && `, ${remark}`)
-  const space = layout.logLeft - 10 - place.textX
+  const space = layout.logLeft - 4 - place.textX
   if (layout.phone) {
-    const all = [first, second].filter(Boolean)
-    const plain = [titleText, ...all.map(l => l.plain)].join('   ')
-    const shown = widthOf(plain, 13) < layout.logRight - place.textX ? all : all.slice(0, 1)
+    const shown = [first, ...line(name, 'soft'), second].filter(Boolean)
+    const width = () => widthOf([titleText, ...shown.map(l => l.plain)].join('   '), 13, true)
+    while (shown.length > 1 && width() > layout.logRight - place.textX) shown.pop()
     return text(
       place.textX,
       laneTop(layout, place) + 15,
@@ -125,12 +129,14 @@ function drawWords(member, stage, place) {
       content: [rows[0].content, '\u2002', rows[1].content],
     })
   }
-  const shown = rows.filter(Boolean).slice(0, isTall || layout.pitch >= 70 ? 3 : 2)
+  rows.splice(2, 0, ...line(name && fitted([name], space, 12), 'soft'))
+  const most = layout.entryHeight >= tallestEntry ? 4 : isTall || layout.pitch >= 70 ? 3 : 2
+  const shown = rows.filter(Boolean).slice(0, most)
   const step = isTall ? 18 : 15.5
   const top = place.y - ((shown.length - 1) * step) / 2
   return shown.map((row, i) => {
-    const rowSize = i === 0 ? size : isTall ? 13 : 12
-    const width = widthOf(row.plain, rowSize, true)
+    const rowSize = i === 0 ? size : isTall && widthOf(row.plain, 13) <= space ? 13 : 12
+    const width = Math.min(space, widthOf(row.plain, rowSize, true))
     room.take({ x: place.textX + width / 2, y: top + i * step, width, height: step })
     return text(place.textX, top + i * step + 5, rowSize, '', row.content)
   })
@@ -167,15 +173,11 @@ export function drawNode(member, stage) {
   const { word, look, remark } = roleOf(member, frame)
   const ring = drawRing(member, radius)
   const label = [member.name, word, remark, ...linesOf(member, stage).map(l => l.plain)].filter(Boolean).join(', ')
-  const inner = ring ? radius - (radius > 28 ? 7 : 5) : radius
+  const inner = ring ? radius - (radius > 28 ? 6 : 5) : radius
   const size = member.name.length > 3 ? 12 : Math.max(14, Math.round(radius * 0.57))
-  const name = fitted(
-    [member.name, `…${member.name.slice(-6)}`, `…${member.name.slice(-3)}`],
-    2 * inner - 4,
-    size,
-    true,
-  )
-  room.take({ ...place, width: 1.8 * radius, height: 1.8 * radius })
+  const short = shortName(member.name, [...places.keys()])
+  const name = fitted([member.name, short, `…${short.slice(-3)}`, short.slice(-3)], 2 * radius - 12, size, true)
+  room.take({ ...place, width: 2 * radius + 2, height: 1.8 * radius })
   return h(
     'g',
     { key: member.name, class: `member ${look}`, ...colorOf(member.term) },
@@ -188,6 +190,6 @@ export function drawNode(member, stage) {
       ring,
       text(0, size * 0.35, size, 'name bold middle', name),
     ),
-    h('g', { class: 'role' }, drawWords(member, stage, place)),
+    h('g', { class: 'role' }, drawWords(member, stage, place, name === member.name ? '' : member.name)),
   )
 }

@@ -37,11 +37,22 @@ const phone = matchMedia('(max-width: 700px)')
 /** @type {Stage | undefined} That of the last drawing, without its messages. */
 let stage
 
-/** @param {string[]} names */
-function layoutFor(names) {
+/** @type {import('./render.js').Content} The lines that split the network. Their words lie above the messages. */
+let split
+
+/**
+ * @param {string[]} names
+ * @param {boolean} fields The names of figure 2 need tall lanes.
+ */
+function layoutFor(names, fields) {
   const { width, height } = svg.getBoundingClientRect()
-  const unit = parseFloat(getComputedStyle(document.documentElement).fontSize) / 10
-  const layout = phone.matches ? arrangeOnPhone(names, width) : arrange(names, width, height, unit)
+  const growth = parseFloat(getComputedStyle(document.documentElement).fontSize) / 10
+  // In a large window the picture grows half as much as the text around it, so that the logs show more entries.
+  const unit = document.body.classList.contains('projector') ? growth : (1 + growth) / 2
+  const wantedHeight = innerHeight > innerWidth ? 0.45 * innerHeight : innerHeight - 60
+  const layout = phone.matches
+    ? arrangeOnPhone(names, width, fields ? Infinity : wantedHeight)
+    : arrange(names, width, height, unit)
   set(svg, { viewBox: `0 0 ${layout.width.toFixed(1)} ${layout.height.toFixed(1)}` })
   svg.style.height = layout.phone ? `${layout.height}px` : ''
   return layout
@@ -55,7 +66,10 @@ function layoutFor(names) {
  */
 export function drawPicture(frame, time, options) {
   if (!svg.checkVisibility()) return
-  const layout = layoutFor(frame.members.map(m => m.name))
+  const layout = layoutFor(
+    frame.members.map(m => m.name),
+    options.fields,
+  )
   const columns = chooseColumns(frame, layout, markedIndexes(frame), !layout.phone && !hides(frame, 'data'))
   const now = (stage = {
     ...options,
@@ -73,9 +87,9 @@ export function drawPicture(frame, time, options) {
   const client = drawClient(now)
   const head = drawHead(now)
   const lanes = frame.members.map(m => drawLane(m, now))
-  const split = drawSplit(now)
+  split = drawSplit(now)
   const links = drawLinks(now)
-  const layers = { bands: drawBands(now), links, split, hint: drawSliceHint(now), client, nodes, head, lanes }
+  const layers = { bands: drawBands(now), links, hint: drawSliceHint(now), client, nodes, head, lanes }
   render(
     still,
     Object.entries(layers).map(([key, content]) => h('g', { key }, content)),
@@ -92,7 +106,7 @@ export function drawMotion(time) {
   const room = new Room(stage.layout)
   const flights = flightsAt(time, stage.isWelcome ? welcomeLinger : undefined)
   room.taken = [...stage.room.taken]
-  render(moving, drawMessages({ ...stage, time, flights, room }))
+  render(moving, drawMessages({ ...stage, time, flights, room }), h('g', { key: 'split' }, split))
   return flights.some(m => time < m.arrives)
 }
 

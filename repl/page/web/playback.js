@@ -43,7 +43,8 @@ let serial = 0
  */
 export function add(arrived) {
   const before = frames.at(-1)
-  if (before && (arrived.time < before.time || arrived.cluster !== before.cluster)) forget()
+  if (before && arrived.cluster !== before.cluster) forgetFrom(-Infinity)
+  else if (before && arrived.time <= before.time) forgetFrom(arrived.time)
   const last = frames.at(-1)
   /** @type {Moment} */
   const frame = {
@@ -85,9 +86,12 @@ function disputedIn({ members }, before) {
   return now.length ? now : isRecent ? before : []
 }
 
-/** Forgets the frames of another cluster, or those from before the server's clock was set back. */
-function forget() {
-  frames.length = 0
+/**
+ * Forgets the frames from a time on. They are of another cluster, or the server's clock was set back, as by an undo.
+ * @param {number} time
+ */
+function forgetFrom(time) {
+  frames.length = frames.findLastIndex(f => f.time < time) + 1
   for (const map of [arrivals, repeated, indexes]) map.clear()
   offset = chosen = undefined
 }

@@ -63,6 +63,18 @@ export function arrowhead(from, to, size = 1) {
 }
 
 /**
+ * Returns the texts of a button with spaces between them, and their words. The label of a button must contain its
+ * visible words, so that a person can choose the button by speaking them.
+ * @param {Content[]} lines
+ */
+export function caption(...lines) {
+  const texts = h('g', {}, lines).children.flatMap((line, i) => (i ? [' ', line] : [line]))
+  /** @type {(shape: import('./render.js').Shape | string) => string} */
+  const wordsIn = shape => (typeof shape === 'string' ? shape : shape.children.map(wordsIn).join(''))
+  return { texts, words: texts.map(wordsIn).join('') }
+}
+
+/**
  * Returns the attributes of something that can be clicked. focus.js moves the focus between such things.
  * @param {string} label
  * @param {() => void} onclick

@@ -1,7 +1,9 @@
-// Puts numbers, names and entries into words.
+// Puts numbers, names, entries and messages into words.
 import { grouped } from './dom.js'
+import { entryAt, hides, memberOf } from './frame.js'
 
-/** @import { Entry } from './frame.js' */
+/** @import { Entry, Frame } from './frame.js' */
+/** @import { Message } from './types.js' */
 
 const longValue = 24 // bytes; of a longer value, the size says more than the beginning
 
@@ -51,6 +53,59 @@ export function formsOf({ put, housekeeping, commands, text }) {
   if (put) return [`${put.key} = ${put.value}`, `${put.key}=${put.value}`, put.value]
   if (!housekeeping) return [commands > 1 ? count(commands, 'write') : text]
   return [text, text.replace(/^(start of term) \d+$/, '$1')]
+}
+
+/**
+ * Returns what an append carries, in the longest and then in shorter forms.
+ * @param {Message} m
+ * @param {Frame} frame
+ */
+function cargoOf(m, frame) {
+  if (m.entries > 1) return [`entries ${range(m.index, m.index + m.entries - 1)}`]
+  if (m.entries === 0) return [hides(frame, 'commit') || !m.index ? 'no entries' : `${m.index} is committed`]
+  const sender = memberOf(frame, m.from)
+  const entry = sender && entryAt(sender, m.index)
+  if (!entry || entry.term !== m.entry_terms[0]) return [`entry ${m.index}`]
+  return formsOf(entry).map(form => `${m.index}: ${form}`)
+}
+
+/**
+ * Returns the name of a message, followed by its content in the longest and then in shorter forms.
+ * @param {Message} m
+ * @param {Frame} frame
+ * @returns {string[]}
+ */
+export function wordsOf(m, frame) {
+  switch (m.kind) {
+    case 'heartbeat':
+      return ['', m.response ? 'reply' : 'heartbeat']
+    case 'append':
+      if (!m.response) return [m.call, ...cargoOf(m, frame)]
+      return ['reply', m.fields.success ? `has up to ${m.index}` : 'refuses']
+    case 'vote':
+    case 'pre-vote':
+      if (!m.response) return [m.call, `${m.from} for term ${m.term}?`]
+      return [m.kind, m.granted ? 'yes' : 'no']
+    case 'snapshot':
+      return m.response ? ['reply', m.text] : [m.call, m.index ? `up to ${m.index}` : 'data']
+    case 'forwarded':
+      return m.response ? ['reply', `to ${m.call}`] : [m.call, 'passed on']
+    default:
+      return [m.response ? 'reply' : m.call, m.text]
+  }
+}
+
+/**
+ * Returns the part of a member's name that tells it from the others: "9091" of node-9091, beside node-9090. If no part
+ * differs, it returns the last one.
+ * @param {string} name
+ * @param {string[]} names Those of all members.
+ */
+export function shortName(name, names) {
+  const partsOf = (/** @type {string} */ text) => text.split(/[-_.]/)
+  const parts = partsOf(name)
+  const own = parts.filter((part, i) => names.some(other => partsOf(other)[i] !== part))
+  return own.join('-') || parts[parts.length - 1]
 }
 
 /**

@@ -30,11 +30,12 @@ function stagesOf({ member, index }, leader, others) {
   const asked = member && member !== leader ? `${member}, which passes the write on to the leader` : 'the leader'
   const entry = index ? `entry ${index}` : 'an entry'
   const safe = `A majority has this entry of ${leader}’s own term, so no later leader can lack it.`
+  const sends = others.length ? ', and sends it to the others' : ''
   const apply = others.length === 1 ? 'applies' : 'apply'
   const everywhere = `${they(others, 'hears', 'hear')} of the commit, and ${apply} the entry, too.`
   return [
     { name: 'Sent', text: `The client asks ${asked}.` },
-    { name: 'Stored', text: `${leader} adds ${entry} to its log, and sends it to the others.` },
+    { name: 'Stored', text: `${leader} adds ${entry} to its log${sends}.` },
     { name: 'Committed', text: `${safe} ${leader} need not wait for the rest.` },
     { name: 'Applied', text: `${leader} changes its data, and tells the client OK.` },
     { name: 'Everywhere', text: others.length ? everywhere : 'No other node runs.' },
@@ -52,7 +53,8 @@ function aboutCopies(copies, voters) {
 }
 
 /**
- * Returns the last write of the client. There is none if it has failed, or if another leader has taken over.
+ * Returns the last write of the client. There is none if it has failed, or if another leader has taken over
+ * and the client has not sent it again.
  * @param {Frame} frame
  * @returns {Write | undefined}
  */
@@ -62,7 +64,9 @@ export function writeOf(frame) {
   if (request?.operation !== 'put' || request.state === 'failed' || !leader) return undefined
   const { index, term } = request
   const { name } = leader
-  if (index ? term !== leader.term : request.state !== 'waiting') return undefined
+  const isOfLeader = index > 0 && term === leader.term
+  const isSentAgain = request.sent_again && request.state === 'waiting'
+  if (!isOfLeader && !isSentAgain && (index > 0 || request.state !== 'waiting')) return undefined
 
   const has = (/** @type {Member} */ m) => index > 0 && entryAt(m, index)?.term === term
   const others = members.filter(m => m !== leader && isRunning(m))
@@ -75,21 +79,30 @@ export function writeOf(frame) {
   /** @type {(stage: number, headline: string, remark: string) => Write} */
   const at = (stage, headline, remark) => ({ stage, headline, remark, stages })
 
-  if (!has(leader)) {
-    return at(0, `The client asks ${request.member || name}.`, 'It waits until a majority has stored the write.')
+  const asked = request.member || name
+  if (!isOfLeader || !has(leader)) {
+    if (isSentAgain) return at(0, `The client sends the write again, to ${asked}.`, 'Its earlier attempt got no OK.')
+    return at(0, `The client asks ${asked}.`, 'It waits until a majority has stored the write.')
   }
   if (leader.commit < index && copies < quorum.needed) {
-    const added = `${name} has added entry ${index} to its log.`
+    const added = isSentAgain
+      ? `The client has sent the write again, and ${name} has added it as entry ${index}.`
+      : `${name} has added entry ${index} to its log.`
     return at(1, `${stored} It needs ${spelled(quorum.needed)}.`, `${added} ${missing}`)
   }
   if (leader.commit < index) {
     return at(1, `${stored} ${name} does not know that yet.`, 'A leader commits an entry when a majority has answered.')
   }
-  if (leader.applied < index) return at(2, `${stored} It is committed.`, `Only ${name} knows that so far. ${missing}`)
+  const committed = `${stored} It is committed.`
+  if (leader.applied < index) return at(2, committed, `Only ${name} knows that so far. ${missing}`)
+  if (lacking.length && copies === quorum.needed) {
+    return at(3, committed, `A majority is enough, so ${name} applies it and answers the client. ${missing}`)
+  }
   if (unaware.length) {
     return at(3, `${name} has applied the write.`, `${they(unaware, 'has', 'have')} not applied it yet. ${missing}`)
   }
   const everyone = others.length + 1 === members.length ? 'Every node' : 'Every running node'
-  const same = `They have the same entry at index ${index}, and so the same data.`
-  return at(lastStage, `${everyone} has applied the write.`, same)
+  const enough = `${capitalized(spelled(quorum.needed))} of ${spelled(quorum.voters)} were enough to commit it. `
+  const same = `The nodes have the same entry at index ${index}, and so the same data.`
+  return at(lastStage, `${everyone} has applied the write.`, (copies > quorum.needed ? enough : '') + same)
 }

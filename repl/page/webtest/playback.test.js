@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { add, flightsAt, hop, view } from '../web/playback.js'
+import { add, flightsAt, hop, oldest, view } from '../web/playback.js'
 import { frame, leader, log, member, message, request } from './frames.js'
 
 /** Adds a frame for each 200 ms from 0 to 6 s. They are of a new cluster, so those of other tests are forgotten. */
@@ -14,7 +14,7 @@ function firstTime(condition) {
   assert.fail(`${condition} is never shown`)
 }
 
-const three = entries => [leader('n1', { log: entries }), member('n2', { log: entries }), member('n3', { log: entries })]
+const three = entries => [leader('n1', { log: entries }), ...['n2', 'n3'].map(name => member(name, { log: entries }))]
 
 test('a write that happens between two frames is shown cause by cause', t => {
   const written = frame(three(log('2 city=Rome')), { request: request({ state: 'succeeded', index: 13, term: 2 }) })
@@ -51,4 +51,11 @@ test('a replaced entry is struck through before it leaves', t => {
 test('an idle leader that repeats its commit index shows no messages', t => {
   play(t, () => frame(undefined, { flow: [message('n1', 'n2', { index: 12 })] }))
   assert.deepEqual(flightsAt(3000), [])
+})
+
+test('when the clock is set back, the frames before that time stay', t => {
+  play(t, time => frame(three(time < 3000 ? log() : log('2 city=Rome'))))
+  add({ ...frame(), time: 2000, cluster: t.name })
+  assert.equal(oldest(), 0)
+  assert.equal(view(6000).members[0].last, 12)
 })

@@ -1,0 +1,133 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { sentencesOf } from '../web/sentences.js'
+import { writeOf } from '../web/write.js'
+import { frame, leader, links, log, member, message, request, slowFrame } from './frames.js'
+
+const said = (shown, context) =>
+  sentencesOf(shown, { latest: shown, time: 0, oldest: 0, ...context })
+    .map(sentence => sentence.trim())
+    .join(' / ')
+
+// What a member knows of the write at index 13.
+const rome = log('2 city=Rome')
+const lacks = {}
+const stored = { log: rome, commit: 12 }
+const committed = { log: rome, applied: 12 }
+const applied = { log: rome }
+
+/** Returns a frame in slow motion with the client's write, whose leader is n1. */
+const writing = ([first, ...others], fields) =>
+  slowFrame([leader('n1', first), ...others.map((own, i) => member(`n${i + 2}`, own))], {
+    request: request({ index: first.log ? 13 : 0, term: first.log ? 2 : 0, ...fields }),
+  })
+
+for (const [members, stage, want] of [
+  [[lacks, lacks, lacks], 0, 'The client asks n1. / It waits until a majority has stored the write.'],
+  [
+    [stored, lacks, lacks],
+    1,
+    'One of three has the write. It needs two. / n1 has added entry 13 to its log. n2 and n3 do not have the entry yet.',
+  ],
+  [
+    [stored, stored, lacks],
+    1,
+    'Two of three have the write. n1 does not know that yet. / A leader commits an entry when a majority has answered.',
+  ],
+  [
+    [committed, stored, lacks],
+    2,
+    'Two of three have the write. It is committed. / Only n1 knows that so far. n3 does not have the entry yet.',
+  ],
+  [
+    [applied, applied, lacks],
+    3,
+    'Two of three have the write. It is committed. / ' +
+      'A majority is enough, so n1 applies it and answers the client. n3 does not have the entry yet.',
+  ],
+  [[applied, applied, stored], 3, 'n1 has applied the write. / n3 has not applied it yet.'],
+  [
+    [applied, applied, applied],
+    4,
+    'Every node has applied the write. / ' +
+      'Two of three were enough to commit it. The nodes have the same entry at index 13, and so the same data.',
+  ],
+  [
+    [applied, applied, { state: 'killed' }],
+    4,
+    'Every running node has applied the write. / The nodes have the same entry at index 13, and so the same data.',
+  ],
+  [
+    [stored, stored, lacks, lacks, lacks],
+    1,
+    'Two of five have the write. It needs three. / ' +
+      'n1 has added entry 13 to its log. n3, n4 and n5 do not have the entry yet.',
+  ],
+  [
+    [committed, stored, stored, lacks, lacks],
+    2,
+    'Three of five have the write. It is committed. / Only n1 knows that so far. n4 and n5 do not have the entry yet.',
+  ],
+]) {
+  test(`stage ${stage}: ${want}`, () => {
+    assert.equal(writeOf(writing(members)).stage, stage)
+    assert.equal(said(writing(members)), want)
+  })
+}
+
+test('a write that has failed has no stage', () => {
+  assert.equal(writeOf(writing([stored, lacks, lacks], { state: 'failed' })), undefined)
+})
+
+test('a write of an earlier leader has no stage until the client sends it again', () => {
+  const members = entries => [
+    member('n1', { ...stored, state: 'killed' }),
+    leader('n2', { term: 3, log: entries, commit: 13 }),
+    member('n3', { term: 3, log: log('3') }),
+  ]
+  const withRequest = (entries, fields) => slowFrame(members(entries), { request: request(fields) })
+  assert.equal(writeOf(withRequest(log('3'), { index: 13, term: 2 })), undefined)
+  assert.equal(
+    said(withRequest(log('3'), { index: 13, term: 2, member: 'n2', sent_again: true })),
+    'The client sends the write again, to n2. / Its earlier attempt got no OK.',
+  )
+  assert.match(
+    said(withRequest(log('3', '3 city=Rome'), { index: 14, term: 3, member: 'n2', sent_again: true })),
+    /^One of three .* has sent the write again, and n2 has added it as entry 14/,
+  )
+})
+
+test('a lesson that asks about the commit is not given away', () => {
+  const lesson = { scene: { hide: ['commit'], marks: [] } }
+  assert.doesNotMatch(said({ ...writing([committed, stored, lacks]), lesson }), /commit/)
+})
+
+const killed = name => member(name, { state: 'killed' })
+const candidate = (name, candidacy) =>
+  member(name, { role: 'candidate', raft: { candidacy: { term: 3, votes: [name], needed: 2, ...candidacy } } })
+const healthy = frame()
+const split = links(healthy.members, { cut: true }).filter(l => l.from === 'n3' || l.to === 'n3')
+const next = message('n1', 'n2', { index: 12, next: true })
+const news = [{ time: 0, important: true, text: 'n1 became leader.' }]
+
+for (const [shown, want, context] of [
+  [healthy, /^n1 leads in term 2. n2 and n3 follow. \/ Each heartbeat resets/],
+  [{ ...healthy, story: news }, /\/ n1 became leader.$/],
+  [{ ...healthy, story: news }, /\/ Each heartbeat/, { time: 60_000 }],
+  [{ ...healthy, links: split }, /\/ The network is split: n1 and n2 \| n3.$/],
+  [frame([leader('n1'), member('n2'), killed('n3')]), /n2 follows. \/ 2 of 3 .* So writes go on.$/],
+  [frame([leader('n1'), killed('n2'), killed('n3')]), /^No majority: 1 of 3 voters can be reached./],
+  [frame([killed('n1'), member('n2'), member('n3')]), /^No leader. Writes wait./],
+  [frame([leader('n1', { state: 'paused' }), member('n2'), member('n3')]), /^n1 is silent. Writes wait./],
+  [frame([leader('n1', { reachable: false }), member('n2'), member('n3')]), /^n1 is cut off. Writes wait./],
+  [frame([killed('n1'), candidate('n2', { pre_vote: true }), member('n3')]), /could win term 3.*only a pre-vote/],
+  [frame([killed('n1'), candidate('n2'), member('n3')]), /^No leader. n2 needs one more vote to lead in term 3./],
+  [frame([killed('n1'), candidate('n2'), candidate('n3')]), /^No leader. n2 and n3 ask for votes in term 3./],
+  [frame([leader('n1', { reachable: false }), leader('n2', { term: 3 }), member('n3')]), /^n2 leads in term 3/],
+  [frame([leader('n1', { reachable: false }), leader('n2'), member('n3')]), /^n1 and n2 lead in the same term, 2./],
+  [slowFrame(healthy.members), /\/ No message waits./],
+  [slowFrame(healthy.members, { held: [next] }), /\/ Next, n1 → n2: AppendEntries, 12 is committed$/],
+  [frame(undefined, { status_only: true, now: 'No member answers.' }), /^No member answers./],
+]) {
+  test(String(want), () => assert.match(said(shown, context), want))
+}

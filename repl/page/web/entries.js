@@ -176,7 +176,7 @@ function drawFold(member, column, { frame, layout: { entryHeight: height } }) {
   const { lines, term } = isWhole ? { lines: totalsOf(member, frame) } : summaryOf(member, { ...column, to })
   const size = isWhole ? 14 : 12
   const first = fitted([lines[0], '··'], width - 8, size, true)
-  const second = width > 40 && lines[1]
+  const second = width > 40 && fitted([lines[1], 'more'], width - 7, 12)
   const top = -height / 2
   const { texts, words } = caption(
     text(3 + width / 2, second ? -2 : 4, size, classes('bold middle', !isWhole && 'soft'), first),

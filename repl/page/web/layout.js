@@ -50,8 +50,8 @@ export function arrange(names, pixelsWide, pixelsHigh, unit) {
   const hasMarkLabels = pitch >= 40 + markRows
   const entryHeight = Math.min(tallestEntry, pitch - (hasMarkLabels ? markRows : 16))
   const laneHeight = Math.min(84, Math.max(pitch - 24, entryHeight + 8))
-  const radius = Math.min(31, laneHeight / 2 + 1)
-  const depth = count < 3 ? 0 : Math.min(count === 3 ? 94 : 150, width * 0.16) + Math.max(0, width - 1000) * 0.15
+  const radius = Math.min(31, pitch * 0.36)
+  const depth = count < 3 ? 0 : Math.min(count === 3 ? 94 : 160, width * 0.17) + Math.max(0, width - 1000) * 0.15
   const points = names.map((_, i) => {
     const across = count === 1 ? 0 : (2 * i) / (count - 1) - 1
     return { x: curveLeft + depth * (1 - across * across), y: top + (i + 0.5) * pitch }

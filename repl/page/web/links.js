@@ -130,8 +130,8 @@ export function drawSplit(stage) {
   const sideOf = (/** @type {string} */ name) => sides.find(side => side.includes(name)) ?? []
   const told = new Set()
 
-  /** @type {(name: string, y: number) => import('./render.js').Content} */
-  const drawVerdict = (name, y) => {
+  /** @type {(name: string, lineY: number, direction: number) => import('./render.js').Content} */
+  const drawVerdict = (name, lineY, direction) => {
     if (told.has(sideOf(name))) return undefined
     const voters = sideOf(name)
       .map(other => memberOf(frame, other))
@@ -139,12 +139,17 @@ export function drawSplit(stage) {
     const words = `${voters} of ${frame.quorum.voters}: ${voters >= frame.quorum.needed ? 'a' : 'no'} majority`
     const width = widthOf(words, 14, true) + 10
     const right = layout.logLeft - 10 - width / 2
-    const box = stage.room.find(Array.from({ length: 56 }, (_, i) => ({ x: right - 8 * i, y, width, height: 17 })))
+    const rows = [13, 31, 49, 67, 85].map(distance => lineY + direction * distance)
+    const isOnSide = (/** @type {number} */ y) =>
+      places.some(([other, p]) => sideOf(other) === sideOf(name) && Math.abs(p.y - y) <= layout.pitch / 2)
+    const boxesAt = (/** @type {number} */ y) =>
+      Array.from({ length: 56 }, (_, i) => ({ x: right - 8 * i, y, width, height: 17 }))
+    const box = stage.room.find(rows.filter(isOnSide).flatMap(boxesAt))
     if (!box) return undefined
     told.add(sideOf(name))
     return [
-      rect(box.x - width / 2, y - 9, width, 18, 9, 'halo'),
-      text(box.x, y + 5, 14, 'bold middle', words),
+      rect(box.x - width / 2, box.y - 9, width, 18, 9, 'halo'),
+      text(box.x, box.y + 5, 14, 'bold middle', words),
     ]
   }
   return places.slice(1).map(([below, place], i) => {
@@ -157,8 +162,8 @@ export function drawSplit(stage) {
       'g',
       { key: below, class: 'split' },
       path(`M${left} ${y}H${layout.logRight + 9}`, 'ink'),
-      drawVerdict(above, y - 12),
-      drawVerdict(below, y + 13),
+      drawVerdict(above, y, -1),
+      drawVerdict(below, y, 1),
     )
   })
 }

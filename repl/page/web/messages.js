@@ -150,7 +150,7 @@ export function drawMessages(stage) {
     const isOpposed = arrows.some(({ message }) => message.from === to && message.to === from)
     const way = wayBetween(layout, ...pointsOf(layout, from, to), isOpposed ? 7 : 0)
     // The head stays in view.
-    if (arrow.state !== 'moving') room.take({ ...way(arrow.part - 0.03), width: 6, height: 6 })
+    if (arrow.state !== 'moving') room.take({ ...way(arrow.part - 0.03), width: 10, height: 10 })
     return { arrow, way, side: isOpposed ? Math.sign(way(0).y - way(1).y) : 0, key: `${from} ${to}` }
   })
   // At other times it would take the clicks that are meant for its link.

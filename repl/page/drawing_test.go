@@ -1,0 +1,76 @@
+package page_test
+
+import (
+	"fmt"
+	"testing"
+
+	"kv/node/testsched"
+	"kv/repl/internal/browse"
+)
+
+// step delivers the message that the frames call the next one.
+func (w window) step() {
+	next := module("playback.js") + ".then(p => p.latest().held.find(m => m.next)?.id)"
+	w.Wait(next)
+	id := browse.Eval[int](w.Page, next)
+	command := fmt.Sprint("deliver ", id)
+	w.enter(command)
+	w.ran(command)
+	w.Wait(fmt.Sprintf("%s.then(id => id !== %d)", next, id))
+}
+
+// TestPageShowsMajority: two of three nodes commit a write while the third lacks it.
+func TestPageShowsMajority(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.enter("hold -pace step; put city Rome")
+	w.says("One of three has the write.")
+	w.Wait(`document.querySelectorAll(".ghost").length === 2`)
+	w.step()
+	w.step()
+	w.says("Two of three have the write. It is committed.")
+	w.shows("#client", "got OK")
+	w.Wait(`document.querySelectorAll(".entry").length === 2 && document.querySelectorAll(".ghost").length === 1`)
+	w.look(t, "majority")
+}
+
+// TestPageShowsWrites: after four puts and an election, each running node shows them in its log and in its data.
+func TestPageShowsWrites(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.enter("put city Rome; put color blue; put pet cat; put river Nile; kill n1")
+	w.leader(w.others("n1"), 1)
+	w.Wait(`document.querySelectorAll(".entry.housekeeping.applied").length === 4`)
+	for _, name := range w.others("n1") {
+		w.shows("[data-log="+name+"]", "city = Rome.*color = blue.*pet = cat.*river = Nile.*city = Rome")
+		w.data(name, "^city = Romecolor = bluepet = catriver = Nile$")
+	}
+	w.look(t, "four-writes")
+}
+
+// TestPageShowsWriteSentAgain: the client repeats a write whose leader was killed, and the picture says so.
+func TestPageShowsWriteSentAgain(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.enter("hold -pace step; put city Rome")
+	w.says("One of three has the write.")
+	w.enter("kill n1")
+	w.shows("#client", "put city Rome.*sent again.*waits for OK")
+	w.enter("release")
+	w.shows("#client", "put city Rome.*sent again.*got OK")
+	w.look(t, "sent-again")
+}
+
+// TestPageShowsLastCommit: a node that was killed is drawn with what it had applied, even if no frame has seen that
+// and no running node knows it.
+func TestPageShowsLastCommit(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.enter("kill n3; put city Rome; kill n1 -y; restart n2")
+	w.shows(entry("n2", "stored"), "Rome")
+	w.shows(entry("n1", "applied"), "Rome")
+}

@@ -28,6 +28,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"kv/node/fsm"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -68,8 +70,9 @@ type Lessor struct {
 	granted chan struct{} // buffered by one: there are new leases
 
 	arrivals arrivals
-	// checkpointing is held while checkpoints are taken and written, and for reading while one is removed.
-	checkpointing sync.RWMutex
+	// checkpointing is held exclusively while checkpoints are taken and written, and shared while some are removed.
+	// It is no sync.RWMutex, because a wait for that would stop the virtual time of tests.
+	checkpointing *semaphore.Weighted
 
 	seen      atomic.Uint64 // the newest grant that has a deadline
 	mu        sync.Mutex
@@ -78,7 +81,7 @@ type Lessor struct {
 
 // New returns a Lessor. Before Run its service answers ErrNoLeader.
 func New(cfg Config) *Lessor {
-	return &Lessor{cfg: cfg, granted: make(chan struct{}, 1)}
+	return &Lessor{cfg: cfg, granted: make(chan struct{}, 1), checkpointing: semaphore.NewWeighted(exclusive)}
 }
 
 // Notify notifies the Lessor of a changed state. It does not block.

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"sync"
@@ -131,12 +132,17 @@ type (
 	Statuser interface{ Status() string }
 	// Observer is told of each command after it has run, except if the person did not confirm it.
 	Observer interface{ Ran(Ran) }
+	// Follower is told of each valid command before it runs in env. The command runs in the context that Follow returns.
+	// ended is called once its answer or error is printed, with ErrDeclined if the person did not confirm it.
+	Follower interface {
+		Follow(ctx context.Context, env *Env, text string, parsed *Parsed) (_ context.Context, ended func(error))
+	}
 	// Expander lets a word stand for a command; see State.Expand.
 	Expander interface{ Expand(word string) string }
 )
 
 // Of returns the session's value of a type, which is its zero value at the first call. The session calls the methods
-// of the value that belong to Closer, Statuser, Observer and Expander.
+// of the value that belong to the hooks.
 func Of[T any](s *State) *T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -177,6 +183,26 @@ func (s *State) Ran(r Ran) {
 	for _, v := range s.all() {
 		if v, ok := v.(Observer); ok {
 			v.Ran(r)
+		}
+	}
+}
+
+// ErrDeclined tells a Follower that the person did not confirm a command.
+var ErrDeclined = errors.New("the command was not confirmed")
+
+// Follow reports a command that is about to run to the values that ask for it; see Follower.
+func (s *State) Follow(ctx context.Context, env *Env, text string, parsed *Parsed) (context.Context, func(error)) {
+	var all []func(error)
+	for _, v := range s.all() {
+		if v, ok := v.(Follower); ok {
+			var ended func(error)
+			ctx, ended = v.Follow(ctx, env, text, parsed)
+			all = append(all, ended)
+		}
+	}
+	return ctx, func(err error) {
+		for _, ended := range all {
+			ended(err)
 		}
 	}
 }

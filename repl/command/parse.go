@@ -18,6 +18,8 @@ type Parsed struct {
 	// Flags has the values of the flags that were given, by their names without dashes. A switch has the value "true",
 	// or is left out. @MEMBER and @all have become the flags or the argument that they stand for.
 	Flags map[string]string `json:"flags"`
+	// Command is the one that Name names.
+	Command *Command `json:"-"`
 }
 
 // Parse reads the words after the name of the command. Flags may stand anywhere, with one
@@ -56,7 +58,7 @@ func (c *Command) Read(words []string, common func(*flag.FlagSet)) (run Run, par
 			usage.Text = "unknown flag --" + usage.unknownFlag + "; " + instead
 		}
 	}
-	return call.Run, Parsed{Name: c.Name, Args: call.Args, Flags: givenFlags(f, written)}, err
+	return call.Run, Parsed{Name: c.Name, Args: call.Args, Flags: givenFlags(f, written), Command: c}, err
 }
 
 // givenFlags returns Parsed.Flags. written has the values of the flags that stood in the line, since a flag that is a

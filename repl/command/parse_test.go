@@ -91,7 +91,8 @@ func TestRead(t *testing.T) {
 		"-stale -- -at":    "{get [-at] map[stale:true]}",
 	} {
 		_, parsed, err := get.Read(strings.Fields(line), nil)
-		if got := fmt.Sprint(parsed); err != nil || got != want {
+		got := fmt.Sprintf("{%s %s %s}", parsed.Name, parsed.Args, parsed.Flags)
+		if err != nil || got != want {
 			t.Errorf("%q: %s, %v; want %s", line, got, err, want)
 		}
 	}

@@ -16,20 +16,20 @@ import (
 // new leader of a transfer could otherwise count as two.
 const lasting = time.Second
 
-// attempt is a challenge that a person has begun.
+// attempt is the task of a challenge.
 type attempt struct {
 	*challenge
+	turn  *turn
 	env   *command.Env
-	began time.Time
-	given int // guarded by course.mu; how many hints were given
+	given int // guarded by run.mu; how many hints were given
 
 	looking chan struct{} // has an element during a look at the nodes
 	stage   int           // guarded by looking; the number of stages that were reached
 	broken  bool          // guarded by looking; a forbidden condition has held
 }
 
-func newAttempt(c *challenge, env *command.Env) *attempt {
-	return &attempt{challenge: c, env: env, began: time.Now(), looking: make(chan struct{}, 1)}
+func newAttempt(t *turn) *attempt {
+	return &attempt{challenge: t.lesson.challenge, turn: t, env: t.run.env, looking: make(chan struct{}, 1)}
 }
 
 // look asks the nodes how far the attempt has come. It reports whether the goal is reached, and returns what is new
@@ -73,7 +73,7 @@ func (a *attempt) reached(ctx context.Context) bool {
 // holds reports whether a condition holds now.
 func (a *attempt) holds(ctx context.Context, cond condition) bool {
 	ask := func(ctx context.Context, node string) (any, error) {
-		elapsed := fmt.Sprintf("%dms", time.Since(a.began).Milliseconds()+1)
+		elapsed := fmt.Sprintf("%dms", time.Since(a.turn.began).Milliseconds()+1)
 		values := strings.NewReplacer("$node", node, "$elapsed", elapsed)
 		return a.env.Ask(ctx, "expect "+values.Replace(cond.expectation))
 	}
@@ -81,14 +81,8 @@ func (a *attempt) holds(ctx context.Context, cond condition) bool {
 		_, err := ask(ctx, "")
 		return err == nil
 	}
-	var running []string
-	for _, name := range a.env.Playground.Names() {
-		if a.env.Playground.Node(name) != nil {
-			running = append(running, name)
-		}
-	}
 	count := 0
-	for _, answer := range command.AskMembers(ctx, running, ask) {
+	for _, answer := range command.AskMembers(ctx, runningNodes(a.env.Playground), ask) {
 		if answer.Err == nil {
 			count++
 		}
@@ -96,62 +90,67 @@ func (a *attempt) holds(ctx context.Context, cond condition) bool {
 	return count >= cond.nodes
 }
 
-// judge looks at the current attempt, and reports whether it has reached its goal. If it has broken a rule, the person
-// learns how to begin again.
-func (c *course) judge(ctx context.Context) bool {
-	c.mu.Lock()
-	l, a, t, above := c.lesson, c.attempt, c.turn, c.above
-	c.mu.Unlock()
-	if a == nil || above == nil {
-		return false
-	}
+// isDone tells the person how to begin again if they have broken a rule.
+func (a *attempt) isDone(ctx context.Context) bool {
 	won, news := a.look(ctx)
 	if news != "" {
-		advice := fmt.Sprintf("%s `learn %s` starts the challenge again.", news, l.name)
-		if l.number == 0 {
-			advice = news + " Start the challenge again."
-		}
-		c.mu.Lock()
-		t.advice = advice
-		c.mu.Unlock()
-		above(advice + "\n")
+		a.turn.tell(news + " `learn again` starts the challenge again.")
 	}
 	return won
 }
 
-// nextHint returns the goal of a challenge, and one more hint than the last time. c.mu is held.
-func (c *course) nextHint() page {
-	a, text := c.attempt, c.lesson.task(0)
-	a.given = min(a.given+1, len(a.hints))
-	var given []string
-	for i, hint := range a.hints[:a.given] {
-		given = append(given, fmt.Sprintf("Hint %d of %d: %s", i+1, len(a.hints), hint))
-		text += "\n" + block("", given[i])
+// take looks at the nodes at once, because the next command may end the state that this one has made.
+func (a *attempt) take(ctx context.Context, _ *deed) {
+	if !a.turn.isWatched() {
+		return
 	}
-	c.shown = strings.TrimSpace(c.lesson.goal + "\n\n" + strings.Join(given, "\n\n"))
+	ctx, cancel := context.WithTimeout(ctx, stepWait)
+	defer cancel()
+	a.isDone(ctx)
+}
+
+func (*attempt) reminder() string { return "" } // any command may be a part of a solution
+
+// hint returns one more hint than the last time.
+func (a *attempt) hint() string {
+	a.given = min(a.given+1, len(a.hints))
+	var text string
+	for _, hint := range a.givenHints() {
+		text += "\n" + block("", hint)
+	}
 	if a.given == len(a.hints) {
 		text += print.Dim("There are no more hints. `learn skip` shows a solution.") + "\n"
 	}
-	return page(text)
+	return text
 }
 
-// solve starts a challenge again and runs its solution, which may not work after what the person has tried. The
+func (a *attempt) givenHints() []string {
+	var given []string
+	for i, hint := range a.hints[:a.given] {
+		given = append(given, fmt.Sprintf("Hint %d of %d: %s", i+1, len(a.hints), hint))
+	}
+	return given
+}
+
+func (a *attempt) describe(p *Progress) {
+	p.Explanation = strings.TrimSpace(p.Explanation + "\n\n" + strings.Join(a.givenHints(), "\n\n"))
+}
+
+// skip starts the challenge again and runs its solution, which may not work after what the person has tried. The
 // challenge does not count as done.
-func (c *course) solve(ctx context.Context, env *command.Env, l *lesson) error {
-	if len(l.steps[0].commands) == 0 {
+func (a *attempt) skip(ctx context.Context, env *command.Env) error {
+	if len(a.turn.step.script) == 0 {
 		return command.NotFound("this challenge comes without a solution; `learn stop` ends it")
 	}
-	c.mu.Lock()
-	c.attempt, c.left = nil, env.Playground.Names()
-	c.mu.Unlock()
-	if err := c.setUp(ctx, env, l); err != nil {
+	r := a.turn.run
+	if err := r.replay(ctx, env, 0, ""); err != nil {
 		return err
 	}
-	c.enter(l, 0, l.goal)
-	if err := l.steps[0].play(ctx, env); err != nil {
-		c.enter(nil, 0, "")
+	t := r.current()
+	if err := newRecipe(t).play(ctx, env, false); err != nil {
+		t.lose()
 		return err
 	}
-	c.finish(l, 0, noChoice)
+	t.conclude(noChoice, false)
 	return nil
 }

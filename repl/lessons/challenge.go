@@ -28,6 +28,7 @@ type condition struct {
 	nodes int
 	// reason is the comment behind it.
 	reason string
+	line   int
 }
 
 // atNodes matches the beginning of a condition that is about several nodes.
@@ -35,14 +36,15 @@ var atNodes = regexp.MustCompile(`^at ([1-9]) nodes?: *`)
 
 // read reads one of the directives `goal`, `then`, `never` and `hint`.
 func (c *challenge) read(d directive) error {
-	if d.text == "" {
+	if d.text() == "" {
 		return errors.New(d.name + " needs a text")
 	}
 	if d.name == "hint" {
-		c.hints = append(c.hints, d.text)
+		c.hints = append(c.hints, d.text())
 		return nil
 	}
-	cond, err := readCondition(strings.ReplaceAll(d.text, "\n", " "))
+	cond, err := readCondition(strings.ReplaceAll(d.text(), "\n", " "))
+	cond.line = d.line
 	switch {
 	case err != nil:
 		return err

@@ -120,10 +120,10 @@ func TestOwnChallenge(t *testing.T) {
 		}
 		s.types("put b 1; delete b; put a 1; delete a")
 		time.Sleep(time.Second)
-		if p := ProgressOf(s.session.Env.State); p.Done || !strings.Contains(p.Text, "\n\nYou have written b.") {
+		if p := ProgressOf(s.session.Env.State); p.Done || !strings.HasPrefix(p.Remark, "You have written b.") {
 			t.Fatalf("after a rule was broken: %+v", p)
 		}
-		s.types("learn " + file + "; put a 1; delete a")
+		s.types("learn again; put a 1; delete a")
 		s.awaits("The challenge is over.")
 	})
 }

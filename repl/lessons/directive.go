@@ -8,8 +8,9 @@ import (
 
 // directive is a comment such as `#: nodes 5`, which is for the course and not for the reader.
 type directive struct {
-	line       int
-	name, text string
+	line  int
+	name  string
+	lines []string // of the text behind the name
 	// late: it follows the explanation of its step, so it is about the time when that explanation is shown.
 	late bool
 }
@@ -24,8 +25,10 @@ const continuation = "#:   "
 func directiveIn(line string) (directive, bool) {
 	rest, marked := strings.CutPrefix(line, "#: ")
 	name, text, _ := strings.Cut(strings.TrimSpace(rest), " ")
-	return directive{name: name, text: strings.TrimSpace(text)}, marked && slices.Contains(directives, name)
+	return directive{name: name, lines: []string{strings.TrimSpace(text)}}, marked && slices.Contains(directives, name)
 }
+
+func (d directive) text() string { return strings.Join(d.lines, "\n") }
 
 // obey applies a directive of a step. at is -1 for what stands before the first step.
 func (l *lesson) obey(d directive, at int) error {
@@ -35,18 +38,18 @@ func (l *lesson) obey(d directive, at int) error {
 	}
 	switch d.name {
 	case "nodes":
-		l.nodes = map[string]int{"3": 3, "5": 5}[d.text]
+		l.nodes = map[string]int{"3": 3, "5": 5}[d.text()]
 		if l.nodes == 0 || at >= 0 {
 			return errors.New("nodes takes 3 or 5, and stands before the first step")
 		}
 		return nil
 	case "mark":
-		return l.scene(shown).mark(d.text)
+		return l.scene(shown).mark(d.text())
 	case "hide":
-		return l.scene(shown).hide(d.text)
+		return l.scene(shown).hide(d.text())
 	case "fields":
 		l.scene(shown).Fields = true
-		if d.text != "" {
+		if d.text() != "" {
 			return errors.New("fields takes no arguments")
 		}
 		return nil

@@ -14,11 +14,11 @@ import (
 func TestSavedLesson(t *testing.T) {
 	t.Parallel()
 	const clean = "# My lesson\n# See a key.\n\n## Write it.\nput color \\\n  blue\nexpect get color == blue\n# Done.\n"
-	want, err := parse("my.kv", clean)
+	file := filepath.Join(t.TempDir(), "my.kv")
+	want, err := parse(file, clean)
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "my.kv")
 	for _, text := range []string{
 		"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n"),
 		strings.ReplaceAll(clean, "\n", "\r"),

@@ -76,23 +76,30 @@ func (s *student) logs() string {
 // takes does the steps of the current lesson. Like a person, it repeats a command for as long as the lesson allows.
 func (s *student) takes() {
 	s.t.Helper()
-	l, _ := command.Of[course](s.session.Env.State).current()
+	l := s.lesson()
 	for i, step := range l.steps {
 		s.awaits(l.task(i))
 		if step.prediction != nil {
 			s.types(letters[step.prediction.right : step.prediction.right+1])
 		}
-		if len(step.checks) == 0 {
-			for _, h := range step.hint {
-				h.run(s.t.Context(), s.session.Env)
-			}
-			continue
-		}
-		for _, st := range step.commands { // its expectations stand for the time that a person takes
-			s.types(st.Text)
-		}
+		s.does(step)
 	}
 	s.awaits(l.closing())
+}
+
+// does types the commands of a step. It waits for the expectations, which stand for the time that a person takes.
+func (s *student) does(st step) {
+	s.t.Helper()
+	for _, in := range st.script {
+		if in.role != act {
+			s.types(in.Text)
+			continue
+		}
+		if in.within > 0 {
+			s.asks(in.Text)
+		}
+		s.follows(step{script: []instruction{in}})
+	}
 }
 
 // TestFresh: whatever was done before, a lesson starts with the same logs, at the same ports, and without what the
@@ -129,7 +136,7 @@ func TestFresh(t *testing.T) {
 		if events := s.asks("events"); strings.Contains(events, "n4") {
 			t.Errorf("events of the old cluster:\n%s", events)
 		}
-		s.types("hold -pace 10ms; put city Lima; learn vanish")
+		s.types("hold -pace 10ms; put city Oslo; learn vanish")
 		if got := env.Playground.Addresses(); !slices.Equal(got, five) {
 			t.Errorf("the addresses of five nodes are %q, want %q", got, five)
 		}
@@ -145,9 +152,9 @@ func TestOwnKeys(t *testing.T) {
 		var asked []string
 		yes := false
 		env.Confirm = func(question string) bool { asked = append(asked, question); return yes }
-		s.types("put mine 1; put city home; put load/1 3; put load/abcdef/1 4; put pet cat")
+		s.types("put mine 1; put load/1 3; put load/abcdef/1 4; put photo holiday.jpg")
 		s.types("kill n1; kill n2 -y; learn 1.3; expect get mine == 1")
-		if len(asked) != 1 || !strings.Contains(asked[0], "(city, load/1, mine)") || s.clusterID() != id {
+		if len(asked) != 1 || !strings.Contains(asked[0], "(load/1, mine, photo)") || s.clusterID() != id {
 			t.Fatalf("after a no: asked %q, cluster %s, want %s", asked, s.clusterID(), id)
 		}
 		yes, env.Above = true, nil

@@ -11,9 +11,10 @@
 //
 // The first comment is the title and the goal. What stands before the first step prepares the
 // cluster. A line that begins with ## says what to do; the commands below it are the hint. The step
-// is done when the expectations are met, however the person got there. If a step has expectations
-// only, or none, it is about its commands, and done when they have been typed. The other comments
-// are printed then. An expectation that decides a step compares values or fields, never a sentence.
+// is done when the expectations are met, however the person got there. An expectation before the
+// first command is only a wait for scripts. If a step has expectations only, or none, it is about its
+// commands, and done when they have been typed and have answered as expected. The other comments are
+// printed then. An expectation that decides a step compares values or fields, never a sentence.
 //
 // A step without commands asks for a prediction. Its choices follow the question, and [x] marks the
 // right one. Its comments say why, and are printed after any answer.
@@ -30,6 +31,7 @@ package lessons
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -47,18 +49,23 @@ import (
 var Commands = withOldForms(learn)
 
 var learn = &command.Command{
-	Name: "learn", Args: "[LESSON|CHOICE|next|hint|skip|stop]", Playground: true, Help: "Take a lesson, or list the lessons.",
+	Name: "learn", Args: "[LESSON|CHOICE|next|hint|skip|back|again|stop]", Playground: true,
+	Help: "Take a lesson, or list the lessons.",
 	More: "On a terminal, the list has chapters, and shows which lessons are done. LESSON is a place such as 2.5,\n" +
-		"a name, a number, or a file: see repl/lessons. `learn next` starts the lesson after the last one, or at\n" +
-		"first the first one that is not done. A lesson starts on an empty cluster that n1 leads, and asks before\n" +
-		"it deletes your keys. After a no, in a script and with -data, it repairs the cluster instead.\n\n" +
+		"a name, a number, or a file of your own: see docs/lessons.md in the manual. `learn next` starts the\n" +
+		"next lesson. In a new shell, that is the first one that is not done. A lesson starts on an empty\n" +
+		"cluster that n1 leads. In a script, with -data, or if you keep your keys, it repairs the cluster\n" +
+		"instead. At a prompt, kv asks before it deletes or overwrites keys of your own.\n\n" +
 		"Each step says what to do, waits until you have done it, and explains what happened. `learn hint` shows\n" +
 		"its commands, and `learn skip` runs them, also in a script. Some steps ask for a prediction: answer with\n" +
 		"the letter of a CHOICE, as in `learn b` or just `b`. A chapter ends with a challenge, which has only a\n" +
-		"goal. There, each `learn hint` gives one more hint. `learn stop` ends the lesson and repairs the cluster.",
+		"goal. There, each `learn hint` gives one more hint. `learn stop` ends the lesson and repairs the cluster.\n\n" +
+		"`learn back` returns to the previous step, and `learn again` to the beginning of this step or challenge.\n" +
+		"Both start the lesson again, and play it up to that step. If your commands have made a step impossible,\n" +
+		"`learn skip` first does the same, except in a script and with -data.",
 	Example: "learn 1.1",
 	Words: func(context.Context, *command.Env, string) []string {
-		words := []string{"next", "hint", "skip", "stop"}
+		words := []string{"next", "hint", "skip", "back", "again", "stop"}
 		for _, l := range all() {
 			words = append(words, l.name)
 		}
@@ -66,8 +73,7 @@ var learn = &command.Command{
 	},
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		c := command.Of[course](env.State)
-		word := command.First(args)
-		switch word {
+		switch command.First(args) {
 		case "":
 			return list(env), nil
 		case "hint":
@@ -78,49 +84,28 @@ var learn = &command.Command{
 			return nil, err
 		}
 		defer done()
-		if choice := choiceOf(word); choice != noChoice {
-			return nil, c.answer(ctx, choice)
+		answer, err := c.obey(ctx, env, args[0])
+		if errors.Is(err, command.ErrDeclined) {
+			return command.Unchanged, nil
 		}
-		switch word {
-		case "skip":
-			return nil, c.skip(ctx, env)
-		case "stop":
-			return c.stop(ctx, env)
-		case "next":
-			return nil, c.beginNext(ctx, env)
-		}
-		l, err := find(env, word)
-		if err != nil {
-			return nil, err
-		}
-		return nil, c.begin(ctx, env, l)
+		return answer, err
 	},
 }
 
 // givenFile is a lesson that a session has without reading a file: in a browser tab, a link can carry one.
 type givenFile struct{ name, text string }
 
-// find returns a lesson by its number or name, or reads it from a file.
+// find returns a lesson by its number, name or place, or reads it from a file.
 func find(env *command.Env, word string) (*lesson, error) {
+	if given := command.Of[givenFile](env.State); given.name == word {
+		return parse(given.name, given.text)
+	}
 	if filepath.Ext(word) == ".kv" {
-		if given := command.Of[givenFile](env.State); given.name == word {
-			return parse(given.name, given.text)
-		}
-		path, err := command.Path(word)
-		if err != nil {
-			return nil, command.Misuse("invalid LESSON %q: %v", word, err)
-		}
-		text, err := env.Host.ReadFile(path)
+		text, err := readFile(env, word)
 		if err != nil {
 			return nil, err
 		}
-		if text, err = textfile.Decode(text); err != nil {
-			return nil, fmt.Errorf("%s: %w", word, err)
-		}
-		if !utf8.Valid(text) {
-			env.Note("%s is not UTF-8, so its bytes are used as they are; save it as UTF-8.", word)
-		}
-		return parse(word, string(text))
+		return parse(word, text)
 	}
 	if n, err := strconv.Atoi(word); err == nil {
 		if n < 1 || n > len(all()) {
@@ -129,10 +114,34 @@ func find(env *command.Env, word string) (*lesson, error) {
 		return all()[n-1], nil
 	}
 	l := cmp.Or(named(word), placed(word))
-	if l == nil {
+	if l != nil {
+		return l, nil
+	}
+	text, err := readFile(env, word)
+	if err != nil {
 		return nil, command.NotFound("lesson %q does not exist; `learn` lists the lessons", word)
 	}
-	return l, nil
+	return parse(word, text)
+}
+
+// readFile returns the text of a file, however it was saved.
+func readFile(env *command.Env, name string) (string, error) {
+	path, err := command.Path(name)
+	if err != nil {
+		return "", command.Misuse("invalid LESSON %q: %v", name, err)
+	}
+	text, err := env.Host.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	text, err = textfile.Decode(text)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	if !utf8.Valid(text) {
+		env.Note("%s is not UTF-8, so its bytes are used as they are; save it as UTF-8.", name)
+	}
+	return string(text), nil
 }
 
 // page is a text with its own line breaks.
@@ -153,7 +162,7 @@ func block(label, text string) string {
 // heading returns what a lesson of the program is called, such as "lesson 2.5".
 func (l *lesson) heading() string {
 	if l.challenge != nil {
-		return "challenge " + l.place()
+		return "challenge of chapter " + l.place()
 	}
 	return "lesson " + l.place()
 }
@@ -168,20 +177,25 @@ func (l *lesson) handle() string {
 
 // opening introduces a lesson.
 func (l *lesson) opening() string {
-	title, help := l.title, "`learn hint` helps, `learn skip` does the step, `learn stop` ends the lesson."
+	title, help := l.title, "`learn hint` helps, `learn skip` does the step, `learn stop` ends the lesson.\n"+
+		"`learn back` goes back one step, and `learn again` starts this step again."
 	if l.number > 0 {
 		title = strings.ToUpper(l.heading()[:1]) + l.heading()[1:] + ": " + title
 	}
 	if l.challenge != nil {
-		help = "`learn hint` gives a hint, `learn skip` a solution, and `learn stop` ends it."
+		help = "`learn hint` gives a hint, `learn skip` a solution, and `learn stop` ends it.\n" +
+			"`learn again` starts it again."
 	}
 	return "\n" + color.New(color.Bold).Sprint(title) + "\n" + strings.TrimRight("\n"+l.goal, "\n") + "\n" +
 		print.Dim(help) + "\n"
 }
 
+// stepLabel returns the number of a step and that of all steps, such as "2/4".
+func (l *lesson) stepLabel(at int) string { return fmt.Sprintf("%d/%d", at+1, len(l.steps)) }
+
 // task says what to do in a step.
 func (l *lesson) task(at int) string {
-	s, label := l.steps[at], fmt.Sprintf("%d/%d", at+1, len(l.steps))
+	s, label := l.steps[at], l.stepLabel(at)
 	if l.challenge != nil {
 		label = "Goal"
 	}
@@ -199,7 +213,11 @@ func (l *lesson) closing() string {
 		text = "The challenge is over. The playground stays as it is; `learn stop` repairs it.\n"
 	}
 	if next := l.next(); next != nil {
-		text += color.New(color.Bold).Sprintf("`learn next` starts %s: %s", next.heading(), next.title) + "\n"
+		name := next.heading()
+		if next.challenge != nil {
+			name = "the " + name
+		}
+		text += color.New(color.Bold).Sprintf("`learn next` starts %s: %s", name, next.title) + "\n"
 	} else if l.number > 0 {
 		text += "That was the end of the course. `chaos -for 20s` injects such faults at random.\n"
 	}

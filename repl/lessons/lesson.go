@@ -4,14 +4,11 @@ import (
 	"embed"
 	"errors"
 	"fmt"
-	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
-	"kv/repl/command"
-	"kv/repl/script"
 	"kv/repl/syntax"
 )
 
@@ -19,8 +16,9 @@ import (
 type lesson struct {
 	number            int // from 1; 0 for a lesson from a file
 	name, title, goal string
-	text              string             // the script
-	prepare           []syntax.Statement // before the first step
+	file              string        // for messages
+	text              string        // the script
+	prepare           []instruction // before the first step
 	steps             []step
 
 	nodes     int        // size of the cluster at the start
@@ -30,29 +28,13 @@ type lesson struct {
 
 // step is a part of a script.
 type step struct {
-	line     int    // where it begins
-	task     string // the comment that begins with ##
-	commands []syntax.Statement
+	line   int    // where it begins
+	task   string // the comment that begins with ##
+	script []instruction
 	// explanation is the other comments. They are printed once the step is done.
 	explanation string
 
-	// hint are commands that do the step, and checks the expectations that are met then. Without any,
-	// the step is done when the commands of the hint have been typed.
-	hint   []hint
-	checks []string
-
-	// recorded: the lesson uses `check`, which does not know the answers to @MEMBER and -all.
-	recorded bool
-
 	prediction *prediction // nil unless the task is a question
-	directives []directive
-}
-
-// hint is a command of a step.
-type hint struct {
-	text   string
-	fails  bool          // as it should
-	within time.Duration // how long it may take until it ends as it should
 }
 
 //go:embed *.kv
@@ -79,136 +61,133 @@ var all = sync.OnceValue(func() []*lesson {
 
 // parse reads a lesson. Its name is that of the file, without a number in front.
 func parse(file, text string) (*lesson, error) {
-	steps, err := split(text)
+	parts, err := split(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	if len(steps) == 1 {
+	if len(parts) == 1 {
 		return nil, fmt.Errorf("%s has no steps: a line that begins with ## says what to do", file)
 	}
-	name := strings.TrimLeft(strings.TrimSuffix(path.Base(file), ".kv"), "0123456789-")
-	l := &lesson{name: name, text: text, prepare: steps[0].commands, steps: steps[1:], nodes: usualSize}
-	l.scenes = make([]*Scene, len(steps))
-	for i, s := range steps {
-		for _, d := range s.directives {
+	name := strings.TrimLeft(strings.TrimSuffix(filepath.Base(file), ".kv"), "0123456789-")
+	l := &lesson{name: name, file: file, text: text, nodes: usualSize, scenes: make([]*Scene, len(parts))}
+	lines := strings.Split(text, "\n")
+	for i, p := range parts {
+		for _, d := range p.directives {
 			if err := l.obey(d, i-1); err != nil {
 				return nil, fmt.Errorf("%s:%d: %w", file, d.line, err)
 			}
 		}
-	}
-	l.title, l.goal, _ = strings.Cut(steps[0].explanation, "\n")
-	for i := range l.steps {
-		err := l.steps[i].sort()
-		if err == nil && l.challenge != nil {
-			err = l.challenge.complete(l.steps)
-		} else if err == nil && l.steps[i].prediction == nil && len(l.steps[i].hint) == 0 {
-			err = errors.New("the step has no command")
+		s := step{line: p.line, task: strings.Join(p.task, "\n")}
+		s.explanation = strings.TrimSpace(strings.Join(p.comments, "\n"))
+		for _, st := range p.statements {
+			in, err := readInstruction(st, lines)
+			if err != nil {
+				return nil, fmt.Errorf("%s:%d: %w", file, st.Line, err)
+			}
+			s.script = append(s.script, in)
 		}
-		if err != nil {
+		if i == 0 {
+			l.prepare = s.script
+			l.title, l.goal, _ = strings.Cut(s.explanation, "\n")
+		} else {
+			l.steps = append(l.steps, s)
+		}
+	}
+	for i := range l.steps {
+		if err := l.complete(&l.steps[i]); err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", file, l.steps[i].line, err)
 		}
-	}
-	recorded := slices.ContainsFunc(l.steps, func(s step) bool {
-		return slices.ContainsFunc(s.hint, func(h hint) bool { return includes(h.text, "check") })
-	})
-	for i := range l.steps {
-		l.steps[i].recorded = recorded
 	}
 	return l, nil
 }
 
-// split returns the steps of a script. The first one is what comes before any task.
-func split(text string) ([]step, error) {
-	steps := []step{{}}
+// complete separates the choices of a step from its question, and gives its instructions their roles.
+func (l *lesson) complete(s *step) error {
+	if err := s.readPrediction(); err != nil {
+		return err
+	}
+	assignRoles(s.script)
+	switch {
+	case l.challenge != nil:
+		return l.challenge.complete(l.steps)
+	case s.prediction == nil && len(s.script) == 0:
+		return errors.New("the step has no command")
+	}
+	return nil
+}
+
+// part is the lines of a step, or those before the first step.
+type part struct {
+	line           int
+	task, comments []string
+	statements     []syntax.Statement
+	directives     []directive
+	explained      bool // one of the comments is not empty
+}
+
+// split returns the parts of a script. The first one is what comes before any task.
+func split(text string) ([]part, error) {
+	parts := []part{{}}
 	var lexer syntax.Lexer
 	number, continues := 0, false
 	for line := range strings.Lines(text) {
 		number++
-		s := &steps[len(steps)-1]
+		p := &parts[len(parts)-1]
 		quoted := lexer.Open()
-		s.commands = append(s.commands, lexer.Feed(line)...)
+		p.statements = append(p.statements, lexer.Feed(line)...)
 		line = strings.TrimSpace(line)
 		task, isTask := strings.CutPrefix(line, "##")
 		d, isDirective := directiveIn(line)
 		switch {
 		case quoted || strings.HasPrefix(line, "#!"): // the latter names the program that runs the script
 		case continues && strings.HasPrefix(line, continuation):
-			s.directives[len(s.directives)-1].text += "\n" + strings.TrimSpace(line[len(continuation):])
+			last := &p.directives[len(p.directives)-1]
+			last.lines = append(last.lines, strings.TrimSpace(line[len(continuation):]))
 			isDirective = true
 		case isDirective:
-			d.line, d.late = number, strings.TrimSpace(s.explanation) != ""
-			s.directives = append(s.directives, d)
-		case isTask && s.task != "" && s.explanation == "" && len(s.commands) == 0:
-			s.task += "\n" + strings.TrimSpace(task)
+			d.line, d.late = number, p.explained
+			p.directives = append(p.directives, d)
+		case isTask && len(p.task) > 0 && p.task[0] != "" && len(p.comments)+len(p.statements) == 0:
+			p.task = append(p.task, strings.TrimSpace(task))
 		case isTask:
-			steps = append(steps, step{line: number, task: strings.TrimSpace(task)})
+			parts = append(parts, part{line: number, task: []string{strings.TrimSpace(task)}})
 		case line == "" || line[0] == '#': // an empty line ends a paragraph
-			s.explanation += strings.TrimSpace(strings.TrimPrefix(line, "#")) + "\n"
+			comment := strings.TrimSpace(strings.TrimPrefix(line, "#"))
+			p.comments, p.explained = append(p.comments, comment), p.explained || comment != ""
 		}
 		continues = isDirective && !quoted
 	}
-	last := &steps[len(steps)-1]
-	last.commands = append(last.commands, lexer.Finish()...)
-	for i := range steps {
-		steps[i].explanation = strings.TrimSpace(steps[i].explanation)
-	}
-	return steps, lexer.Err()
+	last := &parts[len(parts)-1]
+	last.statements = append(last.statements, lexer.Finish()...)
+	return parts, lexer.Err()
 }
 
-// sort separates the choices of a step from its question, or its commands from its expectations.
-func (s *step) sort() error {
-	if err := s.readPrediction(); err != nil || s.prediction != nil {
-		return err
+// instructions returns those of the preparation and of the steps before end.
+func (l *lesson) instructions(end int) []instruction {
+	all := slices.Clone(l.prepare)
+	for _, s := range l.steps[:end] {
+		all = append(all, s.script...)
 	}
-	var expected []hint
-	for _, st := range s.commands {
-		text, isCheck := strings.CutPrefix(st.Text, "expect ")
-		if !isCheck {
-			s.hint = append(s.hint, hint{text: st.Text})
-			continue
-		}
-		command, fails, err := script.Expected(text)
-		if err != nil {
-			return err
-		}
-		s.checks, expected = append(s.checks, st.Text), append(expected, hint{command, fails, within(st.Words)})
-	}
-	if len(s.hint) == 0 { // the step is about the commands that are expected to answer so
-		s.hint, s.checks = expected, nil
-	}
-	return nil
+	return all
 }
 
-// within returns the time for which an expectation is tried again, 0 for none.
-func within(words []syntax.Word) time.Duration {
-	n := len(words)
-	if n < 2 || !words[n-2].Keyword("within") {
-		return 0
-	}
-	d, _ := command.Duration(words[n-1].Text) // script.Expected has checked it
-	return d
+// with returns the instructions of a step that have a role.
+func (s step) with(r role) []instruction {
+	return slices.DeleteFunc(slices.Clone(s.script), func(in instruction) bool { return in.role != r })
 }
 
-// resolve returns the lesson with the values of the variables that its preparation has set, and what puts them into
-// other texts. The shell and the page have separate variables, and a user may go on at either. A lesson from a file
-// stays as it is, because its values may need quotes.
-func (l *lesson) resolve(value func(name string) (string, error)) (*lesson, *strings.Replacer, error) {
-	var pairs []string
-	for _, st := range l.prepare {
-		if words := syntax.Texts(st.Words); l.number > 0 && words[0] == "set" {
-			v, err := value(words[1])
-			if err != nil {
-				return nil, nil, err
-			}
-			pairs = append(pairs, "$"+words[1], v)
-		}
+// textBefore returns what a person has read last when a step begins, if they have made no prediction.
+func (l *lesson) textBefore(at int) string {
+	if at == 0 {
+		return l.goal
 	}
-	values := strings.NewReplacer(pairs...)
-	parsed, err := parse(l.name, values.Replace(l.text))
-	if err != nil {
-		return nil, nil, err
+	return l.steps[at-1].conclusion(noChoice)
+}
+
+// conclusion returns the explanation of a step, after the verdict on a choice if the step is a prediction.
+func (s step) conclusion(choice int) string {
+	if s.prediction == nil {
+		return s.explanation
 	}
-	resolved := *l
-	resolved.steps = parsed.steps
-	return &resolved, values, nil
+	return strings.TrimSpace(s.prediction.verdict(choice) + "\n\n" + s.explanation)
 }

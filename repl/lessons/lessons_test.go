@@ -53,16 +53,22 @@ func (s *student) types(line string) {
 	}
 }
 
-// sees reports whether all expectations are met now.
-func (s *student) sees(checks []string) bool {
-	for _, check := range checks {
-		now, _, _ := strings.Cut(check, " within ")
-		if _, err := s.session.Ask(s.t.Context(), now); err != nil {
+// sees reports whether a step has goals, and all of them hold now.
+func (s *student) sees(st step) bool {
+	for _, in := range st.with(goal) {
+		if _, err := s.session.Ask(s.t.Context(), in.once); err != nil {
 			return false
 		}
 	}
-	return true
+	return len(st.with(goal)) > 0
 }
+
+// lesson returns the lesson that is being taken, with the values of its variables.
+func (s *student) lesson() *lesson {
+	return command.Of[course](s.session.Env.State).run.Load().current().lesson
+}
+
+func (s *student) progress() *Progress { return ProgressOf(s.session.Env.State) }
 
 // shows has patterns for what the answers in a lesson must show, because its text says so.
 var shows = map[string][]string{
@@ -101,16 +107,16 @@ func TestLessons(t *testing.T) {
 					s.types(st.Text)
 				}
 				for i, step := range l.steps {
-					if len(step.checks) > 0 && s.sees(step.checks) {
+					if s.sees(step) {
 						t.Errorf("step %d is done before its commands have run: %s", i+1, step.task)
 					}
-					for _, st := range step.commands {
+					for _, st := range step.script {
 						s.types(st.Text)
 					}
 				}
 				s.saw(shows[l.name]...)
 				s.types("learn " + l.name) // once more
-				if first := l.steps[0]; len(first.checks) > 0 && s.sees(first.checks) {
+				if s.sees(s.lesson().steps[0]) {
 					t.Error("the second time, the first step is done before its commands have run")
 				}
 			})
@@ -120,7 +126,7 @@ func TestLessons(t *testing.T) {
 
 // atPrompt makes the student a person who types at a prompt.
 func (s *student) atPrompt() {
-	s.above = make(chan string, 100)
+	s.above = make(chan string, 10_000)
 	s.session.Env.Above = func(text string) { s.above <- text }
 }
 
@@ -145,9 +151,9 @@ func (s *student) follows(st step) {
 	if st.prediction != nil {
 		s.types(answerWith(0))
 	}
-	for _, h := range st.hint {
-		if code, _ := s.session.Run(s.t.Context(), h.text); (code != print.ExitOK) != h.fails {
-			s.t.Fatalf("%s: exit code %d\n%s", h.text, code, &s.printed)
+	for _, in := range st.with(act) {
+		if code, _ := s.session.Run(s.t.Context(), in.command); (code != print.ExitOK) != in.fails() {
+			s.t.Fatalf("%s: exit code %d\n%s", in.command, code, &s.printed)
 		}
 	}
 }
@@ -162,7 +168,7 @@ func TestPerson(t *testing.T) {
 				s := newStudent(t)
 				s.atPrompt()
 				s.types("learn " + name)
-				l, _ := command.Of[course](s.session.Env.State).current()
+				l := s.lesson()
 				for i, step := range l.steps {
 					s.awaits(l.task(i))
 					s.types("members; learn hint") // neither does the step
@@ -208,7 +214,7 @@ func TestTypedAhead(t *testing.T) {
 		s := newStudent(t)
 		s.atPrompt()
 		s.types("learn race")
-		l, _ := find(nil, "race")
+		l := s.lesson()
 		for i, step := range l.steps {
 			if i < len(l.steps)-1 {
 				s.awaits(fmt.Sprintf("%d/%d", i+1, len(l.steps)))
@@ -231,26 +237,6 @@ func TestDeliveriesTypedAhead(t *testing.T) {
 			s.follows(step)
 		}
 		s.awaits(l.closing())
-	})
-}
-
-// TestAstray: after a command that makes a step impossible, the terminal and the page show the way back.
-func TestAstray(t *testing.T) {
-	t.Parallel()
-	testsched.Virtual(t, func(t *testing.T) {
-		s := newStudent(t)
-		s.atPrompt()
-		s.types("learn log-repair; log; status n3; messages; release")
-		s.awaits("This step did not ask for `release`. " +
-			"If the lesson does not go on as its text says, `learn 2.3` starts it again.")
-		s.types("expect get city -all == Lima within 30s; c")
-		if p := ProgressOf(s.session.Env.State); strings.Contains(p.Text, "`learn 2.3`") {
-			t.Errorf("the next step begins with the advice: %s", p.Text)
-		}
-		s.session.Run(t.Context(), "deliver n3 n1") // fails: nothing is held
-		if p := ProgressOf(s.session.Env.State); !strings.Contains(p.Text, "`learn 2.3`") {
-			t.Errorf("the page shows no way back: %s", p.Text)
-		}
 	})
 }
 
@@ -318,8 +304,8 @@ func TestTasks(t *testing.T) {
 	code, set := regexp.MustCompile("`[^`]*`"), regexp.MustCompile(`(?i)\bset\b`)
 	for _, l := range all() {
 		for _, s := range l.steps {
-			for _, h := range s.hint {
-				want := "`" + strings.TrimSuffix(h.text, " -y") + "`"
+			for _, in := range s.with(act) {
+				want := "`" + strings.TrimSuffix(in.command, " -y") + "`"
 				if l.challenge == nil && !strings.Contains(s.task, want) {
 					t.Errorf("%s:%d: the task lacks %s", l.name, s.line, want)
 				}
@@ -341,7 +327,7 @@ func TestParse(t *testing.T) {
 		"## [x] A\n## [ ] B\n":               "x.kv:1: the question is missing",
 		"## Why?\n## [x] A\n## [ ] B\nwhy\n": "x.kv:1: a prediction has no commands",
 		"## Do it.\nget 'a\n":                "x.kv: line 2: this quote is not closed",
-		"## Do it.\nexpect get a fails x y":  "x.kv:1: unexpected word",
+		"## Do it.\nexpect get a fails x y":  "x.kv:2: unexpected word",
 	} {
 		if _, err := parse("x.kv", text); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("parse(%q) = %v, want %s", text, err, want)
@@ -353,9 +339,10 @@ func TestParse(t *testing.T) {
 	}
 	got := fmt.Sprintf("%s|%s|%s|%s", l.name, l.title, l.goal, l.prepare[0].Text)
 	for _, s := range l.steps {
-		got += fmt.Sprintf("|%s|%v|%v|%s", s.task, s.hint, s.checks, s.explanation)
+		got += fmt.Sprintf("|%s|%v|%v|%s", s.task, commandsOf(s.with(act)), commandsOf(s.with(goal)), s.explanation)
 	}
-	if want := "x|Title|Goal|put a '\n# 1'|Do\nit.|[{get a -stale false 0}]|[expect get a fails]|Done.\n\nRemember|Look.|[{get a false 3000000000}]|[]|"; got != want {
+	want := "x|Title|Goal|put a '\n# 1'|Do\nit.|[get a -stale]|[get a]|Done.\n\nRemember|Look.|[get a]|[]|"
+	if got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
@@ -369,24 +356,6 @@ func TestShortForms(t *testing.T) {
 		s.types("learn stale-read; learn skip; learn skip; " + short)
 		s.awaits("4/6")
 		s.types("expect check fails with violated; get seats @n3")
-		s.awaits("This step waits for `get seats -at n3`.")
-	}
-	forms := map[string]string{"ls load/": "list load/", "status @n3": "status n3", "del a": "delete a -y"}
-	for typed, hint := range forms {
-		if !includes(typed, hint) {
-			t.Errorf("%s is not accepted for %s", typed, hint)
-		}
-	}
-}
-
-func TestIncludes(t *testing.T) {
-	for typed, want := range map[string]bool{
-		"GET a -stale -at n1": true, "get --at n1 'a' --stale -o json": true, "get a -stale": false,
-		"get a @n1": true, "get a -at=n1 -stale": true, "get a @all": true, "get a -all": true, "get a @n2": false, "get b -all": false,
-		"put a 1 -stale -at n1": false, "'": false,
-	} {
-		if got := includes(typed, "get a -stale -at n1"); got != want {
-			t.Errorf("%s: %t", typed, got)
-		}
+		s.awaits("has not ended as this step expects")
 	}
 }

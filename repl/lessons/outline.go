@@ -74,7 +74,7 @@ func (l *lesson) minutes() int {
 	words, commands, each := len(strings.Fields(l.goal)), 0, perCommand
 	for _, s := range l.steps {
 		words += len(strings.Fields(s.question() + " " + s.explanation))
-		commands += max(1, len(s.hint))
+		commands += max(1, len(s.with(act)))
 	}
 	if l.challenge != nil {
 		each = perIdea

@@ -25,26 +25,27 @@ type prediction struct {
 
 // readPrediction moves the choices out of the task of a step, if it is a prediction.
 func (s *step) readPrediction() error {
-	var question, choices []string
+	var question []string
+	var choices [][]string // the lines of each
 	var right []int
 	for line := range strings.SplitSeq(s.task, "\n") {
-		mark, text, _ := strings.Cut(line, "] ")
-		switch mark = strings.ToLower(mark); {
-		case mark == "[x":
-			right = append(right, len(choices))
-			fallthrough
-		case mark == "[ ":
-			choices = append(choices, strings.TrimSpace(text))
+		text, isRight, isChoice := choiceIn(line)
+		switch {
+		case isChoice:
+			if isRight {
+				right = append(right, len(choices))
+			}
+			choices = append(choices, []string{text})
 		case choices == nil:
 			question = append(question, line)
 		default:
-			choices[len(choices)-1] += "\n" + line
+			choices[len(choices)-1] = append(choices[len(choices)-1], line)
 		}
 	}
 	switch {
-	case choices == nil || right == nil && len(s.commands) > 0:
+	case choices == nil || (right == nil && len(s.script) > 0):
 		return nil
-	case len(s.commands) > 0:
+	case len(s.script) > 0:
 		return errors.New("a prediction has no commands; explain it in a comment, and put them in the next step")
 	case question == nil:
 		return errors.New("the question is missing before the choices")
@@ -53,8 +54,18 @@ func (s *step) readPrediction() error {
 	case len(right) != 1:
 		return fmt.Errorf("a prediction needs one choice that is marked [x], not %d", len(right))
 	}
-	s.task, s.prediction = strings.Join(question, "\n"), &prediction{choices, right[0]}
+	s.task, s.prediction = strings.Join(question, "\n"), &prediction{right: right[0]}
+	for _, lines := range choices {
+		s.prediction.choices = append(s.prediction.choices, strings.Join(lines, "\n"))
+	}
 	return nil
+}
+
+// choiceIn returns the choice that a line of a task begins, if it begins one.
+func choiceIn(line string) (text string, isRight, isChoice bool) {
+	mark, text, _ := strings.Cut(line, "] ")
+	isRight = strings.EqualFold(mark, "[x")
+	return strings.TrimSpace(text), isRight, isRight || mark == "[ "
 }
 
 // choiceOf returns the index of the choice that a word names, or noChoice.
@@ -67,15 +78,6 @@ func choiceOf(word string) int {
 
 // answerWith returns the command that answers with a choice.
 func answerWith(choice int) string { return "learn " + letters[choice:choice+1] }
-
-// Expand lets a person answer a prediction with the letter alone; see command.State.Expand.
-func (c *course) Expand(word string) string {
-	l, at := c.current()
-	if l == nil || l.steps[at].prediction == nil || choiceOf(word) == noChoice {
-		return ""
-	}
-	return answerWith(choiceOf(word))
-}
 
 // offer lists the choices, each behind its command.
 func (p *prediction) offer() string {
@@ -98,20 +100,40 @@ func (p *prediction) verdict(choice int) string {
 	return "Not right. The answer is: " + p.choices[p.right]
 }
 
-// answer ends the current step, a prediction, whether the choice is right or not.
-func (c *course) answer(ctx context.Context, choice int) error {
-	l, at := c.current()
-	if l == nil {
-		return command.NotFound("%v", errNoLesson)
+// question is the task of a step that asks for a prediction.
+type question struct {
+	*prediction
+	turn *turn
+}
+
+func (q question) take(_ context.Context, d *deed) {
+	if !q.turn.takeAhead(d) {
+		q.turn.takeDetour(d, q.reminder())
 	}
-	switch p := l.steps[at].prediction; {
-	case p == nil:
-		return command.NotFound("this step asks for no prediction; `learn hint` shows what to do")
-	case choice >= len(p.choices):
-		return command.NotFound("the choices are `%s` to `%s`", answerWith(0), answerWith(len(p.choices)-1))
-	}
-	c.unwatch()
-	defer c.watch(ctx)
-	c.finish(l, at, choice)
+}
+
+func (q question) reminder() string {
+	return "This step waits for your prediction: " + q.span() + "."
+}
+
+// span names the commands that answer.
+func (p *prediction) span() string {
+	return fmt.Sprintf("`%s` to `%s`", answerWith(0), answerWith(len(p.choices)-1))
+}
+
+func (question) isDone(context.Context) bool { return false } // only an answer ends it
+
+func (q question) hint() string { return "" }
+
+func (q question) skip(context.Context, *command.Env) error {
+	q.turn.finish(noChoice)
 	return nil
+}
+
+func (q question) describe(p *Progress) {
+	var choices []Choice
+	for i, text := range q.choices {
+		choices = append(choices, Choice{Text: text, Command: answerWith(i)})
+	}
+	p.Choices = &choices
 }

@@ -96,10 +96,10 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
+		slipsInComments(text)
 		for i, s := range l.steps {
 			shown := l.task(i)
-			s.nearMiss([]command.Ran{{Text: text}})
-			if l.challenge == nil && (s.prediction == nil) == (len(s.hint) == 0) {
+			if l.challenge == nil && (s.prediction == nil) == (len(s.with(act)) == 0) {
 				t.Fatalf("step %d needs either commands or choices: %+v", i+1, s)
 			}
 			if p := s.prediction; p != nil && (!strings.Contains(shown, answerWith(p.right)) || p.verdict(p.right) == p.verdict(noChoice)) {

@@ -1,7 +1,7 @@
 package lessons
 
 import (
-	"strings"
+	"cmp"
 
 	"kv/repl/command"
 )
@@ -16,8 +16,7 @@ type Progress struct {
 	// Explanation is what the last step has shown, or at first the goal of the lesson. After a prediction, its first
 	// paragraph says whether the answer was right.
 	Explanation string `json:"explanation"`
-	// Text says what to do now, or is the question of a prediction. A second paragraph says how to go on after a
-	// command that the lesson did not expect.
+	// Text says what to do now, or is the question of a prediction.
 	Text string `json:"text"`
 	// Done: all steps are.
 	Done bool `json:"done"`
@@ -38,6 +37,24 @@ type Progress struct {
 	NextPlace string `json:"next_place"`
 	// Scene is what a picture should point out during this step, or at the end; nil for nothing. Do not change it.
 	Scene *Scene `json:"scene"`
+
+	// Remark says why the last command has not done the step, or how to return to the path of the lesson; "" for nothing.
+	Remark string `json:"remark"`
+	// Waiting is a sentence that says what kv has been waiting for since some seconds; "" for nothing.
+	Waiting string `json:"waiting"`
+	// OffPath: the cluster is not as the step needs it. `learn again` returns to the beginning of the step.
+	OffPath bool `json:"off_path"`
+	// CanBack: there is a step to which `learn back` returns. `learn again` is always possible.
+	CanBack bool `json:"can_back"`
+	// Solved: the person has reached the goal of a challenge, and `learn skip` has not.
+	Solved bool `json:"solved"`
+	// Holds: a command of the lesson holds messages, so any delivery that the step does not ask for leaves the path.
+	Holds bool `json:"holds"`
+	// Delivery is the first `deliver` or `elect` of the step that has not run yet, "" for none. DeliveryFrom and
+	// DeliveryTo are the nodes that a `deliver` names, or "".
+	Delivery     string `json:"delivery"`
+	DeliveryFrom string `json:"delivery_from"`
+	DeliveryTo   string `json:"delivery_to"`
 }
 
 // Choice is an answer that a person may give to a prediction.
@@ -48,42 +65,30 @@ type Choice struct {
 }
 
 // ProgressOf returns the progress of a session, nil if it takes no lesson.
-func ProgressOf(s *command.State) *Progress { return command.Of[course](s).progress() }
-
-func (c *course) progress() *Progress {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	l, at := c.lesson, c.at
-	if l == nil {
-		if l = c.finished; l == nil {
-			return nil
-		}
-		at = len(l.steps)
+func ProgressOf(s *command.State) *Progress {
+	r := command.Of[course](s).run.Load()
+	if r == nil {
+		return nil
 	}
-	p := &Progress{Name: l.name, Title: l.title, Step: at + 1, Steps: len(l.steps), Explanation: c.shown, Number: l.number}
-	p.Place, p.Challenge, p.Scene = l.place(), l.challenge != nil, l.scenes[at]
+	return r.progress()
+}
+
+func (r *run) progress() *Progress {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t, l := r.turn, r.turn.lesson
+	p := &Progress{
+		Name: l.name, Title: l.title, Number: l.number, Place: l.place(), Challenge: l.challenge != nil,
+		Step: t.at + 1, Steps: len(l.steps), Explanation: t.shown, Scene: l.scenes[t.at], Done: t.task == nil,
+		CanBack: t.at > 0 && l.challenge == nil, Solved: t.solved, Waiting: r.waiting(),
+	}
 	if next := l.next(); next != nil {
 		p.Next, p.NextPlace = next.title, next.place()
 	}
-	p.Done = at == len(l.steps)
-	if p.Done {
-		return p
-	}
-	s := l.steps[at]
-	var commands []string
-	for _, h := range s.hint {
-		commands = append(commands, h.text)
-	}
-	p.Text, p.Commands = strings.TrimSpace(s.task+"\n\n"+c.turn.advice), strings.Join(commands, "; ")
-	if p.Challenge {
-		p.Commands = ""
-	}
-	if s.prediction != nil {
-		var choices []Choice
-		for i, text := range s.prediction.choices {
-			choices = append(choices, Choice{Text: text, Command: answerWith(i)})
-		}
-		p.Choices = &choices
+	if !p.Done {
+		p.Text, p.Holds, p.OffPath = t.step.task, len(t.holds) > 0, t.offPath != ""
+		p.Remark = cmp.Or(t.remark, t.wayBack())
+		t.task.describe(p)
 	}
 	return p
 }

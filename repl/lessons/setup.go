@@ -2,64 +2,141 @@ package lessons
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/advised"
-	"kv/repl/syntax"
+	"kv/repl/internal/slowmotion"
 )
 
-// setUp ends the current lesson, gives l a fresh or else a repaired cluster, and runs the commands that stand before
-// its first step. c.acting is held.
-func (c *course) setUp(ctx context.Context, env *command.Env, l *lesson) error {
-	leftovers, fresh := c.leftovers(), false
+// catchUpTimeout bounds the wait for a node that has all keys. It is longer than an election.
+const catchUpTimeout = 5 * time.Second
+
+// clearTheWay asks the person what a bound lesson may do to the cluster, and ends the current lesson. It reports whether
+// the new one gets a fresh cluster. c.acting is held.
+func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (fresh bool, _ error) {
+	leftovers := c.run.Load().leftovers()
 	if env.Person() && env.Playground.Temporary() {
 		c.end()
 		calmDown(ctx, env)
-		fresh = mayReset(ctx, env)
+		fresh = c.mayReset(ctx, env, "Lessons start on an empty cluster.", catchUp(ctx, env))
 	}
 	if err := context.Cause(ctx); err != nil {
-		return err
+		return false, err
 	}
-	prepare := reset
 	if !fresh {
-		if err := confirmRemoval(env, l.nodes, leftovers); err != nil {
-			return err
+		err := c.consentToRepair(ctx, env, l, leftovers)
+		if errors.Is(err, command.ErrDeclined) {
+			return false, errors.New("the lesson was not started, because it needs to overwrite these keys")
+		} else if err != nil {
+			return false, err
 		}
-		c.end()
-		calmDown(ctx, env)
-		prepare = repair
 	}
-	if env.Person() {
-		defer time.AfterFunc(2*time.Second, func() { env.Above("Preparing the lesson takes some seconds.\n") }).Stop()
+	c.end()
+	return fresh, nil
+}
+
+// catchUp ends all faults, as the lesson does in any case, and waits until a node has applied all writes.
+func catchUp(ctx context.Context, env *command.Env) error {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	_ = repairNodes(ctx, env.Playground) // a majority is enough
+	_, err := env.Client.List(ctx, "", client.CountOnly())
+	return err
+}
+
+// consentToReplay asks the person before a lesson is played again, and changes nothing. It reports whether the lesson
+// gets a fresh cluster, which it does if it began on one.
+func (c *course) consentToReplay(ctx context.Context, env *command.Env, r *run) (fresh bool, _ error) {
+	if !r.fresh || !env.Person() {
+		return false, c.consentToRepair(ctx, env, r.lesson, r.leftovers())
 	}
-	if err := prepare(ctx, env, l.nodes); err != nil {
+	if !c.mayReset(ctx, env, "The lesson has to start again on an empty cluster.", nil) {
+		return false, errors.Join(context.Cause(ctx), command.ErrDeclined)
+	}
+	return true, nil
+}
+
+// mayReset reports whether a lesson may replace the cluster. It asks if that deletes keys of the user, or if that is not
+// known. unsure is not nil if the nodes may lack some keys.
+func (c *course) mayReset(ctx context.Context, env *command.Env, why string, unsure error) bool {
+	own, err := c.keys.usersKeys(ctx, env, client.Prefix(""))
+	switch {
+	case ctx.Err() != nil:
+		return false
+	case len(own) > 0:
+		return env.Confirm(why + " Delete your keys (" + nameKeys(own) + ")?")
+	case err != nil || unsure != nil:
+		return env.Confirm(why + " This one does not answer, so it may have keys of yours. Delete its keys?")
+	}
+	return true
+}
+
+// consentToRepair asks before a bound lesson runs on the cluster as it is, if that removes nodes or overwrites keys of the
+// user. It returns command.ErrDeclined if the person keeps their keys.
+func (c *course) consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers []string) error {
+	if err := confirmRemoval(env, l.nodes, leftovers); err != nil {
 		return err
 	}
-	env.History.Reset() // `check` is about this lesson, and so is `why`
-	defer env.State.FailedWrite.Store(nil)
-	for _, st := range l.preparation(fresh) {
-		var err error
-		if write, ok := l.unanswered(st.Text); ok {
-			err = store(ctx, env, write)
-		} else {
-			_, err = env.Ask(ctx, st.Text)
-		}
-		if err != nil {
-			err = fmt.Errorf("prepare the lesson: %s: %w", st.Text, err)
-			return advised.Error(err, "Faults may be left. Starting a lesson ends them.")
-		}
+	written := l.writtenKeys()
+	if !env.Person() || len(written) == 0 {
+		return nil
+	}
+	own, err := c.keys.usersKeys(ctx, env, written...)
+	question := "This lesson overwrites or deletes your keys (" + nameKeys(own) + "). Continue?"
+	if err != nil {
+		question = "This lesson writes keys, and no node answers whether they are in use. Continue?"
+	}
+	if (err != nil || len(own) > 0) && !env.Confirm(question) {
+		return command.ErrDeclined
 	}
 	return nil
 }
 
-// preparation returns the commands before the first step. On a fresh cluster, a lesson of the program leaves out the
-// deletions at their beginning, which would only add entries that nothing explains.
-func (l *lesson) preparation(fresh bool) []syntax.Statement {
-	rest := l.prepare
-	for fresh && l.number > 0 && len(rest) > 0 && rest[0].Words[0].Text == "delete" {
-		rest = rest[1:]
+// stop ends the lesson and repairs the cluster.
+func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
+	r := c.run.Load()
+	if r == nil {
+		return nil, errNoLesson
 	}
-	return rest
+	if c.current() == nil { // the user may have added nodes since the end of the lesson
+		if err := confirmRemoval(env, usualSize, r.leftovers()); err != nil {
+			return nil, err
+		}
+	}
+	c.end()
+	return page(repaired), c.renew(ctx, env, usualSize, false)
+}
+
+// renew makes the cluster one of so many healthy nodes, which n1 leads. If fresh is set, it is a new and empty one.
+func (c *course) renew(ctx context.Context, env *command.Env, size int, fresh bool) error {
+	calmDown(ctx, env)
+	if !fresh {
+		return repair(ctx, env, size)
+	}
+	c.keys.forget()
+	return reset(ctx, env, size)
+}
+
+// calmDown ends what the session runs in the background. From then on, env has the session's own client.
+func calmDown(ctx context.Context, env *command.Env) {
+	motion := slowmotion.Of(env)
+	env.Client = motion.Original(env.Client)
+	motion.Close()
+	_, _ = env.Playground.Heal()     // the clients of a load wait for their last answers
+	_, _ = env.Ask(ctx, "load stop") // fails if none is running
+}
+
+// reset replaces the cluster by an empty one. Ctrl-C does not interrupt it, which would leave half a cluster.
+func reset(ctx context.Context, env *command.Env, size int) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), repairTimeout)
+	defer cancel()
+	err := env.Playground.Reset(ctx, size)
+	env.Client.Reconnect()
+	if err != nil {
+		return fmt.Errorf("start a new cluster: %w", err)
+	}
+	return repair(ctx, env, size) // it finds all well, once the client has reached the nodes
 }

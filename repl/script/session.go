@@ -167,8 +167,6 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	if env.Playground != nil {
 		env.Client = slowmotion.Of(&env).Client(env.Client)
 	}
-	ctx, endRequests := requests.Of(&env).Follow(ctx, true)
-	defer endRequests()
 	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
 	env.Confirm = func(question string) bool {
 		asked := time.Now()
@@ -178,7 +176,13 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 		return yes
 	}
 	env.Screen = s.Out.Format == print.Table
+	ended := func(error) {}
 	c, err := s.execute(&env, st, from, func(c *call) error {
+		if c.parsed != nil {
+			ctx, ended = env.State.Follow(ctx, &env, c.text, c.parsed)
+		}
+		ctx, endRequests := requests.Of(&env).Follow(ctx, true)
+		defer endRequests()
 		remarks := *s.Err
 		remarks.Format = cmp.Or(c.format, remarks.Format)
 		env.Progress = remarks.Progress()
@@ -195,9 +199,14 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	for _, note := range notes {
 		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width())) // there is nowhere else to report it
 	}
-	if !declined {
+	defer func() { // what the hooks print follows the error
+		if declined {
+			ended(command.ErrDeclined)
+			return
+		}
 		s.Env.State.Ran(command.Ran{Text: st.Text, Err: err, Began: began, Parsed: c.parsed})
-	}
+		ended(err)
+	}()
 	if stopped := new(command.ScriptError); errors.As(err, &stopped) && stopped.Exit {
 		return stopped.ExitCode, true
 	}

@@ -76,7 +76,7 @@ func (l *Log) Follow(ctx context.Context, withReads bool) (_ context.Context, en
 		l.last, own = r, r.ID
 		return func(address string, succeeded bool) { l.attempted(r.ID, address, succeeded) }
 	}
-	return client.ObserveCalls(ctx, observe), func() {
+	return client.ObserveCalls(ctx, withTap(ctx, observe)), func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		ended = true

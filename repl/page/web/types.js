@@ -187,6 +187,15 @@ export {}
  * @property {boolean} challenge
  * @property {string} next_place
  * @property {Scene | null} scene
+ * @property {string} remark
+ * @property {string} waiting
+ * @property {boolean} off_path
+ * @property {boolean} can_back
+ * @property {boolean} solved
+ * @property {boolean} holds
+ * @property {string} delivery
+ * @property {string} delivery_from
+ * @property {string} delivery_to
  */
 
 /**

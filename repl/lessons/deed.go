@@ -1,0 +1,131 @@
+package lessons
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	kvv1 "kv/proto/kv/v1"
+	"kv/repl/command"
+	"kv/repl/internal/requests"
+)
+
+// deed is a command that was run during a lesson, and what it has done.
+type deed struct {
+	action
+	text string       // as it was written
+	env  *command.Env // of its session, which has its own variables
+	err  error
+	sent []write
+	late bool // it was typed ahead, and is judged after its shell has gone on
+	// before and after are the situations around a command that changes the cluster; nil for other commands.
+	before, after situation
+}
+
+// isAbout reports whether a deed is the command of an instruction, however it has ended.
+func (d *deed) isAbout(in instruction) bool {
+	wanted := in.action
+	if strings.Contains(in.command, "$") {
+		wanted, _ = parseAction(d.env, in.command) // without the variable, the person cannot have typed it
+	}
+	return d.fulfils(wanted)
+}
+
+// does reports whether a deed is the command of an instruction, and has succeeded or failed as it should.
+func (d *deed) does(in instruction) bool { return in.allows(d.err) && d.isAbout(in) }
+
+// Follow notes what a command does, and lets the current step judge it.
+func (c *course) Follow(
+	ctx context.Context, env *command.Env, text string, parsed *command.Parsed,
+) (context.Context, func(error)) {
+	if parsed.Name == "learn" || parsed.Command.RunsScript { // each command that they run is followed by itself
+		return ctx, func(error) {}
+	}
+	d := &deed{text: text, env: env}
+	d.action, _ = actionOf(env, parsed) // the command reports that error
+	t := c.current()
+	ran := func() {}
+	if t != nil {
+		if d.changes() {
+			d.before = situationOf(ctx, env)
+		}
+		ran = t.run.expectAnswer(d)
+	}
+	tapped, sent := collectWrites(ctx)
+	return tapped, func(err error) {
+		ran()
+		d.err, d.sent = err, sent()
+		if errors.Is(err, command.ErrDeclined) {
+			return
+		}
+		c.noteKeys(d, t)
+		if t == nil {
+			return
+		}
+		ctx := context.WithoutCancel(ctx) // a write that Ctrl-C has ended may do its step
+		if d.changes() {
+			d.after = situationOf(ctx, env)
+		}
+		t.take(ctx, d)
+	}
+}
+
+// collectWrites returns a context for a command, and a function that returns what it has sent. What the command leaves
+// running, such as a load, is not collected after that.
+func collectWrites(ctx context.Context) (_ context.Context, end func() []write) {
+	var mu sync.Mutex
+	var all []write
+	ended := false
+	see := func(call *kvv1.Call) func() {
+		mu.Lock()
+		defer mu.Unlock()
+		from := len(all)
+		if !ended {
+			all = append(all, writesIn(call)...)
+		}
+		to := len(all)
+		return func() {
+			mu.Lock()
+			defer mu.Unlock()
+			for i := from; i < to && !ended; i++ {
+				all[i].succeeded = true
+			}
+		}
+	}
+	return requests.Tap(ctx, see), func() []write {
+		mu.Lock()
+		defer mu.Unlock()
+		ended = true
+		return all
+	}
+}
+
+// noteKeys notes whose keys a deed has written. They are the lesson's if it has a command with these arguments.
+func (c *course) noteKeys(d *deed, t *turn) {
+	if len(d.sent) == 0 {
+		return
+	}
+	same := func(in instruction) bool {
+		return d.isAbout(in) || (d.Name == in.action.Name && slices.Equal(d.Args, in.action.Args))
+	}
+	asks := func(s step) bool { return slices.ContainsFunc(s.script, same) }
+	c.keys.note(d.sent, t != nil && slices.ContainsFunc(t.lesson.steps, asks))
+}
+
+// Ran reminds a person of the step after a line that is no command.
+func (c *course) Ran(r command.Ran) {
+	if t := c.current(); t != nil && r.Parsed == nil && r.Err != nil {
+		t.tell(t.task.reminder())
+	}
+}
+
+// sleep returns after d, or when ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,193 @@
+package lessons
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"kv/client"
+	kvv1 "kv/proto/kv/v1"
+	"kv/repl/command"
+	"kv/repl/internal/requests"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+// keysNamed is how many of the user's keys a question names, and keyRunes how much of each.
+const keysNamed, keyRunes = 3, 24
+
+// loadKey matches the keys of the command `load`.
+var loadKey = regexp.MustCompile(`^load/[0-9a-f]{6}/`)
+
+// write is a put or a deletion that a command has sent.
+type write struct {
+	keys    client.Range
+	deletes bool
+	value   [sha256.Size]byte // the hash of what a put stores
+	// lasts: if the request succeeds, it has this effect, and no lease ends it. A transaction may take its other branch.
+	lasts bool
+	// succeeded is set when the request has.
+	succeeded bool
+}
+
+// writesIn returns the writes of a request, in a transaction those of both branches.
+func writesIn(call *kvv1.Call) []write {
+	var all []write
+	certain := len(call.GetTxn().GetCompare()) == 0
+	add := func(put *kvv1.PutRequest, del *kvv1.DeleteRequest) {
+		switch {
+		case put != nil:
+			lasts := certain && put.GetLease() == 0 && put.GetTtlMs() == 0
+			all = append(all, write{keys: only(string(put.GetKey())), value: sha256.Sum256(put.GetValue()), lasts: lasts})
+		case del.GetRange() != nil:
+			keys := client.Range{From: string(del.GetRange().GetFrom()), To: string(del.GetRange().GetTo())}
+			all = append(all, write{keys: keys, deletes: true, lasts: certain})
+		case del != nil:
+			all = append(all, write{keys: only(string(del.GetKey())), deletes: true, lasts: certain})
+		}
+	}
+	add(call.GetPut(), call.GetDelete())
+	for _, op := range slices.Concat(call.GetTxn().GetSuccess(), call.GetTxn().GetFailure()) {
+		add(op.GetPut(), op.GetDelete())
+	}
+	return all
+}
+
+// only is the range of one key.
+func only(key string) client.Range { return client.Range{From: key, To: key + "\x00"} }
+
+// overlap reports whether two ranges have a key in common.
+func overlap(a, b client.Range) bool { return a.Contains(b.From) || b.Contains(a.From) }
+
+// ledger tells the keys of lessons from those of the user. A key is a lesson's if it has a value that a command of a
+// lesson has sent, and the user has not written it since. Any other key is the user's, except those of `load`.
+type ledger struct {
+	mu      sync.Mutex
+	lessons map[string][][sha256.Size]byte // guarded by mu; the hashes of the values that lessons have sent
+	// users are the keys that the user has written in this session. The nodes that still run may not have applied them.
+	users map[string]bool // guarded by mu
+}
+
+// noting returns a context in which all commands count as a lesson's.
+func (k *ledger) noting(ctx context.Context) context.Context {
+	return requests.Tap(ctx, func(call *kvv1.Call) func() {
+		writes := writesIn(call)
+		k.note(writes, true)
+		return func() {
+			for i := range writes {
+				writes[i].succeeded = true
+			}
+			k.note(writes, true)
+		}
+	})
+}
+
+// note notes the writes of a lesson, or else of the user. A write may take effect even if it has not succeeded.
+func (k *ledger) note(writes []write, byLesson bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.lessons == nil {
+		k.lessons, k.users = make(map[string][][sha256.Size]byte), make(map[string]bool)
+	}
+	for _, w := range writes {
+		key, happened := w.keys.From, w.succeeded && w.lasts
+		switch {
+		case w.deletes && happened && w.keys != only(key):
+			maps.DeleteFunc(k.users, func(key string, _ bool) bool { return w.keys.Contains(key) })
+		case happened && (byLesson || w.deletes):
+			delete(k.users, key)
+		case happened:
+			k.users[key] = true
+		}
+		if byLesson && !w.deletes && !slices.Contains(k.lessons[key], w.value) {
+			k.lessons[key] = append(k.lessons[key], w.value)
+		}
+	}
+}
+
+// forget is for a cluster that was replaced.
+func (k *ledger) forget() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.lessons, k.users = nil, nil
+}
+
+func (k *ledger) isUsers(kv client.KeyValue) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return !loadKey.MatchString(kv.Key) && !slices.Contains(k.lessons[kv.Key], sha256.Sum256(kv.Value))
+}
+
+var errNoNodeAnswers = errors.New("no node answers")
+
+// usersKeys returns the first keys of the user in some ranges, one more than a question names. It changes nothing, and
+// needs no majority: it asks the node that has applied the most.
+func (k *ledger) usersKeys(ctx context.Context, env *command.Env, ranges ...client.Range) ([]string, error) {
+	type survey struct {
+		keys     []string
+		revision uint64
+	}
+	ask := func(ctx context.Context, node string) (s survey, err error) {
+		for _, r := range ranges {
+			found, err := env.Client.List(ctx, "", client.Within(r), client.Stale(), client.At(node))
+			if err != nil {
+				return s, err
+			}
+			s.revision = found.Revision
+			for kv, err := range found.All() {
+				if err != nil {
+					return s, err
+				}
+				if k.isUsers(kv) && !slices.Contains(s.keys, kv.Key) {
+					s.keys = append(s.keys, kv.Key)
+				}
+				if len(s.keys) > keysNamed {
+					return s, nil
+				}
+			}
+		}
+		return s, nil
+	}
+	var newest *survey
+	for _, answer := range command.AskMembers(ctx, runningNodes(env.Playground), ask) {
+		if answer.Err == nil && (newest == nil || answer.Value.revision > newest.revision) {
+			newest = &answer.Value
+		}
+	}
+	var keys []string
+	if newest != nil {
+		keys = newest.keys
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for key := range k.users {
+		if slices.ContainsFunc(ranges, func(r client.Range) bool { return r.Contains(key) }) {
+			keys = append(keys, key)
+		}
+	}
+	if newest == nil && len(keys) == 0 {
+		return nil, errNoNodeAnswers
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
+}
+
+// nameKeys names the first keys for a question.
+func nameKeys(keys []string) string {
+	var names []string
+	for _, key := range keys[:min(len(keys), keysNamed)] {
+		if runes := []rune(key); len(runes) > keyRunes {
+			key = string(runes[:keyRunes]) + "…"
+		}
+		names = append(names, print.Visible(syntax.Quote(key)))
+	}
+	if len(keys) > keysNamed {
+		names = append(names, "…")
+	}
+	return strings.Join(names, ", ")
+}

@@ -99,5 +99,7 @@ var shellHints = map[string]string{
 	"man COMMAND": "write `help COMMAND`",
 	"sleep TIME":  "to wait for something, write `expect COMMAND within TIME`",
 	"record":      "kv does not record scripts; the lines that you typed are in ~/.local/state/kv/history",
-	"tutorial":    "write `learn`",
+	"undo": "only the playground in a browser tab has it. Here, `learn back` returns to the previous step of a " +
+		"lesson, `revert KEY REV` restores an old value, and `heal` ends the faults",
+	"tutorial": "write `learn`",
 }

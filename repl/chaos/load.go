@@ -26,6 +26,7 @@ var loadCommand = &command.Command{
 		"answers are recorded for `check`. The keys stay until you delete them: `delete load/ -prefix`.",
 	Example:      "load 500 -clients 8",
 	MoreExamples: []string{"load 100 -keys 20 -mix put=50,get=50 -stale"},
+	Changes:      func(args []string) bool { return len(args) > 0 },
 	New: func(f *flag.FlagSet) command.Run {
 		flags := defineLoad(f, 8)
 		f.BoolVar(&flags.stale, "stale", false, "allow stale reads")

@@ -123,6 +123,7 @@ var snapshot = &command.Command{
 		"truncated entries gets the snapshot. To save keys in a file, use `backup`.",
 	Example:   "snapshot n1 -keep 100",
 	NotOnEtcd: "`backup` saves the keys, and `etcdctl snapshot save` the database",
+	Changes:   func([]string) bool { return true },
 	New: func(f *flag.FlagSet) command.Run {
 		var keep uint64
 		command.Value(f, &keep, "keep", "leave the newest `N` entries in the log", command.Uint)

@@ -47,6 +47,9 @@ type Command struct {
 	// Writes marks a command that changes data or the cluster. When it fails, the answer
 	// says whether the change may have happened.
 	Writes bool
+	// Changes reports whether the command can change the cluster, its faults or the lesson with these arguments. The
+	// undo of a browser tab skips the commands that cannot. If it is nil, those with Writes or Playground can.
+	Changes func(args []string) bool
 	// Paged marks a command whose answer may be long. At the prompt, one that does not fit on the screen goes to $PAGER.
 	Paged bool
 	// Playground marks a command that needs one.

@@ -64,6 +64,7 @@ var learn = &command.Command{
 		"Both start the lesson again, and play it up to that step. If your commands have made a step impossible,\n" +
 		"`learn skip` first does the same, except in a script and with -data.",
 	Example: "learn 1.1",
+	Changes: func(args []string) bool { return len(args) > 0 && args[0] != "hint" },
 	Words: func(context.Context, *command.Env, string) []string {
 		words := []string{"next", "hint", "skip", "back", "again", "stop"}
 		for _, l := range all() {

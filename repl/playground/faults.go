@@ -237,7 +237,7 @@ func (b broken) Text() string { return b.Fault }
 func (b broken) Plain() string { return b.Fault }
 
 var faults = &command.Command{
-	Name: "faults", Playground: true, Help: "List the current faults.",
+	Name: "faults", Playground: true, Changes: never, Help: "List the current faults.",
 	More:         "Each line is the command that injects the fault.",
 	MoreExamples: []string{"faults -all"},
 	New: func(f *flag.FlagSet) command.Run {

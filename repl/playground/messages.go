@@ -101,7 +101,7 @@ func messageOf(m faultnet.Message) message {
 }
 
 var messages = &command.Command{
-	Name: "messages", Playground: true, Help: "List the messages in flight.",
+	Name: "messages", Playground: true, Changes: never, Help: "List the messages in flight.",
 	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
 		all := messageList{}
 		for _, m := range env.Playground.Network().InFlight() {

@@ -25,7 +25,7 @@ var moods = map[playground.State]print.Mood{playground.Running: print.Good, play
 	playground.Killed: print.Bad, playground.Failed: print.Bad}
 
 var nodes = &command.Command{
-	Name: "nodes", Playground: true, Help: "List the nodes of the playground.",
+	Name: "nodes", Playground: true, Changes: never, Help: "List the nodes of the playground.",
 	Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
 		var all []node
 		for _, n := range env.Playground.Nodes() {

@@ -33,3 +33,6 @@ func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, d
 	}
 	return answer(cluster.QuorumNow(ctx, env)), nil
 }
+
+// never is the Changes of a command that only looks at the playground.
+func never([]string) bool { return false }

@@ -17,6 +17,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/advice"
+	"kv/repl/internal/changes"
 	"kv/repl/internal/requests"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/print"
@@ -328,7 +329,9 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 	}
 	env.Program = s.programRunner(r)
 	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
+	counted := changes.Begin(ctx, c.Command, c.args)
 	answer, err := c.run(running, env, c.args)
+	counted(answer, err)
 	if err == nil || print.IsList(answer) { // what a check found is printed beside its verdict
 		shown := show(answer)
 		switch {

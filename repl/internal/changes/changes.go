@@ -1,0 +1,52 @@
+// Package changes counts the commands of a line that change something. The undo of a browser tab needs that: a line
+// without such a command, such as `get city` or a typo, is not a step that it could take back.
+package changes
+
+import (
+	"context"
+
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+type counterKey struct{}
+
+// Count returns a context for a line. add gets 1 when a command of the line begins that may change something, also one
+// that another command runs. It gets -1 if that command turns out to have changed nothing.
+func Count(ctx context.Context, add func(difference int)) context.Context {
+	return context.WithValue(ctx, counterKey{}, add)
+}
+
+// Begin counts a command that is about to run. Call end with its results.
+func Begin(ctx context.Context, c *command.Command, args []string) (end func(answer any, err error)) {
+	add, isCounted := ctx.Value(counterKey{}).(func(int))
+	if !isCounted || !mayChange(c, args) {
+		return func(any, error) {}
+	}
+	add(1)
+	return func(answer any, err error) {
+		if answer == command.Unchanged || (ctx.Err() == nil && isRefusal(c, err)) {
+			add(-1)
+		}
+	}
+}
+
+func mayChange(c *command.Command, args []string) bool {
+	if c.Changes != nil {
+		return c.Changes(args)
+	}
+	return c.Writes || c.Playground
+}
+
+// isRefusal reports whether an error means that a command was not carried out. A write with an unknown outcome may have
+// been, and `chaos` gives its verdict after its faults.
+func isRefusal(c *command.Command, err error) bool {
+	if err != nil && c.Writes {
+		err = &command.WriteError{Err: err}
+	}
+	switch print.Describe(err).ExitCode {
+	case print.ExitOK, print.ExitUnknown, print.ExitViolated, print.ExitNoAnswer:
+		return false
+	}
+	return true
+}

@@ -1,4 +1,5 @@
 // The page: it takes the frames of the server, and draws the moment that the person looks at.
+import { moodAt, noteFrame, stir } from './calm.js'
 import { drawColumn, isWelcome } from './column.js'
 import { general } from './commands.js'
 import { drawCourse, loadCourse } from './course.js'
@@ -21,6 +22,8 @@ import { drawTimeline } from './timeline.js'
 
 const rate = 100 // ms between two drawings of all but the messages
 const idleRate = 200 // the same while only a new frame can change the picture
+const calmRate = 2000 // the same while only heartbeats move
+const calmStep = 50 // ms between two places of such a heartbeat
 
 /** @type {HTMLInputElement} */ const fields = $('#fields')
 const body = document.body
@@ -60,12 +63,14 @@ const isIdle = () => !isEmpty() && !isPast() && isSettled()
 
 function draw() {
   let isMoving = false
+  const mood = isPast() || lost || document.hidden ? 'lively' : moodAt(performance.now())
   try {
-    if (isEmpty()) return
-    if (performance.now() - drawn >= rate) drawMoment(moment())
+    if (isEmpty() || mood === 'still') return
+    if (performance.now() - drawn >= (mood === 'calm' ? calmRate : rate)) drawMoment(moment())
     isMoving = drawMotion(moment())
   } finally {
-    if (isMoving) requestAnimationFrame(draw)
+    if (mood !== 'lively') setTimeout(draw, isMoving ? calmStep : idleRate)
+    else if (isMoving) requestAnimationFrame(draw)
     else setTimeout(requestAnimationFrame, isIdle() ? idleRate : rate, draw) // nothing moves: spare the processor
   }
 }
@@ -111,10 +116,15 @@ $('nav').addEventListener('click', (/** @type {MouseEvent} */ { target }) => {
 })
 addEventListener('tab', drawAtOnce)
 addEventListener('moment', drawAtOnce)
+for (const input of ['pointerover', 'pointerdown', 'click', 'keydown', 'focusin', 'input', 'resize', 'moment', 'tab']) {
+  addEventListener(input, () => stir(performance.now()), true)
+}
+addEventListener('pointermove', event => event.buttons && stir(performance.now()), true)
 
 listen((/** @type {Frame} */ frame) => {
   setLost('')
   addOwnValues(frame.members)
+  noteFrame(frame, performance.now())
   add(frame)
   followLesson(frame)
   body.classList.remove('empty')

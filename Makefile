@@ -100,10 +100,16 @@ site: ## write the playground for a browser tab to dist/site
 	$(GO) run ./cmd/internal/site dist/site
 
 ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site "$(CURDIR)/dist/site"
-site-test: site ## test the site
+IN_WORKER = KV_SITE="$(CURDIR)/dist/site" node
+site-test: site ## test the site. Also needs Node.js 20 or newer
+	$(IN_WORKER) --test cmd/tab/workertest/undo.test.js
 	$(ON_SITE) -run '^TestTab' $(FLAGS)
 
+site-undo: site ## do, undo and do again each step of each lesson, in Node.js
+	KV_LONG=1 $(IN_WORKER) --test cmd/tab/workertest/undo.test.js
+
 site-bench: site ## measure the site
+	$(IN_WORKER) cmd/tab/workertest/bench.js
 	$(ON_SITE) -run '^$$' -bench 'TabStart' -benchtime 3x
 	$(ON_SITE) -run '^$$' -bench 'TabIdle' -benchtime 30x
 	$(ON_SITE) -run '^$$' -bench 'TabCourse' -benchtime 2x
@@ -135,7 +141,7 @@ lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
 
 lint-page: ## run eslint and tsc on the page and the tab. Needs Node.js 18.18 or newer, and npm
 	cd repl/page/_lint && npm ci --ignore-scripts --no-audit --no-fund
-	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/webtest repl/page/testdata cmd/tab/web
+	repl/page/_lint/node_modules/.bin/eslint -c repl/page/_lint/eslint.config.js repl/page/web repl/page/webtest repl/page/testdata cmd/tab/web cmd/tab/workertest
 	cd repl/page/_lint && node_modules/.bin/tsc
 
 alerts: ## test the alert rules. Needs promtool, which is part of Prometheus

@@ -13,6 +13,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl"
+	"kv/repl/command"
 	"kv/repl/lessons"
 	"kv/repl/page"
 )
@@ -21,20 +22,22 @@ import (
 var worker = js.Global().Get("kv")
 
 func main() {
+	keepRandomnessInMemory()
 	ctx := context.Background()
 	cluster, dialOption, err := playground.OpenInTab(ctx)
 	must(err)
 	c, err := client.Dial(cluster.Addresses(),
 		client.WithDialOptions(dialOption), client.WithConnectTimeout(2*time.Second))
 	must(err)
-	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr}).Env
+	own := command.Group{Title: "Tab", Commands: []*command.Command{undo}}
+	env := repl.New(repl.Config{Client: c, Playground: cluster, Out: io.Discard, Err: os.Stderr, Programs: own}).Env
 
 	done := strings.Fields(worker.Get("lessonsDone").String())
 	lessons.KeepDone(env.State, done, func(name string) { worker.Call("markDone", name) })
 	if lesson := worker.Get("lesson"); lesson.Truthy() {
 		lessons.Give(env.State, lesson.Get("file").String(), lesson.Get("text").String())
 	}
-	serve(ctx, page.Handler(env))
+	serve(ctx, page.Handler(env), &lessonSteps{state: env.State})
 }
 
 // must ends the program after an error. The page then shows the message, and offers to start again.

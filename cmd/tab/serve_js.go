@@ -7,10 +7,12 @@ import (
 	"sync"
 	"syscall/js"
 	"time"
+
+	"kv/repl/page"
 )
 
 // serve passes the requests of the page to a handler, and never returns.
-func serve(ctx context.Context, handler http.Handler) {
+func serve(ctx context.Context, handler http.Handler, steps *lessonSteps) {
 	var running sync.Map // the context.CancelFunc of each request, by its ID
 
 	begin := js.FuncOf(func(_ js.Value, args []js.Value) any {
@@ -18,9 +20,13 @@ func serve(ctx context.Context, handler http.Handler) {
 		ctx, cancel := context.WithCancel(ctx)
 		running.Store(id, cancel)
 		go func() { // a function that JavaScript calls must not block
+			if path == "/run" {
+				steps.commandBegins(id)
+			}
+			ctx := page.CountChanges(ctx, func(difference int) { countChanges(id, difference) })
 			request, err := http.NewRequestWithContext(ctx, method, path, strings.NewReader(body))
 			must(err)
-			w := &response{id: id, status: http.StatusOK, header: make(http.Header)}
+			w := &response{id: id, status: http.StatusOK, header: make(http.Header), steps: steps}
 			handler.ServeHTTP(w, request)
 			cancel()
 			running.Delete(id)
@@ -42,12 +48,14 @@ func serve(ctx context.Context, handler http.Handler) {
 type response struct {
 	id, status int
 	header     http.Header
+	steps      *lessonSteps
 }
 
 func (w *response) Header() http.Header    { return w.header }
 func (w *response) WriteHeader(status int) { w.status = status }
 
 func (w *response) Write(p []byte) (int, error) {
+	w.steps.look()
 	worker.Call("reply", w.id, w.status, string(p))
 	return len(p), nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/browse"
 	"kv/repl/lessons"
 )
 
@@ -86,6 +87,8 @@ func BenchmarkTabStart(b *testing.B) {
 func BenchmarkTabIdle(b *testing.B) {
 	w := openTab(b, serveSite(b))
 	w.answer("put city Rome")
+	// The mouse moves now and then, as that of a reader does.
+	browse.Eval[any](w.Page, `window.reader = setInterval(() => dispatchEvent(new PointerEvent("pointermove")), 20_000)`)
 	time.Sleep(time.Minute) // the browser optimizes the program meanwhile
 	measure := func(b *testing.B) {
 		before := w.processorTime()
@@ -95,6 +98,9 @@ func BenchmarkTabIdle(b *testing.B) {
 		b.ReportMetric(100*(w.processorTime()-before).Seconds()/float64(b.N), "%core")
 	}
 	b.Run("visible", measure)
+	browse.Eval[any](w.Page, "clearInterval(reader)")
+	time.Sleep(65 * time.Second)
+	b.Run("resting", measure)
 	w.Hide()
 	b.Run("hidden", measure)
 }

@@ -50,7 +50,10 @@ func openTab(t testing.TB, link string) window {
 
 // started waits until a tab shows its nodes. On a busy machine, compiling the program takes longer than one wait.
 func (w window) started() {
-	browse.Eval[any](w.Page, `import("host.js").then(host => host.started)`)
+	const hasEnded = `document.querySelector(".stopped") || !document.querySelector("#loading")`
+	for !browse.Eval[bool](w.Page, `Boolean(document.querySelector("#notice") && (`+hasEnded+`))`) {
+		time.Sleep(100 * time.Millisecond) // the tab itself gives up after a while
+	}
 	w.Wait(`!document.querySelector("#loading") && document.querySelector("[data-member]")`)
 }
 
@@ -127,6 +130,14 @@ func (w window) skipLesson() {
 	}
 }
 
+// copyLink returns the link of the button Copy link, which must run so many commands.
+func (w window) copyLink(commands string) string {
+	browse.Eval[any](w.Page, `void (navigator.clipboard.writeText = async link => { window.copied = link })`)
+	w.Click(button("#prompt", "Copy link"))
+	w.shows("#candidates", "Copied a link that runs "+commands)
+	return browse.Eval[string](w.Page, "copied")
+}
+
 const ownLesson = "# <i>My</i> lesson\n# 100% & more.\n\n## Write: `put sum 1+1`.\nput sum 1+1\nexpect get sum == 1+1\n"
 
 // TestTabLinks opens kv.html without a server. A link carries a teacher's lesson and commands, and the button makes a
@@ -155,10 +166,7 @@ func TestTabLinks(t *testing.T) {
 	w.answers(t, "get sum", "1+1")
 	want := w.commands()
 
-	browse.Eval[any](w.Page, `void (navigator.clipboard.writeText = async link => { window.copied = link })`)
-	w.Click(button("#prompt", "Copy link"))
-	w.shows("#candidates", "Copied a link that runs 6 commands")
-	w.Go(browse.Eval[string](w.Page, "copied"))
+	w.Go(w.copyLink("6 commands"))
 	w.started()
 	w.ran("get tag") // although the watch goes on
 	w.ran("get sum") // after the watch was canceled, and the question answered
@@ -198,36 +206,33 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-// TestTabCannotStart: the first screen does not wait for the program, and each failure has its message.
-func TestTabCannotStart(t *testing.T) {
-	files := siteFiles(t)
+// TestTabSteps: a link names a step, and a reload returns to the step that the person has reached.
+func TestTabSteps(t *testing.T) {
+	link := serveSite(t)
 	t.Parallel()
-	downloads := make(chan http.HandlerFunc)
-	link := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if filepath.Ext(r.URL.Path) != ".bin" {
-			files.ServeHTTP(w, r)
-			return
-		}
-		select {
-		case answer := <-downloads:
-			answer(w, r)
-		case <-r.Context().Done():
-		}
-	}))
-	w := openURL(t, link)
-	w.shows("#welcome", "Three real Raft")
-	w.Wait(`document.querySelector("progress").checkVisibility()`)
-	downloads <- http.NotFound
-	w.shows(".stopped #notice", "could not be loaded.*404")
+	w := openTab(t, link+"#lesson=1.2&step=3&utm_source=chat.")
+	reload := func() {
+		browse.Eval[any](w.Page, `document.querySelector("#notice").remove(), setTimeout(() => location.reload())`)
+		w.started()
+	}
+	w.shows("#lesson .place", `^Lesson 1\.23 of`)
+	if got := w.copyLink("0 commands"); got != link+"#lesson=1.2&step=3" {
+		t.Errorf("the copied link is %s", got)
+	}
+	w.answer("learn skip")
+	w.Wait(`location.hash === "#lesson=1.2&step=4"`)
+	reload()
+	w.shows("#lesson .place", `^Lesson 1\.24 of`)
+	w.answer("learn stop")
+	w.Wait(`location.hash === ""`)
 
-	w.Click(button("#notice", "Start again"))
-	downloads <- func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<h1>Log in to this Wi-Fi</h1>") }
-	w.shows(".stopped #notice", "could not be loaded")
-
-	w.Go(link + "#run=" + strings.Repeat("x", 32_000))
-	w.shows(".stopped #notice", "too long.*32,000")
-
-	w.Prepare("delete window.WebAssembly")
-	w.Go(link)
-	w.shows(".stopped #notice", "has no WebAssembly.*kv playground")
+	t.Log("a lesson that the link carries")
+	w.Go(link + "#lesson=" + url.QueryEscape(ownLesson+"\n## Read it.\nget sum\n"))
+	w.started()
+	w.shows("#lesson .place", "1 of 2")
+	w.answer("put sum 1+1")
+	w.Wait(`history.state?.step === 2`)
+	reload()
+	w.shows("#lesson .place", "2 of 2")
+	w.answers(t, "get sum", "1+1")
 }

@@ -3,7 +3,8 @@
 //	go run ./cmd/internal/site DIRECTORY
 //
 // index.html loads the program from a file beside it. kv.html has the program in it, and also works without a server.
-// Both pages contain the text of NOTICES.txt, because people pass them on without that file.
+// A directory has the styles and scripts of index.html once more, for a server whose Content-Security-Policy forbids
+// those inside a page. Both pages contain the text of NOTICES.txt, because people pass them on without that file.
 package main
 
 import (
@@ -16,6 +17,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -35,12 +37,24 @@ const (
 	tagsFlag = "-tags=grpcnotrace,nethttpomithttp2"
 )
 
-// programPattern matches the name of the program's file. A hash in the name keeps a cache from mixing two builds. The
-// name does not end in .gz, because some servers would then have the browser unpack it.
-const programPattern = "kv-*.bin"
+// hashedName matches the names of the program's file and of the directory with the scripts. The hash keeps a cache from
+// mixing two builds. The program's name does not end in .gz, because some servers would then have the browser unpack it.
+var hashedName = regexp.MustCompile(`^kv-[0-9a-f]{12}\.(bin|files)$`)
+
+// nameOf returns a name that hashedName matches.
+func nameOf(content []byte, extension string) string {
+	hash := sha256.Sum256(content)
+	return fmt.Sprintf("kv-%x.%s", hash[:6], extension)
+}
+
+// program is the WebAssembly module of the tab.
+type program struct {
+	compressed []byte // by gzip
+	size       int    // before that
+}
 
 func writeSite(dir string) error {
-	program, err := compile()
+	p, err := compile()
 	if err != nil {
 		return err
 	}
@@ -48,15 +62,27 @@ func writeSite(dir string) error {
 	if err != nil {
 		return err
 	}
-	hash := sha256.Sum256(program)
-	name := strings.Replace(programPattern, "*", fmt.Sprintf("%x", hash[:6]), 1)
+	return writeFiles(dir, source, p)
+}
+
+func writeFiles(dir string, source *sources, p program) error {
+	fallback := source.fallback()
+	// Package fmt prints a map in the order of its keys.
+	file, directory := nameOf(p.compressed, "bin"), nameOf(fmt.Append(nil, fallback), "files")+"/"
 	files := map[string][]byte{
-		name:          program,
-		"index.html":  source.page(program, name),
-		"kv.html":     source.page(program, ""),
+		file:          p.compressed,
+		"index.html":  source.page(p, file, directory),
+		"kv.html":     source.page(p, "", ""),
 		"NOTICES.txt": []byte(source.notices),
 	}
-	if err := errors.Join(source.err, os.MkdirAll(dir, 0o755), removeOldPrograms(dir)); err != nil {
+	for name, content := range fallback {
+		files[directory+name] = []byte(content)
+	}
+	if source.err != nil {
+		return source.err
+	}
+	err := errors.Join(os.MkdirAll(dir, 0o755), removeOldBuilds(dir), os.Mkdir(filepath.Join(dir, directory), 0o755))
+	if err != nil {
 		return err
 	}
 	for name, content := range files {
@@ -85,36 +111,39 @@ func openSources() (*sources, error) {
 	return &sources{project: os.DirFS("."), wasmExec: string(wasmExec), notices: string(notices)}, nil
 }
 
-func removeOldPrograms(dir string) error {
+func removeOldBuilds(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if isProgram, _ := filepath.Match(programPattern, e.Name()); isProgram { // the pattern is valid
-			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
+		if hashedName.MatchString(e.Name()) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}
 	return err
 }
 
-// compile returns the program as WebAssembly, compressed by gzip.
-func compile() ([]byte, error) {
+func compile() (program, error) {
 	dir, err := os.MkdirTemp("", "kv-site")
 	if err != nil {
-		return nil, err
+		return program{}, err
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "kv.wasm")
 	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", tagsFlag, "-o", file, tabPackage)
 	build.Env, build.Stderr = append(os.Environ(), "GOOS=js", "GOARCH=wasm"), os.Stderr
 	if err := build.Run(); err != nil {
-		return nil, fmt.Errorf("compile the program: %w", err)
+		return program{}, fmt.Errorf("compile the program: %w", err)
 	}
-	program, err := os.ReadFile(file)
+	module, err := os.ReadFile(file)
 	if err != nil {
-		return nil, err
+		return program{}, err
+	}
+	module, err = exportRegisters(module)
+	if err != nil {
+		return program{}, err
 	}
 	var compressed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&compressed, gzip.BestCompression) // the level is valid
-	_, err = w.Write(program)
+	_, err = w.Write(module)
 	err = errors.Join(err, w.Close())
-	return compressed.Bytes(), err
+	return program{compressed.Bytes(), len(module)}, err
 }

@@ -1,7 +1,7 @@
 // The simulated clock of the nodes. It stands still while Go computes, and jumps to the next timer when Go is idle. So
 // a slow device or a sleeping laptop makes the cluster slow, but never makes a heartbeat late.
 
-/** @import { GoRuntime } from './worker.js' */
+/** @import { GoRuntime } from './machine.js' */
 
 const tick = 20 // ns that each look at the clock takes, so that `check` finds no two equal times
 // Go asks for its timers in whole ms. The clock takes a single one in steps of memnet.Latency, so that a message
@@ -15,6 +15,7 @@ export class Clock {
   #origin = performance.now() // the real time in ms at which #now would have been 0
   /** @type {Map<number, number>} By ID: when a timer of Go's runtime is due, in ns. */
   #timers = new Map()
+  #lastTimer = 0
 
   /**
    * Replaces the functions by which Go's runtime gets the time and its timers. They are private to wasm_exec.js, so
@@ -23,7 +24,6 @@ export class Clock {
    */
   constructor(go) {
     const epoch = Math.floor(Date.now() / 1000)
-    let lastTimer = 0
     /** @type {(at: number, value: number) => void} */
     const setInt64 = (at, value) => {
       go.mem.setUint32(at, value, true)
@@ -38,8 +38,8 @@ export class Clock {
       },
       'runtime.scheduleTimeoutEvent': sp => {
         const ms = Number(go.mem.getBigInt64(sp + 8, true))
-        this.#timers.set(++lastTimer, this.#now + (ms > 1 ? ms * 1e6 : shortStep))
-        go.mem.setInt32(sp + 16, lastTimer, true)
+        this.#timers.set(++this.#lastTimer, this.#now + (ms > 1 ? ms * 1e6 : shortStep))
+        go.mem.setInt32(sp + 16, this.#lastTimer, true)
       },
       'runtime.clearTimeoutEvent': sp => this.#timers.delete(go.mem.getInt32(sp + 8, true)),
     }
@@ -73,8 +73,14 @@ export class Clock {
     this.#now = Math.max(this.#now, this.#nextTimer())
   }
 
-  /** Moves on to real time, but not past the next timer. A request arrives at that time. */
-  catchUp() {
-    this.#now = Math.max(this.#now, Math.min(this.#nextTimer(), Math.floor(this.#realTime() * 1e6)))
+  /** Returns a function that sets the clock back to this moment once. Real time then counts from there. */
+  save() {
+    const [now, timers, lastTimer] = [this.#now, new Map(this.#timers), this.#lastTimer]
+    return () => {
+      this.#now = now
+      this.#timers = timers
+      this.#lastTimer = lastTimer
+      this.#origin = performance.now() - now / 1e6
+    }
   }
 }

@@ -14,9 +14,22 @@ const newFile = () => ({ ino: ++lastNumber, size: 0, bytes: new Uint8Array() })
 /** @returns {Inode} */
 const newDirectory = () => ({ ...newFile(), entries: new Map() })
 
-const root = newDirectory()
+let root = newDirectory()
 /** @type {Map<number, {inode: Inode, offset: number, appends: boolean}>} By file descriptor. */
-const openFiles = new Map()
+let openFiles = new Map()
+
+/** @type {(inode: Inode) => number} */
+const bytesIn = ({ bytes, entries }) =>
+  [...(entries?.values() ?? [])].reduce((sum, i) => sum + bytesIn(i), bytes.length)
+
+/** Returns how much memory the files take. */
+export const diskBytes = () => bytesIn(root)
+
+/** Returns a function that restores the disk once. In a single clone, names and open files still share their inodes. */
+export function saveDisk() {
+  const saved = structuredClone({ root, openFiles, lastNumber })
+  return () => void ({ root, openFiles, lastNumber } = saved)
+}
 
 /** An error that Go's package syscall turns into an errno. */
 class DiskError extends Error {
@@ -77,13 +90,14 @@ function truncate(inode, size) {
 /** @type {(inode: Inode, bytes: Uint8Array, at: number) => void} */
 function writeAt(inode, bytes, at) {
   const end = at + bytes.length
+  inode.size = Math.max(inode.size, end)
+  if (at >= inode.bytes.length && bytes.every(byte => byte === 0)) return // a log fills its segments with zeros
   if (end > inode.bytes.length) {
     const larger = new Uint8Array(Math.max(end, Math.ceil(1.5 * inode.bytes.length)))
     larger.set(inode.bytes)
     inode.bytes = larger
   }
   inode.bytes.set(bytes, at)
-  inode.size = Math.max(inode.size, end)
 }
 
 /** @param {Inode} inode */
@@ -148,9 +162,10 @@ const systemCalls = {
   link: (/** @type {string} */ from, /** @type {string} */ to) => addEntry(to, find(from)),
   unlink: (/** @type {string} */ path) => removeEntry(path, false),
   rmdir: (/** @type {string} */ path) => removeEntry(path, true),
-  fsync: opened, // these only check their argument
-  fchmod: opened,
-  chmod: find,
+  // These only check their argument. They return nothing, because Go must not keep an object that undo replaces.
+  fsync: (/** @type {number} */ fd) => void opened(fd),
+  fchmod: (/** @type {number} */ fd) => void opened(fd),
+  chmod: (/** @type {string} */ path) => void find(path),
 }
 
 /**

@@ -3,12 +3,15 @@
 /**
  * @typedef {object} Scenario
  * @property {string} lesson The name of a lesson or, if it has several lines, the text of one; '' for none.
+ * @property {number} step The step at which the lesson starts; 0 if the link names none.
  * @property {Line[]} lines
  */
 /** @typedef {{command: string, waits: boolean}} Line It waits until all earlier commands have ended, or does not. */
 
 /** The most characters that a link may have behind the #. */
 export const maxLength = 32_000
+
+const maxStep = 9999 // no lesson has so many
 
 /**
  * People also write links without a tool. So an & or a % that encodes nothing is text, and so is a + unless it stands
@@ -19,6 +22,22 @@ function decodeValue(value) {
   const hasSpaces = / |%20/.test(value)
   const escaped = value.replace(hasSpaces ? /[&+]/g : /&/g, encodeURIComponent)
   return new URLSearchParams(`value=${escaped}`).get('value') ?? ''
+}
+
+/** Reports whether the lesson of a Scenario is a text, and not a name. */
+export const isText = (/** @type {string} */ lesson) => lesson.includes('\n')
+
+// A chat program may add to a link the punctuation that follows it, or parameters of its own.
+const nameWithAdditions = /^([\w-]+(?:\.[\w-]+)*)[.,;:!?)\]>'"]*([&?].*)?$/
+
+/**
+ * Reads the value of `lesson=`. Only the name or the place of a lesson may be followed by something else.
+ * @param {string} value
+ */
+function parseLesson(value) {
+  const [, lesson = value, additions = ''] = nameWithAdditions.exec(value) ?? []
+  const step = Number(/&(?:amp;)?step=(\d+)/.exec(additions)?.[1] ?? 0)
+  return { lesson, step: Math.min(step, maxStep) }
 }
 
 /**
@@ -33,7 +52,7 @@ export function parseLink(fragment) {
   const lines = valuesOf('run=')
     .flatMap(value => value.split('\n'))
     .map(line => ({ command: line.replace(/^&/, '').trim(), waits: !line.startsWith('&') }))
-  return { lesson: valuesOf('lesson=')[0]?.trim() ?? '', lines: lines.filter(line => line.command) }
+  return { ...parseLesson(valuesOf('lesson=')[0]?.trim() ?? ''), lines: lines.filter(line => line.command) }
 }
 
 /**
@@ -47,12 +66,12 @@ const encodeValue = value =>
  * Returns the fragment of a link.
  * @param {Scenario} scenario
  */
-export function formatLink({ lesson, lines }) {
+export function formatLink({ lesson, step, lines }) {
   // A space keeps a command that begins with & from being read as one that does not wait.
   const prefixOf = (/** @type {Line} */ line) => (!line.waits ? '&' : line.command.startsWith('&') ? ' ' : '')
   const run = lines.map(line => prefixOf(line) + line.command).join('\n')
-  return Object.entries({ lesson, run })
+  return Object.entries({ lesson, step, run })
     .filter(([, value]) => value)
-    .map(([name, value]) => `${name}=${encodeValue(value)}`)
+    .map(([name, value]) => `${name}=${encodeValue(String(value))}`)
     .join('&')
 }

@@ -1,7 +1,14 @@
-// Says why kv cannot run, and offers to start again. This is a classic script in old syntax, because it also has to
-// work in a browser that cannot read the modules.
+// Says why kv cannot run, and what to do. This file and start.js are one classic script in old syntax, because they
+// also have to work in a browser that cannot read the modules.
 
-/** @typedef {{title: string, advice: string, details?: string, dropsLink?: boolean}} Notice */
+/**
+ * @typedef {object} Notice The detail of the event `stopped`.
+ * @property {string} title
+ * @property {string} advice
+ * @property {string} [details]
+ * @property {boolean} [dropsLink] Start again leaves out the link, which may be the cause.
+ * @property {'open' | 'save'} [singleFile] How kv.html is offered in place of this page.
+ */
 
 /** @type {(id: string) => HTMLElement} */
 const elementOf = id => /** @type {HTMLElement} */ (document.getElementById(id))
@@ -13,6 +20,7 @@ const elementOf = id => /** @type {HTMLElement} */ (document.getElementById(id))
 function showNotice(notice) {
   if (document.body.classList.contains('stopped')) return
   document.body.classList.add('stopped')
+  for (const part of document.querySelectorAll('body > *')) part.toggleAttribute('hidden', part.id !== 'notice')
   elementOf('notice-title').textContent = notice.title
   elementOf('notice-advice').textContent = notice.advice
   elementOf('notice-details').textContent = notice.details || ''
@@ -20,17 +28,32 @@ function showNotice(notice) {
     if (notice.dropsLink) history.replaceState(null, '', location.href.split('#')[0])
     location.reload()
   }
-  elementOf('again').focus()
+  if (notice.singleFile) {
+    const link = elementOf(`${notice.singleFile}-single-file`)
+    link.setAttribute('href', `kv.html${location.hash}`)
+    link.hidden = false
+    elementOf('again').classList.remove('go')
+  }
+  elementOf(notice.singleFile ? `${notice.singleFile}-single-file` : 'again').focus()
+}
+
+/**
+ * The server's Content-Security-Policy forbids something that kv cannot do without.
+ * @param {string} details
+ */
+function showForbidden(details) {
+  showNotice({
+    title: 'The security policy of this site does not let kv run.',
+    advice:
+      'Save kv.html, and open it from your disk. Or ask the owner of the site to copy all files of kv, and to allow ' +
+      "them in the header Content-Security-Policy: default-src 'self'; script-src 'self' 'wasm-unsafe-eval'",
+    details,
+    singleFile: 'save',
+  })
 }
 
 addEventListener('stopped', event => showNotice(/** @type {CustomEvent<Notice>} */ (event).detail))
-
-const installed = 'You can also install kv, and run `kv playground`.'
-if (typeof WebAssembly !== 'object') {
-  showNotice({
-    title: 'This browser has no WebAssembly.',
-    advice: `kv needs it to run in this tab. Turn it on, or use another browser. ${installed}`,
-  })
-} else if (!('withResolvers' in Promise && 'groupBy' in Map && 'DecompressionStream' in window)) {
-  showNotice({ title: 'This browser is too old for kv.', advice: `Use one from 2024 or later. ${installed}` })
-}
+addEventListener('securitypolicyviolation', event => {
+  const isDownload = event.disposition === 'enforce' && event.effectiveDirective === 'connect-src'
+  if (isDownload && document.getElementById('loading')) showForbidden('connect-src forbids the download.')
+})

@@ -1,13 +1,12 @@
-// Plays the scenario of the link, and records the commands for a new link.
-import { $, make, say } from '../../../repl/page/web/dom.js'
+// Plays the scenario of the link.
+import { $ } from '../../../repl/page/web/dom.js'
 import { cancelLast } from '../../../repl/page/web/output.js'
 import { isEmpty, latest } from '../../../repl/page/web/playback.js'
 import { run } from '../../../repl/page/web/shell.js'
-import { count } from '../../../repl/page/web/words.js'
-import { formatLink, maxLength } from './link.js'
+import { isText } from './link.js'
+import { hasRunningCommands, isFirstLine, markOpening } from './record.js'
 
 /** @import { Line, Scenario } from './link.js' */
-/** @import { Started } from '../../../repl/page/web/shell.js' */
 
 /** The name by which `learn` starts the lesson that a link carries. */
 const lessonFile = 'link.kv'
@@ -18,7 +17,7 @@ const pause = 2000 // simulated ms between two lines, in which the picture catch
  * Returns the lesson whose text a scenario carries, if it does.
  * @param {Scenario} scenario
  */
-export const ownLesson = ({ lesson }) => (lesson.includes('\n') ? { file: lessonFile, text: `${lesson}\n` } : undefined)
+export const ownLesson = ({ lesson }) => (isText(lesson) ? { file: lessonFile, text: `${lesson}\n` } : undefined)
 
 /** @type {HTMLDialogElement} */ const question = $('#question')
 
@@ -30,41 +29,24 @@ async function until(condition) {
 /** @param {number} ms */
 async function awaitSimulated(ms) {
   await until(() => !isEmpty())
-  const end = latest().time + ms
-  await until(() => latest().time >= end)
+  let end = Infinity
+  await until(() => {
+    end = Math.min(end, latest().time + ms) // an undo sets the time back
+    return latest().time >= end
+  })
 }
 
 /**
- * Returns the command that starts a lesson by its name, which stays one word whatever it contains.
- * @param {string} name
+ * Writes a text as one word of a command, whatever it contains.
+ * @param {string} text
  */
-const learn = name => `learn ${/^[\w.][\w.-]*$/.test(name) ? name : `'${name.replaceAll("'", `'"'"'`)}'`}`
+const word = text => (/^[\w.][\w.-]*$/.test(text) ? text : `'${text.replaceAll("'", `'"'"'`)}'`)
 
-/** @type {Line[]} What was done in this tab, after the lesson of the link. */
-const recorded = []
-/** @type {Line[]} The lines of the link that are still to come. */
+/** @type {Line[]} */
 let unplayed = []
-let running = 0 // commands
 
-/** @param {Promise<unknown>} ended */
-function countRunning(ended) {
-  running++
-  ended.then(() => running--)
-}
-
-function record() {
-  addEventListener('command', event => {
-    const { command, ended } = /** @type {CustomEvent<Started>} */ (event).detail
-    recorded.push({ command, waits: running === 0 })
-    countRunning(ended)
-  })
-  addEventListener('canceled', event => {
-    recorded.push({ command: `^C ${/** @type {CustomEvent<string>} */ (event).detail}`, waits: true })
-  })
-  question.addEventListener('close', () => {
-    recorded.push({ command: question.returnValue === 'yes' ? '^Y' : '^N', waits: true })
-  })
-}
+/** Returns the lines of the link that are still to come. */
+export const unplayedLines = () => unplayed
 
 /**
  * Runs a command, cancels one, or answers its question.
@@ -72,64 +54,39 @@ function record() {
  */
 async function playLine({ command, waits }) {
   if (command === '^Y' || command === '^N') {
-    await until(() => question.open || running === 0)
+    await until(() => question.open || !hasRunningCommands())
     await awaitSimulated(pause) // so that the question can be read
     question.close(command === '^Y' ? 'yes' : 'no')
   } else if (/^\^C( |$)/.test(command)) {
     await awaitSimulated(pause)
     cancelLast(command.slice(2).trim())
   } else {
-    const isFirst = recorded.length === 0 && running === 0
-    if (waits) await until(() => running === 0)
+    const isFirst = isFirstLine()
+    if (waits) await until(() => !hasRunningCommands())
     if (!isFirst) await awaitSimulated(pause)
     run(command)
   }
 }
 
 /**
- * Plays a scenario as if its lines were typed.
+ * Starts the lesson of a scenario, and returns when it has started.
+ * @param {Scenario} scenario
+ */
+function startLesson(scenario) {
+  const { lesson, step } = scenario
+  const ended = run(`learn ${word(ownLesson(scenario)?.file ?? lesson)}`) // Go has the step in its settings
+  // A link cannot name a step of the lesson that it carries, so it has to do the earlier steps.
+  const skips = () => Array(Math.max(0, step - 1)).fill({ command: 'learn skip', waits: true })
+  markOpening(isText(lesson) ? { lesson, step: 0, lines: skips() } : { lesson, step, lines: [] })
+  return ended
+}
+
+/**
+ * Plays a scenario as if its lines were typed. It returns when the lesson has started, and the last line has begun.
  * @param {Scenario} scenario
  */
 export async function play(scenario) {
-  if (scenario.lesson) countRunning(run(learn(ownLesson(scenario)?.file ?? scenario.lesson)))
-  record()
+  const lessonStarted = scenario.lesson && startLesson(scenario)
   for (unplayed = [...scenario.lines]; unplayed.length > 0; unplayed.shift()) await playLine(unplayed[0])
-}
-
-/**
- * Shows a text above the command line, until the next key is pressed there.
- * @param {string} text
- */
-function tell(text) {
-  say($('#candidates'), text)
-}
-
-/**
- * Adds the button that copies a link to the commands so far.
- * @param {Scenario} scenario That of the link which was opened.
- */
-export function offerLink({ lesson }) {
-  const button = make(
-    'button',
-    { id: 'share', type: 'button', title: 'Copy a link that runs your commands again' },
-    'Copy link',
-  )
-  button.addEventListener('blur', () => tell(''))
-  button.addEventListener('click', async () => {
-    const lines = [...recorded, ...unplayed]
-    const fragment = formatLink({ lesson, lines })
-    if (fragment.length > maxLength) {
-      return tell(`The commands are too long for a link, which holds ${maxLength.toLocaleString('en')} characters.`)
-    }
-    const link = location.href.split('#')[0] + (fragment && `#${fragment}`)
-    try {
-      await navigator.clipboard.writeText(link)
-      const commands = count(lines.filter(line => !line.command.startsWith('^')).length, 'command')
-      const isLocal = location.protocol === 'file:'
-      tell(`Copied a link that runs ${commands}.${isLocal ? ' Others add the part from # on to their kv.html.' : ''}`)
-    } catch {
-      prompt('Copy this link:', link) // a page from plain HTTP has no clipboard
-    }
-  })
-  $('#prompt').append(button)
+  await lessonStarted
 }

@@ -26,6 +26,7 @@ let isPreview = false
 /**
  * @typedef {object} Started The detail of the event `command`.
  * @property {string} command
+ * @property {string} shown
  * @property {Promise<unknown>} ended
  */
 
@@ -41,7 +42,7 @@ export function run(command, shown = command) {
   recalled = typed.length
   show(Infinity) // the effect is to be seen now
   const ended = start(command, shown)
-  dispatchEvent(new CustomEvent('command', { detail: { command, ended } }))
+  dispatchEvent(new CustomEvent('command', { detail: { command, shown, ended } }))
   return ended
 }
 

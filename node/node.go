@@ -207,6 +207,16 @@ func (n *Node) Hash() (hash string, applied uint64) {
 	return snapshot.Hash().String(), applied
 }
 
+// Lineage returns a summary of the log that the node knows to be committed, also after the node has stopped. It is nil
+// while the node has no cluster.
+func (n *Node) Lineage() *kvv1.Lineage {
+	m := n.member.Load()
+	if m == nil {
+		return nil
+	}
+	return m.consensus.Lineage()
+}
+
 // ExpireElectionTimer makes the election timer of this node expire once while Config.Clock is paused. See
 // consensus.ExpireElectionTimer.
 func (n *Node) ExpireElectionTimer(ctx context.Context) error {

@@ -162,6 +162,7 @@ func (p *prompt) delayed() bool {
 func (p *prompt) draw(h client.Health) {
 	p.shown = h
 	text := promptText(h, p.lags.stalled, p.cluster.Name, p.session.Env.State.Status())
+	text = lieWarning(p.session.Env.Playground) + text
 	if !p.session.Out.Color {
 		text = print.Uncolored(text)
 	}

@@ -33,6 +33,8 @@ type Events struct {
 	id     uint64 // of this recording
 	began  time.Time
 
+	witness Witness // nil outside a playground
+
 	mu      sync.Mutex
 	events  []*kvv1.Event        // guarded by mu; up to twice maxEvents, the last ones count
 	newest  uint64               // guarded by mu; sequence of the newest event
@@ -47,9 +49,27 @@ func NewEvents(member string) *Events {
 	return &Events{member: member, id: rand.Uint64() | 1, began: time.Now(), repeats: make(map[repeated]*window), changed: make(chan struct{})}
 }
 
+// Witness sees the events of all nodes of a playground, and adds what no single node can know. Its methods must not wait
+// for a node.
+type Witness interface {
+	// Recording is called before an event of a member is recorded, and may complete the event.
+	Recording(member string, at time.Time, ev *kvv1.Event)
+	// Reading is called before the events are served, and may add some with AddAt.
+	Reading()
+}
+
+// SetWitness must be called before any other method.
+func (e *Events) SetWitness(w Witness) { e.witness = w }
+
 // Add records an event, which must not change any more. An event that keeps repeating is
 // recorded now and then, with a count.
-func (e *Events) Add(ev *kvv1.Event) { e.record(time.Now(), ev) }
+func (e *Events) Add(ev *kvv1.Event) {
+	now := time.Now()
+	if e.witness != nil {
+		e.witness.Recording(e.member, now, ev)
+	}
+	e.record(now, ev)
+}
 
 // AddAt records a copy of an event that happened outside the member, such as a fault of a
 // playground. If the records of several members have it with the same time, readers know
@@ -83,7 +103,8 @@ func (e *Events) outlives(ev *kvv1.Event) bool {
 		return e.dead || e.stopped
 	case kvv1.Event_KIND_ACTION:
 		e.dead = e.dead || ev.GetAction() == kvv1.Event_ACTION_KILL && ev.GetPeer() == e.member
-	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
+	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED,
+		kvv1.Event_KIND_TWO_LEADERS, kvv1.Event_KIND_COMMITTED_LOST, kvv1.Event_KIND_DIVERGED:
 	default:
 		return e.dead
 	}
@@ -136,6 +157,9 @@ func (e *Events) Serve(ctx context.Context, req *kvv1.EventsRequest, header func
 	beat := time.NewTicker(heartbeat)
 	defer beat.Stop()
 	for {
+		if e.witness != nil {
+			e.witness.Reading()
+		}
 		page, dropped, changed := e.from(next)
 		next += dropped + uint64(len(page))
 		resp := &kvv1.EventsResponse{Header: header(), Recording: e.id, Dropped: dropped, WallNs: time.Now().UnixNano(), Current: changed != nil}

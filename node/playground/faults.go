@@ -33,9 +33,14 @@ func (c *Cluster) Faults() []fault.Fault {
 //
 // A node whose disk fails stops at its next write, and cannot start. The speed of a clock applies to
 // leases and the age of the history, not to Raft's timers.
+//
+// A Lie may lose data, so only a Temporary playground accepts it. See Damage.
 func (c *Cluster) Break(f fault.Fault) error {
 	if err := c.check(f); err != nil {
 		return err
+	}
+	if f.Kind == fault.Lie {
+		c.witness.addLie(f)
 	}
 	err := c.recording(func() error {
 		if s := c.slotOf(f); s != nil {
@@ -52,7 +57,8 @@ func (c *Cluster) Break(f fault.Fault) error {
 
 // Heal ends all faults, those of one node, or those between two nodes. It reports whether there were
 // any. A fault that also affects others goes on there: if n1 is isolated and healed with n2, messages
-// between n1 and n3 are still blocked. A node that stopped because of its disk stays stopped.
+// between n1 and n3 are still blocked. A node that stopped because of its disk stays stopped. The end of
+// a Lie makes the writes of the node's disk durable, but brings back nothing that was lost.
 func (c *Cluster) Heal(nodes ...string) (healed bool, err error) {
 	if err := c.exist(nodes...); err != nil {
 		return false, err
@@ -110,10 +116,10 @@ func between(nodes []string, do func(from, to string) bool) bool {
 	}
 }
 
-// slotOf returns the node of a pause or a fault of a disk or clock, nil for faults of the network.
+// slotOf returns the node of a pause, a lie, or a fault of a disk or clock, nil for faults of the network.
 func (c *Cluster) slotOf(f fault.Fault) *slot {
 	switch f.Kind {
-	case fault.Pause, fault.SlowDisk, fault.FailDisk, fault.Clock:
+	case fault.Pause, fault.SlowDisk, fault.FailDisk, fault.Clock, fault.Lie:
 		s, _ := c.slot(f.Node)
 		return s
 	}
@@ -130,6 +136,8 @@ func (c *Cluster) check(f fault.Fault) error {
 		return c.checkGroups(f.Groups)
 	case fault.Isolate, fault.Pause, fault.SlowDisk, fault.FailDisk, fault.Clock:
 		return c.exist(f.Node)
+	case fault.Lie:
+		return c.checkLie(f)
 	case fault.Cut, fault.Delay, fault.Drop, fault.Hold, fault.Throttle:
 		switch {
 		case f.From == "" && f.To == "":
@@ -193,7 +201,7 @@ func (s *slot) current() []fault.Fault {
 	return append(all, s.faults...)
 }
 
-// broken reports whether the disk or the clock of the node has a fault.
+// broken reports whether the node lies, or its disk or its clock has a fault.
 func (s *slot) broken() bool {
 	s.faultsMu.Lock()
 	defer s.faultsMu.Unlock()
@@ -205,7 +213,7 @@ func (s *slot) begin(f fault.Fault) error {
 	if f.Kind == fault.Pause {
 		return s.pause()
 	}
-	same := func(g fault.Fault) bool { return g.Kind == f.Kind }
+	same := func(g fault.Fault) bool { return g.Kind == f.Kind && g.About == f.About }
 	if f.Kind == fault.Clock && f.Speed == 1 {
 		s.change(same)
 	} else {
@@ -222,7 +230,7 @@ func (s *slot) end(f fault.Fault) bool {
 	return s.change(f.Equal)
 }
 
-// change replaces the faults of the disk and the clock for which old returns true, and applies the
+// change replaces the faults of the node for which old returns true, and applies the
 // result. It reports whether there were any.
 func (s *slot) change(old func(fault.Fault) bool, more ...fault.Fault) bool {
 	s.faultsMu.Lock()
@@ -233,13 +241,15 @@ func (s *slot) change(old func(fault.Fault) bool, more ...fault.Fault) bool {
 	s.faults = append(s.faults, more...)
 	var slower time.Duration
 	var failure error
-	speed := 1.0
+	speed, lying := 1.0, false
 	for _, f := range s.faults {
 		switch {
 		case f.Kind == fault.SlowDisk:
 			slower = f.Delay
 		case f.Kind == fault.Clock:
 			speed = f.Speed
+		case f.Kind == fault.Lie:
+			lying = lying || f.About == fault.AboutDisk
 		case f.Full:
 			failure = syscall.ENOSPC
 		default:
@@ -248,6 +258,7 @@ func (s *slot) change(old func(fault.Fault) bool, more ...fault.Fault) bool {
 	}
 	s.disk.Slow(slower)
 	s.disk.Fail(failure)
+	s.disk.Lie(lying)
 	s.clock.setSpeed(speed)
 	return changed
 }

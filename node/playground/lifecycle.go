@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
+	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -69,6 +72,9 @@ func (e *StateError) Error() string {
 		return fmt.Sprintf("%s failed (%v): start it again", e.Node, e.Err)
 	case Removed:
 		return e.Node + " was removed from the cluster: wipe it, then add it as a new node"
+	case Diverged:
+		return e.Node + " has stopped to protect its data, because its committed log differs from that of another " +
+			"node. It does not start again: wipe it, remove it, and add it as a new node"
 	case Wiped:
 		return e.Node + " was wiped: add it as a new node; if it is still a member, remove it first"
 	case Stopped, Killed:
@@ -129,9 +135,21 @@ func (c *Cluster) Kill(_ context.Context, name string) error {
 			c.records.act(time.Now(), kvv1.Event_ACTION_KILL, name)
 			s.release()
 			s.state = Killed
-			return s.disk.Lose()
+			return s.loseUnsynced()
 		})
 	})
+}
+
+// loseUnsynced discards what a killed node had not synced. If its disk has lied since before the node was added, that is
+// all of its data.
+func (s *slot) loseUnsynced() error {
+	if err := s.disk.Lose(); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(s.dir, "member.json")); errors.Is(err, fs.ErrNotExist) {
+		s.state = Wiped
+	}
+	return nil
 }
 
 // Start starts a node that was stopped or killed or has failed, with its old data and ports.
@@ -148,11 +166,15 @@ func (c *Cluster) start(s *slot, state State, why error) error {
 	c.records.started(s.name)
 	s.release()
 	err := c.run(s, c.config(s))
-	if errors.Is(err, kverr.ErrRemoved) {
+	switch {
+	case errors.Is(err, kverr.ErrRemoved):
 		s.state = Removed
-		return &StateError{s.name, Removed, err}
+	case errors.Is(err, consensus.ErrDiverged): // it was stopped just when it found that out
+		s.state = Diverged
+	default:
+		return err
 	}
-	return err
+	return &StateError{s.name, s.state, err}
 }
 
 // Wipe deletes the data of a node that does not run. Afterwards the old member has to be removed from the

@@ -63,6 +63,7 @@ type Cluster struct {
 	// ports are the names of the nodes by the addresses of their Raft ports.
 	ports   sync.Map
 	records records
+	witness witness
 
 	resetting sync.Mutex // held by Reset
 
@@ -75,6 +76,7 @@ type Cluster struct {
 // existing directory, nodes that were removed from the cluster have the state Removed.
 func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	c := &Cluster{cfg: cfg, dir: cfg.Dir, nodes: make(map[string]*slot), retired: make(map[string]*slot)}
+	c.witness.record = c.records.addDamage
 	c.idPrefix = fmt.Sprintf("%08x", rand.Uint32())
 	c.net = faultnet.New(faultnet.Config{Seed: cfg.Seed, Names: c.Names, NameAt: c.nameAt})
 	if c.dir == "" {

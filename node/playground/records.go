@@ -26,7 +26,7 @@ type records struct {
 }
 
 // of returns the events of a node.
-func (r *records) of(name string) *diag.Events {
+func (r *records) of(name string, w diag.Witness) *diag.Events {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byName == nil {
@@ -34,6 +34,7 @@ func (r *records) of(name string) *diag.Events {
 	}
 	if r.byName[name] == nil {
 		r.byName[name] = diag.NewEvents(name)
+		r.byName[name].SetWitness(w)
 	}
 	return r.byName[name]
 }
@@ -52,6 +53,15 @@ func (r *records) add(at time.Time, ev *kvv1.Event) {
 		at = r.last.Add(1)
 	}
 	r.last = at
+	for _, e := range r.byName {
+		e.AddAt(at, ev)
+	}
+}
+
+// addDamage records damage for every node, at the time at which it was done.
+func (r *records) addDamage(at time.Time, ev *kvv1.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	for _, e := range r.byName {
 		e.AddAt(at, ev)
 	}

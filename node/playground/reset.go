@@ -13,7 +13,7 @@ import (
 func (c *Cluster) Temporary() bool { return c.temporary != nil }
 
 // Reset replaces the cluster by an empty one of so many nodes, which has another ID and is led by n1. All data, faults,
-// events and actions are gone. The nodes keep their ports, but a client has to reconnect. Each time, the logs have
+// events, actions and lies are gone. The nodes keep their ports, but a client has to reconnect. Each time, the logs have
 // the same entries, and all nodes have applied them.
 //
 // The first half of the ID stays, so that a shell can tell the new cluster from that of another playground.
@@ -55,6 +55,7 @@ func (c *Cluster) erase(kept []string) error {
 	}
 	_, healed := c.Heal()
 	c.net.Reseed(c.cfg.Seed)
+	c.witness.clear()
 	c.records.clear()
 	for _, s := range all {
 		if !slices.Contains(kept, s.name) {

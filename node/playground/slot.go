@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
+	"kv/node/consensus"
 	"kv/node/internal/lock"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
@@ -33,6 +34,9 @@ const (
 	Removed State = "removed" // from the cluster
 	Wiped   State = "wiped"   // it has no data
 	Joining State = "joining"
+	// Diverged is a node that has stopped to protect its data, because its committed log differs from that of another
+	// node. Only a lie leads to that. The node does not start again.
+	Diverged State = "diverged"
 )
 
 // unlockTimeout is how long a start waits for the previous run to unlock the data directory. It may have to
@@ -45,7 +49,7 @@ type slot struct {
 	dir   string
 	disk  *faultdisk.Disk
 	clock clock
-	// faults are those of the disk and the clock.
+	// faults are those of the disk and the clock, and lies.
 	faultsMu sync.Mutex
 	faults   []fault.Fault // guarded by faultsMu
 
@@ -71,8 +75,8 @@ func (c *Cluster) newSlot(name string) *slot {
 	return &slot{name: name, dir: filepath.Join(c.dir, name), disk: faultdisk.New(trash), state: Wiped}
 }
 
-// is returns the state of the node: Failed or Removed, with the reason, if it stopped by itself, or else the
-// result of the last action. s.mu is held.
+// is returns the state of the node: Failed, Removed or Diverged, with the reason, if it stopped by itself, or else
+// the result of the last action. s.mu is held.
 func (s *slot) is() (state State, why error) {
 	if s.state != Running && s.state != Paused {
 		return s.state, nil
@@ -83,6 +87,8 @@ func (s *slot) is() (state State, why error) {
 		return s.state, nil
 	case errors.Is(err, kverr.ErrRemoved):
 		return Removed, err
+	case errors.Is(err, consensus.ErrDiverged):
+		return Diverged, err
 	}
 	return Failed, err
 }
@@ -127,9 +133,9 @@ func (c *Cluster) config(s *slot) node.Config {
 		DataDir:      s.dir,
 		ClusterName:  "playground",
 		SegmentBytes: 4 << 20,
-		DialOptions:  append(c.net.DialOptions(s.name), grpc.WithContextDialer(s.process.Dial)),
+		DialOptions:  c.dialOptions(s),
 		Clock:        c.net.Clock(),
-		Events:       c.records.of(s.name),
+		Events:       c.records.of(s.name, &c.witness),
 		DiskHook:     s.power.Hook,
 		DiskClock:    s.process.Uptime,
 		WrapListener: s.process.Listener,
@@ -151,6 +157,12 @@ func (c *Cluster) config(s *slot) node.Config {
 	return cfg
 }
 
+// dialOptions returns the options for the calls of a node to others. A lie comes first, so that the network shows it.
+func (c *Cluster) dialOptions(s *slot) []grpc.DialOption {
+	options := append([]grpc.DialOption{grpc.WithChainUnaryInterceptor(s.lieAboutLog)}, c.net.DialOptions(s.name)...)
+	return append(options, grpc.WithContextDialer(s.process.Dial))
+}
+
 // run starts a node. The previous run may still have the data directory locked.
 func (c *Cluster) run(s *slot, cfg node.Config) error {
 	var n *node.Node
@@ -167,6 +179,7 @@ func (c *Cluster) run(s *slot, cfg node.Config) error {
 		return fmt.Errorf("start %s: %w", s.name, err)
 	}
 	s.node, s.state = n, Running
+	c.witness.addRun(s.name, n)
 	s.kvAddr, s.raftAddr = n.KVAddress(), n.RaftAddress()
 	c.ports.Store(s.raftAddr, s.name)
 	return nil

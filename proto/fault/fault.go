@@ -27,12 +27,20 @@ const (
 	FailDisk  Kind = "fail-disk" // every write and sync of the disk of Node fails
 	Clock     Kind = "clock"     // the clock of Node runs at Speed
 	Throttle  Kind = "throttle"  // messages between From and To pass at Rate
+	Lie       Kind = "lie"       // Node lies About its disk or its log. Raft does not tolerate that
+)
+
+// What a node can lie about.
+const (
+	AboutDisk = "disk" // its disk only pretends to sync
+	AboutLog  = "log"  // it claims the newest log when it asks for votes
 )
 
 var kinds = map[Kind]kvv1.Fault_Kind{
 	Partition: kvv1.Fault_KIND_PARTITION, Isolate: kvv1.Fault_KIND_ISOLATE, Cut: kvv1.Fault_KIND_CUT, Delay: kvv1.Fault_KIND_DELAY,
 	Drop: kvv1.Fault_KIND_DROP, Hold: kvv1.Fault_KIND_HOLD, Pause: kvv1.Fault_KIND_PAUSE, SlowDisk: kvv1.Fault_KIND_SLOW_DISK,
 	FailDisk: kvv1.Fault_KIND_FAIL_DISK, Clock: kvv1.Fault_KIND_CLOCK, Throttle: kvv1.Fault_KIND_THROTTLE,
+	Lie: kvv1.Fault_KIND_LIE,
 }
 
 // Fault is something in a playground that is broken until it is healed. Kind says which
@@ -59,6 +67,8 @@ type Fault struct {
 	Full bool `json:"full,omitempty"`
 	// Rate is the bandwidth of each direction.
 	Rate Rate `json:"bits_per_second,omitempty"`
+	// About is AboutDisk or AboutLog, for a Lie.
+	About string `json:"about,omitempty"`
 }
 
 // Equal reports whether both are the same fault.
@@ -77,6 +87,7 @@ func (f Fault) String() string {
 		add(true, g...)
 	}
 	add(f.Node != "", f.Node)
+	add(f.About != "", f.About)
 	add(f.From != "", f.From, f.To)
 	add(f.Kind == Delay || f.Kind == SlowDisk, f.Delay.String())
 	add(f.Percent > 0, number(f.Percent))
@@ -94,7 +105,7 @@ func number(n float64) string { return strconv.FormatFloat(n, 'g', -1, 64) }
 func (f Fault) Proto() *kvv1.Fault {
 	m := &kvv1.Fault{Kind: kinds[f.Kind], Node: f.Node, From: f.From, To: f.To, OneWay: f.OneWay,
 		DelayNs: f.Delay.Nanoseconds(), JitterNs: f.Jitter.Nanoseconds(), Percent: f.Percent, Speed: f.Speed, Full: f.Full,
-		BitsPerSecond: int64(f.Rate)}
+		BitsPerSecond: int64(f.Rate), About: f.About}
 	for _, g := range f.Groups {
 		m.Groups = append(m.Groups, &kvv1.Fault_Group{Nodes: g})
 	}
@@ -105,7 +116,7 @@ func (f Fault) Proto() *kvv1.Fault {
 func Of(m *kvv1.Fault) Fault {
 	f := Fault{Kind: "unknown", Node: m.GetNode(), From: m.GetFrom(), To: m.GetTo(), OneWay: m.GetOneWay(),
 		Delay: time.Duration(m.GetDelayNs()), Jitter: time.Duration(m.GetJitterNs()), Percent: m.GetPercent(), Speed: m.GetSpeed(), Full: m.GetFull(),
-		Rate: Rate(m.GetBitsPerSecond())}
+		Rate: Rate(m.GetBitsPerSecond()), About: m.GetAbout()}
 	for kind, wire := range kinds {
 		if wire == m.GetKind() {
 			f.Kind = kind

@@ -28,6 +28,7 @@ func TestFault(t *testing.T) {
 		"fail-disk n1":                           {Kind: fault.FailDisk, Node: "n1"},
 		"fail-disk n1 -full":                     {Kind: fault.FailDisk, Node: "n1", Full: true},
 		"clock n1 0.5":                           {Kind: fault.Clock, Node: "n1", Speed: 0.5},
+		"lie n1 disk":                            {Kind: fault.Lie, Node: "n1", About: fault.AboutDisk},
 	} {
 		if f.String() != want {
 			t.Errorf("%+v is written %q, want %q", f, f, want)

@@ -22,6 +22,8 @@ func Event(e *kvv1.Event) string {
 			return e.Peer
 		}
 		subject = e.Peer
+	case kvv1.Event_KIND_TWO_LEADERS, kvv1.Event_KIND_COMMITTED_LOST, kvv1.Event_KIND_DIVERGED:
+		subject = cmp.Or(e.Peer, "a node")
 	case kvv1.Event_KIND_FAULT_BEGAN:
 		return fmt.Sprint("fault injected: ", fault.Of(e.Fault))
 	case kvv1.Event_KIND_FAULT_ENDED:
@@ -90,7 +92,21 @@ func verbPhrase(e *kvv1.Event) string {
 		if e.OtherTerm > e.LogTerm {
 			terms = fmt.Sprintf("terms %d to %d", e.LogTerm, e.OtherTerm)
 		}
-		return fmt.Sprintf("replaced %s of %s, from index %d on, with those of the leader %s", Count(e.Count, "uncommitted entry"), terms, e.Index, e.Peer)
+		entries := Count(e.Count, "uncommitted entry")
+		if e.Cause == kvv1.Event_CAUSE_AFTER_LIE {
+			entries = Count(e.Count, "entry")
+		}
+		const replaced = "replaced %s of %s, from index %d on, with those of the leader %s"
+		return fmt.Sprintf(replaced, entries, terms, e.Index, e.Peer)
+	case kvv1.Event_KIND_TWO_LEADERS:
+		if e.Other == e.Peer {
+			return fmt.Sprintf("was elected in term %d for the second time", e.Term)
+		}
+		return fmt.Sprintf("was elected in term %d, and so was %s: the term has two leaders", e.Term, e.Other)
+	case kvv1.Event_KIND_COMMITTED_LOST:
+		return lost(e)
+	case kvv1.Event_KIND_DIVERGED:
+		return "stopped to protect its data: its committed log differs from that of another node"
 	case kvv1.Event_KIND_SNAPSHOT_TAKEN:
 		return snapshot(e, "took", "take", "")
 	case kvv1.Event_KIND_SNAPSHOT_SENT:
@@ -109,6 +125,16 @@ func verbPhrase(e *kvv1.Event) string {
 		text += fmt.Sprintf(" (%d times)", e.Count)
 	}
 	return text
+}
+
+// lost says which committed entries a leader lacks.
+func lost(e *kvv1.Event) string {
+	entries, are := fmt.Sprint("entry ", e.Index), "is"
+	if e.Count > 1 {
+		entries, are = fmt.Sprintf("entries %d to %d", e.Index, e.Index+e.Count-1), "are"
+	}
+	return fmt.Sprintf("became leader of term %d with an incomplete log: the committed %s of term %d %s lost",
+		e.Term, entries, e.LogTerm, are)
 }
 
 func roleChange(e *kvv1.Event) string {

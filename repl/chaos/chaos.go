@@ -129,7 +129,7 @@ func (r *run) run(ctx context.Context, env *command.Env, page string) (err error
 		return r.verdict(errors.New("the run was stopped early"))
 	}
 	report := history.Check()
-	answer, wrong := verdictOf(report)
+	answer, wrong := verdictOf(ctx, env, report)
 	if err := errors.Join(wrong, same, failed, drawPage(env, page, report)); err != nil {
 		if wrong != nil {
 			r.emit(answer)

@@ -5,11 +5,15 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/fatih/color"
 
+	"kv/client"
+	"kv/proto/fault"
+	"kv/proto/words"
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/internal/running"
@@ -28,7 +32,7 @@ var checkCommand = &command.Command{
 		withoutStale := f.Bool("without-stale", false, "ignore stale reads")
 		reset := f.Bool("reset", false, "discard all results after the check")
 		file := pageFlag(f)
-		return func(_ context.Context, env *command.Env, _ []string) (any, error) {
+		return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 			if *reset && command.Of[running.Load](env.State).Load() {
 				return nil, errors.New("a load is running; end it with `load stop` before you reset the results")
 			}
@@ -48,7 +52,7 @@ var checkCommand = &command.Command{
 			} else if r.Stopped {
 				env.Note("Since the first violation, results are not recorded. To start over, end the load and run `check -reset`.")
 			}
-			return verdictOf(r)
+			return verdictOf(ctx, env, r)
 		}
 	},
 }
@@ -67,7 +71,7 @@ func drawPage(env *command.Env, file string, r check.Report) error {
 
 // verdictOf returns the answer to a check: what was checked or, with an error, the operations that
 // prove a violation.
-func verdictOf(r check.Report) (any, error) {
+func verdictOf(ctx context.Context, env *command.Env, r check.Report) (any, error) {
 	all := checked{Operations: r.Operations, Keys: r.Keys, Unknown: r.Unknown, Took: print.Duration(r.Took), Verdict: "linearizable"}
 	if r.Linearizable {
 		return all, nil
@@ -75,8 +79,43 @@ func verdictOf(r check.Report) (any, error) {
 	text := fmt.Sprintf("NOT linearizable: %s. Checked %s.", r.Reason, all)
 	if r.StaleOnly {
 		text += "\nWithout the stale reads, the results are linearizable."
+	} else if lies := liesOf(ctx, env); len(lies) > 0 {
+		text += "\nThe likely cause is " + words.List(lies) + ". Raft does not tolerate a node that lies."
 	}
 	return proofOf(r), &command.VerdictError{Kind: command.Violated, Text: text}
+}
+
+// eventsWait bounds the search for lies among the events of a member.
+const eventsWait = time.Second
+
+// liesOf returns the lies of a playground as commands in backquotes, also those that were healed. A shell in another
+// process finds them among the events.
+func liesOf(ctx context.Context, env *command.Env) (lies []string) {
+	add := func(f fault.Fault) {
+		if text := "`" + f.String() + "`"; f.Kind == fault.Lie && !slices.Contains(lies, text) {
+			lies = append(lies, text)
+		}
+	}
+	if env.Playground != nil {
+		for _, f := range env.Playground.Lies() {
+			add(f)
+		}
+		return lies
+	}
+	ctx, cancel := context.WithTimeout(ctx, eventsWait)
+	defer cancel()
+	pages, err := env.Client.Events(ctx, "", client.EventsRequest{})
+	if err != nil {
+		return nil
+	}
+	for page := range pages { // a page with an error is empty, and the last
+		for _, e := range page.Events {
+			if e.Fault != nil {
+				add(*e.Fault)
+			}
+		}
+	}
+	return lies
 }
 
 // checked is what was checked.

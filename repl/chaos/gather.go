@@ -31,6 +31,10 @@ func (r *run) gather(ctx context.Context, note func(format string, args ...any))
 		if node.State == playground.Wiped || node.State == playground.Removed {
 			continue
 		}
+		if node.State == playground.Diverged { // `heal` would not help
+			diverged := &playground.StateError{Node: node.Name, State: node.State}
+			return fmt.Errorf("chaos needs all members to run: %w", diverged)
+		}
 		if err := r.revive(ctx, node.Name); err != nil && !errors.Is(err, kverr.ErrRemoved) {
 			return fmt.Errorf("chaos needs all members to run: %w; `heal` ends all faults", err)
 		}

@@ -204,7 +204,7 @@ func (c *collector) frame() frame {
 	f := frame{
 		Time: millisOf(time.Now()), Playground: c.env.Playground != nil,
 		Leaders: []leader{}, Links: []linkState{}, Flow: []message{}, Held: []message{}, Story: []line{},
-		TimersWait: c.timersWait(), Lesson: lessons.ProgressOf(c.env.State),
+		TimersWait: c.timersWait(), Lesson: lessons.ProgressOf(c.env.State), Lost: lostOf(c.env.Playground),
 	}
 	for _, l := range c.story.Leaders() {
 		f.Leaders = append(f.Leaders, leader{l.Member, l.Term, millisOf(l.From), millisOf(l.To)})
@@ -277,6 +277,7 @@ func (c *collector) describeMember(m client.MemberStatus, node playground.NodeIn
 	s, state := c.members[m.Name], cmp.Or(node.State, playground.Running)
 	d := member{Name: m.Name, State: string(state), Role: client.RoleUnknown, Voter: m.Voter, logState: logOf(s.log)}
 	d.Stalled, d.Fault = m.Stalled, faultOf(c.env.Playground, m.Name)
+	d.Lie = lieOf(c.env.Playground, m.Name)
 	if h := s.log.GetHeader(); h != nil {
 		d.Role, d.Term, d.Revision = client.RoleOf(s.log.GetRole()), h.GetTerm(), h.GetRevision()
 	}

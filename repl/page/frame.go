@@ -52,6 +52,7 @@ type frame struct {
 	Commands    []typed           `json:"commands"`
 	Lesson      *lessons.Progress `json:"lesson"`
 	SlowMotion  *slowMotion       `json:"slow_motion"` // nil for none
+	Lost        []lostEntries     `json:"lost"`
 	keyList
 }
 
@@ -72,6 +73,8 @@ type member struct {
 	Stalled   bool        `json:"stalled"`   // according to the leader
 	// Fault is one of its disk or its clock in a playground, in two words; "" for none.
 	Fault string `json:"fault"`
+	// Lie is what it lies about in a playground: disk, log, or "" for nothing. If it lies about both, it is disk.
+	Lie string `json:"lie"`
 	// Absence is why a running member is not reachable: cut off, starting, or no contact.
 	Absence  string `json:"absence"`
 	Term     uint64 `json:"term"`

@@ -154,6 +154,8 @@ func faultOf(p *playground.Cluster, name string) string {
 			return "broken disk"
 		case f.Kind == fault.Clock:
 			return "wrong clock"
+		case f.Kind == fault.Lie:
+			return f.About + " lies"
 		}
 	}
 	return ""

@@ -88,6 +88,15 @@ type clockChanged struct {
 	timed
 }
 
+// lying is the answer to `lie`.
+type lying struct {
+	Node string `json:"node" csv:"1"`
+	done
+	About   string `json:"about" csv:"2"`
+	Warning string `json:"warning" csv:"3"`
+	timed
+}
+
 // networkChanged is the answer of a command that breaks the network. See broken for its fields.
 type networkChanged struct {
 	done
@@ -116,6 +125,9 @@ func injected(f fault.Fault, q cluster.Quorum) any {
 		return diskChanged{Node: f.Node, done: d, Disk: "fails"}
 	case f.Kind == fault.Clock:
 		return clockChanged{Node: f.Node, done: d, Speed: f.Speed}
+	case f.Kind == fault.Lie:
+		d.what += ". " + notTolerated
+		return lying{Node: f.Node, done: d, About: f.About, Warning: notTolerated}
 	}
 	b := brokenOf(f)
 	return networkChanged{

@@ -40,9 +40,17 @@ func describe(f fault.Fault) string {
 		return "The next write to the disk of " + f.Node + " fails"
 	case fault.Clock:
 		return fmt.Sprintf("The clock of %s runs at speed %g", f.Node, f.Speed)
+	case fault.Lie:
+		if f.About == fault.AboutDisk {
+			return "The disk of " + f.Node + " only pretends to sync"
+		}
+		return f.Node + " claims the newest log when it asks for votes"
 	}
 	return ""
 }
+
+// notTolerated is a part of the answer to `lie`.
+const notTolerated = "Raft does not tolerate this fault: confirmed writes may be lost"
 
 // sides returns each side of a partition as a text.
 func sides(f fault.Fault) []string {

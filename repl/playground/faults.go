@@ -160,6 +160,26 @@ var clock = breaks(fault.Clock, nil, command.Command{
 	More: "Leases and the age of the history depend on it; elections do not.",
 }, func(flags *flag.FlagSet, f *fault.Fault) reader { return amount(ofNode(flags, f), &f.Speed, number) })
 
+var lie = breaks(fault.Lie, nil, command.Command{
+	Args: "NODE disk|log", Help: "Make a node lie, which Raft does not tolerate.", Example: "lie n2 disk",
+	MoreExamples: []string{"lie n3 log"},
+	More: "disk  Its disk only pretends to sync. `kill` then loses all that the node has\n" +
+		"      confirmed since, its votes included.\n" +
+		"log   It claims the newest log when it asks for votes.\n\n" +
+		"Confirmed writes may be lost, a term may get two leaders, and a node may stop for\n" +
+		"good to protect its data. `why`, `log` and `check` show such damage.\n\n" +
+		"`heal` ends the lie and makes the disk's writes durable, but repairs no damage.\n" +
+		"A playground with -data refuses lies. `learn 5.1` begins the lessons about them.",
+}, func(_ *flag.FlagSet, f *fault.Fault) reader {
+	return func(args []string) error {
+		f.Node, f.About = args[0], args[1]
+		if f.About != fault.AboutDisk && f.About != fault.AboutLog {
+			return command.Misuse("%q is neither disk nor log", f.About)
+		}
+		return nil
+	}
+})
+
 var heal = &command.Command{
 	Name: "heal", Args: "[NODE] [NODE]", Playground: true, Help: "Repair all faults, those of one node, or one connection.",
 	More: "A paused node resumes. A stopped node stays stopped: `start` it. Slow motion goes on: `release` ends it.", Example: "heal",
@@ -184,6 +204,9 @@ func healing(nodes []string) func(done) any {
 // afterHealing returns the answer to a repair, and tells a person which nodes still do not run.
 func afterHealing(ctx context.Context, env *command.Env, healed bool, answer func(done) any) any {
 	for _, n := range env.Playground.Nodes() {
+		if env.Screen && n.State == playground.Diverged {
+			env.Note("%s.", explainDiverged(n))
+		}
 		if env.Screen && slices.Contains(down, n.State) {
 			state := n.State
 			if state == playground.Failed {
@@ -212,6 +235,7 @@ type broken struct {
 	Speed    float64         `json:"speed,omitempty"`
 	Full     bool            `json:"full,omitempty"`
 	Rate     fault.Rate      `json:"bits_per_second,omitempty"`
+	About    string          `json:"about,omitempty"`
 	Fault    string          `json:"fault" csv:"1"`   // the command that injects it
 	Mean     *print.Duration `json:"mean_ms" csv:"7"` // nil unless the fault delays something, as Jitter
 	Jitter   *print.Duration `json:"jitter_ms" csv:"8"`
@@ -222,7 +246,7 @@ func brokenOf(f fault.Fault) broken {
 	b := broken{
 		Kind: f.Kind, Groups: append([][]string{}, f.Groups...), Node: f.Node, From: cmp.Or(f.From, f.Node), To: f.To, OneWay: f.OneWay,
 		DelayNs: f.Delay, JitterNs: f.Jitter, Percent: f.Percent, Speed: f.Speed, Full: f.Full, Rate: f.Rate,
-		Fault: f.String(), Effect: describe(f),
+		About: f.About, Fault: f.String(), Effect: describe(f),
 	}
 	if f.Kind == fault.Delay || f.Kind == fault.SlowDisk {
 		b.Mean, b.Jitter = new(print.Duration(f.Delay)), new(print.Duration(f.Jitter))

@@ -22,7 +22,7 @@ type node struct {
 }
 
 var moods = map[playground.State]print.Mood{playground.Running: print.Good, playground.Paused: print.Warning, playground.Joining: print.Warning,
-	playground.Killed: print.Bad, playground.Failed: print.Bad}
+	playground.Killed: print.Bad, playground.Failed: print.Bad, playground.Diverged: print.Bad}
 
 var nodes = &command.Command{
 	Name: "nodes", Playground: true, Changes: never, Help: "List the nodes of the playground.",
@@ -30,7 +30,10 @@ var nodes = &command.Command{
 		var all []node
 		for _, n := range env.Playground.Nodes() {
 			row := node{n.Name, print.State{Word: string(n.State), Mood: moods[n.State]}, "", n.KVAddress, n.RaftAddress, n.DataDir, n.KVAddress}
-			if n.Err != nil {
+			if n.State == playground.Diverged {
+				row.Reason = explainDiverged(n)
+				env.Note("%s.", row.Reason)
+			} else if n.Err != nil {
 				row.Reason = n.Err.Error()
 				env.Note("%s: %v", n.Name, n.Err)
 			}
@@ -38,6 +41,11 @@ var nodes = &command.Command{
 		}
 		return all, nil
 	},
+}
+
+// explainDiverged replaces the error of a diverged node, whose advice is for a real cluster.
+func explainDiverged(n playground.NodeInfo) string {
+	return (&playground.StateError{Node: n.Name, State: n.State}).Error()
 }
 
 var wipe = &command.Command{

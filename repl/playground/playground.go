@@ -13,7 +13,7 @@ import (
 // Commands are the commands of this package. All of them need a playground.
 var Commands = withOldForms(
 	nodes, add, stop, kill, start, restart, pause, resume, wipe,
-	partition, isolate, cut, delay, throttle, drop, slowDisk, failDisk, clock, heal, faults,
+	partition, isolate, cut, delay, throttle, drop, slowDisk, failDisk, clock, lie, heal, faults,
 	hold, release, messages, deliver, discard, elect,
 )
 

@@ -13,10 +13,12 @@ import (
 
 // An entry beyond a member's commit index may well be committed: a follower learns that after its leader, a deposed
 // leader may never learn it, and a restart resets the index. But a committed entry is in the logs of a majority for
-// ever. So an entry is called "not committed" only if a majority of the voters has shown a log without it.
+// ever. So an entry is called "not committed" only if a majority of the voters has shown a log without it,
+// and no node has lied.
 var (
 	maybeCommitted = print.State{Word: "not known to be committed", Mood: print.Warning}
 	notCommitted   = print.State{Word: "not committed", Mood: print.Warning}
+	committedLost  = print.State{Word: "committed, but lost", Mood: print.Bad}
 )
 
 // otherLogsWait bounds how long `log MEMBER` waits for the other logs. Without them it only knows less.
@@ -29,7 +31,10 @@ func (m *memberLog) lacks(e entry) bool {
 }
 
 // markUncommitted marks the entries that a majority of the voters lacks, according to these logs.
-func (l logs) markUncommitted(entries []entry, voters []string) {
+func (l logs) markUncommitted(entries []entry, voters []string, r record) {
+	if len(r.lies()) > 0 {
+		return
+	}
 	for i, e := range entries {
 		lacking := 0
 		for _, m := range l {
@@ -44,7 +49,7 @@ func (l logs) markUncommitted(entries []entry, voters []string) {
 }
 
 // checkUncommitted asks the other voters about the entries that a member does not know to be committed.
-func checkUncommitted(ctx context.Context, c *client.Client, member string, entries []entry) {
+func checkUncommitted(ctx context.Context, c *client.Client, member string, entries []entry, events record) {
 	first := slices.IndexFunc(entries, func(e entry) bool { return e.State == maybeCommitted })
 	if first < 0 {
 		return
@@ -62,5 +67,5 @@ func checkUncommitted(ctx context.Context, c *client.Client, member string, entr
 	for _, a := range command.AskMembers(ctx, others, ask) {
 		shown = append(shown, logOf(a.Member, a.Value))
 	}
-	shown.markUncommitted(entries, members.Voters())
+	shown.markUncommitted(entries, members.Voters(), events)
 }

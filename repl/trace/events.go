@@ -140,7 +140,8 @@ func (e event) Plain() string {
 // leads to one.
 func (e event) color() func(...any) string {
 	switch e.kind {
-	case kvv1.Event_KIND_QUORUM_LOST, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_OVERWRITTEN:
+	case kvv1.Event_KIND_QUORUM_LOST, kvv1.Event_KIND_STOPPED, kvv1.Event_KIND_OVERWRITTEN,
+		kvv1.Event_KIND_TWO_LEADERS, kvv1.Event_KIND_COMMITTED_LOST, kvv1.Event_KIND_DIVERGED:
 		return bad
 	case kvv1.Event_KIND_PEER_LOST, kvv1.Event_KIND_ACTION, kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_TRANSFER_REQUESTED,
 		kvv1.Event_KIND_WRITE_FAILED:

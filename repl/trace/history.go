@@ -69,6 +69,10 @@ type history struct {
 	leaving map[string]time.Time
 	// handedOver are the terms whose leader has asked another member to take over.
 	handedOver map[uint64]bool
+	// rivaled are the terms that had more than one leader.
+	rivaled map[uint64]bool
+	// forgetful is set once a disk has lied. From then on, a leader may have a lower term than the one before.
+	forgetful bool
 
 	hearsay
 }
@@ -78,7 +82,7 @@ func historyOf(r record) *history {
 	h := &history{
 		spans: make(map[string][]span), recorded: make(map[uint64]bool), paused: make(map[string]span),
 		stopped: make(map[string]bool), leaving: make(map[string]time.Time), handedOver: make(map[uint64]bool),
-		hearsay: newHearsay(),
+		rivaled: make(map[uint64]bool), hearsay: newHearsay(),
 	}
 	for _, m := range r.members {
 		h.change(m, time.Time{}, unknown, 0)
@@ -166,7 +170,12 @@ func (h *history) add(e client.Event) {
 		if takesDown(e) {
 			h.addEnd(e.Peer, e)
 		}
+	case kvv1.Event_KIND_DIVERGED:
+		h.addEnd(e.Peer, e)
+	case kvv1.Event_KIND_TWO_LEADERS:
+		h.rivaled[e.Term] = true
 	case kvv1.Event_KIND_FAULT_BEGAN, kvv1.Event_KIND_FAULT_ENDED:
+		h.forgetful = h.forgetful || (e.Fault != nil && e.Fault.About == fault.AboutDisk)
 		if e.Fault != nil && e.Fault.Kind == fault.Pause {
 			h.addPause(e.Fault.Node, e.Time, e.Kind == kvv1.Event_KIND_FAULT_BEGAN)
 		}
@@ -191,6 +200,9 @@ func (h *history) addRole(e client.Event) {
 	switch e.Role {
 	case client.RoleLeader:
 		h.recorded[e.Term] = true
+		if h.forgetful && e.Term < h.term {
+			h.term = e.Term - 1
+		}
 		h.beginTerm(e.Member, e.Term, e.Time)
 		h.change(e.Member, e.Time, leading, e.Term)
 	case client.RoleCandidate:
@@ -246,7 +258,7 @@ func (h *history) addPause(member string, at time.Time, begins bool) {
 	}
 }
 
-// leaders returns who was leader with contact to a majority, in the order of the terms.
+// leaders returns who was leader with contact to a majority, in the order of the terms or, after a disk has lied, of time.
 func (h *history) leaders() []span {
 	var all []span
 	for _, spans := range h.spans {
@@ -260,7 +272,12 @@ func (h *history) leaders() []span {
 			all = append(all, s)
 		}
 	}
-	slices.SortFunc(all, func(a, b span) int { return cmp.Or(cmp.Compare(a.Term, b.Term), a.From.Compare(b.From)) })
+	slices.SortFunc(all, func(a, b span) int {
+		if h.forgetful {
+			return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.Term, b.Term))
+		}
+		return cmp.Or(cmp.Compare(a.Term, b.Term), a.From.Compare(b.From))
+	})
 	return all
 }
 
@@ -271,7 +288,7 @@ func (h *history) gaps() []span {
 	leaders := h.leaders()
 	for i, s := range leaders {
 		switch {
-		case s.To.IsZero():
+		case s.To.IsZero(), outlasted(s, leaders):
 		case i+1 == len(leaders):
 			gaps = append(gaps, gapAfter(s, time.Time{}))
 		case s.To.Before(leaders[i+1].From) && h.consecutive(s, leaders[i+1]):

@@ -63,8 +63,10 @@ var showLog = &command.Command{
 		case len(l.Entries) == mostEntries && l.Entries[0].Index > max(r.From, l.FirstIndex):
 			env.Note("Only the newest %d of these entries are shown.", mostEntries)
 		}
-		entries := entriesOf(l)
-		checkUncommitted(ctx, env.Client, l.GetHeader().GetMember(), entries)
+		entries, member := entriesOf(l), l.GetHeader().GetMember()
+		events, _ := readRecord(ctx, env.Client, member, 0) // the log is of use without them
+		events.markLost(member, entries)
+		checkUncommitted(ctx, env.Client, member, entries, events)
 		return entryList(entries), nil
 	},
 }
@@ -138,6 +140,8 @@ type memberLog struct {
 	Overwritten []event `json:"overwritten" csv:"12"`
 	Answers     bool    `json:"answers" csv:"2"` // the same as Answered
 	Match       []match `json:"match" csv:"10"`  // of the followers, if the member leads
+	// Damage is what lies have done to the cluster. Only the log that the others are compared with has it.
+	Damage []event `json:"damage,omitempty" csv:"-" head:"-"`
 
 	until uint64 // the index after which Entries are left out; 0 for none
 }
@@ -176,10 +180,12 @@ func compareLogs(ctx context.Context, c *client.Client, until uint64) (any, erro
 	if logs.leader() == nil {
 		return nil, err
 	}
-	for _, m := range logs {
-		logs.markUncommitted(m.Entries, members.Voters())
-	}
 	r, _ := readRecord(ctx, c, "", 0) // the logs are of use without the events
+	for _, m := range logs {
+		r.markLost(m.Member, m.Entries)
+		logs.markUncommitted(m.Entries, members.Voters(), r)
+	}
+	logs.leader().Damage = eventsOf(r.damage())
 	for _, e := range r.events {
 		i := slices.IndexFunc(logs, func(m memberLog) bool { return m.Member == e.Member })
 		if e.Kind == kvv1.Event_KIND_OVERWRITTEN && i >= 0 {

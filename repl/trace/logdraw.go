@@ -57,6 +57,9 @@ func (l logs) Draw(width int) string {
 			}
 		}
 	}
+	for _, e := range leader.Damage {
+		lines = append(lines, e.Draw(width))
+	}
 	return strings.Join(lines, "\n")
 }
 
@@ -85,12 +88,15 @@ func (m *memberLog) rank() []uint64 {
 }
 
 // termAt returns the term of the entry at an index, 0 if it is not there.
-func (m *memberLog) termAt(index uint64) uint64 {
+func (m *memberLog) termAt(index uint64) uint64 { return uint64(m.entryAt(index).Term) }
+
+// entryAt returns the zero entry if the entry at an index is not there.
+func (m *memberLog) entryAt(index uint64) entry {
 	i, ok := slices.BinarySearchFunc(m.Entries, index, func(e entry, index uint64) int { return cmp.Compare(e.Index, index) })
 	if !ok {
-		return 0
+		return entry{}
 	}
-	return uint64(m.Entries[i].Term)
+	return m.Entries[i]
 }
 
 // grid selects the newest indexes that fit into a width, at least four.
@@ -138,6 +144,8 @@ func (g *logGrid) row(m *memberLog) string {
 			text = print.Dim(fmt.Sprintf("%*s", g.cell-1, g.explain("▒", "an entry that is only in the snapshot")))
 		case term == 0:
 			text = print.Dim(fmt.Sprintf("%*s", g.cell-1, g.explain("·", "a missing entry")))
+		case m.entryAt(index).State == committedLost:
+			text, mark = bad(text), bad(g.explain("×", "a committed entry that is lost"))
 		case g.conflicts(m, index, term):
 			text, mark = bad(text), bad(g.explain("!", "an entry that conflicts with the log of "+g.leader.Member))
 		default:

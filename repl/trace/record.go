@@ -132,10 +132,11 @@ func readEvents(ctx context.Context, c *client.Client, member string, within tim
 	return r, nil
 }
 
-// isPlayground reports whether an event was done to a playground. All members record it, with the same
+// isPlayground reports whether an event was done to a playground, or found by it. All members record it, with the same
 // time.
 func isPlayground(e client.Event) bool {
-	return e.Kind == kvv1.Event_KIND_ACTION || e.Kind == kvv1.Event_KIND_FAULT_BEGAN || e.Kind == kvv1.Event_KIND_FAULT_ENDED
+	isFault := e.Kind == kvv1.Event_KIND_FAULT_BEGAN || e.Kind == kvv1.Event_KIND_FAULT_ENDED
+	return e.Kind == kvv1.Event_KIND_ACTION || isFault || isDamage(e)
 }
 
 // isRepeated reports whether an event of a playground was seen before, and remembers it. Its time is the member's.
@@ -143,7 +144,7 @@ func isRepeated(e client.Event, seen map[string]bool) bool {
 	if !isPlayground(e) {
 		return false
 	}
-	key := fmt.Sprint(e.Time.UnixNano(), e.Kind, e.Peer, e.Action, e.Fault)
+	key := fmt.Sprint(e.Time.UnixNano(), e.Kind, e.Peer, e.Action, e.Fault, e.Index, e.Count)
 	repeated := seen[key]
 	seen[key] = true
 	return repeated

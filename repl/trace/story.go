@@ -209,7 +209,7 @@ func (s *Story) explainElection() {
 			if r.now = l.Time; later >= 0 {
 				r.events = r.events[:later]
 			}
-			if x := whyElection(r); x.Term == l.elected { // the votes may have arrived when the term was over
+			if x := whyElection(r); x.Term == l.elected && x.Leader == l.member { // the votes may have come late
 				s.lines[i].Text = strings.Join(x.Summary, " ")
 			}
 			return
@@ -221,6 +221,9 @@ func (s *Story) explainElection() {
 func lineOf(e client.Event) (l Line, ok bool) {
 	l = Line{Time: e.Time, Text: sentence(e) + ".", member: e.Member}
 	switch e.Kind {
+	case kvv1.Event_KIND_TWO_LEADERS, kvv1.Event_KIND_COMMITTED_LOST, kvv1.Event_KIND_DIVERGED:
+		l.Important = true
+		return l, true
 	case kvv1.Event_KIND_ROLE:
 		if e.Role == client.RoleLeader {
 			l.elected, l.Important = e.Term, true

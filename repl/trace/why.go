@@ -41,9 +41,9 @@ var why = &command.Command{
 		}
 		election := whyElection(r)
 		if failed == nil || about == "election" || about == "" && election.at.After(failed.Ended) {
-			return election, nil
+			return election.withDamage(r), nil
 		}
-		return whyWrite(r, failed), nil
+		return whyWrite(r, failed).withDamage(r), nil
 	},
 }
 
@@ -114,8 +114,12 @@ func (x explanation) text(width int) string {
 
 // lastLeaders returns the present leader and the one before. Their Term is 0 for none.
 func (h *history) lastLeaders() (previous, now span) {
-	for _, s := range h.leaders() {
-		if s.Term != now.Term {
+	leaders := h.leaders()
+	for _, s := range leaders {
+		if outlasted(s, leaders) {
+			continue
+		}
+		if s.Term != now.Term || s.Member != now.Member {
 			previous, now = now, s
 		}
 		now.To, now.dated, now.noticed = s.To, s.dated, s.noticed
@@ -147,6 +151,8 @@ func whyElection(r record) explanation {
 		x.say("There has been no leader for %s: %s, the leader of term %d, %s.",
 			gap.length(r.now), previous.Member, previous.Term, ended)
 		x.sayCandidates(r, h)
+	case h.rivaled[now.Term]: // withDamage names the other leader
+		x.say("%s became leader in term %d.", now.Member, now.Term)
 	case previous.Term == 0:
 		x.say("%s became leader in term %d. No earlier leader is recorded.", now.Member, now.Term)
 	case !h.consecutive(previous, now):
@@ -283,6 +289,8 @@ func ending(e client.Event, leader string) string {
 		return verbPhrase(e)
 	case e.Kind == kvv1.Event_KIND_FAULT_BEGAN && e.Fault != nil && e.Fault.Kind == fault.Pause && e.Fault.Node == leader:
 		return "was paused"
+	case e.Kind == kvv1.Event_KIND_DIVERGED && e.Peer == leader:
+		return "stopped to protect its data"
 	case e.Member != leader:
 	case e.Kind == kvv1.Event_KIND_STOPPED:
 		return predicate(e)

@@ -50,7 +50,11 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 	case client.OutcomeOf(w.Err) == client.NotDone:
 		x.say("Nothing was changed.")
 	case slices.ContainsFunc(r.events, func(e client.Event) bool { return e.Kind == kvv1.Event_KIND_OVERWRITTEN && e.Time.After(w.Began) }):
-		x.say("Uncommitted entries were overwritten since, and the write may have been among them; read the key to find out.")
+		entries := "Uncommitted entries"
+		if len(r.lies()) > 0 {
+			entries = "Entries"
+		}
+		x.say("%s were overwritten since, and the write may have been among them; read the key to find out.", entries)
 	default:
 		x.say("The write may or may not have happened; read the key to find out.")
 	}

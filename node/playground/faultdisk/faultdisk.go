@@ -1,4 +1,4 @@
-// Package faultdisk is a disk with faults for one node: it is slow, it fails, it is full, and after
+// Package faultdisk is a disk with faults for one node: it is slow, it fails, it is full, it lies, and after
 // a power cut it has only what was synced. It sees the changes that the node makes through a
 // storage.DiskHook, and decides by itself what a sync made durable, whatever the node's stores
 // believe.
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ type Disk struct {
 	idle   *sync.Cond       // of mu; pending has become 0
 	delay  time.Duration    // guarded by mu; how much longer a sync takes
 	broken error            // guarded by mu; the error of every change, nil if the disk works
+	lying  bool             // guarded by mu; a sync makes nothing durable
 	files  map[string]*file // guarded by mu; those with changes that are not durable, by path
 	names  []*nameChange    // guarded by mu; those that are not durable, oldest first
 	// pending is the number of changes that have begun and not ended; guarded by mu.
@@ -53,6 +55,30 @@ func (d *Disk) Fail(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.broken = err
+}
+
+// Lie makes each sync that begins from now on succeed without making anything durable, so that a power cut takes the
+// disk back to this moment. Lie(false) ends that, and makes all changes durable.
+func (d *Disk) Lie(lying bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.lying && !lying {
+		d.flush()
+	}
+	d.lying = lying
+}
+
+// flush makes all changes durable. Unlike forget, it may be called while the node runs.
+func (d *Disk) flush() {
+	for _, f := range d.files {
+		f.pending, f.doomed = nil, false
+	}
+	for _, c := range slices.Clone(d.names) {
+		c.flushed = true
+		if c.done {
+			d.drop(c)
+		}
+	}
 }
 
 // Power is the power of one run of the node.

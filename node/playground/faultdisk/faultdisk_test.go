@@ -335,3 +335,19 @@ func TestSyncCoversEndedWrites(t *testing.T) {
 		t.Errorf("left %q", left)
 	}
 }
+
+// A disk that lies for long must not keep what the node has written and removed meanwhile.
+func TestLyingDiskKeepsNoNewFiles(t *testing.T) {
+	dir, trash := t.TempDir(), filepath.Join(t.TempDir(), "trash")
+	disk := New(trash)
+	disk.Lie(true)
+	h := files(disk.On(nil).Hook)
+	f, err := h.Create(filepath.Join(dir, "segment"))
+	err = errors.Join(err, h.WriteAt(f, []byte("entries"), 0), h.Sync(f), f.Close(), h.SyncDir(dir),
+		h.RemoveAll(f.Name()), h.SyncDir(dir))
+	kept, readErr := os.ReadFile(filepath.Join(trash, "1"))
+	err = errors.Join(err, readErr, disk.Lose())
+	if left, _ := os.ReadDir(dir); err != nil || len(kept)+len(left) > 0 {
+		t.Errorf("the trash had %q, and the power cut has left %v: %v", kept, left, err)
+	}
+}

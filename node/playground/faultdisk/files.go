@@ -11,6 +11,9 @@ import (
 type file struct {
 	path    string // where it is now: in the trash once it is removed or replaced
 	pending []*overwrite
+	// doomed is set for a file that was created while the disk lies. A power cut removes it, so its content is not kept,
+	// which would take ever more space.
+	doomed bool
 }
 
 // overwrite is what a write has replaced. Lose puts it back, the newest first.
@@ -32,6 +35,10 @@ func (d *Disk) file(path string) *file {
 }
 
 func (d *Disk) beginWrite(path string, open *os.File, offset, n int64) (ended func(error), err error) {
+	f := d.file(path)
+	if f.doomed {
+		return func(error) {}, nil
+	}
 	info, err := open.Stat()
 	if err != nil {
 		return nil, err
@@ -43,7 +50,6 @@ func (d *Disk) beginWrite(path string, open *os.File, offset, n int64) (ended fu
 			return nil, err
 		}
 	}
-	f := d.file(path)
 	f.pending = append(f.pending, w)
 	return func(error) { w.done = true }, nil
 }

@@ -19,6 +19,8 @@ type nameChange struct {
 	done bool   // it has ended: a sync of the directory that begins now covers it
 	undo func() error
 	kept string // what stays in the trash until the change is durable; "" if nothing
+	// flushed is set if it is durable as soon as it has ended.
+	flushed bool
 }
 
 // begin records what a change is about to replace, and returns what to call with its result.
@@ -38,6 +40,8 @@ func (d *Disk) begin(op storage.DiskOp) (ended func(error), err error) {
 		return d.beginCreate(op.Path), nil
 	case !exists, op.Kind == storage.Mkdir:
 		return nothing, nil // it fails, or changes nothing
+	case op.Kind == storage.Sync && d.lying:
+		return nothing, nil
 	case op.Kind == storage.Sync && info.IsDir():
 		return d.beginSyncDir(op.Path), nil
 	case op.Kind == storage.Sync:
@@ -58,9 +62,10 @@ func (d *Disk) add(c *nameChange, then func()) (ended func(error)) {
 		c.done = true
 		if err == nil {
 			then()
-			return
 		}
-		d.drop(c)
+		if err != nil || c.flushed {
+			d.drop(c)
+		}
 	}
 }
 
@@ -75,6 +80,7 @@ func (d *Disk) drop(c *nameChange) {
 
 func (d *Disk) beginCreate(path string) (ended func(error)) {
 	f := d.file(path) // follows changes of the name
+	f.doomed = d.lying
 	undo := func() error { return os.RemoveAll(f.path) }
 	return d.add(&nameChange{dir: filepath.Dir(path), undo: undo}, func() {})
 }
@@ -145,6 +151,9 @@ func (d *Disk) keep(path string) (kept string, err error) {
 		to := kept + strings.TrimPrefix(p, path)
 		if e.IsDir() {
 			return os.Mkdir(to, 0o700)
+		}
+		if f := d.files[p]; f != nil && f.doomed { // only its name is needed, to undo earlier changes
+			return os.WriteFile(to, nil, 0o600)
 		}
 		return os.Link(p, to)
 	})

@@ -137,6 +137,14 @@ const (
 	// A fault of a playground began, or ended.
 	Event_KIND_FAULT_BEGAN Event_Kind = 25
 	Event_KIND_FAULT_ENDED Event_Kind = 26
+	// The next three kinds are the damage that a playground has found after a node has lied.
+	// Peer was elected in term, in which other had been elected before.
+	Event_KIND_TWO_LEADERS Event_Kind = 27
+	// Count entries from index on, of log_term, were committed while other was the leader. Peer, the
+	// leader of term, has committed a log without them.
+	Event_KIND_COMMITTED_LOST Event_Kind = 28
+	// Peer has stopped for good, because its committed log differs from that of another node.
+	Event_KIND_DIVERGED Event_Kind = 29
 )
 
 // Enum value maps for Event_Kind.
@@ -169,6 +177,9 @@ var (
 		24: "KIND_ACTION",
 		25: "KIND_FAULT_BEGAN",
 		26: "KIND_FAULT_ENDED",
+		27: "KIND_TWO_LEADERS",
+		28: "KIND_COMMITTED_LOST",
+		29: "KIND_DIVERGED",
 	}
 	Event_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED":        0,
@@ -198,6 +209,9 @@ var (
 		"KIND_ACTION":             24,
 		"KIND_FAULT_BEGAN":        25,
 		"KIND_FAULT_ENDED":        26,
+		"KIND_TWO_LEADERS":        27,
+		"KIND_COMMITTED_LOST":     28,
+		"KIND_DIVERGED":           29,
 	}
 )
 
@@ -282,6 +296,8 @@ const (
 	Event_CAUSE_DISK_FAILED Event_Cause = 24
 	// ROLE, a follower: it had only requested pre-votes, and heard from the leader of its own term.
 	Event_CAUSE_LEADER_FOUND Event_Cause = 25
+	// OVERWRITTEN: a node of the playground has lied, so the entries may have been committed.
+	Event_CAUSE_AFTER_LIE Event_Cause = 26
 )
 
 // Enum value maps for Event_Cause.
@@ -313,6 +329,7 @@ var (
 		23: "CAUSE_BEGUN_EARLIER",
 		24: "CAUSE_DISK_FAILED",
 		25: "CAUSE_LEADER_FOUND",
+		26: "CAUSE_AFTER_LIE",
 	}
 	Event_Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED":      0,
@@ -341,6 +358,7 @@ var (
 		"CAUSE_BEGUN_EARLIER":    23,
 		"CAUSE_DISK_FAILED":      24,
 		"CAUSE_LEADER_FOUND":     25,
+		"CAUSE_AFTER_LIE":        26,
 	}
 )
 
@@ -442,6 +460,7 @@ const (
 	Fault_KIND_FAIL_DISK   Fault_Kind = 9
 	Fault_KIND_CLOCK       Fault_Kind = 10
 	Fault_KIND_THROTTLE    Fault_Kind = 11
+	Fault_KIND_LIE         Fault_Kind = 12
 )
 
 // Enum value maps for Fault_Kind.
@@ -459,6 +478,7 @@ var (
 		9:  "KIND_FAIL_DISK",
 		10: "KIND_CLOCK",
 		11: "KIND_THROTTLE",
+		12: "KIND_LIE",
 	}
 	Fault_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -473,6 +493,7 @@ var (
 		"KIND_FAIL_DISK":   9,
 		"KIND_CLOCK":       10,
 		"KIND_THROTTLE":    11,
+		"KIND_LIE":         12,
 	}
 )
 
@@ -745,7 +766,7 @@ type Fault struct {
 	Kind  Fault_Kind             `protobuf:"varint,1,opt,name=kind,proto3,enum=kv.v1.Fault_Kind" json:"kind,omitempty"`
 	// PARTITION: messages pass only within a group.
 	Groups []*Fault_Group `protobuf:"bytes,2,rep,name=groups,proto3" json:"groups,omitempty"`
-	// ISOLATE, PAUSE, SLOW_DISK, FAIL_DISK, CLOCK: the node.
+	// ISOLATE, PAUSE, SLOW_DISK, FAIL_DISK, CLOCK, LIE: the node.
 	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
 	// CUT, DELAY, DROP, HOLD, THROTTLE: the two nodes of the link; both are empty for all links.
 	From string `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
@@ -764,6 +785,8 @@ type Fault struct {
 	Full bool `protobuf:"varint,11,opt,name=full,proto3" json:"full,omitempty"`
 	// THROTTLE: the bandwidth of each direction.
 	BitsPerSecond int64 `protobuf:"varint,12,opt,name=bits_per_second,json=bitsPerSecond,proto3" json:"bits_per_second,omitempty"`
+	// LIE: what the node lies about, "disk" or "log".
+	About         string `protobuf:"bytes,13,opt,name=about,proto3" json:"about,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -880,6 +903,13 @@ func (x *Fault) GetBitsPerSecond() int64 {
 		return x.BitsPerSecond
 	}
 	return 0
+}
+
+func (x *Fault) GetAbout() string {
+	if x != nil {
+		return x.About
+	}
+	return ""
 }
 
 type EventsRequest struct {
@@ -1091,7 +1121,7 @@ var File_kv_v1_event_proto protoreflect.FileDescriptor
 
 const file_kv_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xe2\x0f\n" +
+	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xb9\x10\n" +
 	"\x05Event\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x17\n" +
 	"\awall_ns\x18\x02 \x01(\x03R\x06wallNs\x12!\n" +
@@ -1119,7 +1149,7 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\aversion\x18\x14 \x01(\tR\aversion\x12(\n" +
 	"\afailure\x18\x15 \x01(\v2\x0e.kv.v1.FailureR\afailure\x12+\n" +
 	"\x06action\x18\x16 \x01(\x0e2\x13.kv.v1.Event.ActionR\x06action\x12\"\n" +
-	"\x05fault\x18\x17 \x01(\v2\f.kv.v1.FaultR\x05fault\"\xeb\x04\n" +
+	"\x05fault\x18\x17 \x01(\v2\f.kv.v1.FaultR\x05fault\"\xad\x05\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fKIND_STARTED\x10\x01\x12\x10\n" +
@@ -1148,7 +1178,10 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x10KIND_OVERWRITTEN\x10\x17\x12\x0f\n" +
 	"\vKIND_ACTION\x10\x18\x12\x14\n" +
 	"\x10KIND_FAULT_BEGAN\x10\x19\x12\x14\n" +
-	"\x10KIND_FAULT_ENDED\x10\x1a\"\xdd\x04\n" +
+	"\x10KIND_FAULT_ENDED\x10\x1a\x12\x14\n" +
+	"\x10KIND_TWO_LEADERS\x10\x1b\x12\x17\n" +
+	"\x13KIND_COMMITTED_LOST\x10\x1c\x12\x11\n" +
+	"\rKIND_DIVERGED\x10\x1d\"\xf2\x04\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCAUSE_SHUT_DOWN\x10\x01\x12\x10\n" +
@@ -1176,13 +1209,14 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x0fCAUSE_REQUESTED\x10\x16\x12\x17\n" +
 	"\x13CAUSE_BEGUN_EARLIER\x10\x17\x12\x15\n" +
 	"\x11CAUSE_DISK_FAILED\x10\x18\x12\x16\n" +
-	"\x12CAUSE_LEADER_FOUND\x10\x19\"e\n" +
+	"\x12CAUSE_LEADER_FOUND\x10\x19\x12\x13\n" +
+	"\x0fCAUSE_AFTER_LIE\x10\x1a\"e\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vACTION_STOP\x10\x01\x12\x0f\n" +
 	"\vACTION_KILL\x10\x02\x12\x0f\n" +
 	"\vACTION_WIPE\x10\x03\x12\x10\n" +
-	"\fACTION_ELECT\x10\x04\"\xca\x04\n" +
+	"\fACTION_ELECT\x10\x04\"\xee\x04\n" +
 	"\x05Fault\x12%\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x11.kv.v1.Fault.KindR\x04kind\x12*\n" +
 	"\x06groups\x18\x02 \x03(\v2\x12.kv.v1.Fault.GroupR\x06groups\x12\x12\n" +
@@ -1196,9 +1230,10 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x05speed\x18\n" +
 	" \x01(\x01R\x05speed\x12\x12\n" +
 	"\x04full\x18\v \x01(\bR\x04full\x12&\n" +
-	"\x0fbits_per_second\x18\f \x01(\x03R\rbitsPerSecond\x1a\x1d\n" +
+	"\x0fbits_per_second\x18\f \x01(\x03R\rbitsPerSecond\x12\x14\n" +
+	"\x05about\x18\r \x01(\tR\x05about\x1a\x1d\n" +
 	"\x05Group\x12\x14\n" +
-	"\x05nodes\x18\x01 \x03(\tR\x05nodes\"\xd9\x01\n" +
+	"\x05nodes\x18\x01 \x03(\tR\x05nodes\"\xe7\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eKIND_PARTITION\x10\x01\x12\x10\n" +
@@ -1215,7 +1250,8 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\n" +
 	"KIND_CLOCK\x10\n" +
 	"\x12\x11\n" +
-	"\rKIND_THROTTLE\x10\v\"v\n" +
+	"\rKIND_THROTTLE\x10\v\x12\f\n" +
+	"\bKIND_LIE\x10\f\"v\n" +
 	"\rEventsRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x16\n" +
 	"\x06follow\x18\x02 \x01(\bR\x06follow\x12\x1c\n" +

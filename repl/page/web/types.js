@@ -26,6 +26,7 @@ export {}
  * @property {Typed[]} commands
  * @property {Lesson | null} lesson
  * @property {SlowMotion | null} slow_motion
+ * @property {LostEntries[]} lost
  * @property {Key[]} keys
  * @property {KeyGroup[]} groups
  * @property {number} key_count
@@ -73,6 +74,7 @@ export {}
  * @property {boolean} reachable
  * @property {boolean} stalled
  * @property {string} fault
+ * @property {string} lie
  * @property {string} absence
  * @property {number} term
  * @property {number} revision
@@ -202,6 +204,14 @@ export {}
  * @typedef {object} SlowMotion See page.slowMotion.
  * @property {number} pace_ms
  * @property {string} timeout
+ */
+
+/**
+ * @typedef {object} LostEntries See page.lostEntries.
+ * @property {number} first
+ * @property {number} last
+ * @property {number} term
+ * @property {string} holder
  */
 
 /**

@@ -60,7 +60,7 @@ func siteKinds(t *testing.T) map[string]siteKind {
 
 // furtherVariants are the subtests that ordinary runs try only at an open site. Their tests have another variant that
 // runs at a secured one, which takes three times as long.
-var furtherVariants = []string{"same_term", "snapshot", "new_member"}
+var furtherVariants = []string{"same_term", "snapshot", "new_member", "later_member"}
 
 func TestForksAtAllSites(t *testing.T) {
 	testsched.Long(t)
@@ -69,7 +69,8 @@ func TestForksAtAllSites(t *testing.T) {
 		TestRestoredOnlyVoterStops, TestFollowerOfRestoredLeaderReadsNothingStale, TestRestoredFormerMemberStops,
 		TestRestoredFormerMembersStopNobody, TestLastCopyOfAWriteIsKept, TestRestoredFollowerCatchesUp,
 		TestGivenUpMembersStop, TestRecoveredCopyStopsNobody, TestRemovedDirectoryIsRecovered,
-		TestRecoveredFormerMemberStopsNobody, TestRemovedMemberIsReminded,
+		TestRecoveredFormerMemberStopsNobody, TestRemovedMemberIsReminded, TestDrillEndsWhenTheRealMemberAnswers,
+		TestEachSuccessorNeedsItsOwnProof, TestGivenUpMemberDoesNotVote, TestMarkOfDrillIsRemoved,
 	} {
 		t.Run(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), test)
 	}
@@ -333,18 +334,20 @@ func TestRestoredOnlyVoterStops(t *testing.T) {
 	}
 }
 
+// withoutCompare keeps a node from calling CompareLogs.
+var withoutCompare = grpc.WithChainUnaryInterceptor(func(
+	ctx context.Context, method string, req, resp any, conn *grpc.ClientConn, next grpc.UnaryInvoker,
+	options ...grpc.CallOption,
+) error {
+	if method == kvv1.Logs_CompareLogs_FullMethodName {
+		return context.Canceled
+	}
+	return next(ctx, method, req, resp, conn, options...)
+})
+
 // n2 and n3 compare no logs, as members of 0.4.0 do not. Their calls still show the admissions that n1 has signed.
 func TestOwnAdmissionStopsRestoredMember(t *testing.T) {
 	t.Parallel()
-	withoutCompare := grpc.WithChainUnaryInterceptor(func(
-		ctx context.Context, method string, req, resp any, conn *grpc.ClientConn, next grpc.UnaryInvoker,
-		options ...grpc.CallOption,
-	) error {
-		if method == kvv1.Logs_CompareLogs_FullMethodName {
-			return context.Canceled
-		}
-		return next(ctx, method, req, resp, conn, options...)
-	})
 	atSite(t, siteKind{secured: true}, func(s *site) {
 		restoreOnlyVoter(s, 4)
 		for _, name := range []string{"n2", "n3"} {
@@ -502,58 +505,6 @@ func TestRestoredFollowerCatchesUp(t *testing.T) {
 		s.expectRunning("n1", "n2", "n3")
 		s.expectKey("n2", "k")
 		s.expectKey("n3", "k")
-	})
-}
-
-// The members that a recovery has given up stop when they meet the new cluster, also after its first member has left.
-func TestGivenUpMembersStop(t *testing.T) {
-	t.Parallel()
-	for _, variant := range []string{"survivor", "later member"} {
-		t.Run(variant, func(t *testing.T) {
-			atSites(t, func(s *site) {
-				s.join("n1", "n2", "n3")
-				s.lead("n2")
-				s.kill("n1")
-				s.put("n2", "given up")
-				s.kill("n2", "n3")
-				s.must(s.recover("n1"))
-				s.start("n1")
-				s.put("n1", "new")
-				successor := "n1"
-				if variant == "later member" {
-					s.compact("n1")
-					s.join("n1", "n4")
-					s.lead("n4")
-					s.remove("n4", "n1")
-					successor = "n4"
-				}
-				s.start("n2", "n3")
-				s.expectStop("n2", consensus.ErrDiverged, "was replaced")
-				s.expectStop("n3", consensus.ErrDiverged, "was replaced")
-				s.expectSaved("n2", "given up")
-				s.expectRunning(successor, "n2")
-				s.expectKey(successor, "new")
-			})
-		})
-	}
-}
-
-// Somebody recovers a copy of n1 while the cluster is down, for practice. That stops no member, also not when the real
-// n1 is down later.
-func TestRecoveredCopyStopsNobody(t *testing.T) {
-	atSites(t, func(s *site) {
-		s.join("n1", "n2", "n3")
-		s.kill("n1", "n2", "n3")
-		cfg := s.config("n9")
-		s.must(os.CopyFS(cfg.DataDir, os.DirFS(s.dir("n1"))))
-		s.must(s.recover("n9"))
-		s.start("n1", "n2", "n3")
-		cfg.Name = ""
-		awaitReady(s.ctx, s.T, s.open(cfg))
-		s.expectRunning("n1", "n2", "n3")
-		s.kill("n1", "n2")
-		s.start("n2")
-		s.expectRunning("n2", "n3")
 	})
 }
 

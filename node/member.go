@@ -42,6 +42,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	m := &member{
 		cfg:      cfg,
 		stores:   stores,
+		mark:     n.mark,
 		machine:  fsm.New(fsm.Options{OnFatal: n.fail, Migrated: id.Migrated}),
 		recorder: diag.NewRecorder(cfg.Events, cfg.Name, cfg.HeartbeatTimeout),
 	}
@@ -94,6 +95,7 @@ func (n *Node) newConsensus(m *member, id storage.Identity, preload *consensus.P
 			Guard:             n.guard,
 			WrongPort:         cfg.wrongPort(),
 			Register:          n.server.RegisterForwarded,
+			Suspended:         n.mark.GivenUp,
 			Watched:           func() bool { return m.watches.Watches() > 0 },
 			Unused:            func() bool { return m.replica.Unused() },
 			ClusterVersion:    m.machine.Version,
@@ -141,7 +143,7 @@ func (n *Node) connectMembership(m *member) {
 	m.manager = membership.NewManager(m.roster, dialer, m.write)
 	m.registration = membership.NewRegistration(m.roster, dialer, n.cfg.Clock, removed)
 	m.newcomers = membership.NewNewcomers(m.roster)
-	m.forks = safeguard.NewForks(m.ctx, m.roster, n.guard, n.cfg.Clock, n.dir, n.fail)
+	m.forks = safeguard.NewForks(m.ctx, m.roster, n.guard, n.cfg.Clock, n.mark, n.fail)
 	m.version = membership.NewVersionGate(m.roster, n.dir)
 	m.peers, m.opening = n.peers, peers.NewOpening(m.replica)
 }

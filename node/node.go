@@ -35,6 +35,7 @@ type Node struct {
 	self         *kvv1.Member  // this node's row in the member table
 	started      time.Time
 	dir          *storage.Dir
+	mark         *safeguard.Mark
 	tcp          *dial.TCP
 	guard        *auth.Guard // nil in an open cluster
 	peers        *peers.Peers
@@ -58,13 +59,12 @@ type Node struct {
 	id  storage.Identity // guarded by mu
 	err error            // guarded by mu; see Err
 
-	diverging lock.Once // see fail
-	ending    lock.Once
-	ended     chan struct{} // see Done
-	done      func()        // closes ended; may be called again
-	loops     sync.WaitGroup
-	ctx       context.Context // ends when the node begins to end
-	cancel    context.CancelFunc
+	ending lock.Once
+	ended  chan struct{} // see Done
+	done   func()        // closes ended; may be called again
+	loops  sync.WaitGroup
+	ctx    context.Context // ends when the node begins to end
+	cancel context.CancelFunc
 }
 
 func (n *Node) identity() storage.Identity {
@@ -91,10 +91,13 @@ func randomID() string {
 }
 
 // currentMember returns the member, or the reason why there is none: the node has stopped, is still
-// starting (ErrNoLeader, as this passes), or belongs to no cluster (ErrWaiting).
+// starting (ErrNoLeader, as this passes), is given up (ErrClusterMismatch), or belongs to no cluster (ErrWaiting).
 func (n *Node) currentMember() (*member, error) {
 	if err := n.Err(); err != nil {
 		return nil, kverr.ErrStopping.Withf("node %q stopped: %v", n.cfg.Name, err)
+	}
+	if err := n.mark.GivenUp(); err != nil {
+		return nil, err
 	}
 	if m := n.member.Load(); m != nil {
 		return m, nil

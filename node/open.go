@@ -117,9 +117,6 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if n.id.Recovering {
 		return nil, fmt.Errorf("the recovery of %s was interrupted: run kv recover again", cfg.DataDir)
 	}
-	if err := safeguard.CheckDiverged(n.dir); err != nil {
-		return nil, err
-	}
 	if cfg.Name != "" && n.id.ClusterID != "" && cfg.Name != n.id.Name {
 		return nil, fmt.Errorf("data directory %s belongs to node %q, not %q: start that node without -node-id and NODE_ID, "+
 			"or give a new node another directory with -data-dir or DATA_DIR", cfg.DataDir, n.id.Name, cfg.Name)
@@ -127,7 +124,8 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	cfg = portsOf(cfg)
 	chosen := cfg
 	n.cfg, n.given, n.givenTimeout = cfg.withDefaults(n.id), limitsOf(cfg), cfg.HeartbeatTimeout
-	if err := cmp.Or(n.cfg.validate(), chosen.checkHosts(n.id), n.cfg.checkPeers()); err != nil {
+	n.mark = safeguard.ReadMark(n.dir, n.cfg.Name)
+	if err := cmp.Or(n.mark.Stopped(), n.cfg.validate(), chosen.checkHosts(n.id), n.cfg.checkPeers()); err != nil {
 		return nil, err
 	}
 	n.peers = &peers.Peers{List: n.cfg.peerList(), ElectionTimeout: n.cfg.ElectionTimeout, Logger: n.cfg.Logger}
@@ -247,16 +245,16 @@ func (n *Node) start() error {
 // watchHealth updates the health service: a node is healthy while it knows a leader and serves keys. It also
 // counts the stalls of the disk.
 func (n *Node) watchHealth() {
-	for wasMistaken := false; ; {
+	for refused := false; ; {
 		select {
 		case <-time.After(beat.Until(n.cfg.HeartbeatTimeout / 4)):
 			m := n.member.Load()
-			mistaken := m != nil && safeguard.CheckMistaken(m.replica) != nil
-			if mistaken && !wasMistaken {
+			refuses := m != nil && cmp.Or(n.mark.GivenUp(), safeguard.CheckMistaken(m.replica)) != nil
+			if refuses && !refused {
 				n.server.CloseConnections() // their streams and watches were admitted before
 			}
-			wasMistaken = mistaken
-			n.server.SetServing(m != nil && !mistaken && m.opening.Check() == nil && m.consensus.LeaderHint().Name != "")
+			refused = refuses
+			n.server.SetServing(m != nil && !refuses && m.opening.Check() == nil && m.consensus.LeaderHint().Name != "")
 			if m != nil {
 				n.monitor.ObserveDisk(m.consensus.Status().Stalled)
 			}

@@ -34,6 +34,7 @@ type member struct {
 	recorder         *diag.Recorder
 	files            *safeguard.Files
 	forks            *safeguard.Forks
+	mark             *safeguard.Mark
 	forwarder        *forward.Forwarder
 
 	roster       *membership.Roster
@@ -54,10 +55,10 @@ type member struct {
 	wg     sync.WaitGroup
 }
 
-// allow returns why the member must not propose a command: the cluster version is too low for it, or the member's files
-// were deleted. Each command passes it, a client's or the member's own.
+// allow returns why the member must not propose a command: the cluster version is too low for it, or the member is
+// given up, or its files were deleted. Each command passes it, a client's or the member's own.
 func (m *member) allow(c *kvv1.Command) error {
-	return cmp.Or(m.version.Check(c), m.files.CheckWritable())
+	return cmp.Or(m.version.Check(c), m.mark.GivenUp(), m.files.CheckWritable())
 }
 
 // write replicates a command of this member's own. Unlike those of clients it is never refused for

@@ -39,7 +39,7 @@ type Recovery struct {
 	Revision uint64
 	// Voters are the names of the voters, this member's among them.
 	Voters []string
-	// Removed and Diverged say that the member has stopped for good, and has marked its directory.
+	// Removed and Diverged say that the member no longer serves, and has marked its directory.
 	Removed, Diverged bool
 
 	tcp      dial.TCP
@@ -122,7 +122,8 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 			r.Voters = append(r.Voters, server.Name())
 		}
 	}
-	r.Removed, r.Diverged = r.id.Removed, safeguard.CheckDiverged(r.dir) != nil
+	mark := safeguard.ReadMark(r.dir, r.Name)
+	r.Removed, r.Diverged = r.id.Removed, cmp.Or(mark.Stopped(), mark.GivenUp()) != nil
 	switch {
 	case r.id.Recovering:
 		return r, nil
@@ -257,7 +258,7 @@ func (r *Recovery) Run() error {
 	if err := r.survivor.Recover(consensus.ServerID(r.id.Name, r.id.Incarnation), r.id.ClusterID, r.id.ClusterName); err != nil {
 		return fmt.Errorf("recover cluster: %w", err)
 	}
-	if err := errors.Join(safeguard.ClearDiverged(r.dir), r.dir.RemoveFile(removedFile)); err != nil {
+	if err := errors.Join(safeguard.ClearMark(r.dir), r.dir.RemoveFile(removedFile)); err != nil {
 		return err
 	}
 	r.ClusterID, r.id.Recovering, r.id.Succession = r.id.ClusterID, false, nil

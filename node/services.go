@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/auth"
@@ -19,6 +21,10 @@ import (
 	"kv/proto/kverr"
 )
 
+// errTryNextEndpoint is the answer of a member that is given up to etcd's clients, which may also have the address of
+// the successor. They send a write to their next endpoint only after an error with this text.
+var errTryNextEndpoint = status.Error(codes.Unavailable, "there is no connection available")
+
 // newServer makes the server of the client port. It serves before the node is a member, so each call looks
 // for the member.
 func (n *Node) newServer() {
@@ -32,22 +38,29 @@ func (n *Node) newServer() {
 			return service(m), nil
 		}
 	}
+	// A member that is given up does not even name its cluster. A client or a new node that also has the address of the
+	// successor would find two clusters, and use neither.
+	unlessGivenUp := func(service any) func() (any, error) {
+		return func() (any, error) { return service, n.mark.GivenUp() }
+	}
 	n.lastBackup = backups.OpenRecord(n.dir)
 	n.cluster = n.newClusterService(counts)
-	peerService := n.newPeersService()
 	n.server = server.New(n.newGate(counts), []server.Service{
 		{Desc: &kvv1.KV_ServiceDesc, Implementation: ofMember(func(m *member) any { return m.kv })},
 		{Desc: &kvv1.Leases_ServiceDesc, Implementation: ofMember(func(m *member) any { return leaseService{m.kv, m.lessor} })},
-		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: func() (any, error) { return n.cluster, nil }},
+		{Desc: &kvv1.Cluster_ServiceDesc, Implementation: unlessGivenUp(n.cluster)},
 		{Desc: &kvv1.Auth_ServiceDesc, Implementation: n.authService},
 		{Desc: &kvv1.Backups_ServiceDesc, Implementation: ofMember(func(m *member) any {
 			return backups.Service{Replica: m.replica, Last: n.lastBackup, CA: n.caFingerprint()}
 		})},
-		{Desc: &kvv1.Peers_ServiceDesc, Implementation: func() (any, error) { return peerService, nil }},
+		{Desc: &kvv1.Peers_ServiceDesc, Implementation: unlessGivenUp(n.newPeersService())},
 	}, connlimit.Limits{})
 	etcd.Register(etcd.Config{
 		Server: n.server,
 		Member: func() (etcd.Member, error) {
+			if n.mark.GivenUp() != nil {
+				return etcd.Member{}, errTryNextEndpoint
+			}
 			m, err := n.servingMember()
 			if err != nil {
 				return etcd.Member{}, err
@@ -69,7 +82,12 @@ func (n *Node) newServer() {
 // newGate returns the gate that each call passes.
 func (n *Node) newGate(counts *server.Counts) *server.Gate {
 	return &server.Gate{
-		ClusterID: func() string { return n.identity().ClusterID },
+		ClusterID: func() string {
+			if n.mark.GivenUp() != nil { // a client of the successor must not conclude that its own cluster was replaced
+				return ""
+			}
+			return n.identity().ClusterID
+		},
 		Leads: func() bool {
 			m := n.member.Load()
 			return m != nil && m.consensus.IsLeader()

@@ -9,7 +9,6 @@ import (
 
 	"kv/node/consensus"
 	"kv/node/diag"
-	"kv/node/internal/safeguard"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -54,8 +53,10 @@ func (n *Node) Kill() {
 // fail stops the node because of err, which Err returns. It does not wait for that. Only the first error counts.
 func (n *Node) fail(err error) {
 	if errors.Is(err, consensus.ErrDiverged) { // also while the node stops for another reason
-		n.diverging.Do(func() { n.markDiverged(err) })
-		err = safeguard.Diverged(n.dir, err.Error())
+		if err := n.mark.Stop(err); err != nil {
+			n.cfg.Logger.Error("cannot mark the data directory: copy it before the node starts again", "error", err)
+		}
+		err = n.mark.Stopped()
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -73,13 +74,6 @@ func (n *Node) fail(err error) {
 
 // failDisk is fail for an error of the disk.
 func (n *Node) failDisk(err error) { n.fail(fmt.Errorf("disk: %w", err)) }
-
-// markDiverged keeps the node from starting again.
-func (n *Node) markDiverged(why error) {
-	if err := safeguard.MarkDiverged(n.dir, why); err != nil {
-		n.cfg.Logger.Error("cannot mark the data directory: copy it before the node starts again", "error", err)
-	}
-}
 
 // end closes everything once. closeMember closes the member if there is one, and why has the cause or the
 // failure.

@@ -20,9 +20,8 @@ type Conflict struct {
 
 // Error implements error.
 func (c *Conflict) Error() string {
-	return fmt.Sprintf("%v: the log of %q lacks entry %d of this member's log, because another member has lost data "+
-		"that it had acknowledged, such as by starting from an old copy of its data directory",
-		ErrDiverged, c.Leader.Name(), c.Index)
+	return fmt.Sprintf("%v: %q lacks entry %d of this member's log, because another member has lost data, "+
+		"probably by starting from an old copy of its data directory", ErrDiverged, c.Leader.Name(), c.Index)
 }
 
 // Unwrap returns ErrDiverged.

@@ -16,6 +16,7 @@ import (
 	"kv/node/internal/replication"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // Config describes this node and what its transport needs of it. Functions are called from many goroutines and must
@@ -58,6 +59,9 @@ type Config struct {
 	// Unused reports whether no key was ever written. Only then does WantedBy believe a caller without a certificate of this
 	// cluster. Optional.
 	Unused func() bool
+	// Suspended returns an error while this node must take no part in its cluster. It then makes and answers no calls,
+	// apart from CompareLogs and those that only ask which member runs at an address. Optional.
+	Suspended func() error
 	// Watched reports whether clients watch at this node. Optional.
 	Watched func() bool
 	// HeartbeatTimeout and ElectionTimeout are Raft's; deadlines of calls derive from them. Default: 1 s.
@@ -195,4 +199,15 @@ func printable(s string) bool {
 		}
 	}
 	return s != ""
+}
+
+// checkSuspended returns kverr.ErrStopping while the node is suspended: to the others it is like one that has stopped.
+func (c *Config) checkSuspended() error {
+	if c.Suspended == nil {
+		return nil
+	}
+	if err := c.Suspended(); err != nil {
+		return kverr.ErrStopping.Withf("%v", err)
+	}
+	return nil
 }

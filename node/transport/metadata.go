@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -71,6 +72,7 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 		if err = t.admitVersion(ctx, from); err == nil {
 			err = t.admitProcess(raft.ServerID(from), process(incoming(ctx, keyProcess)))
 		}
+		err = cmp.Or(err, t.cfg.checkSuspended()) // last, so that a suspended node still learns who has moved
 	}
 	if err != nil {
 		// The caller gets the error, and it may call many times a second.

@@ -72,8 +72,11 @@ type peers struct {
 }
 
 // get returns the connections to a peer, whose address in the Raft configuration is given. A new address closes those to
-// the old one. The error is raft.ErrTransportShutdown after close.
+// the old one. The error is raft.ErrTransportShutdown after close, and that of checkSuspended.
 func (ps *peers) get(id raft.ServerID, address raft.ServerAddress) (*peer, error) {
+	if err := ps.cfg.checkSuspended(); err != nil {
+		return nil, err
+	}
 	address = ps.contacts.address(id, address)
 	var replaced *peer
 	defer func() { replaced.close() }()

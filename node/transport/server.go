@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -134,7 +135,7 @@ const maxAddress = 400
 // and address must be readable: both are stored with votes and shown in events.
 func (s *service) checkSender(ctx context.Context, c *kvv1.Caller) error {
 	id, addr := string(c.GetId()), string(c.GetAddr())
-	if err := s.t.checkMember(ctx, id); err != nil {
+	if err := cmp.Or(s.t.checkMember(ctx, id), s.t.cfg.checkSuspended()); err != nil {
 		return err
 	}
 	if !printable(id) || addr == "" || !utf8.ValidString(addr) || len(id)+len(addr) > maxAddress {
@@ -145,7 +146,12 @@ func (s *service) checkSender(ctx context.Context, c *kvv1.Caller) error {
 
 // Confirm implements kvv1.RaftServer.
 func (s *service) Confirm(stream grpc.BidiStreamingServer[kvv1.ConfirmRequest, kvv1.ConfirmResponse]) error {
-	return servePooled(s.t, stream, s.t.cfg.Handler.Confirm)
+	return servePooled(s.t, stream, func(ctx context.Context, in *kvv1.ConfirmRequest) (*kvv1.ConfirmResponse, error) {
+		if err := s.t.cfg.checkSuspended(); err != nil {
+			return nil, err
+		}
+		return s.t.cfg.Handler.Confirm(ctx, in)
+	})
 }
 
 // ReadIndex implements kvv1.RaftServer.

@@ -14,6 +14,7 @@ import (
 // Run compares this member's log with those of others until ctx ends. The members of a healthy cluster make no such
 // calls to each other: the leader's appends show that their logs agree.
 func (f *Forks) Run(ctx context.Context) {
+	f.logGivenUp()
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	called := make(map[string]time.Time) // by address
@@ -47,10 +48,12 @@ type target struct {
 }
 
 // targets returns whom to call. A member without a leader calls all others, because its cluster may have gone on
-// without it. A leader calls the members that do not answer it, and the former members.
+// without it. So does a member that is given up, which thereby asks for the member that was recovered. A leader calls
+// the members that do not answer it, and the former members.
 func (f *Forks) targets() (all []target) {
-	leads := f.Consensus.IsLeader()
-	if !leads && f.Consensus.Leader().ID != "" {
+	givenUp := f.mark.GivenUp() != nil
+	leads := f.Consensus.IsLeader() && !givenUp
+	if !leads && !givenUp && f.Consensus.Leader().ID != "" {
 		return nil
 	}
 	taken := map[string]bool{f.Self.GetRaftAddress(): true}

@@ -13,7 +13,6 @@ import (
 	"kv/node/internal/lineage"
 	"kv/node/internal/lock"
 	"kv/node/internal/membership"
-	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -25,23 +24,23 @@ type Forks struct {
 	*membership.Roster
 	guard *auth.Guard // nil in an open cluster
 	clock *clock.Clock
-	dir   *storage.Dir
+	mark  *Mark
 	stop  func(error)
 	ended <-chan struct{} // closed when the member begins to close
 
-	copiesMu  lock.Mutex               // held while copiesFile is read or changed
-	conflicts chan *consensus.Conflict // buffered by one
-	warned    sync.Map                 // the server IDs of members that the log has a warning about
+	successorsMu lock.Mutex               // held while copiesFile or the successors of mark are read and changed
+	conflicts    chan *consensus.Conflict // buffered by one
+	warned       sync.Map                 // the server IDs of members that the log has a warning about
 }
 
 // NewForks returns the safeguard of a member, which closes when ctx ends. stop stops the member with a
 // consensus.ErrDiverged, without waiting for that. Run must be called, too.
 func NewForks(
-	ctx context.Context, roster *membership.Roster, guard *auth.Guard, clock *clock.Clock, dir *storage.Dir,
+	ctx context.Context, roster *membership.Roster, guard *auth.Guard, clock *clock.Clock, mark *Mark,
 	stop func(error),
 ) *Forks {
 	return &Forks{
-		Roster: roster, guard: guard, clock: clock, dir: dir, stop: stop, ended: ctx.Done(),
+		Roster: roster, guard: guard, clock: clock, mark: mark, stop: stop, ended: ctx.Done(),
 		conflicts: make(chan *consensus.Conflict, 1),
 	}
 }
@@ -106,8 +105,10 @@ func (f *Forks) Answer(ctx context.Context, caller *kvv1.LogSummary) (*kvv1.Comp
 func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *consensus.Conflict) {
 	ctx, cancel := f.clock.WithTimeout(ctx, 3*f.ElectionTimeout)
 	defer cancel()
+	successors := f.mark.currentSuccessors()
 	resp, err := f.Consensus.CompareLogs(ctx, s, f.summary())
 	other := resp.GetSummary()
+	f.findSurvivor(successors, s, other, err)
 	switch {
 	case errors.Is(err, kverr.ErrNotKV) && conflict != nil && !f.isFormer(s.ID): // an older release has no summary
 		f.stop(conflict)
@@ -121,8 +122,8 @@ func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *conse
 	case f.believes(other):
 		f.judgeFork(other, resp.GetLeads(), nil)
 		if resp.GetRefusesCaller() && f.Consensus.IsLeader() && len(other.GetLineage().GetTerms()) == 0 {
-			f.warnOnce(other.GetMember(), "a member refuses this leader, because it has missed too many changes of "+
-				"the members to verify it: remove that member, and let it join again with an empty data directory")
+			f.warnOnce(other.GetMember(), "a member refuses this leader: %[1]q has missed so many changes of the "+
+				"members that it cannot verify %[2]q. Remove %[1]q, and let it join again with an empty data directory")
 		}
 	}
 }
@@ -144,26 +145,25 @@ func (f *Forks) judgeFork(other *kvv1.LogSummary, leads bool, conflict *consensu
 	if fork == nil && conflict == nil {
 		return
 	}
-	name := consensus.Name(other.GetMember())
 	if fork == nil { // one of the two members does not know that its entry is committed
 		fork = &lineage.Fork{Index: conflict.Index}
 	}
 	switch lineage.Judge(f.summary(), other, *fork, leads) {
 	case lineage.GoesOn:
-		f.warnOnce(other.GetMember(), "the log of another member has forked from this member's log, because some "+
-			"member has started from an old copy of its data directory: keep the data of the members that stop")
+		f.warnOnce(other.GetMember(), "the log of another member has forked: %[1]q and %[2]q have committed "+
+			"different entries, because a member has started from an old copy of its data directory. "+
+			"Keep the data of the members that stop")
 	case lineage.LostChange:
-		f.stop(divergedError(fmt.Sprintf("%v: the log of this member lacks changes of the members that %q has "+
-			"committed, and differs at index %d, because this or another member has lost data by starting from an old "+
-			"copy of its data directory", consensus.ErrDiverged, name, fork.Index)))
+		f.stop(lostChange(consensus.Name(other.GetMember()), fork.Index))
 	case lineage.LeftBehind:
 		f.stop(&consensus.Conflict{Leader: consensus.Server{ID: other.GetMember()}, Index: fork.Index})
 	}
 }
 
-// warnOnce logs the first warning about a member.
-func (f *Forks) warnOnce(id, text string) {
+// warnOnce logs the first warning about another member. format takes the name of that member, and that of this one.
+func (f *Forks) warnOnce(id, format string) {
 	if _, logged := f.warned.LoadOrStore(id, true); !logged {
-		f.Logger.Warn(text, "member", consensus.Name(id))
+		name := consensus.Name(id)
+		f.Logger.Warn(fmt.Sprintf(format, name, f.Self.GetName()), "member", name)
 	}
 }

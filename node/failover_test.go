@@ -3,6 +3,8 @@ package node_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -17,20 +19,21 @@ import (
 
 // pausable is a cluster of three nodes outside a playground, which would give them a heartbeat timeout.
 type pausable struct {
-	nodes  []*node.Node
-	leader *pause.Process // of the first node
+	nodes     []*node.Node
+	configs   []node.Config
+	processes []*pause.Process
 }
 
 func newPausable(t *testing.T, timeout time.Duration) *pausable {
-	ctx, c := testContext(t), &pausable{leader: pause.New()}
-	c.leader.TCP.Network = testsched.TCP(t).Network
+	ctx, c := testContext(t), new(pausable)
 	for i := range 3 {
 		cfg := node.Config{Name: fmt.Sprint("n", i+1), DataDir: t.TempDir(), HeartbeatTimeout: timeout}
 		bind(t, &cfg)
-		if i == 0 {
-			cfg.Bootstrap, cfg.WrapListener = true, c.leader.Listener
-			cfg.DialOptions = []grpc.DialOption{grpc.WithContextDialer(c.leader.Dial)}
-		}
+		process := pause.New()
+		process.TCP.Network = testsched.TCP(t).Network
+		cfg.Bootstrap, cfg.WrapListener = i == 0, process.Listener
+		cfg.DialOptions = []grpc.DialOption{grpc.WithContextDialer(process.Dial)}
+		c.configs, c.processes = append(c.configs, cfg), append(c.processes, process)
 		n, err := node.Open(cfg)
 		if err != nil {
 			t.Fatal(err)
@@ -48,20 +51,43 @@ func newPausable(t *testing.T, timeout time.Duration) *pausable {
 	return c
 }
 
-// elects pauses the first node, and reports whether the others have begun a new term meanwhile.
-func (c *pausable) elects(t *testing.T, d time.Duration) bool {
-	term := func() uint64 {
-		status, err := api(t, c.nodes[1]).Status(testContext(t), &kvv1.StatusRequest{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return status.GetHeader().GetTerm()
+// term returns the highest term of the nodes.
+func (c *pausable) term() (highest uint64) {
+	for _, n := range c.nodes {
+		term, _ := n.Leads()
+		highest = max(highest, term)
 	}
-	before := term()
-	c.leader.Pause()
-	defer c.leader.Resume()
+	return highest
+}
+
+// leader returns the index of the node that leads in the highest term.
+func (c *pausable) leader(t *testing.T) (index int) {
+	await(t.Context(), t, "a leader", func() bool {
+		index = slices.IndexFunc(c.nodes, func(n *node.Node) bool {
+			term, leads := n.Leads()
+			return leads && term == c.term()
+		})
+		return index >= 0
+	})
+	return index
+}
+
+// elects pauses the leader, and reports whether the others have begun a new term meanwhile.
+func (c *pausable) elects(t *testing.T, d time.Duration) bool {
+	leader, before := c.processes[c.leader(t)], c.term()
+	leader.Pause()
+	defer leader.Resume()
 	time.Sleep(d)
-	return term() > before
+	return c.term() > before
+}
+
+// transfer makes the node with an index the leader.
+func (c *pausable) transfer(t *testing.T, to int) {
+	request := &kvv1.TransferLeadershipRequest{Name: c.nodes[to].Name()}
+	if _, err := whenLed(t.Context(), api(t, c.nodes[to]).TransferLeadership, request); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(time.Second)
 }
 
 func TestFrozenLeader(t *testing.T) {
@@ -114,13 +140,105 @@ func TestReadAfterFrozenLeader(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := newPausable(t, 0)
-		c.leader.Pause()
-		defer c.leader.Resume()
+		c.processes[0].Pause()
+		defer c.processes[0].Resume()
 		began := time.Now()
 		_, err := api(t, c.nodes[2]).Get(testContext(t), &kvv1.GetRequest{Key: []byte("k")})
 		took := time.Since(began)
 		if !kverr.FromStatus(err).Is(kverr.ErrNoQuorum) || took > 900*time.Millisecond {
 			t.Errorf("after %v: %v", took, err)
+		}
+	})
+}
+
+// After one election in vain, all members wait for the whole timeout. The minute between some of the faults would
+// otherwise make the network calm again.
+func TestFailoverLearns(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	pauseLeader := func(t *testing.T, c *pausable) { c.elects(t, 650*ms) }
+	// TCP repeats a lost heartbeat after 200 ms, and again 400 ms later. New messages pass as soon as the loss ends.
+	losePackets := func(t *testing.T, c *pausable) {
+		leader := c.leader(t)
+		for i, p := range c.processes {
+			p.Pause()
+			if i == leader {
+				time.AfterFunc(600*ms, p.Resume)
+			} else {
+				time.AfterFunc(400*ms, p.Resume)
+			}
+		}
+		time.Sleep(600 * ms)
+	}
+	for name, c := range map[string]struct {
+		fault func(*testing.T, *pausable)
+		times int
+		every time.Duration
+	}{
+		"pauses":      {pauseLeader, 12, 3 * time.Second},
+		"packet loss": {losePackets, testsched.Size(t, 2, 10), 62 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				cluster := newPausable(t, 0)
+				before := cluster.term()
+				for range c.times {
+					c.fault(t, cluster)
+					time.Sleep(c.every)
+				}
+				if elections := cluster.term() - before; elections != 1 {
+					t.Errorf("%d elections", elections)
+				}
+			})
+		})
+	}
+}
+
+// Whoever leads after a false alarm, its followers wait: the former leader, the next one, and the mere voter.
+func TestEachMemberLearnsOfFalseAlarm(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newPausable(t, 0)
+		if !c.elects(t, 5*time.Second) {
+			t.Fatal("there was no election")
+		}
+		time.Sleep(62 * time.Second)
+		for _, leader := range []int{0, 1, 2} {
+			c.transfer(t, leader)
+			if c.elects(t, 650*time.Millisecond) {
+				t.Errorf("n%d was replaced", leader+1)
+			}
+		}
+	})
+}
+
+// A transfer is no false alarm, and neither is a leader whose machine has failed and starts again.
+func TestFailoverStaysFast(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newPausable(t, 0)
+		c.transfer(t, 1)
+		c.transfer(t, 0)
+		c.processes[0].Pause()
+		time.Sleep(530 * time.Millisecond)
+		if c.leader(t) == 0 {
+			t.Fatal("there was no election after the transfers")
+		}
+		c.processes[0].Cut()
+		c.nodes[0].Kill()
+		cfg := node.Config{DataDir: c.configs[0].DataDir, Network: c.configs[0].Network}
+		cfg.KVPort = c.configs[0].KVListener.Addr().(*net.TCPAddr).Port
+		cfg.RaftPort = c.configs[0].RaftListener.Addr().(*net.TCPAddr).Port
+		restarted, err := node.Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(restarted.Kill)
+		c.nodes[0] = restarted
+		time.Sleep(5 * time.Second)
+		if !c.elects(t, 530*time.Millisecond) {
+			t.Error("there was no election after the restart")
 		}
 	})
 }

@@ -33,7 +33,7 @@ const baseline = "c781929"
 var (
 	stressFor = flag.Duration("stress", 20*time.Minute, "how long clusters run under each condition")
 	pauses    = flag.Int("pauses", 6, "how often each leader is paused, each time after a calm minute")
-	freezes   = flag.Int("freezes", 9, "how often each leader is frozen until it is replaced")
+	freezes   = flag.Int("freezes", 9, "how many leaders of each program are frozen")
 )
 
 // condition is what a cluster has to bear.
@@ -120,51 +120,56 @@ func (c condition) countElections(t *testing.T, trio []*member) uint64 {
 	return elections
 }
 
-// TestProofFrozenLeader times two writes that begin when the leader is frozen. A follower forwards one. The other is of
-// kv's client, which talks to the leader and has to find the next one.
+// TestProofFrozenLeader freezes the leader of a new cluster each time: members that have seen a frozen leader return
+// wait for the whole timeout.
 func TestProofFrozenLeader(t *testing.T) {
 	programs := buildBoth(t)
-	var trios [2][]*member
-	for i, program := range programs {
-		trios[i] = condition{}.start(t, program)
-		defer writeLightly(t, connect(t, trios[i]...))()
-	}
 	times := make(map[string][]time.Duration)
 	for range *freezes {
-		for i, trio := range trios {
-			time.Sleep(2*time.Second + rand.N(time.Second))
-			leader := waitLeader(t, trio...)
-			c := connect(t, others(trio, leader)...)
-			put(t, c, "k", "before")
-			follower, err := grpc.NewClient(others(trio, leader)[rand.N(2)].address(),
-				grpc.WithTransportCredentials(insecure.NewCredentials()))
-			must(t, err)
-			defer follower.Close()
-			began := time.Now()
-			leader.signal(t, syscall.SIGSTOP)
-			time.Sleep(5 * time.Millisecond) // a signal does not stop all threads at once
-			forwarded := make(chan time.Duration, 1)
-			go func() {
-				for kv := kvv1.NewKVClient(follower); t.Context().Err() == nil; {
-					if _, err := kv.Put(t.Context(), &kvv1.PutRequest{Key: []byte("f")}); err == nil {
-						break
-					}
-					time.Sleep(5 * time.Millisecond)
+		for _, program := range programs {
+			t.Run(filepath.Base(program), func(t *testing.T) {
+				for way, took := range timeFailover(t, condition{}.start(t, program)) {
+					name := filepath.Base(program) + ", " + way
+					times[name] = append(times[name], took.Round(time.Millisecond))
 				}
-				forwarded <- time.Since(began)
-			}()
-			put(t, c, "k", "after")
-			for way, took := range map[string]time.Duration{"kv's client": time.Since(began), "follower": <-forwarded} {
-				name := filepath.Base(programs[i]) + ", " + way
-				times[name] = append(times[name], took.Round(time.Millisecond))
-			}
-			leader.signal(t, syscall.SIGCONT)
+			})
 		}
 	}
 	for name, all := range times {
-		median := slices.Sorted(slices.Values(all))[*freezes/2]
+		median := slices.Sorted(slices.Values(all))[len(all)/2]
 		t.Logf("%s: median %v of %v; load average %s", name, median, all, loadAverage(t))
 	}
+}
+
+// timeFailover times two writes that begin when the leader is frozen. A follower forwards one. The other is of kv's
+// client, which talks to the leader and has to find the next one.
+func timeFailover(t *testing.T, trio []*member) map[string]time.Duration {
+	defer writeLightly(t, connect(t, trio...))()
+	time.Sleep(2*time.Second + rand.N(time.Second))
+	leader := waitLeader(t, trio...)
+	c := connect(t, others(trio, leader)...)
+	put(t, c, "k", "before")
+	follower, err := grpc.NewClient(others(trio, leader)[rand.N(2)].address(),
+		grpc.WithTransportCredentials(insecure.NewCredentials()))
+	must(t, err)
+	defer follower.Close()
+	began := time.Now()
+	leader.signal(t, syscall.SIGSTOP)
+	defer leader.signal(t, syscall.SIGCONT)
+	time.Sleep(5 * time.Millisecond) // a signal does not stop all threads at once
+	forwarded := make(chan time.Duration, 1)
+	go func() {
+		for kv := kvv1.NewKVClient(follower); t.Context().Err() == nil; {
+			if _, err := kv.Put(t.Context(), &kvv1.PutRequest{Key: []byte("f")}); err == nil {
+				break
+			}
+			time.Sleep(5 * time.Millisecond)
+		}
+		forwarded <- time.Since(began)
+	}()
+	put(t, c, "k", "after")
+	byClient := time.Since(began)
+	return map[string]time.Duration{"kv's client": byClient, "follower": <-forwarded}
 }
 
 // buildBoth returns the programs of this code and of the baseline, without cgo like a release.

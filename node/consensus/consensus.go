@@ -115,7 +115,7 @@ func New(config Config) *Consensus {
 	}
 	cfg.Transport.TCP = cmp.Or(cfg.Transport.TCP, new(dial.TCP))
 	l := newLibrary(cfg, t)
-	i := &info{cfg, l, &wakefulness{cfg: cfg}}
+	i := &info{cfg: cfg, library: l, awake: &wakefulness{cfg: cfg}}
 	c := &Consensus{
 		cfg: cfg, tasks: t, library: l, info: i,
 		batcher:    newBatcher(l.propose, i.translate, i.unapplied, cfg.Observer),
@@ -152,7 +152,8 @@ func (c *Consensus) Start() error {
 	c.tasks.spawn(c.watchDisk)
 	c.tasks.spawn(c.info.awake.run)
 	failover := &failover{c.cfg, c.library, c.info}
-	c.tasks.spawn(failover.run)
+	alarms := &falseAlarms{cfg: c.cfg, library: c.library, info: c.info, transferred: &c.transferred}
+	c.tasks.spawn(func(ctx context.Context) { failover.run(ctx, alarms) })
 	c.tasks.spawn(failover.keepInTouch)
 	if c.cfg.Clock != nil {
 		c.tasks.spawn(c.timers.run)

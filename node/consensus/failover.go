@@ -28,8 +28,6 @@ const (
 	// log and an earlier name. Two candidates would split the votes and lose an election
 	// timeout.
 	tieBreakDelay = time.Second
-	// calmAfter is after how long without a late heartbeat or a delay of this member the network counts as calm.
-	calmAfter = time.Minute
 )
 
 // failover starts an election as soon as the leader's process has exited, or the leader has been silent for too
@@ -45,12 +43,13 @@ type failover struct {
 	info    *info
 }
 
-func (f *failover) run(ctx context.Context) {
+func (f *failover) run(ctx context.Context, alarms *falseAlarms) {
 	if f.onlyVoter() { // there is no leader to wait for
 		f.campaign(ctx, kvv1.Event_CAUSE_ONLY_VOTER, "")
 	}
 	var lostSince time.Time
 	for sleep(ctx, f.untilCheck()) {
+		alarms.look()
 		leader, cause := f.lostLeader(ctx)
 		if cause == kvv1.Event_CAUSE_UNSPECIFIED {
 			lostSince = time.Time{}
@@ -79,7 +78,7 @@ func (f *failover) run(ctx context.Context) {
 func (f *failover) timeout() time.Duration {
 	whole := f.cfg.HeartbeatTimeout
 	disturbed := latest(f.library.replicator.LastLateHeartbeat(), f.info.awake.lastDelay())
-	calm := time.Since(disturbed) > calmAfter && time.Since(f.info.lastHeard()) < whole
+	calm := f.info.calmness.isCalm(disturbed) && time.Since(f.info.lastHeard()) < whole
 	if f.cfg.adaptive && calm {
 		return whole / 2
 	}

@@ -15,9 +15,10 @@ import (
 
 // info is what this member knows of itself and of its cluster.
 type info struct {
-	cfg     *Config
-	library *library
-	awake   *wakefulness
+	cfg      *Config
+	library  *library
+	awake    *wakefulness
+	calmness calmness
 }
 
 // Servers returns the latest configuration, which may not be committed yet.

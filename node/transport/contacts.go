@@ -114,6 +114,16 @@ func (t *Transport) Address(id raft.ServerID) raft.ServerAddress {
 	return t.contacts.address(id, t.cfg.Address(id))
 }
 
+// RecognizeProcess notes the process that a member runs as now. The result asks that member whether it is still the
+// same process, and so has not restarted. Its errors are those of a call.
+func (t *Transport) RecognizeProcess(id raft.ServerID) (isSame func() (bool, error)) {
+	known := t.contacts.get(id).process
+	return func() (bool, error) {
+		_, answering, err := t.identify(id, known.address())
+		return err == nil && answering == known, err
+	}
+}
+
 // Connect connects to a member that may have moved to address. If another one is there, it connects to that one and
 // returns kverr.ErrWrongReceiver. Other errors: kverr.ErrDuplicate, and those of a call.
 func (t *Transport) Connect(id raft.ServerID, address raft.ServerAddress) error {

@@ -94,13 +94,14 @@ annotations: {{- toYaml . | nindent 2 }}
 {{/*
 What the specs of all Pods have in common. The argument is a list of the root context and the fsGroupChangePolicy.
 Jobs need Always: with OnRootMismatch, they could not read a backup that another user has copied into their claim.
+The user's values go last into mergeOverwrite. merge would take false, 0 and "" for missing values.
 */}}
 {{- define "kv.pod" -}}
 {{- $values := (first .).Values }}
 {{- $defaults := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") "fsGroupChangePolicy" (last .) -}}
 automountServiceAccountToken: false
 enableServiceLinks: false
-securityContext: {{ merge (include "kv.withoutNulls" $values.podSecurityContext | fromJson) $defaults | toJson }}
+securityContext: {{ mergeOverwrite $defaults (include "kv.withoutNulls" $values.podSecurityContext | fromJson) | toJson }}
 {{- with include "kv.withoutNulls" $values.nodeSelector | fromJson }}
 nodeSelector: {{ toJson . }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- $labels := include "kv.strings" .Values.prometheus.labels | fromJson }}
-{{- $labels = merge (include "kv.releaseLabels" . | fromYaml) $labels (include "kv.labels" . | fromYaml) }}
+{{- $labels = mergeOverwrite (include "kv.labels" . | fromYaml) $labels (include "kv.releaseLabels" . | fromYaml) }}
 {{- if .Values.prometheus.podMonitor }}
 ---
 apiVersion: monitoring.coreos.com/v1

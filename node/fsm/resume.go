@@ -1,7 +1,5 @@
 package fsm
 
-import "slices"
-
 // The leader compacts the history unasked, and a client of etcd resumes a quiet watch at its last event, however old
 // that is. So an automatic compaction keeps enough to tell that a watch has missed nothing.
 //
@@ -15,20 +13,14 @@ import "slices"
 //
 // Any other compaction leaves no revision covered: that of a client, a jump, and each one below cluster version 4.
 
-// buryAtOnce is the number of changes whose deletions become tombstones in one step. It bounds the memory of that step.
-// It is part of the state machine: all members must have the same.
-const buryAtOnce = 1 << 16
-
 // compactAutomatically is compact for a compaction that no client has asked for.
 func (s *state) compactAutomatically(revision uint64) error {
 	before, changes := s.summary, s.history.kept()
 	if err := s.compact(revision); err != nil {
 		return err
 	}
-	s.covered, s.tombstones = revision-before.resumable(), before.tombstones
-	for part := range slices.Chunk(changes[:len(changes)-len(s.history.kept())], buryAtOnce) {
-		s.tombstones = s.tombstones.with(part, maxTombstoneBytes)
-	}
+	dropped := changes[:len(changes)-len(s.history.kept())]
+	s.covered, s.tombstones = revision-before.resumable(), before.tombstones.with(dropped, maxTombstoneBytes)
 	return nil
 }
 

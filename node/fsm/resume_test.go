@@ -2,8 +2,10 @@ package fsm
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	kvv1 "kv/proto/kv/v1"
 )
@@ -92,5 +94,43 @@ func TestInvalidTombstones(t *testing.T) {
 		"deleted before its put":        file(7, kvv1.Version4, 5, tombstone{"a", false, 5, 5}),
 	} {
 		refuses(t, m, bad, "%s", name)
+	}
+}
+
+// BenchmarkCompactDeletion reports the processor time of a deletion of 300,000 keys, and of the automatic compaction
+// that drops it from the history. Requests wait for both. The garbage collector runs before each, and during them.
+func BenchmarkCompactDeletion(b *testing.B) {
+	const count = 300_000
+	for name, key := range map[string]func(int) []byte{
+		"numbered": func(i int) []byte { return fmt.Appendf(nil, "jobs/%08d", i) },
+		"random":   func(i int) []byte { return fmt.Appendf(nil, "jobs/%x", benchKey(i)) },
+	} {
+		b.Run(name, func(b *testing.B) {
+			var deleting, compacting time.Duration
+			for b.Loop() {
+				m := atVersion(b, kvv1.Version4)
+				for first := 0; first < count; first += 1000 {
+					var data []byte
+					for i := range 1000 {
+						data = appendPut(data, &kvv1.PutRequest{Key: key(first + i), Value: []byte("value")}, nil)
+					}
+					results(b, m, data)
+				}
+				results(b, m, automaticCompaction(m.Revision()))
+				m.purge(count)
+				timed := func(command []byte) time.Duration {
+					runtime.GC()
+					began := cpu(b)
+					do(b, m, command)
+					return cpu(b) - began
+				}
+				deleting += timed(must(deleteRange("jobs/", "jobs0")))
+				results(b, m, put("later", "v"))
+				compacting += timed(automaticCompaction(m.Revision()))
+			}
+			b.ReportMetric(deleting.Seconds()*1000/float64(b.N), "cpu-ms-delete")
+			b.ReportMetric(compacting.Seconds()*1000/float64(b.N), "cpu-ms-compact")
+			b.ReportMetric(float64(compacting)/float64(deleting), "compact/delete")
+		})
 	}
 }

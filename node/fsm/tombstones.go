@@ -13,6 +13,8 @@ const (
 	// maxTombstoneBytes bounds the tombstones of a store, with tombstoneOverhead for each beside its key.
 	maxTombstoneBytes = 4 << 20
 	tombstoneOverhead = 64
+	// buryAtOnce is the number of changes whose deletions become tombstones in one step. It bounds the memory of that.
+	buryAtOnce = 1 << 16
 )
 
 // tombstone is what remains of a deleted key, or of all deleted keys with a prefix, once their changes are compacted.
@@ -62,44 +64,105 @@ func (ts tombstones) within(r Range) tombstones {
 }
 
 // with returns the tombstones that also cover the deletions among changes, in at most limit bytes.
+//
+// It takes buryAtOnce changes in each step. All steps work in the same two arrays: after a large deletion, new arrays
+// for each step would cost several times as much as the work itself.
 func (ts tombstones) with(changes []change, limit int) tombstones {
-	var added tombstones
-	for _, c := range changes {
-		if it := c.item; it.Deleted() {
-			added = append(added, tombstone{key: it.Key, deleted: it.ModRevision, put: it.older.ModRevision})
+	var added, room tombstones
+	for part := range slices.Chunk(changes, buryAtOnce) {
+		added = appendDeletions(added[:0], part)
+		if len(added) == 0 {
+			continue
 		}
+		if room == nil { // a step leaves at most limit/tombstoneOverhead tombstones
+			room = make(tombstones, min(len(ts)+len(changes), max(len(ts), limit/tombstoneOverhead)+buryAtOnce))
+		}
+		all := ts.merge(inOrder(added), room)
+		ts = branch{all, all.bytes()}.shrink(room[:0], limit)
 	}
-	if len(added) == 0 {
+	if room == nil {
 		return ts
 	}
-	slices.SortFunc(added, func(a, b tombstone) int { return strings.Compare(a.key, b.key) })
-	all := make(tombstones, 0, len(ts)+len(added))
-	for len(ts)+len(added) > 0 {
-		next := &added
-		if len(added) == 0 || (len(ts) > 0 && ts[0].key <= added[0].key) { // a prefix comes before its keys
-			next = &ts
-		}
-		if t, n := (*next)[0], len(all); n > 0 && all[n-1].covers(t.key) {
-			all[n-1].absorb(t)
-		} else {
-			all = append(all, t)
-		}
-		*next = (*next)[1:]
-	}
-	return all.shrink(nil, limit) // the array of all would keep the merged keys in memory
+	return slices.Clone(ts) // room would keep the merged keys in memory
 }
 
-// shrink appends tombstones to out that cover ts in at most limit bytes, which is at least tombstoneOverhead.
+// appendDeletions appends a tombstone for each deletion among changes.
+func appendDeletions(ts tombstones, changes []change) tombstones {
+	for i, c := range changes {
+		if it := c.item; it.Deleted() {
+			ts = slices.Grow(ts, len(changes)-i)
+			ts = append(ts, tombstone{key: it.Key, deleted: it.ModRevision, put: it.older.ModRevision})
+		}
+	}
+	return ts
+}
+
+// inOrder sorts the tombstones of single keys in place, and leaves one for each key. Those of one deletion of a range
+// or of a lease are in order already.
+func inOrder(added []tombstone) tombstones {
+	ascending := 1
+	for ascending < len(added) && added[ascending-1].key < added[ascending].key {
+		ascending++
+	}
+	if ascending == len(added) {
+		return added
+	}
+	slices.SortFunc(added, func(a, b tombstone) int { return strings.Compare(a.key, b.key) })
+	unique := tombstones(added[:0])
+	for _, t := range added {
+		unique = unique.add(t)
+	}
+	return unique
+}
+
+// add appends a tombstone that does not come before the last one, unless the last one can absorb it.
+func (ts tombstones) add(t tombstone) tombstones {
+	if n := len(ts); n > 0 && ts[n-1].covers(t.key) {
+		ts[n-1].absorb(t)
+		return ts
+	}
+	return append(ts, t)
+}
+
+// merge writes ts and the tombstones of single keys to the beginning of room, which must be long enough for both. ts
+// may be in room already.
+func (ts tombstones) merge(added, room tombstones) tombstones {
+	before := sort.Search(len(ts), func(i int) bool { return ts[i].key > added[0].key })
+	moved := room[before+len(added) : len(ts)+len(added)] // there, each is read before it is overwritten
+	copy(moved, ts[before:])
+	all := append(room[:0], ts[:before]...)
+	for len(moved) > 0 {
+		if len(added) == 0 || moved[0].key <= added[0].key { // a prefix comes before its keys
+			all, moved = all.add(moved[0]), moved[1:]
+		} else {
+			all, added = all.add(added[0]), added[1:]
+		}
+	}
+	for len(added) > 0 && len(all) > 0 && all[len(all)-1].covers(added[0].key) {
+		all, added = all.add(added[0]), added[1:]
+	}
+	return append(all, added...)
+}
+
+// branch is the tombstones with a common prefix, and their size.
+type branch struct {
+	tombstones
+	size int
+}
+
+// shrink appends tombstones to out that cover those of b in at most limit bytes, which is at least tombstoneOverhead.
+// It never appends more than it has read, so out may end where b begins, or earlier in the same array.
 //
 // The keys form a tree of prefixes. The branches of each prefix share its bytes equally, and a branch that needs less
 // leaves the rest to the others. A prefix with too few bytes for its branches becomes one tombstone. So a program that
 // deletes many keys blurs its own prefix, and not those of its neighbors.
-func (ts tombstones) shrink(out tombstones, limit int) tombstones {
-	if ts.bytes() <= limit {
+func (b branch) shrink(out tombstones, limit int) tombstones {
+	ts := b.tombstones
+	if b.size <= limit {
 		return append(out, ts...)
 	}
 	prefix := commonPrefix(ts[0].key, ts[len(ts)-1].key)
-	branches := ts.branches(len(prefix))
+	branches := ts.split(len(prefix), make([]branch, 0, 16))
 	// Each branch needs room for one more byte than the prefix has, or two of them would cover the same keys.
 	if len(branches) == 1 || limit/len(branches) < tombstoneOverhead+len(prefix)+1 {
 		merged := tombstone{key: strings.Clone(prefix[:min(len(prefix), limit-tombstoneOverhead)]), prefix: true}
@@ -109,27 +172,35 @@ func (ts tombstones) shrink(out tombstones, limit int) tombstones {
 		return append(out, merged)
 	}
 	share := fairShare(branches, limit)
-	for _, branch := range branches {
-		out = branch.shrink(out, share)
+	for _, each := range branches {
+		out = each.shrink(out, share)
 	}
 	return out
 }
 
-// branches splits tombstones with a common prefix by the byte that follows it.
-func (ts tombstones) branches(prefixBytes int) (branches []tombstones) {
-	next := func(t tombstone) string { return t.key[prefixBytes:min(prefixBytes+1, len(t.key))] }
-	for len(ts) > 0 {
-		n := sort.Search(len(ts), func(i int) bool { return next(ts[i]) != next(ts[0]) })
-		branches, ts = append(branches, ts[:n]), ts[n:]
+// split appends a branch for each byte that follows the common prefix of ts. It reads each key in turn, which takes
+// less time than binary searches: the processor then fetches many keys from memory at once.
+func (ts tombstones) split(prefixBytes int, branches []branch) []branch {
+	begin, size, last := 0, 0, -1 // -1 stands for the key that is the prefix itself, which can only be the first
+	for i := range ts {
+		key, next := ts[i].key, -1
+		if len(key) > prefixBytes {
+			next = int(key[prefixBytes])
+		}
+		if i > 0 && next != last {
+			branches = append(branches, branch{ts[begin:i], size})
+			begin, size = i, 0
+		}
+		size, last = size+len(key)+tombstoneOverhead, next
 	}
-	return branches
+	return append(branches, branch{ts[begin:], size})
 }
 
 // fairShare returns the most bytes that each branch may take, so that all together take at most limit.
-func fairShare(branches []tombstones, limit int) int {
-	sizes := make([]int, len(branches))
-	for i, branch := range branches {
-		sizes[i] = branch.bytes()
+func fairShare(branches []branch, limit int) int {
+	sizes := make([]int, 0, 16)
+	for _, b := range branches {
+		sizes = append(sizes, b.size)
 	}
 	slices.Sort(sizes)
 	for len(sizes) > 1 && sizes[0] <= limit/len(sizes) {

@@ -13,7 +13,7 @@ import (
 	"kv/proto/wire"
 )
 
-func atVersion(t *testing.T, version uint32) *Machine {
+func atVersion(t testing.TB, version uint32) *Machine {
 	m := New(Options{})
 	do(t, m, must(&kvv1.Command{Op: &kvv1.Command_SetCluster{SetCluster: &kvv1.SetClusterCommand{Id: "id", Version: version}}}))
 	return m

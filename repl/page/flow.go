@@ -14,7 +14,8 @@ const (
 	// repeat the sample: to describe every message costs a busy cluster some percent of its speed.
 	busyFrame   = 200
 	sampleEvery = 10
-	mostHeld    = 50
+	// Of more held messages than mostHeld, a frame has only the next one and the first one of each link.
+	mostHeld = 50
 )
 
 // flow sums up the messages between the nodes of a playground.
@@ -55,7 +56,11 @@ func (f *flow) slowMotion() *slowMotion {
 	if !on {
 		return nil
 	}
-	return &slowMotion{PaceMs: pace.Milliseconds(), Timeout: f.motion.NextTimeout()}
+	timeout := f.motion.NextTimeout()
+	if _, waits := f.motion.Next(f.cluster); waits {
+		timeout = ""
+	}
+	return &slowMotion{PaceMs: pace.Milliseconds(), Timeout: timeout}
 }
 
 func (f *flow) close() {
@@ -69,7 +74,9 @@ func (f *flow) next() (sent, held []message, links []linkState) {
 	held, links = []message{}, []linkState{}
 	next, _ := f.motion.Next(f.cluster)
 	for _, m := range f.network.InFlight() {
-		if m.State == faultnet.Held && (len(held) < mostHeld || m.ID == next.ID) {
+		sharesLink := func(other message) bool { return other.From == m.From && other.To == m.To }
+		isShown := len(held) < mostHeld || m.ID == next.ID || !slices.ContainsFunc(held, sharesLink)
+		if m.State == faultnet.Held && isShown {
 			shown := messageOf(m)
 			shown.Next, shown.description = m.ID == next.ID, describe(m)
 			held = append(held, shown)

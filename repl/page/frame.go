@@ -60,7 +60,7 @@ type frame struct {
 type slowMotion struct {
 	// PaceMs is the time between two messages; 0 while the person takes the steps.
 	PaceMs int64 `json:"pace_ms"`
-	// Timeout is the node whose election timer expires once no message waits, "" for none.
+	// Timeout is the node whose election timer expires at the next step; "" for none, as while a message waits.
 	Timeout string `json:"timeout"`
 }
 

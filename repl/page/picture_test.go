@@ -13,13 +13,16 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"kv/repl/internal/browse"
 )
 
 var picture = flag.String("picture", "", "write the moving picture of the README to this `file`; `make picture` does")
 
 const maxPictureBytes = 1_500_000
 
-// TestPicture films the real page for the README: a write, the death of the leader, and a write to the next one.
+// TestPicture films the real page for the README: the first write in slow motion, the death of the leader, and a write
+// to the next one.
 func TestPicture(t *testing.T) {
 	if *picture == "" {
 		t.Skip("`make picture` runs it")
@@ -32,7 +35,22 @@ func TestPicture(t *testing.T) {
 		}
 	}
 	record(2 * time.Second)
-	for _, command := range []string{"put city Rome", "kill n1", "put city Lima", "start n1"} {
+	w.Click(button("#welcome", "Show me one write"))
+	const sentence = `document.querySelector("#sentence").textContent`
+	var said []string
+	for end := time.Now().Add(time.Minute); !slices.Contains(said, "Every node has applied the write."); {
+		if time.Now().After(end) {
+			t.Fatalf("the write does not end: %q", slices.Compact(said))
+		}
+		record(100 * time.Millisecond)
+		said = append(said, browse.Eval[string](w.Page, sentence))
+	}
+	if !slices.Contains(said, "Two of three have the write. It is committed.") {
+		t.Fatalf("the film lacks the majority: %q", slices.Compact(said))
+	}
+	w.Wait(module("playback.js") + ".then(p => !p.latest().slow_motion)")
+	record(2 * time.Second)
+	for _, command := range []string{"kill n1", "put city Lima", "start n1"} {
 		w.enter(command)
 		record(4500 * time.Millisecond)
 	}

@@ -25,7 +25,7 @@ const ticks = { committed: '✓', applied: '✓✓' }
 function drawContent(entry, y, width, height) {
   const forms = formsOf(entry)
   const isBold = !entry.housekeeping
-  const fits = (/** @type {number} */ size) => widthOf(forms[0], size, isBold) <= width - 8 && size <= height / 2.8
+  const fits = (/** @type {number} */ size) => widthOf(forms[0], size, isBold) <= width - 12 && size <= height / 2.8
   const size = (isBold ? [15.5, 14] : [14]).find(fits) ?? 12
   const look = `what middle ${isBold ? 'bold' : 'soft italic'}`
   return text(width / 2, y, size, look, fitted(forms, width - 8, size, isBold))

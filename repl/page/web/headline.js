@@ -1,6 +1,6 @@
 // Shows the two sentences above the picture. sentences.js chooses them.
 import { $, say } from './dom.js'
-import { oldest } from './playback.js'
+import { flightsAt, oldest } from './playback.js'
 import { sentencesOf } from './sentences.js'
 
 /** @import { Frame } from './frame.js' */
@@ -22,6 +22,7 @@ export function sayHeadline(headline, remark = '') {
  * @param {number} time
  */
 export function drawHeadline(frame, latest, time) {
-  const [headline = '', remark] = sentencesOf(frame, { latest, time, oldest: oldest() })
+  const moving = flightsAt(time).findLast(m => m.was_held && !m.isLost)
+  const [headline = '', remark] = sentencesOf(frame, { latest, moving, time, oldest: oldest() })
   sayHeadline(headline, remark)
 }

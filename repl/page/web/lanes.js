@@ -64,10 +64,9 @@ function drawFlag(member, { frame, layout, columns, fields, room }) {
   const spare = (layout.pitch - entryHeight) / 2
   const top = -entryHeight / 2 - (phone ? (hasMarkLabels ? 13 : 3) : Math.min(23, spare - 3))
   const isInFold = columns.columns.some(c => c.from <= member.commit && member.commit < c.to)
-  // Plain words stand to the left of the flag, above the entries that they are about.
-  const isCramped = phone && x - logLeft < 130
-  const isLeft = member.commit > 0 && !(fields && isCramped)
-  const plain = !member.commit ? 'knows of no commit yet' : isCramped ? 'committed' : 'committed up to here'
+  // Plain words stand to the left of the flag, above the entries that they are about, or are left out.
+  const isLeft = member.commit > 0 && (!phone || x - logLeft > 130)
+  const plain = !member.commit ? 'knows of no commit yet' : isLeft && 'committed up to here'
   const label = fields ? field('commitIndex', member.commit) : plain
   if (hasMarkLabels && isLeft)
     room.take({ x: x - 78, y: (layout.places.get(member.name)?.y ?? 0) + top + 5, width: 130, height: 12 })

@@ -1,5 +1,5 @@
 // Where things stand in the picture. Each member has a lane. The nodes stand on a curve that opens to the left, so that
-// links are straight and cross no log. On a phone they form a column, and links bend around it.
+// links cross no log. On a phone they form a column. There and in a crowd, links bend around the nodes.
 //
 // A unit is a pixel at 1280 by 720. A larger window has larger units.
 
@@ -22,6 +22,7 @@
  * @property {number} logRight
  */
 
+export const crowd = 5 // of more members, a straight link would cross the nodes between its ends
 export const clientX = 60
 export const tallEntry = 54 // from this height on, an entry has three lines
 export const tallestEntry = 70 // this one has room for four
@@ -143,12 +144,13 @@ export const pointsOf = ({ places }, a, b) =>
  * @param {number} [aside] Keeps the two directions apart.
  * @returns {(part: number) => Point}
  */
-export function wayBetween({ phone, pitch, radius }, a, b, aside = 0) {
+export function wayBetween({ phone, pitch, places, radius }, a, b, aside = 0) {
   const length = Math.hypot(b.x - a.x, b.y - a.y)
   const x = (b.x - a.x) / length
   const y = (b.y - a.y) / length
-  const skipped = Math.round(length / pitch) - 1
-  const bend = phone && skipped > 0 ? Math.min(42, radius + 6 + 4 * skipped) : 0
+  const skipped = Math.round(Math.abs(b.y - a.y) / pitch) - 1
+  const bendAround = phone ? Math.min(42, radius + 6 + 4 * skipped) : places.size > crowd ? radius : 0
+  const bend = skipped > 0 ? bendAround : 0
   const gap = ((radius + 3) / length) * (bend ? 0.8 : 1)
   return part => {
     const t = gap + part * (1 - 2 * gap)

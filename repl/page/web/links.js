@@ -2,7 +2,7 @@
 import { showLink } from './details.js'
 import { colorOf } from './dom.js'
 import { isCut, isRunning, leaderOf, linkOf, memberOf, sidesOf } from './frame.js'
-import { laneTop, pathOf, pointsOf, wayBetween } from './layout.js'
+import { crowd, laneTop, pathOf, pointsOf, wayBetween } from './layout.js'
 import { widthOf } from './measure.js'
 import { classes, h } from './render.js'
 import { clickable, path, rect, text } from './svg.js'
@@ -10,8 +10,6 @@ import { clickable, path, rect, text } from './svg.js'
 /** @import { Frame } from './frame.js' */
 /** @import { Point } from './layout.js' */
 /** @import { Stage } from './picture.js' */
-
-const crowd = 5 // above this many members, links that carry nothing are faint
 
 /** @param {number} bits */
 const rate = bits => (bits < 1e6 ? `${Math.round(bits / 1e3)} kbit/s` : `${Math.round(bits / 1e5) / 10} Mbit/s`)

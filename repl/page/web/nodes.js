@@ -176,7 +176,7 @@ export function drawNode(member, stage) {
   const inner = ring ? radius - (radius > 28 ? 6 : 5) : radius
   const size = member.name.length > 3 ? 12 : Math.max(14, Math.round(radius * 0.57))
   const short = shortName(member.name, [...places.keys()])
-  const name = fitted([member.name, short, `…${short.slice(-3)}`, short.slice(-3)], 2 * radius - 12, size, true)
+  const name = fitted([member.name, short, `…${short.slice(-3)}`, short.slice(-3)], 2 * radius - 10, size, true)
   room.take({ ...place, width: 2 * radius + 2, height: 1.8 * radius })
   return h(
     'g',

@@ -6,16 +6,18 @@ import { count, listed, spelled, visible, wordsOf } from './words.js'
 import { lastStage, writeOf } from './write.js'
 
 /** @import { Frame, Member } from './frame.js' */
+/** @import { Message } from './types.js' */
 /** @import { Moment } from './playback.js' */
 /**
  * @typedef {object} Context What the sentences need beside the frame that is shown.
  * @property {Frame} latest It may have messages that are not shown yet.
+ * @property {Message} [moving] The held message that is being delivered.
  * @property {number} time The moment that is shown.
  * @property {number} oldest The time of the first frame that the page keeps.
  */
 
 const newsTime = 12_000 // ms for which the second sentence says what has happened; then it says how things are
-const mostNamed = 3 // followers
+const longestList = 13 // characters, as in "n2, n3 and n4". In place of a longer list, the followers are counted
 
 /**
  * Returns the sentences about the candidate that has got furthest, if there is one.
@@ -58,7 +60,7 @@ function aboutLeader(frame, leader) {
     .filter(m => isRunning(m) && m.reachable && m.role === 'follower' && m.term === leader.term)
     .map(m => m.name)
   const who =
-    names.length <= mostNamed
+    names.length === 1 || listed(names).length <= longestList
       ? listed(names)
       : names.length === others.length
         ? 'All others'
@@ -68,17 +70,19 @@ function aboutLeader(frame, leader) {
 }
 
 /**
- * Says what happens next while messages are held.
+ * Says what happens now or next while messages are held.
  * @param {Frame} frame
  * @param {Context} context
  */
-function outlook(frame, { latest }) {
+function outlook(frame, { latest, moving }) {
   const next = nextOf(frame)
   const waiting = frame.held.filter(m => m.kind !== 'heartbeat').length
   const timers = frame.timers_wait ? ' The timers wait.' : ''
-  if (next) {
-    const what = visible(wordsOf(next, frame).slice(0, 2).filter(Boolean).join(', '))
-    return `Next, ${next.from} → ${next.to}: ${what}${next.reason && ` (“${next.reason}”)`}`
+  const message = moving ?? next
+  if (message) {
+    const { from, to, reason } = message
+    const what = visible(wordsOf(message, frame).slice(0, 2).filter(Boolean).join(', '))
+    return `${moving ? 'Now' : 'Next'}, ${from} → ${to}: ${what}${reason && ` (“${reason}”)`}`
   }
   if (frame.slow_motion?.timeout) return `Next, the election timer of ${frame.slow_motion.timeout} runs out.`
   if (waiting) return `${count(waiting, 'message is', 'messages are')} held.${timers}`

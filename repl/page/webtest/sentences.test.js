@@ -112,6 +112,7 @@ const news = [{ time: 0, important: true, text: 'n1 became leader.' }]
 
 for (const [shown, want, context] of [
   [healthy, /^n1 leads in term 2. n2 and n3 follow. \/ Each heartbeat resets/],
+  [frame([leader('node-9090'), member('node-9091'), member('node-9092')]), /term 2. All others follow./],
   [{ ...healthy, story: news }, /\/ n1 became leader.$/],
   [{ ...healthy, story: news }, /\/ Each heartbeat/, { time: 60_000 }],
   [{ ...healthy, links: split }, /\/ The network is split: n1 and n2 \| n3.$/],
@@ -127,6 +128,7 @@ for (const [shown, want, context] of [
   [frame([leader('n1', { reachable: false }), leader('n2'), member('n3')]), /^n1 and n2 lead in the same term, 2./],
   [slowFrame(healthy.members), /\/ No message waits./],
   [slowFrame(healthy.members, { held: [next] }), /\/ Next, n1 → n2: AppendEntries, 12 is committed$/],
+  [slowFrame(healthy.members), /\/ Now, n1 → n2: AppendEntries/, { moving: next }],
   [frame(undefined, { status_only: true, now: 'No member answers.' }), /^No member answers./],
 ]) {
   test(String(want), () => assert.match(said(shown, context), want))

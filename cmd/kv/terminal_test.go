@@ -39,7 +39,8 @@ func readmeBlock(t *testing.T, first string) string {
 // TestReadmeConversation types what the README shows first. The screen is the same, but for times.
 func TestReadmeConversation(t *testing.T) {
 	t.Parallel()
-	want := readmeBlock(t, "$ go run ./cmd/kv playground")
+	const first = "playground n1[leader] t2 3/3> put color blue"
+	want := first + "\n" + readmeBlock(t, first)
 	times := regexp.MustCompile(`\d\d:\d\d:\d\d\.\d+|[\d.]+ (ms|s)\b`)
 	reader := regexp.MustCompile(`from n\d  `) // any member may answer a read
 	plain := func(text string) string {

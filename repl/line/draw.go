@@ -47,7 +47,7 @@ func (e *Editor) draw() {
 	head, tail := e.texts()
 	rows, cells := wrap(head+tail, width)
 	if free := width - 1 - cells; tail == "" && free > 0 {
-		tail = e.grey(runewidth.Truncate(e.hint, free, "…"))
+		tail = faint(runewidth.Truncate(e.hint, free, "…"))
 	}
 	if e.below != "" {
 		below, _ := wrap(e.below, width)
@@ -61,7 +61,7 @@ func (e *Editor) draw() {
 
 // texts returns what is shown before and after the cursor.
 func (e *Editor) texts() (head, tail string) {
-	nextRow := "\n" + e.grey(nextRowPrompt)
+	nextRow := "\n" + faint(nextRowPrompt)
 	return cmp.Or(e.question, e.prompt) + strings.ReplaceAll(visible(e.before), "\n", nextRow), strings.ReplaceAll(visible(e.after), "\n", nextRow)
 }
 
@@ -127,12 +127,8 @@ func (e *Editor) write(text string) {
 	_, _ = io.WriteString(e.cfg.Out, text) // if the terminal is gone, reading the next key fails
 }
 
-func (e *Editor) grey(text string) string {
-	if e.cfg.Color {
-		return "\x1b[90m" + text + "\x1b[0m"
-	}
-	return "\x1b[2m" + text + "\x1b[0m"
-}
+// faint dims a text. It uses no color, because any color may be the background: "bright black" is, in Solarized Dark.
+func faint(text string) string { return "\x1b[2m" + text + "\x1b[0m" }
 
 // visible replaces characters that cannot be seen, or that change how others are shown.
 func visible(text string) string {

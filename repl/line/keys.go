@@ -1,12 +1,10 @@
 package line
 
 import (
-	"bufio"
 	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 	"unicode/utf8"
 
 	"github.com/chzyer/readline"
@@ -55,58 +53,28 @@ const (
 var (
 	escapeSequence = `\x1b\[\[?[0-9;?]*[@-~]`
 	colors         = regexp.MustCompile(escapeSequence)
-	// input matches a paste, the keys that send several characters, text that came at once, or another key.
-	input = regexp.MustCompile(`(?s)\x1b\[200~.*?\x1b\[201~|` + escapeSequence + `|\x1bO.|\x1b[bfd\r\x7f]|\x18\x05|\r\n|[^\x00-\x1f\x7f]+|.`)
+	// input matches the keys that send several characters, text that came at once, or another key.
+	input = regexp.MustCompile(`(?s)` + escapeSequence + `|\x1bO.|\x1b[bfd\r\x7f]|\x18\x05|\r\n|[^\x00-\x1f\x7f]+|.`)
 )
 
 // keyReader is what readline reads: the terminal with one character for each key.
 type keyReader struct {
-	in      *bufio.Reader
-	mu      sync.Mutex  // guards sent and ready; Read holds it while it waits
-	sent    []rune      // read, but not yet translated
-	ready   string      // translated
-	waiting atomic.Bool // more keys are ready
-
-	// For a paste that is not bracketed; see Read.
-	awaitsWord func() bool
-	midRow     bool          // the keys that came last had no Enter
-	peeked     chan struct{} // is closed when in may be used again; nil if it is not in use
+	terminal *bursts
+	mu       sync.Mutex  // guards terminal and ready; Read holds it while it waits
+	ready    string      // translated
+	waiting  atomic.Bool // more keys are ready
 }
 
-// pasteGap is the longest pause within a paste that is not bracketed.
-const pasteGap = 250 * time.Millisecond
-
-// rowsOfText matches a row of text, and the beginning of another one. Empty rows before them do not count: an Enter
-// with one row behind it may have been typed over a slow connection.
-var rowsOfText = regexp.MustCompile(`^[\r\n]*[\t\P{Cc}]+[\r\n]+[\t\P{Cc}]`)
-
-// Read implements io.Reader. Without bracketed paste, a terminal sends a paste as keys, and its first Enter would run
-// the line. Nobody types several rows at once, so these count as a paste if they come where a typed line awaits a word.
+// Read implements io.Reader.
 func (k *keyReader) Read(p []byte) (int, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for pasting := false; k.ready == ""; {
-		if k.peeked != nil {
-			<-k.peeked
-			k.peeked = nil
-		}
-		r, _, err := k.in.ReadRune()
+	for k.ready == "" {
+		sent, err := k.terminal.next()
 		if err != nil {
 			return 0, err
 		}
-		if k.sent = append(k.sent, r); k.in.Buffered() > 0 || r == ctrlX {
-			continue // the Esc key is an ESC without more
-		}
-		text := string(k.sent)
-		pasting = pasting || (k.midRow && rowsOfText.MatchString(text) && k.awaitsWord())
-		switch {
-		case pasting && k.comesSoon():
-		case pasting:
-			k.ready, k.sent = translate(pasteBegin+text+pasteDone), nil
-		case strings.LastIndex(text, pasteBegin) <= strings.LastIndex(text, pasteDone):
-			k.ready, k.sent = input.ReplaceAllStringFunc(text, translate), nil
-			k.midRow = !strings.ContainsAny(text, "\r\n")
-		}
+		k.ready = k.translateAll(sent)
 	}
 	_, n := utf8.DecodeRuneInString(k.ready)
 	copy(p, k.ready[:n])
@@ -115,20 +83,25 @@ func (k *keyReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// comesSoon reports whether more input comes within pasteGap. If none does, the next Read takes over the wait.
-func (k *keyReader) comesSoon() bool {
-	peeked := make(chan struct{})
-	k.peeked = peeked
-	go func() {
-		defer close(peeked)
-		_, _ = k.in.Peek(1) // the next read meets the same error
-	}()
-	select {
-	case <-peeked:
-		return true
-	case <-time.After(pasteGap):
-		return false
+// translateAll returns what readline gets for a burst. It tells the person if a part of their text is left out.
+func (k *keyReader) translateAll(sent string) string {
+	var all strings.Builder
+	if strings.ContainsRune(sent, utf8.RuneError) {
+		k.terminal.warn("Text that is not UTF-8 was left out. Set your terminal's encoding to UTF-8.")
 	}
+	for sent != "" {
+		typed, rest, _ := strings.Cut(sent, pasteBegin)
+		var pasted string
+		pasted, sent, _ = strings.Cut(rest, pasteDone)
+		if strings.ContainsFunc(pasted, isControl) {
+			k.terminal.warn("Control characters were left out of the paste. For the exact bytes, use `put KEY -file FILE`.")
+		}
+		all.WriteString(input.ReplaceAllStringFunc(typed, translate))
+		if pasted != "" {
+			all.WriteString(asText(pasted))
+		}
+	}
+	return all.String()
 }
 
 // takeRow removes the keys up to the next Enter and returns their text, if they have come and are only text. Call it
@@ -158,7 +131,6 @@ func (k *keyReader) pressEnter() {
 // translate returns what readline gets for a match of input.
 func translate(sent string) string {
 	key, known := keys[strings.Replace(sent, "\x1bO", "\x1b[", 1)]
-	text, pasted := strings.CutPrefix(sent, pasteBegin)
 	switch {
 	case key == keyEditor:
 		return string(key) + "\r" // readline stops reading after Enter only
@@ -166,20 +138,30 @@ func translate(sent string) string {
 		return string(key)
 	case strings.Contains(controls, sent):
 		return sent
-	case sent[0] < ' ' && !pasted:
+	case sent[0] < ' ':
 		return ""
 	case len(sent) < 8:
 		return clean(sent)
 	}
 	// Readline copies the line with every key, and without bracketed paste a terminal sends pasted text as keys.
+	return asText(sent)
+}
+
+// asText returns the keys that insert a text in one piece.
+func asText(text string) string {
 	return string(keyText) + strings.ReplaceAll(clean(text), "\n", string(keyNewline)) + string(keyText)
+}
+
+// isControl reports whether a character is a control character other than a tab or a line end.
+func isControl(r rune) bool {
+	return (r < ' ' && !strings.ContainsRune("\t\r\n", r)) || r == '\x7f'
 }
 
 // clean removes colors and control characters. Terminals send a newline as \r.
 func clean(text string) string {
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(colors.ReplaceAllString(text, ""))
 	return strings.Map(func(r rune) rune {
-		if r < ' ' && r != '\n' && r != '\t' || r == '\x7f' || r == utf8.RuneError || r >= keyText && r <= keyKillNext {
+		if isControl(r) || r == utf8.RuneError || (r >= keyText && r <= keyKillNext) {
 			return -1
 		}
 		return r

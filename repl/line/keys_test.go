@@ -14,7 +14,10 @@ func FuzzKeys(f *testing.F) {
 		f.Add([]byte(keys))
 	}
 	f.Fuzz(func(t *testing.T, input []byte) {
-		keys, err := io.ReadAll(&keyReader{in: bufio.NewReader(bytes.NewReader(input))})
+		terminal := &bursts{
+			in: bufio.NewReader(bytes.NewReader(input)), awaitsWord: func() bool { return true }, warn: func(string) {},
+		}
+		keys, err := io.ReadAll(&keyReader{terminal: terminal})
 		if err != nil || bytes.ContainsAny(keys, "\x00\x1b\n") {
 			t.Fatalf("%q becomes %q, %v", input, keys, err)
 		}

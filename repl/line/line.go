@@ -5,8 +5,6 @@
 package line
 
 import (
-	"bufio"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -36,7 +34,7 @@ type Config struct {
 	Unfinished func(text string) bool
 	// Paste returns what to insert for a text that is pasted after another one; nil inserts the text as it is.
 	Paste func(before, pasted string) string
-	// Color allows colors.
+	// Color has no effect: the editor draws without colors.
 	Color bool
 }
 
@@ -78,6 +76,7 @@ type Editor struct {
 	below         string // readline's menu, or the state of its search
 	note          string // of the last completion
 	typing        bool   // a line is being typed
+	typingDumb    bool   // the same, on a dumb terminal
 	shown         frame
 }
 
@@ -102,7 +101,7 @@ func Open(cfg Config) (*Editor, error) {
 // The error is ErrInterrupted after Ctrl-C, and io.EOF after Ctrl-D on an empty line, after Close, or when
 // the terminal is gone.
 func (e *Editor) Read(question string) (string, error) {
-	if os.Getenv("TERM") == "dumb" {
+	if isDumb() {
 		return e.readDumb(question)
 	}
 	text := ""
@@ -121,28 +120,6 @@ func (e *Editor) Read(question string) (string, error) {
 		text = e.editLine(line)
 	}
 	return "", io.EOF
-}
-
-// readDumb reads a text on a terminal without cursor movement, such as a shell in Emacs. The terminal edits
-// each row itself, and drops it after Ctrl-C. There is no history, and output waits for the next prompt.
-func (e *Editor) readDumb(question string) (string, error) {
-	e.update(func() {
-		e.write(e.above + cmp.Or(question, e.prompt))
-		e.above = ""
-	})
-	in := bufio.NewReader(e.in) // nothing is lost, because the terminal hands out one row at a time
-	text, err := in.ReadString('\n')
-	for err == nil && question == "" && e.cfg.Unfinished(strings.TrimSuffix(text, "\n")) {
-		e.write(nextRowPrompt)
-		var row string
-		row, err = in.ReadString('\n')
-		text += row
-	}
-	if err != nil {
-		e.write("\n")
-		return "", io.EOF
-	}
-	return strings.TrimSuffix(text, "\n"), nil
 }
 
 // restore gives the terminal the settings that it had before a line.
@@ -196,7 +173,13 @@ func (e *Editor) SetPrompt(prompt string) { e.update(func() { e.prompt = prompt 
 // Above prints text above the line that is being typed, or above the next one. It is safe for
 // concurrent use.
 func (e *Editor) Above(text string) {
-	e.update(func() { e.above += strings.TrimSuffix(text, "\n") + "\n" })
+	e.update(func() {
+		e.above += strings.TrimSuffix(text, "\n") + "\n"
+		if e.typingDumb {
+			e.write("\n")
+			e.promptDumb()
+		}
+	})
 }
 
 // Remember adds a text to the history, unless it begins with a space or repeats the last one. Call it

@@ -27,7 +27,7 @@ const patience = 20 * time.Second
 
 // terminal is a pseudo-terminal with an Editor on it.
 type terminal struct {
-	t      *testing.T
+	t      testing.TB
 	keys   *os.File // the side of the person
 	tty    *os.File
 	screen vt10x.Terminal
@@ -41,7 +41,7 @@ type terminal struct {
 // learns of a new width.
 var opening sync.Mutex
 
-func newTerminal(t *testing.T, columns, rows int, change ...func(*Config)) *terminal {
+func newTerminal(t testing.TB, columns, rows int, change ...func(*Config)) *terminal {
 	t.Helper()
 	keys, tty, err := pty.Open()
 	if err != nil {

@@ -23,7 +23,7 @@ type callbacks struct{ *Editor }
 
 func (e *Editor) startReadline() (err error) {
 	e.menuWidth = 80
-	e.keys = &keyReader{in: bufio.NewReader(e.in), awaitsWord: e.awaitsWord}
+	e.keys = &keyReader{terminal: &bursts{in: bufio.NewReader(e.in), awaitsWord: e.awaitsWord, warn: e.Above}}
 	c := callbacks{e}
 	e.readline, err = readline.NewEx(&readline.Config{
 		Stdin: io.NopCloser(e.keys), Stdout: c, Stderr: c,

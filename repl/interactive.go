@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"kv/client"
 	"kv/repl/command"
@@ -25,14 +26,21 @@ import (
 // Terminal reports whether a person sits at both ends, so that Interactive makes sense.
 func Terminal(in, out any) bool { return line.IsTerminal(in) && line.IsTerminal(out) }
 
-// Interactive talks to a person at a terminal until they leave or ctx ends. historyFile keeps
+// Interactive talks to a person at the terminal of in and out until they leave or ctx ends. The answers go to the
+// session's output, which may also be a pipe or a file. historyFile keeps
 // what they type, and historyFile.lessons which lessons they have done; "" keeps nothing. welcome is
 // printed before the first prompt. While it runs, Ctrl-C ends a command and not the program, so the
 // caller must not end ctx on os.Interrupt.
 func Interactive(ctx context.Context, s *script.Session, in, out *os.File, historyFile string, welcome ...string) error {
+	screen := s.Out // for what is only meant for the person
+	piped := !line.IsTerminal(s.Out.Out)
+	if piped {
+		screen = printer(Config{In: in}, out)
+		defer outlivePipe(s.Out, out)()
+	}
 	c := &completer{ctx: ctx, session: s}
 	editor, err := line.Open(line.Config{
-		In: in, Out: out, HistoryFile: historyFile, Color: s.Out.Color,
+		In: in, Out: out, HistoryFile: historyFile,
 		Complete: c.complete, Hint: c.hint, Unfinished: unfinished, Paste: syntax.QuotePaste,
 	})
 	if err != nil {
@@ -57,7 +65,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		if !s.Out.Color {
 			text = print.Uncolored(text)
 		}
-		editor.Above(print.Paragraphs(text).Draw(s.Out.Width()))
+		editor.Above(print.Paragraphs(text).Draw(screen.Width()))
 		p.refresh() // what runs in the background may show something else in the prompt, too
 	}
 	s.Env.Confirm = func(question string) bool {
@@ -78,7 +86,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	}
 	_, err = os.Stat(historyFile) // there is none before the first command
 	for _, text := range append(welcome, greeting(health, s.Env.Playground != nil, err != nil)...) {
-		if err := s.Out.Line(print.Wrap(text, s.Out.Width(), 0)); err != nil {
+		if err := screen.Line(print.Wrap(text, screen.Width(), 0)); err != nil {
 			return err
 		}
 	}
@@ -99,8 +107,14 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		if exit {
 			return nil
 		}
+		if piped {
+			time.Sleep(pipePause)
+		}
 		if now := s.Connection(); now.Client != p.cluster.Client || now.Name != p.cluster.Name { // no prompt may name the cluster that was left
 			p.follow(ctx)
+		}
+		if os.Getenv("TERM") == "dumb" { // such a terminal cannot correct a prompt that it has printed
+			p.renew(ctx)
 		}
 		p.refresh()
 	}

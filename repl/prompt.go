@@ -50,8 +50,7 @@ func watchHealth(ctx context.Context, s *script.Session, show func(string)) (*pr
 
 func (p *prompt) start(ctx context.Context) (client.Health, error) {
 	ctx, p.cancel = context.WithCancel(ctx)
-	p.cluster, p.done, p.lags = p.session.Connection(), make(chan struct{}), lags{}
-	p.shown, p.reached = client.Health{}, client.Health{}
+	p.cluster, p.done = p.session.Connection(), make(chan struct{})
 	h, err := p.update(ctx)
 	go p.run(ctx, h)
 	return h, err
@@ -59,6 +58,13 @@ func (p *prompt) start(ctx context.Context) (client.Health, error) {
 
 // follow shows the prompt for the cluster that the session has now.
 func (p *prompt) follow(ctx context.Context) {
+	p.close()
+	p.lags, p.shown, p.reached = lags{}, client.Health{}, client.Health{}
+	_, _ = p.start(ctx) // the prompt says if no member answers
+}
+
+// renew brings the prompt up to date, and waits for that.
+func (p *prompt) renew(ctx context.Context) {
 	p.close()
 	_, _ = p.start(ctx) // the prompt says if no member answers
 }

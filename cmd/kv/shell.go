@@ -108,8 +108,11 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	if sf.file == "" && sf.lines == "" {
 		session.Env.In = nil // standard input has the commands
 	}
-	if session.Env.In == nil && repl.Terminal(sf.in, sf.out) {
-		return repl.Interactive(ctx, session, sf.in.(*os.File), sf.out.(*os.File), historyFile(), welcome...)
+	if session.Env.In == nil {
+		if screen, release := sf.screen(); screen != nil {
+			defer release()
+			return repl.Interactive(ctx, session, sf.in.(*os.File), screen, historyFile(), welcome...)
+		}
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()

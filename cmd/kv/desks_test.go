@@ -1,0 +1,85 @@
+//go:build unix
+
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"kv/repl/ptytest"
+)
+
+// This file tries the prompt with the pipes, terminals, locales and slides that people have.
+
+func TestPromptBeforeAPipe(t *testing.T) {
+	t.Parallel()
+	for _, redirection := range []string{"", "2>&1"} {
+		t.Run(redirection, func(t *testing.T) {
+			t.Parallel()
+			notes := filepath.Join(t.TempDir(), "notes")
+			kv := kvCommand(t, []string{"TERM=xterm"}, "playground", "-free-ports")
+			line := `trap : INT; notes=$1; shift; "$@" ` + redirection + ` | tee "$notes"`
+			shell := exec.Command("sh", append([]string{"-c", line, "sh", notes, kv.Path}, kv.Args[1:]...)...)
+			shell.Env, shell.Dir = kv.Env, kv.Dir
+			x := ptytest.Start(t, shell, 120)
+			x.Wait(`See it in a browser: http`)
+			x.Wait(`^playground n1\[leader\] .*>$`)
+			x.Press("pot color blue\r")
+			x.Wait(`unknown command`)
+			x.Press("put color blue; get color; watch color -from-rev 2\r")
+			x.Wait(`(?s)blue\nput.*color.*blue`)
+			x.PressUntil("\x03", `(?s)\nput.*color.*blue.*playground n1.*>$`) // the Ctrl-C also ends tee
+			x.Press("echo still here\r")
+			x.Wait(`answers appear here from now on.\nstill here`)
+			saved, err := os.ReadFile(notes)
+			must(t, err)
+			if !strings.Contains(string(saved), "2\nblue\n") || strings.Contains(string(saved), "http") {
+				t.Errorf("the notes should have the answers, and not the link:\n%s", saved)
+			}
+		})
+	}
+}
+
+func TestPromptOnADumbTerminal(t *testing.T) {
+	t.Parallel()
+	x := open(t, []string{"TERM=dumb"}, "playground", "-free-ports", "-heartbeat", "10s")
+	x.Wait(`^playground n1\[leader\] t2 3/3>$`)
+	x.Press("kill n1\n")
+	if prompt := x.Wait(`(?s)was killed.*\n(playground .*>)$`); strings.Contains(prompt, "n1[") || !strings.Contains(prompt, "2/3") {
+		t.Errorf("the prompt after the kill is %q", prompt)
+	}
+}
+
+func TestWidthsInAChineseLocale(t *testing.T) {
+	t.Parallel()
+	x := open(t, []string{"LC_ALL=zh_CN.UTF-8"}, "playground", "-free-ports", "-nodes", "1")
+	x.Wait(`^playground n1\[leader\] .*>$`)
+	x.Press("put ключ 1; put keys 2; list\r")
+	if latin, cyrillic := x.Wait(`^ *keys( +)2`), x.Wait(`^ *ключ( +)1`); latin != cyrillic {
+		t.Errorf("the columns are not aligned:\n%s", x.Screen())
+	}
+}
+
+func TestLinesFromSlides(t *testing.T) {
+	t.Parallel()
+	x := open(t, nil, "playground", "-free-ports", "-nodes", "1")
+	x.Wait(`^playground n1\[leader\] .*>$`)
+	for _, c := range []struct{ typed, answer string }{
+		{"list –count", `– \(U\+2013\) is a dash.*\n  list -count$`},
+		{"put “dark blue”", `“ \(U\+201C\) is a curly quote.*\n  put "dark blue"\nOK`},
+		{"get “dark | cat", `get "dark \| cat\nblue”`},
+		{"put\u00a0a 1", `U\+00A0 is a no-break space.*\n  put a 1$`},
+		{"get a\u200b", `U\+200B is an invisible character.*\n  get a$`},
+		{"put O’Neill '“a – b”'", `> put O’Neill .*\nOK`},
+	} {
+		x.Press(c.typed + "\r")
+		x.Wait(c.answer)
+	}
+	out, err := kvCommand(t, nil, "playground", "-free-ports", "-nodes", "1", "-c", "put “dark blue”").CombinedOutput()
+	if string(out) != "2\n" || err != nil {
+		t.Errorf("a script printed %q, %v", out, err)
+	}
+}

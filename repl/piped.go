@@ -19,8 +19,8 @@ import (
 // pipePause lets the program behind the pipe show an answer before the next prompt appears.
 const pipePause = 50 * time.Millisecond
 
-// outlivePipe lets the answers go on at the terminal if the pipe fails, until restore is called. A Ctrl-C that cancels a
-// command also ends tee, and that must not end the shell and its playground.
+// outlivePipe lets the answers go on at the terminal if the pipe fails, until restore is called. A Ctrl-C that
+// cancels a command also ends tee, and that must not end the shell and its playground.
 func outlivePipe(answers *print.Printer, terminal io.Writer) (restore func()) {
 	pipe := answers.Out
 	answers.Out = &fallback{first: pipe, terminal: terminal}

@@ -48,7 +48,8 @@ func TestPromptOnADumbTerminal(t *testing.T) {
 	x := open(t, []string{"TERM=dumb"}, "playground", "-free-ports", "-heartbeat", "10s")
 	x.Wait(`^playground n1\[leader\] t2 3/3>$`)
 	x.Press("kill n1\n")
-	if prompt := x.Wait(`(?s)was killed.*\n(playground .*>)$`); strings.Contains(prompt, "n1[") || !strings.Contains(prompt, "2/3") {
+	prompt := x.Wait(`(?s)was killed.*\n(playground .*>)$`)
+	if strings.Contains(prompt, "n1[") || !strings.Contains(prompt, "2/3") {
 		t.Errorf("the prompt after the kill is %q", prompt)
 	}
 }

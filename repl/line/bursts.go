@@ -11,7 +11,7 @@ import (
 const (
 	// burstGap is the longest pause within a burst. A slow connection can split even the three bytes of an arrow key.
 	burstGap = 250 * time.Millisecond
-	// longBurst is more bytes than anybody types at once. A terminal hands over a paste in pieces of at least this size.
+	// longBurst is more bytes than anybody types at once. A terminal hands over a long paste in larger pieces.
 	longBurst = 1000
 	// maxBurst bounds a paste, which the editor copies and draws again with each later key.
 	maxBurst = 4 << 20
@@ -25,7 +25,8 @@ var (
 	partOfKey = regexp.MustCompile(`^\x1b(O|\[\[?[0-9;?]*)?$`)
 )
 
-// bursts divides what a terminal sends into the parts that belong together: a key, keys that were typed ahead, or a paste.
+// bursts divides what a terminal sends into the parts that belong together: a key, keys that were typed ahead,
+// or a paste.
 type bursts struct {
 	in *bufio.Reader
 	// awaitsWord reports whether the typed line ends where a word is expected.
@@ -39,8 +40,8 @@ type bursts struct {
 
 // next returns the next burst, or "" in place of one that is too long.
 //
-// Without bracketed paste, a terminal sends a paste as keys, and its first Enter would run the line. Nobody types several
-// rows at once, so next puts the brackets around rows that come where a typed line awaits a word.
+// Without bracketed paste, a terminal sends a paste as keys, and its first Enter would run the line. Nobody types
+// several rows at once, so next puts the brackets around rows that come where a typed line awaits a word.
 func (b *bursts) next() (string, error) {
 	var sent []byte
 	var bracketed, unbracketed, refused bool
@@ -54,9 +55,10 @@ func (b *bursts) next() (string, error) {
 		bracketed = (bracketed && !ended) || bytes.HasSuffix(sent, []byte(pasteBegin))
 		if len(sent) > maxBurst+len(pasteBegin+pasteDone) {
 			if !refused {
-				b.warn("The paste was left out, because it is larger than 4 MiB. Use `put KEY -file FILE` or `import FILE`.")
+				b.warn("The paste was left out, because it is larger than 4 MiB. Use `put KEY -file FILE`.")
 			}
-			sent, refused = append(sent[:0], sent[len(sent)-len(pasteDone):]...), true // the rest is only read to its end
+			// The rest is only read to find its end.
+			sent, refused = append(sent[:0], sent[len(sent)-len(pasteDone):]...), true
 		}
 		if bracketed || b.in.Buffered() > 0 || r == ctrlX {
 			continue

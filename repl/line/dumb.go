@@ -33,7 +33,7 @@ func (e *Editor) readDumb(question string) (string, error) {
 		text += strings.TrimSuffix(row, "\n")
 		switch {
 		case len(row) == cutRow:
-			e.write("The line did not run, because this terminal cuts a row after 4095 bytes. Use `put KEY -file FILE`.\n")
+			e.write("Nothing has run: this terminal cuts a row after 4095 bytes. Use `put KEY -file FILE`.\n")
 			return "", ErrInterrupted
 		case question == "" && e.cfg.Unfinished(text):
 			text += "\n"

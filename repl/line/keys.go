@@ -94,7 +94,7 @@ func (k *keyReader) translateAll(sent string) string {
 		var pasted string
 		pasted, sent, _ = strings.Cut(rest, pasteDone)
 		if strings.ContainsFunc(pasted, isControl) {
-			k.terminal.warn("Control characters were left out of the paste. For the exact bytes, use `put KEY -file FILE`.")
+			k.terminal.warn("Control characters were left out of the paste. To keep them, use `put KEY -file FILE`.")
 		}
 		all.WriteString(input.ReplaceAllStringFunc(typed, translate))
 		if pasted != "" {

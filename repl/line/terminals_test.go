@@ -43,7 +43,7 @@ func TestInputThatIsLeftOut(t *testing.T) {
 	for name, c := range map[string]struct{ sent, warning, text string }{
 		"control characters": {pasteBegin + "b\x1b[31m\x00c" + pasteDone, "Control characters were left out", "a bc"},
 		"another encoding":   {"b\xfcc", "not UTF-8 was left out", "a bc"},
-		"too large":          {pasteBegin + strings.Repeat("b\r", maxBurst/2+10) + pasteDone, "larger than 4 MiB", "a "},
+		"too large":          {pasteBegin + strings.Repeat("b", maxBurst+99) + pasteDone, "larger than 4 MiB", "a "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

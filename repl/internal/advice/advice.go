@@ -47,7 +47,7 @@ type Origin struct {
 
 // Run is the one step of advice. It calls run, unless the line could not be parsed or is refused:
 //
-//  1. It warns of words that lose characters (quoting.go), and of characters that only look like syntax (lookalikes.go).
+//  1. It warns of words that lose characters (quoting.go), and of lookalikes of the syntax (lookalikes.go).
 //  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go).
 func (l *Line) Run(unparsed error, run func() error) error {

@@ -31,8 +31,8 @@ var lookalikes = []lookalike{
 	{regexp.MustCompile(`([\x{AD}\x{200B}\x{200E}\x{200F}\x{2060}\x{FEFF}])`), "an invisible character", ""},
 }
 
-// warnOfLookalikes names the first lookalike in a line that a person has typed, and shows the line without any. A word
-// in quotes is meant as it is. Among the arguments of kv, that cannot be told, because another shell has removed the quotes.
+// warnOfLookalikes names the first lookalike in a line that a person has typed, and shows the line without any.
+// A word in quotes is left alone, except among the arguments of kv, whose quotes another shell has removed.
 func (l *Line) warnOfLookalikes() {
 	forPerson := l.Typed || (l.Single && l.Err.Terminal)
 	if !forPerson {

@@ -1,68 +1,80 @@
-// Package browse lets tests use pages in a browser, if one is installed.
+// Package browse lets tests use pages in a browser. That is Chromium, if it is installed. KV_BROWSER=firefox or
+// KV_BROWSER=webkit chooses another one.
 package browse
 
 import (
-	"context"
+	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/runtime"
-	"github.com/chromedp/chromedp"
 )
 
-// names are the browsers that can be driven.
-var names = []string{"chromium", "chromium-browser", "google-chrome", "headless-shell", "chrome"}
+// patience is how long a browser may take for one call.
+const patience = time.Minute
 
 // Page is a page in a browser. A call that fails ends the test, and an error in a script of the page fails it.
 type Page struct {
-	t   testing.TB
-	ctx context.Context
+	t      testing.TB
+	driver driver
 }
 
-// Open opens a URL in a window of 1280 by 720 pixels. The browser ends with the test, which is skipped if there is no
-// browser.
+// driver controls one kind of browser.
+type driver interface {
+	navigate(url string) error
+	// eval returns the value of a JavaScript expression as JSON. It waits for a promise.
+	eval(expression string) (json.RawMessage, error)
+	// drag presses the mouse button at one point, and releases it at another one or the same.
+	drag(from, to [2]float64) error
+	press(keys string) error
+	resize(width, height int64, dark bool) error
+	screenshot() ([]byte, error)
+}
+
+// Open opens a URL in a window of 1280 by 720 pixels. The browser ends with the test.
 func Open(t testing.TB, url string) *Page {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(browser(t)), chromedp.NoSandbox, chromedp.DisableGPU,
-		chromedp.WSURLReadTimeout(time.Minute), chromedp.UserDataDir(t.TempDir()), chromedp.Flag("disable-quic", true))
-	ctx, stop := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...)
-	ctx, shut := chromedp.NewContext(ctx, chromedp.WithListener(func(event any) {
-		if e, ok := event.(*runtime.EventExceptionThrown); ok {
-			t.Errorf("error in a script of the page: %v", e.ExceptionDetails.Exception.Description)
-		}
-	}))
-	t.Cleanup(func() { _ = chromedp.Cancel(ctx); shut(); stop() })
-	if err := chromedp.Do(ctx); err != nil { // starts the browser, which would end with a shorter context
-		t.Fatal(err)
+	p := &Page{t: t}
+	switch name := os.Getenv("KV_BROWSER"); name {
+	case "", "chromium":
+		p.driver = startChromium(t)
+	case "firefox":
+		p.driver = startFirefox(t)
+	case "webkit":
+		p.driver = startWebKit(t)
+	default:
+		t.Fatalf("KV_BROWSER is %q; it must be chromium, firefox or webkit", name)
 	}
-	p := &Page{t, ctx}
-	do(p, chromedp.EmulateViewport(1280, 720))
-	do(p, chromedp.Navigate(url))
+	must(t, p.driver.resize(1280, 720, false))
+	must(t, p.driver.navigate(url))
 	return p
 }
 
-// do does something within a minute.
-func do[T any](p *Page, action chromedp.Action[T]) T {
-	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
-	defer cancel()
-	value, err := chromedp.Run(ctx, action)
+func must(t testing.TB, err error) {
+	t.Helper()
 	if err != nil {
-		p.t.Fatal(err)
+		t.Fatal(err)
 	}
-	return value
+}
+
+// Go loads a URL, even if it differs from the present one only behind the #.
+func (p *Page) Go(url string) {
+	p.t.Helper()
+	must(p.t, p.driver.navigate("about:blank"))
+	must(p.t, p.driver.navigate(url))
 }
 
 // Eval returns the value of a JavaScript expression. It waits for a promise.
-func Eval[T any](p *Page, expression string) T {
+func Eval[T any](p *Page, expression string) (value T) {
 	p.t.Helper()
-	return do(p, chromedp.Evaluate[T](expression, func(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }))
+	text, err := p.driver.eval(expression)
+	must(p.t, err)
+	if len(text) > 0 { // undefined has none
+		must(p.t, json.Unmarshal(text, &value))
+	}
+	return value
 }
 
 // Wait waits until a JavaScript expression is true, for up to 30 seconds. If it stays false, the test fails with the
@@ -88,12 +100,14 @@ func (p *Page) AwaitNone(expression string) []string {
 	}
 }
 
-// standsStill is a JavaScript function. It reports whether the element that find returns is visible and keeps its place
-// while the browser paints twice. It leaves the middle of the element in window.middleToClick.
+// standsStill is a JavaScript function. It reports whether the element that find returns is visible, is not busy, and
+// keeps its place while the browser paints twice. It leaves its middle in window.middleToClick.
 const standsStill = `(async find => {
 	const middle = () => {
-		const box = find()?.checkVisibility() && find().getBoundingClientRect()
-		return box && [box.x + box.width / 2, box.y + box.height / 2]
+		if (!find()?.checkVisibility() || find().matches("[aria-busy]")) return false
+		if (find() instanceof HTMLElement) find().scrollIntoView({ block: "nearest" })
+		const box = find().getBoundingClientRect()
+		return [box.x + box.width / 2, box.y + box.height / 2]
 	}
 	const before = middle()
 	await new Promise(requestAnimationFrame)
@@ -107,43 +121,34 @@ func (p *Page) Click(element string) {
 	p.t.Helper()
 	p.Wait(standsStill + "(() => " + element + ")")
 	at := Eval[[2]float64](p, "window.middleToClick")
-	do(p, chromedp.MouseClickXY(at[0], at[1]))
+	must(p.t, p.driver.drag(at, at))
 }
 
 // Drag moves the mouse from one point to another with the button pressed. The points are in pixels.
 func (p *Page) Drag(x1, y1, x2, y2 float64) {
 	p.t.Helper()
-	do(p, chromedp.MouseEvent("mousePressed", x1, y1, chromedp.ButtonLeft))
-	do(p, chromedp.MouseEvent("mouseMoved", x2, y2, chromedp.ButtonLeft))
-	do(p, chromedp.MouseEvent("mouseReleased", x2, y2, chromedp.ButtonLeft))
+	must(p.t, p.driver.drag([2]float64{x1, y1}, [2]float64{x2, y2}))
 }
 
-// Resize sets the size of the window in pixels, and whether the system prefers dark colors.
+// Resize sets the size of the window in pixels, and in Chromium whether the system prefers dark colors.
 func (p *Page) Resize(width, height int64, dark bool) {
 	p.t.Helper()
-	scheme := &emulation.MediaFeature{Name: "prefers-color-scheme", Value: "light"}
-	if dark {
-		scheme.Value = "dark"
-	}
-	do(p, chromedp.EmulateViewport(width, height))
-	do(p, chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
-		media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{scheme}}
-		_, err := cdp.Call(ctx, t, emulation.SetEmulatedMedia, media)
-		return err
-	}))
+	must(p.t, p.driver.resize(width, height, dark))
 	Eval[any](p, "new Promise(drawn => setTimeout(requestAnimationFrame, 150, () => requestAnimationFrame(drawn)))")
 }
 
 // Type presses the keys of a text, in the element that has the focus. Package kb of chromedp has the special keys.
 func (p *Page) Type(keys string) {
 	p.t.Helper()
-	do(p, chromedp.KeyEvent(keys))
+	must(p.t, p.driver.press(keys))
 }
 
 // Screenshot returns what the window shows, as a PNG.
 func (p *Page) Screenshot() []byte {
 	p.t.Helper()
-	return do(p, chromedp.CaptureScreenshot())
+	png, err := p.driver.screenshot()
+	must(p.t, err)
+	return png
 }
 
 // Look opens a page and returns what a JavaScript expression says of it.
@@ -156,13 +161,19 @@ func Look[T any](t *testing.T, page []byte, expression string) T {
 	return Eval[T](Open(t, "file://"+file), expression)
 }
 
-func browser(t testing.TB) string {
+// installed returns the path of the first of some programs that is installed. Without one, the test is skipped, unless
+// KV_BROWSER has asked for the browser.
+func installed(t testing.TB, names ...string) string {
 	t.Helper()
 	for _, name := range names {
 		if path, err := exec.LookPath(name); err == nil {
 			return path
 		}
 	}
-	t.Skip("no browser is installed: looked for " + strings.Join(names, ", "))
+	missing := "no browser is installed: looked for " + strings.Join(names, ", ")
+	if os.Getenv("KV_BROWSER") != "" {
+		t.Fatal(missing)
+	}
+	t.Skip(missing)
 	return ""
 }

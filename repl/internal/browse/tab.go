@@ -1,7 +1,6 @@
 package browse
 
 import (
-	"context"
 	"strings"
 	"time"
 
@@ -12,30 +11,31 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+// devTools returns the driver of Chromium. In another browser, the rest of the test is skipped.
+func (p *Page) devTools() chromium {
+	p.t.Helper()
+	c, ok := p.driver.(chromium)
+	if !ok {
+		p.t.Skip("the rest of this test needs Chromium")
+	}
+	return c
+}
+
 // call sends a command of the DevTools protocol to the page.
 func call[P, R any](p *Page, command cdp.Command[P, R], params P) {
 	p.t.Helper()
-	do(p, chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
-		_, err := cdp.Call(ctx, t, command, params)
-		return err
-	}))
+	must(p.t, send(p.devTools(), command, params))
 }
 
 // callBrowser sends a command of the DevTools protocol to the browser.
 func callBrowser[P, R any](p *Page, command cdp.Command[P, R], params P) R {
 	p.t.Helper()
-	result, err := cdp.Call(p.ctx, chromedp.FromContext(p.ctx).Browser, command, params)
+	ctx := p.devTools().ctx
+	result, err := cdp.Call(ctx, chromedp.FromContext(ctx).Browser, command, params)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	return result
-}
-
-// Go loads a URL, even if it differs from the present one only behind the #.
-func (p *Page) Go(url string) {
-	p.t.Helper()
-	do(p, chromedp.Navigate("about:blank"))
-	do(p, chromedp.Navigate(url))
 }
 
 // Prepare runs a script at the start of each page that is loaded from now on.

@@ -1,0 +1,80 @@
+package browse
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"testing"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+)
+
+// chromium is a driver that speaks the DevTools protocol.
+type chromium struct{ ctx context.Context }
+
+func startChromium(t testing.TB) chromium {
+	t.Helper()
+	path := installed(t, "chromium", "chromium-browser", "google-chrome", "headless-shell", "chrome")
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
+		chromedp.DisableGPU, chromedp.WSURLReadTimeout(patience), chromedp.UserDataDir(t.TempDir()),
+		chromedp.Flag("disable-quic", true))
+	ctx, stop := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...)
+	ctx, shut := chromedp.NewContext(ctx, chromedp.WithListener(func(event any) {
+		if e, ok := event.(*runtime.EventExceptionThrown); ok {
+			t.Errorf("error in a script of the page: %v", e.ExceptionDetails.Exception.Description)
+		}
+	}))
+	t.Cleanup(func() { _ = chromedp.Cancel(ctx); shut(); stop() })
+	must(t, chromedp.Do(ctx)) // starts the browser, which would end with a shorter context
+	return chromium{ctx}
+}
+
+// get returns the result of an action.
+func get[T any](c chromium, action chromedp.Action[T]) (T, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, patience)
+	defer cancel()
+	return chromedp.Run(ctx, action)
+}
+
+func do[T any](c chromium, action chromedp.Action[T]) error {
+	_, err := get(c, action)
+	return err
+}
+
+// send sends a command of the DevTools protocol to the page.
+func send[P, R any](c chromium, command cdp.Command[P, R], params P) error {
+	return do(c, chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, command, params)
+		return err
+	}))
+}
+
+func (c chromium) navigate(url string) error   { return do(c, chromedp.Navigate(url)) }
+func (c chromium) press(keys string) error     { return do(c, chromedp.KeyEvent(keys)) }
+func (c chromium) screenshot() ([]byte, error) { return get(c, chromedp.CaptureScreenshot()) }
+
+func (c chromium) eval(expression string) (json.RawMessage, error) {
+	return get(c, chromedp.Evaluate[[]byte](expression, func(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }))
+}
+
+func (c chromium) drag(from, to [2]float64) error {
+	if from == to {
+		return do(c, chromedp.MouseClickXY(from[0], from[1]))
+	}
+	return errors.Join(
+		do(c, chromedp.MouseEvent("mousePressed", from[0], from[1], chromedp.ButtonLeft)),
+		do(c, chromedp.MouseEvent("mouseMoved", to[0], to[1], chromedp.ButtonLeft)),
+		do(c, chromedp.MouseEvent("mouseReleased", to[0], to[1], chromedp.ButtonLeft)))
+}
+
+func (c chromium) resize(width, height int64, dark bool) error {
+	scheme := &emulation.MediaFeature{Name: "prefers-color-scheme", Value: "light"}
+	if dark {
+		scheme.Value = "dark"
+	}
+	media := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{scheme}}
+	return errors.Join(do(c, chromedp.EmulateViewport(width, height)), send(c, emulation.SetEmulatedMedia, media))
+}

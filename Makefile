@@ -118,6 +118,20 @@ site-bench: site ## measure the site
 course: ## take every lesson at three window sizes. SCREENSHOTS=DIRECTORY saves a picture of each step
 	KV_LONG=1 $(GO) test -count 1 -timeout 1h -parallel 2 ./repl/page -run '^TestCourse$$' -course -screenshots '$(SCREENSHOTS)' $(FLAGS)
 
+CLICK_SEEDS ?= 10
+clicks: ## click on random controls at two window sizes, with CLICK_SEEDS=10 seeds. FLAGS='-first-seed 7' for others
+	$(GO) test -count 1 -timeout 2h ./repl/page -run '^TestClicks$$' -click-seeds $(CLICK_SEEDS) $(FLAGS)
+
+# `make site browsers FLAGS=-site=../../dist/site` tests the site.
+BROWSERS ?= firefox webkit
+IN_BROWSERS ?= ^Test(PageEndsFirstWrite|PageFitsSmallWindows|PageRunsManyCommands|FiveNodeLesson)$$
+browsers: ## test the page in Firefox and WebKit. Needs firefox-esr, webkit2gtk-driver and xvfb. SCREENSHOTS=DIRECTORY
+	for browser in $(BROWSERS); do \
+		pictures='$(if $(SCREENSHOTS),$(abspath $(SCREENSHOTS))/)'; pictures=$${pictures:+$$pictures$$browser}; \
+		mkdir -p "$${pictures:-.}" && KV_BROWSER=$$browser KV_LONG=1 xvfb-run -a -s '-screen 0 2000x1300x24' \
+			$(GO) test -count 1 -timeout 1h -parallel 1 ./repl/page -run '$(IN_BROWSERS)' -screenshots "$$pictures" $(FLAGS) || exit 1; \
+	done
+
 picture: ## film the page for the README
 	$(GO) test -count 1 -v ./repl/page -run '^TestPicture$$' -picture page.gif
 

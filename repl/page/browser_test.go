@@ -439,7 +439,7 @@ func TestPagePaste(t *testing.T) {
 		return browse.Eval[string](w.Page, fmt.Sprintf(`(line => {
 			const clipboardData = new DataTransfer()
 			clipboardData.setData("text/plain", %q)
-			document.querySelector("#candidates").textContent = ""
+			line.dispatchEvent(new Event("blur")) // removes the last remark
 			line.value = %q
 			line.dispatchEvent(new ClipboardEvent("paste", { clipboardData }))
 			return line.value

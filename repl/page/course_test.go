@@ -42,13 +42,18 @@ func (w window) look(t *testing.T, name string) {
 		if faults := w.AwaitNone(module("playback.js") + ".then(" + faultsScript + ")"); len(faults) > 0 {
 			t.Errorf("%s at %d by %d: %s", name, s.width, s.height, strings.Join(faults, "; "))
 		}
-		if *screenshots == "" {
-			continue
-		}
-		file := filepath.Join(*screenshots, fmt.Sprintf("%d-%s.png", s.width, name))
-		if err := os.WriteFile(file, w.Screenshot(), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		w.saveScreenshot(t, fmt.Sprintf("%d-%s", s.width, name))
+	}
+}
+
+// saveScreenshot saves a picture of the window, if -screenshots asks for it.
+func (w window) saveScreenshot(t *testing.T, name string) {
+	t.Helper()
+	if *screenshots == "" {
+		return
+	}
+	if err := os.WriteFile(filepath.Join(*screenshots, name+".png"), w.Screenshot(), 0o644); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -64,7 +69,7 @@ func (w window) take(t *testing.T, item lessons.Item, isChallenge bool) {
 		if isChallenge || strings.HasSuffix(place, "done") {
 			return
 		}
-		w.tabTo("#lesson :is(.go, .choice)")
+		w.tabTo("#lesson :is(.go, .choice):not([aria-busy])")
 		w.Type("\r")
 		w.Wait(fmt.Sprintf(`document.querySelector("#lesson .place").textContent !== %q`, place))
 		w.Wait(`!document.querySelector("#output .running")`)
@@ -84,4 +89,19 @@ func TestCourse(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestFiveNodeLesson: all five nodes of a challenge are in view, at its beginning and after its solution.
+func TestFiveNodeLesson(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.enter("learn vanish")
+	w.leader([]string{"n1"}, 4)
+	w.look(t, "five-nodes")
+	w.press("#lesson", "learn hint")
+	w.answer("learn skip")
+	w.shows("#lesson .place", "done$")
+	w.settle()
+	w.look(t, "five-nodes-done")
 }

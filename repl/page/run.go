@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"kv/repl/command"
@@ -38,6 +40,8 @@ type reply struct {
 	// Question: the command waits for the signal yes or no.
 	Question string `json:"question,omitempty"`
 	Code     *int   `json:"code,omitempty"`
+	// EndsWithResult comes with Code: the page shows the end of a long output, and not its beginning.
+	EndsWithResult bool `json:"ends_with_result,omitempty"`
 }
 
 // job is a command that runs.
@@ -76,7 +80,16 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 	if req.Format != "" {
 		guest = command.Guest{Out: j, Err: errorsOf{j}, Format: req.Format, Columns: min(req.Columns, mostColumns), Confirm: func(string) bool { return true }}
 	}
-	j.reply(reply{Code: new(s.env.Serve(j.ctx, guest, req.Line))})
+	began := millisOf(time.Now())
+	code := s.env.Serve(j.ctx, guest, req.Line)
+	j.reply(reply{Code: &code, EndsWithResult: s.hasRun("explain", began)})
+}
+
+// hasRun reports whether a command with a name has run since a time, even as a part of a lesson's step.
+func (s *server) hasRun(name string, since millis) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.typed, func(t typed) bool { return t.Name == name && t.Time >= since })
 }
 
 // signal cancels a command as Ctrl-C does, or answers its question.

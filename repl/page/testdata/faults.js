@@ -1,7 +1,7 @@
 // Returns what is wrong with the page as it is drawn now. course_test.go calls it at each step of each lesson,
 // with the module playback.js.
 ({ latest }) => {
-  const { lesson } = latest(), faults = [], isPhone = innerWidth <= 700
+  const { lesson } = latest(), faults = [], isPhone = innerWidth < 1000
   const all = selector => [...document.querySelectorAll(selector)].filter(e => e.checkVisibility())
   const boxOf = element => element.getBoundingClientRect()
   const isInside = (a, b) => a.left >= b.left - 1 && a.right <= b.right + 1 && a.top >= b.top - 1 && a.bottom <= b.bottom + 1
@@ -32,6 +32,7 @@
   const sentence = document.querySelector('#sentence')
   if (sentence.scrollWidth > sentence.clientWidth) faults.push(`the headline "${sentence.textContent}" is cut off`)
   if (!all('[data-member]').every(isUncovered)) faults.push('a node is covered')
+  if (all('aside, #time, #shell').some(e => !isPhone && overlap(picture, boxOf(e)))) faults.push('the controls cover the picture')
   if (!lesson) return faults
 
   for (const { words, members, key, term, last } of lesson.scene?.marks ?? []) {
@@ -55,6 +56,6 @@
   const text = document.querySelector('#lesson .text')
   if (!isPhone && text.scrollHeight > text.clientHeight + 1) faults.push(`the text is ${text.scrollHeight - text.clientHeight} pixels too long`)
   if (!isPhone && !all('#lesson button').every(isUncovered)) faults.push('a button of the lesson is out of view')
-  if (isPhone && boxOf(document.querySelector('aside')).height < 200) faults.push('the lesson has less than 200 pixels')
+  if (isPhone && boxOf(document.querySelector('#panel')).height < 200) faults.push('the lesson has less than 200 pixels')
   return faults
 }

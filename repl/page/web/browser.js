@@ -50,7 +50,7 @@ class Answer {
     if (connection !== this.connection) return
     if (scrolled) this.rows.scrollTop = scrolled
     const more = () => this.show(query, Math.min(3 * limit, mostRows), create, this.rows.scrollTop)
-    if (failure || count <= limit) say(this.status, failure || (count ? '' : query.command === 'find' ? 'Nothing matches.' : 'No keys.'))
+    if (failure || count <= limit) this.status.replaceChildren(failure || (count ? '' : query.command === 'find' ? 'Nothing matches.' : 'No keys.'))
     else this.status.replaceChildren(`The first ${grouped(limit)}. `, limit < mostRows ? button('Show more', more) : 'Search for the others.')
   }
 }
@@ -87,6 +87,7 @@ function createRow({ key, folder, keys = 0 }, path) {
 function openFolder(path) {
   form.reset()
   const steps = path.map((prefix, i) => button(textOf(prefix.slice(path[i - 1]?.length)), () => openFolder(path.slice(0, i + 1))))
+  for (const step of steps) step.translate = false
   showPath(...steps)
   found.show({ command: 'tree', word: path.at(-1) ?? '' }, firstRows, (/** @type {Row} */ row) => createRow(row, path))
 }

@@ -1,44 +1,56 @@
 // The column beside the picture, outside of the course: the welcome, the stages of a write, or the meters and what has
 // happened.
 import { ofLoad } from './commands.js'
+import { followedWrite, isAtRest, isWelcome, learn, playAt } from './controls.js'
 import { nextLesson } from './course.js'
+import { hasDetails } from './details.js'
 import { $, grouped } from './dom.js'
-import { holds } from './frame.js'
+import { loadRate } from './host.js'
 import { openTab } from './panes.js'
+import { isPast } from './playback.js'
 import { classes, h, render } from './render.js'
-import { button, run } from './shell.js'
+import { button, run, running } from './shell.js'
 import { capitalized, spelled } from './words.js'
-import { lastStage, writeOf } from './write.js'
+import { lastStage } from './write.js'
 
 /** @import { Frame } from './frame.js' */
+/** @import { Attributes, Content, Shape } from './render.js' */
 
-const firstWrite = 'hold -pace 1.5s; put city Rome'
+const firstWrite = { words: 'Show me one write', command: `${playAt(1500)}; put city Rome` }
+const restTime = 4000 // ms for which the end of that write stays in slow motion, so that it can be read
 const unknown = 4 // the exit code of a write that may have happened
-const movesMessages = /^(hold|deliver|release|put)\b/
 
 let slowWrite = 0 // the ID of the last request that was seen in slow motion
+let isShowing = false // the first write has its answer, and its slow motion goes on
+let lastMotion = 0 // the time of the last frame in which there was something to watch
+
+/** @param {string} look */
+const firstWriteButton = look =>
+  button(firstWrite, { class: look }, () => {
+    isShowing = true
+  })
 
 /**
- * Reports whether nobody has done anything yet.
- * @param {Frame} frame
+ * Ends the slow motion of the first write when there is nothing more to see. The person has not asked for it to stay.
+ * @param {Frame} frame Each one, as it arrives.
  */
-export const isWelcome = frame =>
-  frame.playground &&
-  !frame.lesson &&
-  !frame.request &&
-  !holds(frame) &&
-  frame.commands.every(c => c.text === 'web') &&
-  frame.members.every(m => m.state === 'running') &&
-  !frame.key_count
+export function endFirstWrite(frame) {
+  if (!isAtRest(frame) || isPast() || hasDetails()) lastMotion = frame.time
+  if (!frame.slow_motion || frame.lesson) isShowing = false
+  if (!isShowing || frame.time - lastMotion < restTime) return
+  isShowing = false
+  run('release')
+}
 
 /**
  * Returns a link at the end of the column.
- * @type {(title: string, remark: import('./render.js').Content, onclick: () => void) => import('./render.js').Shape}
+ * @type {(title: string, remark: Content, attributes: Attributes) => Shape}
  */
-const onward = (title, remark, onclick) =>
-  h('button', { type: 'button', class: 'onward', onclick }, h('b', {}, `${title} →`), h('small', {}, remark))
+const onward = (title, remark, attributes) =>
+  h('button', { type: 'button', class: 'onward', ...attributes }, h('b', {}, `${title} →`), h('small', {}, remark))
 
-const toCourse = () => onward('Take the course', 'Lessons, from one write to snapshots', () => openTab('course'))
+const toCourse = () =>
+  onward('Take the course', 'Lessons, from one write to snapshots', { onclick: () => openTab('course') })
 
 /** @param {number} length The number of nodes. */
 export const welcome = length =>
@@ -47,7 +59,7 @@ export const welcome = length =>
     { key: 'welcome', id: 'welcome' },
     h('h2', {}, `${capitalized(spelled(length))} real Raft\u00a0${length === 1 ? 'node' : 'nodes'} for you to break.`),
     h('p', {}, 'kv is a key-value store. Its nodes agree on one log, so your data outlives any one of them.'),
-    button({ words: 'Show me one write', command: firstWrite }, { class: 'button go play' }),
+    firstWriteButton('button go play'),
     h('small', {}, 'In slow motion, one message at a time.'),
     toCourse(),
   )
@@ -76,7 +88,7 @@ function stagesOf({ stage, stages }) {
       onward(
         'Next: what if the leader dies?',
         [`Lesson ${lesson.place}, ${lesson.minutes} min\u2002`, h('code', {}, `learn ${lesson.name}`)],
-        () => run(`learn ${lesson.name}`),
+        running(learn('', lesson.name)),
       ),
   )
 }
@@ -123,8 +135,10 @@ function storyOf({ commands, story }) {
   const isRepeated = (/** @type {number} */ i) => all[i].text === all[i + 1]?.text && all[i].look === all[i + 1].look
   return h(
     'ul',
-    { id: 'story' },
-    all.filter((_, i) => !isRepeated(i)).map(({ key, look, text }) => h('li', { key, class: look }, text)),
+    { id: 'story', tabindex: 0, 'aria-label': 'What happened' },
+    all
+      .filter((_, i) => !isRepeated(i))
+      .map(line => h('li', { key: line.key, class: line.look, translate: 'code' in line && 'no' }, line.text)),
   )
 }
 
@@ -135,7 +149,8 @@ const overview = frame =>
     { key: 'overview', id: 'overview' },
     !frame.playground && h('h2', {}, frame.cluster_name || 'The cluster'),
     metersOf(frame),
-    button(ofLoad(frame)),
+    frame.playground && !slowWrite && !frame.lesson && !frame.load && firstWriteButton('button play'),
+    button(ofLoad(frame, loadRate), { key: 'load' }),
     h('h3', {}, 'What happened'),
     storyOf(frame),
     frame.playground && toCourse(),
@@ -146,9 +161,7 @@ const overview = frame =>
  * @param {Frame} latest
  */
 export function drawColumn(frame, latest) {
-  const { request, commands } = frame
-  if (frame.slow_motion && request?.state === 'waiting') slowWrite = request.id
-  const isLast = request?.id === slowWrite && commands.every(c => c.time < request.began || movesMessages.test(c.text))
-  const write = isLast && !frame.lesson ? writeOf(frame) : undefined
+  if (frame.slow_motion && frame.request?.state === 'waiting') slowWrite = frame.request.id
+  const write = followedWrite(frame, slowWrite)
   render($('#cluster'), isWelcome(latest) ? welcome(frame.members.length) : write ? stagesOf(write) : overview(frame))
 }

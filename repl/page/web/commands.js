@@ -1,11 +1,10 @@
 // The commands that the page offers.
 import { grouped } from './dom.js'
 import { holds, isRunning, leaderOf } from './frame.js'
-import { loadRate } from './host.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Link, Message } from './types.js' */
-/** @import { Offer } from './shell.js' */
+/** @import { Offer } from './controls.js' */
 
 const pairs = ['city Lima', 'pet dog', 'city Oslo', 'pet fish', 'city Rome', 'pet cat']
 
@@ -60,9 +59,10 @@ export function general(frame) {
 
 /**
  * @param {Frame} frame
+ * @param {number} loadRate Operations a second.
  * @returns {Offer}
  */
-export function ofLoad(frame) {
+export function ofLoad(frame, loadRate) {
   if (frame.load) return offer('Stop the load', 'load stop')
   const question = `Run ${grouped(loadRate)} operations per second on keys below load/, until you stop them?`
   const command = `load ${loadRate}`
@@ -108,6 +108,8 @@ export function ofMember(frame, member) {
       return [on('Remove it from the cluster', 'remove')]
     case 'removed':
       return [on('Add it again', 'add')]
+    case 'diverged': // it refuses to start
+      return []
     default:
       return [on('Start', 'start')]
   }

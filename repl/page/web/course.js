@@ -1,9 +1,10 @@
 // The overview of the course: its chapters in the column, and the lessons of one chapter in place of the picture.
+import { learn } from './controls.js'
 import { $ } from './dom.js'
 import { openTab } from './panes.js'
 import { classes, h, render } from './render.js'
 import { lessons } from './server.js'
-import { button, run } from './shell.js'
+import { button, running } from './shell.js'
 import { count, spelled } from './words.js'
 
 /** @import { Chapter, Item, Lesson } from './types.js' */
@@ -17,6 +18,9 @@ export async function loadCourse() {
   chapters = await lessons().catch(() => chapters) // the page reports a lost connection
   chosen = 0
 }
+
+/** The course hides the shell. So it closes even if no lesson has begun, and the output can say why. */
+const leave = () => openTab('lesson')
 
 /** @param {Chapter} chapter */
 const itemsOf = chapter => [...chapter.lessons, chapter.challenge]
@@ -71,8 +75,8 @@ const lessonRow = ({ name, place, title, minutes, done }, isNext) =>
     { key: name },
     h(
       'button',
-      { type: 'button', class: classes(done && 'done', isNext && 'now'), onclick: () => run(`learn ${name}`) },
-      h('i', { class: 'tick', 'aria-label': done && 'done' }, done ? '✓' : isNext && '→'),
+      { class: classes(done && 'done', isNext && 'now'), ...running(learn(title, name), leave) },
+      h('i', { class: 'tick', role: done && 'img', 'aria-label': done && 'done' }, done ? '✓' : isNext && '→'),
       h('span', {}, `${place}\u2002${title}`),
       h('code', {}, `learn ${name}`),
       h('small', {}, `${minutes} min`),
@@ -91,14 +95,14 @@ const challengeCard = ({ name, title, goal, nodes, minutes, done }) =>
       ` · ${spelled(nodes)} nodes · about ${minutes} min`,
     ),
     h('h3', {}, title),
-    h('p', {}, goal.replaceAll('`', '')),
-    button({ words: 'Take the challenge', command: `learn ${name}` }),
+    h('p', {}, goal.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part))),
+    button(learn('Take the challenge', name), {}, leave),
   )
 
-/** @param {Lesson | null} running */
-export function drawCourse(running) {
+/** @param {Lesson | null} current */
+export function drawCourse(current) {
   const all = chapters.flatMap(c => c.lessons)
-  const next = nextLesson(running?.done === false ? running.name : undefined)
+  const next = nextLesson(current?.done === false ? current.name : undefined)
   const shown = chapters[chosen - 1] ?? chapters.find(c => itemsOf(c).some(item => item === next)) ?? chapters[0]
   if (!shown) return
   const solved = countDone(chapters.map(c => c.challenge))
@@ -107,7 +111,7 @@ export function drawCourse(running) {
     'button',
     { type: 'button', class: 'button go', onclick: () => openTab('lesson') },
     h('span', {}, 'Back to the lesson →'),
-    h('code', {}, running?.name),
+    h('code', {}, current?.name),
   )
   render(
     $('#chapters'),
@@ -118,10 +122,9 @@ export function drawCourse(running) {
       { class: 'steps' },
       chapters.map(chapter => chapterButton(chapter, shown)),
     ),
-    running?.done === false
+    current?.done === false
       ? back
-      : next &&
-          button({ words: `${start} with ${next.place} →`, command: `learn ${next.name}` }, { class: 'button go' }),
+      : next && button(learn(`${start} with ${next.place} →`, next.name), { class: 'button go' }, leave),
     h('small', {}, 'Chapters 1 and 2 follow §5 of the Raft paper. Each lesson starts on a fresh cluster.'),
   )
   render(

@@ -10,7 +10,7 @@ import { visible } from './words.js'
 
 /** @import { Frame } from './frame.js' */
 /** @import { Fact, Message } from './types.js' */
-/** @typedef {{title: string, facts: Fact[], offers: import('./shell.js').Offer[]}} About */
+/** @typedef {{title: string, facts: Fact[], offers: import('./controls.js').Offer[]}} About */
 
 /** @type {HTMLElement} */ const panel = $('#details')
 
@@ -36,6 +36,8 @@ function close() {
   document.body.classList.remove('detailed')
   if (hadFocus) (opener instanceof SVGElement && opener.isConnected ? opener : $('#picture')).focus()
 }
+
+export const hasDetails = () => subject !== undefined
 
 /** @param {string} name */
 export const showMember = name =>
@@ -95,7 +97,7 @@ export function drawDetails(frame) {
     h('h3', {}, about.title),
     h(
       'dl',
-      {},
+      { translate: 'no' },
       about.facts.map(({ name, value }) =>
         h('div', {}, name && h('dt', {}, name), h('dd', {}, value.split('\n').map(visible).join('; '))),
       ),
@@ -106,6 +108,7 @@ export function drawDetails(frame) {
 }
 
 addEventListener('command', close)
+$('nav').addEventListener('click', close) // on a phone, the details take the place of the column
 addEventListener('keydown', event => {
   if (event.key === 'Escape') close()
 })

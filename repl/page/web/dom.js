@@ -1,5 +1,6 @@
 // @ts-nocheck
 // Small helpers for HTML and SVG elements. All text is set as text nodes, never as HTML.
+import { render } from './render.js'
 
 export const $ = selector => document.querySelector(selector)
 
@@ -19,9 +20,7 @@ export function set(element, attributes) {
   }
 }
 
-export function say(element, text) {
-  if (element.textContent !== String(text)) element.textContent = text
-}
+export const say = (element, text) => render(element, String(text))
 
 // colorOf is the attribute that gives an element the color of a term. Color means nothing else on this page.
 export const colorOf = term => ({ 'data-term': term ? term % 4 : undefined })

@@ -1,5 +1,6 @@
 // Shows the two sentences above the picture. sentences.js chooses them.
 import { $, say } from './dom.js'
+import { compact } from './panes.js'
 import { flightsAt, oldest } from './playback.js'
 import { sentencesOf } from './sentences.js'
 
@@ -13,7 +14,7 @@ import { sentencesOf } from './sentences.js'
 export function sayHeadline(headline, remark = '') {
   say($('#sentence'), headline)
   say($('#remark'), remark.trim())
-  $('#sentence').classList.toggle('long', headline.length > (innerWidth > 700 ? 52 : 40))
+  $('#sentence').classList.toggle('long', headline.length > (compact.matches ? $('header').clientWidth / 10 : 52))
 }
 
 /**

@@ -95,7 +95,7 @@ export function drawKeys({ keys, groups, key_count: total, unlisted, members, st
       h('small', {}, 'Click a key to follow it on each node, and again to stop.'),
     h(
       'ul',
-      {},
+      { translate: 'no' },
       [...kept, ...keys].map(key =>
         row(key.bytes, key.key, key.value, {
           'aria-pressed': String(key.bytes === selected?.bytes),

@@ -1,14 +1,15 @@
 // The lesson that is being taken.
+import { exitsOf, onwardOf } from './controls.js'
 import { $ } from './dom.js'
 import { h, render } from './render.js'
-import { button, run } from './shell.js'
+import { button, running } from './shell.js'
 
 /** @import { Choice, Lesson } from './types.js' */
 /** @import { Content } from './render.js' */
 
 /** @type {HTMLElement} */ const panel = $('#lesson')
 const unbroken = 28 // characters of a command that fit in a line
-let shown = '' // the lesson and its step
+let shown = { step: '', hints: '', remark: '' }
 
 /**
  * Highlights the words that stand for marked entries.
@@ -49,7 +50,7 @@ function paragraphsOf(text, { scene }) {
 const choiceButton = ({ text, command }, lesson) =>
   h(
     'button',
-    { key: command, type: 'button', class: 'choice', onclick: () => run(command) },
+    { key: command, class: 'choice', ...running({ words: text, command, group: 'learn' }) },
     h('span', {}, paragraphsOf(text, { ...lesson, scene: null })),
     h('code', {}, command),
   )
@@ -59,25 +60,22 @@ const choiceButton = ({ text, command }, lesson) =>
  * @param {Lesson} lesson
  */
 function actionsOf(lesson) {
-  const { done, challenge, next, next_place: place, choices, commands } = lesson
-  const go = { key: 'go', class: 'button go' }
-  if (choices)
-    return h(
-      'div',
-      { id: 'choices', role: 'group', 'aria-label': 'Your prediction' },
-      choices.map(c => choiceButton(c, lesson)),
-    )
-  if (done)
-    return (
-      next &&
-      button(
-        { words: `Next: ${place.includes('.') ? `${place} ` : 'the challenge, '}${next} →`, command: 'learn next' },
-        go,
-      )
-    )
-  if (challenge) return button({ words: 'Give me a hint', command: 'learn hint' }, { key: 'go' })
-  return button({ words: 'Do it', command: 'learn skip', shown: commands }, go)
+  const onward = onwardOf(lesson)
+  if (onward) return button(onward, { key: 'go', class: lesson.challenge && !lesson.done ? 'button' : 'button go' })
+  const choices = lesson.choices?.map(c => choiceButton(c, lesson))
+  return h('div', { id: 'choices', role: 'group', 'aria-label': 'Your prediction' }, choices)
 }
+
+/**
+ * Returns what kv says of the last command, and what it is waiting for.
+ * @param {Lesson} lesson
+ */
+const remarksOf = lesson =>
+  h(
+    'div',
+    { key: 'remarks', class: 'remarks', role: 'status' },
+    [lesson.remark, lesson.waiting].flatMap(text => paragraphsOf(text, lesson)).map(p => h('p', {}, p)),
+  )
 
 /** @param {Lesson} lesson */
 function labelOf({ challenge, place }) {
@@ -91,7 +89,6 @@ export function drawLesson(lesson) {
   const { step, steps, done, title, challenge } = lesson
   const hadFocus = panel.contains(document.activeElement)
   const [task, ...advice] = paragraphsOf(lesson.text, lesson)
-  const plain = { class: 'plain' }
   const explanation = h(
     'div',
     { class: 'explanation' },
@@ -112,26 +109,31 @@ export function drawLesson(lesson) {
         Array.from({ length: steps }, (_, i) => h('i', { class: i < step && 'on' })),
       ),
     h('h2', {}, title),
+    lesson.solved && h('p', { key: 'solved', class: 'solved', role: 'status' }, '✓ You have solved it.'),
     h(
       'div',
-      { class: 'text', tabindex: 0, 'aria-live': 'polite' },
+      { key: 'text', class: 'text', tabindex: 0, 'aria-live': 'polite' },
       explanation,
       task && h('h3', { class: 'task' }, task),
       advice.map(p => h('p', {}, p)),
     ),
+    remarksOf(lesson),
     actionsOf(lesson),
     h(
       'p',
-      { class: 'exits' },
-      lesson.choices ? button({ words: 'Skip', command: 'learn skip' }, plain) : h('span'),
-      button({ words: 'End', command: 'learn stop' }, plain),
+      { key: 'exits', class: 'exits' },
+      exitsOf(lesson).map(exit => button(exit, { key: exit.words, class: 'plain' })),
     ),
   )
 
   // The button that has ended a step may be gone, and the answer stands in the text.
-  const position = `${lesson.name} ${step} ${lesson.explanation}`
   const text = $('#lesson .text')
-  if (hadFocus && !panel.contains(document.activeElement)) ($('#lesson .go') ?? text).focus()
-  if (position !== shown) text.scrollTop = challenge && !done ? text.scrollHeight : 0
-  shown = position
+  if (hadFocus && !panel.contains(document.activeElement)) ($('#lesson .go') ?? text).focus({ preventScroll: true })
+
+  // A new step is read from its beginning, but a new hint or remark stands at the end.
+  const now = { step: `${lesson.name} ${step} ${done}`, hints: lesson.explanation, remark: lesson.remark }
+  if (now.step !== shown.step) for (const scroller of [text, $('#panel')]) scroller.scrollTop = 0
+  else if (now.remark !== shown.remark && now.remark) $('#lesson .remarks').scrollIntoView({ block: 'nearest' })
+  else if (now.hints !== shown.hints) $('#lesson .explanation > :last-child')?.scrollIntoView({ block: 'nearest' })
+  shown = now
 }

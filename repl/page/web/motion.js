@@ -1,52 +1,20 @@
 // The controls of time: Pause, Step and the speed, with their keys. The state is the playground's, and each control
 // runs a command.
-import { askedFor, isGuided, nextOf } from './controls.js'
+import { isGuided, motionOf, playAt } from './controls.js'
 import { $, say, set } from './dom.js'
 import { holds } from './frame.js'
+import { canUndo } from './host.js'
 import { isPast, isPlaying, moment, show } from './playback.js'
 import { h, render } from './render.js'
 import { button, run } from './shell.js'
 
 /** @import { Frame } from './frame.js' */
-/** @import { Offer } from './shell.js' */
 
 const paces = [3000, 1500, 1000, 700] // ms for each step. The place after the last one is real time
-const stop = 'hold -pace step'
 
 /** @type {HTMLInputElement} */ const speed = $('#speed input')
 let pace = paces[1] // at which Play goes on
 let isDragged = false
-
-/** @param {number} ms */
-const playAt = ms => `hold -pace ${ms / 1000}s`
-
-/**
- * @param {Frame} frame
- * @returns {Offer}
- */
-function stepOf(frame) {
-  const slow = frame.slow_motion
-  const timeout = slow?.timeout ? `elect ${slow.timeout}` : ''
-  const next = isGuided(frame) ? (askedFor(frame)?.command ?? '') : nextOf(frame) ? 'deliver' : timeout
-  const command = slow?.pace_ms ? [stop, next].filter(Boolean).join('; ') : next
-  return { words: 'Step', command: frame.lesson?.choices ? '' : command, shown: next || 'deliver' }
-}
-
-/**
- * Reports whether the speed must stay as it is, because a lesson delivers the messages or waits for a prediction.
- * @param {Frame} frame
- */
-const isLocked = frame => (isGuided(frame) && !frame.slow_motion?.pace_ms) || Boolean(frame.lesson?.choices)
-
-/**
- * @param {Frame} frame
- * @returns {Offer}
- */
-function toggleOf(frame) {
-  const isPaused = holds(frame) && !frame.slow_motion?.pace_ms
-  const shown = isPaused ? playAt(pace) : stop
-  return { words: isPaused ? 'Play' : 'Pause', command: isLocked(frame) ? '' : shown, shown }
-}
 
 /** Returns the buttons that replay an earlier moment. They run no command, because they change nothing. */
 function replayButtons() {
@@ -61,22 +29,23 @@ function replayButtons() {
   ]
 }
 
+/** @param {Frame} frame */
+function motionButtons(frame) {
+  const { toggle, step, release } = motionOf(frame, pace)
+  return [
+    button(toggle, { class: `button ${toggle.words.toLowerCase()}`, title: 'Space' }),
+    button(step, { class: 'button repeats', title: 'Right arrow' }),
+    canUndo && button({ words: 'Undo', command: 'undo' }, { id: 'undo', class: 'button repeats', title: 'U' }),
+    button(release, { id: 'release' }),
+  ]
+}
+
 /** @param {Frame} frame The latest one. */
 export function drawControls(frame) {
   pace = frame.slow_motion?.pace_ms || pace
-  const toggle = toggleOf(frame)
-  const look = `button ${toggle.words.toLowerCase()}`
-  render(
-    $('#motion'),
-    isPast()
-      ? replayButtons()
-      : frame.playground && [
-          button(toggle, { class: look, title: 'Space' }),
-          button(stepOf(frame), { title: 'Right arrow' }),
-        ],
-  )
+  render($('#motion'), isPast() ? replayButtons() : frame.playground && motionButtons(frame))
   $('#speed').hidden = !frame.playground
-  speed.disabled = isLocked(frame) || isPast()
+  speed.disabled = isGuided(frame) || isPast()
   if (isDragged) return
   const place = holds(frame) ? paces.findLastIndex((ms, i) => i === 0 || ms >= pace) : paces.length
   speed.valueAsNumber = place
@@ -111,9 +80,12 @@ speed.addEventListener('change', () => {
 addEventListener('keydown', event => {
   const target = /** @type {Element} */ (event.target)
   const [toggle, step] = $('#motion').children
-  const isTaken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey
-  if (isTaken || target.closest('input, dialog') || !$('#time').checkVisibility()) return
-  if (event.key === ' ' && !target.closest('button')) toggle?.click()
+  const hasControl = event.ctrlKey || event.metaKey
+  const isTaken = event.defaultPrevented || event.altKey || target.closest('input:not([type=checkbox]), dialog')
+  if (isTaken || !$('#time').checkVisibility()) return
+  if (canUndo && event.key === (hasControl ? 'z' : 'u')) $('#undo')?.click()
+  else if (hasControl) return
+  else if (event.key === ' ' && !target.closest('button, input')) toggle?.click()
   else if (event.key === 'ArrowRight' && !isPast()) step?.click()
   else if (event.key === '+' || event.key === '=') chooseSpeed(speed.valueAsNumber + 1)
   else if (event.key === '-') chooseSpeed(speed.valueAsNumber - 1)

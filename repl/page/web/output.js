@@ -15,6 +15,7 @@ import { count } from './words.js'
  * @property {AbortController} connection
  * @property {number} [id] Its number at the server.
  * @property {number} [code] Its exit code, once it has ended.
+ * @property {boolean} [endsWithResult]
  */
 
 /** @type {HTMLElement} */ const output = $('#output')
@@ -57,9 +58,10 @@ export async function start(line, title) {
  * @param {Job} job
  * @param {Reply} reply
  */
-function take(job, { id, erase, output = '', question, code }) {
+function take(job, { id, erase, output = '', question, code, ends_with_result: endsWithResult }) {
   job.id ??= id
   job.code ??= code
+  job.endsWithResult = endsWithResult
   if (erase)
     job.text = job.text
       .split(/(?<=\n)/)
@@ -155,9 +157,8 @@ function draw() {
   const job = jobs[jobs.length - 1]
   // For the command above its answer.
   const hasRoom = output.clientHeight > 2.5 * parseFloat(getComputedStyle(output).lineHeight)
-  const endsWithResult = job.title.startsWith('explain ')
-  output.scrollTop =
-    isRunning(job) || endsWithResult ? output.scrollHeight : ((!hasRoom && last.querySelector('pre')) || last).offsetTop
+  const beginning = ((!hasRoom && last.querySelector('pre')) || last).offsetTop
+  output.scrollTop = isRunning(job) || job.endsWithResult ? output.scrollHeight : beginning
   say($('#reveal code'), job.title)
   countHiddenLines()
 }

@@ -1,7 +1,8 @@
 // The page: it takes the frames of the server, and draws the moment that the person looks at.
 import { moodAt, noteFrame, stir } from './calm.js'
-import { drawColumn, isWelcome } from './column.js'
+import { drawColumn, endFirstWrite } from './column.js'
 import { general } from './commands.js'
+import { isWelcome } from './controls.js'
 import { drawCourse, loadCourse } from './course.js'
 import { drawDetails } from './details.js'
 import { $ } from './dom.js'
@@ -120,13 +121,20 @@ for (const input of ['pointerover', 'pointerdown', 'click', 'keydown', 'focusin'
   addEventListener(input, () => stir(performance.now()), true)
 }
 addEventListener('pointermove', event => event.buttons && stir(performance.now()), true)
+addEventListener('command', drawAtOnce) // its button is busy now
 
-listen((/** @type {Frame} */ frame) => {
+/** @param {Frame} frame */
+function take(frame) {
   setLost('')
   addOwnValues(frame.members)
   noteFrame(frame, performance.now())
   add(frame)
   followLesson(frame)
+  endFirstWrite(frame)
   body.classList.remove('empty')
-}, setLost)
+}
+
+// These are the newest features that the page uses.
+if (typeof Map.groupBy === 'function' && typeof body.checkVisibility === 'function') listen(take, setLost)
+else sayHeadline('This browser is too old for the page.', 'It needs Chrome 117, Firefox 119 or Safari 17.4.')
 draw()

@@ -7,10 +7,17 @@ const body = document.body
 
 /** @typedef {'cluster' | 'lesson' | 'course' | 'keys'} Tab A lesson belongs to the tab of the course. */
 
+/** Matches while phone.css applies. */
+export const compact = matchMedia('(max-width: 999px), (max-height: 520px)')
+
 export const currentTab = () => /** @type {Tab} */ (body.dataset.tab)
 
 /** @param {Tab} tab */
 export function openTab(tab) {
+  if (tab !== currentTab()) {
+    $('#panel').scrollTop = 0
+    body.classList.remove('reading')
+  }
   body.dataset.tab = tab
   for (const button of document.querySelectorAll('nav [value]')) {
     set(button, { 'aria-current': button.getAttribute('value') === (tab === 'lesson' ? 'course' : tab) && 'page' })

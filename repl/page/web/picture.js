@@ -9,6 +9,7 @@ import { Room, arrange, arrangeOnPhone } from './layout.js'
 import { drawLinks, drawSliceHint, drawSplit } from './links.js'
 import { drawMessages } from './messages.js'
 import { drawNode } from './nodes.js'
+import { compact } from './panes.js'
 import { flightsAt, isPast } from './playback.js'
 import { h, render } from './render.js'
 import { allowSlices } from './slice.js'
@@ -32,7 +33,6 @@ const welcomeLinger = 2200 // ms for which the first screen keeps a heartbeat, s
 /** @type {SVGSVGElement} */ const svg = $('#picture')
 /** @type {SVGGElement} */ const still = $('#still')
 /** @type {SVGGElement} */ const moving = $('#messages')
-const phone = matchMedia('(max-width: 700px)')
 
 /** @type {Stage | undefined} That of the last drawing, without its messages. */
 let stage
@@ -50,7 +50,7 @@ function layoutFor(names, fields) {
   // In a large window the picture grows half as much as the text around it, so that the logs show more entries.
   const unit = document.body.classList.contains('projector') ? growth : (1 + growth) / 2
   const wantedHeight = innerHeight > innerWidth ? 0.45 * innerHeight : innerHeight - 60
-  const layout = phone.matches
+  const layout = compact.matches
     ? arrangeOnPhone(names, width, fields ? Infinity : wantedHeight)
     : arrange(names, width, height, unit)
   set(svg, { viewBox: `0 0 ${layout.width.toFixed(1)} ${layout.height.toFixed(1)}` })

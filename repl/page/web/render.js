@@ -10,8 +10,13 @@
 
 const drawings = new Set(['svg', 'g', 'circle', 'path', 'rect', 'text', 'tspan', 'title'])
 
-/** @type {WeakMap<Node, {key: string, attributes: Attributes}>} */
-const drawn = new WeakMap()
+/** A browser must not translate commands, keys and output. */
+const literal = new Set(['code', 'pre', 'kbd'])
+
+/** @type {WeakMap<Node, Attributes>} */
+const drawnAttributes = new WeakMap()
+/** @type {WeakMap<Element, {nodes: Map<string, ChildNode>, words: string}>} The children by key, and see wordsOf. */
+const drawnChildren = new WeakMap()
 
 /**
  * @param {Content} content
@@ -39,24 +44,49 @@ export const h = (tag, attributes = {}, ...children) => ({ tag, attributes, chil
 export const classes = (...names) => names.filter(Boolean).join(' ')
 
 /**
- * Makes the children of an element what the content describes.
+ * Returns all text of some shapes, with the places of their elements.
+ * @param {(Shape | string)[]} shapes
+ * @returns {string}
+ */
+const wordsOf = shapes =>
+  shapes.map(s => (typeof s === 'string' ? s : `<${s.tag} ${s.attributes.key}>${wordsOf(s.children)}</>`)).join('\0')
+
+/**
+ * Makes the children of an element what the content describes. It compares with the last description, and not with the
+ * document: a browser that translates the page replaces text nodes, and they must stay so until the words change.
  * @param {Element} parent
  * @param {Content[]} content
  */
 export function render(parent, ...content) {
-  const before = new Map([...parent.childNodes].map((node, i) => [drawn.get(node)?.key ?? `foreign ${i}`, node]))
+  const shapes = flatten(content)
+  const before = drawnChildren.get(parent)
+  const words = shapes.some(shape => typeof shape === 'string') ? wordsOf(shapes) : ''
+  const isSameText = words !== '' && words === before?.words
   /** @type {Map<string, number>} */
   const counts = new Map()
-  const nodes = flatten(content).map(shape => {
+  /** @type {Map<string, ChildNode>} */
+  const nodes = new Map()
+  for (const shape of shapes) {
     const name = typeof shape === 'string' ? '#text' : `${shape.tag} ${shape.attributes.key ?? ''}`
     const key = `${name} ${counts.get(name) ?? 0}`
     counts.set(name, (counts.get(name) ?? 0) + 1)
-    const node = before.get(key) ?? create(shape)
-    before.delete(key)
-    update(node, shape, key)
-    return node
-  })
-  for (const node of before.values()) node.remove()
+    const node = before?.nodes.get(key) ?? create(shape)
+    nodes.set(key, node)
+    if (typeof shape !== 'string') update(/** @type {HTMLElement | SVGElement} */ (node), shape)
+    else if (!isSameText && node.nodeValue !== shape) node.nodeValue = shape
+  }
+  drawnChildren.set(parent, { nodes, words })
+  if (!isSameText) place(parent, [...nodes.values()])
+}
+
+/**
+ * Gives an element these children, and moves none that already has its place.
+ * @param {Element} parent
+ * @param {ChildNode[]} nodes
+ */
+function place(parent, nodes) {
+  const wanted = new Set(nodes)
+  for (const node of [...parent.childNodes]) if (!wanted.has(node)) node.remove()
   nodes.forEach((node, i) => {
     if (parent.childNodes[i] !== node) parent.insertBefore(node, parent.childNodes[i] ?? null)
   })
@@ -66,22 +96,18 @@ export function render(parent, ...content) {
 function create(shape) {
   if (typeof shape === 'string') return document.createTextNode('')
   if (drawings.has(shape.tag)) return document.createElementNS('http://www.w3.org/2000/svg', shape.tag)
-  return document.createElement(shape.tag)
+  const element = document.createElement(shape.tag)
+  if (literal.has(shape.tag)) element.translate = false
+  return element
 }
 
 /**
- * @param {Node} node
- * @param {Shape | string} shape
- * @param {string} key
+ * @param {HTMLElement | SVGElement} element
+ * @param {Shape} shape
  */
-function update(node, shape, key) {
-  const before = drawn.get(node)?.attributes ?? {}
-  drawn.set(node, { key, attributes: typeof shape === 'string' ? {} : shape.attributes })
-  if (typeof shape === 'string') {
-    if (node.nodeValue !== shape) node.nodeValue = shape
-    return
-  }
-  const element = /** @type {HTMLElement | SVGElement} */ (node)
+function update(element, shape) {
+  const before = drawnAttributes.get(element) ?? {}
+  drawnAttributes.set(element, shape.attributes)
   for (const name of Object.keys({ ...before, ...shape.attributes })) {
     const value = shape.attributes[name]
     if (name === 'key' || value === before[name]) continue

@@ -1,18 +1,14 @@
 // The command line. Whatever the person clicks is run here, so that they see the command for it.
+import { stir } from './calm.js'
 import { $, say } from './dom.js'
 import { confirm, start } from './output.js'
-import { show } from './playback.js'
+import { latest, show } from './playback.js'
 import { h } from './render.js'
 import { complete } from './server.js'
 import { readList, writeList } from './stored.js'
 
-/**
- * @typedef {object} Offer A command behind a button.
- * @property {string} words
- * @property {string} command '' if the button does nothing at the moment.
- * @property {string} [shown] What the button and the output show in place of the command.
- * @property {string} [question] What is asked first.
- */
+/** @import { Offer } from './controls.js' */
+/** @import { Frame } from './frame.js' */
 
 /** @type {HTMLInputElement} */ const line = $('#line')
 
@@ -56,21 +52,58 @@ export function preview(command) {
   line.value = command || draft
 }
 
+/** @type {Map<string, Frame | 'running'>} By group of buttons: the latest frame when its last command ended. */
+const pressed = new Map()
+
+/**
+ * Returns the attributes that make a button run a command. After a click the button is busy until a frame shows what the
+ * command has done. Before that, it would offer the same command again, such as the kill of a dead leader.
+ * @param {Offer} offer
+ * @param {() => void} [after] Is called when the command has ended.
+ */
+export function running({ command, shown = command, question, group = command }, after) {
+  const last = pressed.get(group)
+  const isBusy = last !== undefined && (last === 'running' || last === latest())
+  const onclick = async () => {
+    if (question && !(await confirm(question, command))) return
+    pressed.set(group, 'running')
+    await run(command, shown)
+    pressed.set(group, latest())
+    stir(performance.now())
+    after?.()
+  }
+  return {
+    type: 'button',
+    'aria-disabled': !command && 'true',
+    'aria-busy': isBusy && 'true',
+    onclick: command && !isBusy && onclick,
+  }
+}
+
 /**
  * Describes the button for a command.
  * @param {Offer} offer
  * @param {import('./render.js').Attributes} [attributes]
+ * @param {() => void} [after] Is called when the command has ended.
  */
-export function button({ words, command, shown = command, question }, attributes = {}) {
-  const onclick = async () => {
-    if (command && (!question || (await confirm(question, command)))) run(command, shown)
-  }
-  return h(
+export const button = (offer, attributes = {}, after = undefined) =>
+  h(
     'button',
-    { type: 'button', class: 'button', 'aria-disabled': !command && 'true', onclick, ...attributes },
-    h('span', {}, words),
-    h('code', {}, shown),
+    { class: 'button', ...running(offer, after), ...attributes },
+    h('span', {}, offer.words),
+    h('code', {}, offer.shown ?? offer.command),
   )
+
+// The second click of a double click would land on whatever the first one has brought, such as the answer to a
+// prediction. So would a key that is held down. Only buttons that are meant to be pressed in a row take these.
+addEventListener('click', event => event.detail > 1 && ignore(event), { capture: true })
+addEventListener('keydown', event => event.repeat && event.key === 'Enter' && ignore(event), { capture: true })
+
+/** @param {Event} event */
+function ignore(event) {
+  if (!(event.target instanceof Element) || !event.target.closest('button:not(.repeats)')) return
+  event.preventDefault()
+  event.stopPropagation()
 }
 
 /** Appends what all words that may follow have in common, and lists them if there are several. */

@@ -41,6 +41,7 @@ export {}
  * @property {string} [errors]
  * @property {string} [question]
  * @property {number} [code]
+ * @property {boolean} [ends_with_result]
  */
 
 /**

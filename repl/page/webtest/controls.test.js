@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { general, ofLoad, ofMember } from '../web/commands.js'
+import { exitsOf, followedWrite, isAtRest, isWelcome, motionOf, nextOf, onwardOf } from '../web/controls.js'
+import { frame, leader, log, member, message, request, slowFrame } from './frames.js'
+
+const three = [leader('n1'), member('n2'), member('n3')]
+const paused = { slow_motion: { pace_ms: 0, timeout: '' } }
+const append = to => message('n1', to, { id: to === 'n2' ? 1 : 2, entries: 1 })
+const reply = message('n2', 'n1', { id: 3, response: true, next: true })
+
+/** Returns the second step of a lesson, unless the fields say otherwise. */
+const lesson = (fields = {}) => ({
+  step: 2,
+  done: false,
+  challenge: false,
+  choices: null,
+  commands: 'kill n1',
+  next: 'No majority',
+  next_place: '1.3',
+  can_back: true,
+  holds: false,
+  delivery: '',
+  delivery_from: '',
+  delivery_to: '',
+  ...fields,
+})
+const choices = [{ text: 'Yes', command: 'learn a' }]
+const toN3 = { holds: true, delivery: 'deliver n1 n3', delivery_from: 'n1', delivery_to: 'n3' }
+
+const pause = 'hold -pace step'
+const play = 'hold -pace 1.5s'
+
+// Each row has the commands of Pause or Play, of Step and of Real time. '' is a disabled button.
+for (const [name, shown, want] of [
+  ['real time', frame(), [pause, '', '']],
+  ['slow motion plays', slowFrame(three, { held: [reply] }), [pause, pause, 'release']],
+  ['paused', slowFrame(three, { ...paused, held: [append('n3'), reply] }), [play, 'deliver n2 n1', 'release']],
+  ['paused without a message', slowFrame(three, paused), [play, '', 'release']],
+  [
+    'paused before a heartbeat',
+    slowFrame(three, { ...paused, held: [{ ...reply, kind: 'heartbeat' }] }),
+    [play, 'deliver 3', 'release'],
+  ],
+  ['a timer is next', slowFrame(three, { slow_motion: { pace_ms: 0, timeout: 'n2' } }), [play, 'elect', 'release']],
+  [
+    'the person has paused a lesson',
+    slowFrame(three, { ...paused, lesson: lesson(), held: [reply] }),
+    [play, 'deliver n2 n1', 'release'],
+  ],
+  [
+    'the person has paused a prediction',
+    slowFrame(three, { ...paused, lesson: lesson({ choices }) }),
+    [play, '', 'release'],
+  ],
+  [
+    'a lesson delivers',
+    slowFrame(three, { ...paused, lesson: lesson(toN3), held: [append('n2'), append('n3'), reply] }),
+    ['', 'deliver n1 n3', ''],
+  ],
+  [
+    'a lesson holds during a prediction',
+    slowFrame(three, { ...paused, lesson: lesson({ holds: true, choices }), held: [reply] }),
+    ['', '', ''],
+  ],
+  ['the person lets a lesson play', slowFrame(three, { lesson: lesson(toN3) }), [pause, pause, 'release']],
+  ['the person has released a lesson', frame(three, { lesson: lesson(toN3) }), [pause, '', '']],
+]) {
+  test(`slow motion: ${name}`, () => {
+    const { toggle, step, release } = motionOf(shown, 1500)
+    assert.deepEqual([toggle.command, step.command, release.command], want)
+  })
+}
+
+test('the next message is that of the lesson, or else that of slow motion', () => {
+  const held = [append('n2'), append('n3'), reply]
+  assert.equal(nextOf(slowFrame(three, { ...paused, held })), reply)
+  assert.equal(nextOf(slowFrame(three, { ...paused, held, lesson: lesson(toN3) })), held[1])
+  assert.equal(nextOf(slowFrame(three, { ...paused, held, lesson: lesson({ holds: true }) })), undefined)
+})
+
+// Each row has the next thing to do, and the enabled ways out.
+for (const [name, fields, onward, exits] of [
+  ['the first step', { step: 1, can_back: false }, 'learn skip', 'again stop'],
+  ['a step', {}, 'learn skip', 'back again stop'],
+  ['a prediction', { choices }, undefined, 'back again skip stop'],
+  ['a challenge', { challenge: true, can_back: false }, 'learn hint', 'again stop'],
+  ['the end', { done: true }, 'learn next', 'back again stop'],
+  ['the end of the last lesson', { done: true, next: '' }, 'learn stop', 'back again stop'],
+]) {
+  test(`a lesson: ${name}`, () => {
+    const enabled = exitsOf(lesson(fields)).flatMap(offer => offer.command || [])
+    assert.equal(onwardOf(lesson(fields))?.command, onward)
+    assert.deepEqual(enabled, exits.split(' ').map(word => `learn ${word}`))
+  })
+}
+
+const typed = (name, time = 1) => ({ id: time, time, text: name, name, code: 0 })
+
+test('the welcome stays until the cluster changes', () => {
+  assert.ok(isWelcome(frame()))
+  assert.ok(isWelcome(frame(three, { commands: [typed('why')], request: request({ operation: 'get' }) })))
+  assert.ok(!isWelcome(frame(three, { request: request() })))
+  assert.ok(!isWelcome(frame([leader('n1', { revision: 2 })])))
+  assert.ok(!isWelcome(frame([leader('n1'), member('n2', { state: 'killed' })])))
+  assert.ok(!isWelcome(frame(three, { leaders: [{ member: 'n1' }, { member: 'n2' }] })))
+  assert.ok(!isWelcome(frame(three, { lesson: lesson() })))
+  assert.ok(!isWelcome(frame(three, { playground: false })))
+})
+
+test('the stages of a write stay until a command after its end', () => {
+  const written = { log: log('2 city=Rome') }
+  const underWay = [leader('n1', { ...written, commit: 12 }), member('n2'), member('n3')]
+  const ended = [leader('n1', written), member('n2', written), member('n3', written)]
+  const after = (name, state) => ({ commands: [typed(name)], request: request({ index: 13, term: 2, state }) })
+  assert.ok(followedWrite(slowFrame(underWay, after('why', 'waiting')), 1))
+  assert.ok(followedWrite(frame(ended, after('release', 'succeeded')), 1))
+  assert.ok(!followedWrite(frame(ended, after('why', 'succeeded')), 1))
+  assert.ok(!followedWrite(frame(ended, after('release', 'succeeded')), 0), 'it was not seen in slow motion')
+})
+
+test('slow motion is at rest when it plays and nothing waits', () => {
+  assert.ok(isAtRest(slowFrame(three)))
+  assert.ok(!isAtRest(slowFrame(three, paused)))
+  assert.ok(!isAtRest(slowFrame(three, { held: [reply] })))
+  assert.ok(!isAtRest(slowFrame(three, { request: request() })))
+  assert.ok(!isAtRest(slowFrame(three, { slow_motion: { pace_ms: 1500, timeout: 'n2' } })))
+})
+
+test('the buttons beside the command line', () => {
+  const commandsOf = shown => general(shown).map(offer => offer.command)
+  assert.deepEqual(commandsOf(frame()), ['put city Lima', 'kill n1', 'why', 'heal'])
+  const leaderless = frame([member('n1', { state: 'killed' }), member('n2'), member('n3')])
+  assert.deepEqual(commandsOf(leaderless), ['put city Lima', '', 'why', 'start n1'])
+  assert.equal(ofLoad(slowFrame(three), 100).command, '')
+})
+
+test('outside a playground, a button that changes the cluster asks first', () => {
+  const real = frame(three, { playground: false })
+  const offers = [...general(real), ofLoad(real, 100), ...ofMember(real, three[0])]
+  const unasked = offers.filter(offer => !offer.question).map(offer => offer.command)
+  assert.deepEqual(unasked, ['health', 'why', 'status n1', 'log n1'])
+})

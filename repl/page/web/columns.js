@@ -1,7 +1,7 @@
 // Chooses the columns of the logs. An index has the same column in all lanes. The user's writes come first:
 // housekeeping is slim, and folds before any write does. Then entries narrow, then old writes fold, and the data column
 // goes last.
-import { entryAt, isRunning } from './frame.js'
+import { entryAt, isLost, isRunning } from './frame.js'
 
 /** @import { Member } from './frame.js' */
 /** @import { Moment } from './playback.js' */
@@ -52,13 +52,15 @@ function itemsOf(frame) {
     members.flatMap(m => m.log),
     e => e.index,
   )
+  const lost = members.flatMap(m => m.log.filter(e => isLost(frame, m, e)).map(e => e.index))
+  const conflicts = [...frame.disputed, ...lost]
   const items = [...byIndex]
     .sort(([a], [b]) => a - b)
     .map(([index, entries]) => ({
       index,
       isNews: index > settled,
       isWrite: entries.some(e => !e.housekeeping),
-      isConflict: frame.disputed.includes(index) || entries.some(e => e.term !== entries[0].term),
+      isConflict: conflicts.includes(index) || entries.some(e => e.term !== entries[0].term),
     }))
   const first = items.findIndex(item => item.isNews || item.isWrite) // what comes before has set the cluster up
   return first < 0 ? [] : items.slice(first)

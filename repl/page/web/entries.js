@@ -1,7 +1,7 @@
 // Draws the cells of a log: entries, the folds that stand for several, and the places of entries that are on their way.
 import { showEntry, showFold } from './details.js'
 import { colorOf, grouped } from './dom.js'
-import { entryAt, entryOnItsWay, hides, isMarked, isRunning, stateAt } from './frame.js'
+import { entryAt, entryOnItsWay, hides, isLost, isMarked, isRunning, stateAt } from './frame.js'
 import { tallEntry, tallestEntry } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
@@ -13,7 +13,7 @@ import { count, formsOf, range } from './words.js'
 /** @import { Stage } from './picture.js' */
 
 /** @type {Record<string, string | undefined>} */
-const ticks = { committed: '✓', applied: '✓✓' }
+const ticks = { committed: '✓', applied: '✓✓', lost: '✗' }
 
 /**
  * Draws what an entry does, as large as it fits.
@@ -105,16 +105,17 @@ function drawEntry(member, entry, { kind, width }, { frame, layout: { entryHeigh
   const state = stateAt(frame, member, entry.index)
   const marked = isMarked(frame, member, entry)
   const isTall = height >= tallEntry
-  const word = entry.replaced ? 'replaced' : marked && hides(frame, 'commit') ? 'state: ?' : state
+  const fate = isLost(frame, member, entry) ? 'lost' : entry.replaced && 'replaced'
+  const word = fate || (marked && hides(frame, 'commit') ? 'state: ?' : state)
   const draw = kind === 'slim' ? drawSlim : isTall ? drawTall : drawLow
   const { texts, words } = caption(draw(entry, word, width, height))
   const omitted = [formsOf(entry)[0], word].filter(part => !words.includes(part))
   const label = [`Entry ${entry.index} of ${member.name}`, words, ...omitted].join(', ')
-  const kinds = classes(entry.housekeeping && 'housekeeping', marked && 'marked', entry.replaced && 'replaced')
+  const kinds = classes(entry.housekeeping && 'housekeeping', marked && 'marked', fate)
   const pillWidth = Math.min(60, width - 8)
   const attributes = {
     key: `term ${entry.term}`,
-    class: classes('entry', state, kinds, isTall && 'tall'),
+    class: classes('entry', fate !== 'lost' && state, kinds, isTall && 'tall'),
     'data-index': entry.index,
     ...colorOf(entry.term),
     ...clickable(label, () => showEntry(member.name, entry.index)),

@@ -70,6 +70,15 @@ export const leaderOf = frame =>
 export const entryAt = (member, index) => member.log.find(e => e.index === index)
 
 /**
+ * Reports whether an entry of a member's log was committed, and a later leader lacks it. Only a lie can cause that.
+ * @param {Frame} frame
+ * @param {Member} member
+ * @param {Entry} entry
+ */
+export const isLost = (frame, { name }, { index, term }) =>
+  frame.lost.some(l => l.term === term && l.first <= index && index <= l.last && (!l.holder || l.holder === name))
+
+/**
  * Returns the entry that one of some messages is taking to an index of a member's log. An entry that the member would
  * refuse is not on its way there: the sender's term must be current, and the logs must match before the entry.
  * @param {Frame} frame

@@ -5,7 +5,7 @@ import { holds, isRunning, leaderOf } from './frame.js'
 import { laneTop, tallEntry, tallestEntry } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
-import { at, clickable, field, span, text } from './svg.js'
+import { at, clickable, field, rect, span, text } from './svg.js'
 import { shortName } from './words.js'
 
 /** @import { Frame, Member } from './frame.js' */
@@ -105,7 +105,7 @@ function drawWords(member, stage, place, name) {
   const space = layout.logLeft - 4 - place.textX
   if (layout.phone) {
     const shown = [first, ...line(name, 'soft'), second].filter(Boolean)
-    const width = () => widthOf([titleText, ...shown.map(l => l.plain)].join('   '), 13, true)
+    const width = () => widthOf([titleText, ...shown.map(l => l.plain)].join('   '), 13)
     while (shown.length > 1 && width() > layout.logRight - place.textX) shown.pop()
     return text(
       place.textX,
@@ -159,6 +159,22 @@ function drawRing(member, radius) {
 }
 
 /**
+ * Draws the badge of a node that lies. It stays while other words take the place of the node's fault.
+ * @param {{x: number, y: number}} place That of the node.
+ * @param {Stage} stage
+ */
+function drawLiar({ x, y }, { layout: { radius }, room }) {
+  const box = { x: x - 0.7 * radius, y: y + 0.5 * radius + 9, width: 36, height: 18 }
+  room.take(box)
+  return h(
+    'g',
+    { class: 'liar', ...at(box.x, box.y) },
+    rect(-box.width / 2, -box.height / 2, box.width, box.height, 9, ''),
+    text(0, 4, 12, 'bold middle', 'lies'),
+  )
+}
+
+/**
  * @param {Member} member
  * @param {Stage} stage
  */
@@ -191,5 +207,6 @@ export function drawNode(member, stage) {
       text(0, size * 0.35, size, 'name bold middle', name),
     ),
     h('g', { class: 'role' }, drawWords(member, stage, place, name === member.name ? '' : member.name)),
+    member.lie && drawLiar(place, stage),
   )
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { entryOnItsWay } from '../web/frame.js'
+import { entryOnItsWay, isLost } from '../web/frame.js'
 import { shortName } from '../web/words.js'
 import { frame, leader, links, log, member, message } from './frames.js'
 
@@ -30,6 +30,16 @@ for (const [name, n2, isOnItsWay, isCut = false] of [
     assert.equal(entryOnItsWay(shown, [append], members[1], 14), isOnItsWay ? n1.log.at(-1) : undefined)
   })
 }
+
+test('a lost entry is known by its index and term, and by its holder if two leaders had that term', () => {
+  const members = [member('n1', { log: photo }), member('n2', { log: photo }), member('n3', { log: log('3') })]
+  const lostAt = holder => {
+    const shown = frame(members, { lost: [{ first: 13, last: 13, term: 2, holder }] })
+    return members.flatMap(m => m.log.filter(e => isLost(shown, m, e)).map(e => `${m.name} ${e.index}`))
+  }
+  assert.deepEqual(lostAt(''), ['n1 13', 'n2 13'])
+  assert.deepEqual(lostAt('n2'), ['n2 13'])
+})
 
 test('a short name is the part that differs', () => {
   for (const [names, want] of [

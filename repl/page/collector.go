@@ -306,8 +306,8 @@ func (c *collector) describeMember(m client.MemberStatus, node playground.NodeIn
 		d.logState = s.shared
 	}
 	if state != playground.Running { // it may have applied more entries after its last answer
-		d.Applied = min(d.Last, node.AppliedIndex)
-		d.Commit = max(d.Commit, d.Applied)
+		d.Applied = node.AppliedIndex
+		d.Last, d.Commit = max(d.Last, d.Applied), max(d.Commit, d.Applied)
 	}
 	return d
 }

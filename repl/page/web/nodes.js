@@ -122,7 +122,7 @@ function drawWords(member, stage, place, name) {
   /** @type {Line[]} */
   const rows = fits(titleText)
     ? [{ plain: titleText, content: title }, first, second]
-    : [...line(word, 'bold'), first, ...line(remark, 'soft')]
+    : [...line(word, 'bold'), first, ...line(remark, 'soft'), second]
   if (!isTall && rows[2] && fits(`${rows[0].plain} ${rows[1].plain}`)) {
     rows.splice(0, 2, {
       plain: `${rows[0].plain} ${rows[1].plain}`,

@@ -79,7 +79,8 @@ func (s *site) drill() *node.Node {
 	return copied
 }
 
-// The members that a recovery has given up stop serving when they meet the new cluster, also after its first member has left.
+// The members that a recovery has given up stop serving when they meet the new cluster, also after its first
+// member has left.
 func TestGivenUpMembersStop(t *testing.T) {
 	t.Parallel()
 	for _, variant := range []string{"survivor", "later member"} {
@@ -257,5 +258,22 @@ func TestGivenUpMemberDisturbsNobody(t *testing.T) {
 		if grpcstatus.Convert(err).Message() != "there is no connection available" {
 			s.Errorf("etcd's client would not try its next endpoint after %v", err)
 		}
+	})
+}
+
+// The addresses of -join begin with a member that was given up, and has the same CA as the successor.
+func TestJoinPassesOverGivenUpMember(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{secured: true}, func(s *site) {
+		s.join("n1", "n2")
+		s.kill("n1", "n2")
+		s.must(s.recover("n1"))
+		s.start("n1", "n2")
+		s.expectGivenUp("n2")
+		token, err := whenLed(s.ctx, api(s.T, s.nodes["n1"]).CreateToken, new(kvv1.CreateTokenRequest))
+		s.must(err)
+		cfg := s.config("n3")
+		cfg.Token = token.GetToken()
+		s.must(s.open(cfg).Join(s.ctx, []string{s.nodes["n2"].KVAddress(), s.nodes["n1"].KVAddress()}))
 	})
 }

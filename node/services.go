@@ -83,7 +83,8 @@ func (n *Node) newServer() {
 func (n *Node) newGate(counts *server.Counts) *server.Gate {
 	return &server.Gate{
 		ClusterID: func() string {
-			if n.mark.GivenUp() != nil { // a client of the successor must not conclude that its own cluster was replaced
+			// A client of the successor must not conclude that its own cluster was replaced.
+			if n.mark.GivenUp() != nil {
 				return ""
 			}
 			return n.identity().ClusterID

@@ -79,8 +79,8 @@ func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
 			switch e := kverr.FromStatus(err); {
 			case temporary(e):
 				passing = err
-			case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrUntrusted): // another address may be right
-				wrong = err
+			case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrUntrusted), e.Is(kverr.ErrClusterMismatch):
+				wrong = err // another address may be right
 			default:
 				last = err
 				return Cluster{}, backoff.Permanent(err)

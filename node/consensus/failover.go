@@ -2,15 +2,14 @@ package consensus
 
 import (
 	"context"
-	"errors"
 	"net/netip"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"kv/node/internal/beat"
+	"kv/node/internal/sockerr"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -165,7 +164,7 @@ func refuses(ctx context.Context, tcp *dial.TCP, address string) bool {
 	if err == nil {
 		_ = conn.Close()
 	}
-	return errors.Is(err, syscall.ECONNREFUSED)
+	return sockerr.Refused(err)
 }
 
 // shouldCampaign reports whether this member should replace the leader: a majority has lost it,

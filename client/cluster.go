@@ -174,6 +174,8 @@ type Status struct {
 	// WantedBy is the ID of another cluster whose members take this node for one of theirs; "" for
 	// none. The node had lost its data and was started with -bootstrap.
 	WantedBy string
+	// OtherClusterAt is an address of the member's -join at which another cluster answers; "" for none.
+	OtherClusterAt string
 	// Resources is what the member can run out of.
 	Resources Resources
 	// ProtocolVersion is that of the member's program, and ClusterVersion the one that it has applied.
@@ -260,6 +262,7 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		Watches:           r.GetWatches(),
 		Stalled:           millis(r.GetStalledMs()),
 		WantedBy:          r.GetWantedBy(),
+		OtherClusterAt:    r.GetOtherClusterAt(),
 		Resources:         resourcesOf(r.GetResources()),
 		ProtocolVersion:   r.Protocol(),
 		ClusterVersion:    r.GetClusterVersion(),

@@ -16,8 +16,10 @@ import (
 // ends or Config.JoinTimeout has passed. Errors: ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrNotKV, ErrNodeUnreachable,
 // ErrWaiting, ErrNoLeader, ErrInvalidToken, ErrUntrusted, ErrVersion, and those of a write.
 //
-// For a node that belongs to a cluster, Join returns at once. If the node has no leader, it looks for members
-// at the addresses: they may have moved.
+// A node that belongs to a cluster stays in it. If the node has no leader, it looks for members at the addresses: they may
+// have moved. It also checks that the addresses lead to its own cluster; see AwaitOtherCluster. Join waits for neither,
+// unless the node has always been the only member of an open cluster. It then asks once, and returns ErrClusterMismatch
+// if another cluster answers and its own has never had a key.
 func (n *Node) Join(ctx context.Context, addrs []string) error {
 	n.joining.Lock()
 	defer n.joining.Unlock()
@@ -28,9 +30,13 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 	defer cancel()
 	defer context.AfterFunc(n.ctx, cancel)()
 	if m := n.member.Load(); m != nil {
+		if err := m.target.CheckMistaken(ctx, addrs); err != nil {
+			return err
+		}
 		n.cfg.Logger.Info("not joining: the data directory already belongs to a cluster",
 			"data-dir", n.cfg.DataDir, "cluster", n.identity().ClusterID)
 		m.wg.Go(func() { m.registration.Search(m.ctx, addrs) })
+		m.wg.Go(func() { m.target.Watch(m.ctx, addrs) })
 		return nil
 	}
 	n.stopRefusing() // the leader calls before it answers
@@ -47,6 +53,16 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 		return kverr.From(err).Withf("joined cluster %q, but its log has not been replicated to this node yet", cluster.Name)
 	}
 	return nil
+}
+
+// AwaitOtherCluster returns an address that was given to Join, once another cluster than the node's own has answered there.
+// The node goes on serving its own cluster. The result is "" if ctx ends first, or if the node has no cluster.
+func (n *Node) AwaitOtherCluster(ctx context.Context) (address string) {
+	m := n.member.Load()
+	if m == nil {
+		return ""
+	}
+	return m.target.AwaitOtherCluster(ctx)
 }
 
 // enter is peers.Enter.
@@ -124,8 +140,7 @@ func (n *Node) becomeMember(id storage.Identity) error {
 	n.member.Store(m)
 	close(n.joined)
 	if id.Founding {
-		id.Founding = false
-		if err := n.saveIdentity(id); err != nil {
+		if err := n.changeIdentity(func(id *storage.Identity) { id.Founding = false }); err != nil {
 			return err
 		}
 	}
@@ -140,9 +155,7 @@ func (n *Node) awaitFounders(m *member) {
 	if !m.opening.Await(m.ctx) {
 		return
 	}
-	id := n.identity()
-	id.Founders = nil
-	if err := n.saveIdentity(id); err != nil {
+	if err := n.changeIdentity(func(id *storage.Identity) { id.Founders = nil }); err != nil {
 		n.failDisk(err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"kv/node/diag"
 	"kv/node/fsm"
 	"kv/node/internal/forward"
+	"kv/node/internal/join"
 	"kv/node/internal/membership"
 	"kv/node/internal/peers"
 	"kv/node/internal/replica"
@@ -142,6 +143,7 @@ func (n *Node) connectMembership(m *member) {
 	m.roster = membership.NewRoster(m.replica, n.cfg.MaxClusterVersion)
 	m.manager = membership.NewManager(m.roster, dialer, m.write)
 	m.registration = membership.NewRegistration(m.roster, dialer, n.cfg.Clock, removed)
+	m.target = join.NewTarget(m.replica, n.tcp, n.guard)
 	m.newcomers = membership.NewNewcomers(m.roster)
 	m.forks = safeguard.NewForks(m.ctx, m.roster, n.guard, n.cfg.Clock, n.mark, n.fail)
 	m.version = membership.NewVersionGate(m.roster, n.dir)

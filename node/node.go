@@ -55,6 +55,8 @@ type Node struct {
 	joined       chan struct{} // closed when the node has a member
 	member       atomic.Pointer[member]
 
+	changing lock.Mutex // see changeIdentity
+
 	mu  sync.Mutex
 	id  storage.Identity // guarded by mu
 	err error            // guarded by mu; see Err
@@ -81,6 +83,15 @@ func (n *Node) saveIdentity(id storage.Identity) error {
 	defer n.mu.Unlock()
 	n.id = id
 	return nil
+}
+
+// changeIdentity saves a change to the identity of a member, whose parts may make other changes at the same time.
+func (n *Node) changeIdentity(change func(*storage.Identity)) error {
+	n.changing.Lock()
+	defer n.changing.Unlock()
+	id := n.identity()
+	change(&id)
+	return n.saveIdentity(id)
 }
 
 // randomID returns 16 random hex digits.

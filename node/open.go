@@ -19,6 +19,7 @@ import (
 	"kv/node/internal/peers"
 	"kv/node/internal/resources"
 	"kv/node/internal/safeguard"
+	"kv/node/internal/sockerr"
 	"kv/node/storage"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
@@ -42,7 +43,7 @@ func Open(cfg Config) (_ *Node, err error) {
 	if cfg.DataDir == "" {
 		cfg.DataDir = DefaultDataDir
 	}
-	if n.dir, err = storage.OpenDir(cfg.DataDir, cfg.DiskHook); errors.Is(err, storage.ErrLocked) {
+	if n.dir, err = openDir(cfg); errors.Is(err, storage.ErrLocked) {
 		return nil, fmt.Errorf("%w: choose another with -data-dir or DATA_DIR", err)
 	} else if err != nil {
 		return nil, err
@@ -58,6 +59,8 @@ func Open(cfg Config) (_ *Node, err error) {
 	if err := n.discardRestore(); err != nil {
 		return nil, err
 	}
+	cfg = portsOf(cfg)
+	n.id = cfg.inherit(n.id)
 	kv, err := n.configure(cfg)
 	if err != nil {
 		return nil, err
@@ -84,11 +87,23 @@ func Open(cfg Config) (_ *Node, err error) {
 	if n.guard != nil {
 		n.loops.Go(func() { n.guard.Run(n.ctx) })
 	}
-	if err := n.start(); err != nil {
+	if err := n.start(cfg); err != nil {
 		n.end(&kvv1.Event{Failure: diag.Failure(err)}, func(m *member) { m.close() })
 		return nil, err
 	}
 	return n, nil
+}
+
+// openDir opens the data directory. It waits half a second for the lock: another node that starts at the same time may
+// hold it for a moment, in storage.Inspect.
+func openDir(cfg Config) (*storage.Dir, error) {
+	for attempt := 0; ; attempt++ {
+		dir, err := storage.OpenDir(cfg.DataDir, cfg.DiskHook)
+		if !errors.Is(err, storage.ErrLocked) || attempt == 10 {
+			return dir, err
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
 }
 
 // startLog records the first event of this run, and logs the events from that one on.
@@ -121,7 +136,6 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 		return nil, fmt.Errorf("data directory %s belongs to node %q, not %q: start that node without -node-id and NODE_ID, "+
 			"or give a new node another directory with -data-dir or DATA_DIR", cfg.DataDir, n.id.Name, cfg.Name)
 	}
-	cfg = portsOf(cfg)
 	chosen := cfg
 	n.cfg, n.given, n.givenTimeout = cfg.withDefaults(n.id), limitsOf(cfg), cfg.HeartbeatTimeout
 	n.mark = safeguard.ReadMark(n.dir, n.cfg.Name)
@@ -183,10 +197,9 @@ func (n *Node) identify(chosen Config, exposed bool) (err error) {
 	} else if exposed {
 		n.cfg.Logger.Warn("the cluster is open: anyone who reaches its ports can read, change and destroy all data", "host", n.cfg.Host)
 	}
-	// Not the defaults: an advertised address that follows from -host must change with it.
-	id.Host = cmp.Or(chosen.Host, id.Host)
-	id.Advertise, id.AdvertiseRaft = cmp.Or(chosen.Advertise, id.Advertise), cmp.Or(chosen.AdvertiseRaft, id.AdvertiseRaft)
-	id.KVPort, id.RaftPort = cmp.Or(chosen.KVPort, id.KVPort), cmp.Or(chosen.RaftPort, id.RaftPort)
+	if !n.moves() {
+		chosen.rememberAddresses(&id)
+	}
 	n.self = &kvv1.Member{
 		Name:        id.Name,
 		Incarnation: id.Incarnation,
@@ -203,8 +216,9 @@ func (n *Node) listen(bound net.Listener, port int, env, flag string) (net.Liste
 		return bound, nil
 	}
 	l, err := n.tcp.Listen(net.JoinHostPort(n.cfg.Host, strconv.Itoa(port)))
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("port %d on %s is already in use: choose another with %s or %s", port, n.cfg.Host, flag, env)
+	if sockerr.InUse(err) {
+		const text = "port %d on %s is already in use: choose another with %s or %s"
+		return nil, portInUse(fmt.Sprintf(text, port, n.cfg.Host, flag, env))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("listen on %s: %w", env, err)
@@ -212,9 +226,15 @@ func (n *Node) listen(bound net.Listener, port int, env, flag string) (net.Liste
 	return l, nil
 }
 
+// portInUse is an error that matches syscall.EADDRINUSE on every system.
+type portInUse string
+
+func (e portInUse) Error() string { return string(e) }
+func (portInUse) Unwrap() error   { return syscall.EADDRINUSE }
+
 // start makes the node a member if it has a cluster or should create one. Clients are served already: an
-// Invite that arrives now waits for n.joining.
-func (n *Node) start() error {
+// Invite that arrives now waits for n.joining. chosen is the configuration without defaults.
+func (n *Node) start(chosen Config) error {
 	n.joining.Lock()
 	defer n.joining.Unlock()
 	id := n.identity()
@@ -223,7 +243,10 @@ func (n *Node) start() error {
 		if n.cfg.Bootstrap {
 			n.cfg.Logger.Info("ignoring -bootstrap: the data directory already belongs to a cluster", "data-dir", n.cfg.DataDir, "cluster", id.ClusterName)
 		}
-		return n.becomeMember(id)
+		if err := n.becomeMember(id); err != nil {
+			return err
+		}
+		return n.move(chosen)
 	case n.cfg.Bootstrap:
 		random := randomID()
 		id.ClusterID = (n.cfg.ClusterIDPrefix + random)[:len(random)]

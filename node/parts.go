@@ -10,6 +10,7 @@ import (
 	"kv/node/diag"
 	"kv/node/fsm"
 	"kv/node/internal/forward"
+	"kv/node/internal/join"
 	"kv/node/internal/membership"
 	"kv/node/internal/peers"
 	"kv/node/internal/replica"
@@ -40,6 +41,7 @@ type member struct {
 	roster       *membership.Roster
 	manager      *membership.Manager
 	registration *membership.Registration
+	target       *join.Target
 	newcomers    *membership.Newcomers
 	version      *membership.VersionGate
 	peers        *peers.Peers

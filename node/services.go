@@ -160,6 +160,7 @@ func adminParts(m *member) *admin.Member {
 		Roster:       m.roster,
 		Manager:      m.manager,
 		Registration: m.registration,
+		OtherCluster: m.target.OtherCluster,
 		Forwarder:    m.forwarder,
 		Log:          m.stores.Log,
 		Recorder:     m.recorder,

@@ -19,8 +19,10 @@ import (
 var health = &command.Command{
 	Name: "health", Help: "Check the cluster and say how to fix it.",
 	More: "Asks all members and commits an entry that changes nothing. Warns of what will stop writes, such\n" +
-		"as a full quota or disk, or a certificate that expires. The exit code is 0 without a bad finding,\n" +
-		"also with warnings, 5 if the cluster cannot commit, and 1 if it can. On etcd it only reads.",
+		"as a full quota or disk, or a certificate that expires. On etcd it only reads. The exit code is:\n" +
+		"  0  the cluster is healthy, or there are only warnings\n" +
+		"  1  a finding is bad\n" +
+		"  5  the cluster cannot commit",
 	Example: "health",
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		_, err := env.Client.Status(ctx, "") // the lookup and the connection get the client's timeout, not commitWait
@@ -257,6 +259,9 @@ func (v view) judgeMember(i int) (found []finding) {
 	if id := own.Value.WantedBy; id != "" {
 		detail := "the members of another cluster, " + id + ", take it for one of theirs"
 		found = append(found, finding{bad, m.Name, detail, rejoin(m.Name, own.Value)})
+	}
+	if address := own.Value.OtherClusterAt; address != "" {
+		found = append(found, judgeJoin(m.Name, address))
 	}
 	if tried := v.tried(m.Name); tried != "" && !v.FromLeader {
 		found = append(found, finding{warning, m.Name, "it runs, but other members cannot connect to it at " + tried, "If it has moved, `join` its client address."})

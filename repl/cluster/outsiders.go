@@ -14,7 +14,7 @@ import (
 )
 
 // This file has the findings of `health` about nodes that are not members, but answer at the address of a member or at
-// an address in -peers: empty nodes, and those of other clusters.
+// an address in -peers or -join: empty nodes, and those of other clusters.
 
 // checkPeers asks the members that answer what they find at the addresses of their -peers.
 func (v view) checkPeers(ctx context.Context, c *client.Client) []command.Answer[*kvv1.PeerCheck] {
@@ -114,6 +114,14 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 // twoClusters is the advice about a node of another cluster. Either cluster may have the data that counts.
 const twoClusters = "Keep the data of both clusters. If `kv recover` or a restore has replaced one of them, stop the " +
 	"members of the old one. If the node began empty and needed -join instead of -bootstrap, its log says what to do."
+
+// judgeJoin returns the finding about a member whose -join leads to another cluster. It is only a warning, because a
+// healthy cluster may have outlived the node at that address.
+func judgeJoin(name, address string) finding {
+	detail := "it was started with -join " + address + ", but another cluster answers there: the two do not share their keys"
+	return finding{warning, name, print.Visible(detail), "If " + name + " should be in that cluster, its output says " +
+		"how to move it. If the two clusters should stay separate, start " + name + " without -join."}
+}
 
 // judgePeers returns the findings about the members' -peers.
 func (v view) judgePeers() (found []finding) {

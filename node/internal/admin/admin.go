@@ -63,6 +63,8 @@ type Member struct {
 	Log          *storage.Log
 	Recorder     *diag.Recorder
 	Watches      *watch.Hub
+	// OtherCluster returns an address of -join at which another cluster answers, "" for none.
+	OtherCluster func() string
 	// Limits returns the quota and the limits of the history that apply while this member leads.
 	Limits func() (quota uint64, history compactor.Limits)
 }

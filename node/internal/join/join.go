@@ -1,4 +1,5 @@
-// Package join asks a cluster to add a node that has none. Package membership answers at the leader.
+// Package join asks a cluster to add a node that has none. Package membership answers at the leader. For a node that
+// has a cluster, Target checks that the addresses lead to that cluster.
 package join
 
 import (
@@ -97,9 +98,13 @@ func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
 	}
 	schedule := backoff.NewExponentialBackOff()
 	schedule.InitialInterval, schedule.MaxInterval = 100*time.Millisecond, 2*time.Second
+	logged := make(map[string]bool)
 	resp, err := backoff.Retry(ctx, attempt, backoff.WithBackOff(schedule), backoff.WithMaxElapsedTime(0),
-		backoff.WithNotify(func(err error, wait time.Duration) {
-			r.Logger.Warn("cannot join yet, retrying", "error", err, "retry-in", wait.Round(time.Millisecond))
+		backoff.WithNotify(func(err error, _ time.Duration) {
+			if !logged[err.Error()] {
+				logged[err.Error()] = true
+				r.Logger.Warn("cannot join yet, retrying", "error", err)
+			}
 		}))
 	if err != nil && last != nil {
 		err = last

@@ -100,6 +100,11 @@ func (r *Registration) isCurrent() bool {
 	})
 }
 
+// Recorded reports whether the cluster has recorded this member's addresses.
+func (r *Registration) Recorded() bool {
+	return r.Consensus.Leader().ID != "" && r.AppliedInTerm() && r.isCurrent()
+}
+
 // register sends this member's row to the other members in turn, until one of them leads and accepts it.
 func (r *Registration) register(ctx context.Context, others []consensus.Server) error {
 	last := errors.New("no other member is known")

@@ -99,6 +99,21 @@ func (r *Roster) Peers() []consensus.Server {
 	return slices.DeleteFunc(servers, isSelf)
 }
 
+// AddressOwner returns the name of another member that has one of this member's addresses, "" for none. A member that has
+// just started knows the Raft addresses of the others, but may not know their client addresses before it has a leader.
+func (r *Roster) AddressOwner() string {
+	rows := r.Machine.Members()
+	for _, s := range r.Peers() {
+		rows = append(rows, rowOf(s))
+	}
+	for _, row := range rows {
+		if row.GetName() != r.Self.GetName() && shareAddress(r.Self, row) {
+			return row.GetName()
+		}
+	}
+	return ""
+}
+
 // view returns who the members are according to this one's log. It is empty until the log has this member's own joining:
 // an older one may name members that were removed before that.
 func (r *Roster) view() auth.View {

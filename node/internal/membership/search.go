@@ -19,9 +19,11 @@ import (
 
 // Search connects to the members at client addresses until this one has a leader or ctx ends.
 func (r *Registration) Search(ctx context.Context, addrs []string) {
+	logged := make(map[string]bool)
 	for wait.Sleep(ctx, r.ElectionTimeout) && r.Consensus.Leader().ID == "" {
 		for _, addr := range addrs {
-			if _, err := r.Connect(ctx, addr); err != nil {
+			if _, err := r.Connect(ctx, addr); err != nil && !logged[err.Error()] {
+				logged[err.Error()] = true
 				r.Logger.Warn("cannot connect to a member", "address", addr, "error", err)
 			}
 		}

@@ -272,9 +272,11 @@ type StatusResponse struct {
 	// Absent before kv 0.4.0, and while the node has no cluster.
 	Raft *RaftState `protobuf:"bytes,32,opt,name=raft,proto3" json:"raft,omitempty"`
 	// Set if the request has check_peers. Absent before kv 0.5.0, and at a node without -peers or without a cluster.
-	Peers         *PeerCheck `protobuf:"bytes,40,opt,name=peers,proto3" json:"peers,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Peers *PeerCheck `protobuf:"bytes,40,opt,name=peers,proto3" json:"peers,omitempty"`
+	// An address of the member's -join at which another cluster answers; "" for none, and before kv 0.6.0.
+	OtherClusterAt string `protobuf:"bytes,41,opt,name=other_cluster_at,json=otherClusterAt,proto3" json:"other_cluster_at,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -515,6 +517,13 @@ func (x *StatusResponse) GetPeers() *PeerCheck {
 		return x.Peers
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetOtherClusterAt() string {
+	if x != nil {
+		return x.OtherClusterAt
+	}
+	return ""
 }
 
 // PeerCheck is what a member finds at the addresses of its -peers.
@@ -2800,7 +2809,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
 	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\x12\x1f\n" +
 	"\vcheck_peers\x18\x03 \x01(\bR\n" +
-	"checkPeers\"\xdb\b\n" +
+	"checkPeers\"\x85\t\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2835,7 +2844,8 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0elast_backup_ms\x18\x1e \x01(\x03R\flastBackupMs\x12\x15\n" +
 	"\x06now_ms\x18\x1f \x01(\x03R\x05nowMs\x12$\n" +
 	"\x04raft\x18  \x01(\v2\x10.kv.v1.RaftStateR\x04raft\x12&\n" +
-	"\x05peers\x18( \x01(\v2\x10.kv.v1.PeerCheckR\x05peers\"p\n" +
+	"\x05peers\x18( \x01(\v2\x10.kv.v1.PeerCheckR\x05peers\x12(\n" +
+	"\x10other_cluster_at\x18) \x01(\tR\x0eotherClusterAt\"p\n" +
 	"\tPeerCheck\x12\x1c\n" +
 	"\taddresses\x18\x01 \x03(\tR\taddresses\x12\x16\n" +
 	"\x06listed\x18\x02 \x03(\tR\x06listed\x12-\n" +

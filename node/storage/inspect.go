@@ -1,0 +1,26 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"os"
+)
+
+// Inspect returns the identity of a data directory, and whether a process has opened the directory. Unlike OpenDir, it
+// creates and changes nothing. Errors include fs.ErrNotExist, also for a directory that no node has used.
+func Inspect(path string) (id Identity, inUse bool, err error) {
+	root, err := os.OpenRoot(path)
+	if err != nil {
+		return Identity{}, false, fmt.Errorf("open data directory: %w", err)
+	}
+	d := &Dir{disk: disk{root: root}}
+	defer func() { err = errors.Join(err, d.Close()) }()
+	if err := d.readFormat(); err != nil {
+		return Identity{}, false, err
+	}
+	if _, err := root.Lstat(lockFile); err == nil {
+		inUse = errors.Is(d.tryLock(), ErrLocked)
+	}
+	id, err = d.Identity()
+	return id, inUse, err
+}

@@ -82,6 +82,7 @@ func run(ctx context.Context, args []string, s streams) int {
 	if err != nil {
 		return session.Err.Error(err, "")
 	}
+	ctx = context.WithValue(ctx, argumentsKey{}, args)
 	c := commandOf(session, args)
 	session.Single, session.Env.Piped = true, c.ReadsPipe && s.piped()
 	defer session.Close()

@@ -56,7 +56,7 @@ func TestNodeMistakes(t *testing.T) {
 			r.expect(t, c.code)
 			message, rest, _ := strings.Cut(r.err, "\n")
 			result{r.code, r.out, message}.expect(t, c.code, append(c.want, "error: ")...)
-			if strings.Count(rest, "\n") > 1 || len(rest) > 200 || r.out != "" {
+			if strings.Count(rest, "\n") > 2 || len(rest) > 200 || r.out != "" {
 				t.Errorf("too much text:\n%s%s", r.out, r.err)
 			}
 		})

@@ -14,10 +14,10 @@ import (
 	"regexp"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"kv/cmd/kv/internal/memory"
+	"kv/cmd/kv/internal/slip"
 	"kv/cmd/kv/internal/target"
 	"kv/cmd/kv/internal/timerslack"
 	"kv/node"
@@ -39,6 +39,7 @@ type nodeFlags struct {
 	stopTimeout         time.Duration
 	links               []string // variables that are ignored; see serviceLink
 	overridden          []string // variables that are ignored, because the flags choose another way to start
+	advisor             *slip.Advisor
 
 	opened  atomic.Pointer[node.Node] // nil while the data is loaded
 	removal atomic.Pointer[error]     // see waitsAfter
@@ -86,20 +87,8 @@ func (s streams) node() *command.Command {
 			n := &nodeFlags{streams: s}
 			n.define(f)
 			return func(ctx context.Context, _ *command.Env, _ []string) (any, error) {
-				if err := n.readEnvironment(f); err != nil {
+				if err := n.prepare(ctx, f); err != nil {
 					return nil, err
-				}
-				if n.cfg.Bootstrap && n.join != "" {
-					return nil, command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
-				}
-				if strings.Contains(n.join, "unix:/") || strings.Contains(n.join, "unixs:/") {
-					return nil, command.Misuse("kv has no unix sockets; give -join a HOST:PORT, such as localhost:8080")
-				}
-				if len(n.cfg.Peers) > 0 && n.cfg.Token == os.Getenv(environment["token"]) {
-					n.cfg.Token = "" // left over from the member's join, or meant for `kv login`
-				}
-				if len(n.cfg.Peers) > 0 && (n.cfg.Bootstrap || n.join != "" || n.cfg.Token != "") {
-					return nil, command.Misuse("-peers excludes -bootstrap, -join and -token: `kv init` creates the cluster, and nodes join it by themselves")
 				}
 				return nil, n.run(ctx)
 			}
@@ -152,6 +141,29 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.OneOf(f, &n.logFormat, "log-format", "text|json", "write the log as %s (default text)")
 	command.Value(f, &n.cfg.JoinTimeout, "join-timeout", "give up joining after `TIME` without progress (default 30s)", command.Duration)
 	command.Value(f, &n.stopTimeout, "stop-timeout", "when stopping, wait up to `TIME` to transfer leadership (default 5s)", command.Duration)
+}
+
+// prepare completes the flags in f from the environment, and refuses those that contradict each other.
+func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
+	if err := n.readEnvironment(f); err != nil {
+		return err
+	}
+	if strings.Contains(n.join, "unix:/") || strings.Contains(n.join, "unixs:/") {
+		return command.Misuse("kv has no unix sockets; give -join a HOST:PORT, such as localhost:8080")
+	}
+	if len(n.cfg.Peers) > 0 && n.cfg.Token == os.Getenv(environment["token"]) {
+		n.cfg.Token = "" // left over from the member's join, or meant for `kv login`
+	}
+	if len(n.cfg.Peers) > 0 && (n.cfg.Bootstrap || n.join != "" || n.cfg.Token != "") {
+		return command.Misuse("-peers excludes -bootstrap, -join and -token: " +
+			"`kv init` creates the cluster, and nodes join it by themselves")
+	}
+	n.advisor = n.newAdvisor(ctx, f)
+	if n.cfg.Bootstrap && n.join != "" {
+		both := command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
+		return withAdvice(both, n.advisor.BothWays())
+	}
+	return nil
 }
 
 // readEnvironment sets the flags that were not given from their variables.
@@ -213,7 +225,7 @@ func (n *nodeFlags) run(ctx context.Context) error {
 		}
 		defer stop()
 	}
-	err := n.serve(ctx, func() { limit.Log(log) })
+	err := n.serve(ctx, func() { limit.Log(log) }, func() { go memory.Tune(ctx) })
 	if !n.waitsAfter(err) {
 		return err
 	}
@@ -234,11 +246,11 @@ func (n *nodeFlags) waitsAfter(err error) bool {
 }
 
 // serve opens the node, and returns when ctx ends or the node does. It calls opened once the node is open: the error for
-// a mistake in the flags should be the first line of the output.
-func (n *nodeFlags) serve(ctx context.Context, opened func()) error {
+// a mistake in the flags should be the first line of the output. It calls entered once the node has its data.
+func (n *nodeFlags) serve(ctx context.Context, opened, entered func()) error {
 	member, err := node.Open(n.cfg)
 	if err != nil {
-		return advised(err)
+		return n.notOpened(err)
 	}
 	n.opened.Store(member)
 	opened()
@@ -246,7 +258,10 @@ func (n *nodeFlags) serve(ctx context.Context, opened func()) error {
 	if err := n.enter(ctx, member); err != nil {
 		return err
 	}
-	go memory.Tune(ctx)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go n.warnOfOtherCluster(ctx, member)
+	entered()
 	select {
 	case <-ctx.Done():
 		return nil
@@ -321,6 +336,9 @@ func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 		if err := n.joinCluster(ctx, member); err != nil {
 			return err
 		}
+		if ctx.Err() != nil {
+			return nil
+		}
 	}
 	if member.Created() && member.CredentialsFile() != "" {
 		if err := n.welcome(ctx, member); err != nil {
@@ -332,6 +350,7 @@ func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 		n.awaitPeers(ctx, member)
 	} else {
 		n.announce(member)
+		n.adviseRunning(member)
 	}
 	return nil
 }
@@ -357,19 +376,15 @@ func (n *nodeFlags) stop(member *node.Node) {
 	member.Stop(ctx)
 }
 
-// advised adds what to do about an error that a person can fix.
-func advised(err error) error {
-	if errors.Is(err, syscall.ENOSPC) {
-		return fmt.Errorf("%w; free some space and start the node again: it has every confirmed write", err)
-	}
-	return err
-}
-
 // joinCluster joins and waits for a vote, so that the next node can be started, or another one
 // stopped, at once.
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
+	if cluster, _ := member.Cluster(); cluster == "" && n.advisor.JoinsItself() {
+		own := fmt.Errorf("-join %s is this node's own address, but -join needs the client address of a member", n.join)
+		return withAdvice(own, n.advisor.OwnAddress())
+	}
 	if err := member.Join(ctx, target.Addresses(n.join)); err != nil && ctx.Err() == nil {
-		return fmt.Errorf("join %s: %w", n.join, err)
+		return withAdvice(fmt.Errorf("join %s: %w", n.join, err), n.advisor.NotJoined(err))
 	}
 	promoting, cancel := context.WithTimeout(ctx, n.cfg.JoinTimeout)
 	defer cancel()

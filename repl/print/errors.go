@@ -79,6 +79,7 @@ func Describe(err error) Failure {
 				f.Advice = "See `help " + usage.Command.Name + "`."
 			}
 		}
+		f.Advice = cmp.Or(ownAdvice(err), f.Advice)
 		return f
 	case errors.As(err, new(*command.UnknownCommandError)):
 		return Failure{Error: err.Error(), ExitCode: ExitUsage}
@@ -90,15 +91,28 @@ func Describe(err error) Failure {
 	}
 	var known *kverr.Error
 	if !errors.As(err, &known) && !isContext(err) {
-		return Failure{Error: err.Error(), ExitCode: ExitFailed}
+		return Failure{Error: err.Error(), Advice: ownAdvice(err), ExitCode: ExitFailed}
 	}
 	return describe(kverr.From(err), adviceFor(err), errors.As(err, new(*command.WriteError)))
 }
 
+// advisor is an error that says what to do about it, as an error of etcd does, where kv's flags do not help.
+type advisor interface {
+	error
+	Advice() string
+}
+
+// ownAdvice returns the advice of an error that is an advisor, and otherwise "".
+func ownAdvice(err error) string {
+	if own, ok := errors.AsType[advisor](err); ok {
+		return own.Advice()
+	}
+	return ""
+}
+
 // adviceFor says what to do about an error of the cluster. The error may know better than its reason does.
 func adviceFor(err error) string {
-	var own interface{ Advice() string } // as an error of etcd has, where kv's flags do not help
-	if errors.As(err, &own) {
+	if own, ok := errors.AsType[advisor](err); ok {
 		return own.Advice()
 	}
 	e := kverr.From(err)
@@ -247,7 +261,11 @@ func (p *Printer) Error(err error, place string) int {
 		lines = append(lines, Dim(Visible(f.Advice)))
 	}
 	for line := range strings.Lines(strings.Join(lines, "\n")) {
-		_ = p.Line(Wrap(place+strings.TrimSuffix(line, "\n"), p.Width(), 0))
+		width := p.Width()
+		if strings.HasPrefix(line, "  ") { // a command, which must stay on one line to be pasted
+			width = 0
+		}
+		_ = p.Line(Wrap(place+strings.TrimSuffix(line, "\n"), width, 0))
 	}
 	return f.ExitCode
 }

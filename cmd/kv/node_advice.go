@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"strings"
+	"syscall"
+
+	"kv/cmd/kv/internal/slip"
+	"kv/node"
+	"kv/node/storage"
+	"kv/repl/command"
+	"kv/repl/print"
+)
+
+// This file connects `kv node` to package slip, which says what to type after a mistake.
+
+// argumentsKey is the key of a context's value that has the arguments of kv.
+type argumentsKey struct{}
+
+// newAdvisor returns the advisor for the flags in f, which were read from the arguments in ctx.
+func (n *nodeFlags) newAdvisor(ctx context.Context, f *flag.FlagSet) *slip.Advisor {
+	c := n.cfg
+	typed := slip.Line{
+		Place: slip.Place{KVPort: c.KVPort, RaftPort: c.RaftPort, DataDir: c.DataDir},
+		Name:  c.Name, Bootstrap: c.Bootstrap, Join: n.join, HasToken: c.Token != "",
+	}
+	// Most flags do not keep their text, so the arguments are read again.
+	again := flag.NewFlagSet(f.Name(), flag.ContinueOnError)
+	f.VisitAll(func(defined *flag.Flag) {
+		keep := func(value string) error {
+			switch defined.Name {
+			case "kv-port", "raft-port", "data-dir":
+				typed.AsFlags = true
+			case "node-id", "bootstrap", "join", "token":
+			default:
+				typed.Flags = append(typed.Flags, strings.TrimSuffix("-"+defined.Name+"="+value, "=true"))
+			}
+			return nil
+		}
+		if _, isSwitch := defined.Value.(interface{ IsBoolFlag() bool }); isSwitch {
+			again.BoolFunc(defined.Name, "", keep)
+		} else {
+			again.Func(defined.Name, "", keep)
+		}
+	})
+	args, _ := ctx.Value(argumentsKey{}).([]string)
+	_, _ = command.SetFlags(again, args, false) // they were accepted before
+	return slip.New(typed, c.Host, c.Network)
+}
+
+// advises reports whether the node gets advice about its command. With -peers or advertised addresses it is not one of
+// several nodes that a person has started on one machine, and other ports would need other changes.
+func (n *nodeFlags) advises() bool {
+	return len(n.cfg.Peers) == 0 && n.cfg.Advertise == "" && n.cfg.AdvertiseRaft == ""
+}
+
+// notOpened adds what to do to an error of node.Open.
+func (n *nodeFlags) notOpened(err error) error {
+	switch {
+	case !n.advises():
+		return advised(err)
+	case errors.Is(err, storage.ErrLocked), errors.Is(err, syscall.EADDRINUSE):
+		return withAdvice(err, n.advisor.Blocked())
+	default:
+		return withAdvice(advised(err), n.advisor.NotOpened())
+	}
+}
+
+// advised adds what to do about an error that a person can fix.
+func advised(err error) error {
+	if errors.Is(err, syscall.ENOSPC) {
+		return fmt.Errorf("%w; free some space and start the node again: it has every confirmed write", err)
+	}
+	return err
+}
+
+// adviseRunning prints advice if a node that has just started is probably not what was meant.
+func (n *nodeFlags) adviseRunning(member *node.Node) {
+	if !n.advises() {
+		return
+	}
+	if cluster, _ := member.Cluster(); cluster == "" {
+		n.note(slog.LevelInfo, n.advisor.Waiting())
+	} else {
+		n.note(slog.LevelWarn, n.advisor.Member(len(member.Voters())))
+	}
+}
+
+// warnOfOtherCluster prints a warning once -join has led to another cluster. It returns then, or when ctx ends.
+func (n *nodeFlags) warnOfOtherCluster(ctx context.Context, member *node.Node) {
+	if address := member.AwaitOtherCluster(ctx); address != "" {
+		n.note(slog.LevelWarn, n.advisor.OtherCluster(address, len(member.Voters())))
+	}
+}
+
+// note prints advice between the lines of the log, unless it is empty. In a log for programs it is an entry.
+func (n *nodeFlags) note(level slog.Level, advice string) {
+	switch {
+	case advice == "":
+	case n.logFormat != "text":
+		n.cfg.Logger.Log(context.Background(), level, "check the command of this node", "advice", advice)
+	case level == slog.LevelWarn:
+		fmt.Fprintln(n.err, "warning: "+print.Visible(advice))
+	default:
+		fmt.Fprintln(n.err, print.Visible(advice))
+	}
+}
+
+// adviceError is an error with what to do about it; see print.Describe.
+type adviceError struct {
+	error
+	advice string
+}
+
+func (e adviceError) Advice() string { return e.advice }
+func (e adviceError) Unwrap() error  { return e.error }
+
+// withAdvice returns an error with advice, unless that is empty.
+func withAdvice(err error, advice string) error {
+	if advice == "" {
+		return err
+	}
+	return adviceError{err, advice}
+}

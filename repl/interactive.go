@@ -10,6 +10,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,8 +28,8 @@ import (
 func Terminal(in, out any) bool { return line.IsTerminal(in) && line.IsTerminal(out) }
 
 // Interactive talks to a person at the terminal of in and out until they leave or ctx ends. The answers go to the
-// session's output, which may also be a pipe or a file. historyFile keeps
-// what they type, and historyFile.lessons which lessons they have done; "" keeps nothing. welcome is
+// session's output, which may also be a pipe or a file. historyFile keeps what they type, historyFile.lessons which
+// lessons they have done, and historyFile.playground that they have used a playground; "" keeps nothing. welcome is
 // printed before the first prompt. While it runs, Ctrl-C ends a command and not the program, so the
 // caller must not end ctx on os.Interrupt.
 func Interactive(ctx context.Context, s *script.Session, in, out *os.File, historyFile string, welcome ...string) error {
@@ -84,8 +85,8 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 			welcome = append(welcome, "See it in a browser: "+link)
 		}
 	}
-	_, err = os.Stat(historyFile) // there is none before the first command
-	for _, text := range append(welcome, greeting(health, s.Env.Playground != nil, err != nil)...) {
+	newcomer, arrived := firstVisit(historyFile, s.Env.Playground != nil)
+	for _, text := range append(welcome, greeting(health, s.Env.Playground != nil, newcomer)...) {
 		if err := screen.Line(print.Wrap(text, screen.Width(), 0)); err != nil {
 			return err
 		}
@@ -99,6 +100,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 			return nil
 		}
 		editor.Remember(text)
+		arrived()
 		command, cancel := context.WithCancel(ctx)
 		running.Store(&cancel)
 		_, exit := s.Run(command, text)
@@ -161,10 +163,27 @@ func unfinished(text string) bool {
 	return lexer.Open()
 }
 
+// firstVisit reports whether the person has never typed a command: in any shell or, for a playground, in a playground.
+// arrived must be called after each command that the history has got.
+func firstVisit(historyFile string, playground bool) (newcomer bool, arrived func()) {
+	mark := historyFile
+	if playground && historyFile != "" {
+		mark += ".playground"
+	}
+	_, err := os.Stat(mark)
+	return err != nil, sync.OnceFunc(func() {
+		if err != nil && mark != historyFile {
+			_ = os.WriteFile(mark, nil, 0o600) // without the mark, the person only gets the hints again
+		}
+	})
+}
+
 // greeting describes the state of the cluster and, to a newcomer, what to try.
 func greeting(h client.Health, playground, newcomer bool) []string {
 	state := fmt.Sprintf("Cluster %s has no leader; %d of %d voters are up.", h.ClusterName, h.Reachable, h.Voters)
 	switch {
+	case h.Role == client.RoleWaiting && h.Voters == 0:
+		return []string{h.Member + " does not belong to a cluster yet. `health` says what to do."}
 	case h.Reachable == 0:
 		state = "No member of the cluster answers. The prompt changes when one does."
 	case h.Etcd:
@@ -229,6 +248,9 @@ func (c *completer) hint(text string) string {
 	}
 	var lexer syntax.Lexer
 	lexer.Feed(text + " ") // which ends the last word
+	if lexer.Open() && strings.Contains(text, "\n") {
+		return "  (a quote is open: close it, or press Ctrl-C)"
+	}
 	words, _ := lexer.Begun()
 	if len(words) == 0 || lexer.Open() || lexer.Err() != nil || c.redirected(words) {
 		return ""

@@ -112,7 +112,7 @@ func TestConversation(t *testing.T) {
 	x.Press("put a 2\x03")
 	x.Wait(`> put a 2\^C\n.*>$`)
 	x.Press("put b 'one\r")
-	x.Wait(`> put b 'one\n\.\.\.>$`)
+	x.Wait(`> put b 'one\n\.\.\.> +\(a quote is open: close it, or press Ctrl-C\)$`)
 	x.Press("two'\r")
 	x.Wait(`two'\nOK  revision \d+`)
 	x.Press("\x1b[200~get a\rget b\x1b[201~") // pasted text waits for Enter

@@ -8,7 +8,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +22,7 @@ import (
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/script"
+	"kv/repl/syntax"
 )
 
 // playgroundFlags are the flags of `kv playground`.
@@ -74,7 +77,7 @@ func (s streams) playground() *command.Command {
 					return nil, err
 				}
 				if len(args) > 0 && p.file == "" {
-					return nil, command.Misuse("unexpected argument %q; to run it as a script, write `kv playground -f %s`", args[0], script.Quote(args))
+					return nil, command.Misuse("unexpected argument %q; %s", args[0], insteadOfArguments(args))
 				}
 				if err := p.check(); err != nil {
 					return nil, err
@@ -85,6 +88,24 @@ func (s streams) playground() *command.Command {
 				return nil, p.open(ctx, args)
 			}
 		},
+	}
+}
+
+// insteadOfArguments returns the command that somebody has probably meant who gave arguments to `kv playground`.
+func insteadOfArguments(args []string) string {
+	_, notNumber := count(args[0])
+	_, notProgram := exec.LookPath(args[0])
+	file, err := os.Stat(args[0])
+	isFile := err == nil && !file.IsDir()
+	switch {
+	case notNumber == nil:
+		return "for that many nodes, write\n  kv playground -nodes " + args[0]
+	case addressLike.MatchString(args[0]):
+		return "for a shell on the cluster at that address, write\n  kv repl " + syntax.Quote(args[0])
+	case filepath.Ext(args[0]) == ".kv", isFile && notProgram != nil:
+		return "to run it as a script, write\n  kv playground -f " + script.Quote(args)
+	default:
+		return "to run a program on the playground, write\n  kv playground -run " + syntax.Quote(command.ShellLine(args))
 	}
 }
 

@@ -48,7 +48,7 @@ func (p *playgroundFlags) checkTest(args []string) error {
 	case len(given) > 1:
 		return command.Misuse("give only one of -run, -serve, -c and -f")
 	case p.program != "" && len(args) > 0:
-		return command.Misuse("-run takes one argument; write -run %s", script.Quote([]string{p.program + " " + strings.Join(args, " ")}))
+		return command.Misuse("-run takes one argument") // the shell adds the line with quotes
 	case p.chaos && p.program == "" && !p.serve:
 		return command.Misuse("-chaos needs -run or -serve; at the prompt, type `chaos`")
 	}

@@ -22,6 +22,11 @@ var leader = &command.Command{
 		if h.Etcd && h.Role == client.RoleUnknown {
 			return nil, kverr.ErrUnsupported.Withf("this release of etcd names its leader only to the role root")
 		}
+		if h.Role == client.RoleWaiting && h.Voters == 0 {
+			_, err := env.Client.Members(ctx) // the node says what it is waiting for
+			waiting := kverr.ErrNoLeader.Withf("no leader; %s does not belong to a cluster yet", h.Member)
+			return nil, waiting.WithAdvice(print.Describe(err).Advice)
+		}
 		if h.Leader.Name == "" {
 			if env.Playground != nil { // it knows whether those that answer reach each other
 				h.Reachable = min(h.Reachable, QuorumNow(ctx, env).Reachable)

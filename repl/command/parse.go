@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"regexp"
@@ -54,6 +55,9 @@ func (c *Command) Read(words []string, common func(*flag.FlagSet)) (run Run, par
 	var usage *UsageError
 	if errors.As(err, &usage) {
 		usage.Command = c
+		if c.Args == "" { // it takes no text
+			usage.Text = strings.TrimSuffix(usage.Text, asText)
+		}
 		if instead := c.ForeignFlags[usage.unknownFlag]; instead != "" {
 			usage.Text = "unknown flag --" + usage.unknownFlag + "; " + instead
 		}
@@ -164,14 +168,22 @@ func isSwitch(f *flag.Flag) bool {
 }
 
 func unknownFlag(word, name string, f *flag.FlagSet) error {
-	var names []string
-	visible(f, func(f *flag.Flag) { names = append(names, f.Name) })
-	advice := "to pass it as text, put -- before it"
-	if near := Nearest(name, names); near != "" {
-		advice = "did you mean -" + near + "?"
+	var names, longer []string
+	visible(f, func(f *flag.Flag) {
+		names = append(names, f.Name)
+		if strings.HasSuffix(f.Name, "-"+name) { // as -kv-port for -port
+			longer = append(longer, f.Name)
+		}
+	})
+	advice := asText
+	if near := cmp.Or(Nearest(name, names), strings.Join(longer, " or -")); near != "" {
+		advice = "; did you mean -" + near + "?"
 	}
-	return &UsageError{Text: "unknown flag " + word + "; " + advice, unknownFlag: name}
+	return &UsageError{Text: "unknown flag " + word + advice, unknownFlag: name}
 }
+
+// asText is the advice for an unknown flag that resembles no known one.
+const asText = "; to pass it as text, put -- before it"
 
 // Nearest returns the candidate that word is most likely a misspelling of, "" if there is none.
 func Nearest(word string, candidates []string) string {

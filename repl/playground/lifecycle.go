@@ -3,6 +3,7 @@ package playground
 import (
 	"context"
 	"flag"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -63,15 +64,22 @@ func pauseNode(c *playground.Cluster, _ context.Context, node string) error {
 
 // onNodes returns the command for an action.
 func onNodes(name, help, more string, a action, examples ...string) *command.Command {
+	nodes := "NODE is a name or `all`."
+	if a.takesRoles() {
+		nodes = "NODE is a name, `leader`, `follower` or `all`."
+	}
 	return &command.Command{
 		Name: name, Args: "NODE…", Playground: true, Help: help, Example: name + " n1", MoreExamples: examples,
-		More: more + "\nNODE is a name, `leader`, `follower` or `all`.",
+		More: more + "\n" + nodes,
 		New: func(f *flag.FlagSet) command.Run {
 			yes := new(true)
 			if a.ends {
 				yes = yesFlag(f)
 			}
 			return func(ctx context.Context, env *command.Env, args []string) (any, error) {
+				if err := a.checkRoles(env, name, args); err != nil {
+					return nil, err
+				}
 				args, err := byRole(env, args)
 				if err != nil {
 					return nil, err
@@ -87,6 +95,20 @@ func onNodes(name, help, more string, a action, examples ...string) *command.Com
 			}
 		},
 	}
+}
+
+// takesRoles reports whether `leader` and `follower` can name the nodes of the action. Only running nodes have roles.
+func (a action) takesRoles() bool { return slices.Contains(a.from, playground.Running) }
+
+// checkRoles returns an error if the arguments of a command have a role that cannot name one of its nodes. A leader that
+// was just paused is still the leader.
+func (a action) checkRoles(env *command.Env, name string, args []string) error {
+	leader, _ := env.Playground.Describe(env.Playground.Leader()) // no state without a leader
+	wrongLeader := slices.Contains(args, "leader") && !slices.Contains(a.from, leader.State)
+	if a.takesRoles() || (!wrongLeader && !slices.Contains(args, "follower")) {
+		return nil
+	}
+	return fmt.Errorf("only a running node is a leader or a follower; name the node, or write `%s all`", name)
 }
 
 // doAll applies the action to one node after the other, until it fails.

@@ -17,6 +17,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/advice"
+	"kv/repl/internal/advised"
 	"kv/repl/internal/changes"
 	"kv/repl/internal/requests"
 	"kv/repl/internal/slowmotion"
@@ -459,7 +460,9 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	case err != nil:
 		return c, err
 	case found.Playground && env.Playground == nil && env.Remote == nil:
-		return c, fmt.Errorf("%s works in a playground only; start one with `kv playground`, or set KV_PLAYGROUND to the link that `web` prints there", found.Name)
+		err := fmt.Errorf("%s works in a playground only; start one with `kv playground`, "+
+			"or set KV_PLAYGROUND to the link that `web` prints there", found.Name)
+		return c, advised.Error(err, "On a real cluster, `members` lists the nodes, and `help` the commands that work.")
 	case c.prepare != nil:
 		err = c.prepare(env)
 	}

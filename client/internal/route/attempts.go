@@ -137,17 +137,29 @@ func (a *attempts) manyAreEmpty() bool {
 // unreachable returns ErrUnreachable with a text that lists the failures. If the last one comes with advice, it stays the
 // cause.
 func (a *attempts) unreachable(text string) *kverr.Error {
-	var advised interface {
-		error
-		Advice() string
-	}
+	var advised advisor
 	if n := len(a.failures); n > 0 && errors.As(a.failures[n-1].err, &advised) {
-		if before, ends := strings.CutSuffix(text, ": "+advised.Error()); ends {
-			return kverr.ErrUnreachable.Withf("%s", before).WithCause(advised)
+		// The text of a cause comes last, so the cause takes the rest of the list with it.
+		if at := strings.LastIndex(text, ": "+advised.Error()); at >= 0 {
+			return kverr.ErrUnreachable.Withf("%s", text[:at]).WithCause(restOfList{advised, text[at+len(": "):]})
 		}
 	}
 	return kverr.ErrUnreachable.Withf("%s", text)
 }
+
+// advisor is an error that says what to do about it.
+type advisor interface {
+	error
+	Advice() string
+}
+
+// restOfList is an advisor whose text goes on to the end of a list of failures.
+type restOfList struct {
+	advisor
+	text string
+}
+
+func (r restOfList) Error() string { return r.text }
 
 // isAboutAddress reports whether the address is the reason.
 func (f failure) isAboutAddress() bool {
@@ -157,20 +169,41 @@ func (f failure) isAboutAddress() bool {
 // maxListed bounds the addresses in the text of an error.
 const maxListed = 8
 
-// list returns the error of each address, except for those that equal known.
+// list returns the error of each address, except for those that equal known. An error that several addresses share
+// stands once.
 func (a *attempts) list(known *kverr.Error) string {
+	failures := slices.DeleteFunc(slices.Clone(a.failures), func(f failure) bool {
+		return known != nil && errors.Is(f.err, known)
+	})
+	unlisted := max(0, len(failures)-maxListed)
+	failures = failures[:len(failures)-unlisted]
 	var parts []string
-	for i, f := range a.failures {
-		if known != nil && errors.Is(f.err, known) {
-			continue
+	for len(failures) > 0 {
+		first := failures[0]
+		var same []string
+		failures = slices.DeleteFunc(failures[1:], func(f failure) bool {
+			if f.repeats(first) {
+				same = append(same, f.address)
+			}
+			return f.repeats(first)
+		})
+		text := first.address + ": " + first.err.Error()
+		if len(same) > 0 {
+			text += " (the same at " + strings.Join(same, ", ") + ")"
 		}
-		if len(parts) == maxListed {
-			parts = append(parts, fmt.Sprintf("and %d more", len(a.failures)-i))
-			break
-		}
-		parts = append(parts, f.address+": "+f.err.Error())
+		parts = append(parts, text)
+	}
+	if unlisted > 0 {
+		parts = append(parts, fmt.Sprintf("and %d more", unlisted))
 	}
 	return strings.Join(parts, "; ")
+}
+
+// repeats reports whether a failure says the same as another one. Nodes that wait for the same thing give the same
+// advice, although each names itself in its text.
+func (f failure) repeats(other failure) bool {
+	bothWait := f.err.Is(kverr.ErrWaiting) && other.err.Is(kverr.ErrWaiting) && f.err.Advice == other.err.Advice
+	return bothWait || f.err.Error() == other.err.Error()
 }
 
 // gaveUp is the error of a request that ended between two attempts because of err.

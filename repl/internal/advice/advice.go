@@ -3,12 +3,9 @@
 package advice
 
 import (
-	"errors"
 	"flag"
 
-	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/advised"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -50,6 +47,7 @@ type Origin struct {
 //  1. It warns of words that lose characters (quoting.go), and of lookalikes of the syntax (lookalikes.go).
 //  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go).
+//  4. It says why a cluster has no leader (leaderless.go).
 func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.warnOfVariables()
@@ -69,7 +67,7 @@ func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.addInstead(err)
 	}
-	return adviseStale(l.Flags, err)
+	return l.adviseLeaderless(err)
 }
 
 // say prints a remark at once. A note would come only when the command ends, which a watch never does.
@@ -94,15 +92,4 @@ func (l *Line) suggest(line string) string {
 		line = "kv " + line
 	}
 	return suggestion(line)
-}
-
-// adviseStale keeps a read with -stale that fails for lack of a leader from the usual advice, which is -stale.
-func adviseStale(flags *flag.FlagSet, err error) error {
-	if flags == nil || (!errors.Is(err, client.ErrNoLeader) && !errors.Is(err, client.ErrNoQuorum)) {
-		return err
-	}
-	if f := flags.Lookup("stale"); f == nil || f.Value.String() != "true" {
-		return err
-	}
-	return advised.Error(err, "Even a stale read needs a leader here, as for a login to etcd. See `health`.")
 }

@@ -16,10 +16,10 @@ import (
 // ends or Config.JoinTimeout has passed. Errors: ErrInvalid, ErrNameTaken, ErrAddressTaken, ErrNotKV, ErrNodeUnreachable,
 // ErrWaiting, ErrNoLeader, ErrInvalidToken, ErrUntrusted, ErrVersion, and those of a write.
 //
-// A node that belongs to a cluster stays in it. If the node has no leader, it looks for members at the addresses: they may
-// have moved. It also checks that the addresses lead to its own cluster; see AwaitOtherCluster. Join waits for neither,
-// unless the node has always been the only member of an open cluster. It then asks once, and returns ErrClusterMismatch
-// if another cluster answers and its own has never had a key.
+// A node that belongs to a cluster stays in it. If the node has no leader, it looks for members at the addresses: they
+// may have moved. It also checks that the addresses lead to its own cluster; see AwaitOtherCluster. Join waits for
+// neither, unless the node has always been the only member of an open cluster. It then asks once, and returns
+// ErrClusterMismatch if another cluster answers and its own has never had a key.
 func (n *Node) Join(ctx context.Context, addrs []string) error {
 	n.joining.Lock()
 	defer n.joining.Unlock()
@@ -55,8 +55,8 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 	return nil
 }
 
-// AwaitOtherCluster returns an address that was given to Join, once another cluster than the node's own has answered there.
-// The node goes on serving its own cluster. The result is "" if ctx ends first, or if the node has no cluster.
+// AwaitOtherCluster returns an address that was given to Join, once another cluster than the node's own has answered
+// there. The node goes on serving its own cluster. The result is "" if ctx ends first, or if the node has no cluster.
 func (n *Node) AwaitOtherCluster(ctx context.Context) (address string) {
 	m := n.member.Load()
 	if m == nil {

@@ -12,8 +12,8 @@ import (
 // outlast that start: the first node would keep the ports of the second one, whose own command would then fail.
 
 // inherit returns the part of an identity that applies to this start. c is without defaults. A node that has no cluster
-// yet may have been started in the directory of another node, so it passes on neither a default name, which follows from
-// its Raft port, nor its ports to a node that creates a cluster.
+// yet may have been started in the directory of another node, so it passes on neither a default name, which follows
+// from its Raft port, nor its ports to a node that creates a cluster.
 func (c Config) inherit(id storage.Identity) storage.Identity {
 	if id.ClusterID != "" {
 		return id
@@ -27,8 +27,8 @@ func (c Config) inherit(id storage.Identity) storage.Identity {
 	return id
 }
 
-// rememberAddresses puts the addresses of a configuration into an identity. c is without defaults, because an advertised
-// address that follows from -host must change with it.
+// rememberAddresses puts the addresses of a configuration into an identity. c is without defaults, because an
+// advertised address that follows from -host must change with it.
 func (c Config) rememberAddresses(id *storage.Identity) {
 	id.Host = cmp.Or(c.Host, id.Host)
 	id.Advertise, id.AdvertiseRaft = cmp.Or(c.Advertise, id.Advertise), cmp.Or(c.AdvertiseRaft, id.AdvertiseRaft)
@@ -41,11 +41,12 @@ func (n *Node) remembered() Config { return Config{}.withDefaults(n.identity()) 
 // moves reports whether the node is a member that advertises other addresses than its directory remembers.
 func (n *Node) moves() bool {
 	old := n.remembered()
-	return n.identity().ClusterID != "" && (old.Advertise != n.cfg.Advertise || old.AdvertiseRaft != n.cfg.AdvertiseRaft)
+	differs := old.Advertise != n.cfg.Advertise || old.AdvertiseRaft != n.cfg.AdvertiseRaft
+	return differs && n.identity().ClusterID != ""
 }
 
-// move makes the directory remember the new addresses of a member, if it has any. If they may be those of another member,
-// it does so only once the cluster has recorded the move. chosen is the configuration without defaults.
+// move makes the directory remember the new addresses of a member, if it has any. If they may be those of another
+// member, it does so only once the cluster has recorded the move. chosen is the configuration without defaults.
 func (n *Node) move(chosen Config) error {
 	if !n.moves() {
 		return nil

@@ -168,7 +168,8 @@ func TestJoinOfOtherClusterStopsNoMemberInUse(t *testing.T) {
 	}
 }
 
-// A member that learns of the other cluster after its start goes on. Its warning ends when the other node has joined it.
+// A member that learns of the other cluster after its start goes on. Its warning ends when the other node has joined
+// it.
 func TestJoinFindsOtherClusterLater(t *testing.T) {
 	t.Parallel()
 	openAndSecured(t, func(t *testing.T, secured bool) {

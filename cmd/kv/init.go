@@ -29,7 +29,8 @@ func (s streams) init() *command.Command {
 		Example:      "kv init db1:8080 -secret kv.secret",
 		MoreExamples: []string{"kv init localhost:8080 -timeout 30s", "kv init db1:8080 -secret kv.secret -from full.kv"},
 		New: func(f *flag.FlagSet) command.Run {
-			secret := f.String("secret", os.Getenv(environment["secret"]), "read the nodes' secret from `FILE`; $KV_SECRET_FILE")
+			secret := f.String("secret", os.Getenv(environment["secret"]),
+				"read the nodes' secret from `FILE`; $KV_SECRET_FILE")
 			from := f.String("from", "", "begin with the full backup in `FILE`")
 			timeout := 5 * time.Minute
 			command.Value(f, &timeout, "timeout", "wait up to `TIME` for the nodes (default 5m)", command.Duration)

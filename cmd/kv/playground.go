@@ -105,7 +105,8 @@ func insteadOfArguments(args []string) string {
 	case filepath.Ext(args[0]) == ".kv", isFile && notProgram != nil:
 		return "to run it as a script, write\n  kv playground -f " + script.Quote(args)
 	default:
-		return "to run a program on the playground, write\n  kv playground -run " + syntax.Quote(command.ShellLine(args))
+		return "to run a program on the playground, write\n  kv playground -run " +
+			syntax.Quote(command.ShellLine(args))
 	}
 }
 

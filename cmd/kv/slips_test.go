@@ -70,7 +70,8 @@ func TestWrongAddresses(t *testing.T) {
 	run("join", strings.Split(sharedCluster(t), ",")[0], "-addr", n1.address()).expect(t, 1, "not this one")
 }
 
-// TestMistakenBootstrap: the second node has created a cluster, and has a key. Its advice is run by sh, as it is printed.
+// TestMistakenBootstrap: the second node has created a cluster, and has a key. Its advice is run by sh, as it is
+// printed.
 func TestMistakenBootstrap(t *testing.T) {
 	t.Parallel()
 	for name, flags := range map[string][]string{"open": {"-bootstrap"}, "secured": {"-bootstrap", "-secure"}} {

@@ -91,10 +91,13 @@ func slips() map[string][3]string {
 			add(in+"misspells its directory", map[int]string{i: strings.Replace(line, "data/node", "data/nod", 1)})
 		}
 	}
-	bootstrapping := func(i int) string { return strings.Replace(readmeLines[i], "-join localhost:8080", "-bootstrap", 1) }
+	bootstrapping := func(i int) string {
+		return strings.Replace(readmeLines[i], "-join localhost:8080", "-bootstrap", 1)
+	}
 	add("all lines bootstrap", map[int]string{1: bootstrapping(1), 2: bootstrapping(2)})
 	add("lines 1 and 2 swap their flags", map[int]string{0: "kv node -join localhost:8080", 1: bootstrapping(1)})
-	add("lines 2 and 3 lack all variables", map[int]string{1: "kv node -join localhost:8080", 2: "kv node -join localhost:8080"})
+	const bare = "kv node -join localhost:8080"
+	add("lines 2 and 3 lack all variables", map[int]string{1: bare, 2: bare})
 	return all
 }
 
@@ -105,9 +108,9 @@ const (
 	retyping   = "retyping"   // starts all three nodes, stops them without reading, and types the right lines
 )
 
-// TestThreeTerminals starts the README's nodes with each slip, in each order, on empty directories and after a first run.
-// The nodes must form one cluster, or print advice that leads to one. The test changes the environment and the working
-// directory, so it cannot run in parallel.
+// TestThreeTerminals starts the README's nodes with each slip, in each order, on empty directories and after a first
+// run. The nodes must form one cluster, or print advice that leads to one. The test changes the environment and the
+// working directory, so it cannot run in parallel.
 func TestThreeTerminals(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	must(t, err)
@@ -135,7 +138,9 @@ func TestThreeTerminals(t *testing.T) {
 						continue
 					}
 					t.Run(name, func(t *testing.T) {
-						testsched.Virtual(t, func(t *testing.T) { newDesk(t).try(lines, order, state == "used", reaction) })
+						testsched.Virtual(t, func(t *testing.T) {
+							newDesk(t).try(lines, order, state == "used", reaction)
+						})
 					})
 				}
 			}
@@ -349,6 +354,7 @@ func (d *desk) follow(i int) bool {
 // terminalOf returns the terminal whose node runs from a directory, or -1.
 func (d *desk) terminalOf(dir string) int {
 	return slices.IndexFunc(d.terminals[:], func(n *nodeTerminal) bool {
-		return n.node() != nil && filepath.Clean(cmp.Or(n.flags.cfg.DataDir, node.DefaultDataDir)) == filepath.Clean(dir)
+		return n.node() != nil &&
+			filepath.Clean(cmp.Or(n.flags.cfg.DataDir, node.DefaultDataDir)) == filepath.Clean(dir)
 	})
 }

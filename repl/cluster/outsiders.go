@@ -118,7 +118,8 @@ const twoClusters = "Keep the data of both clusters. If `kv recover` or a restor
 // judgeJoin returns the finding about a member whose -join leads to another cluster. It is only a warning, because a
 // healthy cluster may have outlived the node at that address.
 func judgeJoin(name, address string) finding {
-	detail := "it was started with -join " + address + ", but another cluster answers there: the two do not share their keys"
+	detail := "it was started with -join " + address + ", but another cluster answers there: " +
+		"the two do not share their keys"
 	return finding{warning, name, print.Visible(detail), "If " + name + " should be in that cluster, its output says " +
 		"how to move it. If the two clusters should stay separate, start " + name + " without -join."}
 }

@@ -100,8 +100,8 @@ func onNodes(name, help, more string, a action, examples ...string) *command.Com
 // takesRoles reports whether `leader` and `follower` can name the nodes of the action. Only running nodes have roles.
 func (a action) takesRoles() bool { return slices.Contains(a.from, playground.Running) }
 
-// checkRoles returns an error if the arguments of a command have a role that cannot name one of its nodes. A leader that
-// was just paused is still the leader.
+// checkRoles returns an error if the arguments of a command have a role that cannot name one of its nodes. A leader
+// that was just paused is still the leader.
 func (a action) checkRoles(env *command.Env, name string, args []string) error {
 	leader, _ := env.Playground.Describe(env.Playground.Leader()) // no state without a leader
 	wrongLeader := slices.Contains(args, "leader") && !slices.Contains(a.from, leader.State)

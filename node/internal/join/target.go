@@ -212,7 +212,9 @@ func (t *Target) knows(name string, certificate *x509.Certificate) bool {
 	isOwner := func(s consensus.Server) bool { return s.ID == id }
 	if t.guard.Keyring.External() { // such a CA may replace keys
 		issuer := t.guard.Keyring.Credentials().Leaf().RawIssuer
-		isOwner = func(s consensus.Server) bool { return s.Name() == name && bytes.Equal(certificate.RawIssuer, issuer) }
+		isOwner = func(s consensus.Server) bool {
+			return s.Name() == name && bytes.Equal(certificate.RawIssuer, issuer)
+		}
 	}
 	return slices.ContainsFunc(t.Consensus.Servers(), isOwner) || lineage.Former(t.Consensus.Lineage(), id) != nil
 }

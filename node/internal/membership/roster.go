@@ -99,8 +99,9 @@ func (r *Roster) Peers() []consensus.Server {
 	return slices.DeleteFunc(servers, isSelf)
 }
 
-// AddressOwner returns the name of another member that has one of this member's addresses, "" for none. A member that has
-// just started knows the Raft addresses of the others, but may not know their client addresses before it has a leader.
+// AddressOwner returns the name of another member that has one of this member's addresses, "" for none. A member that
+// has just started knows the Raft addresses of the others, but may not know their client addresses before it has a
+// leader.
 func (r *Roster) AddressOwner() string {
 	rows := r.Machine.Members()
 	for _, s := range r.Peers() {

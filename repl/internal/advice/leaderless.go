@@ -27,8 +27,9 @@ func (l *Line) adviseLeaderless(err error) error {
 	if q.Voters == 0 || q.Majority() {
 		return err
 	}
-	return advised.Error(err, fmt.Sprintf("No election can succeed: %s. Bring back at least %d of the others; see `health`. "+
-		"`get -stale` works without a leader.", q, q.Needed()-q.Reachable))
+	return advised.Error(err, fmt.Sprintf("No election can succeed: %s. "+
+		"Bring back at least %d of the others; see `health`. `get -stale` works without a leader.",
+		q, q.Needed()-q.Reachable))
 }
 
 // quorumWait bounds the time by which the count of the voters delays an error.

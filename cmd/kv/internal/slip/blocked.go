@@ -33,8 +33,8 @@ func (a *Advisor) Blocked() string {
 	}
 }
 
-// asTyped returns the Advisor for a command that has the default ports where it gives none. The ports that the directory
-// remembers may be those of the slip.
+// asTyped returns the Advisor for a command that has the default ports where it gives none. The ports that the
+// directory remembers may be those of the slip.
 func (a *Advisor) asTyped() *Advisor {
 	typed := *a
 	typed.own.KVPort = cmp.Or(a.typed.KVPort, node.DefaultKVPort)
@@ -49,8 +49,8 @@ func (a *Advisor) moveHolder(holder directory) string {
 	}
 	const thenHere = "\nThen run here:"
 	if a.portIsFree(holder.KVPort) && a.portIsFree(holder.RaftPort) { // it does not remember the ports of this run
-		return fmt.Sprintf("The node that runs from %s was given the ports of another node. Correct it as its output says.",
-			holder.DataDir) + thenHere + a.show(a.own)
+		return fmt.Sprintf("The node that runs from %s was given the ports of another node. "+
+			"Correct it as its output says.", holder.DataDir) + thenHere + a.show(a.own)
 	}
 	line, found := a.lineOf(holder)
 	if !found {
@@ -90,8 +90,8 @@ func (a *Advisor) lineOf(holder directory) (_ Line, found bool) {
 	return Line{}, false
 }
 
-// startStopped returns advice if the member in this node's directory runs already, and another member of its cluster does
-// not. That member was probably meant, and a new node would not take its place.
+// startStopped returns advice if the member in this node's directory runs already, and another member of its cluster
+// does not. That member was probably meant, and a new node would not take its place.
 func (a *Advisor) startStopped(holder directory) string {
 	if !holder.isMember() || !sameDir(holder.DataDir, a.own.DataDir) {
 		return ""
@@ -107,7 +107,8 @@ func (a *Advisor) startStopped(holder directory) string {
 			if p.number() != 0 {
 				line = line.joining(cmp.Or(line.Join, holder.address()))
 			}
-			return fmt.Sprintf("%s already runs, and %s does not. To start it, run:", holder.id.Name, stopped.id.Name) + a.show(line)
+			return fmt.Sprintf("%s already runs, and %s does not. To start it, run:", holder.id.Name, stopped.id.Name) +
+				a.show(line)
 		}
 	}
 	return ""

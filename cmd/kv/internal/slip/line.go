@@ -92,7 +92,8 @@ func (a *Advisor) showFor(l Line, dir directory) string {
 }
 
 // access returns the flags by which a command reaches the cluster at an address, and whether the cluster is known to
-// be secured. It names the credentials of a member if it can, because a mistaken -bootstrap has replaced the user's login.
+// be secured. It names the credentials of a member if it can, because a mistaken -bootstrap has replaced the user's
+// login.
 func (a *Advisor) access(address string) (flags string, secured bool) {
 	isThere := func(d directory) bool {
 		return d.isMember() && d.address() == strings.Replace(address, node.DefaultHost, "localhost", 1)

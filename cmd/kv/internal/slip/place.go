@@ -15,7 +15,8 @@ type Place struct {
 	DataDir          string
 }
 
-// The nodes on one machine are numbered from 0: that node has the default ports, and a directory whose name ends with 1.
+// The nodes on one machine are numbered from 0: that node has the default ports, and a directory whose name ends with
+// 1.
 const (
 	numbers    = 9
 	unnumbered = -1

@@ -35,8 +35,8 @@ func (a *Advisor) NotOpened() string {
 	case a.own.KVPort == a.own.RaftPort && meant != a.own.Place:
 		return "Run:" + a.show(a.own.at(meant))
 	case a.own.HasToken && a.own.Join != "" && a.before.isMember() && !a.before.id.Secured:
-		return "If that cluster was created with -bootstrap by mistake, set its directory aside, which keeps its keys, " +
-			"and join:" + a.setAside(a.own)
+		return "If that cluster was created with -bootstrap by mistake, set its directory aside, " +
+			"which keeps its keys, and join:" + a.setAside(a.own)
 	default:
 		return ""
 	}
@@ -72,7 +72,8 @@ func (a *Advisor) OwnAddress() string {
 
 // NotJoined is the advice for a node whose join has failed.
 func (a *Advisor) NotJoined(err error) string {
-	local := !slices.ContainsFunc(target.Addresses(a.own.Join), func(address string) bool { return !target.IsLoopback(address) })
+	isRemote := func(address string) bool { return !target.IsLoopback(address) }
+	local := !slices.ContainsFunc(target.Addresses(a.own.Join), isRemote)
 	absent := errors.Is(err, kverr.ErrNodeUnreachable) || errors.Is(err, kverr.ErrWaiting)
 	switch {
 	case errors.Is(err, kverr.ErrClusterMismatch) && a.before.isMember():
@@ -98,7 +99,8 @@ func (a *Advisor) otherMember() string {
 	if !found || d.address() == a.own.Join {
 		return ""
 	}
-	return fmt.Sprintf("%s runs at %s. To join its cluster, run:", d.id.Name, d.address()) + a.show(a.own.joining(d.address()))
+	return fmt.Sprintf("%s runs at %s. To join its cluster, run:", d.id.Name, d.address()) +
+		a.show(a.own.joining(d.address()))
 }
 
 // nameTaken is the advice for a new node that has the name of a member.

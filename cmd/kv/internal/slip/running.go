@@ -48,21 +48,22 @@ func (a *Advisor) othersPorts() string {
 			"If you meant to start that member, press Ctrl-C and run:", a.own.DataDir, owner.id.Name, owner.DataDir) +
 			a.show(a.own.at(owner.Place))
 	case owner.KVPort == a.own.KVPort && owner.RaftPort == a.own.RaftPort:
-		return fmt.Sprintf("%s has the data of %s, but the ports %d and %d are those of %s. If you meant to start %[5]s, "+
-			"press Ctrl-C and run:", a.own.DataDir, name, owner.KVPort, owner.RaftPort, owner.id.Name) +
+		return fmt.Sprintf("%s has the data of %s, but the ports %d and %d are those of %s. "+
+			"If you meant to start %[5]s, press Ctrl-C and run:",
+			a.own.DataDir, name, owner.KVPort, owner.RaftPort, owner.id.Name) +
 			a.show(a.own.at(owner.Place))
 	default:
-		return fmt.Sprintf("%s was given a port of %s. To use its own ports, press Ctrl-C and run:", name, owner.id.Name) +
-			a.show(a.own.at(a.before.Place))
+		return fmt.Sprintf("%s was given a port of %s. To use its own ports, press Ctrl-C and run:",
+			name, owner.id.Name) + a.show(a.own.at(a.before.Place))
 	}
 }
 
-// OtherCluster is the warning for a member that has found another cluster at an address of its -join. Its own cluster has
-// some voters.
+// OtherCluster is the warning for a member that has found another cluster at an address of its -join. Its own cluster
+// has some voters.
 func (a *Advisor) OtherCluster(address string, voters int) string {
-	warning := fmt.Sprintf("this node is not in the cluster at %s. %s belongs to another cluster, so -join has no effect, "+
-		"and the two clusters do not share their keys.\nIf they should stay separate, start this node without -join.\n",
-		address, a.own.DataDir)
+	warning := fmt.Sprintf("this node is not in the cluster at %s. %s belongs to another cluster, "+
+		"so -join has no effect, and the two clusters do not share their keys.\n"+
+		"If they should stay separate, start this node without -join.\n", address, a.own.DataDir)
 	if voters > 1 { // the node at the address is as likely to be the mistaken one
 		return warning + "Otherwise choose the cluster that stays. Save the keys of the other one with `kv export`, " +
 			"rename the data directories of its nodes, start these nodes with -join, and run `kv import`."

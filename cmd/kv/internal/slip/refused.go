@@ -87,10 +87,13 @@ func (a *Advisor) NotJoined(err error) string {
 	if advice := a.otherMember(); advice != "" || !absent {
 		return advice
 	}
-	if a.mayBeFirst() && a.own.number() == 0 {
-		return "If this is the first node of a new cluster, run:" + a.show(a.own.bootstrapping())
+	again := "that the first node runs at that address, and run again:" + a.show(a.own)
+	if _, hasCluster := a.neighbor(directory.isMember); hasCluster || a.own.number() == unnumbered {
+		return "Check " + again
 	}
-	return "Check the address, and that the first node runs. Then run again:" + a.show(a.own)
+	// The first node's place can be taken only once, so this advice cannot lead to two clusters.
+	first := a.own.at(numbered(0, a.own.DataDir)).bootstrapping()
+	return "If this is the first node of a new cluster, run:" + a.show(first) + "\nOtherwise check " + again
 }
 
 // otherMember returns advice if a member runs on this machine, and -join names another address.

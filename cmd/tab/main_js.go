@@ -37,6 +37,7 @@ func main() {
 	if lesson := worker.Get("lesson"); lesson.Truthy() {
 		lessons.Give(env.State, lesson.Get("file").String(), lesson.Get("text").String())
 	}
+	lessons.GiveStep(env.State, worker.Get("step").Int())
 	serve(ctx, page.Handler(env), &lessonSteps{state: env.State})
 }
 

@@ -67,7 +67,7 @@ func TestTabSandbox(t *testing.T) {
 	w.Click(`document.querySelector("#line")`)
 	w.Type("kill n2 n3\r")
 	w.Click(`document.querySelector("#question[open] [value=yes]")`)
-	w.shows("#output", "n3 was killed")
+	w.shows("#quorum", "1 of 3")
 	w.Click(button("#prompt", "Copy link"))
 	w.Wait(`/Copied/.test(document.querySelector("#candidates").textContent) || /#run=put/.test(document.activeElement.value)`)
 }

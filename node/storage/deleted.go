@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // A member does not notice by itself that its files were deleted: writes to an open file succeed, and are lost when it
@@ -44,6 +45,9 @@ func (s *Stores) needed() map[string]*os.File {
 
 // lacks reports whether it is certain that no file has the name, or another one than open, which may be nil.
 func (d disk) lacks(name string, open *os.File) bool {
+	if runtime.GOOS == "js" { // nobody else can reach the disk of a browser tab, where each look is costly
+		return false
+	}
 	named, err := d.root.Stat(d.name(name))
 	if err != nil || open == nil {
 		return errors.Is(err, fs.ErrNotExist)

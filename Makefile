@@ -88,6 +88,10 @@ lessons: ## start each lesson many times beside two busy loops. STARTS=1 HARD_ST
 		for i in 1 2; do sh -c 'while :; do :; done' & busy="$$busy $$!"; done && \
 		KV_LONG=1 "$$dir/test" -test.v -test.run '^TestStarts$$' -starts $(STARTS) -hard-starts $(HARD_STARTS) $(FLAGS)
 
+SEEDS ?= 20
+wander: ## let SEEDS students leave the recipe of each lesson, and find their way to its end
+	$(GO) test -count 1 -timeout 2h ./repl/lessons -run '^TestWanderingStudent$$' -seeds $(SEEDS) $(FLAGS)
+
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies
 

@@ -26,6 +26,12 @@ var ways = map[string]struct {
 		misses: []string{
 			// Only one node has the write.
 			"hold; expect put pet cat -at n1 fails; isolate n1; release; expect leader != n1 within 30s; heal",
+			// The write is of another key.
+			`hold n1 n3; partition n1 n2; expect put petrol 1 -at n1 fails; release
+				expect leader matches 'n[345]' within 30s; heal`,
+			// The write is committed, and another one vanishes.
+			`put pet cat; hold n1 n3; partition n1 n2; expect put a 1 -at n1 fails; release
+				expect leader matches 'n[345]' within 30s; heal`,
 			// The write is committed, and then deleted.
 			"hold -pace step; expect put pet cat -at n1 fails; deliver n1 n2; release; delete pet",
 			// A node crashes.

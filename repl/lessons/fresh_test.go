@@ -20,14 +20,18 @@ import (
 
 // newPerson returns a student at the prompt of a temporary playground, whose lessons get fresh clusters.
 func newPerson(t *testing.T) *student {
-	p, err := playground.Open(t.Context(), playground.Config{FreePorts: true, Tune: func(c *node.Config) {
-		c.HeartbeatTimeout, c.Network = time.Second, testsched.TCP(t).Network
-	}})
+	tune := func(c *node.Config) { c.HeartbeatTimeout, c.Network = time.Second, testsched.TCP(t).Network }
+	return newPersonOn(t, tune, client.WithDialOptions(testsched.DialOption(t)))
+}
+
+// newPersonOn is newPerson with other settings of the nodes and the client.
+func newPersonOn(t testing.TB, tune func(*node.Config), options ...client.Option) *student {
+	p, err := playground.Open(t.Context(), playground.Config{FreePorts: true, Tune: tune})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Close() })
-	c, err := client.Dial(p.Addresses(), client.WithDialOptions(testsched.DialOption(t)))
+	c, err := client.Dial(p.Addresses(), options...)
 	if err != nil {
 		t.Fatal(err)
 	}

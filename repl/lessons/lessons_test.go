@@ -26,7 +26,7 @@ var table = command.Table{{Commands: keys.Commands}, {Commands: cluster.Commands
 
 // student is a session on a playground, and what it prints.
 type student struct {
-	t       *testing.T
+	t       testing.TB
 	session *script.Session
 	printed bytes.Buffer
 	above   chan string // what the course prints above the prompt

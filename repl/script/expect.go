@@ -166,6 +166,7 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *expectation) e
 			return context.Cause(ctx)
 		}
 		if e.met(found, want, err) {
+			s.warnOfTypo(env, want, err)
 			return nil
 		}
 		if print.HasName(err, "usage") && e.operator != "fails" { // it will not get better
@@ -180,6 +181,15 @@ func (s *Session) await(ctx context.Context, env *command.Env, e *expectation) e
 		case <-time.After(min(max(waited/10, leastPause), mostPause)):
 		}
 	}
+}
+
+// warnOfTypo warns if an expectation in a file holds only because its command is not valid.
+func (s *Session) warnOfTypo(env *command.Env, want string, err error) {
+	if err == nil || want != "" || s.script == nil || s.script.name == "" || !print.HasName(err, "usage") {
+		return
+	}
+	env.Note("%swarning: the command fails only because it is not valid (%s). If that is meant, write `fails with usage`.",
+		s.script.place(int(s.script.line.Load())), print.Describe(err).Error)
 }
 
 // unmet is the error for an answer that was not the expected one. member is who gave it, or "".

@@ -9,6 +9,7 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -25,9 +26,10 @@ const longest = 8 << 20
 
 // script is a script that runs; nil is the prompt.
 type script struct {
-	name  string   // "" for standard input
-	args  []string // $1, $2 …
-	outer *script  // the one that sources it
+	name  string       // "" for standard input
+	args  []string     // $1, $2 …
+	outer *script      // the one that sources it
+	line  atomic.Int64 // the one that runs
 }
 
 func (sc *script) arguments() []string {
@@ -60,7 +62,7 @@ func (sc *script) runs(name string) bool {
 // args are its $1, $2 and so on. It returns the exit code of the first command that failed, which also ends
 // the script unless KeepGoing is set.
 func (s *Session) Play(ctx context.Context, r io.Reader, name string, args []string) int {
-	code, _ := s.play(ctx, r, &script{name, args, s.script})
+	code, _ := s.play(ctx, r, &script{name: name, args: args, outer: s.script})
 	return s.endScript(code)
 }
 
@@ -73,6 +75,7 @@ func (s *Session) play(ctx context.Context, r io.Reader, of *script) (first int,
 	warned := false
 	for number := 1; lexer.Err() == nil && scan(ctx, lines) && lines.Err() == nil; number++ {
 		line := lines.Text()
+		of.line.Store(int64(number))
 		if warning := suspicious(line, lexer.Open()); warning != "" && !warned {
 			warned = true
 			_ = s.Err.Line(of.place(number) + "warning: " + warning) // standard error is the last place to report it

@@ -14,7 +14,8 @@ import (
 type Parsed struct {
 	// Name is that of the Command, also if an alias was written: "delete", "lease grant".
 	Name string `json:"name"`
-	// Args are the arguments, with the values of variables and without quotes.
+	// Args are the arguments, with the values of variables and without quotes. In a session, a command that this one
+	// runs is the last argument, as it was written.
 	Args []string `json:"args"`
 	// Flags has the values of the flags that were given, by their names without dashes. A switch has the value "true",
 	// or is left out. @MEMBER and @all have become the flags or the argument that they stand for.

@@ -7,6 +7,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/changes"
 	"kv/repl/internal/signature"
 	"kv/repl/syntax"
 )
@@ -59,15 +60,7 @@ func actionOf(env *command.Env, parsed *command.Parsed) (action, error) {
 func (a action) writes() bool { return a.Command != nil && a.Command.Writes }
 
 // changes reports whether the command may change the cluster.
-func (a action) changes() bool {
-	switch a.Name {
-	case "", "nodes", "faults", "messages":
-		return false
-	case "load":
-		return len(a.Args) > 0
-	}
-	return a.Command.Writes || a.Command.Playground
-}
+func (a action) changes() bool { return a.Command != nil && changes.Possible(a.Command, a.Args) }
 
 // uses reports whether the command names one of some keys.
 func (a action) uses(keys client.Range) bool {

@@ -56,9 +56,10 @@ func (s *student) asks(line string) string {
 	return text
 }
 
-// clusterID returns the ID of the cluster that n1 belongs to.
+// clusterID returns the ID of the cluster.
 func (s *student) clusterID() string {
-	id, _ := s.session.Env.Playground.Node("n1").Cluster()
+	p := s.session.Env.Playground
+	id, _ := p.Node(runningNodes(p)[0]).Cluster()
 	return id
 }
 
@@ -196,6 +197,10 @@ func TestCourse(t *testing.T) {
 			s := start(t)
 			s.atPrompt()
 			for _, name := range order {
+				if kind == "repaired" && named(name).bind(s.session.Env, nil).lies() {
+					s.types("expect learn " + name + " fails")
+					continue
+				}
 				s.types("learn next")
 				if p := ProgressOf(s.session.Env.State); p.Name != name {
 					t.Fatalf("learn next starts %s, want %s", p.Name, name)

@@ -209,9 +209,9 @@ func (l *lesson) task(at int) string {
 
 // closing ends a lesson, and offers the next.
 func (l *lesson) closing() string {
-	text := "The lesson is done. The playground stays as it is; `learn stop` repairs it.\n"
+	text := "The lesson is done.\n"
 	if l.challenge != nil {
-		text = "The challenge is over. The playground stays as it is; `learn stop` repairs it.\n"
+		text = "The challenge is over.\n"
 	}
 	if next := l.next(); next != nil {
 		name := next.heading()
@@ -222,5 +222,5 @@ func (l *lesson) closing() string {
 	} else if l.number > 0 {
 		text += "That was the end of the course. `chaos -for 20s` injects such faults at random.\n"
 	}
-	return "\n" + text
+	return text
 }

@@ -44,6 +44,19 @@ func newStudentOn(t *testing.T, nodes int) *student {
 	return s
 }
 
+// newScriptFor returns a student who is no person, on a playground that suits a lesson.
+func newScriptFor(t *testing.T, l *lesson) *student {
+	if !strings.Contains(l.text, "\nlie ") {
+		return newStudentOn(t, l.nodes)
+	}
+	s := newPerson(t) // only a temporary playground allows a lie
+	s.session.Env.Above = nil
+	if err := reset(t.Context(), s.session.Env, l.nodes); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
 // types runs a line, which has to succeed.
 func (s *student) types(line string) {
 	s.t.Helper()
@@ -102,7 +115,7 @@ func TestLessons(t *testing.T) {
 				run = func(t *testing.T, test func(*testing.T)) { test(t) }
 			}
 			run(t, func(t *testing.T) {
-				s := newStudentOn(t, l.nodes)
+				s := newScriptFor(t, l)
 				for _, st := range l.prepare {
 					s.types(st.Text)
 				}

@@ -80,7 +80,7 @@ func (r *run) progress() *Progress {
 	p := &Progress{
 		Name: l.name, Title: l.title, Number: l.number, Place: l.place(), Challenge: l.challenge != nil,
 		Step: t.at + 1, Steps: len(l.steps), Explanation: t.shown, Scene: l.scenes[t.at], Done: t.task == nil,
-		CanBack: t.at > 0 && l.challenge == nil, Solved: t.solved, Waiting: r.waiting(),
+		CanBack: t.at > 0 && l.challenge == nil, Solved: t.solved, Remark: t.remark, Waiting: r.waiting(),
 	}
 	if next := l.next(); next != nil {
 		p.Next, p.NextPlace = next.title, next.place()

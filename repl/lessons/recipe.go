@@ -3,7 +3,6 @@ package lessons
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -270,7 +269,7 @@ func (r *recipe) skip(ctx context.Context, env *command.Env) error {
 func (t *turn) note(remark string) {
 	t.run.mu.Lock()
 	defer t.run.mu.Unlock()
-	t.remark = remark
+	t.remark = strings.TrimSpace(remark + " " + t.remark)
 }
 
 func (r *recipe) playAndFinish(ctx context.Context, env *command.Env, strict bool) error {
@@ -330,7 +329,7 @@ func (r *recipe) play(ctx context.Context, env *command.Env, strict bool) error 
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err != nil && env.Person():
-			return advised.Error(in.failure(err), "`learn again` returns to the start of this step.")
+			return &command.VerdictError{Text: in.failure(err) + "\n`learn again` returns to the start of this step."}
 		case errors.Is(err, errNotDone):
 			return err
 		case err != nil:
@@ -372,12 +371,12 @@ func (r *recipe) perform(ctx context.Context, env *command.Env, in instruction, 
 }
 
 // failure puts the error of an instruction into words for a person, who shall not see an expectation.
-func (in instruction) failure(err error) error {
-	if errors.Is(err, errNotDone) {
-		return &command.VerdictError{Text: code(in.command) + " has not ended as the lesson expects"}
+func (in instruction) failure(err error) string {
+	switch {
+	case errors.Is(err, errNotDone):
+		return code(in.command) + " has not ended as the lesson expects"
+	case in.expects:
+		return "kv has waited in vain " + in.awaited()
 	}
-	if !in.expects {
-		return fmt.Errorf("%s: %w", code(in.command), err)
-	}
-	return &command.VerdictError{Text: "kv has waited in vain " + in.awaited()}
+	return code(in.command) + " has failed: " + print.Describe(err).Error
 }

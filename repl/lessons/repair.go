@@ -52,12 +52,26 @@ func repair(ctx context.Context, env *command.Env, size int) error {
 		if err == nil {
 			return nil
 		}
+		if err := unrepairable(env.Playground); err != nil {
+			return err
+		}
 		select {
 		case <-time.After(repairPause):
 		case <-ctx.Done():
 			return fmt.Errorf("repair the playground: %w", err)
 		}
 	}
+}
+
+// unrepairable returns an error if a node has stopped for good.
+func unrepairable(p *playground.Cluster) error {
+	for _, n := range p.Nodes() {
+		if n.State == playground.Diverged {
+			return fmt.Errorf("%s has stopped to protect its data, so the cluster cannot be repaired; "+
+				"start a lesson, and let kv replace the cluster", n.Name)
+		}
+	}
+	return nil
 }
 
 // tryRepair goes as far as it can, and returns an error unless all is well.

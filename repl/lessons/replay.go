@@ -80,7 +80,7 @@ func (c *course) playUpTo(ctx context.Context, env *command.Env, l *lesson, at i
 	for i, s := range l.steps[:at] {
 		sleep(ctx, time.Millisecond) // in virtual time, `check` would otherwise take two steps for concurrent
 		if err := playAll(ctx, env, s.script, true); err != nil {
-			return nil, advised.Error(fmt.Errorf("play step %d: %w", i+1, err), "Try it once more.")
+			return nil, fmt.Errorf("play step %d of the lesson: %w", i+1, err)
 		}
 	}
 	return l, nil
@@ -105,7 +105,7 @@ func playAll(ctx context.Context, env *command.Env, script []instruction, ofStep
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err != nil && env.Person():
-			return fmt.Errorf("line %d: %w", in.Line, in.failure(err))
+			return fmt.Errorf("line %d: %s", in.Line, in.failure(err))
 		case err != nil:
 			return fmt.Errorf("%s: %w", in.Text, err)
 		}

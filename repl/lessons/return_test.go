@@ -207,7 +207,7 @@ func TestKeptKeys(t *testing.T) {
 			t.Fatalf("asked %q", *asked)
 		}
 		asked = s.answers(true)
-		s.types(`learn 1.3; kill n3; learn skip; learn back; expect get mine == 1; expect nodes matches '^n3\srunning'`)
+		s.types(`learn 1.3; kill n2; learn skip; learn back; expect get mine == 1; expect nodes matches '^n3\srunning'`)
 		s.types(`learn 1.2; kill n3; learn skip; expect nodes matches '^n3\skilled'`)
 		if len(*asked) != 1 {
 			t.Errorf("asked %q", *asked)
@@ -337,7 +337,7 @@ func TestFulfils(t *testing.T) {
 			{"delete a -y", []string{"del a", "kv delete a"}, []string{"delete a -prefix", "delete b"}},
 			{"status n3", []string{"status @n3"}, []string{"status", "status n2"}},
 			{"log", []string{"log n1"}, []string{"echo log"}},
-			{"set x = put a 1", []string{"set x = put 'a' 1"}, []string{"put a 1", "set y = put a 1", "set x 1"}},
+			{"set x = put a 1", []string{"set x = put 'a' 1"}, []string{"put a 1", "set x = put a 1 -ttl 1", "set y = put a 1", "set x 1"}},
 		} {
 			wanted, _ := parseAction(s.session.Env, c.wanted)
 			for _, text := range slices.Concat(c.same, c.different) {

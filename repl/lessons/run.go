@@ -43,10 +43,7 @@ func newRun(ctx context.Context, c *course, env *command.Env, l *lesson, fresh b
 
 // begin gets the cluster ready for a step, and shows that step.
 func (r *run) begin(ctx context.Context, at int) error {
-	if r.env.Person() {
-		notice := time.AfterFunc(patience, func() { r.print("Preparing the lesson takes some seconds.\n") })
-		defer notice.Stop()
-	}
+	defer announceDelay(r.env, "Preparing the lesson")()
 	l, err := r.course.playUpTo(ctx, r.env, r.lesson, at, r.fresh)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"kv/client"
@@ -17,7 +18,10 @@ const catchUpTimeout = 5 * time.Second
 // clearTheWay asks the person what a bound lesson may do to the cluster, and ends the current lesson. It reports whether
 // the new one gets a fresh cluster. c.acting is held.
 func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (fresh bool, _ error) {
-	leftovers := c.run.Load().leftovers()
+	if l.lies() && !env.Playground.Temporary() {
+		return false, errNeedsFresh("start a playground without -data")
+	}
+	leftovers, fresh := c.run.Load().leftovers(), needsFresh(env, l)
 	if env.Person() && env.Playground.Temporary() {
 		c.end()
 		calmDown(ctx, env)
@@ -25,6 +29,9 @@ func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (
 	}
 	if err := context.Cause(ctx); err != nil {
 		return false, err
+	}
+	if l.lies() && !fresh {
+		return false, errNeedsFresh("to take it, start it again, and let kv delete your keys")
 	}
 	if !fresh {
 		err := c.consentToRepair(ctx, env, l, leftovers)
@@ -38,19 +45,45 @@ func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (
 	return fresh, nil
 }
 
+// lies reports whether a bound lesson lets a node lie, which may destroy any key.
+func (l *lesson) lies() bool {
+	isLie := func(in instruction) bool { return in.action.Name == "lie" }
+	return slices.ContainsFunc(l.instructions(len(l.steps)), isLie)
+}
+
+// hasLied reports whether a node of the cluster has lied. No repair undoes the damage of that.
+func hasLied(env *command.Env) bool { return len(env.Playground.Lies()) > 0 }
+
+// needsFresh reports whether a bound lesson replaces the cluster even in a script.
+func needsFresh(env *command.Env, l *lesson) bool { return l.lies() || hasLied(env) }
+
+func errNeedsFresh(advice string) error {
+	return errors.New("this lesson destroys data, so it needs a fresh, temporary cluster; " + advice)
+}
+
+// announceDelay tells a person what kv is doing, unless stop is called soon.
+func announceDelay(env *command.Env, doing string) (stop func() bool) {
+	return time.AfterFunc(patience, func() {
+		if env.Person() {
+			env.Above(doing + " takes some seconds.\n")
+		}
+	}).Stop
+}
+
 // catchUp ends all faults, as the lesson does in any case, and waits until a node has applied all writes.
 func catchUp(ctx context.Context, env *command.Env) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
+	defer announceDelay(env, "Looking for keys of yours")()
 	_ = repairNodes(ctx, env.Playground) // a majority is enough
 	_, err := env.Client.List(ctx, "", client.CountOnly())
 	return err
 }
 
 // consentToReplay asks the person before a lesson is played again, and changes nothing. It reports whether the lesson
-// gets a fresh cluster, which it does if it began on one.
+// gets a fresh cluster, which it does if it began on one, or needs one.
 func (c *course) consentToReplay(ctx context.Context, env *command.Env, r *run) (fresh bool, _ error) {
-	if !r.fresh || !env.Person() {
+	if !needsFresh(env, r.lesson) && (!r.fresh || !env.Person()) {
 		return false, c.consentToRepair(ctx, env, r.lesson, r.leftovers())
 	}
 	if !c.mayReset(ctx, env, "The lesson has to start again on an empty cluster.", nil) {
@@ -62,6 +95,9 @@ func (c *course) consentToReplay(ctx context.Context, env *command.Env, r *run) 
 // mayReset reports whether a lesson may replace the cluster. It asks if that deletes keys of the user, or if that is not
 // known. unsure is not nil if the nodes may lack some keys.
 func (c *course) mayReset(ctx context.Context, env *command.Env, why string, unsure error) bool {
+	if !env.Person() {
+		return true
+	}
 	own, err := c.keys.usersKeys(ctx, env, client.Prefix(""))
 	switch {
 	case ctx.Err() != nil:
@@ -95,19 +131,46 @@ func (c *course) consentToRepair(ctx context.Context, env *command.Env, l *lesso
 	return nil
 }
 
-// stop ends the lesson and repairs the cluster.
+// stop ends the lesson, and repairs the cluster. After a lie, it replaces the cluster.
 func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
 	r := c.run.Load()
 	if r == nil {
 		return nil, errNoLesson
 	}
-	if c.current() == nil { // the user may have added nodes since the end of the lesson
+	fresh := hasLied(env) && c.mayReset(ctx, env, "A node has lied, so only a new cluster is sure to be healthy.", nil)
+	if !fresh && c.current() == nil { // the user may have added nodes since the end of the lesson
 		if err := confirmRemoval(env, usualSize, r.leftovers()); err != nil {
 			return nil, err
 		}
 	}
 	c.end()
-	return page(repaired), c.renew(ctx, env, usualSize, false)
+	defer announceDelay(env, "Repairing the cluster")()
+	answer := page(repaired)
+	if fresh {
+		answer = replaced + " " + answer
+	}
+	return answer, c.renew(ctx, env, usualSize, fresh)
+}
+
+const replaced = "A node had lied, so kv has replaced the cluster by an empty one."
+
+// leaveHealthy replaces the cluster at the end of a lesson that has let a node lie, unless the cluster has keys of a
+// person or shows their solution of a challenge. It returns a remark on the cluster, "" after another lesson.
+func (r *run) leaveHealthy() string {
+	if !r.lesson.lies() || !hasLied(r.env) {
+		return ""
+	}
+	const damaged = "A lie has damaged the cluster; `learn stop` replaces it."
+	if r.env.Person() {
+		own, err := r.course.keys.usersKeys(r.ctx, r.env, client.Prefix(""))
+		if r.lesson.challenge != nil || err != nil || len(own) > 0 {
+			return damaged
+		}
+	}
+	if err := r.course.renew(r.ctx, new(*r.env), usualSize, true); err != nil {
+		return damaged
+	}
+	return replaced
 }
 
 // renew makes the cluster one of so many healthy nodes, which n1 leads. If fresh is set, it is a new and empty one.

@@ -1,6 +1,7 @@
 package lessons
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -260,6 +261,10 @@ func (t *turn) conclude(choice int, earned bool) {
 		}
 	}
 	next := newTurn(r, l, t.at+1, shown, t.path)
+	if next.task == nil {
+		next.remark = r.leaveHealthy()
+		text += "\n" + cmp.Or(next.remark, "The playground stays as it is; `learn stop` repairs it.") + "\n"
+	}
 	next.solved = earned && l.challenge != nil
 	r.mu.Lock()
 	lost := t.lost

@@ -265,8 +265,9 @@ func (w *wanderer) wanders() {
 	case kind == 5:
 		w.tries(w.oneOf("log", "why", "put mine 1", "put city Paris", "delete city", "get city", "heal", "add"))
 	default:
-		fault := w.oneOf("kill", "kill", "stop", "restart", "pause", "isolate", "transfer", "fail-disk", "remove")
-		w.tries(fault + " " + node())
+		fault := w.oneOf("kill %s", "kill %s", "stop %s", "restart %s", "pause %s", "isolate %s", "transfer %s",
+			"fail-disk %s", "remove %s", "lie %s disk")
+		w.tries(fmt.Sprintf(fault, node()))
 	}
 	time.Sleep(time.Duration(w.random.IntN(3)) * time.Second)
 }

@@ -473,6 +473,7 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	if own := found.OwnArgs(); found.Wraps() && len(c.args) > own { // the rest of the text, as it was written
 		rest := words[len(words)-(len(c.args)-own)]
 		c.args = append(c.args[:own:own], st.Text[rest.At:])
+		parsed.Args = slices.Clone(c.args)
 	}
 	return c, err
 }

@@ -20,7 +20,7 @@ func Count(ctx context.Context, add func(difference int)) context.Context {
 // Begin counts a command that is about to run. Call end with its results.
 func Begin(ctx context.Context, c *command.Command, args []string) (end func(answer any, err error)) {
 	add, isCounted := ctx.Value(counterKey{}).(func(int))
-	if !isCounted || !mayChange(c, args) {
+	if !isCounted || !Possible(c, args) {
 		return func(any, error) {}
 	}
 	add(1)
@@ -31,7 +31,8 @@ func Begin(ctx context.Context, c *command.Command, args []string) (end func(ans
 	}
 }
 
-func mayChange(c *command.Command, args []string) bool {
+// Possible reports whether a command can change the cluster, its faults or the lesson with some arguments.
+func Possible(c *command.Command, args []string) bool {
 	if c.Changes != nil {
 		return c.Changes(args)
 	}

@@ -32,7 +32,8 @@
   const sentence = document.querySelector('#sentence')
   if (sentence.scrollWidth > sentence.clientWidth) faults.push(`the headline "${sentence.textContent}" is cut off`)
   if (!all('[data-member]').every(isUncovered)) faults.push('a node is covered')
-  if (all('aside, #time, #shell').some(e => !isPhone && overlap(picture, boxOf(e)))) faults.push('the controls cover the picture')
+  const neighbors = all(isPhone ? 'header, #panel' : 'header, aside, #time, #shell')
+  if (neighbors.some(e => overlap(picture, boxOf(e)))) faults.push('the picture overlaps another part of the page')
   if (!lesson) return faults
 
   for (const { words, members, key, term, last } of lesson.scene?.marks ?? []) {

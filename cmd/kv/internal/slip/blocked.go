@@ -23,6 +23,9 @@ func (a *Advisor) Blocked() string {
 	}
 	line, otherDir := a.own.at(place), !sameDir(place.DataDir, a.own.DataDir)
 	switch {
+	case place.number() > 2 && a.firstIsMissing(): // a fourth node would only wait, too
+		return "The other nodes wait for the first node, which does not run. To start it, run:" +
+			a.show(a.own.at(numbered(0, a.own.DataDir)).bootstrapping())
 	case otherDir && holder.runs && line.Join == "": // -bootstrap would create a second cluster
 		return fmt.Sprintf("%s already runs. To add a node to its cluster, run:", holder.id.Name) +
 			a.show(line.joining(holder.address()))
@@ -31,6 +34,13 @@ func (a *Advisor) Blocked() string {
 	default:
 		return "Run:" + a.show(line)
 	}
+}
+
+// firstIsMissing reports whether this node joins the first node, which does not run and has never created a cluster.
+func (a *Advisor) firstIsMissing() bool {
+	_, hasCluster := a.neighbor(directory.isMember)
+	joinsFirst := a.own.Join == localhost(node.DefaultKVPort)
+	return joinsFirst && !hasCluster && !a.before.isMember() && a.portIsFree(node.DefaultKVPort)
 }
 
 // asTyped returns the Advisor for a command that has the default ports where it gives none. The ports that the

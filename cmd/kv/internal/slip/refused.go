@@ -77,7 +77,8 @@ func (a *Advisor) NotJoined(err error) string {
 	absent := errors.Is(err, kverr.ErrNodeUnreachable) || errors.Is(err, kverr.ErrWaiting)
 	switch {
 	case errors.Is(err, kverr.ErrClusterMismatch) && a.before.isMember():
-		return "That cluster has never had a key, so there is nothing to export. Set its directory aside, and join:" +
+		return "This node's own cluster has never had a key, so there is nothing to export. " +
+			"Set its directory aside, and join:" +
 			a.setAside(a.own)
 	case errors.Is(err, kverr.ErrNameTaken):
 		return a.nameTaken()

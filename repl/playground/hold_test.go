@@ -106,6 +106,15 @@ func TestFirstCandidateWins(t *testing.T) {
 	})
 }
 
+// TestCandidateWithBrokenDisk: a node that cannot start an election leaves its turn to the next one.
+func TestCandidateWithBrokenDisk(t *testing.T) {
+	inSlowMotion(t, 5, func(t *testing.T, s *script.Session, run func(string)) {
+		run("hold -pace 1s; fail-disk n2; put a 1")
+		time.Sleep(20 * time.Second) // all get the write, and n2 notices its disk
+		run("kill n1 -y; put a 2")
+	})
+}
+
 // TestElectWithoutNode: the node with the longest log asks for votes, and wins although the other has not timed out.
 func TestElectWithoutNode(t *testing.T) {
 	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {

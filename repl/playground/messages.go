@@ -243,11 +243,11 @@ var elect = &command.Command{
 		if err != nil {
 			return nil, err
 		}
+		if len(args) == 0 {
+			return electNext(ctx, env)
+		}
 		waiting, cancel := context.WithTimeout(ctx, electWait)
 		defer cancel()
-		if len(args) == 0 {
-			return electNext(waiting, env)
-		}
 		err = env.Playground.ExpireElectionTimer(waiting, args[0])
 		if err != nil && waiting.Err() != nil && ctx.Err() == nil {
 			err = fmt.Errorf("%s is in contact with a leader, so it starts no election: hold or cut that connection, too", args[0])
@@ -258,10 +258,15 @@ var elect = &command.Command{
 
 // electNext starts the election that slow motion would start next.
 func electNext(ctx context.Context, env *command.Env) (any, error) {
-	name := slowmotion.Of(env).NextCandidate(env.Playground)
+	motion := slowmotion.Of(env)
+	name := motion.NextCandidate(env.Playground)
 	if name == "" {
 		return nil, errors.New("no election is due, because no majority has lost the leader. " +
 			"To let the timer of one node run out, name it: `elect n2`")
 	}
-	return acted{Node: name, Outcome: "timed out"}, env.Playground.Campaign(ctx, name)
+	err := motion.Campaign(ctx, env.Playground, name)
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		err = fmt.Errorf("%s could not start an election. Run `elect` again to try the next node", name)
+	}
+	return acted{Node: name, Outcome: "timed out"}, err
 }

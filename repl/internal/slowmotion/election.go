@@ -2,6 +2,7 @@ package slowmotion
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -58,6 +59,19 @@ func (m *Motion) NextCandidate(cluster *playground.Cluster) string {
 	return slices.MinFunc(names, func(a, b string) int {
 		return cmp.Or(m.campaigns[a].Compare(m.campaigns[b]), cmp.Compare(lastIndex[b], lastIndex[a]))
 	})
+}
+
+// Campaign makes a node start an election. The node has then had its turn even if it fails, as with a broken disk.
+func (m *Motion) Campaign(ctx context.Context, cluster *playground.Cluster, name string) error {
+	m.mu.Lock()
+	if m.campaigns == nil { // messages are held without slow motion
+		m.campaigns = make(map[string]time.Time)
+	}
+	m.campaigns[name] = time.Now()
+	m.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, electWait)
+	defer cancel()
+	return cluster.Campaign(ctx, name)
 }
 
 // candidates returns the voters that have lost the leader, and reach a majority that has lost it, too. The others would

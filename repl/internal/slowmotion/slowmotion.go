@@ -193,13 +193,11 @@ func (m *Motion) play(ctx context.Context, cluster *playground.Cluster, pace tim
 		case <-ctx.Done():
 			return
 		}
-		// A step fails only if a command has delivered the message, or has changed the nodes, since it was chosen.
+		// If a step fails, as when a command has just delivered its message, the next step chooses again.
 		if message, waits := m.Next(cluster); waits {
 			_, _ = cluster.Network().Deliver(ctx, message.ID)
 		} else if name := m.NextTimeout(); name != "" {
-			expiring, cancel := context.WithTimeout(ctx, electWait)
-			_ = cluster.Campaign(expiring, name)
-			cancel()
+			_ = m.Campaign(ctx, cluster, name)
 		}
 	}
 }

@@ -109,7 +109,7 @@ func (p *playgroundFlags) test(ctx context.Context, seeded bool) error {
 	}
 	defer work.close()
 	if p.cfg.Dir == "" {
-		p.cfg.Dir = filepath.Join(work.dir, "data")
+		p.cfg.Dir, p.cfg.Disposable = filepath.Join(work.dir, "data"), true
 	}
 	return p.withCluster(ctx, func(cfg repl.Config) error {
 		cfg.Out, cfg.Err, cfg.Format = p.out, p.err, p.format

@@ -38,6 +38,15 @@ func TestRunReportsAFailure(t *testing.T) {
 	expectEmpty(t, tmp)
 }
 
+// The damage of a lie reaches another process through the events of the nodes.
+func TestRunAcceptsLies(t *testing.T) {
+	t.Parallel()
+	cmd := kvCommand(t, nil, "playground", "-run", `
+		kv kill n3 && kv lie n2 disk && kv -timeout 30s put city Lima && kv kill n1 n2 && kv start n2 n3
+		kv -timeout 30s get city; echo "get: $?"; kv why election`)
+	finish(t, cmd).expect(t, 0, "get: 3", "with an incomplete log", "That happened after `lie n2 disk`")
+}
+
 // The child holds the output open, so the test waits for its end.
 func TestRunLeavesNothingBehind(t *testing.T) {
 	t.Parallel()

@@ -34,7 +34,7 @@ func (c *Cluster) Faults() []fault.Fault {
 // A node whose disk fails stops at its next write, and cannot start. The speed of a clock applies to
 // leases and the age of the history, not to Raft's timers.
 //
-// A Lie may lose data, so only a Temporary playground accepts it. See Damage.
+// A Lie may lose data, so only a Disposable playground accepts it. See Damage.
 func (c *Cluster) Break(f fault.Fault) error {
 	if err := c.check(f); err != nil {
 		return err

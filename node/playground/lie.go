@@ -27,7 +27,7 @@ func (c *Cluster) checkLie(f fault.Fault) error {
 	switch {
 	case f.About != fault.AboutDisk && f.About != fault.AboutLog:
 		return kverr.ErrInvalid.Withf("a node can lie about its disk or its log, not about %q", f.About)
-	case !c.Temporary():
+	case !c.Disposable():
 		return kverr.ErrInvalid.Withf("a lie can destroy data, and this playground keeps its data in %s: "+
 			"start one without -data", c.dir)
 	}

@@ -40,6 +40,8 @@ type Config struct {
 	// Dir has the data of the nodes, and may be that of an earlier playground. Default: a temporary
 	// directory, which Close removes.
 	Dir string
+	// Disposable says that the caller deletes Dir afterwards, so that lies and Reset may destroy the data.
+	Disposable bool
 	// FreePorts chooses any free ports instead of those from FirstKVPort and FirstRaftPort on.
 	FreePorts bool
 	// Logger returns the logger of a node. By default the nodes do not log.

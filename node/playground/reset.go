@@ -12,15 +12,18 @@ import (
 // Temporary reports whether the data is deleted by Close, because Config.Dir is empty.
 func (c *Cluster) Temporary() bool { return c.temporary != nil }
 
+// Disposable reports whether the data may be destroyed: the playground is Temporary, or Config.Disposable is set.
+func (c *Cluster) Disposable() bool { return c.Temporary() || c.cfg.Disposable }
+
 // Reset replaces the cluster by an empty one of so many nodes, which has another ID and is led by n1. All data, faults,
 // events, actions and lies are gone. The nodes keep their ports, but a client has to reconnect. Each time, the logs have
 // the same entries, and all nodes have applied them.
 //
 // The first half of the ID stays, so that a shell can tell the new cluster from that of another playground.
 //
-// Only a Temporary playground can be reset. After another error, it may lack nodes until a Reset succeeds.
+// Only a Disposable playground can be reset. After another error, it may lack nodes until a Reset succeeds.
 func (c *Cluster) Reset(ctx context.Context, nodes int) error {
-	if !c.Temporary() {
+	if !c.Disposable() {
 		return fmt.Errorf("the playground keeps its data in %s, so it cannot be reset", c.dir)
 	}
 	if nodes < 1 || nodes > MaxNodes {

@@ -28,7 +28,7 @@ func (c *Cluster) Damage() []*kvv1.Event {
 }
 
 // witness finds the damage that lies do. No node can: the liar has forgotten, and the node that knows may be down. So
-// the witness remembers each election, and what each run of each node has committed. It only looks when somebody asks.
+// the witness remembers each election, and what each run of each node has committed. It compares these when somebody asks.
 type witness struct {
 	record func(time.Time, *kvv1.Event) // adds an event to those of all nodes
 
@@ -36,7 +36,6 @@ type witness struct {
 	lies      []fault.Fault
 	elections []election            // the oldest first
 	runs      map[string]*node.Node // the last run of each node
-	stopped   map[string]time.Time  // when each node last stopped
 	// branches are the committed logs, each as far as any node has known it. Raft promises that there is only one.
 	branches []*kvv1.Lineage
 	damage   []*kvv1.Event
@@ -56,7 +55,7 @@ type election struct {
 func (w *witness) clear() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lies, w.elections, w.runs, w.stopped, w.branches, w.damage = nil, nil, nil, nil, nil, nil
+	w.lies, w.elections, w.runs, w.branches, w.damage = nil, nil, nil, nil, nil
 }
 
 func (w *witness) addLie(f fault.Fault) {
@@ -76,7 +75,6 @@ func (w *witness) addRun(name string, n *node.Node) {
 	}
 	if before := w.runs[name]; before != nil {
 		w.addCommitted(before.Lineage())
-		w.look()
 	}
 	w.runs[name] = n
 }
@@ -88,15 +86,17 @@ func (w *witness) Recording(member string, at time.Time, ev *kvv1.Event) {
 	switch {
 	case ev.Kind == kvv1.Event_KIND_ROLE && ev.Role == kvv1.Role_ROLE_LEADER:
 		w.addElection(election{member, ev.Term, at})
-	case ev.Kind == kvv1.Event_KIND_STOPPED && ev.Failure != nil:
-		if w.stopped == nil {
-			w.stopped = make(map[string]time.Time)
-		}
-		w.stopped[member] = at
-	case ev.Kind == kvv1.Event_KIND_OVERWRITTEN && len(w.lies) > 0:
+	case len(w.lies) == 0:
+	case ev.Kind == kvv1.Event_KIND_OVERWRITTEN:
 		ev.Cause = kvv1.Event_CAUSE_AFTER_LIE
+	case ev.Kind == kvv1.Event_KIND_STOPPED && hasDiverged(w.runs[member]):
+		ev.Cause = kvv1.Event_CAUSE_AFTER_LIE
+		w.look()
+		w.report(at, &kvv1.Event{Kind: kvv1.Event_KIND_DIVERGED, Peer: member})
 	}
 }
+
+func hasDiverged(n *node.Node) bool { return n != nil && errors.Is(n.Err(), consensus.ErrDiverged) }
 
 // Reading implements diag.Witness.
 func (w *witness) Reading() {
@@ -124,7 +124,7 @@ func (w *witness) leaderOf(term uint64, until time.Time) string {
 	return ""
 }
 
-// look reports the nodes that have diverged, and the committed entries that are lost.
+// look reports the committed entries that are lost.
 func (w *witness) look() {
 	if len(w.lies) == 0 {
 		return
@@ -135,12 +135,6 @@ func (w *witness) look() {
 	slices.SortStableFunc(w.branches, func(a, b *kvv1.Lineage) int { return byBeginning(lastTerm(a), lastTerm(b)) })
 	for i := range len(w.branches) - 1 {
 		w.reportLost(w.branches[i], w.branches[i+1])
-	}
-	for name, at := range w.stopped {
-		if n := w.runs[name]; n != nil && errors.Is(n.Err(), consensus.ErrDiverged) {
-			w.report(at, &kvv1.Event{Kind: kvv1.Event_KIND_DIVERGED, Peer: name})
-			delete(w.stopped, name)
-		}
 	}
 }
 

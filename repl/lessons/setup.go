@@ -18,11 +18,11 @@ const catchUpTimeout = 5 * time.Second
 // clearTheWay asks the person what a bound lesson may do to the cluster, and ends the current lesson. It reports whether
 // the new one gets a fresh cluster. c.acting is held.
 func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (fresh bool, _ error) {
-	if l.lies() && !env.Playground.Temporary() {
+	if l.lies() && !env.Playground.Disposable() {
 		return false, errNeedsFresh("start a playground without -data")
 	}
 	leftovers, fresh := c.run.Load().leftovers(), needsFresh(env, l)
-	if env.Person() && env.Playground.Temporary() {
+	if env.Person() && (env.Playground.Temporary() || fresh) {
 		c.end()
 		calmDown(ctx, env)
 		fresh = c.mayReset(ctx, env, "Lessons start on an empty cluster.", catchUp(ctx, env))

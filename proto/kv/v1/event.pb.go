@@ -296,7 +296,7 @@ const (
 	Event_CAUSE_DISK_FAILED Event_Cause = 24
 	// ROLE, a follower: it had only requested pre-votes, and heard from the leader of its own term.
 	Event_CAUSE_LEADER_FOUND Event_Cause = 25
-	// OVERWRITTEN: a node of the playground has lied, so the entries may have been committed.
+	// A node has lied. OVERWRITTEN: the entries may have been committed. STOPPED: see DIVERGED.
 	Event_CAUSE_AFTER_LIE Event_Cause = 26
 )
 

@@ -124,7 +124,8 @@ func (h *history) dropUnfollowed(at time.Time) {
 // consecutive reports whether it is known that no member led between two spans. If the members that answer have missed an
 // election, there may have been another leader, or the second one may have begun earlier.
 func (h *history) consecutive(first, second span) bool {
-	if h.rivaled[first.Term] || h.rivaled[second.Term] {
+	areRivals := first.Term == second.Term && first.Member != second.Member
+	if areRivals || h.rivaled[first.Term] || h.rivaled[second.Term] {
 		return false
 	}
 	known := uint64(0)

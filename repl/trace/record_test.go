@@ -17,7 +17,7 @@ import (
 )
 
 // recordOf makes a record from lines: a second, a member (- for none), a kind, and fields of
-// client.Event as NAME=VALUE. fault= takes the rest of the line: a partition, or pause NODE.
+// client.Event as NAME=VALUE. fault= takes the rest of the line: a partition, a lie, or pause NODE.
 func recordOf(t *testing.T, members, silent, lines string) record {
 	t.Helper()
 	r := record{members: strings.Fields(members), silent: strings.Fields(silent), now: at(60)}
@@ -48,6 +48,8 @@ func faultOf(text string) *fault.Fault {
 	switch groups, isPartition := strings.CutPrefix(text, "partition "); {
 	case text == "":
 		return nil
+	case strings.HasPrefix(text, "lie "):
+		return &fault.Fault{Kind: fault.Lie, Node: strings.Fields(text)[1], About: strings.Fields(text)[2]}
 	case isPartition:
 		f := &fault.Fault{Kind: fault.Partition}
 		for g := range strings.SplitSeq(groups, "|") {

@@ -149,6 +149,9 @@ func (s *Story) isExpected(e client.Event) bool {
 		}
 		return e.Role == client.RoleCandidate && e.Term <= s.elected
 	case kvv1.Event_KIND_STOPPED:
+		if e.Cause == kvv1.Event_CAUSE_AFTER_LIE { // its error has advice for a real cluster
+			return true
+		}
 		return e.Err == nil && slices.ContainsFunc(s.record.events, func(done client.Event) bool {
 			return takesDown(done) && done.Peer == e.Member && e.Time.Sub(done.Time).Abs() < lateNews
 		})

@@ -92,6 +92,10 @@ SEEDS ?= 20
 wander: ## let SEEDS students leave the recipe of each lesson, and find their way to its end
 	$(GO) test -count 1 -timeout 2h ./repl/lessons -run '^TestWanderingStudent$$' -seeds $(SEEDS) $(FLAGS)
 
+LIARS ?= 100
+lies: ## type random commands with lies, LIARS=100 times, and take each lesson about lies 20 times at two speeds
+	$(GO) test -count 1 -timeout 0 ./repl/lessons -run '^Test(RandomLies|SameEnd)$$' -liars $(LIARS) -runs 20 -reading 40s $(FLAGS)
+
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies
 

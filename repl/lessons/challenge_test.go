@@ -45,6 +45,14 @@ var ways = map[string]struct {
 			"isolate n5; put city Oslo; expect get city @n4 == Oslo within 30s; put city Lima",
 		},
 	},
+	"one-liar": {
+		other: `kill n2 n3; lie n5 disk; put pet dog; kill all -y; start n2 n3 n5`,
+		misses: []string{
+			"kill n4 n5; put pet cat; kill all -y; start n3 n4 n5",
+			"lie n3 disk; put pet cat; delete pet",
+			"kill n5; lie n3 disk; lie n4 disk; put pet cat; kill all -y; start n3 n4 n5",
+		},
+	},
 	"move": {
 		other: "add; add; add; transfer n6; remove n1 -y; kill n2; remove n2 -y; remove n3 -y",
 		misses: []string{

@@ -220,7 +220,7 @@ func (l *lesson) closing() string {
 		}
 		text += color.New(color.Bold).Sprintf("`learn next` starts %s: %s", name, next.title) + "\n"
 	} else if l.number > 0 {
-		text += "That was the end of the course. `chaos -for 20s` injects such faults at random.\n"
+		text += "That was the end of the course. `chaos -for 20s` injects faults at random, but no lies.\n"
 	}
 	return text
 }

@@ -288,7 +288,8 @@ func TestNext(t *testing.T) {
 				t.Errorf("learn %s starts %s, want %s", c[0], p.Name, c[1])
 			}
 		}
-		for _, word := range []string{"next", "0", "28", "1.6"} {
+		command.Of[course](s.session.Env.State).reached = named(order[len(order)-1]) // it needs a temporary playground
+		for _, word := range []string{"next", "0", "33", "1.6"} {
 			s.types("expect learn " + word + " fails with not-found")
 		}
 		s.types(`expect learn matches '\Aelection\tThe leader fails'`)

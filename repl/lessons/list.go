@@ -89,7 +89,11 @@ func (ch Chapter) draw(titles bool, width int) string {
 		if it == ch.Challenge {
 			place, title = "★", "Challenge: "+title
 		}
-		cell := fmt.Sprintf("%s %-3s %-15s ", mark, place, it.Name)
+		nameWidth := 12 // four fit into 80 columns
+		if titles {
+			nameWidth = 15
+		}
+		cell := fmt.Sprintf("%s %-3s %-*s ", mark, place, nameWidth, it.Name)
 		if line != "" && (titles || print.Width(line+cell) > max(width, print.Width(cell))) {
 			text, line = text+strings.TrimRight(line, " ")+"\n", ""
 		}

@@ -22,7 +22,8 @@ var chapters = []chapter{
 	},
 	{
 		"The log", "When is a write safe, and what becomes of one that is not?",
-		[]string{"unknown", "split-brain", "log-repair", "old-log", "own-term", "power-cut"}, "vanish",
+		[]string{"unknown", "split-brain", "log-repair", "old-log", "own-term", "power-cut", "mid-write"},
+		"vanish",
 	},
 	{
 		"What clients see", "Which answers can a program rely on while nodes fail?",
@@ -32,6 +33,10 @@ var chapters = []chapter{
 		"Running a cluster", "What do slow networks, bad disks and new machines do to a cluster?",
 		[]string{"slow-network", "slow-disk", "full-disk", "one-way-cut", "rolling-restart", "members", "snapshot"},
 		"move",
+	},
+	{
+		"What Raft relies on", "What breaks if a node does not keep Raft's rules?",
+		[]string{"lost-write", "lost-vote", "false-log"}, "one-liar",
 	},
 }
 

@@ -215,4 +215,15 @@ var words = List{
 		Meaning: "The holder of a lock may lose it without noticing. So it gets a token, the revision at which it took the " +
 			"lock. A write that has the token as its condition is refused once the lock is lost.",
 	},
+	{
+		Name: "persistent state", also: "sync, fsync, durable, stable storage",
+		Command: "status -all", Lesson: "lost-write", Paper: "figure 2",
+		Meaning: "What a node must not forget in a crash: its term, its vote and its log. It answers a message only " +
+			"after a sync, with which the disk promises that a change will survive a power cut.",
+	},
+	{
+		Name: "Byzantine fault", also: "Byzantine, liar", Command: "why", Lesson: "false-log", Paper: "§2",
+		Meaning: "A node breaks the rules and tells the others something false, because of a bug or an attack. Raft " +
+			"tolerates only nodes that are silent or slow. In a playground, `lie` shows what one liar can destroy.",
+	},
 }

@@ -151,7 +151,7 @@ const overview = frame =>
     metersOf(frame),
     frame.playground && !slowWrite && !frame.lesson && !frame.load && firstWriteButton('button play'),
     button(ofLoad(frame, loadRate), { key: 'load' }),
-    h('h3', {}, 'What happened'),
+    h('h3', { 'aria-level': 2 }, 'What happened'),
     storyOf(frame),
     frame.playground && toCourse(),
   )

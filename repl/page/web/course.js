@@ -115,7 +115,7 @@ export function drawCourse(current) {
   )
   render(
     $('#chapters'),
-    h('h2', {}, 'Learn Raft by breaking it'),
+    h('h2', { 'aria-level': 1 }, 'Learn Raft by breaking it'),
     h('p', {}, `${countDone(all)} of ${all.length} lessons done, ${solved} of ${chapters.length} challenges`),
     h(
       'div',

@@ -94,7 +94,7 @@ export function drawDetails(frame) {
   document.body.classList.add('detailed')
   render(
     panel,
-    h('h3', {}, about.title),
+    h('h3', { 'aria-level': 2 }, about.title),
     h(
       'dl',
       { translate: 'no' },

@@ -89,7 +89,7 @@ export function drawKeys({ keys, groups, key_count: total, unlisted, members, st
   }
   render(
     $('#keys'),
-    h('h2', {}, total ? count(total, 'key') : unlisted ? 'Keys' : none),
+    h('h2', { 'aria-level': 1 }, total ? count(total, 'key') : unlisted ? 'Keys' : none),
     keys.length + kept.length > 0 &&
       !statusOnly &&
       h('small', {}, 'Click a key to follow it on each node, and again to stop.'),

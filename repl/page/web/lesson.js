@@ -114,7 +114,7 @@ export function drawLesson(lesson) {
       'div',
       { key: 'text', class: 'text', tabindex: 0, 'aria-live': 'polite' },
       explanation,
-      task && h('h3', { class: 'task' }, task),
+      task && h('h3', { class: 'task', 'aria-level': 2 }, task),
       advice.map(p => h('p', {}, p)),
     ),
     remarksOf(lesson),

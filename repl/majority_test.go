@@ -7,6 +7,7 @@ import (
 
 	"kv/client"
 	"kv/node/testsched"
+	"kv/repl/internal/slowmotion"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
 )
@@ -26,6 +27,7 @@ func failing(t *testing.T, prepare string) func(line string) string {
 	c := s.Env.Client.Clone(client.WithTimeout(2 * time.Second))
 	t.Cleanup(func() { c.Close() })
 	s.Env.Client = c
+	slowmotion.Of(s.Env).SetImpatient(true)
 	return func(line string) string {
 		t.Helper()
 		out.Reset()
@@ -45,6 +47,20 @@ func TestWriteWithoutMajority(t *testing.T) {
 		}
 		if got := run("put a 1 -o json"); !strings.Contains(got, `"outcome":"not done"`) || !strings.Contains(got, `"exit_code":5}`) {
 			t.Error(got)
+		}
+	})
+}
+
+// TestDeadLeaderIsStillFollowed: while the timers stand still, a follower that cannot reach its leader says so plainly.
+func TestDeadLeaderIsStillFollowed(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		run := failing(t, "kill n2; hold -pace step; kill n1 -y")
+		for line, want := range map[string]string{"put a 1": "No election can succeed", "get a": "cannot be reached"} {
+			got := strings.Join(strings.Fields(run(line)), " ")
+			if !strings.Contains(got, want) || strings.Contains(got, "dialing") {
+				t.Errorf("%s: %s", line, got)
+			}
 		}
 	})
 }

@@ -22,8 +22,9 @@ var (
 //go:embed testdata/clicks.js
 var clicksScript string
 
-// rawError matches what only a programmer or a teacher should see: the words of gRPC and of a failed expectation.
-var rawError = regexp.MustCompile(`rpc error|desc = |while dialing|transport: |connection refused|` +
+// rawError matches what only a programmer or a teacher should see: the words of gRPC and of a failed
+// expectation, and the advice for a mistyped address.
+var rawError = regexp.MustCompile(`rpc error|desc = |while dialing|transport: |Check the address|` +
 	`context (canceled|deadline)|(?m:(^|error: )expected )|within \d+s`)
 
 // clicker is a person who clicks on the page without a plan.

@@ -5,22 +5,30 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"strings"
 	"time"
 
 	"kv/client"
+	"kv/node/playground"
 	"kv/proto/kverr"
 	"kv/repl/cluster"
 	"kv/repl/internal/advised"
 )
 
 // This file replaces the usual advice for a cluster without a leader, which is to wait or to use -stale, where that
-// would not help.
+// would not help. It does the same for the advice to check an address.
 
 // adviseLeaderless returns an error with better advice, if there is any.
 func (l *Line) adviseLeaderless(err error) error {
 	err = adviseStale(l.Flags, err)
 	var own interface{ Advice() string }
-	if l.Origin == nil || !errors.Is(err, client.ErrNoLeader) || errors.As(err, &own) || kverr.From(err).Advice != "" {
+	if err == nil || l.Origin == nil || errors.As(err, &own) || kverr.From(err).Advice != "" {
+		return err
+	}
+	if errors.Is(err, client.ErrUnreachable) && l.Env.Playground != nil {
+		return adviseStart(l.Env.Playground, err)
+	}
+	if !errors.Is(err, client.ErrNoLeader) {
 		return err
 	}
 	q := l.quorum()
@@ -30,6 +38,21 @@ func (l *Line) adviseLeaderless(err error) error {
 	return advised.Error(err, fmt.Sprintf("No election can succeed: %s. "+
 		"Bring back at least %d of the others; see `health`. `get -stale` works without a leader.",
 		q, q.Needed()-q.Reachable))
+}
+
+// adviseStart names the nodes of a playground that are down. The usual advice is to check the address.
+func adviseStart(p *playground.Cluster, err error) error {
+	var down []string
+	for _, n := range p.Nodes() {
+		if n.State == playground.Killed || n.State == playground.Stopped || n.State == playground.Failed {
+			down = append(down, n.Name)
+		}
+	}
+	if len(down) == 0 {
+		return err
+	}
+	advice := fmt.Sprintf("Not running: %s. `start %s` starts %[2]s again.", strings.Join(down, ", "), down[0])
+	return advised.Error(err, advice)
 }
 
 // quorumWait bounds the time by which the count of the voters delays an error.

@@ -132,7 +132,7 @@ clicks: ## click on random controls at two window sizes, with CLICK_SEEDS=10 see
 
 # `make site browsers FLAGS=-site=../../dist/site` tests the site.
 BROWSERS ?= firefox webkit
-IN_BROWSERS ?= ^Test(PageEndsFirstWrite|PageFitsSmallWindows|PageRunsManyCommands|FiveNodeLesson)$$
+IN_BROWSERS ?= ^Test(TabUndo|PageEndsFirstWrite|PageFitsSmallWindows|PageRunsManyCommands|FiveNodeLesson)$$
 browsers: ## test the page in Firefox and WebKit. Needs firefox-esr, webkit2gtk-driver and xvfb. SCREENSHOTS=DIRECTORY
 	for browser in $(BROWSERS); do \
 		pictures='$(if $(SCREENSHOTS),$(abspath $(SCREENSHOTS))/)'; pictures=$${pictures:+$$pictures$$browser}; \

@@ -53,8 +53,8 @@ func TestTabStrictServer(t *testing.T) {
 	w.Wait(`getComputedStyle(document.body).display === "grid"`)
 }
 
-// TestTabSandbox: a sandbox that allows only scripts denies the download, storage, forms and the clipboard. The header
-// makes the same sandbox as the attribute of a frame.
+// TestTabSandbox: a sandbox that allows only scripts denies the download, storage and forms. The header makes the same
+// sandbox as the attribute of a frame.
 func TestTabSandbox(t *testing.T) {
 	link := serve(t, withPolicy(siteFiles(t), "sandbox allow-scripts"))
 	t.Parallel()
@@ -68,8 +68,9 @@ func TestTabSandbox(t *testing.T) {
 	w.Type("kill n2 n3\r")
 	w.Click(`document.querySelector("#question[open] [value=yes]")`)
 	w.shows("#quorum", "1 of 3")
+	browse.Eval[any](w.Page, `delete Navigator.prototype.clipboard`) // as in a frame, or with plain HTTP
 	w.Click(button("#prompt", "Copy link"))
-	w.Wait(`/Copied/.test(document.querySelector("#candidates").textContent) || /#run=put/.test(document.activeElement.value)`)
+	w.Wait(`document.activeElement.value.includes("#run=put")`)
 }
 
 // TestTabForbidden: no policy leaves the page loading.
@@ -124,6 +125,7 @@ func TestTabCannotStart(t *testing.T) {
 	w := openURL(t, link)
 	w.shows("#welcome", "Three real Raft")
 	w.Wait(`document.querySelector("progress").checkVisibility()`)
+	w.saveScreenshot(t, "loading")
 	downloads <- http.NotFound
 	w.shows(".stopped #notice", "could not be loaded.*does not send the file.*404")
 

@@ -1,5 +1,6 @@
 // Records what is done in this tab, and makes a link of it.
 import { $, make, say } from '../../../repl/page/web/dom.js'
+import { h, render } from '../../../repl/page/web/render.js'
 import { count } from '../../../repl/page/web/words.js'
 import { latestID, lineOf } from './host.js'
 import { formatLink, maxLength } from './link.js'
@@ -86,7 +87,7 @@ export function offerLink(lessonText, unplayed) {
     { id: 'share', type: 'button', title: 'Copy a link that runs your commands again' },
     'Copy link',
   )
-  button.addEventListener('blur', () => tell(''))
+  button.addEventListener('blur', () => $('#candidates input') || tell(''))
   button.addEventListener('click', async () => {
     const lines = [...recorded.flatMap(line => line.opens?.lines ?? line), ...unplayed()]
     const fragment = formatLink({ lesson: lessonText, step: 0, ...recorded[0]?.opens, lines })
@@ -101,10 +102,11 @@ export function offerLink(lessonText, unplayed) {
       tell(`Copied a link that runs ${commands}.${isLocal ? ' Others add the part from # on to their kv.html.' : ''}`)
     } catch {
       // A page from plain HTTP or in a frame has no clipboard, and a frame may not open dialogs.
-      const field = make('input', { readonly: '', value: link, 'aria-label': 'Link' })
-      $('#candidates').replaceChildren('Copy this link: ', field)
-      field.focus()
-      field.select()
+      const onblur = () => setTimeout(tell, 0, '') // the browser is still using the field
+      const field = h('input', { key: link, readonly: '', value: link, 'aria-label': 'Link', onblur })
+      render($('#candidates'), 'Copy this link: ', field)
+      $('#candidates input').focus()
+      $('#candidates input').select()
     }
   })
   $('#prompt').append(button)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -240,5 +241,23 @@ func TestFailoverStaysFast(t *testing.T) {
 		if !c.elects(t, 530*time.Millisecond) {
 			t.Error("there was no election after the restart")
 		}
+	})
+}
+
+// The followers ask for a leader that has fallen silent. Once it is removed, its name and address are free for another
+// cluster.
+func TestRemovedLeaderIsLeftAlone(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n1")
+		time.Sleep(3 * time.Second)
+		s.remove("n2", "n1")
+		time.Sleep(12 * time.Second) // the leader's last append waits for n1, too
+		s.must(os.RemoveAll(s.dir("n1")))
+		s.found()
+		time.Sleep(3 * time.Second)
+		_, err := api(s.T, s.nodes["n1"]).Put(s.ctx, &kvv1.PutRequest{Key: []byte("k")})
+		s.must(err)
 	})
 }

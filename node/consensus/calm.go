@@ -89,9 +89,10 @@ func (a *falseAlarms) look() {
 	}
 }
 
-// ask reports a false alarm if the process of a former leader answers.
+// ask reports a false alarm if the process of a former leader answers. It asks only while that is a member: a new
+// node with the same name and address would take the calls for a sign that it was bootstrapped by mistake.
 func (a *falseAlarms) ask(ctx context.Context, former *silentLeader) {
-	for began := time.Now(); time.Since(began) < askFormerLeaderFor; {
+	for began := time.Now(); time.Since(began) < askFormerLeaderFor && a.info.server(former.ID).ID != ""; {
 		same, err := former.isSameProcess()
 		if same {
 			a.report(former.Name())

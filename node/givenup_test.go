@@ -108,7 +108,7 @@ func TestGivenUpMembersStop(t *testing.T) {
 				s.start("n2", "n3")
 				s.expectGivenUp("n2", "n3") // a majority, and the successor is silent
 				s.start(successor)
-				s.kill("n2")
+				s.kill("n2", "n3")
 				s.expectSaved("n2", "given up")
 				s.expectRunning(successor, "n2")
 				s.expectKey(successor, "new")
@@ -164,7 +164,7 @@ func TestEachSuccessorNeedsItsOwnProof(t *testing.T) {
 	atSites(t, func(s *site) {
 		s.drill()
 		s.kill("n2", "n3")
-		s.must(os.Remove(s.markOf("n3"))) // a directory with a mark would make no successor
+		s.must(os.Remove(s.markOf("n3"))) // n3 has not met the first copy
 		s.recoverCopy("n3", "n8")
 		s.startCopy("n8")
 		s.start("n2")
@@ -210,6 +210,24 @@ func TestGivenUpMemberDoesNotVote(t *testing.T) {
 	})
 }
 
+// A drill has given up n2 and n3, and the operator really recovers n2. The return of n1 ends the drill, but must not
+// revive the old cluster beside the new one.
+func TestGivenUpMemberIsRecovered(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.drill().Kill()
+		s.kill("n2")
+		if err := s.recover("n2"); err == nil || !strings.Contains(err.Error(), `member "n3" of this cluster runs`) {
+			s.Fatalf("a recovery beside a running member: %v", err)
+		}
+		s.kill("n3")
+		s.expectSaved("n2", "real")
+		s.start("n1", "n3")
+		s.expectGivenUp("n1", "n3")
+		s.put("n2", "later")
+	})
+}
+
 // The override of docs/recovery.md. n2 has the mark of this release, and n3 that of 0.5.0. The real n1 is lost.
 func TestMarkOfDrillIsRemoved(t *testing.T) {
 	atSites(t, func(s *site) {
@@ -245,6 +263,10 @@ func TestGivenUpMemberDisturbsNobody(t *testing.T) {
 		s.must(s.recover("n1"))
 		s.start("n1", "n2")
 		s.expectGivenUp("n2")
+		err := s.open(s.config("n4")).Join(s.ctx, []string{s.nodes["n2"].KVAddress()})
+		if !errors.Is(err, kverr.ErrClusterMismatch) || !strings.Contains(err.Error(), "was replaced") {
+			s.Errorf("a join at n2 ends with %v", err)
+		}
 		s.must(os.RemoveAll(s.dir("n3")))
 		s.join("n1", "n3")
 		s.expectRunning("n1", "n3")

@@ -39,7 +39,7 @@ type Recovery struct {
 	Revision uint64
 	// Voters are the names of the voters, this member's among them.
 	Voters []string
-	// Removed and Diverged say that the member no longer serves, and has marked its directory.
+	// Removed and Diverged say that the member has stopped for good, and has marked its directory.
 	Removed, Diverged bool
 
 	tcp      dial.TCP
@@ -123,7 +123,9 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		}
 	}
 	mark := safeguard.ReadMark(r.dir, r.Name)
-	r.Removed, r.Diverged = r.id.Removed, cmp.Or(mark.Stopped(), mark.GivenUp()) != nil
+	// A voter that is only given up is recovered like any other voter, because its cluster may serve again.
+	isOneOfVoters := len(r.Voters) > 1 && slices.Contains(r.Voters, r.Name)
+	r.Removed, r.Diverged = r.id.Removed, mark.Stopped() != nil || (mark.GivenUp() != nil && !isOneOfVoters)
 	switch {
 	case r.id.Recovering:
 		return r, nil

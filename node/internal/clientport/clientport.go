@@ -68,6 +68,8 @@ func (c *Conn) Explain(err error) error {
 		}
 	case e.Is(kverr.ErrNotKV) && e != kverr.ErrNotKV: // a node says which port is
 		return e.Withf("%s is not the client port (KV_PORT) of a kv node: %s", c.address, e.Text)
+	case e.Is(kverr.ErrClusterMismatch) && e.Advice != "": // a member that was given up; a Raft port gives no advice
+		return e
 	case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrClusterMismatch), e.Is(kverr.ErrWrongReceiver):
 		return kverr.ErrNotKV.Withf("%s is not the client port (KV_PORT) of a kv node", c.address)
 	default:

@@ -2,10 +2,12 @@ package page
 
 import (
 	"crypto/subtle"
+	"errors"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
+	"syscall"
 )
 
 // policy lets the page load its own files only, and lets no other page put it in a frame.
@@ -34,6 +36,28 @@ func protect(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 		}
 	})
+}
+
+// listen listens at a free port of 127.0.0.1, and at the same port of ::1 if the machine has that address. A browser
+// tries ::1 first for localhost, so another user who listened there could serve a page that reads the token.
+func listen() ([]net.Listener, error) {
+	for attempt := 1; ; attempt++ {
+		v4, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return nil, err
+		}
+		v6, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv6loopback, Port: v4.Addr().(*net.TCPAddr).Port})
+		if err == nil {
+			return []net.Listener{v4, v6}, nil
+		}
+		if !errors.Is(err, syscall.EADDRINUSE) {
+			return []net.Listener{v4}, nil
+		}
+		v4.Close()
+		if attempt == 10 {
+			return nil, err
+		}
+	}
 }
 
 // isLoopback reports whether a host is this machine, whatever DNS says.

@@ -66,7 +66,7 @@ type server struct {
 	viewers  int
 	requests context.Context
 	cancel   context.CancelFunc
-	served   chan struct{} // closed when http has ended
+	serving  sync.WaitGroup // of http, once for each listener
 }
 
 // typed is a command that was run in any way.
@@ -90,21 +90,20 @@ func (s *server) open(env *command.Env) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.http == nil {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		listeners, err := listen()
 		if err != nil {
 			return "", err
 		}
-		s.env, s.host, s.token, s.served = env, l.Addr().String(), rand.Text(), make(chan struct{})
+		s.env, s.host, s.token = env, listeners[0].Addr().String(), rand.Text()
 		s.jobs = make(map[uint64]*job)
 		s.requests, s.cancel = context.WithCancel(context.Background())
 		s.http = &http.Server{
 			Handler: protect(s.routes()), ReadHeaderTimeout: requestTimeout, MaxHeaderBytes: 16 << 10,
 			BaseContext: func(net.Listener) context.Context { return s.requests },
 		}
-		go func() {
-			defer close(s.served)
-			_ = s.http.Serve(l) // it ends with Close
-		}()
+		for _, l := range listeners {
+			s.serving.Go(func() { _ = s.http.Serve(l) }) // it ends with Close
+		}
 	}
 	return "http://" + s.host + "/#" + s.token, nil
 }
@@ -124,7 +123,7 @@ func (s *server) Close() {
 	}
 	s.cancel()
 	_ = server.Close()
-	<-s.served
+	s.serving.Wait()
 }
 
 // Ran notes a command that was run in the shell or on the page. Single steps would push all others out of the list.

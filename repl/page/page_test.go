@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -219,6 +220,20 @@ func TestProtection(t *testing.T) {
 			t.Errorf("%s: the command was run: %t", c.name, found)
 		}
 		v.run("delete hacked")
+	}
+}
+
+// Whoever listened at the page's port of ::1 would get the visitors of localhost, and their token.
+func TestBothAddressesOfLocalhost(t *testing.T) {
+	l, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skip("this machine has no IPv6")
+	}
+	l.Close()
+	v := visit(t, transcript.Start(t, repl.Commands, 1))
+	v.url = strings.Replace(v.url, "127.0.0.1", "[::1]", 1)
+	if code := v.run("put a 1").Code; code != print.ExitOK {
+		t.Errorf("a command at %s ends with %d", v.url, code)
 	}
 }
 

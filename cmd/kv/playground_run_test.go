@@ -147,3 +147,20 @@ func TestRunMisuse(t *testing.T) {
 		call(t, "", append([]string{"playground"}, args...)...).expect(t, 2, want)
 	}
 }
+
+func TestEtcdctlOfAnotherUserIsNotWrapped(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file to another user")
+	}
+	t.Chdir(t.TempDir())
+	t.Setenv("PATH", ".")
+	must(t, os.WriteFile("etcdctl", nil, 0o755))
+	for user, want := range map[int]bool{0: true, 65534: false} {
+		bin := t.TempDir()
+		must(t, os.Chown("etcdctl", user, -1))
+		must(t, wrapEtcdctl(bin))
+		if _, err := os.Stat(filepath.Join(bin, "etcdctl")); (err == nil) != want {
+			t.Errorf("the wrapper for the file of user %d: %v", user, err)
+		}
+	}
+}

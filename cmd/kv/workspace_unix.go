@@ -83,7 +83,9 @@ exec %s "$@"
 // still find out that etcdctl is missing.
 func wrapEtcdctl(dir string) error {
 	found, err := exec.LookPath("etcdctl")
-	if err != nil && !errors.Is(err, exec.ErrDot) { // a shell obeys a relative directory in PATH, too
+	// A shell obeys a relative directory in PATH, but Go programs refuse it, because it may be one like /tmp. The
+	// wrapper must not lead them to a file that another user has put there.
+	if err != nil && (!errors.Is(err, exec.ErrDot) || !isOwnFile(found)) {
 		return nil
 	}
 	path, err := filepath.Abs(found)
@@ -92,4 +94,9 @@ func wrapEtcdctl(dir string) error {
 	}
 	quoted := "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 	return os.WriteFile(filepath.Join(dir, "etcdctl"), fmt.Appendf(nil, etcdctlWrapper, quoted), 0o700)
+}
+
+func isOwnFile(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && owner.IsOwn(info)
 }

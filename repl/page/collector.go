@@ -265,7 +265,8 @@ func (c *collector) describe() []member {
 	}
 	for name, n := range nodes {
 		if n.State != playground.Wiped { // nothing is left of it
-			all = append(all, member{Name: name, State: string(n.State), Role: client.RoleWaiting, logState: logOf(nil)})
+			waiting := member{Name: name, State: string(n.State), Role: client.RoleWaiting, logState: logOf(nil)}
+			all = append(all, waiting)
 		}
 	}
 	slices.SortFunc(all, func(a, b member) int { return cmp.Compare(a.Name, b.Name) })

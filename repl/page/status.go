@@ -55,9 +55,9 @@ func (c *collector) askFewKeys(ctx context.Context, ahead client.Status) {
 	c.keys, c.listed = keys, revision
 }
 
-// assessStatus returns the quorum and the headline, from what the members say of themselves. It takes those as reachable
-// that name the newest leader. A member that does not answer here may still follow, as behind a
-// tunnel. c.mu is held.
+// assessStatus returns the quorum and the headline, from what the members say of themselves. It takes those as
+// reachable that name the newest leader. A member that does not answer here may still follow, as behind a tunnel.
+// c.mu is held.
 func (c *collector) assessStatus(all []member) (quorum, string) {
 	var leader client.Leader
 	answers, told := 0, false

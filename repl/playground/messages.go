@@ -234,7 +234,8 @@ var electWait = 10 * time.Second
 
 var elect = &command.Command{
 	Name: "elect", Args: "[NODE]", Playground: true, Help: "Make a node start an election.",
-	More: "Messages must be held, and the node must have no contact with a leader. Then `deliver` its vote requests.\n\n" +
+	More: "Messages must be held, and the node must have no contact with a leader. " +
+		"Then `deliver` its vote requests.\n\n" +
 		"Without a node, it starts the election that would begin in real time after a majority has lost\n" +
 		"the leader: a node with the longest log asks for votes, without a pre-vote.",
 	Example: "hold; elect n2; messages",

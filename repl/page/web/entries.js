@@ -64,19 +64,19 @@ function drawTall(entry, state, width, height) {
 }
 
 /**
- * Draws housekeeping in a slim column: its term and, if there is room, the tick of its state.
+ * Draws housekeeping in a slim column: its term and, if there is room, that it has no data of the user.
  * @param {Entry} entry
  * @param {string} state
  * @param {number} width
  * @param {number} height
  */
 function drawSlim(entry, state, width, height) {
-  const isTall = height >= tallEntry
-  const top = isTall ? 17 - height / 2 : -2
+  const top = height >= tallEntry ? 17 - height / 2 : -2
+  const below = height >= tallestEntry ? ['no', 'data'] : height >= tallEntry ? [ticks[state]] : []
   return [
     text(width / 2, top, 12, 'term middle', 'term'),
     text(width / 2, top + 14, 12, 'term bold middle', entry.term),
-    isTall && text(width / 2, height / 2 - 6.5, 12, 'soft middle', ticks[state]),
+    below.map((word, i) => text(width / 2, height / 2 - 7 - 13 * (below.length - 1 - i), 12, 'soft middle', word)),
   ]
 }
 
@@ -124,7 +124,7 @@ function drawEntry(member, entry, { kind, width }, { frame, layout: { entryHeigh
     rect(0, -height / 2, width, height, 8, 'box'),
     marked && isTall && rect((width - pillWidth) / 2, 4 - height / 2, pillWidth, 17, 8.5, 'pill'),
     texts,
-    kind === 'slim' && h('title', {}, entry.text),
+    kind === 'slim' && h('title', {}, `${entry.text}: an entry that kv has added by itself`),
   ])
 }
 

@@ -81,14 +81,14 @@ export function writeOf(frame) {
 
   const asked = request.member || name
   if (!isOfLeader || !has(leader)) {
-    if (isSentAgain) return at(0, `The client sends the write again, to ${asked}.`, 'Its earlier attempt got no OK.')
+    const why = 'It does that by itself if an attempt gets no OK.'
+    if (isSentAgain) return at(0, `The client sends the write again, to ${asked}.`, why)
     return at(0, `The client asks ${asked}.`, 'It waits until a majority has stored the write.')
   }
   if (leader.commit < index && copies < quorum.needed) {
-    const added = isSentAgain
-      ? `The client has sent the write again, and ${name} has added it as entry ${index}.`
-      : `${name} has added entry ${index} to its log.`
-    return at(1, `${stored} It needs ${spelled(quorum.needed)}.`, `${added} ${missing}`)
+    const added = `${name} has added entry ${index} to its log.`
+    const again = 'The client got no OK in time, so it has repeated its request by itself.'
+    return at(1, `${stored} It needs ${spelled(quorum.needed)}.`, `${added} ${isSentAgain ? again : missing}`)
   }
   if (leader.commit < index) {
     return at(1, `${stored} ${name} does not know that yet.`, 'A leader commits an entry when a majority has answered.')

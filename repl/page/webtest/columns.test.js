@@ -56,7 +56,7 @@ for (const [name, shown, layout, want, marked] of [
   ['a conflict comes before newer writes', conflict, laptop, '[1–13] 14 15 16 17 [18–22] 23 data'],
   ['marked housekeeping is not slim', afterKill(puts(2, 1), election(3)), laptop, '[1–12] 13 (14) 15 data', [15]],
   ['marks displace the data', same(log(...puts(2, 7))), laptop, '[1–12] 13 14 15 16 17 18 19', seven],
-  ['a lost entry keeps its column', { ...same(log(...puts(2, 8))), lost }, laptop, '[1–12] 13 [14–16] 17 18 19 20 data'],
+  ['a lost entry stays', { ...same(log(...puts(2, 8))), lost }, laptop, '[1–12] 13 [14–16] 17 18 19 20 data'],
   ['a load has one fold', { ...same(log(...puts(2, 9))), busy: true }, laptop, '[1–21] data'],
 ]) {
   test(name, () => assert.equal(columnsOf(shown, layout, marked), want))

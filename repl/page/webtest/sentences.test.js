@@ -27,7 +27,8 @@ for (const [members, stage, want] of [
   [
     [stored, lacks, lacks],
     1,
-    'One of three has the write. It needs two. / n1 has added entry 13 to its log. n2 and n3 do not have the entry yet.',
+    'One of three has the write. It needs two. / ' +
+      'n1 has added entry 13 to its log. n2 and n3 do not have the entry yet.',
   ],
   [
     [stored, stored, lacks],
@@ -89,11 +90,11 @@ test('a write of an earlier leader has no stage until the client sends it again'
   assert.equal(writeOf(withRequest(log('3'), { index: 13, term: 2 })), undefined)
   assert.equal(
     said(withRequest(log('3'), { index: 13, term: 2, member: 'n2', sent_again: true })),
-    'The client sends the write again, to n2. / Its earlier attempt got no OK.',
+    'The client sends the write again, to n2. / It does that by itself if an attempt gets no OK.',
   )
   assert.match(
     said(withRequest(log('3', '3 city=Rome'), { index: 14, term: 3, member: 'n2', sent_again: true })),
-    /^One of three .* has sent the write again, and n2 has added it as entry 14/,
+    /^One of three .* n2 has added entry 14 .* has repeated its request by itself/,
   )
 })
 

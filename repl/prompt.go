@@ -143,7 +143,7 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 	if err != nil && p.rejoin(ctx) {
 		return p.update(ctx)
 	}
-	p.lags = lagsOf(p.members(waiting, h))
+	p.lags, h.Role = lagsOf(p.members(waiting, h)), p.role(waiting, h)
 	if ctx.Err() == nil {
 		p.draw(withFaults(h, left))
 	}
@@ -154,6 +154,19 @@ func (p *prompt) update(ctx context.Context) (client.Health, error) {
 		seen.In(p.session.Env).Look(waiting, p.session.Env.Client)
 	}
 	return h, err
+}
+
+// role returns the role of the member in the prompt. As on the page, a candidate that only asks for pre-votes is a
+// pre-candidate: unlike the candidate of the Raft paper, it has not raised its term.
+func (p *prompt) role(ctx context.Context, h client.Health) client.Role {
+	if h.Role != client.RoleCandidate || h.Etcd {
+		return h.Role
+	}
+	status, _ := p.cluster.Client.Status(ctx, h.Member) // zero after an error
+	if status.Raft != nil && status.Raft.Candidacy != nil && status.Raft.Candidacy.PreVote {
+		return "pre-candidate"
+	}
+	return h.Role
 }
 
 // delayed reports whether the member in the prompt is a paused node of a playground. Then an update takes a second.

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"io"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -57,6 +58,25 @@ func TestPromptAgreesWithAnswers(t *testing.T) {
 			if got := run("members"); strings.Count(got, "stalled") != strings.Count(c.prompt, "stalled") {
 				t.Errorf("%s: the prompt matches %q, but the members are\n%s", c.line, c.prompt, got)
 			}
+		}
+	})
+}
+
+// A node that asks for pre-votes has not raised its term, so the prompt must not call it a candidate.
+func TestPromptOfAPreCandidate(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, Commands, 3)
+		s.Out.Out, s.Err.Out = io.Discard, io.Discard
+		if code, _ := s.Run(t.Context(), "hold; kill n1; kill n3 -y; elect n2"); code != print.ExitOK {
+			t.Fatalf("exit code %d", code)
+		}
+		time.Sleep(time.Second)
+		var shown atomic.Value
+		p, _, _ := watchHealth(t.Context(), s, func(text string) { shown.Store(print.Uncolored(text)) })
+		defer p.close()
+		if got := shown.Load().(string); !strings.Contains(got, "n2[pre-candidate] t2 ") {
+			t.Errorf("the prompt is %q", got)
 		}
 	})
 }

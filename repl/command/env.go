@@ -132,7 +132,7 @@ type (
 	Statuser interface{ Status() string }
 	// Observer is told of each command after it has run, except if the person did not confirm it.
 	Observer interface{ Ran(Ran) }
-	// Follower is told of each valid command before it runs in env. The command runs in the context that Follow returns.
+	// Follower is told of each valid command before it runs in env, and Follow returns the context for it.
 	// ended is called once its answer or error is printed, with ErrDeclined if the person did not confirm it.
 	Follower interface {
 		Follow(ctx context.Context, env *Env, text string, parsed *Parsed) (_ context.Context, ended func(error))

@@ -104,7 +104,8 @@ func (l *lesson) bind(env *command.Env, constants variables) *lesson {
 		return script
 	}
 	bound := *l
-	bound.prepare, bound.goal, bound.steps = bindAll(l.prepare, nil), constants.putInProse(l.goal), slices.Clone(l.steps)
+	bound.prepare, bound.steps = bindAll(l.prepare, nil), slices.Clone(l.steps)
+	bound.goal = constants.putInProse(l.goal)
 	for i, s := range l.steps {
 		s.script = bindAll(s.script, constants)
 		s.task, s.explanation = constants.putInProse(s.task), constants.putInProse(s.explanation)

@@ -27,7 +27,7 @@ func oldLearn(f *flag.FlagSet) func(*command.Call) error {
 		}
 		switch word := command.First(c.Args); {
 		case filepath.Ext(word) == ".lesson" || *file != "" && filepath.Ext(*file) != ".kv":
-			return command.Misuse("a lesson is a script whose name ends in .kv; see docs/lessons.md in the manual for its form")
+			return command.Misuse("a lesson is a script whose name ends in .kv; see docs/lessons.md for its form")
 		case oldNames[word] != "":
 			c.Args[0] = oldNames[word]
 		}

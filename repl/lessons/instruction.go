@@ -69,7 +69,8 @@ func (in instruction) withText(text string) (instruction, error) {
 		return in, err
 	}
 	in.expects, in.operator, in.once = true, "succeeds", text
-	// What follows the command is `[OPERATOR [with] [WORD]] [@all] [within TIME] [@all]`. script.Expected has checked it.
+	// What follows the command is `[OPERATOR [with] [WORD]] [@all] [within TIME] [@all]`. script.Expected has checked
+	// it.
 	rest := slices.DeleteFunc(slices.Clone(in.Words), func(w syntax.Word) bool { return w.At < begin+len(in.command) })
 	isWithin := func(w syntax.Word) bool { return w.Keyword("within") }
 	if i := slices.IndexFunc(rest, isWithin); i >= 0 && i+1 < len(rest) {

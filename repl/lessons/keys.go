@@ -29,7 +29,8 @@ type write struct {
 	keys    client.Range
 	deletes bool
 	value   [sha256.Size]byte // the hash of what a put stores
-	// lasts: if the request succeeds, it has this effect, and no lease ends it. A transaction may take its other branch.
+	// lasts: if the request succeeds, it has this effect, and no lease ends it. A transaction may take its other
+	// branch.
 	lasts bool
 	// succeeded is set when the request has.
 	succeeded bool
@@ -43,7 +44,8 @@ func writesIn(call *kvv1.Call) []write {
 		switch {
 		case put != nil:
 			lasts := certain && put.GetLease() == 0 && put.GetTtlMs() == 0
-			all = append(all, write{keys: only(string(put.GetKey())), value: sha256.Sum256(put.GetValue()), lasts: lasts})
+			keys := only(string(put.GetKey()))
+			all = append(all, write{keys: keys, value: sha256.Sum256(put.GetValue()), lasts: lasts})
 		case del.GetRange() != nil:
 			keys := client.Range{From: string(del.GetRange().GetFrom()), To: string(del.GetRange().GetTo())}
 			all = append(all, write{keys: keys, deletes: true, lasts: certain})

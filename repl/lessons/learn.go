@@ -59,7 +59,8 @@ var learn = &command.Command{
 		"Each step says what to do, waits until you have done it, and explains what happened. `learn hint` shows\n" +
 		"its commands, and `learn skip` runs them, also in a script. Some steps ask for a prediction: answer with\n" +
 		"the letter of a CHOICE, as in `learn b` or just `b`. A chapter ends with a challenge, which has only a\n" +
-		"goal. There, each `learn hint` gives one more hint. `learn stop` ends the lesson and repairs the cluster.\n\n" +
+		"goal. There, each `learn hint` gives one more hint. `learn stop` ends the lesson and repairs the cluster.\n" +
+		"\n" +
 		"`learn back` returns to the previous step, and `learn again` to the beginning of this step or challenge.\n" +
 		"Both start the lesson again, and play it up to that step. If your commands have made a step impossible,\n" +
 		"`learn skip` first does the same, except in a script and with -data.",

@@ -28,7 +28,8 @@ var (
 	messagesAspect = aspect{kind: "messages"}
 )
 
-// situation has the values of the aspects of a cluster that commands change at once. It lacks the keys and the messages.
+// situation has the values of the aspects of a cluster that commands change at once. It lacks the keys and the
+// messages.
 type situation map[aspect]string
 
 // situationOf sends no message to a node.

@@ -38,7 +38,8 @@ type Progress struct {
 	// Scene is what a picture should point out during this step, or at the end; nil for nothing. Do not change it.
 	Scene *Scene `json:"scene"`
 
-	// Remark says why the last command has not done the step, or how to return to the path of the lesson; "" for nothing.
+	// Remark says why the last command has not done the step, or how to return to the path of the lesson; "" for
+	// nothing.
 	Remark string `json:"remark"`
 	// Waiting is a sentence that says what kv has been waiting for since some seconds; "" for nothing.
 	Waiting string `json:"waiting"`

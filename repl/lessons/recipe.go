@@ -238,8 +238,8 @@ func (r *recipe) describe(p *Progress) {
 	}
 }
 
-// skip runs the commands of the step. For a person on a temporary cluster, it first returns to the path if they have left
-// it. Since not every detour can be seen, it also returns if the step then fails.
+// skip runs the commands of the step. For a person on a temporary cluster, it first returns to the path if they have
+// left it. Since not every detour can be seen, it also returns if the step then fails.
 func (r *recipe) skip(ctx context.Context, env *command.Env) error {
 	if !env.Person() || !env.Playground.Temporary() {
 		return r.playAndFinish(ctx, env, false)
@@ -302,8 +302,8 @@ func (r *recipe) endPause(env *command.Env) bool {
 	return true
 }
 
-// play shows and runs the commands of the step where env is, and waits between them as the lesson does. For a person, it
-// leaves out the commands that they have run. If strict is set, each command has to end as the lesson expects.
+// play shows and runs the commands of the step where env is, and waits between them as the lesson does. For a person,
+// it leaves out the commands that they have run. If strict is set, each command has to end as the lesson expects.
 func (r *recipe) play(ctx context.Context, env *command.Env, strict bool) error {
 	ctx = r.run.course.keys.noting(ctx)
 	defer r.awaiting("")

@@ -130,7 +130,8 @@ func TestWaiting(t *testing.T) {
 	asPerson(t, func(s *student) {
 		s.types("learn 1.2; leader; hold -pace step")
 		s.tries("kill n1")
-		const want = "Waiting until the others have elected a new leader. Messages are held, and `release` lets them pass."
+		const want = "Waiting until the others have elected a new leader. " +
+			"Messages are held, and `release` lets them pass."
 		s.awaits(want)
 		if p := s.progress(); p.Waiting != want || p.Holds {
 			s.t.Errorf("%+v", p)
@@ -160,8 +161,8 @@ func TestBackAndAgain(t *testing.T) {
 	})
 }
 
-// TestNoChangesNothing: a lesson is played again only if the person gives up their keys, even those that no running node
-// has.
+// TestNoChangesNothing: a lesson is played again only if the person gives up their keys, even those that no running
+// node has.
 func TestNoChangesNothing(t *testing.T) {
 	asPerson(t, func(s *student) {
 		s.types("learn 1.2; leader; isolate n3; put mine 1; kill n2 -y; kill n1 -y")
@@ -337,7 +338,10 @@ func TestFulfils(t *testing.T) {
 			{"delete a -y", []string{"del a", "kv delete a"}, []string{"delete a -prefix", "delete b"}},
 			{"status n3", []string{"status @n3"}, []string{"status", "status n2"}},
 			{"log", []string{"log n1"}, []string{"echo log"}},
-			{"set x = put a 1", []string{"set x = put 'a' 1"}, []string{"put a 1", "set x = put a 1 -ttl 1", "set y = put a 1", "set x 1"}},
+			{
+				"set x = put a 1", []string{"set x = put 'a' 1"},
+				[]string{"put a 1", "set x = put a 1 -ttl 1", "set y = put a 1", "set x 1"},
+			},
 		} {
 			wanted, _ := parseAction(s.session.Env, c.wanted)
 			for _, text := range slices.Concat(c.same, c.different) {

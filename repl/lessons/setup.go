@@ -15,8 +15,8 @@ import (
 // catchUpTimeout bounds the wait for a node that has all keys. It is longer than an election.
 const catchUpTimeout = 5 * time.Second
 
-// clearTheWay asks the person what a bound lesson may do to the cluster, and ends the current lesson. It reports whether
-// the new one gets a fresh cluster. c.acting is held.
+// clearTheWay asks the person what a bound lesson may do to the cluster, and ends the current lesson. It reports
+// whether the new one gets a fresh cluster. c.acting is held.
 func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (fresh bool, _ error) {
 	if l.lies() && !env.Playground.Disposable() {
 		return false, errNeedsFresh("start a playground without -data")
@@ -92,8 +92,8 @@ func (c *course) consentToReplay(ctx context.Context, env *command.Env, r *run) 
 	return true, nil
 }
 
-// mayReset reports whether a lesson may replace the cluster. It asks if that deletes keys of the user, or if that is not
-// known. unsure is not nil if the nodes may lack some keys.
+// mayReset reports whether a lesson may replace the cluster. It asks if that deletes keys of the user, or if that is
+// not known. unsure is not nil if the nodes may lack some keys.
 func (c *course) mayReset(ctx context.Context, env *command.Env, why string, unsure error) bool {
 	if !env.Person() {
 		return true
@@ -110,8 +110,8 @@ func (c *course) mayReset(ctx context.Context, env *command.Env, why string, uns
 	return true
 }
 
-// consentToRepair asks before a bound lesson runs on the cluster as it is, if that removes nodes or overwrites keys of the
-// user. It returns command.ErrDeclined if the person keeps their keys.
+// consentToRepair asks before a bound lesson runs on the cluster as it is, if that removes nodes or overwrites keys of
+// the user. It returns command.ErrDeclined if the person keeps their keys.
 func (c *course) consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers []string) error {
 	if err := confirmRemoval(env, l.nodes, leftovers); err != nil {
 		return err

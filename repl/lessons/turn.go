@@ -51,7 +51,7 @@ type turn struct {
 	ran     map[int]bool // the commands of step.script that have run, by their indexes
 	ahead   []*deed      // commands of the next step that were typed before this one was over
 	remark  string       // see Progress.Remark
-	offPath string       // the command that has taken the cluster off the path, as the subject of a sentence; "" for none
+	offPath string       // names the command that has taken the cluster off the path; "" for none
 	lost    bool         // a replay was interrupted, so nothing is known about the cluster
 	solved  bool         // see Progress.Solved
 

@@ -188,7 +188,8 @@ func (s *Session) warnOfTypo(env *command.Env, want string, err error) {
 	if err == nil || want != "" || s.script == nil || s.script.name == "" || !print.HasName(err, "usage") {
 		return
 	}
-	env.Note("%swarning: the command fails only because it is not valid (%s). If that is meant, write `fails with usage`.",
+	env.Note("%swarning: the command fails only because it is not valid (%s). "+
+		"If that is meant, write `fails with usage`.",
 		s.script.place(int(s.script.line.Load())), print.Describe(err).Error)
 }
 

@@ -79,8 +79,7 @@ func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, 
 	case r == nil:
 		return nil, errNoLesson
 	}
-	r.unwatch()
-	defer r.watch()
+	defer r.handTo(env)()
 	return nil, change(r.current())
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -28,8 +29,32 @@ var table = command.Table{{Commands: keys.Commands}, {Commands: cluster.Commands
 type student struct {
 	t       testing.TB
 	session *script.Session
-	printed bytes.Buffer
+	printed screen
 	above   chan string // what the course prints above the prompt
+}
+
+// screen is what a session has printed. The course also writes to it while a command is running.
+type screen struct {
+	mu   sync.Mutex
+	text bytes.Buffer // guarded by mu
+}
+
+func (s *screen) Write(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text.Write(p)
+}
+
+func (s *screen) String() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.text.String()
+}
+
+func (s *screen) Reset() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.text.Reset()
 }
 
 // newStudent returns a student on a playground that keeps its data, so that lessons repair it.

@@ -26,12 +26,13 @@ type run struct {
 
 	endWatch func() // guarded by course.acting; ends the goroutine that looks
 
-	mu        sync.Mutex // also guards what the turns and their tasks change
-	turn      *turn      // guarded by mu; never nil once the run has begun
-	watched   bool       // guarded by mu; the person takes the steps, and no `learn` command does
-	replaying string     // guarded by mu; says to which step the lesson is being played, or is ""
-	slow      []*running // guarded by mu; the commands that are running, and may take long
-	left      []string   // guarded by mu; the nodes that were there when the lesson was finished
+	mu        sync.Mutex   // also guards what the turns and their tasks change
+	turn      *turn        // guarded by mu; never nil once the run has begun
+	watched   bool         // guarded by mu; the person takes the steps, and no `learn` command does
+	learning  *command.Env // guarded by mu; see handTo; nil while no `learn` command runs
+	replaying string       // guarded by mu; says to which step the lesson is being played, or is ""
+	slow      []*running   // guarded by mu; the commands that are running, and may take long
+	left      []string     // guarded by mu; the nodes that were there when the lesson was finished
 }
 
 // newRun returns a run that has not begun. It lasts longer than ctx.
@@ -131,6 +132,21 @@ func (r *run) setWatched(watched bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.watched = watched
+}
+
+// handTo lets a `learn` command take the steps in place of the person, until takeBack is called.
+func (r *run) handTo(env *command.Env) (takeBack func()) {
+	setLearning := func(env *command.Env) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.learning = env
+	}
+	r.unwatch()
+	setLearning(env)
+	return func() {
+		setLearning(nil)
+		r.watch()
+	}
 }
 
 // lookNow makes the goroutine look without its pause.

@@ -63,11 +63,7 @@ func errNeedsFresh(advice string) error {
 
 // announceDelay tells a person what kv is doing, unless stop is called soon.
 func announceDelay(env *command.Env, doing string) (stop func() bool) {
-	return time.AfterFunc(patience, func() {
-		if env.Person() {
-			env.Above(doing + " takes some seconds.\n")
-		}
-	}).Stop
+	return time.AfterFunc(patience, func() { interject(env, doing+" takes some seconds.") }).Stop
 }
 
 // catchUp ends all faults, as the lesson does in any case, and waits until a node has applied all writes.

@@ -2,6 +2,7 @@ package lessons
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"kv/repl/command"
@@ -90,17 +91,31 @@ func isPaused(env *command.Env) bool {
 	return pace == 0 && env.Playground.Network().Clock().Paused()
 }
 
-// narrate prints what kv is waiting for, whenever that changes, until the run ends.
+// narrate prints what kv is waiting for, whenever that is news, until the run ends.
 func (r *run) narrate() {
 	told := ""
 	for ; r.ctx.Err() == nil; sleep(r.ctx, pause) {
 		r.mu.Lock()
-		now, isNews := r.waiting(), r.replaying == "" // a replay announces itself
+		now, busy := r.waiting(), r.learning
+		isNews := !strings.HasPrefix(told, now) && r.replaying == "" // a replay announces itself
+		if len(r.slow) > 0 {
+			busy = r.slow[0].env
+		}
 		r.mu.Unlock()
-		if now != told && now != "" && isNews {
+		if isNews && busy != nil {
+			interject(busy, print.Dim(now))
+		} else if isNews {
 			r.print(dim(now))
 		}
 		told = now
+	}
+}
+
+// interject tells a person something while their command is still running. Above would wait for the next prompt. The
+// page, which has no Host, shows Progress.Waiting instead.
+func interject(env *command.Env, text string) {
+	if env.Person() && env.Host != nil {
+		_ = env.Print(page(text)) // the answer meets the same error
 	}
 }
 

@@ -395,6 +395,6 @@ func TestShortForms(t *testing.T) {
 		s.types("learn stale-read; learn skip; learn skip; " + short)
 		s.awaits("4/6")
 		s.types("expect check fails with violated; get seats @n3")
-		s.awaits("has not ended as this step expects")
+		s.awaits("The step expects another result.")
 	}
 }

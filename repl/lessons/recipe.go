@@ -73,7 +73,7 @@ func (r *recipe) take(ctx context.Context, d *deed) {
 	case r.step.script[open[at(d.isAbout)]].within > 0:
 		r.takeOther(d, "Its answer is not yet the one that this step waits for. Try it again in a moment.")
 	default:
-		r.takeOther(d, "It has not ended as this step expects. `learn again` returns to the start of this step.")
+		r.takeOther(d, "The step expects another result. `learn again` returns to the start of this step.")
 	}
 }
 
@@ -105,12 +105,15 @@ func (r *recipe) takeOwn(d *deed, open []int, i int) {
 		r.await(r.reached)
 	}
 	r.run.mu.Unlock()
-	r.survey(r.run.ctx)
-	if len(open) > 1 {
-		r.remind(d, r.reminder)
-		return
+	isOffPath := r.survey(r.run.ctx) != ""
+	if len(open) == 1 {
+		r.letWatcherSee(d, wasHeld)
 	}
-	r.letWatcherSee(d, wasHeld)
+	if isOffPath {
+		r.remind(d, func() string { return r.remarkOn(d, "") })
+	} else if len(open) > 1 {
+		r.remind(d, r.reminder)
+	}
 }
 
 // takeOther notes a deed that is no command of the step. It may still be another way to the goals.
@@ -172,10 +175,13 @@ func (r *recipe) isDone(ctx context.Context) bool {
 			r.await(i)
 		}
 		r.done = i == len(r.goals) && (typed || i > 0)
-		done := r.done
-		if done {
+		if r.done {
 			r.excuseDetours()
+			r.awaitText("")
 		}
+		// The text of a lesson that holds messages describes each of them, so it would be false after such a detour.
+		_, spoiled := r.path.pins[messagesAspect]
+		done := r.done && !spoiled
 		r.run.mu.Unlock()
 		if i == len(r.goals) {
 			return done

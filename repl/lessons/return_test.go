@@ -75,6 +75,7 @@ func TestDetours(t *testing.T) {
 		"another node":     {"1.2; leader", "kill n2", 2, "`kill n2` has taken the cluster off the path", true},
 		"another fault":    {"1.2; leader", "transfer", 2, "`transfer` has taken the cluster off the path", true},
 		"a missing flag":   {"1.1; learn skip; learn skip", "put pet cat", 3, "`put pet cat` has taken", true},
+		"a timer too many": {"1.4; learn skip", "elect n3; elect n2", 2, "`elect n3` has taken", true},
 		"an early release": {"1.5; learn skip; learn skip; messages", "release", 4, "`release` has taken", true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -140,6 +141,17 @@ func TestWaiting(t *testing.T) {
 		s.isAt(3)
 		s.tries("learn 1.3; learn skip; put city Oslo")
 		s.saw("Waiting until `put city Oslo` gives up.\\s+error") // before the command has ended
+	})
+}
+
+// TestHeldNews: a step does not say that a node has learned something while the news is held.
+func TestHeldNews(t *testing.T) {
+	asPerson(t, func(s *student) {
+		s.types("learn 1.2; leader; learn skip; why; hold -pace step")
+		s.tries("restart n1")
+		s.isAt(4)
+		s.types("release")
+		s.awaits("The lesson is done.")
 	})
 }
 

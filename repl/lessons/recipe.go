@@ -18,6 +18,10 @@ import (
 // lookWait bounds the time for which a person waits for a look at the nodes that nothing depends on.
 const lookWait = time.Second
 
+// slowWait bounds a command of `learn skip` in slow motion, where some never end, such as `add`. The lesson is then
+// played again at full speed.
+const slowWait = 45 * time.Second
+
 var errNotDone = errors.New("the commands of this step did not end as they should")
 
 // recipe is the task of a step that has commands.
@@ -354,6 +358,11 @@ func (r *recipe) awaiting(text string) {
 
 // perform shows a command and runs it, once a second until it ends as it should or its time is over.
 func (r *recipe) perform(ctx context.Context, env *command.Env, in instruction, strict bool) error {
+	if pace, _ := slowmotion.Of(env).Pace(); pace > 0 && strict {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, slowWait)
+		defer cancel()
+	}
 	for end := time.Now().Add(in.within); ctx.Err() == nil; sleep(ctx, time.Second) {
 		_ = env.Print(page(color.New(color.Bold).Sprint("> " + in.command))) // the answer meets the same error
 		failed := env.Run(ctx, in.command) != print.ExitOK

@@ -132,7 +132,7 @@ func TestWaiting(t *testing.T) {
 		s.types("learn 1.2; leader; hold -pace step")
 		s.tries("kill n1")
 		const want = "Waiting until the others have elected a new leader. " +
-			"Messages are held, and `release` lets them pass."
+			"Messages are held. `release` lets them pass, and so does Play on the page."
 		s.awaits(want)
 		if p := s.progress(); p.Waiting != want || p.Holds {
 			s.t.Errorf("%+v", p)

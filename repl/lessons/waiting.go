@@ -77,7 +77,7 @@ func (r *run) waiting() string {
 	}
 	switch text := "Waiting " + t.awaited + "."; {
 	case paused:
-		return text + " Messages are held, and `release` lets them pass."
+		return text + " Messages are held. `release` lets them pass, and so does Play on the page."
 	case r.watched && time.Since(t.awaitedSince) >= doubtAfter:
 		return text + " If that does not happen, `learn again` starts this step again."
 	default:

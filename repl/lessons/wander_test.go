@@ -47,9 +47,10 @@ type wanderer struct {
 	*student
 	random *rand.Rand
 
-	mu     sync.Mutex
-	screen strings.Builder // guarded by mu; what they have typed and read
-	told   time.Time       // guarded by mu; when they have last typed or read something
+	mu       sync.Mutex
+	screen   strings.Builder // guarded by mu; what they have typed and read
+	watching bool            // guarded by mu; they run `watch`, which has said that it waits for changes
+	told     time.Time       // guarded by mu; when they have last typed or read something
 }
 
 func newWanderer(t *testing.T, l *lesson, seed int) *wanderer {
@@ -94,7 +95,7 @@ func (w *wanderer) waitsFor(limit time.Duration, condition func() bool) bool {
 	for began := time.Now(); !condition(); time.Sleep(100 * time.Millisecond) {
 		p := w.progress()
 		w.mu.Lock()
-		if p == nil || p.Waiting != "" || p.Remark != "" {
+		if p == nil || p.Done || p.Waiting != "" || p.Remark != "" || w.watching {
 			w.told = time.Now()
 		}
 		silence := time.Since(w.told)
@@ -114,6 +115,9 @@ func (w *wanderer) waitsFor(limit time.Duration, condition func() bool) bool {
 func (w *wanderer) enters(line string, limit time.Duration) bool {
 	w.t.Helper()
 	fmt.Fprintf(w, "%s> %s\n", time.Now().Format("04:05.0"), line)
+	w.mu.Lock()
+	w.watching = strings.HasPrefix(line, "watch ")
+	w.mu.Unlock()
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
 	ended := make(chan int, 1)

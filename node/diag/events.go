@@ -49,8 +49,8 @@ func NewEvents(member string) *Events {
 	return &Events{member: member, id: rand.Uint64() | 1, began: time.Now(), repeats: make(map[repeated]*window), changed: make(chan struct{})}
 }
 
-// Witness sees the events of all nodes of a playground, and adds what no single node can know. Its methods must not wait
-// for a node.
+// Witness sees the events of all nodes of a playground, and adds what no single node can know. Its methods must not
+// wait for a node.
 type Witness interface {
 	// Recording is called before an event of a member is recorded, and may complete the event.
 	Recording(member string, at time.Time, ev *kvv1.Event)

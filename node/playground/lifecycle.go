@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"kv/node/consensus"
+	"kv/node/internal/safeguard"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -140,8 +140,8 @@ func (c *Cluster) Kill(_ context.Context, name string) error {
 	})
 }
 
-// loseUnsynced discards what a killed node had not synced. If its disk has lied since before the node was added, that is
-// all of its data.
+// loseUnsynced discards what a killed node had not synced. If its disk has lied since before the node was added,
+// that is all of its data.
 func (s *slot) loseUnsynced() error {
 	if err := s.disk.Lose(); err != nil {
 		return err
@@ -169,7 +169,7 @@ func (c *Cluster) start(s *slot, state State, why error) error {
 	switch {
 	case errors.Is(err, kverr.ErrRemoved):
 		s.state = Removed
-	case errors.Is(err, consensus.ErrDiverged): // it was stopped just when it found that out
+	case safeguard.IsDiverged(err): // it was stopped just when it found that out
 		s.state = Diverged
 	default:
 		return err

@@ -16,8 +16,8 @@ func (c *Cluster) Temporary() bool { return c.temporary != nil }
 func (c *Cluster) Disposable() bool { return c.Temporary() || c.cfg.Disposable }
 
 // Reset replaces the cluster by an empty one of so many nodes, which has another ID and is led by n1. All data, faults,
-// events, actions and lies are gone. The nodes keep their ports, but a client has to reconnect. Each time, the logs have
-// the same entries, and all nodes have applied them.
+// events, actions and lies are gone. The nodes keep their ports, but a client has to reconnect. Each time, the
+// logs have the same entries, and all nodes have applied them.
 //
 // The first half of the ID stays, so that a shell can tell the new cluster from that of another playground.
 //

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
-	"kv/node/consensus"
 	"kv/node/internal/lock"
+	"kv/node/internal/safeguard"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
 	"kv/node/storage"
@@ -87,7 +87,7 @@ func (s *slot) is() (state State, why error) {
 		return s.state, nil
 	case errors.Is(err, kverr.ErrRemoved):
 		return Removed, err
-	case errors.Is(err, consensus.ErrDiverged):
+	case safeguard.IsDiverged(err):
 		return Diverged, err
 	}
 	return Failed, err

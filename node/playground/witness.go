@@ -2,7 +2,6 @@ package playground
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -10,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node"
-	"kv/node/consensus"
 	"kv/node/internal/lineage"
+	"kv/node/internal/safeguard"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -28,7 +27,8 @@ func (c *Cluster) Damage() []*kvv1.Event {
 }
 
 // witness finds the damage that lies do. No node can: the liar has forgotten, and the node that knows may be down. So
-// the witness remembers each election, and what each run of each node has committed. It compares these when somebody asks.
+// the witness remembers each election, and what each run of each node has committed. It compares these when
+// somebody asks.
 type witness struct {
 	record func(time.Time, *kvv1.Event) // adds an event to those of all nodes
 
@@ -96,7 +96,7 @@ func (w *witness) Recording(member string, at time.Time, ev *kvv1.Event) {
 	}
 }
 
-func hasDiverged(n *node.Node) bool { return n != nil && errors.Is(n.Err(), consensus.ErrDiverged) }
+func hasDiverged(n *node.Node) bool { return n != nil && safeguard.IsDiverged(n.Err()) }
 
 // Reading implements diag.Witness.
 func (w *witness) Reading() {

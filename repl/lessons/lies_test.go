@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,14 +39,15 @@ func TestRandomLies(t *testing.T) {
 				}, client.WithDialOptions(testsched.DialOption(t)))
 				s.session.Env.Confirm = func(string) bool { return true }
 				random := rand.New(rand.NewPCG(seed, 0))
-				s.types("set large " + strings.Repeat("x", 48<<10))
-				for range 50 {
-					s.survives(randomCommand(random))
+				s.types("set large " + strings.Repeat("x", 96<<10))
+				for range 10 {
+					s.survives(randomLine(random))
 					time.Sleep(time.Duration(random.IntN(1500)) * time.Millisecond)
 				}
 				s.survives("lie n1 disk")
 				s.startsAll()
-				t.Log("damage:", s.session.Env.Playground.Damage())
+				s.survives("why; timeline; log; check")
+				t.Log("damage:", s.damage())
 				s.types("learn election")
 				s.takes()
 			})
@@ -53,32 +55,36 @@ func TestRandomLies(t *testing.T) {
 	}
 }
 
-func randomCommand(random *rand.Rand) string {
-	commands := []string{
-		"lie NODE disk", "lie NODE disk", "lie NODE log", "heal", "heal NODE", "put city CITY", "put city CITY",
-		"put a $large; put b $large; put c $large", "put a $large; put b $large; put c $large", "snapshot NODE",
-		"kill NODE", "kill NODE; start all", "kill all; start NODE; start NODE", "kill all; start all", "start all",
-		"start all", "restart NODE", "pause NODE", "isolate NODE", "transfer NODE", "fail-disk NODE",
-		"hold; elect NODE; deliver -n 4", "release", "add", "remove NODE", "wipe NODE; remove NODE; add NODE",
-		"get city", "why", "timeline", "log", "log NODE", "check", "health",
-	}
-	line := strings.ReplaceAll(commands[random.IntN(len(commands))], "CITY", fmt.Sprint(random.IntN(1000)))
-	name := nodes[random.IntN(usualSize)]
-	for strings.Contains(line, "NODE") {
-		line = strings.Replace(line, "NODE", name, 1)
-		if strings.HasPrefix(line, "kill all") {
-			name = nodes[random.IntN(usualSize)]
-		}
-	}
-	return line
+// randomLines are what TestRandomLies types. A, B and C are the three nodes in a random order. Single commands rarely
+// add up to damage, so the first lines are the scenes that do it, and a command of any line may be left out.
+var randomLines = []string{
+	"start all; kill C; lie B disk; WRITE; kill A B; start B C; get city; start A",
+	"start all; kill C; lie C log; WRITE; kill A B; start B C; get city; start A",
+	"lie A disk; lie B disk; lie C disk; transfer A; WRITE; kill all; start all; WRITE",
+	"start all; lie B disk; transfer A; isolate A; WRITE; kill B; start B; heal; WRITE",
+	"lie B disk; kill all; hold A C; start all; elect A; kill B; start B; elect C; WRITE; release",
+	"lie A disk", "lie A log", "heal", "heal A", "WRITE", "snapshot A", "kill A", "start all", "restart A",
+	"pause A; WRITE; resume A", "fail-disk A; WRITE; heal A", "kill A; wipe A; remove A; add A",
+	"why; timeline; log; log A; check; health",
+}
+
+// randomLine returns one of randomLines for random nodes. Its writes fill a segment and cause a snapshot at times.
+func randomLine(random *rand.Rand) string {
+	write := fmt.Sprint("put city ", random.IntN(1000)) + strings.Repeat("; put large $large", 2*random.IntN(3))
+	n := random.Perm(usualSize)
+	fill := strings.NewReplacer("WRITE", write, "A", nodes[n[0]], "B", nodes[n[1]], "C", nodes[n[2]])
+	commands := strings.Split(fill.Replace(randomLines[random.IntN(len(randomLines))]), "; ")
+	return strings.Join(slices.DeleteFunc(commands, func(string) bool { return random.IntN(12) == 0 }), "; ")
 }
 
 // survives runs the commands of a line, which may fail but have to end.
 func (s *student) survives(line string) {
 	s.t.Helper()
 	for typed := range strings.SplitSeq(line, "; ") {
-		limit, mayWait := time.Minute, strings.HasPrefix(typed, "add")
-		if mayWait { // for a leader, until Ctrl-C
+		// `add` waits for a leader until Ctrl-C, and so does any command for messages that are held.
+		mayWait := strings.HasPrefix(typed, "add") || s.session.Env.Playground.Network().Clock().Paused()
+		limit := time.Minute
+		if mayWait {
 			limit = 5 * time.Second
 		}
 		ctx, cancel := context.WithTimeout(s.t.Context(), limit)
@@ -110,8 +116,8 @@ func (s *student) startsAll() {
 	}
 }
 
-// TestSameEnd: the lessons that depend on an order of messages and crashes do the same damage each time, however long the
-// reader waits between the steps, and leave a healthy cluster. `make lies` runs it.
+// TestSameEnd: the lessons that depend on an order of messages and crashes do the same damage each time, however long
+// the reader waits between the steps, and leave a healthy cluster. `make lies` runs it.
 func TestSameEnd(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct{ damage, answer string }{
@@ -146,19 +152,16 @@ func TestSameEnd(t *testing.T) {
 func (s *student) takesSlowly(reading time.Duration) string {
 	s.t.Helper()
 	l := s.lesson()
-	var damage []string
+	damage := ""
 	for i, st := range l.steps {
 		s.awaits(l.task(i))
-		damage = nil
-		for _, e := range s.session.Env.Playground.Damage() {
-			damage = append(damage, words.Enum(e.Kind)+" by "+e.Peer)
-		}
+		damage = s.damage()
 		if st.prediction != nil {
 			time.Sleep(reading)
 			s.types(answerWith(0))
 		}
 		for _, in := range st.with(act) {
-			time.Sleep(reading + time.Millisecond) // in virtual time, `check` takes commands at one instant for concurrent
+			time.Sleep(reading + time.Millisecond) // `check` takes commands at one instant for concurrent
 			if s.progress().Step != i+1 {
 				s.t.Fatalf("step %d is done before %s has run\n%s", i+1, in.command, &s.printed)
 			}
@@ -166,5 +169,14 @@ func (s *student) takesSlowly(reading time.Duration) string {
 		}
 	}
 	s.awaits(l.closing())
-	return strings.Join(damage, ", ")
+	return damage
+}
+
+// damage returns the kinds of damage that lies have done, with their nodes.
+func (s *student) damage() string {
+	var all []string
+	for _, e := range s.session.Env.Playground.Damage() {
+		all = append(all, words.Enum(e.Kind)+" by "+e.Peer)
+	}
+	return strings.Join(all, ", ")
 }

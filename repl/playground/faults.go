@@ -164,7 +164,7 @@ var lie = breaks(fault.Lie, nil, command.Command{
 	Args: "NODE disk|log", Help: "Make a node lie, which Raft does not tolerate.", Example: "lie n2 disk",
 	MoreExamples: []string{"lie n3 log"},
 	More: "disk  Its disk only pretends to sync. `kill` then loses all that the node has\n" +
-		"      confirmed since, its votes included.\n" +
+		"      confirmed during the lie, its votes included.\n" +
 		"log   It claims the newest log when it asks for votes.\n\n" +
 		"Confirmed writes may be lost, a term may get two leaders, and a node may stop for\n" +
 		"good to protect its data. `why`, `log` and `check` show such damage.\n\n" +

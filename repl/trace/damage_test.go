@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"kv/repl/print"
 )
 
 // rivals is a record in which n1 and n3 lead term 3.
@@ -62,7 +64,8 @@ func TestLogAfterLie(t *testing.T) {
 	}
 	r.markLost("n1", entries)
 	all.markUncommitted(entries, r.members, r)
-	if entries[0].State != committedLost || entries[1].State != maybeCommitted || !strings.Contains(all.Draw(80), "2×") {
-		t.Errorf("the entries are %v, and drawn as\n%s", entries, all.Draw(80))
+	drawn := print.Uncolored(all.Draw(80))
+	if entries[0].State != committedLost || entries[1].State != maybeCommitted || !strings.Contains(drawn, "2×") {
+		t.Errorf("the entries are %v, and drawn as\n%s", entries, drawn)
 	}
 }

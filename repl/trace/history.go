@@ -258,7 +258,8 @@ func (h *history) addPause(member string, at time.Time, begins bool) {
 	}
 }
 
-// leaders returns who was leader with contact to a majority, in the order of the terms or, after a disk has lied, of time.
+// leaders returns who was leader with contact to a majority, in the order of the terms. After a disk has lied, it is
+// the order of time.
 func (h *history) leaders() []span {
 	var all []span
 	for _, spans := range h.spans {

@@ -63,6 +63,9 @@ func ReadMark(dir *storage.Dir, name string) *Mark {
 	return m
 }
 
+// IsDiverged reports whether an error is a consensus.ErrDiverged.
+func IsDiverged(err error) bool { return errors.Is(err, consensus.ErrDiverged) }
+
 // ClearMark removes the mark of a directory, if there is one.
 func ClearMark(dir *storage.Dir) error { return dir.RemoveFile(divergedFile) }
 

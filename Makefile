@@ -94,7 +94,7 @@ wander: ## let SEEDS students leave the recipe of each lesson, and find their wa
 
 LIARS ?= 100
 lies: ## type random commands with lies, LIARS=100 times, and take each lesson about lies 20 times at two speeds
-	$(GO) test -count 1 -timeout 0 ./repl/lessons -run '^Test(RandomLies|SameEnd)$$' -liars $(LIARS) -runs 20 -reading 40s $(FLAGS)
+	$(GO) test -count 1 -timeout 0 ./repl/lessons -run '^Test(RandomLies|SameEnd)$$' -liars $(LIARS) -runs 20 -reading 5s $(FLAGS)
 
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies

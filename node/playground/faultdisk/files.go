@@ -11,8 +11,8 @@ import (
 type file struct {
 	path    string // where it is now: in the trash once it is removed or replaced
 	pending []*overwrite
-	// doomed is set for a file that was created while the disk lies. A power cut removes it, so its content is not kept,
-	// which would take ever more space.
+	// doomed is set for a file that was created while the disk lies. A power cut removes it, so its content is not
+	// kept, which would take ever more space.
 	doomed bool
 }
 

@@ -66,7 +66,7 @@ export const welcome = length =>
 
 /** @param {import('./write.js').Write} write */
 function stagesOf({ stage, stages }) {
-  const lesson = nextLesson('election')
+  const lesson = nextLesson('write')
   const isDone = (/** @type {number} */ i) => i < stage || stage === lastStage
   return h(
     'div',
@@ -86,7 +86,7 @@ function stagesOf({ stage, stages }) {
     ),
     lesson &&
       onward(
-        'Next: what if the leader dies?',
+        'Next: what is consensus?',
         [`Lesson ${lesson.place}, ${lesson.minutes} min\u2002`, h('code', {}, `learn ${lesson.name}`)],
         running(learn('', lesson.name)),
       ),

@@ -173,16 +173,20 @@ func (b *background) show() (any, error) {
 	return resultsOf(b.clients.Report(), b.clients.Progress().Recent), nil
 }
 
+// stop waits for the last answers without b.mu. A lesson asks for the load meanwhile, and in virtual time a wait for a
+// mutex would stop the clock.
 func (b *background) stop() (any, error) {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.clients == nil {
+	clients := b.clients
+	if clients != nil {
+		b.clients = nil
+		b.running.Store(false)
+	}
+	b.mu.Unlock()
+	if clients == nil {
 		return nil, errNoLoad
 	}
-	results := b.clients.stop()
-	b.clients = nil
-	b.running.Store(false)
-	return results, nil
+	return clients.stop(), nil
 }
 
 // Close ends the load with the session.

@@ -192,7 +192,8 @@ func (s *Session) source(ctx context.Context, env *command.Env, args []string) (
 		return nil, err
 	}
 	defer file.Close()
-	if code, exit := s.play(ctx, file, &script{name: name, args: args[1:], outer: s.script}); exit || code != print.ExitOK {
+	sourced := &script{name: name, args: args[1:], outer: s.script}
+	if code, exit := s.play(ctx, file, sourced); exit || code != print.ExitOK {
 		return nil, &command.ScriptError{ExitCode: code, Exit: exit}
 	}
 	return nil, nil

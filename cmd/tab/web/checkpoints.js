@@ -5,7 +5,8 @@
 
 const pageWords = 16_384 // words of 4 bytes in a page of WebAssembly's memory
 const groupWords = 32 // words for which a patch has one mask
-const maxOlderBytes = 40 << 20 // of all checkpoints together, besides the one whole copy of the memory
+const maxBytes = 99 << 20 // of all checkpoints together
+const maxCopyBytes = 64 << 20 // a larger copy counts as this, so that some steps are kept even after a heavy load
 
 /**
  * @typedef {Int32Array} Patch Turns a page into an earlier version. For each group of words that differ it has the
@@ -89,7 +90,11 @@ export class Checkpoints {
 
   /** The memory that all checkpoints take. */
   get bytes() {
-    return 4 * pageWords * this.#copy.length + this.#olderBytes()
+    return this.#copyBytes() + this.#olderBytes()
+  }
+
+  #copyBytes() {
+    return 4 * pageWords * this.#copy.length
   }
 
   #olderBytes() {
@@ -123,6 +128,7 @@ export class Checkpoints {
       patchBytes += patch?.byteLength ?? 0
     }
     this.#all.push({ extra, extraBytes, pageCount, patches, patchBytes, restoreRuntime: this.#saveRuntime() })
+    const maxOlderBytes = maxBytes - Math.min(this.#copyBytes(), maxCopyBytes)
     for (;;) {
       Object.assign(this.#all[0], { patches: new Map(), patchBytes: 0 }) // no checkpoint comes before the oldest
       if (this.#all.length === 1 || this.#olderBytes() <= maxOlderBytes) return

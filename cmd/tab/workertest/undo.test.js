@@ -76,7 +76,7 @@ test('each step is done, undone and done again with the same answers', t => {
 })
 
 test('a reader who takes a minute for each step can go back five', { skip: !isLong }, t => {
-  tab.run('learn own-term') // it has five nodes
+  tab.run('learn own-term')
   for (let i = 0; i < 6; i++) {
     tab.wait(60_000)
     tab.run('learn skip')

@@ -88,7 +88,7 @@ func BenchmarkTabIdle(b *testing.B) {
 	w := openTab(b, serveSite(b))
 	w.answer("put city Rome")
 	// The mouse moves now and then, as that of a reader does.
-	browse.Eval[any](w.Page, `window.reader = setInterval(() => dispatchEvent(new PointerEvent("pointermove")), 20_000)`)
+	browse.Eval[any](w.Page, `window.reader = setInterval(() => dispatchEvent(new Event("pointermove")), 20_000)`)
 	time.Sleep(time.Minute) // the browser optimizes the program meanwhile
 	measure := func(b *testing.B) {
 		before := w.processorTime()

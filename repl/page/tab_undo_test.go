@@ -84,7 +84,8 @@ func TestTabRests(t *testing.T) {
 		return browse.Eval[float64](w.Page, clock) - before
 	}
 	passed()
-	if text := browse.Eval[string](w.Page, `document.querySelector("#simulated").textContent`); text != "times are simulated" {
+	text := browse.Eval[string](w.Page, `document.querySelector("#simulated").textContent`)
+	if text != "times are simulated" {
 		t.Errorf("during a load, the page says %q", text)
 	}
 

@@ -38,7 +38,8 @@ const (
 )
 
 // hashedName matches the names of the program's file and of the directory with the scripts. The hash keeps a cache from
-// mixing two builds. The program's name does not end in .gz, because some servers would then have the browser unpack it.
+// mixing two builds. The program's name does not end in .gz, because some servers would then have the browser
+// unpack it.
 var hashedName = regexp.MustCompile(`^kv-[0-9a-f]{12}\.(bin|files)$`)
 
 // nameOf returns a name that hashedName matches.

@@ -49,8 +49,9 @@ func TestNoticesStayText(t *testing.T) {
 func TestImportsAreFound(t *testing.T) {
 	s := &sources{project: project}
 	files := s.fallback()
+	anyImport := regexp.MustCompile(`(?m)^(?:import|export|\}).*'(.*\.js)'$`)
 	for name, code := range files {
-		for _, found := range regexp.MustCompile(`(?m)^(?:import|export|\}).*'(.*\.js)'$`).FindAllStringSubmatch(code, -1) {
+		for _, found := range anyImport.FindAllStringSubmatch(code, -1) {
 			if _, ok := files[strings.TrimPrefix(found[1], "./")]; !ok {
 				t.Errorf("%s imports %s, which the site lacks", name, found[1])
 			}

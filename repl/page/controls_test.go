@@ -134,10 +134,12 @@ const layoutFaults = `(() => {
 	}
 	const isCut = e => e.scrollWidth > e.clientWidth + 1 || e.scrollHeight > e.clientHeight + 2
 	return [
-		...all("html, #sentence, #motion span, #tools span").filter(isCut).map(e => e.textContent.slice(0, 50) + " is cut"),
+		...all("html, #sentence, #motion span, #tools span").filter(isCut)
+			.map(e => e.textContent.slice(0, 50) + " is cut"),
 		...all("[data-member], .task, [data-tab=cluster] #motion button")
 			.filter(e => !isInView(e)).map(e => e.outerHTML.slice(0, 80) + " is out of view"),
-		...all("header").filter(e => e.getBoundingClientRect().bottom > all("#picture")[0].getBoundingClientRect().top + 1)
+		...all("header")
+			.filter(e => e.getBoundingClientRect().bottom > all("#picture")[0].getBoundingClientRect().top + 1)
 			.map(() => "the picture covers the headline"),
 		...all("#timeline").filter(e => e.clientWidth < 100).map(() => "the timeline is too narrow"),
 	]

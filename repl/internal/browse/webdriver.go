@@ -93,7 +93,8 @@ func dragActions(from, to [2]float64) []object {
 // specialKeys translates the keys of chromedp's package kb: Tab, Enter, Escape, the arrows, End and Home.
 var specialKeys = map[rune]rune{
 	'\t': '\ue004', '\r': '\ue006', '\x1b': '\ue00c',
-	'\u0301': '\ue015', '\u0302': '\ue012', '\u0303': '\ue014', '\u0304': '\ue013', '\u0305': '\ue010', '\u0306': '\ue011',
+	'\u0301': '\ue015', '\u0302': '\ue012', '\u0303': '\ue014',
+	'\u0304': '\ue013', '\u0305': '\ue010', '\u0306': '\ue011',
 }
 
 // keyActions returns the input of driver.press.

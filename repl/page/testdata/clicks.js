@@ -19,7 +19,8 @@
 
   // A part of the page is chosen first, or the many entries of the picture would get most clicks.
   const parts = ['nav', 'header', '#picture', '#course', '#browser', 'aside', '#lesson', '#time', '#shell', '#details']
-  const controlsOf = part => all(`${part} :is(button, summary, [role=button], [role=slider], [type=range], [type=checkbox])`)
+  const controls = 'button, summary, [role=button], [role=slider], [type=range], [type=checkbox]'
+  const controlsOf = part => all(`${part} :is(${controls})`)
   const pick = (list, random) => list[Math.floor(random * list.length)]
   const anyControl = (a, b, c) => {
     const lists = (first('#question[open]') ? ['#question'] : parts).map(controlsOf).filter(list => list.length)

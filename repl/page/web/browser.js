@@ -50,7 +50,8 @@ class Answer {
     if (connection !== this.connection) return
     if (scrolled) this.rows.scrollTop = scrolled
     const more = () => this.show(query, Math.min(3 * limit, mostRows), create, this.rows.scrollTop)
-    if (failure || count <= limit) this.status.replaceChildren(failure || (count ? '' : query.command === 'find' ? 'Nothing matches.' : 'No keys.'))
+    const none = query.command === 'find' ? 'Nothing matches.' : 'No keys.'
+    if (failure || count <= limit) this.status.replaceChildren(failure || (count ? '' : none))
     else this.status.replaceChildren(`The first ${grouped(limit)}. `, limit < mostRows ? button('Show more', more) : 'Search for the others.')
   }
 }

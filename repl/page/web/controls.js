@@ -1,5 +1,5 @@
-// Decides which controls the page has, which of them are enabled, and what they run. It uses no DOM, so Node.js can test
-// it. commands.js has the commands for the nodes and the links.
+// Decides which controls the page has, which of them are enabled, and what they run. It uses no DOM, so Node.js can
+// test it. commands.js has the commands for the nodes and the links.
 import { holds, isRunning } from './frame.js'
 import { lastStage, writeOf } from './write.js'
 
@@ -11,7 +11,7 @@ import { lastStage, writeOf } from './write.js'
  * @property {string} command '' if the button does nothing at the moment.
  * @property {string} [shown] What the button and the output show in place of the command.
  * @property {string} [question] What is asked first.
- * @property {string} [group] Of the buttons of a group, only one runs at a time. By default, a command is its own group.
+ * @property {string} [group] Only one button of a group runs at a time. By default, a command is its own group.
  */
 
 const pause = 'hold -pace step'
@@ -23,8 +23,8 @@ export const playAt = ms => `hold -pace ${ms / 1000}s`
 const isPlaying = frame => Boolean(frame.slow_motion?.pace_ms)
 
 /**
- * Reports whether a lesson holds the messages, and says which of them to deliver. Any other could take the nodes off the
- * lesson's path. A pause by the person is no such hold, and the person can end it.
+ * Reports whether a lesson holds the messages, and says which of them to deliver. Any other could take the nodes off
+ * the lesson's path. A pause by the person is no such hold, and the person can end it.
  * @param {Frame} frame
  */
 export const isGuided = frame => Boolean(frame.lesson?.holds) && holds(frame) && !isPlaying(frame)

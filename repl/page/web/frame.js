@@ -4,8 +4,8 @@
 /** @typedef {Sent.Entry & {replaced?: boolean}} Entry playback.js marks an entry that is about to leave the log. */
 /** @typedef {Sent.OwnValue & {bytes?: string}} OwnValue The bytes are those of its key. */
 /**
- * @typedef {Omit<Sent.Member, 'log'> & {log: Entry[], own?: OwnValue}} Member keys.js adds the member's own value of the
- *   selected key.
+ * @typedef {Omit<Sent.Member, 'log'> & {log: Entry[], own?: OwnValue}} Member keys.js adds the member's own value of
+ *   the selected key.
  */
 /** @typedef {Omit<Sent.Frame, 'members'> & {members: Member[]}} Frame */
 

@@ -6,7 +6,7 @@ class Refused extends Error {}
 
 async function call(path, options = {}) {
   const response = await request(path, options)
-  if (response.status === 401) throw new Refused('Open the whole link that kv printed last. The command web prints it again.')
+  if (response.status === 401) throw new Refused('Open the whole link that kv printed last, or type web for it.')
   if (!response.ok) throw new Refused(await response.text())
   return response
 }

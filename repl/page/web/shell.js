@@ -56,8 +56,8 @@ export function preview(command) {
 const pressed = new Map()
 
 /**
- * Returns the attributes that make a button run a command. After a click the button is busy until a frame shows what the
- * command has done. Before that, it would offer the same command again, such as the kill of a dead leader.
+ * Returns the attributes that make a button run a command. After a click the button is busy until a frame shows what
+ * the command has done. Before that, it would offer the same command again, such as the kill of a dead leader.
  * @param {Offer} offer
  * @param {() => void} [after] Is called when the command has ended.
  */

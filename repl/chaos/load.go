@@ -122,8 +122,9 @@ func (c *clients) close() {
 
 // background is the load that runs beside the session's commands.
 type background struct {
-	mu      sync.Mutex
-	clients *clients // guarded by mu; nil if none runs
+	mu       sync.Mutex
+	clients  *clients // guarded by mu; nil if none runs
+	starting bool     // guarded by mu
 	// running tells the page whether clients is set; nil before the first load. Guarded by mu.
 	running *running.Load
 }
@@ -132,14 +133,18 @@ var errNoLoad = errors.New("no load is running; start one with `load 500`")
 
 func (b *background) start(ctx context.Context, env *command.Env, flags *loadFlags) (any, error) {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.clients != nil {
+	taken := b.clients != nil || b.starting
+	b.starting = b.starting || !taken
+	b.mu.Unlock()
+	if taken {
 		return nil, errors.New("a load is running already; end it with `load stop`")
 	}
 	// The random part keeps loads of other sessions off these keys.
 	cfg := load.Config{Prefix: fmt.Sprintf("load/%06x/", rand.Uint32N(1<<24)), Seed: rand.Uint64(), History: env.History}
-	var err error
-	b.clients, err = startClients(ctx, env.Client, flags, cfg)
+	clients, err := startClients(ctx, env.Client, flags, cfg) // without b.mu, as in stop
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.clients, b.starting = clients, false
 	b.running = command.Of[running.Load](env.State)
 	b.running.Store(err == nil)
 	return loadStarted{Rate: flags.rate, Clients: flags.clients, Prefix: cfg.Prefix, keys: flags.keys}, err

@@ -203,6 +203,13 @@ func TestDiscoversMembers(t *testing.T) {
 	})
 }
 
+// saysOnce reports whether an error gives one reason for two addresses, in either order.
+func saysOnce(err error, reason, a, b string) bool {
+	text := fmt.Sprint(err)
+	return strings.Contains(text, a+": "+reason+" (the same at "+b+")") ||
+		strings.Contains(text, b+": "+reason+" (the same at "+a+")")
+}
+
 func TestUnreachable(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
@@ -212,10 +219,8 @@ func TestUnreachable(t *testing.T) {
 		if !errors.Is(err, client.ErrUnreachable) || client.OutcomeOf(err) != client.NotDone {
 			t.Fatalf("%v, %v", err, client.OutcomeOf(err))
 		}
-		for _, address := range []string{a, b} {
-			if !strings.Contains(err.Error(), address+": connection refused") {
-				t.Errorf("text %q does not say what %s did", err, address)
-			}
+		if !saysOnce(err, "connection refused", a, b) {
+			t.Errorf("text %q does not say what %s and %s did", err, a, b)
 		}
 		if _, err := c.Health(within(t, 5*time.Second)); !errors.Is(err, client.ErrUnreachable) {
 			t.Errorf("health: %v", err)

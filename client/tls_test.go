@@ -155,7 +155,7 @@ func TestTLSMismatch(t *testing.T) {
 	}
 	two := []string{newMember(t, "n2").address, newMember(t, "n3").address}
 	c = newClient(t, two, client.WithTLS(cfg), client.WithConnectTimeout(time.Millisecond))
-	if _, err := c.Get(within(t, 30*time.Second), "k"); err == nil || !strings.Contains(err.Error(), two[0]+": the server does not use TLS") || !strings.Contains(err.Error(), two[1]+": the server does not use TLS") {
+	if _, err := c.Get(within(t, 30*time.Second), "k"); !saysOnce(err, "the server does not use TLS", two[0], two[1]) {
 		t.Errorf("TLS with two members that speak none: %v", err)
 	}
 	plain := newClient(t, []string{newTLSMember(t, a).address}, client.WithConnectTimeout(time.Millisecond))

@@ -87,10 +87,12 @@ func (s *student) survives(line string) {
 		if mayWait {
 			limit = 5 * time.Second
 		}
-		ctx, cancel := context.WithTimeout(s.t.Context(), limit)
+		// The limit is a Ctrl-C. A deadline would replace the client's own timeout, which has to end the command.
+		ctx, cancel := context.WithCancel(s.t.Context())
+		interrupt := time.AfterFunc(limit, cancel)
 		fmt.Fprintln(&s.printed, ">", typed)
 		s.session.Run(ctx, typed)
-		if ctx.Err() != nil && !mayWait {
+		if !interrupt.Stop() && !mayWait {
 			s.t.Fatalf("%s has not ended\n%s", typed, &s.printed)
 		}
 		cancel()

@@ -35,7 +35,7 @@ LONG_CALL = ^.testsched\.Long|testsched\.Size
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '$(LONG_CALL)' .)
 LONG = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /$(LONG_CALL)/ { print test }' $(LONG_FILES) | paste -sd '|' -)
 long: ## run the tests that call testsched.Long or testsched.Size, at their full size
-	KV_LONG=1 $(GO) test -parallel 8 -run '^($(LONG))$$' $(sort $(dir $(LONG_FILES)))
+	KV_LONG=1 $(GO) test -timeout 1h -parallel 8 -run '^($(LONG))$$' $(sort $(dir $(LONG_FILES)))
 
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.

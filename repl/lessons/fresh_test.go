@@ -226,7 +226,7 @@ func TestStarts(t *testing.T) {
 	for _, l := range all() {
 		t.Run(l.name, func(t *testing.T) {
 			s, times, first := newPerson(t), *starts, ""
-			hard := slices.Contains([]string{"log-repair", "old-log", "own-term"}, l.name)
+			hard := slices.Contains([]string{"log-repair", "old-log", "own-term", "lost-write", "false-log"}, l.name)
 			if hard {
 				times = *hardStarts
 			}

@@ -98,10 +98,11 @@ func (w window) tabTo(selector string) {
 // quoted returns a regular expression for a text.
 func quoted(text string) string { return regexp.QuoteMeta(text) }
 
-// press clicks the button for a command in a part of the page, and waits until the command has run.
+// press clicks the button for a command in a part of the page once it is enabled, and waits until the command has run.
 func (w window) press(part, command string) {
 	before := browse.Eval[int](w.Page, runsOf(command))
-	w.Click(fmt.Sprintf(`[...document.querySelectorAll("%s button")].find(b => b.lastChild.textContent === %q)`, part, command))
+	const buttons = `[...document.querySelectorAll("%s button:not([aria-disabled])")]`
+	w.Click(fmt.Sprintf(buttons+`.find(b => b.lastChild.textContent === %q)`, part, command))
 	w.Wait(fmt.Sprintf("%s > %d", runsOf(command), before))
 }
 

@@ -168,7 +168,7 @@ func TestPageFitsSmallWindows(t *testing.T) {
 	w.shows("#lesson .place", "^Challenge")
 	look("challenge")
 	w.answer("learn stop; put city Rome; kill n1")
-	w.says("became leader")
+	w.leader([]string{"n2", "n3"}, 1)
 	look("election")
 
 	t.Log("a phone has buttons that write, and that end slow motion")

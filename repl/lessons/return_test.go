@@ -179,16 +179,22 @@ func TestBackAndAgain(t *testing.T) {
 // node has.
 func TestNoChangesNothing(t *testing.T) {
 	asPerson(t, func(s *student) {
+		// A running lesson reads the session's Env, so the function is set once, and only its answer changes.
+		asked, yes := new([]string), false
+		s.session.Env.Confirm = func(question string) bool {
+			*asked = append(*asked, question)
+			return yes
+		}
 		s.types("learn 1.2; leader; isolate n3; put mine 1; kill n2 -y; kill n1 -y")
 		time.Sleep(time.Second)
-		asked, id := s.answers(false), s.asks("nodes")+s.asks("faults")
+		id := s.asks("nodes") + s.asks("faults")
 		s.types("learn back; learn again; learn skip")
 		s.isAt(2)
 		if len(*asked) != 3 || !strings.Contains((*asked)[2], "(mine)") || s.asks("nodes")+s.asks("faults") != id {
 			s.t.Errorf("asked %q\n%s", *asked, &s.printed)
 		}
 		s.saw(command.Unchanged)
-		s.answers(true)
+		yes = true
 		s.types("learn again; expect get mine fails with not-found")
 	})
 }

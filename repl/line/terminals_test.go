@@ -69,9 +69,11 @@ func TestInputThatIsLeftOut(t *testing.T) {
 func TestHintHasNoColor(t *testing.T) {
 	t.Parallel()
 	x := newTerminal(t, 80, 24, func(c *Config) { c.Color, c.Hint = true, func(string) string { return " KEY" } })
-	x.start()
+	text := x.start()
 	x.press("get")
 	x.wait("> get KEY")
+	x.press("\r")
+	<-text
 	if !strings.Contains(x.output(), "\x1b[2m KEY") {
 		t.Errorf("the hint is not faint: %q", x.output())
 	}

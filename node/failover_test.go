@@ -244,20 +244,25 @@ func TestFailoverStaysFast(t *testing.T) {
 	})
 }
 
-// The followers ask for a leader that has fallen silent. Once it is removed, its name and address are free for another
-// cluster.
-func TestRemovedLeaderIsLeftAlone(t *testing.T) {
+// Once a member is removed, its name and address are free for another cluster at once. That includes a former leader,
+// for which the followers have been asking.
+func TestRemovedMemberIsLeftAlone(t *testing.T) {
 	t.Parallel()
-	atSite(t, siteKind{}, func(s *site) {
-		s.join("n1", "n2", "n3")
-		s.kill("n1")
-		time.Sleep(3 * time.Second)
-		s.remove("n2", "n1")
-		time.Sleep(12 * time.Second) // the leader's last append waits for n1, too
-		s.must(os.RemoveAll(s.dir("n1")))
-		s.found()
-		time.Sleep(3 * time.Second)
-		_, err := api(s.T, s.nodes["n1"]).Put(s.ctx, &kvv1.PutRequest{Key: []byte("k")})
-		s.must(err)
-	})
+	for _, leader := range []string{"n1", "n2"} {
+		t.Run(leader+" leads", func(t *testing.T) {
+			atSites(t, func(s *site) {
+				s.join("n1", "n2", "n3")
+				s.lead(leader)
+				s.kill("n1")
+				time.Sleep(3 * time.Second)
+				s.remove("n2", "n1")
+				time.Sleep(time.Second) // for the notice of the removal, which must find no node
+				s.must(os.RemoveAll(s.dir("n1")))
+				s.found()
+				time.Sleep(20 * time.Second)
+				_, err := api(s.T, s.nodes["n1"]).Put(s.ctx, &kvv1.PutRequest{Key: []byte("k")})
+				s.must(err)
+			})
+		})
+	}
 }

@@ -33,9 +33,20 @@ func (t *Transport) Join(ctx context.Context, id raft.ServerID, addr raft.Server
 	return ask(ctx, t, call{name: "join", id: id, target: addr}, kvv1.RaftClient.Join, req)
 }
 
-// Removed tells a node that the cluster has removed it.
+// Removed tells a node that the cluster has removed it. The call has a connection of its own, because the usual ones
+// are not opened again for a former member.
 func (t *Transport) Removed(ctx context.Context, id raft.ServerID, addr raft.ServerAddress, req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
-	return ask(ctx, t, call{name: "removed", id: id, target: addr}, kvv1.RaftClient.Removed, req)
+	c := call{name: "removed", id: id, target: t.contacts.address(id, addr)}
+	conn, err := t.peers.dialOnce(id, c.target)
+	if err != nil {
+		return nil, fmt.Errorf("%s to %s: %w", c.name, c.id, notConnected(err))
+	}
+	defer func() { _ = conn.Close() }()
+	resp, err := kvv1.NewRaftClient(conn).Removed(ctx, req)
+	if err != nil {
+		return nil, t.refused(callError(ctx, c, err))
+	}
+	return resp, nil
 }
 
 // Conn returns the connection to a node for the services of its Config.Register. The transport owns it and closes it

@@ -36,6 +36,24 @@ type peer struct {
 
 	failure atomic.Pointer[dialFailure] // of the last attempt to connect; nil if it succeeded
 	checked atomic.Bool                 // see checkReceiver
+
+	wasMember atomic.Bool // at some attempt to connect; see hasLeft
+}
+
+// errFormerMember is the error of an attempt to connect to a node that has left the cluster.
+var errFormerMember = errors.New("it is no longer a member")
+
+// hasLeft reports whether a peer was a member at an earlier attempt to connect, and is none now. Raft and gRPC go on
+// calling a removed member for up to a minute. A new node with its name and address would conclude from those calls
+// that it has lost its data; see otherCluster.
+//
+// A peer that never was a member may be a leader that this node's log does not have yet.
+func (ps *peers) hasLeft(id raft.ServerID, p *peer) bool {
+	if ps.cfg.Address(id) != "" {
+		p.wasMember.Store(true)
+		return false
+	}
+	return p.wasMember.Load()
 }
 
 type dialFailure struct {
@@ -116,6 +134,20 @@ func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, e
 	return p, nil
 }
 
+// dialOnce returns a connection that the caller must close. Its errors are those of get.
+func (ps *peers) dialOnce(id raft.ServerID, address raft.ServerAddress) (*peerConn, error) {
+	ps.mu.Lock()
+	closed := ps.closed
+	ps.mu.Unlock()
+	if closed {
+		return nil, raft.ErrTransportShutdown
+	}
+	if err := ps.cfg.checkSuspended(); err != nil {
+		return nil, err
+	}
+	return ps.dial(id, &peer{address: address}, ps.cfg.deadAfter())
+}
+
 // dial returns a connection for calls to a peer, which breaks if a ping has no answer after a time.
 func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peerConn, error) {
 	_, notIP := netip.ParseAddrPort(string(p.address))
@@ -128,6 +160,9 @@ func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peer
 	opts := []grpc.DialOption{
 		grpc.WithKeepaliveParams(clientKeepalive(deadAfter)),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			if ps.hasLeft(id, p) {
+				return nil, errFormerMember
+			}
 			conn, err := ps.cfg.TCP.Dial(ctx, address, timeout)
 			if err == nil {
 				c.socket.Store(&conn)

@@ -19,10 +19,10 @@ import (
 	"kv/node/internal/peers"
 	"kv/node/internal/resources"
 	"kv/node/internal/safeguard"
-	"kv/node/internal/sockerr"
 	"kv/node/storage"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/sockerr"
 )
 
 // Open starts a node from its data directory. If the directory belongs to a cluster, the node is a member

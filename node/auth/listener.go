@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -21,6 +20,7 @@ import (
 	"kv/proto/dial"
 	"kv/proto/kverr"
 	"kv/proto/pki"
+	"kv/proto/sockerr"
 )
 
 // anonymousTimeout is how long a connection without a valid certificate stays open: long enough to log in.
@@ -120,7 +120,7 @@ func (c *conn) shakeHands() error {
 // isAbandoned reports whether a handshake has failed because its connection was closed, as by a probe of the port or by
 // a client that exits.
 func isAbandoned(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || sockerr.Reset(err)
 }
 
 // identify verifies the peer's certificates. It returns an error if the connection must not be used.

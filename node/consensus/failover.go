@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/internal/beat"
-	"kv/node/internal/sockerr"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/sockerr"
 )
 
 const (

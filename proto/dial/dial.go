@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"kv/proto/kverr"
+	"kv/proto/sockerr"
 )
 
 // Dialer dials one address. It is safe for concurrent use.
@@ -171,7 +172,7 @@ func (c *observedConn) Read(b []byte) (int, error) {
 			refusal := parseRefusal(b[:n]).problem(overTLS)
 			c.dialer.refusal.Store(refusal)
 			p := cmp.Or(refusal, recognize(b[:n], overTLS))
-			if n == 0 && !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
+			if n == 0 && !errors.Is(err, io.EOF) && !sockerr.Reset(err) {
 				p = kverr.ErrUnreachable.Withf("the server accepts connections but does not respond")
 			}
 			if c.suspect.Store(p != nil); p != nil || !overTLS { // otherwise the handshake decides

@@ -7,10 +7,12 @@ import (
 	"syscall"
 )
 
-// Winsock's WSAEADDRINUSE and WSAECONNREFUSED. No other system has errors with such high numbers.
+// The numbers of Winsock. No other system has errors with such high numbers.
 const (
-	winsockInUse   = syscall.Errno(10048)
-	winsockRefused = syscall.Errno(10061)
+	winsockInUse   = syscall.Errno(10048) // WSAEADDRINUSE
+	winsockAborted = syscall.Errno(10053) // WSAECONNABORTED, where other systems have EPIPE
+	winsockReset   = syscall.Errno(10054) // WSAECONNRESET
+	winsockRefused = syscall.Errno(10061) // WSAECONNREFUSED
 )
 
 // InUse reports whether a listener has failed because another one has its address.
@@ -21,4 +23,10 @@ func InUse(err error) bool {
 // Refused reports whether a connection has failed because nothing listens at its address.
 func Refused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, winsockRefused)
+}
+
+// Reset reports whether a read or a write has failed because the other side has dropped the connection.
+func Reset(err error) bool {
+	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
+		errors.Is(err, winsockReset) || errors.Is(err, winsockAborted)
 }

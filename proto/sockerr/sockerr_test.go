@@ -27,11 +27,21 @@ func TestErrorsOfThisSystem(t *testing.T) {
 	if !Refused(err) || InUse(err) {
 		t.Errorf("a port without a listener: %v", err)
 	}
+	accepted, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = accepted.(*net.TCPConn).SetLinger(0)
+	accepted.Close()
+	if _, err = conn.Read(make([]byte, 1)); !Reset(err) || Refused(err) {
+		t.Errorf("a dropped connection: %v", err)
+	}
 }
 
 func TestErrorsOfWinsock(t *testing.T) {
 	failure := func(number syscall.Errno) error { return &net.OpError{Err: os.NewSyscallError("call", number)} }
-	if !InUse(failure(10048)) || !Refused(failure(10061)) || Refused(failure(10060)) {
+	if !InUse(failure(10048)) || !Refused(failure(10061)) || Refused(failure(10060)) ||
+		!Reset(failure(10053)) || !Reset(failure(10054)) || Reset(failure(10061)) {
 		t.Error("the numbers of Winsock are not recognized")
 	}
 }

@@ -52,6 +52,8 @@ func TestPromptOnADumbTerminal(t *testing.T) {
 	if strings.Contains(prompt, "n1[") || !strings.Contains(prompt, "2/3") {
 		t.Errorf("the prompt after the kill is %q", prompt)
 	}
+	x.Press("put a it's\n")
+	x.Wait(`a quote is open.*\n\.\.\.>$`)
 }
 
 func TestWidthsInAChineseLocale(t *testing.T) {

@@ -37,11 +37,23 @@ func (e *Editor) readDumb(question string) (string, error) {
 			return "", ErrInterrupted
 		case question == "" && e.cfg.Unfinished(text):
 			text += "\n"
-			e.write(nextRowPrompt)
+			e.write(e.hintForSecondRow(text) + nextRowPrompt)
 		default:
 			return text, nil
 		}
 	}
+}
+
+// hintForSecondRow returns a row that says why the first row of a text has not run, such as that a quote is open.
+// It returns "" for later rows.
+func (e *Editor) hintForSecondRow(text string) string {
+	if strings.Count(text, "\n") > 1 {
+		return ""
+	}
+	if hint := e.cfg.Hint(text); hint != "" {
+		return hint + "\n"
+	}
+	return ""
 }
 
 // promptDumb prints the output that waits, and the prompt. The caller holds e.mu.

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -256,7 +257,6 @@ func TestRemovedMemberIsLeftAlone(t *testing.T) {
 				s.kill("n1")
 				time.Sleep(3 * time.Second)
 				s.remove("n2", "n1")
-				time.Sleep(time.Second) // for the notice of the removal, which must find no node
 				s.must(os.RemoveAll(s.dir("n1")))
 				s.found()
 				time.Sleep(20 * time.Second)
@@ -265,4 +265,32 @@ func TestRemovedMemberIsLeftAlone(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The notice of a removal may reach a new cluster at the member's address. That is no sign of a mistaken -bootstrap.
+func TestLateNoticeOfRemoval(t *testing.T) {
+	late := grpc.WithChainUnaryInterceptor(func(
+		ctx context.Context, method string, req, resp any, conn *grpc.ClientConn, next grpc.UnaryInvoker,
+		options ...grpc.CallOption,
+	) error {
+		if method == kvv1.Raft_Removed_FullMethodName {
+			time.Sleep(900 * time.Millisecond)
+		}
+		return next(ctx, method, req, resp, conn, options...)
+	})
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n1", "n2")
+		cfg := s.config("n2")
+		cfg.DialOptions = append(cfg.DialOptions, late)
+		awaitReady(s.ctx, s.T, s.open(cfg))
+		s.lead("n2")
+		s.remove("n2", "n1")
+		s.must(os.RemoveAll(s.dir("n1")))
+		s.peers = false // -bootstrap is quicker than the notice
+		s.found()
+		time.Sleep(2 * time.Second)
+		_, err := api(s.T, s.nodes["n1"]).Put(s.ctx, &kvv1.PutRequest{Key: []byte("k")})
+		s.must(err)
+	})
 }

@@ -37,11 +37,12 @@ func (t *Transport) Join(ctx context.Context, id raft.ServerID, addr raft.Server
 // are not opened again for a former member.
 func (t *Transport) Removed(ctx context.Context, id raft.ServerID, addr raft.ServerAddress, req *kvv1.RemovedRequest) (*kvv1.RemovedResponse, error) {
 	c := call{name: "removed", id: id, target: t.contacts.address(id, addr)}
-	conn, err := t.peers.dialOnce(id, c.target)
+	conn, err := t.peers.dialRemoved(id, c.target)
 	if err != nil {
 		return nil, fmt.Errorf("%s to %s: %w", c.name, c.id, notConnected(err))
 	}
 	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(t.calls.context(), func() { _ = conn.Close() })() // Close does not know this connection
 	resp, err := kvv1.NewRaftClient(conn).Removed(ctx, req)
 	if err != nil {
 		return nil, t.refused(callError(ctx, c, err))

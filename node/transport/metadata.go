@@ -61,7 +61,8 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	switch {
 	case err != nil:
 	case cluster != t.cfg.ClusterID:
-		if t.cfg.Guard == nil || method != kvv1.Raft_Join_FullMethodName { // a removed member must not cause the warning
+		fromRemoved := t.cfg.Guard != nil && method == kvv1.Raft_Join_FullMethodName
+		if !fromRemoved && method != kvv1.Raft_Removed_FullMethodName { // neither shows that a cluster wants this node
 			t.noteOtherCluster(cluster, to)
 		}
 		err = kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, but the request is for cluster %s", t.cfg.ClusterID, cluster)

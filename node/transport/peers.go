@@ -38,6 +38,7 @@ type peer struct {
 	checked atomic.Bool                 // see checkReceiver
 
 	wasMember atomic.Bool // at some attempt to connect; see hasLeft
+	removed   bool        // it gets only the notice of its removal, so the handshake does not ask for it
 }
 
 // errFormerMember is the error of an attempt to connect to a node that has left the cluster.
@@ -134,8 +135,8 @@ func (ps *peers) connect(id raft.ServerID, address raft.ServerAddress) (*peer, e
 	return p, nil
 }
 
-// dialOnce returns a connection that the caller must close. Its errors are those of get.
-func (ps *peers) dialOnce(id raft.ServerID, address raft.ServerAddress) (*peerConn, error) {
+// dialRemoved returns a connection to a removed member, which the caller must close. Its errors are those of get.
+func (ps *peers) dialRemoved(id raft.ServerID, address raft.ServerAddress) (*peerConn, error) {
 	ps.mu.Lock()
 	closed := ps.closed
 	ps.mu.Unlock()
@@ -145,7 +146,7 @@ func (ps *peers) dialOnce(id raft.ServerID, address raft.ServerAddress) (*peerCo
 	if err := ps.cfg.checkSuspended(); err != nil {
 		return nil, err
 	}
-	return ps.dial(id, &peer{address: address}, ps.cfg.deadAfter())
+	return ps.dial(id, &peer{address: address, removed: true}, ps.cfg.deadAfter())
 }
 
 // dial returns a connection for calls to a peer, which breaks if a ping has no answer after a time.
@@ -172,7 +173,9 @@ func (ps *peers) dial(id raft.ServerID, p *peer, deadAfter time.Duration) (*peer
 	}
 	if ps.cfg.Guard != nil {
 		cfg := ps.cfg.Guard.DialTLS(string(id))
-		hello.Address(cfg, ps.cfg.ClusterID, string(id))
+		if !p.removed {
+			hello.Address(cfg, ps.cfg.ClusterID, string(id))
+		}
 		verify := cfg.VerifyConnection
 		cfg.VerifyConnection = func(s tls.ConnectionState) error { return p.note(verify(s)) }
 		opts = append(opts, grpc.WithTransportCredentials(credentials.NewTLS(cfg)))

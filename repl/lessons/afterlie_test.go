@@ -19,7 +19,7 @@ func TestAfterLie(t *testing.T) {
 		if len(*asked) != 1 || !strings.Contains((*asked)[0], "(mine)") || s.clusterID() != id {
 			s.t.Fatalf("asked %q", *asked)
 		}
-		s.session.Env.Above = nil
+		s.inScript()
 		s.types("learn 1.2; expect get mine fails with not-found")
 		s.types("put mine 1; lie n2 disk; learn stop; expect get mine fails with not-found")
 	})

@@ -113,13 +113,8 @@ func TestFresh(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s := newPerson(t)
+		asked := s.answers(true)
 		env := s.session.Env
-		env.Confirm = func(question string) bool {
-			if strings.Contains(question, "empty cluster") {
-				t.Errorf("asked without a key of the user: %s", question)
-			}
-			return true
-		}
 		addresses := env.Playground.Addresses()
 		s.types("learn 2.1")
 		first, id := s.logs(), s.clusterID()
@@ -145,6 +140,9 @@ func TestFresh(t *testing.T) {
 		if got := env.Playground.Addresses(); !slices.Equal(got, five) {
 			t.Errorf("the addresses of five nodes are %q, want %q", got, five)
 		}
+		if strings.Contains(strings.Join(*asked, "\n"), "empty cluster") {
+			t.Errorf("asked without a key of the user: %q", *asked)
+		}
 	})
 }
 
@@ -153,21 +151,19 @@ func TestOwnKeys(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		s := newPerson(t)
-		env, id := s.session.Env, s.clusterID()
-		var asked []string
-		yes := false
-		env.Confirm = func(question string) bool { asked = append(asked, question); return yes }
+		asked, id := s.answers(false), s.clusterID()
 		s.types("put mine 1; put load/1 3; put load/abcdef/1 4; put photo holiday.jpg")
 		s.types("kill n1; kill n2 -y; learn 1.3; expect get mine == 1")
-		if len(asked) != 1 || !strings.Contains(asked[0], "(load/1, mine, photo)") || s.clusterID() != id {
-			t.Fatalf("after a no: asked %q, cluster %s, want %s", asked, s.clusterID(), id)
+		if len(*asked) != 1 || !strings.Contains((*asked)[0], "(load/1, mine, photo)") || s.clusterID() != id {
+			t.Fatalf("after a no: asked %q, cluster %s, want %s", *asked, s.clusterID(), id)
 		}
-		yes, env.Above = true, nil
+		asked = s.answers(true)
+		s.inScript()
 		s.types("learn 1.3; expect get mine == 1")
 		s.atPrompt()
 		s.types("learn 1.3; expect get mine fails with not-found; learn race; learn lock")
-		if len(asked) != 2 {
-			t.Errorf("asked %q", asked)
+		if len(*asked) != 1 {
+			t.Errorf("asked %q", *asked)
 		}
 	})
 }

@@ -65,7 +65,7 @@ func newStudentOn(t *testing.T, nodes int) *student {
 	s.session.Out.Out, s.session.Err.Out = &s.printed, &s.printed
 	c := s.session.Env.Client.Clone(client.WithTimeout(4 * time.Second)) // some writes wait in vain
 	t.Cleanup(func() { c.Close() })
-	s.session.Env.Client = c
+	s.changeEnv(func(env *command.Env) { env.Client = c })
 	return s
 }
 
@@ -75,7 +75,7 @@ func newScriptFor(t *testing.T, l *lesson) *student {
 		return newStudentOn(t, l.nodes)
 	}
 	s := newPerson(t) // only a temporary playground allows a lie
-	s.session.Env.Above = nil
+	s.inScript()
 	if err := reset(t.Context(), s.session.Env, l.nodes); err != nil {
 		t.Fatal(err)
 	}
@@ -162,10 +162,24 @@ func TestLessons(t *testing.T) {
 	}
 }
 
+// changeEnv gives the student a session with a changed copy of the Env. It has the same lesson, but no variables. A test
+// must not change an Env in place, because a lesson reads that of its session from other goroutines.
+func (s *student) changeEnv(change func(*command.Env)) {
+	env := *s.session.Env
+	change(&env)
+	s.session = script.New(&env, table, s.session.Out, s.session.Err)
+}
+
 // atPrompt makes the student a person who types at a prompt.
 func (s *student) atPrompt() {
-	s.above = make(chan string, 10_000)
-	s.session.Env.Above = func(text string) { s.above <- text }
+	above := make(chan string, 10_000)
+	s.above = above
+	s.changeEnv(func(env *command.Env) { env.Above = func(text string) { above <- text } })
+}
+
+// inScript makes the student a script, which is asked nothing.
+func (s *student) inScript() {
+	s.changeEnv(func(env *command.Env) { env.Above = nil })
 }
 
 // awaits returns when the course has printed a text.

@@ -37,7 +37,6 @@ func TestRandomLies(t *testing.T) {
 					c.Network = testsched.TCP(t).Network
 					c.SegmentBytes, c.SnapshotBytes, c.TrailingEntries = 256<<10, 256<<10, 8
 				}, client.WithDialOptions(testsched.DialOption(t)))
-				s.session.Env.Confirm = func(string) bool { return true }
 				random := rand.New(rand.NewPCG(seed, 0))
 				s.types("set large " + strings.Repeat("x", 96<<10))
 				for range 10 {

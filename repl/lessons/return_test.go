@@ -38,10 +38,12 @@ func (s *student) isAt(step int) {
 // answers makes the student give one answer to all questions, and returns where these are collected.
 func (s *student) answers(yes bool) *[]string {
 	asked := new([]string)
-	s.session.Env.Confirm = func(question string) bool {
-		*asked = append(*asked, question)
-		return yes
-	}
+	s.changeEnv(func(env *command.Env) {
+		env.Confirm = func(question string) bool {
+			*asked = append(*asked, question)
+			return yes
+		}
+	})
 	return asked
 }
 
@@ -179,22 +181,16 @@ func TestBackAndAgain(t *testing.T) {
 // node has.
 func TestNoChangesNothing(t *testing.T) {
 	asPerson(t, func(s *student) {
-		// A running lesson reads the session's Env, so the function is set once, and only its answer changes.
-		asked, yes := new([]string), false
-		s.session.Env.Confirm = func(question string) bool {
-			*asked = append(*asked, question)
-			return yes
-		}
 		s.types("learn 1.2; leader; isolate n3; put mine 1; kill n2 -y; kill n1 -y")
 		time.Sleep(time.Second)
-		id := s.asks("nodes") + s.asks("faults")
+		asked, id := s.answers(false), s.asks("nodes")+s.asks("faults")
 		s.types("learn back; learn again; learn skip")
 		s.isAt(2)
 		if len(*asked) != 3 || !strings.Contains((*asked)[2], "(mine)") || s.asks("nodes")+s.asks("faults") != id {
 			s.t.Errorf("asked %q\n%s", *asked, &s.printed)
 		}
 		s.saw(command.Unchanged)
-		yes = true
+		s.answers(true)
 		s.types("learn again; expect get mine fails with not-found")
 	})
 }
@@ -245,7 +241,7 @@ func TestRawExpectation(t *testing.T) {
 		if strings.Contains(s.printed.String(), "^2") {
 			s.t.Errorf("the person sees the pattern:\n%s", &s.printed)
 		}
-		s.session.Env.Above = nil
+		s.inScript()
 		s.tries("learn " + file + "; learn skip")
 		s.saw(`expected get a matches '\^2`)
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"kv/node/testsched"
+	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -56,11 +57,13 @@ type wanderer struct {
 func newWanderer(t *testing.T, l *lesson, seed int) *wanderer {
 	w := &wanderer{student: newPerson(t), random: rand.New(rand.NewPCG(uint64(seed), uint64(l.number)))}
 	w.session.Out.Out, w.session.Err.Out = w, w
-	w.session.Env.Above = func(text string) { fmt.Fprint(w, text) }
-	w.session.Env.Confirm = func(question string) bool {
-		fmt.Fprintln(w, question, "y")
-		return true
-	}
+	w.changeEnv(func(env *command.Env) {
+		env.Above = func(text string) { fmt.Fprint(w, text) }
+		env.Confirm = func(question string) bool {
+			fmt.Fprintln(w, question, "y")
+			return true
+		}
+	})
 	return w
 }
 

@@ -1,6 +1,7 @@
 package playground
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -50,7 +51,7 @@ func (c *Cluster) bindPorts(s *slot, cfg *node.Config) (err error) {
 	bind := func(nth, port int) (net.Listener, error) {
 		switch {
 		case cfg.Network != nil:
-			return listenOn(cfg.Network.Listen, port)
+			return listenOn(cfg.Network.Listen, []string{s.kvAddr, s.raftAddr}[nth], port)
 		case len(reserved) > nth:
 			return reserved[nth].listen()
 		default:
@@ -67,10 +68,10 @@ func (c *Cluster) bindPorts(s *slot, cfg *node.Config) (err error) {
 	return err
 }
 
-// listenOn listens on a port of a test's network, or on any if it is taken. No other program uses that network, so
-// nothing is reserved.
-func listenOn(listen func(address string) (net.Listener, error), port int) (net.Listener, error) {
-	if l, err := listen(net.JoinHostPort(node.DefaultHost, strconv.Itoa(port))); err == nil {
+// listenOn listens on a test's network: at the address that the node had before, or else on a port, or on any if that
+// is taken. No other program uses that network, so nothing is reserved.
+func listenOn(listen func(address string) (net.Listener, error), before string, port int) (net.Listener, error) {
+	if l, err := listen(cmp.Or(before, net.JoinHostPort(node.DefaultHost, strconv.Itoa(port)))); err == nil {
 		return l, nil
 	}
 	return listen(net.JoinHostPort(node.DefaultHost, "0"))

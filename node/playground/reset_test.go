@@ -2,6 +2,7 @@ package playground_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -12,8 +13,8 @@ import (
 	"kv/proto/fault"
 )
 
-// TestReset: the new cluster is empty and at the same ports. A client uses it only after Reconnect, and a write that
-// was meant for the old cluster never reaches it.
+// TestReset: the new cluster is empty and at the same ports, even if they are not the usual ones. A client uses it only
+// after Reconnect, and a write that was meant for the old cluster never reaches it.
 func TestReset(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
@@ -24,6 +25,9 @@ func TestReset(t *testing.T) {
 			}
 		}
 		ctx := t.Context()
+		taken, err := testsched.TCP(t).Network.Listen(fmt.Sprint("127.0.0.1:", playground.FirstKVPort))
+		must(err)
+		defer taken.Close()
 		p, err := playground.Open(ctx, playground.Config{Tune: func(c *node.Config) {
 			c.Network = testsched.TCP(t).Network
 		}})

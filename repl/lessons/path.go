@@ -132,6 +132,9 @@ func (p *path) follow(d *deed) {
 	if p.pins[leaderAspect].value == d.before[leaderAspect] { // the command may cause an election
 		delete(p.pins, leaderAspect)
 	}
+	if d.Name == "hold" && len(d.Args) == 0 { // it replaces a pause of the person, which changed() does not show
+		delete(p.pins, pauseAspect)
+	}
 	for _, a := range d.changed() {
 		if a != leaderAspect {
 			delete(p.pins, a)

@@ -112,6 +112,25 @@ func TestOtherWay(t *testing.T) {
 	})
 }
 
+// TestOtherHold: the first lesson needs its own kind of hold. With another, its deliveries would find other messages.
+func TestOtherHold(t *testing.T) {
+	asPerson(t, func(s *student) {
+		s.types("learn 1.1; put city Rome")
+		for _, other := range []string{"hold", "hold -pace 1s"} {
+			s.tries(other)
+			s.isAt(2)
+			s.awaits("This step waits for `hold -pace step`.")
+		}
+		id := s.clusterID()
+		s.tries("hold -pace step")
+		s.types("learn skip; learn skip; learn skip")
+		s.isAt(6)
+		if s.clusterID() != id {
+			s.t.Errorf("the lesson was played again:\n%s", &s.printed)
+		}
+	})
+}
+
 // TestWaitIsNoGoal: what a step expects before its first command need not hold for a person.
 func TestWaitIsNoGoal(t *testing.T) {
 	asPerson(t, func(s *student) {

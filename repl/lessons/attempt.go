@@ -16,6 +16,10 @@ import (
 // new leader of a transfer could otherwise count as two.
 const lasting = time.Second
 
+// notReached is for a person who has stopped typing, and may be waiting for a verdict.
+const notReached = "The goal is not reached yet. " +
+	"`learn hint` gives a hint, and `learn again` starts the challenge again."
+
 // attempt is the task of a challenge.
 type attempt struct {
 	*challenge
@@ -107,6 +111,14 @@ func (a *attempt) take(ctx context.Context, _ *deed) {
 	ctx, cancel := context.WithTimeout(ctx, stepWait)
 	defer cancel()
 	a.isDone(ctx)
+	a.turn.tellIfIdle(doubtAfter, func() string {
+		a.turn.run.mu.Lock()
+		defer a.turn.run.mu.Unlock()
+		if a.turn.remark != "" { // the attempt is over
+			return ""
+		}
+		return notReached
+	})
 }
 
 func (*attempt) reminder() string { return "" } // any command may be a part of a solution

@@ -132,8 +132,14 @@ func TestOwnChallenge(t *testing.T) {
 			}
 			s.types("learn hint")
 		}
+		s.types("put c 1")
+		s.awaits(notReached)
+		s.types("put c 2")
+		if remark := s.progress().Remark; remark != "" {
+			t.Errorf("after the next command, the page shows %q", remark)
+		}
 		s.types("put b 1; delete b; put a 1; delete a")
-		time.Sleep(time.Second)
+		time.Sleep(2 * doubtAfter)
 		if p := ProgressOf(s.session.Env.State); p.Done || !strings.HasPrefix(p.Remark, "You have written b.") {
 			t.Fatalf("after a rule was broken: %+v", p)
 		}

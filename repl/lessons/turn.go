@@ -123,13 +123,18 @@ func (t *turn) remind(d *deed, remark func() string) {
 		t.tell(remark())
 		return
 	}
+	t.tellIfIdle(stepWait, remark)
+}
+
+// tellIfIdle makes a remark after some time, unless another command has been taken by then.
+func (t *turn) tellIfIdle(after time.Duration, remark func() string) {
 	count := func() int {
 		t.run.mu.Lock()
 		defer t.run.mu.Unlock()
 		return t.deeds
 	}
 	then := count()
-	time.AfterFunc(stepWait, func() {
+	time.AfterFunc(after, func() {
 		if count() == then {
 			t.tell(remark())
 		}
@@ -141,7 +146,7 @@ func (t *turn) take(ctx context.Context, d *deed) {
 	t.run.mu.Lock()
 	t.deeds++
 	lost := t.lost
-	if t.lesson.challenge == nil { // there, a remark says that the attempt is over
+	if t.lesson.challenge == nil || t.remark == notReached { // another remark says that the attempt is over
 		t.remark = ""
 	}
 	t.run.mu.Unlock()

@@ -168,6 +168,21 @@ func TestOwnKeys(t *testing.T) {
 	})
 }
 
+// TestKeyOfDemo: a lesson asks nothing about a key that has the value which the lesson itself writes.
+func TestKeyOfDemo(t *testing.T) {
+	asPerson(t, func(s *student) {
+		asked := s.answers(true)
+		s.types("put city Rome; learn 1.1; learn stop")
+		if len(*asked) != 0 {
+			s.t.Errorf("asked %q", *asked)
+		}
+		s.types("put city Rome; put city home; put pet cat; put capital Rome; learn 1.1")
+		if len(*asked) != 1 || !strings.Contains((*asked)[0], "(capital, city)") {
+			s.t.Errorf("asked %q", *asked)
+		}
+	})
+}
+
 // TestKeptData: a playground whose directory was named is repaired, also to five nodes and back.
 func TestKeptData(t *testing.T) {
 	t.Parallel()

@@ -72,7 +72,7 @@ type ledger struct {
 	mu      sync.Mutex
 	lessons map[string][][sha256.Size]byte // guarded by mu; the hashes of the values that lessons have sent
 	// users are the keys that the user has written in this session. The nodes that still run may not have applied them.
-	users map[string]bool // guarded by mu
+	users map[string][sha256.Size]byte // guarded by mu; the hash of the last value
 }
 
 // noting returns a context in which all commands count as a lesson's.
@@ -94,21 +94,38 @@ func (k *ledger) note(writes []write, byLesson bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.lessons == nil {
-		k.lessons, k.users = make(map[string][][sha256.Size]byte), make(map[string]bool)
+		k.lessons, k.users = make(map[string][][sha256.Size]byte), make(map[string][sha256.Size]byte)
 	}
 	for _, w := range writes {
 		key, happened := w.keys.From, w.succeeded && w.lasts
 		switch {
 		case w.deletes && happened && w.keys != only(key):
-			maps.DeleteFunc(k.users, func(key string, _ bool) bool { return w.keys.Contains(key) })
+			maps.DeleteFunc(k.users, func(key string, _ [sha256.Size]byte) bool { return w.keys.Contains(key) })
 		case happened && (byLesson || w.deletes):
 			delete(k.users, key)
 		case happened:
-			k.users[key] = true
+			k.users[key] = w.value
 		}
 		if byLesson && !w.deletes && !slices.Contains(k.lessons[key], w.value) {
 			k.lessons[key] = append(k.lessons[key], w.value)
 		}
+	}
+}
+
+// adopt counts a key as a lesson's if a command of the bound lesson writes that very value. The page offers the first
+// write of the first lesson to every visitor.
+func (k *ledger) adopt(l *lesson) {
+	for _, in := range l.instructions(len(l.steps)) {
+		if in.action.Name != "put" || len(in.action.Args) != 2 || strings.Contains(in.command, "$") {
+			continue
+		}
+		key, value := in.action.Args[0], sha256.Sum256([]byte(in.action.Args[1]))
+		k.note([]write{{keys: only(key), value: value}}, true)
+		k.mu.Lock()
+		if k.users[key] == value {
+			delete(k.users, key)
+		}
+		k.mu.Unlock()
 	}
 }
 

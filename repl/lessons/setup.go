@@ -25,6 +25,7 @@ func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (
 	if env.Person() && (env.Playground.Temporary() || fresh) {
 		c.end()
 		calmDown(ctx, env)
+		c.keys.adopt(l)
 		fresh = c.mayReset(ctx, env, "Lessons start on an empty cluster.", catchUp(ctx, env))
 	}
 	if err := context.Cause(ctx); err != nil {

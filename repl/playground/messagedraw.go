@@ -28,17 +28,25 @@ type messageDrawing []message
 func (d messageDrawing) Draw(width int) string {
 	idWidth := 0
 	for _, m := range d {
-		idWidth = max(idWidth, len(fmt.Sprint(m.ID)))
+		idWidth = max(idWidth, len(m.label()))
 	}
 	var lines []string
 	for _, m := range d {
-		id := fmt.Sprint(m.ID)
-		for _, line := range m.lines(max(width-idWidth-2, 0)) {
-			lines = append(lines, print.Pad(id, idWidth+2)+line)
+		id := m.label()
+		for _, line := range m.lines(max(width-idWidth, 0)) {
+			lines = append(lines, print.Pad(id, idWidth)+line)
 			id = ""
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// label returns the ID with a gap behind it. It is "" for a message that has ended, whose ID no command takes.
+func (m message) label() string {
+	if m.ended != nil {
+		return ""
+	}
+	return fmt.Sprint(m.ID, "  ")
 }
 
 // lines returns the title of a message, its fields, its entries, and the reason of a refusal. The fields follow in the

@@ -30,12 +30,11 @@ func TestFieldsOfMessages(t *testing.T) {
 			}
 			return out.String()
 		}
-		// deliver returns how a message is shown, without the column of its ID.
+		// deliver returns how a message is shown.
 		deliver := func(from, to string, kind faultnet.Kind) string {
 			all := s.Env.Playground.Network().InFlight()
 			i := slices.IndexFunc(all, func(m faultnet.Message) bool { return m.From == from && m.To == to && m.Kind == kind })
-			id := fmt.Sprint(all[i].ID)
-			return regexp.MustCompile(fmt.Sprintf("(?m)^.{%d}", len(id)+2)).ReplaceAllString(run("deliver "+id), "")
+			return run(fmt.Sprint("deliver ", all[i].ID))
 		}
 		run("put a 0")
 		time.Sleep(3 * time.Second) // the followers learn the commit index
@@ -75,8 +74,7 @@ entries %[2]d (term 2) put color "dark\x1b[2J blue"
 delivered  n2 → n1  AppendEntries reply  term 2  success true
 delivered  n3 → n2  PreVote
 term 3  lastLogIndex %[1]d  lastLogTerm 2
-delivered  n2 → n3  PreVote reply
-term 3  voteGranted false
+delivered  n2 → n3  PreVote reply  term 3  voteGranted false
 "my last entry is (term 2, index %[2]d), yours is (2, %[1]d)"
 `, last, last+1)
 		if got != want {

@@ -88,7 +88,10 @@ func onNodes(name, help, more string, a action, examples ...string) *command.Com
 				if err != nil {
 					return nil, err
 				}
-				do := func() error { return a.doAll(ctx, env.Playground, names) }
+				do := func() error {
+					defer announceWait(env, "each node is "+a.done)()
+					return a.doAll(ctx, env.Playground, names)
+				}
 				return change(ctx, env, forEach(names, cluster.Down), *yes, do, func(q cluster.Quorum) any {
 					return acted{Node: strings.Join(args, " "), done: done{Quorum: q, what: a.sentence(names)}, Outcome: a.outcome}
 				})

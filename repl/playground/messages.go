@@ -244,6 +244,7 @@ var elect = &command.Command{
 		if err != nil {
 			return nil, err
 		}
+		defer announceWait(env, "the node asks for votes")()
 		if len(args) == 0 {
 			return electNext(ctx, env)
 		}

@@ -69,6 +69,7 @@ var add = &command.Command{
 	More:    "It joins as a learner and gets a vote once it has caught up.",
 	Example: "add",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		defer announceWait(env, "a leader has added the node, which needs a majority. Ctrl-C ends the wait")()
 		name, votes, err := env.Playground.Add(ctx, command.First(args))
 		if err != nil {
 			return nil, err

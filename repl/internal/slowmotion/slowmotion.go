@@ -13,6 +13,7 @@ import (
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
+	"kv/repl/print"
 )
 
 const (
@@ -20,6 +21,8 @@ const (
 	lookEvery = 100 * time.Millisecond
 	// patience is the timeout of a call that begins in slow motion.
 	patience = 10 * time.Minute
+	// silence is how long a person waits for an answer without being told why.
+	silence = 2500 * time.Millisecond
 	// remembered is the number of recent messages of which Motion knows whether they were routine.
 	remembered = 1024
 )
@@ -44,6 +47,7 @@ type Motion struct {
 var (
 	_ command.Closer   = (*Motion)(nil)
 	_ command.Statuser = (*Motion)(nil)
+	_ command.Follower = (*Motion)(nil)
 )
 
 // Of returns the slow motion of a session.
@@ -134,6 +138,22 @@ func (m *Motion) Status() string {
 	default:
 		return "slow motion"
 	}
+}
+
+// Follow tells a person at a prompt why a put or a get does not end: it waits for messages that only they can deliver.
+// The page, which has no Host, takes commands meanwhile.
+func (m *Motion) Follow(
+	ctx context.Context, env *command.Env, _ string, c *command.Parsed,
+) (context.Context, func(error)) {
+	pace, _ := m.Pace()
+	isStuck := pace == 0 && m.Original(env.Client) != env.Client
+	needsMajority := c.Name == "put" || (c.Name == "get" && c.Flags["stale"] == "" && c.Flags["all"] == "")
+	if !isStuck || !needsMajority || !env.Person() || env.Host == nil {
+		return ctx, func(error) {}
+	}
+	const text = "Waiting for the answer, but messages are held. Press Ctrl-C, and then use `deliver` or `release`."
+	timer := time.AfterFunc(silence, func() { _ = env.Print(print.Prose(text)) }) // the answer meets the same error
+	return ctx, func(error) { timer.Stop() }
 }
 
 // Client returns the client for a command that begins now: c, or in slow motion a clone that waits for slow messages. It

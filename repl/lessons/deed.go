@@ -37,6 +37,13 @@ func (d *deed) isAbout(in instruction) bool {
 // does reports whether a deed is the command of an instruction, and has succeeded or failed as it should.
 func (d *deed) does(in instruction) bool { return in.allows(d.err) && d.isAbout(in) }
 
+// doesPartOf reports whether a deed has done a command for several nodes, such as `kill n1 n2`, for some of them.
+func (d *deed) doesPartOf(in instruction) bool {
+	isOther := func(node string) bool { return !slices.Contains(in.action.Args, node) }
+	return d.err == nil && d.Name == in.action.Name && d.Name != "" && d.Command.Args == "NODE…" && !in.expects &&
+		!slices.ContainsFunc(d.Args, isOther)
+}
+
 // Follow notes what a command does, and lets the current step judge it.
 func (c *course) Follow(
 	ctx context.Context, env *command.Env, text string, parsed *command.Parsed,

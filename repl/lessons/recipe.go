@@ -36,9 +36,27 @@ type recipe struct {
 	// disordered: commands of the lesson have run in another order than its own. That is harmless if the goals hold.
 	disordered bool
 	done       bool
+	// handled are the nodes of the first open command that the person has named in commands of their own, as in
+	// `start n1` for `start n1 n3`.
+	handled []string
 }
 
 func newRecipe(t *turn) *recipe { return &recipe{turn: t, goals: t.step.with(goal)} }
+
+// rest returns what is left to do of the i-th instruction. run.mu is held.
+func (r *recipe) rest(i int) instruction {
+	in := r.step.script[i]
+	if len(r.handled) == 0 || slices.Index(r.open(), i) != 0 {
+		return in
+	}
+	isHandled := func(node string) bool { return slices.Contains(r.handled, node) }
+	in.action.Args = slices.DeleteFunc(slices.Clone(in.action.Args), isHandled)
+	in.command = in.action.Name + " " + strings.Join(in.action.Args, " ")
+	if in.action.Flags["y"] != "" {
+		in.command += " -y"
+	}
+	return in
+}
 
 // open returns the indexes of the commands that have not run. run.mu is held.
 func (r *recipe) open() []int {
@@ -63,6 +81,8 @@ func (r *recipe) take(ctx context.Context, d *deed) {
 		return
 	}
 	switch {
+	case len(open) > 0 && d.doesPartOf(r.step.script[open[0]]):
+		r.takePart(d, open)
 	case len(open) == 0 && r.takeAhead(d):
 		r.run.mu.Lock()
 		defer r.run.mu.Unlock()
@@ -93,6 +113,20 @@ func (r *recipe) answersAsExpected(ctx context.Context, in instruction) bool {
 	return err == nil || ctx.Err() != nil // in slow motion, the person has waited long enough for one answer
 }
 
+// takePart notes that a deed does the first open command for some of its nodes.
+func (r *recipe) takePart(d *deed, open []int) {
+	r.run.mu.Lock()
+	r.handled = append(r.handled, d.Args...)
+	r.path.follow(d)
+	isWhole := len(r.rest(open[0]).action.Args) == 0
+	r.run.mu.Unlock()
+	if isWhole {
+		r.takeOwn(d, open, 0)
+	} else {
+		r.remind(d, r.reminder)
+	}
+}
+
 // takeOwn notes that a deed is the i-th of the open commands.
 func (r *recipe) takeOwn(d *deed, open []int, i int) {
 	r.run.mu.Lock()
@@ -100,6 +134,9 @@ func (r *recipe) takeOwn(d *deed, open []int, i int) {
 	changes := func(j int) bool { return r.step.script[j].action.changes() }
 	r.disordered = r.disordered || (d.changes() && slices.ContainsFunc(open[:i], changes))
 	r.ran[open[i]] = true
+	if i == 0 {
+		r.handled = nil
+	}
 	r.holds.note(d.action)
 	r.path.follow(d)
 	if r.run.turn == r.turn {
@@ -223,7 +260,7 @@ func (r *recipe) reminder() string {
 	if len(open) == 0 {
 		return "" // Progress.Waiting says what is missing
 	}
-	return "This step waits for `" + strings.TrimSuffix(r.step.script[open[0]].command, " -y") + "`."
+	return "This step waits for `" + strings.TrimSuffix(r.rest(open[0]).command, " -y") + "`."
 }
 
 func (r *recipe) hint() string {
@@ -320,6 +357,9 @@ func (r *recipe) play(ctx context.Context, env *command.Env, strict bool) error 
 	for i, in := range r.step.script {
 		r.run.mu.Lock()
 		ran, begun := r.ran[i], len(r.ran) > 0
+		if env.Person() {
+			in = r.rest(i)
+		}
 		r.run.mu.Unlock()
 		var err error
 		switch {

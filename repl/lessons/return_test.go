@@ -112,6 +112,28 @@ func TestOtherWay(t *testing.T) {
 	})
 }
 
+// TestNodeByNode: a command for several nodes may be typed for one after the other, and the button does the rest.
+func TestNodeByNode(t *testing.T) {
+	asPerson(t, func(s *student) {
+		command.Of[course](s.session.Env.State).firstStep = 8
+		s.types("learn lost-vote")
+		id := s.clusterID()
+		for _, c := range [][2]string{{"kill n2", "kill n1"}, {"kill n1", "start n1 n2"}, {"start n1", "start n2"}} {
+			s.tries(c[0])
+			if p := s.progress(); p.OffPath || p.Remark != "This step waits for `"+c[1]+"`." {
+				s.t.Fatalf("after %s: %+v", c[0], p)
+			}
+		}
+		s.types("learn skip")
+		s.isAt(9)
+		s.types("learn skip")
+		s.isAt(10)
+		if s.clusterID() != id {
+			s.t.Errorf("the lesson was played again:\n%s", &s.printed)
+		}
+	})
+}
+
 // TestOtherHold: the first lesson needs its own kind of hold. With another, its deliveries would find other messages.
 func TestOtherHold(t *testing.T) {
 	asPerson(t, func(s *student) {

@@ -114,7 +114,7 @@ var shows = map[string][]string{
 	"timeout":      {`"I still follow n1"`, `votedFor +n3\nvotes +n3 \(1 of 2`},
 	"log-repair":   {`matchIndex +n1=0 `, `(?s)"I have no entry at index \d+".*"my entry \d+ has term \d+, not \d+"`},
 	"old-log":      {`"my last entry is \(term \d+, index \d+\), yours is`},
-	"own-term":     {`(?m)^ +entries \d+ \(term \d+\) put photo.*\n\S`},
+	"own-term":     {`(?m)^entries \d+ \(term \d+\) put photo.*\n\S`},
 	"slow-disk":    {`when n[12] and n[12] had it on disk`},
 }
 
@@ -162,7 +162,7 @@ func TestLessons(t *testing.T) {
 	}
 }
 
-// changeEnv gives the student a session with a changed copy of the Env. It has the same lesson, but no variables. A test
+// changeEnv gives the student a session with a changed copy of the Env. It keeps the lesson, but no variables. A test
 // must not change an Env in place, because a lesson reads that of its session from other goroutines.
 func (s *student) changeEnv(change func(*command.Env)) {
 	env := *s.session.Env

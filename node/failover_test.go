@@ -294,3 +294,26 @@ func TestLateNoticeOfRemoval(t *testing.T) {
 		s.must(err)
 	})
 }
+
+// A new member reads the log from its beginning, and so has configurations with members that were removed since.
+func TestNewMemberLeavesFormerOneAlone(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.kill("n1")
+		named := s.config("n1")
+		named.Advertise = "localhost" // followers keep in touch with members that have names
+		awaitReady(s.ctx, s.T, s.open(named))
+		s.join("n1", "n2", "n3")
+		s.lead("n2")
+		s.kill("n1")
+		for range 200 {
+			put(s.ctx, s.T, s.nodes["n2"], "k", "v")
+		}
+		s.remove("n2", "n1")
+		s.must(os.RemoveAll(s.dir("n1")))
+		s.found()
+		s.join("n2", "n4")
+		_, err := api(s.T, s.nodes["n1"]).Put(s.ctx, &kvv1.PutRequest{Key: []byte("k")})
+		s.must(err)
+	})
+}

@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -142,7 +143,11 @@ func (f *failover) untilCheck() time.Duration {
 func (f *failover) keepInTouch(ctx context.Context) {
 	for ctx.Err() == nil {
 		_, changed := f.info.Changes()
-		for _, s := range f.info.Servers() {
+		servers := f.info.Servers()
+		if !slices.ContainsFunc(servers, func(s Server) bool { return s.ID == f.cfg.ID }) {
+			servers = nil // a new member reads the log from its beginning, which names members that were removed since
+		}
+		for _, s := range servers {
 			if _, notIP := netip.ParseAddrPort(s.Address); notIP != nil && s.ID != f.cfg.ID && !f.info.IsLeader() {
 				f.library.tasks.spawn(func(ctx context.Context) {
 					_, _ = f.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), f.info.Term())

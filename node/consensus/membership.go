@@ -187,7 +187,7 @@ func (m *membership) AskToRegister(ctx context.Context, s Server, req *kvv1.Join
 func (m *membership) NotifyRemoved(s Server) {
 	name, incarnation, _ := strings.Cut(s.ID, "@")
 	m.tasks.spawn(func(ctx context.Context) {
-		ctx, cancel := m.cfg.Clock.WithTimeout(ctx, m.cfg.ElectionTimeout)
+		ctx, cancel := m.cfg.Clock.WithTimeout(ctx, 3*m.cfg.ElectionTimeout) // the call opens a connection first
 		defer cancel()
 		req := &kvv1.RemovedRequest{Name: name, Incarnation: incarnation}
 		if _, err := m.library.transport.Removed(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), req); err != nil {

@@ -48,7 +48,7 @@ func TestPageOnEtcd(t *testing.T) {
 	w := window{browse.Open(t, link), []string{"n1", "n2", "n3"}}
 	leader := w.leader(w.names, 2)
 	w.says("All voters follow")
-	w.shows("[data-log=n2]", `^committed up to \d+applied up to \d+revision 4$`)
+	w.shows("[data-log=n2]", `^committed up to \d+ applied up to \d+revision 4$`)
 	w.Wait(`["#led", "#reads", "#latency"].every(part => !document.querySelector(part)?.checkVisibility())`)
 	w.look(t, "etcd")
 	w.Wait(`!document.querySelector("#tools").textContent.includes("why")`)

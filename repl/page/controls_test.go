@@ -92,10 +92,16 @@ func TestPageRunsManyCommands(t *testing.T) {
 const translate = `(() => {
 	const texts = [], walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)
 	while (walker.nextNode()) texts.push(walker.currentNode)
-	for (const text of texts.filter(text => !text.parentElement.closest("[translate=no], script, style"))) {
+	for (const text of texts.filter(text => !text.parentElement.closest("[translate=no], script, style, font"))) {
 		text.replaceWith(Object.assign(document.createElement("font"), { textContent: text.data.toUpperCase() }))
 	}
 })()`
+
+// showsTranslated is shows on a page that is translated again whenever it changes.
+func (w window) showsTranslated(selector, pattern string) {
+	const text = `(%s, document.querySelector(%q)?.textContent ?? "")`
+	w.Wait(fmt.Sprintf(`new RegExp(%q, "s").test(`+text+`)`, pattern, translate, selector))
+}
 
 // TestPageStaysTranslated: a translation stays until the words change. It leaves commands, keys and output alone.
 func TestPageStaysTranslated(t *testing.T) {
@@ -118,6 +124,19 @@ func TestPageStaysTranslated(t *testing.T) {
 	if strings.Contains(task, "ROME") {
 		t.Errorf("the next step keeps words of the last one: %s", task)
 	}
+
+	t.Log("keys and values stay as they are in a prediction, in a question and in the headline")
+	w.answer("learn skip; learn skip")
+	w.atStep(4)
+	w.showsTranslated("#lesson .task", `^CAN A CLIENT READ cat NOW\?$`)
+	w.answer("learn stop; put fruit fig")
+	w.enter("learn 1.2")
+	w.showsTranslated("#question[open]", `keys \(.*fruit.*learn 1\.2`)
+	w.Click(button("#question", "NO"))
+	w.enter("hold -pace step; put fruit <i>plum")
+	w.says("One of three has the write.")
+	w.Click(button("#output", "Cancel"))
+	w.showsTranslated("#remark", `^NEXT, .*: fruit = <i>plum$`)
 }
 
 // smallScreens are a small phone, an iPhone's Safari upright and across, half of a laptop's screen, and a tablet.

@@ -4,7 +4,7 @@
 /**
  * @typedef {object} Notice The detail of the event `stopped`.
  * @property {string} title
- * @property {string} advice
+ * @property {string} advice Code stands between backticks.
  * @property {string} [details]
  * @property {boolean} [dropsLink] Start again leaves out the link, which may be the cause.
  * @property {'open' | 'save'} [singleFile] How kv.html is offered in place of this page.
@@ -22,7 +22,10 @@ function showNotice(notice) {
   document.body.classList.add('stopped')
   for (const part of document.querySelectorAll('body > *')) part.toggleAttribute('hidden', part.id !== 'notice')
   elementOf('notice-title').textContent = notice.title
-  elementOf('notice-advice').textContent = notice.advice
+  notice.advice.split('`').forEach((part, i) => {
+    const code = Object.assign(document.createElement('code'), { textContent: part, translate: false })
+    elementOf('notice-advice').append(i % 2 ? code : part)
+  })
   elementOf('notice-details').textContent = notice.details || ''
   elementOf('again').onclick = () => {
     if (notice.dropsLink) history.replaceState(null, '', location.href.split('#')[0])
@@ -46,7 +49,7 @@ function showForbidden(details) {
     title: 'The security policy of this site does not let kv run.',
     advice:
       'Save kv.html, and open it from your disk. Or ask the owner of the site to copy all files of kv, and to allow ' +
-      "them in the header Content-Security-Policy: default-src 'self'; script-src 'self' 'wasm-unsafe-eval'",
+      "them in the header `Content-Security-Policy: default-src 'self'; script-src 'self' 'wasm-unsafe-eval'`",
     details,
     singleFile: 'save',
   })

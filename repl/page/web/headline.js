@@ -2,7 +2,9 @@
 import { $, say } from './dom.js'
 import { compact } from './panes.js'
 import { flightsAt, oldest } from './playback.js'
+import { render, sparing } from './render.js'
 import { sentencesOf } from './sentences.js'
+import { formsOf, visible, writesOf } from './words.js'
 
 /** @import { Frame } from './frame.js' */
 /** @import { Moment } from './playback.js' */
@@ -10,10 +12,11 @@ import { sentencesOf } from './sentences.js'
 /**
  * @param {string} headline
  * @param {string} [remark]
+ * @param {string[]} [writes] As the remark would quote them.
  */
-export function sayHeadline(headline, remark = '') {
+export function sayHeadline(headline, remark = '', writes = []) {
   say($('#sentence'), headline)
-  say($('#remark'), remark.trim())
+  render($('#remark'), sparing(remark.trim(), writes))
   $('#sentence').classList.toggle('long', headline.length > (compact.matches ? $('header').clientWidth / 10 : 52))
 }
 
@@ -25,5 +28,6 @@ export function sayHeadline(headline, remark = '') {
 export function drawHeadline(frame, latest, time) {
   const moving = flightsAt(time).findLast(m => m.was_held && !m.isLost)
   const [headline = '', remark] = sentencesOf(frame, { latest, moving, time, oldest: oldest() })
-  sayHeadline(headline, remark)
+  const writes = writesOf(frame).map(entry => visible(formsOf(entry)[0]))
+  sayHeadline(headline, remark, writes)
 }

@@ -1,15 +1,19 @@
 // The lesson that is being taken.
 import { exitsOf, onwardOf } from './controls.js'
 import { $ } from './dom.js'
-import { h, render } from './render.js'
+import { h, render, sparing } from './render.js'
 import { button, running } from './shell.js'
+import { namesOfWrites } from './words.js'
 
+/** @import { Frame } from './frame.js' */
 /** @import { Choice, Lesson } from './types.js' */
 /** @import { Content } from './render.js' */
 
 /** @type {HTMLElement} */ const panel = $('#lesson')
 const unbroken = 28 // characters of a command that fit in a line
 let shown = { step: '', hints: '', remark: '' }
+/** @type {string[]} The keys and values that the text may name. They must read as in the picture. */
+let names = []
 
 /**
  * Highlights the words that stand for marked entries.
@@ -18,8 +22,8 @@ let shown = { step: '', hints: '', remark: '' }
  * @returns {Content}
  */
 function highlighted(text, [phrase, ...others]) {
-  if (!phrase) return text
-  return text.split(phrase).map((part, i) => [i > 0 && h('mark', {}, phrase), highlighted(part, others)])
+  if (!phrase) return sparing(text, names)
+  return text.split(phrase).map((part, i) => [i > 0 && h('mark', {}, sparing(phrase, names)), highlighted(part, others)])
 }
 
 /**
@@ -83,9 +87,11 @@ function labelOf({ challenge, place }) {
   return `Lesson ${place}`.trim()
 }
 
-/** @param {Lesson | null} lesson */
-export function drawLesson(lesson) {
+/** @param {Frame} frame */
+export function drawLesson(frame) {
+  const { lesson } = frame
   if (!lesson) return render(panel)
+  names = namesOfWrites(frame)
   const { step, steps, done, title, challenge } = lesson
   const hadFocus = panel.contains(document.activeElement)
   const [task, ...advice] = paragraphsOf(lesson.text, lesson)

@@ -53,7 +53,7 @@ function drawMoment(time) {
   )
   const columns = {
     cluster: () => drawColumn(frame, now),
-    lesson: () => drawLesson(now.lesson),
+    lesson: () => drawLesson(now),
     course: () => drawCourse(now.lesson),
     keys: () => drawKeys(now),
   }

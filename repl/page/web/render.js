@@ -11,7 +11,7 @@
 const drawings = new Set(['svg', 'g', 'circle', 'path', 'rect', 'text', 'tspan', 'title'])
 
 /** A browser must not translate commands, keys and output. */
-const literal = new Set(['code', 'pre', 'kbd'])
+const literal = new Set(['code', 'pre', 'kbd', 'bdi'])
 
 /** @type {WeakMap<Node, Attributes>} */
 const drawnAttributes = new WeakMap()
@@ -36,6 +36,19 @@ function flatten(content) {
  * @returns {Shape}
  */
 export const h = (tag, attributes = {}, ...children) => ({ tag, attributes, children: flatten(children) })
+
+/**
+ * Returns a text in which a browser leaves some phrases untranslated, where they stand as whole words.
+ * @param {string} text
+ * @param {string[]} phrases
+ * @returns {Content}
+ */
+export function sparing(text, phrases) {
+  const found = phrases.filter(phrase => phrase && text.includes(phrase)).sort((a, b) => b.length - a.length)
+  if (!found.length) return text
+  const any = found.map(phrase => phrase.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|')
+  return text.split(new RegExp(`(?<!\\w)(${any})(?!\\w)`)).map((part, i) => (i % 2 ? h('bdi', {}, part) : part))
+}
 
 /**
  * Joins the class names that apply.

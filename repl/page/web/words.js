@@ -56,6 +56,22 @@ export function formsOf({ put, housekeeping, commands, text }) {
 }
 
 /**
+ * Returns the entries of all logs that hold one command of a user.
+ * @param {Frame} frame
+ */
+export const writesOf = frame => frame.members.flatMap(m => m.log).filter(e => !e.housekeeping && e.commands === 1)
+
+/**
+ * Returns the keys and values in the logs, by which a lesson names its writes. Very short ones are left out: after
+ * `put a 1`, the "a" of a sentence is still no key.
+ * @param {Frame} frame
+ */
+export const namesOfWrites = frame =>
+  writesOf(frame)
+    .flatMap(({ put }) => (put ? [put.key, put.value] : []))
+    .filter(word => word.length > 2)
+
+/**
  * Returns what an append carries, in the longest and then in shorter forms.
  * @param {Message} m
  * @param {Frame} frame

@@ -196,6 +196,10 @@ func TestPage(t *testing.T) {
 	w.says(third + " became leader")
 	w.story("partition ")
 	w.shows("#picture", "1 of 3: no majority")
+	w.look(t, "split")
+	w.Resize(360, 640, false)
+	w.shows("#picture", "2 of 3: a majority")
+	w.Resize(1280, 720, false)
 
 	t.Log("the past has the old leader")
 	w.tabTo("#timeline")

@@ -1,11 +1,12 @@
 // Draws the links between the nodes with their faults, and the line that splits the network.
 import { showLink } from './details.js'
 import { colorOf } from './dom.js'
-import { isCut, isRunning, leaderOf, linkOf, memberOf, sidesOf } from './frame.js'
+import { isCut, isRunning, leaderOf, linkOf, sidesOf } from './frame.js'
 import { crowd, laneTop, pathOf, pointsOf, wayBetween } from './layout.js'
 import { widthOf } from './measure.js'
 import { classes, h } from './render.js'
 import { clickable, path, rect, text } from './svg.js'
+import { verdictOf } from './words.js'
 
 /** @import { Frame } from './frame.js' */
 /** @import { Point } from './layout.js' */
@@ -119,6 +120,7 @@ export function partUpToCut(from, to, { frame, layout }) {
 
 /**
  * Draws a line between neighboring lanes that are on different sides, and says of each side whether it is a majority.
+ * A phone has no room for that beside the line, so nodes.js says it there.
  * @param {Stage} stage
  */
 export function drawSplit(stage) {
@@ -131,10 +133,7 @@ export function drawSplit(stage) {
   /** @type {(name: string, lineY: number, direction: number) => import('./render.js').Content} */
   const drawVerdict = (name, lineY, direction) => {
     if (told.has(sideOf(name))) return undefined
-    const voters = sideOf(name)
-      .map(other => memberOf(frame, other))
-      .filter(m => m?.voter && isRunning(m)).length
-    const words = `${voters} of ${frame.quorum.voters}: ${voters >= frame.quorum.needed ? 'a' : 'no'} majority`
+    const words = verdictOf(frame, sideOf(name))
     const width = widthOf(words, 14, true) + 10
     const right = layout.logLeft - 10 - width / 2
     const rows = [13, 31, 49, 67, 85].map(distance => lineY + direction * distance)

@@ -1,12 +1,12 @@
 // Draws a node with its timer, its role and its term.
 import { showMember } from './details.js'
 import { colorOf } from './dom.js'
-import { holds, isRunning, leaderOf } from './frame.js'
+import { holds, isRunning, leaderOf, sidesOf } from './frame.js'
 import { laneTop, tallEntry, tallestEntry } from './layout.js'
 import { fitted, widthOf } from './measure.js'
 import { classes, h } from './render.js'
 import { at, clickable, field, rect, span, text } from './svg.js'
-import { shortName } from './words.js'
+import { shortName, verdictOf } from './words.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Content } from './render.js' */
@@ -90,6 +90,17 @@ function linesOf(member, { frame, fields }) {
 }
 
 /**
+ * If the network is split, returns for the first member of each side whether that side is a majority.
+ * @param {Member} member
+ * @param {Frame} frame
+ */
+function verdictAt({ name }, frame) {
+  const sides = sidesOf(frame)
+  const side = sides.length > 1 && sides.find(side => side[0] === name)
+  return side ? line(verdictOf(frame, side), 'bold') : []
+}
+
+/**
  * Draws the words of a member in as many rows as its lane has room for.
  * @param {Member} member
  * @param {Stage} stage
@@ -104,7 +115,9 @@ function drawWords(member, stage, place, name) {
   const titleText = word + (remark && `, ${remark}`)
   const space = layout.logLeft - 4 - place.textX
   if (layout.phone) {
-    const shown = [first, ...line(name, 'soft'), second].filter(Boolean)
+    const verdict = verdictAt(member, frame)
+    const rest = stage.fields ? [second, ...verdict] : [...verdict, second]
+    const shown = [first, ...line(name, 'soft'), ...rest].filter(Boolean)
     const width = () => widthOf([titleText, ...shown.map(l => l.plain)].join('   '), 13)
     while (shown.length > 1 && width() > layout.logRight - place.textX) shown.pop()
     return text(

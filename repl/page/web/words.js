@@ -1,6 +1,6 @@
 // Puts numbers, names, entries and messages into words.
 import { grouped } from './dom.js'
-import { entryAt, hides, memberOf } from './frame.js'
+import { entryAt, hides, isRunning, memberOf } from './frame.js'
 
 /** @import { Entry, Frame } from './frame.js' */
 /** @import { Message } from './types.js' */
@@ -109,6 +109,16 @@ export function wordsOf(m, frame) {
     default:
       return [m.response ? 'reply' : m.call, m.text]
   }
+}
+
+/**
+ * Says whether one side of a split network is a majority.
+ * @param {Frame} frame
+ * @param {string[]} side
+ */
+export function verdictOf({ members, quorum }, side) {
+  const voters = members.filter(m => side.includes(m.name) && m.voter && isRunning(m)).length
+  return `${voters} of ${quorum.voters}: ${voters >= quorum.needed ? 'a' : 'no'} majority`
 }
 
 /**

@@ -155,7 +155,7 @@ const layoutFaults = `(() => {
 	return [
 		...all("html, #sentence, #motion span, #tools span").filter(isCut)
 			.map(e => e.textContent.slice(0, 50) + " is cut"),
-		...all("[data-member], .task, [data-tab=cluster] #motion button")
+		...all("[data-member], .task, .solved, [data-tab=cluster] #motion button")
 			.filter(e => !isInView(e)).map(e => e.outerHTML.slice(0, 80) + " is out of view"),
 		...all("header")
 			.filter(e => e.getBoundingClientRect().bottom > all("#picture")[0].getBoundingClientRect().top + 1)

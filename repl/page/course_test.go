@@ -105,3 +105,20 @@ func TestFiveNodeLesson(t *testing.T) {
 	w.settle()
 	w.look(t, "five-nodes-done")
 }
+
+// TestPageShowsSolution: a person who solves a challenge sees that at once, on a laptop and on a phone.
+func TestPageShowsSolution(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.answer("learn two-leaders")
+	w.answer("hold n1 n2; hold n1 n3; elect n2; elect n3")
+	w.shows("#lesson .solved", "You have solved it")
+	w.settle()
+	w.look(t, "solved")
+	w.Resize(390, 664, false)
+	if faults := w.AwaitNone(layoutFaults); len(faults) > 0 {
+		t.Error(strings.Join(faults, "; "))
+	}
+	w.saveScreenshot(t, "390x664-solved")
+}

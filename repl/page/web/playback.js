@@ -52,7 +52,7 @@ export function add(arrived) {
     busy: arrived.writes > busyWrites || (arrived.load && Boolean(last?.busy)),
     flights: [],
     disputed: disputedIn(arrived, last?.disputed ?? []),
-    repaired: last && faults(arrived) < faults(last) ? last.time : (last?.repaired ?? 0),
+    repaired: last && hasRepair(last, arrived) ? last.time : (last?.repaired ?? 0),
     due: Math.max(arrived.time, Math.min(last?.due ?? 0, arrived.time + 2 * delay)),
   }
   const flow = frame.flow.filter(m => isShown(m, frame)).sort((a, b) => Number(a.response) - Number(b.response))
@@ -64,8 +64,14 @@ export function add(arrived) {
   synchronize(frame.time)
 }
 
-/** @param {Frame} frame */
-const faults = frame => frame.members.filter(m => !isRunning(m)).length + frame.links.filter(l => l.cut).length
+/**
+ * Reports whether a member runs again or a cut has ended. That a removed member leaves the picture is no repair.
+ * @param {Frame} before
+ * @param {Frame} now
+ */
+const hasRepair = (before, now) =>
+  before.members.some(m => !isRunning(m) && memberOf(now, m.name)?.state === 'running') ||
+  before.links.some(l => l.cut && !linkOf(now, l.from, l.to)?.cut)
 
 /**
  * Returns the indexes at which the logs have different entries. After a repair they stay for a while, so that one can

@@ -48,6 +48,17 @@ test('a replaced entry is struck through before it leaves', t => {
   assert.ok(struck < firstTime(({ members: [, n2] }) => n2.log.at(-1).term === 3))
 })
 
+for (const [what, before, after, isRepair] of [
+  ['a node that runs again', { state: 'killed' }, {}, true],
+  ['a removed node that leaves the picture', { state: 'wiped' }, undefined, false],
+]) {
+  test(`${what} ${isRepair ? 'ends' : 'keeps'} the news`, t => {
+    const withFourth = fields => frame([...three(log()), ...(fields ? [member('n4', fields)] : [])])
+    play(t, time => withFourth(time < 1000 ? before : after))
+    assert.equal(view(6000).repaired, isRepair ? 800 : 0)
+  })
+}
+
 test('an idle leader that repeats its commit index shows no messages', t => {
   play(t, () => frame(undefined, { flow: [message('n1', 'n2', { index: 12 })] }))
   assert.deepEqual(flightsAt(3000), [])

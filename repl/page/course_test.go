@@ -96,7 +96,7 @@ func TestFiveNodeLesson(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()
 	w := openThree(t)
-	w.enter("learn vanish")
+	w.answer("learn vanish")
 	w.leader([]string{"n1"}, 4)
 	w.look(t, "five-nodes")
 	w.press("#lesson", "learn hint")

@@ -97,7 +97,7 @@ function linesOf(member, { frame, fields }) {
 function verdictAt({ name }, frame) {
   const sides = sidesOf(frame)
   const side = sides.length > 1 && sides.find(side => side[0] === name)
-  return side ? line(verdictOf(frame, side), 'bold') : []
+  return side ? line(verdictOf(frame, side), '') : []
 }
 
 /**

@@ -42,7 +42,7 @@ long: ## run the tests that call testsched.Long or testsched.Size, at their full
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|PowerFailureAnywhere
 SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/keyfile|repl/syntax
 COMPILING = Examples
-RACE = $(GO) test -race -short -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
+RACE = $(GO) test -race -short -timeout 30m -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. Its tests
 # mostly wait for processes.

@@ -2,12 +2,12 @@ package page
 
 import (
 	"crypto/subtle"
-	"errors"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
-	"syscall"
+
+	"kv/proto/sockerr"
 )
 
 // policy lets the page load its own files only, and lets no other page put it in a frame.
@@ -50,7 +50,7 @@ func listen() ([]net.Listener, error) {
 		if err == nil {
 			return []net.Listener{v4, v6}, nil
 		}
-		if !errors.Is(err, syscall.EADDRINUSE) {
+		if !sockerr.InUse(err) {
 			return []net.Listener{v4}, nil
 		}
 		v4.Close()

@@ -149,7 +149,8 @@ func (s *Story) isExpected(e client.Event) bool {
 		}
 		return e.Role == client.RoleCandidate && e.Term <= s.elected
 	case kvv1.Event_KIND_STOPPED:
-		if e.Cause == kvv1.Event_CAUSE_AFTER_LIE { // its error has advice for a real cluster
+		// Another event tells the cause of these two, whose errors have advice for an operator.
+		if e.Cause == kvv1.Event_CAUSE_AFTER_LIE || (e.Err != nil && e.Err.Is(kverr.ErrRemoved)) {
 			return true
 		}
 		return e.Err == nil && slices.ContainsFunc(s.record.events, func(done client.Event) bool {

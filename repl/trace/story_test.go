@@ -67,6 +67,17 @@ func TestStoryOfATimeout(t *testing.T) {
 	}
 }
 
+// The removed node's own error names its data directory, and gives advice that a playground has no use for.
+func TestStoryOfARemoval(t *testing.T) {
+	t.Parallel()
+	s := new(Story)
+	s.add(client.Event{Time: time.Unix(2, 0), Member: "n3", Kind: kvv1.Event_KIND_STOPPED, Err: kverr.ErrRemoved})
+	s.add(client.Event{Time: time.Unix(1, 0), Member: "n1", Kind: kvv1.Event_KIND_MEMBER_REMOVED, Peer: "n3"})
+	if lines := s.Lines(); len(lines) != 1 || !strings.Contains(lines[0].Text, "n1 removed n3") {
+		t.Errorf("got %+v", lines)
+	}
+}
+
 // TestStorySumsFailedWrites: failed attempts take one line until something important happens.
 func TestStorySumsFailedWrites(t *testing.T) {
 	t.Parallel()

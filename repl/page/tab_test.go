@@ -212,7 +212,7 @@ func TestTabSteps(t *testing.T) {
 	t.Parallel()
 	w := openTab(t, link+"#lesson=1.2&step=3&utm_source=chat.")
 	reload := func() {
-		browse.Eval[any](w.Page, `document.querySelector("#notice").remove(), setTimeout(() => location.reload())`)
+		w.Reload()
 		w.started()
 	}
 	w.shows("#lesson .place", `^Lesson 1\.23 of`)

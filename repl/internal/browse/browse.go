@@ -24,6 +24,7 @@ type Page struct {
 // driver controls one kind of browser.
 type driver interface {
 	navigate(url string) error
+	reload() error
 	// eval returns the value of a JavaScript expression as JSON. It waits for a promise.
 	eval(expression string) (json.RawMessage, error)
 	// drag presses the mouse button at one point, and releases it at another one or the same.
@@ -64,6 +65,13 @@ func (p *Page) Go(url string) {
 	p.t.Helper()
 	must(p.t, p.driver.navigate("about:blank"))
 	must(p.t, p.driver.navigate(url))
+}
+
+// Reload loads the page again, and waits for the new document. A script must not do that instead: the next call would
+// fail if it reached the browser between the two documents.
+func (p *Page) Reload() {
+	p.t.Helper()
+	must(p.t, p.driver.reload())
 }
 
 // Eval returns the value of a JavaScript expression. It waits for a promise.

@@ -53,6 +53,7 @@ func send[P, R any](c chromium, command cdp.Command[P, R], params P) error {
 }
 
 func (c chromium) navigate(url string) error   { return do(c, chromedp.Navigate(url)) }
+func (c chromium) reload() error               { return do(c, chromedp.Reload()) }
 func (c chromium) press(keys string) error     { return do(c, chromedp.KeyEvent(keys)) }
 func (c chromium) screenshot() ([]byte, error) { return get(c, chromedp.CaptureScreenshot()) }
 

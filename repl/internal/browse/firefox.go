@@ -70,6 +70,10 @@ func (f *firefox) navigate(url string) error {
 	return f.call("browsingContext.navigate", object{"context": f.tab, "url": url, "wait": "complete"}, nil)
 }
 
+func (f *firefox) reload() error {
+	return f.call("browsingContext.reload", object{"context": f.tab, "wait": "complete"}, nil)
+}
+
 func (f *firefox) eval(expression string) (json.RawMessage, error) {
 	var answer struct {
 		Result           struct{ Value string }

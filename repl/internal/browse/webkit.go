@@ -60,6 +60,8 @@ func (w webKit) navigate(url string) error {
 	return w.call(http.MethodPost, "/url", object{"url": url}, nil)
 }
 
+func (w webKit) reload() error { return w.call(http.MethodPost, "/refresh", object{}, nil) }
+
 func (w webKit) eval(expression string) (json.RawMessage, error) {
 	var text string
 	params := object{"script": reporting(expression) + ".then(arguments[0])", "args": []any{}}

@@ -35,8 +35,8 @@ LONG_CALL = ^.testsched\.Long|testsched\.Size
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '$(LONG_CALL)' .)
 LONG = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /$(LONG_CALL)/ { print test }' $(LONG_FILES) | paste -sd '|' -)
 LONG_RUN = -run '^($(LONG))$$'
-# The tests of the page run apart, and only one for each core. Each has a browser, and more browsers would starve the
-# nodes into elections that no test has asked for.
+# The tests of the page run separately, with one test for each core at a time. Each test has a browser, and more browsers
+# can delay the nodes so much that they hold an election that the test does not expect.
 long: ## run the tests that call testsched.Long or testsched.Size, at their full size
 	KV_LONG=1 $(GO) test -timeout 1h -parallel 8 $(LONG_RUN) $(filter-out ./repl/page/,$(sort $(dir $(LONG_FILES))))
 	KV_LONG=1 $(GO) test -timeout 1h $(LONG_RUN) ./repl/page

@@ -42,7 +42,8 @@ func (t *Transport) Removed(ctx context.Context, id raft.ServerID, addr raft.Ser
 		return nil, fmt.Errorf("%s to %s: %w", c.name, c.id, notConnected(err))
 	}
 	defer func() { _ = conn.Close() }()
-	defer context.AfterFunc(t.calls.context(), func() { _ = conn.Close() })() // Close does not know this connection
+	// Transport.Close must end the call, but closes only the connections in t.peers.
+	defer context.AfterFunc(t.calls.context(), func() { _ = conn.Close() })()
 	resp, err := kvv1.NewRaftClient(conn).Removed(ctx, req)
 	if err != nil {
 		return nil, t.refused(callError(ctx, c, err))

@@ -37,8 +37,11 @@ type peer struct {
 	failure atomic.Pointer[dialFailure] // of the last attempt to connect; nil if it succeeded
 	checked atomic.Bool                 // see checkReceiver
 
-	wasMember atomic.Bool // at some attempt to connect; see hasLeft
-	removed   bool        // it gets only the notice of its removal, so the handshake does not ask for it
+	// wasMember is set if the node was a member at some attempt to connect; see hasLeft.
+	wasMember atomic.Bool
+	// removed is set for the connection of dialRemoved. Its TLS handshake names neither the cluster nor the member, so
+	// that a new node at the address does not conclude that this cluster wants it.
+	removed bool
 }
 
 // errFormerMember is the error of an attempt to connect to a node that has left the cluster.

@@ -149,7 +149,7 @@ func (s *Story) isExpected(e client.Event) bool {
 		}
 		return e.Role == client.RoleCandidate && e.Term <= s.elected
 	case kvv1.Event_KIND_STOPPED:
-		// Another event tells the cause of these two, whose errors have advice for an operator.
+		// If a node stops after a lie or after its removal, another event says why. Its error has advice for operators.
 		if e.Cause == kvv1.Event_CAUSE_AFTER_LIE || (e.Err != nil && e.Err.Is(kverr.ErrRemoved)) {
 			return true
 		}

@@ -3,16 +3,78 @@
 package repl
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"kv/repl/internal/keyspace"
 	"kv/repl/line"
 	"kv/repl/print"
+	"kv/repl/script"
 	"kv/repl/syntax"
 )
+
+// completer answers the Tab key, and shows what may follow.
+type completer struct {
+	ctx     context.Context
+	session *script.Session
+}
+
+func (c *completer) complete(text string) line.Completion {
+	text, _, _ = syntax.QuoteJSON(text) // what is no JSON yet may be the beginning of a key
+	var lexer syntax.Lexer
+	lexer.Feed(text)
+	begun, part := lexer.Begun()
+	var words []string
+	if name, ok := lexer.Variable(); ok {
+		before, after := strings.TrimSuffix(part, name), ""
+		if strings.HasSuffix(before, "{") { // ${name}
+			after = "}"
+		}
+		for _, v := range c.session.Variables() {
+			words = append(words, before+v+after)
+		}
+		words = slices.DeleteFunc(words, func(w string) bool { return !strings.HasPrefix(w, part) })
+	} else if c.redirected(begun) {
+		words = c.session.Env.Host.Paths(part)
+	} else {
+		words = c.session.Complete(c.ctx, syntax.Texts(begun), part)
+	}
+	return completion(&lexer, words)
+}
+
+// redirected reports whether words go past the | or > that hands an answer to a program or a file.
+func (c *completer) redirected(words []syntax.Word) bool {
+	if !slices.ContainsFunc(words, func(w syntax.Word) bool { return w.Operator }) {
+		return false
+	}
+	found, _, err := c.session.Table().Find(syntax.Texts(words))
+	return err == nil && found.Redirects()
+}
+
+func (c *completer) hint(text string) string {
+	text, _, err := syntax.QuoteJSON(text)
+	if err != nil {
+		return ""
+	}
+	var lexer syntax.Lexer
+	lexer.Feed(text + " ") // which ends the last word
+	if lexer.Open() && strings.Contains(text, "\n") {
+		return "  (a quote is open: close it, or press Ctrl-C)"
+	}
+	words, _ := lexer.Begun()
+	if len(words) == 0 || lexer.Open() || lexer.Err() != nil || c.redirected(words) {
+		return ""
+	}
+	hint := c.session.Hint(syntax.Texts(words))
+	if hint == "" || strings.HasSuffix(text, " ") {
+		return hint
+	}
+	return " " + hint
+}
 
 // completion returns the keys that complete the last word of a lexer to each of words, which begin with it.
 func completion(lexer *syntax.Lexer, words []string) (found line.Completion) {

@@ -161,7 +161,7 @@ func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
 	n.advisor = n.newAdvisor(ctx, f)
 	if n.cfg.Bootstrap && n.join != "" {
 		both := command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
-		return withAdvice(both, n.advisor.BothWays())
+		return kverr.Advise(both, n.advisor.BothWays())
 	}
 	return nil
 }
@@ -381,10 +381,10 @@ func (n *nodeFlags) stop(member *node.Node) {
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
 	if cluster, _ := member.Cluster(); cluster == "" && n.advisor.JoinsItself() {
 		own := fmt.Errorf("-join %s is this node's own address, but -join needs the client address of a member", n.join)
-		return withAdvice(own, n.advisor.OwnAddress())
+		return kverr.Advise(own, n.advisor.OwnAddress())
 	}
 	if err := member.Join(ctx, target.Addresses(n.join)); err != nil && ctx.Err() == nil {
-		return withAdvice(fmt.Errorf("join %s: %w", n.join, err), n.advisor.NotJoined(err))
+		return kverr.Advise(fmt.Errorf("join %s: %w", n.join, err), n.advisor.NotJoined(err))
 	}
 	promoting, cancel := context.WithTimeout(ctx, n.cfg.JoinTimeout)
 	defer cancel()

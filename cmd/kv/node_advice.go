@@ -12,6 +12,7 @@ import (
 	"kv/cmd/kv/internal/slip"
 	"kv/node"
 	"kv/node/storage"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -64,9 +65,9 @@ func (n *nodeFlags) notOpened(err error) error {
 	case !n.advises():
 		return advised(err)
 	case errors.Is(err, storage.ErrLocked), errors.Is(err, syscall.EADDRINUSE):
-		return withAdvice(err, n.advisor.Blocked())
+		return kverr.Advise(err, n.advisor.Blocked())
 	default:
-		return withAdvice(advised(err), n.advisor.NotOpened())
+		return kverr.Advise(advised(err), n.advisor.NotOpened())
 	}
 }
 
@@ -108,21 +109,4 @@ func (n *nodeFlags) note(level slog.Level, advice string) {
 	default:
 		fmt.Fprintln(n.err, print.Visible(advice))
 	}
-}
-
-// adviceError is an error with what to do about it; see print.Describe.
-type adviceError struct {
-	error
-	advice string
-}
-
-func (e adviceError) Advice() string { return e.advice }
-func (e adviceError) Unwrap() error  { return e.error }
-
-// withAdvice returns an error with advice, unless that is empty.
-func withAdvice(err error, advice string) error {
-	if advice == "" {
-		return err
-	}
-	return adviceError{err, advice}
 }

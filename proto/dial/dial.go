@@ -191,10 +191,11 @@ func recognize(b []byte, overTLS bool) *kverr.Error {
 	case len(b) == 0 && overTLS:
 		return kverr.ErrUnreachable.Withf("the server closed the connection: it may have too many connections, not use TLS, or require a client certificate")
 	case len(b) == 0: // many TLS servers close such a connection without an alert
-		return kverr.ErrUnreachable.Withf("the server closed the connection").WithCause(advised{
+		return kverr.ErrUnreachable.Withf("the server closed the connection").WithCause(kverr.Advise(
 			errors.New("it may have too many connections, require TLS, or not be a kv node"),
-			"For an etcd with TLS, give the file of its CA with -cacert, or write https:// before the address. Otherwise check the address.",
-		})
+			"For an etcd with TLS, give the file of its CA with -cacert, or write https:// before the address. "+
+				"Otherwise check the address.",
+		))
 	case overTLS && !isTLS:
 		return kverr.ErrUntrusted.Withf("the server does not use TLS")
 	case overTLS:

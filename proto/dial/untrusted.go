@@ -10,21 +10,12 @@ import (
 // untrusted returns the problem of a server whose certificate has failed the standard check, which is that for etcd.
 func untrusted(err error) *kverr.Error {
 	var invalid x509.CertificateInvalidError
-	cause := advised{err, "Give the file of the server's CA with -cacert, or set ETCDCTL_CACERT. For a kv cluster, run `kv login`."}
+	advice := "Give the file of the server's CA with -cacert, or set ETCDCTL_CACERT. For a kv cluster, run `kv login`."
 	switch {
 	case errors.As(err, new(x509.HostnameError)):
-		cause.advice = "Use an address that the certificate of the server names. For a kv cluster, run `kv login`."
+		advice = "Use an address that the certificate of the server names. For a kv cluster, run `kv login`."
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		cause.advice = "Check the clock of this machine, or renew the certificate of the server."
+		advice = "Check the clock of this machine, or renew the certificate of the server."
 	}
-	return kverr.ErrUntrusted.WithCause(cause)
+	return kverr.ErrUntrusted.WithCause(kverr.Advise(err, advice))
 }
-
-// advised is why a connection failed, with what to do about it.
-type advised struct {
-	error
-	advice string
-}
-
-// Advice is for the shell.
-func (a advised) Advice() string { return a.advice }

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/advised"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -97,9 +97,10 @@ func adviseDelete(ctx context.Context, env *command.Env, name string, err error)
 		line := "delete " + syntax.Quote(name)
 		switch {
 		case kv.Key == name:
-			err = advised.Error(err, "`remove` is for members. To delete the key, write `"+line+"`.")
+			err = kverr.Advise(err, "`remove` is for members. To delete the key, write `"+line+"`.")
 		case kv.Key != "" && strings.HasSuffix(name, "/"):
-			err = advised.Error(err, "`remove` is for members. To delete the keys with this prefix, write `"+line+" -prefix`.")
+			err = kverr.Advise(err, "`remove` is for members. "+
+				"To delete the keys with this prefix, write `"+line+" -prefix`.")
 		}
 	}
 	return err

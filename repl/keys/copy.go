@@ -10,8 +10,8 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/advised"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -114,7 +114,8 @@ func (t *transferring) refuseOverwriting(p *backup.Plan) error {
 		if others := p.Put - p.Added - 1; others > 0 {
 			text += ", as well as " + print.Count(others, "other key")
 		}
-		return advised.Error(client.ErrConflict.Withf("%s", text), "`compare` with the same arguments shows the differences, and -force overwrites.")
+		return kverr.Advise(client.ErrConflict.Withf("%s", text),
+			"`compare` with the same arguments shows the differences, and -force overwrites.")
 	}
 	return nil
 }
@@ -142,7 +143,7 @@ func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Pl
 	case err == nil:
 		return transferred{Keys: r.Put + r.Delete, Unchanged: p.Same, Atomic: p.Atomic(), written: writtenOf(r.Header), past: t.past}, nil
 	case nothing && r.Unknown == 0 && errors.Is(err, client.ErrConflict):
-		return nil, advised.Error(err, "Run the command again.")
+		return nil, kverr.Advise(err, "Run the command again.")
 	case nothing && (r.Unknown == 0 || p.Atomic()):
 		return nil, err
 	case r.Unknown > 0:

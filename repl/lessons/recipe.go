@@ -9,8 +9,8 @@ import (
 
 	"github.com/fatih/color"
 
+	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/advised"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/print"
 )
@@ -383,7 +383,7 @@ func (r *recipe) play(ctx context.Context, env *command.Env, strict bool) error 
 		case errors.Is(err, errNotDone):
 			return err
 		case err != nil:
-			return advised.Error(err, "If the playground is past this step, start the lesson again.")
+			return kverr.Advise(err, "If the playground is past this step, start the lesson again.")
 		}
 	}
 	return nil

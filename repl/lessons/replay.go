@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"kv/node/playground"
+	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/advised"
 	"kv/repl/print"
 )
 
@@ -74,7 +74,7 @@ func (c *course) playUpTo(ctx context.Context, env *command.Env, l *lesson, at i
 	env.State.FailedWrite.Store(nil) // and so is `why`
 	if err != nil {
 		err = fmt.Errorf("prepare the lesson: %w", err)
-		return nil, advised.Error(err, "Faults may be left. Starting a lesson ends them.")
+		return nil, kverr.Advise(err, "Faults may be left. Starting a lesson ends them.")
 	}
 	l = l.bind(env, l.constants(env))
 	for i, s := range l.steps[:at] {

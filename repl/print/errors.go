@@ -79,7 +79,7 @@ func Describe(err error) Failure {
 				f.Advice = "See `help " + usage.Command.Name + "`."
 			}
 		}
-		f.Advice = cmp.Or(ownAdvice(err), f.Advice)
+		f.Advice = cmp.Or(kverr.AdviceOf(err), f.Advice)
 		return f
 	case errors.As(err, new(*command.UnknownCommandError)):
 		return Failure{Error: err.Error(), ExitCode: ExitUsage}
@@ -91,32 +91,10 @@ func Describe(err error) Failure {
 	}
 	var known *kverr.Error
 	if !errors.As(err, &known) && !isContext(err) {
-		return Failure{Error: err.Error(), Advice: ownAdvice(err), ExitCode: ExitFailed}
-	}
-	return describe(kverr.From(err), adviceFor(err), errors.As(err, new(*command.WriteError)))
-}
-
-// advisor is an error that says what to do about it, as an error of etcd does, where kv's flags do not help.
-type advisor interface {
-	error
-	Advice() string
-}
-
-// ownAdvice returns the advice of an error that is an advisor, and otherwise "".
-func ownAdvice(err error) string {
-	if own, ok := errors.AsType[advisor](err); ok {
-		return own.Advice()
-	}
-	return ""
-}
-
-// adviceFor says what to do about an error of the cluster. The error may know better than its reason does.
-func adviceFor(err error) string {
-	if own, ok := errors.AsType[advisor](err); ok {
-		return own.Advice()
+		return Failure{Error: err.Error(), Advice: kverr.AdviceOf(err), ExitCode: ExitFailed}
 	}
 	e := kverr.From(err)
-	return cmp.Or(e.Advice, advice[e.Reason])
+	return describe(e, cmp.Or(kverr.AdviceOf(err), advice[e.Reason]), errors.As(err, new(*command.WriteError)))
 }
 
 // IsLasting reports whether an error of the cluster would recur if the request were repeated.

@@ -15,9 +15,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/advice"
-	"kv/repl/internal/advised"
 	"kv/repl/internal/changes"
 	"kv/repl/internal/requests"
 	"kv/repl/internal/slowmotion"
@@ -462,7 +462,7 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	case found.Playground && env.Playground == nil && env.Remote == nil:
 		err := fmt.Errorf("%s works in a playground only; start one with `kv playground`, "+
 			"or set KV_PLAYGROUND to the link that `web` prints there", found.Name)
-		return c, advised.Error(err, "On a real cluster, `members` lists the nodes, and `help` the commands that work.")
+		return c, kverr.Advise(err, "On a real cluster, `members` lists the nodes, and `help` the commands that work.")
 	case c.prepare != nil:
 		err = c.prepare(env)
 	}

@@ -71,7 +71,7 @@ func translate(err error) error {
 		case f.advice == "":
 			return f.ours
 		default:
-			return f.ours.WithCause(advised{status.Convert(f.etcd).Message(), f.advice})
+			return f.ours.WithCause(kverr.Advise(errors.New(status.Convert(f.etcd).Message()), f.advice))
 		}
 	}
 	if s, ok := status.FromError(err); ok && strings.HasPrefix(s.Message(), "etcdserver: ") && !errors.As(err, new(*kverr.Error)) {
@@ -86,12 +86,3 @@ func translate(err error) error {
 	}
 	return err
 }
-
-// advised is the text of an error of etcd, with what to do about it.
-type advised struct{ text, advice string }
-
-// Error implements error.
-func (a advised) Error() string { return a.text }
-
-// Advice is what the shell prints below the error.
-func (a advised) Advice() string { return a.advice }

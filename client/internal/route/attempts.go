@@ -66,7 +66,7 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	a.tried = append(a.tried, address)
 	a.count++
 	if i := slices.IndexFunc(a.failures, func(f failure) bool { return f.address == address }); i >= 0 {
-		if a.best == a.failures[i].err && errors.Is(a.best, slowDNS{}) { // the lookup has ended, or e says the same
+		if a.best == a.failures[i].err && errors.Is(a.best, errSlowDNS) { // the lookup has ended, or e says the same
 			a.best = nil
 		}
 		a.failures[i].err = e
@@ -84,7 +84,7 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 }
 
 // answered reports whether a member has answered an attempt.
-func (a *attempts) answered() bool { return a.best != nil && !errors.Is(a.best, slowDNS{}) }
+func (a *attempts) answered() bool { return a.best != nil && !errors.Is(a.best, errSlowDNS) }
 
 // unreachableFor is called after a round. It reports whether no member was reached for so long; 0
 // is for ever.
@@ -137,29 +137,19 @@ func (a *attempts) manyAreEmpty() bool {
 // unreachable returns ErrUnreachable with a text that lists the failures. If the last one comes with advice, it stays the
 // cause.
 func (a *attempts) unreachable(text string) *kverr.Error {
-	var advised advisor
-	if n := len(a.failures); n > 0 && errors.As(a.failures[n-1].err, &advised) {
+	var cause error
+	if n := len(a.failures); n > 0 {
+		cause = a.failures[n-1].err.Unwrap()
+	}
+	if advice := kverr.AdviceOf(cause); advice != "" {
 		// The text of a cause comes last, so the cause takes the rest of the list with it.
-		if at := strings.LastIndex(text, ": "+advised.Error()); at >= 0 {
-			return kverr.ErrUnreachable.Withf("%s", text[:at]).WithCause(restOfList{advised, text[at+len(": "):]})
+		if at := strings.LastIndex(text, ": "+cause.Error()); at >= 0 {
+			rest := errors.New(text[at+len(": "):])
+			return kverr.ErrUnreachable.Withf("%s", text[:at]).WithCause(kverr.Advise(rest, advice))
 		}
 	}
 	return kverr.ErrUnreachable.Withf("%s", text)
 }
-
-// advisor is an error that says what to do about it.
-type advisor interface {
-	error
-	Advice() string
-}
-
-// restOfList is an advisor whose text goes on to the end of a list of failures.
-type restOfList struct {
-	advisor
-	text string
-}
-
-func (r restOfList) Error() string { return r.text }
 
 // isAboutAddress reports whether the address is the reason.
 func (f failure) isAboutAddress() bool {

@@ -66,13 +66,9 @@ func (r *Router) lookupProblem() *kverr.Error {
 	return nil
 }
 
-// slowDNS is the cause of a timeout during a lookup.
-type slowDNS struct{}
-
-func (slowDNS) Error() string { return "the request was not sent" }
-
-// Advice is for the shell.
-func (slowDNS) Advice() string { return "Check the name servers, or wait longer with -timeout." }
+// errSlowDNS is the cause of a timeout during a lookup.
+var errSlowDNS = kverr.Advise(errors.New("the request was not sent"),
+	"Check the name servers, or wait longer with -timeout.")
 
 // followDNS closes a connection whose name has another address by now, and reports whether it did. It is for one that
 // leads to the wrong node, which would keep it open for ever.

@@ -96,7 +96,7 @@ func judge(err error, read, sent bool, problem *kverr.Error) *kverr.Error {
 func neverSent(e *kverr.Error, problem *kverr.Error) *kverr.Error {
 	switch {
 	case errors.Is(e, kverr.ErrTimeout) && isLookup(problem):
-		e = problem.WithCause(slowDNS{})
+		e = problem.WithCause(errSlowDNS)
 	case errors.Is(e, kverr.ErrTimeout):
 		e = e.Withf("timed out before the request was sent")
 	case errors.Is(e, kverr.ErrCanceled):

@@ -12,7 +12,6 @@ import (
 	"kv/node/playground"
 	"kv/proto/kverr"
 	"kv/repl/cluster"
-	"kv/repl/internal/advised"
 )
 
 // This file replaces the usual advice for a cluster without a leader, which is to wait or to use -stale, where that
@@ -21,8 +20,7 @@ import (
 // adviseLeaderless returns an error with better advice, if there is any.
 func (l *Line) adviseLeaderless(err error) error {
 	err = adviseStale(l.Flags, err)
-	var own interface{ Advice() string }
-	if err == nil || l.Origin == nil || errors.As(err, &own) || kverr.From(err).Advice != "" {
+	if err == nil || l.Origin == nil || kverr.AdviceOf(err) != "" {
 		return err
 	}
 	if errors.Is(err, client.ErrUnreachable) && l.Env.Playground != nil {
@@ -35,7 +33,7 @@ func (l *Line) adviseLeaderless(err error) error {
 	if q.Voters == 0 || q.Majority() {
 		return err
 	}
-	return advised.Error(err, fmt.Sprintf("No election can succeed: %s. "+
+	return kverr.Advise(err, fmt.Sprintf("No election can succeed: %s. "+
 		"Bring back at least %d of the others; see `health`. `get -stale` works without a leader.",
 		q, q.Needed()-q.Reachable))
 }
@@ -52,7 +50,7 @@ func adviseStart(p *playground.Cluster, err error) error {
 		return err
 	}
 	advice := fmt.Sprintf("Not running: %s. `start %s` starts %[2]s again.", strings.Join(down, ", "), down[0])
-	return advised.Error(err, advice)
+	return kverr.Advise(err, advice)
 }
 
 // quorumWait bounds the time by which the count of the voters delays an error.
@@ -80,5 +78,5 @@ func adviseStale(flags *flag.FlagSet, err error) error {
 	if f := flags.Lookup("stale"); f == nil || f.Value.String() != "true" {
 		return err
 	}
-	return advised.Error(err, "Even a stale read needs a leader here, as for a login to etcd. See `health`.")
+	return kverr.Advise(err, "Even a stale read needs a leader here, as for a login to etcd. See `health`.")
 }

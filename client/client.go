@@ -123,9 +123,5 @@ func invoke[M any, P interface {
 	*M
 	route.Response
 }](ctx context.Context, c *Client, o route.Options, method string, req proto.Message) (P, error) {
-	resp := P(new(M))
-	if err := c.router.Invoke(ctx, o, method, req, resp); err != nil {
-		return nil, err
-	}
-	return resp, nil
+	return route.Invoke[M](ctx, c.router, o, method, req)
 }

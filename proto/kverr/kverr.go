@@ -66,9 +66,9 @@ type Error struct {
 	cause error
 }
 
-// Error returns Text and the cause, if there is one.
+// Error returns Text and the text of the cause, if there is one.
 func (e *Error) Error() string {
-	if e.cause != nil {
+	if e.cause != nil && e.cause.Error() != "" {
 		return e.Text + ": " + e.cause.Error()
 	}
 	return e.Text

@@ -2,6 +2,8 @@ package mux
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -44,9 +46,10 @@ type Call struct {
 	header kvv1.Header
 
 	unary    bool
-	*waiter            // only during Conn.Do
-	began    time.Time // only with Obsolete, as is deadline
+	*waiter            // only while the call is open
+	began    time.Time // only with Obsolete or overdue, as is deadline
 	deadline time.Time
+	overdue  time.Time // when Conn.Start returns although the call is open; zero for never
 	err      error
 
 	// What follows is guarded by stream.mu while the call is on a stream.
@@ -78,22 +81,49 @@ const (
 )
 
 // startTimer begins the wait for the response.
-func (c *Call) startTimer(timeout time.Duration) {
-	if c.Obsolete != nil {
-		c.began = time.Now()
-		c.deadline, timeout = c.began.Add(timeout), min(timeout, suspectAfter)
+func (c *Call) startTimer(patience, timeout time.Duration) {
+	c.deadline, c.overdue = time.Time{}, time.Time{}
+	if c.Obsolete == nil && patience >= timeout {
+		c.timer.Reset(timeout)
+		return
 	}
-	c.timer.Reset(timeout)
+	c.began = time.Now()
+	c.deadline = c.began.Add(timeout)
+	if patience < timeout {
+		c.overdue = c.began.Add(patience)
+	}
+	c.setTimer(c.began)
 }
 
-// keepWaiting is called when the timer has expired. It sets it again and reports true, unless the wait is over.
-func (c *Call) keepWaiting() bool {
-	left := time.Until(c.deadline)
-	if c.Obsolete == nil || left <= 0 || c.Obsolete(c.began) {
-		return false
+// setTimer sets the timer to the next moment at which the wait may be over.
+func (c *Call) setTimer(now time.Time) {
+	wait := c.deadline.Sub(now)
+	if !c.overdue.IsZero() {
+		wait = min(wait, c.overdue.Sub(now))
 	}
-	c.timer.Reset(min(left, suspectEvery))
-	return true
+	if c.Obsolete != nil {
+		wait = min(wait, max(suspectAfter-now.Sub(c.began), suspectEvery))
+	}
+	c.timer.Reset(wait)
+}
+
+// errOverdue ends the wait for a call that stays open.
+var errOverdue = errors.New("the call is overdue")
+
+// checkTime is called when the timer has expired. It returns DeadlineExceeded if the call is to end. Otherwise it sets
+// the timer again, and returns nil or, once, errOverdue.
+func (c *Call) checkTime() (err error) {
+	now := time.Now()
+	switch {
+	case !now.Before(c.deadline):
+		return context.DeadlineExceeded
+	case c.Obsolete != nil && now.Sub(c.began) >= suspectAfter && c.Obsolete(c.began):
+		return context.DeadlineExceeded
+	case !c.overdue.IsZero() && !now.Before(c.overdue):
+		c.overdue, err = time.Time{}, errOverdue
+	}
+	c.setTimer(now)
+	return err
 }
 
 // NewCall returns a call without a request.

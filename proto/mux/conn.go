@@ -47,29 +47,64 @@ func (c *Conn) Close() {
 // call again. sent reports whether the member may have received it. An error is one of gRPC, the
 // member's own (*kverr.Error), or that of ctx.
 func (c *Conn) Do(ctx context.Context, timeout time.Duration, call *Call) (sent bool, err error) {
+	rest, sent, err := c.Start(ctx, timeout, timeout, call)
+	if rest != nil {
+		return rest(ctx)
+	}
+	return sent, err
+}
+
+// Start is Do for a caller that waits no longer than patience. If the call has not ended by then, it stays open, and
+// Start returns only rest. The caller must call rest, on any goroutine, to get the results of Do. For a call that does
+// not travel on the stream, Start returns at once, and rest also sends it.
+func (c *Conn) Start(ctx context.Context, patience, timeout time.Duration, call *Call) (
+	rest func(context.Context) (sent bool, err error), sent bool, err error,
+) {
 	if err := ctx.Err(); err != nil {
-		return false, err
+		return nil, false, err
 	}
 	if c.unary || call.message.SizeVT() > maxBatchBytes { // a member ends the stream if a message is too large for it
-		return c.invoke(ctx, timeout, call)
+		return func(ctx context.Context) (bool, error) { return c.invoke(ctx, timeout, call) }, false, nil
 	}
 	call.waiter = c.waiters.Get().(*waiter)
-	call.startTimer(timeout)
-	defer func() {
-		call.timer.Stop()
-		c.waiters.Put(call.waiter)
-		call.waiter = nil
-	}()
-	for {
-		s := c.open()
+	call.startTimer(patience, timeout)
+	s, sent, err := c.carry(ctx, nil, timeout, call)
+	if err != errOverdue {
+		return nil, sent, err
+	}
+	return func(ctx context.Context) (bool, error) {
+		_, sent, err := c.carry(ctx, s, timeout, call)
+		return sent, err
+	}, false, nil
+}
+
+// carry waits for a call that is on the stream s. It first puts the call on a stream if s is nil, and again if a stream
+// breaks before the call was sent. With errOverdue it returns the stream that has the call.
+func (c *Conn) carry(ctx context.Context, s *stream, timeout time.Duration, call *Call) (*stream, bool, error) {
+	sent, err := false, errUnsent
+	for ; err == errUnsent; s = nil {
 		if s == nil {
-			return false, context.Canceled
+			s = c.enqueue(call, timeout)
 		}
-		if !s.add(call, timeout) {
-			continue
+		if s == nil {
+			sent, err = false, context.Canceled
+			break
 		}
-		if sent, err = s.await(ctx, call); err != errUnsent {
-			return sent, err
+		if sent, err = s.await(ctx, call); err == errOverdue {
+			return s, false, err
+		}
+	}
+	call.timer.Stop()
+	c.waiters.Put(call.waiter)
+	call.waiter = nil
+	return nil, sent, err
+}
+
+// enqueue puts a call on the open stream, and returns that stream. It returns nil once the Conn is closed.
+func (c *Conn) enqueue(call *Call, timeout time.Duration) *stream {
+	for {
+		if s := c.open(); s == nil || s.add(call, timeout) {
+			return s
 		}
 	}
 }

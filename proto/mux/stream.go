@@ -76,7 +76,7 @@ func (s *stream) notify() {
 }
 
 // await waits for the end of a call, its timer or ctx. It reports whether the member may have
-// received the call.
+// received the call. After errOverdue the call is still on the stream.
 func (s *stream) await(ctx context.Context, c *Call) (sent bool, err error) {
 	for err == nil {
 		select {
@@ -85,10 +85,11 @@ func (s *stream) await(ctx context.Context, c *Call) (sent bool, err error) {
 		case <-ctx.Done():
 			err = ctx.Err()
 		case <-c.timer.C:
-			if !c.keepWaiting() {
-				err = context.DeadlineExceeded
-			}
+			err = c.checkTime()
 		}
+	}
+	if err == errOverdue {
+		return false, err
 	}
 	if !s.cancel(c) { // it ended at the same moment
 		<-c.done

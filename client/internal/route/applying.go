@@ -32,11 +32,11 @@ func (r *Router) look(ctx context.Context, address string) *kvv1.StatusResponse 
 	if e != nil {
 		return nil
 	}
-	status := new(kvv1.StatusResponse)
 	q := request{Options: Options{Local: true}, method: kvv1.Cluster_Status_FullMethodName}
-	q.send = unary(q.method, new(kvv1.StatusRequest), status)
-	if h, _, err := r.send(ctx, c, &q, lookWithin); err != nil || h.GetClusterId() != r.members.clusterID() {
+	q.send = unary[kvv1.StatusResponse](q.method, new(kvv1.StatusRequest))
+	ended := r.send(ctx, c, &q, lookWithin)
+	if ended.err != nil || ended.answer.GetHeader().GetClusterId() != r.members.clusterID() {
 		return nil
 	}
-	return status
+	return ended.answer.(*kvv1.StatusResponse)
 }

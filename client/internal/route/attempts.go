@@ -19,6 +19,8 @@ import (
 type attempts struct {
 	tried  []string // in this round
 	useful bool     // an address of this round may serve the request soon
+	// refusal has ended this round early: a member has asked for a pause. It is nil if none has.
+	refusal *kverr.Error
 
 	count      int          // of failed attempts
 	failures   []failure    // one for each address, in the order of the first attempts
@@ -50,7 +52,7 @@ func (a *attempts) left(addresses []string) []string {
 }
 
 // restart begins another round.
-func (a *attempts) restart() { a.tried, a.useful = a.tried[:0], false }
+func (a *attempts) restart() { a.tried, a.useful, a.refusal = a.tried[:0], false, nil }
 
 // pause returns how long to wait before the next round: from 10 ms to 250 ms, with jitter, because
 // all clients of a lost leader come back at the same time.
@@ -74,6 +76,9 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 		a.failures = append(a.failures, failure{address, e})
 	}
 	a.useful = a.useful || next != skipAddress
+	if next == backOff || next == renewSession {
+		a.refusal = e
+	}
 	a.unknown = a.unknown || e.Outcome != kverr.NotDone
 	// An empty node knows less about the cluster than a member that has answered at another address.
 	isBest := func(f failure) bool { return f.err == a.best }

@@ -18,6 +18,8 @@ const (
 	// minAttempt is the least time for an attempt after a wait. With less, the attempt would only
 	// make the outcome of a write unknown. After a long wait it is half of that wait.
 	minAttempt = 5 * time.Millisecond
+	// maxIdleEnd is the longest time that a request waits for its deadline although it will make no further attempt.
+	maxIdleEnd = time.Second
 )
 
 // waiters are the requests that wait because no member could serve them. Thousands of requests that
@@ -75,11 +77,16 @@ func (r *Router) waitWithOthers(ctx context.Context, end time.Time, d time.Durat
 	return r.wait(ctx, end, long, served)
 }
 
-// wait waits for d or until wake is closed. It returns an error when ctx or the Router ends, and at
-// once if there is no time for an attempt after d; end may be zero.
+// wait waits for d or until wake is closed. It returns an error when ctx or the Router ends; end may be zero.
+//
+// If there is no time for an attempt after d, it returns an error at end, so that a call does not end just before its
+// deadline. It does so at once if end is still far away, as when a member asks for a pause of a minute.
 func (r *Router) wait(ctx context.Context, end time.Time, d time.Duration, wake <-chan struct{}) error {
-	if !end.IsZero() && time.Until(end) < d+max(minAttempt, d/2) {
-		return context.DeadlineExceeded
+	if left := time.Until(end); !end.IsZero() && left < d+max(minAttempt, d/2) {
+		if left > maxIdleEnd {
+			return context.DeadlineExceeded
+		}
+		return r.await(ctx, end, nil)
 	}
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -102,7 +102,8 @@ func (n *network) router(t *testing.T, timeout time.Duration, addresses ...strin
 
 func askStatus(ctx context.Context, r *Router, member string) error {
 	o := Options{At: member, Local: true}
-	return r.Invoke(ctx, o, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))
+	_, err := Invoke[kvv1.StatusResponse](ctx, r, o, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
+	return err
 }
 
 func TestSlowDNS(t *testing.T) {
@@ -154,7 +155,8 @@ func TestLookupOfOneMemberDoesNotDelayAnother(t *testing.T) {
 		go s.Serve(l)
 		defer s.Stop()
 		r := n.router(t, 30*time.Second, "10.0.0.5:1", "db1:1")
-		err := r.Invoke(t.Context(), Options{}, kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest), new(kvv1.MembersResponse))
+		_, err := Invoke[kvv1.MembersResponse](t.Context(), r, Options{},
+			kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest))
 		if took := time.Since(began); err != nil || took > 3*time.Second {
 			t.Errorf("after %s: %v", took, err)
 		}

@@ -151,11 +151,11 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 		r.followDNS(ctx, c)
 	}
 	ctx, mark := kverr.WithSentMark(mux.ForCluster(ctx, ""))
-	h, err := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))(ctx, c)
-	if err != nil {
+	status := new(kvv1.StatusResponse)
+	if err := c.invoke(ctx, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), status); err != nil {
 		return nil, r.unlessMoved(ctx, c, judge(err, true, mark.Sent(), c.dialer.Problem()))
 	}
-	return h, nil
+	return status.GetHeader(), nil
 }
 
 // Identify notes the headers of answers, which name the clusters of their addresses. Errors: the

@@ -41,11 +41,36 @@ type Response interface {
 	GetHeader() *kvv1.Header
 }
 
+// answer is a Response or a Stream.
+type answer interface{ GetHeader() *kvv1.Header }
+
+// sender makes an attempt. Attempts may overlap, so each one returns an answer of its own.
+type sender func(ctx context.Context, c *conn) (answer, error)
+
+// reply is how an attempt has ended.
+type reply struct {
+	address string
+	conn    *conn  // nil if the pool has none for the address
+	answer  answer // nil after an error
+	sent    bool   // the member may have received the request
+	err     error
+}
+
+// discard releases an answer that the request does not use.
+func (p reply) discard() {
+	if stream, ok := p.answer.(interface{ Close() }); ok {
+		stream.Close()
+	}
+}
+
 // request is what to send, and its progress. Either call or send is set.
 type request struct {
 	Options
 	call *mux.Call // on the stream of its member
-	send func(ctx context.Context, c *conn) (*kvv1.Header, error)
+	send sender
+
+	open   *openAttempts
+	answer answer // of the attempt that has succeeded
 
 	method  string // of send, if it is a unary call
 	address string // of the member At
@@ -63,35 +88,50 @@ func (r *Router) Do(ctx context.Context, o Options, call *mux.Call) error {
 	if observe, ok := ctx.Value(observerKey{}).(Observer); ok {
 		q.attempted = observe(call.Message())
 	}
-	return r.run(ctx, &q)
+	if err := r.run(ctx, &q); err != nil {
+		return err
+	}
+	call.Response = q.answer.(Response)
+	return nil
 }
 
-// Invoke sends a unary request. method is its full name.
-func (r *Router) Invoke(ctx context.Context, o Options, method string, req proto.Message, resp Response) error {
-	return r.run(ctx, &request{Options: o, method: method, send: unary(method, req, resp)})
+// Invoke sends a unary request. method is its full name. M is the type of the response.
+func Invoke[M any](ctx context.Context, r *Router, o Options, method string, req proto.Message) (*M, error) {
+	q := request{Options: o, method: method, send: unary[M](method, req)}
+	if err := r.run(ctx, &q); err != nil {
+		return nil, err
+	}
+	return any(q.answer).(*M), nil
 }
 
 // Ask sends a unary request to one address, once. The answer is from the member's own state.
 func (r *Router) Ask(ctx context.Context, address, method string, req proto.Message, resp Response) error {
-	q := request{Options: Options{At: address, Local: true}, method: method, send: unary(method, req, resp)}
-	timeout := r.cfg.Timeout
+	q := request{Options: Options{At: address, Local: true}, method: method, end: time.Now().Add(r.cfg.Timeout)}
+	q.send = func(ctx context.Context, c *conn) (answer, error) { return resp, c.invoke(ctx, method, req, resp) }
 	if end, ok := ctx.Deadline(); ok {
-		timeout = time.Until(end)
+		q.end = end
 	}
-	if e := r.attempt(ctx, address, &q, timeout); e != nil {
+	ended, _ := r.attempt(ctx, address, &q, 0)
+	if e := r.conclude(ctx, &q, ended); e != nil {
 		return e
 	}
 	return nil
 }
 
-func unary(method string, req proto.Message, resp Response) func(context.Context, *conn) (*kvv1.Header, error) {
-	return func(ctx context.Context, c *conn) (*kvv1.Header, error) {
-		err := c.grpc.Invoke(ctx, method, req, resp)
-		if status, ok := resp.(*kvv1.StatusResponse); ok && err == nil {
-			err = c.checkStatus(status)
-		}
-		return resp.GetHeader(), err
+// unary returns the sender of a request whose response is an M.
+func unary[M any](method string, req proto.Message) sender {
+	return func(ctx context.Context, c *conn) (answer, error) {
+		resp := any(new(M)).(Response)
+		return resp, c.invoke(ctx, method, req, resp)
 	}
+}
+
+func (c *conn) invoke(ctx context.Context, method string, req proto.Message, resp Response) error {
+	err := c.grpc.Invoke(ctx, method, req, resp)
+	if status, ok := resp.(*kvv1.StatusResponse); ok && err == nil {
+		err = c.checkStatus(status)
+	}
+	return err
 }
 
 // run sends a request until an attempt succeeds, one fails for good, or the time is over.
@@ -104,7 +144,7 @@ func (r *Router) run(ctx context.Context, q *request) error {
 		q.end = end
 	}
 	if err := r.prepare(ctx, q); err != nil {
-		return err
+		return r.withEnd(ctx, q, kverr.From(err))
 	}
 	if q.Kind == Write && r.cfg.Etcd != nil && r.cfg.Etcd.HasCluster(r.members.clusterID()) {
 		q.Kind = Once
@@ -130,7 +170,7 @@ func (r *Router) run(ctx context.Context, q *request) error {
 		a.reportReplaced(ctx, e, r.members.clusterID())
 	}
 	if e != nil {
-		return a.outcome(ofMember(e, q.At))
+		return r.withEnd(ctx, q, a.outcome(ofMember(e, q.At)))
 	}
 	return nil
 }
@@ -161,85 +201,115 @@ func (r *Router) prepare(ctx context.Context, q *request) (err error) {
 		q.At = dial.Address(q.At)
 	}
 	if q.address, err = r.resolve(ctx, q.At); err == nil && q.Kind == Write && r.members.applied.Load() == 0 {
-		err = r.Invoke(ctx, Options{At: q.address, Local: true}, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))
+		_, err = Invoke[kvv1.StatusResponse](ctx, r, Options{At: q.address, Local: true},
+			kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
 	}
 	return err
 }
 
 // try makes attempts until one decides about the request. If it ends between two attempts, the
-// error sums up all of them.
+// error sums up all of them. No attempt is open when it returns.
 func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error {
+	defer func() {
+		q.open.close()
+		q.open = nil
+	}()
 	for {
-		if e := r.outdated(q); e != nil {
+		ended, e := r.nextReply(ctx, q, a)
+		if e != nil {
 			return e
 		}
-		left := a.left(r.addresses(q))
-		if len(left) == 0 {
-			if e := r.endRound(ctx, q, a); e != nil {
-				return e
-			}
-			continue
-		}
-		address := left[0]
-		if a.answered() && r.lateLookup(ctx, address) { // that member may serve it in the next round
-			a.fail(address, kverr.ErrUnreachable.Withf("no answer from DNS"), tryNext)
-			if err := q.over(ctx); err != nil {
-				return a.gaveUp(err)
-			}
-			continue
-		}
-		if len(left) > 1 && r.pool.isConnecting(address) {
-			address = r.pool.race(ctx, q.end, left)
-		}
-		e := r.attempt(ctx, address, q, q.timeout(len(left) > 1))
-		if e == nil {
+		if e = r.conclude(ctx, q, ended); e == nil {
 			return nil
 		}
-		if err := q.over(ctx); err != nil && (e.Outcome != kverr.NotDone || isCutShort(e)) {
-			if e.Outcome == kverr.NotDone && len(a.failures) > 0 {
-				return a.gaveUp(err) // earlier failures say more
-			}
-			return e
-		}
 		next := decide(q.Kind, e)
-		r.cfg.Logger.Debug("attempt", "address", address, "error", e)
-		a.fail(address, e, next)
-		if r.exhausted(q, a) {
+		if q.open.count() > 0 && !q.isFinal(e) { // an open attempt may still succeed; see overlap.go
+			if next == giveUp || next == renewSession {
+				next = skipAddress
+			}
+			a.fail(ended.address, e, next)
+			continue
+		}
+		if err := q.over(ctx); err != nil && (e.Outcome != kverr.NotDone || isCutShort(e)) {
+			switch {
+			case e.Outcome == kverr.NotDone && len(a.failures) > 0:
+				return a.gaveUp(err) // earlier failures say more
+			case q.open != nil && q.open.overlapped && a.answered() && !isCutShort(a.best):
+				a.fail(ended.address, e, next)
+				return a.gaveUp(err) // so do the members that have answered meanwhile
+			}
 			return e
 		}
-		switch next {
-		case giveUp:
+		r.cfg.Logger.Debug("attempt", "address", ended.address, "error", e)
+		a.fail(ended.address, e, next)
+		switch {
+		case next == giveUp, r.exhausted(q, a):
 			return e
-		case tryNext, skipAddress:
-			// The address counts as tried.
-		case backOff:
-			if err := r.backOff(ctx, q, a, e); err != nil {
-				return err
-			}
-		case renewSession:
-			if a.unknown { // with another request ID, the write could be executed twice
-				return e
-			}
+		case next == renewSession && a.unknown: // with another request ID, the write could be executed twice
+			return e
+		case next == renewSession:
 			q.sessions.Renew(&q.id, e.AppliedIndex)
-			if err := r.backOff(ctx, q, a, e); err != nil {
-				return err
+		}
+	}
+}
+
+// nextReply makes attempts until one has ended. It returns an error if no attempt is open and none is to follow.
+func (r *Router) nextReply(ctx context.Context, q *request, a *attempts) (reply, *kverr.Error) {
+	for {
+		address, others, e := r.choose(q.open.untilReply(ctx), q, a)
+		if ended, ok := q.open.take(); ok {
+			return ended, nil
+		}
+		switch {
+		case e != nil && q.open.count() > 0:
+			return q.open.await(), nil
+		case e != nil:
+			return reply{}, e
+		}
+		if ended, ok := r.attempt(ctx, address, q, q.patience(others)); ok {
+			return ended, nil
+		}
+	}
+}
+
+// choose waits until the next attempt is due. It returns the address for that attempt, and whether others are left in
+// this round. It returns an error if there is to be no further attempt.
+func (r *Router) choose(ctx context.Context, q *request, a *attempts) (address string, others bool, _ *kverr.Error) {
+	if q.open.count() > 0 && (q.over(ctx) != nil || r.exhausted(q, a) || time.Until(q.end) < minAttempt) {
+		return "", false, kverr.ErrTimeout // the caller waits for the open attempts
+	}
+	if a.refusal != nil {
+		if err := r.wait(ctx, q.end, max(a.refusal.RetryAfter, a.pause()), nil); err != nil {
+			return "", false, a.gaveUp(err)
+		}
+		a.restart()
+	}
+	for {
+		if e := r.outdated(q); e != nil {
+			return "", false, e
+		}
+		left := q.open.without(a.left(r.addresses(q)))
+		switch {
+		case len(left) == 0:
+			if e := r.endRound(ctx, q, a); e != nil {
+				return "", false, e
 			}
+		case a.answered() && r.lateLookup(ctx, left[0]): // that member may serve it in the next round
+			a.fail(left[0], kverr.ErrUnreachable.Withf("no answer from DNS"), tryNext)
+			if err := q.over(ctx); err != nil {
+				return "", false, a.gaveUp(err)
+			}
+		case len(left) > 1 && r.pool.isConnecting(left[0]):
+			return r.pool.race(ctx, q.end, left), true, nil
+		default:
+			return left[0], len(left) > 1, nil
 		}
 	}
 }
 
 // exhausted reports whether a request has had all its attempts.
 func (r *Router) exhausted(q *request, a *attempts) bool {
-	return q.Attempt == 0 && r.cfg.MaxAttempts > 0 && a.count >= r.cfg.MaxAttempts
-}
-
-// backOff waits after an attempt that has failed with e, and begins another round.
-func (r *Router) backOff(ctx context.Context, q *request, a *attempts, e *kverr.Error) *kverr.Error {
-	if err := r.wait(ctx, q.end, max(e.RetryAfter, a.pause()), nil); err != nil {
-		return a.gaveUp(err)
-	}
-	a.restart()
-	return nil
+	return q.Attempt == 0 && r.cfg.MaxAttempts > 0 && a.count+q.open.count() >= r.cfg.MaxAttempts
 }
 
 // addresses returns the addresses that a request may go to, the best first.
@@ -250,17 +320,12 @@ func (r *Router) addresses(q *request) []string {
 	return r.members.order()
 }
 
-// timeout bounds an attempt. A paused member neither answers nor breaks the connection, so a
-// request that may be sent again spends at most half of its time on one member if there are others.
-func (q *request) timeout(others bool) time.Duration {
-	switch left := time.Until(q.end); {
-	case q.Attempt > 0:
+// timeout bounds an attempt that begins now.
+func (q *request) timeout() time.Duration {
+	if q.Attempt > 0 {
 		return q.Attempt
-	case others && q.Kind != Once:
-		return left / 2
-	default:
-		return left
 	}
+	return max(time.Until(q.end), 1)
 }
 
 // over returns why the time of a request is over, or nil.
@@ -282,7 +347,7 @@ func (r *Router) endRound(ctx context.Context, q *request, a *attempts) *kverr.E
 			return e
 		}
 	}
-	if !a.useful || r.exhausted(q, a) || q.At != "" && a.best == nil || q.Attempt == 0 && a.unreachableFor(r.cfg.ConnectTimeout) {
+	if q.open.count() == 0 && r.isHopeless(q, a) {
 		return a.sum()
 	}
 	if err := r.waitWithOthers(ctx, q.end, a.pause()); err != nil {
@@ -292,75 +357,122 @@ func (r *Router) endRound(ctx context.Context, q *request, a *attempts) *kverr.E
 	return nil
 }
 
-// attempt sends a request to an address once, and learns from the answer.
-func (r *Router) attempt(ctx context.Context, address string, q *request, timeout time.Duration) *kverr.Error {
+// isHopeless is called after a round. It reports whether another round is of no use.
+func (r *Router) isHopeless(q *request, a *attempts) bool {
+	return !a.useful || r.exhausted(q, a) || (q.At != "" && a.best == nil) ||
+		(q.Attempt == 0 && a.unreachableFor(r.cfg.ConnectTimeout))
+}
+
+// attempt sends a request to an address once. With a patience of 0 it waits for the reply; otherwise see sendPatiently.
+func (r *Router) attempt(ctx context.Context, address string, q *request, patience time.Duration) (reply, bool) {
 	c, e := r.pool.get(address)
 	if e != nil {
-		return e
+		return reply{address: address, err: e}, true
 	}
 	if q.At != "" {
 		c.redial(ctx)
 	}
-	q.report(address, false)
-	header, sent, err := r.send(ctx, c, q, max(timeout, 1))
-	if err == nil {
-		err = r.answered(address, header)
+	if q.Kind == Write && q.open.count() == 0 { // an open attempt has the ID already, and may be reading it
+		q.id.Fill(q.ID)
 	}
-	if err == nil && q.Local && q.At != address && q.At != "" && header.GetMember() != q.At {
-		err = kverr.ErrWrongReceiver.Withf("%s answers at the address of %s", header.GetMember(), q.At)
+	q.report(address, false)
+	if patience > 0 {
+		return r.sendPatiently(ctx, c, q, patience)
+	}
+	return r.send(ctx, c, q, q.timeout()), true
+}
+
+// conclude learns from the reply to an attempt. It returns the error of the attempt, or sets the answer of the request.
+func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.Error {
+	address, c, err := ended.address, ended.conn, ended.err
+	if c == nil {
+		return kverr.From(err)
+	}
+	if err == nil {
+		err = r.checkAnswer(address, q, ended.answer.GetHeader())
 	}
 	if err == nil {
 		if !q.Local {
 			r.waiters.wake()
 		}
+		q.answer = ended.answer
 		q.report(address, true)
 		return nil
 	}
-	if r.ctx.Err() != nil && !sent {
+	ended.discard()
+	if r.ctx.Err() != nil && !ended.sent {
 		return errClosed()
 	}
-	e = r.unlessMoved(ctx, c, judge(err, q.Kind == Read, sent, r.problem(c)))
+	e := r.unlessMoved(ctx, c, judge(err, q.Kind == Read, ended.sent, r.problem(c)))
 	if e.Leader != nil {
 		r.members.noteLeader(*e.Leader)
 	}
-	if next := decide(q.Kind, e); e.Outcome != kverr.NotDone || next != giveUp && next != backOff {
+	if next := decide(q.Kind, e); e.Outcome != kverr.NotDone || (next != giveUp && next != backOff) {
 		r.members.doubt(address)
 	}
 	return e
 }
 
-// send reports whether the member may have received the request.
-func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Duration) (h *kvv1.Header, sent bool, err error) {
-	if !c.checked.Load() && !r.cfg.Anonymous && q.method != kvv1.Cluster_Status_FullMethodName {
+// checkAnswer learns from the header of an answer. It returns an error if the wrong node has answered.
+func (r *Router) checkAnswer(address string, q *request, header *kvv1.Header) error {
+	if err := r.answered(address, header); err != nil {
+		return err
+	}
+	if q.Local && q.At != address && q.At != "" && header.GetMember() != q.At {
+		return kverr.ErrWrongReceiver.Withf("%s answers at the address of %s", header.GetMember(), q.At)
+	}
+	return nil
+}
+
+// send makes an attempt, and waits until it has ended.
+func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Duration) reply {
+	if !r.isChecked(c) && q.method != kvv1.Cluster_Status_FullMethodName {
 		began := time.Now()
 		if err := c.check(ctx, timeout); err != nil {
-			return nil, false, err
+			return c.reply(nil, false, err)
 		}
 		timeout = max(timeout-time.Since(began), 1)
 	}
-	if q.Kind == Write {
-		q.id.Fill(q.ID)
-	}
-	cluster := r.members.clusterID()
-	if q.sessions != nil { // after the line above, so that cluster is not the successor of that of q
-		if e := r.outdated(q); e != nil {
-			return nil, false, e
-		}
-	}
-	var obsolete func(time.Time) bool
-	if r.followsLeader(q) {
-		obsolete = r.obsolete
+	cluster, obsolete, e := r.bounds(q)
+	if e != nil {
+		return c.reply(nil, false, e)
 	}
 	if q.call != nil {
 		q.call.Cluster, q.call.Obsolete = cluster, obsolete
-		if sent, err = r.calls(c).Do(ctx, timeout, q.call); err == nil {
-			h = q.call.Response.(Response).GetHeader()
-		}
-		return h, sent, err
+		sent, err := r.calls(c).Do(ctx, timeout, q.call)
+		return c.callReply(q.call, sent, err)
 	}
-	sent, err = mux.Unary(mux.ForCluster(ctx, cluster), timeout, obsolete, func(ctx context.Context) (err error) {
-		h, err = q.send(ctx, c)
+	var got answer
+	sent, err := mux.Unary(mux.ForCluster(ctx, cluster), timeout, obsolete, func(ctx context.Context) (err error) {
+		got, err = q.send(ctx, c)
 		return err
 	})
-	return h, sent, err
+	return c.reply(got, sent, err)
+}
+
+// bounds returns the cluster that an attempt is for, and what ends the attempt when its member has been deposed. It
+// returns an error if the Router has forgotten the cluster of the request.
+func (r *Router) bounds(q *request) (cluster string, obsolete func(time.Time) bool, _ *kverr.Error) {
+	cluster = r.members.clusterID()
+	if q.sessions != nil { // after the line above, so that cluster is not the successor of that of q
+		if e := r.outdated(q); e != nil {
+			return "", nil, e
+		}
+	}
+	if r.followsLeader(q) {
+		obsolete = r.obsolete
+	}
+	return cluster, obsolete, nil
+}
+
+func (c *conn) reply(got answer, sent bool, err error) reply {
+	if err != nil {
+		got = nil
+	}
+	return reply{address: c.address, conn: c, answer: got, sent: sent, err: err}
+}
+
+func (c *conn) callReply(call *mux.Call, sent bool, err error) reply {
+	got, _ := call.Response.(answer)
+	return c.reply(got, sent, err)
 }

@@ -162,8 +162,9 @@ func (r *Router) Learn(m *kvv1.MembersResponse) {
 
 // Members asks for the members.
 func (r *Router) Members(ctx context.Context) (*kvv1.MembersResponse, error) {
-	m := new(kvv1.MembersResponse)
-	if err := r.Invoke(ctx, Options{Local: true}, kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest), m); err != nil {
+	m, err := Invoke[kvv1.MembersResponse](ctx, r, Options{Local: true},
+		kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest))
+	if err != nil {
 		return nil, err
 	}
 	r.Learn(m)
@@ -172,19 +173,19 @@ func (r *Router) Members(ctx context.Context) (*kvv1.MembersResponse, error) {
 
 // Leader asks for the leader. While there is none it asks again.
 func (r *Router) Leader(ctx context.Context) (*kvv1.Leader, error) {
-	status := new(kvv1.StatusResponse)
-	ask := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), status)
-	err := r.run(ctx, &request{Options: Options{Local: true}, method: kvv1.Cluster_Status_FullMethodName, send: func(ctx context.Context, c *conn) (*kvv1.Header, error) {
-		h, err := ask(ctx, c)
-		if err == nil && h.GetLeader().GetName() == "" {
+	q := request{Options: Options{Local: true}, method: kvv1.Cluster_Status_FullMethodName}
+	ask := unary[kvv1.StatusResponse](q.method, new(kvv1.StatusRequest))
+	q.send = func(ctx context.Context, c *conn) (answer, error) {
+		status, err := ask(ctx, c)
+		if err == nil && status.GetHeader().GetLeader().GetName() == "" {
 			err = kverr.ErrNoLeader
 		}
-		return h, err
-	}})
-	if err != nil {
+		return status, err
+	}
+	if err := r.run(ctx, &q); err != nil {
 		return nil, err
 	}
-	return status.GetHeader().GetLeader(), nil
+	return q.answer.GetHeader().GetLeader(), nil
 }
 
 // resolve returns the address of a member that is given by name or address. It looks up an unknown

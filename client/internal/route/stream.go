@@ -30,21 +30,17 @@ type Stream[M any] struct {
 // Open sends a request whose answer is a stream, and returns when the first message is there. The
 // stream lives until ctx ends or Close is called.
 func Open[M any](ctx context.Context, r *Router, o Options, method string, req proto.Message) (*Stream[M], error) {
-	var s *Stream[M]
-	err := r.run(ctx, &request{Options: o, send: func(attempt context.Context, c *conn) (*kvv1.Header, error) {
-		s.Close() // that of an attempt at a member of another cluster
-		var err error
-		if s, err = open[M](ctx, attempt, c, method, req); err != nil {
-			return nil, err
-		}
-		return any(s.First).(Response).GetHeader(), nil
-	}})
-	if err != nil {
-		s.Close()
+	q := request{Options: o, send: func(attempt context.Context, c *conn) (answer, error) {
+		return open[M](ctx, attempt, c, method, req)
+	}}
+	if err := r.run(ctx, &q); err != nil {
 		return nil, err
 	}
-	return s, nil
+	return q.answer.(*Stream[M]), nil
 }
+
+// GetHeader returns the header of the first message.
+func (s *Stream[M]) GetHeader() *kvv1.Header { return any(s.First).(Response).GetHeader() }
 
 // open opens a stream that lives under ctx. Until its first message it also ends with the attempt.
 func open[M any](ctx, attempt context.Context, c *conn, method string, req proto.Message) (_ *Stream[M], err error) {

@@ -26,6 +26,8 @@ func (c *conn) checkStatus(status *kvv1.StatusResponse) error {
 func (c *conn) check(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(mux.ForCluster(ctx, ""), timeout)
 	defer cancel()
-	_, err := unary(kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))(ctx, c)
-	return err
+	return c.invoke(ctx, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), new(kvv1.StatusResponse))
 }
+
+// isChecked reports whether a request may be sent without a check. An anonymous client may not ask for the status.
+func (r *Router) isChecked(c *conn) bool { return c.checked.Load() || r.cfg.Anonymous }

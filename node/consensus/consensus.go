@@ -101,10 +101,12 @@ type Consensus struct {
 	tasks   *tasks   // tasks.go: the goroutines
 	library *library // library.go: the running raft.Raft, with its replicator, transport and state machine
 
+	handover *handover // handover.go: a leader with a slow disk
+
 	proposing     context.Context // of the batcher
 	stopProposing context.CancelFunc
 	resigned      atomic.Uint64 // the last term in which Resign has tried a transfer
-	transferred   atomic.Uint64 // the last term in which the library was asked for a transfer
+	transferred   atomic.Uint64 // the last term in which this member has begun a transfer or a handover
 }
 
 // New returns a member that has not started. Close must be called in any case.
@@ -124,6 +126,7 @@ func New(config Config) *Consensus {
 		snapshots:  &snapshots{cfg, t, l, i, make(chan snapshotRequest)},
 		timers:     &timers{cfg: cfg, library: l, info: i},
 	}
+	c.handover = &handover{cfg: cfg, library: l, info: i, membership: c.membership, transferred: &c.transferred}
 	l.replicator = newReplicator(cfg, l, i)
 	l.lead, c.batcher.pace = c.lead, i.pace
 	c.proposing, c.stopProposing = context.WithCancel(t.ctx)
@@ -181,6 +184,7 @@ func (c *Consensus) lead(ctx context.Context) {
 	var peers sync.WaitGroup
 	defer peers.Wait()
 	peers.Go(func() { c.membership.watchPeers(ctx) })
+	peers.Go(func() { c.handover.run(ctx) })
 	for c.commitMarker(ctx) != nil {
 		if !sleep(ctx, c.cfg.HeartbeatTimeout/4) {
 			return
@@ -266,15 +270,17 @@ type handler struct{ c *Consensus }
 
 // Confirm returns the current term, and the caller sees whether that is still its own. While the library
 // restarts the term is unknown.
-func (h handler) Confirm(context.Context, *kvv1.ConfirmRequest) (*kvv1.ConfirmResponse, error) {
+func (h handler) Confirm(ctx context.Context, req *kvv1.ConfirmRequest) (*kvv1.ConfirmResponse, error) {
 	r := h.c.library.running()
 	if r == nil {
 		return nil, h.starting()
 	}
+	unreached := h.c.info.unreached(ctx, req.GetReach())
 	_, leader := r.LeaderWithID()
 	_, silent := h.c.info.silentLeader()
 	return &kvv1.ConfirmResponse{
 		Term: r.CurrentTerm(), LastLogIndex: r.LastIndex(), HasLeader: leader != "" && !silent, SilenceNs: h.c.info.silence().Nanoseconds(),
+		Unreached: unreached,
 	}, nil
 }
 

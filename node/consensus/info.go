@@ -136,21 +136,29 @@ func (i *info) Term() uint64 {
 }
 
 // IsLeader reports whether this member leads as far as it knows. It may have been deposed.
-func (i *info) IsLeader() bool { return i.library.raft().State() == raft.Leader }
+func (i *info) IsLeader() bool {
+	return i.library.raft().State() == raft.Leader && i.library.succeeded() == nil
+}
 
 // Leader returns the leader that this member knows; the zero value if it knows none.
 func (i *info) Leader() Server {
+	if s := i.library.succeeded(); s != nil {
+		return s.leader
+	}
 	addr, id := i.library.raft().LeaderWithID()
 	return Server{ID: string(id), Address: string(addr), Voter: id != ""}
 }
 
 // LeaderHint returns the leader as errors and headers name it.
 func (i *info) LeaderHint() kverr.Leader {
-	leader := i.Leader()
+	leader, term := i.Leader(), i.Term()
+	if s := i.library.succeeded(); s != nil {
+		leader, term = s.leader, s.term
+	}
 	if leader.ID == "" {
 		return kverr.Leader{}
 	}
-	return kverr.Leader{Name: leader.Name(), Address: i.cfg.Machine.ClientAddress(leader.Name()), Term: i.Term()}
+	return kverr.Leader{Name: leader.Name(), Address: i.cfg.Machine.ClientAddress(leader.Name()), Term: term}
 }
 
 // Status is what a member knows of itself.
@@ -181,10 +189,10 @@ func (i *info) Status() Status {
 }
 
 func (i *info) role() kvv1.Role {
-	switch i.library.raft().State() {
-	case raft.Leader:
+	switch {
+	case i.IsLeader():
 		return kvv1.Role_ROLE_LEADER
-	case raft.Candidate:
+	case i.library.raft().State() == raft.Candidate:
 		return kvv1.Role_ROLE_CANDIDATE
 	}
 	for _, s := range i.Servers() {

@@ -37,6 +37,9 @@ type library struct {
 	vote    atomic.Pointer[storedVote] // nil until start; see copyVote
 	epoch   epoch
 	changed signal // see info.Changes
+
+	successor atomic.Pointer[succession] // see succeeded
+	polled    atomic.Uint64              // the last term whose leader has prepared a handover to this member
 }
 
 // instance is one raft.Raft, with what this package keeps for it.
@@ -268,6 +271,9 @@ func (l *library) running() *raft.Raft {
 
 // propose proposes a log entry.
 func (l *library) propose(entry []byte) raft.ApplyFuture {
+	if l.succeeded() != nil {
+		return notLeading{}
+	}
 	i := l.instance.Load()
 	return answered(i.raft.Apply(entry, 0), i.shut)
 }
@@ -304,6 +310,7 @@ func (l *library) termAndLeader() (uint64, raft.ServerID) {
 type epoch struct {
 	mu     sync.Mutex
 	leader raft.ServerID   // guarded by mu; the last one known
+	before raft.ServerID   // guarded by mu; the leader of the epoch before
 	ctx    context.Context // guarded by mu; ends with the epoch
 	cancel context.CancelFunc
 }
@@ -312,6 +319,12 @@ func (e *epoch) present() context.Context {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.ctx
+}
+
+func (e *epoch) previousLeader() raft.ServerID {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.before
 }
 
 // next begins an epoch if the leader is another one. To know none does not end an epoch,
@@ -325,6 +338,6 @@ func (e *epoch) next(leader raft.ServerID) {
 	if e.cancel != nil {
 		e.cancel()
 	}
-	e.leader = leader
+	e.before, e.leader = e.leader, leader
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 }

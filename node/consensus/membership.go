@@ -111,6 +111,9 @@ func (m *membership) watchPeers(ctx context.Context) {
 	usual, stalled := m.cfg.HeartbeatTimeout/4, 0
 	for h, every := newPeerHealth(), usual; sleep(ctx, beat.Until(every)); {
 		every = usual
+		if !m.info.IsLeader() { // ctx ends only when the library has stored the next term, which a slow disk delays
+			continue
+		}
 		// A playground that holds entries pauses the clock, but lets heartbeats pass. So followers can stall then, too.
 		before := stalled
 		stalled = m.sampleLags()

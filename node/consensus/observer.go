@@ -63,6 +63,15 @@ type (
 	// ElectionNotStarted: the election that ElectionForced announced could not start.
 	ElectionNotStarted struct{}
 
+	// HandedOver: this member, the leader of Term, asks Peer to take over, because its last Syncs syncs have each
+	// taken longer than Limit.
+	HandedOver struct {
+		Peer  string
+		Term  uint64
+		Syncs int
+		Limit time.Duration
+	}
+
 	// HigherTerm: Peer is in a higher term than any seen before.
 	HigherTerm struct {
 		Peer string
@@ -161,6 +170,7 @@ func (RoleChanged) event()        {}
 func (LeaderChanged) event()      {}
 func (ElectionForced) event()     {}
 func (ElectionNotStarted) event() {}
+func (HandedOver) event()         {}
 func (HigherTerm) event()         {}
 func (VoteRequested) event()      {}
 func (VoteAnswered) event()       {}

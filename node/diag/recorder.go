@@ -64,6 +64,11 @@ func (r *Recorder) Observe(event consensus.Event) {
 		r.forced = e
 	case consensus.ElectionNotStarted:
 		r.forced = consensus.ElectionForced{}
+	case consensus.HandedOver:
+		r.events.Add(&kvv1.Event{
+			Kind: kvv1.Event_KIND_TRANSFER_REQUESTED, Cause: kvv1.Event_CAUSE_SLOW_DISK,
+			Term: e.Term, Peer: e.Peer, Count: uint64(e.Syncs), DurationNs: e.Limit.Nanoseconds(),
+		})
 	case consensus.HigherTerm:
 		if e.Term > r.highest.Term {
 			r.highest = e

@@ -79,6 +79,9 @@ func verbPhrase(e *kvv1.Event) string {
 	case kvv1.Event_KIND_PEER_REGAINED:
 		return "regained contact with " + e.Peer
 	case kvv1.Event_KIND_TRANSFER_REQUESTED:
+		if e.Cause == kvv1.Event_CAUSE_SLOW_DISK {
+			return "asked " + e.Peer + " to take over"
+		}
 		return "was asked to transfer leadership to " + cmp.Or(e.Peer, "another member")
 	case kvv1.Event_KIND_WRITE_FAILED:
 		// A member sees only attempts. An earlier or a later one, at any member, may have made the write.
@@ -206,6 +209,9 @@ func reason(e *kvv1.Event) string {
 		return "the leader " + e.Peer + " no longer accepted connections"
 	case kvv1.Event_CAUSE_TRANSFER:
 		return e.Peer + " asked it to take over"
+	case kvv1.Event_CAUSE_SLOW_DISK:
+		return fmt.Sprintf("%d syncs of its disk in a row took over %s each, and a majority was much faster",
+			e.Count, duration(e))
 	case kvv1.Event_CAUSE_ONLY_VOTER:
 		return "it is the only voter"
 	case kvv1.Event_CAUSE_ELECTED:

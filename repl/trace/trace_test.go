@@ -104,6 +104,11 @@ func TestTrueSentences(t *testing.T) {
 			"slow-disk n1 400ms",
 			`expect explain city Rome -o json matches 'committed after 4\d\d ms, .* waits for its own disk'`,
 		},
+		"a slow leader hands over": {
+			"slow-disk n1 1500ms", "put b 1", "put b 2", "put b 3",
+			`expect why election matches 'because n1, the leader of term 2, had a slow disk and asked n[23] to take'`,
+			`expect events -o plain contains '3 syncs of its disk in a row took over 1.00 s each'`,
+		},
 		"a partition costs a timeout": {
 			"isolate n1", "expect put b 1 -at n2 succeeds within 10s",
 			`expect why election matches 'no leader for 1\.\d\d s, counted from the last known contact with n1'`,

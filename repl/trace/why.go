@@ -233,6 +233,8 @@ func howItEnded(r record, leader, next span) string {
 	case challenge.Cause == kvv1.Event_CAUSE_NO_LEADER && stillLed:
 		return "did not reach " + challenge.Member + " in time"
 	case challenge.Peer != leader.Member:
+	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER && hadSlowDisk(events, leader, challenge.Member):
+		return "had a slow disk and asked " + challenge.Member + " to take over"
 	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER && challenge.Member == next.Member:
 		return "transferred leadership"
 	case challenge.Cause == kvv1.Event_CAUSE_TRANSFER:
@@ -243,6 +245,17 @@ func howItEnded(r record, leader, next span) string {
 		return "no longer reached " + challenge.Member
 	}
 	return "stopped leading"
+}
+
+// hadSlowDisk reports whether a leader's slow disk was the reason of its last request for a transfer, which went to a
+// successor.
+func hadSlowDisk(events []client.Event, leader span, successor string) bool {
+	for _, e := range slices.Backward(events) {
+		if e.Kind == kvv1.Event_KIND_TRANSFER_REQUESTED && e.Member == leader.Member {
+			return e.Cause == kvv1.Event_CAUSE_SLOW_DISK && e.Peer == successor
+		}
+	}
+	return false
 }
 
 // recordedEnd says what the leader itself or a playground has recorded about the leader's end, "" for nothing.

@@ -27,7 +27,12 @@ func (l *levels) of(e *kvv1.Event) slog.Level {
 		clear(l.unanswered)
 	}
 	switch e.GetKind() {
-	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_TRANSFER_REQUESTED, kvv1.Event_KIND_QUORUM_REGAINED,
+	case kvv1.Event_KIND_TRANSFER_REQUESTED:
+		if e.GetCause() == kvv1.Event_CAUSE_SLOW_DISK {
+			return slog.LevelWarn
+		}
+		return slog.LevelInfo
+	case kvv1.Event_KIND_STARTED, kvv1.Event_KIND_QUORUM_REGAINED,
 		kvv1.Event_KIND_MEMBER_JOINED, kvv1.Event_KIND_MEMBER_PROMOTED, kvv1.Event_KIND_MEMBER_REMOVED, kvv1.Event_KIND_OVERWRITTEN:
 		return slog.LevelInfo
 	case kvv1.Event_KIND_LEADER:

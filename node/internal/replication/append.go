@@ -33,6 +33,9 @@ func (r *Replicator) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 	if isHeartbeat(args) {
 		return r.heartbeat(f, target, args, resp)
 	}
+	if len(args.Entries) > 0 && r.withholds(args.Term) {
+		return errWithheld
+	}
 	f.appendBegan(args.PrevLogEntry)
 	if r.cfg.Log != nil && r.member.Address(id) == "" { // Raft would send a member the entry that removes it
 		args.Entries = nil

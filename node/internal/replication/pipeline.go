@@ -200,6 +200,8 @@ func (p *pipeline) send(ctx context.Context, stream Stream, index, term uint64) 
 		case len(entries) == 0:
 			p.sleep(ctx)
 			continue
+		case p.r.withholds(p.to.term):
+			return errWithheld
 		}
 		if err := p.r.member.DiskError(); err != nil {
 			return err

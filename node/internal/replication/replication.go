@@ -119,6 +119,7 @@ type Replicator struct {
 
 	// As a leader:
 	followers followers
+	withheld  atomic.Uint64 // the term whose entries are not sent, 0 for none; see Withhold
 	committed atomic.Uint64 // highest index passed to Committed
 	commits   chan struct{} // buffered by one: a follower may lack the commit index
 

@@ -298,6 +298,9 @@ const (
 	Event_CAUSE_LEADER_FOUND Event_Cause = 25
 	// A node has lied. OVERWRITTEN: the entries may have been committed. STOPPED: see DIVERGED.
 	Event_CAUSE_AFTER_LIE Event_Cause = 26
+	// TRANSFER_REQUESTED: the leader has decided that itself. Its last count syncs have each taken longer than
+	// duration, and a majority of the voters was much faster.
+	Event_CAUSE_SLOW_DISK Event_Cause = 27
 )
 
 // Enum value maps for Event_Cause.
@@ -330,6 +333,7 @@ var (
 		24: "CAUSE_DISK_FAILED",
 		25: "CAUSE_LEADER_FOUND",
 		26: "CAUSE_AFTER_LIE",
+		27: "CAUSE_SLOW_DISK",
 	}
 	Event_Cause_value = map[string]int32{
 		"CAUSE_UNSPECIFIED":      0,
@@ -359,6 +363,7 @@ var (
 		"CAUSE_DISK_FAILED":      24,
 		"CAUSE_LEADER_FOUND":     25,
 		"CAUSE_AFTER_LIE":        26,
+		"CAUSE_SLOW_DISK":        27,
 	}
 )
 
@@ -1121,7 +1126,7 @@ var File_kv_v1_event_proto protoreflect.FileDescriptor
 
 const file_kv_v1_event_proto_rawDesc = "" +
 	"\n" +
-	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xb9\x10\n" +
+	"\x11kv/v1/event.proto\x12\x05kv.v1\x1a\x15kv/v1/operation.proto\"\xce\x10\n" +
 	"\x05Event\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x17\n" +
 	"\awall_ns\x18\x02 \x01(\x03R\x06wallNs\x12!\n" +
@@ -1181,7 +1186,7 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x10KIND_FAULT_ENDED\x10\x1a\x12\x14\n" +
 	"\x10KIND_TWO_LEADERS\x10\x1b\x12\x17\n" +
 	"\x13KIND_COMMITTED_LOST\x10\x1c\x12\x11\n" +
-	"\rKIND_DIVERGED\x10\x1d\"\xf2\x04\n" +
+	"\rKIND_DIVERGED\x10\x1d\"\x87\x05\n" +
 	"\x05Cause\x12\x15\n" +
 	"\x11CAUSE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fCAUSE_SHUT_DOWN\x10\x01\x12\x10\n" +
@@ -1210,7 +1215,8 @@ const file_kv_v1_event_proto_rawDesc = "" +
 	"\x13CAUSE_BEGUN_EARLIER\x10\x17\x12\x15\n" +
 	"\x11CAUSE_DISK_FAILED\x10\x18\x12\x16\n" +
 	"\x12CAUSE_LEADER_FOUND\x10\x19\x12\x13\n" +
-	"\x0fCAUSE_AFTER_LIE\x10\x1a\"e\n" +
+	"\x0fCAUSE_AFTER_LIE\x10\x1a\x12\x13\n" +
+	"\x0fCAUSE_SLOW_DISK\x10\x1b\"e\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\x0f\n" +
 	"\vACTION_STOP\x10\x01\x12\x0f\n" +

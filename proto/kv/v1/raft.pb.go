@@ -1084,7 +1084,10 @@ func (x *TimeoutNowResponse) GetCaller() *Caller {
 type ConfirmRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The term in which the caller leads.
-	Term          uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Term uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	// The server IDs of voters that the receiver should call before it answers. A leader asks for that before it hands
+	// over, because its successor needs their votes.
+	Reach         []string `protobuf:"bytes,2,rep,name=reach,proto3" json:"reach,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1126,6 +1129,13 @@ func (x *ConfirmRequest) GetTerm() uint64 {
 	return 0
 }
 
+func (x *ConfirmRequest) GetReach() []string {
+	if x != nil {
+		return x.Reach
+	}
+	return nil
+}
+
 type ConfirmResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The receiver's term. It confirms the leader only if it is the same as in the request.
@@ -1135,7 +1145,9 @@ type ConfirmResponse struct {
 	LastLogIndex uint64 `protobuf:"varint,2,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
 	HasLeader    bool   `protobuf:"varint,3,opt,name=has_leader,json=hasLeader,proto3" json:"has_leader,omitempty"`
 	// How long the receiver has been running without a message from a leader; 0 if it leads.
-	SilenceNs     int64 `protobuf:"varint,4,opt,name=silence_ns,json=silenceNs,proto3" json:"silence_ns,omitempty"`
+	SilenceNs int64 `protobuf:"varint,4,opt,name=silence_ns,json=silenceNs,proto3" json:"silence_ns,omitempty"`
+	// Those of reach that did not answer in time. Releases before 0.7.0 call nobody, and name none.
+	Unreached     []string `protobuf:"bytes,5,rep,name=unreached,proto3" json:"unreached,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1196,6 +1208,13 @@ func (x *ConfirmResponse) GetSilenceNs() int64 {
 		return x.SilenceNs
 	}
 	return 0
+}
+
+func (x *ConfirmResponse) GetUnreached() []string {
+	if x != nil {
+		return x.Unreached
+	}
+	return nil
 }
 
 type ReadIndexRequest struct {
@@ -2145,16 +2164,18 @@ const file_kv_v1_raft_proto_rawDesc = "" +
 	"\x11TimeoutNowRequest\x12%\n" +
 	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\";\n" +
 	"\x12TimeoutNowResponse\x12%\n" +
-	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\"$\n" +
+	"\x06caller\x18\x01 \x01(\v2\r.kv.v1.CallerR\x06caller\":\n" +
 	"\x0eConfirmRequest\x12\x12\n" +
-	"\x04term\x18\x01 \x01(\x04R\x04term\"\x89\x01\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x14\n" +
+	"\x05reach\x18\x02 \x03(\tR\x05reach\"\xa7\x01\n" +
 	"\x0fConfirmResponse\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12$\n" +
 	"\x0elast_log_index\x18\x02 \x01(\x04R\flastLogIndex\x12\x1d\n" +
 	"\n" +
 	"has_leader\x18\x03 \x01(\bR\thasLeader\x12\x1d\n" +
 	"\n" +
-	"silence_ns\x18\x04 \x01(\x03R\tsilenceNs\"&\n" +
+	"silence_ns\x18\x04 \x01(\x03R\tsilenceNs\x12\x1c\n" +
+	"\tunreached\x18\x05 \x03(\tR\tunreached\"&\n" +
 	"\x10ReadIndexRequest\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\")\n" +
 	"\x11ReadIndexResponse\x12\x14\n" +

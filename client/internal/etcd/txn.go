@@ -135,7 +135,7 @@ func (t *translation) explainSize(err error, req *pb.TxnRequest) error {
 	case !refused && !is(err, rpctypes.ErrGRPCRequestTooLarge):
 		return err
 	case t.puts == 1:
-		return kverr.ErrValueTooLarge.WithCause(kverr.Advise(rpctypes.ErrRequestTooLarge, sizeAdvice))
+		return kverr.ErrValueTooLarge.WithCause(kverr.Advise(errors.New(rpctypes.ErrRequestTooLarge.Error()), sizeAdvice))
 	default:
 		return rpctypes.ErrGRPCRequestTooLarge
 	}

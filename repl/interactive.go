@@ -70,11 +70,11 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		p.refresh() // what runs in the background may show something else in the prompt, too
 	}
 	s.Env.Confirm = func(question string) bool {
-		answer, err := editor.Read(question + " [y/N] ")
+		answer, err := editor.Read(screen.Question(question + " [y/N]"))
 		return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
 	}
 	s.Env.Offer = func(question string) bool {
-		answer, err := editor.Read(question + " [Y/n] ")
+		answer, err := editor.Read(screen.Question(question + " [Y/n]"))
 		return err == nil && !strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
 	}
 	if historyFile != "" && s.Env.Host != nil {

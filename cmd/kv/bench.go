@@ -20,6 +20,7 @@ import (
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/load"
+	"kv/repl/print"
 )
 
 // benchFlags are the flags of `kv bench`.
@@ -163,4 +164,4 @@ func failed(r load.Report) error {
 type benchReport struct{ load.Report }
 
 // Draw implements print.Drawer.
-func (r benchReport) Draw(int) string { return r.Table() }
+func (r benchReport) Draw(width int) string { return print.Prose(r.Table()).Draw(width) }

@@ -76,13 +76,13 @@ func (c *connection) announce(f *flag.FlagSet) {
 	if c.notice == "" || !forPerson || c.worksAlone(f) {
 		return
 	}
-	_ = remarks.Line(print.Dim(print.Wrap(print.Visible(c.notice), remarks.Width(), 0))) // there is nowhere to report it
+	_ = remarks.Line(print.Dim(print.Visible(c.notice))) // there is nowhere to report it
 	c.notice = ""
 }
 
 // dial connects to the target. The format of its context becomes that of the session, and of the command about to run.
 func (c *connection) dial(env *command.Env) error {
-	cluster, err := c.target.Resolve(c.timeout, c.session.Err.Out)
+	cluster, err := c.target.Resolve(c.timeout, remarks{c.session.Err})
 	if err != nil {
 		return err
 	}

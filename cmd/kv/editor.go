@@ -67,5 +67,5 @@ func (e *editor) rescue() {
 		fmt.Fprintf(e.err, "Your text could not be saved: %v. It was:\n%q\n", err, e.edited)
 		return
 	}
-	fmt.Fprintf(e.err, "Your text is in %s; `kv put KEY -file FILE` stores a file.\n", f.Name())
+	fmt.Fprintf(e.remarks(), "Your text is in %s; `kv put KEY -file FILE` stores a file.\n", f.Name())
 }

@@ -53,7 +53,7 @@ func (s streams) init() *command.Command {
 func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Duration) (*node.Initialized, error) {
 	running, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	run.Waiting = func(why error) { fmt.Fprintln(s.err, "waiting:", why) }
+	run.Waiting = func(why error) { fmt.Fprintln(s.remarks(), "waiting:", why) }
 	cluster, err := run.Run(running)
 	if err != nil && running.Err() != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("no cluster serves clients after %s: %v", timeout, err)

@@ -49,16 +49,18 @@ func (s streams) initializeFrom(ctx context.Context, run node.Init, timeout time
 
 // noteRestored says what a restored cluster has, and what its operator must still do.
 func (s streams) noteRestored(b backup.Summary, secured, otherCA bool) {
-	fmt.Fprintf(s.err, "Restored %s, %s and %s, as cluster %s had them at %s.\n",
+	out := s.remarks()
+	fmt.Fprintf(out, "Restored %s, %s and %s, as cluster %s had them at %s.\n",
 		print.Count(b.Count, "key"), print.Count(b.Leases, "lease"), print.Count(b.Users, "user"), syntax.Quote(b.Cluster), b.Time.Format(time.RFC3339))
 	switch {
 	case otherCA:
-		fmt.Fprintln(s.err, "warning: this secret has another CA than the saved cluster, so no old credentials work. "+
+		fmt.Fprintln(out, "warning: this secret has another CA than the saved cluster, so no old credentials work. "+
 			"Empty the nodes and begin again with the old secret or, if that is lost, give each user a new `kv token`.")
 	case b.Users > 0 && secured:
-		fmt.Fprintln(s.err, "warning: users who were removed since then are back, with their credentials; check `kv user list`.")
+		fmt.Fprintln(out, "warning: users who were removed since then are back, with their credentials; "+
+			"check `kv user list`.")
 	case b.Users > 0:
-		fmt.Fprintln(s.err, "warning: this cluster is open, so the users' grants protect nothing.")
+		fmt.Fprintln(out, "warning: this cluster is open, so the users' grants protect nothing.")
 	}
-	fmt.Fprintln(s.err, "warning: stop all members of the old cluster that still run: they accept the same clients.")
+	fmt.Fprintln(out, "warning: stop all members of the old cluster that still run: they accept the same clients.")
 }

@@ -105,8 +105,8 @@ func (n *nodeFlags) note(level slog.Level, advice string) {
 	case n.logFormat != "text":
 		n.cfg.Logger.Log(context.Background(), level, "check the command of this node", "advice", advice)
 	case level == slog.LevelWarn:
-		fmt.Fprintln(n.err, "warning: "+print.Visible(advice))
+		fmt.Fprintln(n.remarks(), "warning: "+print.Visible(advice))
 	default:
-		fmt.Fprintln(n.err, print.Visible(advice))
+		fmt.Fprintln(n.remarks(), print.Visible(advice))
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"flag"
 	"fmt"
@@ -45,9 +44,9 @@ func (s streams) recover() *command.Command {
 				if *dryRun {
 					return found, nil
 				}
-				fmt.Fprintln(s.err, found.Text())
+				fmt.Fprintln(s.remarks(), found.Text())
 				if !*yes {
-					if ok, err := s.confirm("Create a new cluster from it?"); !ok {
+					if ok, err := s.confirm(ctx, "Create a new cluster from it?"); !ok {
 						return command.Unchanged, err
 					}
 				}
@@ -61,11 +60,9 @@ func (s streams) recover() *command.Command {
 }
 
 // confirm asks the person a question. Without an answer it returns an error.
-func (s streams) confirm(question string) (bool, error) {
-	fmt.Fprint(s.err, question, " [y/N] ")
-	answer, err := bufio.NewReader(s.in).ReadString('\n')
-	if err != nil {
-		fmt.Fprintln(s.err)
+func (s streams) confirm(ctx context.Context, question string) (bool, error) {
+	answer := s.answer(ctx, question+" [y/N]")
+	if !strings.HasSuffix(answer, "\n") {
 		return false, command.Misuse("there is no answer to the question; -y does not ask")
 	}
 	return isYes(answer), nil
@@ -124,6 +121,7 @@ type recovered struct {
 
 // Text implements print.Texter.
 func (r recovered) Text() string {
-	return fmt.Sprintf("OK  %s is the only member of the new cluster %s, at revision %d. Start it with: kv node -data-dir %s",
+	return fmt.Sprintf("OK  %s is the only member of the new cluster %s, at revision %d. "+
+		"Start it with:\n  kv node -data-dir %s",
 		r.Member, syntax.Quote(r.Cluster), r.Revision, syntax.Quote(r.DataDir))
 }

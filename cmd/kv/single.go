@@ -35,7 +35,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	single := command.Of[singleAddress](session.Env.State)
 	code, _ := session.Run(ctx, script.Quote(args))
 	if advice := single.advice(); advice != "" {
-		_ = session.Err.Line(print.Dim(print.Wrap(advice, session.Err.Width(), 0))) // there is nowhere to report it
+		_ = session.Err.Line(print.Dim(advice)) // there is nowhere to report it
 	}
 	interrupted := ctx.Err() != nil && !c.EndsBySignal
 	if code == print.ExitOK && (declined || interrupted) {

@@ -24,8 +24,8 @@ func connectionTo(cluster target.Cluster, c *client.Client) script.Connection {
 		Variables: func(inherit bool) []string {
 			if own := target.OwnEndpoints(); inherit && own != "" {
 				noteOwnEndpoints.Do(func() {
-					fmt.Fprintf(os.Stderr, "note: ETCDCTL_ENDPOINTS is set, so kv leaves etcdctl's variables alone: "+
-						"etcdctl uses %s\n", print.Visible(own))
+					fmt.Fprintf(streams{err: os.Stderr}.remarks(), "note: ETCDCTL_ENDPOINTS is set, "+
+						"so kv leaves etcdctl's variables alone: etcdctl uses %s\n", print.Visible(own))
 				})
 			}
 			return cluster.Variables(c.Addresses(), inherit)
@@ -91,6 +91,7 @@ type connected struct {
 }
 
 // Draw implements print.Drawer.
-func (c connected) Draw(int) string {
-	return fmt.Sprintf("Cluster %s: %d of %d voters are up.", print.Visible(c.Cluster), c.Reachable, c.Voters)
+func (c connected) Draw(width int) string {
+	text := fmt.Sprintf("Cluster %s: %d of %d voters are up.", print.Visible(c.Cluster), c.Reachable, c.Voters)
+	return print.Wrap(text, width, 0)
 }

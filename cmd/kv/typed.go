@@ -14,18 +14,18 @@ import (
 
 // ask asks the person at the terminal a yes-or-no question.
 func (s streams) ask(ctx context.Context, question string) bool {
-	return isYes(s.answer(ctx, question+" [y/N] "))
+	return isYes(s.answer(ctx, question+" [y/N]"))
 }
 
 // offer is ask with yes as the default. Ctrl-C and Ctrl-D mean no.
 func (s streams) offer(ctx context.Context, question string) bool {
-	answer := s.answer(ctx, question+" [Y/n] ")
+	answer := s.answer(ctx, question+" [Y/n]")
 	return answer != "" && !strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
 }
 
-// answer prints a prompt, and returns the line that the person types, with its newline.
-func (s streams) answer(ctx context.Context, prompt string) string {
-	fmt.Fprint(s.err, prompt)
+// answer prints a question, and returns the line that the person types, with its newline.
+func (s streams) answer(ctx context.Context, question string) string {
+	fmt.Fprint(s.err, s.remarks().Question(question))
 	answers := make(chan string, 1)
 	go func() {
 		answer, _ := bufio.NewReader(s.in).ReadString('\n')

@@ -174,21 +174,21 @@ func describe(c *kvv1.Command) (kind, text string) {
 	case *kvv1.Command_CheckpointLeases:
 		return "lease checkpoint", "record the time that leases have left"
 	case *kvv1.Command_SetMember:
-		return "member", "register member " + shownKey([]byte(op.SetMember.GetMember().GetName()))
+		return "member", "register member " + shownName(op.SetMember.GetMember().GetName())
 	case *kvv1.Command_RemoveMember:
-		return "removed member", "remove member " + shownKey([]byte(op.RemoveMember.GetName()))
+		return "removed member", "remove member " + shownName(op.RemoveMember.GetName())
 	case *kvv1.Command_AddUser:
-		return "new user", "add user " + shownKey([]byte(op.AddUser.GetName()))
+		return "new user", "add user " + shownName(op.AddUser.GetName())
 	case *kvv1.Command_SetGrants:
-		return "changed user", "set the grants of user " + shownKey([]byte(op.SetGrants.GetName()))
+		return "changed user", "set the grants of user " + shownName(op.SetGrants.GetName())
 	case *kvv1.Command_RemoveUser:
-		return "removed user", "remove user " + shownKey([]byte(op.RemoveUser.GetName()))
+		return "removed user", "remove user " + shownName(op.RemoveUser.GetName())
 	case *kvv1.Command_AddToken:
 		return "new token", "create a token"
 	case *kvv1.Command_RedeemToken:
 		return "used token", "use a token"
 	case *kvv1.Command_SetCluster:
-		return "cluster name", "name the cluster " + shownKey([]byte(op.SetCluster.GetName()))
+		return "cluster name", "name the cluster " + shownName(op.SetCluster.GetName())
 	case *kvv1.Command_TermMarker:
 		return "new leader", "leader ready"
 	default:
@@ -209,15 +209,20 @@ func shownRange(r *kvv1.Range) string {
 	}
 }
 
-// maxShownKey is how many bytes of a key are shown.
-const maxShownKey = 32
+// maxShownKey is how many bytes of a key are shown. maxShownName has room for any host name.
+const maxShownKey, maxShownName = 32, 256
 
 // shownKey returns a key in one line: what is not printable is escaped, the end of a long key
 // left out.
-func shownKey(key []byte) string {
+func shownKey(key []byte) string { return shown(key, maxShownKey) }
+
+// shownName is shownKey for the name of a member, a user or a cluster.
+func shownName(name string) string { return shown([]byte(name), maxShownName) }
+
+func shown(key []byte, most int) string {
 	end := ""
-	if len(key) > maxShownKey {
-		cut := maxShownKey
+	if len(key) > most {
+		cut := most
 		for cut > 0 && !utf8.RuneStart(key[cut]) {
 			cut--
 		}

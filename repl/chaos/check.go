@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/fatih/color"
@@ -152,9 +153,11 @@ func (c checked) Plain() string { return "linearizable" }
 type proof []operation
 
 // Draw implements print.Drawer, since chaos shows a proof as one answer among others.
-func (p proof) Draw(int) string {
-	text, _ := print.Render([]operation(p), print.Table) // a slice has no error
-	return text
+func (p proof) Draw(width int) string {
+	var table strings.Builder
+	printer := print.Printer{Out: &table, Format: print.Table, Size: func() (int, int) { return width, 0 }}
+	_ = printer.Value([]operation(p), 0) // a Builder takes everything
+	return strings.TrimSuffix(table.String(), "\n")
 }
 
 // operation is an operation as its client saw it. Times count from the start of the first one.

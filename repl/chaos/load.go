@@ -161,9 +161,10 @@ type loadStarted struct {
 }
 
 // Draw implements print.Drawer.
-func (s loadStarted) Draw(int) string {
-	return fmt.Sprintf("Started %s on %s, %d operations a second. `load` shows the results, `load stop` ends it.",
+func (s loadStarted) Draw(width int) string {
+	text := fmt.Sprintf("Started %s on %s, %d operations a second. `load` shows the results, `load stop` ends it.",
 		print.Count(s.Clients, "client"), print.Count(s.keys, "key"), s.Rate)
+	return print.Wrap(text, width, 0)
 }
 
 // MarshalJSON implements json.Marshaler: JSON has the sentence, and JSON Lines and CSV have the fields.

@@ -68,7 +68,7 @@ const (
 )
 
 // Draw implements print.Drawer.
-func (e event) Draw(int) string {
+func (e event) Draw(width int) string {
 	text := e.Fault
 	switch {
 	case e.Event == eventHealed:
@@ -78,7 +78,7 @@ func (e event) Draw(int) string {
 	case e.Duration > 0:
 		text = fmt.Sprintf("%s for %s", e.Fault, e.Duration)
 	}
-	return fmt.Sprintf("%6.1f s  %s", time.Duration(e.Time).Seconds(), text)
+	return print.Prose(fmt.Sprintf("%6.1f s  %s", time.Duration(e.Time).Seconds(), text)).Draw(width)
 }
 
 func (r *run) report(kind eventKind, fault string, d time.Duration) {

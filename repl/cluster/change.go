@@ -113,7 +113,9 @@ type removed struct {
 }
 
 // Draw implements print.Drawer.
-func (r removed) Draw(int) string { return "OK  " + r.Name + " is no longer a member" }
+func (r removed) Draw(width int) string {
+	return print.Prose("OK  " + r.Name + " is no longer a member").Draw(width)
+}
 
 // MarshalJSON implements json.Marshaler: JSON has the sentence, and JSON Lines and CSV have the fields.
 func (r removed) MarshalJSON() ([]byte, error) { return json.Marshal(r.Draw(0)) }

@@ -15,7 +15,7 @@ type difference struct {
 	Key      print.Bytes  `json:"key"`
 	Members  []string     `json:"members"`
 	Revision uint64       `json:"revision"` // 0 if the key does not exist
-	Version  uint64       `json:"version"`
+	Version  uint64       `json:"version" spare:"1"`
 	Value    *print.Bytes `json:"value"`
 }
 

@@ -19,19 +19,19 @@ import (
 type etcdStatus struct {
 	Member    string      `json:"member"`
 	Role      print.State `json:"role"`
-	Leader    string      `json:"leader"`
-	Term      uint64      `json:"term"`
-	Commit    *uint64     `json:"commit_index"`
-	Applied   *uint64     `json:"applied_index"`
-	Revision  *uint64     `json:"revision"`
-	Size      *print.Size `json:"database_bytes" head:"database"`
-	Used      *print.Size `json:"database_used_bytes" head:"in use"`
-	Quota     *print.Size `json:"quota_bytes"`
+	Leader    string      `json:"leader" spare:"7"`
+	Term      uint64      `json:"term" spare:"9"`
+	Commit    *uint64     `json:"commit_index" spare:"5"`
+	Applied   *uint64     `json:"applied_index" spare:"11"`
+	Revision  *uint64     `json:"revision" spare:"8"`
+	Size      *print.Size `json:"database_bytes" head:"database" spare:"10"`
+	Used      *print.Size `json:"database_used_bytes" head:"in use" spare:"4"`
+	Quota     *print.Size `json:"quota_bytes" spare:"2"`
 	Alarms    string      `json:"alarms,omitempty" head:",omitempty"`
-	Address   string      `json:"address"`
+	Address   string      `json:"address" spare:"6"`
 	Cluster   string      `json:"cluster" head:"-"`
-	ClusterID string      `json:"cluster_id" head:"cluster id"`
-	Version   string      `json:"version"`
+	ClusterID string      `json:"cluster_id" head:"cluster id" spare:"1"`
+	Version   string      `json:"version" spare:"3"`
 }
 
 func etcdStatusOf(s client.Status) etcdStatus {

@@ -40,13 +40,13 @@ type member struct {
 	Role        print.State     `json:"role"`
 	Voter       bool            `json:"voter" head:"-"`
 	State       print.State     `json:"state"`
-	Address     string          `json:"address"`
+	Address     string          `json:"address" spare:"4"`
 	RaftAddress string          `json:"raft_address" head:"-"`
-	Term        *uint64         `json:"term"` // nil if it is not known, as below
-	Applied     *uint64         `json:"applied_index"`
-	Behind      *uint64         `json:"behind"`
-	Contact     *print.Duration `json:"last_contact_ms"`
-	Version     string          `json:"version"`
+	Term        *uint64         `json:"term" spare:"2"` // nil if it is not known, as below
+	Applied     *uint64         `json:"applied_index" spare:"3"`
+	Behind      *uint64         `json:"behind" spare:"6"`
+	Contact     *print.Duration `json:"last_contact_ms" spare:"5"`
+	Version     string          `json:"version" spare:"1"`
 }
 
 // member describes a member by its own words, and by those of the leader where it does not

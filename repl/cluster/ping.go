@@ -65,11 +65,11 @@ func positive(text string) (uint64, error) {
 // roundTrips are the requests to one member. The times are nil if it answered none.
 type roundTrips struct {
 	Member   string          `json:"member"`
-	Sent     uint64          `json:"sent"`
+	Sent     uint64          `json:"sent" spare:"3"`
 	Answered uint64          `json:"answered"`
-	Min      *print.Duration `json:"least_ms"`
+	Min      *print.Duration `json:"least_ms" spare:"1"`
 	Mean     *print.Duration `json:"mean_ms"`
-	Max      *print.Duration `json:"most_ms"`
+	Max      *print.Duration `json:"most_ms" spare:"2"`
 	Error    *string         `json:"error" head:",omitempty"` // the last one
 }
 

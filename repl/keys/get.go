@@ -132,7 +132,7 @@ type replica struct {
 	Member      string      `json:"member" csv:"1"`
 	Value       print.Bytes `json:"value" csv:"3" print:"null"`
 	Revision    uint64      `json:"revision,omitempty" head:",omitempty"`
-	Applied     uint64      `json:"applied_index" csv:"6" print:"null" head:",omitempty"`
+	Applied     uint64      `json:"applied_index" csv:"6" print:"null" head:",omitempty" spare:"1"`
 	Error       string      `json:"error" csv:"7" print:"null" head:",omitempty"`
 	Found       *bool       `json:"found" csv:"2" head:"-"` // nil if the member did not answer
 	ModRevision uint64      `json:"mod_revision" csv:"4" print:"null" head:"-"`

@@ -123,6 +123,9 @@ func (e event) Text() string {
 	return text
 }
 
+// Draw implements print.Drawer, so that the printer does not break the line within a value.
+func (e event) Draw(int) string { return e.Text() }
+
 // filter has the flags of `watch` that choose keys and changes. Help does not show them.
 type filter struct {
 	flags                                      *flag.FlagSet

@@ -16,8 +16,8 @@ type node struct {
 	State   print.State `json:"state" csv:"2"`
 	Reason  string      `json:"reason" csv:"3" print:"null" head:"-"` // why it failed or was removed
 	Clients string      `json:"kv_address"`
-	Raft    string      `json:"raft_address" csv:"5"`
-	Data    string      `json:"data_dir" csv:"6"`
+	Raft    string      `json:"raft_address" csv:"5" spare:"2"`
+	Data    string      `json:"data_dir" csv:"6" spare:"1"`
 	Address string      `json:"address" csv:"4" head:"-"` // the same as Clients
 }
 

@@ -9,7 +9,8 @@ import (
 	"kv/repl/internal/document"
 )
 
-// valueTexter is a Texter whose text has whole values. TextWith is Text with each value as show returns it.
+// valueTexter is a Texter whose text has whole values. TextWith is Text with each value as show returns it. Its last
+// line has no value, and only that line is broken between words.
 type valueTexter interface {
 	TextWith(show func(Bytes) string) string
 }

@@ -239,11 +239,11 @@ func (p *Printer) Error(err error, place string) int {
 		lines = append(lines, Dim(Visible(f.Advice)))
 	}
 	for line := range strings.Lines(strings.Join(lines, "\n")) {
-		width := p.Width()
-		if strings.HasPrefix(line, "  ") { // a command, which must stay on one line to be pasted
-			width = 0
+		show := p.Line
+		if isVerbatim(line) { // also behind a place
+			show = p.verbatim
 		}
-		_ = p.Line(Wrap(place+strings.TrimSuffix(line, "\n"), width, 0))
+		_ = show(place + strings.TrimSuffix(line, "\n"))
 	}
 	return f.ExitCode
 }

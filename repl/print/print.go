@@ -10,10 +10,13 @@
 //	head:"name"        the title in a table; ",omitempty" leaves out a column that has no values; a title in
 //	                   mixed case, such as commitIndex, keeps it
 //	head:"-"           for JSON and CSV only; on an embedded struct, this holds for all its fields
+//	spare:"1"          a table that is too wide for the terminal leaves the column out; the lowest number goes first
 //	print:"null"       null in JSON, and an empty cell in CSV, if the field is zero
 //	print:"took"       the time that the command took, null if it is not known; for a Duration that is left zero
 //	csv:"3"            the rank of the column: those with a rank come first, lowest first, then the others
 //	csv:"-"            no column in CSV; on an embedded struct, this holds for all its fields
+//
+// A table cuts only fields of the type Bytes, and no key. It breaks strings and slices between words.
 //
 // JSON has the fields in the order of their declaration. Fields that only some answers have go into a struct that is
 // embedded as a pointer, with head:"-". While it is nil, they are neither fields nor columns. Otherwise each takes the
@@ -58,7 +61,8 @@ func init() {
 	color.NoColor = false // each Printer decides for itself
 }
 
-// Texter is an answer that is a sentence to a person, without a newline at its end.
+// Texter is an answer that is a sentence to a person, without a newline at its end. It is printed as by
+// Printer.Line.
 type Texter interface{ Text() string }
 
 // Plainer is an answer that means something else to a script than its fields, such as the value
@@ -120,8 +124,16 @@ func (p *Printer) write(text string) error {
 	return err
 }
 
-// Line prints a line for people.
-func (p *Printer) Line(text string) error { return p.write(text + "\n") }
+// Line prints a text for people, and a newline. On a terminal, lines that are too long are broken between words. A line
+// that begins with exactly two blanks stays whole, so that a command in it can be copied.
+func (p *Printer) Line(text string) error { return p.verbatim(sentences(text, p.Width())) }
+
+// verbatim is Line for a text whose lines must stay as they are, such as a value or a drawing.
+func (p *Printer) verbatim(text string) error { return p.write(text + "\n") }
+
+// Question returns the prompt for a question that ends with its choices, such as "Restore? [y/N]". On a terminal it is
+// broken between words, and leaves room for the answer.
+func (p *Printer) Question(text string) string { return sentences(text, p.Width()-len(" yes ")) + " " }
 
 func (p *Printer) size() (columns, rows int) {
 	if p.Size == nil {
@@ -179,7 +191,7 @@ func (p *Printer) Value(v any, took time.Duration) error {
 // raw prints bytes as they are or, to a person, with control characters escaped.
 func (p *Printer) raw(v Raw) error {
 	if p.Terminal {
-		return p.Line(Visible(string(v)))
+		return p.verbatim(Visible(string(v)))
 	}
 	_, err := p.Out.Write(v)
 	return err

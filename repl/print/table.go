@@ -6,24 +6,11 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/fatih/color"
-	"github.com/mattn/go-runewidth"
-)
-
-const (
-	// measured is how many rows of a list decide the widths of its columns. The rows after them are printed
-	// as they come.
-	measured = 100
-	// narrowest is the least width of a column that is cut.
-	narrowest = 8
-	// besideKey is the width that a column keeps before a key gets a line of its own.
-	besideKey = 12
-	// widest is the greatest width of a column where the lines have no limit. Wider cells shift the others of
-	// their row.
-	widest = 80
 )
 
 // Dim makes a text less prominent.
@@ -35,14 +22,21 @@ func (p *Printer) table(v any, took time.Duration) error {
 	case viewer:
 		return p.table(v.View(), took)
 	case Drawer:
-		return p.Line(strings.TrimSuffix(v.Draw(p.Width()), "\n"))
+		return p.verbatim(strings.TrimSuffix(v.Draw(p.Width()), "\n"))
 	case Texter:
 		text := v.Text()
 		if took > 0 {
 			text += "  " + Dim(Duration(took))
 		}
+		if _, hasValues := v.(readyText); hasValues {
+			last := strings.LastIndexByte(text, '\n') + 1
+			return p.verbatim(text[:last] + sentences(text[last:], p.Width()))
+		}
 		return p.Line(text)
 	case string:
+		if strings.Contains(v, "\n") { // it has a layout of its own, as a script has
+			return p.verbatim(Visible(v))
+		}
 		return p.Line(Visible(v))
 	}
 	rv := reflect.ValueOf(v)
@@ -62,6 +56,29 @@ type column struct {
 	name     string
 	index    []int
 	optional bool // left out if no row has a value; zero is none
+	spare    int  // see the tag spare; 0 for a column that is never left out
+	kind     columnKind
+}
+
+// columnKind says what may happen to a cell that is too wide.
+type columnKind int
+
+const (
+	whole  columnKind = iota // nothing: it is a number, a time or a state
+	phrase                   // it is broken between words
+	data                     // it is cut: it is a value
+)
+
+func kindOf(t reflect.Type) columnKind {
+	switch {
+	case t.Kind() == reflect.Pointer:
+		return kindOf(t.Elem())
+	case t == reflect.TypeFor[Bytes]():
+		return data
+	case t.Kind() == reflect.String, t.Kind() == reflect.Slice:
+		return phrase
+	}
+	return whole
 }
 
 // columns returns the fields of a struct that tables show; see the tag head.
@@ -78,7 +95,8 @@ func columns(t reflect.Type) []column {
 			if name == strings.ToLower(name) {
 				name = strings.ToUpper(cmp.Or(name, f.Name))
 			}
-			all = append(all, column{name, f.Index, option == "omitempty"})
+			spare, _ := strconv.Atoi(f.Tag.Get("spare")) // 0 without the tag
+			all = append(all, column{name, f.Index, option == "omitempty", spare, kindOf(f.Type)})
 		}
 	}
 	return all
@@ -109,7 +127,11 @@ func (p *Printer) fields(columns []column, cells []string) error {
 		if name == strings.ToUpper(name) {
 			name = strings.ToLower(name)
 		}
-		if err := p.Line(Dim(Pad(name, width)) + "  " + text); err != nil {
+		line := Dim(name) + Pad("", width-Width(name)+gap) + text
+		if columns[i].kind != data {
+			line = Wrap(line, p.Width(), width+gap)
+		}
+		if err := p.verbatim(line); err != nil {
 			return err
 		}
 	}
@@ -127,137 +149,5 @@ func (p *Printer) rows(v reflect.Value) error {
 	if err != nil && len(g.rows) == 0 {
 		return err
 	}
-	return errors.Join(g.flush(), err)
-}
-
-// grid prints rows under their titles once it has seen enough of them to know the widths. Cells that are too wide
-// are cut, except for keys, which may differ anywhere: the other cells of a long key follow in the next line.
-type grid struct {
-	printer *Printer
-	columns []column
-	rows    [][]string // that wait
-	widths  []int      // nil until they are known; 0 for a column that is left out
-	key     int        // the column that is never cut; -1 for none
-	narrow  bool       // the terminal is too narrow: a row is printed as lines
-}
-
-func (g *grid) add(v reflect.Value) error {
-	g.rows = append(g.rows, cells(g.columns, v))
-	if g.widths == nil && len(g.rows) < measured {
-		return nil
-	}
-	return g.flush()
-}
-
-// flush prints the rows that wait.
-func (g *grid) flush() error {
-	if g.widths == nil {
-		if len(g.rows) == 0 {
-			return g.printer.Line(Dim("(none)"))
-		}
-		g.begin()
-	}
-	rows := g.rows
-	g.rows = nil
-	for _, row := range rows {
-		if err := g.print(row); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// begin puts the titles before the first rows, and fits the columns to the terminal.
-func (g *grid) begin() {
-	titles := make([]string, len(g.columns))
-	g.widths = make([]int, len(g.columns))
-	for i, c := range g.columns {
-		titles[i] = Dim(c.name)
-		for _, row := range g.rows {
-			g.widths[i] = max(g.widths[i], Width(row[i]))
-		}
-		differs := func(row []string) bool { return row[i] != g.rows[0][i] }
-		if c.name == "KEY" && (len(g.rows) == 1 || slices.ContainsFunc(g.rows, differs)) { // not in the history of one key
-			g.key = i
-		}
-		if g.widths[i] > 0 || !c.optional {
-			g.widths[i] = max(g.widths[i], len(c.name))
-		}
-	}
-	if g.narrow = !g.fit(g.printer.Width()); !g.narrow {
-		g.rows = slices.Insert(g.rows, 0, titles)
-	}
-}
-
-// fit narrows the widest columns until a row has at most width columns; 0 sets no limit. It reports whether that
-// was possible.
-func (g *grid) fit(width int) bool {
-	for i, w := range g.widths {
-		g.widths[i] = min(w, cmp.Or(width, widest))
-	}
-	if width > 0 && g.key >= 0 {
-		g.fitKeys(width)
-	}
-	for width > 0 && g.total() > width {
-		others := slices.Clone(g.widths)
-		if g.key >= 0 {
-			others[g.key] = 0
-		}
-		i := slices.Index(others, slices.Max(others))
-		if others[i] <= narrowest {
-			return false
-		}
-		g.widths[i]--
-	}
-	return true
-}
-
-// fitKeys makes the column of keys as wide as the widest one that leaves room for the other columns.
-func (g *grid) fitKeys(width int) {
-	for i, w := range g.widths {
-		if i != g.key && w > 0 {
-			width -= min(w, besideKey) + 2
-		}
-	}
-	g.widths[g.key] = len(g.columns[g.key].name)
-	for _, row := range g.rows {
-		if w := Width(row[g.key]); w <= width {
-			g.widths[g.key] = max(g.widths[g.key], w)
-		}
-	}
-}
-
-// total is the width of a row.
-func (g *grid) total() int {
-	sum := -2
-	for _, w := range g.widths {
-		if w > 0 {
-			sum += w + 2
-		}
-	}
-	return sum
-}
-
-func (g *grid) print(row []string) error {
-	if g.narrow {
-		return errors.Join(g.printer.fields(g.columns, row), g.printer.Line(""))
-	}
-	var b strings.Builder
-	for i, text := range row {
-		if g.widths[i] == 0 {
-			continue
-		}
-		switch {
-		case Width(text) <= g.widths[i] || g.printer.Width() == 0:
-		case i != g.key:
-			text = runewidth.Truncate(Uncolored(text), g.widths[i], "…")
-		case !slices.ContainsFunc(row[i+1:], func(cell string) bool { return cell != "" }):
-			return g.printer.Line(b.String() + text)
-		default:
-			b.WriteString(text + "\n" + Pad("", Width(b.String())+g.widths[i]+2))
-			continue
-		}
-		b.WriteString(Pad(cmp.Or(text, empty), g.widths[i]) + "  ")
-	}
-	return g.printer.Line(strings.TrimRight(b.String(), " "))
+	return errors.Join(g.end(), err)
 }

@@ -2,6 +2,7 @@ package print
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -17,33 +18,108 @@ func Pad(text string, width int) string {
 
 const nonBreaking = "\u00a0"
 
-// number is a number with the space behind it.
-var number = regexp.MustCompile(`\b(\d[\d.]*) `)
+// together matches the blanks at which Wrap avoids a break: the blank behind a number, and those of a command in
+// backquotes.
+var together = regexp.MustCompile("`[^`]*`|\\b\\d[\\d.]* +")
 
-// Wrap breaks a text between words into lines of at most width columns; 0 sets no limit. The
-// lines after the first begin with indent spaces. A number stays with the word behind it, and a
-// non-breaking space, which is printed as an ordinary one, keeps two words together.
+// gapAndWord matches a word with the blanks before it.
+var gapAndWord = regexp.MustCompile(` *[^ ]+`)
+
+// Wrap breaks a text between words into lines of at most width columns; 0 sets no limit. The lines after the first
+// begin with indent spaces, or with fewer if a word needs the room. Only a word that is wider than width makes a line
+// too long.
+//
+// Some words stay together if they fit on one line: a number and the word behind it, a command in backquotes, and
+// words with a non-breaking space between them, which is printed as an ordinary one.
 func Wrap(text string, width, indent int) string {
 	if width <= 0 || Width(text) <= width {
 		return strings.ReplaceAll(text, nonBreaking, " ")
 	}
 	var b strings.Builder
 	used := 0
-	for i, word := range strings.Split(number.ReplaceAllString(text, "$1"+nonBreaking), " ") {
+	for _, part := range unbreakable(text, width-indent) {
+		word := strings.TrimLeft(part, " ")
 		n := Width(word)
-		switch {
-		case i == 0:
-		case used+1+n > width && used > indent:
-			b.WriteString("\n" + strings.Repeat(" ", indent))
+		if used+Width(part) > width && used > 0 && (used > indent || n <= width) {
 			used = indent
-		default:
-			b.WriteString(" ")
-			used++
+			if n <= width {
+				used = min(indent, width-n)
+			}
+			b.WriteString("\n" + strings.Repeat(" ", used))
+			part = word
 		}
-		b.WriteString(word)
-		used += n
+		b.WriteString(part)
+		used += Width(part)
 	}
 	return strings.ReplaceAll(b.String(), nonBreaking, " ")
+}
+
+// unbreakable divides a text into the parts that Wrap keeps on one line, each with the blanks before it. A part that
+// is wider than room is a single word.
+func unbreakable(text string, room int) (parts []string) {
+	text = together.ReplaceAllStringFunc(text, func(match string) string {
+		if strings.Contains(match, "  ") { // a gap is a good place for a break
+			return match
+		}
+		return strings.ReplaceAll(match, " ", nonBreaking)
+	})
+	for _, part := range gapAndWord.FindAllString(text, -1) {
+		if Width(strings.TrimLeft(part, " ")) <= room {
+			parts = append(parts, part)
+			continue
+		}
+		parts = append(parts, wordsOf(strings.ReplaceAll(part, nonBreaking, " "))...)
+	}
+	return parts
+}
+
+// longList is the width from which a word with commas is taken for a list, such as one of addresses.
+const longList = 32
+
+// wordsOf returns the words of a text, each with the blanks before it. The items of a long list are words, too.
+func wordsOf(text string) (words []string) {
+	for _, word := range gapAndWord.FindAllString(text, -1) {
+		if Width(word) < longList {
+			words = append(words, word)
+			continue
+		}
+		items := strings.SplitAfter(word, ",")
+		words = append(words, slices.DeleteFunc(items, func(item string) bool { return item == "" })...)
+	}
+	return words
+}
+
+// sentences breaks the lines of a text between words, so that they have at most width columns; 0 sets no limit. A line
+// continues below the text after its label, as in "warning  disk  The disk is slow". A line that begins with exactly
+// two blanks is a command or data. It stays whole, so that it can be copied.
+func sentences(text string, width int) string {
+	if width <= 0 {
+		return text
+	}
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if !isVerbatim(line) {
+			lines[i] = Wrap(line, width, labelWidth(line, width/3))
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func isVerbatim(line string) bool {
+	return strings.HasPrefix(line, "  ") && !strings.HasPrefix(line, "   ")
+}
+
+// labelWidth returns the column after the last gap of a line, among the gaps that end within limit columns.
+func labelWidth(line string, limit int) (column int) {
+	used := 0
+	for _, part := range gapAndWord.FindAllString(Uncolored(line), limit) {
+		gap := len(part) - len(strings.TrimLeft(part, " "))
+		if gap >= 2 && used+gap <= limit {
+			column = used + gap
+		}
+		used += Width(part)
+	}
+	return column
 }
 
 // Prose is an answer of several lines that a person reads. Lines that are too long are broken between words, and

@@ -1,6 +1,9 @@
 package print
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestWrap(t *testing.T) {
 	t.Parallel()
@@ -16,6 +19,11 @@ func TestWrap(t *testing.T) {
 		{"anunbreakableword and more", 10, 2, "anunbreakableword\n  and more"},
 		{"\x1b[1mn1\x1b[0m leads", 8, 0, "\x1b[1mn1\x1b[0m leads"},
 		{"after 20 ms", 8, 0, "after\n20 ms"},
+		{"disk  of kv-0.example.org", 18, 6, "disk  of\n  kv-0.example.org"},
+		{"see `help get` now", 12, 0, "see\n`help get`\nnow"},
+		{"see `help get -stale`", 12, 0, "see `help\nget -stale`"},
+		{"revision 5  leader n1", 12, 0, "revision 5\nleader n1"},
+		{"at 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082", 34, 0, "at 127.0.0.1:8080,127.0.0.1:8081,\n127.0.0.1:8082"},
 		{"日本 語", 5, 0, "日本\n語"},
 	} {
 		if got := Wrap(c.text, c.width, c.indent); got != c.want {
@@ -33,6 +41,66 @@ func TestParagraphs(t *testing.T) {
 	} {
 		if got := Paragraphs(text).Draw(width); got != want {
 			t.Errorf("in %d columns:\n%s", width, got)
+		}
+	}
+}
+
+// FuzzWrap: Wrap changes only blanks, and a line that is too long has a single word.
+func FuzzWrap(f *testing.F) {
+	f.Add("node-9091 and node-9092 refuse connections; see `help recover`.", uint8(20), uint8(4))
+	f.Add("warning  kv-0.kv-headless.production.svc.cluster.local  1 2 3 4 5 6 7 8 9", uint8(50), uint8(20))
+	f.Fuzz(func(t *testing.T, text string, width, indent uint8) {
+		unusual := func(r rune) bool { return r < ' ' || r > '~' }
+		if indent >= width || strings.ContainsFunc(text, unusual) {
+			return
+		}
+		wrapped := Wrap(text, int(width), int(indent))
+		if strings.Join(strings.Fields(wrapped), "") != strings.Join(strings.Fields(text), "") {
+			t.Fatalf("%q became %q", text, wrapped)
+		}
+		for line := range strings.SplitSeq(wrapped, "\n") {
+			if len(line) > int(width) && len(strings.Fields(line)) > 1 {
+				t.Fatalf("in %d columns: %q", width, line)
+			}
+		}
+	})
+}
+
+type remark string
+
+func (s remark) Text() string { return string(s) }
+
+type storedValue struct{ Value Bytes }
+
+func (v storedValue) Text() string { return v.TextWith(laidOut) }
+
+func (v storedValue) TextWith(show func(Bytes) string) string {
+	return show(v.Value) + "\nrevision 2  from a member with a long name"
+}
+
+// TestSentences: on a terminal, sentences are broken between words, but values and commands are not.
+func TestSentences(t *testing.T) {
+	t.Parallel()
+	const long = "one two three four five six seven"
+	for _, c := range []struct {
+		answer any
+		want   string
+	}{
+		{long, "one two three four five six\nseven\n"},
+		{remark("OK  " + long), "OK  one two three four five\n    six seven\n"},
+		{remark("bad\n     " + long), "bad\n     one two three four five\n     six seven\n"},
+		{remark("Run:\n  " + long), "Run:\n  " + long + "\n"},
+		{storedValue{Bytes(long)}, long + "\nrevision 2  from a member with\na long name\n"},
+		{struct{ Note string }{long}, "note  one two three four five\n      six seven\n"},
+	} {
+		if got := onTerminal(t, 30, c.answer); got != c.want {
+			t.Errorf("got\n%swant\n%s", got, c.want)
+		}
+	}
+	for width, want := range map[int]string{0: "Delete the 12 keys? [y/N] ", 28: "Delete the 12 keys?\n[y/N] "} {
+		p := Printer{Size: func() (int, int) { return width, 24 }}
+		if got := p.Question("Delete the 12 keys? [y/N]"); got != want {
+			t.Errorf("a question in %d columns is %q, want %q", width, got, want)
 		}
 	}
 }

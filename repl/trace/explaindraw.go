@@ -15,11 +15,11 @@ const (
 	afterWidth    = 11 // the times before the columns
 	narrowestLane = 12
 	widestLane    = 26
+	arrowWidth    = 3 // what an arrow needs of a lane besides its text
 )
 
 // Draw implements print.Drawer.
 func (w writeSteps) Draw(width int) string {
-	width = widthOf(width)
 	lanes := []string{clientName, w.Leader}
 	names := slices.Clone(w.Members)
 	for _, s := range w.Steps { // a member may have been added meanwhile
@@ -31,15 +31,36 @@ func (w writeSteps) Draw(width int) string {
 		}
 	}
 	var lines []string
-	if lane := min((width-afterWidth)/len(lanes), widestLane); lane >= narrowestLane {
+	switch lane := min((widthOf(width)-afterWidth)/len(lanes), widestLane); {
+	case lane < narrowestLane, width > 0 && !w.fits(lanes, lane):
+		lines = w.list(width)
+	case width > 0 && print.Width(w.Title) > lane-arrowWidth:
+		lines = append([]string{print.Wrap(w.Title, width, 0)}, w.withShortTitle().chart(lanes, lane)...)
+	default:
 		lines = w.chart(lanes, lane)
-	} else {
-		lines = w.list()
 	}
 	for _, sentence := range w.Summary {
-		lines = append(lines, print.Wrap(sentence, width, 0))
+		lines = append(lines, print.Wrap(sentence, widthOf(width), 0))
 	}
 	return strings.Join(lines, "\n")
+}
+
+// fits reports whether a chart has room for the names and for the texts of the steps, apart from the request.
+func (w writeSteps) fits(lanes []string, lane int) bool {
+	longName := func(name string) bool { return print.Width(name) >= lane }
+	longText := func(s step) bool { return s.Text != w.Title && print.Width(s.Text) > lane-arrowWidth }
+	return !slices.ContainsFunc(lanes, longName) && !slices.ContainsFunc(w.Steps, longText)
+}
+
+// withShortTitle returns the steps with only the first word of the request, such as "put".
+func (w writeSteps) withShortTitle() writeSteps {
+	w.Steps = slices.Clone(w.Steps)
+	for i, s := range w.Steps {
+		if s.Text == w.Title {
+			w.Steps[i].Text, _, _ = strings.Cut(s.Text, " ")
+		}
+	}
+	return w
 }
 
 // after writes a time before a step.
@@ -52,14 +73,14 @@ func after(d print.Duration) string {
 }
 
 // list writes the steps as lines, where there is no room for a column for each participant.
-func (w writeSteps) list() []string {
+func (w writeSteps) list(width int) []string {
 	var lines []string
 	for _, s := range w.Steps {
 		who := s.At
 		if s.To != "" {
 			who += " → " + s.To
 		}
-		lines = append(lines, after(s.After)+highlight(who+": "+s.Text, s.Decisive))
+		lines = append(lines, print.Wrap(after(s.After)+highlight(who+": "+s.Text, s.Decisive), width, afterWidth))
 	}
 	return lines
 }
@@ -122,7 +143,7 @@ func (r *row) arrow(from, to int, text string) {
 			r.cells[i] = '─'
 		}
 	}
-	text = runewidth.Truncate(text, r.lane-3, "…")
+	text = runewidth.Truncate(text, r.lane-arrowWidth, "…")
 	if print.Width(text)+5 <= r.lane {
 		text = " " + text + " "
 	}

@@ -25,7 +25,6 @@ type logGrid struct {
 // Draw implements print.Drawer.
 func (l logs) Draw(width int) string {
 	leader := l.leader()
-	width = widthOf(width)
 	nameWidth, lastWidth := len("index"), len("last")
 	names := make([]string, len(l))
 	for i, m := range l {
@@ -35,10 +34,14 @@ func (l logs) Draw(width int) string {
 		} else if m.Role == client.RoleLeader {
 			names[i] += " stale leader"
 		}
-		nameWidth, lastWidth = max(nameWidth, print.Width(names[i])), max(lastWidth, len(fmt.Sprint(m.Last)))
+		if fitsBeside(names[i], width) {
+			nameWidth = max(nameWidth, print.Width(names[i]))
+		}
+		lastWidth = max(lastWidth, len(fmt.Sprint(m.Last)))
 	}
+	width = widthOf(width)
 	line := func(name, entries, last, committed string) string {
-		return print.Pad(name, nameWidth+2) + entries + print.Dim(fmt.Sprintf("  %*s  %9s", lastWidth, last, committed))
+		return labelOf(name, nameWidth+2) + entries + print.Dim(fmt.Sprintf("  %*s  %9s", lastWidth, last, committed))
 	}
 	g := l.grid(leader, width-print.Width(line("", "", "", "")))
 	lines := []string{line(print.Dim("index"), g.ruler(), "last", "committed")}
@@ -46,7 +49,7 @@ func (l logs) Draw(width int) string {
 		if m := &l[i]; m.Answered {
 			lines = append(lines, line(bold(names[i]), g.row(m), fmt.Sprint(m.Last), fmt.Sprint(m.Commit)))
 		} else {
-			lines = append(lines, print.Pad(bold(names[i]), nameWidth+2)+bad("no answer"))
+			lines = append(lines, labelOf(bold(names[i]), nameWidth+2)+bad("no answer"))
 		}
 	}
 	lines = append(lines, print.Dim(print.Wrap(strings.Join(g.legend, ", ")+".", width, 0)))

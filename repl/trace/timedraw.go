@@ -27,16 +27,18 @@ var signs = []struct {
 
 // Draw implements print.Drawer.
 func (t timeline) Draw(width int) string {
-	width = widthOf(width)
 	label := len("no leader")
 	for _, name := range t.Members {
-		label = max(label, print.Width(name))
+		if fitsBeside(name, width) {
+			label = max(label, print.Width(name))
+		}
 	}
 	label += 2
+	width = widthOf(width)
 	columns := max(width-label, fewestColumns)
 	lines := []string{strings.Repeat(" ", label) + print.Dim(t.axis(columns))}
 	for _, name := range t.Members {
-		lines = append(lines, bold(name)+strings.TrimRight(print.Pad("", label-print.Width(name))+t.row(name, columns), " "))
+		lines = append(lines, strings.TrimRight(labelOf(bold(name), label)+t.row(name, columns), " "))
 	}
 	if len(t.Gaps) > 0 {
 		lines = append(lines, bad(print.Pad("no leader", label)+t.gapRow(columns)))

@@ -4,7 +4,11 @@
 // them into sentences and drawings.
 package trace
 
-import "github.com/fatih/color"
+import (
+	"github.com/fatih/color"
+
+	"kv/repl/print"
+)
 
 // Commands are the commands of this package.
 var Commands = withOldForms(listEvents, showLog, showTimeline, why, explain)
@@ -34,4 +38,16 @@ var (
 func colorTerm(term uint64, text string) string {
 	colors := []color.Attribute{color.FgCyan, color.FgGreen, color.FgYellow, color.FgMagenta}
 	return color.New(colors[term%uint64(len(colors))]).Sprint(text)
+}
+
+// fitsBeside reports whether a name leaves enough of a width for a drawing beside it; 0 sets no limit.
+func fitsBeside(name string, width int) bool { return width <= 0 || print.Width(name) <= width/3 }
+
+// labelOf returns a name, and the blanks up to the column at which its row of a drawing begins. If the name is too long
+// for that, the row begins in the next line.
+func labelOf(name string, column int) string {
+	if print.Width(name) > column-2 {
+		return name + "\n" + print.Pad("", column)
+	}
+	return print.Pad(name, column)
 }

@@ -135,7 +135,8 @@ func (t *translation) explainSize(err error, req *pb.TxnRequest) error {
 	case !refused && !is(err, rpctypes.ErrGRPCRequestTooLarge):
 		return err
 	case t.puts == 1:
-		return kverr.ErrValueTooLarge.WithCause(kverr.Advise(errors.New(rpctypes.ErrRequestTooLarge.Error()), sizeAdvice))
+		cause := errors.New(rpctypes.ErrRequestTooLarge.Error())
+		return kverr.ErrValueTooLarge.WithCause(kverr.Advise(cause, sizeAdvice))
 	default:
 		return rpctypes.ErrGRPCRequestTooLarge
 	}

@@ -109,7 +109,12 @@ func (h *Host) Shell(line string, args ...string) (*exec.Cmd, error) {
 	if h == nil {
 		return nil, errNoHost
 	}
-	return exec.Command("sh", append([]string{"-c", line, "sh"}, args...)...), nil
+	args = append([]string{"-c", line, "sh"}, args...)
+	cmd := exec.Command("sh", args...)
+	if cmd.Err != nil && os.Getenv("PATH") == "" { // as under `env -i`
+		cmd = exec.Command("/bin/sh", args...)
+	}
+	return cmd, nil
 }
 
 // Run runs a program in a process group of its own and returns its exit code, as a shell reports it. The program gets the

@@ -26,3 +26,14 @@ func TestWriteFileReplacesOnlyOnRequest(t *testing.T) {
 		t.Errorf("the file is %v: %v", info, err)
 	}
 }
+
+func TestShellWithoutPath(t *testing.T) {
+	t.Setenv("PATH", "")
+	cmd, err := new(Host).Shell("exit 0")
+	if err == nil {
+		err = cmd.Run()
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}

@@ -3,7 +3,6 @@
 package job
 
 import (
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -69,7 +68,8 @@ func execOffset(line string) int {
 		isPath := strings.Contains(name, "/") && !strings.Contains(name, "=")
 		from += m[1]
 		if strings.TrimSpace(line[from:]) == "" {
-			if _, err := exec.LookPath(name); isPath || (err == nil && !slices.Contains(builtins, name)) {
+			_, errno := findProgram(name)
+			if isPath || (errno == 0 && !strings.Contains(name, "/") && !slices.Contains(builtins, name)) {
 				return at
 			}
 			return -1

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
@@ -247,5 +248,15 @@ func TestArgsDefaultToThePath(t *testing.T) {
 	cmd := &exec.Cmd{Path: "/bin/sh", Stdin: strings.NewReader(`[ "$0" = /bin/sh ]`)}
 	if code, err := Run(t.Context(), cmd, nil); code != 0 || err != nil {
 		t.Errorf("exit code %d: %v", code, err)
+	}
+}
+
+func TestDefaultPath(t *testing.T) {
+	t.Setenv("PATH", "")
+	for name, want := range map[string]syscall.Errno{"uname": 0, "no-such-program": syscall.ENOENT} {
+		path, errno := findProgram(name)
+		if errno != want || (want == 0 && !filepath.IsAbs(path)) {
+			t.Errorf("%s is found at %q with the error %d, want %d", name, path, errno, want)
+		}
 	}
 }

@@ -5,7 +5,6 @@ package job
 import (
 	"cmp"
 	"encoding/gob"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -85,20 +84,27 @@ func (s *supervisor) start() syscall.Errno {
 	return errno
 }
 
+// defaultPath is where dash looks for a program if PATH is not set. It has the directories of execvp(3), too.
+const defaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
 // findProgram looks for a name without a slash in PATH. It returns EACCES if it finds only files that cannot be run.
 func findProgram(name string) (path string, errno syscall.Errno) {
 	if strings.Contains(name, "/") {
 		return name, 0
 	}
-	if path, err := exec.LookPath(name); err == nil || errors.Is(err, exec.ErrDot) { // a shell obeys a dot in PATH, too
-		return path, 0
-	}
-	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
-		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() {
-			return "", syscall.EACCES
+	errno = syscall.ENOENT
+	for _, dir := range filepath.SplitList(cmp.Or(os.Getenv("PATH"), defaultPath)) {
+		path := cmp.Or(dir, ".") + "/" + name // a shell obeys a dot or an empty entry in PATH, too
+		_, err := exec.LookPath(path)
+		if err == nil {
+			return path, 0
+		}
+		info, err := os.Stat(path)
+		if err == nil && !info.IsDir() {
+			errno = syscall.EACCES
 		}
 	}
-	return "", syscall.ENOENT
+	return "", errno
 }
 
 // serve returns when the job has ended.

@@ -226,6 +226,10 @@ func (h *header) checkColumns(s *source) error {
 	if len(others) > 0 {
 		s.note("Only keys and values are imported, not the other columns: %.200s.", strings.Join(others, ", "))
 	}
+	lifetime := slices.IndexFunc(others, expiry.MatchString)
+	if lifetime >= 0 {
+		s.note("Keys with a time to live in column %q are imported without it and do not expire.", others[lifetime])
+	}
 	if !h.sure && !keyTitle.MatchString(h.names[h.key]) {
 		s.note("Line %d is read as the header, with the keys in column %.100q.", h.line, h.titles[h.key])
 	}

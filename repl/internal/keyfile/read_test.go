@@ -100,14 +100,18 @@ func TestJSONLines(t *testing.T) {
 	check(t, keyfile.JSONLines, map[string]string{
 		"{\"key\":\"a\",\"value\":1.10}\n\n {\"Value\":{\"x\": [1]},\"KEY\":7}": `a=1.10 7={"x": [1]}`,
 		`{"key":"a","value":"` + long + `"}`:                                    "a=" + long,
-		`{"key":"a","value":"1","why":2}`:                                       `a=1 note: Only keys and values are imported, not "why" in line 1.`,
-		"":                                                                      "",
-		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\"}":                          `error: line 2: key "b" has no value…`,
-		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",":                          "error: line 2: the file ends within…",
-		"\n\n{\"a\":1}":                                                         "error: line 3: the object has no key…",
-		`{"key_hex":"61","value_base64":"/w=="}`:                                "a=\xff",
-		`{"key":"a","Key":"b","value":1}`:                                       `error: line 1: duplicate name "Key"`,
-		`{"key":"a","value":{"base64":"?"}}`:                                    "error: line 1: the value is not valid…",
+		`{"key":"a","value":"1","ttl":-1}`:                                      `a=1`,
+		`{"db":0,"key":"a","ttl":300,"type":"string","value":"1"}`: `a=1 note: Keys with a time to live, as "ttl": ` +
+			`300 in line 1, are imported without it and do not expire. ` +
+			`note: Only keys and values are imported, not "db" and "type" in line 1.`,
+		`{"key":"a","value":"1","why":2}`: `a=1 note: Only keys and values are imported, not "why" in line 1.`,
+		"":                                "",
+		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\"}": `error: line 2: key "b" has no value…`,
+		"{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",": "error: line 2: the file ends within…",
+		"\n\n{\"a\":1}":                          "error: line 3: the object has no key…",
+		`{"key_hex":"61","value_base64":"/w=="}`: "a=\xff",
+		`{"key":"a","Key":"b","value":1}`:        `error: line 1: duplicate name "Key"`,
+		`{"key":"a","value":{"base64":"?"}}`:     "error: line 1: the value is not valid…",
 	})
 }
 
@@ -145,10 +149,13 @@ func TestCSV(t *testing.T) {
 		"key,value\na,1.10\nb,007\nc,=1+1\nd,'x\ne, y \nf,\n#g,\"1,\"\"2\"\"\n3\"":        "a=1.10 b=007 c==1+1 d='x e= y  f= #g=1,\"2\"\n3",
 		"sep=;\r\nKey;VALUE;\r\n;;\r\na;1,5;\r\n  \r\nb;2;":                               "a=1,5 b=2",
 		"\xff\xfek\x00e\x00y\x00\t\x00v\x00a\x00l\x00u\x00e\x00\n\x00a\x00\t\x00\xfc\x00": "a=ü",
-		"key, value\na, \"1, 2\"":                     "a=1, 2",
-		"Settings,\n,\nkey,value\na,1":                "a=1 note: What is above the header in line 3 is left out.",
-		"Settings, March\nkey,value\na,1":             "a=1 note: What is above…",
-		"# Exported: today\n,Value ,Name\n0,1,a":      "a=1",
+		"key, value\na, \"1, 2\"":                "a=1, 2",
+		"Settings,\n,\nkey,value\na,1":           "a=1 note: What is above the header in line 3 is left out.",
+		"Settings, March\nkey,value\na,1":        "a=1 note: What is above…",
+		"# Exported: today\n,Value ,Name\n0,1,a": "a=1",
+		"key,value,expires_at\na,1,9": `a=1 note: Only keys and values are imported, not the other columns: ` +
+			`expires_at. note: Keys with a time to live in column "expires_at" ` +
+			`are imported without it and do not expire.`,
 		"key,name,value\na,b,1":                       `a=1 note: Only keys and values are imported, not the other columns: name.`,
 		"key,value (escaped)\n'=a,'\\\\\\xff\nb,c\\d": "=a=\\\xff b=c\\d",
 		"key,key_base64,value,value_base64\na,,,/w==": "a=\xff",

@@ -7,10 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"kv/proto/words"
 )
 
 // A record is a JSON object with a key and its value. These programs write them:
@@ -24,6 +28,12 @@ var metadata = map[string]bool{
 	"revision": true, "create_revision": true, "mod_revision": true, "version": true,
 	"createindex": true, "modifyindex": true, "lockindex": true,
 }
+
+// expiry matches the names, in lower case, under which dumps of Redis and other stores say when a key ends.
+var expiry = regexp.MustCompile(`^(p?ttl|p?expir(e|es|y|ation))[_-]?(at|in|time|date|ms|s|secs?|seconds)?$`)
+
+// noExpiry are the values of such a name for a key that does not end.
+var noExpiry = []string{"-1", "0", "null", ""}
 
 // decoders read the names key_base64, value_hex and so on, which kv prints in CSV and with -hex.
 var decoders = map[string]func(string) ([]byte, error){"base64": base64.StdEncoding.DecodeString, "hex": hex.DecodeString}
@@ -89,7 +99,7 @@ type record struct {
 	line       int
 	key, value field
 	hasFlags   bool
-	other      string // the first name that is not known, in quotes
+	others     []string // the first names that are not known, in quotes
 }
 
 func fromBase64(f field) ([]byte, error) {
@@ -120,8 +130,8 @@ func (j *jsonReader) record() (r record, err error) {
 	if err == nil && (r.key.kind == 0 || r.key.kind == 'n') {
 		err = errorAt(r.line, "the object has no key; expected %s; %s", recordForm, keyFieldAdvice)
 	}
-	if err == nil && r.other != "" {
-		j.note("Only keys and values are imported, not %.100s in line %d.", r.other, r.line)
+	if err == nil && len(r.others) > 0 {
+		j.note("Only keys and values are imported, not %.200s in line %d.", words.List(r.others), r.line)
 	}
 	return r, err
 }
@@ -161,8 +171,13 @@ func (j *jsonReader) member(r *record) error {
 		if string(raw) != "0" && raw.Kind() != 'n' {
 			j.note("Keys with a lease, as in line %d, are imported without it and do not expire.", r.line)
 		}
-	case !metadata[name] && r.other == "":
-		r.other = strconv.Quote(written)
+	case expiry.MatchString(name):
+		if !slices.Contains(noExpiry, strings.Trim(string(raw), `"`)) {
+			j.note("Keys with a time to live, as %.100q: %.40s in line %d, are imported without it and do not expire.",
+				written, raw, r.line)
+		}
+	case !metadata[name] && len(r.others) < mostNamed:
+		r.others = append(r.others, strconv.Quote(written))
 	}
 	if err != nil {
 		return errorAt(r.line, "the %s is not valid: %v", written, err)

@@ -25,7 +25,7 @@ var lock = &command.Command{
 		"after 2 s; the exit code is then 1. After the program has exited, its children have 10 s to finish.",
 	Example:      "lock jobs/report -run 'echo $KV_LOCK_TOKEN'",
 	MoreExamples: []string{"lock deploy -ttl 30s", "lock jobs/backup -wait 0 -- ./backup.sh --full"},
-	Translate:    programAfterDashes,
+	Translate:    noEmptyProgram,
 	New: func(f *flag.FlagSet) command.Run {
 		ttl := 10 * time.Second
 		command.Value(f, &ttl, "ttl", "lose the lock after `TIME` without contact to the cluster (default 10s)", command.Seconds)

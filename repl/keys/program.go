@@ -50,10 +50,6 @@ func (p *program) given() bool { return p.line != "" || p.args != nil }
 func programAfterDashes(f *flag.FlagSet) func(*command.Call) error {
 	p := f.Lookup("run").Value.(*program)
 	return func(c *command.Call) error {
-		endsWithDashes := len(c.Args) == 1 && c.Args[0] != "--" && c.Words[len(c.Words)-1] == "--"
-		if endsWithDashes && p.line == "" { // as from `lock nightly -- $UNSET`
-			return command.Misuse("the command after -- is empty")
-		}
 		if len(c.Args) < 2 {
 			return nil
 		}
@@ -73,6 +69,19 @@ func programAfterDashes(f *flag.FlagSet) func(*command.Call) error {
 		}
 		p.args, c.Args = slices.Clone(words), c.Args[:1]
 		return nil
+	}
+}
+
+// noEmptyProgram is programAfterDashes for a command that must not run if the program after -- is missing, as from
+// `lock nightly -- $UNSET`: that would hold the lock for ever.
+func noEmptyProgram(f *flag.FlagSet) func(*command.Call) error {
+	translate := programAfterDashes(f)
+	return func(c *command.Call) error {
+		endsWithDashes := len(c.Args) == 1 && c.Args[0] != "--" && c.Words[len(c.Words)-1] == "--"
+		if endsWithDashes && !command.Given(f, "run") {
+			return command.Misuse("the command after -- is empty")
+		}
+		return translate(c)
 	}
 }
 

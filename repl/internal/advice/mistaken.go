@@ -83,6 +83,18 @@ func (l *Line) remark() {
 			`To keep them, put the value in single quotes: '{"a": 1}'`)
 	}
 	l.noteStars()
+	l.warnOfNoProgram()
+}
+
+// warnOfNoProgram warns of a -- at the end of a command that can run a program, as from `watch app/ -- $UNSET`.
+func (l *Line) warnOfNoProgram() {
+	if l.Flags == nil || l.Flags.Lookup("run") == nil || command.Given(l.Flags, "run") || len(l.Args) != 1 {
+		return
+	}
+	words := commandWords(l.Statement)
+	if slices.Index(words, "--") == len(words)-1 {
+		l.say(l.Place + "warning: no program follows --, so none runs. If you mean that, leave out --.")
+	}
 }
 
 // noteStars notes each key or prefix that ends with a star, which is no wildcard there.

@@ -1,5 +1,12 @@
 package repl
 
+import (
+	"maps"
+	"slices"
+
+	"kv/repl/command"
+)
+
 // The hints of the command table answer what users of redis-cli, etcdctl and consul type, and commands that kv no
 // longer has. command.Group explains their form.
 
@@ -88,9 +95,17 @@ var userHints = map[string]string{
 }
 
 var shellHints = map[string]string{
-	"node":        "`kv node` is a program of its own; run it in another terminal",
+	"node":        ownProgram("node"),
+	"init":        ownProgram("init"),
+	"recover":     ownProgram("recover"),
+	"secret":      ownProgram("secret"),
+	"login":       ownProgram("login"),
+	"logout":      ownProgram("logout"),
+	"migrate":     ownProgram("migrate"),
+	"completion":  ownProgram("completion"),
+	"version":     "`kv version` is a program of its own; `members` shows the version of each member",
 	"repl":        "`kv repl` is a program of its own, and you are in its shell",
-	"playground":  "`kv playground` is a program of its own; run it in another terminal",
+	"playground":  ownProgram("playground"),
 	"bench":       "`kv bench` is a program of its own; in the shell, `load 500` runs a load",
 	"context":     "a playground has only its own cluster; `kv repl` and `kv context` have contexts",
 	"q":           "write `exit`",
@@ -102,4 +117,21 @@ var shellHints = map[string]string{
 	"undo": "only the playground in a browser tab has it. Here, `learn back` returns to the previous step of a " +
 		"lesson, `revert KEY REV` restores an old value, and `heal` ends the faults",
 	"tutorial": "write `learn`",
+}
+
+func ownProgram(name string) string {
+	return "`kv " + name + "` is a program of its own; run it in another terminal"
+}
+
+// withoutPlayground returns the commands with the hints for a cluster that is no playground.
+func withoutPlayground(table command.Table) command.Table {
+	table = slices.Clone(table)
+	for i, g := range table {
+		if g.Hints["undo"] != "" {
+			table[i].Hints = maps.Clone(g.Hints)
+			table[i].Hints["undo"] = "a cluster has no undo, but it keeps old values: `history KEY` lists them, " +
+				"and `revert KEY REV` restores one"
+		}
+	}
+	return table
 }

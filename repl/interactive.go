@@ -16,6 +16,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/advice"
 	"kv/repl/internal/marks"
 	"kv/repl/line"
 	"kv/repl/page"
@@ -85,8 +86,9 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 			welcome = append(welcome, "See it in a browser: "+link)
 		}
 	}
+	addresses := s.Connection().Client.Addresses()
 	newcomer, arrived := firstVisit(historyFile, s.Env.Playground != nil)
-	for _, text := range append(welcome, greeting(health, s.Env.Playground != nil, newcomer)...) {
+	for _, text := range append(welcome, greeting(health, addresses, s.Env.Playground != nil, newcomer)...) {
 		if err := screen.Line(print.Wrap(text, screen.Width(), 0)); err != nil {
 			return err
 		}
@@ -179,13 +181,13 @@ func firstVisit(historyFile string, playground bool) (newcomer bool, arrived fun
 }
 
 // greeting describes the state of the cluster and, to a newcomer, what to try.
-func greeting(h client.Health, playground, newcomer bool) []string {
+func greeting(h client.Health, addresses []string, playground, newcomer bool) []string {
 	state := fmt.Sprintf("Cluster %s has no leader; %d of %d voters are up.", h.ClusterName, h.Reachable, h.Voters)
 	switch {
 	case h.Role == client.RoleWaiting && h.Voters == 0:
 		return []string{h.Member + " does not belong to a cluster yet. `health` says what to do."}
 	case h.Reachable == 0:
-		state = "No member of the cluster answers. The prompt changes when one does."
+		return strings.Split(advice.NoAnswer(addresses), "\n")
 	case h.Etcd:
 		state = fmt.Sprintf("This is an etcd cluster; %d of %d voters are up. Commands without a counterpart in etcd say so.", h.Reachable, h.Voters)
 	case h.Leader.Name != "":

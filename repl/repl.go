@@ -57,8 +57,11 @@ type Config struct {
 // playground stay open.
 func New(cfg Config) *script.Session {
 	table := Commands
+	if cfg.Playground == nil {
+		table = withoutPlayground(table)
+	}
 	if len(cfg.Programs.Commands) > 0 {
-		table = slices.Insert(slices.Clone(Commands), 0, cfg.Programs)
+		table = slices.Insert(slices.Clone(table), 0, cfg.Programs)
 	}
 	env := &command.Env{Client: cfg.Client, Playground: cfg.Playground, History: check.NewHistory(0), Host: &command.Host{}, In: cfg.In}
 	if link := os.Getenv("KV_PLAYGROUND"); link != "" {

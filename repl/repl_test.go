@@ -79,11 +79,12 @@ func TestGreeting(t *testing.T) {
 	}{
 		{healthy, true, false, 1, "Cluster lab: n1 is the leader, 2 of 3 voters are up."},
 		{leaderless, false, false, 1, "Cluster lab has no leader; 1 of 3 voters are up."},
-		{client.Health{}, false, false, 1, "No member of the cluster answers."},
+		{client.Health{}, false, false, 2, "localhost:8080 does not answer"},
+		{client.Health{}, false, true, 2, "\n  kv repl localhost:8081"},
 		{healthy, false, true, 3, "`members`"},
 		{healthy, true, true, 3, "`kill n1`"},
 	} {
-		got := greeting(c.health, c.playground, c.newcomer)
+		got := greeting(c.health, []string{"localhost:8080"}, c.playground, c.newcomer)
 		if len(got) != c.lines || !strings.Contains(strings.Join(got, "\n"), c.want) {
 			t.Errorf("%+v: greeted with %q, want %d lines with %q", c, got, c.lines, c.want)
 		}

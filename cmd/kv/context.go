@@ -226,10 +226,24 @@ func (c *contextCall) switchShell(ctx context.Context, env *command.Env, name st
 	if name == "" || name == "-" {
 		return nil, command.Misuse("name a context, a login or HOST:PORT; `kv context use -` selects no context for later commands")
 	}
-	if strings.Contains(name, ":") && !strings.Contains(name, "@") {
+	if (strings.Contains(name, ":") && !strings.Contains(name, "@")) || isBarePort(name) {
 		next = target.Target{Addr: name}
 	}
 	return c.shell.switchTo(ctx, env, next)
+}
+
+// isBarePort reports whether a word is a port, as in `kv repl 8081`, and not the name of a context.
+func isBarePort(word string) bool {
+	_, err := port(word)
+	if err != nil {
+		return false
+	}
+	saved, err := profile.ReadContexts()
+	if err != nil {
+		return false
+	}
+	_, isContext := saved.All[word]
+	return !isContext
 }
 
 func (c *contextCall) remove(ctx context.Context, env *command.Env, name string) (any, error) {

@@ -104,6 +104,7 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	session := repl.New(cfg)
 	defer session.Close()
 	session.KeepGoing, session.Out.Hex = sf.keepGoing, sf.hex
+	session.Programs = sf.programs().Commands
 	sf.connect(session)
 	if sf.file == "" && sf.lines == "" {
 		session.Env.In = nil // standard input has the commands

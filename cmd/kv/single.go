@@ -20,6 +20,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	defer stop()
 	declined := false
 	if !c.RunsScript {
+		session.Env.Typed = s.typed()
 		session.Env.Confirm = func(question string) bool {
 			declined = (editor.used || s.typed()) && !s.ask(ctx, question)
 			return !declined

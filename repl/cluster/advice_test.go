@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type site struct {
 	credentials string // the file of an admin, after init
 	dirs        map[int]string
 	nodes       map[int]*node.Node
+	names       map[int]string // of the nodes that have another name than n1, n2, …
 }
 
 // openAndSecured runs a test twice, in virtual time.
@@ -58,7 +60,8 @@ func (s *site) open(i int, cfg node.Config) *node.Node {
 	if s.dirs[i] == "" {
 		s.dirs[i] = s.TempDir()
 	}
-	cfg.Name, cfg.DataDir, cfg.KVPort, cfg.RaftPort = fmt.Sprint("n", i), s.dirs[i], 8080+i, 9090+i
+	cfg.Name = cmp.Or(s.names[i], fmt.Sprint("n", i))
+	cfg.DataDir, cfg.KVPort, cfg.RaftPort = s.dirs[i], 8080+i, 9090+i
 	cfg.SegmentBytes, cfg.Network = 1<<20, testsched.TCP(s.T).Network
 	s.nodes[i] = check(node.Open(cfg))
 	s.Cleanup(s.nodes[i].Kill)
@@ -300,5 +303,20 @@ func TestListIsNoMajority(t *testing.T) {
 			s.start([]string{"localhost:8081", "localhost:8082"}, i)
 		}
 		s.lacks(s.expect(s.shell(addresses(1)), "health", print.ExitOK, "3 of 3 voters"), "-peers")
+	})
+}
+
+// TestANameWins: members whose names look like a role or like the port of another member.
+func TestANameWins(t *testing.T) {
+	openAndSecured(t, func(s *site) {
+		s.names = map[int]string{1: "8083", 2: "leader", 3: "follower"}
+		s.create(three)
+		shell := s.shell(addresses(1))
+		s.expect(shell, "transfer 8083", print.ExitOK, "127.0.0.1:8081")
+		s.expect(shell, "status leader", print.ExitOK, "127.0.0.1:8082")
+		s.expect(shell, "status 8083", print.ExitOK, "127.0.0.1:8081")
+		s.expect(shell, "status follower", print.ExitOK, "127.0.0.1:8083")
+		s.expect(shell, "ping 8082", print.ExitOK, "leader")
+		s.expect(shell, "remove follower", print.ExitOK, "follower is no longer a member")
 	})
 }

@@ -13,6 +13,8 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/question"
+	"kv/repl/internal/whois"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -20,7 +22,8 @@ import (
 var join = &command.Command{
 	Name: "join", Args: "ADDRESS", Help: "Add the waiting node at an address to the cluster.", Writes: true,
 	More: "ADDRESS is the client address of a running node that belongs to no cluster. The node starts as a\n" +
-		"learner and gets its vote once it has caught up. If all members have moved, join connects them again.",
+		"learner and gets its vote once it has caught up. If all members have moved, join connects them again.\n" +
+		"`kv node` without -bootstrap or -join starts such a node; see `help node`.",
 	Example:   "join localhost:8083",
 	NotOnEtcd: "use `etcdctl member add`",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -52,20 +55,27 @@ func (j joined) Plain() string { return j.Name }
 var remove = &command.Command{
 	Name: "remove", Args: "MEMBER", Help: "Remove a member from the cluster.", Writes: true,
 	More: "The member stops and cannot return with its data. The cluster refuses a removal that would leave\n" +
-		"it without a majority.",
+		"it without a majority. MEMBER is a name, an address, a port or `leader`; kv does not choose a\n" +
+		"follower for you.",
 	Example:      "remove n3",
 	MoreExamples: []string{"remove n3 -y"},
 	NotOnEtcd:    "use `etcdctl member remove` for a member, and `delete KEY` for a key",
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			name := args[0]
-			if !*yes && isNoMember(ctx, env, name) {
-				return nil, adviseDelete(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
+			name, err := nameOf(ctx, env, args[0])
+			if err != nil {
+				return nil, err
 			}
-			_, effect := topologyOf(ctx, env).apply(removal(name))
-			if !*yes && !env.Confirm(effect+"Remove "+name+" for good?") {
-				return command.Unchanged, nil
+			if args[0] == whois.Follower && name != args[0] {
+				err := client.ErrMemberNotFound.Withf("kv does not choose which follower to remove")
+				return nil, kverr.Advise(err, "Name the member; `members` lists them.")
+			}
+			if !*yes {
+				confirmed, err := confirmRemoval(ctx, env, name)
+				if !confirmed {
+					return command.Unchanged, err
+				}
 			}
 			m, err := env.Client.RemoveMember(ctx, name)
 			if err != nil {
@@ -74,6 +84,26 @@ var remove = &command.Command{
 			return removed{Name: m.Name}, nil
 		}
 	},
+}
+
+// nameOf returns the name of the member that a word stands for, or the word if it stands for none.
+func nameOf(ctx context.Context, env *command.Env, word string) (string, error) {
+	cluster := whois.Cluster{Playground: env.Playground, Client: env.Client, Patient: env.Patient}
+	names, err := cluster.Find(ctx, word)
+	return command.First(names), err
+}
+
+// confirmRemoval asks whether to remove a member. It fails without a question if the removal cannot succeed.
+func confirmRemoval(ctx context.Context, env *command.Env, name string) (bool, error) {
+	err := question.NeedMajority(ctx, env)
+	if err != nil {
+		return false, err
+	}
+	if isNoMember(ctx, env, name) {
+		return false, adviseDelete(ctx, env, name, client.ErrMemberNotFound.Withf("member %q does not exist", name))
+	}
+	_, effect := topologyOf(ctx, env).apply(removal(name))
+	return env.Confirm(effect + "Remove " + name + " for good?"), nil
 }
 
 // isNoMember reports whether the leader says that no member has a name.

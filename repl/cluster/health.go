@@ -27,7 +27,7 @@ var health = &command.Command{
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		_, err := env.Client.Status(ctx, "") // the lookup and the connection get the client's timeout, not commitWait
 		if errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrUnreachable) {
-			return nil, &command.VerdictError{Text: print.Describe(err).Error, Kind: command.Unavailable}
+			return nil, noAnswer(env, err)
 		}
 		took, failed := commit(ctx, env)
 		if env.Client.IsEtcd(ctx) {

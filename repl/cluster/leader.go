@@ -9,11 +9,13 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/whois"
 	"kv/repl/print"
 )
 
 var leader = &command.Command{
 	Name: "leader", Help: "Show which member is the leader.", Example: "leader",
+	More: "Where a command takes a member, `leader` stands for it, as in `status leader`.",
 	Run: func(ctx context.Context, env *command.Env, _ []string) (any, error) {
 		h, err := env.Client.Health(ctx)
 		if err != nil {
@@ -70,7 +72,8 @@ func (l leading) Plain() string { return l.Name }
 
 var transfer = &command.Command{
 	Name: "transfer", Args: "[MEMBER]", Help: "Transfer leadership to another member.", Writes: true,
-	More:    "Without MEMBER the leader chooses the voter with the most complete log.",
+	More: "MEMBER is " + whois.Help + ".\n" +
+		"Without MEMBER the leader chooses the voter with the most complete log.",
 	Example: "transfer n2",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		if len(args) == 0 && env.Client.IsEtcd(ctx) {
@@ -80,7 +83,11 @@ var transfer = &command.Command{
 			}
 			args = []string{next}
 		}
-		l, err := env.Client.TransferLeadership(ctx, command.First(args))
+		name, err := nameOf(ctx, env, command.First(args))
+		if err != nil {
+			return nil, err
+		}
+		l, err := env.Client.TransferLeadership(ctx, name)
 		if err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/whois"
 	"kv/repl/print"
 )
 
@@ -18,8 +19,8 @@ const pingWait = 2 * time.Second
 
 var ping = &command.Command{
 	Name: "ping", Args: "[MEMBER]", Help: "Measure the round trip to each member.",
-	More: "MEMBER is a name or a client address. The first round trip may include opening a connection. The\n" +
-		"command fails only if no member answers.",
+	More: "MEMBER is " + whois.Help + ". The first round trip may include\n" +
+		"opening a connection. The command fails only if no member answers.",
 	Example:      "ping n2 -n 5",
 	MoreExamples: []string{"ping -write"},
 	New: func(f *flag.FlagSet) command.Run {

@@ -7,13 +7,14 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/whois"
 	"kv/repl/print"
 )
 
 var status = &command.Command{
 	Name: "status", Args: "[MEMBER]", Help: "Show the state of a member.",
-	More: "MEMBER is a name or a client address; without it any member answers. Names such as currentTerm\n" +
-		"and nextIndex are those of figure 2 in the Raft paper.",
+	More: "MEMBER is " + whois.Help + "; without it any member answers.\n" +
+		"Names such as currentTerm and nextIndex are those of figure 2 in the Raft paper.",
 	Example:      "status n2",
 	MoreExamples: []string{"status -all"},
 	New: func(f *flag.FlagSet) command.Run {

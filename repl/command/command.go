@@ -30,7 +30,8 @@ type Command struct {
 	//	COMMAND…   at the end: a command that this one runs. Run gets the rest of the line as it was written
 	//
 	// The value of a flag has such a name, too. It stands in backquotes, as package flag defines.
-	// A FILE, DIR or DIRECTORY is read with Path.
+	// A FILE, DIR or DIRECTORY is read with Path. A first argument MEMBER of a command without Writes, and the flag
+	// -at, may also be a port, `leader` or `follower`; Run gets the name of that member.
 	Args string
 	// Help is one imperative sentence of at most 60 characters.
 	Help string

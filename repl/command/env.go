@@ -29,6 +29,8 @@ type Env struct {
 	In io.Reader
 	// Piped: In is a pipe or a file that was given to this very command, as in `echo hi | kv put k`.
 	Piped bool
+	// Typed: a person has typed this very command into another shell, so Confirm asks although there is no prompt.
+	Typed bool
 
 	// Screen: a person reads the answer, and no program does. Long lists stop early there.
 	Screen bool

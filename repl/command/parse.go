@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"errors"
 	"flag"
 	"regexp"
@@ -50,18 +49,16 @@ func (c *Command) Read(words []string, common func(*flag.FlagSet)) (run Run, par
 		err = c.checkCount(call.Args)
 	}
 	if err == nil {
+		c.findMember(f, call)
 		call.Args = slices.Clone(call.Args) // they may be the caller's words
 		err = c.resolvePaths(call.Args)
 	}
 	var usage *UsageError
 	if errors.As(err, &usage) {
+		if usage.unknownFlag != "" && usage.Command == nil { // a Translation may have let another command answer
+			c.adviseOnFlag(usage, f, words)
+		}
 		usage.Command = c
-		if c.Args == "" { // it takes no text
-			usage.Text = strings.TrimSuffix(usage.Text, asText)
-		}
-		if instead := c.ForeignFlags[usage.unknownFlag]; instead != "" {
-			usage.Text = "unknown flag --" + usage.unknownFlag + "; " + instead
-		}
 	}
 	return call.Run, Parsed{Name: c.Name, Args: call.Args, Flags: givenFlags(f, written), Command: c}, err
 }
@@ -142,7 +139,7 @@ func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, e
 	taken := 1
 	switch {
 	case known == nil:
-		return 0, unknownFlag(words[0], name, f)
+		return 0, &UsageError{Text: "unknown flag " + words[0], unknownFlag: name}
 	case joined:
 	case isSwitch(known):
 		value = "true"
@@ -167,24 +164,6 @@ func isSwitch(f *flag.Flag) bool {
 	b, ok := f.Value.(interface{ IsBoolFlag() bool })
 	return ok && b.IsBoolFlag()
 }
-
-func unknownFlag(word, name string, f *flag.FlagSet) error {
-	var names, longer []string
-	visible(f, func(f *flag.Flag) {
-		names = append(names, f.Name)
-		if strings.HasSuffix(f.Name, "-"+name) { // as -kv-port for -port
-			longer = append(longer, f.Name)
-		}
-	})
-	advice := asText
-	if near := cmp.Or(Nearest(name, names), strings.Join(longer, " or -")); near != "" {
-		advice = "; did you mean -" + near + "?"
-	}
-	return &UsageError{Text: "unknown flag " + word + advice, unknownFlag: name}
-}
-
-// asText is the advice for an unknown flag that resembles no known one.
-const asText = "; to pass it as text, put -- before it"
 
 // Nearest returns the candidate that word is most likely a misspelling of, "" if there is none.
 func Nearest(word string, candidates []string) string {

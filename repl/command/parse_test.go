@@ -38,7 +38,8 @@ func TestParse(t *testing.T) {
 		"a b -ttl 5":         `put: invalid value "5" for -ttl: not a duration such as 500ms, 30s or 2h`,
 		"a b -sort size":     `put: invalid value "size" for -sort: not one of key, value`,
 		"a b -prve":          "put: unknown flag -prve; did you mean -prev?",
-		"a b -x":             "put: unknown flag -x; to pass it as text, put -- before it",
+		"a -x":               "put: unknown flag -x; to pass it as text, put -- before it",
+		"a b -x":             "put: unknown flag -x; here you can use -prev, -sort and -ttl",
 	} {
 		_, args, err := put.Parse(strings.Fields(line), nil)
 		got := set.String() + strings.Join(args, " ")

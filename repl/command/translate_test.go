@@ -61,7 +61,7 @@ func TestForms(t *testing.T) {
 		"lease":                    `unknown command "lease"; lease goes with renew`,
 		"put k -empty":             "put -empty=true k nothing",
 		"list --keys-only -w json": "list -keys=true -o=json",
-		"list -kees":               "list: unknown flag -kees; to pass it as text, put -- before it",
+		"list -kees":               "list: unknown flag -kees; here you can use -all, -at and -stale",
 		"get k @all":               "get -all=true k",
 		"get k @n2":                "get -at=n2 -stale=true k",
 		"get k @n2 -at n1":         "get: give -at or @n2, not both",

@@ -10,6 +10,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
+	"kv/repl/internal/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -33,31 +34,41 @@ func which(keys client.Range) string {
 }
 
 // confirmTxn reports whether to run operations that may delete ranges.
-func confirmTxn(ctx context.Context, env *command.Env, ops []client.Op) bool {
+func confirmTxn(ctx context.Context, env *command.Env, ops []client.Op) (bool, error) {
 	for _, op := range ops {
 		if op.Kind != client.KindDelete || op.Range == nil {
 			continue
+		}
+		err := question.NeedMajority(ctx, env)
+		if err != nil {
+			return false, err
 		}
 		counting, cancel := context.WithTimeout(ctx, countWait)
 		found, err := countKeys(counting, env, *op.Range, read{})
 		cancel()
 		if err != nil && !env.Confirm("Delete all keys "+which(*op.Range)+"?") || err == nil && !confirmDelete(env, *op.Range, found.Count) {
-			return false
+			return false, nil
 		}
 	}
-	return true
+	return true, nil
 }
 
 // confirmRevoke reports whether to revoke a lease.
-func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) bool {
+func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bool, error) {
+	err := question.NeedMajority(ctx, env)
+	if err != nil {
+		return false, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()
 	l, err := env.Client.LeaseInfo(ctx, id)
-	if errors.Is(err, client.ErrTimeout) {
-		return env.Confirm(fmt.Sprintf("Revoke lease %d and delete its keys?", id))
+	switch {
+	case print.IsLasting(err), errors.Is(err, client.ErrCanceled): // the revocation meets that error, too
+		return true, nil
+	case err != nil:
+		return env.Confirm(fmt.Sprintf("Revoke lease %d and delete its keys?", id)), nil
 	}
-	// The revocation meets any other error, too.
-	return err != nil || l.KeyCount <= 1 || env.Confirm(fmt.Sprintf("Revoke lease %d and delete its %d keys?", id, l.KeyCount))
+	return l.KeyCount <= 1 || env.Confirm(fmt.Sprintf("Revoke lease %d and delete its %d keys?", id, l.KeyCount)), nil
 }
 
 // noteDeleted says how to get back the keys that the write with a revision has deleted. keys is nil unless they were a
@@ -85,7 +96,8 @@ func noteTxn(env *command.Env, b *block, r client.TxnResult) {
 func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 	keys := p.Backup.Keys
 	how := undo(&keys, p.Present.Revision)
-	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) { // the cluster never had a key
+	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
+	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env) {
 		how = "To undo: `delete " + syntax.Quote(keys.From) + " -prefix`."
 	}
 	if r.Put+r.Delete > 0 {

@@ -7,6 +7,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -84,13 +85,17 @@ var history = &command.Command{
 
 var revert = &command.Command{
 	Name: "revert", Args: "KEY REV", Help: "Restore an old value of a key.", Writes: true,
-	More: "If the key did not exist at that revision, it is deleted. You can revert this change, too. The key\n" +
-		"has no lease afterwards.",
+	More: "REV is a revision, as `history` shows it, and not a version. If the key did not exist at that revision,\n" +
+		"it is deleted; a person is asked first. You can revert this change, too. The key has no lease afterwards.",
 	Example: "revert greeting 12",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		revision, err := argument("REV", args[1], command.Uint[uint64])
 		if err != nil {
 			return nil, err
+		}
+		confirmed, err := confirmRevert(ctx, env, args[0], revision)
+		if !confirmed {
+			return command.Unchanged, err
 		}
 		r, err := unrecorded(env, only(args[0])).Revert(ctx, args[0], revision)
 		answer := reverted{written: writtenOf(r.Header), There: r.KV != nil}
@@ -129,8 +134,12 @@ var compact = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			if !*yes && !env.Confirm(fmt.Sprintf("Discard the history before revision %d?", revision)) {
-				return command.Unchanged, nil
+			if !*yes {
+				text := fmt.Sprintf("Discard the history before revision %d?", revision)
+				confirmed, err := question.Confirm(ctx, env, text)
+				if !confirmed {
+					return command.Unchanged, err
+				}
 			}
 			h, err := env.Client.Compact(ctx, revision)
 			return compacted{written: writtenOf(h), Oldest: revision}, err

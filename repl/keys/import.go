@@ -19,6 +19,7 @@ import (
 	"kv/client/backup"
 	"kv/repl/command"
 	"kv/repl/internal/keyfile"
+	"kv/repl/internal/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -58,6 +59,10 @@ var importCommand = &command.Command{
 				env.Note("Skipped %s with a lease.", print.Count(plan.Leased, "key"))
 			}
 			r, err := apply(ctx, env, plan)
+			if plan.Put > plan.Added && r.Put > 0 && question.IsAsked(env) {
+				env.Note("`list -rev %d` shows the overwritten values, until the history is compacted.",
+					plan.Present.Revision)
+			}
 			return imported{plan.Added, plan.Put - plan.Added, plan.Same, plan.Leased, r.Revision, r.Leader.Name}, err
 		}
 	},

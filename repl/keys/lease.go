@@ -84,8 +84,11 @@ var leaseRevoke = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask before deleting several keys")
 		return withID(func(ctx context.Context, env *command.Env, id client.LeaseID) (any, error) {
-			if !*yes && !confirmRevoke(ctx, env, id) {
-				return command.Unchanged, nil
+			if !*yes {
+				confirmed, err := confirmRevoke(ctx, env, id)
+				if !confirmed {
+					return command.Unchanged, err
+				}
 			}
 			r, err := env.Client.Revoke(ctx, id)
 			if r.Deleted > 1 {

@@ -41,8 +41,11 @@ var restore = &command.Command{
 				return differences(plan), nil
 			}
 			defer plan.Close() // an error concerns a temporary file that was deleted already
-			if plan.Changes() > 0 && !*yes && !env.Confirm(summary(plan)+" Restore?") {
-				return command.Unchanged, nil
+			if plan.Changes() > 0 && !*yes {
+				confirmed, err := confirmRestore(env, plan)
+				if !confirmed {
+					return command.Unchanged, err
+				}
 			}
 			r, err := apply(ctx, env, plan)
 			noteRestored(env, plan, r)

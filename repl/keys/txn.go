@@ -48,8 +48,11 @@ key that was read: the key and its value, separated by a tab.`,
 			if err != nil {
 				return nil, err
 			}
-			if !*yes && !confirmTxn(ctx, env, slices.Concat(b.Then, b.Else)) {
-				return command.Unchanged, nil
+			if !*yes {
+				confirmed, err := confirmTxn(ctx, env, slices.Concat(b.Then, b.Else))
+				if !confirmed {
+					return command.Unchanged, err
+				}
 			}
 			var changed []client.Range
 			for _, o := range slices.Concat(b.Then, b.Else) {

@@ -14,6 +14,7 @@ import (
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/signature"
 	"kv/repl/print"
 )
 
@@ -40,11 +41,12 @@ func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.Fla
 			yes = yesFlag(flags)
 		}
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			args, err := byRole(env, args)
+			n := countNodes(c.Args, args)
+			names, err := findNodes(ctx, env, args[:n])
 			if err != nil {
 				return nil, err
 			}
-			if err := read(args); err != nil {
+			if err := read(append(names, args[n:]...)); err != nil {
 				return nil, err
 			}
 			inject := func() error { return env.Playground.Break(*f) }
@@ -56,6 +58,15 @@ func breaks(kind fault.Kind, on effect, c command.Command, define func(*flag.Fla
 		}
 	}
 	return &c
+}
+
+// countNodes returns how many arguments of a fault are nodes. An amount may follow them, which may look like a port.
+func countNodes(declared string, args []string) int {
+	params := signature.Parse(declared)
+	if params[len(params)-1].Name == signature.Node {
+		return len(args)
+	}
+	return len(args) - 1
 }
 
 // ofNode reads the name of one node.
@@ -184,7 +195,7 @@ var heal = &command.Command{
 	Name: "heal", Args: "[NODE] [NODE]", Playground: true, Help: "Repair all faults, those of one node, or one connection.",
 	More: "A paused node resumes. A stopped node stays stopped: `start` it. Slow motion goes on: `release` ends it.", Example: "heal",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		args, err := byRole(env, args)
+		args, err := findNodes(ctx, env, args)
 		if err != nil {
 			return nil, err
 		}

@@ -2,16 +2,17 @@ package playground
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"kv/node/playground"
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/whois"
 )
 
 // The states of a node that is up, and of one that can be started.
@@ -64,9 +65,9 @@ func pauseNode(c *playground.Cluster, _ context.Context, node string) error {
 
 // onNodes returns the command for an action.
 func onNodes(name, help, more string, a action, examples ...string) *command.Command {
-	nodes := "NODE is a name or `all`."
+	nodes := "NODE is a name, an address, a port or `all`. Only a running node is a `leader` or a `follower`."
 	if a.takesRoles() {
-		nodes = "NODE is a name, `leader`, `follower` or `all`."
+		nodes = "NODE is `all`, or " + whois.Help + "."
 	}
 	return &command.Command{
 		Name: name, Args: "NODE…", Playground: true, Help: help, Example: name + " n1", MoreExamples: examples,
@@ -80,7 +81,7 @@ func onNodes(name, help, more string, a action, examples ...string) *command.Com
 				if err := a.checkRoles(env, name, args); err != nil {
 					return nil, err
 				}
-				args, err := byRole(env, args)
+				args, err := findNodes(ctx, env, args)
 				if err != nil {
 					return nil, err
 				}
@@ -107,11 +108,11 @@ func (a action) takesRoles() bool { return slices.Contains(a.from, playground.Ru
 // that was just paused is still the leader.
 func (a action) checkRoles(env *command.Env, name string, args []string) error {
 	leader, _ := env.Playground.Describe(env.Playground.Leader()) // no state without a leader
-	wrongLeader := slices.Contains(args, "leader") && !slices.Contains(a.from, leader.State)
-	if a.takesRoles() || (!wrongLeader && !slices.Contains(args, "follower")) {
+	wrongLeader := slices.Contains(args, whois.Leader) && !slices.Contains(a.from, leader.State)
+	if a.takesRoles() || (!wrongLeader && !slices.Contains(args, whois.Follower)) {
 		return nil
 	}
-	return fmt.Errorf("only a running node is a leader or a follower; name the node, or write `%s all`", name)
+	return fmt.Errorf("%w, or write `%s all`", errNoRole, name)
 }
 
 // doAll applies the action to one node after the other, until it fails.
@@ -171,41 +172,10 @@ func (a action) sentence(names []string) string {
 	return strings.Join(names[:last], ", ") + " and " + names[last] + " were " + a.done
 }
 
-// electionTimeout is how long a patient session waits for a leader.
-const electionTimeout = 10 * time.Second
-
-// leaderOf returns the name of the leader, "" if there is none.
-func leaderOf(env *command.Env) string {
-	for end := time.Now().Add(electionTimeout); ; time.Sleep(5 * time.Millisecond) {
-		if leader := env.Playground.Leader(); leader != "" || !env.Patient || time.Now().After(end) {
-			return leader
-		}
-	}
+// findNodes returns the words with the names of nodes in the place of roles, addresses and ports.
+func findNodes(ctx context.Context, env *command.Env, words []string) ([]string, error) {
+	return whois.Cluster{Playground: env.Playground, Patient: env.Patient}.Find(ctx, words...)
 }
 
-// byRole returns the arguments with the names of nodes in the place of `leader` and `follower`. Each `follower` is
-// another running node that is not named otherwise.
-func byRole(env *command.Env, args []string) ([]string, error) {
-	args = slices.Clone(args)
-	for i, word := range args {
-		if word != "leader" && word != "follower" {
-			continue
-		}
-		leader := leaderOf(env)
-		if leader == "" {
-			return nil, &command.VerdictError{Kind: command.Unavailable, Text: "There is no leader now. Name a node; `nodes` lists them."}
-		}
-		nodes := env.Playground.Nodes()
-		at := slices.IndexFunc(nodes, func(n playground.NodeInfo) bool {
-			if word == "leader" {
-				return n.Name == leader
-			}
-			return n.Name != leader && n.State == playground.Running && !slices.Contains(args, n.Name)
-		})
-		if at < 0 {
-			return nil, command.NotFound("no further follower is running")
-		}
-		args[i] = nodes[at].Name
-	}
-	return args, nil
-}
+// errNoRole is the error of a role where a command needs a node that does not run.
+var errNoRole = errors.New("only a running node is a leader or a follower; name the node")

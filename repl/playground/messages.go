@@ -113,8 +113,8 @@ var messages = &command.Command{
 
 var release = &command.Command{
 	Name: "release", Args: "[NODE] [NODE]", Playground: true, Help: "Stop holding messages, and deliver them.", Example: "release",
-	Run: func(_ context.Context, env *command.Env, args []string) (any, error) {
-		args, err := byRole(env, args)
+	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		args, err := findNodes(ctx, env, args)
 		if err != nil {
 			return nil, err
 		}
@@ -155,7 +155,7 @@ const twoNodes = "Two nodes in place of IDs stand for all messages that are held
 
 // byID does something to the messages that words name.
 func byID(ctx context.Context, env *command.Env, words []string, do func(context.Context, uint64) (faultnet.Message, error)) (any, error) {
-	ids, err := idsOf(env, words)
+	ids, err := idsOf(ctx, env, words)
 	if err != nil {
 		return nil, err
 	}
@@ -163,8 +163,11 @@ func byID(ctx context.Context, env *command.Env, words []string, do func(context
 }
 
 // idsOf returns the IDs that words are, or those of the messages that are held from one node to another.
-func idsOf(env *command.Env, words []string) ([]uint64, error) {
-	words, err := byRole(env, words)
+func idsOf(ctx context.Context, env *command.Env, words []string) ([]uint64, error) {
+	_, err := command.Uint[uint64](words[0])
+	if err != nil { // a number is an ID here, and no port
+		words, err = findNodes(ctx, env, words)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -240,7 +243,7 @@ var elect = &command.Command{
 		"the leader: a node with the longest log asks for votes, without a pre-vote.",
 	Example: "hold; elect n2; messages",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		args, err := byRole(env, args)
+		args, err := findNodes(ctx, env, args)
 		if err != nil {
 			return nil, err
 		}

@@ -3,10 +3,13 @@ package playground
 import (
 	"context"
 	"flag"
+	"fmt"
 
 	"kv/node/playground"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/question"
+	"kv/repl/internal/whois"
 	"kv/repl/print"
 )
 
@@ -50,18 +53,46 @@ func explainDiverged(n playground.NodeInfo) string {
 
 var wipe = &command.Command{
 	Name: "wipe", Args: "NODE", Playground: true, Help: "Delete the data of a stopped node.",
-	More:         "The node is a new one afterwards: `remove` the old one, then `add` it again.",
+	More: "The node is a new one afterwards: `remove` the old one, then `add` it again.\n" +
+		"NODE is a name, an address or a port. Only a running node is a `leader` or a `follower`.",
 	Example:      "wipe n3",
 	MoreExamples: []string{"kill n3; wipe n3 -y"},
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			if !*yes && !env.Confirm("Delete the data of "+args[0]+"?") {
+			if whois.IsRole(args[0]) {
+				return nil, errNoRole
+			}
+			names, err := findNodes(ctx, env, args)
+			if err != nil {
+				return nil, err
+			}
+			name := names[0]
+			if !*yes && question.IsAsked(env) {
+				err = checkWipe(env, name)
+			}
+			if err != nil {
+				return nil, err
+			}
+			if !*yes && !env.Confirm("Delete the data of "+name+"?") {
 				return command.Unchanged, nil
 			}
-			return acted{Node: args[0], Outcome: "wiped"}, env.Playground.Wipe(ctx, args[0])
+			return acted{Node: name, Outcome: "wiped"}, env.Playground.Wipe(ctx, name)
 		}
 	},
+}
+
+// checkWipe returns the error that the wipe of a node would have, so that a person is not asked in vain.
+func checkWipe(env *command.Env, name string) error {
+	n, err := env.Playground.Describe(name)
+	refusal := &playground.StateError{Node: name, State: n.State}
+	switch n.State {
+	case playground.Running:
+		return fmt.Errorf("%w: stop or kill it first", refusal)
+	case playground.Paused, playground.Wiped:
+		return refusal
+	}
+	return err
 }
 
 var add = &command.Command{

@@ -56,7 +56,8 @@ func (s *Session) commands() []*command.Command {
 			Name: "help", Aliases: []string{"?"}, Args: "[COMMAND [NAME]]", Help: "List the commands, or explain one.", Paged: true,
 			More: "On a terminal, `help` shows what fits on a screen, chosen for this cluster. `help GROUP` lists the\n" +
 				"commands of a group, such as keys or cluster, and `help all` those of all groups. `help WORD` explains\n" +
-				"a word of Raft, such as term, quorum or nextIndex; `help words` lists them.",
+				"a word of Raft, such as term, quorum or nextIndex; `help words` lists them. `help PROGRAM`\n" +
+				"explains a program of kv, such as node, init or recover.",
 			Example: "help put", Run: s.help, Words: s.subjects, Translate: joinLongWord,
 			Offline: always, InTransaction: command.BesideTransaction,
 		},

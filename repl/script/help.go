@@ -24,6 +24,39 @@ func (s *Session) help(ctx context.Context, env *command.Env, args []string) (an
 	case len(args) == 0:
 		return s.overview(), nil
 	}
+	if len(args) > 1 && args[0] == "kv" { // as advice writes the name of a program
+		args = args[1:]
+	}
+	answer, err := s.explain(args, terminal)
+	program := s.program(args)
+	switch {
+	case program == nil:
+		return answer, err
+	case err != nil:
+		return program, nil
+	case terminal: // `help node` is also a word, and `help playground` a group
+		return pages{program, answer}, nil
+	}
+	return answer, nil
+}
+
+// program returns the page of the program of kv that args name, nil if there is none or the session has that command.
+func (s *Session) program(args []string) print.Drawer {
+	c, _, err := command.Table{{Commands: s.Programs}}.Find(args)
+	if err != nil {
+		return nil
+	}
+	own, _, _ := s.table.Find(args) // nil after an error
+	if own != nil && own.Name == c.Name {
+		return nil
+	}
+	shown := *c
+	shown.Name = "kv " + c.Name
+	return manual("`" + shown.Name + "` is a program of its own; run it in another terminal.\n\n" + shown.Manual())
+}
+
+// explain returns the help on the command, subject or word that args name.
+func (s *Session) explain(args []string, terminal bool) (print.Drawer, error) {
 	name := strings.ToLower(strings.Join(args, " "))
 	subject := s.helpOn(name)
 	word, isWord := glossary.Find(name)
@@ -99,7 +132,7 @@ func (s *Session) subjects(_ context.Context, _ *command.Env, argument string) [
 	if argument != "COMMAND" {
 		return nil
 	}
-	names := append(firstWords(s.table.All()), "all", "words")
+	names := append(firstWords(slices.Concat(s.table.All(), s.Programs)), "all", "words")
 	for _, word := range glossary.All().Names() {
 		names = append(names, strings.ReplaceAll(word, " ", "-"))
 	}

@@ -43,6 +43,8 @@ type Session struct {
 	Global func(f *flag.FlagSet) (prepare func(env *command.Env) error)
 	// Check may refuse a command right before it runs; nil refuses none.
 	Check func(ctx context.Context, env *command.Env, c *command.Command) error
+	// Programs are the programs of kv, such as `kv recover`. The session cannot run them, but `help` explains them.
+	Programs []*command.Command
 
 	table  command.Table
 	script *script // nil at the prompt
@@ -95,7 +97,7 @@ func (s *Session) serve(ctx context.Context, g command.Guest, text string) int {
 	inner.Global = nil // its flags name files and other clusters
 	env := inner.Env
 	env.Host, env.In, env.Edit, env.Remote = nil, nil, nil, nil
-	env.EditFile, env.Offer = nil, nil
+	env.EditFile, env.Offer, env.Typed = nil, nil, false
 	env.Confirm, env.Above = g.Confirm, g.Above
 	inner.Out = &print.Printer{Out: g.Out, Format: print.Table, Terminal: g.Columns > 0, Size: func() (int, int) { return g.Columns, 0 }}
 	inner.Err = &print.Printer{Out: g.Out, Format: print.Table, Size: inner.Out.Size} // progress comes in lines
@@ -261,7 +263,7 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	inner.Out, inner.Err = &print.Printer{Out: &printed, Format: print.Plain}, &print.Printer{Out: &failed, Format: print.Plain}
 	env := inner.Env
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
-	env.EditFile, env.Offer = nil, nil
+	env.EditFile, env.Offer, env.Typed = nil, nil, false
 	env.Confirm = func(string) bool { return true }
 	ctx, endRequests := requests.Of(env).Follow(ctx, false) // nobody sees the answer of such a read
 	defer endRequests()

@@ -24,6 +24,8 @@ type audience struct {
 	title string
 	// first are the commands to begin with, the most useful first. A name that is no command is passed over.
 	first []string
+	// start says how to get a cluster; "" in a shell, which has one.
+	start string
 	etcd  bool
 	open  bool // the cluster has no users
 }
@@ -32,32 +34,40 @@ type audience struct {
 func (s *Session) audience(ctx context.Context) audience {
 	c := s.Connection().Client
 	if s.Single || c == nil {
-		return audience{title: "To begin with kv", first: []string{"playground", "node", "repl", "put", "get", "list", "health"}}
+		return audience{
+			title: "To begin with kv", first: []string{"playground", "node", "repl", "put", "get", "list", "health"},
+			start: "`kv node -bootstrap` starts a cluster, and `kv node -join HOST:PORT` joins it.",
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, kindWait)
 	defer cancel()
 	open := c.Credentials() == nil
 	switch {
 	case s.Env.Playground != nil:
-		return audience{title: "In this playground", first: []string{"put", "get", "kill", "learn", "why", "members", "list"}, open: open}
+		first := []string{"put", "get", "kill", "learn", "why", "leader", "members", "list"}
+		return audience{title: "In this playground", first: first, open: open}
 	case c.IsEtcd(ctx):
-		return audience{title: "On this etcd", first: []string{"tree", "find", "list", "get", "watch", "members", "health", "put"}, etcd: true}
+		first := []string{"tree", "find", "list", "get", "watch", "members", "health", "leader", "put"}
+		return audience{title: "On this etcd", first: first, etcd: true}
 	case open:
-		return audience{title: "On this open cluster", first: []string{"put", "get", "list", "tree", "find", "members", "health"}, open: true}
+		first := []string{"put", "get", "delete", "leader", "join", "members", "health", "list", "tree", "find"}
+		return audience{title: "On this open cluster", first: first, open: true}
 	}
-	return audience{title: "On this secured cluster", first: []string{"whoami", "put", "get", "list", "tree", "find", "health", "token"}}
+	first := []string{"whoami", "put", "get", "leader", "join", "health", "token", "list", "tree", "find"}
+	return audience{title: "On this secured cluster", first: first}
 }
 
 // summary explains a few commands, and names all that work on the cluster.
 type summary struct {
 	title  string
+	start  string
 	first  []*command.Command
 	groups command.Table
 }
 
 func (s *Session) summary(ctx context.Context) summary {
 	a := s.audience(ctx)
-	m := summary{title: a.title}
+	m := summary{title: a.title, start: a.start}
 	for _, g := range s.table {
 		g.Commands = slices.DeleteFunc(slices.Clone(g.Commands), func(c *command.Command) bool {
 			return !s.lists(c) || a.etcd && c.NotOnEtcd != ""
@@ -102,6 +112,9 @@ func (m summary) draw(width, explained, rows int) string {
 	}
 	for _, c := range m.first[:explained] {
 		lines = append(lines, print.Prose("  "+print.Pad(shortUsage(c), column)+"  "+c.Help).Draw(width))
+	}
+	if m.start != "" {
+		lines = append(lines, print.Wrap(m.start, width, 0))
 	}
 	column = 0
 	for _, g := range m.groups {

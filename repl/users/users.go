@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/proto/pki"
 	"kv/repl/command"
+	"kv/repl/internal/question"
 	"kv/repl/print"
 )
 
@@ -85,12 +86,15 @@ var remove = &command.Command{
 	New: func(f *flag.FlagSet) command.Run {
 		yes := f.Bool("y", false, "do not ask")
 		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			question := "Remove " + args[0] + " and revoke their certificates?"
+			text := "Remove " + args[0] + " and revoke their certificates?"
 			if c := env.Client.Credentials(); c != nil && c.Identity() == (pki.Identity{Kind: pki.User, Name: args[0]}) {
-				question = "You are " + args[0] + ". Remove yourself and lose your access?"
+				text = "You are " + args[0] + ". Remove yourself and lose your access?"
 			}
-			if !*yes && !env.Confirm(question) {
-				return command.Unchanged, nil
+			if !*yes {
+				confirmed, err := question.Confirm(ctx, env, text)
+				if !confirmed {
+					return command.Unchanged, err
+				}
 			}
 			if err := env.Client.RemoveUser(ctx, args[0]); err != nil {
 				return nil, err

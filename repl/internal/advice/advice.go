@@ -46,7 +46,7 @@ type Origin struct {
 //
 //  1. It warns of words that lose characters (quoting.go), and of lookalikes of the syntax (lookalikes.go).
 //  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
-//  3. It adds the line that works to an error of parsing or of run (instead.go).
+//  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
 //  4. It says why a cluster has no leader (leaderless.go).
 func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
@@ -64,10 +64,11 @@ func (l *Line) Run(unparsed error, run func() error) error {
 		}
 		err = run()
 	}
+	l.explainShellFlag(unparsed)
 	if l.Origin != nil {
 		l.addInstead(err)
 	}
-	return l.adviseLeaderless(err)
+	return l.adviseLeaderless(l.adviseOtherMember(err))
 }
 
 // say prints a remark at once. A note would come only when the command ends, which a watch never does.

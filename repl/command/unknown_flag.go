@@ -1,0 +1,138 @@
+package command
+
+import (
+	"flag"
+	"slices"
+	"strings"
+
+	"kv/proto/words"
+	"kv/repl/internal/signature"
+)
+
+// This file answers a flag that a command does not have. Most often another command has it, so the answer names what
+// works in this one.
+
+// relatedFlags are groups of flags that serve a similar purpose in different commands.
+var relatedFlags = [][]string{
+	{"limit", "n", "count"},
+	{"y", "force", "yes"},
+	{"data-dir", "data", "dir"},
+	{"timeout", "wait"},
+	{"from-rev", "rev", "if-rev"},
+	{"since", "from-rev"},
+	{"file", "f"},
+}
+
+// flagArguments has the arguments by which some commands take what others take as the value of a flag.
+var flagArguments = map[string][]string{
+	"at":     {signature.Member, signature.Node},
+	"addr":   {signature.Member, "ADDRESS", "HOST:PORT"},
+	"file":   {signature.File},
+	"key":    {signature.Key},
+	"lease":  {"ID"},
+	"prefix": {signature.Prefix},
+	"rev":    {"REV"},
+	"ttl":    {"TTL"},
+	"user":   {"USER"},
+	"value":  {"VALUE"},
+}
+
+// textArguments are the arguments that may well begin with a dash.
+var textArguments = []string{signature.Key, "VALUE", "TEXT", "ARGUMENT"}
+
+// adviseOnFlag adds to the error about an unknown flag what to write instead.
+func (c *Command) adviseOnFlag(usage *UsageError, f *flag.FlagSet, line []string) {
+	foreign := c.ForeignFlags[usage.unknownFlag]
+	if foreign != "" {
+		usage.Text = "unknown flag --" + usage.unknownFlag + "; " + foreign
+		return
+	}
+	instead := c.insteadOfFlag(usage.unknownFlag, f, line)
+	if instead != "" {
+		usage.Text += "; " + instead
+	}
+}
+
+// insteadOfFlag returns what to write in the place of the unknown flag with a name, "" if only the manual page can
+// tell. f has the flags of the command and the common ones, and line the words after the name of the command.
+func (c *Command) insteadOfFlag(name string, f *flag.FlagSet, line []string) string {
+	format := f.Lookup("o")
+	if format != nil && slices.Contains(strings.Split(accepted(format), "|"), name) {
+		return "write -o " + name
+	}
+	related := relatedFlag(f, name)
+	if related != nil {
+		_, help := flag.UnquoteUsage(related)
+		help, _, _ = strings.Cut(help, " (") // its default
+		help, _, _ = strings.Cut(help, ";")
+		return "use " + flagUsage(related) + " (" + help + ")"
+	}
+	for _, p := range c.signature() {
+		if slices.Contains(flagArguments[name], p.Name) && !c.Wraps() {
+			return "write " + p.Name + " as an argument, without the flag"
+		}
+	}
+	near := nearFlags(f, name)
+	if near != "" {
+		return "did you mean -" + near + "?"
+	}
+	var own []string
+	ownFlags, _ := c.flags(nil)
+	visible(ownFlags, func(f *flag.Flag) {
+		if f.Name != "" { // the - of `put KEY -`
+			own = append(own, "-"+f.Name)
+		}
+	})
+	switch {
+	case c.lacksText(f, line, len(own) > 0):
+		return "to pass it as text, put -- before it"
+	case len(own) == 0:
+		return "leave it out"
+	case len(own) > mostInUsage:
+		return ""
+	}
+	return "here you can use " + words.List(own)
+}
+
+// relatedFlag returns the flag of f that serves a similar purpose as the one with a name, nil if there is none.
+func relatedFlag(f *flag.FlagSet, name string) *flag.Flag {
+	for _, group := range relatedFlags {
+		for _, other := range group {
+			related := f.Lookup(other)
+			if slices.Contains(group, name) && related != nil && related.Usage != Hidden {
+				return related
+			}
+		}
+	}
+	return nil
+}
+
+// nearFlags returns the flag of which a name may be a misspelling, or else those that end with it; "" for none.
+func nearFlags(f *flag.FlagSet, name string) string {
+	var names, longer []string
+	visible(f, func(f *flag.Flag) {
+		if len(name) > 3 || strings.HasPrefix(f.Name, name[:1]) { // -ttl is no slip for -all
+			names = append(names, f.Name)
+		}
+		if strings.HasSuffix(f.Name, "-"+name) { // as -kv-port for -port
+			longer = append(longer, f.Name)
+		}
+	})
+	near := Nearest(name, names)
+	if near != "" {
+		return near
+	}
+	return strings.Join(longer, " or -")
+}
+
+// lacksText reports whether a line has room for one more argument that is any text, as `put balance -x` has. A list of
+// words always has room, so it counts only for a command without flags, such as `echo`.
+func (c *Command) lacksText(f *flag.FlagSet, line []string, hasFlags bool) bool {
+	params := c.signature().Counted()
+	given := len(firstArguments(line, len(line), func(name string) *flag.Flag { return LookupFlag(f, name) }))
+	if given >= len(params) && !params.Repeats() {
+		return false
+	}
+	next := params[min(given, len(params)-1)]
+	return slices.Contains(textArguments, next.Name) && !(next.Repeated && hasFlags)
+}

@@ -17,7 +17,7 @@ import (
 	"kv/repl/syntax"
 )
 
-// completer answers the Tab key, and shows what may follow.
+// completer answers the Tab key, shows what may follow, and finds unknown commands.
 type completer struct {
 	ctx     context.Context
 	session *script.Session
@@ -41,9 +41,45 @@ func (c *completer) complete(text string) line.Completion {
 	} else if c.redirected(begun) {
 		words = c.session.Env.Host.Paths(part)
 	} else {
-		words = c.session.Complete(c.ctx, syntax.Texts(begun), part)
+		return c.completeCommand(&lexer)
 	}
 	return completion(&lexer, words)
+}
+
+// completeCommand completes the name, a flag or an argument of a command.
+func (c *completer) completeCommand(lexer *syntax.Lexer) line.Completion {
+	begun, part := lexer.Begun()
+	before := syntax.Texts(begun)
+	found := completion(lexer, c.session.Complete(c.ctx, before, part))
+	for _, word := range found.Words {
+		found.Help = append(found.Help, c.session.HelpLine(before, word))
+	}
+	return found
+}
+
+// unknown returns where a text has its first unknown command.
+func (c *completer) unknown(text string) (from, to int) {
+	quoted, _, err := syntax.QuoteJSON(text)
+	statements, wrong := syntax.Parse(quoted)
+	if err != nil || wrong != nil { // JSON or a quote is open, so only the plain words at the beginning are certain
+		quoted = text[:strings.IndexAny(text+"'", `'"\${[`)]
+		statements, _ = syntax.Parse(quoted)
+	}
+	end := 0
+	for _, st := range statements {
+		at := end + strings.Index(quoted[end:], st.Text)
+		end = at + len(st.Text)
+		from, to = c.session.Unknown(st, end == len(quoted))
+		from, to = at+from, at+to
+		switch shift := len(text) - len(quoted); {
+		case from == to:
+		case strings.HasPrefix(text, quoted[:to]):
+			return from, to
+		case strings.HasSuffix(text, quoted[from:]): // JSON before it has got quotes
+			return from + shift, to + shift
+		}
+	}
+	return 0, 0
 }
 
 // redirected reports whether words go past the | or > that hands an answer to a program or a file.

@@ -1,8 +1,16 @@
 package repl
 
 import (
+	"context"
+	"io"
+	"slices"
+	"strings"
 	"testing"
 
+	"kv/repl/command"
+	"kv/repl/internal/transcript"
+	"kv/repl/print"
+	"kv/repl/script"
 	"kv/repl/syntax"
 )
 
@@ -32,4 +40,98 @@ func TestCompletionQuotes(t *testing.T) {
 			t.Errorf("%s with %q: Tab inserts %q, want %q", c.typed, c.words, got, c.want)
 		}
 	}
+}
+
+// TestTabOffersWhatWorks: on each kind of cluster, Tab offers no command that is certain to fail there.
+func TestTabOffersWhatWorks(t *testing.T) {
+	t.Parallel()
+	lab := transcript.Start(t, Commands, 1)
+	remote := func(context.Context, command.Guest, string, []string) error { return nil }
+	for name, c := range map[string]struct {
+		env           command.Env
+		offers, hides string
+	}{
+		"playground":    {command.Env{Client: lab.Env.Client, Playground: lab.Env.Playground}, "put kill learn", "user"},
+		"open cluster":  {command.Env{Client: lab.Env.Client}, "put join why", "kill learn chaos user token whoami"},
+		"KV_PLAYGROUND": {command.Env{Client: lab.Env.Client, Remote: remote}, "put kill", "user"},
+	} {
+		s := script.New(&c.env, Commands, lab.Out, lab.Err)
+		for _, text := range []string{"", "every 1s "} {
+			found := (&completer{t.Context(), s}).complete(text)
+			for word := range strings.FieldsSeq(c.offers + " " + c.hides) {
+				if want := strings.Contains(c.offers, word); slices.Contains(found.Words, word) != want {
+					t.Errorf("%s: after %q, %s is offered: %t", name, text, word, !want)
+				}
+			}
+			if i := slices.Index(found.Help, ""); i >= 0 {
+				t.Errorf("%s: %s has no help", name, found.Words[i])
+			}
+		}
+	}
+}
+
+func TestHelpOfCandidates(t *testing.T) {
+	t.Parallel()
+	c := &completer{t.Context(), New(Config{Out: io.Discard, Err: io.Discard})}
+	for text, want := range map[string]string{
+		"memb":           "List the members and how far behind they are.",
+		"expect memb":    "List the members and how far behind they are.",
+		"leas":           "Followed by grant, renew, revoke, list.",
+		"lease g":        "Create a lease.",
+		"ping -wr":       "commit an entry that changes nothing, through the member",
+		"why wr":         "",
+		"members -o tab": "",
+	} {
+		if found := c.complete(text); !slices.Equal(found.Help, []string{want}) {
+			t.Errorf("%q offers %q with the help %q, want %q", text, found.Words, found.Help, want)
+		}
+	}
+}
+
+// lessonWord knows the word zz, as a lesson does while it asks a question.
+type lessonWord struct{}
+
+func (lessonWord) Expand(word string) string { return map[string]string{"zz": "echo answered"}[word] }
+
+// TestUnknownCommand has brackets around what is red.
+func TestUnknownCommand(t *testing.T) {
+	t.Parallel()
+	s := New(Config{Out: io.Discard, Err: io.Discard})
+	command.Of[lessonWord](s.Env.State)
+	check := func(cases ...string) {
+		t.Helper()
+		for _, want := range cases {
+			text := strings.NewReplacer("<", "", ">", "").Replace(want)
+			got := text
+			if from, to := (&completer{t.Context(), s}).unknown(text); from < to {
+				got = text[:from] + "<" + text[from:to] + ">" + text[to:]
+			}
+			if got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+	}
+	check("", " ", "m", "memb", "<memb> ", "<membr>", "members", "MEMBERS ", " <gte> a", "del a", "?", "# gte",
+		"lease", "lease ", "lease gr", "<lease gr> 1s", "<lease x>", "lease grant 1s", "lease $x",
+		"lag", "keys *", "3", "3 get a", "3 <gte> a", "kv", "kv ", "kv get a", "kv <gte> a", "-o json members",
+		"$x", "'get' a", "zz", "<zz> a", "<kill> n1", "<commit> ", "<größe> a",
+		"get a; <gte> a", "get a; memb", "<memb>; get a", "get a | gte", "<gte> 'open", "put a 'b; gte", "put a {\"b; gte",
+		`put a {"b": "; gte"}`, `put a {"b": 1}; <gte> a`, `<ptu> a {"b": 1}`, `<ptu> a {"b":`,
+		"every 1s memb", "every 1s <membr>", "expect <gte> a", "expect get a == b", "set a = <gte> a", "set a gte")
+	s.Env.Above = func(string) {} // only a person can leave a transaction open
+	if code, _ := s.Run(t.Context(), "txn"); code != print.ExitOK {
+		t.Fatalf("exit code %d", code)
+	}
+	check("comm", "commit ", "if absent a", "put a 1", "unset a", "<members>")
+}
+
+func FuzzUnknownCommand(f *testing.F) {
+	f.Add(`put a {"b": 1}; kv 3 every 1s lease x`)
+	f.Add("# gte\ngte \\\n a")
+	c := &completer{context.Background(), New(Config{Out: io.Discard, Err: io.Discard})}
+	f.Fuzz(func(t *testing.T, text string) {
+		if from, to := c.unknown(text); from < 0 || from > to || to > len(text) {
+			t.Errorf("bytes %d to %d of %q", from, to, text)
+		}
+	})
 }

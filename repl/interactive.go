@@ -44,6 +44,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	editor, err := line.Open(line.Config{
 		In: in, Out: out, HistoryFile: historyFile,
 		Complete: c.complete, Hint: c.hint, Unfinished: unfinished, Paste: syntax.QuotePaste,
+		Unknown: c.unknown, Color: screen.Color,
 	})
 	if err != nil {
 		return err

@@ -53,7 +53,7 @@ func (s streams) complete(ctx context.Context, words []string, part string) []st
 	defer c.Close()
 	session := s.session(words[0])
 	defer session.Close()
-	session.Env.Client = c
+	session.Env.Client, session.Single = c, true // a later flag may name another cluster
 	if !named && !strings.HasPrefix(part, "-") && session.Table().Expects(words, commonFlags) == "COMMAND" {
 		words = nil // the name of a command follows, not a subject of `help`
 	}

@@ -163,6 +163,37 @@ func (t Table) Expects(words []string, common func(*flag.FlagSet)) string {
 	return p.value
 }
 
+// HelpLine returns the help of a word that may follow words, if that word is a command or a flag, and otherwise "".
+// common defines the flags that all commands share; it may be nil.
+func (t Table) HelpLine(words []string, word string, common func(*flag.FlagSet)) string {
+	p := t.place(words, common)
+	name := []string{word}
+	switch {
+	case p.value != "":
+		return ""
+	case strings.HasPrefix(word, "-"):
+		help := ""
+		if f := LookupFlag(p.flags, flagName(word)); f != nil {
+			_, help = flag.UnquoteUsage(f)
+		}
+		return help
+	case len(p.args) == 0:
+		return ""
+	case p.args[0].Name == signature.Command:
+	case p.command.Name == "" && len(words) > 0: // the second word of a name
+		name = []string{words[len(words)-1], word}
+	default:
+		return ""
+	}
+	if c, _, err := t.Find(name); err == nil {
+		return c.Help
+	}
+	if family := t.family(word); len(family) > 0 {
+		return "Followed by " + strings.Join(family, ", ") + "."
+	}
+	return ""
+}
+
 const (
 	completeWait = 100 * time.Millisecond // the longest that the Tab key takes, except for keys
 	keysWait     = time.Second            // keys take several requests
@@ -211,10 +242,13 @@ func (t Table) words(ctx context.Context, env *Env, c *Command, name, part strin
 		m, _ := env.Client.Members(brief) // without an answer there is nothing to offer
 		return m.Names()
 	case signature.Node:
-		if env.Playground == nil {
-			return nil
+		if env.Playground != nil {
+			return env.Playground.Names()
 		}
-		return env.Playground.Names()
+		if env.Remote != nil { // the playground is in another process
+			return t.words(ctx, env, c, signature.Member, part)
+		}
+		return nil
 	case signature.File, signature.Dir, signature.Directory:
 		return env.Host.Paths(part)
 	}

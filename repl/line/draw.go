@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -18,8 +17,6 @@ const (
 	// eraseBelow erases the row of the cursor and all rows below it. It writes a blank first, because tmux
 	// saves the screen to its scrollback if it is erased from the top left corner, here with every key.
 	eraseBelow = "\r \x1b[J\r"
-	// selection is how readline marks the selected candidate of a menu.
-	selection = "\x1b[30;47m"
 )
 
 // frame is what the terminal shows of the line.
@@ -51,7 +48,7 @@ func (e *Editor) draw() {
 	}
 	if e.below != "" {
 		below, _ := wrap(e.below, width)
-		selected := slices.IndexFunc(below, func(row string) bool { return strings.Contains(row, selection) })
+		selected := selectedRow(below)
 		free := max(1, height-len(rows))
 		top := max(0, selected-free+1)
 		tail += "\n" + strings.Join(below[top:min(top+free, len(below))], "")
@@ -62,7 +59,28 @@ func (e *Editor) draw() {
 // texts returns what is shown before and after the cursor.
 func (e *Editor) texts() (head, tail string) {
 	nextRow := "\n" + faint(nextRowPrompt)
-	return cmp.Or(e.question, e.prompt) + strings.ReplaceAll(visible(e.before), "\n", nextRow), strings.ReplaceAll(visible(e.after), "\n", nextRow)
+	marked := e.unknown
+	if !strings.HasPrefix(e.before+e.after, marked.text) { // a key has changed the text, and it is painted next
+		marked = mark{}
+	}
+	head = strings.ReplaceAll(marked.paint(e.before, 0), "\n", nextRow)
+	tail = strings.ReplaceAll(marked.paint(e.after, len(e.before)), "\n", nextRow)
+	return cmp.Or(e.question, e.prompt) + head, tail
+}
+
+// mark is the bytes of a text, from and up to an offset, that are red.
+type mark struct {
+	text     string
+	from, to int
+}
+
+// paint returns a part of the text as it is shown. The part begins at an offset.
+func (m mark) paint(part string, offset int) string {
+	from, to := max(m.from-offset, 0), min(m.to-offset, len(part))
+	if from >= to {
+		return visible(part)
+	}
+	return visible(part[:from]) + "\x1b[31m" + visible(part[from:to]) + "\x1b[0m" + visible(part[to:])
 }
 
 // show draws a text in place of the last one, with e.above over it. The terminal still translates \n to

@@ -34,7 +34,10 @@ type Config struct {
 	Unfinished func(text string) bool
 	// Paste returns what to insert for a text that is pasted after another one; nil inserts the text as it is.
 	Paste func(before, pasted string) string
-	// Color has no effect: the editor draws without colors.
+	// Unknown returns the bytes of text, from and up to an offset, that name an unknown command. They are shown in red.
+	// It may be nil.
+	Unknown func(text string) (from, to int)
+	// Color allows colors.
 	Color bool
 }
 
@@ -42,6 +45,8 @@ type Config struct {
 type Completion struct {
 	// Words are the candidates. Tails has for each of them the text that completes the word.
 	Words, Tails []string
+	// Help has a line for each candidate, or is nil. If one of them is not "", the menu shows them.
+	Help []string
 	// Note is shown above the menu, unless it is "".
 	Note string
 }
@@ -69,14 +74,15 @@ type Editor struct {
 
 	mu            sync.Mutex // guards the fields below, and the terminal while a line is being typed
 	prompt        string
-	question      string // replaces the prompt for the current line
-	above         string // output to print above the line
-	before, after string // the text on both sides of the cursor; only readline's goroutine changes it
-	hint          string // in grey behind the text
-	below         string // readline's menu, or the state of its search
-	note          string // of the last completion
-	typing        bool   // a line is being typed
-	typingDumb    bool   // the same, on a dumb terminal
+	question      string     // replaces the prompt for the current line
+	above         string     // output to print above the line
+	before, after string     // the text on both sides of the cursor; only readline's goroutine changes it
+	hint          string     // in grey behind the text
+	below         string     // readline's menu, or the state of its search
+	found         Completion // the last one
+	unknown       mark
+	typing        bool // a line is being typed
+	typingDumb    bool // the same, on a dumb terminal
 	shown         frame
 }
 

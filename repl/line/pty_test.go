@@ -474,9 +474,13 @@ func TestAnyKeys(t *testing.T) {
 			for i := range len(text) % 40 {
 				tail := strings.Repeat(string([]rune("abcdefgh日🚀é\u0301")[i%12]), i*i%50)
 				found.Words, found.Tails = append(found.Words, word+tail), append(found.Tails, tail+" ")
+				if len(text)%3 == 0 {
+					found.Help = append(found.Help, text)
+				}
 			}
 			return found
 		}
+		c.Color, c.Unknown = true, func(text string) (from, to int) { return 0, max(0, strings.Index(text, " ")) }
 	})
 	for _, text := range []string{"get a", "put 'b\n1'", "größe 🚀", "日本語日本語", "get b"} {
 		x.editor.Remember(text)
@@ -512,4 +516,49 @@ func TestNoteOfCompletion(t *testing.T) {
 	x.wait("> kx\nkxa kxb")
 	x.press("\x07\r")
 	<-result
+}
+
+func TestMenuWithHelp(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, 30, 5, func(c *Config) {
+		c.Complete = func(text string) (found Completion) {
+			for _, word := range []string{"get", "go", "grant", "grep", "group"} {
+				if tail, ok := strings.CutPrefix(word, text); ok {
+					found.Words, found.Tails = append(found.Words, word), append(found.Tails, tail+" ")
+					found.Help = append(found.Help, "Explain the command "+word+".")
+				}
+			}
+			return found
+		}
+	})
+	const place = " of 5. Type a letter, …"
+	result := x.start()
+	x.press("g\t")
+	x.wait("> g\nget    Explain the command …\ngo     Explain the command …\ngrant  Explain the command …\n1 to 3" + place)
+	x.press("\t\x1b[A")
+	x.wait("> g\ngrant  Explain the command …\ngrep   Explain the command …\ngroup  Explain the command …\n3 to 5" + place)
+	x.press("\r\r")
+	<-result
+	x.expect("gr\t\t\x1b[B\r\r", "grep ")
+	if strings.Contains(x.output(), readlineSelection) {
+		t.Error("the selection has a color")
+	}
+}
+
+func TestColorOfUnknownCommand(t *testing.T) {
+	t.Parallel()
+	for _, color := range []bool{true, false} {
+		x := newTerminal(t, 30, 5, func(c *Config) {
+			c.Color = color
+			c.Unknown = func(text string) (from, to int) { return 0, max(0, strings.Index(text, " ")) }
+		})
+		result := x.start()
+		x.press("gte a\x01\x06") // the cursor stands within the word
+		x.wait("> gte a")
+		x.press("\r")
+		<-result
+		if red := strings.Contains(x.output(), "\x1b[31m"); red != color {
+			t.Errorf("with Color %t, red is %t", color, red)
+		}
+	}
 }

@@ -161,7 +161,9 @@ func (e *Editor) afterKey(_ []rune, _ int, key rune) (line []rune, cursor int, c
 
 // Paint implements readline.Painter. It draws the line, and leaves nothing to draw for readline.
 func (c callbacks) Paint(line []rune, cursor int) []rune {
+	unknown := c.findUnknown(string(line))
 	c.update(func() {
+		c.unknown = unknown
 		c.before, c.after, c.hint = string(line[:cursor]), string(line[cursor:]), ""
 		if c.readline.Operation.IsNormalMode() {
 			c.below = ""
@@ -171,6 +173,19 @@ func (c callbacks) Paint(line []rune, cursor int) []rune {
 		}
 	})
 	return nil
+}
+
+// findUnknown returns the unknown command of a text, if that is to be shown. It does not hold e.mu while it asks,
+// because the answer may wait for a goroutine that is printing above the line.
+func (e *Editor) findUnknown(text string) mark {
+	e.mu.Lock()
+	isCommand := e.question == ""
+	e.mu.Unlock()
+	if !isCommand || !e.cfg.Color || e.cfg.Unknown == nil || len(text) >= maxHinted || e.keys.waiting.Load() {
+		return mark{}
+	}
+	from, to := e.cfg.Unknown(text)
+	return mark{text, from, to}
 }
 
 // padding matches the blanks behind the last candidate in a row, which would wrap.
@@ -192,12 +207,28 @@ func (c callbacks) Write(p []byte) (int, error) {
 	if match := belowLine.FindStringSubmatch(c.unread); match != nil {
 		c.update(func() {
 			c.below, c.unread = padding.ReplaceAllString(match[1], "$1$2"), ""
-			if c.note != "" && c.readline.Operation.IsInCompleteMode() {
-				c.below = c.note + "\n" + c.below
+			c.below = strings.ReplaceAll(c.below, readlineSelection, selection)
+			if c.readline.Operation.IsInCompleteMode() {
+				c.below = c.menu(c.below)
 			}
 		})
 	}
 	return len(p), nil
+}
+
+// menu returns the menu that readline has drawn, with the help and the note. The caller holds e.mu.
+func (e *Editor) menu(drawn string) string {
+	note := ""
+	if e.found.Note != "" {
+		note = e.found.Note + "\n"
+	}
+	if !e.found.hasHelp() {
+		return note + drawn
+	}
+	width, height := e.size()
+	head, tail := e.texts()
+	used, _ := wrap(note+head+tail, width)
+	return note + e.found.helpMenu(selectedRow(strings.Split(drawn, "\n")), width, height-len(used))
 }
 
 // Do implements readline.AutoCompleter. It returns what completes the word before the cursor, and how many
@@ -205,7 +236,7 @@ func (c callbacks) Write(p []byte) (int, error) {
 func (c callbacks) Do(line []rune, cursor int) (tails [][]rune, typed int) {
 	found := c.cfg.Complete(string(line[:cursor]))
 	c.mu.Lock()
-	c.note = found.Note
+	c.found = found
 	c.mu.Unlock()
 	if len(found.Words) == 0 {
 		return nil, 0
@@ -216,6 +247,9 @@ func (c callbacks) Do(line []rune, cursor int) (tails [][]rune, typed int) {
 		}
 	}
 	c.menuWidth, _ = c.size()
+	if found.hasHelp() {
+		c.menuWidth = 0 // with room for one candidate in a row, the arrow keys move as the person expects
+	}
 	for _, tail := range found.Tails {
 		tails = append(tails, []rune(tail))
 		c.menuWidth = max(c.menuWidth, typed+widthInMenu(tail)+2)

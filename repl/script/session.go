@@ -461,7 +461,7 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 		return c, nil
 	case err != nil:
 		return c, err
-	case found.Playground && env.Playground == nil && env.Remote == nil:
+	case s.lacksPlayground(found):
 		err := fmt.Errorf("%s works in a playground only; start one with `kv playground`, "+
 			"or set KV_PLAYGROUND to the link that `web` prints there", found.Name)
 		return c, kverr.Advise(err, "On a real cluster, `members` lists the nodes, and `help` the commands that work.")
@@ -492,16 +492,6 @@ func (s *Session) find(words []syntax.Word) (*command.Command, []syntax.Word, er
 	}
 	return found, words[n:], err
 }
-
-// Complete returns the words that may follow words and begin with part.
-func (s *Session) Complete(ctx context.Context, words []string, part string) []string {
-	env := *s.Env
-	env.Client = s.Connection().Client
-	return s.offered().Complete(ctx, &env, words, part, s.flags(new(call)))
-}
-
-// Hint returns what may follow the words of a line.
-func (s *Session) Hint(words []string) string { return s.offered().Hint(words, s.flags(new(call))) }
 
 // Quote writes words as the text of a command, so that Run reads the same words.
 func Quote(words []string) string {

@@ -68,11 +68,9 @@ type summary struct {
 func (s *Session) summary(ctx context.Context) summary {
 	a := s.audience(ctx)
 	m := summary{title: a.title, start: a.start}
-	for _, g := range s.table {
-		g.Commands = slices.DeleteFunc(slices.Clone(g.Commands), func(c *command.Command) bool {
-			return !s.lists(c) || a.etcd && c.NotOnEtcd != ""
-		})
-		if len(g.Commands) > 0 && !(a.open && g.Title == "Users") {
+	for _, g := range s.tableFor(a, s.table) {
+		g.Commands = command.Table{g}.All()
+		if len(g.Commands) > 0 {
 			m.groups = append(m.groups, g)
 		}
 	}

@@ -26,10 +26,13 @@ type block struct {
 // blockWords are the words that only an open transaction knows, for hints, completion and `help`.
 var blockWords = command.Table{{Commands: []*command.Command{
 	{Name: "if", Args: "value|mod|create|version|lease|absent|present KEY [RELATION] [VALUE]",
-		InTransaction: command.JoinsTransaction},
-	{Name: "else", InTransaction: command.JoinsTransaction},
-	{Name: "commit", InTransaction: command.BesideTransaction},
-	{Name: "abort"}, {Name: "show"}, {Name: "drop", Args: "N"}, {Name: "edit", Args: "N COMMAND…"},
+		Help: "Add a condition.", InTransaction: command.JoinsTransaction},
+	{Name: "else", Help: "Begin the lines that run if a condition fails.", InTransaction: command.JoinsTransaction},
+	{Name: "commit", Help: "Send the transaction.", InTransaction: command.BesideTransaction},
+	{Name: "abort", Help: "Discard the transaction."},
+	{Name: "show", Help: "List the lines of the transaction."},
+	{Name: "drop", Args: "N", Help: "Remove a line of the transaction."},
+	{Name: "edit", Args: "N COMMAND…", Help: "Replace a line of the transaction."},
 }}}
 
 // takesBlock reports whether a command runs a transaction. Its name alone opens one, and `commit` runs the command.
@@ -48,7 +51,11 @@ func (s *Session) offered() command.Table {
 	if s.block.Load() == nil {
 		return s.table
 	}
-	usual := slices.DeleteFunc(s.table.All(), func(c *command.Command) bool { return c.InTransaction == 0 })
+	var usual []*command.Command
+	for _, g := range s.table {
+		usual = append(usual, g.Commands...)
+	}
+	usual = slices.DeleteFunc(usual, func(c *command.Command) bool { return c.InTransaction == 0 })
 	return append(slices.Clone(blockWords), command.Group{Commands: usual})
 }
 

@@ -79,7 +79,7 @@ func (i *info) maxSilence() time.Duration { return min(i.cfg.HeartbeatTimeout/4,
 // too long.
 func (i *info) silentLeader() (Server, bool) {
 	r := i.library.running()
-	if r == nil || r.State() != raft.Follower {
+	if r == nil || r.State() != raft.Follower || i.library.succeeded() != nil { // a successor was not heard yet
 		return Server{}, false
 	}
 	leader := i.Leader()

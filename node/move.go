@@ -13,7 +13,7 @@ import (
 
 // inherit returns the part of an identity that applies to this start. c is without defaults. A node that has no cluster
 // yet may have been started in the directory of another node, so it passes on neither a default name, which follows
-// from its Raft port, nor its ports to a node that creates a cluster.
+// from its Raft port, nor its ports and advertised addresses to a node that creates a cluster.
 func (c Config) inherit(id storage.Identity) storage.Identity {
 	if id.ClusterID != "" {
 		return id
@@ -22,7 +22,7 @@ func (c Config) inherit(id storage.Identity) storage.Identity {
 		id.Name = ""
 	}
 	if c.Bootstrap {
-		id.KVPort, id.RaftPort = 0, 0
+		id.KVPort, id.RaftPort, id.Advertise, id.AdvertiseRaft = 0, 0, "", ""
 	}
 	return id
 }

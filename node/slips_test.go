@@ -242,15 +242,17 @@ func TestAddressOfAnotherMember(t *testing.T) {
 	})
 }
 
-// A node that has waited in the wrong directory leaves neither its name nor its ports to the right one.
+// A node that has waited in the wrong directory leaves neither its name nor its addresses to the right one.
 func TestWaitingNodeLeavesNothing(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		n := newSeat(t, 2).open()
+		n := newSeat(t, 2).open(func(c *node.Config) {
+			c.Advertise, c.AdvertiseRaft = "127.0.0.1:8081", "127.0.0.1:9091"
+		})
 		n.expectAddress("127.0.0.1:8081")
 		n.open(withoutPorts, func(c *node.Config) { c.Bootstrap = true })
-		if n.Name() != "node-9090" || n.KVAddress() != "127.0.0.1:8080" {
-			t.Errorf("the first node is %s at %s", n.Name(), n.KVAddress())
+		if n.Name() != "node-9090" || n.KVAddress() != "127.0.0.1:8080" || n.RaftAddress() != "127.0.0.1:9090" {
+			t.Errorf("the first node is %s at %s and %s", n.Name(), n.KVAddress(), n.RaftAddress())
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"kv/client/internal/route"
+	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"
 )
@@ -20,8 +21,9 @@ import (
 type Credentials = pki.Credentials
 
 // WithCredentials connects to a secured cluster with a file from `kv user add -out`; "" is none. The client
-// renews the certificate and writes it to the file, with the addresses of new members. It also notices when
-// another program replaces the file. Clone ignores this option.
+// renews the certificate and writes it to the file, with the addresses of new members if their cluster has
+// answered at an address of the file. It also notices when another program replaces the file.
+// Clone ignores this option.
 func WithCredentials(file string) Option { return func(c *config) { c.credentialsFile = file } }
 
 // Login exchanges a user's token for credentials with a new key. It sends the token only to members of the
@@ -194,7 +196,10 @@ func (f *credentialsFile) renew(old, leaf *x509.Certificate) error {
 
 // learn saves the addresses of the members if there are new ones. The address of the login stays: it may be the
 // only one that this machine reaches.
-func (f *credentialsFile) learn(members *kvv1.MembersResponse) {
+//
+// It learns only from a cluster that was reached at an address of the file. A cluster that `kv recover` has made from a
+// copy accepts the same credentials, and a single look at it must not send later commands there.
+func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string) {
 	var addresses []string
 	for _, m := range members.GetMembers() {
 		addresses = append(addresses, strings.Fields(m.GetMember().GetKvAddress())...) // none while it moves
@@ -202,7 +207,8 @@ func (f *credentialsFile) learn(members *kvv1.MembersResponse) {
 	_ = f.update(func(c *Credentials) bool { // the file may be read-only
 		old, login := c.Addresses, c.Addresses[:min(1, len(c.Addresses))]
 		c.Addresses = slices.Concat(login, missing(addresses, login))
-		return pki.IsRenewable(c.Leaf()) && len(missing(addresses, old)) > 0
+		isOwn := slices.ContainsFunc(old, func(a string) bool { return slices.Contains(reached, dial.Address(a)) })
+		return isOwn && pki.IsRenewable(c.Leaf()) && len(missing(addresses, old)) > 0
 	})
 }
 

@@ -105,6 +105,21 @@ func (m *members) reach(address, name string) {
 	m.reached[name], m.sorted = address, nil
 }
 
+// reachedBy returns the addresses at which the cluster with an ID has answered.
+func (m *members) reachedBy(clusterID string) (addresses []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if clusterID == "" || clusterID != m.id {
+		return nil
+	}
+	for seed, id := range m.clusters {
+		if id == clusterID {
+			addresses = append(addresses, seed)
+		}
+	}
+	return slices.AppendSeq(addresses, maps.Values(m.reached))
+}
+
 // isForwarded reports whether the header may be that of a leader to which the member at address has
 // forwarded a request. m.mu is held.
 func (m *members) isForwarded(address string, h *kvv1.Header) bool {

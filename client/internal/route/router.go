@@ -48,8 +48,9 @@ type Config struct {
 	TLS *tls.Config
 	// Anonymous: the client has no certificate, so it must not ask for the status or the members.
 	Anonymous bool
-	// Learned, if not nil, is called with each list of members from a leader.
-	Learned func(*kvv1.MembersResponse)
+	// Learned, if not nil, is called with each list of members from a leader, and with the addresses at which
+	// that leader's cluster has answered.
+	Learned func(members *kvv1.MembersResponse, reached []string)
 	Logger  *slog.Logger
 }
 
@@ -156,7 +157,7 @@ func (r *Router) Addresses() []string { return r.members.order() }
 func (r *Router) Learn(m *kvv1.MembersResponse) {
 	r.members.learn(m)
 	if r.cfg.Learned != nil && m.GetFromLeader() {
-		r.cfg.Learned(m)
+		r.cfg.Learned(m, r.members.reachedBy(m.GetHeader().GetClusterId()))
 	}
 }
 

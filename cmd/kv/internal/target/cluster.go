@@ -69,6 +69,7 @@ func (c Cluster) Dial(options ...client.Option) (*client.Client, error) {
 		fmt.Fprintf(c.warn, "warning: the credentials expire on %s and were not renewed: %s\n",
 			dialed.SavedCredentials().Leaf().NotAfter.Local().Format("2 Jan 2006 15:04"), print.Visible(err.Error()))
 	}
+	c.checkLogin(dialed)
 	return dialed, nil
 }
 

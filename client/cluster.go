@@ -176,6 +176,8 @@ type Status struct {
 	WantedBy string
 	// OtherClusterAt is an address of the member's -join at which another cluster answers; "" for none.
 	OtherClusterAt string
+	// OtherClusters are the clusters that `kv recover` has split from this one, and that the member has heard lately.
+	OtherClusters []OtherCluster
 	// Resources is what the member can run out of.
 	Resources Resources
 	// ProtocolVersion is that of the member's program, and ClusterVersion the one that it has applied.
@@ -187,6 +189,14 @@ type Status struct {
 	ClockOffset, ClockError time.Duration
 	// Raft is nil if the member does not report it: before kv 0.4.0, on etcd, and while it has no cluster.
 	Raft *RaftState
+}
+
+// OtherCluster is a cluster that runs beside a member's own, and has the same data up to a `kv recover`.
+type OtherCluster struct {
+	ClusterID string
+	// Member is the name of its member that was heard last, at Host. Silence is how long ago that was.
+	Member, Host string
+	Silence      time.Duration
 }
 
 // UnreachableMember is a member that another one cannot connect to.
@@ -277,6 +287,10 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 	}
 	if out.ProtocolVersion == kvv1.Version2 {
 		out.ClusterVersion = kvv1.Version2
+	}
+	for _, o := range r.GetOtherClusters() {
+		other := OtherCluster{o.GetClusterId(), o.GetMember(), o.GetHost(), millis(o.GetSilenceMs())}
+		out.OtherClusters = append(out.OtherClusters, other)
 	}
 	for _, u := range r.GetUnreachable() {
 		out.Unreachable = append(out.Unreachable, UnreachableMember{u.GetName(), u.GetAddress(), u.GetReason()})

@@ -71,6 +71,7 @@ func TestForksAtAllSites(t *testing.T) {
 		TestGivenUpMembersStop, TestRecoveredCopyStopsNobody, TestRemovedDirectoryIsRecovered,
 		TestRecoveredFormerMemberStopsNobody, TestRemovedMemberIsReminded, TestDrillEndsWhenTheRealMemberAnswers,
 		TestEachSuccessorNeedsItsOwnProof, TestGivenUpMemberDoesNotVote, TestMarkOfDrillIsRemoved,
+		TestBothClustersReportTheOther, TestSuccessorOfFormerMemberIsReported, TestTwoRecoveriesReportEachOther,
 	} {
 		t.Run(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name(), test)
 	}

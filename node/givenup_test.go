@@ -50,7 +50,7 @@ func (s *site) expectGivenUp(names ...string) {
 		_, statusErr := api(s.T, n).Status(s.ctx, new(kvv1.StatusRequest))
 		for _, err := range []error{readErr, writeErr, statusErr, kverr.ToStatus(n.Ready(s.ctx))} {
 			e := kverr.FromStatus(err)
-			if err == nil || !e.Is(kverr.ErrClusterMismatch) || !strings.Contains(e.Advice, "If only a copy") {
+			if err == nil || !e.Is(kverr.ErrClusterMismatch) || !strings.Contains(e.Advice, "which cluster your") {
 				s.Fatalf("%s answers %v", name, err)
 			}
 		}

@@ -156,16 +156,17 @@ func adminParts(m *member) *admin.Member {
 		return nil
 	}
 	return &admin.Member{
-		Replica:      m.replica,
-		Roster:       m.roster,
-		Manager:      m.manager,
-		Registration: m.registration,
-		OtherCluster: m.target.OtherCluster,
-		Forwarder:    m.forwarder,
-		Log:          m.stores.Log,
-		Recorder:     m.recorder,
-		Watches:      m.watches,
-		Limits:       func() (uint64, compactor.Limits) { return m.quota(), m.historyLimits() },
+		Replica:       m.replica,
+		Roster:        m.roster,
+		Manager:       m.manager,
+		Registration:  m.registration,
+		OtherCluster:  m.target.OtherCluster,
+		OtherClusters: m.forks.OtherClusters,
+		Forwarder:     m.forwarder,
+		Log:           m.stores.Log,
+		Recorder:      m.recorder,
+		Watches:       m.watches,
+		Limits:        func() (uint64, compactor.Limits) { return m.quota(), m.historyLimits() },
 	}
 }
 

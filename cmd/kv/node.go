@@ -255,7 +255,12 @@ func (n *nodeFlags) serve(ctx context.Context, opened, entered func()) error {
 	n.opened.Store(member)
 	opened()
 	defer n.stop(member)
-	if err := n.enter(ctx, member); err != nil {
+	err = n.enter(ctx, member)
+	if errors.Is(err, kverr.ErrClusterMismatch) && n.wasUsedMeanwhile(member) {
+		n.cfg.Logger.Warn("restarting: a client has written to this node's own cluster while it checked -join")
+		return n.serve(ctx, func() {}, entered) // a cluster that was used is never stopped for that mistake
+	}
+	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -268,6 +273,14 @@ func (n *nodeFlags) serve(ctx context.Context, opened, entered func()) error {
 	case <-member.Done():
 		return advised(member.Err())
 	}
+}
+
+// wasUsedMeanwhile stops a member that has refused -join because its own cluster was unused, and reports whether it has
+// data after all. It has served clients since it was opened, so only now is the answer final.
+func (n *nodeFlags) wasUsedMeanwhile(member *node.Node) bool {
+	n.stop(member)
+	status := member.Stats().Status
+	return status.GetHeader().GetRevision() > 1 || status.GetLeases() > 0
 }
 
 // startLog makes the node independent of its terminal and of the readers of its output, and returns its logger. flush
@@ -394,11 +407,25 @@ func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
 	return nil
 }
 
+// refusalOf returns why a member refuses all clients, as one does that `kv recover` has given up; nil if it does not.
+func refusalOf(member *node.Node) *kverr.Error {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel() // it must not wait for a leader
+	if err := member.Ready(ended); errors.Is(err, kverr.ErrClusterMismatch) {
+		return kverr.From(err)
+	}
+	return nil
+}
+
 // announce prints the name of the cluster, and what to do next.
 func (n *nodeFlags) announce(member *node.Node) {
 	id, name := member.Cluster()
 	if id == "" {
 		fmt.Fprintf(n.out, "%s waits to be added to a cluster. In the shell of a member, type: join %s\n", member.Name(), member.KVAddress())
+		return
+	}
+	if refusal := refusalOf(member); refusal != nil && !member.Created() {
+		fmt.Fprintf(n.out, "%s runs, but %s.\n%s\n", member.Name(), print.Visible(refusal.Text), refusal.Advice)
 		return
 	}
 	n.cfg.Logger.Info("ready", "node", member.Name(), "cluster", name, "cluster-id", id, "clients", member.KVAddress(), "raft", member.RaftAddress())

@@ -102,7 +102,9 @@ func (s survivor) Text() string {
 	case len(lost) > 0:
 		text += fmt.Sprintf("The new cluster gives up %d of %d voters: %s.\n", len(lost), len(s.Voters), strings.Join(lost, ", "))
 		text += "If they return, they stop when they meet the new cluster, and keep their data.\n"
-		text += "If this directory is only a copy, they serve again once the real " + s.Member + " runs.\n"
+		text += "If this directory is a copy, they serve again once the original " + s.Member + " runs.\n"
+		text += "Both clusters would then confirm writes.\n"
+		text += "So unless this is a drill, keep the original " + s.Member + " off for good.\n"
 	}
 	return text + "Writes that the others confirmed are lost if " + s.Member + " never received them.\n" +
 		"Writes at the end of its log take effect even if they were never confirmed.\n" +

@@ -137,6 +137,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }}, or of one of its CAs, expires in {{ $value | humanizeDuration }}."
+      - alert: KVSecondCluster
+        # The metric exists only while the other cluster keeps calling.
+        expr: |
+          min by (job, cluster, cluster_id, other_cluster_id) (
+            kv_other_cluster_silence_seconds * on (job, instance) group_left (cluster, cluster_id) kv_member_info
+          )
+        labels: {severity: warning}
+        annotations:
+          summary: "A second cluster, {{ $labels.other_cluster_id }}, runs beside {{ $labels.cluster }}, and was last heard {{ $value | humanizeDuration }} ago. Both may confirm writes: find out which one the clients use."
       - alert: KVBackupsStopped
         # A member that was down or has joined since lacks the last backup. A cluster that never had one has no such metric.
         expr: |

@@ -314,6 +314,23 @@ tests:
             exp_annotations: {summary: "n1 has replaced a member that returned without its data. Its log names the member."}
       - {eval_time: 70m, alertname: KVMemberReplaced}
 
+  - name: two members hear a recovered copy, which is then stopped
+    interval: 1m
+    input_series:
+      - {series: 'kv_other_cluster_silence_seconds{job="kv", instance="n2", other_cluster_id="b"}', values: _x3 2x4 stale}
+      - {series: 'kv_other_cluster_silence_seconds{job="kv", instance="n3", other_cluster_id="b"}', values: _x3 9x4 stale}
+      - {series: 'kv_member_info{job="kv", instance="n2", cluster="billing", cluster_id="a"}', values: 1x12}
+      - {series: 'kv_member_info{job="kv", instance="n3", cluster="billing", cluster_id="a"}', values: 1x12}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: KVSecondCluster}
+      - eval_time: 5m
+        alertname: KVSecondCluster
+        exp_alerts:
+          - exp_labels: {severity: warning, job: kv, cluster: billing, cluster_id: a, other_cluster_id: b}
+            exp_annotations:
+              summary: "A second cluster, b, runs beside billing, and was last heard 2s ago. Both may confirm writes: find out which one the clients use."
+      - {eval_time: 10m, alertname: KVSecondCluster}
+
   - name: the backups of billing stop; m2 has missed the last one of shop; test never had one
     # The last backups were 25 h 50 min before the test begins. To evaluate the rules for a whole day would take a minute.
     interval: 4m

@@ -52,8 +52,13 @@ func TestRemovedMemberStopsNobody(t *testing.T) {
 					call(n1.id(), forked, kverr.ErrUntrusted)
 					for _, survivor := range []string{id, n1.id(), c.members[1].id()} {
 						replaced := &kvv1.Predecessor{ClusterId: clusterID, Survivor: survivor}
-						successor := &kvv1.Lineage{ClusterId: "new", Predecessors: []*kvv1.Predecessor{replaced}}
+						successor := &kvv1.Lineage{
+							ClusterId: "new", Members: forked.Members, Predecessors: []*kvv1.Predecessor{replaced},
+						}
 						call(id, successor, kverr.ErrClusterMismatch)
+					}
+					if others := m.Stats().Status.GetOtherClusters(); len(others) > 0 {
+						t.Errorf("%s reports %v", m.Name(), others)
 					}
 				}
 			}

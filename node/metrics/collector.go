@@ -71,12 +71,18 @@ var (
 	writes    = describe("write_duration_seconds", "Time from the proposal of a client's write to its result, on the leader.")
 )
 
+var others = describe("other_cluster_silence_seconds",
+	"Time since the member heard a cluster that kv recover has split from its own; missing if none runs.",
+	"other_cluster_id")
+
 // Describe implements prometheus.Collector.
 func (c collector) Describe(to chan<- *prometheus.Desc) {
 	for _, n := range numbers {
 		to <- n.desc
 	}
-	for _, d := range []*prometheus.Desc{info, reachable, expiry, diskFree, memory, backup, requests, failures, syncs, writes} {
+	for _, d := range []*prometheus.Desc{
+		info, reachable, expiry, diskFree, memory, backup, others, requests, failures, syncs, writes,
+	} {
 		to <- d
 	}
 }
@@ -98,6 +104,9 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	send(info, prometheus.GaugeValue, 1, n.Name(), clusterName, clusterID, node.Version)
 	if ms := s.Status.GetLastBackupMs(); ms != 0 {
 		send(backup, prometheus.GaugeValue, float64(ms)/1000)
+	}
+	for _, other := range s.Status.GetOtherClusters() {
+		send(others, prometheus.GaugeValue, float64(other.GetSilenceMs())/1000, other.GetClusterId())
 	}
 	if leads(&s) {
 		send(reachable, prometheus.GaugeValue, float64(s.ReachableVoters))

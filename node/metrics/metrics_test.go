@@ -241,7 +241,10 @@ func names(t *testing.T) map[string]bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := map[string]bool{"kv_last_backup_timestamp_seconds": true} // see TestLastBackup
+	names := map[string]bool{
+		"kv_last_backup_timestamp_seconds": true, // see TestLastBackup
+		"kv_other_cluster_silence_seconds": true, // see TestRecoveredCopyBesideTheOldCluster in cmd/kv
+	}
 	for _, f := range families {
 		if f.GetMetric()[0].GetHistogram() == nil {
 			names[f.GetName()] = true

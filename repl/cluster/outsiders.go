@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -100,6 +101,9 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 		return finding{warning, m.Name, empty, "Check that it has its data directory. If the data is gone, a node " +
 			"with -peers replaces the member by itself once there is a leader. Without -peers, `remove " + m.Name +
 			"` and start the node with -join."}, true
+	case errors.Is(err, client.ErrClusterMismatch) && kverr.From(err).Advice != "": // `kv recover` has given it up
+		refusal := kverr.From(err)
+		return finding{bad, m.Name, print.Visible(refusal.Text), print.Visible(refusal.Advice)}, true
 	case errors.Is(err, client.ErrClusterMismatch):
 		return finding{bad, m.Name, "a node of another cluster answers at " + m.KVAddress, twoClusters}, true
 	case errors.Is(err, client.ErrUntrusted), errors.Is(err, client.ErrUnauthenticated):
@@ -124,7 +128,7 @@ func judgeJoin(name, address string) finding {
 		"how to move it. If the two clusters should stay separate, start " + name + " without -join."}
 }
 
-// judgePeers returns the findings about the members' -peers.
+// judgePeers returns the findings about the members' -peers, and about other clusters that they have heard.
 func (v view) judgePeers() (found []finding) {
 	for _, o := range v.outsiders() {
 		// A member has its own finding. It may also have another secret than the rest, while that is being changed.
@@ -146,7 +150,7 @@ func (v view) judgePeers() (found []finding) {
 				"If the node is empty and should join, give it the -secret of the members. " + advice + twoClusters})
 		}
 	}
-	return append(found, v.judgeList()...)
+	return slices.Concat(found, v.judgeList(), v.judgeOtherClusters())
 }
 
 // judgeList warns if a member's -peers are not a majority of the voters. `kv init` asks only the listed nodes, so it

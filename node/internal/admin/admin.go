@@ -65,6 +65,8 @@ type Member struct {
 	Watches      *watch.Hub
 	// OtherCluster returns an address of -join at which another cluster answers, "" for none.
 	OtherCluster func() string
+	// OtherClusters returns the clusters that `kv recover` has split from this one, and that were heard lately.
+	OtherClusters func() []*kvv1.OtherCluster
 	// Limits returns the quota and the limits of the history that apply while this member leads.
 	Limits func() (quota uint64, history compactor.Limits)
 }

@@ -81,7 +81,7 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	resp.Freshness = m.Freshness()
 	resp.StalledMs = uint64(status.Stalled.Milliseconds())
 	resp.Unreachable, resp.WantedBy = m.Consensus.Unreachable(), m.Consensus.WantedBy()
-	resp.OtherClusterAt = m.OtherCluster()
+	resp.OtherClusterAt, resp.OtherClusters = m.OtherCluster(), m.OtherClusters()
 	state := m.Machine.Stats()
 	resp.Keys, resp.LiveBytes, resp.QuotaBytes = uint64(state.Keys), state.LiveBytes, state.Quota
 	resp.OldestRevision, resp.HistoryChanges, resp.HistoryBytes = state.Oldest, uint64(state.HistoryChanges), state.HistoryBytes

@@ -9,6 +9,7 @@ import (
 
 	"kv/node/consensus"
 	"kv/node/internal/beat"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // Run compares this member's log with those of others until ctx ends. The members of a healthy cluster make no such
@@ -61,23 +62,31 @@ func (f *Forks) targets() (all []target) {
 		s = f.reachable(s)
 		taken[s.Address] = true
 		if s.Address != s.ID && (!leads || !f.Consensus.Follower(s.ID).Answers) {
-			all = append(all, target{s, 2 * f.ElectionTimeout})
+			all = append(all, target{s, f.usualPause()})
 		}
 	}
 	if !leads {
 		return all
 	}
 	// A former member may have missed its removal, or may return from an old copy of its disk. It cannot find a cluster
-	// whose members have moved. The calls become rare as the removal recedes: after a day, one in 15 minutes.
+	// whose members have moved.
 	for _, m := range slices.Backward(f.Consensus.Lineage().GetFormer()) {
 		if !taken[m.GetAddress()] && m.GetAddress() != m.GetId() {
 			taken[m.GetAddress()] = true
-			age := time.Since(time.Unix(0, m.GetRemovedAt()))
 			former := consensus.Server{ID: m.GetId(), Address: m.GetAddress()}
-			all = append(all, target{former, max(2*f.ElectionTimeout, age/100)})
+			all = append(all, target{former, f.pauseForFormer(m)})
 		}
 	}
 	return all
+}
+
+// usualPause returns the time between two calls to a member.
+func (f *Forks) usualPause() time.Duration { return 2 * f.ElectionTimeout }
+
+// pauseForFormer returns the time between two calls to a former member. They become rare as its removal recedes: after
+// a day, there is one in 15 minutes.
+func (f *Forks) pauseForFormer(m *kvv1.LineageMember) time.Duration {
+	return max(f.usualPause(), time.Since(time.Unix(0, m.GetRemovedAt()))/100)
 }
 
 // reachable returns a member with the address at which this member reaches it.

@@ -19,7 +19,7 @@ import (
 
 // Forks compares this member's log with those of other members, and stops the member if it must not go on. This file
 // judges what the members of its cluster say, and successor.go what those of another one say. calls.go decides whom to
-// ask.
+// ask, and others.go reports a second cluster.
 type Forks struct {
 	*membership.Roster
 	guard *auth.Guard // nil in an open cluster
@@ -31,6 +31,7 @@ type Forks struct {
 	successorsMu lock.Mutex               // held while copiesFile or the successors of mark are read and changed
 	conflicts    chan *consensus.Conflict // buffered by one
 	warned       sync.Map                 // the server IDs of members that the log has a warning about
+	sightings    *sightings
 }
 
 // NewForks returns the safeguard of a member, which closes when ctx ends. stop stops the member with a
@@ -41,7 +42,7 @@ func NewForks(
 ) *Forks {
 	return &Forks{
 		Roster: roster, guard: guard, clock: clock, mark: mark, stop: stop, ended: ctx.Done(),
-		conflicts: make(chan *consensus.Conflict, 1),
+		conflicts: make(chan *consensus.Conflict, 1), sightings: readSightings(mark.dir, roster.Logger),
 	}
 }
 
@@ -77,11 +78,10 @@ func (f *Forks) Answer(ctx context.Context, caller *kvv1.LogSummary) (*kvv1.Comp
 	own, other := f.Identity.ClusterID, caller.GetLineage().GetClusterId()
 	if other != own {
 		f.judgeSuccessor(caller)
-		summary := f.summary()
-		if p, _ := predecessor(summary, other); p == nil {
+		if related := f.noteCaller(ctx, caller); !related && !f.isPredecessor(other) {
 			return nil, kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, not %.64s", own, other)
 		}
-		return &kvv1.CompareLogsResponse{Summary: summary}, nil
+		return &kvv1.CompareLogsResponse{Summary: f.summary()}, nil
 	}
 	resp := &kvv1.CompareLogsResponse{RefusesCaller: !f.believes(caller)}
 	if resp.RefusesCaller && !f.isFormer(caller.GetMember()) { // a former member may have to learn of a fork
@@ -115,6 +115,7 @@ func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *conse
 	case err != nil:
 	case other.GetLineage().GetClusterId() != f.Identity.ClusterID:
 		f.judgeSuccessor(other)
+		f.noteAnswer(other, s.Address)
 	case f.isFormer(other.GetMember()):
 		f.RemindRemoved(ctx, consensus.Server{ID: other.GetMember(), Address: s.Address})
 	case conflict != nil && other.GetMember() == s.ID: // its appends have passed the checks of a member

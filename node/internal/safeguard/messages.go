@@ -42,9 +42,12 @@ func lostChange(other string, index uint64) error {
 // givenUpError returns the answer of a member that a successor has given up.
 func givenUpError(name string, s successor) *kverr.Error {
 	survivor := consensus.Name(s.survivor)
-	advice := fmt.Sprintf("1. If only a copy of %[1]q was recovered, start the real %[1]q: %[2]q then serves again. "+
-		"2. Otherwise use the new cluster, and stop %[2]q. Keep its data directory, which may have the only copy of "+
-		"some writes: see docs/recovery.md.", survivor, name)
+	advice := fmt.Sprintf("First find out which cluster your clients use. "+
+		"1. If they use the new cluster, stop %[2]q, and keep all old members off, above all the original %[1]q: "+
+		"with it, both clusters would confirm writes. Keep the data directory of %[2]q, which may have the only copy "+
+		"of some writes: see docs/recovery.md. "+
+		"2. If only a copy of %[1]q was recovered for practice, and they use the old cluster, stop the copy and start "+
+		"the real %[1]q: %[2]q then serves again.", survivor, name)
 	return kverr.ErrClusterMismatch.Withf("the cluster of this member was replaced: kv recover has made the cluster "+
 		"%.64s from %q, so %q serves no clients", s.clusterID, survivor, name).WithAdvice(advice)
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"kv/node/auth"
 	"kv/node/consensus"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -26,7 +25,7 @@ type successor struct {
 // survivor's data directory, perhaps for practice.
 func (f *Forks) judgeSuccessor(other *kvv1.LogSummary) {
 	p, later := predecessor(other, f.Identity.ClusterID)
-	if p == nil || (f.guard != nil && !auth.ProvesSuccessor(other, p, later)) {
+	if p == nil || !f.proves(other, p, later) {
 		return
 	}
 	// Only a member may give up the others.

@@ -77,7 +77,7 @@ func (x LogEntry_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use LogEntry_Kind.Descriptor instead.
 func (LogEntry_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26, 0}
 }
 
 type TraceStep_Kind int32
@@ -156,7 +156,7 @@ func (x TraceStep_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TraceStep_Kind.Descriptor instead.
 func (TraceStep_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{32, 0}
 }
 
 type StatusRequest struct {
@@ -275,8 +275,10 @@ type StatusResponse struct {
 	Peers *PeerCheck `protobuf:"bytes,40,opt,name=peers,proto3" json:"peers,omitempty"`
 	// An address of the member's -join at which another cluster answers; "" for none, and before kv 0.6.0.
 	OtherClusterAt string `protobuf:"bytes,41,opt,name=other_cluster_at,json=otherClusterAt,proto3" json:"other_cluster_at,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The clusters that `kv recover` has split from this one, and that the member has heard lately. Absent before kv 0.7.0.
+	OtherClusters []*OtherCluster `protobuf:"bytes,42,rep,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -526,6 +528,84 @@ func (x *StatusResponse) GetOtherClusterAt() string {
 	return ""
 }
 
+func (x *StatusResponse) GetOtherClusters() []*OtherCluster {
+	if x != nil {
+		return x.OtherClusters
+	}
+	return nil
+}
+
+// OtherCluster is a cluster that runs beside a member's own, and has the same data up to a `kv recover`.
+type OtherCluster struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The name of its member that was heard last, and the host from which that member has called or answered.
+	Member string `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`
+	Host   string `protobuf:"bytes,3,opt,name=host,proto3" json:"host,omitempty"`
+	// How long ago that was.
+	SilenceMs     uint64 `protobuf:"varint,4,opt,name=silence_ms,json=silenceMs,proto3" json:"silence_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OtherCluster) Reset() {
+	*x = OtherCluster{}
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OtherCluster) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OtherCluster) ProtoMessage() {}
+
+func (x *OtherCluster) ProtoReflect() protoreflect.Message {
+	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OtherCluster.ProtoReflect.Descriptor instead.
+func (*OtherCluster) Descriptor() ([]byte, []int) {
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *OtherCluster) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *OtherCluster) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *OtherCluster) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *OtherCluster) GetSilenceMs() uint64 {
+	if x != nil {
+		return x.SilenceMs
+	}
+	return 0
+}
+
 // PeerCheck is what a member finds at the addresses of its -peers.
 type PeerCheck struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -541,7 +621,7 @@ type PeerCheck struct {
 
 func (x *PeerCheck) Reset() {
 	*x = PeerCheck{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -553,7 +633,7 @@ func (x *PeerCheck) String() string {
 func (*PeerCheck) ProtoMessage() {}
 
 func (x *PeerCheck) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[2]
+	mi := &file_kv_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -566,7 +646,7 @@ func (x *PeerCheck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PeerCheck.ProtoReflect.Descriptor instead.
 func (*PeerCheck) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *PeerCheck) GetAddresses() []string {
@@ -606,7 +686,7 @@ type Outsider struct {
 
 func (x *Outsider) Reset() {
 	*x = Outsider{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -618,7 +698,7 @@ func (x *Outsider) String() string {
 func (*Outsider) ProtoMessage() {}
 
 func (x *Outsider) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[3]
+	mi := &file_kv_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -631,7 +711,7 @@ func (x *Outsider) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outsider.ProtoReflect.Descriptor instead.
 func (*Outsider) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Outsider) GetAddress() string {
@@ -678,7 +758,7 @@ type RaftState struct {
 
 func (x *RaftState) Reset() {
 	*x = RaftState{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +770,7 @@ func (x *RaftState) String() string {
 func (*RaftState) ProtoMessage() {}
 
 func (x *RaftState) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[4]
+	mi := &file_kv_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +783,7 @@ func (x *RaftState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaftState.ProtoReflect.Descriptor instead.
 func (*RaftState) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RaftState) GetVotedFor() string {
@@ -743,7 +823,7 @@ type Candidacy struct {
 
 func (x *Candidacy) Reset() {
 	*x = Candidacy{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -755,7 +835,7 @@ func (x *Candidacy) String() string {
 func (*Candidacy) ProtoMessage() {}
 
 func (x *Candidacy) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[5]
+	mi := &file_kv_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -768,7 +848,7 @@ func (x *Candidacy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidacy.ProtoReflect.Descriptor instead.
 func (*Candidacy) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Candidacy) GetTerm() uint64 {
@@ -831,7 +911,7 @@ type Resources struct {
 
 func (x *Resources) Reset() {
 	*x = Resources{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -843,7 +923,7 @@ func (x *Resources) String() string {
 func (*Resources) ProtoMessage() {}
 
 func (x *Resources) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[6]
+	mi := &file_kv_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -856,7 +936,7 @@ func (x *Resources) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resources.ProtoReflect.Descriptor instead.
 func (*Resources) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Resources) GetDiskFreeBytes() uint64 {
@@ -962,7 +1042,7 @@ type UnreachableMember struct {
 
 func (x *UnreachableMember) Reset() {
 	*x = UnreachableMember{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1054,7 @@ func (x *UnreachableMember) String() string {
 func (*UnreachableMember) ProtoMessage() {}
 
 func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[7]
+	mi := &file_kv_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1067,7 @@ func (x *UnreachableMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnreachableMember.ProtoReflect.Descriptor instead.
 func (*UnreachableMember) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *UnreachableMember) GetName() string {
@@ -1029,7 +1109,7 @@ type RequestCounts struct {
 
 func (x *RequestCounts) Reset() {
 	*x = RequestCounts{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1041,7 +1121,7 @@ func (x *RequestCounts) String() string {
 func (*RequestCounts) ProtoMessage() {}
 
 func (x *RequestCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[8]
+	mi := &file_kv_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1054,7 +1134,7 @@ func (x *RequestCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequestCounts.ProtoReflect.Descriptor instead.
 func (*RequestCounts) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RequestCounts) GetGets() uint64 {
@@ -1107,7 +1187,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1119,7 +1199,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[9]
+	mi := &file_kv_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1132,7 +1212,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 // MemberStatus is a member as the leader sees it.
@@ -1160,7 +1240,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1172,7 +1252,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[10]
+	mi := &file_kv_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1185,7 +1265,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MemberStatus) GetMember() *Member {
@@ -1278,7 +1358,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1290,7 +1370,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[11]
+	mi := &file_kv_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1303,7 +1383,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MembersResponse) GetHeader() *Header {
@@ -1372,7 +1452,7 @@ type AddMemberRequest struct {
 
 func (x *AddMemberRequest) Reset() {
 	*x = AddMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1384,7 +1464,7 @@ func (x *AddMemberRequest) String() string {
 func (*AddMemberRequest) ProtoMessage() {}
 
 func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[12]
+	mi := &file_kv_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1397,7 +1477,7 @@ func (x *AddMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberRequest.ProtoReflect.Descriptor instead.
 func (*AddMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AddMemberRequest) GetAddress() string {
@@ -1417,7 +1497,7 @@ type AddMemberResponse struct {
 
 func (x *AddMemberResponse) Reset() {
 	*x = AddMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1509,7 @@ func (x *AddMemberResponse) String() string {
 func (*AddMemberResponse) ProtoMessage() {}
 
 func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[13]
+	mi := &file_kv_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1522,7 @@ func (x *AddMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddMemberResponse.ProtoReflect.Descriptor instead.
 func (*AddMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AddMemberResponse) GetHeader() *Header {
@@ -1468,7 +1548,7 @@ type RemoveMemberRequest struct {
 
 func (x *RemoveMemberRequest) Reset() {
 	*x = RemoveMemberRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1480,7 +1560,7 @@ func (x *RemoveMemberRequest) String() string {
 func (*RemoveMemberRequest) ProtoMessage() {}
 
 func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[14]
+	mi := &file_kv_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1493,7 +1573,7 @@ func (x *RemoveMemberRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberRequest.ProtoReflect.Descriptor instead.
 func (*RemoveMemberRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RemoveMemberRequest) GetName() string {
@@ -1513,7 +1593,7 @@ type RemoveMemberResponse struct {
 
 func (x *RemoveMemberResponse) Reset() {
 	*x = RemoveMemberResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1525,7 +1605,7 @@ func (x *RemoveMemberResponse) String() string {
 func (*RemoveMemberResponse) ProtoMessage() {}
 
 func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[15]
+	mi := &file_kv_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1538,7 +1618,7 @@ func (x *RemoveMemberResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMemberResponse.ProtoReflect.Descriptor instead.
 func (*RemoveMemberResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RemoveMemberResponse) GetHeader() *Header {
@@ -1565,7 +1645,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1577,7 +1657,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[16]
+	mi := &file_kv_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1590,7 +1670,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TransferLeadershipRequest) GetName() string {
@@ -1610,7 +1690,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1622,7 +1702,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[17]
+	mi := &file_kv_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1635,7 +1715,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TransferLeadershipResponse) GetHeader() *Header {
@@ -1664,7 +1744,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1676,7 +1756,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[18]
+	mi := &file_kv_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1689,7 +1769,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *InviteRequest) GetClusterId() string {
@@ -1722,7 +1802,7 @@ type InviteResponse struct {
 
 func (x *InviteResponse) Reset() {
 	*x = InviteResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1734,7 +1814,7 @@ func (x *InviteResponse) String() string {
 func (*InviteResponse) ProtoMessage() {}
 
 func (x *InviteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[19]
+	mi := &file_kv_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1747,7 +1827,7 @@ func (x *InviteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteResponse.ProtoReflect.Descriptor instead.
 func (*InviteResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *InviteResponse) GetMember() *Member {
@@ -1768,7 +1848,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1860,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[20]
+	mi := &file_kv_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1873,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1817,7 +1897,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1909,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[21]
+	mi := &file_kv_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1922,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StateHashResponse) GetHeader() *Header {
@@ -1876,7 +1956,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +1968,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[22]
+	mi := &file_kv_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +1981,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SnapshotRequest) GetKeepEntries() uint64 {
@@ -1928,7 +2008,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2020,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[23]
+	mi := &file_kv_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2033,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SnapshotResponse) GetHeader() *Header {
@@ -2013,7 +2093,7 @@ type LogEntriesRequest struct {
 
 func (x *LogEntriesRequest) Reset() {
 	*x = LogEntriesRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2105,7 @@ func (x *LogEntriesRequest) String() string {
 func (*LogEntriesRequest) ProtoMessage() {}
 
 func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[24]
+	mi := &file_kv_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2118,7 @@ func (x *LogEntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesRequest.ProtoReflect.Descriptor instead.
 func (*LogEntriesRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LogEntriesRequest) GetFrom() uint64 {
@@ -2093,7 +2173,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2105,7 +2185,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[25]
+	mi := &file_kv_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2118,7 +2198,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -2200,7 +2280,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2212,7 +2292,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[26]
+	mi := &file_kv_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2225,7 +2305,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Progress) GetMember() string {
@@ -2268,7 +2348,7 @@ type LogEntriesResponse struct {
 
 func (x *LogEntriesResponse) Reset() {
 	*x = LogEntriesResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2280,7 +2360,7 @@ func (x *LogEntriesResponse) String() string {
 func (*LogEntriesResponse) ProtoMessage() {}
 
 func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[27]
+	mi := &file_kv_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2293,7 +2373,7 @@ func (x *LogEntriesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntriesResponse.ProtoReflect.Descriptor instead.
 func (*LogEntriesResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LogEntriesResponse) GetHeader() *Header {
@@ -2367,7 +2447,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2379,7 +2459,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[28]
+	mi := &file_kv_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2392,7 +2472,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 // Setting is a setting of a member.
@@ -2410,7 +2490,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2502,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[29]
+	mi := &file_kv_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2515,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Setting) GetName() string {
@@ -2470,7 +2550,7 @@ type SettingsResponse struct {
 
 func (x *SettingsResponse) Reset() {
 	*x = SettingsResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[30]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2562,7 @@ func (x *SettingsResponse) String() string {
 func (*SettingsResponse) ProtoMessage() {}
 
 func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[30]
+	mi := &file_kv_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2575,7 @@ func (x *SettingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsResponse.ProtoReflect.Descriptor instead.
 func (*SettingsResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SettingsResponse) GetHeader() *Header {
@@ -2537,7 +2617,7 @@ type TraceStep struct {
 
 func (x *TraceStep) Reset() {
 	*x = TraceStep{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[31]
+	mi := &file_kv_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2549,7 +2629,7 @@ func (x *TraceStep) String() string {
 func (*TraceStep) ProtoMessage() {}
 
 func (x *TraceStep) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[31]
+	mi := &file_kv_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2562,7 +2642,7 @@ func (x *TraceStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceStep.ProtoReflect.Descriptor instead.
 func (*TraceStep) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *TraceStep) GetKind() TraceStep_Kind {
@@ -2624,7 +2704,7 @@ type TraceRequest struct {
 
 func (x *TraceRequest) Reset() {
 	*x = TraceRequest{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[32]
+	mi := &file_kv_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2716,7 @@ func (x *TraceRequest) String() string {
 func (*TraceRequest) ProtoMessage() {}
 
 func (x *TraceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[32]
+	mi := &file_kv_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2729,7 @@ func (x *TraceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceRequest.ProtoReflect.Descriptor instead.
 func (*TraceRequest) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *TraceRequest) GetBeginMs() uint64 {
@@ -2673,7 +2753,7 @@ type TraceResponse struct {
 
 func (x *TraceResponse) Reset() {
 	*x = TraceResponse{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[33]
+	mi := &file_kv_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2765,7 @@ func (x *TraceResponse) String() string {
 func (*TraceResponse) ProtoMessage() {}
 
 func (x *TraceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[33]
+	mi := &file_kv_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2778,7 @@ func (x *TraceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TraceResponse.ProtoReflect.Descriptor instead.
 func (*TraceResponse) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *TraceResponse) GetHeader() *Header {
@@ -2744,7 +2824,7 @@ type LogEntry_Put struct {
 
 func (x *LogEntry_Put) Reset() {
 	*x = LogEntry_Put{}
-	mi := &file_kv_v1_cluster_proto_msgTypes[34]
+	mi := &file_kv_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +2836,7 @@ func (x *LogEntry_Put) String() string {
 func (*LogEntry_Put) ProtoMessage() {}
 
 func (x *LogEntry_Put) ProtoReflect() protoreflect.Message {
-	mi := &file_kv_v1_cluster_proto_msgTypes[34]
+	mi := &file_kv_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +2849,7 @@ func (x *LogEntry_Put) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry_Put.ProtoReflect.Descriptor instead.
 func (*LogEntry_Put) Descriptor() ([]byte, []int) {
-	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{25, 0}
+	return file_kv_v1_cluster_proto_rawDescGZIP(), []int{26, 0}
 }
 
 func (x *LogEntry_Put) GetKey() string {
@@ -2809,7 +2889,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
 	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\x12\x1f\n" +
 	"\vcheck_peers\x18\x03 \x01(\bR\n" +
-	"checkPeers\"\x85\t\n" +
+	"checkPeers\"\xc1\t\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2845,7 +2925,15 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x06now_ms\x18\x1f \x01(\x03R\x05nowMs\x12$\n" +
 	"\x04raft\x18  \x01(\v2\x10.kv.v1.RaftStateR\x04raft\x12&\n" +
 	"\x05peers\x18( \x01(\v2\x10.kv.v1.PeerCheckR\x05peers\x12(\n" +
-	"\x10other_cluster_at\x18) \x01(\tR\x0eotherClusterAt\"p\n" +
+	"\x10other_cluster_at\x18) \x01(\tR\x0eotherClusterAt\x12:\n" +
+	"\x0eother_clusters\x18* \x03(\v2\x13.kv.v1.OtherClusterR\rotherClusters\"x\n" +
+	"\fOtherCluster\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +
+	"\x06member\x18\x02 \x01(\tR\x06member\x12\x12\n" +
+	"\x04host\x18\x03 \x01(\tR\x04host\x12\x1d\n" +
+	"\n" +
+	"silence_ms\x18\x04 \x01(\x04R\tsilenceMs\"p\n" +
 	"\tPeerCheck\x12\x1c\n" +
 	"\taddresses\x18\x01 \x03(\tR\taddresses\x12\x16\n" +
 	"\x06listed\x18\x02 \x03(\tR\x06listed\x12-\n" +
@@ -3070,120 +3158,122 @@ func file_kv_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_kv_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_kv_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_kv_v1_cluster_proto_goTypes = []any{
 	(LogEntry_Kind)(0),                 // 0: kv.v1.LogEntry.Kind
 	(TraceStep_Kind)(0),                // 1: kv.v1.TraceStep.Kind
 	(*StatusRequest)(nil),              // 2: kv.v1.StatusRequest
 	(*StatusResponse)(nil),             // 3: kv.v1.StatusResponse
-	(*PeerCheck)(nil),                  // 4: kv.v1.PeerCheck
-	(*Outsider)(nil),                   // 5: kv.v1.Outsider
-	(*RaftState)(nil),                  // 6: kv.v1.RaftState
-	(*Candidacy)(nil),                  // 7: kv.v1.Candidacy
-	(*Resources)(nil),                  // 8: kv.v1.Resources
-	(*UnreachableMember)(nil),          // 9: kv.v1.UnreachableMember
-	(*RequestCounts)(nil),              // 10: kv.v1.RequestCounts
-	(*MembersRequest)(nil),             // 11: kv.v1.MembersRequest
-	(*MemberStatus)(nil),               // 12: kv.v1.MemberStatus
-	(*MembersResponse)(nil),            // 13: kv.v1.MembersResponse
-	(*AddMemberRequest)(nil),           // 14: kv.v1.AddMemberRequest
-	(*AddMemberResponse)(nil),          // 15: kv.v1.AddMemberResponse
-	(*RemoveMemberRequest)(nil),        // 16: kv.v1.RemoveMemberRequest
-	(*RemoveMemberResponse)(nil),       // 17: kv.v1.RemoveMemberResponse
-	(*TransferLeadershipRequest)(nil),  // 18: kv.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil), // 19: kv.v1.TransferLeadershipResponse
-	(*InviteRequest)(nil),              // 20: kv.v1.InviteRequest
-	(*InviteResponse)(nil),             // 21: kv.v1.InviteResponse
-	(*StateHashRequest)(nil),           // 22: kv.v1.StateHashRequest
-	(*StateHashResponse)(nil),          // 23: kv.v1.StateHashResponse
-	(*SnapshotRequest)(nil),            // 24: kv.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),           // 25: kv.v1.SnapshotResponse
-	(*LogEntriesRequest)(nil),          // 26: kv.v1.LogEntriesRequest
-	(*LogEntry)(nil),                   // 27: kv.v1.LogEntry
-	(*Progress)(nil),                   // 28: kv.v1.Progress
-	(*LogEntriesResponse)(nil),         // 29: kv.v1.LogEntriesResponse
-	(*SettingsRequest)(nil),            // 30: kv.v1.SettingsRequest
-	(*Setting)(nil),                    // 31: kv.v1.Setting
-	(*SettingsResponse)(nil),           // 32: kv.v1.SettingsResponse
-	(*TraceStep)(nil),                  // 33: kv.v1.TraceStep
-	(*TraceRequest)(nil),               // 34: kv.v1.TraceRequest
-	(*TraceResponse)(nil),              // 35: kv.v1.TraceResponse
-	(*LogEntry_Put)(nil),               // 36: kv.v1.LogEntry.Put
-	(*Header)(nil),                     // 37: kv.v1.Header
-	(*Member)(nil),                     // 38: kv.v1.Member
-	(Role)(0),                          // 39: kv.v1.Role
-	(*Freshness)(nil),                  // 40: kv.v1.Freshness
-	(*Leader)(nil),                     // 41: kv.v1.Leader
-	(*EventsRequest)(nil),              // 42: kv.v1.EventsRequest
-	(*EventsResponse)(nil),             // 43: kv.v1.EventsResponse
+	(*OtherCluster)(nil),               // 4: kv.v1.OtherCluster
+	(*PeerCheck)(nil),                  // 5: kv.v1.PeerCheck
+	(*Outsider)(nil),                   // 6: kv.v1.Outsider
+	(*RaftState)(nil),                  // 7: kv.v1.RaftState
+	(*Candidacy)(nil),                  // 8: kv.v1.Candidacy
+	(*Resources)(nil),                  // 9: kv.v1.Resources
+	(*UnreachableMember)(nil),          // 10: kv.v1.UnreachableMember
+	(*RequestCounts)(nil),              // 11: kv.v1.RequestCounts
+	(*MembersRequest)(nil),             // 12: kv.v1.MembersRequest
+	(*MemberStatus)(nil),               // 13: kv.v1.MemberStatus
+	(*MembersResponse)(nil),            // 14: kv.v1.MembersResponse
+	(*AddMemberRequest)(nil),           // 15: kv.v1.AddMemberRequest
+	(*AddMemberResponse)(nil),          // 16: kv.v1.AddMemberResponse
+	(*RemoveMemberRequest)(nil),        // 17: kv.v1.RemoveMemberRequest
+	(*RemoveMemberResponse)(nil),       // 18: kv.v1.RemoveMemberResponse
+	(*TransferLeadershipRequest)(nil),  // 19: kv.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil), // 20: kv.v1.TransferLeadershipResponse
+	(*InviteRequest)(nil),              // 21: kv.v1.InviteRequest
+	(*InviteResponse)(nil),             // 22: kv.v1.InviteResponse
+	(*StateHashRequest)(nil),           // 23: kv.v1.StateHashRequest
+	(*StateHashResponse)(nil),          // 24: kv.v1.StateHashResponse
+	(*SnapshotRequest)(nil),            // 25: kv.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),           // 26: kv.v1.SnapshotResponse
+	(*LogEntriesRequest)(nil),          // 27: kv.v1.LogEntriesRequest
+	(*LogEntry)(nil),                   // 28: kv.v1.LogEntry
+	(*Progress)(nil),                   // 29: kv.v1.Progress
+	(*LogEntriesResponse)(nil),         // 30: kv.v1.LogEntriesResponse
+	(*SettingsRequest)(nil),            // 31: kv.v1.SettingsRequest
+	(*Setting)(nil),                    // 32: kv.v1.Setting
+	(*SettingsResponse)(nil),           // 33: kv.v1.SettingsResponse
+	(*TraceStep)(nil),                  // 34: kv.v1.TraceStep
+	(*TraceRequest)(nil),               // 35: kv.v1.TraceRequest
+	(*TraceResponse)(nil),              // 36: kv.v1.TraceResponse
+	(*LogEntry_Put)(nil),               // 37: kv.v1.LogEntry.Put
+	(*Header)(nil),                     // 38: kv.v1.Header
+	(*Member)(nil),                     // 39: kv.v1.Member
+	(Role)(0),                          // 40: kv.v1.Role
+	(*Freshness)(nil),                  // 41: kv.v1.Freshness
+	(*Leader)(nil),                     // 42: kv.v1.Leader
+	(*EventsRequest)(nil),              // 43: kv.v1.EventsRequest
+	(*EventsResponse)(nil),             // 44: kv.v1.EventsResponse
 }
 var file_kv_v1_cluster_proto_depIdxs = []int32{
-	37, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
-	38, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
-	39, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
-	40, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
-	10, // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
-	9,  // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
-	8,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
-	6,  // 7: kv.v1.StatusResponse.raft:type_name -> kv.v1.RaftState
-	4,  // 8: kv.v1.StatusResponse.peers:type_name -> kv.v1.PeerCheck
-	5,  // 9: kv.v1.PeerCheck.outsiders:type_name -> kv.v1.Outsider
-	28, // 10: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
-	7,  // 11: kv.v1.RaftState.candidacy:type_name -> kv.v1.Candidacy
-	38, // 12: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
-	39, // 13: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
-	37, // 14: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
-	12, // 15: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
-	37, // 16: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
-	38, // 17: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
-	37, // 18: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
-	38, // 19: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
-	37, // 20: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
-	41, // 21: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
-	38, // 22: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
-	37, // 23: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
-	37, // 24: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
-	0,  // 25: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
-	36, // 26: kv.v1.LogEntry.put:type_name -> kv.v1.LogEntry.Put
-	37, // 27: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
-	39, // 28: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
-	27, // 29: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
-	28, // 30: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
-	37, // 31: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
-	38, // 32: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
-	31, // 33: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
-	1,  // 34: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
-	37, // 35: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
-	33, // 36: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
-	2,  // 37: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
-	11, // 38: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
-	14, // 39: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
-	16, // 40: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
-	18, // 41: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
-	20, // 42: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
-	22, // 43: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
-	24, // 44: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
-	42, // 45: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
-	26, // 46: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
-	34, // 47: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
-	30, // 48: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
-	3,  // 49: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
-	13, // 50: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
-	15, // 51: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
-	17, // 52: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
-	19, // 53: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
-	21, // 54: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
-	23, // 55: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
-	25, // 56: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
-	43, // 57: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
-	29, // 58: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
-	35, // 59: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
-	32, // 60: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
-	49, // [49:61] is the sub-list for method output_type
-	37, // [37:49] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	38, // 0: kv.v1.StatusResponse.header:type_name -> kv.v1.Header
+	39, // 1: kv.v1.StatusResponse.self:type_name -> kv.v1.Member
+	40, // 2: kv.v1.StatusResponse.role:type_name -> kv.v1.Role
+	41, // 3: kv.v1.StatusResponse.freshness:type_name -> kv.v1.Freshness
+	11, // 4: kv.v1.StatusResponse.requests:type_name -> kv.v1.RequestCounts
+	10, // 5: kv.v1.StatusResponse.unreachable:type_name -> kv.v1.UnreachableMember
+	9,  // 6: kv.v1.StatusResponse.resources:type_name -> kv.v1.Resources
+	7,  // 7: kv.v1.StatusResponse.raft:type_name -> kv.v1.RaftState
+	5,  // 8: kv.v1.StatusResponse.peers:type_name -> kv.v1.PeerCheck
+	4,  // 9: kv.v1.StatusResponse.other_clusters:type_name -> kv.v1.OtherCluster
+	6,  // 10: kv.v1.PeerCheck.outsiders:type_name -> kv.v1.Outsider
+	29, // 11: kv.v1.RaftState.followers:type_name -> kv.v1.Progress
+	8,  // 12: kv.v1.RaftState.candidacy:type_name -> kv.v1.Candidacy
+	39, // 13: kv.v1.MemberStatus.member:type_name -> kv.v1.Member
+	40, // 14: kv.v1.MemberStatus.role:type_name -> kv.v1.Role
+	38, // 15: kv.v1.MembersResponse.header:type_name -> kv.v1.Header
+	13, // 16: kv.v1.MembersResponse.members:type_name -> kv.v1.MemberStatus
+	38, // 17: kv.v1.AddMemberResponse.header:type_name -> kv.v1.Header
+	39, // 18: kv.v1.AddMemberResponse.member:type_name -> kv.v1.Member
+	38, // 19: kv.v1.RemoveMemberResponse.header:type_name -> kv.v1.Header
+	39, // 20: kv.v1.RemoveMemberResponse.member:type_name -> kv.v1.Member
+	38, // 21: kv.v1.TransferLeadershipResponse.header:type_name -> kv.v1.Header
+	42, // 22: kv.v1.TransferLeadershipResponse.leader:type_name -> kv.v1.Leader
+	39, // 23: kv.v1.InviteResponse.member:type_name -> kv.v1.Member
+	38, // 24: kv.v1.StateHashResponse.header:type_name -> kv.v1.Header
+	38, // 25: kv.v1.SnapshotResponse.header:type_name -> kv.v1.Header
+	0,  // 26: kv.v1.LogEntry.kind:type_name -> kv.v1.LogEntry.Kind
+	37, // 27: kv.v1.LogEntry.put:type_name -> kv.v1.LogEntry.Put
+	38, // 28: kv.v1.LogEntriesResponse.header:type_name -> kv.v1.Header
+	40, // 29: kv.v1.LogEntriesResponse.role:type_name -> kv.v1.Role
+	28, // 30: kv.v1.LogEntriesResponse.entries:type_name -> kv.v1.LogEntry
+	29, // 31: kv.v1.LogEntriesResponse.progress:type_name -> kv.v1.Progress
+	38, // 32: kv.v1.SettingsResponse.header:type_name -> kv.v1.Header
+	39, // 33: kv.v1.SettingsResponse.self:type_name -> kv.v1.Member
+	32, // 34: kv.v1.SettingsResponse.settings:type_name -> kv.v1.Setting
+	1,  // 35: kv.v1.TraceStep.kind:type_name -> kv.v1.TraceStep.Kind
+	38, // 36: kv.v1.TraceResponse.header:type_name -> kv.v1.Header
+	34, // 37: kv.v1.TraceResponse.steps:type_name -> kv.v1.TraceStep
+	2,  // 38: kv.v1.Cluster.Status:input_type -> kv.v1.StatusRequest
+	12, // 39: kv.v1.Cluster.Members:input_type -> kv.v1.MembersRequest
+	15, // 40: kv.v1.Cluster.AddMember:input_type -> kv.v1.AddMemberRequest
+	17, // 41: kv.v1.Cluster.RemoveMember:input_type -> kv.v1.RemoveMemberRequest
+	19, // 42: kv.v1.Cluster.TransferLeadership:input_type -> kv.v1.TransferLeadershipRequest
+	21, // 43: kv.v1.Cluster.Invite:input_type -> kv.v1.InviteRequest
+	23, // 44: kv.v1.Cluster.StateHash:input_type -> kv.v1.StateHashRequest
+	25, // 45: kv.v1.Cluster.Snapshot:input_type -> kv.v1.SnapshotRequest
+	43, // 46: kv.v1.Cluster.Events:input_type -> kv.v1.EventsRequest
+	27, // 47: kv.v1.Cluster.LogEntries:input_type -> kv.v1.LogEntriesRequest
+	35, // 48: kv.v1.Cluster.Trace:input_type -> kv.v1.TraceRequest
+	31, // 49: kv.v1.Cluster.Settings:input_type -> kv.v1.SettingsRequest
+	3,  // 50: kv.v1.Cluster.Status:output_type -> kv.v1.StatusResponse
+	14, // 51: kv.v1.Cluster.Members:output_type -> kv.v1.MembersResponse
+	16, // 52: kv.v1.Cluster.AddMember:output_type -> kv.v1.AddMemberResponse
+	18, // 53: kv.v1.Cluster.RemoveMember:output_type -> kv.v1.RemoveMemberResponse
+	20, // 54: kv.v1.Cluster.TransferLeadership:output_type -> kv.v1.TransferLeadershipResponse
+	22, // 55: kv.v1.Cluster.Invite:output_type -> kv.v1.InviteResponse
+	24, // 56: kv.v1.Cluster.StateHash:output_type -> kv.v1.StateHashResponse
+	26, // 57: kv.v1.Cluster.Snapshot:output_type -> kv.v1.SnapshotResponse
+	44, // 58: kv.v1.Cluster.Events:output_type -> kv.v1.EventsResponse
+	30, // 59: kv.v1.Cluster.LogEntries:output_type -> kv.v1.LogEntriesResponse
+	36, // 60: kv.v1.Cluster.Trace:output_type -> kv.v1.TraceResponse
+	33, // 61: kv.v1.Cluster.Settings:output_type -> kv.v1.SettingsResponse
+	50, // [50:62] is the sub-list for method output_type
+	38, // [38:50] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_kv_v1_cluster_proto_init() }
@@ -3194,15 +3284,15 @@ func file_kv_v1_cluster_proto_init() {
 	file_kv_v1_event_proto_init()
 	file_kv_v1_log_proto_init()
 	file_kv_v1_operation_proto_init()
-	file_kv_v1_cluster_proto_msgTypes[6].OneofWrappers = []any{}
-	file_kv_v1_cluster_proto_msgTypes[10].OneofWrappers = []any{}
+	file_kv_v1_cluster_proto_msgTypes[7].OneofWrappers = []any{}
+	file_kv_v1_cluster_proto_msgTypes[11].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_kv_v1_cluster_proto_rawDesc), len(file_kv_v1_cluster_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

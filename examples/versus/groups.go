@@ -26,7 +26,7 @@ const workloadsGroup, restartGroup = "workloads", "restart"
 var (
 	groupNames = []string{
 		string(ownClient), string(unaryCalls), string(etcdAtLeader), string(etcdAtAll), workloadsGroup, restartGroup,
-		"failover", "frozen", "catch-up",
+		"failover", "frozen", "catch-up", slowLeaderGroup,
 	}
 	systemNames = []string{"kv", "etcd", "redis", "old", "control"}
 )
@@ -54,6 +54,9 @@ func measureGroups(ctx context.Context, cfg *config, p *plan, dir string, r *res
 				return fmt.Errorf("%s: %w", f.name, err)
 			}
 		}
+	}
+	if slices.Contains(p.groups, slowLeaderGroup) {
+		return measureSlowLeaders(ctx, cfg, p, dir, r)
 	}
 	return nil
 }

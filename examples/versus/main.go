@@ -15,6 +15,7 @@
 //	failover     the time from kill -9 of the leader to the next confirmed put
 //	frozen       the same from SIGSTOP
 //	catch-up     the time that a follower on a slow link needs for what it has missed
+//	slow-leader  failed puts and the longest wait while strace delays the syncs of the leader
 //
 // Proxies between the members add the round trips of -rtt and -fault-rtt. Clients have no delay.
 //

@@ -25,6 +25,7 @@ func TestAllGroups(t *testing.T) {
 	cfg.pairs, cfg.failover, cfg.keys, cfg.valueBytes = 1, 1, 100, 16
 	cfg.roundTrips, cfg.frozen, cfg.missed, cfg.restartMB = "0,2ms", 1, 3, 1
 	cfg.duration, cfg.warmup, cfg.settle = 200*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond
+	cfg.slowFor = time.Second
 	p, err := cfg.check()
 	if err != nil {
 		t.Fatal(err)
@@ -44,6 +45,9 @@ func TestAllGroups(t *testing.T) {
 	recoveries := 7
 	if _, known := cpuOf(os.Getpid()); known {
 		recoveries++
+	}
+	if hasStrace() {
+		recoveries += 3 * len(slowCases)
 	}
 	if len(r.Runs) != 2*4*2 || len(r.Workloads) != 2*len(workloads) || len(r.Failovers["etcd"]) != 1 ||
 		len(r.Recoveries) != recoveries || r.RoundTrips["2 ms"] < 2 {

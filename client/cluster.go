@@ -71,6 +71,9 @@ type MemberStatus struct {
 	// Stalled: the member answers the leader, but has stored none of the entries that it lacks for 2 s, so it cannot
 	// help to commit. It is always false on etcd, and with a leader before kv 0.5.0.
 	Stalled bool
+	// SlowRoundTrip is how long the leader's heartbeats take to the member and back, if that is at least 250 ms.
+	// Otherwise it is 0, and so it is on etcd, and with a leader before kv 0.7.0.
+	SlowRoundTrip time.Duration
 }
 
 // Membership is the result of Members.
@@ -132,6 +135,7 @@ func (c *Client) Members(ctx context.Context) (Membership, error) {
 			AppliedIndex:   m.GetAppliedIndex(),
 			LastLogIndex:   m.GetLastLogIndex(),
 			Stalled:        m.GetStalled(),
+			SlowRoundTrip:  millis(m.GetSlowRoundTripMs()),
 		})
 	}
 	slices.SortStableFunc(out.Members, func(a, b MemberStatus) int { return cmp.Compare(a.Name, b.Name) })
@@ -167,6 +171,9 @@ type Status struct {
 	Watches uint64
 	// Stalled is how long the log has been waiting for a disk operation; 0 if it does not wait.
 	Stalled time.Duration
+	// SlowSync is how long a recent sync of the member's disk took, if that was at least 500 ms. Otherwise it is 0, and
+	// so it is on etcd, and before kv 0.7.0. A sync is recent if it is the last one, or has ended within the last 3 s.
+	SlowSync time.Duration
 	// Requests are those of clients since the member started, whatever their result.
 	Requests Requests
 	// Unreachable are the members that this one cannot connect to at the moment.
@@ -271,6 +278,7 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		Sessions:          r.GetSessions(),
 		Watches:           r.GetWatches(),
 		Stalled:           millis(r.GetStalledMs()),
+		SlowSync:          millis(r.GetSlowSyncMs()),
 		WantedBy:          r.GetWantedBy(),
 		OtherClusterAt:    r.GetOtherClusterAt(),
 		Resources:         resourcesOf(r.GetResources()),

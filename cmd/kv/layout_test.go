@@ -61,10 +61,13 @@ var restrictions = []struct {
 
 // pure has the packages that must stay small, each with all that it may import of the project.
 var pure = map[string][]string{
-	"kv/node/fsm":                  {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
-	"kv/node/internal/replication": {"kv/node/clock", "kv/node/internal/lock", "kv/node/internal/pace", "kv/proto/kv/v1", "kv/proto/kverr"},
-	"kv/repl/line":                 {"kv/proto/..."},
-	"kv/repl/syntax":               {},
+	"kv/node/fsm": {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
+	"kv/node/internal/replication": {
+		"kv/node/clock", "kv/node/internal/lock", "kv/node/internal/pace", "kv/node/internal/slow",
+		"kv/proto/kv/v1", "kv/proto/kverr",
+	},
+	"kv/repl/line":   {"kv/proto/..."},
+	"kv/repl/syntax": {},
 }
 
 type goPackage struct {

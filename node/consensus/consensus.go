@@ -22,6 +22,7 @@ import (
 	"kv/node/clock"
 	"kv/node/fsm"
 	"kv/node/internal/beat"
+	"kv/node/internal/slow"
 	"kv/node/storage"
 	"kv/node/transport"
 	"kv/proto/dial"
@@ -253,9 +254,11 @@ func (c *Consensus) Close() {
 
 // watchDisk fails the member when an fsync does not end.
 func (c *Consensus) watchDisk(ctx context.Context) {
-	for works := true; sleep(ctx, beat.Until(c.cfg.HeartbeatTimeout/2)); {
-		if now := c.library.diskError() == nil; now != works {
-			works = now
+	type condition struct{ failed, slow bool }
+	for reported := (condition{}); sleep(ctx, beat.Until(c.cfg.HeartbeatTimeout/2)); {
+		isSlow := max(c.cfg.Stores.SlowSync(), c.cfg.Stores.Stalled()) >= slow.SyncLimit
+		if now := (condition{c.library.diskError() != nil, isSlow}); now != reported {
+			reported = now
 			c.library.changed.notify()
 		}
 		if stalled := c.cfg.Stores.Stalled(); stalled > 4*c.cfg.StallTimeout {

@@ -107,8 +107,8 @@ func (i *info) unapplied() uint64 {
 }
 
 // Changes returns how often the role, the leader, the membership, the set of members that answer
-// the leader or are stalled, or the condition of the disk has changed, and a channel that the next change closes.
-// Call it before looking at them.
+// the leader, are stalled or have a slow link, or the condition of the disk has changed, and a channel that the next
+// change closes. Call it before looking at them.
 func (i *info) Changes() (count uint64, next <-chan struct{}) { return i.library.changed.state() }
 
 // Await returns nil once cond holds. It checks cond after every change that Changes counts. Errors:
@@ -174,6 +174,8 @@ type Status struct {
 	// member does not lead while DiskErr is set.
 	Stalled time.Duration
 	DiskErr error
+	// SlowSync is how long a recent sync took if it was slow, and otherwise 0.
+	SlowSync time.Duration
 }
 
 // Status returns the member's status. CommitIndex is never above what this member has on
@@ -184,7 +186,7 @@ func (i *info) Status() Status {
 	return Status{
 		Role: i.role(), Term: r.CurrentTerm(), LastContact: r.LastContact(),
 		LastIndex: r.LastIndex(), CommitIndex: i.cfg.Stores.Log.DurableIndex(r.CommitIndex()), SnapshotIndex: snapshot.Index,
-		Stalled: i.cfg.Stores.Stalled(), DiskErr: i.library.diskError(),
+		Stalled: i.cfg.Stores.Stalled(), DiskErr: i.library.diskError(), SlowSync: i.cfg.Stores.SlowSync(),
 	}
 }
 

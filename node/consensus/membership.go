@@ -56,6 +56,8 @@ type Follower struct {
 	MaxVersion uint32
 	// Stalled is set if it answers, but has stored none of the entries that it lacks for 2 s.
 	Stalled bool
+	// SlowRoundTrip is the round trip of its last heartbeats if they were slow, and otherwise 0.
+	SlowRoundTrip time.Duration
 }
 
 // Follower returns what this member, as the leader, knows of another.
@@ -64,7 +66,7 @@ func (m *membership) Follower(id string) Follower {
 	p := m.library.replicator.Progress(raft.ServerID(id), term)
 	answers := time.Since(p.Contact) <= m.cfg.ElectionTimeout
 	f := Follower{Contact: p.Contact, Answers: answers, Match: p.Match, Applied: p.Applied, MaxVersion: p.MaxVersion}
-	f.Stalled = m.lags.stalled(id, term, f)
+	f.Stalled, f.SlowRoundTrip = m.lags.stalled(id, term, f), p.SlowRoundTrip
 	return f
 }
 
@@ -108,16 +110,16 @@ func (m *membership) awaitAnswer(ctx context.Context, id string) bool {
 // wait for anything else, or members would seem to be lost.
 func (m *membership) watchPeers(ctx context.Context) {
 	defer m.lags.forget()
-	usual, stalled := m.cfg.HeartbeatTimeout/4, 0
+	usual, lagging := m.cfg.HeartbeatTimeout/4, laggards{}
 	for h, every := newPeerHealth(), usual; sleep(ctx, beat.Until(every)); {
 		every = usual
 		if !m.info.IsLeader() { // ctx ends only when the library has stored the next term, which a slow disk delays
 			continue
 		}
 		// A playground that holds entries pauses the clock, but lets heartbeats pass. So followers can stall then, too.
-		before := stalled
-		stalled = m.sampleLags()
-		if stalled != before {
+		before := lagging
+		lagging = m.sampleLags()
+		if lagging != before {
 			m.library.changed.notify()
 		}
 		if m.cfg.Clock.Paused() { // no messages arrive

@@ -13,17 +13,23 @@ import (
 // a term, so two samples with the same Match prove that nothing was stored between them.
 const stalledAfter = 2 * time.Second
 
-// sampleLags looks at each follower, and returns how many are stalled.
-func (m *membership) sampleLags() (stalled int) {
+// laggards counts the followers that answer, but hold writes up.
+type laggards struct{ stalled, slowLink int }
+
+// sampleLags looks at each follower.
+func (m *membership) sampleLags() (found laggards) {
 	term, last := m.info.Term(), m.library.raft().LastIndex()
 	for _, s := range m.info.Servers() {
 		f := m.Follower(s.ID)
 		m.lags.note(s.ID, term, f, last)
 		if f.Stalled {
-			stalled++
+			found.stalled++
+		}
+		if f.SlowRoundTrip > 0 {
+			found.slowLink++
 		}
 	}
-	return stalled
+	return found
 }
 
 // lags has the followers that answer the leader but lack entries. It is safe for concurrent use.

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"kv/node/internal/slow"
 	"kv/node/latency"
 )
 
@@ -68,6 +69,7 @@ type disk struct {
 	hook  DiskHook
 	timer *stopwatch         // times each change; nil if no caller waits for them
 	syncs *latency.Histogram // of files; nil if no caller waits for them
+	slow  *slow.Disk         // the same
 }
 
 // tmpSuffix marks what a crash may leave unfinished.
@@ -81,7 +83,7 @@ func (d disk) in(name string) disk {
 
 // untimed returns the same disk for changes that no caller waits for.
 func (d disk) untimed() disk {
-	d.timer, d.syncs = nil, nil
+	d.timer, d.syncs, d.slow = nil, nil, nil
 	return d
 }
 
@@ -134,8 +136,11 @@ func (d disk) writeAt(f *os.File, data []byte, offset int64) error {
 
 // sync makes the bytes of a file durable, and what reading them needs of its metadata.
 func (d disk) sync(f *os.File) error {
-	began := time.Now()
-	defer func() { d.syncs.Add(time.Since(began), 1) }()
+	began, beganAwake := time.Now(), d.timer.now()
+	defer func() {
+		d.syncs.Add(time.Since(began), 1)
+		d.slow.Note(d.timer.now() - beganAwake)
+	}()
 	return d.run(DiskOp{Kind: Sync, Path: f.Name(), File: f}, func() error {
 		for {
 			if err := datasync(f); err == nil {
@@ -270,7 +275,7 @@ type stopwatch struct {
 }
 
 func (s *stopwatch) now() time.Duration {
-	if s.clock != nil {
+	if s != nil && s.clock != nil {
 		return s.clock()
 	}
 	return time.Since(epoch)

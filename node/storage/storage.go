@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"kv/node/internal/slow"
 	"kv/node/latency"
 )
 
@@ -99,6 +100,8 @@ type Stores struct {
 	Lineage   *LineageStore
 	// Migrated is Identity.Migrated.
 	Migrated bool
+
+	slow *slow.Disk
 }
 
 // The names of the stores in the data directory.
@@ -158,19 +161,21 @@ func (d *Dir) OpenStores(o Options) (*Stores, error) {
 
 func (d *Dir) openStores(o Options) (_ *Stores, err error) {
 	o = o.withDefaults()
-	s := &Stores{Lineage: &LineageStore{disk: d.disk}}
+	s := &Stores{Lineage: &LineageStore{disk: d.disk}, slow: new(slow.Disk)}
+	watched := d.disk
+	watched.slow = s.slow
 	defer func() {
 		if err != nil {
 			s.Close()
 		}
 	}()
-	if s.Vote, err = openVote(d.disk, voteFile, o); err != nil {
+	if s.Vote, err = openVote(watched, voteFile, o); err != nil {
 		return nil, fmt.Errorf("open vote file: %w", err)
 	}
 	if err = d.disk.mkdir(logDir); err != nil {
 		return nil, fmt.Errorf("create log directory: %w", err)
 	}
-	if s.Log, err = openLog(d.disk.in(logDir), o); err != nil {
+	if s.Log, err = openLog(watched.in(logDir), o); err != nil {
 		return nil, fmt.Errorf("open log: %w", err)
 	}
 	// The log is cut because of what is in the snapshots: their directory must be durable before.
@@ -201,6 +206,14 @@ func (s *Stores) Close() error {
 // Stalled returns how long the disk operation that the log or the vote waits for has lasted, 0 if
 // there is none.
 func (s *Stores) Stalled() time.Duration { return max(s.Log.Stalled(), s.Vote.timer.elapsed()) }
+
+// SlowSync returns how long a recent sync of the log or the vote took if it was slow, and otherwise 0.
+func (s *Stores) SlowSync() time.Duration {
+	if s.slow == nil { // the Stores were put together by the caller
+		return 0
+	}
+	return s.slow.Sync()
+}
 
 // Reconcile removes the log if the newest snapshot replaces it: it was installed, and does not end
 // with an entry of the log. It refuses a log that does not reach back

@@ -143,7 +143,7 @@ func unreachable(err error) *kverr.Error {
 	var dns *net.DNSError
 	switch {
 	case errors.As(err, &number):
-		return kverr.ErrUnreachable.Withf("%v", number)
+		return kverr.ErrUnreachable.Withf("%v", number).WithCause(number)
 	case errors.As(err, &dns):
 		return kverr.ErrUnreachable.Withf("DNS lookup failed: %s", dns.Err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):

@@ -6,6 +6,7 @@ package kverr
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -66,9 +67,9 @@ type Error struct {
 	cause error
 }
 
-// Error returns Text and the text of the cause, if there is one.
+// Error returns Text, and then the cause if there is one that Text does not end with.
 func (e *Error) Error() string {
-	if e.cause != nil && e.cause.Error() != "" {
+	if e.cause != nil && !strings.HasSuffix(e.Text, e.cause.Error()) {
 		return e.Text + ": " + e.cause.Error()
 	}
 	return e.Text

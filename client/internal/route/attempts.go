@@ -12,6 +12,7 @@ import (
 
 	"kv/proto/kverr"
 	"kv/proto/session"
+	"kv/proto/sockerr"
 )
 
 // attempts is what the failed attempts at one request have shown. A round asks each address once,
@@ -140,7 +141,7 @@ func (a *attempts) manyAreEmpty() bool {
 }
 
 // unreachable returns ErrUnreachable with a text that lists the failures. If the last one comes with advice, it stays the
-// cause.
+// cause, and so does the refusal of the only address.
 func (a *attempts) unreachable(text string) *kverr.Error {
 	var cause error
 	if n := len(a.failures); n > 0 {
@@ -152,6 +153,9 @@ func (a *attempts) unreachable(text string) *kverr.Error {
 			rest := errors.New(text[at+len(": "):])
 			return kverr.ErrUnreachable.Withf("%s", text[:at]).WithCause(kverr.Advise(rest, advice))
 		}
+	}
+	if len(a.failures) == 1 && sockerr.Refused(cause) {
+		return kverr.ErrUnreachable.Withf("%s", text).WithCause(cause)
 	}
 	return kverr.ErrUnreachable.Withf("%s", text)
 }

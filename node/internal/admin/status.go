@@ -79,7 +79,7 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	resp.CommitIndex, resp.LastLogIndex, resp.LastSnapshotIndex = status.CommitIndex, status.LastIndex, status.SnapshotIndex
 	resp.Raft = m.Consensus.RaftState(resp.GetRole(), resp.GetHeader().GetTerm())
 	resp.Freshness = m.Freshness()
-	resp.StalledMs = uint64(status.Stalled.Milliseconds())
+	resp.StalledMs, resp.SlowSyncMs = uint64(status.Stalled.Milliseconds()), uint64(status.SlowSync.Milliseconds())
 	resp.Unreachable, resp.WantedBy = m.Consensus.Unreachable(), m.Consensus.WantedBy()
 	resp.OtherClusterAt, resp.OtherClusters = m.OtherCluster(), m.OtherClusters()
 	state := m.Machine.Stats()

@@ -89,7 +89,7 @@ func (r *Replicator) heartbeat(f *follower, target raft.ServerAddress, args *raf
 	if err != nil {
 		return err
 	}
-	f.distance.Note(start)
+	f.heartbeatEnded(start)
 	*resp = appendResponseFromProto(out)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"kv/node/internal/lock"
 	"kv/node/internal/pace"
+	"kv/node/internal/slow"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -52,6 +53,8 @@ type Progress struct {
 	Applied uint64
 	// MaxVersion is the highest cluster version that it supported when it last answered.
 	MaxVersion uint32
+	// SlowRoundTrip is the round trip of its last heartbeats if they were slow, and otherwise 0.
+	SlowRoundTrip time.Duration
 }
 
 // follower is another member as the leader of one term sees it. The next term has a new one, so that a late answer
@@ -61,6 +64,7 @@ type follower struct {
 	term uint64
 
 	distance pace.Gauge // of heartbeats
+	slowness slow.Link  // of heartbeats
 	setbacks setbacks
 	idle     lock.Mutex // held during an append that has a commit index and no entries
 
@@ -197,6 +201,15 @@ func (f *follower) answered(in *kvv1.AppendEntriesRequest, out *kvv1.AppendEntri
 		f.Match, f.matchTerm = last, lastTerm
 		f.commit = max(f.commit, min(in.GetLeaderCommitIndex(), last))
 	}
+}
+
+// heartbeatEnded records the round trip of a heartbeat that began at a time.
+func (f *follower) heartbeatEnded(start time.Time) {
+	f.distance.Note(start)
+	f.slowness.Note(time.Since(start))
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.SlowRoundTrip = f.slowness.RoundTrip()
 }
 
 func (f *follower) progress() Progress {

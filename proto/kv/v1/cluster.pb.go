@@ -248,7 +248,7 @@ type StatusResponse struct {
 	Sessions uint64 `protobuf:"varint,17,opt,name=sessions,proto3" json:"sessions,omitempty"`
 	// Number of open watches at this member.
 	Watches uint64 `protobuf:"varint,18,opt,name=watches,proto3" json:"watches,omitempty"`
-	// Changes with the role, the leader, the members, which of them answer, and whether the disk
+	// Changes with the role, the leader, the members, which of them answer or are slow, and whether the disk
 	// works, as this member sees it. Never 0, and not ordered.
 	StateVersion uint64 `protobuf:"varint,19,opt,name=state_version,json=stateVersion,proto3" json:"state_version,omitempty"`
 	// How long the current disk operation of the log has taken so far; 0 if there is none.
@@ -277,6 +277,9 @@ type StatusResponse struct {
 	OtherClusterAt string `protobuf:"bytes,41,opt,name=other_cluster_at,json=otherClusterAt,proto3" json:"other_cluster_at,omitempty"`
 	// The clusters that `kv recover` has split from this one, and that the member has heard lately. Absent before kv 0.7.0.
 	OtherClusters []*OtherCluster `protobuf:"bytes,42,rep,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
+	// How long a recent sync of its log or vote took, if that was at least 500 ms; otherwise 0, and before kv 0.7.0.
+	// A sync is recent if it is the last one, or has ended within the last 3 s.
+	SlowSyncMs    uint64 `protobuf:"varint,43,opt,name=slow_sync_ms,json=slowSyncMs,proto3" json:"slow_sync_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -533,6 +536,13 @@ func (x *StatusResponse) GetOtherClusters() []*OtherCluster {
 		return x.OtherClusters
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetSlowSyncMs() uint64 {
+	if x != nil {
+		return x.SlowSyncMs
+	}
+	return 0
 }
 
 // OtherCluster is a cluster that runs beside a member's own, and has the same data up to a `kv recover`.
@@ -1233,9 +1243,12 @@ type MemberStatus struct {
 	// The highest cluster version that it supports and its operator allows; 0 if that is not known.
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	// It answers the leader, but does not store the entries that it lacks. Absent before kv 0.5.0.
-	Stalled       *bool `protobuf:"varint,10,opt,name=stalled,proto3,oneof" json:"stalled,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stalled *bool `protobuf:"varint,10,opt,name=stalled,proto3,oneof" json:"stalled,omitempty"`
+	// The shortest round trip of the leader's last three heartbeats to it, if that was at least 250 ms; otherwise 0, and
+	// before kv 0.7.0. A heartbeat does not wait for a disk.
+	SlowRoundTripMs uint64 `protobuf:"varint,11,opt,name=slow_round_trip_ms,json=slowRoundTripMs,proto3" json:"slow_round_trip_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *MemberStatus) Reset() {
@@ -1336,6 +1349,13 @@ func (x *MemberStatus) GetStalled() bool {
 		return *x.Stalled
 	}
 	return false
+}
+
+func (x *MemberStatus) GetSlowRoundTripMs() uint64 {
+	if x != nil {
+		return x.SlowRoundTripMs
+	}
+	return 0
 }
 
 type MembersResponse struct {
@@ -2889,7 +2909,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\await_ms\x18\x01 \x01(\x04R\x06waitMs\x12!\n" +
 	"\fseen_version\x18\x02 \x01(\x04R\vseenVersion\x12\x1f\n" +
 	"\vcheck_peers\x18\x03 \x01(\bR\n" +
-	"checkPeers\"\xc1\t\n" +
+	"checkPeers\"\xe3\t\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -2926,7 +2946,9 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04raft\x18  \x01(\v2\x10.kv.v1.RaftStateR\x04raft\x12&\n" +
 	"\x05peers\x18( \x01(\v2\x10.kv.v1.PeerCheckR\x05peers\x12(\n" +
 	"\x10other_cluster_at\x18) \x01(\tR\x0eotherClusterAt\x12:\n" +
-	"\x0eother_clusters\x18* \x03(\v2\x13.kv.v1.OtherClusterR\rotherClusters\"x\n" +
+	"\x0eother_clusters\x18* \x03(\v2\x13.kv.v1.OtherClusterR\rotherClusters\x12 \n" +
+	"\fslow_sync_ms\x18+ \x01(\x04R\n" +
+	"slowSyncMs\"x\n" +
 	"\fOtherCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +
@@ -2982,7 +3004,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x04txns\x18\x05 \x01(\x04R\x04txns\x12\x1f\n" +
 	"\vwrite_times\x18\x06 \x03(\x04R\n" +
 	"writeTimes\"\x10\n" +
-	"\x0eMembersRequest\"\x81\x03\n" +
+	"\x0eMembersRequest\"\xae\x03\n" +
 	"\fMemberStatus\x12%\n" +
 	"\x06member\x18\x01 \x01(\v2\r.kv.v1.MemberR\x06member\x12\x1f\n" +
 	"\x04role\x18\x02 \x01(\x0e2\v.kv.v1.RoleR\x04role\x12\x14\n" +
@@ -2994,7 +3016,8 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x0elast_log_index\x18\b \x01(\x04R\flastLogIndex\x12.\n" +
 	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\x12\x1d\n" +
 	"\astalled\x18\n" +
-	" \x01(\bH\x00R\astalled\x88\x01\x01B\n" +
+	" \x01(\bH\x00R\astalled\x88\x01\x01\x12+\n" +
+	"\x12slow_round_trip_ms\x18\v \x01(\x04R\x0fslowRoundTripMsB\n" +
 	"\n" +
 	"\b_stalled\"\xc4\x02\n" +
 	"\x0fMembersResponse\x12%\n" +

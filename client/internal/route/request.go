@@ -111,6 +111,7 @@ func (r *Router) Ask(ctx context.Context, address, method string, req proto.Mess
 	if end, ok := ctx.Deadline(); ok {
 		q.end = end
 	}
+	defer r.beginWait(ctx, "")(nil) // the caller asks several addresses, so the failure of one says little
 	ended, _ := r.attempt(ctx, address, &q, 0)
 	if e := r.conclude(ctx, &q, ended); e != nil {
 		return e
@@ -135,7 +136,9 @@ func (c *conn) invoke(ctx context.Context, method string, req proto.Message, res
 }
 
 // run sends a request until an attempt succeeds, one fails for good, or the time is over.
-func (r *Router) run(ctx context.Context, q *request) error {
+func (r *Router) run(ctx context.Context, q *request) (err error) {
+	waited := r.beginWait(ctx, q.At)
+	defer func() { waited(err) }()
 	q.sessions = r.sessions.Load()
 	if q.Attempt == 0 {
 		q.end = time.Now().Add(max(q.Timeout, r.cfg.Timeout))

@@ -25,6 +25,8 @@ type Stream[M any] struct {
 
 	stream grpc.ClientStream
 	cancel context.CancelFunc
+	// beginWait is called before each wait for a message. It is nil if the stream waits for something to happen.
+	beginWait func() (ended func(error))
 }
 
 // Open sends a request whose answer is a stream, and returns when the first message is there. The
@@ -36,7 +38,11 @@ func Open[M any](ctx context.Context, r *Router, o Options, method string, req p
 	if err := r.run(ctx, &q); err != nil {
 		return nil, err
 	}
-	return q.answer.(*Stream[M]), nil
+	s := q.answer.(*Stream[M])
+	if method != kvv1.KV_Watch_FullMethodName && method != kvv1.Cluster_Events_FullMethodName {
+		s.beginWait = func() func(error) { return r.beginWait(ctx, s.Address) }
+	}
+	return s, nil
 }
 
 // GetHeader returns the header of the first message.
@@ -78,12 +84,16 @@ func open[M any](ctx, attempt context.Context, c *conn, method string, req proto
 
 // Recv returns the next message, and io.EOF after the last. If none comes within timeout, it closes
 // the stream and returns ErrTimeout; 0 is no limit.
-func (s *Stream[M]) Recv(timeout time.Duration) (*M, error) {
+func (s *Stream[M]) Recv(timeout time.Duration) (_ *M, err error) {
+	if s.beginWait != nil {
+		waited := s.beginWait()
+		defer func() { waited(err) }()
+	}
 	if timeout == 0 {
 		timeout = math.MaxInt64
 	}
 	m, timer := new(M), time.AfterFunc(timeout, s.cancel)
-	err := s.stream.RecvMsg(m)
+	err = s.stream.RecvMsg(m)
 	late := !timer.Stop()
 	switch {
 	case err == nil:

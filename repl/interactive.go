@@ -5,7 +5,6 @@ package repl
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/signal"
 	"slices"
@@ -16,7 +15,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/advice"
+	"kv/repl/internal/background"
 	"kv/repl/internal/marks"
 	"kv/repl/line"
 	"kv/repl/page"
@@ -51,26 +50,23 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	}
 	defer editor.Close()
 	defer context.AfterFunc(ctx, func() { editor.Close() })()
-	p, health, err := watchHealth(ctx, s, editor.SetPrompt)
-	defer p.close()
-	if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) { // waiting does not help
-		return err
-	}
-
 	var running atomic.Pointer[context.CancelFunc] // what Ctrl-C calls; nil for nothing
-	defer handleInterrupts(&running)()
+	above := func(text string) {
+		if !s.Out.Color {
+			text = print.Uncolored(text)
+		}
+		editor.Above(print.Paragraphs(text).Draw(screen.Width()))
+	}
+	p := newPrompt(s, display{editor.SetPrompt, above, screen.Width})
+	s.Env.Above = func(text string) {
+		above(text)
+		p.refresh() // what runs in the background may show something else in the prompt, too
+	}
 	s.Env.EditFile = func(name string, text []byte) ([]byte, error) {
 		defer running.Store(running.Swap(nil)) // Ctrl-C is a key of the editor
 		return editor.EditFile(name, text)
 	}
 	s.Env.Edit = func(text []byte) ([]byte, error) { return s.Env.EditFile("", text) }
-	s.Env.Above = func(text string) {
-		if !s.Out.Color {
-			text = print.Uncolored(text)
-		}
-		editor.Above(print.Paragraphs(text).Draw(screen.Width()))
-		p.refresh() // what runs in the background may show something else in the prompt, too
-	}
 	s.Env.Confirm = func(question string) bool {
 		answer, err := editor.Read(screen.Question(question + " [y/N]"))
 		return err == nil && slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))
@@ -79,7 +75,17 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		answer, err := editor.Read(screen.Question(question + " [Y/n]"))
 		return err == nil && !strings.HasPrefix(strings.ToLower(strings.TrimSpace(answer)), "n")
 	}
-	if historyFile != "" && s.Env.Host != nil {
+	first, err := p.start(ctx)
+	defer p.close()
+	if errors.Is(err, client.ErrUnauthenticated) || errors.Is(err, client.ErrUntrusted) { // waiting does not help
+		return err
+	}
+	watches := showWatches(background.In(s.Env), editor.Above, p.refresh)
+	defer watches.close()
+	endWatches := context.CancelFunc(watches.end)
+	running.Store(&endWatches) // a dumb terminal sends a signal at the prompt, too
+	defer handleInterrupts(&running)()
+	if historyFile != "" && !s.Env.IsGuest() {
 		command.Of[marks.Done](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
 	}
 	if s.Env.Playground != nil {
@@ -89,7 +95,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	}
 	addresses := s.Connection().Client.Addresses()
 	newcomer, arrived := firstVisit(historyFile, s.Env.Playground != nil)
-	for _, text := range append(welcome, greeting(health, addresses, s.Env.Playground != nil, newcomer)...) {
+	for _, text := range append(welcome, greeting(first, addresses, s.Env.Playground != nil, newcomer)...) {
 		if err := screen.Line(print.Wrap(text, screen.Width(), 0)); err != nil {
 			return err
 		}
@@ -98,6 +104,9 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		text, err := editor.Read("")
 		switch {
 		case errors.Is(err, line.ErrInterrupted):
+			if text == "" { // otherwise Ctrl-C has only dropped the line
+				watches.end()
+			}
 			continue
 		case err != nil || ctx.Err() != nil: // Ctrl-D, or the terminal is gone
 			return nil
@@ -106,9 +115,12 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		arrived()
 		command, cancel := context.WithCancel(ctx)
 		running.Store(&cancel)
+		ran, resume := p.news.running(), watches.pause()
 		_, exit := s.Run(command, text)
-		running.Store(nil)
+		running.Store(&endWatches)
 		cancel()
+		ran()
+		resume()
 		if exit {
 			return nil
 		}
@@ -179,29 +191,4 @@ func firstVisit(historyFile string, playground bool) (newcomer bool, arrived fun
 			_ = os.WriteFile(mark, nil, 0o600) // without the mark, the person only gets the hints again
 		}
 	})
-}
-
-// greeting describes the state of the cluster and, to a newcomer, what to try.
-func greeting(h client.Health, addresses []string, playground, newcomer bool) []string {
-	state := fmt.Sprintf("Cluster %s has no leader; %d of %d voters are up.", h.ClusterName, h.Reachable, h.Voters)
-	switch {
-	case h.Role == client.RoleWaiting && h.Voters == 0:
-		return []string{h.Member + " does not belong to a cluster yet. `health` says what to do."}
-	case h.Reachable == 0:
-		return strings.Split(advice.NoAnswer(addresses), "\n")
-	case h.Etcd:
-		state = fmt.Sprintf("This is an etcd cluster; %d of %d voters are up. Commands without a counterpart in etcd say so.", h.Reachable, h.Voters)
-	case h.Leader.Name != "":
-		state = fmt.Sprintf("Cluster %s: %s is the leader, %d of %d voters are up.", h.ClusterName, h.Leader.Name, h.Reachable, h.Voters)
-	}
-	if !newcomer {
-		return []string{state}
-	}
-	try := "Try `put color blue`, `get color` and `members`."
-	if h.Etcd { // somebody's data
-		try = "Try `list`, `members` and `health`."
-	} else if playground {
-		try = "Try `put color blue`, `kill n1`, `get color` and `why`. `learn` lists lessons."
-	}
-	return []string{state, try, "`help` lists the commands, Tab completes, Ctrl-D leaves."}
 }

@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"io"
 	"regexp"
 	"strings"
@@ -9,9 +10,67 @@ import (
 	"time"
 
 	"kv/node/testsched"
+	"kv/repl/command"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
+	"kv/repl/script"
 )
+
+// startPrompt keeps the text of a session's prompt in shown, until the test ends.
+func startPrompt(t *testing.T, s *script.Session, shown *atomic.Value, news func(string)) *prompt {
+	p := newPrompt(s, display{func(text string) { shown.Store(print.Uncolored(text)) }, news, func() int { return 80 }})
+	_, err := p.start(t.Context())
+	t.Cleanup(p.close)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// The news does not repeat what a command or a lesson has said, but it tells what the page has done.
+func TestNewsAfterCommands(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, Commands, 3)
+		s.Env.Above = func(string) {}
+		news := make(chan string, 100)
+		p := startPrompt(t, s, new(atomic.Value), func(text string) { news <- text })
+		for _, c := range []struct {
+			line   string
+			onPage bool
+			want   string
+		}{
+			{"kill n3", false, ""},
+			{"kill n2 -y", false, ""},
+			{"start n2 n3", false, `^(n\d leads .*)?$`},
+			{"transfer n3; transfer n2", false, ""},
+			{"slow-disk n1 700ms; put a 1", false, ""},
+			{"heal", false, ""},
+			{"kill n2", false, `^n[13] leads now, after \d+ ms without a leader.$`},
+			{"start n2", true, `^n2 is back.$`},
+			{"pause n2", true, `^n2 is paused. 2 of 3 voters are left, so writes go on.$`},
+			{"learn 1.2; leader", false, ""},
+			{"kill n1", false, ""},
+		} {
+			if c.onPage {
+				s.Env.Serve(t.Context(), command.Guest{Out: io.Discard, Above: s.Env.Above}, c.line)
+			} else {
+				ran := p.news.running()
+				s.Run(t.Context(), c.line)
+				ran()
+				p.refresh()
+			}
+			time.Sleep(30 * time.Second)
+			var told []string
+			for len(news) > 0 {
+				told = append(told, <-news)
+			}
+			if got := strings.Join(told, "\n"); !regexp.MustCompile(cmp.Or(c.want, "^$")).MatchString(got) {
+				t.Errorf("after %s, the news is %q, want %q", c.line, got, c.want)
+			}
+		}
+	})
+}
 
 // The answer to a fault, the prompt and `health` count the same voters.
 func TestPromptAgreesWithAnswers(t *testing.T) {
@@ -26,11 +85,7 @@ func TestPromptAgreesWithAnswers(t *testing.T) {
 			return out.String()
 		}
 		var shown atomic.Value
-		p, _, err := watchHealth(t.Context(), s, func(text string) { shown.Store(print.Uncolored(text)) })
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer p.close()
+		p := startPrompt(t, s, &shown, func(string) {})
 		for _, c := range []struct{ line, answer, prompt, health string }{
 			{"cut leader follower -one-way", "2 of 3", `t\d+ 2/3> $`, "2 of 3 voters are reachable"},
 			{"pause leader", "2 of 3", `t\d+ 2/3> $`, "2 of 3 voters are reachable"},
@@ -73,8 +128,7 @@ func TestPromptOfAPreCandidate(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		var shown atomic.Value
-		p, _, _ := watchHealth(t.Context(), s, func(text string) { shown.Store(print.Uncolored(text)) })
-		defer p.close()
+		startPrompt(t, s, &shown, func(string) {})
 		if got := shown.Load().(string); !strings.Contains(got, "n2[pre-candidate] t2 ") {
 			t.Errorf("the prompt is %q", got)
 		}

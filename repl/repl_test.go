@@ -12,6 +12,7 @@ import (
 	"kv/client"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
 	"kv/repl/internal/transcript"
 	"kv/repl/keys"
 	labcommands "kv/repl/playground"
@@ -31,60 +32,90 @@ func TestCommandListsHaveNoSpareRoom(t *testing.T) {
 	}
 }
 
+// lab returns the condition of a cluster whose members answer, of which the first one has a role. change may be nil.
+func lab(role client.Role, change func(*condition.Condition), names ...string) condition.Condition {
+	c := condition.Condition{ClusterName: "lab", Quorum: condition.Quorum{Voters: len(names), Reachable: len(names)}}
+	for _, name := range names {
+		c.Members = append(c.Members, condition.Member{Name: name, Voter: true, InContact: true})
+	}
+	c.Via.Member, c.Via.Role, c.Via.Term = names[0], role, 5
+	if role != client.RoleCandidate {
+		c.Leader = names[0]
+	}
+	if change != nil {
+		change(&c)
+	}
+	return c
+}
+
+// down takes the last n members out of contact.
+func down(n int) func(*condition.Condition) {
+	return func(c *condition.Condition) {
+		for c.Reachable > c.Voters-n {
+			c.Reachable--
+			c.Members[c.Reachable].InContact, c.Members[c.Reachable].Trouble = false, condition.CutOff
+		}
+	}
+}
+
 func TestPromptText(t *testing.T) {
 	t.Parallel()
-	healthy := client.Health{ClusterName: "lab", Leader: client.Leader{Name: "n1"}, Quorum: true, Voters: 3, Reachable: 3,
-		Member: "n1", Role: client.RoleLeader, Term: 5}
-	change := func(f func(*client.Health)) client.Health {
-		h := healthy
-		f(&h)
-		return h
-	}
+	const leader, candidate = client.RoleLeader, client.RoleCandidate
+	short, readme := []string{"n1", "n2", "n3"}, []string{"node-9090", "node-9091", "node-9092"}
+	healthy := lab(leader, nil, short...)
 	for _, c := range []struct {
-		health  client.Health
-		running []string
-		want    string
+		condition condition.Condition
+		where     string
+		running   []string
+		want      string
 	}{
-		{healthy, nil, "lab n1[leader] t5 3/3> "},
-		{healthy, []string{"learn 1/4", "load 500/s"}, "[learn 1/4] [load 500/s] lab n1[leader] t5 3/3> "},
-		{change(func(h *client.Health) { h.Reachable = 2 }), nil, "lab n1[leader] t5 2/3> "},
-		{change(func(h *client.Health) { h.Member, h.Role = "n2", client.RoleFollower }), nil, "lab n2[follower] t5 3/3> "},
-		{change(func(h *client.Health) { h.Leader, h.Role = client.Leader{}, client.RoleCandidate }), nil, "lab n1[candidate] t5 NO LEADER 3/3> "},
-		{change(func(h *client.Health) { h.Quorum, h.Reachable = false, 1 }), nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
-		{change(func(h *client.Health) { h.Quorum, h.Reachable = false, 2 }), nil, "lab n1[leader] t5 2/3> "}, // the third has a higher term
-		{client.Health{ClusterName: "lab", Member: "n2", Role: client.RoleFollower, Term: 5}, nil, "lab n2[follower] t5 NO LEADER> "},
-		{client.Health{}, []string{"load 0/s"}, "[load 0/s] (no member answers)> "},
+		{healthy, "", nil, "lab n1[leader] t5 3/3> "},
+		{healthy, "", []string{"learn 1/4", "load 500/s"}, "[learn 1/4] [load 500/s] lab n1[leader] t5 3/3> "},
+		{lab(leader, down(1), short...), "", nil, "lab n1[leader] t5 2/3> "},
+		{lab(client.RoleFollower, nil, short...), "", nil, "lab n1[follower] t5 3/3> "},
+		{lab(candidate, nil, short...), "", nil, "lab n1[candidate] t5 NO LEADER 3/3> "},
+		{lab(leader, down(2), short...), "", nil, "lab n1[leader] t5 NO QUORUM 1/3> "},
+		{lab(leader, func(c *condition.Condition) { c.Members[1].Trouble = condition.SlowDisk }, short...), "", nil,
+			"lab n1[leader] t5 3/3 (1 slow)> "},
+		{lab(client.RoleFollower, func(c *condition.Condition) { c.Voters = 0 }, short...), "", nil,
+			"lab n1[follower] t5 NO LEADER> "},
+		{condition.Condition{}, "", []string{"load 0/s"}, "[load 0/s] (no member answers)> "},
+		{lab(leader, nil, readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090[leader] t5 3/3> "},
+		{lab(candidate, down(2), readme...), "localhost:8080", nil, "lab@localhost:8080 node-9090 t5 NO QUORUM 1/3> "},
+		{lab(leader, nil, "kv-0.kv-headless.production.svc.cluster.local"), "prod", nil, "lab@prod 1/1> "},
 	} {
-		if got := print.Uncolored(promptText(c.health, 0, "", c.running)); got != c.want {
+		if got := print.Uncolored(promptText(c.condition, c.where, c.running, 80)); got != c.want {
 			t.Errorf("the prompt is %q, want %q", got, c.want)
 		}
 	}
-	if got := promptText(healthy, 0, "", nil); !strings.Contains(got, "\x1b[32m3/3") {
+	if got := promptText(healthy, "", nil, 80); !strings.Contains(got, "\x1b[32m3/3") {
 		t.Errorf("a healthy cluster is not green: %q", got)
 	}
-	if got := promptText(client.Health{}, 0, "", nil); !strings.Contains(got, "\x1b[31m(no member") {
+	if got := promptText(condition.Condition{}, "", nil, 80); !strings.Contains(got, "\x1b[31m(no member") {
 		t.Errorf("a silent cluster is not red: %q", got)
 	}
 }
 
 func TestGreeting(t *testing.T) {
 	t.Parallel()
-	healthy := client.Health{ClusterName: "lab", Leader: client.Leader{Name: "n1"}, Voters: 3, Reachable: 2}
-	leaderless := client.Health{ClusterName: "lab", Voters: 3, Reachable: 1}
+	healthy := lab(client.RoleLeader, nil, "n1", "n2", "n3")
 	for _, c := range []struct {
-		health               client.Health
+		condition            condition.Condition
 		playground, newcomer bool
 		lines                int
 		want                 string
 	}{
-		{healthy, true, false, 1, "Cluster lab: n1 is the leader, 2 of 3 voters are up."},
-		{leaderless, false, false, 1, "Cluster lab has no leader; 1 of 3 voters are up."},
-		{client.Health{}, false, false, 2, "localhost:8080 does not answer"},
-		{client.Health{}, false, true, 2, "\n  kv repl localhost:8081"},
+		{healthy, true, false, 1, "Cluster lab: n1 is the leader, 3 of 3 voters are up."},
+		{lab(client.RoleLeader, down(1), "n1", "n2", "n3"), true, false, 2,
+			"2 of 3 voters are up.\nn3 answers this shell, but"},
+		{lab(client.RoleCandidate, down(2), "n1", "n2", "n3"), false, false, 2,
+			"Cluster lab has no leader; 1 of 3 voters are up."},
+		{condition.Condition{}, false, false, 2, "localhost:8080 does not answer"},
+		{condition.Condition{}, false, true, 2, "\n  kv repl localhost:8081"},
 		{healthy, false, true, 3, "`members`"},
 		{healthy, true, true, 3, "`kill n1`"},
 	} {
-		got := greeting(c.health, []string{"localhost:8080"}, c.playground, c.newcomer)
+		got := greeting(c.condition, []string{"localhost:8080"}, c.playground, c.newcomer)
 		if len(got) != c.lines || !strings.Contains(strings.Join(got, "\n"), c.want) {
 			t.Errorf("%+v: greeted with %q, want %d lines with %q", c, got, c.lines, c.want)
 		}

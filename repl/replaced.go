@@ -3,15 +3,18 @@ package repl
 import (
 	"context"
 	"strings"
+	"time"
 
 	"kv/client"
+	"kv/repl/internal/background"
+	"kv/repl/internal/condition"
 )
 
 // playgroundName is the name of the cluster of every playground.
 const playgroundName = "playground"
 
 // isReset reports whether a playground's Reset has replaced one cluster by another. It keeps the first half of the ID.
-func isReset(before, now client.Health) bool {
+func isReset(before, now condition.Condition) bool {
 	half := before.ClusterID[:len(before.ClusterID)/2]
 	return now.ClusterName == playgroundName && now.ClusterID != before.ClusterID &&
 		half != "" && strings.HasPrefix(now.ClusterID, half)
@@ -29,17 +32,19 @@ func (p *prompt) rejoin(ctx context.Context) bool {
 		return false
 	}
 	defer probe.Close()
-	ctx, cancel := context.WithTimeout(ctx, healthWait)
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	h, err := probe.Health(ctx)
-	if err != nil || !isReset(p.reached, h) {
+	fresh := condition.Condition{ClusterName: h.ClusterName, ClusterID: h.ClusterID}
+	if err != nil || !isReset(p.reached, fresh) {
 		return false
 	}
+	background.In(env).End(background.Replaced)
 	_, _ = p.session.Ask(ctx, "load stop") // fails if none is running
 	p.cluster.Client.Reconnect()
 	env.History.Reset()
 	env.State.FailedWrite.Store(nil)
-	p.reached, p.lags = h, lags{}
+	p.reached = fresh
 	if env.Person() {
 		env.Above("A lesson has begun on a fresh cluster. This shell goes on with that one.\n")
 	}

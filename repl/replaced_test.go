@@ -3,17 +3,17 @@ package repl
 import (
 	"testing"
 
-	"kv/client"
+	"kv/repl/internal/condition"
 )
 
 func TestIsReset(t *testing.T) {
-	health := func(name, id string) (h client.Health) {
+	health := func(name, id string) (h condition.Condition) {
 		h.ClusterName, h.ClusterID = name, id
 		return h
 	}
 	before := health(playgroundName, "0123456700000000")
 	for what, c := range map[string]struct {
-		now  client.Health
+		now  condition.Condition
 		want bool
 	}{
 		"a lesson's cluster": {health(playgroundName, "01234567ffffffff"), true},

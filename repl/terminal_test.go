@@ -34,6 +34,9 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	if address := os.Getenv(shellAddress); address != "" {
+		os.Exit(remoteShell(address))
+	}
 	if os.Getenv(shellNodes) != "" {
 		testsched.Spread()
 		os.Exit(shell())
@@ -224,7 +227,7 @@ func TestInterrupt(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ line, shown, after string }{
-		{"watch", `^Watching. Press Ctrl-C to stop.$`, `to stop.\n.*>$`},
+		{"watch -count 9", `^Watching. Press Ctrl-C to stop.$`, `to stop.\n.*>$`},
 		{"every 10ms echo tick", `^tick$`, `echo tick\ntick\n.*>$`}, // each in the place of the last
 		{"every 10ms echo tock | cat", `^tock$`, `cat\ntock\n.*>$`},
 		// Between two commands, Ctrl-C causes no error. After a long path, the error wraps at any space.
@@ -240,6 +243,28 @@ func TestInterrupt(t *testing.T) {
 	if screen := x.Screen(); strings.Contains(screen, "\nnever") {
 		t.Errorf("the script went on:\n%s", screen)
 	}
+	x.leave()
+}
+
+// TestWatchInTheBackground: a person types commands while a watch shows their changes.
+func TestWatchInTheBackground(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, 1)
+	x.Press("watch users/\r")
+	x.Wait(`^Watching. You can type .*\n\[watch users/\] playground .*>$`)
+	x.Press("put users/eve 1\rget half")
+	x.Wait(`^OK .*\nput  users/eve  1  revision \d+\n\[watch users/\] playground .*> get half`)
+	x.Press("\x03every 10ms echo tick\r") // the first Ctrl-C drops the line, and the second one ends the command
+	x.Wait(`^tick$`)
+	x.Press("\x03")
+	x.Wait(`^tick\n\[watch users/\] playground .*>$`)
+	x.Press("delete users/eve\r")
+	x.Wait(`^delete  users/eve .*\n\[watch users/\] playground .*>$`)
+	x.Press("\x03")
+	x.Wait("^`watch users/` has ended.\nplayground .*>$")
+
+	x.Press("watch\rlearn 1.1\r")
+	x.Wait("^`watch` has ended, because the cluster was replaced.")
 	x.leave()
 }
 

@@ -43,7 +43,7 @@ func contextCommand(shell *switcher) *command.Command {
 			return c.run
 		},
 		Words: func(_ context.Context, env *command.Env, name string) (names []string) {
-			if name != "CLUSTER" || env.Host == nil {
+			if name != "CLUSTER" || env.IsGuest() {
 				return nil
 			}
 			if saved, err := profile.ReadContexts(); err == nil {
@@ -90,7 +90,7 @@ func absolutePath(file string) (string, error) {
 }
 
 func (c *contextCall) run(ctx context.Context, env *command.Env, args []string) (any, error) {
-	if env.Host == nil {
+	if env.IsGuest() {
 		return nil, errors.New("contexts and logins are not available here")
 	}
 	format := c.added.Output

@@ -16,7 +16,7 @@ func addConnect(group *command.Group, shell *switcher) {
 	group.Commands = append(group.Commands, &command.Command{
 		Name: "connect", Args: "CLUSTER", Hidden: true, Help: "Continue a script at HOST:PORT, or with a context.",
 		Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			if env.Person() || env.Host == nil {
+			if env.Person() || env.IsGuest() {
 				return nil, errors.New("connect works in scripts only; write `context use NAME` or `context use HOST:PORT`")
 			}
 			if args[0] == "" {

@@ -67,7 +67,7 @@ func (s streams) session(subcommand string) *script.Session {
 	}
 	check := session.Check
 	session.Check = func(ctx context.Context, env *command.Env, c *command.Command) error {
-		if env.Host == nil && c != version && slices.Contains(programs.Commands, c) { // at the page of `kv source`
+		if env.IsGuest() && c != version && slices.Contains(programs.Commands, c) { // at the page of `kv source`
 			return fmt.Errorf("`kv %s` uses files or programs, which are not available here", c.Name)
 		}
 		return check(ctx, env, c)

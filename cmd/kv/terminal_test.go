@@ -52,6 +52,8 @@ func TestReadmeConversation(t *testing.T) {
 		if prompt, command, ok := strings.Cut(strings.TrimSpace(line), "> "); ok && strings.HasPrefix(prompt, "playground ") {
 			x.Wait(`^playground n\d\[leader\] .*` + regexp.QuoteMeta(prompt[len(prompt)-3:]) + `>$`)
 			x.Press(command + "\r")
+		} else if strings.Contains(line, "leads now") {
+			x.Wait(`leads now`)
 		}
 	}
 	x.Wait(`(?s)> why\n.*\nplayground .*>$`)

@@ -17,6 +17,7 @@ import (
 	"kv/client"
 	"kv/repl/check"
 	"kv/repl/command"
+	"kv/repl/internal/waiting"
 	"kv/repl/load"
 	"kv/repl/print"
 )
@@ -86,7 +87,7 @@ func (r *run) String() string {
 // verdict.
 func (r *run) answers(ctx context.Context, env *command.Env, page string) iter.Seq2[any, error] {
 	return func(yield func(any, error) bool) {
-		ctx, cancel := context.WithCancel(ctx)
+		ctx, cancel := context.WithCancel(waiting.Off(ctx)) // the run tells what happens
 		defer cancel()
 		reading := true
 		r.emit = func(answer any) {

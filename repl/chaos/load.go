@@ -15,6 +15,7 @@ import (
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/internal/running"
+	"kv/repl/internal/waiting"
 	"kv/repl/load"
 	"kv/repl/print"
 )
@@ -100,7 +101,7 @@ func startClients(ctx context.Context, c *client.Client, flags *loadFlags, cfg l
 	}
 	cfg.KV = all.connections
 	var err error
-	if all.Load, err = load.Start(ctx, cfg); err != nil {
+	if all.Load, err = load.Start(waiting.Off(ctx), cfg); err != nil {
 		all.close()
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
 )
 
 // Commands are the commands of this package.
@@ -26,10 +27,8 @@ type view struct {
 
 	// peers is what the members that answer have found at the addresses of their -peers.
 	peers []command.Answer[*kvv1.PeerCheck]
-	// network is the quorum that the faults of a playground leave; zero elsewhere.
-	network Quorum
-	// held: a playground holds messages.
-	held bool
+	// faults are those of a playground; zero elsewhere.
+	faults condition.Faults
 	// credentials are those in the file of this client; nil in an open cluster.
 	credentials *client.Credentials
 	// notRenewed is why they were not renewed when that was due.
@@ -62,10 +61,13 @@ func (v view) behind(applied uint64) uint64 {
 	return committed - min(committed, applied)
 }
 
-// reaches reports whether the leader is in contact with a member, or is that member. A leader that
-// was elected just now has not contacted the members that follow it.
-func (v view) reaches(i int) bool {
-	m, own := v.Members[i], v.own[i].Value
-	follows := v.Leader.Name != "" && own.Leader.Name == v.Leader.Name && own.Leader.Term == v.Leader.Term
-	return v.FromLeader && (m.Reachable || m.Role == client.RoleLeader || m.NeverContacted && follows)
+// condition returns what the view says about the cluster.
+func (v view) condition() condition.Condition {
+	return condition.Assess(condition.Facts{Membership: v.Membership, Own: v.own, Etcd: v.etcd, Faults: v.faults})
 }
+
+// reaches reports whether the leader is in contact with a member, or is that member.
+func (v view) reaches(i int) bool { return v.FromLeader && v.condition().Members[i].InContact }
+
+// quorum counts the voters that can work together.
+func (v view) quorum() Quorum { return v.condition().Quorum }

@@ -109,17 +109,10 @@ func (v view) judgeEtcd(took time.Duration, failed error) []finding {
 	return append(found, v.judgeVersions()...)
 }
 
-// judgeEtcdMajority counts the voters that answer this client. If the cluster works, the others may well be running.
+// judgeEtcdMajority counts the voters that answer this client and follow the leader. If the cluster works, the others
+// may well be running.
 func (v view) judgeEtcdMajority(works bool) finding {
-	var q Quorum
-	for i, m := range v.Members {
-		if m.Voter {
-			q.Voters++
-			if v.own[i].Err == nil {
-				q.Reachable++
-			}
-		}
-	}
+	q := v.quorum()
 	switch text := q.String(); {
 	case !q.Majority() && !works:
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}

@@ -31,6 +31,9 @@ type (
 	memberFacts struct {
 		Behind  uint64         `json:"behind"`
 		Stalled print.Duration `json:"stalled_ms"`
+		// These are left out unless the disk or the link to the leader is slow.
+		Sync      print.Duration `json:"sync_ms,omitzero"`
+		RoundTrip print.Duration `json:"round_trip_ms,omitzero"`
 	}
 	quotaFacts struct {
 		Live  uint64 `json:"live_bytes"`
@@ -55,12 +58,15 @@ func (v view) facts(took time.Duration, failed error) map[string]any {
 		facts["writes"] = writeFacts{print.Duration(took)}
 	}
 	var term uint64
-	for _, own := range v.own {
+	for i, own := range v.own {
 		s := own.Value
 		if own.Err != nil {
 			continue
 		}
-		facts[own.Member] = memberFacts{v.behind(s.AppliedIndex), print.Duration(s.Stalled)}
+		facts[own.Member] = memberFacts{
+			v.behind(s.AppliedIndex), print.Duration(s.Stalled),
+			print.Duration(s.SlowSync), print.Duration(v.Members[i].SlowRoundTrip),
+		}
 		if s.Role == client.RoleLeader && s.Term > term {
 			term, facts["leader"] = s.Term, leaderFacts{own.Member, s.Term}
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,16 +11,18 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/proto/fault"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
 var health = &command.Command{
 	Name: "health", Help: "Check the cluster and say how to fix it.",
 	More: "Asks all members and commits an entry that changes nothing. Warns of what will stop writes, such\n" +
-		"as a full quota or disk, or a certificate that expires. On etcd it only reads. The exit code is:\n" +
+		"as a full quota or disk, or a certificate that expires, and of slow disks and links. On etcd it\n" +
+		"only reads. The exit code is:\n" +
 		"  0  the cluster is healthy, or there are only warnings\n" +
 		"  1  a finding is bad\n" +
 		"  5  the cluster cannot commit",
@@ -44,11 +47,12 @@ var health = &command.Command{
 			return nil, &command.VerdictError{Text: text, Kind: command.Unavailable}
 		}
 		v.peers = v.checkPeers(ctx, env.Client)
+		endWait := waiting.For(ctx, "until each follower has stored an entry")
 		v.awaitProgress(ctx, env.Client.Members)
-		if p := env.Playground; p != nil {
-			v.network = QuorumNow(ctx, env)
-			v.held = slices.ContainsFunc(p.Faults(), func(f fault.Fault) bool { return f.Kind == fault.Hold })
-		}
+		endWait()
+		v.askAgain(ctx, env.Client)
+		v.faults = condition.FaultsOf(env.Playground)
+		condition.Said(env, v.condition())
 		v.notRenewed = env.Client.Renew(ctx)
 		v.credentials = env.Client.SavedCredentials()
 		findings := judge(v, took, failed)
@@ -112,7 +116,6 @@ func (f finding) Text() string {
 const (
 	manyBehind = 1000                   // entries
 	slowCommit = 500 * time.Millisecond // of a write to the disks of a majority
-	longStall  = 500 * time.Millisecond // of one disk operation
 	oldBackup  = 26 * time.Hour         // a day, and time for a late start and the backup itself
 )
 
@@ -159,12 +162,21 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 	case errors.Is(failed, client.ErrPermissionDenied):
 		return finding{warning, "writes", "not tested", "The test needs the grants -read health -write health."}
 	case failed != nil:
-		return finding{bad, "writes", print.Describe(failed).Error, ""}
+		return finding{bad, "writes", print.Describe(failed).Error, v.delay()}
 	case took > slowCommit:
-		return finding{warning, "writes", detail, "Check the disks, the network and the load."}
+		return finding{warning, "writes", detail, cmp.Or(v.delay(), "Check the disks, the network and the load.")}
 	default:
 		return finding{ok, "writes", detail, ""}
 	}
+}
+
+// delay says for whom each write has to wait, or is "" if no member is known to be the cause.
+func (v view) delay() string {
+	c := v.condition()
+	if c.Outlook() != condition.Writable || len(c.Delaying()) == 0 {
+		return ""
+	}
+	return strings.Join(c.Consequence(), " ")
 }
 
 func (v view) judgeLeader() finding {
@@ -180,24 +192,6 @@ func (v view) judgeLeader() finding {
 		f.Advice = "Wait for the election. `why election` explains the last one."
 	}
 	return f
-}
-
-// quorum counts the voters that the leader reaches or, without one, those that answer. A playground knows if fewer can
-// work together.
-func (v view) quorum() Quorum {
-	var q Quorum
-	for i, m := range v.Members {
-		if !m.Voter {
-			continue
-		}
-		if q.Voters++; v.reaches(i) || (!v.FromLeader && v.own[i].Err == nil && !v.isEmpty(i)) {
-			q.Reachable++
-		}
-	}
-	if v.network.Voters == q.Voters {
-		q.Reachable = min(q.Reachable, v.network.Reachable)
-	}
-	return q
 }
 
 func (v view) judgeMajority(failed error) finding {
@@ -216,7 +210,7 @@ func (v view) judgeMajority(failed error) finding {
 		return v.judgeLostMajority()
 	case !q.Majority():
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
-	case !v.FromLeader && v.network.Voters > 0:
+	case !v.FromLeader && v.faults.Links != nil:
 		return finding{warning, "majority", text + "; they have no leader yet", ""}
 	case !v.FromLeader:
 		return finding{warning, "majority", fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other", q.Reachable, print.Count(q.Voters, "voter")),
@@ -232,7 +226,7 @@ func (v view) judgeMajority(failed error) finding {
 
 // unlessHeld returns advice about entries that are not stored, or the likelier cause in a playground that holds messages.
 func (v view) unlessHeld(advice string) string {
-	if v.held {
+	if v.faults.Held {
 		return "Messages are held: `deliver` or `release` them."
 	}
 	return advice
@@ -253,9 +247,7 @@ func (v view) judgeMember(i int) (found []finding) {
 		return append(found, v.judgeSilence(i))
 	}
 	found = append(found, judgeResources(m.Name, own.Value.Resources)...)
-	if own.Value.Stalled > longStall {
-		found = append(found, finding{warning, m.Name, fmt.Sprintf("its disk has been busy with one write for %v", print.Duration(own.Value.Stalled)), "Check the disk of " + m.Name + "."})
-	}
+	found = append(found, v.judgeSpeed(i)...)
 	if id := own.Value.WantedBy; id != "" {
 		detail := "the members of another cluster, " + id + ", take it for one of theirs"
 		found = append(found, finding{bad, m.Name, detail, rejoin(m.Name, own.Value)})
@@ -267,7 +259,11 @@ func (v view) judgeMember(i int) (found []finding) {
 		found = append(found, finding{warning, m.Name, "it runs, but other members cannot connect to it at " + tried, "If it has moved, `join` its client address."})
 	}
 	if v.FromLeader && !v.reaches(i) {
-		found = append(found, finding{warning, m.Name, "it runs, but the leader does not reach it", "Check the network between the nodes."})
+		detail := "it runs, but the leader does not reach it"
+		if m.Role == client.RoleLeader {
+			detail = "it still leads, but does not reach a majority"
+		}
+		found = append(found, finding{warning, m.Name, detail, "Check the network between the nodes."})
 	}
 	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !m.Stalled {
 		found = append(found, finding{warning, m.Name, print.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
@@ -278,6 +274,27 @@ func (v view) judgeMember(i int) (found []finding) {
 	}
 	if !m.Voter {
 		found = append(found, finding{ok, m.Name, "a learner, which gets its vote once it has caught up", ""})
+	}
+	return found
+}
+
+// judgeSpeed returns the findings about the disk of a member, and about its link to the leader.
+func (v view) judgeSpeed(i int) (found []finding) {
+	c, own := v.condition(), v.own[i].Value
+	m := c.Members[i]
+	checkDisk := "Check the disk of " + m.Name + "."
+	switch {
+	case own.Stalled >= condition.SlowSync && own.Stalled >= m.Took:
+		detail := fmt.Sprintf("its disk has been busy with one write for %v", print.Duration(own.Stalled))
+		found = append(found, finding{warning, m.Name, detail, checkDisk})
+	case m.Trouble == condition.SlowDisk:
+		detail := fmt.Sprintf("its disk is slow: a sync takes %v", print.Duration(m.Took))
+		found = append(found, finding{warning, m.Name, detail, checkDisk})
+	}
+	if roundTrip := v.Members[i].SlowRoundTrip; roundTrip > 0 && v.reaches(i) {
+		detail := fmt.Sprintf("its link to the leader is slow: a round trip takes %v", print.Duration(roundTrip))
+		advice := "Check the network between " + c.Leader + " and " + m.Name + "."
+		found = append(found, finding{warning, m.Name, detail, advice})
 	}
 	return found
 }

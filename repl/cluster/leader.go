@@ -9,6 +9,7 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
 	"kv/repl/internal/whois"
 	"kv/repl/print"
 )
@@ -39,7 +40,7 @@ var leader = &command.Command{
 			}
 			return nil, kverr.ErrNoLeader.Withf("%s", text)
 		}
-		if q := (Quorum{h.Voters, h.Reachable}); !h.Quorum && !q.Majority() {
+		if q := (Quorum{Voters: h.Voters, Reachable: h.Reachable}); !h.Quorum && !q.Majority() {
 			env.Note("%s has no contact with a majority: %s.", h.Leader.Name, q)
 		}
 		return leading{
@@ -91,6 +92,7 @@ var transfer = &command.Command{
 		if err != nil {
 			return nil, err
 		}
+		condition.SaidLeader(env, l.Name)
 		return transferred{Name: l.Name, Address: l.Address, Term: l.Term, Leader: l.Name}, nil
 	},
 }

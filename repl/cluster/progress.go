@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/repl/command"
+	"kv/repl/internal/condition"
 )
 
 const (
@@ -60,18 +62,27 @@ func (v *view) awaitProgress(ctx context.Context, members func(context.Context) 
 	}
 }
 
-// idleVoters returns the voters that the leader reaches, but that cannot help to commit.
-func (v view) idleVoters() (names []string) {
-	for i, m := range v.Members {
-		if m.Voter && v.reaches(i) && (m.Stalled || v.own[i].Value.Resources.Failure != "") {
-			names = append(names, m.Name)
+// askAgain asks the members that have answered for their status once more. A member knows how long a sync takes only
+// once that has ended or has lasted for a while, which is so after awaitProgress.
+func (v *view) askAgain(ctx context.Context, c *client.Client) {
+	var names []string
+	for _, own := range v.own {
+		if own.Err == nil {
+			names = append(names, own.Member)
 		}
 	}
-	return names
+	for _, now := range command.AskMembers(ctx, names, c.Status) {
+		v.own[slices.Index(v.Names(), now.Member)] = now
+	}
+}
+
+// idleVoters returns the voters that the leader reaches, but that cannot help to commit.
+func (v view) idleVoters() []string {
+	if !v.FromLeader {
+		return nil
+	}
+	return condition.Names(v.condition().Idle())
 }
 
 // blocked reports whether the leader reaches a majority, but too few of those voters store entries.
-func (v view) blocked() bool {
-	q := v.quorum()
-	return q.Majority() && q.Reachable-len(v.idleVoters()) < q.Needed()
-}
+func (v view) blocked() bool { return v.condition().Outlook() == condition.Blocked }

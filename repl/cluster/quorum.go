@@ -9,45 +9,20 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
 	"kv/repl/print"
 )
 
-// Quorum is how many voters a cluster has, and how many of them can work together. It is zero if
-// that is not known.
-type Quorum struct {
-	Voters    int `json:"voters"`
-	Reachable int `json:"reachable"`
-}
-
-// Needed returns how many voters are a majority.
-func (q Quorum) Needed() int { return q.Voters/2 + 1 }
-
-// Majority reports whether the cluster can elect a leader and accept writes.
-func (q Quorum) Majority() bool { return q.Reachable >= q.Needed() }
-
-// Tolerated returns how many more voters may fail before the majority is lost.
-func (q Quorum) Tolerated() int { return max(0, q.Reachable-q.Needed()) }
-
-// String puts the numbers into words.
-func (q Quorum) String() string { return q.words(are(q.Reachable)) }
-
-func (q Quorum) words(verb string) string {
-	return fmt.Sprintf("%d of %s %s reachable, %d %s needed", q.Reachable, print.Count(q.Voters, "voter"), verb, q.Needed(), are(q.Needed()))
-}
-
-func are(n int) string {
-	if n == 1 {
-		return "is"
-	}
-	return "are"
-}
+// Quorum is how many voters a cluster has, and how many of them can work together. It is zero if that is not known.
+// Its fields are Voters and Reachable, and its methods Needed, Majority, Tolerated and String.
+type Quorum = condition.Quorum
 
 // topology is what a majority depends on. Learners do not count.
 type topology struct {
 	voters []voter
 	// linked reports whether messages pass between two voters in both directions; nil if they
 	// pass between all.
-	linked func(a, b string) bool
+	linked condition.Links
 	// leader is the name of the leader, "" if none is known.
 	leader string
 }
@@ -57,8 +32,6 @@ type voter struct {
 	up   bool
 }
 
-// quorum counts the voters that the leader reaches. If that is no majority, the leader will not stay, and it counts those
-// that the best placed voter reaches.
 func (t topology) quorum() Quorum {
 	var up []string
 	for _, v := range t.voters {
@@ -66,32 +39,14 @@ func (t topology) quorum() Quorum {
 			up = append(up, v.name)
 		}
 	}
-	q := Quorum{Voters: len(t.voters), Reachable: len(reachedBy(t.leader, up, t.linked))}
-	if !slices.Contains(up, t.leader) || !q.Majority() {
-		q.Reachable = len(Connected(up, t.linked))
-	}
-	return q
+	return Quorum{Voters: len(t.voters), Reachable: len(t.linked.Together(up, len(t.voters), t.leader))}
 }
 
 // Connected returns those of the running members that can work together: the ones that the best connected
 // member reaches. A leader needs no more than that. linked reports whether messages pass
 // between two members in both directions; nil if they pass between all.
 func Connected(running []string, linked func(a, b string) bool) []string {
-	var best []string
-	for _, leader := range running {
-		reached := reachedBy(leader, running, linked)
-		if len(reached) > len(best) {
-			best = reached
-		}
-	}
-	return best
-}
-
-// reachedBy returns a member and those of the running ones that are linked to it.
-func reachedBy(member string, running []string, linked func(a, b string) bool) []string {
-	return slices.DeleteFunc(slices.Clone(running), func(name string) bool {
-		return name != member && linked != nil && !linked(member, name)
-	})
+	return condition.Links(linked).Largest(running)
 }
 
 // Change is something that happens to the members or to the network between them.
@@ -127,7 +82,12 @@ func (t *topology) apply(change Change) (loses bool, effect string) {
 	before := t.quorum()
 	change(t)
 	after := t.quorum()
-	effect = after.words("would be") + ". "
+	needed := "are"
+	if after.Needed() == 1 {
+		needed = "is"
+	}
+	effect = fmt.Sprintf("%d of %s would be reachable, %d %s needed. ",
+		after.Reachable, print.Count(after.Voters, "voter"), after.Needed(), needed)
 	if loses = before.Majority() && !after.Majority(); loses {
 		effect = "The cluster loses its majority: " + effect
 	}
@@ -153,8 +113,8 @@ func topologyOf(ctx context.Context, env *command.Env) *topology {
 	if p == nil {
 		return &topology{voters: askVoters(ctx, env)}
 	}
-	t := &topology{leader: p.Leader(), linked: func(a, b string) bool { return p.Network().Connected(a, b) }}
-	for _, name := range votersOf(p) {
+	t := &topology{leader: p.Leader(), linked: condition.LinksOf(p)}
+	for _, name := range condition.VotersOf(p) {
 		if !slices.Contains(p.Names(), name) { // another node has joined
 			t.voters = askVoters(ctx, env)
 			break
@@ -162,17 +122,6 @@ func topologyOf(ctx context.Context, env *command.Env) *topology {
 		t.voters = append(t.voters, voter{name, runs(p, name)})
 	}
 	return t
-}
-
-// votersOf returns the voters that the leader of a playground knows, or else a node that runs. It asks no node, since a
-// paused leader would not answer.
-func votersOf(p *playground.Cluster) []string {
-	for _, name := range append([]string{p.Leader()}, p.Names()...) {
-		if n := p.Node(name); n != nil && n.Err() == nil && len(n.Voters()) > 0 {
-			return n.Voters()
-		}
-	}
-	return nil
 }
 
 func runs(p *playground.Cluster, name string) bool {

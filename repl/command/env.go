@@ -116,6 +116,12 @@ type Guest struct {
 // Person reports whether a person types the commands.
 func (e *Env) Person() bool { return e.Above != nil }
 
+// IsGuest reports whether the commands come from a Guest, such as the page. They reach neither files nor programs.
+func (e *Env) IsGuest() bool { return e.Host == nil }
+
+// AtPrompt reports whether a person types the commands at the prompt of the shell, and not on the page.
+func (e *Env) AtPrompt() bool { return e.Person() && !e.IsGuest() }
+
 // State keeps what commands remember between two lines: one value of each type. It is safe for concurrent use; the
 // values must be, too.
 type State struct {
@@ -158,14 +164,22 @@ func Of[T any](s *State) *T {
 	return v
 }
 
+// All returns the session's values that implement an interface, in order of their creation.
+func All[T any](s *State) (all []T) {
+	for _, v := range s.all() {
+		if v, ok := v.(T); ok {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
 // Status returns what the values show in the prompt, in order of their creation.
 func (s *State) Status() []string {
 	var all []string
-	for _, v := range s.all() {
-		if v, ok := v.(Statuser); ok {
-			if text := v.Status(); text != "" {
-				all = append(all, text)
-			}
+	for _, v := range All[Statuser](s) {
+		if text := v.Status(); text != "" {
+			all = append(all, text)
 		}
 	}
 	return all
@@ -182,10 +196,8 @@ type Ran struct {
 
 // Ran reports a command that was run to the values that ask for it.
 func (s *State) Ran(r Ran) {
-	for _, v := range s.all() {
-		if v, ok := v.(Observer); ok {
-			v.Ran(r)
-		}
+	for _, v := range All[Observer](s) {
+		v.Ran(r)
 	}
 }
 
@@ -195,12 +207,10 @@ var ErrDeclined = errors.New("the command was not confirmed")
 // Follow reports a command that is about to run to the values that ask for it; see Follower.
 func (s *State) Follow(ctx context.Context, env *Env, text string, parsed *Parsed) (context.Context, func(error)) {
 	var all []func(error)
-	for _, v := range s.all() {
-		if v, ok := v.(Follower); ok {
-			var ended func(error)
-			ctx, ended = v.Follow(ctx, env, text, parsed)
-			all = append(all, ended)
-		}
+	for _, v := range All[Follower](s) {
+		var ended func(error)
+		ctx, ended = v.Follow(ctx, env, text, parsed)
+		all = append(all, ended)
 	}
 	return ctx, func(err error) {
 		for _, ended := range all {
@@ -212,11 +222,9 @@ func (s *State) Follow(ctx context.Context, env *Env, text string, parsed *Parse
 // Expand returns the command that a word stands for at the moment, "" for none. The session asks for a word that is
 // typed alone and is not the name of a command.
 func (s *State) Expand(word string) string {
-	for _, v := range s.all() {
-		if v, ok := v.(Expander); ok {
-			if text := v.Expand(word); text != "" {
-				return text
-			}
+	for _, v := range All[Expander](s) {
+		if text := v.Expand(word); text != "" {
+			return text
 		}
 	}
 	return ""

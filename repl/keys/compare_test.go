@@ -16,7 +16,8 @@ func TestCompareSince(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := transcript.Start(t, table, 1)
 		for _, key := range []string{"first", "second", "third"} {
-			seen.In(s.Env).Look(t.Context(), s.Env.Client)
+			status, _ := s.Env.Client.Status(t.Context(), "")
+			seen.In(s.Env).Note(status)
 			time.Sleep(40 * time.Second)
 			must(t, s, "put "+key+" v")
 		}

@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/background"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -16,7 +17,8 @@ import (
 var watch = &command.Command{
 	Name: "watch", Args: "[PREFIX]", Help: "Show changes as they happen.",
 	More: "Shows every change once and in order, until Ctrl-C. If a member fails, the watch continues at another\n" +
-		"one. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs.\n\n" +
+		"one. In a script, each line is put REV KEY VALUE or delete REV KEY, separated by tabs.\n" +
+		"Typed alone at the prompt, without a program or a count, it goes on while you type other commands.\n\n" +
 		"With -run, the program runs for one change after the other. It gets the value on standard input, and\n" +
 		"$KV_WATCH_TYPE (put or delete), $KV_WATCH_KEY, $KV_WATCH_VALUE and $KV_WATCH_REV; with -prev, also\n" +
 		"$KV_WATCH_PREV. If it fails, the watch ends with its exit code. To run a program without sh, write\n" +
@@ -53,11 +55,12 @@ var watch = &command.Command{
 			if *previous {
 				options = append(options, client.WatchPrev())
 			}
-			w, err := env.Client.Watch(ctx, keys, options...)
+			inBackground := background.Allowed(ctx) && count == 0 && !program.given()
+			w, err := openWatch(ctx, env.Client, keys, options, inBackground)
 			if err != nil {
 				return nil, err
 			}
-			if env.Person() && env.Screen {
+			if env.Person() && env.Screen && !inBackground {
 				_ = env.Print("Watching. Press Ctrl-C to stop.") // the first change meets the same error
 			}
 			events := print.Live[event](func(yield func(event, error) bool) {
@@ -80,6 +83,14 @@ var watch = &command.Command{
 			if program.given() {
 				return nil, program.runForEach(ctx, env, events)
 			}
+			if inBackground {
+				const greeting = "Watching. You can type commands meanwhile. Press Ctrl-C to stop."
+				name := "watch"
+				if len(args) > 0 {
+					name += " " + syntax.Quote(args[0])
+				}
+				return background.Answer{Name: name, Greeting: greeting, Changes: events, Stop: w.Close}, nil
+			}
 			return events, nil
 		}
 	},
@@ -93,6 +104,18 @@ var watch = &command.Command{
 		text = "This watches the keys that begin with `" + args[0] + "`. To repeat the command, write"
 		return text, "every 1s " + args[0]
 	},
+}
+
+// openWatch begins a watch. If it is to outlive its command, ctx ends only the search for a member.
+func openWatch(
+	ctx context.Context, c *client.Client, keys client.Range, options []client.WatchOption, outlives bool,
+) (*client.Watch, error) {
+	if outlives {
+		lasting, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		defer context.AfterFunc(ctx, cancel)()
+		ctx = lasting
+	}
+	return c.Watch(ctx, keys, options...)
 }
 
 // event is a change that is shown when it happens.

@@ -8,6 +8,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/marks"
+	"kv/repl/internal/observe"
 )
 
 // course is what a session knows about lessons.
@@ -27,8 +28,7 @@ type course struct {
 var (
 	_ command.Closer   = (*course)(nil)
 	_ command.Statuser = (*course)(nil)
-	_ command.Observer = (*course)(nil)
-	_ command.Follower = (*course)(nil)
+	_ observe.Observer = (*course)(nil)
 	_ command.Expander = (*course)(nil)
 )
 
@@ -79,7 +79,7 @@ func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, 
 	case r == nil:
 		return nil, errNoLesson
 	}
-	defer r.handTo(env)()
+	defer r.takeOver()()
 	return nil, change(r.current())
 }
 

@@ -10,7 +10,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/internal/requests"
+	"kv/repl/internal/observe"
 )
 
 // deed is a command that was run during a lesson, and what it has done.
@@ -44,28 +44,38 @@ func (d *deed) doesPartOf(in instruction) bool {
 		!slices.ContainsFunc(d.Args, isOther)
 }
 
-// Follow notes what a command does, and lets the current step judge it.
-func (c *course) Follow(
-	ctx context.Context, env *command.Env, text string, parsed *command.Parsed,
-) (context.Context, func(error)) {
-	if parsed.Name == "learn" || parsed.Command.RunsScript { // each command that they run is followed by itself
-		return ctx, func(error) {}
+// Observe notes what a command does, and lets the current step judge it. After a line that is no command, it reminds
+// the person of the step.
+func (c *course) Observe(ctx context.Context, o *observe.Command) context.Context {
+	switch {
+	case o.Asked:
+	case o.Parsed == nil:
+		o.AfterEnd(func(r observe.Result) {
+			if t := c.current(); t != nil && r.Err != nil {
+				t.tell(t.task.reminder())
+			}
+		})
+	case o.Runs() && o.Parsed.Name != "learn" && !o.Parsed.Command.RunsScript: // these run commands that are observed
+		ctx = c.follow(ctx, o)
 	}
-	d := &deed{text: text, env: env}
-	d.action, _ = actionOf(env, parsed) // the command reports that error
+	if see, isTapped := ctx.Value(tapKey{}).(tap); isTapped {
+		o.OnRequest(see.request)
+	}
+	return ctx
+}
+
+// follow returns the context for a command that may be a deed of the current step.
+func (c *course) follow(ctx context.Context, o *observe.Command) context.Context {
+	d := &deed{text: o.Text, env: o.Env}
+	d.action, _ = actionOf(o.Env, o.Parsed) // the command reports that error
 	t := c.current()
-	ran := func() {}
-	if t != nil {
-		if d.changes() {
-			d.before = situationOf(ctx, env)
-		}
-		ran = t.run.expectAnswer(d)
+	if t != nil && d.changes() {
+		d.before = situationOf(ctx, o.Env)
 	}
 	tapped, sent := collectWrites(ctx)
-	return tapped, func(err error) {
-		ran()
-		d.err, d.sent = err, sent()
-		if errors.Is(err, command.ErrDeclined) {
+	o.AfterEnd(func(r observe.Result) {
+		d.err, d.sent = r.Err, sent()
+		if r.Declined || errors.Is(r.Err, command.ErrDeclined) {
 			return
 		}
 		c.noteKeys(d, t)
@@ -74,9 +84,30 @@ func (c *course) Follow(
 		}
 		ctx := context.WithoutCancel(ctx) // a write that Ctrl-C has ended may do its step
 		if d.changes() {
-			d.after = situationOf(ctx, env)
+			d.after = situationOf(ctx, o.Env)
 		}
 		t.take(ctx, d)
+	})
+	return tapped
+}
+
+// tap is shown each request for keys of the commands in a context, in place of the tap of an outer context. The
+// function that it returns is called if the request succeeds. Neither may block.
+type tap func(*kvv1.Call) (succeeded func())
+
+type tapKey struct{}
+
+func withTap(ctx context.Context, see tap) context.Context {
+	return context.WithValue(ctx, tapKey{}, see)
+}
+
+// request is an observe.RequestObserver.
+func (see tap) request(call *kvv1.Call) func(string, bool) {
+	onSuccess := see(call)
+	return func(_ string, succeeded bool) {
+		if succeeded {
+			onSuccess()
+		}
 	}
 }
 
@@ -102,7 +133,7 @@ func collectWrites(ctx context.Context) (_ context.Context, end func() []write) 
 			}
 		}
 	}
-	return requests.Tap(ctx, see), func() []write {
+	return withTap(ctx, see), func() []write {
 		mu.Lock()
 		defer mu.Unlock()
 		ended = true
@@ -120,13 +151,6 @@ func (c *course) noteKeys(d *deed, t *turn) {
 	}
 	asks := func(s step) bool { return slices.ContainsFunc(s.script, same) }
 	c.keys.note(d.sent, t != nil && slices.ContainsFunc(t.lesson.steps, asks))
-}
-
-// Ran reminds a person of the step after a line that is no command.
-func (c *course) Ran(r command.Ran) {
-	if t := c.current(); t != nil && r.Parsed == nil && r.Err != nil {
-		t.tell(t.task.reminder())
-	}
 }
 
 // sleep returns after d, or when ctx ends.

@@ -13,7 +13,6 @@ import (
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/internal/requests"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -77,7 +76,7 @@ type ledger struct {
 
 // noting returns a context in which all commands count as a lesson's.
 func (k *ledger) noting(ctx context.Context) context.Context {
-	return requests.Tap(ctx, func(call *kvv1.Call) func() {
+	return withTap(ctx, func(call *kvv1.Call) func() {
 		writes := writesIn(call)
 		k.note(writes, true)
 		return func() {

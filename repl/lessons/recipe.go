@@ -12,6 +12,7 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
@@ -353,7 +354,7 @@ func (r *recipe) endPause(env *command.Env) bool {
 // it leaves out the commands that they have run. If strict is set, each command has to end as the lesson expects.
 func (r *recipe) play(ctx context.Context, env *command.Env, strict bool) error {
 	ctx = r.run.course.keys.noting(ctx)
-	defer r.awaiting("")
+	r.stopAwaiting()
 	for i, in := range r.step.script {
 		r.run.mu.Lock()
 		ran, begun := r.ran[i], len(r.ran) > 0
@@ -365,15 +366,13 @@ func (r *recipe) play(ctx context.Context, env *command.Env, strict bool) error 
 		switch {
 		case env.Person() && (ran || (in.role == wait && begun)):
 		case env.Person() && in.role == wait:
-			waiting, cancel := context.WithTimeout(ctx, lookWait)
-			_, _ = env.Ask(waiting, in.Text) // the person may have changed what it waits for
+			looking, cancel := context.WithTimeout(ctx, lookWait)
+			_ = in.await(looking, env) // the person may have changed what it waits for
 			cancel()
 		case in.role == act || (in.fails() && in.action.writes()): // such a write is a part of the way
-			r.awaiting("")
 			err = r.perform(ctx, env, in, strict)
 		default:
-			r.awaiting(in.awaited())
-			_, err = env.Ask(ctx, in.Text)
+			err = in.await(ctx, env)
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -389,11 +388,18 @@ func (r *recipe) play(ctx context.Context, env *command.Env, strict bool) error 
 	return nil
 }
 
-// awaiting notes what play waits for, "" for nothing.
-func (r *recipe) awaiting(text string) {
+// stopAwaiting notes that the step no longer waits for a goal, because a `learn` command plays it.
+func (r *recipe) stopAwaiting() {
 	r.run.mu.Lock()
 	defer r.run.mu.Unlock()
-	r.awaitText(text)
+	r.awaitText("")
+}
+
+// await waits until an expectation is met, and tells a person what it is waiting for.
+func (in instruction) await(ctx context.Context, env *command.Env) error {
+	defer waiting.For(ctx, in.awaited())()
+	_, err := env.Ask(ctx, in.Text)
+	return err
 }
 
 // perform shows a command and runs it, once a second until it ends as it should or its time is over.
@@ -417,7 +423,6 @@ func (r *recipe) perform(ctx context.Context, env *command.Env, in instruction, 
 		if !time.Now().Before(end) {
 			break
 		}
-		r.awaiting(in.awaited())
 	}
 	if !strict && len(r.goals) > 0 { // they judge how it has ended
 		return nil

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"kv/node/playground"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	conditions "kv/repl/internal/condition"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
@@ -43,6 +44,7 @@ func (r *run) replay(ctx context.Context, env *command.Env, at int, reason strin
 	}
 	r.setReplaying(doing)
 	defer r.setReplaying("")
+	defer waiting.For(ctx, "until the lesson has reached that step")()
 	l, err := r.course.playUpTo(ctx, env, r.lesson, at, fresh)
 	if err != nil {
 		r.current().lose()
@@ -158,17 +160,7 @@ func lastIndex(p *playground.Cluster, name string) uint64 {
 	return n.Stats().Status.GetLastLogIndex()
 }
 
-// lacksMajority reports whether no node leads, and too few voters run to elect one.
+// lacksMajority reports whether no node leads, and too few voters can work together to elect one.
 func lacksMajority(p *playground.Cluster) bool {
-	running := runningNodes(p)
-	canWin := func(name string) bool {
-		n := p.Node(name)
-		if n == nil {
-			return false
-		}
-		voters := n.Voters()
-		all := len(voters)
-		return len(slices.DeleteFunc(voters, func(v string) bool { return !slices.Contains(running, v) })) > all/2
-	}
-	return p.Leader() == "" && !slices.ContainsFunc(running, canWin)
+	return p.Leader() == "" && !conditions.QuorumOf(p).Majority()
 }

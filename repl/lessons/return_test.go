@@ -182,8 +182,6 @@ func TestWaiting(t *testing.T) {
 		}
 		s.types("learn skip")
 		s.isAt(3)
-		s.tries("learn 1.3; learn skip; put city Oslo")
-		s.saw("Waiting until `put city Oslo` gives up.\\s+error") // before the command has ended
 	})
 }
 

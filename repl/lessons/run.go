@@ -8,6 +8,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/waiting"
 )
 
 // pause is the time between two looks whether a step is done.
@@ -26,13 +27,11 @@ type run struct {
 
 	endWatch func() // guarded by course.acting; ends the goroutine that looks
 
-	mu        sync.Mutex   // also guards what the turns and their tasks change
-	turn      *turn        // guarded by mu; never nil once the run has begun
-	watched   bool         // guarded by mu; the person takes the steps, and no `learn` command does
-	learning  *command.Env // guarded by mu; see handTo; nil while no `learn` command runs
-	replaying string       // guarded by mu; says to which step the lesson is being played, or is ""
-	slow      []*running   // guarded by mu; the commands that are running, and may take long
-	left      []string     // guarded by mu; the nodes that were there when the lesson was finished
+	mu        sync.Mutex // also guards what the turns and their tasks change
+	turn      *turn      // guarded by mu; never nil once the run has begun
+	watched   bool       // guarded by mu; the person takes the steps, and no `learn` command does
+	replaying string     // guarded by mu; says to which step the lesson is being played, or is ""
+	left      []string   // guarded by mu; the nodes that were there when the lesson was finished
 }
 
 // newRun returns a run that has not begun. It lasts longer than ctx.
@@ -44,7 +43,7 @@ func newRun(ctx context.Context, c *course, env *command.Env, l *lesson, fresh b
 
 // begin gets the cluster ready for a step, and shows that step.
 func (r *run) begin(ctx context.Context, at int) error {
-	defer announceDelay(r.env, "Preparing the lesson")()
+	defer waiting.For(ctx, "until the lesson is prepared")()
 	l, err := r.course.playUpTo(ctx, r.env, r.lesson, at, r.fresh)
 	if err != nil {
 		return err
@@ -134,19 +133,10 @@ func (r *run) setWatched(watched bool) {
 	r.watched = watched
 }
 
-// handTo lets a `learn` command take the steps in place of the person, until takeBack is called.
-func (r *run) handTo(env *command.Env) (takeBack func()) {
-	setLearning := func(env *command.Env) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.learning = env
-	}
+// takeOver lets a `learn` command take the steps in place of the person, until giveBack is called.
+func (r *run) takeOver() (giveBack func()) {
 	r.unwatch()
-	setLearning(env)
-	return func() {
-		setLearning(nil)
-		r.watch()
-	}
+	return r.watch
 }
 
 // lookNow makes the goroutine look without its pause.

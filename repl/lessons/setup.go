@@ -10,6 +10,7 @@ import (
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/waiting"
 )
 
 // catchUpTimeout bounds the wait for a node that has all keys. It is longer than an election.
@@ -62,16 +63,11 @@ func errNeedsFresh(advice string) error {
 	return errors.New("this lesson destroys data, so it needs a fresh, temporary cluster; " + advice)
 }
 
-// announceDelay tells a person what kv is doing, unless stop is called soon.
-func announceDelay(env *command.Env, doing string) (stop func() bool) {
-	return time.AfterFunc(patience, func() { interject(env, doing+" takes some seconds.") }).Stop
-}
-
 // catchUp ends all faults, as the lesson does in any case, and waits until a node has applied all writes.
 func catchUp(ctx context.Context, env *command.Env) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	defer announceDelay(env, "Looking for keys of yours")()
+	defer waiting.For(ctx, "until a node can list your keys")()
 	_ = repairNodes(ctx, env.Playground) // a majority is enough
 	_, err := env.Client.List(ctx, "", client.CountOnly())
 	return err
@@ -141,7 +137,7 @@ func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
 		}
 	}
 	c.end()
-	defer announceDelay(env, "Repairing the cluster")()
+	defer waiting.For(ctx, "until the cluster is repaired")()
 	answer := page(repaired)
 	if fresh {
 		answer = replaced + " " + answer

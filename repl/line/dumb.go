@@ -34,7 +34,7 @@ func (e *Editor) readDumb(question string) (string, error) {
 		switch {
 		case len(row) == cutRow:
 			e.write("Nothing has run: this terminal cuts a row after 4095 bytes. Use `put KEY -file FILE`.\n")
-			return "", ErrInterrupted
+			return text, ErrInterrupted
 		case question == "" && e.cfg.Unfinished(text):
 			text += "\n"
 			e.write(e.hintForSecondRow(text) + nextRowPrompt)

@@ -104,8 +104,8 @@ func Open(cfg Config) (*Editor, error) {
 // Read returns the next text. It can have several rows. question replaces the prompt for this text, and
 // turns off completion, hints and history; "" asks with the prompt.
 //
-// The error is ErrInterrupted after Ctrl-C, and io.EOF after Ctrl-D on an empty line, after Close, or when
-// the terminal is gone.
+// The error is ErrInterrupted after Ctrl-C, which comes with the text that was dropped. It is io.EOF after Ctrl-D on an
+// empty line, after Close, or when the terminal is gone.
 func (e *Editor) Read(question string) (string, error) {
 	if isDumb() {
 		return e.readDumb(question)
@@ -117,7 +117,7 @@ func (e *Editor) Read(question string) (string, error) {
 		line, err := e.readline.ReadlineWithDefault(text)
 		switch {
 		case errors.Is(err, readline.ErrInterrupt):
-			return "", ErrInterrupted
+			return line, ErrInterrupted
 		case err != nil:
 			return "", io.EOF
 		case !e.external:

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"kv/client"
 	"kv/node/playground"
-	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
 	"kv/repl/internal/requests"
 	"kv/repl/internal/running"
 	"kv/repl/internal/slowmotion"
@@ -37,7 +38,10 @@ type collector struct {
 	mu        sync.Mutex // guards all below
 	members   map[string]*seen
 	cluster   client.Membership
-	clusterID string // of the first answer
+	listedAt  time.Time // when cluster was asked for; zero if the last request has failed
+	etcd      bool
+	ended     map[uint64]time.Time // see endTerms
+	clusterID string               // of the first answer
 	request   requestFollower
 	keys      keyList
 	listed    uint64 // the revision of keys
@@ -69,7 +73,7 @@ func (r *rate) update(value uint64) bool {
 func newCollector(ctx context.Context, env *command.Env) *collector {
 	c := &collector{env: env, story: trace.Follow(env.Client), members: make(map[string]*seen)}
 	c.request = requestFollower{log: requests.Of(env), since: time.Now()}
-	c.keys = unlistedKeys()
+	c.keys, c.ended = unlistedKeys(), make(map[uint64]time.Time)
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.known = make(chan struct{})
 	c.answer = sync.OnceFunc(func() { close(c.known) })
@@ -133,16 +137,16 @@ func (c *collector) every(ctx context.Context, pause time.Duration, do func(cont
 
 // askCluster learns who the members are.
 func (c *collector) askCluster(ctx context.Context) {
+	asked := time.Now()
 	m, err := c.env.Client.Members(ctx)
-	if err != nil {
-		return
-	}
+	isEtcd := err == nil && c.env.Client.IsEtcd(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.isOfAnother(m.Header) {
+	if err != nil || c.isOfAnother(m.Header) {
+		c.listedAt = time.Time{}
 		return
 	}
-	c.cluster = m
+	c.cluster, c.listedAt, c.etcd = m, asked, isEtcd
 	for name, s := range c.members {
 		if !slices.Contains(m.Names(), name) {
 			s.forget()
@@ -227,16 +231,21 @@ func (c *collector) frame() frame {
 		}
 	}
 	f.keyList, f.Load = c.keys, command.Of[running.Load](c.env.State).Load()
-	f.Members, f.StatusOnly = c.describe(), c.statusOnly.Load()
+	now := c.assess()
+	f.Members, f.StatusOnly = c.describe(now), c.statusOnly.Load()
+	f.Quorum = quorum{now.Needed(), now.Reachable, now.Voters}
+	if !f.Playground { // there the picture shows the faults
+		f.Trouble, f.HiddenLeader = strings.Join(now.Sentences(), " "), hiddenLeader(now)
+		c.endTerms(f.Leaders, now)
+	}
 	f.Cluster, f.ClusterName, f.Request = c.clusterID, c.cluster.ClusterName, c.request.next(f.Members, c.cluster)
 	if f.StatusOnly {
-		f.Quorum, f.Now = c.assessStatus(f.Members)
+		f.Now = c.headlineOfStatus(now)
 		return f
 	}
-	f.Quorum = quorumOf(f.Members)
 	for _, m := range f.Members {
 		// A member counts the reads that it rejects, too. Without a majority these are all but the stale ones.
-		if s := c.members[m.Name]; s != nil && m.Reachable && f.Quorum.Reachable >= f.Quorum.Needed {
+		if s := c.members[m.Name]; s != nil && m.Reachable && now.Majority() {
 			f.Reads += s.reads.second
 			f.WriteMs = max(f.WriteMs, s.writeMs)
 		}
@@ -248,7 +257,7 @@ func (c *collector) frame() frame {
 }
 
 // describe returns the members and, in a playground, the nodes that are none. c.mu is held.
-func (c *collector) describe() []member {
+func (c *collector) describe(now condition.Condition) []member {
 	nodes := make(map[string]playground.NodeInfo)
 	if c.env.Playground != nil {
 		for _, n := range c.env.Playground.Nodes() {
@@ -260,9 +269,7 @@ func (c *collector) describe() []member {
 		all = append(all, c.describeMember(m, nodes[m.Name]))
 		delete(nodes, m.Name)
 	}
-	if !c.statusOnly.Load() {
-		c.setReachable(all)
-	}
+	c.setReachable(all, now)
 	for name, n := range nodes {
 		if n.State != playground.Wiped { // nothing is left of it
 			waiting := member{Name: name, State: string(n.State), Role: client.RoleWaiting, logState: logOf(nil)}
@@ -290,7 +297,7 @@ func (c *collector) describeMember(m client.MemberStatus, node playground.NodeIn
 		s.ended = state != playground.Paused
 	case s.ended:
 		d.State = "starting"
-	case s.silent:
+	case s.silent, s.log == nil && c.statusOnly.Load():
 		d.State = "silent"
 	default:
 		d.SilenceMs, d.Started = s.timer.Milliseconds(), millisOf(s.started)
@@ -311,51 +318,4 @@ func (c *collector) describeMember(m client.MemberStatus, node playground.NodeIn
 		d.Last, d.Commit = max(d.Last, d.Applied), max(d.Commit, d.Applied)
 	}
 	return d
-}
-
-// setReachable sets which members can work together and, if one of them leads, are in contact with it. c.mu is held.
-func (c *collector) setReachable(all []member) {
-	var running []string
-	leads := make(map[string]bool)
-	for _, m := range all {
-		if m.State == "running" {
-			running = append(running, m.Name)
-			leads[m.Name] = m.Role == client.RoleLeader && m.Term == c.cluster.Term && c.cluster.FromLeader
-		}
-	}
-	var linked func(a, b string) bool
-	if c.env.Playground != nil {
-		linked = func(a, b string) bool { return c.env.Playground.Network().Connected(a, b) }
-	}
-	group := cluster.Connected(running, linked)
-	known := slices.ContainsFunc(group, func(name string) bool { return leads[name] })
-	for i, m := range c.cluster.Members {
-		s, linked := c.members[m.Name], slices.Contains(group, m.Name)
-		// The leader's view is late. Where the network is known, it is enough that the member hears the leader.
-		hears := c.env.Playground != nil && !s.status.Freshness.NeverContacted && s.silence() < s.timeout
-		switch all[i].Reachable = linked && (!known || m.Reachable || leads[m.Name] || hears); {
-		case all[i].Reachable || all[i].State != "running":
-		case !linked:
-			all[i].Absence = "cut off"
-		case s.status.Uptime < startTime:
-			all[i].Absence = "starting"
-		default:
-			all[i].Absence = "no contact"
-		}
-	}
-}
-
-// quorumOf counts the voters among some members.
-func quorumOf(members []member) quorum {
-	var q quorum
-	for _, m := range members {
-		if m.Voter {
-			q.Voters++
-			if m.Reachable {
-				q.Reachable++
-			}
-		}
-	}
-	q.Needed = q.Voters/2 + 1
-	return q
 }

@@ -30,29 +30,33 @@ func millisOf(t time.Time) millis {
 
 // frame is the cluster at a moment. But for flow each is complete, so that a browser may miss some.
 type frame struct {
-	Time        millis            `json:"time"`
-	Playground  bool              `json:"playground"`
-	StatusOnly  bool              `json:"status_only"` // see status.go
-	Members     []member          `json:"members"`
-	Cluster     string            `json:"cluster"` // its ID
-	ClusterName string            `json:"cluster_name"`
-	Request     *clientRequest    `json:"request"`     // nil for none
-	TimersWait  bool              `json:"timers_wait"` // because messages are held
-	Leaders     []leader          `json:"leaders"`
-	Links       []linkState       `json:"links"`
-	Flow        []message         `json:"flow"`
-	Held        []message         `json:"held"`
-	Load        bool              `json:"load"`     // one of the session is running
-	Writes      float64           `json:"writes"`   // a second
-	Reads       float64           `json:"reads"`    // at members in contact with a majority
-	WriteMs     float64           `json:"write_ms"` // the median of the last seconds
-	Quorum      quorum            `json:"quorum"`
-	Now         string            `json:"now"` // the headline if StatusOnly is set; otherwise the page makes it
-	Story       []line            `json:"story"`
-	Commands    []typed           `json:"commands"`
-	Lesson      *lessons.Progress `json:"lesson"`
-	SlowMotion  *slowMotion       `json:"slow_motion"` // nil for none
-	Lost        []lostEntries     `json:"lost"`
+	Time        millis         `json:"time"`
+	Playground  bool           `json:"playground"`
+	StatusOnly  bool           `json:"status_only"` // see status.go
+	Members     []member       `json:"members"`
+	Cluster     string         `json:"cluster"` // its ID
+	ClusterName string         `json:"cluster_name"`
+	Request     *clientRequest `json:"request"`     // nil for none
+	TimersWait  bool           `json:"timers_wait"` // because messages are held
+	Leaders     []leader       `json:"leaders"`
+	Links       []linkState    `json:"links"`
+	Flow        []message      `json:"flow"`
+	Held        []message      `json:"held"`
+	Load        bool           `json:"load"`     // one of the session is running
+	Writes      float64        `json:"writes"`   // a second
+	Reads       float64        `json:"reads"`    // at members in contact with a majority
+	WriteMs     float64        `json:"write_ms"` // the median of the last seconds
+	Quorum      quorum         `json:"quorum"`
+	Now         string         `json:"now"` // the headline if StatusOnly is set; otherwise the page makes it
+	// Trouble says what is wrong with a cluster outside a playground; "" for nothing.
+	Trouble string `json:"trouble"`
+	// HiddenLeader is the leader if only the other members reach it; otherwise "".
+	HiddenLeader string            `json:"hidden_leader"`
+	Story        []line            `json:"story"`
+	Commands     []typed           `json:"commands"`
+	Lesson       *lessons.Progress `json:"lesson"`
+	SlowMotion   *slowMotion       `json:"slow_motion"` // nil for none
+	Lost         []lostEntries     `json:"lost"`
 	keyList
 }
 

@@ -18,8 +18,11 @@ const ownKeys = 4
 type seen struct {
 	forget context.CancelFunc
 	silent bool
-	ended  bool                     // its node has been down since its last answer
-	log    *kvv1.LogEntriesResponse // nil before the first answer
+	// err is why it is silent, and silentSince when it first failed to answer.
+	err         error
+	silentSince time.Time
+	ended       bool                     // its node has been down since its last answer
+	log         *kvv1.LogEntriesResponse // nil before the first answer
 	// shared is what the logs of others have shown of its log since its last answer. It may have got more entries just
 	// before it went down.
 	shared  logState
@@ -65,7 +68,11 @@ func (c *collector) askMember(ctx context.Context, name string, s *seen) {
 		return
 	}
 	defer c.noteAsked()
-	if s.silent = err != nil; s.silent {
+	if err != nil && !s.silent {
+		s.silentSince = time.Now()
+	}
+	s.silent, s.err = err != nil, err
+	if s.silent {
 		s.reads, s.writeMs = rate{}, 0
 		return
 	}

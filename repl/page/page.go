@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/observe"
+	"kv/repl/internal/requests"
 	"kv/repl/lessons"
 	"kv/repl/print"
 )
@@ -96,6 +98,7 @@ func (s *server) open(env *command.Env) (string, error) {
 		}
 		s.env, s.host, s.token = env, listeners[0].Addr().String(), rand.Text()
 		s.jobs = make(map[uint64]*job)
+		requests.Of(env) // from now on it notes requests, so a browser that comes later sees one that is waiting
 		s.requests, s.cancel = context.WithCancel(context.Background())
 		s.http = &http.Server{
 			Handler: protect(s.routes()), ReadHeaderTimeout: requestTimeout, MaxHeaderBytes: 16 << 10,
@@ -110,7 +113,7 @@ func (s *server) open(env *command.Env) (string, error) {
 
 var (
 	_ command.Closer   = (*server)(nil)
-	_ command.Observer = (*server)(nil)
+	_ observe.Observer = (*server)(nil)
 )
 
 // Close ends the page. The session calls it at its end.
@@ -126,24 +129,26 @@ func (s *server) Close() {
 	s.serving.Wait()
 }
 
-// Ran notes a command that was run in the shell or on the page. Single steps would push all others out of the list.
-func (s *server) Ran(r command.Ran) {
+// Observe notes a command that is run in the shell or on the page. Single steps would push all others out of the list.
+func (s *server) Observe(ctx context.Context, c *observe.Command) context.Context {
 	name := ""
-	if r.Parsed != nil {
-		name = r.Parsed.Name
+	if c.Parsed != nil {
+		name = c.Parsed.Name
 	}
-	if name == "deliver" {
-		return
+	if c.Asked || name == "deliver" {
+		return ctx
 	}
-	code := print.ExitOK
-	if r.Err != nil {
-		code = print.Describe(r.Err).ExitCode
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lastID++
-	s.typed = append(s.typed, typed{s.lastID, millisOf(r.Began), r.Text, name, code})
-	s.typed = slices.Clone(s.typed[max(0, len(s.typed)-mostTyped):])
+	c.OnEnd(func(r observe.Result) {
+		if r.Declined {
+			return
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.lastID++
+		s.typed = append(s.typed, typed{s.lastID, millisOf(r.Began), c.Text, name, print.Describe(r.Err).ExitCode})
+		s.typed = slices.Clone(s.typed[max(0, len(s.typed)-mostTyped):])
+	})
+	return ctx
 }
 
 //go:embed web

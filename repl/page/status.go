@@ -6,6 +6,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/repl/internal/condition"
 )
 
 // This file has what differs if members tell only their status, as those of etcd do: no log, no events, no contacts of the
@@ -55,40 +56,26 @@ func (c *collector) askFewKeys(ctx context.Context, ahead client.Status) {
 	c.keys, c.listed = keys, revision
 }
 
-// assessStatus returns the quorum and the headline, from what the members say of themselves. It takes those as
-// reachable that name the newest leader. A member that does not answer here may still follow, as behind a tunnel.
-// c.mu is held.
-func (c *collector) assessStatus(all []member) (quorum, string) {
-	var leader client.Leader
-	answers, told := 0, false
-	for i, m := range all {
-		s := c.members[m.Name]
-		if s.silent || s.log == nil {
-			all[i].State = "silent"
-			continue
-		}
-		answers++
-		told = told || s.status.CommitIndex > 0
-		if s.status.Leader.Term > leader.Term {
-			leader = s.status.Leader
+// headlineOfStatus returns the headline, from what the members say of themselves. A member that does not answer here
+// may still follow, as behind a tunnel. c.mu is held.
+func (c *collector) headlineOfStatus(now condition.Condition) string {
+	answers, told, term := 0, false, uint64(0)
+	for _, s := range c.members {
+		if !s.silent && s.log != nil {
+			answers++
+			told, term = told || s.status.CommitIndex > 0, max(term, s.status.Leader.Term)
 		}
 	}
-	for i, m := range all {
-		all[i].Reachable = m.State == "running" && c.members[m.Name].status.Leader == leader
-		if m.State == "running" && !all[i].Reachable {
-			all[i].Absence = "no contact"
-		}
-	}
-	q := quorumOf(all)
-	switch {
+	switch all := len(now.Members); {
 	case answers == 0:
-		return q, "No member answers."
+		return "No member answers."
 	case !told:
-		return q, fmt.Sprintf("%d of %d members answer. They name their leader only to the role root.", answers, len(all))
-	case leader.Name == "":
-		return q, fmt.Sprintf("%d of %d members answer, and none of them knows a leader.", answers, len(all))
-	case q.Reachable == q.Voters:
-		return q, fmt.Sprintf("%s leads in term %d. All voters follow.", leader.Name, leader.Term)
+		return fmt.Sprintf("%d of %d members answer. They name their leader only to the role root.", answers, all)
+	case now.Leader == "":
+		return fmt.Sprintf("%d of %d members answer, and none of them knows a leader.", answers, all)
+	case now.Reachable == now.Voters:
+		return fmt.Sprintf("%s leads in term %d. All voters follow.", now.Leader, term)
 	}
-	return q, fmt.Sprintf("%s leads in term %d, according to %d of %d voters.", leader.Name, leader.Term, q.Reachable, q.Voters)
+	return fmt.Sprintf("%s leads in term %d, according to %d of %d voters.",
+		now.Leader, term, now.Reachable, now.Voters)
 }

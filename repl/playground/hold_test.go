@@ -1,8 +1,6 @@
 package playground_test
 
 import (
-	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -53,31 +51,6 @@ func TestSlowWrite(t *testing.T) {
 			t.Errorf("after release the prompt shows %q", status)
 		}
 	})
-}
-
-// TestLongWaits: within 3 s, a person is told what a command is waiting for.
-func TestLongWaits(t *testing.T) {
-	for _, c := range []struct{ before, line, want string }{
-		{"kill n1 n2 -y", "add", "Waiting until a leader has added the node"},
-		{"hold; expect put a 1 fails", "stop n1", "Waiting until each node is stopped. Messages are held."},
-		{"hold -pace step", "put a 1", "Waiting for the answer, but messages are held."},
-	} {
-		testsched.Virtual(t, func(t *testing.T) {
-			s := transcript.Start(t, table, 3)
-			s.Env.Above = func(string) {}
-			s.Run(t.Context(), c.before)
-			printed := make(chan any, 1)
-			s.Env.Print = func(remark any) error { printed <- remark; return nil }
-			ctx, interrupt := context.WithCancel(t.Context())
-			defer time.AfterFunc(3*time.Second, interrupt).Stop()
-			if s.Run(ctx, c.line); len(printed) == 0 {
-				t.Fatalf("%s has waited without a word", c.line)
-			}
-			if got := fmt.Sprint(<-printed); !strings.HasPrefix(got, c.want) {
-				t.Errorf("%s prints %q, want %q", c.line, got, c.want)
-			}
-		})
-	}
 }
 
 // TestSlowWriteNeedsOnlyMajority: the client gets its OK while the minority still lacks the write.

@@ -12,6 +12,7 @@ import (
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/waiting"
 	"kv/repl/internal/whois"
 )
 
@@ -90,7 +91,7 @@ func onNodes(name, help, more string, a action, examples ...string) *command.Com
 					return nil, err
 				}
 				do := func() error {
-					defer announceWait(env, "each node is "+a.done)()
+					defer waiting.For(ctx, "until each node is "+a.done)()
 					return a.doAll(ctx, env.Playground, names)
 				}
 				return change(ctx, env, forEach(names, cluster.Down), *yes, do, func(q cluster.Quorum) any {

@@ -12,6 +12,7 @@ import (
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
 	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
@@ -247,14 +248,14 @@ var elect = &command.Command{
 		if err != nil {
 			return nil, err
 		}
-		defer announceWait(env, "the node asks for votes")()
+		defer waiting.For(ctx, "until the node asks for votes")()
 		if len(args) == 0 {
 			return electNext(ctx, env)
 		}
-		waiting, cancel := context.WithTimeout(ctx, electWait)
+		electing, cancel := context.WithTimeout(ctx, electWait)
 		defer cancel()
-		err = env.Playground.ExpireElectionTimer(waiting, args[0])
-		if err != nil && waiting.Err() != nil && ctx.Err() == nil {
+		err = env.Playground.ExpireElectionTimer(electing, args[0])
+		if err != nil && electing.Err() != nil && ctx.Err() == nil {
 			err = fmt.Errorf("%s is in contact with a leader, so it starts no election: hold or cut that connection, too", args[0])
 		}
 		return acted{Node: args[0], Outcome: "timed out"}, err

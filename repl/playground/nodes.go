@@ -9,6 +9,7 @@ import (
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/question"
+	"kv/repl/internal/waiting"
 	"kv/repl/internal/whois"
 	"kv/repl/print"
 )
@@ -100,7 +101,7 @@ var add = &command.Command{
 	More:    "It joins as a learner and gets a vote once it has caught up.",
 	Example: "add",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		defer announceWait(env, "a leader has added the node, which needs a majority. Ctrl-C ends the wait")()
+		defer waiting.For(ctx, "")() // adding a node is a write
 		name, votes, err := env.Playground.Add(ctx, command.First(args))
 		if err != nil {
 			return nil, err

@@ -5,11 +5,9 @@ package playground
 import (
 	"context"
 	"flag"
-	"time"
 
 	"kv/repl/cluster"
 	"kv/repl/command"
-	"kv/repl/print"
 )
 
 // Commands are the commands of this package. All of them need a playground.
@@ -34,31 +32,6 @@ func change(ctx context.Context, env *command.Env, c cluster.Change, yes bool, d
 		return nil, err
 	}
 	return answer(cluster.QuorumNow(ctx, env)), nil
-}
-
-// patience is how long a person waits without being told for what. Most elections take less.
-const patience = 2500 * time.Millisecond
-
-// announceWait tells a person what their command is waiting for, unless stop is called soon. The command must print
-// nothing before stop has returned.
-func announceWait(env *command.Env, until string) (stop func()) {
-	if !env.Person() || !env.Screen {
-		return func() {}
-	}
-	told := make(chan struct{})
-	timer := time.AfterFunc(patience, func() {
-		defer close(told)
-		text := "Waiting until " + until + "."
-		if env.Playground.Network().Clock().Paused() {
-			text += " Messages are held."
-		}
-		_ = env.Print(print.Prose(text)) // the answer meets the same error
-	})
-	return func() {
-		if !timer.Stop() {
-			<-told
-		}
-	}
 }
 
 // never is the Changes of a command that only looks at the playground.

@@ -12,6 +12,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -64,7 +65,7 @@ func (s *Session) commands() []*command.Command {
 		{
 			Name: "clear", Help: "Clear the screen.", InTransaction: command.BesideTransaction,
 			Run: func(_ context.Context, env *command.Env, _ []string) (any, error) {
-				if !s.Out.Terminal || env.Host == nil { // a page shows only the latest answer
+				if !s.Out.Terminal || env.IsGuest() { // a page shows only the latest answer
 					return nil, nil
 				}
 				_, err := io.WriteString(s.Out.Out, "\x1b[H\x1b[2J")
@@ -136,6 +137,9 @@ func (s *Session) runExpect(ctx context.Context, env *command.Env, args []string
 	e, err := readExpectation(args[0])
 	if err != nil {
 		return nil, err
+	}
+	if e.within > 0 {
+		defer waiting.For(ctx, "until the expectation is met")()
 	}
 	if err := s.await(ctx, env, e); err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func (p *pager) showsColors() bool { return filepath.Base(strings.Fields(p.name)
 
 // pagerFor returns the pager for a call, or nil unless a person has typed it at the prompt. quit is called when they leave
 // the program.
-func (s *Session) pagerFor(c *call, quit func()) *pager {
+func (s *Session) pagerFor(ctx context.Context, c *call, quit func()) *pager {
 	atPrompt := s.Env.Person() && s.script == nil && s.Out.Terminal && s.Out.Size != nil
 	if !c.Paged || !atPrompt || c.reader != "" || os.Getenv("TERM") == "dumb" {
 		return nil
@@ -63,7 +63,7 @@ func (s *Session) pagerFor(c *call, quit func()) *pager {
 	}
 	cmd.Stdout, cmd.Stderr = s.Out.Out, s.Err.Out
 	cmd.Env = append(os.Environ(), lessSettings()...)
-	p.program = &reader{cmd: cmd, exited: make(chan struct{}), onExit: quit}
+	p.program = newReader(ctx, cmd, quit)
 	return p
 }
 
@@ -71,7 +71,7 @@ func (s *Session) pagerFor(c *call, quit func()) *pager {
 func (s *Session) runPaged(ctx context.Context, env *command.Env, c *call, show func(p print.Printer, answer any) error) error {
 	running, quit := context.WithCancel(ctx)
 	defer quit()
-	p := s.pagerFor(c, quit)
+	p := s.pagerFor(ctx, c, quit)
 	if p == nil {
 		return s.run(ctx, env, c, func(answer any) error { return show(*s.Out, answer) })
 	}

@@ -9,6 +9,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/job"
+	"kv/repl/internal/waiting"
 )
 
 // programRunner returns the implementation of command.Env.Program. Programs write to the reader, unless that is nil.
@@ -33,6 +34,7 @@ func (s *Session) programRunner(r *reader) func(context.Context, command.Program
 			}
 			cmd.Stdout, cmd.Stderr = pipe, r.cmd.Stderr
 		}
+		defer waiting.Hold(ctx)()
 		return job.Supervise(ctx, cmd, job.Terms{Stop: p.Stop, LockTTL: p.LockTTL})
 	}
 }

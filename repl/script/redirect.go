@@ -10,13 +10,14 @@ import (
 	"strings"
 	"sync"
 
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
 // redirect returns the program that reads the answer of a command, through the operating system's shell. It finds the
 // variables in its environment, and the arguments of the script as its own. At the prompt it inherits the cluster.
 // exited is called when it has ended.
-func (s *Session) redirect(c *call, exited func()) (*reader, error) {
+func (s *Session) redirect(ctx context.Context, c *call, exited func()) (*reader, error) {
 	line, isPipe := strings.CutPrefix(c.reader, "|")
 	if !isPipe {
 		line = "cat " + c.reader
@@ -28,7 +29,7 @@ func (s *Session) redirect(c *call, exited func()) (*reader, error) {
 	cmd.Env = s.programEnvironment(s.script == nil && (s.prompted || s.Env.Person()), nil)
 	turn := new(sync.Mutex)
 	cmd.Stdout, cmd.Stderr = shared(s.Out.Out, turn), shared(s.Err.Out, turn)
-	return &reader{cmd: cmd, exited: make(chan struct{}), onExit: exited}, nil
+	return newReader(ctx, cmd, exited), nil
 }
 
 // shared returns w for several programs at once: a reader, and the program of -run that writes to it. They get a file
@@ -80,6 +81,14 @@ type reader struct {
 	exited chan struct{}
 	onExit func()
 	err    error // of the program, once it has exited
+	// hold keeps the waiting line away, because the program may use the terminal.
+	hold func() (release func())
+}
+
+// newReader returns a reader that has not started. onExit is called when the program has ended.
+func newReader(ctx context.Context, cmd *exec.Cmd, onExit func()) *reader {
+	hold := func() func() { return waiting.Hold(ctx) }
+	return &reader{cmd: cmd, exited: make(chan struct{}), onExit: onExit, hold: hold}
 }
 
 func (r *reader) start() error {
@@ -87,12 +96,15 @@ func (r *reader) start() error {
 	if err != nil {
 		return err
 	}
+	release := r.hold()
 	if err := r.cmd.Start(); err != nil {
+		release()
 		return err
 	}
 	r.in = in
 	go func() {
 		r.err = r.cmd.Wait()
+		release()
 		close(r.exited)
 		r.onExit()
 	}()

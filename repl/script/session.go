@@ -18,9 +18,8 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/advice"
-	"kv/repl/internal/changes"
-	"kv/repl/internal/requests"
-	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/background"
+	"kv/repl/internal/observe"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -150,7 +149,7 @@ func (s *Session) runAll(ctx context.Context, all []syntax.Statement, from advic
 			return cmp.Or(first, print.ExitFailed), false
 		}
 		st = withoutKV(st)
-		code, exit := s.do(ctx, st, &from)
+		code, exit := s.do(ctx, st, &from, len(all) == 1)
 		if from.Before = st; first == print.ExitOK {
 			first = code
 		}
@@ -159,80 +158,6 @@ func (s *Session) runAll(ctx context.Context, all []syntax.Statement, from advic
 		}
 	}
 	return first, false
-}
-
-// do runs a command and prints its answer, its notes and its error. It returns the exit code, and whether the session
-// shall end.
-func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Origin) (code int, exit bool) {
-	var notes []string
-	began, declined := time.Now(), false
-	env := *s.Env
-	env.Client = s.Connection().Client
-	if env.Playground != nil {
-		env.Client = slowmotion.Of(&env).Client(env.Client)
-	}
-	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	env.Confirm = func(question string) bool {
-		asked := time.Now()
-		defer func() { began = began.Add(time.Since(asked)) }() // the time of a person is not the command's
-		yes := s.Env.Confirm(question)
-		declined = declined || !yes
-		return yes
-	}
-	env.Screen = s.Out.Format == print.Table
-	ended := func(error) {}
-	c, err := s.execute(&env, st, from, func(c *call) error {
-		if c.parsed != nil {
-			ctx, ended = env.State.Follow(ctx, &env, c.text, c.parsed)
-		}
-		ctx, endRequests := requests.Of(&env).Follow(ctx, true)
-		defer endRequests()
-		remarks := *s.Err
-		remarks.Format = cmp.Or(c.format, remarks.Format)
-		env.Progress = remarks.Progress()
-		return s.runPaged(ctx, &env, c, func(p print.Printer, answer any) error {
-			var took time.Duration
-			p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex
-			if s.Env.Person() || p.Format != print.Table {
-				took = time.Since(began)
-			}
-			return p.Value(answer, took)
-		})
-	})
-	s.spoilBlock(err)
-	for _, note := range notes {
-		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width())) // there is nowhere else to report it
-	}
-	defer func() { // what the hooks print follows the error
-		if declined {
-			ended(command.ErrDeclined)
-			return
-		}
-		s.Env.State.Ran(command.Ran{Text: st.Text, Err: err, Began: began, Parsed: c.parsed})
-		ended(err)
-	}()
-	if stopped := new(command.ScriptError); errors.As(err, &stopped) && stopped.Exit {
-		return stopped.ExitCode, true
-	}
-	return s.conclude(err, st.Line, c.format), false
-}
-
-// execute parses a statement, and hands the call to run in the step of advice. from is nil for a statement that another
-// command runs.
-func (s *Session) execute(
-	env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
-) (*call, error) {
-	parse := s.parse
-	if from != nil && s.collects(st) {
-		parse = s.collect
-	}
-	c, err := parse(env, st)
-	line := advice.Line{
-		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
-		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err, Place: s.script.place(st.Line),
-		Typed: s.typed(), Single: s.Single,
-	}
-	return c, line.Run(err, func() error { return run(c) })
 }
 
 // conclude prints an error unless it is nil, and returns the exit code. line is that in the script, 0 for none, and
@@ -265,9 +190,10 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
 	env.EditFile, env.Offer, env.Typed = nil, nil, false
 	env.Confirm = func(string) bool { return true }
-	ctx, endRequests := requests.Of(env).Follow(ctx, false) // nobody sees the answer of such a read
-	defer endRequests()
-	_, err = inner.execute(env, st, nil, func(c *call) error {
+	_, err = inner.execute(env, st, nil, func(c *call) (err error) {
+		observed := &observe.Command{Env: env, Text: c.text, Parsed: c.parsed, Asked: true}
+		ctx := observed.Begin(background.Allow(ctx, false))
+		defer func() { observed.End(observe.Result{Answer: c.answer, Err: err, Began: c.began}) }()
 		return inner.run(ctx, env, c, func(v any) (err error) {
 			if answer = v; c.format != "" || c.hex {
 				answer, err = c.render(v)
@@ -324,7 +250,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 		var cancel context.CancelFunc
 		running, cancel = context.WithCancel(ctx)
 		defer cancel()
-		if r, err = s.redirect(c, cancel); err != nil {
+		if r, err = s.redirect(ctx, c, cancel); err != nil {
 			return err
 		}
 		defer r.close() // a program of the command may have started it
@@ -332,9 +258,8 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 	}
 	env.Program = s.programRunner(r)
 	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
-	counted := changes.Begin(ctx, c.Command, c.args)
 	answer, err := c.run(running, env, c.args)
-	counted(answer, err)
+	c.answer = answer
 	if err == nil || print.IsList(answer) { // what a check found is printed beside its verdict
 		shown := show(answer)
 		switch {
@@ -370,6 +295,7 @@ type call struct {
 	began   time.Time
 	reader  string // what stands behind the command: `| PROGRAM`, `> FILE` or nothing
 	prepare func(env *command.Env) error
+	answer  any // once it has run
 }
 
 // print prints an answer for a program.

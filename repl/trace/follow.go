@@ -8,6 +8,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
@@ -62,7 +63,7 @@ func followEvents(ctx context.Context, c *client.Client, member string, since ti
 func follow(ctx context.Context, c *client.Client, members []string, others bool, since time.Duration, yield func(client.Event) bool) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(waiting.Off(ctx)) // the events of the others go on while a member is down
 	defer cancel()
 	arrived := make(chan arrival)
 	var clocks clocks

@@ -28,6 +28,8 @@ type record struct {
 	skewed []string
 	// now is when the record was read.
 	now time.Time
+	// refusing are the members whose client port refuses connections, as far as that is known.
+	refusing []string
 }
 
 // readRecord reads the events of one member, or of all for "". within limits their age; 0 sets no

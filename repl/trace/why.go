@@ -11,6 +11,8 @@ import (
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
@@ -23,7 +25,8 @@ const (
 
 var why = &command.Command{
 	Name: "why", Args: "[election|write]", Help: "Explain the last election or failed write.",
-	More:      "Without an argument it explains whichever is newer. It knows the writes of this session only.",
+	More: "Without an argument it explains whichever is newer. It knows the writes of this session only.\n" +
+		"For a person, it begins with what is wrong with the cluster now.",
 	Example:   "why election",
 	NotOnEtcd: noRaftLog,
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -35,16 +38,38 @@ var why = &command.Command{
 		case about == "write" && failed == nil:
 			return nil, command.NotFound("no write of this session has failed")
 		}
+		present := presentCondition(ctx, env)
 		r, err := readRecord(ctx, env.Client, "", 0)
+		now := <-present
+		r.refusing = condition.Names(now.Where(condition.Member.Refuses))
 		if err != nil && (failed == nil || about == "election") {
 			return nil, err
 		}
-		election := whyElection(r)
-		if failed == nil || about == "election" || about == "" && election.at.After(failed.Ended) {
-			return election.withDamage(r), nil
+		x := whyElection(r)
+		if failed != nil && about != "election" && (about == "write" || !x.at.After(failed.Ended)) {
+			x = whyWrite(r, failed)
 		}
-		return whyWrite(r, failed).withDamage(r), nil
+		if len(now.Members) > 0 {
+			x.trouble = print.Visible(strings.Join(now.Sentences(), " "))
+		}
+		return x.withDamage(r), nil
 	},
+}
+
+// presentCondition begins to find out what condition the cluster is in now. The channel gets the zero value unless a
+// person reads the answer.
+func presentCondition(ctx context.Context, env *command.Env) <-chan condition.Condition {
+	found := make(chan condition.Condition, 1)
+	if !env.Screen || !waiting.Attended(ctx) {
+		close(found)
+		return found
+	}
+	go func() {
+		c, _ := condition.In(env).Look(ctx, env) // the condition says if no member answers
+		condition.Said(env, c)
+		found <- c
+	}()
+	return found
 }
 
 // explanation answers why.
@@ -58,6 +83,18 @@ type explanation struct {
 	Sentences    []string `json:"sentences" csv:"8"` // the same as Summary
 
 	at time.Time // when the last leader was elected or lost
+	// trouble is what is wrong with the cluster now, and gap how long there was no leader before the present one. Each
+	// may be "".
+	trouble, gap string
+}
+
+// GapBefore returns how long the cluster had no leader before a member became the present one, or "" if that is not
+// known. The news at the prompt asks for it, so that it gives the same time as `why`.
+func (x explanation) GapBefore(leader string) string {
+	if x.succession == nil || x.Leader != leader {
+		return ""
+	}
+	return x.gap
 }
 
 // succession is a part of the explanation of an election: the leader, and the one before.
@@ -84,6 +121,9 @@ func (x *explanation) say(format string, args ...any) {
 // Draw implements print.Drawer.
 func (x explanation) Draw(width int) string {
 	x.Events = slices.DeleteFunc(slices.Clone(x.Events), func(e event) bool { return e.undone })
+	if x.trouble != "" {
+		return print.Wrap("Now: "+x.trouble, width, 0) + "\n\n" + x.text(width)
+	}
 	return x.text(width)
 }
 
@@ -163,7 +203,8 @@ func whyElection(r record) explanation {
 		x.say("%s became leader in term %d because %s, the leader of term %d, %s.", now.Member, now.Term, previous.Member, previous.Term, ended)
 	}
 	if now.Term != 0 && previous.Term != 0 && gap.To.After(gap.From) && h.consecutive(previous, now) {
-		x.say("There was no leader for %s%s.", gap.length(r.now), gap.origin())
+		x.gap = gap.length(r.now)
+		x.say("There was no leader for %s%s.", x.gap, gap.origin())
 	}
 	if now.Term == 0 && gap.dated == byLastContact {
 		x.say("The time without a leader is counted from the last known contact with %s.", previous.Member)
@@ -179,7 +220,7 @@ func (h *history) mayHide(r record) bool { return len(h.mayRun(r)) > r.voters/2 
 func (h *history) mayRun(r record) []string {
 	return slices.DeleteFunc(slices.Clone(r.silent), func(member string) bool {
 		_, isPaused := h.paused[member]
-		return isPaused || h.now(member).State == down
+		return isPaused || h.now(member).State == down || slices.Contains(r.refusing, member)
 	})
 }
 

@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
@@ -45,6 +47,7 @@ func whyWrite(r record, w *command.FailedWrite) explanation {
 	if known >= 0 && !oneMember {
 		reason = aboutCluster[known].Text // without the addresses and what each of them answered
 	}
+	reason = cmp.Or(waiting.CauseOf(w.Err), reason)
 	x.say("`%s` failed at %s after %s: %s.", w.Line, w.Ended.Format(clock), x.Took, reason)
 	switch {
 	case client.OutcomeOf(w.Err) == client.NotDone:

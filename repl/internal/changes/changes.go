@@ -6,29 +6,30 @@ import (
 	"context"
 
 	"kv/repl/command"
+	"kv/repl/internal/observe"
 	"kv/repl/print"
 )
-
-type counterKey struct{}
 
 // Count returns a context for a line. add gets 1 when a command of the line begins that may change something, also one
 // that another command runs. It gets -1 if that command turns out to have changed nothing.
 func Count(ctx context.Context, add func(difference int)) context.Context {
-	return context.WithValue(ctx, counterKey{}, add)
+	return observe.With(ctx, counter(add))
 }
 
-// Begin counts a command that is about to run. Call end with its results.
-func Begin(ctx context.Context, c *command.Command, args []string) (end func(answer any, err error)) {
-	add, isCounted := ctx.Value(counterKey{}).(func(int))
-	if !isCounted || !Possible(c, args) {
-		return func(any, error) {}
+type counter func(difference int)
+
+// Observe implements observe.Observer.
+func (add counter) Observe(ctx context.Context, c *observe.Command) context.Context {
+	if !c.Runs() || !Possible(c.Parsed.Command, c.Parsed.Args) {
+		return ctx
 	}
 	add(1)
-	return func(answer any, err error) {
-		if answer == command.Unchanged || (ctx.Err() == nil && isRefusal(c, err)) {
+	c.OnEnd(func(r observe.Result) {
+		if r.Answer == command.Unchanged || (ctx.Err() == nil && isRefusal(c.Parsed.Command, r.Err)) {
 			add(-1)
 		}
-	}
+	})
+	return ctx
 }
 
 // Possible reports whether a command can change the cluster, its faults or the lesson with some arguments.

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/internal/observe"
 )
 
 // keptBytes is how much of a key or a value is remembered.
@@ -60,30 +60,33 @@ func (l *Log) Last() Request {
 	return l.last
 }
 
-// Follow returns the context for a command, and a function to call when the command has ended. What the command leaves
-// running, such as a load, is not followed after that. Without withReads, a get is not followed either.
-func (l *Log) Follow(ctx context.Context, withReads bool) (_ context.Context, end func()) {
+var _ observe.Observer = (*Log)(nil)
+
+// Observe notes the requests of a command. What the command leaves running, such as a load, is not followed after its
+// end. Nobody sees the answer of a get that another command has asked for, so that is left out, too.
+func (l *Log) Observe(ctx context.Context, c *observe.Command) context.Context {
 	ended, own := false, uint64(0) // guarded by l.mu; own is the ID of the command's last request
-	observe := func(call *kvv1.Call) func(string, bool) {
+	c.OnRequest(func(call *kvv1.Call) func(string, bool) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		isProbe := call.GetTxn() != nil && len(call.GetTxn().GetSuccess())+len(call.GetTxn().GetFailure()) == 0
-		if ended || isProbe || (call.GetGet() != nil && !withReads) {
+		if ended || isProbe || (call.GetGet() != nil && c.Asked) {
 			return nil
 		}
 		r := describe(call)
 		r.ID, r.State, r.Began = l.last.ID+1, Waiting, time.Now()
 		l.last, own = r, r.ID
 		return func(address string, succeeded bool) { l.attempted(r.ID, address, succeeded) }
-	}
-	return client.ObserveCalls(ctx, withTap(ctx, observe)), func() {
+	})
+	c.OnEnd(func(observe.Result) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		ended = true
 		if l.last.ID == own && l.last.State == Waiting {
 			l.last.State, l.last.Address = Failed, l.last.first
 		}
-	}
+	})
+	return ctx
 }
 
 // attempted records an attempt of the request with an ID.

@@ -3,7 +3,6 @@
 package seen
 
 import (
-	"context"
 	"slices"
 	"sync"
 	"time"
@@ -30,10 +29,9 @@ type Revisions struct {
 // In returns the Revisions of a session.
 func In(env *command.Env) *Revisions { return command.Of[Revisions](env.State) }
 
-// Look notes the revision of a cluster, if a member answers.
-func (r *Revisions) Look(ctx context.Context, c *client.Client) {
-	s, err := c.Status(ctx, "")
-	if err != nil || s.Revision == 0 {
+// Note notes the revision in a status that has just arrived.
+func (r *Revisions) Note(s client.Status) {
+	if s.Revision == 0 {
 		return
 	}
 	r.mu.Lock()

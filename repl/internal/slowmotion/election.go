@@ -8,6 +8,7 @@ import (
 
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
+	"kv/repl/internal/condition"
 )
 
 const (
@@ -84,13 +85,11 @@ func candidates(cluster *playground.Cluster) []string {
 		if n == nil {
 			continue
 		}
-		voters, votes := n.Voters(), 0
-		for _, voter := range voters {
-			if voter == name || slices.Contains(lost, voter) && cluster.Network().Connected(name, voter) {
-				votes++
-			}
-		}
-		if slices.Contains(voters, name) && votes > len(voters)/2 {
+		voters := n.Voters()
+		hasLeader := func(voter string) bool { return !slices.Contains(lost, voter) }
+		willing := slices.DeleteFunc(slices.Clone(voters), hasLeader)
+		votes := condition.LinksOf(cluster).ReachedBy(name, willing)
+		if slices.Contains(voters, name) && (condition.Quorum{Voters: len(voters), Reachable: len(votes)}).Majority() {
 			names = append(names, name)
 		}
 	}

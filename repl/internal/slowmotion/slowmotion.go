@@ -13,7 +13,7 @@ import (
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
-	"kv/repl/print"
+	"kv/repl/internal/observe"
 )
 
 const (
@@ -21,8 +21,6 @@ const (
 	lookEvery = 100 * time.Millisecond
 	// patience is the timeout of a call that begins in slow motion.
 	patience = 10 * time.Minute
-	// silence is how long a person waits for an answer without being told why.
-	silence = 2500 * time.Millisecond
 	// remembered is the number of recent messages of which Motion knows whether they were routine.
 	remembered = 1024
 )
@@ -47,7 +45,7 @@ type Motion struct {
 var (
 	_ command.Closer   = (*Motion)(nil)
 	_ command.Statuser = (*Motion)(nil)
-	_ command.Follower = (*Motion)(nil)
+	_ observe.Observer = (*Motion)(nil)
 )
 
 // Of returns the slow motion of a session.
@@ -140,20 +138,12 @@ func (m *Motion) Status() string {
 	}
 }
 
-// Follow tells a person at a prompt why a put or a get does not end: it waits for messages that only they can deliver.
-// The page, which has no Host, takes commands meanwhile.
-func (m *Motion) Follow(
-	ctx context.Context, env *command.Env, _ string, c *command.Parsed,
-) (context.Context, func(error)) {
-	pace, _ := m.Pace()
-	isStuck := pace == 0 && m.Original(env.Client) != env.Client
-	needsMajority := c.Name == "put" || (c.Name == "get" && c.Flags["stale"] == "" && c.Flags["all"] == "")
-	if !isStuck || !needsMajority || !env.Person() || env.Host == nil {
-		return ctx, func(error) {}
+// Observe gives a command the client for slow motion.
+func (m *Motion) Observe(ctx context.Context, c *observe.Command) context.Context {
+	if !c.Asked && c.Env.Client != nil {
+		c.Env.Client = m.Client(c.Env.Client)
 	}
-	const text = "Waiting for the answer, but messages are held. Press Ctrl-C, and then use `deliver` or `release`."
-	timer := time.AfterFunc(silence, func() { _ = env.Print(print.Prose(text)) }) // the answer meets the same error
-	return ctx, func(error) { timer.Stop() }
+	return ctx
 }
 
 // Client returns the client for a command that begins now: c, or in slow motion a clone that waits for slow messages. It

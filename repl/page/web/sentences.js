@@ -105,6 +105,7 @@ function newsOf(frame, { time, oldest }) {
  * @param {Member} leader
  */
 function routine(frame, leader) {
+  if (frame.trouble) return frame.trouble
   const stalled = frame.members.find(m => m.stalled)
   const sides = sidesOf(frame)
   if (sides.length > 1) return `The network is split: ${sides.map(listed).join(' | ')}.`
@@ -142,9 +143,10 @@ export function sentencesOf(frame, context) {
   if (voters > 0 && reachable < needed) {
     return [
       `No majority: ${reachable} of ${voters} voters can be reached.`,
-      `Nothing can be written until ${needed} can.`,
+      frame.trouble || `Nothing can be written until ${needed} can.`,
     ]
   }
+  if (frame.hidden_leader) return [`${frame.hidden_leader} leads.`, frame.trouble]
   const next = holds(frame) ? outlook(frame, context) : undefined
   if (!leader?.reachable) {
     const paused = frame.members.find(m => m.role === 'leader' && m.state === 'paused')

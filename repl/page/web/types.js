@@ -22,6 +22,8 @@ export {}
  * @property {number} write_ms
  * @property {Quorum} quorum
  * @property {string} now
+ * @property {string} trouble
+ * @property {string} hidden_leader
  * @property {StoryLine[]} story
  * @property {Typed[]} commands
  * @property {Lesson | null} lesson

@@ -1,0 +1,42 @@
+package condition
+
+import (
+	"sync"
+
+	"kv/repl/command"
+)
+
+// said is what commands have told the person at the prompt, so that the news does not repeat it.
+type said struct {
+	mu        sync.Mutex // guards all below
+	condition *Condition
+	leader    string
+}
+
+// Said notes that a command has shown a condition.
+func Said(env *command.Env, c Condition) {
+	if s := command.Of[said](env.State); env.AtPrompt() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.condition, s.leader = &c, ""
+	}
+}
+
+// SaidLeader notes that a command has named a new leader.
+func SaidLeader(env *command.Env, name string) {
+	if s := command.Of[said](env.State); env.AtPrompt() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.leader = name
+	}
+}
+
+// TakeSaid returns the last arguments of Said and SaidLeader, and forgets them. They are nil and "" for none.
+func TakeSaid(env *command.Env) (c *Condition, leader string) {
+	s := command.Of[said](env.State)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c, leader = s.condition, s.leader
+	s.condition, s.leader = nil, ""
+	return c, leader
+}

@@ -1,0 +1,320 @@
+// Package news decides what to tell a person at the prompt about the changes of their cluster, and when. It does no
+// I/O and reads no clock: a Teller gets each condition that the prompt has seen, with its time.
+//
+// A Teller follows three kinds of subjects: each member, the leader, and the outlook for writes. For each subject it
+// remembers what the person was last told. A change is news once it has lasted for a moment, so the states through
+// which an election passes are not told.
+package news
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"kv/proto/words"
+	"kv/repl/internal/condition"
+)
+
+const (
+	// moment is how long most changes must last.
+	moment = 300 * time.Millisecond
+	// election is how long a majority may be without a leader before that is news by itself. It is also how long a
+	// member must be fast again: a new leader has not measured its links yet.
+	election = 3 * time.Second
+)
+
+// Teller turns conditions into news. The zero value is ready. The first condition is not news.
+type Teller struct {
+	cluster string // its ID
+	members map[string]*subject[condition.Trouble]
+	leader  subject[string]
+	outlook subject[condition.Outlook]
+	// leaderlessSince is when the Teller first saw no leader after the one that it has told; zero if it has not.
+	leaderlessSince time.Time
+
+	hush     *Hush // nil unless it has yet to begin
+	hushEnds struct{ troubles, recoveries, leader time.Time }
+	flood    flood
+}
+
+// subject is something that can change.
+type subject[State comparable] struct {
+	told, seen State
+	since      time.Time // when it was first seen in that state
+}
+
+// see notes the present state.
+func (s *subject[State]) see(now time.Time, state State) {
+	if state != s.seen {
+		s.seen, s.since = state, now
+	}
+}
+
+func (s *subject[State]) set(state State) { s.told, s.seen = state, state }
+
+func (s *subject[State]) hasChanged() bool { return s.seen != s.told }
+
+// Hush says for how long changes are no news, because a command or a lesson has announced them. The times count from
+// the next condition, which is included. A negative time leaves that kind of change as news.
+type Hush struct {
+	// Troubles and Recoveries are those of members, and what they mean for the majority.
+	Troubles, Recoveries time.Duration
+	Leader               time.Duration
+}
+
+// Hush keeps changes out of the news for a time.
+func (t *Teller) Hush(h Hush) { t.hush = &h }
+
+// Known notes that the person has seen a condition.
+func (t *Teller) Known(c condition.Condition) {
+	t.cluster, t.members = c.ClusterID, make(map[string]*subject[condition.Trouble])
+	for _, m := range c.Members {
+		t.members[m.Name] = new(subject[condition.Trouble])
+		t.members[m.Name].set(troubleOf(m))
+	}
+	t.outlook.set(c.Outlook())
+	if c.Leader != "" {
+		t.KnownLeader(c.Leader)
+	}
+}
+
+// KnownLeader notes that the person knows who leads.
+func (t *Teller) KnownLeader(name string) {
+	t.leader.set(name)
+	t.leaderlessSince = time.Time{}
+}
+
+// Next returns the news for a condition that was seen at a time, or "" for none. again is the longest time until the
+// Teller should get the next condition, or 0 if only a change matters.
+//
+// gap returns for how long the cluster had no leader before the present one, such as "257 ms", or "" if that is not
+// known.
+func (t *Teller) Next(now time.Time, c condition.Condition, gap func() string) (text string, again time.Duration) {
+	if t.members == nil || (t.cluster != "" && c.ClusterID != "" && c.ClusterID != t.cluster) {
+		*t = Teller{}
+		t.Known(c)
+		return "", 0
+	}
+	t.see(now, c)
+	t.applyHush(now)
+
+	var timers timers
+	changed := c.Where(func(m condition.Member) bool {
+		s := t.members[m.Name]
+		return s.hasChanged() && timers.isOver(now, s.since, mustLast(s.told, s.seen))
+	})
+	outlookLasts := moment
+	if t.outlook.seen == condition.NoLeader && t.outlook.told > condition.NoLeader {
+		outlookLasts = election
+	}
+	isDue := len(changed) > 0
+	isDue = (t.outlook.hasChanged() && timers.isOver(now, t.outlook.since, outlookLasts)) || isDue
+	isDue = (t.leader.hasChanged() && timers.isOver(now, t.leader.since, moment)) || isDue
+	if isDue {
+		subjects := condition.Names(changed)
+		if t.leader.hasChanged() {
+			subjects = append(subjects, "the leader")
+		}
+		if t.flood.isOn() {
+			gap = func() string { return "" } // nobody will read it
+		}
+		text = t.flood.pass(now, strings.Join(t.tell(now, c, changed, gap), " "), subjects)
+	}
+	if summary := t.flood.summary(now, c, &timers); summary != "" {
+		text = summary
+	}
+	return text, timers.next
+}
+
+// troubleOf returns the state of a member for the news. Whether a leader confirms that it is gone is no change.
+func troubleOf(m condition.Member) condition.Trouble {
+	if m.Trouble == condition.Silent {
+		return condition.Down
+	}
+	return m.Trouble
+}
+
+// see notes the states of all subjects, as far as the condition shows them.
+func (t *Teller) see(now time.Time, c condition.Condition) {
+	t.cluster = c.ClusterID
+	for _, m := range c.Members {
+		s := t.members[m.Name]
+		if s == nil { // it has just joined, and the leader may not have reached it yet
+			s = new(subject[condition.Trouble])
+			s.set(troubleOf(m))
+			if !m.Voter {
+				s.set(condition.None)
+			}
+			t.members[m.Name] = s
+		}
+		if shows(c, s.told, m) {
+			s.see(now, troubleOf(m))
+		} else {
+			s.seen = s.told
+		}
+	}
+	switch outlook := c.Outlook(); {
+	case outlook == condition.Unknown, outlook == condition.Blocked && c.Held:
+		t.outlook.seen = t.outlook.told
+	default:
+		t.outlook.see(now, outlook)
+	}
+	switch {
+	case c.Leader != "" && c.Outlook() > condition.NoLeader:
+		t.leader.see(now, c.Leader)
+	case t.leaderlessSince.IsZero():
+		t.leaderlessSince = now
+	}
+	if !t.leader.hasChanged() && c.Outlook() > condition.NoLeader && !t.outlook.hasChanged() {
+		t.leaderlessSince = time.Time{}
+	}
+}
+
+// shows reports whether a condition can show that a member no longer has the trouble that was told. Only a leader knows
+// of some troubles, so they have not ended just because there is no leader.
+func shows(c condition.Condition, told condition.Trouble, m condition.Member) bool {
+	switch {
+	case c.Held && (m.Trouble == condition.Stalled || m.Trouble == condition.SlowLink): // the person holds its messages
+		return false
+	case c.Leader != "":
+		return true
+	case told == condition.Hidden:
+		return m.Trouble != condition.Silent
+	case told == condition.CutOff, told == condition.Stalled, told == condition.SlowLink:
+		return m.Trouble != condition.None
+	}
+	return true
+}
+
+// mustLast returns how long the change of a member must last to be news.
+func mustLast(from, to condition.Trouble) time.Duration {
+	wasSlow := from.IsSlow() || from == condition.Stalled
+	isBack := from == condition.Down && to == condition.CutOff // it has started, and the leader will reach it soon
+	if (wasSlow && (to == condition.None || to == condition.Stalled)) || isBack {
+		return election
+	}
+	return moment
+}
+
+// applyHush takes the changes as told that a command or a lesson has announced.
+func (t *Teller) applyHush(now time.Time) {
+	ends := &t.hushEnds
+	if h := t.hush; h != nil {
+		ends.troubles, ends.recoveries, ends.leader = now.Add(h.Troubles), now.Add(h.Recoveries), now.Add(h.Leader)
+		t.hush = nil
+	}
+	isHushed := func(isRecovery bool) bool {
+		return (isRecovery && !now.After(ends.recoveries)) || (!isRecovery && !now.After(ends.troubles))
+	}
+	for _, s := range t.members {
+		if isHushed(s.seen == condition.None) {
+			s.told = s.seen
+		}
+	}
+	if isHushed(t.outlook.seen > t.outlook.told) {
+		t.outlook.told = t.outlook.seen
+	}
+	if !now.After(ends.leader) && t.leader.hasChanged() {
+		t.KnownLeader(t.leader.seen)
+	}
+}
+
+// tell returns the sentences about the members that have changed, about a new leader, and about the outlook.
+func (t *Teller) tell(
+	now time.Time, c condition.Condition, changed []condition.Member, gap func() string,
+) (sentences []string) {
+	var troubled []condition.Member
+	recovered := make(map[condition.Trouble][]string)
+	for _, m := range changed {
+		s := t.members[m.Name]
+		if s.seen == condition.None {
+			recovered[kindOfRecovery(s.told)] = append(recovered[kindOfRecovery(s.told)], m.Name)
+		} else {
+			troubled = append(troubled, m)
+		}
+		s.told = s.seen
+	}
+	before, outlook := t.outlook.told, t.outlook.seen
+	if len(changed) == 0 && outlook < before { // the outlook alone would not say who is missing
+		troubled = c.Where(func(m condition.Member) bool { return m.Trouble != condition.None })
+		for _, m := range troubled {
+			t.members[m.Name].set(troubleOf(m))
+		}
+	}
+	sentences = slices.Concat(recoveries(recovered), c.Describe(troubled))
+	if before <= condition.NoMajority && outlook > condition.NoMajority {
+		sentences = append(sentences, "The majority is back.")
+	}
+	isNewLeader := t.leader.hasChanged() || (before <= condition.NoLeader && outlook > condition.NoLeader)
+	if isNewLeader {
+		sentences = append(sentences, t.succession(now, gap()))
+		t.KnownLeader(t.leader.seen)
+	}
+	t.outlook.told = outlook
+	switch {
+	case len(troubled) > 0, outlook != condition.Writable:
+		return append(sentences, c.Consequence()...)
+	case before == condition.Blocked:
+		return append(sentences, "Writes go on.")
+	}
+	return sentences
+}
+
+// succession says who leads now, and after how long.
+func (t *Teller) succession(now time.Time, gap string) string {
+	text := t.leader.seen + " leads now"
+	if !t.leader.hasChanged() {
+		text = t.leader.seen + " leads again"
+	}
+	if gap == "" && !t.leaderlessSince.IsZero() {
+		gap = fmt.Sprintf("about %d s", max(now.Sub(t.leaderlessSince).Round(time.Second)/time.Second, 1))
+	}
+	if gap == "" {
+		return text + "."
+	}
+	return text + ", after " + gap + " without a leader."
+}
+
+// kindOfRecovery returns one trouble for all those whose end is told in the same words.
+func kindOfRecovery(from condition.Trouble) condition.Trouble {
+	switch from {
+	case condition.SlowDisk, condition.SlowLink:
+		return condition.SlowDisk
+	case condition.Stalled, condition.DiskFailed:
+		return condition.Stalled
+	}
+	return condition.Down
+}
+
+// recoveries returns the sentences about members whose trouble has ended, by kindOfRecovery.
+func recoveries(names map[condition.Trouble][]string) (sentences []string) {
+	for _, kind := range []struct {
+		trouble          condition.Trouble
+		singular, plural string
+	}{
+		{condition.Down, "is back", "are back"},
+		{condition.Stalled, "stores entries again", "store entries again"},
+		{condition.SlowDisk, "is fast again", "are fast again"},
+	} {
+		switch who := names[kind.trouble]; {
+		case len(who) == 1:
+			sentences = append(sentences, who[0]+" "+kind.singular+".")
+		case len(who) > 1:
+			sentences = append(sentences, words.List(who)+" "+kind.plural+".")
+		}
+	}
+	return sentences
+}
+
+// timers finds the earliest time at which something becomes due.
+type timers struct{ next time.Duration }
+
+// isOver reports whether a duration has passed since a time. If it has not, it notes when it will have.
+func (t *timers) isOver(now, since time.Time, d time.Duration) bool {
+	left := d - now.Sub(since)
+	if left > 0 && (t.next == 0 || left < t.next) {
+		t.next = left
+	}
+	return left <= 0
+}

@@ -1,0 +1,117 @@
+package repl
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/fatih/color"
+
+	"kv/client"
+	"kv/repl/internal/advice"
+	"kv/repl/internal/condition"
+	"kv/repl/print"
+)
+
+// promptText is the prompt for the condition of a cluster. where tells the cluster from others of its name, and may be
+// empty. running is what goes on in the background. width is that of the terminal, or 0.
+//
+// If the part about the cluster would take more than three fifths of a row, it loses the role, and then the member with
+// its term. It never cuts a name, and always says which cluster gets the next command.
+func promptText(c condition.Condition, where string, running []string, width int) string {
+	var before strings.Builder
+	for _, text := range running {
+		before.WriteString(print.Dim("["+print.Visible(text)+"]") + " ")
+	}
+	if where != "" {
+		where = "@" + print.Visible(where)
+	}
+	if c.Via.Member == "" {
+		return before.String() + color.RedString("(no member answers)") + where + "> "
+	}
+	cluster, member := print.Visible(c.ClusterName)+where, color.New(color.Bold).Sprint(print.Visible(c.Via.Member))
+	var text string
+	for _, middle := range []string{
+		fmt.Sprintf(" %s[%s] t%d ", member, roleText(c.Via), c.Via.Term),
+		fmt.Sprintf(" %s t%d ", member, c.Via.Term),
+		" ",
+	} {
+		text = cluster + middle + votersText(c) + "> "
+		if print.Width(text) <= cmp.Or(width, 80)*3/5 {
+			break
+		}
+	}
+	return before.String() + text
+}
+
+// roleText returns the role of a member. As on the page, a candidate that only asks for pre-votes is a pre-candidate:
+// unlike the candidate of the Raft paper, it has not raised its term.
+func roleText(s client.Status) string {
+	switch {
+	case s.Role == client.RoleLeader:
+		return color.GreenString(string(s.Role))
+	case s.Role == client.RoleFollower:
+		return string(s.Role)
+	case s.Raft != nil && s.Raft.Candidacy != nil && s.Raft.Candidacy.PreVote:
+		return color.YellowString("pre-candidate")
+	}
+	return color.YellowString(string(s.Role))
+}
+
+// votersText says how many voters are reachable, and what stops or delays writes.
+func votersText(c condition.Condition) string {
+	text := fmt.Sprintf("%d/%d", c.Reachable, c.Voters)
+	slow := c.Where(func(m condition.Member) bool { return m.Voter && m.Trouble.IsSlow() })
+	stalled := c.Where(func(m condition.Member) bool { return m.Voter && m.Idle && !m.Trouble.IsSlow() })
+	if len(stalled) > 0 {
+		text += fmt.Sprintf(" (%d stalled)", len(stalled))
+	}
+	if len(slow) > 0 {
+		text += fmt.Sprintf(" (%d slow)", len(slow))
+	}
+	switch outlook := c.Outlook(); {
+	case c.Voters == 0:
+		return color.RedString("NO LEADER")
+	case outlook == condition.Unknown: // etcd does not tell this user
+		return text
+	case outlook == condition.NoMajority:
+		return color.RedString("NO QUORUM " + text)
+	case outlook == condition.NoLeader && c.Leader == "":
+		return color.RedString("NO LEADER " + text)
+	case outlook != condition.Writable:
+		return color.RedString(text)
+	case len(stalled)+len(slow) > 0 || c.Reachable < c.Voters:
+		return color.YellowString(text)
+	}
+	return color.GreenString(text)
+}
+
+// greeting describes the condition of the cluster and, to a newcomer, what to try.
+func greeting(c condition.Condition, addresses []string, playground, newcomer bool) []string {
+	up := fmt.Sprintf("%d of %d voters are up.", c.Reachable, c.Voters)
+	state := fmt.Sprintf("Cluster %s has no leader; %s", c.ClusterName, up)
+	switch {
+	case c.Via.Role == client.RoleWaiting && c.Voters == 0:
+		return []string{c.Via.Member + " does not belong to a cluster yet. `health` says what to do."}
+	case c.Outlook() == condition.NoAnswer:
+		return strings.Split(advice.NoAnswer(addresses), "\n")
+	case c.IsEtcd:
+		state = "This is an etcd cluster; " + up + " Commands without a counterpart in etcd say so."
+	case c.Leader != "":
+		state = fmt.Sprintf("Cluster %s: %s is the leader, %s", c.ClusterName, c.Leader, up)
+	}
+	lines := []string{print.Visible(state)}
+	if trouble := c.Sentences(); trouble != nil {
+		lines = append(lines, print.Visible(strings.Join(trouble, " ")))
+	}
+	if !newcomer {
+		return lines
+	}
+	try := "Try `put color blue`, `get color` and `members`."
+	if c.IsEtcd { // somebody's data
+		try = "Try `list`, `members` and `health`."
+	} else if playground {
+		try = "Try `put color blue`, `kill n1`, `get color` and `why`. `learn` lists lessons."
+	}
+	return append(lines, try, "`help` lists the commands, Tab completes, Ctrl-D leaves.")
+}

@@ -1,0 +1,151 @@
+package script
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"kv/repl/command"
+	"kv/repl/internal/advice"
+	"kv/repl/internal/background"
+	"kv/repl/internal/observe"
+	"kv/repl/internal/waiting"
+	"kv/repl/print"
+	"kv/repl/syntax"
+)
+
+// do runs a command and prints its answer, its notes and its error. It returns the exit code, and whether the session
+// shall end. alone says that the command is the only one of its line.
+func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Origin, alone bool) (code int, exit bool) {
+	defer waiting.Hold(ctx)() // of a command that runs this one
+	var notes []string
+	result := observe.Result{Began: time.Now()}
+	env := *s.Env
+	env.Client = s.Connection().Client
+	env.Note = func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
+	env.Confirm = func(question string) bool {
+		asked := time.Now()
+		yes := s.Env.Confirm(question)
+		result.Began = result.Began.Add(time.Since(asked)) // the time of a person is not the command's
+		result.Declined = result.Declined || !yes
+		return yes
+	}
+	env.Screen = s.Out.Format == print.Table
+
+	observed := &observe.Command{Env: &env, Text: st.Text, Refused: true}
+	c, err := s.execute(&env, st, from, func(c *call) error {
+		observed.Parsed, observed.Refused = c.parsed, false
+		ctx := background.Allow(ctx, alone && s.canRunInBackground(c))
+		return s.attend(ctx, observed, c, func() time.Duration { return time.Since(result.Began) })
+	})
+	if observed.Refused {
+		observed.Parsed = c.parsed
+		observed.Begin(ctx)
+	}
+	s.spoilBlock(err)
+	for _, note := range notes {
+		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width())) // there is nowhere else to report it
+	}
+	result.Answer, result.Err = c.answer, err
+	defer observed.End(result) // what the observers print follows the error
+	if stopped := new(command.ScriptError); errors.As(err, &stopped) && stopped.Exit {
+		return stopped.ExitCode, true
+	}
+	return s.conclude(err, st.Line, c.format), false
+}
+
+// attend runs a call and prints its answer. Meanwhile it shows the call's progress, or what it is waiting for. took
+// returns the time that the call has taken.
+func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call, took func() time.Duration) error {
+	env := observed.Env
+	remarks := *s.Err
+	remarks.Format = cmp.Or(c.format, remarks.Format)
+	env.Progress = remarks.Progress()
+	ctx, line := waiting.Begin(ctx, new(*env), s.waitingScreen())
+	defer line.End()
+	holdWhileAsking(ctx, env)
+	ctx = observed.Begin(ctx)
+
+	err := s.runPaged(ctx, env, c, func(p print.Printer, answer any) error {
+		p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex
+		if goesOn, ok := answer.(background.Answer); ok {
+			return background.In(env).Start(env, goesOn, p)
+		}
+		if s.Env.Person() || p.Format != print.Table {
+			return p.Value(answer, took())
+		}
+		return p.Value(answer, 0)
+	})
+	if remarks.Format == print.JSON || remarks.Format == print.JSONLines {
+		return err
+	}
+	return line.Explain(ctx, err)
+}
+
+// waitingScreen returns where a person sees what their command is waiting for, or nil if no person does. In a pipeline
+// another program may have the terminal. The programs of kv that have no Global flags, such as `kv node`, draw on the
+// terminal themselves.
+func (s *Session) waitingScreen() *print.Printer {
+	switch {
+	case s.Env.IsGuest() && s.Env.Person():
+		return s.Out
+	case s.Env.Person() && s.Err.Terminal, s.Single && s.Global != nil && s.Err.Terminal && s.Out.Terminal:
+		return s.Err
+	}
+	return nil
+}
+
+// holdWhileAsking keeps the waiting line away while a command prints, asks a question or runs an editor.
+func holdWhileAsking(ctx context.Context, env *command.Env) {
+	if !waiting.Attended(ctx) {
+		return
+	}
+	env.Print, env.Confirm, env.Offer = held(ctx, env.Print), held(ctx, env.Confirm), held(ctx, env.Offer)
+	if edit, editFile := env.Edit, env.EditFile; edit != nil && editFile != nil {
+		env.Edit = func(text []byte) ([]byte, error) {
+			defer waiting.Hold(ctx)()
+			return edit(text)
+		}
+		env.EditFile = func(name string, text []byte) ([]byte, error) {
+			defer waiting.Hold(ctx)()
+			return editFile(name, text)
+		}
+	}
+}
+
+// held returns a function that calls f while the waiting line is held, or nil if f is nil.
+func held[In, Out any](ctx context.Context, f func(In) Out) func(In) Out {
+	if f == nil {
+		return nil
+	}
+	return func(in In) Out {
+		defer waiting.Hold(ctx)()
+		return f(in)
+	}
+}
+
+// canRunInBackground reports whether a person has typed a call at the prompt, and its answer goes to the terminal.
+func (s *Session) canRunInBackground(c *call) bool {
+	isTyped := s.Env.AtPrompt() && !s.prompted && s.script == nil
+	return isTyped && s.Out.Terminal && c.reader == "" && background.In(s.Env).HasPrompt()
+}
+
+// execute parses a statement, and hands the call to run in the step of advice. from is nil for a statement that another
+// command runs.
+func (s *Session) execute(
+	env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
+) (*call, error) {
+	parse := s.parse
+	if from != nil && s.collects(st) {
+		parse = s.collect
+	}
+	c, err := parse(env, st)
+	line := advice.Line{
+		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
+		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err, Place: s.script.place(st.Line),
+		Typed: s.typed(), Single: s.Single,
+	}
+	return c, line.Run(err, func() error { return run(c) })
+}

@@ -19,11 +19,12 @@ const (
 
 // Dir is the data directory of a member, held by this process alone.
 type Dir struct {
-	disk   disk
-	lock   *fileLock
-	format atomic.Uint32 // see format.go
-	close  sync.Once
-	err    error // of close
+	disk     disk
+	lock     *fileLock
+	lockFile *os.File      // open until Close; see showInUse
+	format   atomic.Uint32 // see format.go
+	close    sync.Once
+	err      error // of close
 }
 
 // OpenDir creates or opens the data directory at path, for its owner only (0700) unless it is
@@ -73,7 +74,7 @@ func (d *Dir) tryLock() error {
 	if err != nil {
 		return fmt.Errorf("lock data directory: %w", err)
 	}
-	defer f.Close()
+	d.lockFile = f
 	d.disk.giveAway(lockFile)
 	lock := newFileLock(f.Name())
 	ok, err := lock.TryLock()
@@ -84,6 +85,7 @@ func (d *Dir) tryLock() error {
 		return fmt.Errorf("data directory %s is %w", d.Path(), ErrLocked)
 	}
 	d.lock = lock
+	showInUse(f)
 	return nil
 }
 
@@ -131,6 +133,9 @@ func (d *Dir) RemoveFile(name string) error {
 func (d *Dir) Close() error {
 	d.close.Do(func() {
 		d.err = d.disk.root.Close()
+		if d.lockFile != nil {
+			d.err = errors.Join(d.lockFile.Close(), d.err)
+		}
 		if d.lock != nil {
 			d.err = errors.Join(d.lock.Unlock(), d.err)
 		}

@@ -1,6 +1,9 @@
 package storage
 
-import "sync"
+import (
+	"os"
+	"sync"
+)
 
 // heldLocks has the paths that are locked. That is enough in a browser tab, whose files no other process can see.
 var heldLocks sync.Map
@@ -20,4 +23,10 @@ func (l *fileLock) TryLock() (bool, error) {
 func (l *fileLock) Unlock() error {
 	heldLocks.Delete(l.path)
 	return nil
+}
+
+// isLocked reports whether a lock file is locked.
+func isLocked(f *os.File) bool {
+	_, held := heldLocks.Load(f.Name())
+	return held
 }

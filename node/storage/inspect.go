@@ -7,7 +7,9 @@ import (
 )
 
 // Inspect returns the identity of a data directory, and whether a process has opened the directory. Unlike OpenDir, it
-// creates and changes nothing. Errors include fs.ErrNotExist, also for a directory that no node has used.
+// creates, changes and locks nothing. Errors include fs.ErrNotExist, also for a directory that no node has used.
+//
+// On Linux, it does not see a process of a release before 0.7.0.
 func Inspect(path string) (id Identity, inUse bool, err error) {
 	root, err := os.OpenRoot(path)
 	if err != nil {
@@ -18,8 +20,9 @@ func Inspect(path string) (id Identity, inUse bool, err error) {
 	if err := d.readFormat(); err != nil {
 		return Identity{}, false, err
 	}
-	if _, err := root.Lstat(lockFile); err == nil {
-		inUse = errors.Is(d.tryLock(), ErrLocked)
+	if f, err := root.Open(lockFile); err == nil {
+		defer f.Close()
+		inUse = isLocked(f)
 	}
 	id, err = d.Identity()
 	return id, inUse, err

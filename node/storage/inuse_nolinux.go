@@ -1,0 +1,8 @@
+//go:build !linux
+
+package storage
+
+import "os"
+
+// showInUse does nothing, because isLocked sees the lock itself.
+func showInUse(*os.File) {}

@@ -10,6 +10,7 @@ import (
 	"kv/node/auth"
 	"kv/node/internal/peers"
 	"kv/node/internal/secret"
+	"kv/proto/words"
 )
 
 // peerList returns Peers as all nodes with the same ones have them. c has its defaults.
@@ -68,8 +69,8 @@ func (c Config) adoptCA(s *secret.Secret, keyring *auth.Keyring, isMember bool) 
 	case !isMember:
 		return keyring.SetCA(ca)
 	case !bytes.Equal(ca.Certificate.Raw, keyring.Credentials().CAs[0].Raw):
-		return fmt.Errorf("%s has another CA than the cluster in %s: use that cluster's secret, or make one with `kv secret -from %[2]s`",
-			c.SecretFile, c.DataDir)
+		return fmt.Errorf("%s has another CA than the cluster in %s: use that cluster's secret, "+
+			"or make one with `kv secret -from %s`", c.SecretFile, c.DataDir, words.ShellWord(c.DataDir))
 	default:
 		return nil
 	}

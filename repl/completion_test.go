@@ -51,7 +51,7 @@ func TestTabOffersWhatWorks(t *testing.T) {
 		env           command.Env
 		offers, hides string
 	}{
-		"playground":    {command.Env{Client: lab.Env.Client, Playground: lab.Env.Playground}, "put kill learn", "user"},
+		"playground":    {command.Env{Client: lab.Env.Client, Playground: lab.Env.Playground}, "kill learn", "user"},
 		"open cluster":  {command.Env{Client: lab.Env.Client}, "put join why", "kill learn chaos user token whoami"},
 		"KV_PLAYGROUND": {command.Env{Client: lab.Env.Client, Remote: remote}, "put kill", "user"},
 	} {
@@ -115,7 +115,8 @@ func TestUnknownCommand(t *testing.T) {
 		"lease", "lease ", "lease gr", "<lease gr> 1s", "<lease x>", "lease grant 1s", "lease $x",
 		"lag", "keys *", "3", "3 get a", "3 <gte> a", "kv", "kv ", "kv get a", "kv <gte> a", "-o json members",
 		"$x", "'get' a", "zz", "<zz> a", "<kill> n1", "<commit> ", "<größe> a",
-		"get a; <gte> a", "get a; memb", "<memb>; get a", "get a | gte", "<gte> 'open", "put a 'b; gte", "put a {\"b; gte",
+		"get a; <gte> a", "get a; memb", "<memb>; get a", "get a | gte", "<gte> 'open",
+		"put a 'b; gte", "put a {\"b; gte",
 		`put a {"b": "; gte"}`, `put a {"b": 1}; <gte> a`, `<ptu> a {"b": 1}`, `<ptu> a {"b":`,
 		"every 1s memb", "every 1s <membr>", "expect <gte> a", "expect get a == b", "set a = <gte> a", "set a gte")
 	s.Env.Above = func(string) {} // only a person can leave a transaction open

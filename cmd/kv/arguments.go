@@ -11,7 +11,6 @@ import (
 
 	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
-	"kv/repl/script"
 )
 
 // programHints answer what users of other tools type after kv; see command.Group.
@@ -38,12 +37,17 @@ func (s streams) commandLine(args []string) ([]string, error) {
 	}
 	var lines []string
 	for _, start := range s.startsFor(args) {
-		lines = append(lines, "\n  kv "+start+" "+script.Quote(target.WithoutPasswords(args)))
+		lines = append(lines, "\n  "+kvLine(start, target.WithoutPasswords(args)))
 	}
 	if len(lines) == 0 {
 		return ordered, nil
 	}
 	return ordered, command.Misuse("the name of a command is missing; write%s", strings.Join(lines, "\nor"))
+}
+
+// kvLine returns the line for sh that runs kv. start is the beginning of its arguments, which needs no quotes.
+func kvLine(start string, args []string) string {
+	return command.ShellLine(append([]string{"kv " + start}, args...))
 }
 
 // nameFirst moves the name of the subcommand before the flags, and reports whether there is one. The result is never

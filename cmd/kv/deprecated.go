@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"kv/proto/words"
 	"kv/repl/command"
 )
 
@@ -46,7 +47,8 @@ func oldRepl(f *flag.FlagSet) func(*command.Call) error {
 		first, dashes := command.First(c.Args), slices.Index(c.Words, "--")
 		switch {
 		case !command.Given(f, "f") && filepath.Ext(first) == ".kv":
-			return command.Misuse("%q is not an address; to run it as a script, write `kv repl -f %[1]s`", first)
+			return command.Misuse("%q is not an address; to run it as a script, write `kv repl -f %s`",
+				first, words.ShellWord(first))
 		case !command.Given(f, "f") && *addr != "":
 			c.Args = append(c.Args, *addr)
 		case !command.Given(f, "f"):

@@ -23,9 +23,9 @@ import (
 	"kv/node"
 	"kv/node/metrics"
 	"kv/proto/kverr"
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 // nodeFlags are the flags of `kv node`.
@@ -372,7 +372,7 @@ func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 func (n *nodeFlags) awaitPeers(ctx context.Context, member *node.Node) {
 	secret := ""
 	if n.cfg.SecretFile != "" {
-		secret = " -secret " + syntax.Quote(n.cfg.SecretFile)
+		secret = " -secret " + words.ShellWord(n.cfg.SecretFile)
 	}
 	fmt.Fprintf(n.out, "%s joins the cluster of its peers. If there is none yet, start them all, and run: kv init %s%s\n",
 		member.Name(), print.ShellAddress(member.KVAddress()), secret)

@@ -19,10 +19,10 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	"kv/proto/textfile"
+	"kv/proto/words"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/script"
-	"kv/repl/syntax"
 )
 
 // playgroundFlags are the flags of `kv playground`.
@@ -101,12 +101,12 @@ func insteadOfArguments(args []string) string {
 	case notNumber == nil:
 		return "for that many nodes, write\n  kv playground -nodes " + args[0]
 	case addressLike.MatchString(args[0]):
-		return "for a shell on the cluster at that address, write\n  kv repl " + syntax.Quote(args[0])
+		return "for a shell on the cluster at that address, write\n  kv repl " + words.ShellWord(args[0])
 	case filepath.Ext(args[0]) == ".kv", isFile && notProgram != nil:
-		return "to run it as a script, write\n  kv playground -f " + script.Quote(args)
+		return "to run it as a script, write\n  " + kvLine("playground -f", args)
 	default:
 		return "to run a program on the playground, write\n  kv playground -run " +
-			syntax.Quote(command.ShellLine(args))
+			words.ShellWord(command.ShellLine(args))
 	}
 }
 

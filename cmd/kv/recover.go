@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -125,5 +126,5 @@ type recovered struct {
 func (r recovered) Text() string {
 	return fmt.Sprintf("OK  %s is the only member of the new cluster %s, at revision %d. "+
 		"Start it with:\n  kv node -data-dir %s",
-		r.Member, syntax.Quote(r.Cluster), r.Revision, syntax.Quote(r.DataDir))
+		r.Member, syntax.Quote(r.Cluster), r.Revision, words.ShellWord(r.DataDir))
 }

@@ -13,6 +13,7 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
 	"kv/node"
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -60,7 +61,8 @@ func (n *nodeFlags) welcome(ctx context.Context, member *node.Node) error {
 		"  kv node -host HOST -join %s -token %s\n", print.ShellAddress(member.KVAddress()), token)
 	dir, err := profile.MakeLoginDir()
 	if err != nil || n.cfg.TLS.CA != "" { // a service has no home directory
-		fmt.Fprintf(n.out, "To act as an admin, pass -addr %s -credentials %s\n", print.ShellAddress(addresses[0]), member.CredentialsFile())
+		fmt.Fprintf(n.out, "To act as an admin, pass -addr %s -credentials %s\n",
+			print.ShellAddress(addresses[0]), words.ShellWord(member.CredentialsFile()))
 		return nil
 	}
 	if err := c.AddUser(ctx, firstAdmin, client.Grants{Admin: true}); err != nil {

@@ -71,5 +71,6 @@ func (a *singleAddress) advice() string {
 	if address == "localhost:8080" {
 		other = "localhost:8081" // the next member in the README and in a playground
 	}
-	return fmt.Sprintf("If only this member is down, ask another member: -addr %s. With KV_ADDR=%s,%[1]s, kv tries both.", other, address)
+	return fmt.Sprintf("If only this member is down, ask another member: -addr %s. "+
+		"With KV_ADDR=%s,%[1]s, kv tries both.", other, print.ShellAddress(address))
 }

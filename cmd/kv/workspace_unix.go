@@ -11,11 +11,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
 	"kv/cmd/kv/internal/target"
 	"kv/proto/owner"
+	"kv/proto/words"
 )
 
 // workspace is the temporary directory of -run and -serve. It does not outlive this process, even after SIGKILL: a
@@ -92,7 +92,7 @@ func wrapEtcdctl(dir string) error {
 	if err != nil {
 		return err
 	}
-	quoted := "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	quoted := words.ShellWord(path)
 	return os.WriteFile(filepath.Join(dir, "etcdctl"), fmt.Appendf(nil, etcdctlWrapper, quoted), 0o700)
 }
 

@@ -171,8 +171,8 @@ func (v view) judgeList() []finding {
 			detail := fmt.Sprintf("-peers of %s lists %d of %s, which is not a majority",
 				check.Member, listed, print.Count(len(voters), "voter"))
 			return []finding{{warning, "peers", detail, "Restart the nodes one at a time with -peers " +
-				strings.Join(addresses, ",") + ". Until then, do not run `kv init`: if the listed nodes have lost " +
-				"their data, it may create a second cluster."}}
+				print.ShellAddress(strings.Join(addresses, ",")) + ". Until then, do not run `kv init`: " +
+				"if the listed nodes have lost their data, it may create a second cluster."}}
 		}
 	}
 	return nil

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"kv/repl/syntax"
+	"kv/proto/words"
+	"kv/repl/internal/paste"
 )
 
 // flagSynonyms are the names that etcdctl and consul have for flags of kv. They work in each command that has the flag.
@@ -67,7 +68,7 @@ func (t Table) hint(words []string, whole bool) (name, advice string) {
 				best, name = score, strings.Join(words[:fixed], " ")
 				advice = placeholder.ReplaceAllStringFunc(g.Hints[line], func(word string) string {
 					if value, ok := values[word]; ok {
-						return syntax.Quote(value)
+						return paste.Word(value)
 					}
 					return word
 				})
@@ -77,16 +78,11 @@ func (t Table) hint(words []string, whole bool) (name, advice string) {
 	return name, advice
 }
 
-// shellWord matches a word that sh reads as it is.
-var shellWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
-
 // ShellLine returns the line for sh that runs a program with arguments. A single word is such a line already.
-func ShellLine(words []string) string {
-	quoted := slices.Clone(words)
-	for i, word := range words {
-		if i > 0 && !shellWord.MatchString(word) {
-			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
+func ShellLine(program []string) string {
+	quoted := slices.Clone(program)
+	for i := 1; i < len(quoted); i++ {
+		quoted[i] = words.ShellWord(quoted[i])
 	}
 	return strings.Join(quoted, " ")
 }

@@ -12,6 +12,7 @@ import (
 	"kv/client/backup"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/paste"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -132,7 +133,8 @@ func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Pl
 	}
 	r, err := p.Apply(ctx, backup.Of(unrecorded(env, written...)), func(r backup.Result) { showProgress(env, howFar(r)) })
 	if p.Put > p.Added && r.Put > 0 {
-		env.Note("`list -rev %d %s` shows the overwritten values, until the history is compacted.", p.Present.Revision, syntax.Quote(t.To))
+		env.Note("`list -rev %d %s` shows the overwritten values, until the history is compacted.",
+			p.Present.Revision, paste.Word(t.To))
 	}
 	if err == nil && r.Changed > 0 {
 		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s", print.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))

@@ -10,6 +10,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
+	"kv/repl/internal/paste"
 	"kv/repl/internal/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -98,7 +99,7 @@ func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 	how := undo(&keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
 	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env) {
-		how = "To undo: `delete " + syntax.Quote(keys.From) + " -prefix`."
+		how = "To undo: `delete " + paste.Word(keys.From) + " -prefix`."
 	}
 	if r.Put+r.Delete > 0 {
 		env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
@@ -111,7 +112,7 @@ func undo(keys *client.Range, revision uint64) string {
 	if keys == nil || *keys != client.Prefix(keys.From) {
 		return fmt.Sprintf(until+"`list -rev %d` shows the old keys, and `revert KEY %[1]d` restores one.", revision)
 	}
-	prefix := syntax.Quote(keys.From)
+	prefix := paste.Word(keys.From)
 	if strings.HasPrefix(prefix, "-") {
 		prefix = "-- " + prefix
 	}

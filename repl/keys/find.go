@@ -13,6 +13,7 @@ import (
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/internal/keyspace"
+	"kv/repl/internal/paste"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -127,7 +128,8 @@ func (s search) matches(ctx context.Context, env *command.Env, r read) iter.Seq2
 		case matched == 0:
 			env.Note("Nothing matches; searched %s.", print.Count(searched, "key"))
 			if s.compact != "" {
-				env.Note("Values are searched as they are stored, not as `get` lays them out. Try -value %s.", syntax.Quote(s.compact))
+				env.Note("Values are searched as they are stored, not as `get` lays them out. Try -value %s.",
+					paste.Word(s.compact))
 			}
 		default:
 			noteLeftOut(env, uint64(matched-shown))

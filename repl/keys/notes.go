@@ -8,6 +8,7 @@ import (
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/internal/keyspace"
+	"kv/repl/internal/paste"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -48,11 +49,7 @@ func noteSearch(env *command.Env, word string) {
 	if !env.Screen || !strings.ContainsAny(strings.TrimRight(word, "*"), "*?") {
 		return
 	}
-	quoted := syntax.Quote(word)
-	if quoted == word { // the shell of the operating system needs quotes
-		quoted = "'" + word + "'"
-	}
-	env.Note("* and ? are ordinary characters here. To search for keys, write `find %s`.", quoted)
+	env.Note("* and ? are ordinary characters here. To search for keys, write `find %s`.", paste.Word(word))
 }
 
 // noteBelow names the keys below a key that does not exist.
@@ -76,7 +73,7 @@ func noteBelow(ctx context.Context, env *command.Env, key string, r read) {
 		return
 	}
 	env.Note("%s is a folder with %s: %s. See `tree %[1]s` or `list %[1]s`.",
-		syntax.Quote(folder), print.Count(below.Count, "key"), enumerate(names, below.More()))
+		paste.Word(folder), print.Count(below.Count, "key"), enumerate(names, below.More()))
 }
 
 // mostNamed is how many keys of a folder a note names.
@@ -104,7 +101,8 @@ func explainDenied(ctx context.Context, env *command.Env, err error) error {
 		return err
 	}
 	if prefixes := keyspace.Readable(ctx, env.Client, client.Range{}); prefixes != nil {
-		env.Note("You may read the keys that begin with %s. Try `list %s` or `tree`.", enumerate(prefixes, false), syntax.Quote(prefixes[0]))
+		env.Note("You may read the keys that begin with %s. Try `list %s` or `tree`.",
+			enumerate(prefixes, false), paste.Word(prefixes[0]))
 	}
 	return err
 }

@@ -531,12 +531,12 @@ func TestMenuWithHelp(t *testing.T) {
 			return found
 		}
 	})
-	const place = " of 5. Type a letter, …"
+	const help, place = "Explain the command …\n", " of 5. Type a letter, …"
 	result := x.start()
 	x.press("g\t")
-	x.wait("> g\nget    Explain the command …\ngo     Explain the command …\ngrant  Explain the command …\n1 to 3" + place)
+	x.wait("> g\nget    " + help + "go     " + help + "grant  " + help + "1 to 3" + place)
 	x.press("\t\x1b[A")
-	x.wait("> g\ngrant  Explain the command …\ngrep   Explain the command …\ngroup  Explain the command …\n3 to 5" + place)
+	x.wait("> g\ngrant  " + help + "grep   " + help + "group  " + help + "3 to 5" + place)
 	x.press("\r\r")
 	<-result
 	x.expect("gr\t\t\x1b[B\r\r", "grep ")

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/mattn/go-runewidth"
+
+	"kv/proto/words"
 )
 
 // Width returns the number of columns that a text takes on a terminal.
@@ -77,16 +79,16 @@ func unbreakable(text string, room int) (parts []string) {
 const longList = 32
 
 // wordsOf returns the words of a text, each with the blanks before it. The items of a long list are words, too.
-func wordsOf(text string) (words []string) {
+func wordsOf(text string) (all []string) {
 	for _, word := range gapAndWord.FindAllString(text, -1) {
 		if Width(word) < longList {
-			words = append(words, word)
+			all = append(all, word)
 			continue
 		}
 		items := strings.SplitAfter(word, ",")
-		words = append(words, slices.DeleteFunc(items, func(item string) bool { return item == "" })...)
+		all = append(all, slices.DeleteFunc(items, func(item string) bool { return item == "" })...)
 	}
-	return words
+	return all
 }
 
 // sentences breaks the lines of a text between words, so that they have at most width columns; 0 sets no limit. A line
@@ -163,9 +165,4 @@ func (p Paragraphs) Draw(width int) string {
 
 // ShellAddress returns HOST:PORT for a command line. The brackets of an IPv6 address are a pattern in a Unix shell, and zsh
 // refuses one that matches no file.
-func ShellAddress(address string) string {
-	if strings.HasPrefix(address, "[") {
-		return "'" + address + "'"
-	}
-	return address
-}
+func ShellAddress(address string) string { return words.ShellWord(address) }

@@ -71,7 +71,8 @@ func (s *Session) Unknown(st syntax.Statement, unfinished bool) (from, to int) {
 func (s *Session) unknownName(words []syntax.Word, unfinished bool) []syntax.Word {
 	first, texts, table := words[0], syntax.Texts(words), s.offered()
 	_, notCount := command.Uint[uint64](first.Text)
-	if first.Literal || strings.HasPrefix(first.Text, "-") || notCount == nil { // a command may follow a flag or a count
+	mayPrecede := strings.HasPrefix(first.Text, "-") || notCount == nil // a command may follow a flag or a count
+	if first.Literal || mayPrecede {
 		return nil
 	}
 	found, _, err := table.Find(texts)

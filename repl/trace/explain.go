@@ -13,8 +13,8 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/words"
 	"kv/repl/command"
+	"kv/repl/internal/paste"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 const (
@@ -47,7 +47,7 @@ var explain = &command.Command{
 		if named == nil || named.Name != "delete" {
 			return "", ""
 		}
-		return "To explain a deletion, write `explain " + syntax.Quote(args[1]) + " -delete`.", ""
+		return "To explain a deletion, write `explain " + paste.Word(args[1]) + " -delete`.", ""
 	},
 }
 

@@ -12,6 +12,7 @@ import (
 	"kv/node/internal/lock"
 	"kv/node/storage"
 	"kv/proto/kverr"
+	"kv/proto/words"
 )
 
 // divergedFile marks the data directory of a member that must not serve. The proof came from another member, which may
@@ -88,7 +89,7 @@ func (m *Mark) Stopped() error {
 	if m.forked == "" {
 		return nil
 	}
-	return divergedError(fmt.Sprintf(stoppedText, m.forked, m.name, shellWord(m.dir.Path())))
+	return divergedError(fmt.Sprintf(stoppedText, m.forked, m.name, words.ShellWord(m.dir.Path())))
 }
 
 // GivenUp returns ErrClusterMismatch while the member is given up.

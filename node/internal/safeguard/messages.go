@@ -2,8 +2,6 @@ package safeguard
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
 
 	"kv/node/consensus"
 	"kv/proto/kverr"
@@ -50,14 +48,4 @@ func givenUpError(name string, s successor) *kverr.Error {
 		"the real %[1]q: %[2]q then serves again.", survivor, name)
 	return kverr.ErrClusterMismatch.Withf("the cluster of this member was replaced: kv recover has made the cluster "+
 		"%.64s from %q, so %q serves no clients", s.clusterID, survivor, name).WithAdvice(advice)
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
-
-// shellWord quotes a path for a shell, if it needs that.
-func shellWord(path string) string {
-	if plainWord.MatchString(path) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }

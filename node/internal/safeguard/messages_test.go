@@ -9,6 +9,7 @@ import (
 
 	"kv/node/consensus"
 	"kv/node/storage"
+	"kv/proto/words"
 )
 
 func openDir(t *testing.T, path string) *storage.Dir {
@@ -35,7 +36,7 @@ func TestManualQuotesTheMessages(t *testing.T) {
 	}
 	lines := strings.Split(mark.Stopped().Error(), "\n")
 	steps := strings.Join(lines[1:len(lines)-1], "\n")
-	steps = strings.Replace(steps, shellWord(filepath.Clean("data/n1")), "data/n1", 1) // Windows has another path
+	steps = strings.Replace(steps, words.ShellWord(filepath.Clean("data/n1")), "data/n1", 1) // Windows has another path
 	for _, quoted := range []string{steps, givenUpError("n2", successor{clusterID: "ID", survivor: "n1@1"}).Text} {
 		if !strings.Contains(manual, quoted) {
 			t.Errorf("the manual lacks:\n%s", quoted)

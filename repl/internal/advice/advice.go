@@ -4,7 +4,9 @@ package advice
 
 import (
 	"flag"
+	"strings"
 
+	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -90,7 +92,20 @@ func (l *Line) expects(st syntax.Statement, i int) string {
 // suggest returns a line as the end of a message: for the shell, or for the command line if it came from there.
 func (l *Line) suggest(line string) string {
 	if l.Single {
-		line = "kv " + line
+		line = "kv " + forSh(line)
 	}
 	return suggestion(line)
+}
+
+// forSh returns a line of the shell with the quotes that sh needs to pass the same words to kv.
+func forSh(line string) string {
+	statements, err := syntax.Parse(line)
+	if err != nil || len(statements) != 1 {
+		return line
+	}
+	var quoted []string
+	for _, w := range statements[0].Words {
+		quoted = append(quoted, words.ShellWord(w.Text))
+	}
+	return strings.Join(quoted, " ")
 }

@@ -114,11 +114,8 @@ func (l *Line) lossInBlock(st syntax.Statement) (lost, kept string) {
 				lost, block = what, strings.Replace(block, line.Text, whole, 1)
 			}
 		}
-		word, at := l.spell(block), spanOf(st, i)
-		if l.Single { // for the shell of the system
-			word = "'" + strings.ReplaceAll(block, "'", `'\''`) + "'"
-		}
-		return lost, st.Text[:at.from] + word + st.Text[at.to:]
+		at := spanOf(st, i)
+		return lost, st.Text[:at.from] + l.spell(block) + st.Text[at.to:]
 	}
 	return "", ""
 }

@@ -3,13 +3,13 @@ package slip
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 
 	"kv/node"
 	"kv/node/auth"
+	"kv/proto/words"
 )
 
 // Line is a command that starts a node.
@@ -70,23 +70,23 @@ func (a *Advisor) showFor(l Line, dir directory) string {
 	if a.typed.Place != (Place{}) || l.Place != first || (dir.isMember() && dir.Place != first) {
 		set("KV_PORT", "-kv-port", fmt.Sprint(l.KVPort))
 		set("RAFT_PORT", "-raft-port", fmt.Sprint(l.RaftPort))
-		set("DATA_DIR", "-data-dir", quote(l.DataDir))
+		set("DATA_DIR", "-data-dir", words.ShellWord(l.DataDir))
 	}
 	if l.Name != "" {
-		set("NODE_ID", "-node-id", quote(l.Name))
+		set("NODE_ID", "-node-id", words.ShellWord(l.Name))
 	}
 	if l.Bootstrap {
 		flags = append(flags, "-bootstrap")
 	}
 	if l.Join != "" {
-		flags = append(flags, "-join", quote(l.Join))
+		flags = append(flags, "-join", words.ShellWord(l.Join))
 	}
 	access, secured := a.access(l.Join)
 	if l.Join != "" && (l.HasToken || secured) && !dir.isMember() {
 		set("KV_TOKEN", "-token", "$(kv token "+access+")")
 	}
 	for _, flag := range l.Flags {
-		flags = append(flags, quote(flag))
+		flags = append(flags, words.ShellWord(flag))
 	}
 	return command(slices.Concat(variables, []string{"kv", "node"}, flags)...)
 }
@@ -108,20 +108,11 @@ func (a *Advisor) access(address string) (flags string, secured bool) {
 // accessTo returns the flags by which a command reaches the member at an address, which has a directory.
 func accessTo(address string, d directory) string {
 	if !d.id.Secured {
-		return "-addr " + quote(address)
+		return "-addr " + words.ShellWord(address)
 	}
-	return "-addr " + quote(address) + " -credentials " + quote(filepath.Join(d.DataDir, auth.CredentialsFile))
+	credentials := filepath.Join(d.DataDir, auth.CredentialsFile)
+	return "-addr " + words.ShellWord(address) + " -credentials " + words.ShellWord(credentials)
 }
 
 // command returns words as a line of advice.
-func command(words ...string) string { return "\n  " + strings.Join(words, " ") }
-
-var plainWord = regexp.MustCompile(`^[\w./:,=@+-]+$`)
-
-// quote returns a word as a shell reads it.
-func quote(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-}
+func command(all ...string) string { return "\n  " + strings.Join(all, " ") }

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"kv/proto/words"
 )
 
 // This file has the advice for a node that runs, but probably not as it was meant to.
@@ -78,7 +80,7 @@ func (a *Advisor) leave(address string, mayHaveKeys bool) string {
 		return rejoin
 	}
 	own := inspect(a.own.DataDir)
-	file := quote(unused(filepath.Base(own.DataDir), ".jsonl"))
+	file := words.ShellWord(unused(filepath.Base(own.DataDir), ".jsonl"))
 	theirs, _ := a.access(address)
 	return "first save its keys, in another terminal:" + command("kv export", file, accessTo(own.address(), own)) +
 		"\nThen " + rejoin +
@@ -89,7 +91,7 @@ func (a *Advisor) leave(address string, mayHaveKeys bool) string {
 // setAside returns the commands that rename the node's directory, and run a line on a new one.
 func (a *Advisor) setAside(l Line) string {
 	dir := filepath.Clean(l.DataDir)
-	return command("mv", quote(dir), quote(unused(dir, ".old"))) + a.showFor(l, directory{})
+	return command("mv", words.ShellWord(dir), words.ShellWord(unused(dir, ".old"))) + a.showFor(l, directory{})
 }
 
 // unused returns a name with an ending that no file has yet.

@@ -35,8 +35,8 @@ import (
 	"kv/node/auth"
 	"kv/proto/dial"
 	"kv/proto/pki"
+	"kv/proto/words"
 	"kv/repl/command"
-	"kv/repl/print"
 )
 
 // Target is a cluster as the command line names it. All fields may be empty.
@@ -188,7 +188,7 @@ func (t Target) contextName(warn io.Writer) (string, error) {
 	}
 	if name != "" && !chosen {
 		fmt.Fprintf(warn, "The context %q of an earlier release is not in use. "+
-			"Select it with `kv context use %s`, or none with `kv context use -`.\n", name, print.Visible(name))
+			"Select it with `kv context use %s`, or none with `kv context use -`.\n", name, words.ShellWord(name))
 		return "", nil
 	}
 	return name, nil

@@ -1,0 +1,40 @@
+package words
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// plainWord matches a word that sh, bash and zsh read as it is. zsh gives a meaning to = at the beginning of a word.
+var plainWord = regexp.MustCompile(`^[\pL\pN_@%+:,./-][\pL\pN_@%+=:,./-]*$`)
+
+// ShellWord returns a text as one argument for sh, in quotes if it needs them. Apart from newlines and tabs, the result
+// has only characters that a terminal shows, so a person can copy it. No argument can have a zero byte.
+func ShellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	var b strings.Builder
+	b.WriteString("'")
+	for text != "" {
+		r, size := utf8.DecodeRuneInString(text)
+		isInvalid := r == utf8.RuneError && size == 1
+		switch {
+		case r == '\'':
+			b.WriteString(`'\''`)
+		case r == '\n', r == '\t', unicode.IsPrint(r) && !isInvalid:
+			b.WriteRune(r)
+		default:
+			b.WriteString(`'"$(printf '`)
+			for i := range size {
+				fmt.Fprintf(&b, `\%03o`, text[i])
+			}
+			b.WriteString(`')"'`)
+		}
+		text = text[size:]
+	}
+	return b.String() + "'"
+}

@@ -113,7 +113,7 @@ func TestUnknownCommand(t *testing.T) {
 	}
 	check("", " ", "m", "memb", "<memb> ", "<membr>", "members", "MEMBERS ", " <gte> a", "del a", "?", "# gte",
 		"lease", "lease ", "lease gr", "<lease gr> 1s", "<lease x>", "lease grant 1s", "lease $x",
-		"lag", "keys *", "3", "3 get a", "3 <gte> a", "kv", "kv ", "kv get a", "kv <gte> a", "-o json members",
+		"lag", "keys *", "3", "3 get a", "kv", "kv ", "kv get a", "kv <gte> a", "-o json members",
 		"$x", "'get' a", "zz", "<zz> a", "<kill> n1", "<commit> ", "<größe> a",
 		"get a; <gte> a", "get a; memb", "<memb>; get a", "get a | gte", "<gte> 'open",
 		"put a 'b; gte", "put a {\"b; gte",

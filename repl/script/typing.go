@@ -58,7 +58,7 @@ func (s *Session) HelpLine(words []string, word string) string {
 // Unknown returns where the text of a statement has the name of a command that the session cannot run; from equals to
 // if it has none. If the last word is unfinished, the beginning of a command counts as known. Unknown sends no request.
 func (s *Session) Unknown(st syntax.Statement, unfinished bool) (from, to int) {
-	meant := s.expand(rewriteOld(withoutKV(st)))
+	meant := s.expand(withoutKV(st))
 	name := s.unknownName(meant.Words, unfinished)
 	if name == nil {
 		return 0, 0

@@ -30,6 +30,8 @@ const (
 	missedEvent     violation = "a watch misses an event"
 	repeatedEvent   violation = "a watch gets an event twice, out of order or unasked"
 	earlyExpiry     violation = "a lease ends before its time to live is over"
+	tokensGoBack    violation = "a write under a lock succeeds after one with a higher token"
+	lockIsStuck     violation = "nobody holds the lock, and nobody gets it"
 	erased          violation = "the last copy of a committed write is gone, or its member does not say that it has it"
 	stopsByItself   violation = "a node stops although it was not removed and its disk works"
 	removalIsFalse  violation = "a removal has succeeded, but the member is still needed"
@@ -254,6 +256,7 @@ func (r *run) checkEnd() bool {
 		cluster := r.clusterOf(r.leader())
 		r.checkDeadlines(cluster)
 		r.checkWatchesGoOn(cluster)
+		r.checkLockIsFree()
 	}
 	return true
 }

@@ -57,7 +57,7 @@ func oldDisks(rollBack func(r *run, victim string)) fault {
 // secondFaults are those that a sample adds to another fault. Each ends by itself, and leaves the members, their disks
 // and their addresses as they were.
 var secondFaults = []string{
-	"power-cut", "power-cut-all", "kill", "exit", "stop", "crash", "pause", "stall", "disk-error",
+	"power-cut", "power-cut-all", "kill", "exit", "stop", "crash", "pause", "stall", "slow-disk", "disk-error",
 	"isolate", "deaf", "mute", "split", "firewall", "transfer", "snapshot",
 }
 
@@ -86,6 +86,7 @@ var faults = map[string]fault{
 		time.Sleep(7 * time.Second)
 		repair()
 	}},
+	"slow-disk":  {inject: (*run).crawl},
 	"disk-error": during((*run).failDisk),
 
 	// The past returns.
@@ -186,6 +187,16 @@ func (r *run) slowDisk(name string, sync time.Duration) (repair func()) {
 		m.badDisk, repair = true, func() { m.disk.Slow(m.syncTime) }
 	})
 	return repair
+}
+
+// crawl makes each sync of a machine take seconds, for long enough that a leader hands over. Unlike a stall, that is no
+// reason for the node to stop.
+func (r *run) crawl(name string) {
+	sync := []time.Duration{1500 * time.Millisecond, 4 * time.Second}[r.seed/8%2]
+	r.story.tell("each sync of %s takes %s", name, sync)
+	r.with(name, func(m *machine) { m.disk.Slow(sync) })
+	time.Sleep(5 * sync)
+	r.with(name, func(m *machine) { m.disk.Slow(m.syncTime) })
 }
 
 func (r *run) failDisk(name string) (repair func()) {

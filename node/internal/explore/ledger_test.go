@@ -37,6 +37,7 @@ type ledger struct {
 	revision uint64          // the highest one of those changes
 	watches  []*watch
 	leases   map[string]*lease // by their keys
+	guarded  []guardedWrite
 }
 
 // record calls do with the ledger of a cluster, and holds r.mu meanwhile. It does nothing for a cluster that has no ID
@@ -61,7 +62,7 @@ func (l *ledger) add(c change) {
 	}
 }
 
-// checkLedgers checks the watches and the leases of all clusters that the run has had.
+// checkLedgers checks the watches, the leases and the fencing tokens of all clusters that the run has had.
 func (r *run) checkLedgers() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -72,6 +73,7 @@ func (r *run) checkLedgers() {
 		for _, held := range l.leases {
 			r.checkLease(held)
 		}
+		r.checkTokens(l)
 	}
 }
 

@@ -56,16 +56,25 @@ func (r *run) connect(name string) (conn *grpc.ClientConn, err error) {
 }
 
 func (r *run) dial(ip netip.Addr, credentials string) (*grpc.ClientConn, error) {
-	d := &dial.Dialer{TCP: &dial.TCP{Network: r.network.Host(operatorIP)}}
-	if credentials != "" {
-		c, err := pki.ReadCredentials(credentials)
-		if err != nil {
-			return nil, err
-		}
-		d.TLS = &tls.Config{Certificates: []tls.Certificate{*c.TLS()}, InsecureSkipVerify: true}
+	config, err := clientTLS(credentials)
+	if err != nil {
+		return nil, err
 	}
+	d := &dial.Dialer{TCP: &dial.TCP{Network: r.network.Host(operatorIP)}, TLS: config}
 	soon := grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: time.Second / 4, MaxDelay: time.Second / 4}, MinConnectTimeout: patience}
 	return grpc.NewClient(dial.Target(netip.AddrPortFrom(ip, node.DefaultKVPort).String()), append(d.Options(), grpc.WithConnectParams(soon))...)
+}
+
+// clientTLS returns the configuration of a client with a credentials file, and nil for the file "".
+func clientTLS(credentials string) (*tls.Config, error) {
+	if credentials == "" {
+		return nil, nil
+	}
+	c, err := pki.ReadCredentials(credentials)
+	if err != nil {
+		return nil, err
+	}
+	return &tls.Config{Certificates: []tls.Certificate{*c.TLS()}, InsecureSkipVerify: true}, nil
 }
 
 // invoke makes a unary call to a node.

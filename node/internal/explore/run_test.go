@@ -29,6 +29,7 @@ type run struct {
 	story   story
 	witness *witness
 	tasks   sync.WaitGroup
+	lockers lockers
 
 	degraded    string // the machine in the scenario's condition, "" for none
 	copiesDisks bool   // see considerCopy
@@ -79,6 +80,7 @@ func perform(t *testing.T, s scenario, repeat string, script func(*run)) {
 		r := newRun(ctx, s, dir)
 		script(r)
 		r.disarm()
+		r.stopLockers()
 		r.checkLedgers()
 		if !r.hasPast() { // the witness knows only one history
 			r.checkStory()
@@ -137,6 +139,7 @@ func (r *run) explore() (steps int) {
 
 	fault := faults[r.fault]
 	faultsEnded := r.at(func(string) bool { steps++; return steps == r.scenario.step }, func() {
+		r.startLockers()
 		if fault.inject != nil {
 			r.story.tell("FAULT %s at step %d", r.fault, steps)
 			r.injectFaults()

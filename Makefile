@@ -195,7 +195,7 @@ vuln: ## look for known vulnerabilities, if their database can be reached
 
 on-etcd: ## run the shell and kv migrate on a real etcd. ETCD=PROGRAM for another release than 3.7
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
-		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/backup ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client ./client/backup ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
 
 # FLAGS are those of go test, such as '-run TestWatch'.
 etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness ## run tests of Kubernetes and etcd on kv, in 9 minutes

@@ -25,7 +25,7 @@ func (c *Client) BackupState(ctx context.Context, opts ...ReadOption) (Header, *
 		return Header{}, nil, err
 	}
 	state := &kvv1.BackupPart{Head: p.stream.First.GetPart().GetHead()}
-	for page, err := range p.all() {
+	for page, err := range p.all(nil) {
 		if err != nil {
 			return Header{}, nil, err
 		}

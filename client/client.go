@@ -92,8 +92,8 @@ func (c *Client) Clone(opts ...Option) *Client {
 	return newClient(cfg, c.router.Clone(cfg.Config), c.credentials)
 }
 
-// Close ends all calls; the outcome of a write in progress is unknown. A second Close does nothing.
-// It returns nil.
+// Close ends all calls and sessions; the outcome of a write in progress is unknown. It revokes nothing: leases end by
+// their time to live. A second Close does nothing. It returns nil.
 func (c *Client) Close() error {
 	c.router.Close()
 	return nil

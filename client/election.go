@@ -29,20 +29,19 @@ func (e *Election) Campaign(ctx context.Context, value []byte) error {
 // Proclaim changes the value of the leader. Errors: ErrNotElected, that of the session if it has
 // ended, and those of Txn.
 func (e *Election) Proclaim(ctx context.Context, value []byte) error {
-	return e.queue.execute(ctx, func(key string) Op {
-		return OpPut(key, value, WithLease(e.queue.session.lease))
-	})
+	held := e.queue.holder()
+	return e.queue.execute(ctx, held, OpPut(held.key, value, WithLease(e.queue.session.lease)))
 }
 
-// Resign makes the next candidate the leader. Errors: those of Mutex.Unlock, with ErrNotElected for
-// ErrNotLocked.
+// Resign makes the next candidate the leader, even if ctx has ended; see Mutex.Unlock. Errors: those of
+// Mutex.Unlock, with ErrNotElected for ErrNotLocked.
 func (e *Election) Resign(ctx context.Context) error { return e.queue.exit(ctx) }
 
 // Token returns the fencing token; see Mutex.Token.
-func (e *Election) Token() uint64 { return e.queue.getToken() }
+func (e *Election) Token() uint64 { return e.queue.token() }
 
 // Held is the condition of a transaction that this is the leader; see Mutex.Held.
-func (e *Election) Held() Compare { return e.queue.held() }
+func (e *Election) Held() Compare { return e.queue.isHeld() }
 
 // Leader returns the key of the leader, which may be that of another session. Its CreateRevision is
 // the fencing token. Errors: ErrNotElected if there is no leader, and those of List.
@@ -56,7 +55,7 @@ func (e *Election) Leader(ctx context.Context) (KeyValue, error) {
 
 // leader returns a zero KeyValue if there is no leader, and the revision at which that was so.
 func (e *Election) leader(ctx context.Context) (KeyValue, uint64, error) {
-	keys, revision, err := listQueue(ctx, e.queue.session.client, e.queue.name)
+	keys, revision, err := headOfQueue(ctx, e.queue.session.client, e.queue.name, 1)
 	if err != nil || len(keys) == 0 {
 		return KeyValue{}, revision, err
 	}

@@ -11,10 +11,12 @@ import (
 	"go.uber.org/goleak"
 
 	"kv/client"
+	"kv/node/memdir"
 	"kv/node/playground"
 )
 
 func TestMain(m *testing.M) {
+	memdir.Use()
 	goleak.VerifyTestMain(closing{m})
 }
 

@@ -62,7 +62,7 @@ func (c *Client) Health(ctx context.Context) (Health, error) {
 		for _, r := range reports {
 			addresses, errs = append(addresses, r.address), append(errs, r.err)
 		}
-		return Health{}, route.Unreachable(addresses, errs)
+		return Health{}, c.router.WithEnd(ctx, route.Unreachable(addresses, errs))
 	}
 	for _, address := range c.router.Addresses() {
 		if i := slices.IndexFunc(reports, func(r report) bool { return r.address == address && r.status != nil }); i >= 0 {

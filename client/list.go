@@ -2,14 +2,10 @@ package client
 
 import (
 	"context"
-	"errors"
-	"io"
 	"iter"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -24,15 +20,19 @@ type Listing struct {
 	Count uint64
 
 	pages *pages[kvv1.ListResponse]
-	more  bool
+	rest  *listRest
 }
 
 // List reads the keys that begin with a prefix; "" is all keys. It returns when the first page is
 // there.
 //
-// A deadline of ctx bounds the whole listing. Without one, each page has the client's timeout. A
-// member ends a listing with ErrTimeout if no page is read for 30 s. Errors: those of Get, and
-// ErrInvalid for Within together with a prefix.
+// A deadline of ctx bounds the whole listing. Without one, each page has the client's timeout.
+//
+// A member interrupts a listing when it stops, or when no page is read for 30 s. A listing in the order of the keys,
+// also reversed, then goes on after the last key at the same revision. It ends with ErrCompacted if that revision is
+// no longer kept. A listing in another order ends with an error when it is interrupted.
+//
+// Errors: those of Get, and ErrInvalid for Within together with a prefix.
 func (c *Client) List(ctx context.Context, prefix string, opts ...ReadOption) (*Listing, error) {
 	o := options[readConfig](opts)
 	if o.within == nil {
@@ -47,7 +47,10 @@ func (c *Client) List(ctx context.Context, prefix string, opts ...ReadOption) (*
 		return nil, err
 	}
 	first := p.stream.First
-	return &Listing{Header: headerOf(first.GetHeader()), Freshness: freshnessOf(first.GetFreshness()), Count: first.GetCount(), pages: p}, nil
+	return &Listing{
+		Header: headerOf(first.GetHeader()), Freshness: freshnessOf(first.GetFreshness()), Count: first.GetCount(),
+		pages: p, rest: &listRest{asked: req, pages: p},
+	}, nil
 }
 
 // listRequest relies on SortBy counting from one below the enum of the message; a test checks it.
@@ -71,26 +74,57 @@ func (r readConfig) listRequest(within *Range) *kvv1.ListRequest {
 // zero KeyValue, keys are missing. The caller owns the values.
 func (l *Listing) All() iter.Seq2[KeyValue, error] {
 	return func(yield func(KeyValue, error) bool) {
-		for page, err := range l.pages.all() {
+		for page, err := range l.pages.all(l.rest) {
 			if err != nil {
 				yield(KeyValue{}, err)
 				return
 			}
 			for _, kv := range page.GetKvs() {
-				if !yield(keyValueOf(string(kv.GetKey()), kv), nil) {
+				l.rest.last = string(kv.GetKey())
+				if !l.pages.admit() || !yield(keyValueOf(l.rest.last, kv), nil) {
 					return
 				}
 			}
-			l.more = page.GetMore()
+			l.pages.more = l.pages.more || page.GetMore()
 		}
 	}
 }
 
 // More reports, after All has ended, whether there are more keys than the limit.
-func (l *Listing) More() bool { return l.more }
+func (l *Listing) More() bool { return l.pages.more }
 
 // Close ends the listing. It may be called at any time, from any goroutine and repeatedly.
-func (l *Listing) Close() { l.pages.stream.Close() }
+func (l *Listing) Close() { l.pages.close() }
+
+// listRest is the rest of a listing: the keys after the last one, at the revision of the first page.
+type listRest struct {
+	asked *kvv1.ListRequest
+	pages *pages[kvv1.ListResponse]
+	last  string // the last key that was yielded; "" before the first
+}
+
+func (r *listRest) request(c kvv1.Consistency) proto.Message {
+	revision := r.pages.header.GetRevision()
+	if r.asked.GetSortBy() != kvv1.SortBy_SORT_BY_KEY || revision == 0 { // a request for 0 would get the newest
+		return nil
+	}
+	req := proto.CloneOf(r.asked)
+	req.Revision, req.Consistency, req.Count = revision, c, false
+	if r.pages.limit > 0 {
+		req.Limit = uint64(max(r.pages.limit-r.pages.delivered, 1)) // 0 would be no limit
+	}
+	switch {
+	case r.last == "":
+	case req.GetReverse():
+		req.Range.To = []byte(r.last)
+	default:
+		req.Range.From = []byte(r.last + "\x00")
+	}
+	return req
+}
+
+// check has nothing to do, because a member refuses the request unless it has the revision.
+func (*listRest) check(*kvv1.ListResponse) error { return nil }
 
 // Change is a change of one key. The receiver owns the values.
 type Change struct {
@@ -116,11 +150,12 @@ type KeyHistory struct {
 	Oldest uint64
 
 	pages *pages[kvv1.HistoryResponse]
-	more  bool
+	rest  *historyRest
 }
 
 // History reads the changes of a key that are kept. It returns when the first page is there. Its
-// time is bounded as that of List. The options are Stale, Limit and At. Errors: those of Get.
+// time is bounded as that of List. After an interruption it goes on, unless the history was compacted meanwhile.
+// The options are Stale, Limit and At. Errors: those of Get.
 func (c *Client) History(ctx context.Context, key string, opts ...ReadOption) (*KeyHistory, error) {
 	o := options[readConfig](opts)
 	p, err := openPages[kvv1.HistoryResponse](ctx, c, o, kvv1.KV_History_FullMethodName,
@@ -129,7 +164,11 @@ func (c *Client) History(ctx context.Context, key string, opts ...ReadOption) (*
 		return nil, err
 	}
 	first := p.stream.First
-	return &KeyHistory{Header: headerOf(first.GetHeader()), Freshness: freshnessOf(first.GetFreshness()), Oldest: first.GetOldestRevision(), pages: p}, nil
+	revision, oldest := first.GetHeader().GetRevision(), first.GetOldestRevision()
+	return &KeyHistory{
+		Header: headerOf(first.GetHeader()), Freshness: freshnessOf(first.GetFreshness()), Oldest: oldest,
+		pages: p, rest: &historyRest{key: []byte(key), revision: revision, oldest: oldest, next: revision},
+	}, nil
 }
 
 // All yields the changes, newest first. The last one may be older than Oldest: it is the version
@@ -137,60 +176,53 @@ func (c *Client) History(ctx context.Context, key string, opts ...ReadOption) (*
 // last and with a zero Change, changes are missing.
 func (h *KeyHistory) All() iter.Seq2[Change, error] {
 	return func(yield func(Change, error) bool) {
-		for page, err := range h.pages.all() {
+		for page, err := range h.pages.all(h.rest) {
 			if err != nil {
 				yield(Change{}, err)
 				return
 			}
 			for _, c := range page.GetChanges() {
-				if !yield(changeOf(c), nil) {
+				revision := c.GetKv().GetModRevision()
+				if h.rest.resumed && revision > h.rest.next {
+					continue
+				}
+				h.rest.next = revision - 1
+				if !h.pages.admit() || !yield(changeOf(c), nil) {
 					return
 				}
 			}
-			h.more = page.GetMore()
+			h.pages.more = h.pages.more || page.GetMore()
 		}
 	}
 }
 
 // More reports, after All has ended, whether there are more changes than the limit.
-func (h *KeyHistory) More() bool { return h.more }
+func (h *KeyHistory) More() bool { return h.pages.more }
 
 // Close ends the history. It may be called at any time, from any goroutine and repeatedly.
-func (h *KeyHistory) Close() { h.pages.stream.Close() }
+func (h *KeyHistory) Close() { h.pages.close() }
 
-// pages is an answer that comes in pages of type P.
-type pages[P any] struct {
-	stream  *route.Stream[P]
-	timeout time.Duration // for each page; 0 if the context has a deadline
-	used    bool
+// historyRest is the rest of a history. A request cannot say where to begin, so the member sends the history again,
+// and All skips what it has yielded or what is newer than the first answer.
+type historyRest struct {
+	key              []byte
+	revision, oldest uint64 // of the first answer
+	next             uint64 // the highest revision that a change still to be yielded may have
+	resumed          bool
 }
 
-func openPages[P any](ctx context.Context, c *Client, o readConfig, method string, req proto.Message) (*pages[P], error) {
-	s, err := route.Open[P](ctx, c.router, route.Options{At: o.at, Local: o.stale}, method, req)
-	if err != nil {
-		return nil, err
-	}
-	p := &pages[P]{stream: s}
-	if _, ok := ctx.Deadline(); !ok {
-		p.timeout = c.cfg.Timeout
-	}
-	return p, nil
+func (r *historyRest) request(c kvv1.Consistency) proto.Message {
+	return &kvv1.HistoryRequest{Key: r.key, Consistency: c}
 }
 
-// all yields the pages, and then an error if some are missing. It can be used once, and closes the
-// stream.
-func (p *pages[P]) all() iter.Seq2[*P, error] {
-	return func(yield func(*P, error) bool) {
-		defer p.stream.Close()
-		if p.used {
-			yield(nil, ErrInvalid.Withf("a result can be iterated only once"))
-			return
-		}
-		p.used = true
-		for page, err := p.stream.First, error(nil); !errors.Is(err, io.EOF); page, err = p.stream.Recv(p.timeout) {
-			if !yield(page, err) || err != nil {
-				return
-			}
-		}
+func (r *historyRest) check(first *kvv1.HistoryResponse) error {
+	switch oldest := first.GetOldestRevision(); {
+	case first.GetHeader().GetRevision() < r.revision:
+		return ErrFutureRevision.Withf("the history was interrupted, and the member is behind revision %d", r.revision)
+	case oldest > r.oldest:
+		return ErrCompacted.Withf("the history was interrupted, and now begins at revision %d", oldest).
+			WithRevision(oldest)
 	}
+	r.resumed = true
+	return nil
 }

@@ -18,6 +18,7 @@ func pages(m *member, n int, end error) func(grpc.ServerStreamingServer[kvv1.Lis
 	return func(stream grpc.ServerStreamingServer[kvv1.ListResponse]) error {
 		for i := range n {
 			page := &kvv1.ListResponse{Header: m.header(), Kvs: []*kvv1.KeyValue{{Key: fmt.Append(nil, "k", i)}}, More: i == n-1}
+			page.Header.Revision = 7
 			if err := stream.Send(page); err != nil {
 				return err
 			}
@@ -60,13 +61,14 @@ func TestListing(t *testing.T) {
 	})
 }
 
+// Only a listing in the order of the keys can go on.
 func TestListingReportsBrokenStream(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "n1")
 		m.script(func(m *member) { m.list = pages(m, 2, kverr.ErrShutdown) })
 		c := newClient(t, []string{m.address})
-		l, err := c.List(within(t, 10*time.Second), "")
+		l, err := c.List(within(t, 10*time.Second), "", client.Sorted(client.SortByValue))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -102,7 +104,7 @@ func TestListingStopsAndTimesOut(t *testing.T) {
 			break
 		}
 		<-ended // leaving the loop ended the stream
-		if l, err = c.List(t.Context(), ""); err != nil {
+		if l, err = c.List(t.Context(), "", client.Sorted(client.SortByValue)); err != nil {
 			t.Fatal(err)
 		}
 		var last error

@@ -83,7 +83,8 @@ func TestFirstAttemptStaysOpen(t *testing.T) {
 						}
 					})
 					put, err := newClient(t, net.addresses, append(opts, withDialer(net.dial))...).Put(ctx, "k", nil)
-					if took := time.Since(began); took != tt.takes || put.Member != tt.member || !errors.Is(err, tt.err) {
+					took := time.Since(began)
+					if took != tt.takes || put.Member != tt.member || !errors.Is(err, tt.err) {
 						t.Errorf("after %v from %q: %v", took, put.Member, err)
 					}
 					if err != nil && client.OutcomeOf(err) != tt.outcome {

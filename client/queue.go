@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
-
 	"kv/proto/kverr"
 )
 
@@ -24,9 +22,22 @@ type queue struct {
 	name    string
 	notHeld error // returned by methods for the holder
 
-	mu    sync.Mutex // guards what follows
-	key   string     // that holds the queue
-	token uint64     // 0 if this is not the holder
+	mu   sync.Mutex
+	held place // guarded by mu; zero if this is not the holder
+}
+
+// place is a key in a queue.
+type place struct {
+	key   string
+	token uint64 // the creation revision; 0 while the key is not known to exist
+}
+
+// entry is the state of a call that enters a queue.
+type entry struct {
+	place
+	// settle is set while the outcome of the put of the key is unknown. It returns nil once the put has been executed
+	// or never will be.
+	settle func(context.Context) error
 }
 
 // enter adds a key with a value and waits until it is the first. Without wait it returns ErrLocked
@@ -36,56 +47,57 @@ func (q *queue) enter(ctx context.Context, value []byte, wait bool) error {
 	if s.Err() != nil {
 		return s.Err()
 	}
-	key := fmt.Sprintf("%s/%d-%d", q.name, s.lease, s.keys.Add(1))
+	call := &entry{place: place{key: fmt.Sprintf("%s/%d-%d", q.name, s.lease, s.keys.Add(1))}}
 	bound, cancel := s.bind(ctx)
 	defer cancel()
-	token, err := q.await(bound, key, value, wait)
-	if err = s.reason(err); err != nil {
-		s.remove(ctx, key)
+	if err := s.reason(q.await(bound, call, value, wait)); err != nil {
+		q.abandon(bound, call)
 		return err
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.key, q.token = key, token
+	if call.token > q.held.token { // otherwise this call has lost the lock already, and another goroutine has it
+		q.held = call.place
+	}
 	return nil
 }
 
-// await returns the creation revision of the key once it is the first.
-func (q *queue) await(ctx context.Context, key string, value []byte, wait bool) (token uint64, err error) {
-	c := q.session.client
+// await returns once the key of a call is the first.
+func (q *queue) await(ctx context.Context, call *entry, value []byte, wait bool) error {
 	if err := q.removeInherited(ctx); err != nil {
-		return 0, err
+		return err
 	}
+	c := q.session.client
 	for {
-		if token == 0 {
-			put, err := c.Put(ctx, key, value, WithLease(q.session.lease))
-			if err != nil {
-				return 0, err
+		if call.token == 0 {
+			if err := q.put(ctx, call, value); err != nil {
+				return err
 			}
-			token = put.Revision
 		}
-		keys, revision, err := listQueue(ctx, c, q.name)
-		if err != nil {
-			return 0, err
-		}
-		switch i := slices.IndexFunc(keys, func(kv KeyValue) bool { return kv.Key == key }); {
-		case i < 0:
-			token = 0 // another client has deleted the key
-		case i == 0:
-			return token, nil
+		keys, revision, err := headOfQueue(ctx, c, q.name, 2, CreatedBetween(0, call.token), Reverse())
+		switch {
+		case err != nil:
+			return err
+		case len(keys) == 0 || keys[0].Key != call.key:
+			call.token = 0 // another client has deleted the key
+		case len(keys) == 1:
+			return nil
 		case !wait:
-			return 0, ErrLocked
+			return ErrLocked
 		default:
-			ahead := keys[i-1].Key
-			err := awaitKeyChange(ctx, c, Range{From: ahead, To: ahead + "\x00"}, revision+1, WithoutPuts())
+			ahead := keys[1].Key
+			err := awaitKeyChange(ctx, c, oneKey(ahead), revision+1, WithoutPuts())
 			if ctx.Err() != nil {
-				return 0, kverr.From(ctx.Err()).Withf("still waiting for %q, which is ahead in the queue", ahead).WithOutcome(kverr.NotDone).WithCause(ctx.Err())
+				return kverr.From(ctx.Err()).Withf("still waiting for %q, which is ahead in the queue", ahead).
+					WithOutcome(kverr.NotDone).WithCause(ctx.Err())
 			} else if err != nil {
-				return 0, err
+				return err
 			}
 		}
 	}
 }
+
+func oneKey(key string) Range { return Range{From: key, To: key + "\x00"} }
 
 // removeInherited removes the keys that an earlier owner of the session's lease has left in the queue. They
 // would block it as long as the session lives.
@@ -103,8 +115,11 @@ func (q *queue) removeInherited(ctx context.Context) error {
 	return err
 }
 
-// awaitKeyChange waits until a key of a range changes at a revision or later. It also returns nil if
-// the history no longer reaches back to the revision.
+// pollEvery is how often a waiter looks at its queue while the member has no room for its watch.
+const pollEvery = 250 * time.Millisecond
+
+// awaitKeyChange waits until a key of a range changes at a revision or later. It also returns nil if it cannot tell:
+// at once if the history no longer reaches back to the revision, and after a pause if there are too many watches.
 func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64, opts ...WatchOption) error {
 	w, err := c.Watch(ctx, keys, append(opts, FromRevision(revision), WatchKeysOnly())...)
 	if err == nil {
@@ -114,10 +129,40 @@ func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64,
 			}
 		}
 	}
-	if errors.Is(err, ErrCompacted) {
+	if errors.Is(err, ErrCompacted) || (errors.Is(err, ErrOverloaded) && sleep(ctx, pollEvery)) {
 		return nil
 	}
 	return err
+}
+
+// maxHeadKeys is the most keys that headOfQueue asks for in a transaction.
+const maxHeadKeys = 1024
+
+// limitsOfTxn are the errors of a transaction that reads too much. A List has no such limits. Through etcd's API they
+// arrive as ErrInvalid or ErrMessageTooLarge.
+var limitsOfTxn = []error{ErrResultTooLarge, ErrTooManyOps, ErrInvalid, ErrMessageTooLarge}
+
+// headOfQueue returns the first n keys that listQueue would, or all if there are fewer. It reads few others, so that
+// the cost for a waiter does not grow with the queue. It uses a transaction, because for a List on etcd the client
+// would read the whole range and sort it itself.
+func headOfQueue(ctx context.Context, c *Client, name string, n int, opts ...ReadOption) ([]KeyValue, uint64, error) {
+	for limit := n; limit <= maxHeadKeys; limit *= 8 { // other keys may lie between those of the queue
+		list := OpList(Prefix(name+"/"), append(opts, Sorted(SortByCreateRevision), Limit(limit))...)
+		r, err := c.Txn(ctx, Txn{Then: []Op{list}})
+		if slices.ContainsFunc(limitsOfTxn, func(limit error) bool { return errors.Is(err, limit) }) {
+			break
+		} else if err != nil {
+			return nil, 0, err
+		} else if len(r.Results) != 1 {
+			return nil, 0, ErrInternal.Withf("the answer does not match the request").WithOutcome(NotDone)
+		}
+		keys := slices.DeleteFunc(r.Results[0].KVs, func(kv KeyValue) bool { return !isInQueue(name, kv) })
+		if len(keys) >= n || !r.Results[0].More {
+			return keys[:min(n, len(keys))], r.Revision, nil
+		}
+	}
+	keys, revision, err := listQueue(ctx, c, name, opts...)
+	return keys[:min(n, len(keys))], revision, err
 }
 
 // listQueue returns the keys of a queue, the holder's first, and the revision at which they were read. It must
@@ -151,86 +196,53 @@ func isInQueue(name string, kv KeyValue) bool {
 
 var queueKey = regexp.MustCompile(`^\d+-\d+$`)
 
-// held is the condition that this is the holder.
-func (q *queue) held() Compare {
+// holder returns the place of the holder as far as this client has seen, or zero.
+func (q *queue) holder() place {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.token == 0 {
+	return q.held
+}
+
+// isHeld is the condition that this is the holder.
+func (q *queue) isHeld() Compare {
+	held := q.holder()
+	if held.token == 0 {
 		return Compare{Key: q.name + "/", Field: FieldVersion, Relation: Less} // never true
 	}
-	return CreateRevisionIs(q.key, q.token)
+	return CreateRevisionIs(held.key, held.token)
 }
 
-func (q *queue) getToken() uint64 {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.token
-}
-
-// exit removes the holder's key.
-func (q *queue) exit(ctx context.Context) error {
-	token := q.getToken()
-	err := q.execute(ctx, func(key string) Op { return OpDelete(key) })
-	if err == nil {
-		q.forget(token)
+// token is 0 unless this is the holder. Once the session has ended, another session may be.
+func (q *queue) token() uint64 {
+	if q.session.Err() != nil {
+		return 0
 	}
-	return err
+	return q.holder().token
 }
 
-// execute executes an operation on the holder's key. It returns notHeld if that is not the first
-// any more.
-func (q *queue) execute(ctx context.Context, op func(key string) Op) error {
-	q.mu.Lock()
-	key, token := q.key, q.token
-	q.mu.Unlock()
-	if token == 0 {
+// execute executes an operation if a place still holds the queue, and otherwise returns notHeld.
+func (q *queue) execute(ctx context.Context, held place, op Op) error {
+	if held.token == 0 {
 		return q.notHeld
 	}
 	ctx, cancel := q.session.bind(ctx)
 	defer cancel()
-	r, err := q.session.client.Txn(ctx, Txn{If: []Compare{CreateRevisionIs(key, token)}, Then: []Op{op(key)}})
+	r, err := q.session.client.Txn(ctx, Txn{If: []Compare{CreateRevisionIs(held.key, held.token)}, Then: []Op{op}})
 	err = q.session.reason(err)
 	if err == nil && !r.Succeeded {
 		err = q.notHeld
 	}
 	if err == q.notHeld || q.session.Err() != nil {
-		q.forget(token)
+		q.forget(held)
 	}
 	return err
 }
 
-// forget notes that the holder's key is deleted, unless another call holds the queue by now.
-func (q *queue) forget(token uint64) {
+// forget notes that a place no longer holds the queue. Another call may hold it by now.
+func (q *queue) forget(held place) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.token == token {
-		q.key, q.token = "", 0
+	if q.held == held {
+		q.held = place{}
 	}
-}
-
-// removeTimeout bounds an attempt to remove a key.
-const removeTimeout = 2 * time.Second
-
-// remove removes a key from its queue. If that fails, it tries again in the background, because the key
-// would hold up all keys behind it.
-func (s *Session) remove(ctx context.Context, key string) {
-	remove := func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, removeTimeout)
-		defer cancel()
-		_, err := s.client.Delete(ctx, key)
-		return err
-	}
-	if remove(ctx) == nil {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.ctx.Err() != nil {
-		return // the key is deleted with the lease
-	}
-	s.background.Go(func() {
-		waits := &backoff.ExponentialBackOff{InitialInterval: 20 * time.Millisecond, RandomizationFactor: 0.5, Multiplier: 2, MaxInterval: time.Second}
-		for remove(s.ctx) != nil && s.sleep(waits.NextBackOff()) {
-		}
-	})
 }

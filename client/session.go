@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,21 +26,21 @@ var (
 // The session ends when its lease does. If the cluster cannot be reached, it ends when the lease
 // may have ended: its time to live after the start of the last successful renewal, by the local
 // monotonic clock. It also ends when a renewal finds that the cluster was replaced, as by a
-// restore. From then on other sessions may hold its locks. A program that was paused notices that
-// late; see Mutex.Held for the protection against it.
+// restore, and when its Client is closed. From then on other sessions may hold its locks. A program
+// that was paused notices that late; see Mutex.Held for the protection against it.
 type Session struct {
 	client *Client
 	lease  LeaseID
-	keys   atomic.Uint64 // the number of keys that it has put into queues
+	keys   atomic.Uint64 // the number in the last key that it has put into a queue
 	// takenOver is the revision at which the session took over an existing lease; 0 for a new lease.
 	takenOver uint64
 
-	ctx     context.Context // ends with the session; the cause is Err
-	end     context.CancelCauseFunc
-	closing sync.Once
+	ctx context.Context // ends with the session; the cause is Err
+	end context.CancelCauseFunc
 
 	mu         sync.Mutex // orders Close against the start of a goroutine
 	background sync.WaitGroup
+	closed     chan struct{} // guarded by mu; nil before the first Close, and closed when that returns
 }
 
 // SessionOption changes how a Session begins.
@@ -71,14 +72,41 @@ func (c *Client) NewSession(ctx context.Context, ttl time.Duration, opts ...Sess
 		switch {
 		case errors.Is(err, ErrLeaseNotFound) && existing == 0:
 		case err != nil:
+			if existing == 0 {
+				c.revokeUnused(s.lease)
+			}
 			return nil, err
 		case time.Since(renewed) < k.TTL:
 			if existing != 0 {
 				s.takenOver = k.Revision
+				s.keys.Store(rand.Uint64N(1 << 62)) // a late deletion by the earlier owner must not hit a key of ours
 			}
 			s.start(renewed, k.TTL, s.renew)
+			s.endWithClient()
 			return s, nil
 		}
+	}
+}
+
+// revokeUnused revokes in the background a lease that the caller has not learned of. If that fails, the lease ends by
+// itself.
+func (c *Client) revokeUnused(lease LeaseID) {
+	c.router.Go(func(ctx context.Context) { _, _ = c.Revoke(ctx, lease) })
+}
+
+// endWithClient makes Client.Close end the session, whose lease can no longer be renewed then.
+func (s *Session) endWithClient() {
+	closed := ErrCanceled.Withf("cannot renew its lease").WithCause(ErrClosed).WithOutcome(NotDone)
+	lost := fmt.Errorf("%w: %w", ErrSessionLost, closed)
+	isOpen := s.client.router.Go(func(client context.Context) {
+		select {
+		case <-client.Done():
+			s.end(lost)
+		case <-s.ctx.Done():
+		}
+	})
+	if !isOpen {
+		s.end(lost)
 	}
 }
 
@@ -106,7 +134,7 @@ func (s *Session) keepAlive(renewed time.Time, ttl time.Duration, renew func(con
 	})
 	defer expiry.Stop()
 	next := renewed.Add(ttl / 3)
-	for s.sleep(time.Until(next)) {
+	for sleep(s.ctx, time.Until(next)) {
 		now := time.Now()
 		ctx, cancel := context.WithDeadline(s.ctx, renewed.Add(ttl))
 		newTTL, err := renew(ctx)
@@ -127,16 +155,28 @@ func (s *Session) keepAlive(renewed time.Time, ttl time.Duration, renew func(con
 	}
 }
 
-// sleep returns false when the session has ended.
-func (s *Session) sleep(d time.Duration) bool {
+// sleep returns false when ctx has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-t.C:
-		return s.ctx.Err() == nil
-	case <-s.ctx.Done():
+		return ctx.Err() == nil
+	case <-ctx.Done():
 		return false
 	}
+}
+
+// spawn runs a function in the background, which must return when the session ends. It reports false, and does not run
+// the function, if the session has ended.
+func (s *Session) spawn(run func()) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return false
+	}
+	s.background.Go(run)
+	return true
 }
 
 // Lease returns the lease of the session. A key that is attached to it lives as long as the
@@ -155,18 +195,54 @@ func (s *Session) Err() error {
 	return context.Cause(s.ctx)
 }
 
-// Close ends the session and revokes the lease, which deletes its keys. After an error the lease
-// ends by itself. A second Close does nothing.
-func (s *Session) Close(ctx context.Context) (err error) {
-	s.closing.Do(func() {
-		s.mu.Lock()
+// Close ends the session and revokes the lease, which deletes its keys. If ctx has ended, it tries for 2 s with a
+// context of its own, so `defer s.Close(ctx)` is safe. After an error the lease ends by itself. A second Close only
+// waits for the first one, and returns nil.
+func (s *Session) Close(ctx context.Context) error {
+	s.mu.Lock()
+	first := s.closed == nil
+	if first {
+		s.closed = make(chan struct{})
 		s.end(ErrSessionClosed)
-		s.mu.Unlock()
-		s.background.Wait()
-		if _, err = s.client.Revoke(ctx, s.lease); errors.Is(err, ErrLeaseNotFound) {
-			err = nil
+	}
+	closed := s.closed
+	s.mu.Unlock()
+	if !first {
+		awaitClosed(ctx, closed)
+		return nil
+	}
+	defer close(closed)
+	s.background.Wait()
+	return s.revoke(ctx)
+}
+
+// awaitClosed waits until a channel is closed, but no longer than cleanupTimeout after ctx has ended.
+func awaitClosed(ctx context.Context, closed <-chan struct{}) {
+	select {
+	case <-closed:
+		return
+	case <-ctx.Done():
+	}
+	select {
+	case <-closed:
+	case <-time.After(cleanupTimeout):
+	}
+}
+
+func (s *Session) revoke(ctx context.Context) error {
+	_, err := s.client.Revoke(ctx, s.lease)
+	if err != nil && ctx.Err() != nil {
+		own, cancel := cleanupContext(ctx)
+		defer cancel()
+		first := err
+		_, err = s.client.Revoke(own, s.lease)
+		if err != nil && !errors.Is(err, ErrLeaseNotFound) && OutcomeOf(first) == Unknown {
+			return first
 		}
-	})
+	}
+	if errors.Is(err, ErrLeaseNotFound) {
+		return nil
+	}
 	return err
 }
 

@@ -70,6 +70,7 @@ type Watch struct {
 // client's timeout.
 //
 // Errors: ErrCompacted, whose kverr.Error.Revision is the oldest revision that is kept,
+// ErrOverloaded if the connection or the member has as many watches as it allows,
 // ErrMemberNotFound and ErrUnreachable with WatchAt, and those of wrong addresses, such as
 // ErrNotKV.
 func (c *Client) Watch(ctx context.Context, keys Range, opts ...WatchOption) (*Watch, error) {
@@ -118,6 +119,7 @@ func (w *Watch) open() error {
 	w.req.StartRevision = w.assembly.start()
 	local := w.req.StartRevision != 0 || w.req.Consistency == kvv1.Consistency_CONSISTENCY_STALE
 	o := route.Options{At: w.at, Local: local, Attempt: min(firstMessageTimeout, w.client.cfg.Timeout)}
+	o.Resumes = w.stream != nil
 	s, err := route.Open[kvv1.WatchResponse](w.ctx, w.client.router, o, kvv1.KV_Watch_FullMethodName, w.req)
 	if err != nil {
 		return err

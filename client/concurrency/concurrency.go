@@ -41,7 +41,7 @@ func (s *Session) Done() <-chan struct{} { return s.session.Done() }
 // Err returns nil until the session has ended, and then why.
 func (s *Session) Err() error { return s.session.Err() }
 
-// Close ends the session and revokes the lease, which deletes its keys.
+// Close ends the session and revokes the lease, which deletes its keys, even if ctx has ended.
 func (s *Session) Close(ctx context.Context) error { return s.session.Close(ctx) }
 
 // Mutex is a fair lock that at most one session of a cluster holds; see [client.Mutex].
@@ -56,7 +56,7 @@ func (m *Mutex) Lock(ctx context.Context) error { return m.mutex.Lock(ctx) }
 // TryLock is Lock, but returns ErrLocked if another holds the lock or waits for it.
 func (m *Mutex) TryLock(ctx context.Context) error { return m.mutex.TryLock(ctx) }
 
-// Unlock releases the lock.
+// Unlock releases the lock, even if ctx has ended.
 func (m *Mutex) Unlock(ctx context.Context) error { return m.mutex.Unlock(ctx) }
 
 // Token returns the fencing token, or 0 while the lock is not held.
@@ -83,7 +83,7 @@ func (e *Election) Proclaim(ctx context.Context, value []byte) error {
 	return e.election.Proclaim(ctx, value)
 }
 
-// Resign makes the next candidate the leader.
+// Resign makes the next candidate the leader, even if ctx has ended.
 func (e *Election) Resign(ctx context.Context) error { return e.election.Resign(ctx) }
 
 // Token returns the fencing token, or 0 while this is not the leader.

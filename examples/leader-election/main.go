@@ -39,7 +39,7 @@ func serve(ctx context.Context, c *client.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	defer session.Close(ctx)
+	defer session.Close(ctx) // ends the leadership, even if ctx has ended
 	leadership := concurrency.NewElection(session, election)
 	if err := leadership.Campaign(ctx, []byte(name)); err != nil {
 		return err

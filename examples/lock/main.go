@@ -26,7 +26,9 @@ func run(ctx context.Context, addresses []string) error {
 	if err := slow.lock(ctx, c); err != nil {
 		return err
 	}
+	defer slow.session.Close(ctx)
 	fmt.Println("slow: has the lock")
+	slowToken := slow.mutex.Token()
 	if err := slow.write(ctx, c, "slow was here"); err != nil {
 		return err
 	}
@@ -39,7 +41,7 @@ func run(ctx context.Context, addresses []string) error {
 		return err
 	}
 	defer fast.session.Close(ctx)
-	fmt.Printf("fast: has the lock, with token %d after %d\n", fast.mutex.Token(), slow.mutex.Token())
+	fmt.Printf("fast: has the lock, with token %d after %d\n", fast.mutex.Token(), slowToken)
 	if err := fast.write(ctx, c, "fast was here"); err != nil {
 		return err
 	}
@@ -64,7 +66,10 @@ func (w *worker) lock(ctx context.Context, c *client.Client) (err error) {
 		return err
 	}
 	w.mutex = concurrency.NewMutex(w.session, "lock/mutex")
-	return w.mutex.Lock(ctx)
+	if err := w.mutex.Lock(ctx); err != nil {
+		return errors.Join(err, w.session.Close(ctx))
+	}
+	return nil
 }
 
 // write changes the account if this worker still holds the lock.

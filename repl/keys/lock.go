@@ -96,7 +96,8 @@ func acquire(ctx context.Context, env *command.Env, name string, ttl, wait time.
 		abandon(session)
 		return nil, err
 	}
-	h := &holder{locked: locked{print.Bytes(mutex.Held().Key), mutex.Token()}, name: name, session: session, mutex: mutex}
+	held := mutex.Held() // unlike Token, it has the token even if the session has just ended
+	h := &holder{locked: locked{print.Bytes(held.Key), held.Number}, name: name, session: session, mutex: mutex}
 	h.held, h.lose = context.WithCancelCause(context.Background())
 	h.release = sync.OnceValue(h.unlock)
 	go func() { h.lose(h.awaitLoss(env.Client)) }()
@@ -109,9 +110,9 @@ func acquire(ctx context.Context, env *command.Env, name string, ttl, wait time.
 
 // abandon ends a session without a long wait for a cluster that may be out of reach.
 func abandon(session *client.Session) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
-	defer cancel()
-	_ = session.Close(ctx) // the lease ends by itself
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = session.Close(ended) // it tries for 2 s; after an error, the lease ends by itself
 }
 
 // awaitLoss returns why the lock is lost, or nil when h.held has ended. It retries after other errors: while the

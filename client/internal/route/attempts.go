@@ -30,6 +30,8 @@ type attempts struct {
 	since      time.Time    // when the first round ended in which no member was reached
 	otherSince time.Time    // see replaced
 	waits      *backoff.ExponentialBackOff
+
+	fullAnswers int // see afterFullMember
 }
 
 // failure is the last error of an address.
@@ -86,6 +88,24 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	knowsLess := e.Is(kverr.ErrWaiting) && slices.ContainsFunc(a.failures, isBest) && !isCutShort(a.best)
 	if e.Reason != kverr.ErrUnreachable.Reason && (a.best == nil || !isCutShort(e)) && !knowsLess {
 		a.best = e
+	}
+}
+
+// maxFullAnswers is how often a member may lack the room for a new stream before the request fails. The member may not
+// have noticed yet that other streams have ended.
+const maxFullAnswers = 4
+
+// afterFullMember returns what to do when a member has no room for a stream without a deadline, such as a watch. The
+// streams that take the room may last for ever, so waiting for it would hang.
+func (a *attempts) afterFullMember(resumes bool) action {
+	a.fullAnswers++
+	switch {
+	case resumes:
+		return tryNext
+	case a.fullAnswers < maxFullAnswers:
+		return backOff
+	default:
+		return giveUp
 	}
 }
 

@@ -11,13 +11,19 @@ import (
 // contextLag is how long after its deadline a context may need to report that it has ended.
 const contextLag = 100 * time.Millisecond
 
-// withEnd returns the error of a request so that errors.Is also finds what has ended the request: its context, its time
-// or Close. The reason, the text and the outcome of the error stay, since they say why no attempt succeeded.
-func (r *Router) withEnd(ctx context.Context, q *request, e *kverr.Error) *kverr.Error {
+// WithEnd is withEnd for the error of a call that is not a single request.
+func (r *Router) WithEnd(ctx context.Context, err error) error {
+	deadline, _ := ctx.Deadline()
+	return r.withEnd(ctx, deadline, kverr.From(err))
+}
+
+// withEnd returns the error of a request so that errors.Is also finds what has ended the request: its context, its
+// deadline or Close. The reason, the text and the outcome of the error stay, since they say why no attempt succeeded.
+func (r *Router) withEnd(ctx context.Context, deadline time.Time, e *kverr.Error) *kverr.Error {
 	if decide(Read, e) == giveUp {
 		return e // more time would not have helped
 	}
-	end := q.over(ctx)
+	end := over(ctx, deadline)
 	if _, bounded := ctx.Deadline(); bounded && end != nil {
 		// The timer of the request may fire before that of the context. The caller must find ctx.Err() set.
 		_ = r.wait(ctx, time.Time{}, contextLag, nil)

@@ -171,8 +171,8 @@ func (r *Router) sendPatiently(ctx context.Context, c *conn, q *request, patienc
 	return ended, ok
 }
 
-// sendCall sends a call, and waits for patience at most. It returns the reply or, if the attempt is not over, a function
-// that waits for the reply.
+// sendCall sends a call, and waits for patience at most. It returns the reply or, if the attempt is not over, a
+// function that waits for the reply.
 func (r *Router) sendCall(ctx context.Context, c *conn, q *request, patience time.Duration) (
 	reply, func(context.Context) reply,
 ) {

@@ -30,6 +30,9 @@ type Options struct {
 	Timeout time.Duration
 	// Attempt, if not 0, bounds each attempt in place of the whole request.
 	Attempt time.Duration
+	// Resumes: the request, which has an Attempt, continues a stream that has ended. It looks for a member that has
+	// room as long as its context lasts, while a new stream is refused with ErrOverloaded.
+	Resumes bool
 	// DeletesMany: the Write may delete any number of keys. Unless the caller has set a limit, it gets its time again as long
 	// as a member is applying the log.
 	DeletesMany bool
@@ -147,7 +150,7 @@ func (r *Router) run(ctx context.Context, q *request) (err error) {
 		q.end = end
 	}
 	if err := r.prepare(ctx, q); err != nil {
-		return r.withEnd(ctx, q, kverr.From(err))
+		return r.withEnd(ctx, q.end, kverr.From(err))
 	}
 	if q.Kind == Write && r.cfg.Etcd != nil && r.cfg.Etcd.HasCluster(r.members.clusterID()) {
 		q.Kind = Once
@@ -173,7 +176,7 @@ func (r *Router) run(ctx context.Context, q *request) (err error) {
 		a.reportReplaced(ctx, e, r.members.clusterID())
 	}
 	if e != nil {
-		return r.withEnd(ctx, q, a.outcome(ofMember(e, q.At)))
+		return r.withEnd(ctx, q.end, a.outcome(ofMember(e, q.At)))
 	}
 	return nil
 }
@@ -226,6 +229,9 @@ func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error 
 			return nil
 		}
 		next := decide(q.Kind, e)
+		if q.Attempt > 0 && errors.Is(e, kverr.ErrOverloaded) {
+			next = a.afterFullMember(q.Resumes)
+		}
 		if q.open.count() > 0 && !q.isFinal(e) { // an open attempt may still succeed; see overlap.go
 			if next == giveUp || next == renewSession {
 				next = skipAddress
@@ -332,11 +338,14 @@ func (q *request) timeout() time.Duration {
 }
 
 // over returns why the time of a request is over, or nil.
-func (q *request) over(ctx context.Context) error {
+func (q *request) over(ctx context.Context) error { return over(ctx, q.end) }
+
+// over returns the error of ctx, or DeadlineExceeded from end on. end may be zero.
+func over(ctx context.Context, end time.Time) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if !q.end.IsZero() && time.Until(q.end) <= 0 {
+	if !end.IsZero() && time.Until(end) <= 0 {
 		return context.DeadlineExceeded
 	}
 	return nil

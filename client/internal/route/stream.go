@@ -42,6 +42,10 @@ func Open[M any](ctx context.Context, r *Router, o Options, method string, req p
 	if method != kvv1.KV_Watch_FullMethodName && method != kvv1.Cluster_Events_FullMethodName {
 		s.beginWait = func() func(error) { return r.beginWait(ctx, s.Address) }
 	}
+	if r.cfg.Etcd.Has(s.Address) { // a goroutine translates the stream, and may be waiting for the receiver
+		stop := context.AfterFunc(r.ctx, s.cancel)
+		context.AfterFunc(s.stream.Context(), func() { stop() })
+	}
 	return s, nil
 }
 
@@ -119,7 +123,7 @@ func (s *Stream[M]) Close() {
 func (r *Router) Resume(ctx context.Context, address string, err error, pause time.Duration) error {
 	e := kverr.From(err)
 	if ctx.Err() != nil || decide(Read, e) == giveUp {
-		return e
+		return r.WithEnd(ctx, e)
 	}
 	r.members.doubt(address)
 	if e.Leader != nil {
@@ -128,7 +132,7 @@ func (r *Router) Resume(ctx context.Context, address string, err error, pause ti
 	if err := r.wait(ctx, time.Time{}, max(e.RetryAfter, pause), nil); err == ErrClosed {
 		return errClosed()
 	} else if err != nil {
-		return err
+		return r.WithEnd(ctx, e)
 	}
 	return nil
 }

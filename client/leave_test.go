@@ -1,0 +1,391 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
+
+	"kv/client"
+	"kv/node"
+	"kv/node/etcd/etcdtest"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// mishap is what happens to a write. send delivers a copy of it, whatever has become of the caller's context.
+type mishap func(ctx context.Context, send func()) error
+
+func refused(context.Context, func()) error { return kverr.ErrInvalid }
+
+func unanswered(ctx context.Context, _ func()) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// late returns a mishap in which a write arrives after a delay, and the caller does not get the answer.
+func late(delay time.Duration, meanwhile mishap) mishap {
+	return func(ctx context.Context, send func()) error {
+		time.AfterFunc(delay, send)
+		return meanwhile(ctx, nil)
+	}
+}
+
+// lostForGood is an unknown outcome after which the client makes no further attempt.
+func lostForGood(context.Context, func()) error { return kverr.ErrInvalid.WithOutcome(kverr.Unknown) }
+
+// unlucky is a client whose puts, deletions and transactions that write meet with a mishap.
+type unlucky struct {
+	*client.Client
+	mishap atomic.Pointer[mishap]
+}
+
+func (w *world) unlucky() *unlucky {
+	u := new(unlucky)
+	intercept := func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, next grpc.UnaryInvoker,
+		opts ...grpc.CallOption,
+	) error {
+		happen := u.mishap.Load()
+		if happen == nil || !isWrite(req) {
+			return next(ctx, method, req, resp, cc, opts...)
+		}
+		kverr.SentMarkOf(ctx).Note(true)
+		req, resp = proto.Clone(req.(proto.Message)), proto.Clone(resp.(proto.Message))
+		return (*happen)(ctx, func() { _ = next(context.WithoutCancel(ctx), method, req, resp, cc) })
+	}
+	u.Client = w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(intercept)))
+	return u
+}
+
+func isWrite(req any) bool {
+	switch r := req.(type) {
+	case *kvv1.PutRequest, *kvv1.DeleteRequest:
+		return true
+	case *kvv1.TxnRequest:
+		return r.GetRequestId() != nil
+	}
+	return false
+}
+
+func (u *unlucky) always(m mishap) { u.mishap.Store(&m) }
+
+func (u *unlucky) once(m mishap) {
+	u.always(func(ctx context.Context, send func()) error {
+		u.recover()
+		return m(ctx, send)
+	})
+}
+
+func (u *unlucky) recover() { u.mishap.Store(nil) }
+
+func ended() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+func (w *world) isHeld(m *client.Mutex) bool {
+	return mustGet(w.other.Txn(w.t.Context(), client.Txn{If: []client.Compare{m.Held()}})).Succeeded
+}
+
+func TestReleaseAfterTheContextHasEnded(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		s := w.session(w.dial())
+		m, e := client.NewMutex(s, "q"), client.NewElection(s, "q")
+		campaign := func(ctx context.Context) error { return e.Campaign(ctx, []byte("me")) }
+		pairs := [][2]func(context.Context) error{{m.Lock, m.Unlock}, {campaign, e.Resign}, {m.Lock, s.Close}}
+		for i, pair := range pairs {
+			mustDo(pair[0](t.Context()))
+			if err := pair[1](ended()); err != nil || len(w.keys("q/")) > 0 || m.Token()+e.Token() != 0 {
+				t.Errorf("release %d: %v; the keys are %v", i, err, w.keys("q/"))
+			}
+		}
+	})
+}
+
+// The release of one goroutine goes on in the background, while another one gets the same Mutex.
+func TestLateUnlockReleasesOnlyItsOwnLock(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c := w.unlucky()
+		m := client.NewMutex(w.session(c.Client), "q")
+		mustDo(m.Lock(t.Context()))
+		first, next := m.Held().Key, make(chan error)
+		go func() { next <- m.Lock(t.Context()) }()
+		waitFor(t, "the second key", func() bool { return len(w.keys("q/")) == 2 })
+
+		c.always(late(10*time.Second, unanswered))
+		began := time.Now()
+		if err := m.Unlock(ended()); err != nil || m.Token() != 0 || time.Since(began) != 2*time.Second {
+			t.Errorf("after %v: %v, and the token is %d", time.Since(began), err, m.Token())
+		}
+		mustDo(<-next)
+		c.recover()
+		time.Sleep(time.Minute)
+		if keys := w.keys("q/"); !w.isHeld(m) || m.Token() == 0 || len(keys) != 1 || keys[0] == first {
+			t.Errorf("the second goroutine has lost the lock: the keys are %v", keys)
+		}
+	})
+}
+
+func TestUnlockGoesOnInTheBackground(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c := w.unlucky()
+		m := client.NewMutex(w.session(c.Client), "q")
+		mustDo(m.Lock(t.Context()))
+		c.always(refused)
+		if err := m.Unlock(ended()); err != nil || m.Token() != 0 || len(w.keys("q/")) != 1 {
+			t.Errorf("%v, and the token is %d", err, m.Token())
+		}
+		time.Sleep(time.Minute)
+		c.recover()
+		w.expectFree("q", 2*time.Second)
+	})
+}
+
+func TestUnlockWithAnErrorReleasesNothing(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c := w.unlucky()
+		m := client.NewMutex(w.session(c.Client), "q")
+		for name, tt := range map[string]struct {
+			mishap mishap
+			fails  bool
+		}{
+			"refused":               {refused, true},
+			"arrives after timeout": {late(10*time.Second, unanswered), false},
+			"arrives after failure": {late(time.Second, lostForGood), false},
+			"only its answer is lost": {func(ctx context.Context, send func()) error {
+				send()
+				return lostForGood(ctx, nil)
+			}, false},
+		} {
+			mustDo(m.Lock(t.Context()))
+			c.once(tt.mishap)
+			err := m.Unlock(t.Context())
+			time.Sleep(20 * time.Second)
+			if (err != nil) != tt.fails || w.isHeld(m) != tt.fails || (m.Token() != 0) != tt.fails {
+				t.Errorf("%s: %v; the token is %d, and the keys are %v", name, err, m.Token(), w.keys("q/"))
+			}
+			if tt.fails {
+				mustDo(m.Unlock(t.Context()))
+			}
+		}
+	})
+}
+
+// The put of a Lock arrives long after the Lock has given up.
+func TestLatePutLeavesNoKey(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c := w.unlucky()
+		m := client.NewMutex(w.session(c.Client), "q")
+		for _, delay := range []time.Duration{0, 2 * time.Second, 100 * time.Second} {
+			for _, meanwhile := range []mishap{unanswered, lostForGood} {
+				c.once(late(delay, meanwhile))
+				began := time.Now()
+				if err := m.Lock(within(t, time.Second)); err == nil || time.Since(began) > time.Second {
+					t.Fatalf("after %v: %v", time.Since(began), err)
+				}
+				time.Sleep(delay + 6*time.Second)
+				if keys := w.keys("q/"); len(keys) > 0 {
+					t.Fatalf("a put that is %v late has left %v", delay, keys)
+				}
+			}
+		}
+	})
+}
+
+// A session takes over the lease of an earlier one, whose deletion of a key is still on its way.
+func TestLateDeletionSparesTheNextOwnerOfALease(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		blocker := client.NewMutex(w.session(w.other), "q")
+		mustDo(blocker.Lock(t.Context()))
+		c := w.unlucky()
+		earlier := w.session(c.Client)
+		time.AfterFunc(time.Second/2, func() { c.once(late(10*time.Second, unanswered)) })
+		if err := client.NewMutex(earlier, "q").Lock(within(t, time.Second)); err == nil {
+			t.Fatal("two hold the lock")
+		}
+		mustDo(blocker.Unlock(t.Context()))
+		s := mustGet(w.dial().NewSession(t.Context(), 0, client.WithExistingLease(earlier.Lease())))
+		m := client.NewMutex(s, "q")
+		mustDo(m.Lock(t.Context()))
+		time.Sleep(time.Minute)
+		if !w.isHeld(m) {
+			t.Error("the earlier session has released the lock of the later one")
+		}
+	})
+}
+
+func TestTokenEndsWithTheSession(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		for name, end := range map[string]func(*client.Client, *client.Session){
+			"lost": func(_ *client.Client, s *client.Session) {
+				mustGet(w.other.Revoke(t.Context(), s.Lease()))
+				<-s.Done()
+			},
+			"client closed": func(c *client.Client, _ *client.Session) { c.Close() },
+		} {
+			c := w.dial()
+			s := mustGet(c.NewSession(t.Context(), 9*time.Second))
+			e := client.NewElection(s, name)
+			mustDo(e.Campaign(t.Context(), nil))
+			end(c, s)
+			if e.Token() != 0 || !errors.Is(s.Err(), client.ErrSessionLost) {
+				t.Errorf("%s: the token is %d: %v", name, e.Token(), s.Err())
+			}
+			if err := e.Resign(ended()); !errors.Is(err, client.ErrSessionLost) {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	})
+}
+
+// Data below the name of a lock hides no waiter, however much of it there is.
+func TestDataBetweenWaiters(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		s := w.session(w.dial())
+		holder, waiter := client.NewMutex(s, "q"), client.NewMutex(s, "q")
+		mustDo(holder.Lock(t.Context()))
+		for _, data := range []struct{ keys, size int }{{1, 1}, {20, 1}, {1100, 1}, {5, 1 << 20}} {
+			w.fill(fmt.Sprint("q/data", data.keys, "/"), data.keys, data.size)
+			if err := waiter.TryLock(t.Context()); !errors.Is(err, client.ErrLocked) {
+				t.Errorf("with %+v: %v", data, err)
+			}
+		}
+		mustDo(holder.Unlock(t.Context()))
+		mustDo(waiter.TryLock(t.Context()))
+		if leader := mustGet(client.NewElection(s, "q").Leader(t.Context())); leader.Key != waiter.Held().Key {
+			t.Errorf("the leader is %q", leader.Key)
+		}
+	})
+}
+
+// fill puts keys that are numbered from 0, and returns them in order.
+func (w *world) fill(prefix string, n, size int) (keys []string) {
+	var puts []client.Op
+	for i := range n {
+		keys = append(keys, fmt.Sprintf("%s%05d", prefix, i))
+		puts = append(puts, client.OpPut(keys[i], []byte(strings.Repeat("v", size))))
+	}
+	for some := range slices.Chunk(puts, min(128, max(1, 1<<20/size))) {
+		mustGet(w.other.Txn(w.t.Context(), client.Txn{Then: some}))
+	}
+	return keys
+}
+
+// Beyond the limit, a new watch is refused. A waiter for a lock does without a watch.
+func TestTooManyWatches(t *testing.T) {
+	t.Parallel()
+	const limit = 20
+	onBothAPIs(t, 1, func(cfg *node.Config) { cfg.Bounds.ConnRequests = limit }, func(t *testing.T, w *world) {
+		c := w.dial()
+		var last *client.Watch
+		for range limit {
+			last = mustGet(c.WatchKey(t.Context(), "k"))
+		}
+		began := time.Now()
+		_, err := c.WatchKey(within(t, time.Minute), "k")
+		if took := time.Since(began); !errors.Is(err, client.ErrOverloaded) || took > time.Second {
+			t.Errorf("after %v: %v", took, err)
+		}
+		holder := client.NewMutex(w.session(w.other), "q")
+		mustDo(holder.Lock(t.Context()))
+		time.AfterFunc(3*time.Second, func() { mustDo(holder.Unlock(t.Context())) })
+		if err := client.NewMutex(w.session(c), "q").Lock(within(t, 5*time.Second)); err != nil {
+			t.Error(err)
+		}
+		last.Close()
+		if _, err := c.WatchKey(t.Context(), "k"); err != nil {
+			t.Errorf("in place of a closed watch: %v", err)
+		}
+	})
+}
+
+// bytesOfWaiters returns how many bytes a client receives while some waiters queue up for a lock, and then get it in
+// turn. other holds the lock at first.
+func bytesOfWaiters(ctx context.Context, c, other *client.Client, l *link, waiters int) int64 {
+	name := fmt.Sprint("waiters", waiters)
+	own, others := mustGet(c.NewSession(ctx, time.Hour)), mustGet(other.NewSession(ctx, time.Hour))
+	defer own.Close(ctx)
+	mustDo(client.NewMutex(others, name).Lock(ctx))
+	before := l.received.Load()
+	var all sync.WaitGroup
+	for range waiters {
+		all.Go(func() {
+			m := client.NewMutex(own, name)
+			mustDo(m.Lock(ctx))
+			mustDo(m.Unlock(ctx))
+		})
+	}
+	for queued := uint64(0); queued <= uint64(waiters); time.Sleep(10 * time.Millisecond) {
+		listing := mustGet(other.List(ctx, name+"/", client.CountOnly()))
+		queued = listing.Count
+		listing.Close()
+	}
+	mustDo(others.Close(ctx))
+	all.Wait()
+	return l.received.Load() - before
+}
+
+func TestBytesGrowWithTheWaiters(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		l := new(link)
+		c := w.dial(l.option(t))
+		few, many := bytesOfWaiters(t.Context(), c, w.other, l, 10), bytesOfWaiters(t.Context(), c, w.other, l, 100)
+		if many > 15*few {
+			t.Errorf("10 waiters receive %d bytes, and 100 receive %d", few, many)
+		}
+	})
+}
+
+// BenchmarkWaiters reports the bytes that 30 and 300 waiters for a lock receive.
+func BenchmarkWaiters(b *testing.B) {
+	for api, opts := range map[string][]client.Option{"kv": nil, "etcd": likeEtcd()} {
+		b.Run(api, func(b *testing.B) {
+			l := new(link)
+			c, other := newClient(b, exampleAddresses(), append(opts, l.option(b))...), newClient(b, exampleAddresses())
+			var few, many float64
+			for b.Loop() {
+				few += float64(bytesOfWaiters(b.Context(), c, other, l, 30))
+				many += float64(bytesOfWaiters(b.Context(), c, other, l, 300))
+			}
+			b.ReportMetric(few/float64(b.N), "B/30-waiters")
+			b.ReportMetric(many/float64(b.N), "B/300-waiters")
+			b.ReportMetric(many/few, "ratio")
+		})
+	}
+}
+
+// Many Locks give up at once on a real etcd. None leaves a key.
+func TestImpatientLocksOnEtcd(t *testing.T) {
+	addresses, l := etcdtest.Start(t, 3, nil).Addresses, new(link)
+	patient := []client.Option{client.WithEtcd("", ""), client.WithTimeout(time.Minute)}
+	c := newClient(t, addresses, append(patient, l.option(t))...)
+	w := &world{t: t, other: newClient(t, addresses, patient...)}
+	m := client.NewMutex(w.session(c), "q")
+	for i := range 2000 {
+		ctx := within(t, time.Duration(i)*2*time.Microsecond)
+		if m.Lock(ctx) == nil {
+			mustDo(m.Unlock(ctx))
+		}
+	}
+	w.expectFree("q", time.Minute)
+	few, many := bytesOfWaiters(t.Context(), c, w.other, l, 30), bytesOfWaiters(t.Context(), c, w.other, l, 300)
+	t.Logf("30 waiters receive %d bytes, and 300 receive %d", few, many)
+}

@@ -1,0 +1,152 @@
+package client_test
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// listed returns the keys of a listing, and the error with which it has ended. It calls each with the number of keys so
+// far.
+func listed(l *client.Listing, each func(n int)) (keys []string, _ error) {
+	for kv, err := range l.All() {
+		if err != nil {
+			return keys, err
+		}
+		keys = append(keys, kv.Key)
+		each(len(keys))
+	}
+	return keys, nil
+}
+
+func reversed(keys []string) []string {
+	keys = slices.Clone(keys)
+	slices.Reverse(keys)
+	return keys
+}
+
+// The listing is larger than what the connection buffers, so that the member has to wait for the receiver. It
+// gives up after 30 s without progress, which it notices within 60 s.
+const listedKeys, listedSize = 1000, 6 << 10
+
+func TestListingGoesOn(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c, ctx := w.dial(), t.Context()
+		all := w.fill("k/", listedKeys, listedSize)
+		for cause, interrupt := range map[string]func(){
+			"slow receiver": func() { time.Sleep(70 * time.Second) },
+			"restart":       func() { mustDo(w.Kill(ctx, "n1")); mustDo(w.Start(ctx, "n1")) },
+		} {
+			for name, tt := range map[string]struct {
+				opts []client.ReadOption
+				want []string
+				more bool
+			}{
+				"all":      {nil, all, false},
+				"reversed": {[]client.ReadOption{client.Reverse(), client.Limit(990)}, reversed(all)[:990], true},
+				"limit":    {[]client.ReadOption{client.Limit(listedKeys), client.Stale()}, all, false},
+				"member":   {[]client.ReadOption{client.Limit(950), client.At(w.Addresses()[0])}, all[:950], true},
+			} {
+				mustGet(w.other.Delete(ctx, "k/00800+"))
+				mustGet(c.Get(ctx, "k"))
+				l := mustGet(c.List(ctx, "k/", tt.opts...))
+				keys, err := listed(l, func(n int) {
+					if n == 1 {
+						mustGet(w.other.Put(ctx, "k/00800+", nil)) // at a later revision than that of the listing
+						interrupt()
+					}
+				})
+				if err != nil || !slices.Equal(keys, tt.want) || l.More() != tt.more {
+					t.Errorf("%s, %s: %d keys, more %t: %v", cause, name, len(keys), l.More(), err)
+				}
+			}
+		}
+	})
+}
+
+func TestListingThatCannotGoOn(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c, ctx := w.dial(), t.Context()
+		w.fill("k/", listedKeys, listedSize)
+		keys, err := listed(mustGet(c.List(ctx, "k/")), func(n int) {
+			if n == 1 {
+				mustGet(w.other.Put(ctx, "a", nil))
+				mustGet(w.other.Compact(ctx, mustGet(w.other.Put(ctx, "a", nil)).Revision))
+				time.Sleep(70 * time.Second)
+			}
+		})
+		if !errors.Is(err, client.ErrCompacted) {
+			t.Errorf("compacted: %d keys: %v", len(keys), err)
+		}
+	})
+}
+
+// Another cluster has the same keys at the same revision, and the caller has told the client to use that cluster.
+func TestListingEndsWithItsCluster(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(func(m *member) { m.list = pages(m, 1, client.ErrShutdown) })
+		c := newClient(t, []string{m.address})
+		keys, err := listed(mustGet(c.List(t.Context(), "")), func(int) {
+			m.stop()
+			successor := newMemberAt(t, "n1", m.address)
+			successor.script(func(m *member) { m.cluster, m.list = "new", pages(m, 1, nil) })
+			c.Reconnect()
+		})
+		if len(keys) != 1 || !errors.Is(err, client.ErrClusterMismatch) {
+			t.Errorf("%v: %v", keys, err)
+		}
+	})
+}
+
+func TestHistoryGoesOn(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c, ctx := w.dial(), t.Context()
+		var want []uint64
+		for range 60 {
+			want = append(want, mustGet(w.other.Put(ctx, "k", make([]byte, 100<<10))).Revision)
+		}
+		slices.Reverse(want)
+		h := mustGet(c.History(ctx, "k", client.Limit(55)))
+		var got []uint64
+		for change, err := range h.All() {
+			got = append(got, mustGet(change, err).KV.ModRevision)
+			if len(got) == 1 {
+				mustGet(w.other.Put(ctx, "k", nil))
+				mustDo(w.Kill(ctx, "n1"))
+				mustDo(w.Start(ctx, "n1"))
+			}
+		}
+		if !slices.Equal(got, want[:55]) || !h.More() {
+			t.Errorf("got %v, more %t", got, h.More())
+		}
+	})
+}
+
+func TestListingWithoutProgressEnds(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(func(m *member) {
+			m.list = func(stream kvv1.KV_ListServer) error {
+				empty := &kvv1.ListResponse{Header: m.header()}
+				empty.Header.Revision = 7
+				return cmp.Or[error](stream.Send(empty), client.ErrShutdown)
+			}
+		})
+		_, err := listed(mustGet(newClient(t, []string{m.address}).List(t.Context(), "")), func(int) {})
+		if !errors.Is(err, client.ErrShutdown) {
+			t.Error(err)
+		}
+	})
+}

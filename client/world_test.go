@@ -1,0 +1,155 @@
+package client_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
+
+	"kv/client"
+	"kv/node"
+	"kv/node/playground"
+	"kv/node/testsched"
+)
+
+// world is a real cluster in virtual time. Its clients use either kv's API or etcd's.
+type world struct {
+	*playground.Cluster
+	t    *testing.T
+	etcd bool
+	// other is the client of another program. It uses kv's API.
+	other *client.Client
+}
+
+// onBothAPIs runs a test once for each API, with a cluster of some nodes. tune may be nil.
+func onBothAPIs(t *testing.T, nodes int, tune func(*node.Config), test func(t *testing.T, w *world)) {
+	for _, api := range []string{"kv", "etcd"} {
+		t.Run(api, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) {
+				cluster := mustGet(playground.Open(t.Context(), playground.Config{
+					Nodes: nodes, Dir: t.TempDir(), FreePorts: true,
+					Tune: func(cfg *node.Config) {
+						cfg.Network = testsched.TCP(t).Network
+						if tune != nil {
+							tune(cfg)
+						}
+					},
+				}))
+				t.Cleanup(func() { cluster.Close() })
+				other := newClient(t, cluster.Addresses(), client.WithTimeout(time.Minute))
+				test(t, &world{cluster, t, api == "etcd", other})
+			})
+		})
+	}
+}
+
+// mustGet is for the steps that prepare a test.
+func mustGet[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func mustDo(err error) { mustGet(0, err) }
+
+// dial returns a client that uses the API of the world.
+func (w *world) dial(opts ...client.Option) *client.Client {
+	w.t.Helper()
+	if w.etcd {
+		opts = append(opts, likeEtcd()...)
+	}
+	c := newClient(w.t, w.Addresses(), opts...)
+	if c.IsEtcd(w.t.Context()) != w.etcd {
+		w.t.Fatal("the client uses the wrong API")
+	}
+	return c
+}
+
+// likeEtcd returns the options with which a client takes a kv node for etcd.
+func likeEtcd() []client.Option {
+	return []client.Option{client.WithEtcd("", ""), client.WithDialOptions(grpc.WithPerRPCCredentials(noKVServices{}))}
+}
+
+// noKVServices fails the calls of kv's services as etcd does. Unlike an interceptor, it comes after the translation.
+type noKVServices struct{}
+
+func (noKVServices) RequireTransportSecurity() bool { return false }
+
+func (noKVServices) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
+	if call, _ := credentials.RequestInfoFromContext(ctx); strings.HasPrefix(call.Method, "/kv.") {
+		return nil, status.Error(codes.Unimplemented, "unknown service")
+	}
+	return nil, nil
+}
+
+// session starts a session that outlasts any test.
+func (w *world) session(c *client.Client) *client.Session {
+	s := mustGet(c.NewSession(w.t.Context(), time.Hour))
+	w.t.Cleanup(func() { s.Close(w.t.Context()) })
+	return s
+}
+
+// keys returns the keys with a prefix.
+func (w *world) keys(prefix string) (keys []string) {
+	for kv, err := range mustGet(w.other.List(w.t.Context(), prefix)).All() {
+		keys = append(keys, mustGet(kv, err).Key)
+	}
+	return keys
+}
+
+// expectFree checks that another program gets a lock within a time, and that the queue is empty afterwards.
+func (w *world) expectFree(name string, wait time.Duration) {
+	w.t.Helper()
+	s := mustGet(w.other.NewSession(w.t.Context(), time.Hour))
+	if err := client.NewMutex(s, name).Lock(within(w.t, wait)); err != nil {
+		w.t.Errorf("another program does not get the lock %s: %v", name, err)
+	}
+	mustDo(s.Close(w.t.Context()))
+	for end := time.Now().Add(wait); len(w.keys(name+"/")) > 0; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(end) {
+			w.t.Fatalf("these keys are left: %v", w.keys(name+"/"))
+		}
+	}
+}
+
+// link is the network of a client. Each read and write takes up to a latency, and received counts the bytes read.
+type link struct {
+	latency  time.Duration
+	received atomic.Int64
+}
+
+func (l *link) option(t testing.TB) client.Option {
+	return withDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := testsched.TCP(t).Dial(ctx, address, 0)
+		if err != nil {
+			return nil, err
+		}
+		return linkConn{conn, l}, nil
+	})
+}
+
+type linkConn struct {
+	net.Conn
+	link *link
+}
+
+func (c linkConn) Read(data []byte) (int, error) {
+	n, err := c.Conn.Read(data)
+	c.link.received.Add(int64(n))
+	time.Sleep(rand.N(c.link.latency + 1))
+	return n, err
+}
+
+func (c linkConn) Write(data []byte) (int, error) {
+	time.Sleep(rand.N(c.link.latency + 1))
+	return c.Conn.Write(data)
+}

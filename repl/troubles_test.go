@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"regexp"
@@ -63,7 +64,21 @@ type trouble struct {
 
 func troubles(ctx context.Context) []trouble {
 	type cluster = *playground.Cluster
-	isolate := func(c cluster, name string) error { return c.Break(fault.Fault{Kind: fault.Isolate, Node: name}) }
+	// The network knows a sender by the name of its node, and a receiver by the name of its member.
+	isolate := func(c cluster, node string) error {
+		c.Network().Break(fault.Fault{Kind: fault.Isolate, Node: node})
+		c.Network().Break(fault.Fault{Kind: fault.Isolate, Node: memberName(node)})
+		return nil
+	}
+	// disturb delays the messages in one direction, or cuts that direction if the delay is 0.
+	disturb := func(c cluster, from, to string, delay time.Duration) error {
+		f := fault.Fault{Kind: fault.Cut, From: from, To: memberName(to), OneWay: true}
+		if delay > 0 {
+			f.Kind, f.Delay = fault.Delay, delay
+		}
+		c.Network().Break(f)
+		return nil
+	}
 	const slow = 700 * time.Millisecond
 	return []trouble{
 		{name: "killed follower", cause: func(c cluster, _, f string, _ []string) error { return c.Kill(ctx, f) },
@@ -86,7 +101,7 @@ func troubles(ctx context.Context) []trouble {
 			health:  "warning LEADER it runs, but the leader does not",
 			members: `LEADER \w+ cut off`},
 		{name: "one-way cut", cause: func(c cluster, l, f string, _ []string) error {
-			return c.Break(fault.Fault{Kind: fault.Cut, From: f, To: l, OneWay: true})
+			return disturb(c, l, f, 0)
 		}, news: "FOLLOWER answers this shell, but is cut off",
 			health:  "warning FOLLOWER it runs, but the leader does not",
 			members: `FOLLOWER \w+ cut off`},
@@ -99,7 +114,7 @@ func troubles(ctx context.Context) []trouble {
 			health:  "warning LEADER its disk (is slow|has been busy)",
 			members: "LEADER leader ok"},
 		{name: "slow link", cause: func(c cluster, l, f string, _ []string) error {
-			return c.Break(fault.Fault{Kind: fault.Delay, From: l, To: f, Delay: 200 * time.Millisecond})
+			return disturb(c, l, f, 400*time.Millisecond)
 		}, news: `The link from the leader LEADER to FOLLOWER is slow: a round trip takes \d`,
 			health: "warning FOLLOWER its link to the leader is slow", members: "FOLLOWER follower ok"},
 		{name: "lost majority", cause: func(c cluster, _, f string, others []string) (err error) {
@@ -138,11 +153,18 @@ func TestTroubles(t *testing.T) {
 		if testsched.IsLong() {
 			t.Run(c.name+", five members with long names", func(t *testing.T) {
 				t.Parallel()
-				tryTrouble(t, c, "production-kv-cluster-eu-central-1a-0", "production-kv-cluster-eu-central-1b-1")
+				tryTrouble(t, c, "n4", "n5")
 			})
 		}
 	}
 }
+
+// longNames are what the nodes n4 and n5 of the playground call themselves as members.
+var longNames = map[string]string{
+	"n4": "production-kv-cluster-eu-central-1a-0", "n5": "production-kv-cluster-eu-central-1b-1",
+}
+
+func memberName(node string) string { return cmp.Or(longNames[node], node) }
 
 // tryTrouble opens a shell on a cluster with a leader and a follower, causes a trouble, and types each command.
 func tryTrouble(t *testing.T, c trouble, leader, follower string) {
@@ -153,14 +175,14 @@ func tryTrouble(t *testing.T, c trouble, leader, follower string) {
 	if err := pty.Setsize(x.Keys, &pty.Winsize{Rows: 24, Cols: 80}); err != nil {
 		t.Fatal(err)
 	}
-	names := strings.NewReplacer("LEADER", leader, "FOLLOWER", follower)
+	names := strings.NewReplacer("LEADER", memberName(leader), "FOLLOWER", memberName(follower))
 	shows := func(pattern string) {
 		t.Helper()
 		want := regexp.MustCompile(names.Replace(pattern))
 		x.Until(want.String(), func(screen string) bool {
 			return want.MatchString(strings.Join(strings.Fields(screen), " "))
 		})
-		checkNothingIsCut(t, x.Screen(), p.Names())
+		checkNothingIsCut(t, x.Screen(), slices.Collect(maps.Values(longNames)))
 	}
 	shows(`\d/\d>`)
 	x.Press("half typed")
@@ -204,6 +226,7 @@ func clusterWith(t *testing.T, leader, follower string, hideFollower bool) *play
 		if hideFollower && c.Name == follower {
 			c.Advertise, c.AdvertiseRaft = "127.0.0.1:1", "127.0.0.1"
 		}
+		c.Name = memberName(c.Name)
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -217,7 +240,7 @@ func clusterWith(t *testing.T, leader, follower string, hideFollower bool) *play
 			t.Fatal(err)
 		}
 	}
-	if _, err := dialPlayground(t, p).TransferLeadership(t.Context(), leader); err != nil {
+	if _, err := dialPlayground(t, p).TransferLeadership(t.Context(), memberName(leader)); err != nil {
 		t.Fatal(err)
 	}
 	return p

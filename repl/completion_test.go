@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"kv/repl/command"
+	"kv/repl/internal/condition"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -67,6 +68,31 @@ func TestTabOffersWhatWorks(t *testing.T) {
 				t.Errorf("%s: %s has no help", name, found.Words[i])
 			}
 		}
+	}
+}
+
+// TestTabAsksNoClusterThatIsDown: once the prompt has found that no member answers, Tab sends no request.
+func TestTabAsksNoClusterThatIsDown(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, Commands, 1)
+	if code, _ := s.Run(t.Context(), "kill n1 -y"); code != print.ExitOK {
+		t.Fatalf("exit code %d", code)
+	}
+	var asked bool
+	probe := &command.Command{Name: "probe", Args: "KEY"}
+	probe.Words = func(_ context.Context, env *command.Env, _ string) []string {
+		asked = env.Client != nil
+		return []string{}
+	}
+	s = script.New(s.Env, command.Table{{Commands: []*command.Command{probe}}}, s.Out, s.Err)
+	s.Complete(t.Context(), []string{"probe"}, "")
+	if !asked {
+		t.Error("Tab has no client, although nothing is known about the cluster")
+	}
+	_, _ = condition.In(s.Env).Look(t.Context(), s.Env) // the error is that no member answers
+	s.Complete(t.Context(), []string{"probe"}, "")
+	if asked {
+		t.Error("Tab may ask a cluster that is known to be down")
 	}
 }
 

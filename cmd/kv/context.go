@@ -277,6 +277,6 @@ type changedContext struct {
 }
 
 // Draw implements print.Drawer.
-func (c changedContext) Draw(int) string {
-	return "OK  " + cmp.Or(c.Name, "no context") + " is " + c.Done
+func (c changedContext) Draw(width int) string {
+	return print.Prose("OK  " + cmp.Or(c.Name, "no context") + " is " + c.Done).Draw(width)
 }

@@ -7,20 +7,28 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/condition"
 	"kv/repl/internal/signature"
 	"kv/repl/syntax"
 )
 
 // This file answers the questions of a line editor about a line that is being typed.
 
-// tabWait is the longest that the Tab key waits to learn whether the cluster is etcd.
-const tabWait = 100 * time.Millisecond
+const (
+	// tabWait is the longest that the Tab key waits to learn whether the cluster is etcd.
+	tabWait = 100 * time.Millisecond
+	// recentLook is for how long the Tab key relies on a look at the cluster. A prompt looks more often than that.
+	recentLook = 3 * time.Second
+)
 
 // Complete returns the words that may follow words and begin with part. Of the commands, it offers those that work on
 // the cluster.
 func (s *Session) Complete(ctx context.Context, words []string, part string) []string {
 	env := *s.Env
 	env.Client = s.Connection().Client
+	if c, found := condition.In(&env).Recent(recentLook); found && c.Outlook() == condition.NoAnswer {
+		env.Client = nil // asking for keys or members would only hold up the person
+	}
 	brief, cancel := context.WithTimeout(ctx, tabWait)
 	defer cancel()
 	return s.tableFor(s.audience(brief), s.offered()).Complete(ctx, &env, words, part, s.flags(new(call)))

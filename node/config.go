@@ -112,7 +112,8 @@ type Config struct {
 	// a candidate another one after 1 to 2 times ElectionTimeout. A leader steps down after HeartbeatTimeout
 	// without a majority. Default: 1 s. Shorter timeouts make failover faster, but cause needless elections on
 	// a busy machine. If HeartbeatTimeout is not set, a majority replaces a silent leader after 500 ms, unless a
-	// heartbeat was late or the follower's own machine was overloaded in the last minute.
+	// heartbeat was late or the follower's own machine was overloaded in the last minute. After an election that has
+	// replaced a leader that was alive, this calm time is an hour.
 	HeartbeatTimeout, ElectionTimeout time.Duration
 	// StallTimeout is how long an fsync may take before the member stops leading and voting. After four times as
 	// long the node stops. Default: 5 times HeartbeatTimeout.

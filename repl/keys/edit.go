@@ -18,7 +18,7 @@ var edit = &command.Command{
 	Name: "edit", Args: "KEY", Help: "Edit a value in $EDITOR.", Writes: true,
 	More: "The file has the extension of the key, or else .json for JSON. If JSON has one line, you edit it\n" +
 		"indented, and it is stored as one line again. kv asks before it replaces valid JSON by text that is\n" +
-		"not valid, and before it stores what an editor has saved that then failed.\n\n" +
+		"not valid. kv also asks if the editor exits with an error after you have saved.\n\n" +
 		"The new value is stored only if the key has not changed since you opened it. A text that was not\n" +
 		"stored is kept for the next `edit` of the key; `kv edit` keeps it in a file.",
 	Example: "edit greeting",

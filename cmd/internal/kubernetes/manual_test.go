@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// manual has the blocks of commands in docs/kubernetes.md.
+// manual has the blocks of commands in docs/kubernetes.md, and that of the chart's upgrade in docs/compatibility.md.
 type manual struct {
 	blocks map[string][]string // by the heading above them
 	used   sync.Map            // of place
@@ -22,10 +22,18 @@ type place struct {
 }
 
 func readManual(t *testing.T) *manual {
-	page, err := os.ReadFile(repository + "/docs/kubernetes.md")
-	must(t, err)
-	m, heading := &manual{blocks: map[string][]string{}}, ""
-	for i, part := range strings.Split(string(page), "\n```") {
+	m := &manual{blocks: map[string][]string{}}
+	for _, name := range []string{"kubernetes.md", "compatibility.md"} {
+		page, err := os.ReadFile(repository + "/docs/" + name)
+		must(t, err)
+		m.addBlocks(string(page))
+	}
+	return m
+}
+
+func (m *manual) addBlocks(page string) {
+	heading := ""
+	for i, part := range strings.Split(page, "\n```") {
 		if inBlock := i%2 == 1; inBlock {
 			_, commands, _ := strings.Cut(part, "\n")
 			m.blocks[heading] = append(m.blocks[heading], commands)
@@ -37,7 +45,6 @@ func readManual(t *testing.T) *manual {
 			}
 		}
 	}
-	return m
 }
 
 func (m *manual) block(t *testing.T, heading string, n int) string {

@@ -217,8 +217,8 @@ func (m *membership) Conn(s Server) grpc.ClientConnInterface {
 
 // Transfer transfers leadership to the voter called name, or to the successor
 // if name is "", and returns once another member leads. Errors: ErrNotLeader, ErrNoLeader,
-// ErrInvalid if there is no other voter, ErrMemberNotFound, ErrNotVoter, ErrNodeUnreachable,
-// ErrTransferring if it failed, and those of ctx.
+// ErrInvalid if there is no other voter or the election would need this member's slow disk,
+// ErrMemberNotFound, ErrNotVoter, ErrNodeUnreachable, ErrTransferring if it failed, and those of ctx.
 func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	self := Name(c.cfg.ID)
 	var target Server
@@ -243,6 +243,9 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 		target = c.successor(ctx)
 	} else if !c.membership.awaitAnswer(ctx, target.ID) { // a transfer would stop all writes in vain
 		return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", name)
+	}
+	if err := c.checkOwnVote(ctx); err != nil {
+		return err
 	}
 	if err := c.checkRepeatedTransfer(ctx, target); err != nil {
 		return err

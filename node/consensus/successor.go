@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -54,6 +55,23 @@ func (c *Consensus) successor(ctx context.Context) Server {
 		}
 	}
 	return voters[0]
+}
+
+// checkOwnVote returns an error if a successor would need this member's vote, and this member's disk is too slow to
+// give it in time. The cluster would then have no leader at all; see slowleader.go.
+func (c *Consensus) checkOwnVote(ctx context.Context) error {
+	others, limit := c.info.otherVoters(), c.cfg.ElectionTimeout/2 // a vote takes two syncs
+	needed := c.membership.answering(others) <= (len(others)+1)/2
+	if !needed || c.cfg.Stores.SlowSync() < limit || c.cfg.Clock.Paused() {
+		return nil
+	}
+	began := time.Now() // the disk may have recovered since its last sync
+	_, err := c.membership.storing(ctx, []Server{c.info.server(c.cfg.ID)}, 1)
+	if err == nil && time.Since(began) >= limit {
+		return kverr.ErrInvalid.Withf("cannot transfer leadership: the election would need the vote of %q, "+
+			"whose disk is too slow to vote in time", Name(c.cfg.ID))
+	}
+	return err
 }
 
 // checkRepeatedTransfer returns an error if a transfer has failed in this term, and the target stores no new entry.

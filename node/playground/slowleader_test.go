@@ -2,6 +2,7 @@ package playground
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -168,6 +169,25 @@ func TestSlowLeaderStays(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An operator cannot start such an election either, until the disk has recovered.
+func TestNoTransferThatNeedsTheSlowVote(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, term := clusterLedByN1(t, 3, slowDisk("n1", 1500*time.Millisecond))
+		must(t, c.Kill(t.Context(), "n3"))
+		cl := dial(t, c)
+		put(t, cl, "k", "v")
+		if _, err := cl.TransferLeadership(t.Context(), "n2"); !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("the transfer: %v", err)
+		}
+		wantLeader(t, c, "n1", term)
+		heal(t, c)
+		time.Sleep(time.Minute) // without a write, so the last sync is still a slow one
+		_, err := cl.TransferLeadership(t.Context(), "n2")
+		must(t, err)
+	})
 }
 
 // Pairs of slow syncs with a quick one between them cause no handover, however many they are.

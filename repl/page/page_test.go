@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -13,12 +14,14 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"kv/client"
+	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/internal/transcript"
@@ -135,6 +138,8 @@ type frame struct {
 	Playground bool
 	Members    []struct{ Name, Role, State string }
 	Now        string
+	Trouble    string
+	Leaders    []struct{ To int64 }
 	Quorum     struct{ Reachable, Voters int }
 	Links      []any
 	Commands   []struct{ Name string }
@@ -384,16 +389,44 @@ func TestViewerLeaves(t *testing.T) {
 	}
 }
 
-// TestClusterElsewhere: `kv repl` has a page, too, without faults.
-func TestClusterElsewhere(t *testing.T) {
-	addresses := transcript.Start(t, repl.Commands, 3).Env.Playground.Addresses()
-	c, err := client.Dial(addresses)
+// elsewhere returns a session on three nodes that does not know that they are a playground, and that playground.
+func elsewhere(t *testing.T) (*script.Session, *playground.Cluster) {
+	p := transcript.Start(t, repl.Commands, 3).Env.Playground
+	c, err := client.Dial(p.Addresses())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
 	s := repl.New(repl.Config{Client: c, Out: io.Discard, Err: io.Discard})
 	t.Cleanup(s.Close)
+	return s, p
+}
+
+// The page of a cluster elsewhere says what is wrong in the words of the prompt, also if it is opened later.
+func TestTroubleElsewhere(t *testing.T) {
+	s, p := elsewhere(t)
+	v := visit(t, s)
+	isOver := func(f frame) bool {
+		return len(f.Leaders) > 0 && f.Leaders[len(f.Leaders)-1].To > 0 && f.Quorum.Reachable == 1 &&
+			strings.HasPrefix(f.Trouble, "n1 and n2 refuse connections. 1 of 3 voters is left")
+	}
+	kill := sync.OnceFunc(func() {
+		if err := errors.Join(p.Kill(t.Context(), "n2"), p.Kill(t.Context(), "n1")); err != nil {
+			t.Error(err)
+		}
+	})
+	v.watch(func(f frame) bool {
+		if all(f) && len(f.Leaders) > 0 {
+			kill()
+		}
+		return isOver(f)
+	})
+	v.watch(isOver)
+}
+
+// TestClusterElsewhere: `kv repl` has a page, too, without faults.
+func TestClusterElsewhere(t *testing.T) {
+	s, _ := elsewhere(t)
 	v := visit(t, s)
 	v.run("put color red")
 	v.watch(func(f frame) bool {

@@ -1,0 +1,52 @@
+//go:build unix
+
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// A single command on a terminal says for whom it is waiting, but not while its program has the terminal. In a pipe it
+// prints the error of the client.
+func TestSingleCommandWaits(t *testing.T) {
+	t.Parallel()
+	trio := newTrio(t)
+	leader := waitLeader(t, trio...)
+	env := []string{"KV_ADDR=" + leader.address()}
+	locked := open(t, env, "lock", "job", "-ttl", "3m", "-run", "echo running; read answer")
+	locked.Wait(`^running$`)
+
+	var names []string
+	for _, m := range others(trio, leader) {
+		m.kill(t)
+		names = append(names, m.name)
+	}
+	x := open(t, env, "get", "a", "-timeout", "1m")
+	x.Wait(`\Awaiting for ` + strings.Join(names, " or ") + ` \(\d+ s; Ctrl-C cancels\)\z`)
+	x.Press("\x03")
+	x.Wait(`\Aerror: `)
+
+	x = open(t, env, "get", "a", "-timeout", "2s")
+	kv(t, env, "get", "a", "-timeout", "2s").expect(t, 5, "error: the cluster has no leader")
+	x.Wait(`\Aerror: no majority: ` + strings.Join(names, " and ") + ` refuse connections$`)
+	if code := x.Exit(); code != 5 {
+		t.Errorf("exit code %d", code)
+	}
+	if screen := locked.Screen(); screen != "running" {
+		t.Errorf("the program's terminal shows:\n%s", screen)
+	}
+}
+
+// A watch in the background does not follow the shell to another cluster.
+func TestWatchEndsWithItsCluster(t *testing.T) {
+	t.Parallel()
+	other := newMember(t, "other")
+	other.start(t, other.environment(), "-bootstrap")
+	other.ready(t)
+	x := open(t, nil, "repl", sharedCluster(t))
+	x.Press("watch ends/\r")
+	x.Wait(`^\[watch ends/\] .*>$`)
+	x.Press("context use " + other.address() + "\r")
+	x.Wait("^`watch ends/` has ended, because the shell has switched to another cluster.\nkv@.* other")
+}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"kv/node"
+	"kv/node/fsm"
 	"kv/repl/script"
 )
 
@@ -31,7 +32,7 @@ func TestNoGenericContainerIsReachable(t *testing.T) {
 		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Chan, reflect.Map:
 			visit(typ.Elem(), path)
 		case reflect.Struct:
-			if root != "kv" && root != "" { // what another module holds cannot be changed here
+			if root != "kv" && !isStandard { // what another module holds cannot be changed here
 				return
 			}
 			for f := range typ.Fields() {
@@ -41,4 +42,7 @@ func TestNoGenericContainerIsReachable(t *testing.T) {
 	}
 	visit(reflect.TypeFor[node.Node](), "Node")
 	visit(reflect.TypeFor[script.Session](), "Session")
+	if !seen[reflect.TypeFor[fsm.Machine]()] {
+		t.Error("the search has not reached the state machine")
+	}
 }

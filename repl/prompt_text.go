@@ -108,9 +108,12 @@ func greeting(c condition.Condition, addresses []string, playground, newcomer bo
 		return lines
 	}
 	try := "Try `put color blue`, `get color` and `members`."
-	if c.IsEtcd { // somebody's data
+	switch {
+	case c.IsEtcd: // somebody's data
 		try = "Try `list`, `members` and `health`."
-	} else if playground {
+	case c.Outlook() != condition.Writable:
+		try = "Try `health` and `why`."
+	case playground:
 		try = "Try `put color blue`, `kill n1`, `get color` and `why`. `learn` lists lessons."
 	}
 	return append(lines, try, "`help` lists the commands, Tab completes, Ctrl-D leaves.")

@@ -98,8 +98,24 @@ func TestWaitingLine(t *testing.T) {
 				t.Errorf("%s; %s: after 0.9 s the screen has %q, and after 1.5 s %q, want %q", c.before, c.line,
 					early, waiting, c.waits)
 			}
-			if end := shown.String(); !strings.HasPrefix(end, c.ends) || strings.Contains(end, "waiting for") {
+			if end := shown.String(); !strings.HasPrefix(end, c.ends) || strings.Contains(end, c.waits[:16]) {
 				t.Errorf("%s; %s: at the end the screen has %q, want %q", c.before, c.line, end, c.ends)
+			}
+		})
+	}
+}
+
+// A transfer from a leader with a slow disk takes longer than the Raft library waits for it, and succeeds all the same.
+func TestTransferFromSlowLeader(t *testing.T) {
+	t.Parallel()
+	for _, delay := range []string{"600ms", "800ms", "1500ms"} {
+		testsched.Virtual(t, func(t *testing.T) {
+			s, shown := attended(t, "slow-disk n1 "+delay)
+			if code, _ := s.Run(t.Context(), "health; transfer n2; expect leader == n2"); code != print.ExitOK {
+				t.Errorf("with syncs of %s: %s", delay, shown)
+			}
+			if !strings.Contains(shown.String(), "`transfer`") {
+				t.Errorf("with syncs of %s, health does not advise a transfer: %s", delay, shown)
 			}
 		})
 	}

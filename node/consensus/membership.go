@@ -253,8 +253,11 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	request := func(r *raft.Raft) raft.Future {
 		return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
 	}
-	if err := c.library.ask(request); err != nil {
-		c.cfg.Logger.Debug("leadership transfer failed", "to", target.Name(), "error", err)
+	// The library gives up after an election timeout. If this member has stepped down by then, the election has begun
+	// all the same: a member with a slow disk takes longer to store the new term.
+	failure := c.library.ask(request)
+	if failure != nil && c.info.IsLeader() {
+		c.cfg.Logger.Debug("leadership transfer failed", "to", target.Name(), "error", failure)
 		c.tasks.spawn(func(ctx context.Context) { _ = c.commitMarker(ctx) }) // the library may reject entries for good
 		if name != "" && !c.membership.Follower(target.ID).Answers {
 			return kverr.ErrNodeUnreachable.Withf("member %q cannot be reached", name)
@@ -265,6 +268,9 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	err := c.info.Await(ctx, func() bool { leader = c.info.Leader(); return leader.ID != "" })
 	if err == nil && leader.ID == c.cfg.ID { // the other lost its election, and this member won the next
 		return kverr.ErrTransferring.Withf("the transfer failed, and %q was elected again", self)
+	}
+	if err == nil && failure != nil && name != "" && leader.ID != target.ID {
+		return kverr.ErrTransferring.Withf("the transfer failed, and %q was elected", leader.Name())
 	}
 	return err
 }

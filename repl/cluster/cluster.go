@@ -29,6 +29,8 @@ type view struct {
 	peers []command.Answer[*kvv1.PeerCheck]
 	// faults are those of a playground; zero elsewhere.
 	faults condition.Faults
+	// forPerson: a person reads the findings.
+	forPerson bool
 	// credentials are those in the file of this client; nil in an open cluster.
 	credentials *client.Credentials
 	// notRenewed is why they were not renewed when that was due.

@@ -51,7 +51,7 @@ var health = &command.Command{
 		v.awaitProgress(ctx, env.Client.Members)
 		endWait()
 		v.askAgain(ctx, env.Client)
-		v.faults = condition.FaultsOf(env.Playground)
+		v.faults, v.forPerson = condition.FaultsOf(env.Playground), env.Screen && waiting.Attended(ctx)
 		condition.Said(env, v.condition())
 		v.notRenewed = env.Client.Renew(ctx)
 		v.credentials = env.Client.SavedCredentials()
@@ -283,6 +283,9 @@ func (v view) judgeSpeed(i int) (found []finding) {
 	c, own := v.condition(), v.own[i].Value
 	m := c.Members[i]
 	checkDisk := "Check the disk of " + m.Name + "."
+	if m.Name == c.Leader && len(c.Delaying()) == 1 && c.Tolerated() > 0 {
+		checkDisk += " Meanwhile, `transfer` lets a faster member lead."
+	}
 	switch {
 	case own.Stalled >= condition.SlowSync && own.Stalled >= m.Took:
 		detail := fmt.Sprintf("its disk has been busy with one write for %v", print.Duration(own.Stalled))
@@ -306,18 +309,27 @@ func (v view) judgeSilence(i int) finding {
 		why = "no answer in time"
 	}
 	if v.reaches(i) {
-		return finding{warning, m.Name, "the leader reaches it, this client does not: " + why, "Make " + m.KVAddress + " reachable from here, or start " + m.Name + " with -advertise ADDRESS."}
+		who := "the leader"
+		if m.Role == client.RoleLeader {
+			who = "another member"
+		}
+		return finding{warning, m.Name, who + " reaches it, this client does not: " + why,
+			"Make " + m.KVAddress + " reachable from here, or start " + m.Name + " with -advertise ADDRESS."}
+	}
+	start := "Start it"
+	if v.forPerson && !v.condition().Members[i].Refuses() { // it may be frozen
+		start = "Check its machine and the network. Restart it"
 	}
 	if !v.FromLeader {
 		if tried := v.tried(m.Name); tried != "" {
 			why = "the other members cannot connect to it at " + tried
 		}
-		return finding{warning, m.Name, why, "Start it. If it has moved, `join` its new client address."}
+		return finding{warning, m.Name, why, start + ". If it has moved, `join` its new client address."}
 	}
 	if !m.NeverContacted {
 		why += fmt.Sprintf("; last contact %v ago", print.Duration(m.LastContact))
 	}
-	return finding{warning, m.Name, why, fmt.Sprintf("Start it or, if it is gone for good, `remove %s`.", m.Name)}
+	return finding{warning, m.Name, why, fmt.Sprintf("%s or, if it is gone for good, `remove %s`.", start, m.Name)}
 }
 
 // tried returns the addresses at which members have tried to connect to another one in vain, and why.

@@ -116,7 +116,8 @@ func TestJudge(t *testing.T) {
 		}},
 		"hidden from the client": {change: func(v *view) { fail(v, 1, true) }, want: []string{"warning n2: the leader reaches it, this client does not"}},
 		"hidden leader": {change: func(v *view) { fail(v, 0, true); v.Leader = client.Leader{Name: "n1", Address: "a:1"} },
-			want: []string{"warning leader: n1, which does not answer this client", "warning n1: the leader reaches it"}},
+			want: []string{"warning leader: n1, which does not answer this client",
+				"warning n1: another member reaches it"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

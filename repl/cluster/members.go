@@ -2,9 +2,12 @@ package cluster
 
 import (
 	"context"
+	"strings"
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/condition"
+	"kv/repl/internal/waiting"
 	"kv/repl/print"
 )
 
@@ -26,12 +29,24 @@ var members = &command.Command{
 		if !v.FromLeader {
 			env.Note("No leader is known. The list comes from %s.", v.Member)
 		}
+		if env.Screen && waiting.Attended(ctx) {
+			v.noteWhatStatesOmit(env)
+		}
 		all := make([]member, len(v.Members))
 		for i := range all {
 			all[i] = v.member(i)
 		}
 		return all, nil
 	},
+}
+
+// noteWhatStatesOmit tells a person of the troubles that have no word in the column STATE.
+func (v view) noteWhatStatesOmit(env *command.Env) {
+	c := v.condition()
+	omitted := c.Where(func(m condition.Member) bool { return m.Trouble.IsSlow() || m.Trouble == condition.DiskFailed })
+	if len(omitted) > 0 {
+		env.Note("%s", strings.Join(c.Describe(omitted), " "))
+	}
 }
 
 // member is a member in the list.

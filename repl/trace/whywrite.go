@@ -20,7 +20,8 @@ var aboutCluster = []*kverr.Error{kverr.ErrNoLeader, kverr.ErrNotLeader, kverr.E
 
 // notTheRequest are further errors that the request has not caused. Events do not explain them.
 var notTheRequest = []*kverr.Error{kverr.ErrQuota, kverr.ErrTooManyLeases, kverr.ErrInternal, kverr.ErrNotKV, kverr.ErrWaiting, kverr.ErrRemoved,
-	kverr.ErrClusterMismatch, kverr.ErrWrongReceiver, kverr.ErrUntrusted, kverr.ErrVersion, kverr.ErrSessionUnknown}
+	kverr.ErrClusterMismatch, kverr.ErrWrongReceiver, kverr.ErrUntrusted, kverr.ErrVersion, kverr.ErrSessionUnknown,
+	kverr.ErrNodeUnreachable}
 
 // failedWrite is a part of the explanation of a write.
 type failedWrite struct {

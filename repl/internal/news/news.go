@@ -190,8 +190,9 @@ func shows(c condition.Condition, told condition.Trouble, m condition.Member) bo
 // mustLast returns how long the change of a member must last to be news.
 func mustLast(from, to condition.Trouble) time.Duration {
 	wasSlow := from.IsSlow() || from == condition.Stalled
-	isBack := from == condition.Down && to == condition.CutOff // it has started, and the leader will reach it soon
-	if (wasSlow && (to == condition.None || to == condition.Stalled)) || isBack {
+	// The leader will soon reach a member that has just started, or whose slow disk is storing a new term.
+	isLate := (from == condition.Down || wasSlow) && to == condition.CutOff
+	if (wasSlow && (to == condition.None || to == condition.Stalled)) || isLate {
 		return election
 	}
 	return moment

@@ -190,6 +190,10 @@ func TestLatePutLeavesNoKey(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
 		m := client.NewMutex(w.session(c.Client), "q")
+		// While an older write is open, no later one tells the store that the client has given up the put.
+		c.once(unanswered)
+		go c.Put(within(t, time.Hour), "older", nil)
+		time.Sleep(time.Second)
 		for _, delay := range []time.Duration{0, 2 * time.Second, 100 * time.Second} {
 			for _, meanwhile := range []mishap{unanswered, lostForGood} {
 				c.once(late(delay, meanwhile))

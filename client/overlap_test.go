@@ -184,3 +184,24 @@ func TestErrorMatchesTheContext(t *testing.T) {
 		})
 	}
 }
+
+func TestPutOnSlowDisks(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
+		c := w.dial()
+		mustGet(c.Put(t.Context(), "k", nil))
+		time.Sleep(time.Second)
+		for _, name := range w.Names() {
+			mustDo(w.SlowDisk(name, 3*time.Second))
+		}
+		began := time.Now()
+		if _, err := c.Put(t.Context(), "k", nil); err != nil || time.Since(began) < 3*time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+		mustGet(w.Heal())
+		mustGet(w.other.Put(t.Context(), "later", nil))
+		if got := mustGet(w.other.Get(t.Context(), "k")); got.KV.Version != 2 {
+			t.Errorf("two puts have made %d versions", got.KV.Version)
+		}
+	})
+}

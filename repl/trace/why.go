@@ -42,16 +42,21 @@ var why = &command.Command{
 		r, err := readRecord(ctx, env.Client, "", 0)
 		now := <-present
 		r.refusing = condition.Names(now.Where(condition.Member.Refuses))
+		trouble := ""
+		if sentences := now.Sentences(); len(now.Members) > 0 && len(sentences) > 0 {
+			trouble = "Now: " + print.Visible(strings.Join(sentences, " "))
+		}
 		if err != nil && (failed == nil || about == "election") {
+			if trouble != "" { // it needs no grant, unlike the events
+				_ = env.Print(print.Prose(trouble)) // the error that follows is the answer
+			}
 			return nil, err
 		}
 		x := whyElection(r)
 		if failed != nil && about != "election" && (about == "write" || !x.at.After(failed.Ended)) {
 			x = whyWrite(r, failed)
 		}
-		if len(now.Members) > 0 {
-			x.trouble = print.Visible(strings.Join(now.Sentences(), " "))
-		}
+		x.trouble = trouble
 		return x.withDamage(r), nil
 	},
 }
@@ -122,7 +127,7 @@ func (x *explanation) say(format string, args ...any) {
 func (x explanation) Draw(width int) string {
 	x.Events = slices.DeleteFunc(slices.Clone(x.Events), func(e event) bool { return e.undone })
 	if x.trouble != "" {
-		return print.Wrap("Now: "+x.trouble, width, 0) + "\n\n" + x.text(width)
+		return print.Wrap(x.trouble, width, 0) + "\n\n" + x.text(width)
 	}
 	return x.text(width)
 }

@@ -19,6 +19,8 @@ import (
 const (
 	// moment is how long most changes must last.
 	moment = 300 * time.Millisecond
+	// longestDelay bounds the time for which news waits for other changes.
+	longestDelay = time.Second
 	// election is how long a majority may be without a leader before that is news by itself. It is also how long a
 	// member must be fast again: a new leader has not measured its links yet.
 	election = 3 * time.Second
@@ -32,6 +34,8 @@ type Teller struct {
 	outlook subject[condition.Outlook]
 	// leaderlessSince is when the Teller first saw no leader after the one that it has told; zero if it has not.
 	leaderlessSince time.Time
+	// dueSince is when the news became due that is waiting for other changes; zero for none.
+	dueSince time.Time
 
 	hush     *Hush // nil unless it has yet to begin
 	hushEnds struct{ troubles, recoveries, leader time.Time }
@@ -111,7 +115,7 @@ func (t *Teller) Next(now time.Time, c condition.Condition, gap func() string) (
 	isDue := len(changed) > 0
 	isDue = (t.outlook.hasChanged() && timers.isOver(now, t.outlook.since, outlookLasts)) || isDue
 	isDue = (t.leader.hasChanged() && timers.isOver(now, t.leader.since, moment)) || isDue
-	if isDue {
+	if isDue && !t.isSettling(now, &timers) {
 		subjects := condition.Names(changed)
 		if t.leader.hasChanged() {
 			subjects = append(subjects, "the leader")
@@ -125,6 +129,21 @@ func (t *Teller) Next(now time.Time, c condition.Condition, gap func() string) (
 		text = summary
 	}
 	return text, timers.next
+}
+
+// isSettling reports whether news that is due should wait, because a member has changed less than a moment ago. A new
+// leader reaches its followers one after the other, so a count of the voters would be too low.
+func (t *Teller) isSettling(now time.Time, timers *timers) bool {
+	if t.dueSince.IsZero() {
+		t.dueSince = now
+	}
+	for _, s := range t.members {
+		if s.hasChanged() && !timers.isOver(now, s.since, moment) && now.Sub(t.dueSince) < longestDelay {
+			return true
+		}
+	}
+	t.dueSince = time.Time{}
+	return false
 }
 
 // troubleOf returns the state of a member for the news. Whether a leader confirms that it is gone is no change.

@@ -80,6 +80,11 @@ func TestNews(t *testing.T) {
 				"leader. " +
 				"2 of 3 voters are left, so writes go on.",
 		}},
+		"a new leader reaches a follower late": {
+			phases: []phase{{"xff", 2 * short}, {"xLc", 2 * short}, {"xLf", long}},
+			want: []string{"n1 refuses connections, and the leader does not reach it. " +
+				"n2 leads now, after about 1 s without a leader. 2 of 3 voters are left, so writes go on."},
+		},
 		"the majority is lost and regained": {
 			phases: []phase{{"Lxx", time.Second}, {"fxx", 9 * time.Second}, {"ffx", short}, {"Lfx", long}},
 			want: []string{

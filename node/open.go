@@ -43,7 +43,7 @@ func Open(cfg Config) (_ *Node, err error) {
 	if cfg.DataDir == "" {
 		cfg.DataDir = DefaultDataDir
 	}
-	if n.dir, err = storage.OpenDir(cfg.DataDir, cfg.DiskHook); errors.Is(err, storage.ErrLocked) {
+	if n.dir, err = openDir(cfg); errors.Is(err, storage.ErrLocked) {
 		return nil, fmt.Errorf("%w: choose another with -data-dir or DATA_DIR", err)
 	} else if err != nil {
 		return nil, err
@@ -92,6 +92,18 @@ func Open(cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	return n, nil
+}
+
+// openDir opens the data directory. It waits half a second for the lock, because a script may start a node right after
+// `kill -9`, while the killed process is still exiting.
+func openDir(cfg Config) (*storage.Dir, error) {
+	for attempt := 0; ; attempt++ {
+		dir, err := storage.OpenDir(cfg.DataDir, cfg.DiskHook)
+		if !errors.Is(err, storage.ErrLocked) || attempt == 10 {
+			return dir, err
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
 }
 
 // startLog records the first event of this run, and logs the events from that one on.

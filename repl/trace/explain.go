@@ -110,7 +110,7 @@ type recording struct {
 // recordingOf returns the recording in an answer. It compares the clock of the member with that of this process, as far as
 // the time between question and answer allows.
 func recordingOf(t *kvv1.TraceResponse, asked, answered time.Time) recording {
-	half := answered.Sub(asked) / 2
+	half := (answered.Round(0).Sub(asked.Round(0)) + 1) / 2 // by the wall clock, which the member has read, too
 	ahead := time.Unix(0, t.GetWallNs()).Sub(asked.Add(half))
 	if ahead.Abs() <= half {
 		ahead = 0
@@ -208,6 +208,8 @@ type step struct {
 	Offset   print.Duration `json:"offset_ms"`         // the same as After
 	From     string         `json:"from" print:"null"` // the sender of a message
 	Decisive bool           `json:"decides"`
+
+	stage stage
 }
 
 // steps puts the steps of all members in order. It reports false if no member recorded the write.
@@ -221,7 +223,7 @@ func (w *write) steps() (writeSteps, bool) {
 	if w.deletes {
 		all.Title = "delete " + print.Visible(w.key)
 	}
-	all.add(w.began, clientName, leader, all.Title, false)
+	all.add(stageRequest, w.began, clientName, leader, all.Title, false)
 	for _, t := range w.traces {
 		all.Members = append(all.Members, t.Member)
 		for _, s := range w.stepsAt(t, index, leader) {
@@ -229,11 +231,11 @@ func (w *write) steps() (writeSteps, bool) {
 		}
 	}
 	if w.err == nil {
-		all.add(w.ended, leader, clientName, "OK", true)
+		all.add(stageAnswer, w.ended, leader, clientName, "OK", true)
 	} else {
-		all.add(w.ended, clientName, "", "no answer", true)
+		all.add(stageAnswer, w.ended, clientName, "", "no answer", true)
 	}
-	slices.SortStableFunc(all.Steps, func(a, b step) int { return cmp.Compare(a.After, b.After) })
+	all.order()
 	all.summarize(w)
 	return all, true
 }
@@ -260,9 +262,9 @@ func (w *write) stepsAt(t command.Answer[recording], index uint64, leader string
 	return ours
 }
 
-func (all *writeSteps) add(at time.Time, from, to, text string, decisive bool) {
+func (all *writeSteps) add(stage stage, at time.Time, from, to, text string, decisive bool) {
 	after := print.Duration(max(at.Sub(all.began), 0))
-	s := step{After: after, Offset: after, At: from, To: to, Text: text, Decisive: decisive}
+	s := step{After: after, Offset: after, At: from, To: to, Text: text, Decisive: decisive, stage: stage}
 	if to != "" {
 		s.From = from
 	}
@@ -273,22 +275,24 @@ func (all *writeSteps) add(at time.Time, from, to, text string, decisive bool) {
 func (all *writeSteps) addStep(member string, kind kvv1.TraceStep_Kind, at time.Time, peer string) {
 	switch {
 	case kind == kvv1.TraceStep_KIND_RECEIVED:
-		all.add(at, member, "", "received", false)
+		all.add(stageReceived, at, member, "", "received", false)
+	case kind == kvv1.TraceStep_KIND_APPLIED && member == all.Leader:
+		all.add(stageLeader, at, member, "", "applied", false)
 	case kind == kvv1.TraceStep_KIND_APPLIED:
-		all.add(at, member, "", "applied", false)
+		all.add(stageApplied, at, member, "", "applied", false)
 	case kind == kvv1.TraceStep_KIND_DURABLE && member != all.Leader:
-		all.add(at, member, "", "on disk", false)
+		all.add(stageOnDisk, at, member, "", "on disk", false)
 	case member != all.Leader:
 	case kind == kvv1.TraceStep_KIND_WRITTEN:
-		all.add(at, member, "", "in the log", false)
+		all.add(stageLog, at, member, "", "in the log", false)
 	case kind == kvv1.TraceStep_KIND_SENT:
 		text := fmt.Sprintf("entry %d", all.Index)
 		if slices.ContainsFunc(all.Steps, func(s step) bool { return s.At == member && s.To == peer }) {
 			text += " again"
 		}
-		all.add(at, member, peer, text, false)
+		all.add(stageSent, at, member, peer, text, false)
 	case kind == kvv1.TraceStep_KIND_CONFIRMED:
-		all.add(at, peer, member, "stored", false)
+		all.add(stageLeader, at, peer, member, "stored", false)
 		all.addStored(at, peer)
 	case kind == kvv1.TraceStep_KIND_DURABLE:
 		all.addOwnDisk(at)
@@ -296,14 +300,14 @@ func (all *writeSteps) addStep(member string, kind kvv1.TraceStep_Kind, at time.
 		all.addOwnDisk(at) // a leader commits only what its disk has, but may record that a moment late
 		all.commit = new(print.Duration(max(at.Sub(all.began), 0)))
 		all.deciding = max(all.needed(), slices.Index(all.stored, member)+1)
-		all.add(at, member, "", "committed", true)
+		all.add(stageLeader, at, member, "", "committed", true)
 	}
 }
 
 // addOwnDisk adds that the leader has the entry on disk, once.
 func (all *writeSteps) addOwnDisk(at time.Time) {
 	if !slices.Contains(all.stored, all.Leader) {
-		all.add(at, all.Leader, "", "on disk", false)
+		all.add(stageLeader, at, all.Leader, "", "on disk", false)
 		all.addStored(at, all.Leader)
 	}
 }
@@ -315,7 +319,7 @@ func (all *writeSteps) addStored(at time.Time, member string) {
 	}
 	if all.stored = append(all.stored, member); len(all.stored) == all.needed() {
 		all.majority = print.Duration(at.Sub(all.began))
-		all.add(at, all.Leader, "", "majority", true)
+		all.add(stageLeader, at, all.Leader, "", "majority", true)
 	}
 }
 

@@ -121,3 +121,26 @@ func TestExplainSaysOnlyWhatIsKnown(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainPutsCausesFirst(t *testing.T) {
+	t.Parallel()
+	const leader = "4 written 41 41\n4 sent 41 41 n2\n4 durable 41 41\n4 confirmed 41 41 n2\n4 committed 41 41\n" +
+		"4 answered 41 41 7"
+	const want = "client put color, n1 in the log, n1 entry 41, n2 received, n2 on disk, n1 on disk, n2 stored, " +
+		"n1 majority, n1 committed, n2 applied, n1 OK"
+	for name, follower := range map[string]string{
+		"all in one tick":    "4 received 41 41 n1\n4 durable 41 41\n4 applied 41 41",
+		"n2's clock is slow": "3 received 41 41 n1\n3 durable 41 41\n3 applied 41 41",
+	} {
+		w := write{key: "color", began: at(0), ended: at(0.004), revision: 7, voters: []string{"n1", "n2", "n3"}}
+		w.traces = []command.Answer[recording]{recorded(t, "n2", follower), recorded(t, "n1", leader)}
+		all, _ := w.steps()
+		var got []string
+		for _, s := range all.Steps {
+			got = append(got, s.At+" "+s.Text)
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("%s: the steps are %q", name, got)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"kv/node"
+	"kv/proto/dial"
 )
 
 // reservation reserves a port for a node, even while the node does not run. On Linux a bound socket
@@ -40,7 +41,7 @@ func (r *reservation) release() {
 
 // listen listens on the port.
 func (r *reservation) listen() (net.Listener, error) {
-	return net.Listen("tcp", net.JoinHostPort(node.DefaultHost, strconv.Itoa(r.port)))
+	return new(dial.TCP).Listen(net.JoinHostPort(node.DefaultHost, strconv.Itoa(r.port)))
 }
 
 // bindPorts listens on the two ports of a new node. They are those that a wiped node had before, so that

@@ -142,6 +142,8 @@ func unreachable(err error) *kverr.Error {
 	var number syscall.Errno
 	var dns *net.DNSError
 	switch {
+	case errors.As(err, &number) && sockerr.Refused(number): // Windows has a long sentence for it
+		return kverr.ErrUnreachable.Withf("connection refused").WithCause(number)
 	case errors.As(err, &number):
 		return kverr.ErrUnreachable.Withf("%v", number).WithCause(number)
 	case errors.As(err, &dns):

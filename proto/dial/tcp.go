@@ -3,8 +3,13 @@ package dial
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/netip"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -22,7 +27,13 @@ type Network interface {
 // system is the operating system's Network.
 type system struct{}
 
-func (system) Listen(address string) (net.Listener, error) { return net.Listen("tcp", address) }
+func (system) Listen(address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", address)
+	if err != nil || runtime.GOOS != "windows" {
+		return l, err
+	}
+	return steadyListener{l}, nil
+}
 
 func (system) LookupHost(ctx context.Context, name string) ([]string, error) {
 	return net.DefaultResolver.LookupHost(ctx, name)
@@ -75,7 +86,11 @@ func (t *TCP) Dial(ctx context.Context, address string, timeout time.Duration) (
 	if err != nil {
 		return nil, err
 	}
-	return dialAny(ctx, ips, func(ctx context.Context, ip string) (net.Conn, error) {
+	strategy := dialAny
+	if isLocalhost(host) {
+		strategy = dialLoopback
+	}
+	return strategy(ctx, ips, func(ctx context.Context, ip string) (net.Conn, error) {
 		if timeout > 0 {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, timeout)
@@ -138,6 +153,31 @@ func (t *TCP) lookUp(name string) *lookup {
 		}
 	}()
 	return l
+}
+
+func isLocalhost(host string) bool {
+	return strings.EqualFold(strings.TrimSuffix(host, "."), "localhost")
+}
+
+// dialLoopback is dialAny for localhost. A node listens on 127.0.0.1 by default, and another program may have the same
+// port on ::1. So IPv6 is tried only after IPv4 has failed, and not if IPv4 is merely slow.
+func dialLoopback(
+	ctx context.Context, ips []string, dial func(context.Context, string) (net.Conn, error),
+) (net.Conn, error) {
+	isIPv6 := func(ip string) bool { return strings.Contains(ip, ":") }
+	v4 := slices.DeleteFunc(slices.Clone(ips), isIPv6)
+	v6 := slices.DeleteFunc(slices.Clone(ips), func(ip string) bool { return !isIPv6(ip) })
+	if len(v4) == 0 || len(v6) == 0 {
+		return dialAny(ctx, ips, dial)
+	}
+	conn, err := dialAny(ctx, v4, dial)
+	if err == nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
+		return conn, err
+	}
+	if conn, err := dialAny(ctx, v6, dial); err == nil {
+		return conn, nil
+	}
+	return nil, err
 }
 
 // dialAny returns the first connection that is made to one of the addresses, or the error of the first address.

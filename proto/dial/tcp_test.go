@@ -109,3 +109,54 @@ func TestEachAddressOfANameIsTried(t *testing.T) {
 		}
 	})
 }
+
+// loopback is a machine whose resolver prefers ::1. Another program listens there.
+type loopback struct {
+	Network
+	refuses bool // 127.0.0.1 does; otherwise it answers slowly
+}
+
+func (loopback) LookupHost(context.Context, string) ([]string, error) {
+	return []string{"::1", "127.0.0.1"}, nil
+}
+
+func (l loopback) Dial(_ context.Context, address string) (net.Conn, error) {
+	if address == "127.0.0.1:1" {
+		if l.refuses {
+			return nil, syscall.ECONNREFUSED
+		}
+		time.Sleep(2 * attemptDelay)
+	}
+	return fakeConn{address: address}, nil
+}
+
+func TestLocalhostIsIPv4UnlessThatRefuses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for refuses, want := range map[bool]string{false: "127.0.0.1:1", true: "[::1]:1"} {
+			tcp := &TCP{Network: loopback{refuses: refuses}}
+			conn, err := tcp.Dial(t.Context(), "localhost:1", time.Second)
+			if err != nil || conn.(fakeConn).address != want {
+				t.Errorf("got %v, %v; want %s", conn, err, want)
+			}
+		}
+	})
+}
+
+// failingListener returns its errors, one for each Accept.
+type failingListener struct {
+	net.Listener
+	errs []error
+}
+
+func (l *failingListener) Accept() (net.Conn, error) {
+	err := l.errs[0]
+	l.errs = l.errs[1:]
+	return nil, &net.OpError{Op: "accept", Err: err}
+}
+
+func TestLostConnectionDoesNotEndAPort(t *testing.T) {
+	l := steadyListener{&failingListener{errs: []error{winsockNotConnected, syscall.ECONNRESET, net.ErrClosed}}}
+	if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("got %v", err)
+	}
+}

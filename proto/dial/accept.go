@@ -1,0 +1,26 @@
+package dial
+
+import (
+	"errors"
+	"net"
+	"syscall"
+
+	"kv/proto/sockerr"
+)
+
+// winsockNotConnected is WSAENOTCONN.
+const winsockNotConnected = syscall.Errno(10057)
+
+// steadyListener skips a connection that has ended before it was accepted. On Windows, package net knows only some
+// errors of such a connection, and a server would take the others for the end of its port.
+type steadyListener struct{ net.Listener }
+
+// Accept implements net.Listener.
+func (l steadyListener) Accept() (net.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if !sockerr.Reset(err) && !errors.Is(err, winsockNotConnected) {
+			return conn, err
+		}
+	}
+}

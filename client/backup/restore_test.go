@@ -144,7 +144,9 @@ func TestNoWatchResumesFromBeforeRestore(t *testing.T) {
 }
 
 func TestRestoreWithoutTemporaryDirectory(t *testing.T) {
-	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
+	missing := filepath.Join(t.TempDir(), "missing")
+	t.Setenv("TMPDIR", missing)
+	t.Setenv("TMP", missing) // on Windows
 	from, to := filled("k", 100, strings.Repeat("v", 10_000)), newMemory()
 	if restored(t, to, written(t, from, client.Range{})); !maps.Equal(to.values(), from.values()) {
 		t.Error("the keys differ from the backup")

@@ -9,6 +9,7 @@ import (
 	"io"
 	"iter"
 	"os"
+	"runtime"
 
 	"kv/proto/owner"
 )
@@ -29,10 +30,11 @@ type entry struct {
 // there is no temporary directory or no space left in it. On Unix the file has no name, so that it is deleted when
 // the process ends. The zero value is an empty spool.
 type spool struct {
-	file     *os.File // nil until the entries fill the buffer
-	stored   int64    // bytes in the file
-	tail     []byte   // what follows them
-	inMemory bool     // the file takes no more
+	file     *os.File    // nil until the entries fill the buffer
+	temp     *owner.Temp // of file
+	stored   int64       // bytes in the file
+	tail     []byte      // what follows them
+	inMemory bool        // the file takes no more
 }
 
 // size returns the position of the next entry.
@@ -56,8 +58,10 @@ func (s *spool) flush() error {
 		if err != nil {
 			return err
 		}
-		_ = temp.Remove() // if that is not possible yet, close does it
-		s.file = file
+		if runtime.GOOS != "windows" { // which cannot remove the open file
+			_ = temp.Remove() // close tries again
+		}
+		s.file, s.temp = file, temp
 	}
 	if _, err := s.file.Write(s.tail); err != nil {
 		return err
@@ -70,11 +74,7 @@ func (s *spool) close() error {
 	if s.file == nil {
 		return nil
 	}
-	err := s.file.Close()
-	if removed := os.Remove(s.file.Name()); removed != nil && !errors.Is(removed, os.ErrNotExist) {
-		return errors.Join(err, removed)
-	}
-	return err
+	return errors.Join(s.file.Close(), s.temp.Remove())
 }
 
 // all yields the entries from the first one on.

@@ -191,7 +191,7 @@ func (c *Cluster) Wipe(_ context.Context, name string) error {
 		if s.node != nil {
 			s.release()
 		}
-		if err := os.RemoveAll(s.dir); err != nil {
+		if err := removeAll(s.dir); err != nil {
 			return fmt.Errorf("wipe %s: %w", name, err)
 		}
 		s.state = Wiped

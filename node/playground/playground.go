@@ -4,6 +4,7 @@
 package playground
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -184,7 +185,7 @@ func (c *Cluster) assemble(ctx context.Context) error {
 			continue
 		}
 		if err := n.Join(ctx, c.memberAddresses()); err != nil {
-			return fmt.Errorf("join %s: %w", s.name, err)
+			return fmt.Errorf("join %s: %w", s.name, cmp.Or(c.whyNoMemberRuns(), err))
 		}
 	}
 	return c.await(ctx, "all nodes to vote", func() bool {
@@ -273,6 +274,22 @@ func (c *Cluster) memberAddresses() []string {
 	return addrs
 }
 
+// whyNoMemberRuns returns the errors of the nodes that have failed, or nil if a member runs.
+func (c *Cluster) whyNoMemberRuns() error {
+	if len(c.memberAddresses()) > 0 {
+		return nil
+	}
+	var failures []error
+	for _, n := range c.Nodes() {
+		if n.Err != nil {
+			failures = append(failures, fmt.Errorf("%s has failed: %w", n.Name, n.Err))
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func removeAll(path string) error { return owner.Retry(func() error { return os.RemoveAll(path) }) }
+
 // Close stops all nodes and removes a temporary directory. No written data is lost.
 func (c *Cluster) Close() error {
 	var all sync.WaitGroup
@@ -289,7 +306,7 @@ func (c *Cluster) Close() error {
 	if c.temporary != nil {
 		return c.temporary.Remove()
 	}
-	return os.RemoveAll(c.trash())
+	return removeAll(c.trash())
 }
 
 func (c *Cluster) slot(name string) (*slot, error) {

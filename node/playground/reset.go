@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 )
@@ -76,7 +75,7 @@ func (s *slot) erase() error {
 		s.release()
 	}
 	s.state = Wiped
-	return errors.Join(os.RemoveAll(s.dir), s.disk.Forget())
+	return errors.Join(removeAll(s.dir), s.disk.Forget())
 }
 
 // retire forgets a wiped node, but keeps its ports for the next node of its name.

@@ -70,7 +70,7 @@ func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 
 func (d *Dir) tryLock() error {
 	// Package flock would follow a symbolic link and create a file at its end; this call fails.
-	f, err := d.disk.root.OpenFile(lockFile, os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := d.disk.openFile(lockFile, os.O_CREATE|os.O_RDWR)
 	if err != nil {
 		return fmt.Errorf("lock data directory: %w", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -96,7 +97,7 @@ func TestOnlyTheOwnerMayRead(t *testing.T) {
 		if e.IsDir() {
 			want = 0o700
 		}
-		if err == nil && info.Mode().Perm() != want {
+		if err == nil && runtime.GOOS != "windows" && info.Mode().Perm() != want { // Windows has no modes
 			t.Errorf("%s has mode %v", path, info.Mode())
 		}
 		return err
@@ -127,6 +128,9 @@ func TestReplaceFile(t *testing.T) {
 // makes the node change, or show, a file elsewhere.
 func TestSymbolicLinksOut(t *testing.T) {
 	t.Parallel()
+	if runtime.GOOS == "windows" && !canLink(t) {
+		t.Skip("this user may not create symbolic links")
+	}
 	for _, name := range []string{
 		lockFile, formatFile, formatFile + tmpSuffix, identityFile, identityFile + tmpSuffix, voteFile, voteFile + tmpSuffix,
 		logDir, "log/meta", "log/meta" + tmpSuffix, "log/" + segmentName(1), "log/" + segmentName(2), snapshotsDir,
@@ -188,4 +192,12 @@ func useDir(path string) error {
 		return err
 	}
 	return sink.Close()
+}
+
+// canLink reports whether this process can create symbolic links. On Windows, that takes a privilege.
+func canLink(t *testing.T) bool {
+	link := filepath.Join(t.TempDir(), "link")
+	_ = os.Symlink("target", link)
+	_, err := os.Readlink(link)
+	return err == nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"kv/node/internal/slow"
 	"kv/node/latency"
+	"kv/proto/owner"
 )
 
 // OpKind is a kind of change to the disk.
@@ -72,6 +73,9 @@ type disk struct {
 	slow  *slow.Disk         // the same
 }
 
+// flushFile and flushNames are the system calls of a sync. Only the tests of this package replace them.
+var flushFile, flushNames = datasync, syncDir
+
 // tmpSuffix marks what a crash may leave unfinished.
 const tmpSuffix = ".tmp"
 
@@ -111,12 +115,20 @@ func (d disk) run(op DiskOp, change func() error) error {
 }
 
 // open opens an existing file for reading and writing.
-func (d disk) open(name string) (*os.File, error) { return d.root.OpenFile(d.name(name), os.O_RDWR, 0) }
+func (d disk) open(name string) (*os.File, error) { return d.openFile(name, os.O_RDWR) }
+
+func (d disk) openFile(name string, flag int) (f *os.File, err error) {
+	err = owner.Retry(func() error {
+		f, err = d.root.OpenFile(d.name(name), flag, 0o600)
+		return err
+	})
+	return f, err
+}
 
 // create makes an empty file.
 func (d disk) create(name string) (f *os.File, err error) {
 	err = d.run(DiskOp{Kind: Create, Path: d.path(name)}, func() error {
-		if f, err = d.root.OpenFile(d.name(name), os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600); err == nil {
+		if f, err = d.openFile(name, os.O_CREATE|os.O_TRUNC|os.O_RDWR); err == nil {
 			d.giveAway(name)
 		}
 		return err
@@ -143,7 +155,7 @@ func (d disk) sync(f *os.File) error {
 	}()
 	return d.run(DiskOp{Kind: Sync, Path: f.Name(), File: f}, func() error {
 		for {
-			if err := datasync(f); err == nil {
+			if err := flushFile(f); err == nil {
 				return nil
 			} else if !errors.Is(err, syscall.EINTR) {
 				return fmt.Errorf("sync %s: %w", f.Name(), err)
@@ -154,19 +166,24 @@ func (d disk) sync(f *os.File) error {
 
 // syncNames makes the names in the directory durable.
 func (d disk) syncNames() error {
-	f, err := d.root.Open(d.name("."))
+	f, err := d.openFile(".", os.O_RDONLY)
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.run(DiskOp{Kind: Sync, Path: d.path("."), File: f}, func() error { return syncDir(f) }), f.Close())
+	err = d.run(DiskOp{Kind: Sync, Path: d.path("."), File: f}, func() error { return flushNames(f) })
+	return errors.Join(err, f.Close())
 }
 
 func (d disk) rename(from, to string) error {
-	return d.run(DiskOp{Kind: Rename, Path: d.path(from), To: d.path(to)}, func() error { return d.root.Rename(d.name(from), d.name(to)) })
+	return d.run(DiskOp{Kind: Rename, Path: d.path(from), To: d.path(to)}, func() error {
+		return owner.Retry(func() error { return d.root.Rename(d.name(from), d.name(to)) })
+	})
 }
 
 func (d disk) remove(name string) error {
-	return d.run(DiskOp{Kind: Remove, Path: d.path(name)}, func() error { return d.root.RemoveAll(d.name(name)) })
+	return d.run(DiskOp{Kind: Remove, Path: d.path(name)}, func() error {
+		return owner.Retry(func() error { return d.root.RemoveAll(d.name(name)) })
+	})
 }
 
 // mkdir makes a directory durable, unless it exists.
@@ -184,7 +201,13 @@ func (d disk) mkdir(name string) error {
 	return d.syncNames()
 }
 
-func (d disk) readFile(name string) ([]byte, error) { return d.root.ReadFile(d.name(name)) }
+func (d disk) readFile(name string) (data []byte, err error) {
+	err = owner.Retry(func() error {
+		data, err = d.root.ReadFile(d.name(name))
+		return err
+	})
+	return data, err
+}
 
 // list returns what is in the directory, by name.
 func (d disk) list() ([]fs.DirEntry, error) {

@@ -2,9 +2,12 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"flag"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -17,8 +20,44 @@ import (
 func TestMain(m *testing.M) {
 	memdir.Use()
 	testsched.CollectLess()
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() == "" {
+		flushFile, flushNames = pretendSync, pretendSync
+	}
 	goleak.VerifyTestMain(m)
 }
+
+// pretendSync replaces the system call of a sync, which takes 18 ms on a Mac. These tests sync 40,000 times, and their
+// hooks decide what a power failure leaves. TestRealSyncs and the tests of other packages make the real calls.
+func pretendSync(f *os.File) error {
+	_, err := f.Stat() // like a sync, it fails if the file is closed
+	return err
+}
+
+func TestRealSyncs(t *testing.T) {
+	t.Parallel()
+	d, err := diskAt(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	file, err := d.create("f")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := d.openFile(".", os.O_RDONLY)
+	if err := errors.Join(err, datasync(file), syncDir(dir), file.Close(), dir.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if datasync(file) == nil {
+		t.Error("a closed file was synced")
+	}
+}
+
+// tempRoot is the directory above those of t.TempDir. All disks share it, because Windows cannot remove a directory
+// while it is open as a root.
+var tempRoot = sync.OnceValues(func() (*os.Root, error) {
+	return os.OpenRoot(filepath.Clean(cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir())))
+})
 
 // small makes segments of a few frames, so that logs roll often.
 var small = Options{SegmentBytes: 4096, CacheBytes: 1024}
@@ -28,8 +67,12 @@ func diskAt(dir string, hooks ...DiskHook) (disk, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return disk{}, err
 	}
-	root, err := os.OpenRoot(dir) // closed by the garbage collector
+	root, err := tempRoot()
+	if err != nil {
+		return disk{}, err
+	}
 	d := disk{root: root}
+	d.dir, err = filepath.Rel(root.Name(), dir)
 	for _, h := range hooks {
 		d.hook = h
 	}

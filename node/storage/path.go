@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"unicode"
 )
@@ -17,10 +18,12 @@ func makeDir(path string) error {
 	if err == nil && !info.IsDir() {
 		return fmt.Errorf("%s is not a directory", path)
 	}
-	if !errors.Is(err, fs.ErrNotExist) {
+	why := mistakeIn(filepath.Base(path))
+	isInvalid := runtime.GOOS == "windows" && err != nil && why != "" // no name there has a quotation mark or a \r
+	if !errors.Is(err, fs.ErrNotExist) && !isInvalid {
 		return err
 	}
-	if why := mistakeIn(filepath.Base(path)); why != "" {
+	if why != "" {
 		return fmt.Errorf("%q does not exist, and its name %s: correct -data-dir or DATA_DIR, or create the directory yourself if the name is right", path, why)
 	}
 	parent := filepath.Dir(path)
@@ -34,7 +37,7 @@ func makeDir(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(syncDir(f), f.Close())
+	return errors.Join(flushNames(f), f.Close())
 }
 
 // mistakeIn returns what a shell or an editor should have removed from the name of a directory, "" for nothing.

@@ -3,6 +3,7 @@ package storage
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -21,6 +22,9 @@ func TestMistypedPath(t *testing.T) {
 		}
 		if made, _ := os.ReadDir(parent); len(made) > 0 {
 			t.Errorf("%q: %v was created", name, made)
+		}
+		if runtime.GOOS == "windows" && (strings.ContainsAny(name, "\r\"") || strings.Contains(name+"/", " /")) {
+			continue // such a name cannot exist there
 		}
 		if err := os.MkdirAll(path, 0o700); err != nil {
 			t.Fatal(err)

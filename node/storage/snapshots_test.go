@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -183,6 +184,11 @@ func TestUnfinishedSnapshots(t *testing.T) {
 	}
 	if found := names(t, dir); len(found) != 2 {
 		t.Errorf("with an unfinished one: %q", found)
+	}
+	if runtime.GOOS == "windows" { // which may keep a removed file until it is closed, as a crash closes it
+		w := left.(*snapshotWriter)
+		w.file.Close()
+		w.closed = true
 	}
 	s = mustOpenSnapshots(t, dir) // as after a crash
 	if newest, _ := s.Newest(); newest.ID != id {

@@ -43,7 +43,11 @@ func TempDir(prefix string) (*Temp, error) {
 		if err := os.Mkdir(path, 0o700); err != nil {
 			return nil, err
 		}
-		f, err := os.Open(path)
+		var f *os.File
+		err := Retry(func() (err error) {
+			f, err = os.Open(path)
+			return err
+		})
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil, errTaken
 		}
@@ -57,7 +61,7 @@ func TempDir(prefix string) (*Temp, error) {
 
 // Remove deletes the file, or the directory with its contents, and releases the lock. It is idempotent.
 func (t *Temp) Remove() error {
-	err := os.RemoveAll(t.Path)
+	err := Retry(func() error { return os.RemoveAll(t.Path) })
 	if t.Lock != nil {
 		t.Lock.Close()
 	}

@@ -1,5 +1,3 @@
-//go:build unix
-
 package owner_test
 
 import (
@@ -31,6 +29,7 @@ func TestLeftoversAreRemoved(t *testing.T) {
 func TestLeftoverDirectoriesAreRemoved(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir) // on Windows
 	create := func() *owner.Temp {
 		temp, err := owner.TempDir("kv-")
 		must(t, err)

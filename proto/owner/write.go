@@ -91,7 +91,7 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
 		return about(name, err)
 	}
-	err = os.Rename(f.Name(), name)
+	err = Retry(func() error { return os.Rename(f.Name(), name) })
 	if errors.Is(err, syscall.EBUSY) {
 		return fmt.Errorf("%w: a file that is mounted by itself cannot be replaced; mount its directory instead", about(name, err))
 	}

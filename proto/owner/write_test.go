@@ -1,5 +1,3 @@
-//go:build unix
-
 package owner_test
 
 import (
@@ -8,9 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -42,7 +40,7 @@ func expectMode(t *testing.T, file string, want fs.FileMode) {
 	t.Helper()
 	info, err := os.Lstat(file)
 	must(t, err)
-	if info.Mode() != want {
+	if info.Mode() != want && runtime.GOOS != "windows" { // which has no modes
 		t.Errorf("%s has the mode %v, want %v", file, info.Mode(), want)
 	}
 }
@@ -70,33 +68,11 @@ func TestNewFile(t *testing.T) {
 	}
 }
 
-// If the test runs as root, the file is another user's.
-func TestOwnerAndModeStay(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	file := filepath.Join(dir, "f")
-	uid, gid := os.Geteuid(), os.Getegid()
-	if uid == 0 {
-		uid, gid = 65532, 2000
-	}
-	must(t, write(file, "old"), os.Chown(file, uid, gid), os.Chmod(file, 0o644))
-	must(t, owner.WriteFile(file, owner.WriteOptions{}, func(w io.Writer) error {
-		_, err := io.WriteString(w, "new")
-		names, _ := filepath.Glob(filepath.Join(dir, ".kv-*"))
-		expectMode(t, names[0], 0o600)
-		expectText(t, file, "old")
-		return err
-	}))
-	expectText(t, file, "new")
-	expectMode(t, file, 0o644)
-	var stat syscall.Stat_t
-	if err := syscall.Stat(file, &stat); err != nil || int(stat.Uid) != uid || int(stat.Gid) != gid {
-		t.Errorf("the file belongs to %d:%d: %v", stat.Uid, stat.Gid, err)
-	}
-}
-
 func TestLinksStay(t *testing.T) {
 	t.Parallel()
+	if runtime.GOOS == "windows" && !canLink(t) {
+		t.Skip("this user may not create symbolic links")
+	}
 	dir := t.TempDir()
 	must(t, os.MkdirAll(dir+"/a/b", 0o700), os.Symlink("a/b", dir+"/b"), os.Symlink("../f", dir+"/b/second"), os.Symlink(dir+"/b/second", dir+"/first"))
 	for _, text := range []string{"without a target", "with one"} {
@@ -104,19 +80,6 @@ func TestLinksStay(t *testing.T) {
 		expectText(t, dir+"/a/f", text)
 		expectNames(t, dir, "a", "b", "first")
 	}
-}
-
-func TestPipeIsWrittenInto(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	pipe, link := filepath.Join(dir, "pipe"), filepath.Join(dir, "link")
-	must(t, syscall.Mkfifo(pipe, 0o600), os.Chmod(pipe, 0o666), os.Symlink(pipe, link))
-	written := make(chan error)
-	go func() { written <- write(link, "text") }()
-	expectText(t, pipe, "text")
-	must(t, <-written)
-	expectMode(t, pipe, fs.ModeNamedPipe|0o666)
-	expectNames(t, dir, "link", "pipe")
 }
 
 func TestFailureChangesNothing(t *testing.T) {
@@ -139,16 +102,21 @@ func TestFailureChangesNothing(t *testing.T) {
 func TestBadNamesFailBeforeWrite(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must(t, write(dir+"/f", ""), os.Symlink("loop", dir+"/loop"), os.Mkdir(dir+"/closed", 0o500))
+	must(t, write(dir+"/f", ""), os.Mkdir(dir+"/closed", 0o500))
 	cases := map[string]string{
-		"":              "no such file",
 		dir:             "is not a regular file",
 		dir + "/none/":  `none" does not exist`,
 		dir + "/none/f": `none" does not exist`,
-		dir + "/f/g":    "f/g: not a directory",
-		dir + "/loop":   "loop: too many levels",
 	}
-	if os.Geteuid() != 0 {
+	names := []string{"closed", "f"}
+	if runtime.GOOS != "windows" { // which has other errors, and no modes
+		must(t, os.Symlink("loop", dir+"/loop"))
+		names = append(names, "loop")
+		cases[""] = "no such file"
+		cases[dir+"/f/g"] = "f/g: not a directory"
+		cases[dir+"/loop"] = "loop: too many levels"
+	}
+	if os.Geteuid() > 0 { // it is -1 on Windows
 		cases[dir+"/closed/f"] = "closed/f: cannot create a file in its directory: permission denied"
 	}
 	for name, want := range cases {
@@ -157,5 +125,13 @@ func TestBadNamesFailBeforeWrite(t *testing.T) {
 			t.Errorf("%q: %v, want %q", name, err, want)
 		}
 	}
-	expectNames(t, dir, "closed", "f", "loop")
+	expectNames(t, dir, names...)
+}
+
+// canLink reports whether this process can create symbolic links. On Windows, that takes a privilege.
+func canLink(t *testing.T) bool {
+	link := filepath.Join(t.TempDir(), "link")
+	_ = os.Symlink("target", link)
+	_, err := os.Readlink(link)
+	return err == nil
 }

@@ -7,7 +7,6 @@ package faultdisk
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -208,5 +207,5 @@ func (d *Disk) Forget() error {
 func (d *Disk) forget() error {
 	clear(d.files)
 	d.names = nil
-	return os.RemoveAll(d.trash)
+	return removeAll(d.trash)
 }

@@ -52,7 +52,9 @@ func (h files) SyncDir(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(h.Sync(d), d.Close())
+	// The disk decides what is durable. A real sync would fail on Windows, because d may only read.
+	err = h.do(storage.DiskOp{Kind: storage.Sync, Path: path, File: d}, func() error { return nil })
+	return errors.Join(err, d.Close())
 }
 
 func (h files) Rename(from, to string) error {

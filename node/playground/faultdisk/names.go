@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"kv/node/storage"
+	"kv/proto/owner"
 )
 
 // nameChange is a change of the names in a directory that is not durable: a file was created,
@@ -54,6 +55,10 @@ func (d *Disk) begin(op storage.DiskOp) (ended func(error), err error) {
 	return nothing, nil
 }
 
+func removeAll(path string) error { return owner.Retry(func() error { return os.RemoveAll(path) }) }
+
+func rename(from, to string) error { return owner.Retry(func() error { return os.Rename(from, to) }) }
+
 // add records a change of names. The result of add drops it if the change failed, and calls then
 // otherwise.
 func (d *Disk) add(c *nameChange, then func()) (ended func(error)) {
@@ -81,7 +86,7 @@ func (d *Disk) drop(c *nameChange) {
 func (d *Disk) beginCreate(path string) (ended func(error)) {
 	f := d.file(path) // follows changes of the name
 	f.doomed = d.lying
-	undo := func() error { return os.RemoveAll(f.path) }
+	undo := func() error { return removeAll(f.path) }
 	return d.add(&nameChange{dir: filepath.Dir(path), undo: undo}, func() {})
 }
 
@@ -110,7 +115,7 @@ func (d *Disk) beginRename(from, to string) (ended func(error), err error) {
 	}
 	c := &nameChange{dir: filepath.Dir(to), kept: kept}
 	c.undo = func() error {
-		if err := os.Rename(to, from); err != nil {
+		if err := rename(to, from); err != nil {
 			return err
 		}
 		d.move(to, from)
@@ -164,7 +169,7 @@ func (d *Disk) bringBack(kept, path string) error {
 	if kept == "" {
 		return nil
 	}
-	if err := errors.Join(os.RemoveAll(path), os.Rename(kept, path)); err != nil {
+	if err := errors.Join(removeAll(path), rename(kept, path)); err != nil {
 		return err
 	}
 	d.move(kept, path)

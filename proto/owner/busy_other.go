@@ -1,0 +1,5 @@
+//go:build !windows
+
+package owner
+
+func isBusy(error) bool { return false }

@@ -4,6 +4,7 @@ package memory
 import (
 	"io/fs"
 	"log/slog"
+	"math/bits"
 	"os"
 	"path"
 	"runtime/debug"
@@ -30,6 +31,7 @@ func (l Limit) lower(other Limit) Limit {
 func SetLimit() Limit {
 	// A fifth is left for the program's code, the kernel's buffers, and what is allocated during a collection.
 	limit := Limit{machineMemory(), "the machine"}.lower(cgroupLimit(os.DirFS("/")))
+	limit = limit.lower(addressLimit(bits.UintSize))
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return limit.lower(Limit{uint64(debug.SetMemoryLimit(-1)) / 4 * 5, "GOMEMLIMIT"})
 	}
@@ -37,6 +39,15 @@ func SetLimit() Limit {
 		debug.SetMemoryLimit(int64(limit.Bytes / 5 * 4))
 	}
 	return limit
+}
+
+// addressLimit returns the memory that a process with pointers of so many bits can count on. Depending on the system,
+// a 32-bit process has addresses for 2 to 4 GiB, however much memory the machine has.
+func addressLimit(pointerBits int) Limit {
+	if pointerBits > 32 {
+		return Limit{}
+	}
+	return Limit{2 << 30, "the addresses of a 32-bit process"}
 }
 
 // Log logs the limit, and that of the garbage collector.

@@ -6,10 +6,12 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"kv/repl/internal/backslash"
 	"kv/repl/internal/keyspace"
 	"kv/repl/line"
 	"kv/repl/print"
@@ -25,6 +27,9 @@ type completer struct {
 
 func (c *completer) complete(text string) line.Completion {
 	text, _, _ = syntax.QuoteJSON(text) // what is no JSON yet may be the beginning of a key
+	if runtime.GOOS == "windows" {
+		text = backslash.KeepInFiles(text, c.session.Table(), nil)
+	}
 	var lexer syntax.Lexer
 	lexer.Feed(text)
 	begun, part := lexer.Begun()

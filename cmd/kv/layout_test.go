@@ -66,7 +66,7 @@ var pure = map[string][]string{
 		"kv/node/clock", "kv/node/internal/lock", "kv/node/internal/pace", "kv/node/internal/slow",
 		"kv/proto/kv/v1", "kv/proto/kverr",
 	},
-	"kv/repl/line":   {"kv/proto/..."},
+	"kv/repl/line":   {"kv/proto/...", "kv/repl/internal/hostshell"},
 	"kv/repl/syntax": {},
 }
 
@@ -170,7 +170,7 @@ var ownSockets = map[string][]string{
 	// Its connection is in memory.
 	"kv/node/server/relay.go": {"http.Transport"},
 	// A playground reserves real ports unless it has a dial.Network.
-	"kv/node/playground/ports.go":          {"net.Listen", "net.ListenPacket"},
+	"kv/node/playground/ports.go":          {"net.ListenPacket"},
 	"kv/node/playground/bindport_linux.go": {"unix.Socket"},
 	"kv/node/playground/bindport_other.go": {"net.Listen"},
 	// They serve tests of real processes.

@@ -3,6 +3,7 @@ package words
 import (
 	"fmt"
 	"regexp"
+	"runtime"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -13,7 +14,12 @@ var plainWord = regexp.MustCompile(`^[\pL\pN_@%+:,./-][\pL\pN_@%+=:,./-]*$`)
 
 // ShellWord returns a text as one argument for sh, in quotes if it needs them. Apart from newlines and tabs, the result
 // has only characters that a terminal shows, so a person can copy it. No argument can have a zero byte.
+//
+// On Windows the argument is for cmd.exe and PowerShell.
 func ShellWord(text string) string {
+	if runtime.GOOS == "windows" {
+		return windowsWord(text)
+	}
 	if plainWord.MatchString(text) {
 		return text
 	}
@@ -37,4 +43,19 @@ func ShellWord(text string) string {
 		text = text[size:]
 	}
 	return b.String() + "'"
+}
+
+var (
+	// plainOnWindows matches a word that cmd.exe and PowerShell read as it is.
+	plainOnWindows = regexp.MustCompile(`^[\pL\pN_+:./\\-][\pL\pN_@+=:./\\~-]*$`)
+	// beforeQuote matches the backslashes that a program would take for escapes.
+	beforeQuote = regexp.MustCompile(`(\\+)("|$)`)
+)
+
+// windowsWord uses double quotes, because cmd.exe knows no others. No form keeps %NAME% and $NAME in both shells.
+func windowsWord(text string) string {
+	if plainOnWindows.MatchString(text) {
+		return text
+	}
+	return `"` + strings.ReplaceAll(beforeQuote.ReplaceAllString(text, "$1$1$2"), `"`, `""`) + `"`
 }

@@ -19,6 +19,7 @@ import (
 	"kv/repl/check"
 	"kv/repl/command"
 	"kv/repl/internal/browse"
+	"kv/repl/internal/testfilter"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -180,7 +181,8 @@ func TestChaos(t *testing.T) {
 	if code != print.ExitNoAnswer || !strings.HasSuffix(out, "]\n") || !strings.Contains(errs, "NO RESULT") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
-	if code, out, errs = run(t, s, "chaos -for 1s -delay 1ms | head -1"); code != 0 || strings.Count(out, "\n") != 1 {
+	code, out, errs = run(t, s, "chaos -for 1s -delay 1ms | "+testfilter.FirstLine)
+	if code != 0 || strings.Count(out, "\n") != 1 {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
 	if left := s.Env.Playground.Faults(); len(left) > 0 {

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"kv/proto/owner"
+	"kv/repl/internal/hostshell"
 	"kv/repl/internal/job"
 )
 
@@ -93,7 +94,7 @@ func (h *Host) Remove(name string) error {
 	if h == nil {
 		return errNoHost
 	}
-	return plain(os.Remove(name))
+	return plain(owner.Retry(func() error { return os.Remove(name) }))
 }
 
 // OpenRegular is Open for a file that must not be a pipe or a device, which may block or lose what is read.
@@ -105,24 +106,21 @@ func (h *Host) OpenRegular(name string) (*os.File, error) {
 }
 
 // Shell returns a call of the operating system's shell, which the caller runs. args are the $1, $2 … of line.
+// On Windows the shell is cmd.exe, which gets no args.
 func (h *Host) Shell(line string, args ...string) (*exec.Cmd, error) {
 	if h == nil {
 		return nil, errNoHost
 	}
-	args = append([]string{"-c", line, "sh"}, args...)
-	cmd := exec.Command("sh", args...)
-	if cmd.Err != nil && os.Getenv("PATH") == "" { // as under `env -i`
-		cmd = exec.Command("/bin/sh", args...)
-	}
-	return cmd, nil
+	return hostshell.Command(line, args...), nil
 }
 
 // Run runs a program in a process group of its own and returns its exit code, as a shell reports it. The program gets the
 // terminal when it needs it, and the signals that arrive on the channel, which may be nil. When the program or ctx ends,
-// the group gets SIGTERM, and SIGKILL after 2 s. It does not outlive this process. Run needs Unix.
+// the group gets SIGTERM, and SIGKILL after 2 s. It does not outlive this process. On Windows the group is a job
+// object, whose processes are ended at once, and no signal is passed on.
 //
-// Run starts this executable twice more, as helper processes, so package initializers may run again there; main does
-// not. What an initializer prints becomes part of the program's output.
+// On Unix, Run starts this executable twice more, as helper processes, so package initializers may run again there;
+// main does not. What an initializer prints becomes part of the program's output.
 func (h *Host) Run(ctx context.Context, program *exec.Cmd, signals <-chan os.Signal) (code int, err error) {
 	if h == nil {
 		return 0, errNoHost
@@ -141,6 +139,10 @@ func (h *Host) Paths(part string) []string {
 		return nil
 	}
 	entries, _ := os.ReadDir(path)
+	separator := "/"
+	if strings.HasSuffix(dir, `\`) { // only on Windows
+		separator = `\`
+	}
 	var found []string
 	for _, e := range entries {
 		name := e.Name()
@@ -148,7 +150,7 @@ func (h *Host) Paths(part string) []string {
 			continue
 		}
 		if e.IsDir() {
-			name += string(filepath.Separator)
+			name += separator
 		}
 		found = append(found, dir+name)
 	}

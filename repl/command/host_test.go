@@ -15,6 +15,7 @@ func TestWriteFileReplacesOnlyOnRequest(t *testing.T) {
 	if err := errors.Join(os.WriteFile(file, []byte("old"), 0o600), os.Chmod(file, 0o640)); err != nil {
 		t.Fatal(err)
 	}
+	before, _ := os.Stat(file) // Windows has another mode than 0o640
 	nothing := func(io.Writer) error { return nil }
 	if err := new(Host).WriteFile(file, false, nothing); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("without replace: %v", err)
@@ -22,7 +23,7 @@ func TestWriteFileReplacesOnlyOnRequest(t *testing.T) {
 	if err := new(Host).WriteFile(file, true, nothing); err != nil {
 		t.Fatal(err)
 	}
-	if info, err := os.Stat(file); err != nil || info.Size() != 0 || info.Mode() != 0o640 {
+	if info, err := os.Stat(file); err != nil || info.Size() != 0 || info.Mode() != before.Mode() {
 		t.Errorf("the file is %v: %v", info, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -25,7 +26,7 @@ func Path(word string) (string, error) {
 		return "", errors.New("kv reads and writes only local files, not URLs; " +
 			"give a path, and copy the file with another program")
 	}
-	first, _, inFolder := strings.Cut(word, "/")
+	first, _, inFolder := strings.Cut(filepath.ToSlash(word), "/")
 	name, hasTilde := strings.CutPrefix(first, "~")
 	if !hasTilde {
 		return word, nil

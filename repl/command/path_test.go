@@ -12,6 +12,7 @@ import (
 func TestPaths(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
+	t.Setenv("USERPROFILE", home)
 	t.Chdir(t.TempDir())
 	me, err := user.Current()
 	if err != nil {
@@ -45,6 +46,9 @@ func TestPaths(t *testing.T) {
 		"-dir s3://bucket/kv":    "refused",
 		"-data=gs://bucket":      "refused",
 	} {
+		if strings.Contains(line, `\`) { // the name of a user of Windows has a domain, and cannot follow a ~
+			continue
+		}
 		_, args, err := save.Parse(strings.Fields(line), nil)
 		got := value + strings.Join(args, " ")
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,7 @@ import (
 	"kv/client"
 	"kv/node/testsched"
 	"kv/repl/command"
+	"kv/repl/internal/testfilter"
 	"kv/repl/internal/transcript"
 	"kv/repl/keys"
 	"kv/repl/print"
@@ -197,7 +199,8 @@ func TestListLargeValues(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, line := range []string{"list big | wc -l", "list big -reverse | wc -l"} {
+	for _, line := range []string{"list big", "list big -reverse"} {
+		line += " | " + testfilter.CountLines
 		if got := strings.TrimSpace(must(t, s, line)); got != "5" {
 			t.Errorf("%s: %s", line, got)
 		}
@@ -211,7 +214,7 @@ func TestScreen(t *testing.T) {
 	fill(t, s.Env.Client, 150)
 	for line, want := range map[string]int{
 		"list": 100 + 2, "list -limit 0": 150 + 1, "list -limit 120": 120 + 2, "list -limit 150": 150 + 1,
-		"list -o plain": 150, "list | cat": 150, "set all = list; echo $all": 150,
+		"list -o plain": 150, "list | " + testfilter.Cat: 150, "set all = list; echo $all": 150,
 	} {
 		text, remark := must(t, s, line), fmt.Sprintf("There are %d more keys. `-limit 0` shows all.\n", 150+2-want)
 		if n := strings.Count(text, "\n"); n != want || strings.HasSuffix(text, remark) != (want%10 == 2) {
@@ -425,7 +428,9 @@ func TestBackupFails(t *testing.T) {
 	}
 	after, err := os.ReadFile(file)
 	files, _ := os.ReadDir(dir)
-	if info, statErr := os.Stat(file); err != nil || statErr != nil || info.Mode().Perm() != 0o600 || !bytes.Equal(before, after) || len(files) != 1 {
+	info, statErr := os.Stat(file)
+	isPrivate := statErr == nil && (info.Mode().Perm() == 0o600 || runtime.GOOS == "windows") // which has no modes
+	if err != nil || !isPrivate || !bytes.Equal(before, after) || len(files) != 1 {
 		t.Errorf("%v, %v, %d files", info, err, len(files))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -90,8 +91,13 @@ func (p *program) check(env *command.Env) error {
 	if !p.given() {
 		return nil
 	}
-	_, err := env.Host.Shell(p.line)
-	return err
+	if _, err := env.Host.Shell(p.line); err != nil {
+		return err
+	}
+	if runtime.GOOS == "windows" {
+		return errors.New("on Windows, lock and watch cannot run a program; leave it out, or run kv in WSL")
+	}
+	return nil
 }
 
 // run runs the program with the other settings of how. If it cannot start, the error has the exit code of sh.

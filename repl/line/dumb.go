@@ -30,7 +30,7 @@ func (e *Editor) readDumb(question string) (string, error) {
 			e.write("\n")
 			return "", io.EOF
 		}
-		text += strings.TrimSuffix(row, "\n")
+		text += strings.TrimSuffix(strings.TrimSuffix(row, "\n"), "\r") // Windows ends a row with both
 		switch {
 		case len(row) == cutRow:
 			e.write("Nothing has run: this terminal cuts a row after 4095 bytes. Use `put KEY -file FILE`.\n")

@@ -29,6 +29,7 @@ var changes = map[rune]func(e *Editor){
 	readline.CharCtrlW: func(e *Editor) { e.kill(lastArgument.FindString(e.before), "") },
 	keyKillPrevious:    func(e *Editor) { e.kill(lastWord.FindString(e.before), "") },
 	keyKillNext:        func(e *Editor) { e.kill("", nextWord.FindString(e.after)) },
+	keyClear:           func(e *Editor) { e.kill(e.before, e.after) },
 	readline.CharCtrlY: func(e *Editor) { e.before += e.killed },
 
 	keyDelete: func(e *Editor) {
@@ -55,7 +56,7 @@ func (e *Editor) moveTo(at int) {
 	e.before, e.after = text[:at], text[at:]
 }
 
-// kill deletes text on one side of the cursor. Ctrl-Y inserts it again.
+// kill deletes text beside the cursor. Ctrl-Y inserts it again.
 func (e *Editor) kill(before, after string) {
 	if before+after != "" {
 		e.killed = before + after

@@ -5,14 +5,12 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
-	"strings"
 	"unicode/utf8"
 
 	"kv/proto/owner"
+	"kv/repl/internal/hostshell"
 )
 
 // beginsJSON matches a JSON object or array, also a broken one, but neither a template nor a section of an INI file.
@@ -24,9 +22,9 @@ var extension = regexp.MustCompile(`\.[A-Za-z][A-Za-z0-9]{0,15}$`)
 // Edit is EditFile for a text without a name.
 func (e *Editor) Edit(text []byte) ([]byte, error) { return e.EditFile("", text) }
 
-// EditFile opens text in the editor that $VISUAL or $EDITOR names, or in vi, and returns the edited text. If the
-// editor fails after it has saved another text, EditFile returns both that text and the error: vi ends with exit code 1
-// after a failed search. Call EditFile between two calls of Read.
+// EditFile opens text in the editor that $VISUAL or $EDITOR names, or in vi (Notepad on Windows), and returns the
+// edited text. If the editor fails after it has saved another text, EditFile returns both that text and the error: vi
+// ends with exit code 1 after a failed search. Call EditFile between two calls of Read.
 func (e *Editor) EditFile(name string, text []byte) ([]byte, error) {
 	dir, err := owner.TempDir("kv-edit-") // removed with all that the editor leaves in it
 	if err != nil {
@@ -37,8 +35,10 @@ func (e *Editor) EditFile(name string, text []byte) ([]byte, error) {
 	if err := os.WriteFile(file, text, 0o600); err != nil {
 		return nil, fmt.Errorf("write temporary file: %w", err)
 	}
-	command := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
-	failed := e.runEditor(command, file, dir.Lock)
+	command := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), hostshell.DefaultEditor)
+	editor := hostshell.Editor(command, file, dir.Lock)
+	editor.Stdin, editor.Stdout, editor.Stderr = e.cfg.In, e.cfg.Out, e.cfg.Out
+	failed := editor.Run()
 	_ = e.restore() // an editor that was killed leaves its own settings
 	saved, err := os.ReadFile(file)
 	edited := withoutAdditions(saved, text)
@@ -80,21 +80,6 @@ func withoutAdditions(saved, original []byte) []byte {
 		saved = bytes.TrimSuffix(saved, []byte("\r"))
 	}
 	return saved
-}
-
-// runEditor gives the editor the lock of its directory, if there is one, because the editor may outlive this process.
-func (e *Editor) runEditor(command, file string, lock *os.File) error {
-	// sh must survive the signals of keys that are meant for the editor.
-	cmd := exec.Command("sh", "-c", "trap : INT QUIT; "+command+` "$@"`, command, file)
-	if runtime.GOOS == "windows" {
-		words := append(strings.Fields(command), file)
-		cmd = exec.Command(words[0], words[1:]...)
-	}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = e.cfg.In, e.cfg.Out, e.cfg.Out
-	if lock != nil {
-		cmd.ExtraFiles = []*os.File{lock}
-	}
-	return cmd.Run()
 }
 
 // editLine returns a line as $EDITOR has saved it. The line runs only after Enter, so a failure is just reported.

@@ -20,6 +20,7 @@ const (
 	keyPreviousWord                            // Ctrl-Left, Alt-B
 	keyNextWord                                // Ctrl-Right, Alt-F
 	keyKillPrevious                            // Alt-Backspace
+	keyClear                                   // Esc, on Windows
 	keyKillNext                                // Ctrl-Delete, Alt-D
 
 	ctrlX      = '\x18' // another key follows
@@ -131,6 +132,9 @@ func (k *keyReader) pressEnter() {
 // translate returns what readline gets for a match of input.
 func translate(sent string) string {
 	key, known := keys[strings.Replace(sent, "\x1bO", "\x1b[", 1)]
+	if own, ok := systemKeys[sent]; ok {
+		return string(own)
+	}
 	switch {
 	case key == keyEditor:
 		return string(key) + "\r" // readline stops reading after Enter only

@@ -92,12 +92,13 @@ func Open(cfg Config) (*Editor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read terminal settings: %w", err)
 	}
-	in := readline.NewCancelableStdin(cfg.In)
-	e := &Editor{cfg: cfg, cooked: cooked, in: in, history: openHistory(cfg.HistoryFile)}
+	e := &Editor{cfg: cfg, cooked: cooked, history: openHistory(cfg.HistoryFile)}
+	redraw := func() { e.update(func() {}) }
+	e.in = readline.NewCancelableStdin(keyboard(cfg.In, redraw))
 	if err := e.startReadline(); err != nil {
 		return nil, fmt.Errorf("start line editor: %w", err)
 	}
-	readline.DefaultOnWidthChanged(func() { e.update(func() {}) })
+	readline.DefaultOnWidthChanged(redraw)
 	return e, nil
 }
 
@@ -134,7 +135,7 @@ func (e *Editor) restore() error { return readline.Restore(int(e.cfg.In.Fd()), e
 // begin begins a line. Readline calls it.
 func (e *Editor) begin() error {
 	_ = e.restore() // a program that was killed may have left others
-	_, err := readline.MakeRaw(int(e.cfg.In.Fd()))
+	err := makeRaw(e.cfg.In, e.cfg.Out)
 	e.update(func() {
 		// If a program has left the cursor behind some output, the blanks reach the next row.
 		width, _ := e.size()

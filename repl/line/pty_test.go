@@ -183,7 +183,10 @@ func TestRead(t *testing.T) {
 	} {
 		x.expect(keys, want)
 	}
-	for keys, want := range map[string]error{"a\x03": ErrInterrupted, "\x12\x03": ErrInterrupted, "a\x7f\x04": io.EOF} {
+	if got, err := x.read("a\x03"); got != "a" || !errors.Is(err, ErrInterrupted) {
+		t.Errorf("Ctrl-C drops %q, %v", got, err)
+	}
+	for keys, want := range map[string]error{"\x12\x03": ErrInterrupted, "a\x7f\x04": io.EOF} {
 		if got, err := x.read(keys); got != "" || !errors.Is(err, want) {
 			t.Errorf("%q: %q, %v, want %v", keys, got, err, want)
 		}

@@ -75,6 +75,8 @@ func (e *Editor) filter(key rune) (rune, bool) {
 	}
 	text, selecting, change := e.before+e.after, op.IsInCompleteSelectMode(), changes[key]
 	switch {
+	case key == keyClear && !op.IsNormalMode(): // it only ends the menu or the search
+		return readline.CharBell, true
 	case selecting && key == keyBackTab:
 		return readline.CharBackward, true
 	case selecting && !e.external && slices.Contains(selectKeys, key), key == readline.CharForward && e.after != "":

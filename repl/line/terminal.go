@@ -2,7 +2,6 @@ package line
 
 import (
 	"os"
-	"os/exec"
 
 	"github.com/chzyer/readline"
 	"golang.org/x/term"
@@ -33,8 +32,6 @@ func DisableEcho(stream any) (restore func()) {
 	if err != nil {
 		return func() {}
 	}
-	stty := exec.Command("stty", "-echo", "-echonl") // the system calls differ between systems
-	stty.Stdin = f
-	_ = stty.Run() // without stty, keys show between the output
+	turnOffEcho(f)
 	return func() { _ = readline.Restore(int(f.Fd()), before) }
 }

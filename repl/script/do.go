@@ -137,6 +137,7 @@ func (s *Session) canRunInBackground(c *call) bool {
 func (s *Session) execute(
 	env *command.Env, st syntax.Statement, from *advice.Origin, run func(*call) error,
 ) (*call, error) {
+	st = s.keepBackslashes(st)
 	parse := s.parse
 	if from != nil && s.collects(st) {
 		parse = s.collect

@@ -7,10 +7,10 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 
 	"kv/repl/command"
+	"kv/repl/internal/hostshell"
 	"kv/repl/print"
 )
 
@@ -46,7 +46,7 @@ func lessSettings() []string {
 }
 
 // showsColors reports whether the pager is known to show colors. Others, such as an editor, may show their codes.
-func (p *pager) showsColors() bool { return filepath.Base(strings.Fields(p.name)[0]) == "less" }
+func (p *pager) showsColors() bool { return hostshell.ProgramName(p.name) == "less" }
 
 // pagerFor returns the pager for a call, or nil unless a person has typed it at the prompt. quit is called when they leave
 // the program.
@@ -57,7 +57,7 @@ func (s *Session) pagerFor(ctx context.Context, c *call, quit func()) *pager {
 	}
 	p := &pager{terminal: s.Out.Out, name: pagerProgram()}
 	p.columns, p.rows = s.Out.Size()
-	cmd, err := s.Env.Host.Shell("trap : INT QUIT; " + p.name) // these keys are meant for the program
+	cmd, err := s.Env.Host.Shell(hostshell.Interactive(p.name))
 	if err != nil || p.name == "" || p.columns == 0 || p.rows == 0 {
 		return nil
 	}

@@ -19,6 +19,9 @@ import (
 // exited is called when it has ended.
 func (s *Session) redirect(ctx context.Context, c *call, exited func()) (*reader, error) {
 	line, isPipe := strings.CutPrefix(c.reader, "|")
+	if !isPipe && onWindows {
+		return s.fileReader(c.reader)
+	}
 	if !isPipe {
 		line = "cat " + c.reader
 	}
@@ -81,6 +84,8 @@ type reader struct {
 	exited chan struct{}
 	onExit func()
 	err    error // of the program, once it has exited
+	// create opens the file that takes the place of a program; nil if there is a program.
+	create func() (io.WriteCloser, error)
 	// hold keeps the waiting line away, because the program may use the terminal.
 	hold func() (release func())
 }
@@ -92,6 +97,13 @@ func newReader(ctx context.Context, cmd *exec.Cmd, onExit func()) *reader {
 }
 
 func (r *reader) start() error {
+	if r.create != nil {
+		file, err := r.create()
+		if err == nil {
+			r.in = file
+		}
+		return err
+	}
 	in, err := r.cmd.StdinPipe()
 	if err != nil {
 		return err
@@ -126,14 +138,17 @@ func (r *reader) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	n, err := pipe.Write(b)
-	r.closed = err != nil
+	r.closed = err != nil && r.create == nil
 	return n, err
 }
 
 // close ends the input and waits for the program, if that has started.
 func (r *reader) close() {
-	if r.in != nil {
-		r.in.Close()
+	if r.in == nil {
+		return
+	}
+	r.in.Close()
+	if r.create == nil {
 		<-r.exited
 	}
 }

@@ -7,12 +7,15 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/testfilter"
 	"kv/repl/print"
 	"kv/repl/script"
 )
@@ -83,6 +86,10 @@ func TestScripts(t *testing.T) {
 		"a program that fails":                   {files: map[string]string{"main.kv": "echo a | grep b"}, code: print.ExitFailed, errs: "main.kv:1: error: the program that reads the answer: exit status 1\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if runtime.GOOS == "windows" && strings.Contains(c.files["main.kv"], " | ") {
+				t.Skip("the script is for sh; see TestPipesAndFilesOnWindows")
+			}
+			c.errs = strings.ReplaceAll(c.errs, "no such file or directory", syscall.ENOENT.Error())
 			dir := t.TempDir()
 			for file, text := range c.files {
 				path := filepath.Join(dir, file)
@@ -111,8 +118,8 @@ func TestInterrupt(t *testing.T) {
 		"expect echo a == b within 1h\necho c": {print.ExitFailed, ""},
 		"forever; echo c":                      {print.ExitFailed, "1\n"},
 		"forever":                              {print.ExitFailed, "1\n"},
-		"forever | cat":                        {print.ExitFailed, "1\n"},
-		"lines a | cat; forever; echo c":       {print.ExitFailed, "a\n1\n"},
+		"forever | " + testfilter.Cat:          {print.ExitFailed, "1\n"},
+		"lines a | " + testfilter.Cat + "; forever; echo c": {print.ExitFailed, "a\n1\n"},
 	} {
 		s, out, errs := session(t)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -178,7 +185,8 @@ func TestAskMeanwhile(t *testing.T) {
 	t.Parallel()
 	s, out, _ := session(t)
 	file := filepath.Join(t.TempDir(), "a.kv")
-	if err := os.WriteFile(file, []byte("set $1 $1; echo $1\nexpect echo $1 | cat == $1"), 0o600); err != nil {
+	text := "set $1 $1; echo $1\nexpect echo $1 | " + testfilter.Cat + " == $1"
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var wg sync.WaitGroup

@@ -3,6 +3,7 @@ package advice
 import (
 	"errors"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -79,8 +80,11 @@ func (l *Line) remark() {
 		}
 	}
 	if l.Single && c.Writes && len(l.Args) == 2 && unquotedJSON.MatchString(l.Args[1]) {
-		l.Env.Note("This looks like JSON whose quotes your shell has removed. " +
-			`To keep them, put the value in single quotes: '{"a": 1}'`)
+		remedy := `put the value in single quotes: '{"a": 1}'`
+		if runtime.GOOS == "windows" { // where cmd.exe and the versions of PowerShell each have their own rules
+			remedy = "type the command at the prompt of `kv repl`, or use `kv put KEY -file FILE`"
+		}
+		l.Env.Note("This looks like JSON whose quotes your shell has removed. To keep them, %s", remedy)
 	}
 	l.noteStars()
 	l.warnOfNoProgram()

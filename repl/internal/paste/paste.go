@@ -2,6 +2,7 @@
 package paste
 
 import (
+	"runtime"
 	"strings"
 
 	"kv/proto/words"
@@ -15,5 +16,9 @@ func Word(word string) string {
 	if fitsDoubleQuotes || !syntax.Printable(word) {
 		return syntax.Quote(word)
 	}
-	return words.ShellWord(word)
+	quoted := words.ShellWord(word)
+	if runtime.GOOS == "windows" && (quoted != word || strings.Contains(word, `\`)) {
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" // the prompt does not read the quoting of cmd.exe
+	}
+	return quoted
 }

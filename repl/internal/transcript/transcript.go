@@ -19,9 +19,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -42,7 +44,7 @@ var rewrite = flag.Bool("rewrite", false, "accept the output of the transcripts"
 
 // Run plays each file of testdata/*.txt on a playground of its own. It has one node, or as many as a first line such
 // as `# 3 nodes` says. It runs in virtual time, unless the first line is `# real time: REASON`. The variable $dir is an
-// empty directory.
+// empty directory. If the first line ends with ", on Unix", Windows skips the file.
 func Run(t *testing.T, table command.Table) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -56,6 +58,9 @@ func Run(t *testing.T, table command.Table) {
 				t.Fatal(err)
 			}
 			head, nodes, run := headOf(string(want)), 1, testsched.Virtual
+			if onWindows && strings.HasSuffix(head, ", on Unix\n") {
+				t.Skip(strings.TrimSpace(head))
+			}
 			_, _ = fmt.Sscanf(head, "# %d nodes", &nodes) // any other head leaves one
 			if strings.HasPrefix(head, "# real time: ") {
 				run = func(t *testing.T, test func(*testing.T)) { test(t) }
@@ -114,12 +119,21 @@ func Start(t testing.TB, table command.Table, nodes int, tune ...func(*node.Conf
 // play runs the typed lines of a transcript and returns the transcript that they make.
 func play(t *testing.T, s *script.Session, text string) string {
 	var all strings.Builder
+	unseen := false // the output of the last typed line is taken from the transcript
 	for line := range strings.Lines(text) {
 		typed, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "> ")
 		if !ok {
+			if unseen {
+				all.WriteString(line)
+			}
 			continue
 		}
 		agree(t, s.Env.Playground)
+		if unseen = onWindows && unixFilter.MatchString(typed); unseen {
+			runUnfiltered(t, s, typed)
+			all.WriteString(line)
+			continue
+		}
 		var b bytes.Buffer
 		s.Out.Out, s.Err.Out = &b, &b
 		if code, _ := s.Run(t.Context(), typed); code != print.ExitOK {
@@ -131,6 +145,20 @@ func play(t *testing.T, s *script.Session, text string) string {
 		all.WriteString("> " + typed + "\n" + Mask(b.String()))
 	}
 	return all.String()
+}
+
+const onWindows = runtime.GOOS == "windows"
+
+// unixFilter matches a pipe to a program that Windows does not have, and the rest of the line.
+var unixFilter = regexp.MustCompile(` \| (cat|cut|grep|head|sed|sort|tail|tr|wc)\b.*`)
+
+// runUnfiltered runs a line without its unixFilter, because later lines may need its effect. A watch has none, and may
+// end only with its filter.
+func runUnfiltered(t *testing.T, s *script.Session, typed string) {
+	if !strings.HasPrefix(typed, "watch ") {
+		s.Out.Out, s.Err.Out = io.Discard, io.Discard
+		s.Run(t.Context(), unixFilter.ReplaceAllString(typed, ""))
+	}
 }
 
 // agree waits until the running nodes have applied the same entries, so that no answer shows one of them an entry
@@ -173,12 +201,23 @@ var masks = []struct {
 // temporaryPath matches the paths that t.TempDir returns. Their directory is known only after memdir.Use.
 var temporaryPath = sync.OnceValue(func() *regexp.Regexp {
 	dir := filepath.Clean(cmp.Or(os.Getenv("GOTMPDIR"), os.TempDir()))
-	return regexp.MustCompile(regexp.QuoteMeta(dir) + `/[^\s"]*`)
+	quoted := strings.ReplaceAll(regexp.QuoteMeta(dir), `\\`, `\\+`) // JSON doubles the backslashes of Windows
+	return regexp.MustCompile(quoted + `[/\\][^\s"]*`)
 })
+
+// asOnUnix undoes what Windows prints differently: its errors, and the quotes that its backslashes need.
+var asOnUnix = strings.NewReplacer(
+	syscall.ENOENT.Error(), "no such file or directory",
+	syscall.ENOTDIR.Error(), "no such file or directory", // ERROR_PATH_NOT_FOUND
+	"'PATH", "PATH",
+)
 
 // Mask replaces what differs from run to run: addresses, times, temporary paths and the widths of columns.
 func Mask(text string) string {
 	text = temporaryPath().ReplaceAllString(text, "PATH")
+	if onWindows {
+		text = asOnUnix.Replace(text)
+	}
 	for _, m := range masks {
 		text = m.pattern.ReplaceAllString(text, m.with)
 	}

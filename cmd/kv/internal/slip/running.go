@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"kv/proto/words"
@@ -91,7 +92,11 @@ func (a *Advisor) leave(address string, mayHaveKeys bool) string {
 // setAside returns the commands that rename the node's directory, and run a line on a new one.
 func (a *Advisor) setAside(l Line) string {
 	dir := filepath.Clean(l.DataDir)
-	return command("mv", words.ShellWord(dir), words.ShellWord(unused(dir, ".old"))) + a.showFor(l, directory{})
+	move := "mv"
+	if runtime.GOOS == "windows" {
+		move = "move"
+	}
+	return command(move, words.ShellWord(dir), words.ShellWord(unused(dir, ".old"))) + a.showFor(l, directory{})
 }
 
 // unused returns a name with an ending that no file has yet.

@@ -1,0 +1,40 @@
+package hostshell
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestLineReachesCmdAsItIs(t *testing.T) {
+	t.Parallel()
+	out, err := Command(`echo "a  b" c\d&& echo e`).Output()
+	if want := "\"a  b\" c\\d\r\ne\r\n"; err != nil || string(out) != want {
+		t.Errorf("got %q, %v; want %q", out, err, want)
+	}
+	if err := Command("echo a\necho b").Run(); err == nil {
+		t.Error("the second line was dropped without an error")
+	}
+}
+
+func TestEditorInAFolderWithASpace(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "Program Files")
+	editor, file := filepath.Join(dir, "Edit.cmd"), filepath.Join(dir, "a value")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(editor, []byte("@echo %*\r\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, program := range []string{editor, `"` + editor + `"`, "'" + filepath.ToSlash(editor) + "'"} {
+		for _, flags := range []string{"", " --wait"} {
+			out, err := Editor(program+flags, file, nil).Output()
+			want := strings.TrimSpace(flags + ` "` + file + `"`)
+			if err != nil || strings.TrimSpace(string(out)) != want {
+				t.Errorf("%s: the editor got %q, %v; want %q", program+flags, out, err, want)
+			}
+		}
+	}
+}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -31,7 +30,8 @@ type testFlags struct {
 }
 
 func (t *testFlags) define(f *flag.FlagSet) {
-	command.Value(f, &t.program, "run", "run `PROGRAM` with sh on the cluster, and end with its exit code", func(line string) (string, error) {
+	const help = "run `PROGRAM` on the cluster with sh or cmd.exe, and end with its exit code"
+	command.Value(f, &t.program, "run", help, func(line string) (string, error) {
 		if strings.TrimSpace(line) == "" {
 			return "", errors.New("the command is empty")
 		}
@@ -147,7 +147,10 @@ func (p *playgroundFlags) runProgram(ctx context.Context, work *workspace, v var
 	if err != nil {
 		return 0, err
 	}
-	cmd := exec.Command("/bin/sh", "-c", p.program)
+	cmd, err := shellCommand(p.program)
+	if err != nil {
+		return 0, err
+	}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = p.in, p.out, p.err, env
 	defer ignoreTerminal() // the report and the cleaning up follow, whatever has ended the program
 	// A signal that ends ctx is passed on, and the program decides how long it takes to end.

@@ -100,3 +100,6 @@ func isOwnFile(path string) bool {
 	info, err := os.Lstat(path)
 	return err == nil && owner.IsOwn(info)
 }
+
+// shellCommand returns the call that runs the line of -run.
+func shellCommand(line string) (*exec.Cmd, error) { return exec.Command("/bin/sh", "-c", line), nil }

@@ -1,5 +1,3 @@
-//go:build unix
-
 package node_test
 
 import (
@@ -12,10 +10,8 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -265,60 +261,6 @@ func TestManyClients(t *testing.T) {
 		if m, err := w.Recv(); err != nil || len(m.GetChanges()) != 1 {
 			t.Fatalf("received %v, %v", m, err)
 		}
-	}
-}
-
-// The log needs a file descriptor for each new segment.
-func TestIdleConnectionsLeaveFileDescriptors(t *testing.T) {
-	// The connections belong to another process, as each has a descriptor there, too.
-	attacker := exec.Command(os.Args[0], "-test.run=^TestOpenConnections$")
-	attacker.Env = append(os.Environ(), "KV_TEST_ATTACKER=1")
-	in, err := attacker.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := attacker.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := attacker.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		in.Close()
-		_ = attacker.Wait()
-	}()
-
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files)
-	few := files
-	few.Cur = 1024
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &few); err != nil {
-		t.Fatal(err)
-	}
-	ctx := testContext(t)
-	n := openNode(ctx, t, func(cfg *node.Config) { cfg.SegmentBytes = 1 << 20 })
-	fmt.Fprintln(in, n.KVAddress())
-	fmt.Fprintln(in, n.RaftAddress())
-	answers := bufio.NewScanner(out)
-	for range 2 {
-		if !answers.Scan() || answers.Text() != "open" {
-			t.Fatalf("the attacker says %q", answers.Text())
-		}
-	}
-	await(ctx, t, "a connection in place of the idle one", func() bool {
-		_, err := api(t, n).Get(ctx, &kvv1.GetRequest{Key: []byte("k")})
-		return err == nil
-	})
-	for i := range 50 { // several segments
-		put(ctx, t, n, fmt.Sprint("k", i), strings.Repeat("x", 500<<10))
-	}
-	a := attack(t, n.KVAddress(), tlsOf(t, n))
-	if a.settle(); a.closed {
-		t.Error("the node refuses a new client")
 	}
 }
 

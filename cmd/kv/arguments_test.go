@@ -1,6 +1,7 @@
 package main
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -10,6 +11,10 @@ func TestTypedArguments(t *testing.T) {
 	t.Parallel()
 	addr, _, _ := strings.Cut(sharedCluster(t), ",")
 	port := addr[strings.LastIndex(addr, ":"):]
+	helloWorld, keepQuotes := "'hello world'", "single quotes"
+	if runtime.GOOS == "windows" {
+		helloWorld, keepQuotes = `"hello world"`, "-file FILE"
+	}
 	for _, c := range []struct {
 		stdin, args string
 		code        int
@@ -26,8 +31,8 @@ func TestTypedArguments(t *testing.T) {
 		{"", "REPL http://ADDR -c leader", 0, "n", ""},
 		{"", "get arguments/b -addr https://ADDR", 1, "", "does not use TLS"},
 		{"", "set a 1", 0, "", "\n  kv put a 1\n"},
-		{"", "put k hello world -addr ADDR", 2, "", "\n  kv put k 'hello world' -addr " + addr},
-		{"", "put arguments/json {a:1} -addr ADDR", 0, "", "single quotes"},
+		{"", "put k hello world -addr ADDR", 2, "", "\n  kv put k " + helloWorld + " -addr " + addr},
+		{"", "put arguments/json {a:1} -addr ADDR", 0, "", keepQuotes},
 		{"", "list arguments/* -addr ADDR", 0, "", "\n  kv list arguments/ -addr " + addr},
 		{"", "txn -addr ADDR", 2, "", "BLOCK is missing"},
 		{"", "-bootstrap", 2, "", "\n  kv node -bootstrap\n"},

@@ -3,11 +3,11 @@ package main
 import (
 	"encoding/json"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -117,7 +117,7 @@ func TestBenchInterrupted(t *testing.T) {
 		l, err := c.List(t.Context(), keys, client.CountOnly())
 		return err == nil && l.Count > 0, err
 	})
-	must(t, cmd.Process.Signal(os.Interrupt))
+	sendSignal(t, cmd, syscall.SIGINT)
 	r := wait()
 	r.expect(t, 0)
 	if got := readReport(t, r.out); !got.Interrupted || got.All.OK == 0 {

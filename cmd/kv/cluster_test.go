@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -90,7 +88,7 @@ func TestExitCodes(t *testing.T) {
 		return err == nil && string(got.KV.Value) == "w", err
 	})
 	for _, m := range others(all, leader) {
-		m.signal(t, syscall.SIGSTOP)
+		m.signal(t, sigStop)
 	}
 	wait().expect(t, 4, `"outcome":"unknown"`, `"exit_code":4}`)
 
@@ -220,7 +218,7 @@ func TestPausedLeader(t *testing.T) {
 		readers[i] = connect(t, paused)
 		get(t, readers[i], "k", "old", client.At(paused.address())) // connected now
 	}
-	paused.signal(t, syscall.SIGSTOP)
+	paused.signal(t, sigStop)
 	rest := others(all, paused)
 	waitLeader(t, rest...)
 	put(t, connect(t, rest...), "k", "new")
@@ -236,7 +234,7 @@ func TestPausedLeader(t *testing.T) {
 			values <- string(got.KV.Value)
 		}()
 	}
-	paused.signal(t, syscall.SIGCONT)
+	paused.signal(t, sigContinue)
 	for range readers {
 		if value := <-values; value != "new" {
 			t.Errorf("the leader that was paused reads %q", value)

@@ -2,10 +2,12 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -31,8 +33,11 @@ func isolate(home string) error {
 		os.Unsetenv(name)
 	}
 	os.Setenv("HOME", home)
+	os.Setenv("USERPROFILE", home)
 	os.Setenv("AppData", home)
-	return os.Setenv("XDG_CONFIG_HOME", os.DevNull) // a test that saves a login has to bring its own directory
+	// A test that saves a login has to bring its own directory: none can be created below a file.
+	config := filepath.Join(home, "no-directory")
+	return errors.Join(os.WriteFile(config, nil, 0o600), os.Setenv("XDG_CONFIG_HOME", config))
 }
 
 // restoreSignals lets the processes of the tests get SIGHUP and SIGINT, even under `nohup go test &`. A child inherits

@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -19,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -31,7 +28,6 @@ import (
 	"kv/proto/dial"
 	"kv/repl"
 	"kv/repl/command"
-	"kv/repl/ptytest"
 )
 
 // The tests named OnEtcd need a real etcd; see package etcdtest.
@@ -153,29 +149,6 @@ func TestEveryCommandOnEtcd(t *testing.T) {
 	}
 }
 
-func TestPromptOnEtcd(t *testing.T) {
-	t.Parallel()
-	address := etcdtest.Start(t, 1, nil).Addresses[0]
-	on(t, address, "put color red").expect(t, 0)
-	index := func() uint64 {
-		s, err := dialEtcd(t, []string{address}).Status(t.Context(), "")
-		must(t, err)
-		return s.CommitIndex
-	}
-	x := ptytest.Start(t, kvCommand(t, []string{"HOME=" + t.TempDir(), "VISUAL=sed -i s/red/blue/"}, "repl", address, "-timeout", "1m"), 100)
-	x.Wait(`etcd@127.0.0.1:\d+ n1\[leader\] t\d+ 1/1>`)
-	waitFor(t, "health and the prompt to add nothing to the log", func() (bool, any) { // as a new cluster does by itself
-		before := index()
-		x.Press("leader\r") // which updates the prompt
-		r := on(t, address, "health")
-		return r.code == 0 && index() == before, r
-	})
-	x.Press("edit color; get color\r")
-	x.Wait(`blue\s+revision 3`)
-	x.Press("compare -since 1h\r")
-	x.Wait(`-red\s+\+blue`)
-}
-
 func TestLimitsAndPagesOnEtcd(t *testing.T) {
 	t.Parallel()
 	address := etcdtest.Start(t, 1, nil).Addresses[0]
@@ -238,49 +211,6 @@ func TestHistoryOnEtcd(t *testing.T) {
 	on(t, address, "history k").expect(t, 0, want)
 	if after, err := c.Status(t.Context(), ""); err != nil || after.CommitIndex != before.CommitIndex {
 		t.Errorf("the commit index went from %d to %d: %v", before.CommitIndex, after.CommitIndex, err)
-	}
-}
-
-func TestPasswordsOnEtcd(t *testing.T) {
-	t.Parallel()
-	address := etcdtest.Start(t, 1, nil).Addresses[0]
-	on(t, address, "put app/a 1; put secret 2").expect(t, 0)
-	ctx, auth := t.Context(), pb.NewAuthClient(etcdAPI(t, address))
-	for _, name := range []string{"root", "app"} {
-		must(t, errOf(auth.UserAdd(ctx, &pb.AuthUserAddRequest{Name: name, Password: "pass:" + name, Options: new(authpb.UserAddOptions)})))
-		must(t, errOf(auth.RoleAdd(ctx, &pb.AuthRoleAddRequest{Name: name})))
-		must(t, errOf(auth.UserGrantRole(ctx, &pb.AuthUserGrantRoleRequest{User: name, Role: name})))
-	}
-	must(t, errOf(auth.RoleGrantPermission(ctx, &pb.AuthRoleGrantPermissionRequest{Name: "app", Perm: &authpb.Permission{Key: []byte("app/"), RangeEnd: []byte("app0")}})))
-	must(t, errOf(auth.AuthEnable(ctx, new(pb.AuthEnableRequest))))
-
-	on(t, address, "put a 1").expect(t, 1, "-user NAME:PASSWORD")
-	on(t, address, "get app/a", "--user", "app:wrong").expect(t, 1, "refuses the user or the password")
-	on(t, address, "list app/; history app/a; watch app/ -from-rev 1 -count 1; members", "--user", "app:pass:app").expect(t, 0, "app/a\t1\n", "put\t2\tapp/a")
-	on(t, address, "tree; find -value 1", "--user", "app:pass:app").expect(t, 0, "app/\t1\napp/a\t1\n", "only what you may read: app/")
-	on(t, address, "put app/a 2", "--user=app", "--password=pass:app").expect(t, 1, "permission denied", "Nothing was changed")
-	kv(t, []string{"ETCDCTL_USER=root", "ETCDCTL_PASSWORD=pass:root"}, "get", "secret", "--endpoints", "http://"+address, "-timeout", "1m").expect(t, 0, "2\n")
-	newAccount(t).withKV(t).prints(t, "2", "lock l -user root:pass:root -timeout 1m -addr "+address+" -run", "kv get secret -timeout 1m")
-
-	x := ptytest.Start(t, kvCommand(t, nil, "get", "secret", "-addr", address, "-user", "root", "-timeout", "1m"), 100)
-	x.Wait(`Password:`)
-	x.Press("pass:root\r")
-	if code := x.Exit(); code != 0 {
-		t.Errorf("with a typed password, the exit code is %d:\n%s", code, x.Screen())
-	}
-
-	// A token that etcd no longer knows is replaced, also for a write and a watch.
-	var logins atomic.Int64
-	c := dialEtcd(t, []string{address}, client.WithEtcd("root", "pass:root"), client.WithDialOptions(grpc.WithChainUnaryInterceptor(
-		func(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, next grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-			err := next(ctx, method, req, reply, conn, opts...)
-			if login, ok := reply.(*pb.AuthenticateResponse); ok && logins.Add(1) == 1 {
-				login.Token = "expired.1"
-			}
-			return err
-		})))
-	if _, err := c.Put(ctx, "a", nil); err != nil || logins.Load() != 2 {
-		t.Errorf("put with an expired token: %v after %d logins", err, logins.Load())
 	}
 }
 

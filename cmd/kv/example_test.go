@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -57,7 +58,12 @@ func TestExamples(t *testing.T) {
 func buildExample(t *testing.T, name string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), name)
-	if out, err := exec.Command("go", "run", "-exec", "cp", "kv/examples/"+name, program).CombinedOutput(); err != nil {
+	build := exec.Command("go", "run", "-exec", "cp", "kv/examples/"+name, program)
+	if runtime.GOOS == "windows" { // which has no cp
+		program += ".exe"
+		build = exec.Command("go", "build", "-o", program, "kv/examples/"+name)
+	}
+	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return program

@@ -148,7 +148,9 @@ func kvCommand(t testing.TB, env []string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
 	cmd.Dir = t.TempDir()
 	// The race detector would let each process sleep for a second at its end.
-	cmd.Env = append(os.Environ(), actAsKV+"=1", "HOME="+cmd.Dir, "GORACE=atexit_sleep_ms=0")
+	cmd.Env = append(os.Environ(), actAsKV+"=1", "GORACE=atexit_sleep_ms=0")
+	cmd.Env = append(cmd.Env, "HOME="+cmd.Dir, "USERPROFILE="+cmd.Dir)
+	prepareForSignals(cmd)
 	cmd.Env = append(cmd.Env, env...)
 	return cmd
 }

@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -48,7 +46,7 @@ func TestNodeMistakes(t *testing.T) {
 		"log level":              {nil, []string{"-log-level", "loud"}, 2, []string{`"loud"`}},
 		"client port in use":     {[]string{"RAFT_PORT=" + free()}, []string{"--kv-port", taken}, 1, []string{taken, "KV_PORT", "in use"}},
 		"raft port in use":       {[]string{"KV_PORT=" + free(), "RAFT_PORT=" + taken}, nil, 1, []string{taken, "RAFT_PORT", "in use"}},
-		"directory is a file":    {[]string{"DATA_DIR=/dev/null"}, nil, 1, []string{"/dev/null"}},
+		"directory is a file":    {[]string{"DATA_DIR=" + os.DevNull}, nil, 1, []string{os.DevNull}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -7,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"kv/client"
@@ -49,7 +46,7 @@ func TestCopyOfPausedMember(t *testing.T) {
 	t.Parallel()
 	all := newTrio(t)
 	paused := others(all, waitLeader(t, all...))[0]
-	paused.signal(t, syscall.SIGSTOP)
+	paused.signal(t, sigStop)
 	copied := copyOf(t, paused)
 	copied.start(t, copied.environment())
 	c := connect(t, append(others(all, paused), copied)...)
@@ -57,7 +54,7 @@ func TestCopyOfPausedMember(t *testing.T) {
 		m, err := c.Members(t.Context())
 		return slices.ContainsFunc(m.Members, func(m client.MemberStatus) bool { return m.KVAddress == copied.address() }), err
 	})
-	paused.signal(t, syscall.SIGCONT)
+	paused.signal(t, sigContinue)
 	paused.endsAsCopyOf(t, copied)
 	put(t, c, "k", "v")
 	get(t, c, "k", "v", client.At(copied.address()))

@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -84,7 +82,7 @@ func startCommand(t testing.TB, cmd *exec.Cmd) *process {
 // signal sends a signal to the process.
 func (p *process) signal(t testing.TB, s syscall.Signal) {
 	t.Helper()
-	must(t, p.cmd.Process.Signal(s))
+	sendSignal(t, p.cmd, s)
 }
 
 // kill ends the process as kill -9 does.

@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -7,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -65,16 +64,18 @@ func TestSecuredCluster(t *testing.T) {
 	n2.start(t, n2.environment(), strings.Fields(join)[1:]...)
 	n2.waitWritten(t, "n2 is a member")
 	login := suggested(t, admin.kv(t, "user add alice -read shared/ -write app/ -o table").out)
-	full := kvCommand(t, alice, strings.Fields(login)...) // as on a full disk
-	full.Path, full.Args = "/bin/sh", append([]string{"sh", "-c", `ulimit -f 0; exec "$@"`, "sh"}, full.Args...)
-	finish(t, full).expect(t, 1, "the token was not used")
+	if runtime.GOOS != "windows" { // which has no ulimit
+		full := kvCommand(t, alice, strings.Fields(login)...) // as on a full disk
+		full.Path, full.Args = "/bin/sh", append([]string{"sh", "-c", `ulimit -f 0; exec "$@"`, "sh"}, full.Args...)
+		finish(t, full).expect(t, 1, "the token was not used")
+	}
 	alice.kv(t, login).expect(t, 0, "logged in as alice")
 	file := filepath.Join(t.TempDir(), "billing.pem")
 	admin.kv(t, "user add billing -write billing/ -out", file).expect(t, 0)
 
 	info, err := os.Stat(file)
 	must(t, err)
-	if info.Mode().Perm() != 0o600 {
+	if info.Mode().Perm() != 0o600 && runtime.GOOS != "windows" { // which has no modes
 		t.Errorf("the credentials have the mode %s", info.Mode())
 	}
 	alice.kv(t, "put app/a 1 -addr", n2.address()).expect(t, 0)

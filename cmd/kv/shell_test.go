@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -236,6 +237,9 @@ func TestPlaygroundScripts(t *testing.T) {
 	call(t, "", "playground", "-nodes", "1", "-f", file, "2").expect(t, 1, file+":5: expected get a == 1", file+":5: found    2")
 	call(t, "", "playground", "-f", write(t, "wrong.kv", "#!/usr/bin/env -S kv playground -noodles 1 -f\n")).expect(t, 2, "noodles")
 
+	if runtime.GOOS == "windows" { // which does not read the first line
+		return
+	}
 	// The system finds kv in $PATH.
 	bin := t.TempDir()
 	must(t, os.Symlink(os.Args[0], filepath.Join(bin, "kv")))

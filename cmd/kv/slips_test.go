@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -8,9 +6,8 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -70,60 +67,16 @@ func TestWrongAddresses(t *testing.T) {
 	run("join", strings.Split(sharedCluster(t), ",")[0], "-addr", n1.address()).expect(t, 1, "not this one")
 }
 
-// TestMistakenBootstrap: the second node has created a cluster, and has a key. Its advice is run by sh, as it is
-// printed.
-func TestMistakenBootstrap(t *testing.T) {
-	t.Parallel()
-	for name, flags := range map[string][]string{"open": {"-bootstrap"}, "secured": {"-bootstrap", "-secure"}} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			me, work := newAccount(t).withKV(t), filepath.Join(t.TempDir(), "my work")
-			must(t, os.Mkdir(work, 0o700))
-			shell := func(line string) *exec.Cmd {
-				cmd := kvCommand(t, me)
-				cmd.Dir, cmd.Path, cmd.Args = work, "/bin/sh", []string{"sh", "-c", line}
-				return cmd
-			}
-			n1, n2 := newMember(t, "n1"), newMember(t, "n2")
-			n1.dir, n2.dir = filepath.Join(work, "node1"), filepath.Join(work, "node2")
-			for _, m := range []*member{n1, n2} {
-				m.start(t, append(m.environment(), me...), flags...)
-				m.ready(t)
-			}
-			me.kv(t, "put k mine -addr "+n2.address()).expect(t, 0)
-			n2.kill(t)
-			n2.start(t, n2.environment(), "-join", n1.address())
-			n2.waitWritten(t, "kv import")
-			me.kv(t, "health -addr "+n2.address()).expect(t, 0, "warning", "another cluster answers")
-
-			steps := regexp.MustCompile(`(?m)^  (.*)$`).FindAllStringSubmatch(n2.text(), -1)
-			if len(steps) != 4 {
-				t.Fatalf("the advice has %d commands, want export, mv, node and import", len(steps))
-			}
-			finish(t, shell(steps[0][1])).expect(t, 0)
-			n2.kill(t)
-			finish(t, shell(steps[1][1])).expect(t, 0)
-			n2.process = startCommand(t, shell("exec env "+steps[2][1]))
-			n2.ready(t)
-			finish(t, shell(steps[3][1])).expect(t, 0)
-			get := "get k -addr " + n1.address()
-			if name == "secured" {
-				me = me.with("KV_CREDENTIALS=" + filepath.Join(n1.dir, "member.pem"))
-			}
-			me.prints(t, "mine", get)
-			if _, err := os.Stat(filepath.Join(n2.dir+".old", "member.json")); err != nil {
-				t.Errorf("the old directory is gone: %v", err)
-			}
-		})
-	}
-}
-
 // TestAdviceNamesTheSlip: each message has the way on, once.
 func TestAdviceNamesTheSlip(t *testing.T) {
 	t.Parallel()
 	waiting := newMember(t, "n1")
 	waiting.start(t, waiting.environment())
-	waiting.waitWritten(t, " kv node -bootstrap\n")
+	advice, asThere := " kv node -bootstrap\n", strings.NewReplacer()
+	if runtime.GOOS == "windows" { // where advice has flags in place of variables, and double quotes
+		advice, asThere = " -node-id n1 -bootstrap\n", strings.NewReplacer("'", `"`)
+	}
+	waiting.waitWritten(t, advice)
 	own := newMember(t, "n2")
 	for line, want := range map[string]string{
 		"node -port 8081":                             "did you mean -kv-port or -raft-port?",
@@ -138,6 +91,7 @@ func TestAdviceNamesTheSlip(t *testing.T) {
 		"join localhost:1 -addr " + waiting.address(): "does not belong to a cluster yet",
 		"get k -addr localhost:1,localhost:2":         "connection refused",
 	} {
+		want = asThere.Replace(want)
 		if r := call(t, "", strings.Split(line, " ")...); r.code == 0 || strings.Count(r.err, want) != 1 {
 			t.Errorf("kv %s ends with %d, and does not say %q once:\n%s", line, r.code, want, r.err)
 		}
@@ -159,6 +113,9 @@ func TestMistypedDataDirectory(t *testing.T) {
 
 // TestDeletedDataDirectory: the memory of a lone member is the last copy of its data.
 func TestDeletedDataDirectory(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows does not delete a data directory that is in use")
+	}
 	t.Parallel()
 	n1, probes := newMember(t, "n1"), fmt.Sprint("127.0.0.1:", freePort(t))
 	n1.start(t, n1.environment(), "-bootstrap", "-metrics-addr", probes)

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -71,7 +72,9 @@ func TestAudit(t *testing.T) {
 				expect(t, filepath.WalkDir(m.cfg.DataDir, func(path string, _ fs.DirEntry, _ error) error {
 					data, _ := os.ReadFile(path) // fails for directories, and for segments that were just deleted
 					hasKey := slices.Contains([]string{auth.KeyFile, auth.CAFile, auth.CredentialsFile}, filepath.Base(path))
-					if leaks(string(data)) != hasKey || hasKey && must(os.Stat(path)).Mode().Perm() != 0o600 {
+					// Windows has no modes.
+					isPrivate := must(os.Stat(path)).Mode().Perm() == 0o600 || runtime.GOOS == "windows"
+					if leaks(string(data)) != hasKey || (hasKey && !isPrivate) {
 						t.Errorf("%s has the wrong contents or permissions", path)
 					}
 					return nil

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -171,6 +172,9 @@ func TestEnvInShell(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, shell := range []string{"sh", "bash"} {
+		if runtime.GOOS == "windows" { // which has neither
+			break
+		}
 		if _, err := exec.LookPath(shell); err != nil && shell != "sh" {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -156,6 +157,9 @@ func TestUnreadableChoice(t *testing.T) {
 	garble := func(file string) error { return os.WriteFile(file, []byte(`{"current": "prod",}`), 0o600) }
 	toFolder := func(file string) error { return errors.Join(os.Remove(file), os.Mkdir(file, 0o700)) }
 	toDeadLink := func(file string) error { return errors.Join(os.Remove(file), os.Symlink(file+".gone", file)) }
+	if runtime.GOOS == "windows" { // where a symbolic link takes a privilege
+		toDeadLink = toFolder
+	}
 	for name, damages := range map[string][]func(string) error{
 		"contexts.json":         {garble, toFolder, toDeadLink},
 		"contexts.json.current": {toFolder, toDeadLink},

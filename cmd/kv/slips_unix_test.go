@@ -1,0 +1,59 @@
+//go:build unix
+
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"testing"
+)
+
+// TestMistakenBootstrap: the second node has created a cluster, and has a key. Its advice is run by sh, as it is
+// printed.
+func TestMistakenBootstrap(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string][]string{"open": {"-bootstrap"}, "secured": {"-bootstrap", "-secure"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			me, work := newAccount(t).withKV(t), filepath.Join(t.TempDir(), "my work")
+			must(t, os.Mkdir(work, 0o700))
+			shell := func(line string) *exec.Cmd {
+				cmd := kvCommand(t, me)
+				cmd.Dir, cmd.Path, cmd.Args = work, "/bin/sh", []string{"sh", "-c", line}
+				return cmd
+			}
+			n1, n2 := newMember(t, "n1"), newMember(t, "n2")
+			n1.dir, n2.dir = filepath.Join(work, "node1"), filepath.Join(work, "node2")
+			for _, m := range []*member{n1, n2} {
+				m.start(t, append(m.environment(), me...), flags...)
+				m.ready(t)
+			}
+			me.kv(t, "put k mine -addr "+n2.address()).expect(t, 0)
+			n2.kill(t)
+			n2.start(t, n2.environment(), "-join", n1.address())
+			n2.waitWritten(t, "kv import")
+			me.kv(t, "health -addr "+n2.address()).expect(t, 0, "warning", "another cluster answers")
+
+			steps := regexp.MustCompile(`(?m)^  (.*)$`).FindAllStringSubmatch(n2.text(), -1)
+			if len(steps) != 4 {
+				t.Fatalf("the advice has %d commands, want export, mv, node and import", len(steps))
+			}
+			finish(t, shell(steps[0][1])).expect(t, 0)
+			n2.kill(t)
+			finish(t, shell(steps[1][1])).expect(t, 0)
+			n2.process = startCommand(t, shell("exec env "+steps[2][1]))
+			n2.ready(t)
+			finish(t, shell(steps[3][1])).expect(t, 0)
+			get := "get k -addr " + n1.address()
+			if name == "secured" {
+				me = me.with("KV_CREDENTIALS=" + filepath.Join(n1.dir, "member.pem"))
+			}
+			me.prints(t, "mine", get)
+			if _, err := os.Stat(filepath.Join(n2.dir+".old", "member.json")); err != nil {
+				t.Errorf("the old directory is gone: %v", err)
+			}
+		})
+	}
+}

@@ -228,7 +228,7 @@ failover: ## compare elections and failover with 0.4.0, in 30 minutes. Needs Lin
 
 ## Releases (see cmd/internal/README.md)
 
-PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64
+PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
 release: ## write programs, archives, packages and the site to dist. PLATFORMS=linux-amd64 for one platform
 	GO="$(GO)" bash cmd/internal/packaging/build $(PLATFORMS)
 

@@ -3,7 +3,7 @@ name: kv
 version: ${VERSION}
 arch: ${ARCH}
 section: database
-maintainer: The kv authors
+maintainer: ${MAINTAINER}
 license: MIT
 description: |
   Replicated key-value store with a shell

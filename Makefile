@@ -106,6 +106,10 @@ troubles: ## cross each trouble of a cluster with the commands of the shell, on 
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies
 
+desks: ## try the README on Windows under Wine, and on arm64 under QEMU. Needs Linux on amd64
+	GO="$(GO)" bash .ci/desks windows $(FLAGS)
+	GO="$(GO)" bash .ci/desks arm64 $(FLAGS)
+
 ## The page and the site (all but page-logic and site need Chromium)
 
 page-logic: ## test what the page decides, without a browser. Needs Node.js 18.18 or newer
@@ -163,6 +167,7 @@ lint: style ## run vet for Linux, macOS, Windows and the tab, and staticcheck
 	GOOS=linux $(GO) vet -tags programs ./cmd/kv
 	GOOS=linux $(GO) vet -tags failover ./cmd/kv
 	GOOS=linux $(GO) vet -tags kubernetes ./cmd/internal/kubernetes
+	GOOS=windows $(GO) vet -tags desks ./cmd/internal/desks
 	for m in versus etcd etcd/kubernetes; do (cd examples/$$m && $(GO) vet ./... && $(TOOL) staticcheck ./...) || exit 1; done
 	$(TOOL) staticcheck ./...
 	staticcheck=$$($(TOOL) -n staticcheck) && export GOOS=js GOARCH=wasm && \
@@ -181,6 +186,7 @@ chart: ## check the Helm chart. Needs helm or micromamba
 
 workflow: ## check the workflow for GitHub. Needs actionlint or micromamba
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && . .ci/need && need "$$dir" actionlint actionlint && actionlint
+	@test "$$(sed -n 's/^ *needs://p' .github/workflows/ci.yml)" = ' site' || { echo 'publishing must depend only on the job site'; exit 1; }
 
 # curl tries the database first, because govulncheck has no exit code for a network failure. curl's are 5 and 6 (DNS),
 # 7 (connect) and 28 (timeout).

@@ -1,4 +1,5 @@
-# Runs .ci/run on each change and .ci/run -all each night, and publishes the playground for a browser tab from main.
+# Runs .ci/run on each change and .ci/run -all each night, runs the tests on Windows and macOS, and publishes the
+# playground for a browser tab from main.
 # In the settings of the repository, choose "GitHub Actions" as the source of Pages.
 name: ci
 
@@ -35,6 +36,42 @@ jobs:
         run: bash .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: bash .ci/run -all
+
+  # Real machines show what Wine cannot. Each job installs kv as the README does, and takes a student's first steps.
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - shell: powershell # the one that comes with Windows
+        run: |
+          go install ./cmd/kv
+          $env:Path += ";$(go env GOPATH)\bin"
+          go test -tags desks -count 1 -v ./cmd/internal/desks -kv (Get-Command kv).Source
+      - if: ${{ !cancelled() }}
+        run: go test ./...
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: |
+          CGO_ENABLED=0 go install ./cmd/kv
+          PATH="$PATH:$(go env GOPATH)/bin"
+          go test -tags desks -count 1 -v ./cmd/internal/desks -kv "$(command -v kv)"
+      - if: ${{ !cancelled() }}
+        run: go test ./...
 
   # The site depends only on its own tests and those of the lessons, so that a new advisory, for example, cannot stop it.
   site:

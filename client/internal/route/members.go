@@ -27,6 +27,8 @@ type members struct {
 	identification *identification // the last one
 	id             string          // of the cluster; "" while it is not known
 	mismatch       *kverr.Error    // clusters has more than one; nil if not
+	// confirmed has the addresses whose answer has named the cluster id. A node that waits to join names none.
+	confirmed map[string]bool
 
 	table []member // of the last answer to Members, with usable addresses
 	// reached is where members have answered, by name. Behind port mapping that is not the address
@@ -117,7 +119,7 @@ func (m *members) reachedBy(clusterID string) (addresses []string) {
 			addresses = append(addresses, seed)
 		}
 	}
-	return slices.AppendSeq(addresses, maps.Values(m.reached))
+	return slices.AppendSeq(addresses, maps.Keys(m.confirmed))
 }
 
 // isForwarded reports whether the header may be that of a leader to which the member at address has
@@ -154,6 +156,8 @@ func (m *members) answered(address string, h *kvv1.Header) (newLeader bool, err 
 	case id != "" && id != m.id:
 		e := kverr.ErrClusterMismatch.Withf("member %q belongs to cluster %s, not to %s", h.GetMember(), id, m.id)
 		return false, e.WithOutcome(kverr.Unknown) // the other cluster may have executed the request
+	case id != "":
+		m.confirmed[address] = true
 	}
 	if !m.isForwarded(address, h) {
 		m.reach(address, h.GetMember())

@@ -145,6 +145,25 @@ func TestGivenAddressIsKept(t *testing.T) {
 	}
 }
 
+// A node that has lost its data and waits to join belongs to no cluster. So its answer does not show that the client's
+// cluster runs at that address, and a login must not learn from it.
+func TestWaitingNodeVouchesForNoCluster(t *testing.T) {
+	t.Parallel()
+	m := newMembers("copy:1", "waiting:1")
+	m.identify(map[string]*kvv1.Header{"copy:1": {ClusterId: "c", Member: "a"}, "waiting:1": {Member: "b"}})
+	for address, header := range map[string]*kvv1.Header{
+		"waiting:2": {Member: "d"}, "copy:2": {ClusterId: "c", Member: "e"},
+	} {
+		if _, err := m.answered(address, header); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got := slices.Compact(slices.Sorted(slices.Values(m.reachedBy("c"))))
+	if !slices.Equal(got, []string{"copy:1", "copy:2"}) {
+		t.Errorf("the cluster has answered at %v", got)
+	}
+}
+
 // A client reached a member at a given address. When that fails, the one that the member advertises
 // is used.
 func TestAdvertisedAddressReplacesFailedOne(t *testing.T) {

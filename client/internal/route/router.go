@@ -79,6 +79,7 @@ func New(cfg Config) *Router {
 	r.sessions.Store(session.NewTable())
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)
+	r.members.confirmed = make(map[string]bool)
 	r.pool = pool{cfg: &r.cfg, conns: make(map[string]*conn)}
 	r.waiters.served, r.obsolete = make(chan struct{}), r.leaderChangedSince
 	r.ctx, r.cancel = context.WithCancel(context.Background())

@@ -151,8 +151,6 @@ func (i *info) unreached(ctx context.Context, ids []string) (unreached []string)
 		return nil
 	}
 	i.library.polled.Store(i.Term())
-	ctx, cancel := context.WithTimeout(ctx, voteInTime(i.cfg.ElectionTimeout))
-	defer cancel()
 	var (
 		mu     sync.Mutex
 		asking sync.WaitGroup
@@ -162,8 +160,7 @@ func (i *info) unreached(ctx context.Context, ids []string) (unreached []string)
 			continue
 		}
 		asking.Go(func() {
-			_, err := i.library.transport.Confirm(ctx, raft.ServerID(s.ID), raft.ServerAddress(s.Address), i.Term())
-			if err != nil {
+			if !i.answersInTime(ctx, s) {
 				mu.Lock()
 				defer mu.Unlock()
 				unreached = append(unreached, s.ID)
@@ -172,6 +169,23 @@ func (i *info) unreached(ctx context.Context, ids []string) (unreached []string)
 	}
 	asking.Wait()
 	return unreached
+}
+
+// answersInTime reports whether a member answers several calls in a row, each in time for a vote. A single call would
+// not do: the leader polls again and again, so one would soon pass on a link that loses half of its messages. A member
+// that is far away gets fewer calls, because the leader needs the result before its sync ends.
+func (i *info) answersInTime(ctx context.Context, s Server) bool {
+	const calls = 10
+	began, limit := time.Now(), voteInTime(i.cfg.ElectionTimeout)
+	for n := 0; n < calls && time.Since(began) < limit/3; n++ {
+		call, cancel := context.WithTimeout(ctx, limit)
+		_, err := i.library.transport.Confirm(call, raft.ServerID(s.ID), raft.ServerAddress(s.Address), i.Term())
+		cancel()
+		if err != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // handOver asks a voter to start an election, and waits for the result. It reports false if it has not asked, because

@@ -132,5 +132,6 @@ func (s situation) quickVoters() []string {
 	return quick
 }
 
-// voteInTime returns how long a round trip and a sync may take, so that a vote with its two syncs is in time.
-func voteInTime(electionTimeout time.Duration) time.Duration { return electionTimeout * 2 / 5 }
+// voteInTime returns how long a round trip or a sync may take. A vote takes one round trip and two syncs, and all three
+// together must end within the election timeout.
+func voteInTime(electionTimeout time.Duration) time.Duration { return electionTimeout * 3 / 10 }

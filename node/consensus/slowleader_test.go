@@ -41,9 +41,9 @@ func TestSuccessorOfSlowLeader(t *testing.T) {
 		"a voter has lost one race": {
 			situation{voters: three, races: append(thrice(time.Minute, times{"n2": ms})[:1], healthy[:2]...)}, "",
 		},
-		"one busy disk":    {situation{voters: three, races: thrice(1200*ms, times{"n2": ms, "n3": 350 * ms})}, ""},
-		"much faster":      {situation{voters: three, races: thrice(4000*ms, times{"n2": ms, "n3": 350 * ms})}, "n2"},
-		"too slow to vote": {situation{voters: three, races: thrice(4000*ms, times{"n2": ms, "n3": 600 * ms})}, ""},
+		"one busy disk":    {situation{voters: three, races: thrice(1100*ms, times{"n2": ms, "n3": 280 * ms})}, ""},
+		"much faster":      {situation{voters: three, races: thrice(4000*ms, times{"n2": ms, "n3": 280 * ms})}, "n2"},
+		"too slow to vote": {situation{voters: three, races: thrice(4000*ms, times{"n2": ms, "n3": 350 * ms})}, ""},
 
 		"the followers are cut off from each other": {
 			situation{voters: three, races: healthy, unreached: map[string][]string{"n2": {"n3"}, "n3": {"n2"}}}, "",

@@ -171,6 +171,27 @@ func TestSlowLeaderStays(t *testing.T) {
 	}
 }
 
+// The followers reach each other, but not well enough to elect one of them without the slow leader.
+func TestNoHandoverAcrossAPoorLink(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	for name, faults := range map[string][]fault.Fault{
+		"half of the messages are lost": {{Kind: fault.Drop, From: "n2", To: "n3", Percent: 50}},
+		"a round trip and two syncs take too long": {
+			slowDisk("n2", 390*ms), slowDisk("n3", 390*ms), {Kind: fault.Delay, From: "n2", To: "n3", Delay: 190 * ms},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				c, term := clusterLedByN1(t, 3, append(faults, slowDisk("n1", 3000*ms))...)
+				writeFor(t, c, 1, 30*time.Second, client.WithDialOptions(testsched.DialOption(t)))
+				wantLeader(t, c, "n1", term)
+			})
+		})
+	}
+}
+
 // An operator cannot start such an election either, until the disk has recovered.
 func TestNoTransferThatNeedsTheSlowVote(t *testing.T) {
 	t.Parallel()

@@ -250,12 +250,12 @@ func (c *Consensus) Transfer(ctx context.Context, name string) error {
 	if err := c.checkRepeatedTransfer(ctx, target); err != nil {
 		return err
 	}
-	request := func(r *raft.Raft) raft.Future {
-		return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
+	overtaken, failure := c.askForTransfer(target)
+	if overtaken != nil && name != "" && overtaken.leader.ID != target.ID { // the new leader has to make this transfer
+		return c.info.NotLeader()
 	}
 	// The library gives up after an election timeout. If this member has stepped down by then, the election has begun
 	// all the same: a member with a slow disk takes longer to store the new term.
-	failure := c.library.ask(request)
 	if failure != nil && c.info.IsLeader() {
 		c.cfg.Logger.Debug("leadership transfer failed", "to", target.Name(), "error", failure)
 		c.tasks.spawn(func(ctx context.Context) { _ = c.commitMarker(ctx) }) // the library may reject entries for good

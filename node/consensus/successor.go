@@ -57,6 +57,28 @@ func (c *Consensus) successor(ctx context.Context) Server {
 	return voters[0]
 }
 
+// askForTransfer asks the library for a transfer, and returns its error. The library waits for the disk before it
+// begins. If this member hands over meanwhile (handover.go), askForTransfer returns the successor at once.
+func (c *Consensus) askForTransfer(target Server) (overtaken *succession, err error) {
+	answer := make(chan error, 1)
+	go func() { // it ends with the library at the latest
+		answer <- c.library.ask(func(r *raft.Raft) raft.Future {
+			return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
+		})
+	}()
+	for {
+		_, changed := c.info.Changes()
+		if s := c.library.succeeded(); s != nil {
+			return s, nil
+		}
+		select {
+		case err := <-answer:
+			return nil, err
+		case <-changed:
+		}
+	}
+}
+
 // checkOwnVote returns an error if a successor would need this member's vote, and this member's disk is too slow to
 // give it in time. The cluster would then have no leader at all; see slowleader.go.
 func (c *Consensus) checkOwnVote(ctx context.Context) error {

@@ -211,6 +211,30 @@ func TestNoTransferThatNeedsTheSlowVote(t *testing.T) {
 	})
 }
 
+// A transfer waits for the slow disk, so the handover may overtake it. The operator still gets the chosen leader.
+func TestHandoverOvertakesTransfer(t *testing.T) {
+	t.Parallel()
+	for _, target := range []string{"n2", "n3"} { // the handover goes to n2
+		t.Run(target, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				c, _ := clusterLedByN1(t, 3, slowDisk("n1", 4*time.Second), slowDisk("n3", 20*time.Millisecond))
+				var writing sync.WaitGroup
+				defer writing.Wait()
+				writing.Go(func() {
+					writeFor(t, c, 3, 10*time.Second, client.WithDialOptions(testsched.DialOption(t)))
+				})
+				time.Sleep(8500 * time.Millisecond) // the third slow sync has begun
+				began := time.Now()
+				leader, err := dial(t, c).TransferLeadership(t.Context(), target)
+				if took := time.Since(began); err != nil || leader.Name != target || took > 3*time.Second {
+					t.Errorf("after %s the leader is %q, and the error is %v", took, leader.Name, err)
+				}
+			})
+		})
+	}
+}
+
 // Pairs of slow syncs with a quick one between them cause no handover, however many they are.
 func TestOccasionalSlowSyncs(t *testing.T) {
 	t.Parallel()

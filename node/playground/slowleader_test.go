@@ -235,6 +235,23 @@ func TestHandoverOvertakesTransfer(t *testing.T) {
 	}
 }
 
+// An operator can remove a slow leader while clients write, although it never catches up with its successor.
+func TestRemoveSlowLeader(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, _ := clusterLedByN1(t, 3, slowDisk("n1", 1500*time.Millisecond))
+		var writing sync.WaitGroup
+		defer writing.Wait()
+		writing.Go(func() { writeFor(t, c, 3, 15*time.Second, client.WithDialOptions(testsched.DialOption(t))) })
+		time.Sleep(1500 * time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), 12*time.Second)
+		defer cancel()
+		if _, err := dial(t, c).RemoveMember(ctx, "n1"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // Pairs of slow syncs with a quick one between them cause no handover, however many they are.
 func TestOccasionalSlowSyncs(t *testing.T) {
 	t.Parallel()

@@ -96,13 +96,14 @@ func (s *Service) RemoveMember(ctx context.Context, req *kvv1.RemoveMemberReques
 }
 
 // awaitReadyLeader waits until the leader serves reads: before that, a new leader cannot change the
-// membership.
+// membership. If this member's own disk is slow, it may never keep up with the leader while clients write. Then it
+// waits for only an election timeout.
 func (m *Member) awaitReadyLeader(ctx context.Context) error {
-	for {
+	for began := time.Now(); ; {
 		attempt, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		err := m.Consensus.AwaitReadIndex(attempt)
 		cancel()
-		if err == nil {
+		if err == nil || (m.Consensus.Status().SlowSync > 0 && time.Since(began) > m.ElectionTimeout) {
 			return nil
 		}
 		if !wait.Sleep(ctx, 20*time.Millisecond) {

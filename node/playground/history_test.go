@@ -55,6 +55,7 @@ var registers = porcupine.Model{
 type history struct {
 	mu    sync.Mutex
 	start time.Time
+	last  int64                 // guarded by mu; what now has returned
 	ops   []porcupine.Operation // guarded by mu
 }
 
@@ -71,7 +72,13 @@ func (h *history) grow(t *testing.T, c *Cluster) {
 	waitFor(t, c, "more operations", func() bool { return h.len() >= enough })
 }
 
-func (h *history) now() int64 { return time.Since(h.start).Nanoseconds() }
+// now never returns a time twice. The clock of Windows does, and operations would then seem to overlap.
+func (h *history) now() int64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.last = max(h.last+1, time.Since(h.start).Nanoseconds())
+	return h.last
+}
 
 func (h *history) add(op porcupine.Operation) {
 	h.mu.Lock()

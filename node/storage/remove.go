@@ -93,10 +93,14 @@ func (l *Log) detach(number uint64) (old []*segment) {
 
 // removeSegments removes files. The next start removes those that a crash leaves.
 func removeSegments(d disk, old []*segment) error {
-	for _, s := range old {
-		if err := errors.Join(s.close(), d.remove(s.name)); err != nil {
-			return fmt.Errorf("remove segment: %w", err)
+	var err error
+	for _, s := range old { // each is closed, also after a failure: nobody else has them
+		if err = errors.Join(err, s.close()); err == nil {
+			err = d.remove(s.name)
 		}
+	}
+	if err != nil {
+		return fmt.Errorf("remove segment: %w", err)
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -58,8 +59,21 @@ func (c *counts) add(o *Operation) {
 // 50,000.
 func NewHistory(interval int) *History {
 	interval = cmp.Or(interval, defaultInterval)
+	return &History{interval: interval, now: newClock(), keys: map[string]*keyHistory{}, pruneAt: interval}
+}
+
+// newClock returns a function that tells the time since this call. Its callers hold History.mu. The clock of Windows
+// moves in ticks, within which all operations would seem to overlap, so there the function never returns a time twice.
+func newClock() func() time.Duration {
 	began := time.Now()
-	return &History{interval: interval, now: func() time.Duration { return time.Since(began) }, keys: map[string]*keyHistory{}, pruneAt: interval}
+	var last time.Duration
+	return func() time.Duration {
+		if runtime.GOOS != "windows" {
+			return time.Since(began)
+		}
+		last = max(last+1, time.Since(began))
+		return last
+	}
 }
 
 // Own declares that a key is absent and will be written by the clients of this history only. It

@@ -296,7 +296,7 @@ func TestOtherClusterAtMembersAddress(t *testing.T) {
 func TestListIsNoMajority(t *testing.T) {
 	openAndSecured(t, func(s *site) {
 		s.create(addresses(1))
-		advice := "-peers " + strings.Join(three, ",")
+		advice := "-peers " + print.ShellAddress(strings.Join(three, ","))
 		s.expect(s.shell(addresses(1)), "health", print.ExitOK, "lists 1 of 3 voters", advice)
 		for i := 1; i <= 3; i++ {
 			s.stop(i)

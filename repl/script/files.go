@@ -50,8 +50,8 @@ func (s *Session) fileReader(redirection string) (*reader, error) {
 	if name, err = command.Path(name); err != nil {
 		return nil, err
 	}
-	if name == "/dev/null" { // as in scripts from other systems
-		name = os.DevNull
+	if name == "/dev/null" || strings.EqualFold(name, os.DevNull) { // the first is in scripts from other systems
+		name, mode = os.DevNull, 0
 	}
 	create := func() (io.WriteCloser, error) { return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|mode, 0o666) }
 	return &reader{create: create}, nil

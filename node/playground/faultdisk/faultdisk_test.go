@@ -139,7 +139,7 @@ func (d *bench) cut() map[string]string {
 		}
 		b, err := os.ReadFile(p)
 		rel, _ := filepath.Rel(d.dir, p)
-		left[rel] = string(b)
+		left[filepath.ToSlash(rel)] = string(b)
 		return err
 	}))
 	return left

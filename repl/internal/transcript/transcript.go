@@ -205,11 +205,13 @@ var temporaryPath = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(quoted + `[/\\][^\s"]*`)
 })
 
-// asOnUnix undoes what Windows prints differently: its errors, and the quotes that its backslashes need.
+// asOnUnix undoes what Windows prints differently: its errors, its backslashes, and the quotes that they need.
 var asOnUnix = strings.NewReplacer(
 	syscall.ENOENT.Error(), "no such file or directory",
 	syscall.ENOTDIR.Error(), "no such file or directory", // ERROR_PATH_NOT_FOUND
+	syscall.Errno(1).Error(), "is a directory", // ERROR_INVALID_FUNCTION
 	"'PATH", "PATH",
+	`directory "\\`, `directory "/`,
 )
 
 // Mask replaces what differs from run to run: addresses, times, temporary paths and the widths of columns.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -152,7 +153,7 @@ func TestInvalidRecovery(t *testing.T) {
 		refused(dir, "stop the node first")
 		n.Kill()
 		refused(dir, "the only voter")
-		refused(filepath.Join(dir, "nowhere"), "no such file")
+		refused(filepath.Join(dir, "nowhere"), syscall.ENOENT.Error())
 		editIdentity(t, dir, func(id *storage.Identity) { id.Name = "learner" })
 		refused(dir, "does not vote")
 

@@ -32,7 +32,7 @@ func (system) Listen(address string) (net.Listener, error) {
 	if err != nil || runtime.GOOS != "windows" {
 		return l, err
 	}
-	return steadyListener{l}, nil
+	return steadyListener{l.(*net.TCPListener)}, nil
 }
 
 func (system) LookupHost(ctx context.Context, name string) ([]string, error) {

@@ -144,7 +144,7 @@ func TestLocalhostIsIPv4UnlessThatRefuses(t *testing.T) {
 
 // failingListener returns its errors, one for each Accept.
 type failingListener struct {
-	net.Listener
+	deadlineListener
 	errs []error
 }
 

@@ -152,49 +152,27 @@ func (c *Client) settleOnKV(ctx context.Context, key string, id *kvv1.RequestID)
 	return err
 }
 
-// putOnEtcd is put for etcd, which has no request IDs. Only the answer to the put can settle it there, so the put does
-// not end with ctx. If the answer is lost, as with its connection, the put is settled only when the key appears.
+// putOnEtcd is put for etcd, which has no request IDs. Only the answer to the put can settle it there, so an attempt
+// that has begun does not end with ctx. If the answer is lost, as with its connection, the put is settled only when the
+// key appears.
 func (q *queue) putOnEtcd(ctx context.Context, call *entry, value []byte) error {
-	s := q.session
-	timeout := s.client.cfg.Timeout
-	if end, ok := ctx.Deadline(); ok {
-		timeout = max(timeout, defaultTimeout, time.Until(end))
-	}
-	var (
-		put   PutResult
-		err   error
-		ended = make(chan struct{})
-	)
-	value = bytes.Clone(value) // the caller may change it after Campaign has returned
-	started := s.spawn(func() {
-		defer close(ended)
-		own, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-		defer cancel()
-		own, unbind := s.bind(own)
-		defer unbind()
-		put, err = s.client.Put(own, call.key, value, WithLease(s.lease))
-	})
-	if !started {
-		return s.Err()
-	}
-	call.settle = func(ctx context.Context) error {
-		select {
-		case <-ended:
-		case <-ctx.Done():
-			return ctx.Err()
+	s, c := q.session, q.session.client
+	put := mux.NewCall() // which is not freed, because the attempt may still use it
+	req := put.Put()
+	req.Key, req.Lease = put.Key(call.key), uint64(s.lease)
+	req.Value = bytes.Clone(value) // the caller may change it after Campaign has returned
+	attempt := &route.Lasting{Until: s.ctx, Timeout: max(c.cfg.Timeout, defaultTimeout)}
+	err := c.router.Do(ctx, route.Options{Kind: route.Once, Lasting: attempt}, put)
+	switch {
+	case err == nil:
+		call.token = put.Response.(*kvv1.PutResponse).GetHeader().GetRevision()
+	case OutcomeOf(err) == Unknown:
+		call.settle = func(ctx context.Context) error {
+			if known, err := attempt.Wait(ctx); known || err != nil {
+				return err
+			}
+			return awaitKey(ctx, c, call.key)
 		}
-		if err == nil || OutcomeOf(err) == NotDone {
-			return nil
-		}
-		return awaitKey(ctx, s.client, call.key)
-	}
-	select {
-	case <-ended:
-	case <-ctx.Done():
-		return kverr.From(ctx.Err())
-	}
-	if err == nil || OutcomeOf(err) == NotDone {
-		call.token, call.settle = put.Revision, nil
 	}
 	return err
 }

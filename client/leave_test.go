@@ -210,6 +210,27 @@ func TestLatePutLeavesNoKey(t *testing.T) {
 	})
 }
 
+// A Lock that reaches its deadline says why no member took its put, and sends none afterwards.
+func TestLockReportsWhyItsPutFailed(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c := w.unlucky()
+		m := client.NewMutex(w.session(c.Client), "q")
+		revision := mustGet(w.other.Get(t.Context(), "k")).Revision
+		c.always(func(context.Context, func()) error { return kverr.ErrNoLeader })
+		err := m.Lock(within(t, time.Second))
+		if !errors.Is(err, client.ErrNoLeader) || !errors.Is(err, context.DeadlineExceeded) ||
+			client.OutcomeOf(err) != client.NotDone {
+			t.Errorf("%v, with the outcome %v", err, client.OutcomeOf(err))
+		}
+		c.recover()
+		time.Sleep(time.Minute)
+		if mustGet(w.other.Get(t.Context(), "k")).Revision != revision {
+			t.Error("the Lock has written after it had given up")
+		}
+	})
+}
+
 // A session takes over the lease of an earlier one, whose deletion of a key is still on its way.
 func TestLateDeletionSparesTheNextOwnerOfALease(t *testing.T) {
 	t.Parallel()

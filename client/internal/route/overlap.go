@@ -23,7 +23,8 @@ import (
 //   - A refusal by one member proves nothing about an attempt that is open at another. So a write fails only after all
 //     of its attempts have ended, and its outcome is "not done" only if that is the outcome of each. The exception is a
 //     result that the store keeps with the ID, such as CONFLICT, because every other attempt gets that result, too.
-//   - No attempt outlives its request, so none reads the caller's memory after the call has returned.
+//   - No attempt outlives its request, so none reads the caller's memory after the call has returned. A caller can
+//     ask for an exception; see Lasting.
 //
 // The goroutine of an open attempt only sends and waits. The caller's goroutine draws all conclusions.
 

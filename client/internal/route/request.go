@@ -36,6 +36,8 @@ type Options struct {
 	// DeletesMany: the Write may delete any number of keys. Unless the caller has set a limit, it gets its time again as long
 	// as a member is applying the log.
 	DeletesMany bool
+	// Lasting, if not nil, keeps the last attempt at a call of the kind Once open when the request ends.
+	Lasting *Lasting
 }
 
 // Response is a message that answers a request.
@@ -388,6 +390,9 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, patien
 		q.id.Fill(q.ID)
 	}
 	q.report(address, false)
+	if q.Lasting != nil {
+		return r.sendLasting(ctx, c, q), true
+	}
 	if patience > 0 {
 		return r.sendPatiently(ctx, c, q, patience)
 	}

@@ -231,6 +231,26 @@ func TestLockReportsWhyItsPutFailed(t *testing.T) {
 	})
 }
 
+// A full etcd 3.4 refuses even a transaction that only reads.
+func TestLeaderIsKnownWhenTheStoreIsFull(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		mustDo(client.NewElection(w.session(w.other), "q").Campaign(t.Context(), []byte("me")))
+		full := func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, next grpc.UnaryInvoker,
+			opts ...grpc.CallOption,
+		) error {
+			if method == kvv1.KV_Txn_FullMethodName {
+				return kverr.ErrQuota
+			}
+			return next(ctx, method, req, resp, cc, opts...)
+		}
+		c := w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(full)))
+		if leader, err := client.NewElection(w.session(c), "q").Leader(t.Context()); string(leader.Value) != "me" {
+			t.Errorf("the leader is %q: %v", leader.Value, err)
+		}
+	})
+}
+
 // A session takes over the lease of an earlier one, whose deletion of a key is still on its way.
 func TestLateDeletionSparesTheNextOwnerOfALease(t *testing.T) {
 	t.Parallel()

@@ -139,8 +139,8 @@ func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64,
 const maxHeadKeys = 1024
 
 // limitsOfTxn are the errors of a transaction that reads too much. A List has no such limits. Through etcd's API they
-// arrive as ErrInvalid or ErrMessageTooLarge.
-var limitsOfTxn = []error{ErrResultTooLarge, ErrTooManyOps, ErrInvalid, ErrMessageTooLarge}
+// arrive as ErrInvalid or ErrMessageTooLarge. A full etcd 3.4 refuses every transaction with ErrQuota, but no List.
+var limitsOfTxn = []error{ErrResultTooLarge, ErrTooManyOps, ErrInvalid, ErrMessageTooLarge, ErrQuota}
 
 // headOfQueue returns the first n keys that listQueue would, or all if there are fewer. It reads few others, so that
 // the cost for a waiter does not grow with the queue. It uses a transaction, because for a List on etcd the client

@@ -1,12 +1,16 @@
 package etcd_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
@@ -64,6 +68,38 @@ func TestAbandonedCallKeepsTheKeyOfItsRepetition(t *testing.T) {
 		must(c.LeaseRevoke(c.ctx, &pb.LeaseRevokeRequest{ID: 1}))
 		expect(t, "the repetition", <-repeated, nil)
 		expect(t, "the version of its key", c.version("l/2"), 2)
+	})
+}
+
+// A call at a follower is canceled when the leader has executed its first write, but the answer is still on its way.
+func TestCallCanceledDuringItsFirstWriteLeavesTheQueue(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		var slow atomic.Bool
+		delay := func(ctx context.Context, method string, req, resp any, c *grpc.ClientConn,
+			invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+		) error {
+			err := invoke(ctx, method, req, resp, c, opts...)
+			if method == kvv1.KV_Txn_FullMethodName && slow.Load() {
+				time.Sleep(500 * time.Millisecond)
+			}
+			return cmp.Or(err, status.FromContextError(ctx.Err()).Err())
+		}
+		cluster := newCluster(t, 2, grpc.WithChainUnaryInterceptor(delay))
+		leader, follower := connect(t, cluster.Node("n1"), nil), connect(t, cluster.Node("n2"), nil)
+		for id := range int64(2) {
+			must(leader.LeaseGrant(leader.ctx, &pb.LeaseGrantRequest{ID: id + 1, TTL: 3600}))
+		}
+		must(0, <-follower.lock(follower.ctx, "l", 1))
+
+		slow.Store(true)
+		ctx, cancel := context.WithCancel(follower.ctx)
+		follower.lock(ctx, "l", 2)
+		leader.awaitVersion("l/2", 1)
+		cancel()
+		time.Sleep(5 * time.Second)
+		expect(t, "the version of the waiter's key", leader.version("l/2"), 0)
+		expect(t, "the version of the holder's key", leader.version("l/1"), 1)
 	})
 }
 

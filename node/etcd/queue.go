@@ -84,7 +84,11 @@ func (a *api) leaseOrNew(ctx context.Context, lease int64) (int64, error) {
 }
 
 // join creates the key, or takes it over from an earlier call with the same lease.
+//
+// It waits for the result of a write even if the call is canceled, because leave needs that result. A canceled call
+// whose key is the first keeps the lock, as if its response were lost: a repetition may have got the lock already.
 func (a *api) join(ctx context.Context, p *place, value []byte) error {
+	ctx = context.WithValue(ctx, lastingKey{}, true)
 	resp, err := step(ctx, a, a.Txn, &pb.TxnRequest{
 		Compare: createdAt(p.key, 0),
 		Success: []*pb.RequestOp{putOp(p.key, value, p.lease), rangeOp(p.first())},

@@ -79,7 +79,9 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 	attempt := func() (Resp, error) {
 		for {
 			id.Fill(*field)
-			resp, err := server.Do(ctx, a.Server, method, req)
+			sending, release := a.attemptContext(ctx)
+			resp, err := server.Do(sending, a.Server, method, req)
+			release()
 			if err != nil && kverr.From(err).Outcome == kverr.Unknown {
 				unknown = true
 			}
@@ -102,6 +104,20 @@ func write[S any, Req proto.Message, Resp response](ctx context.Context, a *api,
 	default:
 		return none, err
 	}
+}
+
+// lastingKey marks the context of a write whose result this member needs even if the call is canceled.
+type lastingKey struct{}
+
+// attemptContext returns the context for an attempt at a write. With lastingKey, an attempt that has begun ends only
+// with a timeout of its own or with the server. No attempt begins after ctx has ended.
+func (a *api) attemptContext(ctx context.Context) (_ context.Context, release func()) {
+	if ctx.Value(lastingKey{}) == nil || ctx.Err() != nil {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.timeout())
+	stop := context.AfterFunc(a.Server.Stopping(), cancel) // the server waits for its calls
+	return ctx, func() { stop(); cancel() }
 }
 
 // failInterrupted makes a write as etcd does: if it meets a change of the leader, it times out, and the client cannot know

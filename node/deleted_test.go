@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"kv/node"
@@ -47,6 +48,9 @@ func TestDeletedFiles(t *testing.T) {
 
 // Leadership moves to the member that still has its files.
 func TestDeletedLeaderHandsOver(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows does not delete a data directory that is in use")
+	}
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx, dirs := testContext(t), make(map[string]string)

@@ -88,7 +88,7 @@ func namesFile(before []syntax.Word, word string, table command.Table, common fu
 	case signature.File, signature.Dir, signature.Directory:
 		return true
 	}
-	return strings.HasSuffix(strings.TrimSuffix(word, `"`), ".kv") && texts[0] == "learn"
+	return texts[0] == "learn" // its LESSON may be a file, and no other lesson has a backslash
 }
 
 // double doubles each backslash of a word that the shell would remove.

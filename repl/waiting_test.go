@@ -73,9 +73,10 @@ func TestWaitingLine(t *testing.T) {
 			"error: n3 answers this shell, but is cut off"},
 		{"slow-disk n1 2s", "put a 1", "waiting for the slow disk of n1 (1 s", "OK"},
 		{"kill n3; slow-disk n2 2s", "put a 1", "waiting for the slow disk of n2 (1 s", "OK"},
-		{"hold -pace step", "put a 1", "waiting for held messages; after Ctrl-C, `deliver` or `release` them (1 s)",
+		{"hold -pace step", "put a 1", "waiting for held messages (1 s; after Ctrl-C, `deliver` or `release` them)",
 			"error: "},
-		{"hold; expect put a 1 fails", "stop n1", "waiting until each node is stopped, but messages are held;", ""},
+		{"hold; expect put a 1 fails", "stop n1", "waiting until each node is stopped, but messages are held (1 s;",
+			""},
 		{"put a 1", "expect get a == 2 within 3s", "waiting until the expectation is met (1 s", "expected"},
 		{"learn 1.1; hold -pace step", "put city Rome", "waiting for held messages", "error: "},
 	} {
@@ -149,7 +150,7 @@ func TestWaitingLineOnThePage(t *testing.T) {
 		var running sync.WaitGroup
 		running.Go(func() { s.Env.Serve(t.Context(), guest, "put a 1") })
 		time.Sleep(3 * time.Second)
-		if got := page.String(); got != "waiting for held messages; `deliver` or `release` them" {
+		if got := page.String(); got != "waiting for held messages (`deliver` or `release` them)" {
 			t.Errorf("the page shows %q", got)
 		}
 		s.Run(t.Context(), "release")

@@ -244,7 +244,7 @@ func (f Facts) via(leader string) (status client.Status) {
 // Outlook says whether a cluster can take a write.
 type Outlook int
 
-// The outlooks.
+// The outlooks. From NoAnswer on, each is better than the one before.
 const (
 	// Unknown: the node has no cluster, or etcd does not name its leader to this user.
 	Unknown Outlook = iota

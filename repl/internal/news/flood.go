@@ -66,10 +66,10 @@ func (f *flood) summary(now time.Time, c condition.Condition, t *timers) string 
 	if counted.changes == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("In the last %d s there %s %s", now.Sub(counted.since)/time.Second,
-		map[bool]string{true: "was", false: "were"}[counted.changes == 1], words.Count(counted.changes, "change"))
+	text := fmt.Sprintf("In the last %d s, kv saw %s", now.Sub(counted.since)/time.Second,
+		words.Count(counted.changes, "change"))
 	if len(counted.subjects) > 0 {
-		text += ", of " + words.List(counted.subjects)
+		text += " of " + words.List(counted.subjects)
 	}
 	present := c.Sentences()
 	if present == nil {

@@ -137,7 +137,7 @@ func TestFlapping(t *testing.T) {
 	}
 	p.see("Lff", time.Minute)
 	last := p.told[len(p.told)-1]
-	if len(p.told) > 10 || !strings.HasSuffix(last, "changes, of n3. Now: All members are well. n1 leads.") {
+	if len(p.told) > 10 || !strings.HasSuffix(last, "changes of n3. Now: All members are well. n1 leads.") {
 		t.Errorf("the news:\n%s", strings.Join(p.told, "\n"))
 	}
 	p.told = nil

@@ -1,6 +1,7 @@
 package waiting
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -24,16 +25,16 @@ type screen struct {
 // isDumb reports whether the terminal cannot erase what it has printed.
 func (s *screen) isDumb() bool { return !s.env.IsGuest() && os.Getenv("TERM") == "dumb" }
 
-// show draws the line. Long names take several rows, and no word is cut.
-func (s *screen) show(text string, waited time.Duration) {
+// show draws the line. advice, unless it is "", takes the place of the hint that Ctrl-C cancels.
+// Long names take several rows, and no word is cut.
+func (s *screen) show(text, advice string, waited time.Duration) {
+	hint := cmp.Or(advice, "Ctrl-C cancels")
 	switch {
-	case s.env.IsGuest(): // the page has a button to cancel, and a screen reader would read out each new second
-	case s.isDumb():
-		text += " (Ctrl-C cancels)"
-	case strings.Contains(text, ";"): // the text has its own advice
-		text += fmt.Sprintf(" (%d s)", waited/time.Second)
+	case s.env.IsGuest() && advice == "": // the page has a button to cancel
+	case s.env.IsGuest(), s.isDumb(): // each new second would be read out by a screen reader, or take a new row
+		text += " (" + hint + ")"
 	default:
-		text += fmt.Sprintf(" (%d s; Ctrl-C cancels)", waited/time.Second)
+		text += fmt.Sprintf(" (%d s; %s)", waited/time.Second, hint)
 	}
 	text = print.Wrap(print.Visible(text), s.out.Width(), 0)
 	if text == s.shown {

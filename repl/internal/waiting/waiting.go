@@ -197,7 +197,8 @@ func (l *Line) update(ctx context.Context) bool {
 		l.running.Go(func() { l.look(ctx) })
 	}
 	if waited := time.Since(w.since); waited >= showAfter {
-		l.screen.show(l.text(w), waited)
+		text, advice := l.text(w)
+		l.screen.show(text, advice, waited)
 	}
 	return true
 }

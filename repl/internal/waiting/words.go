@@ -14,8 +14,8 @@ import (
 	"kv/repl/internal/slowmotion"
 )
 
-// text says what a wait is for. l.mu is held.
-func (l *Line) text(w *wait) string {
+// text says what a wait is for. advice says how the person can end the wait, or is "". l.mu is held.
+func (l *Line) text(w *wait) (text, advice string) {
 	c := l.condition
 	if c == nil && l.isOfSession(w) { // the first look may take a second, and the prompt has looked before
 		if last, found := condition.In(l.env).Recent(time.Minute); found && last.Sentences() != nil {
@@ -29,15 +29,15 @@ func (l *Line) text(w *wait) string {
 	lacksMembers := c != nil && c.Outlook() < condition.NoLeader
 	switch held := l.heldMessages(); {
 	case w.until != "" && held == "":
-		return "waiting " + w.until
+		return "waiting " + w.until, ""
 	case w.until != "":
-		return "waiting " + w.until + ", but messages are held" + held
+		return "waiting " + w.until + ", but messages are held", held
 	case held != "" && !lacksMembers:
-		return "waiting for held messages" + held
+		return "waiting for held messages", held
 	case l.isInSlowMotion() && !lacksMembers:
-		return "waiting for messages in slow motion"
+		return "waiting for messages in slow motion", ""
 	}
-	return "waiting for " + cmp.Or(awaited, w.member, command.First(w.addresses), "the cluster")
+	return "waiting for " + cmp.Or(awaited, w.member, command.First(w.addresses), "the cluster"), ""
 }
 
 func (l *Line) isInSlowMotion() bool {
@@ -48,16 +48,16 @@ func (l *Line) isInSlowMotion() bool {
 	return on && pace > 0
 }
 
-// heldMessages returns a clause that says how to let held messages pass, or "" if none are waiting for the person. A
+// heldMessages says how to let held messages pass, or is "" if none are waiting for the person. A
 // prompt takes no command while one is running, but the page does.
 func (l *Line) heldMessages() string {
 	switch p := l.env.Playground; {
 	case p == nil || !p.Network().Clock().Paused() || l.isInSlowMotion():
 		return ""
 	case l.env.IsGuest():
-		return "; `deliver` or `release` them"
+		return "`deliver` or `release` them"
 	}
-	return "; after Ctrl-C, `deliver` or `release` them"
+	return "after Ctrl-C, `deliver` or `release` them"
 }
 
 // unavailable are the errors whose cause may lie in the condition of the cluster.

@@ -52,8 +52,8 @@ func run(ctx context.Context, cmd *exec.Cmd, _ <-chan os.Signal, terms Terms) (c
 }
 
 // newJobObject returns a job object whose processes end when its handle is closed. No other process inherits the
-// handle, so that also happens if this process is killed. A process that asks to leave the job, as a daemon may, is
-// spared.
+// handle, so that also happens if this process is killed. No process may leave the job: if the job allowed that,
+// the bash of Git for Windows would start every program outside of it.
 func newJobObject() (windows.Handle, error) {
 	job, err := windows.CreateJobObject(nil, nil)
 	if err != nil {
@@ -70,7 +70,7 @@ func newJobObject() (windows.Handle, error) {
 // killOnClose is no local variable, because its address is passed as a number, which would not follow a growing stack.
 var killOnClose = windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION{
 	BasicLimitInformation: windows.JOBOBJECT_BASIC_LIMIT_INFORMATION{
-		LimitFlags: windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE | windows.JOB_OBJECT_LIMIT_BREAKAWAY_OK,
+		LimitFlags: windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE,
 	},
 }
 

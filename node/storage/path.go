@@ -27,6 +27,9 @@ func makeDir(path string) error {
 		return fmt.Errorf("%q does not exist, and its name %s: correct -data-dir or DATA_DIR, or create the directory yourself if the name is right", path, why)
 	}
 	parent := filepath.Dir(path)
+	if parent == path { // on Windows, a drive or a share that does not exist
+		return err
+	}
 	if err := makeDir(parent); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"runtime"
 	"slices"
 	"strconv"
 
@@ -85,13 +86,22 @@ func (c *Cluster) bind(s *slot, port int) (net.Listener, error) {
 		}
 	}
 	var err error
-	for range 10 { // the UDP port of the same number may be taken
+	for range portAttempts() {
 		var l net.Listener
 		if l, err = s.listen(0); err == nil {
 			return l, nil
 		}
 	}
 	return nil, fmt.Errorf("find a free port: %w", err)
+}
+
+// portAttempts returns how many free TCP ports are tried, because the UDP port of the same number may be taken. Windows
+// hands out TCP ports in sequence, and Hyper-V, which WSL and Docker use, reserves hundreds of UDP ports in a row.
+func portAttempts() int {
+	if runtime.GOOS == "windows" {
+		return 2000
+	}
+	return 10
 }
 
 // listen reserves a port and listens on it.

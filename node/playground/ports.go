@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"kv/node"
-	"kv/proto/dial"
+	netdial "kv/proto/dial" // the tests have a function named dial
 )
 
 // reservation reserves a port for a node, even while the node does not run. On Linux a bound socket
@@ -42,7 +42,7 @@ func (r *reservation) release() {
 
 // listen listens on the port.
 func (r *reservation) listen() (net.Listener, error) {
-	return new(dial.TCP).Listen(net.JoinHostPort(node.DefaultHost, strconv.Itoa(r.port)))
+	return new(netdial.TCP).Listen(net.JoinHostPort(node.DefaultHost, strconv.Itoa(r.port)))
 }
 
 // bindPorts listens on the two ports of a new node. They are those that a wiped node had before, so that

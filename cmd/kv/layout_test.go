@@ -66,7 +66,10 @@ var pure = map[string][]string{
 		"kv/node/clock", "kv/node/internal/lock", "kv/node/internal/pace", "kv/node/internal/slow",
 		"kv/proto/kv/v1", "kv/proto/kverr",
 	},
-	"kv/repl/line":   {"kv/proto/...", "kv/repl/internal/hostshell"},
+	"kv/repl/line": {"kv/proto/...", "kv/repl/internal/hostshell"},
+	"kv/repl/internal/judge": {
+		"kv/client", "kv/proto/fault", "kv/repl/command", "kv/repl/internal/lessonfile", "kv/repl/print",
+	},
 	"kv/repl/syntax": {},
 }
 

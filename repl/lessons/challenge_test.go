@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/node/testsched"
+	"kv/repl/internal/judge"
 )
 
 // ways has, for each challenge, a solution other than that of its file, and near misses.
@@ -81,23 +82,23 @@ func TestChallenges(t *testing.T) {
 			t.Parallel()
 			testsched.Virtual(t, func(t *testing.T) {
 				s, l := newPerson(t), named(ch.challenge)
-				for _, miss := range ways[l.name].misses {
-					s.types("learn " + l.name + "; " + miss)
+				for _, miss := range ways[l.Name].misses {
+					s.types("learn " + l.Name + "; " + miss)
 					time.Sleep(5 * time.Second)
 					if p := ProgressOf(s.session.Env.State); p.Done || !p.Challenge || p.Commands != "" {
 						t.Fatalf("after %s: %+v", miss, p)
 					}
 				}
 				s.types("learn skip")
-				if !ProgressOf(s.session.Env.State).Done || s.isDone(l.name) {
+				if !ProgressOf(s.session.Env.State).Done || s.isDone(l.Name) {
 					t.Fatalf("learn skip does not end the challenge, or marks it as done\n%s", &s.printed)
 				}
 				s.atPrompt()
-				s.types("learn " + l.name + "; " + ways[l.name].other)
+				s.types("learn " + l.Name + "; " + ways[l.Name].other)
 				s.awaits(l.closing())
-				s.types("learn " + l.name)
+				s.types("learn " + l.Name)
 				s.takes()
-				if !s.isDone(l.name) {
+				if !s.isDone(l.Name) {
 					t.Error("the challenge is not marked as done")
 				}
 			})
@@ -133,13 +134,13 @@ func TestOwnChallenge(t *testing.T) {
 			s.types("learn hint")
 		}
 		s.types("put c 1")
-		s.awaits(notReached)
+		s.awaits(judge.NotReached)
 		s.types("put c 2")
 		if remark := s.progress().Remark; remark != "" {
 			t.Errorf("after the next command, the page shows %q", remark)
 		}
 		s.types("put b 1; delete b; put a 1; delete a")
-		time.Sleep(2 * doubtAfter)
+		time.Sleep(2 * judge.DoubtAfter)
 		if p := ProgressOf(s.session.Env.State); p.Done || !strings.HasPrefix(p.Remark, "You have written b.") {
 			t.Fatalf("after a rule was broken: %+v", p)
 		}

@@ -3,12 +3,17 @@ package lessons
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/judge"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/internal/marks"
 	"kv/repl/internal/observe"
+	"kv/repl/internal/waiting"
 )
 
 // course is what a session knows about lessons.
@@ -22,7 +27,7 @@ type course struct {
 	interrupt atomic.Pointer[context.CancelFunc] // cancels the command that holds acting
 	// run is the lesson that is being taken. A finished one stays until the next one begins, or `learn stop`.
 	run  atomic.Pointer[run]
-	keys ledger
+	keys keyOwners
 }
 
 var (
@@ -32,10 +37,7 @@ var (
 	_ command.Expander = (*course)(nil)
 )
 
-var (
-	errNoLesson = errors.New("no lesson is running; `learn` lists the lessons")
-	errBusy     = errors.New("another `learn` command is still running")
-)
+var errBusy = errors.New("another `learn` command is still running")
 
 // act takes c.acting for a command until it calls done. The context ends with the session, too.
 func (c *course) act(ctx context.Context) (_ context.Context, done func(), _ error) {
@@ -49,22 +51,13 @@ func (c *course) act(ctx context.Context) (_ context.Context, done func(), _ err
 
 // obey does what `learn WORD` asks for. c.acting is held.
 func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, error) {
-	r, choice := c.run.Load(), choiceOf(word)
-	var change func(*turn) error
+	r, isChoice := c.run.Load(), lessonfile.ChoiceOf(word) != lessonfile.NoChoice
 	switch {
 	case word == "next":
 		return nil, c.beginNext(ctx, env)
 	case word == "stop":
 		return c.stop(ctx, env)
-	case word == "skip":
-		change = func(t *turn) error { return t.skip(ctx, env) }
-	case word == "back":
-		change = func(t *turn) error { return t.back(ctx, env) }
-	case word == "again":
-		change = func(t *turn) error { return t.again(ctx, env) }
-	case choice != noChoice:
-		change = func(t *turn) error { return t.answer(choice) }
-	default:
+	case !isChoice && !slices.Contains([]string{"skip", "back", "again"}, word):
 		step := c.firstStep
 		c.firstStep = 0
 		l, err := find(env, word)
@@ -72,15 +65,12 @@ func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, 
 			return nil, err
 		}
 		return nil, c.begin(ctx, env, l, step)
-	}
-	switch {
-	case r == nil && choice != noChoice:
-		return nil, command.NotFound("%v", errNoLesson)
+	case r == nil && isChoice:
+		return nil, command.NotFound("%v", judge.ErrNoLesson)
 	case r == nil:
-		return nil, errNoLesson
+		return nil, judge.ErrNoLesson
 	}
-	defer r.takeOver()()
-	return nil, change(r.current())
+	return nil, r.send(ctx, env, judge.Learn{Word: word, Person: env.Person(), Temporary: env.Playground.Temporary()})
 }
 
 // begin starts a lesson on a fresh or a repaired cluster, and plays it up to a step. That counts from 1, and 0 is the
@@ -88,9 +78,9 @@ func (c *course) obey(ctx context.Context, env *command.Env, word string) (any, 
 func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step int) error {
 	at := max(step-1, 0)
 	switch {
-	case l.challenge != nil:
+	case l.Challenge != nil:
 		at = 0
-	case at > len(l.steps):
+	case at > len(l.Steps):
 		env.Note("This lesson has no step %d, so it begins with step 1.", step)
 		at = 0
 	}
@@ -100,16 +90,16 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step in
 	if err != nil {
 		return err
 	}
-	r := newRun(ctx, c, env, bound, fresh)
-	if err := r.begin(ctx, at); err != nil {
-		r.close()
+	defer waiting.For(ctx, "until the lesson is prepared")()
+	played, err := c.playUpTo(ctx, env, bound, at, fresh)
+	if err != nil {
 		return err
 	}
 	if l.number > 0 {
 		c.reached = l
 	}
-	c.run.Store(r)
-	r.watch()
+	r := &run{course: c, env: env, lesson: bound, fresh: fresh}
+	r.start(ctx, judge.New(played.Lesson, at, env.Person(), time.Now()))
 	return nil
 }
 
@@ -124,27 +114,26 @@ func (c *course) beginNext(ctx context.Context, env *command.Env) error {
 	return c.begin(ctx, env, c.reached.next(), 0)
 }
 
-// current returns the step that the person is at, nil if no lesson is running or it is finished.
-func (c *course) current() *turn {
-	r := c.run.Load()
-	if r == nil {
-		return nil
+// current returns the lesson that is being taken and its state, or nil if there is none or it is finished.
+func (c *course) current() (*run, *judge.State) {
+	if r := c.run.Load(); r != nil {
+		if state := r.state.Load(); !state.Current().End {
+			return r, state
+		}
 	}
-	if t := r.current(); t.task != nil {
-		return t
-	}
-	return nil
+	return nil, nil
 }
 
 // hint returns the current step with what helps to do it.
-func (c *course) hint() (any, error) {
-	t := c.current()
-	if t == nil {
-		return nil, errNoLesson
+func (c *course) hint(ctx context.Context, env *command.Env) (any, error) {
+	if r, _ := c.current(); r != nil {
+		_ = r.send(ctx, env, judge.HintAsked{}) // it fails only if the lesson was stopped
 	}
-	t.run.mu.Lock()
-	defer t.run.mu.Unlock()
-	return page(t.lesson.task(t.at) + t.task.hint() + dim(t.wayBack())), nil
+	r, state := c.current()
+	if r == nil {
+		return nil, judge.ErrNoLesson
+	}
+	return page(r.bound().hint(state.Current())), nil
 }
 
 // end ends the lesson, if there is one. c.acting is held.
@@ -166,20 +155,22 @@ func (c *course) Close() {
 
 // Status shows the current step in the prompt.
 func (c *course) Status() string {
-	t := c.current()
+	r, state := c.current()
 	switch {
-	case t == nil:
+	case r == nil:
 		return ""
-	case t.lesson.challenge != nil:
+	case r.lesson.Challenge != nil:
 		return "challenge"
 	}
-	return "learn " + t.lesson.stepLabel(t.at)
+	return "learn " + r.lesson.stepLabel(state.Current().At)
 }
 
 // Expand lets a person answer a prediction with the letter alone.
 func (c *course) Expand(word string) string {
-	if t := c.current(); t == nil || t.step.prediction == nil || choiceOf(word) == noChoice {
+	r, state := c.current()
+	choice := lessonfile.ChoiceOf(word)
+	if r == nil || state.Current().Step.Prediction == nil || choice == lessonfile.NoChoice {
 		return ""
 	}
-	return answerWith(choiceOf(word))
+	return lessonfile.AnswerWith(choice)
 }

@@ -11,7 +11,7 @@ func TestOldNames(t *testing.T) {
 	old := "election split-vote no-quorum minority repair stale power-cut once race watch lease slow hand-over members snapshot"
 	for name := range strings.FieldsSeq(old) {
 		_, args, err := learn.Parse([]string{name}, nil)
-		if err != nil || !slices.ContainsFunc(all(), func(l *lesson) bool { return l.name == args[0] }) {
+		if err != nil || !slices.ContainsFunc(all(), func(l *lesson) bool { return l.Name == args[0] }) {
 			t.Errorf("learn %s is learn %q: %v", name, args, err)
 		}
 	}

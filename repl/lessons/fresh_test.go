@@ -14,6 +14,7 @@ import (
 	"kv/node/testsched"
 	"kv/repl/check"
 	"kv/repl/command"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/print"
 	"kv/repl/script"
 )
@@ -82,10 +83,10 @@ func (s *student) logs() string {
 func (s *student) takes() {
 	s.t.Helper()
 	l := s.lesson()
-	for i, step := range l.steps {
+	for i, step := range l.Steps {
 		s.awaits(l.task(i))
-		if step.prediction != nil {
-			s.types(letters[step.prediction.right : step.prediction.right+1])
+		if step.Prediction != nil {
+			s.types(strings.TrimPrefix(lessonfile.AnswerWith(step.Prediction.Right), "learn "))
 		}
 		s.does(step)
 	}
@@ -93,17 +94,17 @@ func (s *student) takes() {
 }
 
 // does types the commands of a step. It waits for the expectations, which stand for the time that a person takes.
-func (s *student) does(st step) {
+func (s *student) does(st lessonfile.Step) {
 	s.t.Helper()
-	for _, in := range st.script {
-		if in.role != act {
+	for _, in := range st.Script {
+		if in.Role != lessonfile.Act {
 			s.types(in.Text)
 			continue
 		}
-		if in.within > 0 {
+		if in.Within > 0 {
 			s.asks(in.Text)
 		}
-		s.follows(step{script: []instruction{in}})
+		s.follows(lessonfile.Step{Script: []lessonfile.Instruction{in}})
 	}
 }
 
@@ -235,16 +236,16 @@ func TestStarts(t *testing.T) {
 	testsched.Long(t)
 	testsched.Spread()
 	for _, l := range all() {
-		t.Run(l.name, func(t *testing.T) {
+		t.Run(l.Name, func(t *testing.T) {
 			s, times, first := newPerson(t), *starts, ""
-			hard := slices.Contains([]string{"log-repair", "old-log", "own-term", "lost-write", "false-log"}, l.name)
+			hard := slices.Contains([]string{"log-repair", "old-log", "own-term", "lost-write", "false-log"}, l.Name)
 			if hard {
 				times = *hardStarts
 			}
 			for i := range times {
 				s.atPrompt()
-				s.types("learn " + l.name)
-				if l.challenge == nil && !hard { // a follower may still lack the last write of the preparation
+				s.types("learn " + l.Name)
+				if l.Challenge == nil && !hard { // a follower may still lack the last write of the preparation
 					s.types("expect diff succeeds within 30s")
 				}
 				logs := s.logs()

@@ -13,6 +13,7 @@ import (
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -43,13 +44,13 @@ func writesIn(call *kvv1.Call) []write {
 		switch {
 		case put != nil:
 			lasts := certain && put.GetLease() == 0 && put.GetTtlMs() == 0
-			keys := only(string(put.GetKey()))
+			keys := lessonfile.Only(string(put.GetKey()))
 			all = append(all, write{keys: keys, value: sha256.Sum256(put.GetValue()), lasts: lasts})
 		case del.GetRange() != nil:
 			keys := client.Range{From: string(del.GetRange().GetFrom()), To: string(del.GetRange().GetTo())}
 			all = append(all, write{keys: keys, deletes: true, lasts: certain})
 		case del != nil:
-			all = append(all, write{keys: only(string(del.GetKey())), deletes: true, lasts: certain})
+			all = append(all, write{keys: lessonfile.Only(string(del.GetKey())), deletes: true, lasts: certain})
 		}
 	}
 	add(call.GetPut(), call.GetDelete())
@@ -59,15 +60,9 @@ func writesIn(call *kvv1.Call) []write {
 	return all
 }
 
-// only is the range of one key.
-func only(key string) client.Range { return client.Range{From: key, To: key + "\x00"} }
-
-// overlap reports whether two ranges have a key in common.
-func overlap(a, b client.Range) bool { return a.Contains(b.From) || b.Contains(a.From) }
-
-// ledger tells the keys of lessons from those of the user. A key is a lesson's if it has a value that a command of a
+// keyOwners tells the keys of lessons from those of the user. A key is a lesson's if it has a value that a command of a
 // lesson has sent, and the user has not written it since. Any other key is the user's, except those of `load`.
-type ledger struct {
+type keyOwners struct {
 	mu      sync.Mutex
 	lessons map[string][][sha256.Size]byte // guarded by mu; the hashes of the values that lessons have sent
 	// users are the keys that the user has written in this session. The nodes that still run may not have applied them.
@@ -75,7 +70,7 @@ type ledger struct {
 }
 
 // noting returns a context in which all commands count as a lesson's.
-func (k *ledger) noting(ctx context.Context) context.Context {
+func (k *keyOwners) noting(ctx context.Context) context.Context {
 	return withTap(ctx, func(call *kvv1.Call) func() {
 		writes := writesIn(call)
 		k.note(writes, true)
@@ -89,7 +84,7 @@ func (k *ledger) noting(ctx context.Context) context.Context {
 }
 
 // note notes the writes of a lesson, or else of the user. A write may take effect even if it has not succeeded.
-func (k *ledger) note(writes []write, byLesson bool) {
+func (k *keyOwners) note(writes []write, byLesson bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.lessons == nil {
@@ -98,7 +93,7 @@ func (k *ledger) note(writes []write, byLesson bool) {
 	for _, w := range writes {
 		key, happened := w.keys.From, w.succeeded && w.lasts
 		switch {
-		case w.deletes && happened && w.keys != only(key):
+		case w.deletes && happened && w.keys != lessonfile.Only(key):
 			maps.DeleteFunc(k.users, func(key string, _ [sha256.Size]byte) bool { return w.keys.Contains(key) })
 		case happened && (byLesson || w.deletes):
 			delete(k.users, key)
@@ -113,13 +108,13 @@ func (k *ledger) note(writes []write, byLesson bool) {
 
 // adopt counts a key as a lesson's if a command of the bound lesson writes that very value. The page offers the first
 // write of the first lesson to every visitor.
-func (k *ledger) adopt(l *lesson) {
-	for _, in := range l.instructions(len(l.steps)) {
-		if in.action.Name != "put" || len(in.action.Args) != 2 || strings.Contains(in.command, "$") {
+func (k *keyOwners) adopt(l *lesson) {
+	for _, in := range l.Instructions(len(l.Steps)) {
+		if in.Action.Name != "put" || len(in.Action.Args) != 2 || strings.Contains(in.Command, "$") {
 			continue
 		}
-		key, value := in.action.Args[0], sha256.Sum256([]byte(in.action.Args[1]))
-		k.note([]write{{keys: only(key), value: value}}, true)
+		key, value := in.Action.Args[0], sha256.Sum256([]byte(in.Action.Args[1]))
+		k.note([]write{{keys: lessonfile.Only(key), value: value}}, true)
 		k.mu.Lock()
 		if k.users[key] == value {
 			delete(k.users, key)
@@ -129,13 +124,13 @@ func (k *ledger) adopt(l *lesson) {
 }
 
 // forget is for a cluster that was replaced.
-func (k *ledger) forget() {
+func (k *keyOwners) forget() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.lessons, k.users = nil, nil
 }
 
-func (k *ledger) isUsers(kv client.KeyValue) bool {
+func (k *keyOwners) isUsers(kv client.KeyValue) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return !loadKey.MatchString(kv.Key) && !slices.Contains(k.lessons[kv.Key], sha256.Sum256(kv.Value))
@@ -145,7 +140,7 @@ var errNoNodeAnswers = errors.New("no node answers")
 
 // usersKeys returns the first keys of the user in some ranges, one more than a question names. It changes nothing, and
 // needs no majority: it asks the node that has applied the most.
-func (k *ledger) usersKeys(ctx context.Context, env *command.Env, ranges ...client.Range) ([]string, error) {
+func (k *keyOwners) usersKeys(ctx context.Context, env *command.Env, ranges ...client.Range) ([]string, error) {
 	type survey struct {
 		keys     []string
 		revision uint64

@@ -35,14 +35,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"unicode/utf8"
-
-	"github.com/fatih/color"
 
 	"kv/proto/textfile"
 	"kv/repl/command"
-	"kv/repl/print"
 )
 
 // Commands are the commands of this package.
@@ -69,7 +65,7 @@ var learn = &command.Command{
 	Words: func(context.Context, *command.Env, string) []string {
 		words := []string{"next", "hint", "skip", "back", "again", "stop"}
 		for _, l := range all() {
-			words = append(words, l.name)
+			words = append(words, l.Name)
 		}
 		return words
 	},
@@ -79,7 +75,7 @@ var learn = &command.Command{
 		case "":
 			return list(env), nil
 		case "hint":
-			return c.hint()
+			return c.hint(ctx, env)
 		}
 		ctx, done, err := c.act(ctx)
 		if err != nil {
@@ -144,84 +140,4 @@ func readFile(env *command.Env, name string) (string, error) {
 		env.Note("%s is not UTF-8, so its bytes are used as they are; save it as UTF-8.", name)
 	}
 	return string(text), nil
-}
-
-// page is a text with its own line breaks.
-type page string
-
-// Draw implements print.Drawer.
-func (p page) Draw(width int) string { return print.Paragraphs(p).Draw(width) }
-
-// margin is the least width of the column for labels.
-const margin = 5
-
-// block puts a label in the margin of a text.
-func block(label, text string) string {
-	label = print.Pad(label+" ", margin)
-	return label + strings.ReplaceAll(text, "\n", "\n"+strings.Repeat(" ", print.Width(label))) + "\n"
-}
-
-// heading returns what a lesson of the program is called, such as "lesson 2.5".
-func (l *lesson) heading() string {
-	if l.challenge != nil {
-		return "challenge of chapter " + l.place()
-	}
-	return "lesson " + l.place()
-}
-
-// handle returns the word by which a person starts a lesson of the program.
-func (l *lesson) handle() string {
-	if l.challenge != nil {
-		return l.name
-	}
-	return l.place()
-}
-
-// opening introduces a lesson.
-func (l *lesson) opening() string {
-	title, help := l.title, "`learn hint` helps, `learn skip` does the step, `learn stop` ends the lesson.\n"+
-		"`learn back` goes back one step, and `learn again` starts this step again."
-	if l.number > 0 {
-		title = strings.ToUpper(l.heading()[:1]) + l.heading()[1:] + ": " + title
-	}
-	if l.challenge != nil {
-		help = "`learn hint` gives a hint, `learn skip` a solution, and `learn stop` ends it.\n" +
-			"`learn again` starts it again."
-	}
-	return "\n" + color.New(color.Bold).Sprint(title) + "\n" + strings.TrimRight("\n"+l.goal, "\n") + "\n" +
-		print.Dim(help) + "\n"
-}
-
-// stepLabel returns the number of a step and that of all steps, such as "2/4".
-func (l *lesson) stepLabel(at int) string { return fmt.Sprintf("%d/%d", at+1, len(l.steps)) }
-
-// task says what to do in a step.
-func (l *lesson) task(at int) string {
-	s, label := l.steps[at], l.stepLabel(at)
-	if l.challenge != nil {
-		label = "Goal"
-	}
-	text := "\n" + block(color.CyanString(label), color.New(color.Bold).Sprint(s.task))
-	if s.prediction != nil {
-		text += s.prediction.offer()
-	}
-	return text
-}
-
-// closing ends a lesson, and offers the next.
-func (l *lesson) closing() string {
-	text := "The lesson is done.\n"
-	if l.challenge != nil {
-		text = "The challenge is over.\n"
-	}
-	if next := l.next(); next != nil {
-		name := next.heading()
-		if next.challenge != nil {
-			name = "the " + name
-		}
-		text += color.New(color.Bold).Sprintf("`learn next` starts %s: %s", name, next.title) + "\n"
-	} else if l.number > 0 {
-		text += "That was the end of the course. `chaos -for 20s` injects faults at random, but no lies.\n"
-	}
-	return text
 }

@@ -14,6 +14,7 @@ import (
 	"kv/repl/chaos"
 	"kv/repl/cluster"
 	"kv/repl/command"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/internal/transcript"
 	"kv/repl/keys"
 	"kv/repl/playground"
@@ -58,7 +59,7 @@ func (s *screen) Reset() {
 }
 
 // newStudent returns a student on a playground that keeps its data, so that lessons repair it.
-func newStudent(t *testing.T) *student { return newStudentOn(t, usualSize) }
+func newStudent(t *testing.T) *student { return newStudentOn(t, lessonfile.UsualSize) }
 
 func newStudentOn(t *testing.T, nodes int) *student {
 	s := &student{t: t, session: transcript.Start(t, table, nodes)}
@@ -71,12 +72,12 @@ func newStudentOn(t *testing.T, nodes int) *student {
 
 // newScriptFor returns a student who is no person, on a playground that suits a lesson.
 func newScriptFor(t *testing.T, l *lesson) *student {
-	if !strings.Contains(l.text, "\nlie ") {
-		return newStudentOn(t, l.nodes)
+	if !strings.Contains(l.Text, "\nlie ") {
+		return newStudentOn(t, l.Nodes)
 	}
 	s := newPerson(t) // only a temporary playground allows a lie
 	s.inScript()
-	if err := reset(t.Context(), s.session.Env, l.nodes); err != nil {
+	if err := reset(t.Context(), s.session.Env, l.Nodes); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -92,18 +93,18 @@ func (s *student) types(line string) {
 }
 
 // sees reports whether a step has goals, and all of them hold now.
-func (s *student) sees(st step) bool {
-	for _, in := range st.with(goal) {
-		if _, err := s.session.Ask(s.t.Context(), in.once); err != nil {
+func (s *student) sees(st lessonfile.Step) bool {
+	for _, in := range st.With(lessonfile.Goal) {
+		if _, err := s.session.Ask(s.t.Context(), in.Once); err != nil {
 			return false
 		}
 	}
-	return len(st.with(goal)) > 0
+	return len(st.With(lessonfile.Goal)) > 0
 }
 
 // lesson returns the lesson that is being taken, with the values of its variables.
 func (s *student) lesson() *lesson {
-	return command.Of[course](s.session.Env.State).run.Load().current().lesson
+	return command.Of[course](s.session.Env.State).run.Load().bound()
 }
 
 func (s *student) progress() *Progress { return ProgressOf(s.session.Env.State) }
@@ -133,28 +134,28 @@ func (s *student) saw(patterns ...string) {
 func TestLessons(t *testing.T) {
 	t.Parallel()
 	for _, l := range all() {
-		t.Run(l.name, func(t *testing.T) {
+		t.Run(l.Name, func(t *testing.T) {
 			t.Parallel()
 			run := testsched.Virtual
-			if strings.Contains(l.text, "expect check") { // times tie in virtual time, so a stale read could pass
+			if strings.Contains(l.Text, "expect check") { // times tie in virtual time, so a stale read could pass
 				run = func(t *testing.T, test func(*testing.T)) { test(t) }
 			}
 			run(t, func(t *testing.T) {
 				s := newScriptFor(t, l)
-				for _, st := range l.prepare {
+				for _, st := range l.Prepare {
 					s.types(st.Text)
 				}
-				for i, step := range l.steps {
+				for i, step := range l.Steps {
 					if s.sees(step) {
-						t.Errorf("step %d is done before its commands have run: %s", i+1, step.task)
+						t.Errorf("step %d is done before its commands have run: %s", i+1, step.Task)
 					}
-					for _, st := range step.script {
+					for _, st := range step.Script {
 						s.types(st.Text)
 					}
 				}
-				s.saw(shows[l.name]...)
-				s.types("learn " + l.name) // once more
-				if s.sees(s.lesson().steps[0]) {
+				s.saw(shows[l.Name]...)
+				s.types("learn " + l.Name) // once more
+				if s.sees(s.lesson().Steps[0]) {
 					t.Error("the second time, the first step is done before its commands have run")
 				}
 			})
@@ -198,14 +199,14 @@ func (s *student) awaits(text string) {
 }
 
 // follows types the commands of a step's hint.
-func (s *student) follows(st step) {
+func (s *student) follows(st lessonfile.Step) {
 	s.t.Helper()
-	if st.prediction != nil {
-		s.types(answerWith(0))
+	if st.Prediction != nil {
+		s.types(lessonfile.AnswerWith(0))
 	}
-	for _, in := range st.with(act) {
-		if code, _ := s.session.Run(s.t.Context(), in.command); (code != print.ExitOK) != in.fails() {
-			s.t.Fatalf("%s: exit code %d\n%s", in.command, code, &s.printed)
+	for _, in := range st.With(lessonfile.Act) {
+		if code, _ := s.session.Run(s.t.Context(), in.Command); (code != print.ExitOK) != in.Fails() {
+			s.t.Fatalf("%s: exit code %d\n%s", in.Command, code, &s.printed)
 		}
 	}
 }
@@ -221,10 +222,11 @@ func TestPerson(t *testing.T) {
 				s.atPrompt()
 				s.types("learn " + name)
 				l := s.lesson()
-				for i, step := range l.steps {
+				for i, step := range l.Steps {
 					s.awaits(l.task(i))
 					s.types("members; learn hint") // neither does the step
-					if got, want := strings.Join(s.session.Env.State.Status(), " "), fmt.Sprintf("learn %d/%d", i+1, len(l.steps)); got != want {
+					want := fmt.Sprintf("learn %d/%d", i+1, len(l.Steps))
+					if got := strings.Join(s.session.Env.State.Status(), " "); got != want {
 						t.Fatalf("the prompt shows %q, want %q", got, want)
 					}
 					s.follows(step)
@@ -245,7 +247,7 @@ func TestSlowReader(t *testing.T) {
 		for _, name := range []string{"write", "timeout", "log-repair", "old-log", "own-term"} {
 			s.types("learn " + name)
 			l := named(name)
-			for i, step := range l.steps {
+			for i, step := range l.Steps {
 				s.awaits(l.task(i))
 				time.Sleep(3 * time.Second)
 				if p := ProgressOf(s.session.Env.State); p.Step != i+1 {
@@ -267,9 +269,9 @@ func TestTypedAhead(t *testing.T) {
 		s.atPrompt()
 		s.types("learn race")
 		l := s.lesson()
-		for i, step := range l.steps {
-			if i < len(l.steps)-1 {
-				s.awaits(fmt.Sprintf("%d/%d", i+1, len(l.steps)))
+		for i, step := range l.Steps {
+			if i < len(l.Steps)-1 {
+				s.awaits(fmt.Sprintf("%d/%d", i+1, len(l.Steps)))
 			}
 			s.follows(step)
 		}
@@ -285,7 +287,7 @@ func TestDeliveriesTypedAhead(t *testing.T) {
 		s.atPrompt()
 		s.types("learn log-repair")
 		l := named("log-repair")
-		for _, step := range l.steps {
+		for _, step := range l.Steps {
 			s.follows(step)
 		}
 		s.awaits(l.closing())
@@ -356,47 +358,17 @@ func TestGoOnElsewhere(t *testing.T) {
 func TestTasks(t *testing.T) {
 	code, set := regexp.MustCompile("`[^`]*`"), regexp.MustCompile(`(?i)\bset\b`)
 	for _, l := range all() {
-		for _, s := range l.steps {
-			for _, in := range s.with(act) {
-				want := "`" + strings.TrimSuffix(in.command, " -y") + "`"
-				if l.challenge == nil && !strings.Contains(s.task, want) {
-					t.Errorf("%s:%d: the task lacks %s", l.name, s.line, want)
+		for _, s := range l.Steps {
+			for _, in := range s.With(lessonfile.Act) {
+				want := "`" + strings.TrimSuffix(in.Command, " -y") + "`"
+				if l.Challenge == nil && !strings.Contains(s.Task, want) {
+					t.Errorf("%s:%d: the task lacks %s", l.Name, s.Line, want)
 				}
 			}
-			if set.MatchString(code.ReplaceAllString(s.task, "")) {
-				t.Errorf("%s:%d: the task suggests the command set", l.name, s.line)
+			if set.MatchString(code.ReplaceAllString(s.Task, "")) {
+				t.Errorf("%s:%d: the task suggests the command set", l.Name, s.Line)
 			}
 		}
-	}
-}
-
-func TestParse(t *testing.T) {
-	for text, want := range map[string]string{
-		"# Title\nput a 1\n":                 "x.kv has no steps: a line that begins with ## says what to do",
-		"# Title\n## Do it.\n# Done.\n":      "x.kv:2: the step has no command",
-		"## Why?\n## [x] So.\n":              "x.kv:1: a prediction needs 2 to 9 choices, not 1",
-		"## Why?\n## [ ] A\n## [ ] B\n":      "x.kv:1: a prediction needs one choice that is marked [x], not 0",
-		"## Why?\n## [x] A\n## [X] B\n":      "x.kv:1: a prediction needs one choice that is marked [x], not 2",
-		"## [x] A\n## [ ] B\n":               "x.kv:1: the question is missing",
-		"## Why?\n## [x] A\n## [ ] B\nwhy\n": "x.kv:1: a prediction has no commands",
-		"## Do it.\nget 'a\n":                "x.kv: line 2: this quote is not closed",
-		"## Do it.\nexpect get a fails x y":  "x.kv:2: unexpected word",
-	} {
-		if _, err := parse("x.kv", text); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("parse(%q) = %v, want %s", text, err, want)
-		}
-	}
-	l, err := parse("07-x.kv", "#!/usr/bin/env -S kv playground -f\r\n# Title\n# Goal\n\nput a '\n# 1'\n## Do\n## it.\nget a -stale\nexpect get a fails\n# Done.\n\n# Remember\n## Look.\nexpect get a == 1 within 3s\n")
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := fmt.Sprintf("%s|%s|%s|%s", l.name, l.title, l.goal, l.prepare[0].Text)
-	for _, s := range l.steps {
-		got += fmt.Sprintf("|%s|%v|%v|%s", s.task, commandsOf(s.with(act)), commandsOf(s.with(goal)), s.explanation)
-	}
-	want := "x|Title|Goal|put a '\n# 1'|Do\nit.|[get a -stale]|[get a]|Done.\n\nRemember|Look.|[get a]|[]|"
-	if got != want {
-		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
 

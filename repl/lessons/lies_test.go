@@ -17,6 +17,7 @@ import (
 	"kv/node/testsched"
 	"kv/proto/fault"
 	"kv/proto/words"
+	"kv/repl/internal/lessonfile"
 )
 
 var (
@@ -70,7 +71,7 @@ var randomLines = []string{
 // randomLine returns one of randomLines for random nodes. Its writes fill a segment and cause a snapshot at times.
 func randomLine(random *rand.Rand) string {
 	write := fmt.Sprint("put city ", random.IntN(1000)) + strings.Repeat("; put large $large", 2*random.IntN(3))
-	n := random.Perm(usualSize)
+	n := random.Perm(lessonfile.UsualSize)
 	fill := strings.NewReplacer("WRITE", write, "A", nodes[n[0]], "B", nodes[n[1]], "C", nodes[n[2]])
 	commands := strings.Split(fill.Replace(randomLines[random.IntN(len(randomLines))]), "; ")
 	return strings.Join(slices.DeleteFunc(commands, func(string) bool { return random.IntN(12) == 0 }), "; ")
@@ -154,19 +155,19 @@ func (s *student) takesSlowly(reading time.Duration) string {
 	s.t.Helper()
 	l := s.lesson()
 	damage := ""
-	for i, st := range l.steps {
+	for i, st := range l.Steps {
 		s.awaits(l.task(i))
 		damage = s.damage()
-		if st.prediction != nil {
+		if st.Prediction != nil {
 			time.Sleep(reading)
-			s.types(answerWith(0))
+			s.types(lessonfile.AnswerWith(0))
 		}
-		for _, in := range st.with(act) {
+		for _, in := range st.With(lessonfile.Act) {
 			time.Sleep(reading + time.Millisecond) // `check` takes commands at one instant for concurrent
 			if s.progress().Step != i+1 {
-				s.t.Fatalf("step %d is done before %s has run\n%s", i+1, in.command, &s.printed)
+				s.t.Fatalf("step %d is done before %s has run\n%s", i+1, in.Command, &s.printed)
 			}
-			s.follows(step{script: []instruction{in}})
+			s.follows(lessonfile.Step{Script: []lessonfile.Instruction{in}})
 		}
 	}
 	s.awaits(l.closing())

@@ -38,9 +38,9 @@ func list(env *command.Env) any {
 	var lessons []summary
 	for _, l := range all() {
 		lessons = append(lessons, summary{
-			Number: l.number, Lesson: l.name, Title: l.title, Name: l.name, Steps: len(l.steps),
-			Position: l.position(), Done: slices.Contains(done, l.name),
-			Place: l.place(), Challenge: l.challenge != nil,
+			Number: l.number, Lesson: l.Name, Title: l.Title, Name: l.Name, Steps: len(l.Steps),
+			Position: l.position(), Done: slices.Contains(done, l.Name),
+			Place: l.place(), Challenge: l.Challenge != nil,
 		})
 	}
 	return lessons
@@ -59,7 +59,7 @@ const listRows = 22
 // many later ones as it can.
 func (c contents) Draw(width int) string {
 	first := slices.IndexFunc(c.chapters, func(ch Chapter) bool {
-		return slices.ContainsFunc(ch.items(), func(it Item) bool { return it.Name == c.open.name })
+		return slices.ContainsFunc(ch.items(), func(it Item) bool { return it.Name == c.open.Name })
 	})
 	for last := len(c.chapters) - 1; ; last-- {
 		var text string
@@ -67,7 +67,7 @@ func (c contents) Draw(width int) string {
 			text += ch.draw(first <= i && i <= last, width)
 		}
 		text += print.Wrap("Start one by its place or name. `learn -o plain` lists all titles.", width, 0) + "\n" +
-			print.Wrap(fmt.Sprintf("Next is `learn %s`: %s", c.open.handle(), c.open.title), width, 0)
+			print.Wrap(fmt.Sprintf("Next is `learn %s`: %s", c.open.handle(), c.open.Title), width, 0)
 		if last == first || strings.Count(text, "\n") < listRows {
 			return text
 		}

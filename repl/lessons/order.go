@@ -51,7 +51,7 @@ var order = func() []string {
 
 // named returns the lesson of the program that has a name, nil if there is none.
 func named(name string) *lesson {
-	return lessonWith(func(l *lesson) bool { return l.name == name })
+	return lessonWith(func(l *lesson) bool { return l.Name == name })
 }
 
 // placed returns the lesson of the program at a place such as 2.5, nil if there is none.
@@ -68,7 +68,7 @@ func lessonWith(property func(*lesson) bool) *lesson {
 }
 
 // position returns the place of a lesson of the program in the order, from 1.
-func (l *lesson) position() int { return slices.Index(order, l.name) + 1 }
+func (l *lesson) position() int { return slices.Index(order, l.Name) + 1 }
 
 // place returns the chapter and the position in it, such as 2.5. A challenge has only the chapter, and a lesson from a
 // file has no place.
@@ -77,10 +77,10 @@ func (l *lesson) place() string {
 		return ""
 	}
 	for i, c := range chapters {
-		if c.challenge == l.name {
+		if c.challenge == l.Name {
 			return strconv.Itoa(i + 1)
 		}
-		if at := slices.Index(c.lessons, l.name); at >= 0 {
+		if at := slices.Index(c.lessons, l.Name); at >= 0 {
 			return fmt.Sprintf("%d.%d", i+1, at+1)
 		}
 	}
@@ -107,5 +107,5 @@ func firstOpen(done []string) *lesson {
 	if len(open) == 0 {
 		return named(order[0])
 	}
-	return open[max(0, slices.IndexFunc(open, func(l *lesson) bool { return l.challenge == nil }))]
+	return open[max(0, slices.IndexFunc(open, func(l *lesson) bool { return l.Challenge == nil }))]
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/internal/marks"
 )
 
@@ -52,13 +53,13 @@ func Outline(s *command.State) []Chapter {
 }
 
 func (l *lesson) item(done []string) Item {
-	goal := l.goal
-	if l.challenge != nil {
-		goal = l.steps[0].task
+	goal := l.Goal
+	if l.Challenge != nil {
+		goal = l.Steps[0].Task
 	}
 	return Item{
-		Name: l.name, Place: l.place(), Title: l.title, Goal: goal, Minutes: l.minutes(), Nodes: l.nodes,
-		Done: slices.Contains(done, l.name),
+		Name: l.Name, Place: l.place(), Title: l.Title, Goal: goal, Minutes: l.minutes(), Nodes: l.Nodes,
+		Done: slices.Contains(done, l.Name),
 	}
 }
 
@@ -71,21 +72,21 @@ const (
 
 // minutes estimates how long a lesson takes, rounded up.
 func (l *lesson) minutes() int {
-	words, commands, each := len(strings.Fields(l.goal)), 0, perCommand
-	for _, s := range l.steps {
-		words += len(strings.Fields(s.question() + " " + s.explanation))
-		commands += max(1, len(s.with(act)))
+	words, commands, each := len(strings.Fields(l.Goal)), 0, perCommand
+	for _, s := range l.Steps {
+		words += len(strings.Fields(question(s) + " " + s.Explanation))
+		commands += max(1, len(s.With(lessonfile.Act)))
 	}
-	if l.challenge != nil {
+	if l.Challenge != nil {
 		each = perIdea
 	}
 	return int(math.Ceil((time.Duration(words)*perWord + time.Duration(commands)*each).Minutes()))
 }
 
 // question returns the task of a step with its choices, if it has any.
-func (s step) question() string {
-	if s.prediction == nil {
-		return s.task
+func question(s lessonfile.Step) string {
+	if s.Prediction == nil {
+		return s.Task
 	}
-	return s.task + "\n" + strings.Join(s.prediction.choices, "\n")
+	return s.Task + "\n" + strings.Join(s.Prediction.Choices, "\n")
 }

@@ -1,6 +1,7 @@
 package lessons
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/internal/marks"
 )
 
@@ -67,16 +69,16 @@ func TestOrder(t *testing.T) {
 	t.Parallel()
 	var names []string
 	for l := firstOpen(nil); l != nil && len(names) <= len(all()); l = l.next() {
-		names = append(names, l.name)
+		names = append(names, l.Name)
 	}
 	if len(names) != len(all()) || !slices.Equal(names, order) {
 		t.Errorf("the course has %q, but there are %d lessons", names, len(all()))
 	}
-	if l := firstOpen([]string{order[0], order[2]}); l.name != order[1] {
-		t.Errorf("the course goes on with %s", l.name)
+	if l := firstOpen([]string{order[0], order[2]}); l.Name != order[1] {
+		t.Errorf("the course goes on with %s", l.Name)
 	}
 	if l := firstOpen(chapters[0].lessons); l.place() != "2.1" {
-		t.Errorf("after a challenge that was left out, the course goes on with %s", l.name)
+		t.Errorf("after a challenge that was left out, the course goes on with %s", l.Name)
 	}
 	for i, row := range list(&command.Env{State: new(command.State)}).([]summary) {
 		if row.Number != i+1 || order[row.Position-1] != row.Name {
@@ -88,21 +90,26 @@ func TestOrder(t *testing.T) {
 // FuzzParse: each step of a lesson that is accepted can be shown and done.
 func FuzzParse(f *testing.F) {
 	f.Add(withPrediction)
-	f.Add(all()[0].text)
-	f.Add(withScenes)
+	f.Add(all()[0].Text)
+	f.Add(named("log-repair").Text)
 	f.Add(ownChallenge)
 	f.Fuzz(func(t *testing.T, text string) {
 		l, err := parse("x.kv", text)
 		if err != nil {
 			return
 		}
-		slipsInComments(text)
-		for i, s := range l.steps {
+		l.Slips(func(string) (*command.Parsed, error) { return nil, errors.ErrUnsupported })
+		for i, s := range l.Steps {
 			shown := l.task(i)
-			if l.challenge == nil && (s.prediction == nil) == (len(s.with(act)) == 0) {
+			if l.Challenge == nil && (s.Prediction == nil) == (len(s.With(lessonfile.Act)) == 0) {
 				t.Fatalf("step %d needs either commands or choices: %+v", i+1, s)
 			}
-			if p := s.prediction; p != nil && (!strings.Contains(shown, answerWith(p.right)) || p.verdict(p.right) == p.verdict(noChoice)) {
+			p := s.Prediction
+			if p == nil {
+				continue
+			}
+			isOffered := strings.Contains(shown, lessonfile.AnswerWith(p.Right))
+			if !isOffered || p.Verdict(p.Right) == p.Verdict(lessonfile.NoChoice) {
 				t.Fatalf("step %d cannot be answered:\n%s", i+1, shown)
 			}
 		}

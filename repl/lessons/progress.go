@@ -2,8 +2,12 @@ package lessons
 
 import (
 	"cmp"
+	"strings"
+	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/judge"
+	"kv/repl/internal/lessonfile"
 )
 
 // Progress is how far a session is in its lesson.
@@ -65,31 +69,69 @@ type Choice struct {
 	Command string `json:"command"`
 }
 
+// Scene is what a picture of the cluster should point out or leave out during a step.
+type Scene struct {
+	Marks []Mark `json:"marks"`
+	// Hide names what would give a prediction away: "commit" is commitIndex and the state of entries, and "data" is the
+	// keys and values of the nodes.
+	Hide []string `json:"hide"`
+	// Fields turns on the names of figure 2 of the Raft paper, such as votedFor and nextIndex.
+	Fields bool `json:"fields"`
+}
+
+// Mark connects words of a step with the log entries that meet all of its conditions.
+type Mark struct {
+	// Words occur in the explanation or the task, on one line; "" for none.
+	Words string `json:"words"`
+	// Members have the entry in their logs; empty for all.
+	Members []string `json:"members"`
+	// Key is that of a put; "" for any entry.
+	Key string `json:"key"`
+	// Term is 0 for any.
+	Term uint64 `json:"term"`
+	// Last: the entry is the last one of its log.
+	Last bool `json:"last"`
+}
+
 // ProgressOf returns the progress of a session, nil if it takes no lesson.
 func ProgressOf(s *command.State) *Progress {
 	r := command.Of[course](s).run.Load()
 	if r == nil {
 		return nil
 	}
-	return r.progress()
-}
-
-func (r *run) progress() *Progress {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	t, l := r.turn, r.turn.lesson
+	state := r.state.Load()
+	l, v := r.lesson, state.Current()
 	p := &Progress{
-		Name: l.name, Title: l.title, Number: l.number, Place: l.place(), Challenge: l.challenge != nil,
-		Step: t.at + 1, Steps: len(l.steps), Explanation: t.shown, Scene: l.scenes[t.at], Done: t.task == nil,
-		CanBack: t.at > 0 && l.challenge == nil, Solved: t.solved, Remark: t.remark, Waiting: r.waiting(),
+		Name: l.Name, Title: l.Title, Number: l.number, Place: l.place(), Challenge: l.Challenge != nil,
+		Step: v.At + 1, Steps: len(l.Steps), Explanation: v.Explanation, Scene: l.scenes[v.At], Done: v.End,
+		CanBack: v.At > 0 && l.Challenge == nil, Solved: v.Solved, Remark: v.Remark,
+		Waiting: state.Waiting(time.Now(), isPaused(r.env)),
 	}
 	if next := l.next(); next != nil {
-		p.Next, p.NextPlace = next.title, next.place()
+		p.Next, p.NextPlace = next.Title, next.place()
 	}
-	if !p.Done {
-		p.Text, p.Holds, p.OffPath = t.step.task, len(t.holds) > 0, t.offPath != ""
-		p.Remark = cmp.Or(t.remark, t.wayBack())
-		t.task.describe(p)
+	if !v.End {
+		p.describeStep(v)
 	}
 	return p
+}
+
+// describeStep adds what there is to do.
+func (p *Progress) describeStep(v judge.Visit) {
+	p.Text, p.Holds, p.OffPath, p.Remark = v.Step.Task, v.Holds(), v.OffPath != "", cmp.Or(v.Remark, v.WayBack())
+	switch {
+	case p.Challenge:
+		p.Explanation = strings.TrimSpace(p.Explanation + "\n\n" + strings.Join(v.Hints(), "\n\n"))
+	case v.Step.Prediction != nil:
+		p.Choices = new([]Choice)
+		for i, text := range v.Step.Prediction.Choices {
+			*p.Choices = append(*p.Choices, Choice{Text: text, Command: lessonfile.AnswerWith(i)})
+		}
+	default:
+		delivery := v.Delivery()
+		p.Commands, p.Delivery = strings.Join(commandsOf(v.Step.With(lessonfile.Act)), "; "), delivery.Command
+		if args := delivery.Action.Args; len(args) == 2 {
+			p.DeliveryFrom, p.DeliveryTo = args[0], args[1]
+		}
+	}
 }

@@ -21,9 +21,6 @@ const (
 // nodes are those that a lesson may begin with. It has the first three or all, and n1 is the leader.
 var nodes = []string{"n1", "n2", "n3", "n4", "n5"}
 
-// usualSize is the number of nodes of a lesson that does not ask for more, and after `learn stop`.
-const usualSize = 3
-
 const repaired = "All nodes are running, and n1 is the leader."
 
 // confirmRemoval asks before a lesson removes nodes that it does not use, except the leftovers of another lesson.

@@ -10,65 +10,42 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	conditions "kv/repl/internal/condition"
+	"kv/repl/internal/judge"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/internal/waiting"
-	"kv/repl/print"
 )
 
 // One mechanism starts a lesson, goes back, and leads out of every dead end: playUpTo.
 
-// returnTo plays the lesson again up to a step, and shows that step.
-func (r *run) returnTo(ctx context.Context, env *command.Env, at int) error {
-	if err := r.replay(ctx, env, at, ""); err != nil {
-		return err
+func (r *run) askConsent(learner *call, e judge.AskConsent) judge.Consented {
+	if e.Reason != "" {
+		learner.notify(e.Reason)
 	}
-	r.print(r.current().announcement())
-	return nil
+	fresh, err := r.course.consentToReplay(learner.ctx, learner.env, r)
+	return judge.Consented{Fresh: fresh, Err: err}
 }
 
-// replay starts the lesson again, and plays it up to a step. It first asks about the user's keys, and returns
-// command.ErrDeclined after a no. reason is a sentence that says why, or "" if the person has asked for it.
-func (r *run) replay(ctx context.Context, env *command.Env, at int, reason string) error {
-	if reason != "" {
-		_ = env.Print(page(print.Dim(reason))) // the next answer meets the same error
+func (r *run) replay(learner *call, e judge.Replay) judge.Replayed {
+	if learner.env.Person() {
+		learner.notify(e.Notice)
 	}
-	fresh, err := r.course.consentToReplay(ctx, env, r)
+	defer waiting.For(learner.ctx, "until the lesson has reached that step")()
+	l, err := r.course.playUpTo(learner.ctx, learner.env, r.lesson, e.At, e.Fresh)
 	if err != nil {
-		return err
+		return judge.Replayed{Err: err}
 	}
-	doing := fmt.Sprintf("Playing the lesson again up to step %d.", at+1)
-	if r.lesson.challenge != nil {
-		doing = "Starting the challenge again."
-	}
-	if env.Person() {
-		_ = env.Print(page(print.Dim(doing)))
-	}
-	r.setReplaying(doing)
-	defer r.setReplaying("")
-	defer waiting.For(ctx, "until the lesson has reached that step")()
-	l, err := r.course.playUpTo(ctx, env, r.lesson, at, fresh)
-	if err != nil {
-		r.current().lose()
-		return err
-	}
-	r.enter(newTurn(r, l, at, l.textBefore(at), newPath()))
-	return nil
-}
-
-func (r *run) setReplaying(text string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.replaying = text
+	return judge.Replayed{Lesson: l.Lesson}
 }
 
 // playUpTo gives a bound lesson a fresh or else a repaired cluster. Then it runs the preparation and the steps before
 // one, and prints nothing. It returns the lesson with the values of its variables.
 func (c *course) playUpTo(ctx context.Context, env *command.Env, l *lesson, at int, fresh bool) (*lesson, error) {
-	if err := c.renew(ctx, env, l.nodes, fresh); err != nil {
+	if err := c.renew(ctx, env, l.Nodes, fresh); err != nil {
 		return nil, err
 	}
 	ctx = c.keys.noting(ctx)
-	preparation := l.prepare
-	for fresh && len(preparation) > 0 && preparation[0].action.Name == "delete" && !preparation[0].expects {
+	preparation := l.Prepare
+	for fresh && len(preparation) > 0 && preparation[0].Action.Name == "delete" && !preparation[0].Expects {
 		preparation = preparation[1:] // it would only add an entry that nothing explains
 	}
 	env.History.Reset() // `check` is about this lesson
@@ -78,10 +55,10 @@ func (c *course) playUpTo(ctx context.Context, env *command.Env, l *lesson, at i
 		err = fmt.Errorf("prepare the lesson: %w", err)
 		return nil, kverr.Advise(err, "Faults may be left. Starting a lesson ends them.")
 	}
-	l = l.bind(env, l.constants(env))
-	for i, s := range l.steps[:at] {
+	l = l.bind(env, l.Constants(env.Value))
+	for i, s := range l.Steps[:at] {
 		sleep(ctx, time.Millisecond) // in virtual time, `check` would otherwise take two steps for concurrent
-		if err := playAll(ctx, env, s.script, true); err != nil {
+		if err := playAll(ctx, env, s.Script, true); err != nil {
 			return nil, fmt.Errorf("play step %d of the lesson: %w", i+1, err)
 		}
 	}
@@ -89,16 +66,16 @@ func (c *course) playUpTo(ctx context.Context, env *command.Env, l *lesson, at i
 }
 
 // playAll runs the instructions of the preparation or of a step, without the waits that have no effect.
-func playAll(ctx context.Context, env *command.Env, script []instruction, ofStep bool) error {
+func playAll(ctx context.Context, env *command.Env, script []lessonfile.Instruction, ofStep bool) error {
 	for _, in := range script {
 		// Later steps rely on no answer that the person only looks at, unless the lesson waits for it.
-		onlyLooks := ofStep && in.role == act && !in.action.changes() && in.within == 0
+		onlyLooks := ofStep && in.Role == lessonfile.Act && !in.Action.Changes() && in.Within == 0
 		var err error
 		switch {
-		case onlyLooks && in.fails() && in.action.Name == "get": // it would wait for the timeout of the client
+		case onlyLooks && in.Fails() && in.Action.Name == "get": // it would wait for the timeout of the client
 		case onlyLooks:
 			_, _ = env.Ask(ctx, in.Text)
-		case in.fails() && in.action.Name == "put" && in.within == 0:
+		case in.Fails() && in.Action.Name == "put" && in.Within == 0:
 			err = writeInVain(ctx, env, in)
 		default:
 			_, err = env.Ask(ctx, in.Text)
@@ -107,7 +84,7 @@ func playAll(ctx context.Context, env *command.Env, script []instruction, ofStep
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case err != nil && env.Person():
-			return fmt.Errorf("line %d: %s", in.Line, in.failure(err))
+			return fmt.Errorf("line %d: %s", in.Line, failure(in, err))
 		case err != nil:
 			return fmt.Errorf("%s: %w", in.Text, err)
 		}
@@ -121,9 +98,9 @@ const settleTime = 100 * time.Millisecond
 // writeInVain runs a put that is expected to fail. A script waits seconds for the timeout of the client. This ends the
 // put as soon as more time would change nothing: when it has reached a log while messages are held, or if no majority
 // runs.
-func writeInVain(ctx context.Context, env *command.Env, in instruction) error {
+func writeInVain(ctx context.Context, env *command.Env, in lessonfile.Instruction) error {
 	p := env.Playground
-	node := in.action.Flags["at"]
+	node := in.Action.Flags["at"]
 	if node == "" {
 		node = p.Leader()
 	}

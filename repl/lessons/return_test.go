@@ -12,6 +12,8 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
+	"kv/repl/internal/judge"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/print"
 )
 
@@ -24,7 +26,7 @@ func asPerson(t *testing.T, test func(s *student)) {
 // tries runs a line that may fail, and gives the course the time to judge it.
 func (s *student) tries(line string) {
 	s.session.Run(s.t.Context(), line)
-	time.Sleep(2 * stepWait)
+	time.Sleep(2 * judge.StepWait)
 }
 
 // isAt fails unless the lesson is at a step, which counts from 1.
@@ -304,7 +306,7 @@ func TestFirstStep(t *testing.T) {
 // TestCopy: a copy of a lesson behaves as the original does.
 func TestCopy(t *testing.T) {
 	for _, name := range []string{"race", "old-log"} {
-		file := lessonFile(t, "copy.kv", named(name).text)
+		file := lessonFile(t, "copy.kv", named(name).Text)
 		t.Run(name, func(t *testing.T) {
 			asPerson(t, func(s *student) {
 				var seen []string
@@ -353,8 +355,8 @@ func TestSlips(t *testing.T) {
 		}
 		for _, l := range all() {
 			env := s.session.Env
-			if slips := slices.Concat(slipsInComments(l.text), l.bind(env, nil).slipsInCommands(env)); slips != nil {
-				s.t.Errorf("%s: %v", l.name, slips)
+			if slips := l.bind(env, nil).Slips(env.Parse); slips != nil {
+				s.t.Errorf("%s: %v", l.Name, slips)
 			}
 		}
 	})
@@ -398,11 +400,11 @@ func TestFulfils(t *testing.T) {
 				[]string{"put a 1", "set x = put a 1 -ttl 1", "set y = put a 1", "set x 1"},
 			},
 		} {
-			wanted, _ := parseAction(s.session.Env, c.wanted)
+			wanted, _ := lessonfile.ParseAction(s.session.Env.Parse, c.wanted)
 			for _, text := range slices.Concat(c.same, c.different) {
-				typed, err := parseAction(s.session.Env, text)
-				if err != nil || typed.fulfils(wanted) != slices.Contains(c.same, text) {
-					s.t.Errorf("%s for %s: %t, %v", text, c.wanted, typed.fulfils(wanted), err)
+				typed, err := lessonfile.ParseAction(s.session.Env.Parse, text)
+				if err != nil || typed.Fulfils(wanted) != slices.Contains(c.same, text) {
+					s.t.Errorf("%s for %s: %t, %v", text, c.wanted, typed.Fulfils(wanted), err)
 				}
 			}
 		}
@@ -413,41 +415,30 @@ func TestFulfils(t *testing.T) {
 // slowest of these times.
 func BenchmarkBack(b *testing.B) {
 	s := newPersonOn(b, nil)
-	r := command.Of[course](s.session.Env.State)
+	c := command.Of[course](s.session.Env.State)
 	var times []time.Duration
 	for b.Loop() {
 		for _, l := range all() {
 			s.atPrompt()
-			s.session.Run(b.Context(), "learn "+l.name)
-			var line []time.Duration
-			for at := range l.steps {
-				run := r.run.Load()
-				run.unwatch()
+			c.firstStep = len(l.Steps) + 1
+			s.types("learn " + l.Name)
+			back := "learn back"
+			if l.Challenge != nil {
+				back = "learn again"
+			}
+			line := make([]time.Duration, len(l.Steps))
+			for at := range slices.Backward(l.Steps) {
 				began := time.Now()
-				if err := run.returnTo(b.Context(), new(*s.session.Env), at); err != nil {
-					b.Fatalf("%s, step %d: %v", l.name, at+1, err)
-				}
-				line = append(line, time.Since(began).Round(10*time.Millisecond))
+				s.types(back)
+				line[at] = time.Since(began).Round(10 * time.Millisecond)
 			}
 			times = append(times, line...)
 			if testing.Verbose() {
-				fmt.Println(l.name, line)
+				fmt.Println(l.Name, line)
 			}
 		}
 	}
 	slices.Sort(times)
 	b.ReportMetric(times[len(times)/2].Seconds(), "s/median-step")
 	b.ReportMetric(times[len(times)-1].Seconds(), "s/slowest-step")
-}
-
-// BenchmarkParse reads a lesson of 1.5 MB that consists of long comments, tasks and hints.
-func BenchmarkParse(b *testing.B) {
-	text := strings.Repeat("# a comment\n", 50_000) + strings.Repeat("## a task\n", 50_000) +
-		"#: goal leader\n#: hint A\n" + strings.Repeat("#:   hint\n", 40_000)
-	b.SetBytes(int64(len(text)))
-	for b.Loop() {
-		if _, err := parse("x.kv", text); err != nil {
-			b.Fatal(err)
-		}
-	}
 }

@@ -2,157 +2,80 @@ package lessons
 
 import (
 	"context"
-	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"kv/repl/command"
+	"kv/repl/internal/judge"
 	"kv/repl/internal/slowmotion"
-	"kv/repl/internal/waiting"
 )
 
-// pause is the time between two looks whether a step is done.
-const pause = 200 * time.Millisecond
-
-// run is a lesson that is being taken. While a person reads or types, a goroutine looks whether the current step is
-// done, and another one says what kv is waiting for.
+// run is a lesson that is being taken. Its loop is the only goroutine that changes the state. All others send it
+// events, and read what it has published.
 type run struct {
 	course *course
 	env    *command.Env // of the command that began the lesson
 	lesson *lesson      // without the values of its variables
 	fresh  bool         // it has begun on a fresh cluster
-	ctx    context.Context
+
+	ctx    context.Context // ends when the run is closed
 	cancel context.CancelFunc
-	wake   chan struct{} // makes the goroutine look at once
+	calls  chan *call
+	ended  chan struct{} // closed when the loop has ended
 
-	endWatch func() // guarded by course.acting; ends the goroutine that looks
-
-	mu        sync.Mutex // also guards what the turns and their tasks change
-	turn      *turn      // guarded by mu; never nil once the run has begun
-	watched   bool       // guarded by mu; the person takes the steps, and no `learn` command does
-	replaying string     // guarded by mu; says to which step the lesson is being played, or is ""
-	left      []string   // guarded by mu; the nodes that were there when the lesson was finished
+	state atomic.Pointer[judge.State]
+	left  atomic.Pointer[[]string] // the nodes that were there when the lesson was finished
 }
 
-// newRun returns a run that has not begun. It lasts longer than ctx.
-func newRun(ctx context.Context, c *course, env *command.Env, l *lesson, fresh bool) *run {
-	r := &run{course: c, env: env, lesson: l, fresh: fresh, wake: make(chan struct{}, 1), endWatch: func() {}}
-	r.ctx, r.cancel = context.WithCancel(c.keys.noting(context.WithoutCancel(ctx)))
-	return r
+// call is a command that has sent an event, and waits for its release.
+type call struct {
+	ctx      context.Context
+	env      *command.Env
+	event    judge.Event
+	released chan error // buffered by one
 }
 
-// begin gets the cluster ready for a step, and shows that step.
-func (r *run) begin(ctx context.Context, at int) error {
-	defer waiting.For(ctx, "until the lesson is prepared")()
-	l, err := r.course.playUpTo(ctx, r.env, r.lesson, at, r.fresh)
-	if err != nil {
-		return err
-	}
-	t := newTurn(r, l, at, l.textBefore(at), newPath())
-	r.enter(t)
-	r.print(l.opening() + t.announcement())
-	if r.env.Person() {
-		go r.narrate()
-	}
-	return nil
+// start shows the first step, makes the run that of its course, and starts the loop. The run lasts longer than ctx.
+func (r *run) start(ctx context.Context, state judge.State) {
+	r.ctx, r.cancel = context.WithCancel(r.course.keys.noting(context.WithoutCancel(ctx)))
+	r.calls, r.ended = make(chan *call), make(chan struct{})
+	r.publish(state)
+	r.print(r.bound().opening() + r.bound().announcement(state.Current()))
+	r.course.run.Store(r)
+	l := &loop{run: r, callers: make(map[int]*call), results: make(chan judge.Event)}
+	go l.serve()
 }
 
-// enter makes a turn the current one, and returns what was typed ahead in the last one.
-func (r *run) enter(t *turn) (ahead []*deed) {
-	names := r.env.Playground.Names()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.turn != nil {
-		close(r.turn.over)
-		ahead = slices.Clone(r.turn.ahead)
-	}
-	r.turn = t
-	if t.task == nil {
-		r.left = names
-	}
-	slowmotion.Of(r.env).SetImpatient(t.needsTimeouts())
-	return ahead
-}
-
-func (r *run) current() *turn {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.turn
-}
-
-// leftovers returns the nodes that the lesson uses or has left, which another lesson may remove without a question.
-func (r *run) leftovers() []string {
-	if r == nil {
-		return nil
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	used := slices.Concat(r.left, nodes[:r.lesson.nodes])
-	for _, in := range r.lesson.instructions(len(r.lesson.steps)) {
-		if in.action.Name == "add" {
-			used = append(used, in.action.Args...)
-		}
-	}
-	return used
-}
-
-// watch starts the goroutine that looks, if there is a person. In a script, `learn skip` takes the steps.
-func (r *run) watch() {
-	if !r.env.Person() {
-		return
-	}
-	ctx, cancel := context.WithCancel(r.ctx)
-	ended := make(chan struct{})
-	r.endWatch = func() { cancel(); <-ended }
-	r.setWatched(true)
-	go func() {
-		defer close(ended)
-		for t := r.current(); t.task != nil && ctx.Err() == nil; t = r.current() {
-			if t.isDone(ctx) {
-				t.finish(noChoice)
-				continue
-			}
-			select {
-			case <-time.After(pause):
-			case <-r.wake:
-			case <-ctx.Done():
-			}
-		}
-	}()
-}
-
-// unwatch ends that goroutine.
-func (r *run) unwatch() {
-	r.endWatch()
-	r.setWatched(false)
-}
-
-func (r *run) setWatched(watched bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.watched = watched
-}
-
-// takeOver lets a `learn` command take the steps in place of the person, until giveBack is called.
-func (r *run) takeOver() (giveBack func()) {
-	r.unwatch()
-	return r.watch
-}
-
-// lookNow makes the goroutine look without its pause.
-func (r *run) lookNow() {
+// send hands an event of a command to the loop, and returns when the command is released, or the run is closed.
+func (r *run) send(ctx context.Context, env *command.Env, event judge.Event) error {
+	c := &call{ctx: ctx, env: env, event: event, released: make(chan error, 1)}
 	select {
-	case r.wake <- struct{}{}:
-	default:
+	case r.calls <- c:
+		return <-c.released
+	case <-r.ended:
+		return judge.ErrNoLesson
 	}
 }
 
-// close ends the run. The cluster stays as it is.
+// close ends the run, and waits for its effects. The cluster stays as it is.
 func (r *run) close() {
 	r.cancel()
-	r.unwatch()
+	<-r.ended
 	slowmotion.Of(r.env).SetImpatient(false)
 }
+
+// publish makes a state the one that all goroutines see.
+func (r *run) publish(state judge.State) {
+	old, visit := r.state.Load(), state.Current()
+	if visit.End && (old == nil || !old.Current().End) {
+		r.left.Store(new(r.env.Playground.Names()))
+	}
+	slowmotion.Of(r.env).SetImpatient(visit.NeedsTimeouts())
+	r.state.Store(&state)
+}
+
+// bound returns the lesson with the values of its variables.
+func (r *run) bound() *lesson { return r.lesson.with(r.state.Load().Lesson) }
 
 // print prints a text above the line that the person types.
 func (r *run) print(text string) {
@@ -161,4 +84,67 @@ func (r *run) print(text string) {
 		return
 	}
 	_ = r.env.Print(page(text)) // the next answer meets the same error
+}
+
+// loop is what only the goroutine of a run uses. That goroutine waits for nothing but the next event: each effect that
+// takes time runs in a goroutine of its own.
+type loop struct {
+	*run
+	callers    map[int]*call // the commands that are not released yet
+	lastCaller int
+	learner    *call // the last `learn` command, in whose session its effects run
+
+	results     chan judge.Event
+	running     int // how many effects have not sent their result
+	stopLooking context.CancelFunc
+}
+
+// serve handles events until the run is closed and all of its effects have ended.
+func (l *loop) serve() {
+	defer close(l.ended)
+	var ticks <-chan time.Time
+	if l.env.Person() {
+		ticker := time.NewTicker(judge.LookEvery)
+		defer ticker.Stop()
+		ticks = ticker.C
+		l.handle(judge.TimePassed{}, 0)
+	}
+	for closed := l.ctx.Done(); closed != nil || l.running > 0; {
+		select {
+		case c := <-l.calls:
+			l.lastCaller++
+			l.callers[l.lastCaller] = c
+			if _, isLearn := c.event.(judge.Learn); isLearn {
+				l.learner = c
+			}
+			l.handle(c.event, l.lastCaller)
+		case event := <-l.results:
+			l.running--
+			l.handle(event, 0)
+		case <-ticks:
+			l.handle(judge.TimePassed{}, 0)
+		case <-closed:
+			closed, ticks = nil, nil
+		}
+	}
+	for _, c := range l.callers {
+		c.released <- judge.ErrNoLesson
+	}
+}
+
+// handle publishes the state after an event before it begins the effects. So the page is never behind the terminal.
+func (l *loop) handle(event judge.Event, caller int) {
+	state, effects := judge.Next(*l.state.Load(), judge.Input{
+		Event: event, Caller: caller, Now: time.Now(), Paused: isPaused(l.env), Situation: situationOf(l.env),
+	})
+	l.publish(state)
+	for _, effect := range effects {
+		l.begin(effect)
+	}
+}
+
+// background runs an effect that takes time, and hands its result to the loop.
+func (l *loop) background(effect func() judge.Event) {
+	l.running++
+	go func() { l.results <- effect() }()
 }

@@ -9,6 +9,8 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/judge"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/internal/waiting"
 )
@@ -47,10 +49,27 @@ func (c *course) clearTheWay(ctx context.Context, env *command.Env, l *lesson) (
 	return fresh, nil
 }
 
+// leftovers returns the nodes that the lesson uses or has left, which another lesson may remove without a question.
+func (r *run) leftovers() []string {
+	if r == nil {
+		return nil
+	}
+	used := slices.Clone(nodes[:r.lesson.Nodes])
+	if left := r.left.Load(); left != nil {
+		used = append(used, *left...)
+	}
+	for _, in := range r.lesson.Instructions(len(r.lesson.Steps)) {
+		if in.Action.Name == "add" {
+			used = append(used, in.Action.Args...)
+		}
+	}
+	return used
+}
+
 // lies reports whether a bound lesson lets a node lie, which may destroy any key.
 func (l *lesson) lies() bool {
-	isLie := func(in instruction) bool { return in.action.Name == "lie" }
-	return slices.ContainsFunc(l.instructions(len(l.steps)), isLie)
+	isLie := func(in lessonfile.Instruction) bool { return in.Action.Name == "lie" }
+	return slices.ContainsFunc(l.Instructions(len(l.Steps)), isLie)
 }
 
 // hasLied reports whether a node of the cluster has lied. No repair undoes the damage of that.
@@ -106,10 +125,10 @@ func (c *course) mayReset(ctx context.Context, env *command.Env, why string, uns
 // consentToRepair asks before a bound lesson runs on the cluster as it is, if that removes nodes or overwrites keys of
 // the user. It returns command.ErrDeclined if the person keeps their keys.
 func (c *course) consentToRepair(ctx context.Context, env *command.Env, l *lesson, leftovers []string) error {
-	if err := confirmRemoval(env, l.nodes, leftovers); err != nil {
+	if err := confirmRemoval(env, l.Nodes, leftovers); err != nil {
 		return err
 	}
-	written := l.writtenKeys()
+	written := l.WrittenKeys()
 	if !env.Person() || len(written) == 0 {
 		return nil
 	}
@@ -128,11 +147,11 @@ func (c *course) consentToRepair(ctx context.Context, env *command.Env, l *lesso
 func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
 	r := c.run.Load()
 	if r == nil {
-		return nil, errNoLesson
+		return nil, judge.ErrNoLesson
 	}
 	fresh := hasLied(env) && c.mayReset(ctx, env, "A node has lied, so only a new cluster is sure to be healthy.", nil)
-	if !fresh && c.current() == nil { // the user may have added nodes since the end of the lesson
-		if err := confirmRemoval(env, usualSize, r.leftovers()); err != nil {
+	if !fresh && r.state.Load().Current().End { // the user may have added nodes since the end of the lesson
+		if err := confirmRemoval(env, lessonfile.UsualSize, r.leftovers()); err != nil {
 			return nil, err
 		}
 	}
@@ -142,7 +161,7 @@ func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
 	if fresh {
 		answer = replaced + " " + answer
 	}
-	return answer, c.renew(ctx, env, usualSize, fresh)
+	return answer, c.renew(ctx, env, lessonfile.UsualSize, fresh)
 }
 
 const replaced = "A node had lied, so kv has replaced the cluster by an empty one."
@@ -156,11 +175,11 @@ func (r *run) leaveHealthy() string {
 	const damaged = "A lie has damaged the cluster; `learn stop` replaces it."
 	if r.env.Person() {
 		own, err := r.course.keys.usersKeys(r.ctx, r.env, client.Prefix(""))
-		if r.lesson.challenge != nil || err != nil || len(own) > 0 {
+		if r.lesson.Challenge != nil || err != nil || len(own) > 0 {
 			return damaged
 		}
 	}
-	if err := r.course.renew(r.ctx, new(*r.env), usualSize, true); err != nil {
+	if err := r.course.renew(r.ctx, new(*r.env), lessonfile.UsualSize, true); err != nil {
 		return damaged
 	}
 	return replaced

@@ -14,6 +14,7 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
+	"kv/repl/internal/lessonfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -30,11 +31,11 @@ func TestWanderingStudent(t *testing.T) {
 	t.Parallel()
 	sample := []string{"write", "election", "race"}
 	for _, l := range all() {
-		if *seeds == 0 && !slices.Contains(sample, l.name) {
+		if *seeds == 0 && !slices.Contains(sample, l.Name) {
 			continue
 		}
 		for seed := *firstSeed; seed < *firstSeed+max(*seeds, 1); seed++ {
-			t.Run(fmt.Sprintf("%s/%d", l.name, seed), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s/%d", l.Name, seed), func(t *testing.T) {
 				t.Parallel()
 				testsched.Virtual(t, func(t *testing.T) { newWanderer(t, l, seed).takes(l) })
 			})
@@ -145,8 +146,8 @@ func (w *wanderer) presses(line string) {
 }
 
 func (w *wanderer) takes(l *lesson) {
-	w.presses("learn " + l.name)
-	for at := w.random.IntN(len(l.steps)); w.progress().Step <= at; {
+	w.presses("learn " + l.Name)
+	for at := w.random.IntN(len(l.Steps)); w.progress().Step <= at; {
 		w.goesOn()
 	}
 	if !w.progress().Done {
@@ -175,7 +176,7 @@ func (w *wanderer) takes(l *lesson) {
 func (w *wanderer) goesOn() {
 	w.t.Helper()
 	p := w.progress()
-	st := w.lesson().steps[p.Step-1]
+	st := w.lesson().Steps[p.Step-1]
 	switch {
 	case p.Choices != nil:
 		w.presses((*p.Choices)[w.random.IntN(len(*p.Choices))].Command)
@@ -183,7 +184,7 @@ func (w *wanderer) goesOn() {
 		w.presses("learn skip")
 	case p.Challenge:
 		w.presses("learn again")
-		for _, in := range st.script {
+		for _, in := range st.Script {
 			w.typesOrAwaits(in)
 		}
 		if !w.waitsFor(time.Minute, func() bool { return w.progress().Solved || !w.isOf(p) }) {
@@ -191,14 +192,14 @@ func (w *wanderer) goesOn() {
 		}
 	case p.OffPath || !w.typesStep(p, st):
 		w.presses("learn again")
-		if !w.typesStep(p, w.lesson().steps[p.Step-1]) {
+		if !w.typesStep(p, w.lesson().Steps[p.Step-1]) {
 			w.fails("the commands of step %d do not do it after learn again", p.Step)
 		}
 	}
 	if w.isOf(p) {
 		w.fails("step %d has not ended", p.Step)
 	}
-	w.verifies(w.lesson().steps[p.Step-1])
+	w.verifies(w.lesson().Steps[p.Step-1])
 	time.Sleep(500 * time.Millisecond) // they read
 }
 
@@ -206,9 +207,9 @@ func (w *wanderer) goesOn() {
 func (w *wanderer) isOf(p *Progress) bool { return w.progress().Step == p.Step }
 
 // typesOrAwaits types an instruction of a solution. In place of an expectation, the student looks at the nodes.
-func (w *wanderer) typesOrAwaits(in instruction) {
-	if in.role == act || in.action.writes() {
-		w.tries(in.command)
+func (w *wanderer) typesOrAwaits(in lessonfile.Instruction) {
+	if in.Role == lessonfile.Act || in.Action.Writes() {
+		w.tries(in.Command)
 		return
 	}
 	_, _ = w.session.Ask(w.t.Context(), in.Text) // the challenge judges the result
@@ -216,10 +217,10 @@ func (w *wanderer) typesOrAwaits(in instruction) {
 }
 
 // typesStep types the commands of a step, and reports whether that ends it.
-func (w *wanderer) typesStep(p *Progress, st step) bool {
-	for _, in := range st.with(act) {
-		for end := time.Now().Add(in.within); w.isOf(p); {
-			w.tries(in.command)
+func (w *wanderer) typesStep(p *Progress, st lessonfile.Step) bool {
+	for _, in := range st.With(lessonfile.Act) {
+		for end := time.Now().Add(in.Within); w.isOf(p); {
+			w.tries(in.Command)
 			time.Sleep(time.Second)
 			if !time.Now().Before(end) {
 				break
@@ -230,10 +231,10 @@ func (w *wanderer) typesStep(p *Progress, st step) bool {
 }
 
 // verifies fails unless the expectations of a step that has just ended are true.
-func (w *wanderer) verifies(st step) {
+func (w *wanderer) verifies(st lessonfile.Step) {
 	w.t.Helper()
-	for _, in := range st.script {
-		if !in.expects || in.role == wait || in.action.changes() || w.lesson().challenge != nil {
+	for _, in := range st.Script {
+		if !in.Expects || in.Role == lessonfile.Wait || in.Action.Changes() || w.lesson().Challenge != nil {
 			continue
 		}
 		if _, err := w.session.Ask(w.t.Context(), in.Text); err != nil {
@@ -246,16 +247,16 @@ func (w *wanderer) verifies(st step) {
 func (w *wanderer) wanders() {
 	l, p := w.lesson(), w.progress()
 	var own, later []string
-	for i, st := range l.steps[min(p.Step, len(l.steps))-1:] {
-		commands := commandsOf(st.with(act))
+	for i, st := range l.Steps[min(p.Step, len(l.Steps))-1:] {
+		commands := commandsOf(st.With(lessonfile.Act))
 		if len(own) == 0 {
 			own = commands
 		}
-		if i > 0 || l.challenge != nil {
+		if i > 0 || l.Challenge != nil {
 			later = append(later, commands...)
 		}
 	}
-	node := func() string { return w.oneOf(nodes[:l.nodes]...) }
+	node := func() string { return w.oneOf(nodes[:l.Nodes]...) }
 	switch kind := w.random.IntN(7); {
 	case kind == 0 && len(own) > 0:
 		w.tries(w.nearMiss(w.oneOf(own...)))

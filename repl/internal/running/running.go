@@ -1,4 +1,4 @@
-// Package running tells the page what a session runs in the background.
+// Package running tells the page and the lessons what a session runs in the background.
 package running
 
 import "sync/atomic"

@@ -1,4 +1,4 @@
-package lessons
+package lessonfile
 
 import (
 	"errors"
@@ -10,36 +10,28 @@ import (
 	"kv/repl/syntax"
 )
 
-// Scene is what a picture of the cluster should point out or leave out during a step.
+// Scene is what the directives `mark`, `hide` and `fields` say about a step. lessons.Scene describes its fields.
 type Scene struct {
-	Marks []Mark `json:"marks"`
-	// Hide names what would give a prediction away: "commit" is commitIndex and the state of entries, and "data" is the
-	// keys and values of the nodes.
-	Hide []string `json:"hide"`
-	// Fields turns on the names of figure 2 of the Raft paper, such as votedFor and nextIndex.
-	Fields bool `json:"fields"`
+	Marks  []Mark
+	Hide   []string
+	Fields bool
 }
 
-// Mark connects words of a step with the log entries that meet all of its conditions.
+// Mark is a directive `mark`. lessons.Mark describes its fields.
 type Mark struct {
-	// Words occur in the explanation or the task, on one line; "" for none.
-	Words string `json:"words"`
-	// Members have the entry in their logs; empty for all.
-	Members []string `json:"members"`
-	// Key is that of a put; "" for any entry.
-	Key string `json:"key"`
-	// Term is 0 for any.
-	Term uint64 `json:"term"`
-	// Last: the entry is the last one of its log.
-	Last bool `json:"last"`
+	Words   string
+	Members []string
+	Key     string
+	Term    uint64
+	Last    bool
 }
 
 // scene returns the scene of a step, which it creates if necessary. The one after the last step is that of the end.
-func (l *lesson) scene(at int) *Scene {
-	if l.scenes[at] == nil {
-		l.scenes[at] = &Scene{Marks: []Mark{}, Hide: []string{}}
+func (l *Lesson) scene(at int) *Scene {
+	if l.Scenes[at] == nil {
+		l.Scenes[at] = &Scene{Marks: []Mark{}, Hide: []string{}}
 	}
-	return l.scenes[at]
+	return l.Scenes[at]
 }
 
 // hide reads the arguments of the directive `hide`.

@@ -1,4 +1,4 @@
-package lessons
+package lessonfile
 
 import (
 	"errors"
@@ -31,15 +31,15 @@ func directiveIn(line string) (directive, bool) {
 func (d directive) text() string { return strings.Join(d.lines, "\n") }
 
 // obey applies a directive of a step. at is -1 for what stands before the first step.
-func (l *lesson) obey(d directive, at int) error {
+func (l *Lesson) obey(d directive, at int) error {
 	shown := at
 	if d.late || at < 0 {
 		shown++
 	}
 	switch d.name {
 	case "nodes":
-		l.nodes = map[string]int{"3": 3, "5": 5}[d.text()]
-		if l.nodes == 0 || at >= 0 {
+		l.Nodes = map[string]int{"3": 3, "5": 5}[d.text()]
+		if l.Nodes == 0 || at >= 0 {
 			return errors.New("nodes takes 3 or 5, and stands before the first step")
 		}
 		return nil
@@ -54,8 +54,8 @@ func (l *lesson) obey(d directive, at int) error {
 		}
 		return nil
 	}
-	if l.challenge == nil {
-		l.challenge = &challenge{}
+	if l.Challenge == nil {
+		l.Challenge = &Challenge{}
 	}
-	return l.challenge.read(d)
+	return l.Challenge.read(d)
 }

@@ -1,4 +1,4 @@
-package lessons
+package lessonfile
 
 import (
 	"errors"
@@ -8,12 +8,11 @@ import (
 	"strings"
 
 	"kv/client"
-	"kv/repl/command"
 	"kv/repl/syntax"
 )
 
-// variables are the values of some variables, by their names.
-type variables map[string]string
+// Variables are the values of some variables, by their names.
+type Variables map[string]string
 
 var errUnknownVariable = errors.New("the variable has no value yet")
 
@@ -22,7 +21,7 @@ const anyValue = "1"
 
 // put returns a statement with the values of its variables. A word with another variable stays as it is. If guess is
 // set, such a variable gets anyValue instead.
-func (v variables) put(st syntax.Statement, guess bool) string {
+func (v Variables) put(st syntax.Statement, guess bool) string {
 	var text strings.Builder
 	for i, w := range st.Words {
 		end := len(st.Text)
@@ -52,7 +51,7 @@ func (v variables) put(st syntax.Statement, guess bool) string {
 var variablePattern = regexp.MustCompile(`\$\w+|\$\{\w+\}`)
 
 // putInProse returns a text with the values of its variables, as a person would type them.
-func (v variables) putInProse(text string) string {
+func (v Variables) putInProse(text string) string {
 	return variablePattern.ReplaceAllStringFunc(text, func(written string) string {
 		value, known := v[strings.Trim(written, "${}")]
 		if !known {
@@ -63,19 +62,19 @@ func (v variables) putInProse(text string) string {
 }
 
 // sets returns the name of the variable that an instruction sets, "" for none.
-func (in instruction) sets() string {
+func (in Instruction) sets() string {
 	if len(in.Words) < 3 || !in.Words[0].Keyword("set") {
 		return ""
 	}
 	return in.Words[1].Text
 }
 
-// constants returns the variables that the preparation has set in a session, and that no step sets again.
-func (l *lesson) constants(env *command.Env) variables {
-	v := make(variables)
-	for i, in := range l.instructions(len(l.steps)) {
-		value, err := env.Value(in.sets())
-		if i >= len(l.prepare) {
+// Constants returns the variables that the preparation has set in a session, and that no step sets again.
+func (l *Lesson) Constants(valueOf func(name string) (string, error)) Variables {
+	v := make(Variables)
+	for i, in := range l.Instructions(len(l.Steps)) {
+		value, err := valueOf(in.sets())
+		if i >= len(l.Prepare) {
 			delete(v, in.sets())
 		} else if err == nil {
 			v[in.sets()] = value
@@ -84,19 +83,19 @@ func (l *lesson) constants(env *command.Env) variables {
 	return v
 }
 
-// bind returns the lesson with the actions of its instructions. Its steps have the values of the constants in the place
+// Bind returns the lesson with the actions of its instructions. Its steps have the values of the constants in the place
 // of their names: the shell and the page have separate variables, and a person may go on at either.
-func (l *lesson) bind(env *command.Env, constants variables) *lesson {
-	known := make(variables)
+func (l *Lesson) Bind(parser Parser, constants Variables) *Lesson {
+	known := make(Variables)
 	maps.Copy(known, constants)
-	bindAll := func(script []instruction, constants variables) []instruction {
+	bindAll := func(script []Instruction, constants Variables) []Instruction {
 		script = slices.Clone(script)
 		for i, in := range script {
 			resolved, err := in.withText(constants.put(in.Statement, false))
 			if err == nil {
 				script[i] = resolved
 			}
-			script[i].action, _ = guessAction(env, script[i].command, known) // slips reports the error
+			script[i].Action, _ = guessAction(parser, script[i].Command, known) // slips reports the error
 			if len(in.Words) == 3 && in.sets() != "" && !strings.Contains(in.Text, "$") {
 				known[in.sets()] = in.Words[2].Text // it may be a key
 			}
@@ -104,37 +103,37 @@ func (l *lesson) bind(env *command.Env, constants variables) *lesson {
 		return script
 	}
 	bound := *l
-	bound.prepare, bound.steps = bindAll(l.prepare, nil), slices.Clone(l.steps)
-	bound.goal = constants.putInProse(l.goal)
-	for i, s := range l.steps {
-		s.script = bindAll(s.script, constants)
-		s.task, s.explanation = constants.putInProse(s.task), constants.putInProse(s.explanation)
-		if s.prediction != nil {
-			s.prediction = &prediction{slices.Clone(s.prediction.choices), s.prediction.right}
-			for j, choice := range s.prediction.choices {
-				s.prediction.choices[j] = constants.putInProse(choice)
+	bound.Prepare, bound.Steps = bindAll(l.Prepare, nil), slices.Clone(l.Steps)
+	bound.Goal = constants.putInProse(l.Goal)
+	for i, s := range l.Steps {
+		s.Script = bindAll(s.Script, constants)
+		s.Task, s.Explanation = constants.putInProse(s.Task), constants.putInProse(s.Explanation)
+		if s.Prediction != nil {
+			s.Prediction = &Prediction{slices.Clone(s.Prediction.Choices), s.Prediction.Right}
+			for j, choice := range s.Prediction.Choices {
+				s.Prediction.Choices[j] = constants.putInProse(choice)
 			}
 		}
-		bound.steps[i] = s
+		bound.Steps[i] = s
 	}
 	return &bound
 }
 
 // guessAction parses a command before all of its variables have values.
-func guessAction(env *command.Env, text string, known variables) (action, error) {
+func guessAction(parser Parser, text string, known Variables) (Action, error) {
 	statements, err := syntax.Parse(text)
 	if err != nil || len(statements) != 1 {
-		return action{}, err
+		return Action{}, err
 	}
-	return parseAction(env, known.put(statements[0], true))
+	return ParseAction(parser, known.put(statements[0], true))
 }
 
-// writtenKeys returns the keys that a bound lesson writes or deletes.
-func (l *lesson) writtenKeys() []client.Range {
+// WrittenKeys returns the keys that a bound lesson writes or deletes.
+func (l *Lesson) WrittenKeys() []client.Range {
 	seen := make(map[client.Range]bool)
-	for _, in := range l.instructions(len(l.steps)) {
-		for _, keys := range in.action.keys {
-			if in.action.writes() {
+	for _, in := range l.Instructions(len(l.Steps)) {
+		for _, keys := range in.Action.keys {
+			if in.Action.Writes() {
 				seen[keys] = true
 			}
 		}

@@ -1,4 +1,4 @@
-package lessons
+package lessonfile
 
 import (
 	"cmp"
@@ -13,13 +13,10 @@ import (
 
 // A file with one of the slips that this file finds is a valid lesson, but probably not the one that its author meant.
 
-// mostSlips is how many slips are reported.
-const mostSlips = 10
-
-// slip is a warning about a line.
-type slip struct {
-	line int
-	text string
+// Slip is a warning about a line.
+type Slip struct {
+	Line int
+	Text string
 }
 
 var (
@@ -29,21 +26,16 @@ var (
 	likeChoice = regexp.MustCompile(`^##?\s*([-*]\s*)?(\[\s*[xX*]?\s*\]|\(\s*[xX*]?\s*\))`)
 )
 
-// warn tells the author of a bound lesson of its slips.
-func (l *lesson) warn(env *command.Env) {
-	slips := slices.Concat(slipsInComments(l.text), l.slipsInCommands(env))
-	slices.SortStableFunc(slips, func(a, b slip) int { return cmp.Compare(a.line, b.line) })
-	for _, s := range slips[:min(len(slips), mostSlips)] {
-		env.Note("%s:%d: warning: %s", l.file, s.line, s.text)
-	}
-	if len(slips) > mostSlips {
-		env.Note("%s: %s more", l.file, print.Count(len(slips)-mostSlips, "warning"))
-	}
+// Slips returns the slips of a bound lesson, in the order of their lines.
+func (l *Lesson) Slips(parser Parser) []Slip {
+	slips := slices.Concat(slipsInComments(l.Text), l.slipsInCommands(parser))
+	slices.SortStableFunc(slips, func(a, b Slip) int { return cmp.Compare(a.Line, b.Line) })
+	return slips
 }
 
 // slipsInComments finds the comments that were probably meant as directives or choices.
-func slipsInComments(text string) []slip {
-	var slips []slip
+func slipsInComments(text string) []Slip {
+	var slips []Slip
 	number, continues := 0, false
 	for line := range strings.Lines(text) {
 		number++
@@ -52,13 +44,13 @@ func slipsInComments(text string) []slip {
 		continues = isDirective || (continues && strings.HasPrefix(line, continuation))
 		if match := likeDirective.FindStringSubmatch(line); match != nil && !continues {
 			if meant := command.Nearest(strings.ToLower(match[1]), directives); meant != "" {
-				slips = append(slips, slip{number, fmt.Sprintf("this is an ordinary comment; for the directive, begin "+
+				slips = append(slips, Slip{number, fmt.Sprintf("this is an ordinary comment; for the directive, begin "+
 					"the line with `#: %s`", meant)})
 			}
 		}
 		task, isTask := strings.CutPrefix(line, "##")
 		if _, _, isChoice := choiceIn(strings.TrimSpace(task)); likeChoice.MatchString(line) && !(isTask && isChoice) {
-			slips = append(slips, slip{number, "this is no choice; begin a choice with `## [ ] `, or with `## [x] ` " +
+			slips = append(slips, Slip{number, "this is no choice; begin a choice with `## [ ] `, or with `## [x] ` " +
 				"if it is the right one"})
 		}
 	}
@@ -66,29 +58,29 @@ func slipsInComments(text string) []slip {
 }
 
 // slipsInCommands finds the commands that are not valid. An expectation that such a command fails would always hold.
-func (l *lesson) slipsInCommands(env *command.Env) []slip {
-	var slips []slip
-	check := func(in instruction) {
-		_, err := guessAction(env, in.command, nil)
-		isGuess := strings.Contains(in.command, "$") || (in.compares() && in.Words[1].Literal)
+func (l *Lesson) slipsInCommands(parser Parser) []Slip {
+	var slips []Slip
+	check := func(in Instruction) {
+		_, err := guessAction(parser, in.Command, nil)
+		isGuess := strings.Contains(in.Command, "$") || (in.Compares() && in.Words[1].Literal)
 		if err != nil && !isGuess && in.want != "usage" {
-			slips = append(slips, slip{in.Line, print.Describe(err).Error})
+			slips = append(slips, Slip{in.Line, print.Describe(err).Error})
 		}
 	}
 	inTransaction := false // its lines are no commands
-	for _, in := range l.instructions(len(l.steps)) {
+	for _, in := range l.Instructions(len(l.Steps)) {
 		inTransaction = inTransaction || in.Text == "txn"
-		if in.action.Name == "" && !inTransaction {
+		if in.Action.Name == "" && !inTransaction {
 			check(in)
 		}
 		inTransaction = inTransaction && in.Text != "commit" && in.Text != "abort"
 	}
-	if l.challenge == nil {
+	if l.Challenge == nil {
 		return slips
 	}
-	values := strings.NewReplacer("$node", nodes[0], "$elapsed", "1s")
-	for _, cond := range slices.Concat(slices.Concat(l.challenge.stages...), l.challenge.forbidden) {
-		in, _ := instruction{}.withText("expect " + values.Replace(cond.expectation)) // readCondition has checked it
+	values := strings.NewReplacer("$node", "n1", "$elapsed", "1s")
+	for _, cond := range slices.Concat(slices.Concat(l.Challenge.Stages...), l.Challenge.Forbidden) {
+		in, _ := Instruction{}.withText("expect " + values.Replace(cond.Expectation)) // readCondition has checked it
 		in.Line = cond.line
 		check(in)
 	}

@@ -1,0 +1,86 @@
+package lessonfile
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"kv/repl/script"
+	"kv/repl/syntax"
+)
+
+// Challenge is what a lesson has if its only step is a goal without a recipe. The commands of that step are one
+// solution.
+type Challenge struct {
+	// Stages have to be reached one after the other. A stage is reached when all its conditions hold.
+	Stages [][]Condition
+	// Forbidden are the conditions that end an attempt.
+	Forbidden []Condition
+	Hints     []string
+}
+
+// Condition is a question to the nodes.
+type Condition struct {
+	// Expectation is the text after `expect`. $elapsed in it is the time since the challenge began.
+	Expectation string
+	// Nodes, unless it is 0, is the least number of nodes for which it holds, each in the place of $node.
+	Nodes int
+	// Reason is the comment behind it.
+	Reason string
+	line   int
+}
+
+// atNodes matches the beginning of a condition that is about several nodes.
+var atNodes = regexp.MustCompile(`^at ([1-9]) nodes?: *`)
+
+// read reads one of the directives `goal`, `then`, `never` and `hint`.
+func (c *Challenge) read(d directive) error {
+	if d.text() == "" {
+		return errors.New(d.name + " needs a text")
+	}
+	if d.name == "hint" {
+		c.Hints = append(c.Hints, d.text())
+		return nil
+	}
+	cond, err := readCondition(strings.ReplaceAll(d.text(), "\n", " "))
+	cond.line = d.line
+	switch {
+	case err != nil:
+		return err
+	case d.name == "never":
+		c.Forbidden = append(c.Forbidden, cond)
+	case d.name == "then" || c.Stages == nil:
+		c.Stages = append(c.Stages, []Condition{cond})
+	default:
+		c.Stages[len(c.Stages)-1] = append(c.Stages[len(c.Stages)-1], cond)
+	}
+	return nil
+}
+
+// readCondition reads `[at N nodes:] EXPECTATION [# REASON]`.
+func readCondition(text string) (Condition, error) {
+	var cond Condition
+	if match := atNodes.FindStringSubmatch(text); match != nil {
+		cond.Nodes, _ = strconv.Atoi(match[1]) // it is a digit
+		text = text[len(match[0]):]
+	}
+	if _, _, err := script.Expected(text); err != nil {
+		return cond, err
+	}
+	statements, _ := syntax.Parse(text) // script.Expected has found one
+	cond.Expectation = statements[0].Text
+	_, cond.Reason, _ = strings.Cut(strings.TrimPrefix(text, cond.Expectation), "# ")
+	return cond, nil
+}
+
+// complete returns an error unless a lesson with these steps can be a challenge.
+func (c *Challenge) complete(steps []Step) error {
+	switch {
+	case c.Stages == nil:
+		return errors.New("a challenge needs a line that begins with `#: goal`")
+	case len(steps) != 1 || steps[0].Prediction != nil:
+		return errors.New("a challenge has one step, which says what its goal is")
+	}
+	return nil
+}

@@ -1,0 +1,156 @@
+package lessons
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"kv/node/playground"
+	kvv1 "kv/proto/kv/v1"
+	"kv/repl/command"
+	"kv/repl/internal/judge"
+	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/observe"
+	"kv/repl/internal/running"
+	"kv/repl/internal/slowmotion"
+)
+
+// Observe notes what a command does, and has it judged when it ends.
+func (c *course) Observe(ctx context.Context, o *observe.Command) context.Context {
+	switch {
+	case o.Asked:
+	case o.Parsed == nil:
+		o.AfterEnd(func(result observe.Result) {
+			if r, _ := c.current(); r != nil && result.Err != nil {
+				_ = r.send(ctx, o.Env, judge.LineRefused{}) // it fails only if the lesson was stopped
+			}
+		})
+	case o.Runs() && o.Parsed.Name != "learn" && !o.Parsed.Command.RunsScript: // these run commands that are observed
+		ctx = c.follow(ctx, o)
+	}
+	if see, isTapped := ctx.Value(tapKey{}).(tap); isTapped {
+		o.OnRequest(see.request)
+	}
+	return ctx
+}
+
+// follow returns the context for a command that may matter to the current step.
+func (c *course) follow(ctx context.Context, o *observe.Command) context.Context {
+	cmd := judge.Command{Text: o.Text, Resolved: make(map[string]lessonfile.Action)}
+	cmd.Action, _ = lessonfile.ActionOf(o.Env.Parse, o.Parsed) // the command reports that error
+	r, state := c.current()
+	if r != nil && cmd.Changes() {
+		cmd.Before = situationOf(o.Env)
+	}
+	tapped, collected := collectWrites(ctx)
+	o.AfterEnd(func(result observe.Result) {
+		sent := collected()
+		if result.Declined || errors.Is(result.Err, command.ErrDeclined) {
+			return
+		}
+		if r == nil {
+			c.keys.note(sent, false)
+			return
+		}
+		cmd.Err = result.Err
+		for _, w := range sent {
+			cmd.Sent = append(cmd.Sent, judge.Write{Keys: w.keys, Succeeded: w.succeeded})
+		}
+		isLessons := false // its keys are the lesson's if a step has a command with these arguments
+		for _, in := range state.Lesson.Instructions(len(state.Lesson.Steps))[len(state.Lesson.Prepare):] {
+			if strings.Contains(in.Command, "$") { // without the variable, the person cannot have typed it
+				cmd.Resolved[in.Command], _ = lessonfile.ParseAction(o.Env.Parse, in.Command)
+			}
+			sameArgs := cmd.Name == in.Action.Name && slices.Equal(cmd.Args, in.Action.Args)
+			isLessons = isLessons || sameArgs || cmd.IsAbout(in)
+		}
+		c.keys.note(sent, isLessons)
+		_ = r.send(ctx, o.Env, judge.CommandEnded{Command: cmd, Visit: state.Current().Number}) // as above
+	})
+	return tapped
+}
+
+// situationOf sends no message to a node.
+func situationOf(env *command.Env) judge.Situation {
+	p := env.Playground
+	s := judge.Situation{judge.Leader: p.Leader()}
+	for _, n := range p.Nodes() {
+		s[judge.Property{Kind: "node", Name: n.Name}] = string(n.State)
+	}
+	for _, f := range p.Faults() {
+		s[judge.Fault(f)] = "on"
+	}
+	for _, name := range append([]string{s[judge.Leader]}, p.Names()...) {
+		if n := p.Node(name); n != nil {
+			s[judge.Property{Kind: "voters"}] = strings.Join(slices.Sorted(slices.Values(n.Voters())), " ")
+			break
+		}
+	}
+	if command.Of[running.Load](env.State).Load() {
+		s[judge.Property{Kind: "load"}] = "on"
+	}
+	return s
+}
+
+// runningNodes returns the names of the nodes that run, and are not paused.
+func runningNodes(p *playground.Cluster) []string {
+	return slices.DeleteFunc(p.Names(), func(name string) bool { return p.Node(name) == nil })
+}
+
+// isPaused reports whether messages are held, and no slow motion delivers them.
+func isPaused(env *command.Env) bool {
+	pace, _ := slowmotion.Of(env).Pace()
+	return pace == 0 && env.Playground.Network().Clock().Paused()
+}
+
+// tap is shown each request for keys of the commands in a context, in place of the tap of an outer context. The
+// function that it returns is called if the request succeeds. Neither may block.
+type tap func(*kvv1.Call) (succeeded func())
+
+type tapKey struct{}
+
+func withTap(ctx context.Context, see tap) context.Context {
+	return context.WithValue(ctx, tapKey{}, see)
+}
+
+// request is an observe.RequestObserver.
+func (see tap) request(call *kvv1.Call) func(string, bool) {
+	onSuccess := see(call)
+	return func(_ string, succeeded bool) {
+		if succeeded {
+			onSuccess()
+		}
+	}
+}
+
+// collectWrites returns a context for a command, and a function that returns what it has sent. What the command leaves
+// running, such as a load, is not collected after that.
+func collectWrites(ctx context.Context) (_ context.Context, end func() []write) {
+	var mu sync.Mutex
+	var all []write
+	ended := false
+	see := func(call *kvv1.Call) func() {
+		mu.Lock()
+		defer mu.Unlock()
+		from := len(all)
+		if !ended {
+			all = append(all, writesIn(call)...)
+		}
+		to := len(all)
+		return func() {
+			mu.Lock()
+			defer mu.Unlock()
+			for i := from; i < to && !ended; i++ {
+				all[i].succeeded = true
+			}
+		}
+	}
+	return withTap(ctx, see), func() []write {
+		mu.Lock()
+		defer mu.Unlock()
+		ended = true
+		return all
+	}
+}

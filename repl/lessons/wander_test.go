@@ -58,6 +58,7 @@ type wanderer struct {
 func newWanderer(t *testing.T, l *lesson, seed int) *wanderer {
 	w := &wanderer{student: newPerson(t), random: rand.New(rand.NewPCG(uint64(seed), uint64(l.number)))}
 	w.session.Out.Out, w.session.Err.Out = w, w
+	w.session.Err.Terminal = true // only a terminal shows what a command is waiting for
 	w.changeEnv(func(env *command.Env) {
 		env.Above = func(text string) { fmt.Fprint(w, text) }
 		env.Confirm = func(question string) bool {

@@ -48,7 +48,7 @@ func (l *loop) begin(effect judge.Effect) {
 	case judge.Wake:
 		l.background(func() judge.Event { sleep(r.ctx, e.After); return judge.TimePassed{} })
 	case judge.Look:
-		ctx, cancel := context.WithCancel(r.ctx)
+		ctx, cancel := context.WithCancel(unseen(r.ctx, r.env))
 		l.stopLooking = cancel
 		l.background(func() judge.Event { defer cancel(); return r.look(ctx, e) })
 	case judge.Recheck:
@@ -63,7 +63,7 @@ func (l *loop) begin(effect judge.Effect) {
 		ctx := r.course.keys.noting(learner.ctx)
 		l.background(func() judge.Event { return learner.played(e.Instruction, perform(ctx, learner.env, e)) })
 	case judge.Await:
-		ctx := r.course.keys.noting(learner.ctx)
+		ctx := unseen(r.course.keys.noting(learner.ctx), learner.env)
 		l.background(func() judge.Event { return learner.played(e.Instruction, await(ctx, learner.env, e)) })
 	}
 }

@@ -19,6 +19,9 @@ import (
 
 // Observe notes what a command does, and has it judged when it ends.
 func (c *course) Observe(ctx context.Context, o *observe.Command) context.Context {
+	if ctx.Value(unseenKey{}) != nil && isStaleRead(o.Parsed) {
+		o.Env.History = nil
+	}
 	switch {
 	case o.Asked:
 	case o.Parsed == nil:
@@ -34,6 +37,21 @@ func (c *course) Observe(ctx context.Context, o *observe.Command) context.Contex
 		o.OnRequest(see.request)
 	}
 	return ctx
+}
+
+type unseenKey struct{}
+
+// unseen returns a context for expectations that a person never sees. `check` does not learn of their stale reads,
+// which often wait for a follower to catch up, and would prove that a healthy cluster is not linearizable.
+func unseen(ctx context.Context, env *command.Env) context.Context {
+	if !env.Person() {
+		return ctx
+	}
+	return context.WithValue(ctx, unseenKey{}, true)
+}
+
+func isStaleRead(p *command.Parsed) bool {
+	return p != nil && p.Name == "get" && (p.Flags["stale"] != "" || p.Flags["all"] != "")
 }
 
 // follow returns the context for a command that may matter to the current step.

@@ -68,8 +68,9 @@ func (c *course) playUpTo(ctx context.Context, env *command.Env, l *lesson, at i
 // playAll runs the instructions of the preparation or of a step, without the waits that have no effect.
 func playAll(ctx context.Context, env *command.Env, script []lessonfile.Instruction, ofStep bool) error {
 	for _, in := range script {
+		isTyped := ofStep && in.Role == lessonfile.Act
 		// Later steps rely on no answer that the person only looks at, unless the lesson waits for it.
-		onlyLooks := ofStep && in.Role == lessonfile.Act && !in.Action.Changes() && in.Within == 0
+		onlyLooks := isTyped && !in.Action.Changes() && in.Within == 0
 		var err error
 		switch {
 		case onlyLooks && in.Fails() && in.Action.Name == "get": // it would wait for the timeout of the client
@@ -77,8 +78,10 @@ func playAll(ctx context.Context, env *command.Env, script []lessonfile.Instruct
 			_, _ = env.Ask(ctx, in.Text)
 		case in.Fails() && in.Action.Name == "put" && in.Within == 0:
 			err = writeInVain(ctx, env, in)
-		default:
+		case isTyped:
 			_, err = env.Ask(ctx, in.Text)
+		default:
+			_, err = env.Ask(unseen(ctx, env), in.Text)
 		}
 		switch {
 		case ctx.Err() != nil:

@@ -25,7 +25,8 @@ func TestAfterLie(t *testing.T) {
 	})
 }
 
-// TestLessonWithLie: such a lesson needs a fresh cluster, and leaves a healthy one, unless that has keys of the person.
+// TestLessonWithLie: such a lesson needs a fresh cluster. It leaves a healthy one to a script, and the damage to a
+// person.
 func TestLessonWithLie(t *testing.T) {
 	t.Parallel()
 	file := lessonFile(t, "lie.kv", withLie)
@@ -39,11 +40,15 @@ func TestLessonWithLie(t *testing.T) {
 		s.answers(false)
 		s.tries("put mine 1; learn " + file)
 		s.saw("needs a fresh, temporary cluster")
-		s.types("delete mine; learn " + file + "; learn skip; learn skip; expect get city fails with not-found")
+		s.types("delete mine; learn " + file + "; learn skip; learn skip; expect get city == Rome")
+		if p := s.progress(); !p.Done || p.Remark != damaged || !hasLied(s.session.Env) {
+			t.Errorf("%+v", p)
+		}
+		s.types("learn stop; expect get city fails with not-found")
+		s.inScript()
+		s.types("learn " + file + "; learn skip; learn skip; expect get city fails with not-found")
 		if p := s.progress(); !p.Done || p.Remark != replaced || hasLied(s.session.Env) {
 			t.Errorf("%+v", p)
 		}
-		s.types("learn again; put mine 1; learn skip; learn skip; expect get mine == 1")
-		s.awaits("`learn stop` replaces it")
 	})
 }

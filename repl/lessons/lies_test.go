@@ -119,7 +119,7 @@ func (s *student) startsAll() {
 }
 
 // TestSameEnd: the lessons that depend on an order of messages and crashes do the same damage each time, however long
-// the reader waits between the steps, and leave a healthy cluster. `make lies` runs it.
+// the reader waits between the steps, and keep it until they are left. `make lies` runs it.
 func TestSameEnd(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct{ damage, answer string }{
@@ -134,12 +134,21 @@ func TestSameEnd(t *testing.T) {
 					t.Parallel()
 					testsched.Virtual(t, func(t *testing.T) {
 						s := newPerson(t)
+						asked := s.answers(true)
 						s.types("learn " + name)
 						if got := s.takesSlowly(reading); got != want.damage {
 							t.Errorf("the damage is %q, want %q\n%s", got, want.damage, &s.printed)
 						}
 						s.saw(want.answer)
-						s.types("expect faults == ''; put after 1")
+						if got := s.damage(); got != want.damage {
+							t.Errorf("beside the conclusion, the damage is %q, want %q", got, want.damage)
+						}
+						*asked = nil
+						began := time.Now()
+						s.types("learn 1.2; expect faults == ''; put after 1")
+						if took := time.Since(began); len(*asked) > 0 || took >= catchUpTimeout {
+							t.Errorf("the next lesson has asked %q, and taken %v", *asked, took)
+						}
 						if lies := s.session.Env.Playground.Lies(); len(lies) > 0 {
 							t.Errorf("the cluster was not replaced after %v", lies)
 						}

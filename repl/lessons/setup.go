@@ -164,22 +164,18 @@ func (c *course) stop(ctx context.Context, env *command.Env) (any, error) {
 	return answer, c.renew(ctx, env, lessonfile.UsualSize, fresh)
 }
 
-const replaced = "A node had lied, so kv has replaced the cluster by an empty one."
+const (
+	replaced = "A node had lied, so kv has replaced the cluster by an empty one."
+	damaged  = "A lie has damaged the cluster; `learn stop` replaces it."
+)
 
-// leaveHealthy replaces the cluster at the end of a lesson that has let a node lie, unless the cluster has keys of a
-// person or shows their solution of a challenge. It returns a remark on the cluster, "" after another lesson.
+// leaveHealthy replaces the cluster at the end of a lesson that has let a node lie in a script. A person reads about
+// the damage then, so it stays until they leave the lesson. It returns a remark on the cluster, or "".
 func (r *run) leaveHealthy() string {
 	if !r.lesson.lies() || !hasLied(r.env) {
 		return ""
 	}
-	const damaged = "A lie has damaged the cluster; `learn stop` replaces it."
-	if r.env.Person() {
-		own, err := r.course.keys.usersKeys(r.ctx, r.env, client.Prefix(""))
-		if r.lesson.Challenge != nil || err != nil || len(own) > 0 {
-			return damaged
-		}
-	}
-	if err := r.course.renew(r.ctx, new(*r.env), lessonfile.UsualSize, true); err != nil {
+	if r.env.Person() || r.course.renew(r.ctx, new(*r.env), lessonfile.UsualSize, true) != nil {
 		return damaged
 	}
 	return replaced

@@ -22,7 +22,7 @@ import (
 const keysNamed, keyRunes = 3, 24
 
 // loadKey matches the keys of the command `load`.
-var loadKey = regexp.MustCompile(`^load/[0-9a-f]{6}/`)
+var loadKey = regexp.MustCompile(`^load/[0-9a-f]{6}/[0-9]+$`)
 
 // write is a put or a deletion that a command has sent.
 type write struct {

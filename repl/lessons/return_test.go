@@ -79,6 +79,7 @@ func TestDetours(t *testing.T) {
 		"another node":     {"1.2; leader", "kill n2", 2, "`kill n2` has taken the cluster off the path", true},
 		"another fault":    {"1.2; leader", "transfer", 2, "`transfer` has taken the cluster off the path", true},
 		"a missing flag":   {"1.1; learn skip; learn skip", "put pet cat", 3, "`put pet cat` has taken", true},
+		"a hold too late":  {"1.5", "kill n1", 1, "`kill n1` has taken the cluster off the path", true},
 		"a timer too many": {"1.4; learn skip", "elect n3; elect n2", 2, "`elect n3` has taken", true},
 		"an early release": {"1.5; learn skip; learn skip; messages", "release", 4, "`release` has taken", true},
 	} {
@@ -184,6 +185,18 @@ func TestWaiting(t *testing.T) {
 		}
 		s.types("learn skip")
 		s.isAt(3)
+	})
+}
+
+// TestEndedLie: a person is told if `heal` ends a lie.
+func TestEndedLie(t *testing.T) {
+	asPerson(t, func(s *student) {
+		var out strings.Builder
+		guest := command.Guest{Out: &out, Columns: 80, Above: func(string) {}}
+		s.session.Env.Serve(s.t.Context(), guest, "lie n2 disk; lie n3 disk; heal n1; heal n3")
+		if got := out.String(); strings.Count(got, "no longer lies") != 1 || !strings.Contains(got, "`lie n3 disk`.") {
+			s.t.Errorf("the answers are\n%s", got)
+		}
 	})
 }
 

@@ -199,12 +199,24 @@ var heal = &command.Command{
 		if err != nil {
 			return nil, err
 		}
+		before := env.Playground.Faults()
 		healed, err := healKeepingPace(env, args)
 		if err != nil {
 			return nil, err
 		}
+		noteEndedLies(env, before)
 		return afterHealing(ctx, env, healed, healing(args)), nil
 	},
+}
+
+// noteEndedLies tells a person which of some faults were lies, and have ended. They may have meant to repair only the
+// network.
+func noteEndedLies(env *command.Env, before []fault.Fault) {
+	for _, f := range before {
+		if env.Screen && f.Kind == fault.Lie && !slices.ContainsFunc(env.Playground.Faults(), f.Equal) {
+			env.Note("%s no longer lies: this has ended `%s`.", f.Node, f)
+		}
+	}
 }
 
 // healing returns the answer to `heal` with these nodes.

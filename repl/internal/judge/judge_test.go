@@ -16,6 +16,8 @@ const (
 	twoPuts  = "## Write.\nexpect leader == n1\nput a 1\nput b 2\n"
 	read     = "## Read.\nexpect get a == 1\n"
 	deliver  = "hold\n## Deliver.\ndeliver n1 n2\nexpect get a == 1\n"
+	holdKill = "## Hold.\nhold n2 n3\nkill n1\nexpect get a == 1\n"
+	inOrder  = "## Kill.\nkill n2\nkill n1\nexpect get a == 1 # until a is 1\n"
 	question = "## Which?\n## [ ] This.\n## [x] That.\n# So it is.\n"
 	puzzle   = "## Win.\n#: goal get a == 1\n#: then get a == 2\n#: never get b == 1 # No b.\n#: hint One.\nput a 2\n"
 )
@@ -183,6 +185,21 @@ var rules = []struct {
 		{types("deliver n1 n2"), ""},
 		{met, ""},
 		{offPath, "page `deliver n1 n3`"},
+	}},
+	{rule: "a command that comes before its hold leaves the path", lesson: holdKill + log, exchanges: []exchange{
+		{types("kill n1"), "release kill n1"},
+		{waits(StepWait), "say `kill n1` has taken the cluster off the path… | look get a == 1"},
+		{types("hold n2 n3"), ""},
+		{waits(LookEvery), "release hold n2 n3"},
+		{waits(Patience), ""},
+		{tick, "say `kill n1` has taken the cluster off the path…"},
+	}},
+	{rule: "a wait after another order says that it may be in vain", lesson: inOrder + log, exchanges: []exchange{
+		{types("kill n1"), "release kill n1"},
+		{types("kill n2"), "look get a == 1"},
+		{waits(LookEvery), "release kill n2"},
+		{waits(Patience), ""},
+		{tick, "say Waiting until a is 1. The commands have run in another order,…"},
 	}},
 
 	// learn

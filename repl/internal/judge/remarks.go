@@ -89,10 +89,13 @@ func (s State) Waiting(now time.Time, paused bool) string {
 	switch {
 	case s.request.replaying != "":
 		return s.request.replaying
-	case v.awaited == "" || waited < Patience:
+	case v.awaited == "" || waited < Patience || s.path.find(messages) >= 0: // then no wait would end the step
 		return ""
 	case paused && !v.Holds():
 		return text + " Messages are held. `release` lets them pass, and so does Play on the page."
+	case s.watched() && v.disordered:
+		return text + " The commands have run in another order, so that may never happen. " +
+			"`learn again` starts this step again."
 	case s.watched() && waited >= DoubtAfter:
 		return text + " If that does not happen, `learn again` starts this step again."
 	}

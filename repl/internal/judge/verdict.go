@@ -95,6 +95,9 @@ func (d *decision) takeOwn(v *Visit, r *report, i int) {
 	if i == open[0] {
 		v.handled = nil
 	}
+	if v.overtakesHold(r.Command, i) {
+		d.path.remember(messages, gone, r.Command)
+	}
 	v.ran, v.holds = with(v.ran, i), holdsAfter(v.holds, r.Action)
 	d.path.follow(r.Command)
 	d.survey()
@@ -107,6 +110,12 @@ func (d *decision) takeOwn(v *Visit, r *report, i int) {
 	default:
 		d.remind(v, r.Command, reminder{text: v.reminder()})
 	}
+}
+
+// overtakesHold reports whether the i-th instruction has sent messages that an earlier one was meant to hold.
+func (v Visit) overtakesHold(c *Command, i int) bool {
+	hold := v.firstOpen(func(in lessonfile.Instruction) bool { return meanings[in.Action.Name].holds })
+	return hold >= 0 && hold < i && c.Changes() && !meanings[c.Name].holds
 }
 
 // takePart notes that a command does the i-th instruction, the first open one, for some of its nodes.

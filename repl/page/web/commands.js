@@ -1,6 +1,6 @@
 // The commands that the page offers.
 import { grouped } from './dom.js'
-import { holds, isRunning, leaderOf } from './frame.js'
+import { holds, isRunning, leaderOf, linkOf } from './frame.js'
 
 /** @import { Frame, Member } from './frame.js' */
 /** @import { Link, Message } from './types.js' */
@@ -70,6 +70,19 @@ export function ofLoad(frame, loadRate) {
 }
 
 /**
+ * Reports whether the heartbeats of the leader reach a member, which then starts no election. In slow motion they pass
+ * a link that is held.
+ * @param {Frame} frame
+ * @param {string} name
+ */
+function getsHeartbeats(frame, name) {
+  const leader = leaderOf(frame)
+  if (!leader) return false
+  const link = linkOf(frame, leader.name, name)
+  return !link?.cut && (!link?.held || frame.slow_motion !== null)
+}
+
+/**
  * @param {Frame} frame
  * @param {Member} member
  * @returns {Offer[]}
@@ -94,7 +107,7 @@ export function ofMember(frame, member) {
         on('Stop', 'stop'),
         on('Pause', 'pause'),
         isBroken ? on('Repair', 'heal') : on('Isolate', 'isolate'),
-        holds(frame) && !leads ? on('Run for leader', 'elect') : transfer,
+        holds(frame) && !leads && !getsHeartbeats(frame, name) ? on('Run for leader', 'elect') : transfer,
         ...details,
       ]
     case 'starting':

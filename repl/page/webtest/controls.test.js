@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { general, ofLoad, ofMember } from '../web/commands.js'
 import { exitsOf, followedWrite, isAtRest, isWelcome, motionOf, nextOf, onwardOf } from '../web/controls.js'
-import { frame, leader, log, member, message, request, slowFrame } from './frames.js'
+import { frame, leader, links, log, member, message, request, slowFrame } from './frames.js'
 
 const three = [leader('n1'), member('n2'), member('n3')]
 const paused = { slow_motion: { pace_ms: 0, timeout: '' } }
@@ -140,4 +140,14 @@ test('outside a playground, a button that changes the cluster asks first', () =>
   const offers = [...general(real), ofLoad(real, 100), ...ofMember(real, three[0])]
   const unasked = offers.filter(offer => !offer.question).map(offer => offer.command)
   assert.deepEqual(unasked, ['health', 'why', 'status n1', 'log n1'])
+})
+
+test('a follower can run for leader only if no heartbeat reaches it', () => {
+  const canRun = shown => ofMember(shown, shown.members[1]).some(offer => offer.command === 'elect n2')
+  assert.ok(!canRun(frame(three)))
+  assert.ok(!canRun(slowFrame(three, paused)))
+  assert.ok(!canRun(frame(three, { links: links(three.slice(1), { held: true }) })))
+  assert.ok(canRun(frame(three, { links: links(three, { held: true }) })))
+  assert.ok(canRun(slowFrame(three, { links: links(three, { held: true, cut: true }) })))
+  assert.ok(canRun(slowFrame([member('n1', { state: 'killed' }), ...three.slice(1)])))
 })

@@ -12,6 +12,7 @@ import (
 	conditions "kv/repl/internal/condition"
 	"kv/repl/internal/judge"
 	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/running"
 	"kv/repl/internal/waiting"
 )
 
@@ -40,6 +41,7 @@ func (r *run) replay(learner *call, e judge.Replay) judge.Replayed {
 // playUpTo gives a bound lesson a fresh or else a repaired cluster. Then it runs the preparation and the steps before
 // one, and prints nothing. It returns the lesson with the values of its variables.
 func (c *course) playUpTo(ctx context.Context, env *command.Env, l *lesson, at int, fresh bool) (*lesson, error) {
+	defer command.Of[running.Preparations](env.State).Begin()()
 	if err := c.renew(ctx, env, l.Nodes, fresh); err != nil {
 		return nil, err
 	}

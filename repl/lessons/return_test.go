@@ -14,6 +14,8 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/judge"
 	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/observe"
+	"kv/repl/internal/running"
 	"kv/repl/print"
 )
 
@@ -227,6 +229,30 @@ func TestBackAndAgain(t *testing.T) {
 		s.types("learn two-leaders; expect learn back fails with not-found; kill n2; learn again; expect diff succeeds")
 		if len(*asked) > 0 {
 			s.t.Errorf("asked %q", *asked)
+		}
+	})
+}
+
+// crashWatcher notes, for each `kill` that a lesson runs unseen, whether the page knows it to be a preparation.
+type crashWatcher struct{ announced []bool }
+
+func (w *crashWatcher) Observe(ctx context.Context, c *observe.Command) context.Context {
+	if c.Asked && c.Runs() && c.Parsed.Name == "kill" {
+		_, ongoing := command.Of[running.Preparations](c.Env.State).Count()
+		w.announced = append(w.announced, ongoing)
+	}
+	return ctx
+}
+
+// TestReplayIsPreparation: the page shows nothing of a return to a step, and goes on afterwards.
+func TestReplayIsPreparation(t *testing.T) {
+	asPerson(t, func(s *student) {
+		var w crashWatcher
+		s.types("learn 1.2; learn skip; learn skip")
+		s.session.Run(observe.With(s.t.Context(), &w), "learn again")
+		_, ongoing := command.Of[running.Preparations](s.session.Env.State).Count()
+		if ongoing || !slices.Equal(w.announced, []bool{true}) {
+			s.t.Errorf("announced: %v; still going on: %t", w.announced, ongoing)
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/judge"
 	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/running"
 	"kv/repl/internal/slowmotion"
 	"kv/repl/internal/waiting"
 )
@@ -183,6 +184,7 @@ func (r *run) leaveHealthy() string {
 
 // renew makes the cluster one of so many healthy nodes, which n1 leads. If fresh is set, it is a new and empty one.
 func (c *course) renew(ctx context.Context, env *command.Env, size int, fresh bool) error {
+	defer command.Of[running.Preparations](env.State).Begin()()
 	calmDown(ctx, env)
 	if !fresh {
 		return repair(ctx, env, size)

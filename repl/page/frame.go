@@ -143,23 +143,17 @@ func (s *server) live(w http.ResponseWriter, r *http.Request) {
 		defer s.mu.Unlock()
 		s.viewers--
 	}()
-	c := newCollector(r.Context(), s.env)
-	defer func() { c.close() }()
-	c.awaitAnswer()
+	c := newCamera(r.Context(), s.env)
+	defer c.close()
 	send := stream(w)
 	tick := time.NewTicker(frameEvery)
 	defer tick.Stop()
 	for {
-		if c.outdated.Load() {
-			c.close()
-			c = newCollector(r.Context(), s.env)
-			c.awaitAnswer()
-		}
-		f := c.frame()
+		f, ok := c.frame()
 		s.mu.Lock()
 		f.Commands = append([]typed{}, s.typed...)
 		s.mu.Unlock()
-		if send(f) != nil {
+		if ok && send(f) != nil {
 			return
 		}
 		select {

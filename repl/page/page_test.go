@@ -24,6 +24,8 @@ import (
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl"
+	"kv/repl/command"
+	"kv/repl/internal/running"
 	"kv/repl/internal/transcript"
 	"kv/repl/page"
 	"kv/repl/print"
@@ -369,6 +371,35 @@ func TestNoFiles(t *testing.T) {
 	if code, _ := s.Run(t.Context(), "source "+file+"; get secret > "+fresh); code != print.ExitOK {
 		t.Errorf("the shell's own commands end with %d", code)
 	}
+}
+
+// TestPreparationIsNotShown: the picture stands still while a lesson prepares the cluster. Afterwards it shows the
+// result.
+func TestPreparationIsNotShown(t *testing.T) {
+	s := transcript.Start(t, repl.Commands, 3)
+	var end func()
+	frames := 0
+	visit(t, s).watch(func(f frame) bool {
+		const stillFrames = 4
+		switch {
+		case end == nil && all(f):
+			end = command.Of[running.Preparations](s.Env.State).Begin()
+			if code, _ := s.Run(t.Context(), "kill n2 n3 -y"); code != print.ExitOK {
+				t.Fatalf("exit code %d", code)
+			}
+		case end == nil:
+		case frames == stillFrames:
+			return !all(f)
+		case !all(f):
+			t.Fatalf("during the preparation, the page gets %+v", f)
+		default:
+			frames++
+			if frames == stillFrames {
+				end()
+			}
+		}
+		return false
+	})
 }
 
 // TestViewerLeaves: nothing is left running for a viewer that has gone.

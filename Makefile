@@ -121,7 +121,7 @@ site: ## write the playground for a browser tab to dist/site
 ON_SITE = $(GO) test -count 1 -timeout 1h ./repl/page -site "$(CURDIR)/dist/site"
 IN_WORKER = KV_SITE="$(CURDIR)/dist/site" node
 site-test: site ## test the site. Also needs Node.js 20 or newer
-	$(IN_WORKER) --test cmd/tab/workertest/undo.test.js
+	$(IN_WORKER) --test cmd/tab/workertest/*.test.js
 	$(ON_SITE) -run '^TestTab' $(FLAGS)
 
 site-undo: site ## do, undo and do again each step of each lesson, in Node.js

@@ -70,6 +70,8 @@ export class Machine {
   /** @type {Server | undefined} */
   #server
   #hasStarted = false
+  /** The next command plays a lesson up to the step that the link names. That is where the person begins. */
+  #opensStep = false
   #send
 
   /** @param {(message: FromMachine) => void} send */
@@ -91,6 +93,7 @@ export class Machine {
     this.#go.exit = () => this.#send({ kind: 'exited', details: printed })
     const instance = await WebAssembly.instantiate(program, this.#go.importObject)
     this.#hasStarted = true
+    this.#opensStep = settings.step > 0
     this.#go.run(instance).catch(error => this.#send({ kind: 'exited', details: String(error) }))
   }
 
@@ -141,7 +144,10 @@ export class Machine {
 
   /** @param {Request} request */
   begin(request) {
-    if (isCommand(request)) this.#saveBefore(request)
+    if (isCommand(request)) {
+      if (!this.#opensStep) this.#saveBefore(request)
+      this.#opensStep = false
+    }
     this.#running.set(request.id, { request })
     this.#server?.begin(request.id, request.method, request.path, request.body)
   }

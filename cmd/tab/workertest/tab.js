@@ -39,7 +39,8 @@ export class Tab {
   #undone
   #stackPointer
 
-  static async open() {
+  /** Starts the program. step is the one that a link names, or 0. A process can have only one Tab. */
+  static async open(step = 0) {
     const tab = new Tab()
     const { instantiate } = WebAssembly
     WebAssembly.instantiate = async (...args) => {
@@ -47,7 +48,7 @@ export class Tab {
       tab.#stackPointer = instance.exports.getsp
       return instance
     }
-    await tab.#machine.start(program, { lessonsDone: '', step: 0 })
+    await tab.#machine.start(program, { lessonsDone: '', step })
     WebAssembly.instantiate = instantiate
     tab.until(() => tab.#isReady)
     tab.#live = tab.#begin('GET', '/live')

@@ -41,6 +41,7 @@ for s in HUP USR1 USR2 ALRM WINCH; do trap "echo got $s >>log" $s; done
 for s in INT QUIT TERM; do trap "echo got $s >>log; sleep ${1:-0}; echo tidied >>log; exit 7" $s; done
 echo $$ >child; echo ready >>log
 until [ -e done ]; do sleep 0.05; done
+exit 0 # otherwise the code would be that of the last sleep, which the signal may have killed
 `
 
 // workScript handles no signal.

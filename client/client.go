@@ -68,7 +68,7 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 		if _, err := credentials.read(); err != nil {
 			return nil, ErrInvalid.Withf("read credentials: %v", err)
 		}
-		cfg.TLS, cfg.Learned = pki.ClientTLS(credentials.get, credentials.verifyServer), credentials.learn
+		cfg.TLS, cfg.LearnedAt = pki.ClientTLS(credentials.get, credentials.verifyServer), credentials.learn
 	}
 	return newClient(cfg, route.New(cfg.Config), credentials), nil
 }

@@ -72,4 +72,4 @@ func (v view) condition() condition.Condition {
 func (v view) reaches(i int) bool { return v.FromLeader && v.condition().Members[i].InContact }
 
 // quorum counts the voters that can work together.
-func (v view) quorum() Quorum { return v.condition().Quorum }
+func (v view) quorum() Quorum { return Quorum(v.condition().Quorum) }

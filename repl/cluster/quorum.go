@@ -13,9 +13,24 @@ import (
 	"kv/repl/print"
 )
 
-// Quorum is how many voters a cluster has, and how many of them can work together. It is zero if that is not known.
-// Its fields are Voters and Reachable, and its methods Needed, Majority, Tolerated and String.
-type Quorum = condition.Quorum
+// Quorum is how many voters a cluster has, and how many of them can work together. It is zero if
+// that is not known.
+type Quorum struct {
+	Voters    int `json:"voters"`
+	Reachable int `json:"reachable"`
+}
+
+// Needed returns how many voters are a majority.
+func (q Quorum) Needed() int { return condition.Quorum(q).Needed() }
+
+// Majority reports whether the cluster can elect a leader and accept writes.
+func (q Quorum) Majority() bool { return condition.Quorum(q).Majority() }
+
+// Tolerated returns how many more voters may fail before the majority is lost.
+func (q Quorum) Tolerated() int { return condition.Quorum(q).Tolerated() }
+
+// String puts the numbers into words.
+func (q Quorum) String() string { return condition.Quorum(q).String() }
 
 // topology is what a majority depends on. Learners do not count.
 type topology struct {

@@ -48,10 +48,12 @@ type Config struct {
 	TLS *tls.Config
 	// Anonymous: the client has no certificate, so it must not ask for the status or the members.
 	Anonymous bool
-	// Learned, if not nil, is called with each list of members from a leader, and with the addresses at which
-	// that leader's cluster has answered.
-	Learned func(members *kvv1.MembersResponse, reached []string)
-	Logger  *slog.Logger
+	// Learned, if not nil, is called with each list of members from a leader. A client.Option can reach this field,
+	// so its type must stay.
+	Learned func(*kvv1.MembersResponse)
+	// LearnedAt is Learned with the addresses at which that leader's cluster has answered.
+	LearnedAt func(members *kvv1.MembersResponse, reached []string)
+	Logger    *slog.Logger
 }
 
 // Router sends requests to the members of one cluster. Its methods are safe for concurrent use.
@@ -158,7 +160,10 @@ func (r *Router) Addresses() []string { return r.members.order() }
 func (r *Router) Learn(m *kvv1.MembersResponse) {
 	r.members.learn(m)
 	if r.cfg.Learned != nil && m.GetFromLeader() {
-		r.cfg.Learned(m, r.members.reachedBy(m.GetHeader().GetClusterId()))
+		r.cfg.Learned(m)
+	}
+	if r.cfg.LearnedAt != nil && m.GetFromLeader() {
+		r.cfg.LearnedAt(m, r.members.reachedBy(m.GetHeader().GetClusterId()))
 	}
 }
 

@@ -2,6 +2,7 @@ package slip
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,12 +23,15 @@ const (
 	unnumbered = -1
 )
 
+// separators may stand at the end of a directory's name, because Tab adds one in a shell.
+const separators = "/" + string(filepath.Separator)
+
 // numberedDir matches the name of a directory such as data/node2.
-var numberedDir = regexp.MustCompile(`^(.*\D)([1-9])/*$`)
+var numberedDir = regexp.MustCompile(`^(.*\D)([1-9])[` + regexp.QuoteMeta(separators) + `]*$`)
 
 // numbered returns the place of the node with a number. Its directory is named like another one.
 func numbered(number int, like string) Place {
-	stem := strings.TrimRight(like, "/")
+	stem := strings.TrimRight(like, separators)
 	if parts := numberedDir.FindStringSubmatch(like); parts != nil {
 		stem = parts[1]
 	}

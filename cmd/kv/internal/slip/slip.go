@@ -73,7 +73,7 @@ func localhost(port int) string { return fmt.Sprint("localhost:", port) }
 // neighbor returns the first of the other numbered directories that a node has used, and that matches.
 func (a *Advisor) neighbor(matches func(directory) bool) (_ directory, found bool) {
 	for _, like := range []string{a.own.DataDir, node.DefaultDataDir} {
-		parent, _ := filepath.Split(strings.TrimRight(like, "/"))
+		parent, _ := filepath.Split(strings.TrimRight(like, separators))
 		entries, _ := os.ReadDir(cmp.Or(parent, ".")) // what cannot be read gives no advice
 		for _, entry := range entries {
 			path := parent + entry.Name()

@@ -9,8 +9,15 @@ import (
 	"kv/node/testsched"
 )
 
-// runTests is the part of TestMain that all systems share.
-func runTests(m *testing.M) {
+func TestMain(m *testing.M) {
+	programs.Play()
+	if address := os.Getenv(shellAddress); address != "" {
+		os.Exit(remoteShell(address))
+	}
+	if os.Getenv(shellNodes) != "" {
+		testsched.Spread()
+		os.Exit(shell())
+	}
 	testsched.Spread()
 	testsched.CollectLess()
 	os.Unsetenv("NO_COLOR") // of the developer's shell

@@ -1,17 +1,18 @@
-//go:build unix
-
 package repl
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"kv/repl/ptytest"
 )
 
 // TestPager: only an answer that does not fit goes to the pager, whole, and only if it is typed at the prompt and ends.
 func TestPager(t *testing.T) {
 	t.Parallel()
-	pager := program(t, `echo "paged $(wc -l | tr -d ' ') lines"; read -r key </dev/tty; [ "$key" = q ]`)
-	x := newTerminal(t, 1, "PAGER="+pager)
+	x := newTerminal(t, 1, ptytest.PathWith(t, "pager", "cat"), "PAGER=pager")
 	x.Press(`put short 1; put long "` + strings.Repeat(`x\n`, 49) + `end"; get short` + "\r")
 	x.Wait(`^1\nrevision .*\n.*>$`)
 	x.Press("get long\r")
@@ -24,7 +25,11 @@ func TestPager(t *testing.T) {
 	x.Wait(`^error: pager (.|\n)*\$PAGER(.|\n)*>$`)
 	x.Press("get long | cat\r")
 	x.Wait(`^x\nend\n.*>$`)
-	x.Press("source " + program(t, "get long") + "\r")
+	script := filepath.Join(t.TempDir(), "script.kv")
+	if err := os.WriteFile(script, []byte("get long\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	x.Press("source " + script + "\r")
 	x.Wait(`^x\nend\nrevision .*\n.*>$`)
 	x.leave()
 }
@@ -32,8 +37,7 @@ func TestPager(t *testing.T) {
 // TestPagerSettings: less shows colors and UTF-8 whatever else the user has set.
 func TestPagerSettings(t *testing.T) {
 	t.Parallel()
-	pager := program(t, `cat >/dev/null; echo "with $LESS $LESSCHARSET"`)
-	x := newTerminal(t, 1, "PAGER="+pager, "LESS=-i", "LESSCHARSET=")
+	x := newTerminal(t, 1, ptytest.PathWith(t, "settings-of-less"), "PAGER=settings-of-less", "LESS=-i", "LESSCHARSET=")
 	x.Press("help all\r")
 	x.Wait(`^with -R -i utf-8\n.*>$`)
 	x.leave()

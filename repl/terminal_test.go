@@ -1,5 +1,3 @@
-//go:build unix
-
 package repl
 
 import (
@@ -18,7 +16,6 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground"
-	"kv/node/testsched"
 	"kv/repl/ptytest"
 )
 
@@ -31,24 +28,13 @@ const (
 	shellEcho = "KV_TEST_ECHO"
 )
 
-func TestMain(m *testing.M) {
-	if address := os.Getenv(shellAddress); address != "" {
-		os.Exit(remoteShell(address))
-	}
-	if os.Getenv(shellNodes) != "" {
-		testsched.Spread()
-		os.Exit(shell())
-	}
-	runTests(m)
-}
-
 // shell is the program that the tests of this file run.
 func shell() int {
 	signal.Ignore(syscall.SIGHUP) // the end of the terminal is enough
 	if os.Getenv(shellEcho) != "" {
 		stty := exec.Command("stty", "echo")
 		stty.Stdin = os.Stdin
-		_ = stty.Run() // the test fails without it
+		_ = stty.Run() // on Unix, the test fails without it
 	}
 	nodes, _ := strconv.Atoi(os.Getenv(shellNodes))
 	cluster, err := playground.Open(context.Background(), playground.Config{Nodes: nodes, FreePorts: true, Tune: func(c *node.Config) { c.HeartbeatTimeout = time.Second }})
@@ -112,7 +98,7 @@ func TestConversation(t *testing.T) {
 	x.Press("put b 'one\r")
 	x.Wait(`> put b 'one\n\.\.\.> +\(a quote is open: close it, or press Ctrl-C\)$`)
 	x.Press("two'\r")
-	x.Wait(`two'\nOK  revision \d+`)
+	x.Wait(`two'\nOK  revision \d+.*\n.*>$`)  // only at the prompt does a terminal bracket a paste
 	x.Press("\x1b[200~get a\rget b\x1b[201~") // pasted text waits for Enter
 	x.Wait(`> get a\n\.\.\.> get b`)
 	x.Press("\r")
@@ -216,7 +202,7 @@ func TestQuestions(t *testing.T) {
 // TestInterrupt: Ctrl-C ends a command and what reads its answer, but never the shell.
 func TestInterrupt(t *testing.T) {
 	t.Parallel()
-	x := newTerminal(t, 1)
+	x := newTerminal(t, 1, ptytest.PathWith(t, "cat"))
 	file := filepath.Join(t.TempDir(), "slow.kv")
 	if err := os.WriteFile(file, []byte("echo begun\nexpect get a == 1 within 1h\necho never\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -303,43 +289,37 @@ func TestTab(t *testing.T) {
 	x.leave()
 }
 
-// program makes a program for the system's shell.
-func program(t *testing.T, body string) string {
-	t.Helper()
-	name := filepath.Join(t.TempDir(), "program")
-	if err := os.WriteFile(name, []byte("#!/bin/sh\n"+body+"\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	return name
-}
-
 // TestPrograms: an editor and a program behind | have the terminal, and leave it as it was.
 func TestPrograms(t *testing.T) {
 	t.Parallel()
-	reader := program(t, `[ -t 1 ] && echo "on a terminal: $(cat)"
-		read answer </dev/tty && echo "answer $answer"
-		stty raw -echo </dev/tty`)
-	editor := program(t, `trap 'echo interrupted' INT
-		grep -q 'get a' "$1" && echo 'get a -raw | cat' >"$1" && exit
-		echo editing
-		until read -r line </dev/tty; do :; done
-		echo "$line" >"$1"`)
-	x := newTerminal(t, 1, "READER="+reader, "VISUAL="+editor)
-	x.Press("put a 1; get a | $READER\r")
+	x := newTerminal(t, 1, ptytest.PathWith(t, "reader", "editor", "cat", "first-line"), "VISUAL=editor")
+	x.Press("put a 1; get a | reader\r")
 	x.Wait(`^on a terminal: 1$`)
 	x.Press("yes\r")
 	x.Wait(`^answer yes\n.*>$`)
 	x.Press("edit a\r")
 	x.Wait(`^editing$`)
-	x.PressUntil("\x03", `^interrupted$`) // Ctrl-C is a key of the editor
 	x.Press("edited\r")
-	x.Wait(`^interrupted\nOK`)
+	x.Wait(`^editing\nOK`)
 	x.Press("get a\x18\x05")
 	x.Wait(`> get a -raw \| cat$`)
 	x.Press("\r")
 	x.Wait(`^edited`)
-	x.Press("watch -from-rev 1 | head -1\r")
-	x.Wait(`head -1\nput +\d+ +a +1\n.*>$`)
+	x.Press("watch -from-rev 1 | first-line\r")
+	x.Wait(`first-line\nput +\d+ +a +1\n.*>$`)
+	x.leave()
+}
+
+// Ctrl-C is a key of the editor. It ends neither the command nor the system's shell that runs the editor.
+func TestCtrlCInAnEditor(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, 1, ptytest.PathWith(t, "await-ctrl-c"), "VISUAL=await-ctrl-c")
+	x.Press("put a 1; edit a; get a\r")
+	x.Wait(`^editing$`)
+	x.Press("\x03")
+	x.Wait(`^interrupted$`)
+	x.Press("edited\r")
+	x.Wait(`^interrupted\n(\^C)?OK.*\nedited\n`) // cmd.exe may show the key
 	x.leave()
 }
 
@@ -351,9 +331,7 @@ func TestHangUp(t *testing.T) {
 	x.Wait(`^OK`)
 	x.Press("put a 2")
 	x.Wait(`> put a 2`)
-	if err := x.Keys.Close(); err != nil {
-		t.Fatal(err)
-	}
+	x.HangUp()
 	x.Exit()
 	if got, err := os.ReadFile(x.history); err != nil || string(got) != "put a 1\n" {
 		t.Errorf("the history is %q, %v", got, err)

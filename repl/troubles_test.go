@@ -1,5 +1,3 @@
-//go:build unix
-
 package repl
 
 import (
@@ -14,8 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/creack/pty"
 
 	"kv/client"
 	"kv/node"
@@ -171,10 +167,7 @@ func tryTrouble(t *testing.T, c trouble, leader, follower string) {
 	p := clusterWith(t, leader, follower, c.name == hiddenFollower)
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), "TERM=xterm", "PAGER=", shellAddress+"="+p.Addresses()[0])
-	x := ptytest.Start(t, cmd, 80)
-	if err := pty.Setsize(x.Keys, &pty.Winsize{Rows: 24, Cols: 80}); err != nil {
-		t.Fatal(err)
-	}
+	x := ptytest.StartWithRows(t, cmd, 80, 24)
 	names := strings.NewReplacer("LEADER", memberName(leader), "FOLLOWER", memberName(follower))
 	shows := func(pattern string) {
 		t.Helper()

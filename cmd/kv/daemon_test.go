@@ -6,8 +6,11 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
+
+	"kv/client"
 )
 
 func TestOutputDropsWhatDoesNotFit(t *testing.T) {
@@ -101,4 +104,16 @@ func TestExtraHosts(t *testing.T) {
 			t.Errorf("Host: %s gets the status %d, want %d", host, resp.StatusCode, want)
 		}
 	}
+}
+
+// startWithFullOutput starts a node whose output is a full pipe, and writes a key. It closes output.
+func startWithFullOutput(t *testing.T, output *os.File) (*member, *client.Client) {
+	n1 := newMember(t, "n1")
+	cmd := kvCommand(t, n1.environment(), "node", "-bootstrap")
+	cmd.Stdout, cmd.Stderr = output, output
+	n1.process = startCommand(t, cmd)
+	must(t, output.Close())
+	c := connect(t, n1)
+	put(t, c, "k", "while the output is full")
+	return n1, c
 }

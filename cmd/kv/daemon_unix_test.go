@@ -18,13 +18,7 @@ func TestNodeOutlivesItsOutput(t *testing.T) {
 	must(t, err)
 	must(t, w.SetWriteDeadline(time.Now().Add(100*time.Millisecond)))
 	w.Write(make([]byte, 1<<20)) // until the pipe is full
-	n1 := newMember(t, "n1")
-	cmd := kvCommand(t, n1.environment(), "node", "-bootstrap")
-	cmd.Stdout, cmd.Stderr = w, w
-	n1.process = startCommand(t, cmd)
-	must(t, w.Close())
-	c := connect(t, n1)
-	put(t, c, "k", "while the output is full")
+	n1, c := startWithFullOutput(t, w)
 
 	must(t, r.Close())
 	n1.signal(t, syscall.SIGHUP)

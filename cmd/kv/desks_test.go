@@ -1,10 +1,7 @@
-//go:build unix
-
 package main
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,10 +18,8 @@ func TestPromptBeforeAPipe(t *testing.T) {
 			t.Parallel()
 			notes := filepath.Join(t.TempDir(), "notes")
 			kv := kvCommand(t, []string{"TERM=xterm"}, "playground", "-free-ports")
-			line := `trap : INT; notes=$1; shift; "$@" ` + redirection + ` | tee "$notes"`
-			shell := exec.Command("sh", append([]string{"-c", line, "sh", notes, kv.Path}, kv.Args[1:]...)...)
-			shell.Env, shell.Dir = kv.Env, kv.Dir
-			x := ptytest.Start(t, shell, 120)
+			kv.Args = append([]string{"with-tee", notes, redirection, kv.Path}, kv.Args[1:]...)
+			x := ptytest.Start(t, kv, 120)
 			x.Wait(`See it in a browser: http`)
 			x.Wait(`^playground n1\[leader\] .*>$`)
 			x.Press("pot color blue\r")
@@ -47,12 +42,12 @@ func TestPromptOnADumbTerminal(t *testing.T) {
 	t.Parallel()
 	x := open(t, []string{"TERM=dumb"}, "playground", "-free-ports", "-heartbeat", "10s")
 	x.Wait(`^playground n1\[leader\] t2 3/3>$`)
-	x.Press("kill n1\n")
+	x.Press("kill n1\r")
 	prompt := x.Wait(`(?s)was killed.*\n(playground .*>)$`)
 	if strings.Contains(prompt, "n1[") || !strings.Contains(prompt, "2/3") {
 		t.Errorf("the prompt after the kill is %q", prompt)
 	}
-	x.Press("put a it's\n")
+	x.Press("put a it's\r")
 	x.Wait(`a quote is open.*\n\.\.\.>$`)
 }
 
@@ -68,7 +63,7 @@ func TestWidthsInAChineseLocale(t *testing.T) {
 
 func TestLinesFromSlides(t *testing.T) {
 	t.Parallel()
-	x := open(t, nil, "playground", "-free-ports", "-nodes", "1")
+	x := open(t, []string{ptytest.PathWith(t, "cat")}, "playground", "-free-ports", "-nodes", "1")
 	x.Wait(`^playground n1\[leader\] .*>$`)
 	for _, c := range []struct{ typed, answer string }{
 		{"list –count", `– \(U\+2013\) is a dash.*\n  list -count$`},

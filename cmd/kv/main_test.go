@@ -33,6 +33,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	terminalPrograms.Play()
 	if os.Getenv(actAsKV) != "" {
 		if os.Getenv(lifeline) != "" {
 			go func() {

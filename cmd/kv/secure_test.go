@@ -13,6 +13,7 @@ import (
 	"kv/node/auth"
 	"kv/proto/pki"
 	"kv/repl/print"
+	"kv/repl/ptytest"
 )
 
 // account is the environment of a person, with a configuration directory for logins.
@@ -21,6 +22,9 @@ type account []string
 func newAccount(t *testing.T) account { return account{"XDG_CONFIG_HOME=" + t.TempDir()} }
 
 func (a account) with(variable string) account { return append(account{variable}, a...) }
+
+// withKV returns the account with a PATH in which `kv` is this program.
+func (a account) withKV(t *testing.T) account { return a.with(ptytest.PathWith(t, "kv")) }
 
 // kv runs a process with the words of line, and more arguments that may have spaces.
 func (a account) kv(t *testing.T, line string, more ...string) result {

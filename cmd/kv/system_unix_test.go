@@ -3,7 +3,6 @@
 package main
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
 	"syscall"
@@ -17,15 +16,6 @@ func prepareForSignals(*exec.Cmd) {}
 func sendSignal(t testing.TB, cmd *exec.Cmd, s syscall.Signal) {
 	t.Helper()
 	must(t, cmd.Process.Signal(s))
-}
-
-// withKV returns the account with a PATH in which `kv` is this program.
-func (a account) withKV(t *testing.T) account {
-	program, err := os.Executable()
-	must(t, err)
-	dir := t.TempDir()
-	must(t, os.Symlink(program, filepath.Join(dir, "kv")))
-	return a.with("PATH=" + dir + ":" + os.Getenv("PATH"))
 }
 
 // inShell changes a command of kvCommand so that the system's shell runs a line.

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -38,13 +37,6 @@ func sendSignal(t testing.TB, cmd *exec.Cmd, s syscall.Signal) {
 	default:
 		t.Skip("the rest of the test needs a signal that Windows does not have")
 	}
-}
-
-// withKV returns the account with a PATH in which `kv` is this program.
-func (a account) withKV(t *testing.T) account {
-	dir := t.TempDir()
-	must(t, copySelf(filepath.Join(dir, "kv.exe")))
-	return a.with("PATH=" + dir + ";" + os.Getenv("PATH"))
 }
 
 // inShell changes a command of kvCommand so that cmd.exe runs a line.
@@ -86,13 +78,7 @@ func TestNodeOutlivesItsOutput(t *testing.T) {
 	must(t, windows.CreatePipe(&r, &w, nil, size))
 	output := os.NewFile(uintptr(w), "output")
 	must(t, errOf(output.Write(make([]byte, size))))
-	n1 := newMember(t, "n1")
-	cmd := kvCommand(t, n1.environment(), "node", "-bootstrap")
-	cmd.Stdout, cmd.Stderr = output, output
-	n1.process = startCommand(t, cmd)
-	must(t, output.Close())
-	c := connect(t, n1)
-	put(t, c, "k", "while the output is full")
+	n1, c := startWithFullOutput(t, output)
 
 	must(t, windows.CloseHandle(r))
 	kv(t, nil, "snapshot", "n1", "-addr", n1.address()).expect(t, 0) // which is logged

@@ -1,18 +1,10 @@
-//go:build unix
-
 package main
 
 import (
-	"fmt"
 	"os"
-	"path/filepath"
-	"reflect"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
-
-	"golang.org/x/term"
 
 	"kv/repl/ptytest"
 )
@@ -22,6 +14,9 @@ func open(t testing.TB, env []string, args ...string) *ptytest.Terminal {
 	t.Helper()
 	return ptytest.Start(t, kvCommand(t, append([]string{"TERM=xterm"}, env...), args...), 120)
 }
+
+// tempDirIs returns the variables that choose the directory for temporary files, on Unix and on Windows.
+func tempDirIs(dir string) []string { return []string{"TMPDIR=" + dir, "TMP=" + dir} }
 
 // readmeBlock returns the first block of the README that begins with a line.
 func readmeBlock(t *testing.T, first string) string {
@@ -86,47 +81,18 @@ func TestPromptComesBack(t *testing.T) {
 	}
 }
 
-// TestSignals: a signal ends the shell while a line is being typed, and the terminal is as it was before.
-func TestSignals(t *testing.T) {
-	t.Parallel()
-	addr := sharedCluster(t)
-	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
-		t.Run(fmt.Sprint(signal), func(t *testing.T) {
-			t.Parallel()
-			x := open(t, []string{"NO_COLOR=1"}, "repl", addr)
-			state := func() *term.State {
-				s, err := term.GetState(int(x.Keys.Fd()))
-				must(t, err)
-				return s
-			}
-			before := state() // kv takes longer than this to start
-			x.Wait(`3/3>$`)
-			x.Press("put a")
-			x.Wait(`> put a`)
-			if reflect.DeepEqual(state(), before) {
-				t.Error("the terminal is not in raw mode while a line is being typed")
-			}
-			must(t, x.Process.Signal(signal))
-			x.Exit()
-			if !reflect.DeepEqual(state(), before) {
-				t.Error("the terminal is not restored")
-			}
-		})
-	}
-}
-
 // TestClosedTerminal: a playground whose terminal is closed ends, and leaves no files.
 func TestClosedTerminal(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	x := open(t, []string{"TMPDIR=" + dir, "NO_COLOR=1"}, "playground", "-free-ports", "-nodes", "1")
+	x := open(t, append(tempDirIs(dir), "NO_COLOR=1"), "playground", "-free-ports", "-nodes", "1")
 	x.Wait(`1/1>$`)
 	x.Press("every 50ms leader\r")
 	x.Wait(`^n1 `)
-	must(t, x.Keys.Close())
-	x.Exit()
+	x.HangUp()
+	code := x.Exit()
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("%v is left, %v", left, err)
+		t.Errorf("after the exit code %d, %v is left, %v", code, left, err)
 	}
 }
 
@@ -135,11 +101,9 @@ func TestEditAsSingleCommand(t *testing.T) {
 	t.Parallel()
 	addr, dir := sharedCluster(t), t.TempDir()
 	call(t, "", "put", "edited", `{"on":false}`, "-addr", addr).expect(t, 0)
-	editor := filepath.Join(dir, "editor")
-	script := `echo "editing ${1##*/}"; read -r word; text=$(sed "s/false/$word/" "$1"); echo "$text" >"$1"`
-	must(t, os.WriteFile(editor, []byte(script), 0o600))
+	env := append(tempDirIs(dir), ptytest.PathWith(t, "replace-false"), "VISUAL=replace-false")
 	edit := func(word string) *ptytest.Terminal {
-		x := open(t, []string{"VISUAL=sh " + editor, "TMPDIR=" + dir}, "edit", "edited", "-addr", addr)
+		x := open(t, env, "edit", "edited", "-addr", addr)
 		x.Wait(`^editing value.json$`)
 		x.Press(word + "\r")
 		return x
@@ -147,7 +111,7 @@ func TestEditAsSingleCommand(t *testing.T) {
 	x := edit("tru")
 	x.Wait(`line 2: .* Edit it again\? \[Y/n\]$`)
 	x.Press("n\r")
-	x.Wait(`\] Store it`) // the terminal of a test does not echo the Enter
+	x.Wait(`\] (n\n)?Store it`) // only on Windows does the terminal of a test show the answer
 	x.Press("n\r")
 	kept, err := os.ReadFile(strings.ReplaceAll(x.Wait(`Your text is in ([^;]+);`), "\n", ""))
 	if code := x.Exit(); code != 1 || err != nil || string(kept) != "{\n  \"on\": tru\n}" {
@@ -163,11 +127,10 @@ func TestEditAsSingleCommand(t *testing.T) {
 // fails is not lost.
 func TestEditAgain(t *testing.T) {
 	t.Parallel()
-	addr, editor := sharedCluster(t), filepath.Join(t.TempDir(), "editor")
+	addr := sharedCluster(t)
 	call(t, "", "put", "again.tfstate", `[1]`, "-addr", addr).expect(t, 0)
-	script := `grep -q x "$1" && echo "[2]" >"$1" && exit 1; echo "editing ${1##*/}"; echo x >>"$1"`
-	must(t, os.WriteFile(editor, []byte(script), 0o600))
-	x := open(t, []string{"VISUAL=sh " + editor}, "edit", "again.tfstate", "-addr", addr)
+	env := []string{ptytest.PathWith(t, "mistype"), "VISUAL=mistype"}
+	x := open(t, env, "edit", "again.tfstate", "-addr", addr)
 	x.Wait(`^editing value.tfstate\n.* Edit it again\? \[Y/n\]$`)
 	x.Press("\r")
 	x.Until("question", func(screen string) bool {

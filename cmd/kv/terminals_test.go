@@ -1,5 +1,3 @@
-//go:build unix
-
 package main
 
 import (
@@ -332,7 +330,7 @@ func (d *desk) follow(i int) bool {
 		}
 		switch words := strings.Fields(typed); {
 		case strings.Contains(sentence, "If this is the first node") && i > 0:
-		case words[0] == "mv":
+		case words[0] == "mv", words[0] == "move":
 			d.stop(i)
 			fmt.Fprintf(&d.story, "%d$ %s\n", i+1, typed)
 			must(d.t, os.Rename(words[1], words[2]))

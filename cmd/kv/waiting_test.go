@@ -1,8 +1,7 @@
-//go:build unix
-
 package main
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -14,8 +13,15 @@ func TestSingleCommandWaits(t *testing.T) {
 	trio := newTrio(t)
 	leader := waitLeader(t, trio...)
 	env := []string{"KV_ADDR=" + leader.address()}
-	locked := open(t, env, "lock", "job", "-ttl", "3m", "-run", "echo running; read answer")
-	locked.Wait(`^running$`)
+	if runtime.GOOS != "windows" { // where lock runs no program
+		locked := open(t, env, "lock", "job", "-ttl", "3m", "-run", "echo running; read answer")
+		locked.Wait(`^running$`)
+		defer func() {
+			if screen := locked.Screen(); screen != "running" {
+				t.Errorf("the program's terminal shows:\n%s", screen)
+			}
+		}()
+	}
 
 	var names []string
 	for _, m := range others(trio, leader) {
@@ -32,9 +38,6 @@ func TestSingleCommandWaits(t *testing.T) {
 	x.Wait(`\Aerror: no majority: ` + strings.Join(names, " and ") + ` refuse connections$`)
 	if code := x.Exit(); code != 5 {
 		t.Errorf("exit code %d", code)
-	}
-	if screen := locked.Screen(); screen != "running" {
-		t.Errorf("the program's terminal shows:\n%s", screen)
 	}
 }
 

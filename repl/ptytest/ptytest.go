@@ -1,19 +1,19 @@
-//go:build unix
+//go:build unix || windows
 
-// Package ptytest runs programs on a pseudo-terminal for tests, presses keys and reads the screen.
+// Package ptytest runs programs on a pseudo-terminal for tests, presses keys and reads the screen. On Windows, that
+// terminal is a pseudo console.
 package ptytest
 
 import (
 	"bufio"
+	"io"
 	"os"
 	"os/exec"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/creack/pty"
 	"github.com/hinshun/vt10x"
 )
 
@@ -30,72 +30,56 @@ type Terminal struct {
 	t      testing.TB
 	cmd    *exec.Cmd
 	screen vt10x.Terminal
+	hangUp func() error
 	exited chan struct{}
 }
-
-// settings let keys wait that are pressed while no line is being read. All but Ctrl-C reach the next
-// line, and none is echoed, so that no test depends on when a prompt comes.
-const settings = "-echo -ixon eof undef erase undef kill undef werase undef rprnt undef lnext undef discard undef susp undef quit undef"
 
 // Start runs a program on a new terminal of 40 rows. The end of the test kills it.
 func Start(t testing.TB, cmd *exec.Cmd, columns int) *Terminal {
 	t.Helper()
-	keys, tty := open(t)
-	defer tty.Close()
-	if err := pty.Setsize(tty, &pty.Winsize{Rows: 40, Cols: uint16(columns)}); err != nil {
-		t.Fatal(err)
-	}
-	stty := exec.Command("stty", strings.Fields(settings)...)
-	stty.Stdin = tty
-	if message, err := stty.CombinedOutput(); err != nil {
-		t.Fatalf("stty: %v, %s", err, message)
-	}
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = tty, tty, tty
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	x := &Terminal{Keys: keys, Process: cmd.Process, t: t, cmd: cmd, exited: make(chan struct{}),
-		screen: vt10x.New(vt10x.WithWriter(keys), vt10x.WithSize(columns, 40))}
+	return StartWithRows(t, cmd, columns, 40)
+}
+
+// StartWithRows is Start for a terminal of another height.
+func StartWithRows(t testing.TB, cmd *exec.Cmd, columns, rows int) *Terminal {
+	t.Helper()
+	d := startOnDevice(t, cmd, columns, rows)
+	x := &Terminal{Keys: d.keys, Process: cmd.Process, t: t, cmd: cmd, hangUp: d.hangUp, exited: make(chan struct{}),
+		screen: vt10x.New(vt10x.WithWriter(d.keys), vt10x.WithSize(columns, rows))}
 	drawn := make(chan struct{})
 	go func() {
 		defer close(drawn)
-		for in := bufio.NewReader(keys); x.screen.Parse(in) == nil; { // until both sides are closed
+		for in := bufio.NewReader(d.output); x.screen.Parse(in) == nil; { // until both sides are closed
 		}
 	}()
 	go func() {
 		defer close(x.exited)
-		_ = cmd.Wait() // the process state has the result
+		d.wait()
 	}()
 	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // with the programs that it has started
+		d.kill()
 		<-x.exited
-		_ = keys.Close()
+		_ = d.hangUp()
 		<-drawn
 	})
 	return x
 }
 
-// open returns both sides of a new terminal. Closing the side of the person takes effect at once, also
-// while it is being read.
-func open(t testing.TB) (keys, tty *os.File) {
-	t.Helper()
-	blocking, tty, err := pty.Open()
-	if err != nil {
-		t.Fatal(err)
+// device is a terminal of the operating system, on which a program has been started.
+type device struct {
+	keys   *os.File
+	output io.Reader
+	wait   func()       // waits for the program, and sets the ProcessState of its command
+	kill   func()       // ends the program, and the programs that it has started
+	hangUp func() error // closes the terminal
+}
+
+// HangUp closes the terminal, as a person does who closes its window.
+func (x *Terminal) HangUp() {
+	x.t.Helper()
+	if err := x.hangUp(); err != nil {
+		x.t.Fatal(err)
 	}
-	defer blocking.Close()
-	syscall.ForkLock.RLock()
-	fd, err := syscall.Dup(int(blocking.Fd()))
-	syscall.CloseOnExec(fd)
-	syscall.ForkLock.RUnlock()
-	if err == nil {
-		err = syscall.SetNonblock(fd, true)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return os.NewFile(uintptr(fd), blocking.Name()), tty
 }
 
 // Press presses keys.

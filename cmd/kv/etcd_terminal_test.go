@@ -1,8 +1,7 @@
-//go:build unix
-
 package main
 
 import (
+	"runtime"
 	"testing"
 
 	"kv/node/etcd/etcdtest"
@@ -18,7 +17,7 @@ func TestPromptOnEtcd(t *testing.T) {
 		must(t, err)
 		return s.CommitIndex
 	}
-	env := []string{"HOME=" + t.TempDir(), "VISUAL=sed -i s/red/blue/"}
+	env := []string{"HOME=" + t.TempDir(), ptytest.PathWith(t, "write-blue"), "VISUAL=write-blue"}
 	x := ptytest.Start(t, kvCommand(t, env, "repl", address, "-timeout", "1m"), 100)
 	x.Wait(`etcd@127.0.0.1:\d+ n1\[leader\] t\d+ 1/1>`)
 	// A new cluster adds entries by itself.
@@ -38,8 +37,10 @@ func TestPromptOnEtcd(t *testing.T) {
 func TestPasswordsOfProgramsAndPeopleOnEtcd(t *testing.T) {
 	t.Parallel()
 	address := etcdWithPasswords(t)
-	newAccount(t).withKV(t).
-		prints(t, "2", "lock l -user root:pass:root -timeout 1m -addr "+address+" -run", "kv get secret -timeout 1m")
+	if runtime.GOOS != "windows" { // where lock runs no program
+		line := "lock l -user root:pass:root -timeout 1m -addr " + address + " -run"
+		newAccount(t).withKV(t).prints(t, "2", line, "kv get secret -timeout 1m")
+	}
 
 	x := ptytest.Start(t, kvCommand(t, nil, "get", "secret", "-addr", address, "-user", "root", "-timeout", "1m"), 100)
 	x.Wait(`Password:`)

@@ -1,0 +1,41 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"reflect"
+	"syscall"
+	"testing"
+
+	"golang.org/x/term"
+)
+
+// TestSignals: a signal ends the shell while a line is being typed, and the terminal is as it was before.
+func TestSignals(t *testing.T) {
+	t.Parallel()
+	addr := sharedCluster(t)
+	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
+		t.Run(fmt.Sprint(signal), func(t *testing.T) {
+			t.Parallel()
+			x := open(t, []string{"NO_COLOR=1"}, "repl", addr)
+			state := func() *term.State {
+				s, err := term.GetState(int(x.Keys.Fd()))
+				must(t, err)
+				return s
+			}
+			before := state() // kv takes longer than this to start
+			x.Wait(`3/3>$`)
+			x.Press("put a")
+			x.Wait(`> put a`)
+			if reflect.DeepEqual(state(), before) {
+				t.Error("the terminal is not in raw mode while a line is being typed")
+			}
+			must(t, x.Process.Signal(signal))
+			x.Exit()
+			if !reflect.DeepEqual(state(), before) {
+				t.Error("the terminal is not restored")
+			}
+		})
+	}
+}

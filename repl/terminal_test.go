@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -292,8 +293,13 @@ func TestTab(t *testing.T) {
 // TestPrograms: an editor and a program behind | have the terminal, and leave it as it was.
 func TestPrograms(t *testing.T) {
 	t.Parallel()
-	x := newTerminal(t, 1, ptytest.PathWith(t, "reader", "editor", "cat", "first-line"), "VISUAL=editor")
-	x.Press("put a 1; get a | reader\r")
+	path := ptytest.PathWith(t, "reader", "editor", "cat", "first-line")
+	x := newTerminal(t, 1, path, "READER=reader", "VISUAL=editor")
+	reader := "$READER" // the system's shell expands it
+	if runtime.GOOS == "windows" {
+		reader = "%READER%"
+	}
+	x.Press("put a 1; get a | " + reader + "\r")
 	x.Wait(`^on a terminal: 1$`)
 	x.Press("yes\r")
 	x.Wait(`^answer yes\n.*>$`)

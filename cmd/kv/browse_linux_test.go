@@ -14,8 +14,8 @@ import (
 	"kv/repl"
 )
 
-// BenchmarkBrowse has a million keys with values of 100 bytes in 1,000 folders. Tab must take at most 3 times as long as
-// with 10,000 keys in the same folders, `tree` must be faster than `list`, and `find` must stay below 100 MiB.
+// BenchmarkBrowse has a million keys with values of 100 bytes in 1,000 folders. Tab must take at most 3 times as long
+// as with 10,000 keys in the same folders, `tree` must be faster than `list`, and `find` must stay below 100 MiB.
 func BenchmarkBrowse(b *testing.B) {
 	_, few := nodeWithFolders(b, 10)
 	node, many := nodeWithFolders(b, 1000)
@@ -55,7 +55,8 @@ func nodeWithFolders(b *testing.B, keys int) (*member, *client.Client) {
 		g.Go(func() error {
 			var t client.Txn
 			for i := first; i < first+perTxn; i++ {
-				t.Then = append(t.Then, client.OpPut(fmt.Sprintf("f%03d/%03d", i/keys, i%keys), fmt.Appendf(nil, "value-%094d", i)))
+				key := fmt.Sprintf("f%03d/%03d", i/keys, i%keys)
+				t.Then = append(t.Then, client.OpPut(key, fmt.Appendf(nil, "value-%094d", i)))
 			}
 			_, err := c.Txn(b.Context(), t)
 			return err

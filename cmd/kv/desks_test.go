@@ -26,7 +26,11 @@ func TestPromptBeforeAPipe(t *testing.T) {
 			x.Wait(`unknown command`)
 			x.Press("put color blue; get color; watch color -from-rev 2\r")
 			x.Wait(`(?s)blue\nput.*color.*blue`)
-			x.PressUntil("\x03", `(?s)\nput.*color.*blue.*playground n1.*>$`) // the Ctrl-C also ends tee
+			x.PressUntil("\x03", `(?s)\nput.*color.*blue.*playground n1.*>$`)
+			waitFor(t, "the Ctrl-C to end tee, too", func() (bool, any) {
+				_, err := os.Stat(notes + ".ended")
+				return err == nil, err
+			})
 			x.Press("echo still here\r")
 			x.Wait(`answers appear here from now on.\nstill here`)
 			saved, err := os.ReadFile(notes)

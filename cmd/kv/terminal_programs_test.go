@@ -46,7 +46,7 @@ func playMistype(args []string) error {
 }
 
 // playWithTee takes the arguments FILE REDIRECTION COMMAND..., and does what a shell does for
-// `COMMAND... REDIRECTION | tee FILE`. Ctrl-C ends the tee, but not the shell.
+// `COMMAND... REDIRECTION | tee FILE`. Ctrl-C ends the tee, but not the shell, which then creates FILE.ended.
 func playWithTee(args []string) error {
 	file, err := os.Create(args[0])
 	if err != nil {
@@ -68,5 +68,5 @@ func playWithTee(args []string) error {
 	}
 	go io.Copy(io.MultiWriter(file, os.Stdout), pipe)
 	<-interrupts
-	return errors.Join(pipe.Close(), cmd.Wait())
+	return errors.Join(pipe.Close(), os.WriteFile(args[0]+".ended", nil, 0o600), cmd.Wait())
 }

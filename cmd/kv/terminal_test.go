@@ -113,7 +113,7 @@ func TestEditAsSingleCommand(t *testing.T) {
 	x.Press("n\r")
 	x.Wait(`\] (n\n)?Store it`) // only on Windows does the terminal of a test show the answer
 	x.Press("n\r")
-	kept, err := os.ReadFile(strings.ReplaceAll(x.Wait(`Your text is in ([^;]+);`), "\n", ""))
+	kept, err := os.ReadFile(strings.ReplaceAll(x.Wait(`Your text is in\s+([^;]+);`), "\n", ""))
 	if code := x.Exit(); code != 1 || err != nil || string(kept) != "{\n  \"on\": tru\n}" {
 		t.Errorf("exit code %d, and the text %q, %v", code, kept, err)
 	}

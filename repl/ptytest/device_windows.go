@@ -1,13 +1,15 @@
 package ptytest
 
 import (
+	"crypto/rand"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
+	"unsafe"
 
 	"github.com/charmbracelet/x/conpty"
 	"golang.org/x/sys/windows"
@@ -20,80 +22,73 @@ func startOnDevice(t testing.TB, cmd *exec.Cmd, columns, rows int) device {
 	if isPlainWine() {
 		t.Skip("the console of Wine takes escape sequences for text; .ci/wine-tests builds one that passes them on")
 	}
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	console, err := conpty.New(columns, rows, 0)
-	check(err)
+	check(t, err)
 	t.Cleanup(func() { _ = console.Close() })
-	var keysHandle windows.Handle
-	self := windows.CurrentProcess()
-	check(windows.DuplicateHandle(
-		self, windows.Handle(console.InPipeWriteFd()), self, &keysHandle, 0, false, windows.DUPLICATE_SAME_ACCESS))
-	keys := os.NewFile(uintptr(keysHandle), "keys")
+	keys, output := ownFile(t, console.InPipeWriteFd()), ownFile(t, console.OutPipeReadFd())
 
-	job, err := windows.CreateJobObject(nil, nil)
-	check(err)
+	jobName := "kv-test-" + rand.Text()
+	job, err := windows.CreateJobObject(nil, windows.StringToUTF16Ptr(jobName))
+	check(t, err)
 	t.Cleanup(func() { _ = windows.CloseHandle(job) })
 	launcher, err := os.Executable()
-	check(err)
-	id, process, err := console.Spawn(launcher, cmd.Args,
-		&syscall.ProcAttr{Dir: cmd.Dir, Env: append(cmd.Environ(), programToLaunch+"="+cmd.Path)})
-	check(err)
+	check(t, err)
+	env := append(cmd.Environ(), programToLaunch+"="+cmd.Path, jobToJoin+"="+jobName)
+	id, process, err := console.Spawn(launcher, cmd.Args, &syscall.ProcAttr{Dir: cmd.Dir, Env: env})
+	check(t, err)
 	defer windows.CloseHandle(windows.Handle(process))
-	check(windows.AssignProcessToJobObject(job, windows.Handle(process)))
 	cmd.Process, err = os.FindProcess(id)
-	check(err)
+	check(t, err)
 	return device{
-		keys: keys, output: console,
-		wait:   func() { cmd.ProcessState, _ = cmd.Process.Wait() },
-		kill:   func() { _ = windows.TerminateJobObject(job, 1) },
+		keys: keys, output: output,
+		wait: func() {
+			cmd.ProcessState, _ = cmd.Process.Wait()
+			for hasProcesses(job) { // a closed console may end the launcher before the program
+				time.Sleep(5 * time.Millisecond)
+			}
+		},
+		kill: func() {
+			_ = cmd.Process.Kill() // it may not have joined the job yet
+			_ = windows.TerminateJobObject(job, 1)
+		},
 		hangUp: func() error { return errors.Join(keys.Close(), console.Close()) },
 	}
 }
 
-// programToLaunch in the environment makes the test binary the launcher of that program.
-const programToLaunch = "KV_TEST_PROGRAM_TO_LAUNCH"
-
-func init() {
-	program := os.Getenv(programToLaunch)
-	if program == "" {
-		return
-	}
-	os.Unsetenv(programToLaunch)
-	code, err := launch(program)
+func check(t testing.TB, err error) {
+	t.Helper()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
+		t.Fatal(err)
 	}
-	os.Exit(code)
 }
 
-// launch runs a program with the arguments of this process, as a shell on this console would. A program that is started
-// directly may inherit that Ctrl-C is turned off, and Wine 8 gives it no standard input and output.
-func launch(program string) (code int, err error) {
-	in, inErr := OpenKeyboard()
-	out, outErr := os.OpenFile("CONOUT$", os.O_RDWR, 0)
-	if err := errors.Join(inErr, outErr); err != nil {
-		return 1, err
+// ownFile returns a copy of a handle. It stays valid when the console closes the original while it is being read.
+func ownFile(t testing.TB, original uintptr) *os.File {
+	t.Helper()
+	var copied windows.Handle
+	self := windows.CurrentProcess()
+	check(t, windows.DuplicateHandle(
+		self, windows.Handle(original), self, &copied, 0, false, windows.DUPLICATE_SAME_ACCESS))
+	f := os.NewFile(uintptr(copied), "console")
+	t.Cleanup(func() { _ = f.Close() })
+	return f
+}
+
+var queryJob = kernel32.NewProc("QueryInformationJobObject")
+
+// hasProcesses reports whether a process of a job still runs.
+func hasProcesses(job windows.Handle) bool {
+	var counts struct { // a JOBOBJECT_BASIC_ACCOUNTING_INFORMATION
+		_               [4]int64
+		_, _, active, _ uint32
 	}
-	// The launcher outlives Ctrl-C and the closing of the console, so that it can wait for the program.
-	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM)
-	setHandler := windows.NewLazySystemDLL("kernel32.dll").NewProc("SetConsoleCtrlHandler")
-	if ok, _, err := setHandler.Call(0, 0); ok == 0 { // with these arguments, it turns Ctrl-C on
-		return 1, err
-	}
-	cmd := &exec.Cmd{Path: program, Args: os.Args, Stdin: in, Stdout: out, Stderr: out}
-	if err := cmd.Run(); cmd.ProcessState == nil {
-		return 1, err
-	}
-	return cmd.ProcessState.ExitCode(), nil
+	ok, _, _ := queryJob.Call(uintptr(job), windows.JobObjectBasicAccountingInformation,
+		uintptr(unsafe.Pointer(&counts)), unsafe.Sizeof(counts), 0)
+	return ok != 0 && counts.active > 0
 }
 
 // isPlainWine reports whether this process runs under Wine, with the console that Wine comes with.
 func isPlainWine() bool {
 	isWine := windows.NewLazySystemDLL("ntdll.dll").NewProc("wine_get_version").Find() == nil
-	return isWine && os.Getenv("KV_WINE_CONSOLE") != "native"
+	return isWine && !strings.Contains(os.Getenv("WINEDLLOVERRIDES"), "conhost.exe=native")
 }

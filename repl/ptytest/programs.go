@@ -3,6 +3,7 @@
 package ptytest
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"os"
@@ -81,6 +82,11 @@ func ReadTyped() string {
 		return ""
 	}
 	defer keyboard.Close()
-	row, _ := term.ReadPassword(int(keyboard.Fd()))
-	return string(row)
+	if runtime.GOOS == "windows" {
+		row, _ := term.ReadPassword(int(keyboard.Fd()))
+		return string(row)
+	}
+	// Here the terminal has no echo anyway. Its settings stay, so that the row ends only if it is not in raw mode.
+	row, _ := bufio.NewReader(keyboard).ReadString('\n')
+	return strings.TrimSuffix(row, "\n")
 }

@@ -233,8 +233,8 @@ func isTorn(b []byte) bool {
 // is cleared in the same sync: until that has succeeded, it stays torn.
 func (l *Log) recoverTail(tail []byte) error {
 	s := l.active()
-	if n := len(bytes.TrimRight(tail, "\x00")); n > 0 {
-		n = (n + sector - 1) / sector * sector
+	if !allZero(tail) { // which is much faster than TrimRight, and nearly always enough
+		n := (len(bytes.TrimRight(tail, "\x00")) + sector - 1) / sector * sector
 		if err := l.disk.writeAt(s.file, make([]byte, n), s.end.Load()); err != nil {
 			return fmt.Errorf("clear torn frame: %w", err)
 		}

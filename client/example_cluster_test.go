@@ -13,10 +13,12 @@ import (
 	"kv/client"
 	"kv/node/memdir"
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.CollectLess()
 	goleak.VerifyTestMain(closing{m})
 }
 

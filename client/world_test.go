@@ -37,7 +37,7 @@ func onBothAPIs(t *testing.T, nodes int, tune func(*node.Config), test func(t *t
 				cluster := mustGet(playground.Open(t.Context(), playground.Config{
 					Nodes: nodes, Dir: t.TempDir(), FreePorts: true,
 					Tune: func(cfg *node.Config) {
-						cfg.Network = testsched.TCP(t).Network
+						cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
 						if tune != nil {
 							tune(cfg)
 						}

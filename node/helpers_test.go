@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -25,7 +26,7 @@ import (
 // bind opens the two listeners of a configuration on free ports of the test's network.
 func bind(t *testing.T, cfg *node.Config) {
 	t.Helper()
-	cfg.Network = testsched.TCP(t).Network
+	cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, cmp.Or(cfg.SegmentBytes, testsched.SegmentBytes)
 	for _, l := range []*net.Listener{&cfg.KVListener, &cfg.RaftListener} {
 		bound, err := testsched.TCP(t).Listen("127.0.0.1:0")
 		if err != nil {
@@ -80,7 +81,7 @@ func newCluster(ctx context.Context, t *testing.T, tune func(*node.Config)) *pla
 // onNetwork returns a Tune function that sets the test's network, and calls tune unless it is nil.
 func onNetwork(t *testing.T, tune func(*node.Config)) func(*node.Config) {
 	return func(cfg *node.Config) {
-		cfg.Network = testsched.TCP(t).Network
+		cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
 		if tune != nil {
 			tune(cfg)
 		}

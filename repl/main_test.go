@@ -19,7 +19,7 @@ func TestMain(m *testing.M) {
 		os.Exit(shell())
 	}
 	testsched.Spread()
-	testsched.CollectLess()
+	testsched.Overlap()
 	os.Unsetenv("NO_COLOR") // of the developer's shell
 	goleak.VerifyTestMain(m)
 }

@@ -34,7 +34,7 @@ func cluster(t *testing.T) (*playground.Cluster, *client.Client) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	nodes, err := playground.Open(ctx, playground.Config{Dir: t.TempDir(), FreePorts: true, Tune: func(c *node.Config) {
-		c.Network = testsched.TCP(t).Network
+		c.Network, c.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
 	}})
 	if err != nil {
 		t.Fatal(err)

@@ -8,9 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -54,8 +52,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	restoreSignals()
-	// The tests mostly wait for processes, so more of them run at a time than there are cores. -parallel overrides it.
-	flag.Set("test.parallel", strconv.Itoa(max(6, runtime.NumCPU())))
+	testsched.Overlap()
 	flag.Parse()
 	if flag.Lookup("test.bench").Value.String() == "" { // Linux counts this process's memory in the peak of a child
 		testsched.Spread()

@@ -3,10 +3,12 @@ package testsched
 
 import (
 	"context"
+	"flag"
 	"net"
 	"net/netip"
 	"os"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -92,6 +94,10 @@ func requireTestFunction(t *testing.T, name string) {
 	}
 }
 
+// SegmentBytes is a size of log files for nodes in tests. A node fills its file with zeros and reads it at each start,
+// which takes less time with a small one.
+const SegmentBytes = 128 << 10
+
 // ballast counts as live data for the garbage collector. Nothing touches its pages, so it takes no memory.
 var ballast []byte
 
@@ -102,6 +108,10 @@ func CollectLess() {
 	ballast = make([]byte, 100<<20)
 	runtime.KeepAlive(ballast)
 }
+
+// Overlap lets more parallel tests run at a time than there are cores, for a TestMain whose tests mostly wait in real
+// time. Call it before the flags are parsed, so that -parallel overrides it.
+func Overlap() { _ = flag.Set("test.parallel", strconv.Itoa(max(6, runtime.NumCPU()))) } // a test binary has the flag
 
 // processors is more than the goroutines that tests of clusters keep busy at a time.
 const processors = 16

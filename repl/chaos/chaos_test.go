@@ -27,7 +27,6 @@ import (
 
 func TestMain(m *testing.M) {
 	testsched.Spread()
-	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }
 

@@ -21,7 +21,9 @@ import (
 
 // newPerson returns a student at the prompt of a temporary playground, whose lessons get fresh clusters.
 func newPerson(t *testing.T) *student {
-	tune := func(c *node.Config) { c.HeartbeatTimeout, c.Network = time.Second, testsched.TCP(t).Network }
+	tune := func(c *node.Config) {
+		c.HeartbeatTimeout, c.Network, c.SegmentBytes = time.Second, testsched.TCP(t).Network, testsched.SegmentBytes
+	}
 	return newPersonOn(t, tune, client.WithDialOptions(testsched.DialOption(t)))
 }
 

@@ -40,7 +40,10 @@ import (
 	"kv/repl/syntax"
 )
 
-func init() { memdir.Use() }
+func init() {
+	memdir.Use()
+	testsched.CollectLess()
+}
 
 var rewrite = flag.Bool("rewrite", false, "accept the output of the transcripts")
 
@@ -98,7 +101,7 @@ func headOf(text string) string {
 func Start(t testing.TB, table command.Table, nodes int, tune ...func(*node.Config)) *script.Session {
 	t.Helper()
 	p, err := playground.Open(t.Context(), playground.Config{Nodes: nodes, FreePorts: true, Dir: t.TempDir(), Seed: 1, Tune: func(c *node.Config) {
-		c.HeartbeatTimeout, c.Network = time.Second, testsched.TCP(t).Network
+		c.HeartbeatTimeout, c.Network, c.SegmentBytes = time.Second, testsched.TCP(t).Network, testsched.SegmentBytes
 		for _, change := range tune {
 			change(c)
 		}

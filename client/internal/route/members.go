@@ -37,7 +37,7 @@ type members struct {
 	leader  kverr.Leader // zero if none is known
 	last    string       // the address that answered last
 	failed  string       // the address that failed last; it is tried after all others
-	learned kverr.Leader // the leader when the members were asked for; only its name and term
+	learned uint64       // the term of the leader when the members were asked for
 	sorted  []string     // the result of order; nil if it has to be made again
 
 	term    uint64 // the highest of a leader so far
@@ -173,9 +173,14 @@ func (m *members) answered(address string, h *kvv1.Header) (newLeader bool, err 
 		return false, nil
 	}
 	m.noteLeaderLocked(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()})
-	newLeader = m.learned.Name != l.GetName() || m.learned.Term != l.GetTerm()
-	m.learned = kverr.Leader{Name: l.GetName(), Term: l.GetTerm()}
-	return newLeader, nil
+	// Members can disagree about the leader for a long time. The answers to Members come here, too, so asking after
+	// each change of the name would never end. An older term counts only if doubt has forgotten the newer one.
+	isFormer := l.GetTerm() < m.learned && l.GetTerm() != m.leader.Term
+	if isFormer || l.GetTerm() == m.learned {
+		return false, nil
+	}
+	m.learned = l.GetTerm()
+	return true, nil
 }
 
 // noteLeader notes a leader that a member has named.

@@ -164,6 +164,40 @@ func TestWaitingNodeVouchesForNoCluster(t *testing.T) {
 	}
 }
 
+// A leader whose disk hangs goes on naming itself. If each of its answers made the client ask for the members, and each
+// answer of its successor did so, too, the answers to those requests would cause further ones without a pause.
+func TestMembersAreAskedForOnceWhileLeadersDisagree(t *testing.T) {
+	t.Parallel()
+	for api, namesAddress := range map[string]bool{"kv": true, "etcd": false} {
+		m := newMembers("a:1")
+		m.id = "c"
+		asks := func(name string, term uint64) bool {
+			leader := &kvv1.Leader{Name: name, Term: term}
+			if namesAddress {
+				leader.Address = name + ":1"
+			}
+			asks, err := m.answered(name+":1", &kvv1.Header{ClusterId: "c", Member: name, Leader: leader})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return asks
+		}
+		if !asks("a", 2) || !asks("b", 3) {
+			t.Errorf("%s: the client does not ask a new leader", api)
+		}
+		if asks("a", 2) || asks("b", 3) {
+			t.Errorf("%s: the client asks again because of a former leader", api)
+		}
+		if asks("liar", 3) || asks("b", 3) {
+			t.Errorf("%s: the client asks again because of two leaders in one term", api)
+		}
+		m.doubt("b:1")
+		if namesAddress && !asks("a", 2) {
+			t.Error("the term of a leader that has failed keeps the client from asking")
+		}
+	}
+}
+
 // A client reached a member at a given address. When that fails, the one that the member advertises
 // is used.
 func TestAdvertisedAddressReplacesFailedOne(t *testing.T) {

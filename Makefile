@@ -16,8 +16,8 @@ style: ## run gofmt, and check the lines of Go that have changed since 0.4.0
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
 	@. .ci/checkout; if has_commit $(STYLE_BASE) 'the check of new lines'; then $(GO) run ./cmd/internal/style $(STYLE_BASE); fi
 
-test: ## run the tests
-	$(GO) test ./...
+test: ## run the tests, also the slow ones
+	$(GO) test -run . ./...
 
 check: ## run what CI runs on each change. STEPS=-all for every step, STEPS=-list for their names
 	@bash .ci/run $(STEPS)
@@ -31,14 +31,22 @@ help: ## list the targets
 
 ## More tests
 
+# These functions find the tests that have a line with a pattern: their files, their packages, and a flag that selects them.
+files_with = $(shell grep -rlE --include='*_test.go' '$1' .)
+packages_with = $(sort $(dir $(call files_with,$1)))
+tests_with = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /$1/ { print test }' $(call files_with,$1) | paste -sd '|' -)
+run_tests_with = -run '^($(call tests_with,$1))$$'
+
+SLOW_CALL = ^.testsched\.Slow
+slow: ## run the tests that call testsched.Slow, which go test leaves out without -run
+	$(GO) test $(call run_tests_with,$(SLOW_CALL)) $(call packages_with,$(SLOW_CALL))
+
 LONG_CALL = ^.testsched\.Long|testsched\.Size
-LONG_FILES = $(shell grep -rlE --include='*_test.go' '$(LONG_CALL)' .)
-LONG = $(shell awk -F '[^A-Za-z0-9_]' '/^func Test/ { test = $$2 } /$(LONG_CALL)/ { print test }' $(LONG_FILES) | paste -sd '|' -)
-LONG_RUN = -run '^($(LONG))$$'
+LONG_RUN = $(call run_tests_with,$(LONG_CALL))
 # The tests of the page run separately, with one test for each core at a time. Each test has a browser, and more browsers
 # can delay the nodes so much that they hold an election that the test does not expect.
 long: ## run the tests that call testsched.Long or testsched.Size, at their full size
-	KV_LONG=1 $(GO) test -timeout 1h -parallel 8 $(LONG_RUN) $(filter-out ./repl/page/,$(sort $(dir $(LONG_FILES))))
+	KV_LONG=1 $(GO) test -timeout 1h -parallel 8 $(LONG_RUN) $(filter-out ./repl/page/,$(call packages_with,$(LONG_CALL)))
 	KV_LONG=1 $(GO) test -timeout 1h $(LONG_RUN) ./repl/page
 
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
@@ -46,7 +54,7 @@ long: ## run the tests that call testsched.Long or testsched.Size, at their full
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|PowerFailureAnywhere
 SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/keyfile|repl/syntax
 COMPILING = Examples
-RACE = $(GO) test -race -short -timeout 30m -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
+RACE = $(GO) test -race -short -timeout 30m -run . -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. Its tests
 # mostly wait for processes.
@@ -60,7 +68,7 @@ race-core: ## the same, only for whole nodes and the packages through which each
 	$(RACE) $(RACE_CORE)
 
 stall: ## freeze the tests at random moments. FLAGS='-count 20 -run TestNew' for one test
-	KV_LONG=1 $(GO) test -exec 'bash "$(CURDIR)/.ci/stall"' $(FLAGS) ./...
+	KV_LONG=1 $(GO) test -exec 'bash "$(CURDIR)/.ci/stall"' -run . $(FLAGS) ./...
 
 # Go minimizes each input that finds new coverage, in a number of runs that is quadratic in its length, and fuzzes nothing
 # meanwhile. Its default limit for one input is a minute.

@@ -218,6 +218,7 @@ func TestCloseEndsOpenStream(t *testing.T) {
 // TestCallsLeaveNothingBehind disturbs each call at a random moment. Afterwards, the program must know of every key,
 // lock and goroutine that is left. The test is not parallel, because it counts goroutines.
 func TestCallsLeaveNothingBehind(t *testing.T) {
+	testsched.Slow(t)
 	trials, seed := testsched.Size(t, 25, 600), cmp.Or(*endingSeed, rand.Uint64())
 	t.Logf("-seed %d", seed)
 	calls := everyCall()

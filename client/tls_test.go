@@ -124,6 +124,7 @@ func TestTLSWithAClientCertificate(t *testing.T) {
 
 // The handshakes of TLS and HTTP/2 take more than a second here.
 func TestTLSOnASlowLink(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	a := newAuthority(t)
 	link, err := slowlink.Listen("127.0.0.1:0", newTLSMember(t, a).address, 550*time.Millisecond)

@@ -197,6 +197,7 @@ func TestMemoryOfUnfinishedRequests(t *testing.T) {
 
 // A watch keeps a message that its client does not read.
 func TestMemoryOfUnreadWatches(t *testing.T) {
+	testsched.Slow(t)
 	skipInShort(t)
 	connections := testsched.Size[int64](t, 1, 3)
 	watches := 3000 * connections

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"kv/node"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
 // The log needs a file descriptor for each new segment.
 func TestIdleConnectionsLeaveFileDescriptors(t *testing.T) {
+	testsched.Slow(t)
 	// The connections belong to another process, as each has a descriptor there, too.
 	attacker := exec.Command(os.Args[0], "-test.run=^TestOpenConnections$")
 	attacker.Env = append(os.Environ(), "KV_TEST_ATTACKER=1")

@@ -304,6 +304,7 @@ func restoreOnlyVoter(s *site, restarts int) {
 // The restored n1 has the same term as the real cluster had, or a much higher one. It may have hidden the fork in a
 // snapshot, or have got a new member.
 func TestRestoredOnlyVoterStops(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, prepare := range map[string]func(*site){
 		"same term":   func(s *site) { restoreOnlyVoter(s, 0) },
@@ -565,6 +566,7 @@ func TestRemovedMemberIsReminded(t *testing.T) {
 
 // Each of twelve members is added by the one before, and all that n3 knows are gone when it returns.
 func TestVoterHasMissedManyReplacements(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	atSite(t, siteKind{secured: true}, func(s *site) {
 		s.join("n1", "n2", "n3")

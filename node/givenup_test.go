@@ -136,6 +136,7 @@ func TestRecoveredCopyStopsNobody(t *testing.T) {
 
 // n2 and n3 start before the real n1. n2 keeps running, and n3 restarts. The real n1 returns at another address.
 func TestDrillEndsWhenTheRealMemberAnswers(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		s.drill()
 		if err := s.recover("n1"); err == nil { // it calls the others in the name of n1, which proves nothing
@@ -230,6 +231,7 @@ func TestGivenUpMemberIsRecovered(t *testing.T) {
 
 // The override of docs/recovery.md. n2 has the mark of this release, and n3 that of 0.5.0. The real n1 is lost.
 func TestMarkOfDrillIsRemoved(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		copied := s.drill()
 		s.kill("n2", "n3")

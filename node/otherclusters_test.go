@@ -40,6 +40,7 @@ func (s *site) running(names ...string) (nodes []*node.Node) {
 
 // A copy of n1 is recovered, and then the whole old site returns. Both sides say so, until one of them is stopped.
 func TestBothClustersReportTheOther(t *testing.T) {
+	testsched.Slow(t)
 	atSites(t, func(s *site) {
 		copied := s.drill()
 		s.start("n1")

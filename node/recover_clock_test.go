@@ -13,6 +13,7 @@ import (
 
 // Two copies of a directory are recovered one after the other. A member that joins gets the same revision.
 func TestLaterRecoveryContinuesHigher(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	survivor := survivorDir(t)
 	testsched.Virtual(t, func(t *testing.T) {

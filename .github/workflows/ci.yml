@@ -54,7 +54,7 @@ jobs:
           $env:Path += ";$(go env GOPATH)\bin"
           go test -tags desks -count 1 -v ./cmd/internal/desks -kv (Get-Command kv).Source
       - if: ${{ !cancelled() }}
-        run: go test ./...
+        run: go test -run . ./...
 
   macos:
     runs-on: macos-15
@@ -71,7 +71,7 @@ jobs:
           PATH="$PATH:$(go env GOPATH)/bin"
           go test -tags desks -count 1 -v ./cmd/internal/desks -kv "$(command -v kv)"
       - if: ${{ !cancelled() }}
-        run: go test ./...
+        run: go test -run . ./...
 
   # The site depends only on its own tests and those of the lessons, so that a new advisory, for example, cannot stop it.
   site:
@@ -86,7 +86,7 @@ jobs:
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
-      - run: go test ./repl/lessons
+      - run: go test -run . ./repl/lessons
       - run: bash .ci/run site-test
       - uses: actions/upload-pages-artifact@v4
         with:

@@ -13,6 +13,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/load"
 )
@@ -49,6 +50,7 @@ func complete(r load.Report) bool {
 }
 
 func TestBench(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr := sharedCluster(t)
 	args := []string{"bench", addr, "-keys", "200", "-clients", "8", "-connections", "2", "-warmup", "0", "-o", "json", "-duration"}

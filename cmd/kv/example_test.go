@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 // examples are the programs in examples/, with patterns of all that they print.
@@ -33,6 +35,7 @@ the account has: fast was here
 
 // TestExamples runs each example twice on one cluster, as the README says.
 func TestExamples(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	addr := sharedCluster(t)
 	for name, want := range examples {

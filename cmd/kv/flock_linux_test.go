@@ -198,6 +198,7 @@ func resize(r *trial) {
 
 // TestLikeFlock runs a sample under kv, and with `make long` each case once. `make programs` runs the whole table.
 func TestLikeFlock(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := testsched.Size(t, false, true)
 	for _, c := range jobCases {

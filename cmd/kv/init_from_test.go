@@ -4,10 +4,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 // A job that has only the secret makes a backup. After the loss of the data directory, a user's credentials work again.
 func TestInitFrom(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	dir, m := t.TempDir(), newMember(t, "n1")
 	secret, user, plain := filepath.Join(dir, "kv.secret"), filepath.Join(dir, "billing.pem"), filepath.Join(dir, "plain.kv")

@@ -15,6 +15,7 @@ import (
 
 	"kv/client"
 	"kv/node/etcd/etcdtest"
+	"kv/node/testsched"
 )
 
 func (p *process) ends(t *testing.T, code int, text string) {
@@ -155,6 +156,7 @@ func testWatchRuns(t *testing.T, address string) {
 
 // TestProgramsInherit: the latest login is for another cluster than the shell's.
 func TestProgramsInherit(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	me, file := newAccount(t).withKV(t), filepath.Join(t.TempDir(), "app.pem")
 	secured, unsecured := me.bootstrap(t).address(), sharedCluster(t)

@@ -14,6 +14,7 @@ import (
 
 // A copy of n1 is recovered at another address, and then the old members return one after the other.
 func TestRecoveredCopyBesideTheOldCluster(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	admin := newAccount(t)
 	n1, n2, copied := admin.bootstrap(t), newMember(t, "n2"), newMember(t, "n1")

@@ -34,6 +34,7 @@ func TestReplicateAboveOwnLimits(t *testing.T) {
 
 // A value that fits into a put also fits into the transaction of a restore.
 func TestRestoreLargeValue(t *testing.T) {
+	testsched.Slow(t)
 	if testing.Short() {
 		t.Skip("the race detector takes long for 15 MB")
 	}

@@ -102,6 +102,7 @@ func wantLeader(t *testing.T, c *Cluster, name string, term uint64) {
 }
 
 func TestSlowLeaderHandsOver(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
@@ -138,6 +139,7 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 
 // A slow leader is better than an election that needs a slow member's vote.
 func TestSlowLeaderStays(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const slow = 1500 * time.Millisecond
 	for name, c := range map[string]struct {
@@ -173,6 +175,7 @@ func TestSlowLeaderStays(t *testing.T) {
 
 // The followers reach each other, but not well enough to elect one of them without the slow leader.
 func TestNoHandoverAcrossAPoorLink(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	for name, faults := range map[string][]fault.Fault{

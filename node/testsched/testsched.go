@@ -1,4 +1,4 @@
-// Package testsched decides how kv's own tests run: in virtual time, or only in `make long`.
+// Package testsched decides how kv's own tests run: in virtual time, or only in `make slow` or `make long`.
 package testsched
 
 import (
@@ -61,6 +61,16 @@ func DialOption(t testing.TB) grpc.DialOption {
 	}{grpc.WithContextDialer(dialer), tcp.Network}
 }
 
+// Slow skips a test unless -run has selected it, so that `go test ./...` stays below three minutes. `make slow` finds
+// its tests by this call, which is the first statement of the Test function. CI runs them on each change.
+func Slow(t *testing.T) {
+	t.Helper()
+	requireTestFunction(t, "Slow")
+	if flag.Lookup("test.run").Value.String() == "" {
+		t.Skip("`make slow` runs it, and so does any -run that matches")
+	}
+}
+
 // Long skips a test unless KV_LONG is set. `make long` finds its tests by this call, which is the first statement
 // of the Test function.
 func Long(t *testing.T) {
@@ -90,7 +100,7 @@ func requireTestFunction(t *testing.T, name string) {
 	t.Helper()
 	caller, _, _, _ := runtime.Caller(2)
 	if !strings.HasSuffix(runtime.FuncForPC(caller).Name(), "."+t.Name()) {
-		t.Fatalf("`make long` would not find this test: call testsched.%s in the Test function itself", name)
+		t.Fatalf("make would not find this test: call testsched.%s in the Test function itself", name)
 	}
 }
 

@@ -85,6 +85,7 @@ func (s *student) isDone(name string) bool {
 // TestChallenges: near misses are not accepted, a solution that is only shown does not count, and two ways to the goal
 // are accepted.
 func TestChallenges(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, ch := range chapters {
 		t.Run(ch.challenge, func(t *testing.T) {

@@ -121,6 +121,7 @@ func (s *student) startsAll() {
 // TestSameEnd: the lessons that depend on an order of messages and crashes do the same damage each time, however long
 // the reader waits between the steps, and keep it until they are left. `make lies` runs it.
 func TestSameEnd(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, want := range map[string]struct{ damage, answer string }{
 		"mid-write":  {"", `(?m)^Oslo$`},

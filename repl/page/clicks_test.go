@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/browse"
 	"kv/repl/lessons"
@@ -122,6 +123,7 @@ func openClicker(t *testing.T, seed int) clicker {
 // TestClicks clicks on random controls. No script may fail, no raw error may appear, and afterwards the controls must
 // lead on. A seed repeats the choices, but not the timing of the cluster.
 func TestClicks(t *testing.T) {
+	testsched.Slow(t)
 	sizes := []screen{{1280, 720, false}, {390, 664, false}}
 	if *clickSeeds == 0 {
 		c := openClicker(t, *firstSeed)

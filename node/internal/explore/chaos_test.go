@@ -27,6 +27,7 @@ var stories = flag.Int("stories", 1, "how many runs of chaos to hold the story a
 
 // TestStoryOfChaos holds what the shell and the page tell against what a playground does under the faults of `chaos`.
 func TestStoryOfChaos(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for i := range uint64(*stories) {
 		seed := *seed + i
@@ -51,6 +52,7 @@ func TestStoryOfChaos(t *testing.T) {
 
 // TestStoryOfFaults does so for faults that last longer than those of `chaos`. n1 leads at first.
 func TestStoryOfFaults(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	isolate := func(name string) pfault.Fault { return pfault.Fault{Kind: pfault.Isolate, Node: name} }
 	for name, c := range map[string]struct {

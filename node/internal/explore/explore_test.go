@@ -199,6 +199,7 @@ func explore(t *testing.T, s scenario) (steps int) {
 
 // TestRareStories makes runs in which events or the timeline said something false, and which a sample seldom has.
 func TestRareStories(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, name := range []string{
 		"transfer/3/starved/open/names/stall/n2/7/910",          // a candidate's disk hangs between two requests
@@ -214,6 +215,7 @@ func TestRareStories(t *testing.T) {
 
 // TestPastReturns makes one run for each way in which the past returns.
 func TestPastReturns(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, name := range []string{
 		"transfer/3/healthy/open/ip/old-disk/n1/31/3", // the copy is from when n1 was the only voter

@@ -124,6 +124,7 @@ var needSecurity = []string{"ClusterHasGrownBeyondItsPeers", "DiskIsRolledBackTo
 var allModes = flag.Bool("all-modes", false, "try each case with -peers both open and secured")
 
 func TestPeerCases(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for name, script := range peerCases {
 		for _, security := range []string{"open", "secured"} {
@@ -145,6 +146,7 @@ func TestPeerCases(t *testing.T) {
 
 // A member that has lost its data and is bootstrapped again must not tell its cluster's clients that their keys do not exist.
 func TestBootstrapByMistake(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, security := range testsched.Size(t, []string{"secured"}, []string{"secured", "external"}) {
 		t.Run(security, func(t *testing.T) {

@@ -349,6 +349,7 @@ var withoutCompare = grpc.WithChainUnaryInterceptor(func(
 
 // n2 and n3 compare no logs, as members of 0.4.0 do not. Their calls still show the admissions that n1 has signed.
 func TestOwnAdmissionStopsRestoredMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	atSite(t, siteKind{secured: true}, func(s *site) {
 		restoreOnlyVoter(s, 4)

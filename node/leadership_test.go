@@ -74,6 +74,7 @@ func TestRemoveAfterRefusedRemovals(t *testing.T) {
 // A firewall may reject connections to a leader, as if its process had exited. A follower behind it does
 // not replace the leader while the others still have contact.
 func TestRejectedConnectionKeepsLeader(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx := testContext(t)

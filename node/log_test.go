@@ -238,6 +238,7 @@ func testAbsentFollower(t *testing.T, absent time.Duration) {
 }
 
 func TestLogWithoutMajority(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c := initMachines(t, nil)
@@ -281,6 +282,7 @@ func TestHealthyClusterLogsNoError(t *testing.T) {
 
 // The library logs these at the debug level, as all else.
 func TestLogHasFaultsOfTheDisk(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		var failing atomic.Value // the beginning of the paths that cannot be changed

@@ -18,6 +18,7 @@ import (
 
 // The leader and the followers free a large compaction although no request follows it.
 func TestIdleMembersFreeTheirHistory(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		const txns, puts = 100, 128 // with their deletions, six times what one request frees

@@ -88,6 +88,7 @@ func TestTwoRecoveriesReportEachOther(t *testing.T) {
 // After three hours, the recovered cluster calls less than once a minute. The report lasts from one call to the next,
 // also across a restart.
 func TestRareCallsKeepTheReport(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	atSite(t, siteKind{}, func(s *site) {
 		s.join("n1", "n2")

@@ -54,7 +54,7 @@ type trouble struct {
 	health, members string
 	// waits and fails are patterns for the waiting line and the error of a put. If fails is "", the put succeeds.
 	waits, fails string
-	// inSample: `go test` runs the row. `make troubles` runs all rows, also with five members and long names.
+	// inSample: `make slow` runs the row. `make troubles` runs all rows, also with five members and long names.
 	inSample bool
 }
 
@@ -137,6 +137,7 @@ const hiddenFollower = "the shell reaches only some members"
 // TestTroubles crosses troubles with commands on a terminal of 80 by 24. Each answer names the right member, and no
 // name, port or word is cut.
 func TestTroubles(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, c := range troubles(t.Context()) {
 		if !c.inSample && !testsched.IsLong() {

@@ -68,6 +68,7 @@ func reset(t *testing.T, c *client.Client, n int) {
 var transferTests = []func(*testing.T, *client.Client){testAtomicity, testOneWriteMeanwhile, testInterruptions, testWriters}
 
 func TestTransfer(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		_, c := cluster(t)

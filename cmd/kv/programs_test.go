@@ -116,6 +116,7 @@ func testLock(t *testing.T, address string) {
 }
 
 func TestLockWithoutRenewal(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	n1 := newMember(t, "n1")
 	n1.start(t, n1.environment(), "-bootstrap")

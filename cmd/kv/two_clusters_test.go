@@ -66,6 +66,7 @@ func TestRecoveredCopyBesideTheOldCluster(t *testing.T) {
 
 // n3 has not met the recovered cluster. Its `health` says what has happened to n2.
 func TestHealthNamesGivenUpMember(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	all := newTrio(t)
 	for _, m := range all {

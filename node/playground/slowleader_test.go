@@ -276,6 +276,7 @@ func TestOccasionalSlowSyncs(t *testing.T) {
 
 // If each disk is slow only while its member leads, each member hands over once, and then leadership rests.
 func TestLeadershipDoesNotCircle(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, term := clusterLedByN1(t, 3, slowDisk("n1", 1500*time.Millisecond))

@@ -10,6 +10,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/transcript"
 	"kv/repl/load"
@@ -98,6 +99,7 @@ func TestSlowFault(t *testing.T) {
 
 // Each fault breaks something, and nothing of it is left after its end.
 func TestFaultsAreHealed(t *testing.T) {
+	testsched.Slow(t)
 	r := startRun(t)
 	broken := func() bool {
 		down := func(n playground.NodeInfo) bool { return n.State != playground.Running }

@@ -29,6 +29,7 @@ var (
 // TestRandomLies: whatever is typed while nodes lie, each command ends, and a lesson can be taken afterwards. The nodes
 // have small segments and take many snapshots, so that their disks lie about those, too.
 func TestRandomLies(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for seed := range uint64(*liars) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

@@ -37,7 +37,7 @@ type members struct {
 	leader  kverr.Leader // zero if none is known
 	last    string       // the address that answered last
 	failed  string       // the address that failed last; it is tried after all others
-	learned uint64       // the term of the leader when the members were asked for
+	askFrom uint64       // the members are asked for when an answer names a leader of this term, or a later one
 	sorted  []string     // the result of order; nil if it has to be made again
 
 	term    uint64 // the highest of a leader so far
@@ -174,12 +174,11 @@ func (m *members) answered(address string, h *kvv1.Header) (newLeader bool, err 
 	}
 	m.noteLeaderLocked(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()})
 	// Members can disagree about the leader for a long time. The answers to Members come here, too, so asking after
-	// each change of the name would never end. An older term counts only if doubt has forgotten the newer one.
-	isFormer := l.GetTerm() < m.learned && l.GetTerm() != m.leader.Term
-	if isFormer || l.GetTerm() == m.learned {
+	// each change of the name would never end.
+	if l.GetTerm() < m.askFrom {
 		return false, nil
 	}
-	m.learned = l.GetTerm()
+	m.askFrom = l.GetTerm() + 1
 	return true, nil
 }
 
@@ -208,6 +207,9 @@ func (m *members) doubt(address string) {
 	defer m.mu.Unlock()
 	if m.at(m.leader.Name, m.leader.Address) == address {
 		m.leader = kverr.Leader{}
+	}
+	if m.leader.Address == "" { // the leader may have been there; etcd does not name its address
+		m.askFrom = 0
 	}
 	if m.last == address {
 		m.last = ""

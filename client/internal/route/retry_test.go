@@ -192,8 +192,8 @@ func TestMembersAreAskedForOnceWhileLeadersDisagree(t *testing.T) {
 			t.Errorf("%s: the client asks again because of two leaders in one term", api)
 		}
 		m.doubt("b:1")
-		if namesAddress && !asks("a", 2) {
-			t.Error("the term of a leader that has failed keeps the client from asking")
+		if !asks("a", 2) {
+			t.Errorf("%s: the term of a leader that has failed keeps the client from asking", api)
 		}
 	}
 }

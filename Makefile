@@ -68,7 +68,7 @@ race-core: ## the same, only for whole nodes and the packages through which each
 	$(RACE) $(RACE_CORE)
 
 stall: ## freeze the tests at random moments. FLAGS='-count 20 -run TestNew' for one test
-	KV_LONG=1 $(GO) test -exec 'bash "$(CURDIR)/.ci/stall"' -run . $(FLAGS) ./...
+	KV_LONG=1 $(GO) test -exec 'bash "$(CURDIR)/.ci/stall"' $(FLAGS) ./...
 
 # Go minimizes each input that finds new coverage, in a number of runs that is quadratic in its length, and fuzzes nothing
 # meanwhile. Its default limit for one input is a minute.

@@ -32,7 +32,7 @@ type jobCase struct {
 	act             func(*trial) // once the job has logged "ready"; may be nil
 	want            string
 	flock           string // if it differs from want
-	sample          bool   // go test runs it
+	sample          bool   // `make slow` runs it
 }
 
 // serverScript handles each signal, and ends when the file done exists.

@@ -65,6 +65,9 @@ func DialOption(t testing.TB) grpc.DialOption {
 // its tests by this call, which is the first statement of the Test function. CI runs them on each change.
 func Slow(t *testing.T) {
 	t.Helper()
+	if IsLong() { // a long test may also run this one as a subtest
+		return
+	}
 	requireTestFunction(t, "Slow")
 	if flag.Lookup("test.run").Value.String() == "" {
 		t.Skip("`make slow` runs it, and so does any -run that matches")

@@ -30,7 +30,7 @@ type Terminal struct {
 	t      testing.TB
 	cmd    *exec.Cmd
 	screen vt10x.Terminal
-	hangUp func() error
+	device *device
 	exited chan struct{}
 }
 
@@ -44,7 +44,7 @@ func Start(t testing.TB, cmd *exec.Cmd, columns int) *Terminal {
 func StartWithRows(t testing.TB, cmd *exec.Cmd, columns, rows int) *Terminal {
 	t.Helper()
 	d := startOnDevice(t, cmd, columns, rows)
-	x := &Terminal{Keys: d.keys, Process: cmd.Process, t: t, cmd: cmd, hangUp: d.hangUp, exited: make(chan struct{}),
+	x := &Terminal{Keys: d.keys, Process: cmd.Process, t: t, cmd: cmd, device: &d, exited: make(chan struct{}),
 		screen: vt10x.New(vt10x.WithWriter(d.keys), vt10x.WithSize(columns, rows))}
 	drawn := make(chan struct{})
 	go func() {
@@ -77,7 +77,7 @@ type device struct {
 // HangUp closes the terminal, as a person does who closes its window.
 func (x *Terminal) HangUp() {
 	x.t.Helper()
-	if err := x.hangUp(); err != nil {
+	if err := x.device.hangUp(); err != nil {
 		x.t.Fatal(err)
 	}
 }

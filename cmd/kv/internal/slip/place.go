@@ -23,16 +23,18 @@ const (
 	unnumbered = -1
 )
 
-// separators may stand at the end of a directory's name, because Tab adds one in a shell.
-const separators = "/" + string(filepath.Separator)
-
 // numberedDir matches the name of a directory such as data/node2.
-var numberedDir = regexp.MustCompile(`^(.*\D)([1-9])[` + regexp.QuoteMeta(separators) + `]*$`)
+var numberedDir = regexp.MustCompile(`^(.*\D)([1-9])$`)
+
+// trimSeparators removes the slashes or backslashes at the end of a directory's name. Tab adds one in a shell.
+func trimSeparators(dir string) string {
+	return strings.TrimRightFunc(dir, func(r rune) bool { return r == '/' || r == filepath.Separator })
+}
 
 // numbered returns the place of the node with a number. Its directory is named like another one.
 func numbered(number int, like string) Place {
-	stem := strings.TrimRight(like, separators)
-	if parts := numberedDir.FindStringSubmatch(like); parts != nil {
+	stem := trimSeparators(like)
+	if parts := numberedDir.FindStringSubmatch(stem); parts != nil {
 		stem = parts[1]
 	}
 	return Place{node.DefaultKVPort + number, node.DefaultRaftPort + number, fmt.Sprint(stem, number+1)}
@@ -46,7 +48,7 @@ func portNumber(port, first int) int {
 }
 
 func (p Place) dirNumber() int {
-	parts := numberedDir.FindStringSubmatch(p.DataDir)
+	parts := numberedDir.FindStringSubmatch(trimSeparators(p.DataDir))
 	if parts == nil {
 		return unnumbered
 	}

@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 
 	"kv/node"
 	"kv/node/storage"
@@ -73,7 +72,7 @@ func localhost(port int) string { return fmt.Sprint("localhost:", port) }
 // neighbor returns the first of the other numbered directories that a node has used, and that matches.
 func (a *Advisor) neighbor(matches func(directory) bool) (_ directory, found bool) {
 	for _, like := range []string{a.own.DataDir, node.DefaultDataDir} {
-		parent, _ := filepath.Split(strings.TrimRight(like, separators))
+		parent, _ := filepath.Split(trimSeparators(like))
 		entries, _ := os.ReadDir(cmp.Or(parent, ".")) // what cannot be read gives no advice
 		for _, entry := range entries {
 			path := parent + entry.Name()

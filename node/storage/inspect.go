@@ -7,9 +7,10 @@ import (
 )
 
 // Inspect returns the identity of a data directory, and whether a process has opened the directory. Unlike OpenDir, it
-// creates, changes and locks nothing. Errors include fs.ErrNotExist, also for a directory that no node has used.
+// creates and changes nothing, and keeps no node from opening the directory. Errors include fs.ErrNotExist, also for a
+// directory that no node has used.
 //
-// On Linux, it does not see a process of a release before 0.7.0.
+// On Linux and Windows, it does not see a process of a release before 0.7.0.
 func Inspect(path string) (id Identity, inUse bool, err error) {
 	root, err := os.OpenRoot(path)
 	if err != nil {

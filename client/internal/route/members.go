@@ -144,8 +144,9 @@ func distinct(addresses []string) []string {
 	return out
 }
 
-// answered notes the header of an answer. It reports, once for each leader, that the members should
-// be asked for. Errors: the member belongs to another cluster.
+// answered notes the header of an answer. It reports that the members should be asked for: once for each
+// higher term of a leader, and again after doubt has forgotten the term.
+// Errors: the member belongs to another cluster.
 func (m *members) answered(address string, h *kvv1.Header) (newLeader bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package memdir puts the temporary directories of tests into memory. A node syncs every write, and
-// tests that open thousands of stores would wait for the disk most of the time.
+// Package memdir puts the temporary directories of tests into memory, where files are created, synced and removed
+// faster than on a disk.
 package memdir
 
 import "os"
@@ -7,10 +7,11 @@ import "os"
 // shared is a file system in memory on Linux.
 const shared = "/dev/shm"
 
-// Use makes the directories of testing.T.TempDir, and all others that os.MkdirTemp chooses, be in
-// memory, unless TMPDIR is set or the system has no file system there. A TestMain calls it.
+// Use makes the directories of testing.T.TempDir, and all others that os.MkdirTemp chooses, be in memory. A TestMain
+// calls it. It does nothing if TMPDIR is set, or if /dev/shm is missing, has less than 2 GiB free, or cannot run
+// programs. In a container, for example, /dev/shm has 64 MB by default.
 func Use() {
-	if os.Getenv("TMPDIR") != "" {
+	if os.Getenv("TMPDIR") != "" || !suitsTests(shared) {
 		return
 	}
 	dir, err := os.MkdirTemp(shared, "kv-probe-*")

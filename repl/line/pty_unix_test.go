@@ -32,8 +32,7 @@ func openDevice(t testing.TB, columns, rows int) device {
 	settings := "-echo"
 	if os.Getenv("TERM") != "dumb" {
 		// Tests press keys before the terminal is in raw mode, and it would handle some of them itself.
-		settings += " -icrnl -ixon -isig eof undef erase undef kill undef werase undef rprnt undef lnext undef" +
-			" discard undef"
+		settings += " -icrnl -ixon -isig -iexten eof undef erase undef kill undef werase undef rprnt undef"
 	}
 	stty := exec.Command("stty", strings.Fields(settings)...)
 	stty.Stdin = tty

@@ -14,8 +14,8 @@ import (
 
 // settings let keys wait that are pressed while no line is being read. All but Ctrl-C reach the next
 // line, and none is echoed, so that no test depends on when a prompt comes.
-const settings = "-echo -ixon eof undef erase undef kill undef werase undef rprnt undef lnext undef discard undef " +
-	"susp undef quit undef"
+// -iexten turns off Ctrl-V and Ctrl-O. BusyBox's stty does not know the usual name of Ctrl-O, discard.
+const settings = "-echo -ixon -iexten eof undef erase undef kill undef werase undef rprnt undef susp undef quit undef"
 
 func startOnDevice(t testing.TB, cmd *exec.Cmd, columns, rows int) device {
 	t.Helper()

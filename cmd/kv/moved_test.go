@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"kv/client"
-	"kv/node/testsched"
 )
 
 // copyOf returns a node that has not run yet, with a copy of a member's data directory and other ports.
@@ -63,7 +62,6 @@ func TestCopyOfPausedMember(t *testing.T) {
 
 // TestAllMembersMove: no member is at the address that the others know.
 func TestAllMembersMove(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	move := func(t *testing.T, args func(first *member) []string, ports func(all []*member)) []*member {
 		all := newTrio(t)

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"kv/node/testsched"
 )
 
 // The tests in this file run the library alone. If one fails after an upgrade, the library
@@ -327,7 +325,6 @@ func TestLibraryForgetsTheEndOfASnapshot(t *testing.T) {
 // A leadership transfer whose target is lost may never end: the member rejects all entries,
 // even when it leads again.
 func TestLibraryTransferMayNeverEnd(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	p := newPeers()
 	var mu sync.Mutex

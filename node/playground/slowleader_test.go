@@ -102,7 +102,6 @@ func wantLeader(t *testing.T, c *Cluster, name string, term uint64) {
 }
 
 func TestSlowLeaderHandsOver(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {

@@ -251,7 +251,6 @@ var cases = []struct {
 }
 
 func TestCases(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	for _, c := range cases {
 		for _, mode := range testsched.Size(t, c.modes[:1], c.modes) {

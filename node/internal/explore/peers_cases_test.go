@@ -124,7 +124,6 @@ var needSecurity = []string{"ClusterHasGrownBeyondItsPeers", "DiskIsRolledBackTo
 var allModes = flag.Bool("all-modes", false, "try each case with -peers both open and secured")
 
 func TestPeerCases(t *testing.T) {
-	testsched.Slow(t)
 	t.Parallel()
 	for name, script := range peerCases {
 		for _, security := range []string{"open", "secured"} {

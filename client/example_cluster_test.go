@@ -18,6 +18,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.SkipSyncs()
 	testsched.CollectLess()
 	goleak.VerifyTestMain(closing{m})
 }

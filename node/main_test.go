@@ -9,6 +9,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.SkipSyncs()
 	testsched.Spread()
 	testsched.CollectLess()
 	m.Run()

@@ -28,6 +28,7 @@ var cluster *playground.Cluster
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.SkipSyncs()
 	testsched.Spread()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

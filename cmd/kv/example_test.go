@@ -41,7 +41,7 @@ func TestExamples(t *testing.T) {
 	for name, want := range examples {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			program := buildExample(t, name)
+			program := buildProgram(t, "kv/examples/"+name)
 			for range 2 {
 				r := runExample(t, program, addr)
 				if r.expect(t, 0); !regexp.MustCompile("^" + want + "$").MatchString(r.out) {
@@ -56,15 +56,15 @@ func TestExamples(t *testing.T) {
 	}
 }
 
-// buildExample returns the file of an example's program. `go run` keeps a program in the build cache, whereas
+// buildProgram returns the file of a package's program. `go run` keeps a program in the build cache, whereas
 // `go build` would link it each time. Each call of go takes longer than an example, so the program is copied out.
-func buildExample(t *testing.T, name string) string {
+func buildProgram(t *testing.T, pkg string) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), name)
-	build := exec.Command("go", "run", "-exec", "cp", "kv/examples/"+name, program)
+	program := filepath.Join(t.TempDir(), filepath.Base(pkg))
+	build := exec.Command("go", "run", "-exec", "cp", pkg, program)
 	if runtime.GOOS == "windows" { // which has no cp
 		program += ".exe"
-		build = exec.Command("go", "build", "-o", program, "kv/examples/"+name)
+		build = exec.Command("go", "build", "-o", program, pkg)
 	}
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

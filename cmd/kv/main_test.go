@@ -31,6 +31,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	testsched.SkipSyncs()
 	terminalPrograms.Play()
 	if os.Getenv(actAsKV) != "" {
 		if os.Getenv(lifeline) != "" {

@@ -31,6 +31,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.SkipSyncs()
 	testsched.CollectLess()
 	m.Run()
 }

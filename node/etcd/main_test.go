@@ -23,6 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.SkipSyncs()
 	testsched.CollectLess()
 	goleak.VerifyTestMain(m)
 }

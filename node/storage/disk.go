@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"kv/node/internal/nosync"
 	"kv/node/internal/slow"
 	"kv/node/latency"
 	"kv/proto/owner"
@@ -73,8 +74,14 @@ type disk struct {
 	slow  *slow.Disk         // the same
 }
 
-// flushFile and flushNames are the system calls of a sync. Only the tests of this package replace them.
-var flushFile, flushNames = datasync, syncDir
+// flush makes the system call of a sync, which is datasync or syncDir, unless a test has called testsched.SkipSyncs.
+func flush(f *os.File, call func(*os.File) error) error {
+	if nosync.Enabled.Load() {
+		_, err := f.Stat() // like a sync, it fails if the file is closed
+		return err
+	}
+	return call(f)
+}
 
 // tmpSuffix marks what a crash may leave unfinished.
 const tmpSuffix = ".tmp"
@@ -155,7 +162,7 @@ func (d disk) sync(f *os.File) error {
 	}()
 	return d.run(DiskOp{Kind: Sync, Path: f.Name(), File: f}, func() error {
 		for {
-			if err := flushFile(f); err == nil {
+			if err := flush(f, datasync); err == nil {
 				return nil
 			} else if !errors.Is(err, syscall.EINTR) {
 				return fmt.Errorf("sync %s: %w", f.Name(), err)
@@ -170,7 +177,7 @@ func (d disk) syncNames() error {
 	if err != nil {
 		return err
 	}
-	err = d.run(DiskOp{Kind: Sync, Path: d.path("."), File: f}, func() error { return flushNames(f) })
+	err = d.run(DiskOp{Kind: Sync, Path: d.path("."), File: f}, func() error { return flush(f, syncDir) })
 	return errors.Join(err, f.Close())
 }
 

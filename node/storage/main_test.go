@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"flag"
 	"os"
 	"path/filepath"
 	"sync"
@@ -19,19 +18,9 @@ import (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.SkipSyncs()
 	testsched.CollectLess()
-	flag.Parse()
-	if flag.Lookup("test.bench").Value.String() == "" {
-		flushFile, flushNames = pretendSync, pretendSync
-	}
 	goleak.VerifyTestMain(m)
-}
-
-// pretendSync replaces the system call of a sync, which takes 18 ms on a Mac. These tests sync 40,000 times, and their
-// hooks decide what a power failure leaves. TestRealSyncs and the tests of other packages make the real calls.
-func pretendSync(f *os.File) error {
-	_, err := f.Stat() // like a sync, it fails if the file is closed
-	return err
 }
 
 func TestRealSyncs(t *testing.T) {

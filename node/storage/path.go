@@ -40,7 +40,7 @@ func makeDir(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(flushNames(f), f.Close())
+	return errors.Join(flush(f, syncDir), f.Close())
 }
 
 // mistakeIn returns what a shell or an editor should have removed from the name of a directory, "" for nothing.

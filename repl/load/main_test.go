@@ -9,6 +9,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	testsched.SkipSyncs()
 	testsched.Spread()
 	testsched.CollectLess()
 	goleak.VerifyTestMain(m)

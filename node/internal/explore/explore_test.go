@@ -28,6 +28,7 @@ var (
 
 func TestMain(m *testing.M) {
 	memdir.Use()
+	testsched.SkipSyncs()
 	debug.SetGCPercent(800) // the heap is small, and a run allocates much
 	debug.SetTraceback("all")
 	m.Run()

@@ -42,6 +42,7 @@ import (
 
 func init() {
 	memdir.Use()
+	testsched.SkipSyncs()
 	testsched.CollectLess()
 }
 

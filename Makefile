@@ -118,6 +118,9 @@ troubles: ## cross each trouble of a cluster with the commands of the shell, on 
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies
 
+machines: ## run go test as in Docker and on Alpine, with slow syncs. Needs Linux. FLAGS='alpine ./repl' for a part
+	bash .ci/machines $(FLAGS)
+
 desks: ## try the README on Windows under Wine, and on arm64 under QEMU. Needs Linux on amd64
 	GO="$(GO)" bash .ci/desks windows $(FLAGS)
 	GO="$(GO)" bash .ci/desks arm64 $(FLAGS)

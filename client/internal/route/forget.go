@@ -31,7 +31,7 @@ func (m *members) forget() {
 	clear(m.reached)
 	m.id, m.identification, m.mismatch = "", nil, nil
 	m.table, m.sorted, m.last, m.failed = nil, nil, "", ""
-	m.leader, m.askFrom, m.term = kverr.Leader{}, 0, 0
+	m.leader, m.relay, m.askFrom, m.term = kverr.Leader{}, member{}, 0, 0
 }
 
 // endBackoff dials the addresses that have failed again now.

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"maps"
 	"net"
 	"slices"
@@ -40,6 +41,10 @@ type members struct {
 	askFrom uint64       // the members are asked for when an answer names a leader of this term, or a later one
 	sorted  []string     // the result of order; nil if it has to be made again
 
+	// relay is the name of a leader, and an address that no member advertises but that has forwarded a request to that
+	// leader. Such an address may be the only way into the cluster, as with `kubectl port-forward`.
+	relay member
+
 	term    uint64 // the highest of a leader so far
 	lookout lookout
 
@@ -53,7 +58,9 @@ type member struct{ name, address string }
 // join makes a new m belong to the cluster of another.
 func (m *members) join(other *members) {
 	if other.identified.Load() {
-		m.id = other.clusterID()
+		other.mu.Lock()
+		defer other.mu.Unlock()
+		m.id, m.reached = other.id, maps.Clone(other.reached)
 		m.applied.Store(other.applied.Load())
 		m.identified.Store(true)
 	}
@@ -77,7 +84,7 @@ func (m *members) order() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.sorted == nil {
-		all := append([]string{m.at(m.leader.Name, m.leader.Address), m.last}, m.seeds...)
+		all := append([]string{m.towardsLeader(), m.last}, m.seeds...)
 		for _, one := range m.table {
 			all = append(all, m.at(one.name, one.address))
 		}
@@ -96,6 +103,14 @@ func (m *members) at(name, advertised string) string {
 		return a
 	}
 	return advertised
+}
+
+// towardsLeader returns the best address for a request to the leader, or "". m.mu is held.
+func (m *members) towardsLeader() string {
+	if m.relay.name == m.leader.Name && m.reached[m.leader.Name] == "" {
+		return cmp.Or(m.relay.address, m.leader.Address)
+	}
+	return m.at(m.leader.Name, m.leader.Address)
 }
 
 // reach notes which member answered at an address. m.mu is held.
@@ -122,15 +137,27 @@ func (m *members) reachedBy(clusterID string) (addresses []string) {
 	return slices.AppendSeq(addresses, maps.Keys(m.confirmed))
 }
 
-// isForwarded reports whether the header may be that of a leader to which the member at address has
-// forwarded a request. m.mu is held.
-func (m *members) isForwarded(address string, h *kvv1.Header) bool {
+// locate notes what the answer to a request shows about the member at an address. m.mu is held.
+//
+// A follower that forwards a request returns the leader's header. So if n2 has answered at an address, a header of the
+// leader n1 does not show that n1 is there now, unless no member forwards that request.
+func (m *members) locate(address string, q *request, h *kvv1.Header) {
 	l, name := h.GetLeader(), h.GetMember()
-	if name != l.GetName() || address == l.GetAddress() {
-		return false
+	if name != l.GetName() || m.reached[name] == address {
+		m.reach(address, name)
+		return
 	}
-	_, elsewhere := m.reached[name]
-	return elsewhere || slices.ContainsFunc(m.table, func(one member) bool { return one.address == address && one.name != name })
+	isTaken := slices.Contains(slices.Collect(maps.Values(m.reached)), address)
+	isOthers := func(one member) bool { return one.address == address && one.name != name }
+	switch {
+	case isTaken && !q.mayBeForwarded(), !isTaken && address == l.GetAddress():
+		m.reach(address, name)
+	case m.reached[name] != "", slices.ContainsFunc(m.table, isOthers): // the leader is elsewhere
+	case !isTaken:
+		m.reach(address, name)
+	case q.At == "" && m.relay != member{name, address}:
+		m.relay, m.sorted = member{name, address}, nil
+	}
 }
 
 // distinct returns the addresses without empty and repeated ones.
@@ -147,7 +174,7 @@ func distinct(addresses []string) []string {
 // answered notes the header of an answer. It reports that the members should be asked for: once for each
 // higher term of a leader, and again after doubt has forgotten the term.
 // Errors: the member belongs to another cluster.
-func (m *members) answered(address string, h *kvv1.Header) (newLeader bool, err error) {
+func (m *members) answered(address string, q *request, h *kvv1.Header) (newLeader bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.applied.Store(max(m.applied.Load(), h.GetAppliedIndex()))
@@ -160,9 +187,7 @@ func (m *members) answered(address string, h *kvv1.Header) (newLeader bool, err 
 	case id != "":
 		m.confirmed[address] = true
 	}
-	if !m.isForwarded(address, h) {
-		m.reach(address, h.GetMember())
-	}
+	m.locate(address, q, h)
 	if m.last != address {
 		m.last, m.sorted = address, nil
 	}
@@ -206,8 +231,11 @@ func (m *members) noteLeaderLocked(l kverr.Leader) {
 func (m *members) doubt(address string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.at(m.leader.Name, m.leader.Address) == address {
+	if m.towardsLeader() == address {
 		m.leader = kverr.Leader{}
+	}
+	if m.relay.address == address {
+		m.relay = member{}
 	}
 	if m.leader.Address == "" { // the leader may have been there; etcd does not name its address
 		m.askFrom = 0

@@ -331,6 +331,12 @@ func (r *Router) addresses(q *request) []string {
 	return r.members.order()
 }
 
+// mayBeForwarded reports whether a follower may pass the request on to the leader. Members is Local because it needs
+// no leader, but a follower that knows one asks it.
+func (q *request) mayBeForwarded() bool {
+	return !q.Local || q.method == kvv1.Cluster_Members_FullMethodName
+}
+
 // timeout bounds an attempt that begins now.
 func (q *request) timeout() time.Duration {
 	if q.Attempt > 0 {
@@ -432,7 +438,7 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 
 // checkAnswer learns from the header of an answer. It returns an error if the wrong node has answered.
 func (r *Router) checkAnswer(address string, q *request, header *kvv1.Header) error {
-	if err := r.answered(address, header); err != nil {
+	if err := r.answered(address, q, header); err != nil {
 		return err
 	}
 	if q.Local && q.At != address && q.At != "" && header.GetMember() != q.At {

@@ -154,7 +154,7 @@ func TestWaitingNodeVouchesForNoCluster(t *testing.T) {
 	for address, header := range map[string]*kvv1.Header{
 		"waiting:2": {Member: "d"}, "copy:2": {ClusterId: "c", Member: "e"},
 	} {
-		if _, err := m.answered(address, header); err != nil {
+		if _, err := m.answered(address, new(request), header); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -176,7 +176,7 @@ func TestMembersAreAskedForOnceWhileLeadersDisagree(t *testing.T) {
 			if namesAddress {
 				leader.Address = name + ":1"
 			}
-			asks, err := m.answered(name+":1", &kvv1.Header{ClusterId: "c", Member: name, Leader: leader})
+			asks, err := m.answered(name+":1", new(request), &kvv1.Header{ClusterId: "c", Member: name, Leader: leader})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -205,7 +205,7 @@ func TestAdvertisedAddressReplacesFailedOne(t *testing.T) {
 	m := newMembers("given:1")
 	m.id = "c"
 	header := &kvv1.Header{ClusterId: "c", Member: "a", Leader: &kvv1.Leader{Name: "a", Address: "a:1", Term: 1}}
-	if _, err := m.answered("given:1", header); err != nil {
+	if _, err := m.answered("given:1", new(request), header); err != nil {
 		t.Fatal(err)
 	}
 	if got := m.order(); !slices.Equal(got, []string{"given:1"}) {

@@ -123,8 +123,8 @@ func (r *Router) Go(run func(ctx context.Context)) bool {
 
 // answered learns from the header of an answer. After the first answer under a leader it asks for
 // the members, so that one address is enough to find all of them.
-func (r *Router) answered(address string, h *kvv1.Header) error {
-	newLeader, err := r.members.answered(address, h)
+func (r *Router) answered(address string, q *request, h *kvv1.Header) error {
+	newLeader, err := r.members.answered(address, q, h)
 	if newLeader && !r.cfg.Anonymous {
 		r.Go(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, learnTimeout)

@@ -1,0 +1,55 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/node/testsched"
+)
+
+// A client reaches only one member, through a forwarded port. It knows which member that is, whoever leads.
+func TestForwardedPort(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
+		if w.etcd { // a member of etcd puts its own ID into each header
+			return
+		}
+		const port = "127.0.0.1:1"
+		ctx, n2 := t.Context(), w.Addresses()[1]
+		c := newClient(t, []string{port}, withDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			if address != port {
+				return nil, errors.New("no route to host")
+			}
+			return testsched.TCP(t).Dial(ctx, n2, 0)
+		}))
+		for _, leader := range []string{"n1", "n3", "n2", "n1"} {
+			if w.Leader() != leader {
+				mustGet(w.other.TransferLeadership(ctx, leader))
+			}
+			time.Sleep(time.Second) // n2 hears of the leader
+			mustGet(c.Put(ctx, "k", nil))
+			clone := c.Clone()
+			defer clone.Close()
+			for _, c := range []*client.Client{c, clone} {
+				mustGet(c.Members(ctx))
+				_, err := c.Status(ctx, "n2")
+				if err != nil {
+					t.Errorf("%s leads: status of n2: %v", leader, err)
+				}
+				for _, name := range []string{leader, "n1", "n3"} {
+					_, err := c.Put(ctx, "k", nil, client.Via(name))
+					if name != "n2" && !errors.Is(err, client.ErrUnreachable) {
+						t.Errorf("%s leads: put by way of %s: %v", leader, name, err)
+					}
+				}
+				if c.Addresses()[0] != port {
+					t.Errorf("%s leads: the next call tries %v", leader, c.Addresses())
+				}
+			}
+		}
+	})
+}

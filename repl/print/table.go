@@ -33,11 +33,8 @@ func (p *Printer) table(v any, took time.Duration) error {
 			return p.verbatim(text[:last] + sentences(text[last:], p.Width()))
 		}
 		return p.Line(text)
-	case string:
-		if strings.Contains(v, "\n") { // it has a layout of its own, as a script has
-			return p.verbatim(Visible(v))
-		}
-		return p.Line(Visible(v))
+	case string: // it may be a value, or the output of another command
+		return p.verbatim(Visible(v))
 	}
 	rv := reflect.ValueOf(v)
 	switch {
@@ -47,7 +44,7 @@ func (p *Printer) table(v any, took time.Duration) error {
 		columns := columns(rv.Type())
 		return p.fields(columns, cells(columns, rv))
 	default:
-		return p.Line(fmt.Sprint(v))
+		return p.verbatim(fmt.Sprint(v))
 	}
 }
 

@@ -2,7 +2,6 @@ package print
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -75,21 +74,9 @@ func unbreakable(text string, room int) (parts []string) {
 	return parts
 }
 
-// longList is the width from which a word with commas is taken for a list, such as one of addresses.
-const longList = 32
-
-// wordsOf returns the words of a text, each with the blanks before it. The items of a long list are words, too.
-func wordsOf(text string) (all []string) {
-	for _, word := range gapAndWord.FindAllString(text, -1) {
-		if Width(word) < longList {
-			all = append(all, word)
-			continue
-		}
-		items := strings.SplitAfter(word, ",")
-		all = append(all, slices.DeleteFunc(items, func(item string) bool { return item == "" })...)
-	}
-	return all
-}
+// wordsOf returns the words of a text, each with the blanks before it. A comma does not end a word, because JSON and
+// lists of addresses must stay whole to be copied.
+func wordsOf(text string) []string { return gapAndWord.FindAllString(text, -1) }
 
 // sentences breaks the lines of a text between words, so that they have at most width columns; 0 sets no limit. A line
 // continues below the text after its label, as in "warning  disk  The disk is slow". A line that begins with exactly

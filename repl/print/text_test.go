@@ -23,7 +23,7 @@ func TestWrap(t *testing.T) {
 		{"see `help get` now", 12, 0, "see\n`help get`\nnow"},
 		{"see `help get -stale`", 12, 0, "see `help\nget -stale`"},
 		{"revision 5  leader n1", 12, 0, "revision 5\nleader n1"},
-		{"at 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082", 34, 0, "at 127.0.0.1:8080,127.0.0.1:8081,\n127.0.0.1:8082"},
+		{"at 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082", 34, 0, "at\n127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"},
 		{"日本 語", 5, 0, "日本\n語"},
 	} {
 		if got := Wrap(c.text, c.width, c.indent); got != c.want {
@@ -86,7 +86,7 @@ func TestSentences(t *testing.T) {
 		answer any
 		want   string
 	}{
-		{long, "one two three four five six\nseven\n"},
+		{long, long + "\n"},
 		{remark("OK  " + long), "OK  one two three four five\n    six seven\n"},
 		{remark("bad\n     " + long), "bad\n     one two three four five\n     six seven\n"},
 		{remark("Run:\n  " + long), "Run:\n  " + long + "\n"},

@@ -135,7 +135,7 @@ func scan(ctx context.Context, lines *bufio.Scanner) bool {
 
 // echo shows a line of a script before it runs: comments as prose, commands as if typed.
 func (s *Session) echo(line string) {
-	text := strings.TrimSpace(line)
+	text, out := strings.TrimSpace(line), *s.Out
 	switch {
 	case strings.HasPrefix(text, "#!"):
 		return
@@ -143,8 +143,9 @@ func (s *Session) echo(line string) {
 		text = print.Dim(text)
 	case text != "":
 		text = color.New(color.Bold).Sprint("> " + text)
+		out.Size = nil // a command stays whole
 	}
-	_ = s.Out.Line(text) // the next answer meets the same error
+	_ = out.Line(text) // the next answer meets the same error
 }
 
 // Verdict prints how many expectations were met since the session began, after a script that ended with an

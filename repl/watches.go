@@ -70,6 +70,7 @@ func (f *watchFeed) show() {
 // pause holds the changes back until resume is called.
 func (f *watchFeed) pause() (resume func()) {
 	setPaused := func(paused bool) {
+		f.watches.SetIdle(!paused)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.paused = paused

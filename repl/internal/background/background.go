@@ -1,5 +1,8 @@
 // Package background lets a watch go on while the person types the next commands. The lines of its changes wait in a
 // bounded queue until the prompt shows them.
+//
+// At an idle prompt, a watch waits for room in the queue, so no change is lost. Nothing else ever waits for the screen.
+// While a command runs, the prompt shows nothing, so a full queue drops its oldest lines.
 package background
 
 import (
@@ -16,7 +19,7 @@ import (
 	"kv/repl/print"
 )
 
-// At most so many lines and bytes wait to be shown. The oldest ones are dropped, but never the newest.
+// At most so many lines and bytes wait to be shown. An empty queue takes a line of any size.
 const mostLines, mostBytes = 1000, 1 << 20
 
 // Replaced is the reason for End after another cluster has taken the place of the one that was watched.
@@ -51,11 +54,13 @@ type Watches struct {
 	bytes   int
 	dropped int
 	wake    func() // nil without a prompt
+	idle    bool   // the prompt is taking lines, or is about to
 }
 
 type watch struct {
 	Answer
-	done chan struct{}
+	done  chan struct{}
+	retry chan struct{} // buffered by one: the watch may no longer have to wait for room
 }
 
 // In returns the watches of a session.
@@ -66,6 +71,24 @@ func (w *Watches) Notify(wake func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.wake = wake
+}
+
+// SetIdle says whether the prompt is idle, or runs a command.
+func (w *Watches) SetIdle(idle bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.idle = idle
+	w.release()
+}
+
+// release lets the watches that wait for room try again. w.mu is held.
+func (w *Watches) release() {
+	for _, one := range w.running {
+		select {
+		case one.retry <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // HasPrompt reports whether a prompt takes the lines.
@@ -80,12 +103,13 @@ func (w *Watches) HasPrompt() bool {
 func (w *Watches) Start(env *command.Env, a Answer, out print.Printer) error {
 	w.stop(func(other *watch) bool { return other.Name == a.Name })
 	command.Of[switchGuard](env.State).watches = w
-	started := &watch{a, make(chan struct{})}
+	started := &watch{a, make(chan struct{}), make(chan struct{}, 1)}
 	w.mu.Lock()
 	w.running = append(w.running, started)
+	w.idle = true // the command ends now, but old changes may fill the queue before the prompt is back
 	w.mu.Unlock()
 	queued := out
-	queued.Out = queue{w}
+	queued.Out = queue{w, started}
 	go func() {
 		defer close(started.done)
 		defer a.Stop()
@@ -95,7 +119,7 @@ func (w *Watches) Start(env *command.Env, a Answer, out print.Printer) error {
 			if errors.Is(err, client.ErrClusterMismatch) {
 				why = ", because " + Replaced
 			}
-			w.add(ended([]*watch{started}, why, out.Width()))
+			w.say(ended([]*watch{started}, why, out.Width()))
 		}
 	}()
 	if out.Format != print.Table {
@@ -121,7 +145,7 @@ func (w *Watches) End(because string) {
 		because = ", because " + because
 	}
 	if len(stopped) > 0 {
-		w.add(ended(stopped, because, 0))
+		w.say(ended(stopped, because, 0))
 	}
 }
 
@@ -151,6 +175,7 @@ func (w *Watches) stop(which func(*watch) bool) []*watch {
 func (w *Watches) remove(which func(*watch) bool) (removed []*watch) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.release()
 	w.running = slices.DeleteFunc(w.running, func(one *watch) bool {
 		if which(one) {
 			removed = append(removed, one)
@@ -161,22 +186,42 @@ func (w *Watches) remove(which func(*watch) bool) (removed []*watch) {
 }
 
 // queue is the output of a watch. A printer writes each change with one call.
-type queue struct{ *Watches }
+type queue struct {
+	*Watches
+	writer *watch
+}
 
-// Write implements io.Writer.
+// Write implements io.Writer. It fails if the watch is stopped while it needs room.
 func (q queue) Write(line []byte) (int, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for len(q.lines) >= mostLines || (q.bytes+len(line) > mostBytes && len(q.lines) > 0) {
+		switch {
+		case !q.idle:
+			q.bytes, q.dropped = q.bytes-len(q.lines[0]), q.dropped+1
+			q.lines[0], q.lines = "", q.lines[1:]
+		case !slices.Contains(q.running, q.writer):
+			return 0, context.Canceled
+		default:
+			q.mu.Unlock()
+			<-q.writer.retry
+			q.mu.Lock()
+		}
+	}
 	q.add(string(line))
 	return len(line), nil
 }
 
-func (w *Watches) add(line string) {
+// say adds a line about the watches, even to a full queue.
+func (w *Watches) say(line string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.add(line)
+}
+
+// add adds a line, and wakes the prompt. w.mu is held.
+func (w *Watches) add(line string) {
 	w.lines, w.bytes = append(w.lines, line), w.bytes+len(line)
-	for len(w.lines) > mostLines || (w.bytes > mostBytes && len(w.lines) > 1) {
-		w.bytes, w.dropped = w.bytes-len(w.lines[0]), w.dropped+1
-		w.lines[0], w.lines = "", w.lines[1:]
-	}
 	if w.wake != nil {
 		w.wake()
 	}
@@ -191,6 +236,7 @@ func (w *Watches) Take() string {
 		text = fmt.Sprintf("(%s came too fast to be shown)\n", words.Count(w.dropped, "earlier change")) + text
 	}
 	w.lines, w.bytes, w.dropped = nil, 0, 0
+	w.release()
 	return text
 }
 

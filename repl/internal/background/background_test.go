@@ -16,7 +16,7 @@ func TestQueueIsBounded(t *testing.T) {
 	} {
 		var w Watches
 		for i := range c.lines {
-			fmt.Fprintf(queue{&w}, "%-9d%s\n", i, strings.Repeat("v", c.bytes-10))
+			fmt.Fprintf(queue{Watches: &w}, "%-9d%s\n", i, strings.Repeat("v", c.bytes-10))
 		}
 		shown := strings.Split(strings.TrimSuffix(w.Take(), "\n"), "\n")
 		if dropped := c.lines - c.kept; dropped > 0 {

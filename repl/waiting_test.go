@@ -20,6 +20,7 @@ type screen struct {
 	mu   sync.Mutex
 	rows []string
 	ever strings.Builder // all that was ever shown
+	open bool            // the cursor is in the last row
 }
 
 var eraseRows = regexp.MustCompile(`^\x1b\[(\d)A\r\x1b\[J$`)
@@ -27,11 +28,15 @@ var eraseRows = regexp.MustCompile(`^\x1b\[(\d)A\r\x1b\[J$`)
 func (s *screen) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.open && strings.HasPrefix(string(b), "\r\x1b[K") {
+		s.rows, s.open = s.rows[:len(s.rows)-1], false
+	}
 	if n := eraseRows.FindSubmatch(b); n != nil {
 		s.rows = s.rows[:len(s.rows)-int(n[1][0]-'0')]
 	} else if text := strings.TrimPrefix(string(b), "\r\x1b[K"); text != "" {
 		s.rows = append(s.rows, strings.Split(strings.TrimSuffix(text, "\n"), "\n")...)
 		s.ever.WriteString(text)
+		s.open = !strings.HasSuffix(text, "\n")
 	}
 	return len(b), nil
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A single command on a terminal says for whom it is waiting, but not while its program has the terminal. In a pipe it
+// A typed single command says for whom it is waiting, but not while its program has the terminal. In a pipe it
 // prints the error of the client.
 func TestSingleCommandWaits(t *testing.T) {
 	t.Parallel()
@@ -28,14 +28,11 @@ func TestSingleCommandWaits(t *testing.T) {
 		m.kill(t)
 		names = append(names, m.name)
 	}
-	x := open(t, env, "get", "a", "-timeout", "1m")
-	x.Wait(`\Awaiting for ` + strings.Join(names, " or ") + ` \(\d+ s; Ctrl-C cancels\)\z`)
-	x.Press("\x03")
-	x.Wait(`\Aerror: `)
+	expectWaitingLine(t, leader.address(), strings.Join(names, " or "))
 
-	x = open(t, env, "get", "a", "-timeout", "2s")
+	x := open(t, env, "get", "a", "-timeout", "2s")
 	kv(t, env, "get", "a", "-timeout", "2s").expect(t, 5, "error: the cluster has no leader")
-	x.Wait(`\Aerror: no majority: ` + strings.Join(names, " and ") + ` refuse connections$`)
+	x.Wait(`^error: no majority: ` + strings.Join(names, " and ") + ` refuse connections$`)
 	if code := x.Exit(); code != 5 {
 		t.Errorf("exit code %d", code)
 	}

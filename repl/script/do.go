@@ -63,7 +63,7 @@ func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call
 	remarks := *s.Err
 	remarks.Format = cmp.Or(c.format, remarks.Format)
 	env.Progress = remarks.Progress()
-	ctx, line := waiting.Begin(ctx, new(*env), s.waitingScreen())
+	ctx, line := waiting.Begin(ctx, new(*env), s.waitingScreen(), waitingStyle(env, remarks.Format))
 	defer line.End()
 	holdWhileAsking(ctx, env)
 	ctx = observed.Begin(ctx)
@@ -95,6 +95,18 @@ func (s *Session) waitingScreen() *print.Printer {
 		return s.Err
 	}
 	return nil
+}
+
+// waitingStyle says how the waiting line of a command appears on its waitingScreen. A script may run on a terminal,
+// too, and shares it with other programs.
+func waitingStyle(env *command.Env, format print.Format) waiting.Style {
+	switch {
+	case env.Person(), env.Typed && format == print.Table:
+		return waiting.Redrawn
+	case onWindows && format == print.Table: // Windows cannot tell who has typed a command
+		return waiting.Once
+	}
+	return waiting.Hidden
 }
 
 // holdWhileAsking keeps the waiting line away while a command prints, asks a question or runs an editor.

@@ -61,11 +61,11 @@ type lineKey struct{}
 
 // Begin returns the line of a command, and the context for that command. out is where a person reads. Without a person
 // it is nil, and so is the Line. The caller must call End.
-func Begin(ctx context.Context, env *command.Env, out *print.Printer) (context.Context, *Line) {
+func Begin(ctx context.Context, env *command.Env, out *print.Printer, style Style) (context.Context, *Line) {
 	if out == nil {
 		return Off(ctx), nil
 	}
-	l := &Line{env: env, screen: screen{out: out, env: env}, wake: make(chan struct{}, 1)}
+	l := &Line{env: env, screen: screen{out: out, env: env, style: style}, wake: make(chan struct{}, 1)}
 	drawing, cancel := context.WithCancel(context.WithoutCancel(ctx)) // after Ctrl-C, a command may still have to wait
 	l.cancel = cancel
 	l.running.Go(func() { l.draw(drawing) })

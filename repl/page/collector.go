@@ -72,7 +72,7 @@ func (r *rate) update(value uint64) bool {
 
 func newCollector(ctx context.Context, env *command.Env) *collector {
 	c := &collector{env: env, story: trace.Follow(env.Client), members: make(map[string]*seen)}
-	c.request = requestFollower{log: requests.Of(env), since: time.Now()}
+	c.request = requestFollower{since: time.Now()}
 	c.keys, c.ended = unlistedKeys(), make(map[uint64]time.Time)
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	c.known = make(chan struct{})
@@ -239,7 +239,8 @@ func (c *collector) frame() frame {
 		f.Trouble, f.HiddenLeader = strings.Join(now.Sentences(), " "), hiddenLeader(now)
 		c.endTerms(f.Leaders, now)
 	}
-	f.Cluster, f.ClusterName, f.Request = c.clusterID, c.cluster.ClusterName, c.request.next(f.Members, c.cluster)
+	f.Cluster, f.ClusterName = c.clusterID, c.cluster.ClusterName
+	f.Request = c.request.next(requests.Of(c.env).Last(), f.Members, c.cluster)
 	if f.StatusOnly {
 		f.Now = c.headlineOfStatus(now)
 		return f

@@ -133,6 +133,7 @@ func TestPageStaysTranslated(t *testing.T) {
 	w.enter("learn 1.2")
 	w.showsTranslated("#question[open]", `keys \(.*fruit.*learn 1\.2`)
 	w.Click(button("#question", "NO"))
+	w.ran("learn 1.2") // the lesson begins all the same, and would end a hold
 	w.enter("hold -pace step; put fruit <i>plum")
 	w.says("One of three has the write.")
 	w.Click(button("#output", "Cancel"))

@@ -28,7 +28,6 @@ type clientRequest struct {
 
 // requestFollower finds the entry that the last request has become.
 type requestFollower struct {
-	log   *requests.Log
 	since time.Time // earlier requests are left out, unless they wait: they may have gone to another cluster
 	shown clientRequest
 	// known has the entries of the frame before. A request can only have become a newer one.
@@ -38,9 +37,8 @@ type requestFollower struct {
 // position identifies an entry.
 type position struct{ index, term uint64 }
 
-// next returns the request for a frame, nil for none. It must be called for each frame.
-func (f *requestFollower) next(members []member, cluster client.Membership) *clientRequest {
-	r := f.log.Last()
+// next returns the last request as a frame shows it, nil for none. It must be called for each frame.
+func (f *requestFollower) next(r requests.Request, members []member, cluster client.Membership) *clientRequest {
 	if r.ID != f.shown.ID {
 		f.shown = clientRequest{
 			ID: r.ID, Operation: r.Operation, Key: shorten(r.Key), Value: shorten(r.Value), Began: millisOf(r.Began),
@@ -56,9 +54,8 @@ func (f *requestFollower) next(members []member, cluster client.Membership) *cli
 	seen := make(map[position]bool)
 	for _, m := range members {
 		for _, e := range m.Log {
-			at := position{e.Index, e.Term}
-			seen[at] = true
-			if f.known != nil && !f.known[at] && isPutOf(e, r) && e.Term >= f.shown.Term {
+			seen[position{e.Index, e.Term}] = true
+			if f.isNew(e, m, r) && isPutOf(e, r) && e.Term >= f.shown.Term {
 				f.shown.Index, f.shown.Term = e.Index, e.Term
 			}
 		}
@@ -71,6 +68,18 @@ func (f *requestFollower) next(members []member, cluster client.Membership) *cli
 	}
 	f.since = slices.MinFunc([]time.Time{f.since, r.Began}, time.Time.Compare)
 	return new(f.shown)
+}
+
+// isNew reports whether an entry in a member's log is new enough to be that of a request.
+//
+// The first frame has no frame to compare with. A put may be waiting by then, if the page has just connected, or if a
+// lesson has just prepared the cluster. Its entry is one that the leader has added and has not applied yet. An applied
+// entry could be that of an earlier put of the same value.
+func (f *requestFollower) isNew(e entry, m member, r requests.Request) bool {
+	if f.known != nil {
+		return !f.known[position{e.Index, e.Term}]
+	}
+	return r.State == requests.Waiting && m.Role == client.RoleLeader && e.Term == m.Term && e.Index > m.Applied
 }
 
 // isPutOf reports whether an entry stores the key and the value of a request.

@@ -1,0 +1,40 @@
+package page
+
+import (
+	"testing"
+
+	"kv/client"
+	"kv/repl/internal/requests"
+)
+
+// A put may have its entry before the first frame. The entry of an earlier, equal put is not taken for it.
+func TestEntryOfPutInFirstFrame(t *testing.T) {
+	rome := &put{Key: "city", Value: "Rome", Size: 4}
+	log := []entry{
+		{Index: 5, Term: 2, Put: rome},
+		{Index: 6, Term: 2, Put: rome},
+		{Index: 7, Term: 2, Put: &put{Key: "city", Value: "Oslo", Size: 4}},
+	}
+	for _, c := range []struct {
+		name                string
+		state               requests.State
+		role                client.Role
+		term, applied, want uint64
+	}{
+		{"the leader has stored it", requests.Waiting, client.RoleLeader, 2, 5, 6},
+		{"an earlier put was canceled", requests.Waiting, client.RoleLeader, 2, 4, 6},
+		{"it has not reached the leader", requests.Waiting, client.RoleLeader, 2, 6, 0},
+		{"a follower has not applied earlier puts", requests.Waiting, client.RoleFollower, 2, 4, 0},
+		{"a new leader has not applied earlier puts", requests.Waiting, client.RoleLeader, 3, 4, 0},
+		{"it has failed", requests.Failed, client.RoleLeader, 2, 5, 0},
+	} {
+		r := requests.Request{ID: 1, Operation: "put", Key: "city", Value: "Rome", ValueSize: 4, State: c.state}
+		members := []member{{Role: c.role, Term: c.term, logState: logState{Applied: c.applied, Log: log}}}
+		var follower requestFollower
+		for frame := 1; frame <= 2; frame++ {
+			if got := follower.next(r, members, client.Membership{}).Index; got != c.want {
+				t.Errorf("%s: frame %d has the index %d, want %d", c.name, frame, got, c.want)
+			}
+		}
+	}
+}

@@ -4,9 +4,11 @@ package browse
 
 import (
 	"encoding/json"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -174,7 +176,7 @@ func Look[T any](t *testing.T, page []byte, expression string) T {
 func installed(t testing.TB, names ...string) string {
 	t.Helper()
 	for _, name := range names {
-		if path, err := exec.LookPath(name); err == nil {
+		if path, err := exec.LookPath(name); err == nil && !lacksSnap(path) {
 			return path
 		}
 	}
@@ -184,4 +186,23 @@ func installed(t testing.TB, names ...string) string {
 	}
 	t.Skip(missing)
 	return ""
+}
+
+// snapStub matches the scripts that Ubuntu installs as chromium-browser and firefox. They only start a snap.
+var snapStub = regexp.MustCompile(`(?s)^#!.*! \[ -x (/snap/bin/[\w-]+) \]`)
+
+// lacksSnap reports whether a program is a stub for a snap that is not installed, as in a container with Ubuntu.
+func lacksSnap(program string) bool {
+	file, err := os.Open(program)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	head, _ := io.ReadAll(io.LimitReader(file, 1024)) // the start of the browser reports a damaged file
+	match := snapStub.FindSubmatch(head)
+	if match == nil {
+		return false
+	}
+	_, err = exec.LookPath(string(match[1]))
+	return err != nil
 }

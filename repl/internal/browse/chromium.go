@@ -18,9 +18,10 @@ type chromium struct{ ctx context.Context }
 func startChromium(t testing.TB) chromium {
 	t.Helper()
 	path := installed(t, "chromium", "chromium-browser", "google-chrome", "headless-shell", "chrome")
+	// chromedp makes the profile's directory. The removal of a t.TempDir would fail if one of Chromium's other
+	// processes still wrote there.
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
-		chromedp.DisableGPU, chromedp.WSURLReadTimeout(patience), chromedp.UserDataDir(t.TempDir()),
-		chromedp.Flag("disable-quic", true))
+		chromedp.DisableGPU, chromedp.WSURLReadTimeout(patience), chromedp.Flag("disable-quic", true))
 	ctx, stop := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), options...)
 	ctx, shut := chromedp.NewContext(ctx, chromedp.WithListener(func(event any) {
 		if e, ok := event.(*runtime.EventExceptionThrown); ok {

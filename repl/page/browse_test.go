@@ -18,7 +18,7 @@ import (
 
 // TestQueries: what is typed into the browser of keys is never syntax, and only reads.
 func TestQueries(t *testing.T) {
-	v := visit(t, transcript.Start(t, repl.Commands, 1))
+	v := visit(t, oneNode(t))
 	const odd = "-x $y; delete a | b"
 	v.run("put a/1 1; put -- '" + odd + "' '" + odd + "'")
 	for _, c := range []struct {

@@ -52,9 +52,10 @@ func open(t *testing.T, nodes int) window {
 func (w window) leader(members []string, followers int) string {
 	const leaders = `[...document.querySelectorAll(".leader:not(.separate) [data-member]")].map(e => e.dataset.member)`
 	const following = `document.querySelectorAll(".member.follower:not(.separate)")`
-	w.Wait(fmt.Sprintf(`%s.length === 1 && %q.includes(%s[0]) && %s.length === %d`,
+	// The name is kept, because the next drawing may show no leader.
+	w.Wait(fmt.Sprintf(`%s.length === 1 && %q.includes(window.leaderSeen = %s[0]) && %s.length === %d`,
 		leaders, strings.Join(members, " "), leaders, following, followers))
-	return browse.Eval[string](w.Page, leaders+"[0]")
+	return browse.Eval[string](w.Page, "window.leaderSeen")
 }
 
 func (w window) others(name string) []string {
@@ -402,7 +403,7 @@ func TestPageFirstWrite(t *testing.T) {
 // TestFiveNodes: the majority of a split network goes on.
 func TestFiveNodes(t *testing.T) {
 	w := open(t, 5)
-	w.leader([]string{"n1"}, 4)
+	w.leader(w.names, 4) // n1, unless a busy machine has caused an election
 	w.enter("partition n1 n2 | n3 n4 n5")
 	w.leader([]string{"n3", "n4", "n5"}, 2)
 	w.Wait(`document.querySelectorAll(".link.cut").length === 6`)

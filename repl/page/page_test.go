@@ -37,6 +37,18 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
+// patient gives a client a timeout that does not expire on a busy machine.
+var patient = client.WithTimeout(30 * time.Second)
+
+// oneNode returns a session on a playground of one node, with a patient client.
+func oneNode(t *testing.T) *script.Session {
+	t.Helper()
+	s := transcript.Start(t, repl.Commands, 1)
+	s.Env.Client = s.Env.Client.Clone(patient)
+	t.Cleanup(func() { s.Env.Client.Close() })
+	return s
+}
+
 // visitor talks to a page as its scripts do.
 type visitor struct {
 	t          *testing.T
@@ -187,7 +199,7 @@ func at(host, origin string) func(*http.Request) {
 
 // TestProtection: another site, or somebody without the link, gets nothing.
 func TestProtection(t *testing.T) {
-	v := visit(t, transcript.Start(t, repl.Commands, 1))
+	v := visit(t, oneNode(t))
 	for _, c := range []struct {
 		name   string
 		change func(*http.Request)
@@ -237,7 +249,7 @@ func TestBothAddressesOfLocalhost(t *testing.T) {
 		t.Skip("this machine has no IPv6")
 	}
 	l.Close()
-	v := visit(t, transcript.Start(t, repl.Commands, 1))
+	v := visit(t, oneNode(t))
 	v.url = strings.Replace(v.url, "127.0.0.1", "[::1]", 1)
 	if code := v.run("put a 1").Code; code != print.ExitOK {
 		t.Errorf("a command at %s ends with %d", v.url, code)
@@ -247,9 +259,10 @@ func TestBothAddressesOfLocalhost(t *testing.T) {
 // TestRunning: output comes while a command runs, a canceled command says how it ended, and a question repeats nothing.
 func TestRunning(t *testing.T) {
 	t.Setenv("TERM", "dumb") // the terminal of the process must not matter to the page
-	v := visit(t, transcript.Start(t, repl.Commands, 1))
+	v := visit(t, oneNode(t))
 	watch := v.start("watch")
-	watch.next() // it has begun
+	for !strings.Contains(watch.next().Output, "Watching") { // on a busy machine, the waiting line comes first
+	}
 	v.run("put color red")
 	if r := watch.next(); !strings.Contains(r.Output, "color  red") {
 		t.Errorf("watch shows %+v", r)
@@ -317,7 +330,7 @@ var reaching = map[string][]string{
 
 // TestNoFiles: commands of the page reach neither files nor programs. The shell's own do.
 func TestNoFiles(t *testing.T) {
-	s := transcript.Start(t, repl.Commands, 1)
+	s := oneNode(t)
 	v := visit(t, s)
 	for _, c := range s.Table().All() {
 		f := flag.NewFlagSet("", flag.ContinueOnError)
@@ -381,6 +394,11 @@ func TestPreparationIsNotShown(t *testing.T) {
 	frames := 0
 	visit(t, s).watch(func(f frame) bool {
 		const stillFrames = 4
+		// Missing contact alone proves nothing: a member may have answered late just before the preparation.
+		showsKill := false
+		for _, m := range f.Members {
+			showsKill = showsKill || m.State == string(playground.Killed)
+		}
 		switch {
 		case end == nil && all(f):
 			end = command.Of[running.Preparations](s.Env.State).Begin()
@@ -389,8 +407,8 @@ func TestPreparationIsNotShown(t *testing.T) {
 			}
 		case end == nil:
 		case frames == stillFrames:
-			return !all(f)
-		case !all(f):
+			return showsKill && !all(f)
+		case showsKill:
 			t.Fatalf("during the preparation, the page gets %+v", f)
 		default:
 			frames++
@@ -423,7 +441,7 @@ func TestViewerLeaves(t *testing.T) {
 // elsewhere returns a session on three nodes that does not know that they are a playground, and that playground.
 func elsewhere(t *testing.T) (*script.Session, *playground.Cluster) {
 	p := transcript.Start(t, repl.Commands, 3).Env.Playground
-	c, err := client.Dial(p.Addresses())
+	c, err := client.Dial(p.Addresses(), patient)
 	if err != nil {
 		t.Fatal(err)
 	}

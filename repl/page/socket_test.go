@@ -7,8 +7,6 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"kv/repl"
-	"kv/repl/internal/transcript"
 	"kv/repl/print"
 )
 
@@ -40,7 +38,7 @@ func (v visitor) runOverSocket(token, line string) (*websocket.Conn, func() stri
 
 // TestSocket: a request over a WebSocket is protected and answered as any other, and ends with its socket.
 func TestSocket(t *testing.T) {
-	v := visit(t, transcript.Start(t, repl.Commands, 1))
+	v := visit(t, oneNode(t))
 	for _, origin := range []string{"http://example.com", "http://127.0.0.1:1"} {
 		if socket, err := v.dial(origin); err == nil {
 			socket.Close()
@@ -61,8 +59,8 @@ func TestSocket(t *testing.T) {
 	}
 
 	socket, next := v.runOverSocket(v.token, "watch a")
-	next()
-	next() // it has begun
+	for !strings.Contains(next(), "Watching") { // a command that is canceled before it begins is not listed
+	}
 	socket.Close()
 	v.watch(func(f frame) bool { return len(f.Commands) > 0 && f.Commands[len(f.Commands)-1].Name == "watch" })
 }

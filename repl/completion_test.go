@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/condition"
 	"kv/repl/internal/transcript"
@@ -46,6 +48,10 @@ func TestCompletionQuotes(t *testing.T) {
 // TestTabOffersWhatWorks: on each kind of cluster, Tab offers no command that is certain to fail there.
 func TestTabOffersWhatWorks(t *testing.T) {
 	t.Parallel()
+	testsched.Virtual(t, testTabOffersWhatWorks)
+}
+
+func testTabOffersWhatWorks(t *testing.T) {
 	lab := transcript.Start(t, Commands, 1)
 	remote := func(context.Context, command.Guest, string, []string) error { return nil }
 	for name, c := range map[string]struct {
@@ -74,26 +80,51 @@ func TestTabOffersWhatWorks(t *testing.T) {
 // TestTabAsksNoClusterThatIsDown: once the prompt has found that no member answers, Tab sends no request.
 func TestTabAsksNoClusterThatIsDown(t *testing.T) {
 	t.Parallel()
-	s := transcript.Start(t, Commands, 1)
-	if code, _ := s.Run(t.Context(), "kill n1 -y"); code != print.ExitOK {
-		t.Fatalf("exit code %d", code)
-	}
-	var asked bool
-	probe := &command.Command{Name: "probe", Args: "KEY"}
-	probe.Words = func(_ context.Context, env *command.Env, _ string) []string {
-		asked = env.Client != nil
-		return []string{}
-	}
-	s = script.New(s.Env, command.Table{{Commands: []*command.Command{probe}}}, s.Out, s.Err)
-	s.Complete(t.Context(), []string{"probe"}, "")
-	if !asked {
-		t.Error("Tab has no client, although nothing is known about the cluster")
-	}
-	_, _ = condition.In(s.Env).Look(t.Context(), s.Env) // the error is that no member answers
-	s.Complete(t.Context(), []string{"probe"}, "")
-	if asked {
-		t.Error("Tab may ask a cluster that is known to be down")
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, Commands, 1)
+		if code, _ := s.Run(t.Context(), "kill n1 -y"); code != print.ExitOK {
+			t.Fatalf("exit code %d", code)
+		}
+		var asked bool
+		probe := &command.Command{Name: "probe", Args: "KEY"}
+		probe.Words = func(_ context.Context, env *command.Env, _ string) []string {
+			asked = env.Client != nil
+			return []string{}
+		}
+		s = script.New(s.Env, command.Table{{Commands: []*command.Command{probe}}}, s.Out, s.Err)
+		s.Complete(t.Context(), []string{"probe"}, "")
+		if !asked {
+			t.Error("Tab has no client, although nothing is known about the cluster")
+		}
+		_, _ = condition.In(s.Env).Look(t.Context(), s.Env) // the error is that no member answers
+		s.Complete(t.Context(), []string{"probe"}, "")
+		if asked {
+			t.Error("Tab may ask a cluster that is known to be down")
+		}
+	})
+}
+
+// With a slow cluster, the Tab key gives up after 100 ms. A single command waits until its deadline.
+func TestCompletionOfASlowCluster(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		probe := &command.Command{Name: "probe", Args: "USER"}
+		probe.Words = func(ctx context.Context, _ *command.Env, _ string) []string {
+			<-ctx.Done()
+			return nil
+		}
+		s := script.New(new(command.Env), command.Table{{Commands: []*command.Command{probe}}}, nil, nil)
+		for single, want := range map[bool]time.Duration{false: 100 * time.Millisecond, true: time.Minute} {
+			s.Single = single
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			began := time.Now()
+			s.Complete(ctx, []string{"probe"}, "")
+			cancel()
+			if took := time.Since(began); took != want {
+				t.Errorf("with Single %t, the completion took %s, want %s", single, took, want)
+			}
+		}
+	})
 }
 
 func TestHelpOfCandidates(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"kv/client"
+	"kv/node/testsched"
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/condition"
@@ -125,6 +125,10 @@ func TestGreeting(t *testing.T) {
 // TestCompleter: what Tab offers and what is hinted while a person types. Package command tests the rest.
 func TestCompleter(t *testing.T) {
 	t.Parallel()
+	testsched.Virtual(t, testCompleter)
+}
+
+func testCompleter(t *testing.T) {
 	s := transcript.Start(t, Commands, 1)
 	if code, _ := s.Run(t.Context(), "put user/1 ann; put user/2 bob; put 'two words' 2; set who ann"); code != print.ExitOK {
 		t.Fatalf("exit code %d", code)
@@ -144,9 +148,6 @@ func TestCompleter(t *testing.T) {
 		"list > comm":      "command/",
 	} {
 		got := strings.Join(c.complete(text).Words, " ")
-		for deadline := time.Now().Add(10 * time.Second); got != want && time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-			got = strings.Join(c.complete(text).Words, " ") // a busy node can take longer than Tab waits
-		}
 		if got != want {
 			t.Errorf("%q offers %q, want %q", text, got, want)
 		}

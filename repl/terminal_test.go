@@ -17,6 +17,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground"
+	"kv/repl/internal/tabwait"
 	"kv/repl/ptytest"
 )
 
@@ -25,6 +26,8 @@ const (
 	shellNodes = "KV_TEST_NODES"
 	// shellHistory names the file of its history.
 	shellHistory = "KV_TEST_HISTORY"
+	// shellPatientTab lets the Tab key wait a minute for the cluster.
+	shellPatientTab = "KV_TEST_PATIENT_TAB"
 	// shellEcho lets the terminal show what is typed while a command runs, as terminals do.
 	shellEcho = "KV_TEST_ECHO"
 )
@@ -52,7 +55,11 @@ func shell() int {
 	defer c.Close()
 	s := New(Config{Client: c, Playground: cluster, In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 	defer s.Close()
-	if err := Interactive(context.Background(), s, os.Stdin, os.Stdout, os.Getenv(shellHistory), "Welcome."); err != nil {
+	ctx := context.Background()
+	if os.Getenv(shellPatientTab) != "" {
+		ctx = tabwait.With(ctx, time.Minute)
+	}
+	if err := Interactive(ctx, s, os.Stdin, os.Stdout, os.Getenv(shellHistory), "Welcome."); err != nil {
 		fmt.Println(err)
 		return 1
 	}
@@ -263,7 +270,7 @@ func TestKeysWhileDrawing(t *testing.T) {
 
 func TestTab(t *testing.T) {
 	t.Parallel()
-	x := newTerminal(t, 1)
+	x := newTerminal(t, 1, shellPatientTab+"=1")
 	x.Press("put user/ann 1; put user/bob 2\r")
 	x.Wait(`OK(.*\n)+OK.*\n.*>$`)
 	x.Press("hist\tu\t")
@@ -282,6 +289,12 @@ func TestTab(t *testing.T) {
 	x.Wait(`> put c \[VALUE\] \[-\]`) // the hint
 	x.Press(" 3\r")
 	x.Wait(`> put c 3\nOK`)
+	x.leave()
+}
+
+func TestTabWithAPausedMember(t *testing.T) {
+	t.Parallel()
+	x := newTerminal(t, 1)
 	x.Press("pause n1 -y\r")
 	x.Wait(`-y\nOK`)
 	x.Press("get \tc -stale") // a member that does not answer holds up nobody

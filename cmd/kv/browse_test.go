@@ -21,8 +21,5 @@ func TestBrowseWithinGrants(t *testing.T) {
 	bob.kv(t, "tree secret").expect(t, 1, "may not read")
 	bob.kv(t, "repl -o table -c list").expect(t, 1, "may not read", "begin with app/a, app/c/ and shared/")
 	bob.kv(t, "repl -o table -c", "compare -rev 1").expect(t, 1, "may not read", "begin with app/a, app/c/ and shared/")
-	waitFor(t, "a completion in time", func() (bool, any) {
-		r := bob.kv(t, "completion words get app/")
-		return r.out == "app/a/\napp/c/\n", r
-	})
+	bob.prints(t, "app/a/\napp/c/", "completion words get app/")
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
@@ -14,6 +15,10 @@ import (
 
 //go:embed completion
 var scripts embed.FS
+
+// completionWait is how long `kv completion` waits for the cluster. Unlike Tab at the prompt, it needs a new
+// connection, which with TLS takes several round trips. Tests wait longer.
+var completionWait = time.Second
 
 func (s streams) completion() *command.Command {
 	return &command.Command{
@@ -57,6 +62,8 @@ func (s streams) complete(ctx context.Context, words []string, part string) []st
 	if !named && !strings.HasPrefix(part, "-") && session.Table().Expects(words, commonFlags) == "COMMAND" {
 		words = nil // the name of a command follows, not a subject of `help`
 	}
+	ctx, cancel := context.WithTimeout(ctx, completionWait)
+	defer cancel()
 	found := session.Complete(ctx, words, part)
 	return slices.DeleteFunc(found, func(w string) bool { return strings.ContainsAny(w, "\n\t") }) // no shell can take these
 }

@@ -59,13 +59,12 @@ func TestCompletion(t *testing.T) {
 	}
 }
 
-// waitOffered runs a shell until it offers the words. A busy node can take longer than Tab waits.
-func waitOffered(t *testing.T, words []string, run func() *exec.Cmd) {
+// expectOffered runs a shell, and fails the test unless it prints the words.
+func expectOffered(t *testing.T, words []string, shell *exec.Cmd) {
 	t.Helper()
-	waitFor(t, strings.Join(words, ", "), func() (bool, any) {
-		r := finish(t, run())
-		return r.out == strings.Join(words, "\n")+"\n", r
-	})
+	if r := finish(t, shell); r.out != strings.Join(words, "\n")+"\n" {
+		t.Errorf("the shell offers %+v, want %q", r, words)
+	}
 }
 
 func completeInBash(t *testing.T, start func(args ...string) *exec.Cmd, line string, want []string) {
@@ -78,13 +77,11 @@ func completeInBash(t *testing.T, start func(args ...string) *exec.Cmd, line str
 		}
 		want[i] = strings.ReplaceAll(want[i], " ", `\ `)
 	}
-	waitOffered(t, want, func() *exec.Cmd { return start("--norc", "-c", script, "bash", line) })
+	expectOffered(t, want, start("--norc", "-c", script, "bash", line))
 }
 
 func completeInFish(t *testing.T, start func(args ...string) *exec.Cmd, line string, want []string) {
-	waitOffered(t, want, func() *exec.Cmd {
-		return start("--no-config", "-c", `kv completion fish | source; complete -C "$argv[1]"`, line)
-	})
+	expectOffered(t, want, start("--no-config", "-c", `kv completion fish | source; complete -C "$argv[1]"`, line))
 }
 
 // In zsh only a person at a terminal can press Tab.

@@ -85,6 +85,9 @@ func sharedCluster(t testing.TB) string {
 	return strings.Join(shared.cluster.Addresses(), ",")
 }
 
+// A completion gets its answer also on a busy machine. This holds in the processes that act as kv, too.
+func init() { completionWait = mostWait }
+
 func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {

@@ -113,10 +113,7 @@ func TestUserCommands(t *testing.T) {
 	admin.kv(t, "token eve").expect(t, print.ExitNotFound)
 	admin.kv(t, "token", "").expect(t, 2, "USER is missing")
 	admin.kv(t, "token").expect(t, 0, "kvm1.")
-	waitFor(t, "a completion within its 100 ms", func() (bool, any) {
-		r := admin.kv(t, "completion words user set b")
-		return r.out == "bob\n", r
-	})
+	admin.prints(t, "bob", "completion words user set b")
 
 	admin.kv(t, "user set bob -read bench/ -write bench/").expect(t, 0)
 	admin.kv(t, "user list").expect(t, 0, "admin", "bob", "bench/")

@@ -10,6 +10,7 @@ import (
 
 	"kv/repl/internal/keyspace"
 	"kv/repl/internal/signature"
+	"kv/repl/internal/tabwait"
 )
 
 // Table is all commands of a shell, in groups.
@@ -223,7 +224,7 @@ func (t Table) Complete(ctx context.Context, env *Env, words []string, part stri
 
 // words returns what may stand for the name of an argument.
 func (t Table) words(ctx context.Context, env *Env, c *Command, name, part string) []string {
-	brief, cancel := context.WithTimeout(ctx, completeWait)
+	brief, cancel := tabwait.Limit(ctx, completeWait)
 	defer cancel()
 	if c.Words != nil {
 		if found := c.Words(brief, env, name); found != nil {
@@ -260,7 +261,7 @@ func keys(ctx context.Context, env *Env, part string) []string {
 	if env.Client == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, keysWait)
+	ctx, cancel := tabwait.Limit(ctx, keysWait)
 	defer cancel()
 	found, _ := keyspace.Complete(ctx, env.Client, part, mostWords) // without an answer there is nothing to offer
 	return found

@@ -9,6 +9,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/condition"
 	"kv/repl/internal/signature"
+	"kv/repl/internal/tabwait"
 	"kv/repl/syntax"
 )
 
@@ -22,14 +23,18 @@ const (
 )
 
 // Complete returns the words that may follow words and begin with part. Of the commands, it offers those that work on
-// the cluster.
+// the cluster. A Single session still has to connect, so it waits until the deadline of ctx, if there is one.
 func (s *Session) Complete(ctx context.Context, words []string, part string) []string {
+	deadline, bounded := ctx.Deadline()
+	if s.Single && bounded {
+		ctx = tabwait.With(ctx, time.Until(deadline))
+	}
 	env := *s.Env
 	env.Client = s.Connection().Client
 	if c, found := condition.In(&env).Recent(recentLook); found && c.Outlook() == condition.NoAnswer {
 		env.Client = nil // asking for keys or members would only hold up the person
 	}
-	brief, cancel := context.WithTimeout(ctx, tabWait)
+	brief, cancel := tabwait.Limit(ctx, tabWait)
 	defer cancel()
 	return s.tableFor(s.audience(brief), s.offered()).Complete(ctx, &env, words, part, s.flags(new(call)))
 }

@@ -271,7 +271,7 @@ func TestOpenConnections(t *testing.T) {
 		t.Skip("runs in a process of its own")
 	}
 	for addresses := bufio.NewScanner(os.Stdin); addresses.Scan(); {
-		for range 1500 {
+		for range 750 { // the hard limit of a process may be 1,024 files
 			attack(t, addresses.Text(), nil)
 		}
 		fmt.Println("open")

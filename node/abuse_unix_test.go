@@ -19,7 +19,39 @@ import (
 // The log needs a file descriptor for each new segment.
 func TestIdleConnectionsLeaveFileDescriptors(t *testing.T) {
 	testsched.Slow(t)
-	// The connections belong to another process, as each has a descriptor there, too.
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		t.Fatal(err)
+	}
+	defer syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files)
+	few := files
+	few.Cur = 1024
+	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &few); err != nil {
+		t.Fatal(err)
+	}
+	ctx := testContext(t)
+	n := openNode(ctx, t, func(cfg *node.Config) { cfg.SegmentBytes = 1 << 20 })
+	for range 2 { // each port gets more connections than the node may open files
+		openIdleConnections(t, n.KVAddress())
+		openIdleConnections(t, n.RaftAddress())
+	}
+	await(ctx, t, "a connection in place of the idle one", func() bool {
+		_, err := api(t, n).Get(ctx, &kvv1.GetRequest{Key: []byte("k")})
+		return err == nil
+	})
+	for i := range 50 { // several segments
+		put(ctx, t, n, fmt.Sprint("k", i), strings.Repeat("x", 500<<10))
+	}
+	a := attack(t, n.KVAddress(), tlsOf(t, n))
+	if a.settle(); a.closed {
+		t.Error("the node refuses a new client")
+	}
+}
+
+// openIdleConnections runs TestOpenConnections until the test ends. The connections belong to another process, as each
+// has a descriptor there, too.
+func openIdleConnections(t *testing.T, address string) {
+	t.Helper()
 	attacker := exec.Command(os.Args[0], "-test.run=^TestOpenConnections$")
 	attacker.Env = append(os.Environ(), "KV_TEST_ATTACKER=1")
 	in, err := attacker.StdinPipe()
@@ -33,40 +65,13 @@ func TestIdleConnectionsLeaveFileDescriptors(t *testing.T) {
 	if err := attacker.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() {
+	t.Cleanup(func() {
 		in.Close()
 		_ = attacker.Wait()
-	}()
-
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files)
-	few := files
-	few.Cur = 1024
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &few); err != nil {
-		t.Fatal(err)
-	}
-	ctx := testContext(t)
-	n := openNode(ctx, t, func(cfg *node.Config) { cfg.SegmentBytes = 1 << 20 })
-	fmt.Fprintln(in, n.KVAddress())
-	fmt.Fprintln(in, n.RaftAddress())
-	answers := bufio.NewScanner(out)
-	for range 2 {
-		if !answers.Scan() || answers.Text() != "open" {
-			t.Fatalf("the attacker says %q", answers.Text())
-		}
-	}
-	await(ctx, t, "a connection in place of the idle one", func() bool {
-		_, err := api(t, n).Get(ctx, &kvv1.GetRequest{Key: []byte("k")})
-		return err == nil
 	})
-	for i := range 50 { // several segments
-		put(ctx, t, n, fmt.Sprint("k", i), strings.Repeat("x", 500<<10))
-	}
-	a := attack(t, n.KVAddress(), tlsOf(t, n))
-	if a.settle(); a.closed {
-		t.Error("the node refuses a new client")
+	fmt.Fprintln(in, address)
+	answers := bufio.NewScanner(out)
+	if !answers.Scan() || answers.Text() != "open" {
+		t.Fatalf("the attacker says %q", answers.Text())
 	}
 }

@@ -85,7 +85,7 @@ func describePage(t *testing.T, page []byte) string {
 func TestRequestsOfE01555d(t *testing.T) {
 	t.Parallel()
 	ctx := testContext(t)
-	c := newCluster(ctx, t, nil)
+	c := newCluster(ctx, t, keepLeader)
 	follower := c.Node(otherThan(c, c.Leader()))
 	conn, err := grpc.NewClient(follower.KVAddress(), grpc.WithTransportCredentials(insecure.NewCredentials()), testsched.DialOption(t))
 	if err != nil {

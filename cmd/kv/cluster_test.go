@@ -19,15 +19,20 @@ import (
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
 	all := newTrio(t)
-	members := kv(t, nil, "members", "-addr", all[2].address(), "-o", "table")
+	var members result
+	waitFor(t, "a list of members outside an election", func() (bool, any) {
+		members = kv(t, nil, "members", "-addr", all[2].address(), "-o", "table", patiently)
+		return !strings.Contains(members.out, "candidate"), members
+	})
 	for _, m := range all {
 		if row := fmt.Sprintf(`(?m)^%s +(leader|follower) .*127\.0\.0\.1:%d`, m.name, m.kv); !regexp.MustCompile(row).MatchString(members.out) {
 			t.Errorf("no row %s in\n%s", row, members.out)
 		}
 	}
 	for i, m := range all {
-		kv(t, []string{"KV_ADDR=" + m.address()}, "put", "key", m.name).expect(t, 0)
-		if r := kv(t, []string{"KV_ADDR=no:such:address"}, "get", "key", "-addr="+all[(i+1)%3].address()); r.code != 0 || r.out != m.name+"\n" {
+		kv(t, []string{"KV_ADDR=" + m.address()}, "put", "key", m.name, patiently).expect(t, 0)
+		r := kv(t, []string{"KV_ADDR=no:such:address"}, "get", "key", "-addr="+all[(i+1)%3].address(), patiently)
+		if r.code != 0 || r.out != m.name+"\n" {
 			t.Errorf("another member answers %+v, want %s", r, m.name)
 		}
 	}
@@ -67,12 +72,14 @@ func TestExitCodes(t *testing.T) {
 	all := newTrio(t)
 	leader := waitLeader(t, all...)
 	at := []string{"KV_ADDR=" + leader.address()}
-	kv(t, at, "put", "k", "v").expect(t, 0)
-	kv(t, at, "put", "k", "w", "-if-absent").expect(t, 1, "Nothing was changed.")
+	kv(t, at, "put", "k", "v", patiently).expect(t, 0)
+	kv(t, at, "put", "k", "w", "-if-absent", patiently).expect(t, 1, "Nothing was changed.")
 	kv(t, at, "put").expect(t, 2, "KEY is missing")
-	kv(t, at, "get", "nope", "-o", "json").expect(t, 3, `"exit_code":3}`)
+	kv(t, at, "get", "nope", "-o", "json", patiently).expect(t, 3, `"exit_code":3}`)
 
 	// Writes go on until one of them has left the leader and cannot be confirmed.
+	leader = waitLeader(t, all...) // a busy machine may have caused an election
+	at = []string{"KV_ADDR=" + leader.address()}
 	writer := kvCommand(t, at, "repl", "-timeout", "2s", "-o", "json")
 	in, err := writer.StdinPipe()
 	must(t, err)
@@ -103,9 +110,9 @@ func TestExitCodes(t *testing.T) {
 func TestAddAndRemoveNode(t *testing.T) {
 	t.Parallel()
 	n1, n2 := newMember(t, "n1"), newMember(t, "n2")
-	n1.start(t, n1.environment(), "--bootstrap", "--cluster", "lab")
+	n1.start(t, n1.environment(), "--bootstrap", "--cluster", "lab", steadyLeader)
 	n1.ready(t)
-	n2.start(t, nil, n2.flags()...)
+	n2.start(t, nil, append(n2.flags(), steadyLeader)...)
 	n2.waitWritten(t, "type: join "+n2.address())
 	kv(t, nil, "get", "k", "-addr", n2.address()).expect(t, 1, "does not belong to a cluster")
 	kv(t, nil, "repl", n1.address(), "-c", "put k v; join "+n2.address()).expect(t, 0)

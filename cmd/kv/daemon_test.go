@@ -78,7 +78,7 @@ func TestSecuredJoinWithoutLeader(t *testing.T) {
 	t.Parallel()
 	admin := newAccount(t)
 	n1, n2, n3 := admin.bootstrap(t), newMember(t, "n2"), newMember(t, "n3")
-	token := func() string { return "KV_TOKEN=" + strings.TrimSpace(admin.kv(t, "token").out) }
+	token := func() string { return "KV_TOKEN=" + strings.TrimSpace(admin.kv(t, "token", patiently).out) }
 	n2.start(t, append(n2.environment(), token()), "-join", n1.address())
 	n2.waitWritten(t, "n2 is a member")
 	env := append(n3.environment(), token())

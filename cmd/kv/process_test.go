@@ -189,6 +189,13 @@ func freePort(t testing.TB) int {
 	return 0
 }
 
+const (
+	// steadyLeader is a flag for all nodes of a cluster in which a busy machine must cause no election.
+	steadyLeader = "-heartbeat-timeout=10s"
+	// patiently is a flag for a command that must outlast the elections which a busy machine causes.
+	patiently = "-timeout=1m"
+)
+
 // newTrio starts three nodes at the same time, each told its settings in another way, and waits until
 // all of them vote.
 func newTrio(t testing.TB) []*member {

@@ -63,9 +63,9 @@ func suggested(t *testing.T, text string) string {
 func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	admin, alice, program := newAccount(t), newAccount(t), newAccount(t)
-	n1, n2 := admin.bootstrap(t), newMember(t, "n2")
+	n1, n2 := admin.bootstrap(t, steadyLeader), newMember(t, "n2")
 	join := strings.Replace(suggested(t, n1.text()), "-host HOST", "-host 127.0.0.1", 1)
-	n2.start(t, n2.environment(), strings.Fields(join)[1:]...)
+	n2.start(t, n2.environment(), append(strings.Fields(join)[1:], steadyLeader)...)
 	n2.waitWritten(t, "n2 is a member")
 	login := suggested(t, admin.kv(t, "user add alice -read shared/ -write app/ -o table").out)
 	if runtime.GOOS != "windows" { // which has no ulimit

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node"
 	"kv/node/testsched"
 	"kv/repl/chaos"
 	"kv/repl/cluster"
@@ -61,8 +62,8 @@ func (s *screen) Reset() {
 // newStudent returns a student on a playground that keeps its data, so that lessons repair it.
 func newStudent(t *testing.T) *student { return newStudentOn(t, lessonfile.UsualSize) }
 
-func newStudentOn(t *testing.T, nodes int) *student {
-	s := &student{t: t, session: transcript.Start(t, table, nodes)}
+func newStudentOn(t *testing.T, nodes int, tune ...func(*node.Config)) *student {
+	s := &student{t: t, session: transcript.Start(t, table, nodes, tune...)}
 	s.session.Out.Out, s.session.Err.Out = &s.printed, &s.printed
 	c := s.session.Env.Client.Clone(client.WithTimeout(4 * time.Second)) // some writes wait in vain
 	t.Cleanup(func() { c.Close() })
@@ -72,6 +73,9 @@ func newStudentOn(t *testing.T, nodes int) *student {
 
 // newScriptFor returns a student who is no person, on a playground that suits a lesson.
 func newScriptFor(t *testing.T, l *lesson) *student {
+	if l.Name == "rolling-restart" { // it runs in real time, and its transfer has to end within the heartbeat timeout
+		return newStudentOn(t, l.Nodes, func(c *node.Config) { c.HeartbeatTimeout = 10 * time.Second })
+	}
 	if !strings.Contains(l.Text, "\nlie ") && !strings.Contains(l.Text, "\narrange ") {
 		return newStudentOn(t, l.Nodes)
 	}

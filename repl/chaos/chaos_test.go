@@ -3,6 +3,7 @@ package chaos_test
 import (
 	"bytes"
 	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,18 +38,31 @@ func TestTranscripts(t *testing.T) { transcript.Run(t, table) }
 // run runs a line and returns what it printed.
 func run(t *testing.T, s *script.Session, line string) (code int, out, errs string) {
 	t.Helper()
-	return runFor(t, s, line, time.Minute)
-}
-
-// runFor runs a line, and stops it after a time.
-func runFor(t *testing.T, s *script.Session, line string, limit time.Duration) (code int, out, errs string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var o, e bytes.Buffer
 	s.Out.Out, s.Err.Out = &o, &e
 	code, _ = s.Run(ctx, line)
 	return code, o.String(), e.String()
+}
+
+// runUntilOutput runs a line, and stops it as soon as it prints something.
+func runUntilOutput(t *testing.T, s *script.Session, line string) (code int, out, errs string) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var o, e bytes.Buffer
+	s.Out.Out, s.Err.Out = io.MultiWriter(&o, onWrite(cancel)), &e
+	code, _ = s.Run(ctx, line)
+	return code, o.String(), e.String()
+}
+
+// onWrite is a writer that calls a function.
+type onWrite func()
+
+func (f onWrite) Write(b []byte) (int, error) {
+	f()
+	return len(b), nil
 }
 
 func TestCompletion(t *testing.T) {
@@ -101,35 +115,37 @@ func TestOldAnswersAreFound(t *testing.T) {
 // After a violation a load goes on without errors, the prompt shows the violation, and the results can be
 // reset.
 func TestLoadAfterViolation(t *testing.T) {
-	s := transcript.Start(t, table, 1)
-	s.Env.History = check.NewHistory(100)
-	for _, revision := range []uint64{9, 8} { // the second answer is older
-		read := s.Env.History.Begin(check.Operation{Kind: check.Get, Key: "a"})
-		read.Get(client.GetResult{KV: &client.KeyValue{ModRevision: revision}}, nil)
-	}
-	if code, _, errs := run(t, s, "load 1000 -mix put"); code != 0 { // reads may time out on a busy machine
-		t.Fatal(errs)
-	}
-	shown := func() bool { return strings.Contains(strings.Join(s.Env.State.Status(), ""), "not linearizable") }
-	for end := time.Now().Add(20 * time.Second); !shown(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the prompt shows %q", s.Env.State.Status())
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, 1)
+		s.Env.History = check.NewHistory(100)
+		for _, revision := range []uint64{9, 8} { // the second answer is older
+			read := s.Env.History.Begin(check.Operation{Kind: check.Get, Key: "a"})
+			read.Get(client.GetResult{KV: &client.KeyValue{ModRevision: revision}}, nil)
 		}
-	}
-	for _, c := range []struct {
-		line, want string
-		code       int
-	}{
-		{"load -o json", `"errors":[]`, 0},
-		{"check", "results are not recorded", print.ExitViolated},
-		{"check -reset", "load stop", 1},
-		{"load stop; check -reset", "NOT linearizable", print.ExitViolated},
-		{"check", "nothing to check", print.ExitNoAnswer},
-	} {
-		if code, out, errs := run(t, s, c.line); code != c.code || !strings.Contains(out+errs, c.want) {
-			t.Errorf("%s: exit code %d:\n%s%s", c.line, code, out, errs)
+		if code, _, errs := run(t, s, "load 1000 -mix put"); code != 0 { // reads may time out on a busy machine
+			t.Fatal(errs)
 		}
-	}
+		shown := func() bool { return strings.Contains(strings.Join(s.Env.State.Status(), ""), "not linearizable") }
+		for end := time.Now().Add(20 * time.Second); !shown(); time.Sleep(10 * time.Millisecond) {
+			if time.Now().After(end) {
+				t.Fatalf("the prompt shows %q", s.Env.State.Status())
+			}
+		}
+		for _, c := range []struct {
+			line, want string
+			code       int
+		}{
+			{"load -o json", `"errors":[]`, 0},
+			{"check", "results are not recorded", print.ExitViolated},
+			{"check -reset", "load stop", 1},
+			{"load stop; check -reset", "NOT linearizable", print.ExitViolated},
+			{"check", "nothing to check", print.ExitNoAnswer},
+		} {
+			if code, out, errs := run(t, s, c.line); code != c.code || !strings.Contains(out+errs, c.want) {
+				t.Errorf("%s: exit code %d:\n%s%s", c.line, code, out, errs)
+			}
+		}
+	})
 }
 
 // checkPage opens the page of a violation that the terminal showed as well.
@@ -154,20 +170,22 @@ func checkPage(t *testing.T, file, terminal string) {
 
 // A load needs a majority, not all members.
 func TestLoadWithoutTheFirstMember(t *testing.T) {
-	s := transcript.Start(t, table, 3)
-	if err := s.Env.Playground.Kill(t.Context(), s.Env.Playground.Names()[0]); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if _, err := s.Env.Client.Get(ctx, "k"); err != nil { // waits for a leader
-		t.Fatal(err)
-	}
-	for _, line := range []string{"load 100", "load 100 -stale"} {
-		if code, out, errs := run(t, s, line+"; load stop"); code != 0 {
-			t.Errorf("%s: exit code %d:\n%s%s", line, code, out, errs)
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, table, 3)
+		if err := s.Env.Playground.Kill(t.Context(), s.Env.Playground.Names()[0]); err != nil {
+			t.Fatal(err)
 		}
-	}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if _, err := s.Env.Client.Get(ctx, "k"); err != nil { // waits for a leader
+			t.Fatal(err)
+		}
+		for _, line := range []string{"load 100", "load 100 -stale"} {
+			if code, out, errs := run(t, s, line+"; load stop"); code != 0 {
+				t.Errorf("%s: exit code %d:\n%s%s", line, code, out, errs)
+			}
+		}
+	})
 }
 
 func TestChaos(t *testing.T) {
@@ -177,7 +195,7 @@ func TestChaos(t *testing.T) {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
 	// A run that is stopped has no result, and JSON is complete nevertheless.
-	code, out, errs = runFor(t, s, "chaos -for 1m -o json", 500*time.Millisecond)
+	code, out, errs = runUntilOutput(t, s, "chaos -for 1m -o json")
 	if code != print.ExitNoAnswer || !strings.HasSuffix(out, "]\n") || !strings.Contains(errs, "NO RESULT") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/testsched"
 	"kv/proto/fault"
 )
 
@@ -36,6 +37,10 @@ func TestSeedsKeepTheirFaults(t *testing.T) {
 }
 
 func TestNodeThatIsBehind(t *testing.T) {
+	testsched.Virtual(t, testNodeThatIsBehind)
+}
+
+func testNodeThatIsBehind(t *testing.T) {
 	r := startRun(t)
 	r.load, r.network.delay = &loadFlags{keys: 1}, time.Millisecond
 	for _, f := range []fault.Fault{r.network.baseDelay(), {Kind: fault.Isolate, Node: r.others(nil)[2]}} {

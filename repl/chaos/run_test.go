@@ -73,28 +73,30 @@ func startRun(t *testing.T) *run {
 
 // A fault lasts as long as planned, even if the one before it took long to begin.
 func TestSlowFault(t *testing.T) {
-	r := startRun(t)
-	const lasts = 100 * time.Millisecond
-	slow := func(*run, context.Context, string) error {
-		<-time.After(3 * lasts)
-		return nil
-	}
-	r.steps = []*step{
-		{kind: kind{name: "slow", act: slow}, targets: []string{"n1"}},
-		{kind: kind{name: "next"}, targets: []string{"n1"}, at: 1, lasts: lasts},
-	}
-	times := make(map[eventKind]print.Duration)
-	r.emit = func(answer any) {
-		if e := answer.(event); e.Fault == "next n1" {
-			times[e.Event] = e.Time
+	testsched.Virtual(t, func(t *testing.T) {
+		r := startRun(t)
+		const lasts = 100 * time.Millisecond
+		slow := func(*run, context.Context, string) error {
+			<-time.After(3 * lasts)
+			return nil
 		}
-	}
-	if err := r.carryOut(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if lasted := times[eventHealed] - times[eventBegan]; lasted < print.Duration(lasts) {
-		t.Errorf("the fault lasted %s, not %s", lasted, lasts)
-	}
+		r.steps = []*step{
+			{kind: kind{name: "slow", act: slow}, targets: []string{"n1"}},
+			{kind: kind{name: "next"}, targets: []string{"n1"}, at: 1, lasts: lasts},
+		}
+		times := make(map[eventKind]print.Duration)
+		r.emit = func(answer any) {
+			if e := answer.(event); e.Fault == "next n1" {
+				times[e.Event] = e.Time
+			}
+		}
+		if err := r.carryOut(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if lasted := times[eventHealed] - times[eventBegan]; lasted < print.Duration(lasts) {
+			t.Errorf("the fault lasted %s, not %s", lasted, lasts)
+		}
+	})
 }
 
 // Each fault breaks something, and nothing of it is left after its end.

@@ -118,7 +118,7 @@ func newServer(t *testing.T, cfg config) (*server.Server, *grpc.ClientConn) {
 	}
 	t.Cleanup(func() {
 		cc.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
 			t.Errorf("shutdown: %v", err)
@@ -131,7 +131,7 @@ func newServer(t *testing.T, cfg config) (*server.Server, *grpc.ClientConn) {
 }
 
 func newContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }

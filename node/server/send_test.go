@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -84,25 +85,29 @@ func TestUnreadStreamTimesOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := &streams{ended: make(chan error, 1)}
-			_, cc := newServer(t, config{Backend: b, SendTimeout: 300 * time.Millisecond})
-			kv := kvv1.NewKVClient(cc)
-			rest := open(t, kv)
-			select {
-			case err := <-b.ended:
-				if !errors.Is(err, kverr.ErrTimeout) {
-					t.Errorf("ended with %v", err)
+			testsched.Virtual(t, func(t *testing.T) {
+				b := &streams{ended: make(chan error, 1)}
+				_, cc := newServer(t, config{Backend: b, SendTimeout: 300 * time.Millisecond})
+				kv := kvv1.NewKVClient(cc)
+				rest := open(t, kv)
+				select {
+				case err := <-b.ended:
+					if !errors.Is(err, kverr.ErrTimeout) {
+						t.Errorf("ended with %v", err)
+					}
+				case <-newContext(t).Done():
+					t.Fatal("the stream did not end")
 				}
-			case <-newContext(t).Done():
-				t.Fatal("the stream did not end")
-			}
-			if _, err := kv.Put(newContext(t), &kvv1.PutRequest{Key: []byte("k")}); err != nil {
-				t.Errorf("another request on the connection: %v", err)
-			}
-			var e *kverr.Error
-			if err := rest(); !errors.As(err, &e) || !errors.Is(e, kverr.ErrTimeout) || e.Outcome != kverr.NotDone || !strings.Contains(e.Text, "did not read the answer for 300ms") {
-				t.Errorf("the reader gets %v", err)
-			}
+				if _, err := kv.Put(newContext(t), &kvv1.PutRequest{Key: []byte("k")}); err != nil {
+					t.Errorf("another request on the connection: %v", err)
+				}
+				var e *kverr.Error
+				err := rest()
+				if !errors.As(err, &e) || !errors.Is(e, kverr.ErrTimeout) || e.Outcome != kverr.NotDone ||
+					!strings.Contains(e.Text, "did not read the answer for 300ms") {
+					t.Errorf("the reader gets %v", err)
+				}
+			})
 		})
 	}
 }

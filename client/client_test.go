@@ -462,9 +462,14 @@ func TestPausedProcess(t *testing.T) {
 
 func TestOtherServersAtAddress(t *testing.T) {
 	t.Parallel()
-	web := httptest.NewServer(http.NotFoundHandler())
+	testsched.Virtual(t, testOtherServersAtAddress)
+}
+
+func testOtherServersAtAddress(t *testing.T) {
+	web := unstartedWebServer(t)
+	web.Start()
 	defer web.Close()
-	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
+	secure := unstartedWebServer(t)
 	secure.Config.ErrorLog = log.New(io.Discard, "", 0)
 	secure.StartTLS()
 	defer secure.Close()
@@ -504,6 +509,14 @@ func TestOtherServersAtAddress(t *testing.T) {
 	if _, err := c.Put(within(t, 10*time.Second), "k", nil); err != nil {
 		t.Errorf("another server beside a member: %v", err)
 	}
+}
+
+// unstartedWebServer returns a server without pages on the network of a test.
+func unstartedWebServer(t *testing.T) *httptest.Server {
+	t.Helper()
+	l, err := testsched.TCP(t).Listen("127.0.0.1:0")
+	must(t, err)
+	return &httptest.Server{Listener: l, Config: &http.Server{Handler: http.NotFoundHandler()}}
 }
 
 func TestRemovedMember(t *testing.T) {

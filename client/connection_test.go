@@ -136,19 +136,21 @@ func TestConnectTimeout(t *testing.T) {
 // A refusal counts as an answer.
 func TestConnectTimeoutWithReachableMember(t *testing.T) {
 	t.Parallel()
-	m := newMember(t, "n1")
-	m.script(refusing(client.ErrNoLeader))
-	c := newClient(t, []string{deadAddress(t), m.address}, client.WithConnectTimeout(time.Nanosecond))
-	done := make(chan error, 1)
-	go func() {
-		_, err := c.Get(within(t, 30*time.Second), "k")
-		done <- err
-	}()
-	waitFor(t, "a few rounds", func() bool { return m.gets.Load() > 5 })
-	m.script(func(m *member) { m.get = nil })
-	if err := <-done; err != nil {
-		t.Errorf("get: %v", err)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(refusing(client.ErrNoLeader))
+		c := newClient(t, []string{deadAddress(t), m.address}, client.WithConnectTimeout(time.Nanosecond))
+		done := make(chan error, 1)
+		go func() {
+			_, err := c.Get(within(t, 30*time.Second), "k")
+			done <- err
+		}()
+		waitFor(t, "a few rounds", func() bool { return m.gets.Load() > 5 })
+		m.script(func(m *member) { m.get = nil })
+		if err := <-done; err != nil {
+			t.Errorf("get: %v", err)
+		}
+	})
 }
 
 func withDialer(dial func(context.Context, string) (net.Conn, error)) client.Option {

@@ -17,10 +17,11 @@ import (
 	"kv/node/testsched"
 )
 
-// secondCluster is a cluster of one node beside the one of the examples.
-func secondCluster(t *testing.T) *playground.Cluster {
+// ownCluster is a new cluster of one node on the network of a test.
+func ownCluster(t *testing.T) *playground.Cluster {
 	t.Helper()
-	other, err := playground.Open(within(t, time.Minute), playground.Config{Nodes: 1, FreePorts: true})
+	tune := func(c *node.Config) { c.Network, c.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes }
+	other, err := playground.Open(within(t, time.Minute), playground.Config{Nodes: 1, FreePorts: true, Tune: tune})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,7 +37,11 @@ func secondCluster(t *testing.T) *playground.Cluster {
 // may take one for the other.
 func TestAddressesOfTwoClusters(t *testing.T) {
 	t.Parallel()
-	first, second := exampleAddresses()[0], secondCluster(t).Addresses()[0]
+	testsched.Virtual(t, testAddressesOfTwoClusters)
+}
+
+func testAddressesOfTwoClusters(t *testing.T) {
+	first, second := ownCluster(t).Addresses()[0], ownCluster(t).Addresses()[0]
 	var ids []string
 	for _, a := range []string{first, second} {
 		s, err := newClient(t, []string{a}).Status(within(t, time.Minute), "")
@@ -77,7 +82,7 @@ func TestAddressesOfTwoClusters(t *testing.T) {
 // An address that belongs to another cluster from now on is no longer used.
 func TestAddressMovesToOtherCluster(t *testing.T) {
 	t.Parallel()
-	first, second := exampleAddresses()[0], secondCluster(t).Addresses()[0]
+	first, second := exampleAddresses()[0], ownCluster(t).Addresses()[0]
 	p := newProxy(t, first)
 	c := newClient(t, []string{p.address(), first})
 	ctx := within(t, time.Minute)

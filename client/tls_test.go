@@ -95,6 +95,10 @@ func newTLSMember(t *testing.T, a *authority) *member {
 
 func TestTLSWithAClientCertificate(t *testing.T) {
 	t.Parallel()
+	testsched.Virtual(t, testTLSWithAClientCertificate)
+}
+
+func testTLSWithAClientCertificate(t *testing.T) {
 	a := newAuthority(t)
 	m := newTLSMember(t, a)
 	a.sign("me", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
@@ -148,6 +152,10 @@ func (a *authority) config(t *testing.T, name string) *tls.Config {
 
 func TestTLSMismatch(t *testing.T) {
 	t.Parallel()
+	testsched.Virtual(t, testTLSMismatch)
+}
+
+func testTLSMismatch(t *testing.T) {
 	a := newAuthority(t)
 	cfg := a.config(t, "ca")
 	c := newClient(t, []string{newMember(t, "n1").address}, client.WithTLS(cfg), client.WithConnectTimeout(time.Millisecond))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
 )
@@ -60,6 +61,10 @@ func awaitApplied(t *testing.T, c *playground.Cluster) {
 
 // TestFieldsOfOldRelease: each field that e01555d printed is there, with its type. Which values are null depends on the run.
 func TestFieldsOfOldRelease(t *testing.T) {
+	testsched.Virtual(t, testFieldsOfOldRelease)
+}
+
+func testFieldsOfOldRelease(t *testing.T) {
 	recorded, err := os.ReadFile("testdata/fields-e01555d.golden")
 	if err != nil {
 		t.Fatal(err)

@@ -51,6 +51,23 @@ func dial(t *testing.T, opts ...client.Option) *client.Client {
 	return c
 }
 
+// dialNewNode is dial for a test in virtual time, which cannot use the shared node.
+func dialNewNode(t *testing.T) *client.Client {
+	t.Helper()
+	inMemory := func(c *node.Config) { c.Network, c.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes }
+	own, err := playground.Open(t.Context(), playground.Config{Nodes: 1, FreePorts: true, Tune: inMemory})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { own.Close() })
+	c, err := client.Dial(own.Addresses(), client.WithDialOptions(testsched.DialOption(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
 func within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
@@ -153,26 +170,28 @@ func (f *failing) client(t *testing.T) *client.Client {
 
 func TestSessionOnACluster(t *testing.T) {
 	t.Parallel()
-	c, ctx := dial(t), within(t, time.Minute)
-	s, err := concurrency.NewSession(ctx, c, 3*time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.Revoke(ctx, s.Lease()); err != nil {
-		t.Fatal(err)
-	}
-	<-s.Done()
-	if !errors.Is(s.Err(), concurrency.ErrSessionLost) || !errors.Is(s.Err(), client.ErrLeaseNotFound) {
-		t.Errorf("%v", s.Err())
-	}
-	for range 2 {
-		if err := s.Close(ctx); err != nil {
-			t.Error(err)
+	testsched.Virtual(t, func(t *testing.T) {
+		c, ctx := dialNewNode(t), within(t, time.Minute)
+		s, err := concurrency.NewSession(ctx, c, 3*time.Second)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if _, err := concurrency.NewSession(ctx, c, -1); !errors.Is(err, client.ErrInvalid) {
-		t.Errorf("%v", err)
-	}
+		if _, err := c.Revoke(ctx, s.Lease()); err != nil {
+			t.Fatal(err)
+		}
+		<-s.Done()
+		if !errors.Is(s.Err(), concurrency.ErrSessionLost) || !errors.Is(s.Err(), client.ErrLeaseNotFound) {
+			t.Errorf("%v", s.Err())
+		}
+		for range 2 {
+			if err := s.Close(ctx); err != nil {
+				t.Error(err)
+			}
+		}
+		if _, err := concurrency.NewSession(ctx, c, -1); !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 // In a failover the answer to Grant may come after the lease has ended.
@@ -361,7 +380,11 @@ func TestLockTimeoutNamesHolder(t *testing.T) {
 
 func TestLostSessionEndsWaitAndLock(t *testing.T) {
 	t.Parallel()
-	c, ctx := dial(t), within(t, time.Minute)
+	testsched.Virtual(t, testLostSessionEndsWaitAndLock)
+}
+
+func testLostSessionEndsWaitAndLock(t *testing.T) {
+	c, ctx := dialNewNode(t), within(t, time.Minute)
 	var sessions [2]*concurrency.Session
 	for i := range sessions {
 		s, err := concurrency.NewSession(ctx, c, 3*time.Second)

@@ -56,7 +56,7 @@ func (s *store) Watch(_ *kvv1.WatchRequest, to grpc.ServerStreamingServer[kvv1.W
 
 func serve(t *testing.T, l Limits) (*Server, *store, string) {
 	t.Helper()
-	lis, err := net.Listen("tcp", "127.0.0.1:0")
+	lis, err := testsched.TCP(t).Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,8 @@ func serve(t *testing.T, l Limits) (*Server, *store, string) {
 
 func dial(t *testing.T, address string) (*grpc.ClientConn, kvv1.KVClient) {
 	t.Helper()
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		testsched.DialOption(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,24 +183,26 @@ func TestHeaviestConnectionIsClosed(t *testing.T) {
 // A client that does not read keeps its connection until others wait for its memory.
 func TestStalledConnectionIsClosed(t *testing.T) {
 	t.Parallel()
-	log := new(logBuffer)
-	s, _, address := serve(t, Limits{Bytes: 4 << 20, SendTimeout: 3 * time.Second, Logger: log.logger()})
-	_, stalled := dial(t, address)
-	if _, err := stalled.Watch(t.Context(), &kvv1.WatchRequest{}); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "a message that is not read", func() (unsent bool) {
-		s.large.locked(func() { unsent = s.large.used > 1<<20 })
-		return unsent
+	testsched.Virtual(t, func(t *testing.T) {
+		log := new(logBuffer)
+		s, _, address := serve(t, Limits{Bytes: 4 << 20, SendTimeout: 3 * time.Second, Logger: log.logger()})
+		_, stalled := dial(t, address)
+		if _, err := stalled.Watch(t.Context(), &kvv1.WatchRequest{}); err != nil {
+			t.Fatal(err)
+		}
+		await(t, "a message that is not read", func() (unsent bool) {
+			s.large.locked(func() { unsent = s.large.used > 1<<20 })
+			return unsent
+		})
+		_, healthy := dial(t, address)
+		if err := get(t, healthy, 1); err != nil || log.String() != "" {
+			t.Fatalf("a small answer: %v; the log has %q", err, log)
+		}
+		if err := get(t, healthy, 100<<10); err != nil {
+			t.Errorf("a large answer: %v", err)
+		}
+		log.await(t, "does not read")
 	})
-	_, healthy := dial(t, address)
-	if err := get(t, healthy, 1); err != nil || log.String() != "" {
-		t.Fatalf("a small answer: %v; the log has %q", err, log)
-	}
-	if err := get(t, healthy, 100<<10); err != nil {
-		t.Errorf("a large answer: %v", err)
-	}
-	log.await(t, "does not read")
 }
 
 // More is sent than the server may hold, to clients that read. None of them loses its connection.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"kv/node/consensus"
+	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -116,14 +117,16 @@ func TestCandidateTellsSilenceOfExitedLeader(t *testing.T) {
 // The member decides to start an election while its disk hangs. The append that it was storing ends first.
 func TestCandidateTellsNoSilenceAfterALateContact(t *testing.T) {
 	t.Parallel()
-	events := NewEvents("n1")
-	r := NewRecorder(events, "n1", time.Second)
-	timeout, longAgo := kvv1.Event_CAUSE_ELECTION_TIMEOUT, time.Now().Add(-time.Second)
-	r.Observe(consensus.ElectionForced{Cause: timeout, Peer: "n2", LastContact: longAgo})
-	r.Observe(consensus.RoleChanged{Role: candidate, Term: 3, LastContact: time.Now().Add(-time.Millisecond)})
-	if all, _ := readAll(events, 0); len(all) != 1 || all[0].GetCause() != timeout || all[0].GetDurationNs() != 0 {
-		t.Errorf("the events are %v", all)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		events := NewEvents("n1")
+		r := NewRecorder(events, "n1", time.Second)
+		timeout, longAgo := kvv1.Event_CAUSE_ELECTION_TIMEOUT, time.Now().Add(-time.Second)
+		r.Observe(consensus.ElectionForced{Cause: timeout, Peer: "n2", LastContact: longAgo})
+		r.Observe(consensus.RoleChanged{Role: candidate, Term: 3, LastContact: time.Now().Add(-time.Millisecond)})
+		if all, _ := readAll(events, 0); len(all) != 1 || all[0].GetCause() != timeout || all[0].GetDurationNs() != 0 {
+			t.Errorf("the events are %v", all)
+		}
+	})
 }
 
 func TestCausesOfRefusedVotes(t *testing.T) {

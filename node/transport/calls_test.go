@@ -204,22 +204,24 @@ func TestCallsWithoutResponse(t *testing.T) {
 // Without a peer, all calls but appends with entries fail before their deadline.
 func TestCallsWithoutPeer(t *testing.T) {
 	t.Parallel()
-	lis := mustListen(t, "127.0.0.1:0")
-	closed := raft.ServerAddress(lis.Addr().String())
-	if err := lis.Close(); err != nil {
-		t.Fatal(err)
-	}
-	a := mustOpen(t, "n1", func(c *setup) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit })
-	a.Timeouts.Append = 50 * time.Millisecond
-	for _, e := range exchanges() {
-		_, err := e.call(a, "n2", closed)
-		if e.name == "AppendEntries" {
-			mustErrorIs(t, err, kverr.ErrTimeout)
-			continue
+	testsched.Virtual(t, func(t *testing.T) {
+		lis := mustListen(t, "127.0.0.1:0")
+		closed := raft.ServerAddress(lis.Addr().String())
+		if err := lis.Close(); err != nil {
+			t.Fatal(err)
 		}
-		mustErrorIs(t, err, kverr.ErrLostConnection)
-		mustContain(t, err.Error(), "cannot connect", string(closed))
-	}
+		a := mustOpen(t, "n1", func(c *setup) { c.HeartbeatTimeout, c.ElectionTimeout = 2*limit, 2*limit })
+		a.Timeouts.Append = 50 * time.Millisecond
+		for _, e := range exchanges() {
+			_, err := e.call(a, "n2", closed)
+			if e.name == "AppendEntries" {
+				mustErrorIs(t, err, kverr.ErrTimeout)
+				continue
+			}
+			mustErrorIs(t, err, kverr.ErrLostConnection)
+			mustContain(t, err.Error(), "cannot connect", string(closed))
+		}
+	})
 }
 
 func TestAfterClose(t *testing.T) {

@@ -193,32 +193,35 @@ func TestCanceledSnapshot(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
-			if name == "idle" {
-				a.Timeouts.Snapshot, b.Timeouts.Snapshot = limit, 100*time.Millisecond
-			}
-			begun := make(chan struct{})
-			gotCh := restore(t, b, func(r io.Reader) io.Reader { close(begun); return r })
-			const size = 4 * chunkBytes
-			source, feed := io.Pipe()
-			errCh := make(chan error, 1)
-			go func() {
-				errCh <- a.InstallSnapshot("n2", b.LocalAddr(), snapshotRequest(size), &raft.InstallSnapshotResponse{}, source)
-			}()
-			if _, err := feed.Write(make([]byte, 2*chunkBytes)); err != nil {
-				t.Fatal(err)
-			}
-			receive(t, begun, "start of the receiver") // else the end leaves no trace there
-			end(a, b)
-			if got := receive(t, gotCh, "end of the follower's read"); got.err == nil {
-				t.Fatalf("the receiver read %d bytes of %d without an error", len(got.data), size)
-			}
-			// The sender hangs in its own disk until that answers.
-			go func() { _, _ = feed.Write(make([]byte, 2*chunkBytes)); _ = feed.Close() }()
-			if err := receive(t, errCh, "end of the sender's call"); err == nil {
-				t.Fatal("the sender saw no error")
-			}
-			_ = source.Close()
+			testsched.Virtual(t, func(t *testing.T) {
+				a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
+				if name == "idle" {
+					a.Timeouts.Snapshot, b.Timeouts.Snapshot = limit, 100*time.Millisecond
+				}
+				begun := make(chan struct{})
+				gotCh := restore(t, b, func(r io.Reader) io.Reader { close(begun); return r })
+				const size = 4 * chunkBytes
+				source, feed := io.Pipe()
+				errCh := make(chan error, 1)
+				go func() {
+					var resp raft.InstallSnapshotResponse
+					errCh <- a.InstallSnapshot("n2", b.LocalAddr(), snapshotRequest(size), &resp, source)
+				}()
+				if _, err := feed.Write(make([]byte, 2*chunkBytes)); err != nil {
+					t.Fatal(err)
+				}
+				receive(t, begun, "start of the receiver") // else the end leaves no trace there
+				end(a, b)
+				if got := receive(t, gotCh, "end of the follower's read"); got.err == nil {
+					t.Fatalf("the receiver read %d bytes of %d without an error", len(got.data), size)
+				}
+				// The sender hangs in its own disk until that answers.
+				go func() { _, _ = feed.Write(make([]byte, 2*chunkBytes)); _ = feed.Close() }()
+				if err := receive(t, errCh, "end of the sender's call"); err == nil {
+					t.Fatal("the sender saw no error")
+				}
+				_ = source.Close()
+			})
 		})
 	}
 }

@@ -254,6 +254,10 @@ func TestTerminal(t *testing.T) {
 // TestConfirm: a command asks before it destroys much, and changes nothing without a yes.
 func TestConfirm(t *testing.T) {
 	t.Parallel()
+	testsched.Virtual(t, testConfirm)
+}
+
+func testConfirm(t *testing.T) {
 	s := transcript.Start(t, table, 1)
 	file := filepath.Join(t.TempDir(), "all.kv")
 	must(t, s, "put a/1 1; put a/2 2; backup "+file+"; put a/1 3; put b 1")

@@ -7,14 +7,17 @@ import (
 	"time"
 
 	"kv/client"
+	kvnode "kv/node"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl/load"
 )
 
 // node is a playground of one.
 func node(ctx context.Context, t *testing.T) *playground.Cluster {
 	t.Helper()
-	c, err := playground.Open(ctx, playground.Config{Nodes: 1, FreePorts: true})
+	network := func(c *kvnode.Config) { c.Network = testsched.TCP(t).Network }
+	c, err := playground.Open(ctx, playground.Config{Nodes: 1, FreePorts: true, Tune: network})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -60,23 +63,26 @@ func TestWriteWithLostAnswer(t *testing.T) {
 // The deadline of the caller ends the wait for a lost answer.
 func TestDeadlineWithLostAnswer(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	c := node(ctx, t)
-	var lose atomic.Bool
-	never := func() (time.Duration, bool) { return time.Hour, lose.Load() }
-	cl, err := client.Dial(c.Addresses(), client.WithDialOptions(load.LoseAnswers(never)...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cl.Close()
-	if _, err := cl.Put(ctx, "k", nil); err != nil {
-		t.Fatal(err)
-	}
-	lose.Store(true)
-	brief, end := context.WithTimeout(ctx, time.Second)
-	defer end()
-	if _, err := cl.Put(brief, "k", nil); client.OutcomeOf(err) != client.Unknown {
-		t.Errorf("%v", err)
-	}
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c := node(ctx, t)
+		var lose atomic.Bool
+		never := func() (time.Duration, bool) { return time.Hour, lose.Load() }
+		options := append(load.LoseAnswers(never), testsched.DialOption(t))
+		cl, err := client.Dial(c.Addresses(), client.WithDialOptions(options...))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer cl.Close()
+		if _, err := cl.Put(ctx, "k", nil); err != nil {
+			t.Fatal(err)
+		}
+		lose.Store(true)
+		brief, end := context.WithTimeout(ctx, time.Second)
+		defer end()
+		if _, err := cl.Put(brief, "k", nil); client.OutcomeOf(err) != client.Unknown {
+			t.Errorf("%v", err)
+		}
+	})
 }

@@ -86,16 +86,16 @@ func TestBenchMistakes(t *testing.T) {
 		code int
 		text string
 	}{
-		"-mix pit":                            {2, "pit"},
-		"-skew 0.5":                           {2, "skew"},
-		"-o xml":                              {2, "xml"},
-		"-timeout x":                          {2, "-timeout"},
-		"-key-bytes 6":                        {2, "bytes"},
-		"-unknown":                            {2, "-unknown"},
-		"localhost:1 -playground":             {2, "localhost:1"},
-		"no:such:address":                     {2, "HOST:PORT"},
-		"localhost:1 -timeout 300ms":          {1, "localhost:1"},
-		"localhost:1 -timeout 300ms -preload": {1, "localhost:1"},
+		"-mix pit":                {2, "pit"},
+		"-skew 0.5":               {2, "skew"},
+		"-o xml":                  {2, "xml"},
+		"-timeout x":              {2, "-timeout"},
+		"-key-bytes 6":            {2, "bytes"},
+		"-unknown":                {2, "-unknown"},
+		"localhost:1 -playground": {2, "localhost:1"},
+		"no:such:address":         {2, "HOST:PORT"},
+		"localhost:1":             {1, "localhost:1"},
+		"localhost:1 -preload":    {1, "localhost:1"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()

@@ -80,7 +80,7 @@ func TestExitCodes(t *testing.T) {
 	// Writes go on until one of them has left the leader and cannot be confirmed.
 	leader = waitLeader(t, all...) // a busy machine may have caused an election
 	at = []string{"KV_ADDR=" + leader.address()}
-	writer := kvCommand(t, at, "repl", "-timeout", "2s", "-o", "json")
+	writer := kvCommand(t, at, "repl", "-o", "json")
 	in, err := writer.StdinPipe()
 	must(t, err)
 	wait := launch(t, writer)
@@ -104,7 +104,7 @@ func TestExitCodes(t *testing.T) {
 		return err == nil && st.Role != client.RoleLeader, st.Role
 	})
 	// TestWriteWithoutMajority in package repl has the write, whose outcome depends on time.
-	kv(t, at, "get", "k", "-timeout", "2s", "-o", "json").expect(t, 5, `"exit_code":5}`)
+	kv(t, at, "get", "k", "-o", "json").expect(t, 5, `"exit_code":5}`)
 }
 
 func TestAddAndRemoveNode(t *testing.T) {

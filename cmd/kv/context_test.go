@@ -36,13 +36,7 @@ func TestTLSFlags(t *testing.T) {
 	admin.kv(t, "user add app -read a -write a -out", file).expect(t, 0)
 	flags := fmt.Sprintf("-addr %s -ca %s -cert %[2]s -key %[2]s", address, file)
 	other.kv(t, "put a 1 "+flags).expect(t, 0)
-	waitFor(t, "the refusal of the name", func() (bool, any) { // the handshake may take longer than the timeout
-		r := other.kv(t, "get a -timeout 1s -server-name wrong.example "+flags)
-		if r.code == 0 {
-			t.Fatal("a certificate with another name is accepted")
-		}
-		return r.code == 1 && strings.Contains(r.err, "wrong.example"), r
-	})
+	other.kv(t, "get a -server-name wrong.example "+flags).expect(t, 1, "wrong.example")
 	other.kv(t, "get a -addr "+address+" -cert "+file).expect(t, 1, "needs its key")
 	other.kv(t, "get a -credentials "+file+" "+flags).expect(t, 2, "not both")
 }

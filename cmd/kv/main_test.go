@@ -31,7 +31,10 @@ const (
 )
 
 func TestMain(m *testing.M) {
+	// These two settings also apply to the processes that act as kv.
 	testsched.SkipSyncs()
+	completionWait = mostWait
+
 	terminalPrograms.Play()
 	if os.Getenv(actAsKV) != "" {
 		if os.Getenv(lifeline) != "" {
@@ -84,9 +87,6 @@ func sharedCluster(t testing.TB) string {
 	must(t, shared.err)
 	return strings.Join(shared.cluster.Addresses(), ",")
 }
-
-// A completion gets its answer also on a busy machine. This holds in the processes that act as kv, too.
-func init() { completionWait = mostWait }
 
 func must(t testing.TB, err error) {
 	t.Helper()

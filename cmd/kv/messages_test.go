@@ -9,8 +9,8 @@ import (
 func TestSuggestsAnotherMember(t *testing.T) {
 	t.Parallel()
 	dead := fmt.Sprintf("127.0.0.1:%d", freePort(t))
-	call(t, "", "get", "a", "-addr", dead, "-timeout", "200ms").expect(t, 1, "ask another member: -addr HOST:PORT")
-	if r := call(t, "", "get", "a", "-addr", dead, "-timeout", "200ms", "-o", "json"); strings.Count(r.err, "\n") != 1 {
+	call(t, "", "get", "a", "-addr", dead).expect(t, 1, "ask another member: -addr HOST:PORT")
+	if r := call(t, "", "get", "a", "-addr", dead, "-o", "json"); strings.Count(r.err, "\n") != 1 {
 		t.Errorf("the error in JSON is followed by more: %s", r.err)
 	}
 }

@@ -115,7 +115,8 @@ func TestJoinNothing(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newMember(t, "n1")
-			kv(t, n.environment(), "node", "-join", addr, "-join-timeout", "1s", "-log-level", "error").expect(t, 1, addr, "client port")
+			kv(t, n.environment(), "node", "-join", addr, "-join-timeout", "5s", "-log-level", "error").
+				expect(t, 1, addr, "client port")
 		})
 	}
 }

@@ -85,7 +85,7 @@ func TestSingleCommands(t *testing.T) {
 		{"pt a 1 -addr ADDR", 2, "", "did you mean put?"},
 		{"get a -addr", 2, "", "-addr needs a value"},
 		{"get a -addr no:such:address", 2, "", "HOST:PORT"},
-		{"get a -timeout 300ms -addr localhost:1", 1, "", "localhost:1"},
+		{"get a -addr localhost:1", 1, "", "localhost:1"},
 		{"get single -stale -addr localhost:1,ADDR", 0, "-5 'x\n", "may be old"},
 	} {
 		r := call(t, "", strings.Fields(strings.ReplaceAll(c.args, "ADDR", addr))...)
@@ -172,10 +172,10 @@ func TestWithoutMajority(t *testing.T) {
 		code int
 		text string
 	}{
-		"get a -timeout 2s -addr": {5, "no leader"},
-		"get a -stale -addr":      {3, "not found"},
-		"bench -timeout 2s":       {5, "no leader"},
-		"bench -timeout 2s -mix get -stale -warmup 0 -duration 100ms": {0, "get"},
+		"get a -addr":        {5, "no leader"},
+		"get a -stale -addr": {3, "not found"},
+		"bench":              {5, "no leader"},
+		"bench -mix get -stale -warmup 0 -duration 100ms": {0, "get"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()

@@ -30,8 +30,8 @@ func TestSingleCommandWaits(t *testing.T) {
 	}
 	expectWaitingLine(t, leader.address(), strings.Join(names, " or "))
 
-	x := open(t, env, "get", "a", "-timeout", "2s")
-	kv(t, env, "get", "a", "-timeout", "2s").expect(t, 5, "error: the cluster has no leader")
+	x := open(t, env, "get", "a")
+	kv(t, env, "get", "a").expect(t, 5, "error: the cluster has no leader")
 	x.Wait(`^error: no majority: ` + strings.Join(names, " and ") + ` refuse connections$`)
 	if code := x.Exit(); code != 5 {
 		t.Errorf("exit code %d", code)

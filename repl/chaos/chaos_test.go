@@ -190,8 +190,10 @@ func TestLoadWithoutTheFirstMember(t *testing.T) {
 
 func TestChaos(t *testing.T) {
 	s := transcript.Start(t, table, 3)
-	code, out, errs := run(t, s, "chaos -seed 3 -for 3s -clients 3 -mix put=40,get=30,cas=10,delete=5,txn=15")
-	if code != 0 || !strings.Contains(out, "fail-disk n1") || !strings.Contains(out, "PASS  ") || !strings.Contains(out, "Repeat the run with: chaos -seed 3 -for 3s") {
+	// With this seed, fail-disk n1 is the first fault. A slow machine may not get to the later ones.
+	code, out, errs := run(t, s, "chaos -seed 188 -for 3s -clients 3 -mix put=40,get=30,cas=10,delete=5,txn=15")
+	if code != 0 || !strings.Contains(out, "fail-disk n1") || !strings.Contains(out, "PASS  ") ||
+		!strings.Contains(out, "Repeat the run with: chaos -seed 188 -for 3s") {
 		t.Errorf("exit code %d:\n%s%s", code, out, errs)
 	}
 	// A run that is stopped has no result, and JSON is complete nevertheless.

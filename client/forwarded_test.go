@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,9 +41,21 @@ func TestForwardedPort(t *testing.T) {
 				if err != nil {
 					t.Errorf("%s leads: status of n2: %v", leader, err)
 				}
+				_, err = c.Get(ctx, "k", client.At(leader))
+				if err != nil {
+					t.Errorf("%s leads: get at the leader: %v", leader, err)
+				}
+				_, err = c.Status(ctx, leader)
+				if leader != "n2" && !errors.Is(err, client.ErrUnreachable) {
+					t.Errorf("%s leads: status of the leader: %v", leader, err)
+				}
 				for _, name := range []string{leader, "n1", "n3"} {
 					_, err := c.Put(ctx, "k", nil, client.Via(name))
-					if name != "n2" && !errors.Is(err, client.ErrUnreachable) {
+					want := error(client.ErrUnreachable)
+					if name == leader {
+						want = nil
+					}
+					if !errors.Is(err, want) {
 						t.Errorf("%s leads: put by way of %s: %v", leader, name, err)
 					}
 				}
@@ -50,6 +63,36 @@ func TestForwardedPort(t *testing.T) {
 					t.Errorf("%s leads: the next call tries %v", leader, c.Addresses())
 				}
 			}
+		}
+	})
+}
+
+// A load balancer connects a client to a follower, and its clone to the leader.
+func TestLoadBalancerChoosesLeader(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
+		if w.etcd {
+			return
+		}
+		const balancer = "127.0.0.1:1"
+		var chosen atomic.Int32
+		chosen.Store(1)
+		c := newClient(t, []string{balancer}, withDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			if address != balancer {
+				return nil, errors.New("no route to host")
+			}
+			return testsched.TCP(t).Dial(ctx, w.Addresses()[chosen.Load()], 0)
+		}))
+		if w.Leader() != "n1" {
+			mustGet(w.other.TransferLeadership(t.Context(), "n1"))
+		}
+		mustGet(c.Put(t.Context(), "k", nil))
+		chosen.Store(0)
+		clone := c.Clone()
+		defer clone.Close()
+		_, err := clone.Status(t.Context(), "n1")
+		if err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"cmp"
 	"maps"
 	"net"
 	"slices"
@@ -41,9 +40,10 @@ type members struct {
 	askFrom uint64       // the members are asked for when an answer names a leader of this term, or a later one
 	sorted  []string     // the result of order; nil if it has to be made again
 
-	// relay is the name of a leader, and an address that no member advertises but that has forwarded a request to that
-	// leader. Such an address may be the only way into the cluster, as with `kubectl port-forward`.
-	relay member
+	// relay has the name of the leader, and an address that has returned its answer but may be a follower's.
+	// That address may be the only way into the cluster, as with `kubectl port-forward`.
+	relay   member
+	relayed bool // the last request that named no member was answered in that way
 
 	term    uint64 // the highest of a leader so far
 	lookout lookout
@@ -107,10 +107,24 @@ func (m *members) at(name, advertised string) string {
 
 // towardsLeader returns the best address for a request to the leader, or "". m.mu is held.
 func (m *members) towardsLeader() string {
-	if m.relay.name == m.leader.Name && m.reached[m.leader.Name] == "" {
-		return cmp.Or(m.relay.address, m.leader.Address)
+	if relay := m.relayToLocked(m.leader.Name); relay != "" && m.relayed && relay != m.failed {
+		return relay
 	}
 	return m.at(m.leader.Name, m.leader.Address)
+}
+
+// relayTo returns the address of the relay to a member. It returns "" if there is none, or if that member was reached.
+func (m *members) relayTo(name string) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.relayToLocked(name)
+}
+
+func (m *members) relayToLocked(name string) string {
+	if name != m.relay.name || m.reached[name] != "" {
+		return ""
+	}
+	return m.relay.address
 }
 
 // reach notes which member answered at an address. m.mu is held.
@@ -137,27 +151,31 @@ func (m *members) reachedBy(clusterID string) (addresses []string) {
 	return slices.AppendSeq(addresses, maps.Keys(m.confirmed))
 }
 
-// locate notes what the answer to a request shows about the member at an address. m.mu is held.
-//
-// A follower that forwards a request returns the leader's header. So if n2 has answered at an address, a header of the
-// leader n1 does not show that n1 is there now, unless no member forwards that request.
+// locate notes what the answer to a request shows about an address. m.mu is held.
 func (m *members) locate(address string, q *request, h *kvv1.Header) {
-	l, name := h.GetLeader(), h.GetMember()
-	if name != l.GetName() || m.reached[name] == address {
-		m.reach(address, name)
-		return
-	}
-	isTaken := slices.Contains(slices.Collect(maps.Values(m.reached)), address)
-	isOthers := func(one member) bool { return one.address == address && one.name != name }
+	name := h.GetMember()
+	advertisedByOther := func(one member) bool { return one.address == address && one.name != name }
+	relayed := false
 	switch {
-	case isTaken && !q.mayBeForwarded(), !isTaken && address == l.GetAddress():
+	case !q.mayBeForwarded() || m.isOwnHeader(address, h):
 		m.reach(address, name)
-	case m.reached[name] != "", slices.ContainsFunc(m.table, isOthers): // the leader is elsewhere
-	case !isTaken:
-		m.reach(address, name)
-	case q.At == "" && m.relay != member{name, address}:
-		m.relay, m.sorted = member{name, address}, nil
+	case !slices.ContainsFunc(m.table, advertisedByOther):
+		m.relay, m.sorted, relayed = member{name, address}, nil, true
 	}
+	if q.At == "" && relayed != m.relayed {
+		m.relayed, m.sorted = relayed, nil
+	}
+}
+
+// isOwnHeader reports whether a header is known to come from the member at an address. A follower that forwards a
+// request returns the leader's header instead. m.mu is held.
+func (m *members) isOwnHeader(address string, h *kvv1.Header) bool {
+	l, name := h.GetLeader(), h.GetMember()
+	if name == "" || name != l.GetName() || m.reached[name] == address {
+		return true
+	}
+	// The forwarded port of a follower may equal the address that the leader advertises, such as 127.0.0.1:8080.
+	return address == l.GetAddress() && !slices.Contains(slices.Collect(maps.Values(m.reached)), address)
 }
 
 // distinct returns the addresses without empty and repeated ones.
@@ -219,6 +237,9 @@ func (m *members) noteLeader(l kverr.Leader) {
 func (m *members) noteLeaderLocked(l kverr.Leader) {
 	if l != m.leader && l.Term >= m.leader.Term && CheckAddress(l.Address) == nil {
 		m.leader, m.sorted = l, nil
+		if l.Name != m.relay.name {
+			m.relay = member{}
+		}
 		if m.term != 0 && l.Term > m.term {
 			m.lookout.electedAt.Store(new(time.Now()))
 		}
@@ -233,9 +254,6 @@ func (m *members) doubt(address string) {
 	defer m.mu.Unlock()
 	if m.towardsLeader() == address {
 		m.leader = kverr.Leader{}
-	}
-	if m.relay.address == address {
-		m.relay = member{}
 	}
 	if m.leader.Address == "" { // the leader may have been there; etcd does not name its address
 		m.askFrom = 0

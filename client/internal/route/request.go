@@ -208,11 +208,34 @@ func (r *Router) prepare(ctx context.Context, q *request) (err error) {
 	if strings.Contains(q.At, ":") { // no name of a member does
 		q.At = dial.Address(q.At)
 	}
-	if q.address, err = r.resolve(ctx, q.At); err == nil && q.Kind == Write && r.members.applied.Load() == 0 {
+	q.address, err = r.addressOf(ctx, q)
+	if err == nil && q.Kind == Write && r.members.applied.Load() == 0 {
 		_, err = Invoke[kvv1.StatusResponse](ctx, r, Options{At: q.address, Local: true},
 			kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest))
 	}
 	return err
+}
+
+// addressOf returns the address for a request to the member q.At. If that is a leader whose answers have only come
+// through a relay, the relay serves each request that does not need the leader's own state.
+func (r *Router) addressOf(ctx context.Context, q *request) (string, error) {
+	address, err := r.resolve(ctx, q.At)
+	relay := r.members.relayTo(q.At)
+	switch {
+	case relay == "":
+		return address, err
+	case !q.Local:
+		return relay, nil
+	}
+	// The leader itself may be there by now, as behind a load balancer. Half of the time is left for its own address.
+	ctx, cancel := context.WithTimeout(ctx, q.timeout()/2)
+	defer cancel()
+	status := new(kvv1.StatusResponse)
+	failure := r.Ask(ctx, relay, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), status)
+	if failure == nil && status.GetHeader().GetMember() == q.At {
+		return relay, nil
+	}
+	return address, err
 }
 
 // try makes attempts until one decides about the request. If it ends between two attempts, the

@@ -217,3 +217,18 @@ func TestAdvertisedAddressReplacesFailedOne(t *testing.T) {
 		t.Errorf("after a failure: %v", got)
 	}
 }
+
+// After an election, a follower that was given by another name than it advertises may forward a write. The client does
+// not stay there for the whole term.
+func TestRelayIsLeftAfterItsOwnAnswer(t *testing.T) {
+	t.Parallel()
+	m := newMembers("given:1")
+	m.id = "c"
+	leader := &kvv1.Leader{Name: "n1", Address: "n1:1", Term: 1}
+	for _, step := range []struct{ from, next string }{{"n2", "n1:1"}, {"n1", "given:1"}, {"n2", "n1:1"}} {
+		_, err := m.answered("given:1", new(request), &kvv1.Header{ClusterId: "c", Member: step.from, Leader: leader})
+		if err != nil || m.order()[0] != step.next {
+			t.Errorf("after a header of %s, the order is %v: %v", step.from, m.order(), err)
+		}
+	}
+}

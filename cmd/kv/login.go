@@ -39,7 +39,7 @@ var login = &command.Command{
 			if err != nil {
 				return nil, err
 			}
-			return fmt.Sprintf("OK  logged in as %s. The credentials are in %s", l, l.File), nil
+			return sentence(fmt.Sprintf("OK  logged in as %s. The credentials are in %s", l, l.File)), nil
 		}
 	},
 }
@@ -63,9 +63,9 @@ var logout = &command.Command{
 				return command.Unchanged, err
 			}
 			if len(logins) > 1 {
-				return fmt.Sprintf("OK  logged out %s. You are now %s.", logins[0], logins[1]), nil
+				return sentence(fmt.Sprintf("OK  logged out %s. You are now %s.", logins[0], logins[1])), nil
 			}
-			return fmt.Sprintf("OK  logged out %s", logins[0]), nil
+			return sentence(fmt.Sprintf("OK  logged out %s", logins[0])), nil
 		}
 	},
 }
@@ -101,3 +101,9 @@ func isOnlyAdmin(ctx context.Context, l profile.Login) bool {
 	}
 	return own && logins == 1
 }
+
+// sentence is an answer like a string, but a terminal shows it broken between words.
+type sentence string
+
+// View returns the answer for a person.
+func (s sentence) View() any { return print.Prose(print.Visible(string(s))) }

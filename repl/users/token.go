@@ -64,7 +64,8 @@ func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func
 		if err != nil {
 			return err
 		}
-		answer = fmt.Sprintf("OK  %s has the credentials of %s. Use it with -credentials or $KV_CREDENTIALS.", t.out, t.User)
+		answer = sentence(fmt.Sprintf("OK  %s has the credentials of %s. Use it with -credentials or $KV_CREDENTIALS.",
+			t.out, t.User))
 		_, err = file.Write(c.Encode())
 		return err
 	}

@@ -51,7 +51,8 @@ var add = &command.Command{
 			})
 			switch {
 			case errors.Is(err, client.ErrExternalCA) && t.out == "":
-				return fmt.Sprintf("OK  %s needs a certificate with the URI kv:user/%[1]s from your CA, or with CN=%[1]s if the members run with -tls-cn-users", t.User), nil
+				return sentence(fmt.Sprintf("OK  %s needs a certificate with the URI kv:user/%[1]s from your CA, "+
+					"or with CN=%[1]s if the members run with -tls-cn-users", t.User)), nil
 			case err != nil && added:
 				return nil, &command.PartialError{Err: err, Done: "The user was added, but has no credentials yet: see `help token`."}
 			}
@@ -171,3 +172,9 @@ func names(ctx context.Context, env *command.Env, argument string) (found []stri
 	}
 	return found
 }
+
+// sentence is an answer like a string, but a terminal shows it broken between words.
+type sentence string
+
+// View returns the answer for a person.
+func (s sentence) View() any { return print.Prose(print.Visible(string(s))) }

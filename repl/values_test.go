@@ -28,6 +28,7 @@ func TestValuesStayWhole(t *testing.T) {
 			"every -n 1 1s get k -o plain": spaced,
 			"txn 'get k'":                  spaced,
 			"source '" + file + "'":        spaced,
+			"expect get k == 1":            spaced,
 			"expect get c == 1":            compact,
 		} {
 			shown.ever.Reset()

@@ -238,9 +238,10 @@ func (p *Printer) Error(err error, place string) int {
 	if f.Advice != "" {
 		lines = append(lines, Dim(Visible(f.Advice)))
 	}
+	showsValue := errors.As(err, new(interface{ ShowsValue() }))
 	for line := range strings.Lines(strings.Join(lines, "\n")) {
 		show := p.Line
-		if isVerbatim(line) { // also behind a place
+		if showsValue || isVerbatim(line) { // also behind a place
 			show = p.verbatim
 		}
 		_ = show(place + strings.TrimSuffix(line, "\n"))

@@ -91,5 +91,18 @@ func unmet(e *expectation.Expectation, member, found string, err error) error {
 	if member != "" {
 		found += "  (at " + member + ")"
 	}
-	return &command.VerdictError{Text: fmt.Sprintf("expected %s\nfound    %s", e.Written, found)}
+	verdict := &command.VerdictError{Text: fmt.Sprintf("expected %s\nfound    %s", e.Written, found)}
+	if err != nil {
+		return verdict
+	}
+	return valueError{verdict}
 }
+
+// valueError is an error that shows a value.
+type valueError struct{ error }
+
+// Unwrap returns the error itself.
+func (e valueError) Unwrap() error { return e.error }
+
+// ShowsValue tells the printer not to break the lines.
+func (valueError) ShowsValue() {}

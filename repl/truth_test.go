@@ -91,6 +91,8 @@ func TestTruthCases(t *testing.T) {
 		"held candidate":      "# nodes 3; isolate n1; # wait 10s; pause n3; # wait 3s; hold; # look",
 		"removed node starts": "# nodes 3; kill n1; # wait 3s; remove n1; kill n2; # wait 7s; start all",
 		"relay is not heard":  "# remote 3; cut n2 n1 -one-way; # wait 7s; # hide n1 n3; # glance",
+		"slow stop":           "# remote 3; # load; slow-disk n1 473ms; restart n1; # wait 1s",
+		"storing a term":      "# remote 5; slow-disk n5 470ms; kill n1; # wait 5s",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

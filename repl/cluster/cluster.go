@@ -27,8 +27,8 @@ type view struct {
 	etcd bool
 	// faults are those of a playground; zero elsewhere.
 	faults condition.Faults
-	// wereAway are the members that did not answer at a recent look of this session.
-	wereAway []string
+	// before is the condition at a recent look of this session; nil if there was none.
+	before *condition.Condition
 	// forPerson: a person reads the answer.
 	forPerson bool
 
@@ -56,7 +56,7 @@ func look(ctx context.Context, env *command.Env) (view, error) {
 	env.Client.Resolve(ctx)
 	v := view{etcd: env.Client.IsEtcd(ctx), faults: condition.FaultsOf(env.Playground)}
 	if before, found := condition.In(env).Recent(recentLook); found {
-		v.wereAway = before.Away()
+		v.before = &before
 	}
 	v.adopt(ctx, env, m)
 	best, found := condition.BestInformed(v.Membership, v.own)
@@ -113,7 +113,7 @@ func (v view) behind(applied uint64) uint64 {
 }
 
 func (v view) known() condition.Facts {
-	return condition.Facts{Membership: v.Membership, Own: v.own, WereAway: v.wereAway, Etcd: v.etcd, Faults: v.faults}
+	return condition.Facts{Membership: v.Membership, Own: v.own, Before: v.before, Etcd: v.etcd, Faults: v.faults}
 }
 
 // condition returns what the view says about the cluster.

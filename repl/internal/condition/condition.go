@@ -37,8 +37,8 @@ type Facts struct {
 	Unconfirmed []string
 	// Ended are the members whose node has stopped since its last answer, which the leader may not have noticed.
 	Ended []string
-	// WereAway are the members that neither this client nor a leader reached at the last look.
-	WereAway []string
+	// Before is the condition at the last look, or nil if there was none.
+	Before *Condition
 	// Etcd is set for an etcd, whose leader does not say which members it reaches.
 	Etcd bool
 	// Faults are those of a playground in this process. They are zero elsewhere.

@@ -101,6 +101,10 @@ func TestAssess(t *testing.T) {
 		"isolated follower": {edits: []edit{lost(3)}, outlook: Writable, reachable: 2, awaited: "the leader n1",
 			sentences: "n3 answers this shell, but is cut off from the leader. 2 of 3 voters are left, so writes " +
 				"go on."},
+		"follower that has just begun to answer": {edits: []edit{lost(3), func(f *Facts) { f.Before = &Condition{} }},
+			outlook: Writable, reachable: 2, awaited: "the leader n1",
+			sentences: "n3 answers this shell, but has not answered the leader in time. 2 of 3 voters are left, so " +
+				"writes go on."},
 		"the shell reaches one follower": {edits: []edit{silent(1, 2)}, outlook: Writable, reachable: 3,
 			awaited: "the leader n1",
 			sentences: "This shell cannot reach the leader n1, but another member can. " +

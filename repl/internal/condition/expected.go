@@ -2,7 +2,6 @@ package condition
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"kv/client"
@@ -29,12 +28,23 @@ func (f Facts) isExpected(i int) bool {
 	// Loading the data may take long. But afterwards a voter that hears no leader soon becomes a candidate.
 	isFresh := own.Value.Freshness.NeverContacted && own.Value.Role == client.RoleFollower && m.Voter
 	hasJustStarted := own.Value.Uptime < reconnectTime && (m.NeverContacted || m.LastContact > own.Value.Uptime)
-	return f.takesPart(i) && (m.Awaited || isFresh || hasJustStarted || slices.Contains(f.WereAway, m.Name))
+	// A member answers a new leader only after it has stored the term and its vote, which takes several syncs.
+	mayStoreTerm := m.NeverContacted && own.Value.Stalled > 0
+	wasAway := f.formerTrouble(m.Name) == Down || f.formerTrouble(m.Name) == Silent
+	return f.takesPart(i) && (m.Awaited || isFresh || hasJustStarted || mayStoreTerm || wasAway)
 }
 
-// Away returns Facts.WereAway for the next look.
-func (c Condition) Away() []string {
-	return Names(c.Where(func(m Member) bool { return m.Trouble == Down || m.Trouble == Silent }))
+// formerTrouble returns the trouble that a member had at the last look. If that look has found no members at all, the
+// member was Silent.
+func (f Facts) formerTrouble(name string) Trouble {
+	switch {
+	case f.Before == nil:
+		return None
+	case len(f.Before.Members) == 0:
+		return Silent
+	}
+	m, _ := f.Before.Member(name)
+	return m.Trouble
 }
 
 // ExpectsContact reports whether the leader is about to reach a member, or to give it up.

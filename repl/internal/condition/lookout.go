@@ -24,9 +24,9 @@ const (
 type Lookout struct {
 	mu       sync.Mutex // guards all below
 	members  client.Membership
-	last     Condition
-	lookedAt time.Time // when the look for last ended
-	epoch    int       // counts the calls of Forget, so that a look at a former cluster is not kept
+	last     *Condition // nil before the first look
+	lookedAt time.Time  // when the look for last ended
+	epoch    int        // counts the calls of Forget, so that a look at a former cluster is not kept
 }
 
 // In returns the Lookout of a session.
@@ -38,7 +38,7 @@ func Forget(env *command.Env) {
 	l := In(env)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.members, l.last, l.lookedAt = client.Membership{}, Condition{}, time.Time{}
+	l.members, l.last, l.lookedAt = client.Membership{}, nil, time.Time{}
 	l.epoch++
 }
 
@@ -53,7 +53,10 @@ func (l *Lookout) Complete(list client.Membership) client.Membership {
 func (l *Lookout) Recent(maxAge time.Duration) (_ Condition, found bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.last, !l.lookedAt.IsZero() && time.Since(l.lookedAt) <= maxAge
+	if l.last == nil {
+		return Condition{}, false
+	}
+	return *l.last, time.Since(l.lookedAt) <= maxAge
 }
 
 // Look asks the members, and returns the condition of the cluster. It takes a few milliseconds if all members answer,
@@ -93,7 +96,7 @@ func (l *Lookout) look(ctx context.Context, s *survey) (Condition, error) {
 		l.members = s.members
 	}
 	if epoch == l.epoch && !s.hurried {
-		l.last, l.lookedAt = c, time.Now()
+		l.last, l.lookedAt = &c, time.Now()
 	}
 	if c.Outlook() == NoAnswer {
 		return c, s.err

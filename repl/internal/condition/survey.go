@@ -189,16 +189,15 @@ func (s *survey) answers() (all []command.Answer[client.Status]) {
 	return all
 }
 
-// facts returns what the survey has found. before is the condition of the last look, and asked the time by which all
-// members had answered or failed to.
-func (s *survey) facts(ctx context.Context, before Condition, asked time.Time) Facts {
+// facts returns what the survey has found. before is Facts.Before, and asked is the time by which all members
+// had answered or failed to.
+func (s *survey) facts(ctx context.Context, before *Condition, asked time.Time) Facts {
 	f := Facts{Membership: s.members, Own: s.answers(), Lone: s.lone, LoneErr: s.loneErr, Faults: s.faults}
-	f.WereAway = before.Away()
+	f.Before = before
 	answered := s.lone != nil
 	for i, m := range s.members.Members {
 		answered = answered || f.Own[i].Err == nil
-		was, _ := before.Member(m.Name)
-		isConfirmed := was.Trouble == Hidden || HeardSince(m, s.askedAt, asked)
+		isConfirmed := f.formerTrouble(m.Name) == Hidden || HeardSince(m, s.askedAt, asked)
 		if s.own[m.Name].Err != nil && s.members.FromLeader && m.Reachable && !isConfirmed {
 			f.Unconfirmed = append(f.Unconfirmed, m.Name)
 		}

@@ -138,36 +138,56 @@ func (r Request) askOne(ctx context.Context, addr string, timeout time.Duration)
 	if r.Keyring != nil {
 		return r.enroll(ctx, addr)
 	}
-	status, err := clientport.Status(ctx, r.TCP, addr, nil)
+	leader, rows, err := r.findLeader(ctx, addr)
 	if err != nil {
 		return Cluster{}, err
+	}
+	resp, err := r.askLeader(ctx, leader, addr)
+	if err != nil {
+		return Cluster{}, err
+	}
+	return Cluster{
+		ID: resp.GetClusterId(), Name: resp.GetClusterName(), Members: rows, Migrated: resp.GetMigrated(),
+	}, nil
+}
+
+// findLeader asks the member at a client address for its leader, and for all members.
+func (r Request) findLeader(ctx context.Context, addr string) (leader *kvv1.Member, rows []*kvv1.Member, err error) {
+	status, err := clientport.Status(ctx, r.TCP, addr, nil)
+	if err != nil {
+		return nil, nil, err
 	}
 	members, err := clientport.Members(ctx, r.TCP, addr, nil)
 	if err != nil {
-		return Cluster{}, err
+		return nil, nil, err
 	}
-	rows := rowsOf(members)
-	leader := named(rows, members.GetHeader().GetLeader().GetName())
+	rows = rowsOf(members)
+	leader = named(rows, members.GetHeader().GetLeader().GetName())
 	if leader == nil {
-		return Cluster{}, kverr.ErrNoLeader.Withf("the member at %s cannot reach a leader", addr)
+		return nil, nil, kverr.ErrNoLeader.Withf("the member at %s cannot reach a leader", addr)
 	}
 	isDoubtful := r.mayBeRemote(addr) && linkcheck.OnLoopback(leader.GetRaftAddress())
 	if isDoubtful && !r.findsOpen(ctx, leader.GetRaftAddress(), members.GetHeader().GetClusterId()) {
-		return Cluster{}, r.leaderOnLoopback(leader, status.GetSelf().GetName(), addr)
+		return nil, nil, r.leaderOnLoopback(leader, status.GetSelf().GetName(), addr)
 	}
+	return leader, rows, nil
+}
+
+// askLeader asks the leader, at its Raft port, to add this node. The member at addr has named that leader.
+func (r Request) askLeader(ctx context.Context, leader *kvv1.Member, addr string) (*kvv1.JoinResponse, error) {
 	dialer := &dial.Dialer{TCP: r.TCP}
 	options := append(dialer.Options(), r.DialOptions...)
 	resp, err := transport.Join(ctx, leader.GetRaftAddress(), &kvv1.JoinRequest{Member: r.Self}, options...)
 	switch e := kverr.FromStatus(err); {
 	case err == nil:
+		return resp, nil
 	case e.Is(kverr.ErrNameTaken):
-		return Cluster{}, r.nameTaken(ctx, e, addr, leader)
+		return nil, r.nameTaken(ctx, e, addr, leader)
 	case e.Is(kverr.ErrLostConnection), e.Is(kverr.ErrTimeout), e.Is(kverr.ErrNotKV):
-		return Cluster{}, r.noAnswerFromLeader(leader, e, dialer.Problem())
+		return nil, r.noAnswerFromLeader(leader, e, dialer.Problem())
 	default:
-		return Cluster{}, e
+		return nil, e
 	}
-	return Cluster{ID: resp.GetClusterId(), Name: resp.GetClusterName(), Members: rows, Migrated: resp.GetMigrated()}, nil
 }
 
 func rowsOf(members *kvv1.MembersResponse) (rows []*kvv1.Member) {

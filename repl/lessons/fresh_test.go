@@ -201,6 +201,22 @@ func TestKeptData(t *testing.T) {
 	})
 }
 
+// TestPreparationsInLaterTerms starts the lessons that prepare an election, on a cluster that has had elections before.
+func TestPreparationsInLaterTerms(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newStudent(t)
+		s.atPrompt()
+		s.types("transfer n2")
+		for _, name := range []string{"log-repair", "old-log", "own-term"} {
+			s.types("learn " + name)
+			if p := ProgressOf(s.session.Env.State); p.Name != name {
+				t.Errorf("the lesson is %q, want %s", p.Name, name)
+			}
+		}
+	})
+}
+
 // TestCourse takes all lessons in their order: each on a fresh cluster, and all on one that is repaired.
 func TestCourse(t *testing.T) {
 	testsched.Long(t)

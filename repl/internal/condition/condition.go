@@ -274,7 +274,7 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 	if sync < SlowSync {
 		sync = 0
 	}
-	mayBeLinked := sync > 0 || m.SlowRoundTrip > 0
+	mayBeLinked := sync > 0 || m.SlowRoundTrip > 0 || f.mayAnswerLate(i)
 	if f.Faults.Links != nil {
 		mayBeLinked = f.Faults.Links(leader, m.Name) && (sync > 0 || f.Faults.roundTrip(leader, m.Name) > 0)
 	}

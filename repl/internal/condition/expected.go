@@ -28,10 +28,25 @@ func (f Facts) isExpected(i int) bool {
 	// Loading the data may take long. But afterwards a voter that hears no leader soon becomes a candidate.
 	isFresh := own.Value.Freshness.NeverContacted && own.Value.Role == client.RoleFollower && m.Voter
 	hasJustStarted := own.Value.Uptime < reconnectTime && (m.NeverContacted || m.LastContact > own.Value.Uptime)
-	// A member answers a new leader only after it has stored the term and its vote, which takes several syncs.
-	mayStoreTerm := m.NeverContacted && own.Value.Stalled > 0
+	// A member answers a new leader only after it has stored the term and its vote, which takes several syncs. A slow
+	// sync is a trouble by itself, so it is not worth waiting for.
+	mayStoreTerm := m.NeverContacted && own.Value.Stalled > 0 && own.Value.Stalled < SlowSync
 	wasAway := f.formerTrouble(m.Name) == Down || f.formerTrouble(m.Name) == Silent
 	return f.takesPart(i) && (m.Awaited || isFresh || hasJustStarted || mayStoreTerm || wasAway)
+}
+
+// appendTimeout is how long a leader waits for the answer to an append.
+const appendTimeout = 5 * time.Second
+
+// mayAnswerLate reports whether a member still hears the leader, and its next answer may be on the way. On a link whose
+// round trip is longer than the heartbeat timeout, each heartbeat fails, so the leader cannot measure that link.
+func (f Facts) mayAnswerLate(i int) bool {
+	m, heard := f.Members[i], f.Own[i].Value.Freshness
+	if !f.FromLeader || m.NeverContacted || heard.NeverContacted {
+		return false
+	}
+	// After a cut in both directions, the two silences are about equal.
+	return m.LastContact < appendTimeout && m.LastContact-heard.LastContact > slowRoundTrip
 }
 
 // formerTrouble returns the trouble that a member had at the last look. If that look has found no members at all, the

@@ -261,7 +261,9 @@ func (t *Teller) mustLast(s *subject[condition.Trouble], isVoter bool) time.Dura
 	mayHaveStarted := wasAway || !s.since.After(t.hushEnds.recoveries)
 	mayBeJoining := !isVoter && from == condition.None
 	isLate := ((mayHaveStarted || wasSlow) && (to == condition.CutOff || to == condition.Late)) || mayBeJoining
-	if (wasSlow && (to == condition.None || to == condition.Stalled)) || isLate {
+	// One answer does not show that a late member answers in time again.
+	mayRelapse := (wasSlow || from == condition.Late) && (to == condition.None || to == condition.Stalled)
+	if mayRelapse || isLate {
 		return election
 	}
 	return moment

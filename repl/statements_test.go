@@ -173,6 +173,17 @@ var situations = map[string]func(o *onlooker){
 		o.cause("slow-disk n3 3s; kill n1; wait 2s")
 		o.sees(o.types("why"), "There has been no leader .* n2 got no answer from n3 to its vote request")
 	},
+	"a round trip that is longer than the heartbeat timeout": func(o *onlooker) {
+		o.open()
+		o.sees(o.cause("delay n1 n3 861ms; wait 30s"), "n3 .* has not answered the leader in time", "cut off", "back")
+	},
+	"a cut between two followers": func(o *onlooker) {
+		o.open()
+		o.cause("cut n2 n3")
+		o.sees(o.types("why"), "n1 leads, but not all members reach each other", "All is well")
+		o.cause("kill n1; wait 10s")
+		o.sees(o.types("health"), "not all members reach each other", "not known")
+	},
 	"the end of an outage with slow disks": func(o *onlooker) {
 		o.open()
 		o.cause("slow-disk n1 600ms; slow-disk n2 600ms; kill all -y; start n1; wait 30s")

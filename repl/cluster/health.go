@@ -253,6 +253,8 @@ func (v view) judgeMajority(failed error) finding {
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
 	case !v.FromLeader && v.faults.Links != nil:
 		return finding{warning, "majority", text + "; they have no leader yet", ""}
+	case !v.FromLeader && slices.ContainsFunc(v.links, links.Link.Failed):
+		return finding{warning, "majority", text + "; not all members reach each other", "Check the links below."}
 	case !v.FromLeader:
 		return finding{warning, "majority", fmt.Sprintf("%d of %s reachable from here; it is not known whether they reach each other", q.Reachable, print.Count(q.Voters, "voter")),
 			"If the election does not end, check the network between the nodes."}

@@ -1,7 +1,9 @@
 package trace
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/condition"
 	"kv/repl/internal/lastwrite"
+	"kv/repl/internal/links"
 	"kv/repl/print"
 )
 
@@ -16,7 +19,7 @@ import (
 const slowWrite, recentWrite = 100 * time.Millisecond, 5 * time.Minute
 
 // describePresent returns the paragraph with which `why` begins for a person. It is "" for the zero condition.
-func describePresent(env *command.Env, c condition.Condition) string {
+func describePresent(ctx context.Context, env *command.Env, c condition.Condition) string {
 	if len(c.Members) == 0 {
 		return ""
 	}
@@ -30,10 +33,18 @@ func describePresent(env *command.Env, c condition.Condition) string {
 		return ""
 	case len(remarks) > 0:
 		sentences = []string{c.Leader + " leads, and all members answer."}
+	case env.Playground == nil && hasBrokenLink(ctx, env, c):
+		sentences = []string{c.Leader + " leads, but not all members reach each other. `health` names the links."}
 	default:
 		sentences = []string{"All is well: " + c.Leader + " leads, and all members answer."}
 	}
 	return "Now: " + print.Visible(strings.Join(append(sentences, remarks...), " "))
+}
+
+// hasBrokenLink reports whether a member fails to reach another one. The condition shows only the leader's links.
+func hasBrokenLink(ctx context.Context, env *command.Env, c condition.Condition) bool {
+	names := condition.Names(c.Members)
+	return slices.ContainsFunc(links.Check(ctx, env.Client, names, names), links.Link.Failed)
 }
 
 // activeFaults returns a sentence that names the faults of a playground, if it has any.

@@ -56,7 +56,7 @@ var why = &command.Command{
 		} else if followsPaper(ctx, env.Client, r.clusterName) {
 			r.arranged, r.plainElections = true, true
 		}
-		trouble := describePresent(env, now)
+		trouble := describePresent(ctx, env, now)
 		if err != nil && (failed == nil || about == "election") {
 			if trouble != "" { // it needs no grant, unlike the events
 				_ = env.Print(print.Prose(trouble)) // the error that follows is the answer
@@ -210,6 +210,9 @@ func whyElection(r record) explanation {
 	case now.Term == 0 && previous.Term == 0 && r.arranged:
 		x.say("No node has won an election since the logs were arranged.")
 		x.sayDelays(r)
+	case now.Term == 0 && previous.Term == 0 && mostReached(r, h) > 0 && !h.mayHide(r):
+		x.say("No election is recorded as won.")
+		x.sayCandidates(r, h)
 	case now.Term == 0 && previous.Term == 0:
 		x.say("No election is recorded.")
 		x.sayDelays(r)

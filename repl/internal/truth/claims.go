@@ -46,6 +46,14 @@ var claimsOnWrites = []claim{
 		func(m moment, _ said) bool { return m.isHeld() }, noticing},
 	{"all is well", says(`All is well|All members are well`),
 		func(m moment, _ said) bool { return m.mayCommit() && m.mostContacts(m.leader) == len(m.voters) }, noticing},
+	{"all links work", says(`All is well`),
+		func(m moment, _ said) bool {
+			return count(m.voters, func(name string) bool { return m.mostContacts(name) < len(m.voters) }) == 0
+		}, noticing},
+	{"a link is broken", says(`not all members reach each other`),
+		func(m moment, _ said) bool {
+			return count(m.voters, func(name string) bool { return m.leastContacts(name) < len(m.voters) }) > 0
+		}, noticing},
 	{"another cluster answers", says(`[Aa]nother cluster answers`),
 		func(m moment, _ said) bool { return m.replaced }, noticing},
 }
@@ -67,6 +75,8 @@ var claimsOnLeader = []claim{
 	{"an election can succeed", says(`enough to elect|An election is under way`, `majority is back`,
 		`Enough voters answer|Wait for the election`),
 		func(m moment, _ said) bool { return m.mayElect() }, noticing},
+	{"enough voters run for an election", says(`waiting for an election`),
+		func(m moment, _ said) bool { return count(m.voters, m.runs) >= m.needed() }, noticing},
 	{"there is no majority", says(`needed, so nothing can be written`, `error: no majority`, `Bring back at least`,
 		`the other voters do not answer`),
 		func(m moment, _ said) bool { return m.able(speed{time.Hour, slowest.roundTrip}) == nil }, noticing},

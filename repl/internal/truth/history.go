@@ -43,12 +43,11 @@ var memories = []memory{
 	{"how long the outage was", says(`There was no leader for TIME`, `after TIME without a leader`),
 		func(past timeline, s said) bool {
 			now := past.last()
-			elected := slices.IndexFunc(past, func(m moment) bool { return m.term() == now.term() })
-			least, most := past[:elected].outage()
-			if now.leader == "" {
-				return now.mayHaveUnseenLeader()
+			if now.leader == "" { // see untilLastCommand
+				return now.mayHaveUnseenLeader() || (!now.isSteady() && s.isBetween(past.outage()))
 			}
-			return s.isBetween(least, most)
+			elected := slices.IndexFunc(past, func(m moment) bool { return m.term() == now.term() })
+			return s.isBetween(past[:elected].outage())
 		}},
 	{"when a leader was last heard", says(`its last contact with a leader was TIME ago`),
 		func(past timeline, s said) bool {

@@ -11,6 +11,7 @@ var (
 	namesNode    = compile(`^waiting for (\d of )?n\d`)
 	namesCause   = compile(`\Aerror: .*n\d`)
 	namesOutcome = compile(`Nothing was changed|may or may not have happened`)
+	deniesChange = compile(`Nothing was changed`)
 )
 
 // interrupt types a put and presses Ctrl-C. The waiting line must appear, and the error must repeat its cause.
@@ -27,6 +28,14 @@ func (w *world) interrupt() {
 		w.log.alarm(answer.at, "silence", "after Ctrl-C, the error lacks the cause of %q", line.text)
 	case !namesOutcome.isIn(answer.text):
 		w.log.alarm(answer.at, "silence", "after Ctrl-C, the error does not say whether anything has changed")
+	}
+}
+
+// demandSameOutcome demands that `why write` does not rule out a write that its error has left open, or the reverse.
+func (w *world) demandSameOutcome(failed, explained statement) {
+	bothTell := namesOutcome.isIn(failed.text) && namesOutcome.isIn(explained.text)
+	if bothTell && deniesChange.isIn(failed.text) != deniesChange.isIn(explained.text) {
+		w.log.alarm(explained.at, "agreement on a write", "the error and `why write` name different outcomes")
 	}
 }
 

@@ -148,6 +148,7 @@ func (c *collector) askCluster(ctx context.Context) {
 		c.listedAt = time.Time{}
 		return
 	}
+	m = condition.In(c.env).Complete(m)
 	c.cluster, c.listedAt, c.etcd = m, asked, isEtcd
 	for name, s := range c.members {
 		if !slices.Contains(m.Names(), name) {

@@ -263,7 +263,9 @@ func (t *Teller) mustLast(s *subject[condition.Trouble], isVoter bool) time.Dura
 	isLate := ((mayHaveStarted || wasSlow) && (to == condition.CutOff || to == condition.Late)) || mayBeJoining
 	// One answer does not show that a late member answers in time again.
 	mayRelapse := (wasSlow || from == condition.Late) && (to == condition.None || to == condition.Stalled)
-	if mayRelapse || isLate {
+	// When a member returns, the leader's last round trips to it are from before its absence.
+	mayBeOutdated := to == condition.SlowLink && (wasAway || from == condition.CutOff || from == condition.Late)
+	if mayRelapse || mayBeOutdated || isLate {
 		return election
 	}
 	return moment
@@ -356,7 +358,10 @@ func (t *Teller) succession(c condition.Condition, gap func() string) string {
 	default:
 		text = c.Leader + " leads again"
 	}
-	length := cmp.Or(gap(), t.outage.length)
+	length := t.outage.length
+	if length == "" || !t.outage.skipsTerm { // otherwise the gap may be only the last part of the outage
+		length = cmp.Or(gap(), length)
+	}
 	if length == "" {
 		return text + "."
 	}

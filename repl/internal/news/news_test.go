@@ -13,7 +13,7 @@ import (
 )
 
 // cluster returns the condition of three members, with a letter for each: L leads, f follows, x refuses connections,
-// c is cut off from the leader, and s has a slow disk.
+// c is cut off from the leader, s has a slow disk, and d has a slow link.
 func cluster(letters string) condition.Condition {
 	f := condition.Facts{Membership: client.Membership{FromLeader: strings.Contains(letters, "L")}}
 	f.ClusterID = "first"
@@ -28,6 +28,8 @@ func cluster(letters string) condition.Condition {
 			m.Role, own.Value.Role = client.RoleLeader, client.RoleLeader
 		case 'x':
 			own.Err = client.ErrUnreachable.WithCause(syscall.ECONNREFUSED)
+		case 'd':
+			m.SlowRoundTrip = time.Second
 		case 's':
 			own.Value.SlowSync = time.Second
 		}
@@ -43,6 +45,7 @@ type prompt struct {
 	told   []string
 	term   uint64 // rises with each election
 	leader string
+	gap    string // what `why` says
 }
 
 // see shows the prompt a condition for a time.
@@ -53,7 +56,7 @@ func (p *prompt) see(letters string, lasts time.Duration) {
 	}
 	c.Term, p.leader = p.term, c.Leader
 	for end := p.now.Add(lasts); ; {
-		text, again := p.Next(p.now, c, func() string { return "" })
+		text, again := p.Next(p.now, c, func() string { return p.gap })
 		if text != "" {
 			p.told = append(p.told, text)
 		}
@@ -61,6 +64,19 @@ func (p *prompt) see(letters string, lasts time.Duration) {
 			p.now = end
 			return
 		}
+	}
+}
+
+// A leader that hands over at once must not make a long outage look like that handover.
+func TestUnseenLeaderEndsOutage(t *testing.T) {
+	t.Parallel()
+	p := prompt{now: time.Now(), gap: "0.1 ms"}
+	p.see("Lff", time.Minute)
+	p.see("fxx", 9*time.Second)
+	p.term++
+	p.see("fLf", time.Minute)
+	if told := strings.Join(p.told, " "); !strings.Contains(told, "n2 leads now, after about 9 s") {
+		t.Errorf("the news is %q", told)
 	}
 }
 
@@ -79,6 +95,8 @@ func TestNews(t *testing.T) {
 	}{
 		"nothing": {phases: []phase{{"Lff", long}}},
 		"gone and back": {phases: []phase{{"Lfx", long}, {"Lfc", time.Second}, {"Lff", long}},
+			want: []string{gone, "n3 is back."}},
+		"back with old round trips": {phases: []phase{{"Lfx", long}, {"Lfd", time.Second}, {"Lff", long}},
 			want: []string{gone, "n3 is back."}},
 		"a hiccup":   {phases: []phase{{"Lfc", short}, {"Lff", long}}},
 		"a handover": {phases: []phase{{"fLf", long}}, want: []string{"n2 leads now."}},

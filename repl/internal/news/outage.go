@@ -21,17 +21,19 @@ type outage struct {
 	hadMajority bool   // the last condition without a leader had enough voters to elect one in its term
 	// length is the time without a leader before the present one, such as "about 3 s"; "" if it is not known.
 	length string
+	// skipsTerm: the outage has ended with a term that was not seen, and that may have had a leader for a moment.
+	skipsTerm bool
 }
 
 // see notes a condition.
 func (o *outage) see(now time.Time, c condition.Condition) {
 	switch {
 	case c.Outlook() > condition.NoLeader:
-		length := o.length
+		length, skipsTerm := o.length, o.skipsTerm
 		if c.Term != o.term || !o.first.IsZero() {
-			length = o.measure(now, c.Term)
+			length, skipsTerm = o.measure(now, c.Term), c.Term > o.term+1
 		}
-		*o = outage{term: c.Term, watching: true, length: length}
+		*o = outage{term: c.Term, watching: true, length: length, skipsTerm: skipsTerm}
 	case c.Outlook() == condition.NoAnswer, c.MayHideLeader():
 		o.watching = false
 	default:

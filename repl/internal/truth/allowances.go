@@ -37,9 +37,9 @@ func (m moment) surelyLinked(a, b string) bool {
 }
 
 // mayBeBusy reports whether a node may fail to answer another one in time, although they are linked. A node answers no
-// heartbeat while it stores a new term.
+// heartbeat while it stores a new term. The target of a transfer does that before the test can see that term.
 func (m moment) mayBeBusy(name string) bool {
-	return m.members[name].sync > quick.sync && m.members[name].term != m.term()
+	return m.members[name].sync > quick.sync && (m.members[name].term != m.term() || m.mayTransfer)
 }
 
 // isInFlux reports whether the link between the leader and a node has just begun or ended. The leader notices that for
@@ -98,6 +98,22 @@ func (m moment) mayLookHidden(name string) bool {
 func (m moment) keepsMessages() bool {
 	isPaused := func(name string) bool { return m.members[name].state == paused }
 	return m.isHeld() || !m.isSteady() || slices.ContainsFunc(m.names(), isPaused)
+}
+
+// lingering returns for how long a follower may still hear a leader that has stepped down. The library ends its
+// heartbeats only after its last append, and two attempts time out first if a cut loses only the answers.
+func (t timeline) lingering() time.Duration {
+	losesOneWay := func(f fault.Fault) bool { return f.Kind == fault.Cut && f.OneWay }
+	if slices.ContainsFunc(t, func(m moment) bool { return slices.ContainsFunc(m.faults, losesOneWay) }) {
+		return 10 * time.Second
+	}
+	return 0
+}
+
+// mayHearLater reports whether the leader may get an answer that a node has sent by now. A held answer arrives when it
+// is released, even if its sender has stopped.
+func (m moment) mayHearLater(leader, name string) bool {
+	return m.linked(leader, name) || !m.isSteady() || m.isHeld()
 }
 
 // hasMinorityLeader allows `leader` to count the voters on the side of the leader, which is its subject, while the

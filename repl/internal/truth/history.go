@@ -51,12 +51,13 @@ var memories = []memory{
 		}},
 	{"when a leader was last heard", says(`its last contact with a leader was TIME ago`),
 		func(past timeline, s said) bool {
-			return s.time >= past.lasted(func(m moment) bool { return m.leader == "" && !m.keepsMessages() })-dating
+			least := past.lasted(func(m moment) bool { return m.leader == "" && !m.keepsMessages() })
+			return s.time >= least-dating-past.lingering()
 		}},
 	{"when a member was last heard", says(`warning NODE .*; last contact TIME ago`),
 		func(past timeline, s said) bool {
 			leader, who := past.last().leader, s.node[0]
-			least := past.lasted(func(m moment) bool { return !m.linked(leader, who) && m.isSteady() })
+			least := past.lasted(func(m moment) bool { return !m.mayHearLater(leader, who) })
 			most := past.lasted(func(m moment) bool { return !m.inContact(leader, who) || !m.mustCommit() })
 			return s.isBetween(least-dating, most+dating)
 		}},

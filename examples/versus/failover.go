@@ -31,11 +31,12 @@ func killedLeaders(ctx context.Context, cfg *config, s *setup, r *results) error
 }
 
 // frozenLeaders stops the leader of each system again and again. Its connections stay open, as those of a machine that
-// has lost power seem to.
+// has lost power seem to. The member returns as a new process, too. If it were resumed, kv would take the election for
+// a needless one, and wait longer in all further runs.
 func frozenLeaders(ctx context.Context, cfg *config, s *setup, r *results) error {
 	freeze := func(p *process) error { return p.signal(syscall.SIGSTOP) }
-	thaw := func(p *process) error { return p.signal(syscall.SIGCONT) }
-	return failovers(ctx, cfg, s, r, cfg.frozen, leaderFault{"frozen leader", freeze, thaw, 3})
+	reboot := func(p *process) error { p.kill(); return p.start() }
+	return failovers(ctx, cfg, s, r, cfg.frozen, leaderFault{"frozen leader", freeze, reboot, 3})
 }
 
 // leaderFault is a way to lose the leader, and to get the member back.

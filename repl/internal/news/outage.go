@@ -21,7 +21,7 @@ type outage struct {
 	hadMajority bool   // the last condition without a leader had enough voters to elect one in its term
 	// length is the time without a leader before the present one, such as "about 3 s"; "" if it is not known.
 	length string
-	// skipsTerm: the outage has ended with a term that was not seen, and that may have had a leader for a moment.
+	// skipsTerm: a term before that of the present leader was not seen. It may have had a leader for a moment.
 	skipsTerm bool
 }
 

@@ -35,6 +35,8 @@ func describePresent(ctx context.Context, env *command.Env, c condition.Conditio
 		sentences = []string{c.Leader + " leads, and all members answer."}
 	case env.Playground == nil && hasBrokenLink(ctx, env, c):
 		sentences = []string{c.Leader + " leads, but not all members reach each other. `health` names the links."}
+	case ctx.Err() != nil: // a check of the links that was interrupted proves nothing
+		return ""
 	default:
 		sentences = []string{"All is well: " + c.Leader + " leads, and all members answer."}
 	}

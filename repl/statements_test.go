@@ -20,6 +20,7 @@ import (
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/proto/dial"
+	kvv1 "kv/proto/kv/v1"
 	"kv/repl/print"
 	"kv/repl/script"
 )
@@ -89,8 +90,8 @@ func newOnlooker(t *testing.T) *onlooker {
 	return o
 }
 
-func (o *onlooker) session(p *playground.Cluster, addresses []string, network grpc.DialOption) *script.Session {
-	c, err := client.Dial(addresses, client.WithDialOptions(network))
+func (o *onlooker) session(p *playground.Cluster, addresses []string, options ...grpc.DialOption) *script.Session {
+	c, err := client.Dial(addresses, client.WithDialOptions(options...))
 	if err != nil {
 		o.t.Fatal(err)
 	}
@@ -101,12 +102,12 @@ func (o *onlooker) session(p *playground.Cluster, addresses []string, network gr
 }
 
 // open opens the shell at n1, and returns the greeting.
-func (o *onlooker) open() string {
+func (o *onlooker) open(options ...grpc.DialOption) string {
 	addresses := o.cluster.Addresses()[:1]
-	o.shell = o.session(nil, addresses, struct {
+	o.shell = o.session(nil, addresses, append(options, struct {
 		grpc.DialOption
 		dial.Network
-	}{grpc.WithContextDialer(o.routes.Dial), o.routes})
+	}{grpc.WithContextDialer(o.routes.Dial), o.routes})...)
 	o.shell.Env.Above = func(string) {}
 	o.prompt = newPrompt(o.shell, display{
 		setPrompt: func(text string) { o.shown.Store(print.Uncolored(text)) },
@@ -167,6 +168,15 @@ func (o *onlooker) sees(text any, pattern string, never ...string) {
 	}
 }
 
+// withoutLinkChecks makes the members answer like those of 0.7.0, which ignore a request to try their links.
+func withoutLinkChecks(ctx context.Context, method string, req, resp any, conn *grpc.ClientConn,
+	invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	if status, ok := req.(*kvv1.StatusRequest); ok && len(status.GetCheckLinks()) > 0 {
+		req = &kvv1.StatusRequest{}
+	}
+	return invoke(ctx, method, req, resp, conn, options...)
+}
+
 var situations = map[string]func(o *onlooker){
 	"a vote that is not answered": func(o *onlooker) {
 		o.open()
@@ -183,6 +193,20 @@ var situations = map[string]func(o *onlooker){
 		o.sees(o.types("why"), "n1 leads, but not all members reach each other", "All is well")
 		o.cause("kill n1; wait 10s")
 		o.sees(o.types("health"), "not all members reach each other", "not known")
+	},
+	"all links work": func(o *onlooker) {
+		o.open()
+		o.sees(o.types("why"), "Now: All is well: n1 leads")
+	},
+	"Ctrl-C during the check of the links": func(o *onlooker) {
+		o.open()
+		o.cause("cut n2 n3")
+		o.sees(o.interrupts("why", time.Second), "Now: n1 leads, and all members answer", "All is well")
+	},
+	"a cut between followers that cannot try their links": func(o *onlooker) {
+		o.open(grpc.WithChainUnaryInterceptor(withoutLinkChecks))
+		o.cause("cut n2 n3")
+		o.sees(o.types("why"), "Now: n1 leads, and all members answer", "All is well")
 	},
 	"the end of an outage with slow disks": func(o *onlooker) {
 		o.open()

@@ -32,21 +32,29 @@ func describePresent(ctx context.Context, env *command.Env, c condition.Conditio
 	case c.Outlook() != condition.Writable:
 		return ""
 	case len(remarks) > 0:
-		sentences = []string{c.Leader + " leads, and all members answer."}
-	case env.Playground == nil && hasBrokenLink(ctx, env, c):
-		sentences = []string{c.Leader + " leads, but not all members reach each other. `health` names the links."}
-	case ctx.Err() != nil: // a check of the links that was interrupted proves nothing
-		return ""
+		sentences = []string{allAnswer(c)}
+	case env.Playground == nil:
+		sentences = []string{describeLinks(ctx, env, c)}
 	default:
-		sentences = []string{"All is well: " + c.Leader + " leads, and all members answer."}
+		sentences = []string{"All is well: " + allAnswer(c)}
 	}
 	return "Now: " + print.Visible(strings.Join(append(sentences, remarks...), " "))
 }
 
-// hasBrokenLink reports whether a member fails to reach another one. The condition shows only the leader's links.
-func hasBrokenLink(ctx context.Context, env *command.Env, c condition.Condition) bool {
+func allAnswer(c condition.Condition) string { return c.Leader + " leads, and all members answer." }
+
+// describeLinks has the members of a writable cluster try each other, because the condition shows only the leader's
+// links. All is well only if each link has worked. Links stay unknown after Ctrl-C, and at members before 0.8.0.
+func describeLinks(ctx context.Context, env *command.Env, c condition.Condition) string {
 	names := condition.Names(c.Members)
-	return slices.ContainsFunc(links.Check(ctx, env.Client, names, names), links.Link.Failed)
+	tried := links.Check(ctx, env.Client, names, names)
+	switch {
+	case slices.ContainsFunc(tried, links.Link.Failed):
+		return c.Leader + " leads, but not all members reach each other. `health` names the links."
+	case links.Group(names, len(names), tried.Work) == nil:
+		return allAnswer(c)
+	}
+	return "All is well: " + allAnswer(c)
 }
 
 // activeFaults returns a sentence that names the faults of a playground, if it has any.

@@ -16,11 +16,19 @@ import (
 	"testing"
 	"time"
 
+	"kv/node/memdir"
 	"kv/node/playground/slowlink"
 )
 
 // timeout bounds each command and each wait.
 const timeout = time.Minute
+
+// TestMain keeps the data in memory. On a disk that other programs use, a sync can take longer than an election
+// timeout. A cluster then loses its leader, and the scripts wait in vain for what only a leader does.
+func TestMain(m *testing.M) {
+	memdir.Use()
+	m.Run()
+}
 
 // programs returns the paths of the releases and of this version. A copy without the history has no releases.
 func programs(t *testing.T) (releases []string, current string) {
@@ -52,7 +60,8 @@ func forEachReleaseFrom(t *testing.T, oldest version, test func(t *testing.T, re
 	}
 }
 
-// place is the directory in which programs run, which is also their home, and their environment.
+// place is the directory in which programs run, and their environment. The directory is also their home, and holds
+// their temporary files, such as the data of a playground.
 type place struct {
 	t   *testing.T
 	dir string
@@ -61,7 +70,7 @@ type place struct {
 
 func newPlace(t *testing.T) place {
 	dir := t.TempDir()
-	return place{t, dir, []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH")}}
+	return place{t, dir, []string{"HOME=" + dir, "TMPDIR=" + dir, "PATH=" + os.Getenv("PATH")}}
 }
 
 // with returns the place with more variables.
@@ -91,10 +100,13 @@ func (p place) run(program, line string) result {
 	cmd := p.command(ctx, program, line)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); cmd.ProcessState == nil || ctx.Err() != nil {
-		p.t.Fatalf("%s %s does not end: %v\n%s", program, line, err, &errs)
+		p.t.Fatalf("%s %s does not end: %v\n%s\nthe end of its output:\n%s", program, line, err, &errs, tail(out.Bytes()))
 	}
 	return result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 }
+
+// tail returns as much of the end of a text as is worth showing after a failure.
+func tail(text []byte) []byte { return text[max(0, len(text)-2000):] }
 
 // output returns the output of a program that must succeed.
 func (p place) output(program, line string) string {
@@ -153,7 +165,7 @@ func (p place) newMember(name string) *member {
 			_ = m.process.Wait() // the end of the test has killed it
 		}
 		if log, _ := os.ReadFile(m.logFile()); p.t.Failed() && m.process != nil {
-			p.t.Logf("the end of the log of %s:\n%s", name, log[max(0, len(log)-2000):])
+			p.t.Logf("the end of the log of %s:\n%s", name, tail(log))
 		}
 	})
 	return m

@@ -108,12 +108,12 @@ type Config struct {
 	// HistoryBytes is at most an eighth of it. Default: unknown.
 	MemoryBytes uint64
 
-	// A follower starts an election after 1 to 3 times HeartbeatTimeout without a message from the leader, and
-	// a candidate another one after 1 to 2 times ElectionTimeout. A leader steps down after HeartbeatTimeout
-	// without a majority. Default: 1 s. Shorter timeouts make failover faster, but cause needless elections on
-	// a busy machine. If HeartbeatTimeout is not set, a majority replaces a silent leader after 500 ms, unless a
-	// heartbeat was late or the follower's own machine was overloaded in the last minute. After an election that has
-	// replaced a leader that was alive, this calm time is an hour.
+	// A follower starts an election after 1 to 3 times HeartbeatTimeout without a message from the leader, and a
+	// candidate another one after 1 to 2 times ElectionTimeout, or up to 12 times while voters with slow disks store
+	// their votes. A leader steps down after HeartbeatTimeout without a majority. Default: 1 s. Shorter timeouts make
+	// failover faster, but cause needless elections on a busy machine. If HeartbeatTimeout is not set, a majority
+	// replaces a silent leader after 500 ms, unless a heartbeat was late or the follower's own machine was overloaded
+	// in the last minute. After an election that has replaced a leader that was alive, this calm time is an hour.
 	HeartbeatTimeout, ElectionTimeout time.Duration
 	// StallTimeout is how long an fsync may take before the member stops leading and voting. After four times as
 	// long the node stops. Default: 5 times HeartbeatTimeout.

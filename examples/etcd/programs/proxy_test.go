@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
 )
 
 // block returns the block that begins with a comment, from the manual or from the README of these examples.
@@ -56,9 +58,9 @@ type proxy struct {
 	curlFlags          string
 }
 
-// start returns the address of the proxy.
-func (p proxy) start(c *cluster) string {
-	address := "127.0.0.1:" + freePort(c.t)
+// start starts the proxy at the endpoint of a client, and returns that client.
+func (p proxy) start(c *cluster, cfg clientv3.Config) *clientv3.Client {
+	address := cfg.Endpoints[0]
 	ports := strings.NewReplacer("127.0.0.1:2379", address, "\\\n", "",
 		"127.0.0.1:8080", c.addresses[0], "127.0.0.1:8081", c.addresses[1], "127.0.0.1:8082", c.addresses[2])
 	// Traefik would look for updates on the internet.
@@ -66,10 +68,30 @@ func (p proxy) start(c *cluster) string {
 	if p.command == "" {
 		file, command = "haproxy.cfg", "haproxy -db -f haproxy.cfg"
 	}
-	require.NoError(c.t, os.WriteFile(filepath.Join(c.dir, file), []byte(ports.Replace(p.config)), 0o600))
+	configure := func(text string) {
+		require.NoError(c.t, os.WriteFile(filepath.Join(c.dir, file), []byte(text), 0o600))
+	}
 	program, args, _ := strings.Cut(command, " ")
+	if p.command == "" || p.passesTLS {
+		configure(ports.Replace(p.config))
+		c.start(program, args)
+		return c.connect(cfg)
+	}
+
+	// Traefik accepts connections before it has read its routers, and answers them itself. An empty file prolongs
+	// that moment until the client has connected. With TLS, the client would refuse Traefik's certificate.
+	configure("")
 	c.start(program, args)
-	return address
+	etcd := c.connect(cfg)
+	c.await("Traefik's own answer", func(ctx context.Context) error {
+		_, err := etcd.Get(ctx, "app/a")
+		if grpcstatus.Code(err) != codes.Unimplemented { // gRPC's code for HTTP's 404
+			return fmt.Errorf("a get returns the error %v", err)
+		}
+		return nil
+	})
+	configure(ports.Replace(p.config))
+	return etcd
 }
 
 func (p proxy) test(t *testing.T) {
@@ -78,12 +100,12 @@ func (p proxy) test(t *testing.T) {
 		c.kv("user add proxy -read app/ -write app/ -valid 8760h -out proxy.pem")
 		require.NoError(t, os.WriteFile(filepath.Join(c.dir, "ca.pem"), []byte(c.kv("whoami -ca")+"\n"), 0o600))
 	}
-	address := p.start(c)
+	address := "127.0.0.1:" + freePort(t)
 	cfg, curl := clientv3.Config{Endpoints: []string{address}}, p.curlFlags+" http://"+address
 	if p.passesTLS {
 		cfg.TLS, curl = c.security(), "--cacert ca.pem --cert proxy.pem https://"+address
 	}
-	etcd := c.connect(cfg)
+	etcd := p.start(c, cfg)
 	c.await("the proxy", func(ctx context.Context) error {
 		_, err := etcd.Get(ctx, "app/a")
 		return err

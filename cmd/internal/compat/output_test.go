@@ -85,7 +85,7 @@ func startSingle(p place, program string) (_ place, m *member, metrics string) {
 func administrator(p place, program string, m *member) place {
 	p = p.with("KV_ADDR="+m.address, "KV_CREDENTIALS="+m.name+"/member.pem")
 	p.await("the first leader", func() bool { return p.run(program, "user list").code == 0 })
-	p.output(program, "user add boss -admin -out boss.pem")
+	p.ask(program, "user add boss -admin -out boss.pem")
 	return p.with("KV_CREDENTIALS=boss.pem")
 }
 

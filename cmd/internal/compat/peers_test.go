@@ -15,7 +15,7 @@ func testChangeToPeers(t *testing.T, release, current string) {
 	u := &upgrade{place: newPlace(t), release: release, current: current, secured: true}
 	u.startRelease()
 	u.startLoad()
-	u.output(u.release, "put held 1")
+	u.ask(u.release, "put held 1")
 	u.output(current, "secret -from n1 > kv.secret")
 	n1 := u.members[0]
 	flags := fmt.Sprintf("-peers %s,%s,%s -secret kv.secret", n1.address, u.members[1].address, u.members[2].address)

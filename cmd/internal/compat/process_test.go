@@ -118,6 +118,12 @@ func (p place) output(program, line string) string {
 	return strings.TrimSpace(r.out)
 }
 
+// ask is output for a command that needs the cluster. On a busy machine, an election can outlast the default of 5 s.
+func (p place) ask(program, line string) string {
+	p.t.Helper()
+	return p.output(program, fmt.Sprintf("%s -timeout %v", line, timeout/2))
+}
+
 // decode reads the JSON output of a program into v, and reports whether the program succeeded.
 func (p place) decode(program, line string, v any) bool {
 	p.t.Helper()

@@ -46,7 +46,7 @@ func testRecoveryBetweenUpgrades(t *testing.T, release, current string) {
 			}
 			r.awaitVoters()
 			r.finish("restarted")
-			r.output(current, "diff")
+			r.ask(current, "diff")
 			for _, m := range r.members {
 				m.stop()
 			}
@@ -65,10 +65,10 @@ type stages struct {
 func (s *stages) finish(stage string) {
 	s.t.Helper()
 	key := fmt.Sprint("stage/", len(s.finished))
-	s.output(s.release, fmt.Sprintf("put %s %s -timeout 30s", key, stage))
+	s.ask(s.release, fmt.Sprintf("put %s %s", key, stage))
 	s.finished = append(s.finished, key+"\t"+stage)
 	for _, m := range s.members {
-		got := s.output(s.current, "list stage/ -o plain -timeout 30s -at "+m.name)
+		got := s.ask(s.current, "list stage/ -o plain -at "+m.name)
 		if want := strings.Join(s.finished, "\n"); got != want {
 			s.t.Fatalf("after the stage %q, %s has\n%s\nwant\n%s", stage, m.name, got, want)
 		}

@@ -47,19 +47,19 @@ func testRollingUpgrade(t *testing.T, release, current string) {
 
 			u.restart(n3, current, "")
 			old := u.clusterVersion(n3)
-			u.output(current, "transfer n3") // a new leader with old followers
+			u.ask(current, "transfer n3") // a new leader with old followers
 			hold := ""
 			if old < newest.Version {
 				hold = fmt.Sprint("-max-cluster-version ", old)
 			}
 			u.restart(n2, current, hold)
 			u.restart(n1, current, "")
-			u.output(current, "put held 1")
-			u.output(current, "snapshot n3") // for the release to read
+			u.ask(current, "put held 1")
+			u.ask(current, "snapshot n3") // for the release to read
 			u.expectVersion(old)
 
 			u.restart(n3, release, "")
-			u.output(release, "transfer n3") // an old leader with new followers
+			u.ask(release, "transfer n3") // an old leader with new followers
 			u.awaitWrites()
 			u.restart(n3, current, "")
 			u.expectVersion(old)
@@ -94,12 +94,12 @@ func (u *upgrade) startRelease() {
 		u.awaitVoters()
 	}
 	u.place = u.with(fmt.Sprintf("KV_ADDR=%s,%s,%s", first.address, u.members[1].address, u.members[2].address))
-	u.output(u.release, "put before v -ttl 1h")
+	u.ask(u.release, "put before v -ttl 1h")
 }
 
 func (u *upgrade) newJoiner(name string) *member {
 	if u.secured {
-		return u.with("KV_TOKEN=" + u.output(u.release, "token")).newMember(name)
+		return u.with("KV_TOKEN=" + u.ask(u.release, "token")).newMember(name)
 	}
 	return u.newMember(name)
 }
@@ -230,9 +230,9 @@ func (u *upgrade) expectNoLoss() {
 		u.t.Errorf("the history is not linearizable: %s", r.Reason)
 	}
 	u.t.Logf("%d operations, %d without an answer", r.Operations, r.Unknown)
-	u.output(u.current, "diff")
+	u.ask(u.current, "diff")
 	for _, program := range []string{u.release, u.current} {
-		if got := u.output(program, "get before") + u.output(program, "get held"); got != "v1" {
+		if got := u.ask(program, "get before") + u.ask(program, "get held"); got != "v1" {
 			u.t.Errorf("%s reads %q", program, got)
 		}
 	}

@@ -100,7 +100,8 @@ func (p place) run(program, line string) result {
 	cmd := p.command(ctx, program, line)
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); cmd.ProcessState == nil || ctx.Err() != nil {
-		p.t.Fatalf("%s %s does not end: %v\n%s\nthe end of its output:\n%s", program, line, err, &errs, tail(out.Bytes()))
+		p.t.Fatalf("%s %s does not end: %v\n%s\nthe end of its output:\n%s",
+			program, line, err, &errs, tail(out.Bytes()))
 	}
 	return result{cmd.ProcessState.ExitCode(), out.String(), errs.String()}
 }

@@ -119,7 +119,8 @@ func (p place) output(program, line string) string {
 	return strings.TrimSpace(r.out)
 }
 
-// ask is output for a command that needs the cluster. On a busy machine, an election can outlast the default of 5 s.
+// ask returns the output of a command that needs the cluster. It sets -timeout, because on a busy machine an election
+// can outlast the default of 5 s.
 func (p place) ask(program, line string) string {
 	p.t.Helper()
 	return p.output(program, fmt.Sprintf("%s -timeout %v", line, timeout/2))

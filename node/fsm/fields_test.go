@@ -58,6 +58,7 @@ var releaseVersions = map[string]uint32{
 	"b749f9c": kvv1.Version2, "e9dbe03": kvv1.Version3, "c781929": kvv1.Version3, "cc740fc": kvv1.Version4,
 	"6951b98": kvv1.Version4,
 	"3a97077": kvv1.Version4,
+	"64a2192": kvv1.Version4,
 }
 
 var (

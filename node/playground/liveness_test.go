@@ -210,6 +210,19 @@ func TestLeaderSurvivesLostHeartbeats(t *testing.T) {
 	})
 }
 
+// n1 steps down because it gets no answers, while its appends still wait for them. Its heartbeats would still arrive, and
+// keep n2 and n3 from an election.
+func TestDeposedLeaderSendsNoHeartbeats(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, _ := clusterLedByN1(t, 3)
+		for _, follower := range others(c, "n1") {
+			must(t, c.Break(fault.Fault{Kind: fault.Cut, From: follower, To: "n1", OneWay: true}))
+		}
+		wantPutWithin(t, c, 5*time.Second)
+	})
+}
+
 // Timers that ran out together would split the vote. No message arrives here, so that each timer is seen to run out.
 func TestElectionTimersDifferAfterRelease(t *testing.T) {
 	t.Parallel()

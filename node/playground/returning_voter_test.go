@@ -48,3 +48,21 @@ func TestReturningVoterEndsASlowRound(t *testing.T) {
 		})
 	}
 }
+
+// n2 campaigns while n1 is cut off. n1 returns in time to refuse its vote, because it has an entry that n2 lacks. Now n2
+// could only win with the vote of n3, whose disk hangs, while n1 can win with the vote of n2.
+func TestRefusingVoterEndsASlowRound(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, _ := clusterLedByN1(t, 3, slowDisk("n3", 15*time.Second))
+		cut := fault.Fault{Kind: fault.Isolate, Node: "n1"}
+		must(t, c.Break(cut))
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		_, _ = dial(t, c, "n1").Put(ctx, "k", nil) // only n1 stores the entry
+		waitEvent(t, c, "n2", "its request for votes", isKind(kvv1.Event_KIND_VOTE_REQUESTED, ""))
+		c.End(cut)
+		waitEvent(t, c, "n1", "its refusal", isKind(kvv1.Event_KIND_VOTE_REFUSED, "n2"))
+		wantPutWithin(t, c, 7*time.Second)
+	})
+}

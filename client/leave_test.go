@@ -195,6 +195,25 @@ func TestReleaseOutlastsTheTimeoutOfTheClient(t *testing.T) {
 	})
 }
 
+// The connect timeout ends each attempt long before the client's timeout does.
+func TestReleaseOutlastsTheConnectTimeout(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		s := w.session(w.dial(client.WithConnectTimeout(time.Second)))
+		m, e := client.NewMutex(s, "lock"), client.NewElection(s, "election")
+		mustDo(m.Lock(t.Context()))
+		mustDo(e.Campaign(t.Context(), nil))
+		end := w.outage("n1")
+		err := errors.Join(m.Unlock(context.Background()), e.Resign(context.Background()))
+		if err != nil || m.Token()+e.Token() != 0 {
+			t.Fatalf("%v; the tokens are %d and %d", err, m.Token(), e.Token())
+		}
+		end()
+		w.expectFree("lock", 30*time.Second)
+		w.expectFree("election", 30*time.Second)
+	})
+}
+
 // Close ends the release in the background. The lease then takes the key with it: at once if Close can revoke the
 // lease, and otherwise after its time to live.
 func TestCloseAfterUnlockInAnOutage(t *testing.T) {

@@ -43,9 +43,10 @@ func (m *Mutex) TryLock(ctx context.Context) error { return m.queue.enter(ctx, n
 
 // Unlock releases the lock, even if ctx has ended, so `defer m.Unlock(ctx)` is safe.
 //
-// If ctx has ended, the client's timeout (WithTimeout) is over, or the outcome of the release is unknown, Unlock tries
-// for 2 s with a context of its own. If that fails, too, it sets Token to 0, goes on in the background while the
-// session lives, and returns nil. It only ever deletes the key of the Lock that held the Mutex when Unlock was called.
+// If ctx has ended, a timeout of the client (WithTimeout or WithConnectTimeout) is over, or the outcome of the release
+// is unknown, Unlock tries for 2 s with a context of its own. If that fails, too, it sets Token to 0, goes on in the
+// background while the session lives, and returns nil. It only ever deletes the key of the Lock that held the Mutex
+// when Unlock was called.
 //
 // Errors: ErrNotLocked, that of the session if it has ended, and those of Txn. After one of Txn the lock is still
 // held, and this call releases nothing later.

@@ -105,6 +105,6 @@ func (a *falseAlarms) ask(ctx context.Context, former *silentLeader) {
 
 func (a *falseAlarms) report(leader string) {
 	a.info.calmness.noteFalseAlarm()
-	a.cfg.Logger.Info("a leader was replaced although it was alive: waiting for the whole heartbeat timeout "+
+	a.cfg.Logger.Info("a term ended although its leader was alive: waiting for the whole heartbeat timeout "+
 		"until the network has been calm for an hour", "former-leader", leader)
 }

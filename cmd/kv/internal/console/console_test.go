@@ -151,3 +151,11 @@ func TestCommandStaysTheSameAtEachWidth(t *testing.T) {
 		}
 	}
 }
+
+// A leader also notes a false alarm if it has lost its followers for a while, and then wins the election itself.
+func TestFalseAlarmIsLeftOut(t *testing.T) {
+	expect(t, "\nHello.\n", func(c *Console, log *slog.Logger) {
+		c.Greet(Paragraph{Text: "Hello."})
+		log.Info("a term ended although its leader was alive", "former-leader", "n1")
+	})
+}

@@ -52,6 +52,8 @@ func (e entry) isRoutine() bool {
 		return !e.isShutdown() // the node was removed, and ends with an error that says so
 	case e.has("available-mib"):
 		return true // too little memory is a warning
+	case e.has("former-leader"):
+		return true // only a timer has changed, and the events say who leads
 	case e.get("role") == words.Enum(kvv1.Role_ROLE_CANDIDATE):
 		return e.get("cause") == words.Enum(kvv1.Event_CAUSE_ONLY_VOTER) // the next event says that it leads
 	default:

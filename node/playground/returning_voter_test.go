@@ -66,3 +66,36 @@ func TestRefusingVoterEndsASlowRound(t *testing.T) {
 		wantPutWithin(t, c, 7*time.Second)
 	})
 }
+
+// n2 and n3 are candidates of the same term, and each of them could win with the vote of n1, whose disk hangs.
+func TestSplitVoteEndsASlowRound(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		isCut bool // n2 and n3 refuse each other only after their first requests have failed
+		limit time.Duration
+	}{
+		"linked":      {false, 5 * time.Second},
+		"after a cut": {true, 3 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				c, _ := clusterLedByN1(t, 3, slowDisk("n1", 15*time.Second))
+				cut := fault.Fault{Kind: fault.Cut, From: "n2", To: "n3"}
+				if tt.isCut {
+					must(t, c.Break(cut))
+				}
+				must(t, c.Break(fault.Fault{Kind: fault.Hold}))
+				for _, candidate := range []string{"n2", "n3"} {
+					must(t, c.Campaign(t.Context(), candidate))
+					waitEvent(t, c, candidate, "its request for votes", isKind(kvv1.Event_KIND_VOTE_REQUESTED, ""))
+				}
+				_, err := c.Release()
+				must(t, err)
+				time.Sleep(1500 * time.Millisecond)
+				c.End(cut)
+				wantPutWithin(t, c, tt.limit)
+			})
+		})
+	}
+}

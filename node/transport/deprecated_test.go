@@ -58,3 +58,24 @@ func TestTransportWithoutReplicatorCarriesRaft(t *testing.T) {
 		mustErrorIs(t, openTransport(t, cfg).AppendEntries("n2", to, appendRequest(), resp), hung)
 	})
 }
+
+// Config.Leader is optional, so a transport without it cannot tell that its leader has stepped down.
+func TestHeartbeatWithoutConfigLeader(t *testing.T) {
+	testsched.Virtual(t, func(t *testing.T) {
+		b := mustOpen(t, "n2", nil)
+		cfg := testConfig(t, "n1")
+		cfg.Log = raft.NewInmemStore()
+		cfg.Address = func(raft.ServerID) raft.ServerAddress { return b.LocalAddr() }
+		a := openTransport(t, cfg)
+		answer(t, b, func(rpc raft.RPC) (any, error) {
+			return &raft.AppendEntriesResponse{Term: 10, Success: true}, nil
+		})
+		if err := a.AppendEntries("n2", b.LocalAddr(), appendRequest(), new(raft.AppendEntriesResponse)); err != nil {
+			t.Fatal("append: ", err)
+		}
+		beat := &raft.AppendEntriesRequest{RPCHeader: appendRequest().RPCHeader, Term: 10}
+		if err := a.AppendEntries("n2", b.LocalAddr(), beat, new(raft.AppendEntriesResponse)); err != nil {
+			t.Fatal("heartbeat: ", err)
+		}
+	})
+}

@@ -37,7 +37,8 @@ func (c Condition) Cause(asked string) (cause, advice string) {
 		missing, lacking := c.missing(), c.Needed()-c.Reachable
 		which := verb(len(missing), "it", verb(lacking, "one", fmt.Sprint(lacking))+" of them")
 		advice = c.remedy(missing, lacking, which) + c.lastResort(missing) + " " + c.Reading()
-		return c.noMajority() + ": " + join(missing), advice
+		hungLeader := c.Where(func(m Member) bool { return m.Name == c.Leader && m.InContact && m.Took >= hungSync })
+		return c.noMajority() + ": " + join(append(hungLeader, missing...)), advice
 	case outlook == NoLeader && c.Held:
 		return "no leader, and messages are held", "`release` lets the election go on. " + c.Reading()
 	case len(c.Obstacles()) > 0:

@@ -19,6 +19,10 @@ import (
 // SlowSync is the time from which a disk operation is slow. Members use the same limit for Status.SlowSync.
 const SlowSync = 500 * time.Millisecond
 
+// hungSync is the time of a sync from which a leader with the default timeouts sends nothing. It then loses contact
+// with its followers, although no link is cut.
+const hungSync = 5 * time.Second
+
 // failureMemory is how long a member with the default timeouts reports that it could not connect to another one.
 const failureMemory = 5 * time.Second
 
@@ -278,6 +282,9 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 	if f.Faults.Links != nil {
 		mayBeLinked = f.Faults.Links(leader, m.Name) && (sync > 0 || f.Faults.roundTrip(leader, m.Name) > 0)
 	}
+	if f.hangs(leader) && (f.Faults.Links == nil || f.Faults.Links(leader, m.Name)) {
+		mayBeLinked = true
+	}
 	switch {
 	case f.Faults.stop(m.Name):
 		return Down, 0
@@ -314,6 +321,12 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 		return Stalled, 0
 	}
 	return None, 0
+}
+
+// hangs reports whether a recent sync of a member has lasted for hungSync.
+func (f Facts) hangs(name string) bool {
+	i := slices.IndexFunc(f.Members, func(m client.MemberStatus) bool { return m.Name == name })
+	return i >= 0 && max(f.Own[i].Value.Stalled, f.Own[i].Value.SlowSync) >= hungSync
 }
 
 // via returns Condition.Via: the status of the leader, or else of the member that has listed the others, or of any.

@@ -89,7 +89,7 @@ explore: ## interrupt joins, removals and elections at random steps, RUNS=2000 t
 # repl/internal/truth/DESIGN.md explains PLAN and TRANSCRIPTS.
 truth: RUNS = $(if $(PLAN),1,1000)
 truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what the shell says
-	$(GO) test -count 1 -timeout 0 ./repl -run '^TestTruth$$' $(if $(PLAN),-v) -runs $(RUNS) -seed $(SEED) \
+	$(GO) test -count 1 -timeout 0 ./repl -run '^TestTruth(OfSlowElections)?$$' $(if $(PLAN),-v) -runs $(RUNS) -seed $(SEED) \
 		-plan '$(PLAN)' -transcripts '$(abspath $(TRANSCRIPTS))' $(FLAGS)
 
 # It also checks that events and why tell the truth about the faults. .ci/chaos has more settings.

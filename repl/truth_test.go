@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"kv/client"
@@ -67,6 +68,27 @@ func TestTruth(t *testing.T) {
 	}
 }
 
+// TestTruthOfSlowElections guards node/consensus/rivals.go. A single split vote proves nothing, so it judges the whole
+// series. With rivals.go, there is about one failed election in twelve runs. Without it, there are more than runs.
+func TestTruthOfSlowElections(t *testing.T) {
+	if *truthRuns == 0 || *truthPlan != "" {
+		t.Skip("`make truth` runs it")
+	}
+	series, runs := newSeries(t), max(24, *truthRuns/10)
+	var failed atomic.Uint64
+	t.Cleanup(func() {
+		if allowed := runs * 4 / 10; failed.Load() > allowed {
+			t.Errorf("%d elections have failed in %d runs, want at most %d", failed.Load(), runs, allowed)
+		}
+	})
+	for i := range runs {
+		t.Run(fmt.Sprint("slow-election-", *truthSeed+i), func(t *testing.T) {
+			t.Parallel()
+			failed.Add(uint64(series.CountFailedElections(t, truth.DrawSlowElection(*truthSeed+i))))
+		})
+	}
+}
+
 // TestTruthCases plays the plans with which a judge has found a fault.
 func TestTruthCases(t *testing.T) {
 	series := newSeries(t)
@@ -94,6 +116,9 @@ func TestTruthCases(t *testing.T) {
 		"slow stop":            "# remote 3; # load; slow-disk n1 473ms; restart n1; # wait 1s",
 		"storing a term":       "# remote 5; slow-disk n5 470ms; kill n1; # wait 5s",
 		"page has an old list": "# remote 3; kill n3; add; # wait 5s; kill all; start n3; # look",
+		"hung voter":           "# remote 3; slow-disk n3 15s; # flap leader 1100ms; # put; # mend",
+		"hung leader":          "# remote 2; # load; slow-disk n1 15s; # wait 7s; # glance; # mend",
+		"deposed leader":       "# remote 3; # load; cut n2 n1 -one-way; cut n3 n1 -one-way; # put; # mend",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

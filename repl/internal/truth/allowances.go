@@ -23,6 +23,8 @@ const (
 	// measuring is by how much a measured sync or round trip may be wrong, because it is rounded and includes the
 	// time of the message itself.
 	measuring = 30 * time.Millisecond
+	// rounding replaces measuring for a disk that hangs. The shell rounds 10 s or more to a tenth of a second.
+	rounding = 60 * time.Millisecond
 	// heartbeatWait is how long a member that waits for its disk delays the answer to a heartbeat.
 	heartbeatWait = 50 * time.Millisecond
 	// settling is how long the shell gets before it must name a trouble. During a flood of changes, the news waits
@@ -40,6 +42,12 @@ func (m moment) surelyLinked(a, b string) bool {
 // heartbeat while it stores a new term. The target of a transfer does that before the test can see that term.
 func (m moment) mayBeBusy(name string) bool {
 	return m.members[name].sync > quick.sync && (m.members[name].term != m.term() || m.mayTransfer)
+}
+
+// mayFallSilent reports whether a node leads, but may send nothing because its disk hangs. It can step down only when
+// its sync has ended.
+func (m moment) mayFallSilent(name string) bool {
+	return m.members[name].leads && m.members[name].longestSync(m.at) >= stallTimeout
 }
 
 // isInFlux reports whether the link between the leader and a node has just begun or ended. The leader notices that for
@@ -98,16 +106,6 @@ func (m moment) mayLookHidden(name string) bool {
 func (m moment) keepsMessages() bool {
 	isPaused := func(name string) bool { return m.members[name].state == paused }
 	return m.isHeld() || !m.isSteady() || slices.ContainsFunc(m.names(), isPaused)
-}
-
-// lingering returns for how long a follower may still hear a leader that has stepped down. The library ends its
-// heartbeats only after its last append, and two attempts time out first if a cut loses only the answers.
-func (t timeline) lingering() time.Duration {
-	losesOneWay := func(f fault.Fault) bool { return f.Kind == fault.Cut && f.OneWay }
-	if slices.ContainsFunc(t, func(m moment) bool { return slices.ContainsFunc(m.faults, losesOneWay) }) {
-		return 10 * time.Second
-	}
-	return 0
 }
 
 // mayHearLater reports whether the leader may get an answer that a node has sent by now. A held answer arrives when it

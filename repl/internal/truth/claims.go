@@ -79,7 +79,9 @@ var claimsOnLeader = []claim{
 		func(m moment, _ said) bool { return count(m.voters, m.runs) >= m.needed() }, noticing},
 	{"there is no majority", says(`needed, so nothing can be written`, `error: no majority`, `Bring back at least`,
 		`the other voters do not answer`),
-		func(m moment, _ said) bool { return m.able(speed{time.Hour, slowest.roundTrip}) == nil }, noticing},
+		func(m moment, _ said) bool {
+			return m.withPendingSyncs().able(speed{stallTimeout, slowest.roundTrip}) == nil
+		}, noticing},
 }
 
 func (m moment) hasTerm(name string, term int) bool {
@@ -168,8 +170,11 @@ var claimsOnSpeed = []claim{
 	{"how long a sync takes", says(`WHO (has a slow disk|have slow disks): a sync takes TIME`,
 		`WHO its disk is slow: a sync takes TIME|a sync of WHO took TIME`),
 		func(m moment, s said) bool {
-			sync := m.members[s.who].sync
-			return s.isBetween(sync-measuring, sync+measuring)
+			sync, margin := m.members[s.who].sync, measuring
+			if sync >= stallTimeout {
+				margin = rounding
+			}
+			return s.isBetween(sync-margin, sync+margin)
 		}, noticing + remembering},
 	{"a disk is slow", says(`the slow disk of WHO`, `Check the disk of WHO`),
 		func(m moment, s said) bool { return m.members[s.who].sync > 0 }, noticing + remembering},

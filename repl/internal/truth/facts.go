@@ -24,7 +24,9 @@ func (m moment) leastContacts(name string) int {
 	return count(m.voters, func(voter string) bool { return m.inContact(name, voter) })
 }
 
-func (m moment) inContact(a, b string) bool { return m.surelyLinked(a, b) && !m.mayBeBusy(b) }
+func (m moment) inContact(a, b string) bool {
+	return m.surelyLinked(a, b) && !m.mayBeBusy(b) && !m.mayFallSilent(a) && !m.mayFallSilent(b)
+}
 
 // mayCommit and mustCommit bound whether the cluster can commit a write, however slowly.
 func (m moment) mayCommit() bool {
@@ -94,7 +96,8 @@ func (m moment) isSlow(name string) bool {
 
 // mayLag reports whether a node has a reason to lack entries. Held messages are none, because the node is not at fault.
 func (m moment) mayLag(name string) bool {
-	return m.isSlow(name) || !m.linked(m.leader, name) || (m.isInFlux(name) && !m.isHeld())
+	isFed := m.linked(m.leader, name) && !m.mayFallSilent(m.leader)
+	return m.isSlow(name) || !isFed || (m.isInFlux(name) && !m.isHeld())
 }
 
 // lasted returns for how long a condition has held without a break at the end of a timeline.

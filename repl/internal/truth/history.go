@@ -52,7 +52,7 @@ var memories = []memory{
 	{"when a leader was last heard", says(`its last contact with a leader was TIME ago`),
 		func(past timeline, s said) bool {
 			least := past.lasted(func(m moment) bool { return m.leader == "" && !m.keepsMessages() })
-			return s.time >= least-dating-past.lingering()
+			return s.time >= least-dating
 		}},
 	{"when a member was last heard", says(`warning NODE .*; last contact TIME ago`),
 		func(past timeline, s said) bool {

@@ -22,7 +22,7 @@ func (w *world) look() {
 	page := w.readPage()
 	answers := w.person.askAll()
 	answers[fromPrompt], answers[fromPage] = prompt, page
-	w.demandSameOutcome(answers[put], answers["why write"])
+	w.demandSameOutcome(answers[put], answers[whyWrite])
 	w.tryAtOnce(answers[put])
 	w.askAboutSlowPut(answers[put])
 	w.askForLastContact()

@@ -36,6 +36,17 @@ type member struct {
 	// usedSyncs are the times of a sync that the node may have measured last.
 	usedSyncs   []time.Duration
 	syncChanged time.Time
+	// A sync that began before the last change of the disk may take formerSync, and has ended by formerSyncEnds.
+	formerSync     time.Duration
+	formerSyncEnds time.Time
+}
+
+// longestSync returns how long a sync may take that is under way at a time.
+func (m member) longestSync(at time.Time) time.Duration {
+	if at.Before(m.formerSyncEnds) {
+		return max(m.sync, m.formerSync)
+	}
+	return m.sync
 }
 
 // moment is the truth about the cluster at one time.
@@ -98,6 +109,16 @@ func (m moment) roundTrip(a, b string) time.Duration {
 	_, there := m.path(a, b)
 	_, back := m.path(b, a)
 	return there + back
+}
+
+// withPendingSyncs returns the moment in which a healed disk is still slow until its last slow sync has surely ended.
+func (m moment) withPendingSyncs() moment {
+	m.members = maps.Clone(m.members)
+	for name, member := range m.members {
+		member.sync = member.longestSync(m.at)
+		m.members[name] = member
+	}
+	return m
 }
 
 // speed has the time of a sync and the time of a round trip.

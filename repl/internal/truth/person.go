@@ -2,6 +2,7 @@ package truth
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -47,8 +48,8 @@ const (
 	fromPage     = "page"
 )
 
-// Some lines that the person types.
-const members, why, health, put = "members", "why election", "health", "put a 1"
+// Some lines that the person types. Each put gets a new key and value.
+const members, why, whyWrite, health, put = "members", "why election", "why write", "health", "put"
 
 // statement is a text that the shell has shown.
 type statement struct {
@@ -101,6 +102,8 @@ type person struct {
 	screen  *screen
 	// lastLook is the last settled moment of which the person knows all. It is zero for none.
 	lastLook moment
+	// lastKey is the key of the last put.
+	lastKey string
 	// hasMetCluster: the shell surely knows the ID of its cluster.
 	hasMetCluster atomic.Bool
 }
@@ -155,9 +158,17 @@ func (p *person) typeUntil(line string, interrupt time.Duration) statement {
 	ctx, cancel := context.WithCancel(p.world.ctx)
 	defer cancel()
 	defer time.AfterFunc(interrupt, cancel).Stop()
-	asked := time.Now()
-	code := p.prompt.Run(ctx, line)
-	return p.world.hear(statement{source: line, text: p.screen.take(), asked: asked, succeeded: code == print.ExitOK})
+	typed, asked := line, time.Now()
+	if line == put {
+		p.lastKey = p.world.ledger.newKey()
+		typed = fmt.Sprintf("put %s %s", p.lastKey, p.lastKey)
+	}
+	code := p.prompt.Run(ctx, typed)
+	answer := p.world.hear(statement{source: line, text: p.screen.take(), asked: asked, succeeded: code == print.ExitOK})
+	if line == put || line == whyWrite {
+		p.world.noteOutcome(p.lastKey, answer)
+	}
+	return answer
 }
 
 // askAll types each command that tells about the cluster, and returns the answers by their source.
@@ -167,7 +178,7 @@ func (p *person) askAll() map[string]statement {
 		answers[line] = p.typeLine(line)
 	}
 	if !answers[put].succeeded {
-		answers["why write"] = p.typeLine("why write")
+		answers[whyWrite] = p.typeLine(whyWrite)
 	}
 	return answers
 }

@@ -16,12 +16,14 @@ import (
 //	# remote N     starts the cluster, and opens a shell like `kv repl`, which knows no injected fault
 //	# load         lets another client put once a second from now on
 //	# wait TIME    lets time pass
+//	# flap NODE T  isolates a node for the time T, while another client puts
+//	# put          demands progress
 //	# glance       asks the shell about the cluster at once
 //	# look         demands progress, lets the cluster settle, and then asks the shell
 //	# stay         demands progress, and that the leader stays
 //	# interrupt    types a put, and presses Ctrl-C if it waits
 //	# obey         follows the shell's advice until a put succeeds
-//	# mend         ends all troubles, and demands a quick put
+//	# mend         ends all troubles, demands a quick put, and compares the outcomes of all puts with the store
 //	# hide NODE…   drops the packets between the shell and these nodes, and no others
 //	# reopen       closes the shell and opens a new one
 //	# recreate N   deletes the cluster, and creates another one at its addresses
@@ -61,6 +63,19 @@ func Draw(seed uint64) Plan {
 	return append(plan, "# stay", "# look", "# obey", "# mend")
 }
 
+// DrawSlowElection returns a plan in which five members with slow disks and slow links lose their leader. Several
+// members then get a majority of pre-votes at the same time, and split the votes unless one lets its rival go first.
+func DrawSlowElection(seed uint64) Plan {
+	d := dice{Rand: rand.New(rand.NewPCG(seed, 0))}
+	plan, names := Plan{d.oneOf("# nodes 5", "# remote 5")}, []string{"n1", "n2", "n3", "n4", "n5"}
+	plan = append(plan, delayAll(names, d.duration(0.25, 0.3))...)
+	sync := d.duration(0.5, 1.5)
+	for _, name := range names {
+		plan = append(plan, "slow-disk "+name+" "+sync)
+	}
+	return append(plan, "# wait "+d.duration(1, 5), d.oneOf("kill", "pause", "isolate")+" leader", "# put")
+}
+
 // dice draws the parts of a plan.
 type dice struct {
 	*rand.Rand
@@ -79,7 +94,7 @@ func (d *dice) duration(low, high float64) string {
 // interlude returns what happens between two events.
 func (d *dice) interlude() string {
 	wait := "# wait " + d.duration(0.2, 30)
-	return d.oneOf(wait, wait, wait, wait, "# look", "# look", "# glance", "# interrupt")
+	return d.oneOf(wait, wait, wait, wait, "# look", "# look", "# glance", "# interrupt", "# put")
 }
 
 // event returns the steps of an ordinary event or of a trouble, and the step that repairs it, if any.
@@ -88,15 +103,19 @@ func (d *dice) event() (steps []string, repair string) {
 	for _, i := range d.Perm(d.nodes) {
 		names = append(names, fmt.Sprint("n", i+1))
 	}
-	switch kind := d.IntN(20); {
+	switch kind := d.IntN(23); {
 	case kind < 6:
 		return d.ordinaryEvent(names)
 	case kind < 8:
 		return d.troubleOfShell(names)
 	case kind < 15 || d.nodes == 1:
 		return d.troubleOfNodes(names)
+	case kind < 20:
+		return d.troubleOfLinks(names), "heal"
+	case kind < 22:
+		return d.shortCut(names), ""
 	}
-	return d.troubleOfLinks(names), "heal"
+	return append(d.hangingDisk(names[0]), d.shortCut(names)...), "heal"
 }
 
 func (d *dice) ordinaryEvent(names []string) (steps []string, repair string) {
@@ -132,7 +151,7 @@ func (d *dice) troubleOfShell(names []string) (steps []string, repair string) {
 
 func (d *dice) troubleOfNodes(names []string) (steps []string, repair string) {
 	one := d.oneOf(names[0], "leader")
-	switch d.IntN(7) {
+	switch d.IntN(8) {
 	case 0, 1, 2:
 		return []string{"kill " + one}, "start all"
 	case 3:
@@ -143,8 +162,24 @@ func (d *dice) troubleOfNodes(names []string) (steps []string, repair string) {
 			steps = append(steps, "slow-disk "+name+" "+d.oneOf(sync, sync, d.duration(0.3, 1.5)))
 		}
 		return steps, "heal"
+	case 5:
+		return d.hangingDisk(one), "heal"
 	}
 	return []string{"slow-disk " + one + " " + d.duration(0.2, 4)}, "heal"
+}
+
+// hangingDisk makes the syncs of a node so long that it neither leads nor votes. From 20 s on, the node would stop.
+func (d *dice) hangingDisk(node string) (steps []string) {
+	return []string{"slow-disk " + node + " " + d.duration(6, 19)}
+}
+
+// shortCut returns a cut of about a second, which ends while the members may be deciding on an election.
+func (d *dice) shortCut(names []string) (steps []string) {
+	lasts, pair := d.duration(0.5, 2), names[0]+" "+names[1]
+	if d.IntN(4) == 0 {
+		return []string{"cut " + pair + d.oneOf("", " -one-way"), "# wait " + lasts, "heal " + pair, "# put"}
+	}
+	return []string{"# flap " + d.oneOf("leader", "leader", names[1]) + " " + lasts, "# put"}
 }
 
 func (d *dice) troubleOfLinks(names []string) (steps []string) {
@@ -160,7 +195,11 @@ func (d *dice) troubleOfLinks(names []string) (steps []string) {
 	case 4:
 		return []string{"delay " + pair + " " + d.duration(0.04, 1)}
 	}
-	delay := d.duration(0.1, 0.36)
+	return delayAll(names, d.duration(0.1, 0.36))
+}
+
+// delayAll returns the steps that delay each link between some nodes.
+func delayAll(names []string, delay string) (steps []string) {
 	for i, a := range names {
 		for _, b := range names[:i] {
 			steps = append(steps, "delay "+a+" "+b+" "+delay)

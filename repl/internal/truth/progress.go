@@ -15,8 +15,12 @@ var (
 )
 
 const (
+	// promptly is how long a put may take if a majority has quick disks and links, apart from hindrances.
+	promptly = 7 * time.Second
 	// A put may take patience if the disks or the links are slow, and longPatience if both are.
 	patience, longPatience = time.Minute, 3 * time.Minute
+	// stallTimeout is after how long a sync keeps a member from leading and voting.
+	stallTimeout = 5 * time.Second
 	// tenure is how long a leader has to stay.
 	tenure = time.Minute
 	// recovery is how long a put may take after all troubles and their pending syncs have ended.
@@ -40,6 +44,34 @@ var excuses = map[string]func(m moment, majority []string) bool{
 	},
 }
 
+// hindrances are the cases in which kv's design lets one slow member delay a quick majority. Each function gets the
+// moments of a put, and returns by how much that put may be later than promptly.
+var hindrances = map[string]func(put timeline) time.Duration{
+	// A leader applies no entry before its own disk has it, and hands over during its third slow sync in a row. A
+	// leader whose sync lasts for stallTimeout falls silent instead, and is replaced.
+	"the leader has a slow disk": func(put timeline) time.Duration {
+		sync := put[0].leaderSync()
+		if sync >= stallTimeout {
+			return stallTimeout
+		}
+		return 3 * sync
+	},
+
+	// The followers choose their candidate by its log and its name, not by its disk. That member syncs its term, its
+	// vote, and up to three entries. A candidate that is slower than slowest is overtaken, so it gets no more time.
+	"a member with a slow disk wins the election": func(put timeline) (extra time.Duration) {
+		for _, m := range put {
+			if m.term() != put[0].term() {
+				extra = max(extra, 5*min(m.leaderSync(), slowest.sync))
+			}
+		}
+		return extra
+	},
+}
+
+// leaderSync returns how long a sync of the leader may take, or 0 if there is no leader.
+func (m moment) leaderSync() time.Duration { return m.members[m.leader].longestSync(m.at) }
+
 // able returns the members of all majorities that owe progress and are no slower than a limit.
 func (m moment) able(limit speed) (names []string) {
 	for majority := range m.majorities(limit) {
@@ -57,6 +89,8 @@ func (m moment) able(limit speed) (names []string) {
 // owedWithin returns the time within which a put has to succeed, or 0 if no progress is owed.
 func (m moment) owedWithin() time.Duration {
 	switch {
+	case m.withPendingSyncs().able(quick) != nil:
+		return promptly
 	case m.able(speed{slowest.sync, quick.roundTrip}) != nil, m.able(speed{quick.sync, slowest.roundTrip}) != nil:
 		return patience
 	case m.able(slowest) != nil:
@@ -65,17 +99,33 @@ func (m moment) owedWithin() time.Duration {
 	return 0
 }
 
-// demandPut raises an alarm if a put is owed and fails. It reports whether a put has succeeded.
+// demandPut raises an alarm if a put is owed, and fails or is late. It reports whether a put has succeeded.
 func (w *world) demandPut() bool {
 	limit := w.truth.now().owedWithin()
 	if limit == 0 {
 		return false
 	}
-	err := w.put(limit)
-	if err != nil && w.truth.now().owedWithin() > 0 { // a pending change of the voters may have ended the duty
-		w.log.alarm(time.Now(), "progress", "no put within %s: %v", limit, err)
+	began := time.Now()
+	err := w.put(max(limit, patience)) // so that the transcript shows how late it is
+	if limit == promptly {
+		limit += w.extraTime(w.truth.timeline().between(began, time.Now()))
+	}
+	isLate := err != nil || time.Since(began) > limit
+	if isLate && w.truth.now().owedWithin() > 0 { // a pending change of the voters may have ended the duty
+		w.log.alarm(time.Now(), "progress", "no put within %s", limit)
 	}
 	return err == nil
+}
+
+// extraTime returns the sum of the hindrances that apply to the moments of a put.
+func (w *world) extraTime(put timeline) (sum time.Duration) {
+	for name, extra := range hindrances {
+		if d := extra(put); d > 0 {
+			w.log.printf("    (%s more are allowed, because %s)", d, name)
+			sum += d
+		}
+	}
+	return sum
 }
 
 // demandStableLeader demands a put, and that a leader from an able majority then stays.
@@ -118,7 +168,7 @@ func (w *world) demandRecovery() {
 	var pending time.Duration
 	for _, m := range w.truth.timeline().between(time.Now().Add(-recovery), time.Now()) {
 		for _, member := range m.members {
-			pending = max(pending, member.sync)
+			pending = max(pending, member.longestSync(m.at))
 		}
 		for _, f := range m.faults {
 			pending = max(pending, f.Delay)

@@ -67,6 +67,9 @@ func (r *recorder) askPlayground() {
 			m := next.members[name]
 			if m.sync != syncs[name] {
 				m.usedSyncs, m.syncChanged = append(slices.Clip(m.usedSyncs), syncs[name]), time.Now()
+				if ends := time.Now().Add(m.sync); ends.After(m.formerSyncEnds) {
+					m.formerSync, m.formerSyncEnds = m.sync, ends
+				}
 			}
 			m.state, m.sync = now.state, syncs[name]
 			members[name] = m

@@ -29,6 +29,22 @@ const frozenAfter = 5 * time.Minute
 
 // Play plays one plan, and fails the test if a judge raises an alarm. It is safe for concurrent use.
 func (s *Series) Play(t *testing.T, plan Plan) {
+	s.play(t, plan, func(w *world) {
+		for _, st := range w.heard.all() {
+			judge(st, w.past, w.log, s.countMatch)
+		}
+	})
+}
+
+// CountFailedElections plays a plan that loses its leader once, and returns how many terms have ended without a
+// leader. It judges progress, but no statements. It is safe for concurrent use.
+func (s *Series) CountFailedElections(t *testing.T, plan Plan) (failed int) {
+	s.play(t, plan, func(w *world) { failed = int(w.past.last().term()) - int(w.past[0].term()) - 1 })
+	return max(failed, 0)
+}
+
+// play plays one plan, lets review read the result, and reports all alarms.
+func (s *Series) play(t *testing.T, plan Plan, review func(*world)) {
 	again := fmt.Sprintf("make truth PLAN='%s'", strings.Join(plan, "; "))
 	defer time.AfterFunc(frozenAfter, func() {
 		debug.SetTraceback("all")
@@ -40,9 +56,7 @@ func (s *Series) Play(t *testing.T, plan Plan) {
 		}
 	}()
 	w := play(t, s.Shell, plan)
-	for _, st := range w.heard.all() {
-		judge(st, w.past, w.log, s.countMatch)
-	}
+	review(w)
 	for _, alarm := range w.log.alarms {
 		t.Error(alarm)
 	}

@@ -40,6 +40,7 @@ type world struct {
 	loader   *client.Client
 	person   *person
 	heard    hearing
+	ledger   ledger
 	past     timeline // once the run has ended
 }
 
@@ -73,6 +74,12 @@ func (w *world) number(text string) int {
 	return n
 }
 
+func (w *world) duration(text string) time.Duration {
+	d, err := time.ParseDuration(text)
+	w.must(err)
+	return d
+}
+
 // take takes one step of a Plan.
 func (w *world) take(step string) {
 	comment, isComment := strings.CutPrefix(step, "# ")
@@ -85,11 +92,14 @@ func (w *world) take(step string) {
 	case "nodes", "remote":
 		w.begin(w.number(argument), word == "remote")
 	case "load":
-		w.every(time.Second, func() { _, _ = w.loader.Put(w.ctx, "load", nil) }) // it may fail during a trouble
+		w.every(time.Second, func() { _ = w.putWith(w.loader) }) // it may fail during a trouble
 	case "wait":
-		d, err := time.ParseDuration(argument)
-		w.must(err)
-		time.Sleep(d)
+		time.Sleep(w.duration(argument))
+	case "flap":
+		node, lasts, _ := strings.Cut(argument, " ")
+		w.flap(node, w.duration(lasts))
+	case "put":
+		w.demandPut()
 	case "glance":
 		w.askForQuorum()
 		w.person.askAll()
@@ -104,6 +114,9 @@ func (w *world) take(step string) {
 		w.obey()
 	case "mend":
 		w.demandRecovery()
+		if err := w.demandOutcomes(); err != nil {
+			w.log.alarm(time.Now(), "recovery", "no read after the last trouble: %v", err)
+		}
 	case "hide":
 		w.hide(w.named(argument))
 	case "reopen":
@@ -169,7 +182,7 @@ func (w *world) dial(options ...client.Option) *client.Client {
 func (w *world) put(timeout time.Duration) error {
 	c, began := w.dial(client.WithTimeout(timeout)), time.Now()
 	defer c.Close()
-	_, err := c.Put(w.ctx, "probe", nil)
+	err := w.putWith(c)
 	w.log.printf("    (an independent put took %.1f s; error: %.80v)", time.Since(began).Seconds(), err)
 	return err
 }
@@ -192,9 +205,14 @@ func (w *world) named(arguments string) []string {
 	})
 }
 
+// withLeader replaces the word "leader" in a text with the name of the leader.
+func (w *world) withLeader(text string) string {
+	return strings.Replace(text, "leader", cmp.Or(w.truth.now().leader, "n1"), 1)
+}
+
 // command runs a command that changes the playground, and reports whether it has succeeded.
 func (w *world) command(line string) bool {
-	line = strings.Replace(line, "leader", cmp.Or(w.truth.now().leader, "n1"), 1)
+	line = w.withLeader(line)
 	markChanging := func(m *member) { m.state = changing }
 	name, arguments, _ := strings.Cut(line, " ")
 	mayTransfer := slices.Contains([]string{"stop", "restart", "remove", "transfer"}, name)
@@ -222,6 +240,16 @@ func (w *world) command(line string) bool {
 	return err == nil
 }
 
+// flap isolates a node for a time, during which another client begins a put. So an isolated leader returns with an
+// entry that no other member has.
+func (w *world) flap(node string, lasts time.Duration) {
+	node = w.withLeader(node)
+	w.command("isolate " + node)
+	w.background.Go(func() { _ = w.putWith(w.loader) }) // it may fail
+	time.Sleep(lasts)
+	w.command("heal " + node)
+}
+
 // hide drops the packets between the shell and these nodes, and lets those of all other nodes pass.
 func (w *world) hide(names []string) {
 	var addresses []string
@@ -241,6 +269,7 @@ func (w *world) recreate(nodes int) {
 		w.person.leave()
 		defer w.openShell()
 	}
+	_ = w.demandOutcomes() // a cluster without a majority cannot be read, and is deleted unchecked
 	w.command("kill all")
 	w.hide(nil)
 	w.truth.change(func(next *moment) { next.replaced = true })

@@ -84,7 +84,12 @@ type etcdTarget struct{ c *clientv3.Client }
 
 // do carries out a put or a linearizable get.
 func (t etcdTarget) do(ctx context.Context, op load.Op) (missed bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, opTimeout)
+	return t.doWithin(ctx, op, opTimeout)
+}
+
+// doWithin is like do, with another timeout.
+func (t etcdTarget) doWithin(ctx context.Context, op load.Op, timeout time.Duration) (missed bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	switch op.Kind {
 	case load.Put:

@@ -6,12 +6,16 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"kv/repl/load"
 )
 
 const (
 	slowElectionGroup = "slow-election"
 	// slowProbeEvery is probeEvery for slow disks, at which more puts would only queue up.
 	slowProbeEvery = 250 * time.Millisecond
+	// slowProbeTimeout is how long each put may take. With syncs of 1.5 s, a put at a new leader needs about 6 s.
+	slowProbeTimeout = 30 * time.Second
 )
 
 // slowElection is by how much syncs are delayed when the leader is killed, and at which members.
@@ -95,7 +99,10 @@ func (e slowElection) run(ctx context.Context, cfg *config, s replicated, pair i
 	}
 	killed := time.Now()
 	s.processes()[leader].kill()
-	took, err := untilConfirmed(ctx, etcdTarget{atOthers}.do, killed, slowProbeEvery)
+	attempt := func(ctx context.Context, op load.Op) (bool, error) {
+		return etcdTarget{atOthers}.doWithin(ctx, op, slowProbeTimeout)
+	}
+	took, err := untilConfirmed(ctx, attempt, killed, slowProbeEvery)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return failoverLimit, ctx.Err()
 	}

@@ -156,10 +156,13 @@ func (w *world) demandStableLeader() {
 }
 
 // hasHigherTerm reports whether a node that the leader reaches already has a higher term, from an earlier trouble. Raft
-// demands that the leader steps down when it learns of that term, so its tenure does not count yet.
+// demands that the leader steps down when it learns of that term, so its tenure does not count yet. A node that has
+// campaigned during a cut may still be storing its term.
 func (m moment) hasHigherTerm() bool {
 	return slices.ContainsFunc(m.names(), func(name string) bool {
-		return m.linked(m.leader, name) && m.members[name].term > m.term()
+		member := m.members[name]
+		mayStoreTerm := m.at.Sub(member.relinked) < member.longestSync(m.at)
+		return m.linked(m.leader, name) && (member.term > m.term() || mayStoreTerm)
 	})
 }
 

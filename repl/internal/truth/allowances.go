@@ -39,9 +39,12 @@ func (m moment) surelyLinked(a, b string) bool {
 }
 
 // mayBeBusy reports whether a node may fail to answer another one in time, although they are linked. A node answers no
-// heartbeat while it stores a new term. The target of a transfer does that before the test can see that term.
+// heartbeat while it stores a new term or its vote, and knows no leader meanwhile. The target of a transfer does that
+// before the test can see that term.
 func (m moment) mayBeBusy(name string) bool {
-	return m.members[name].sync > quick.sync && (m.members[name].term != m.term() || m.mayTransfer)
+	member := m.members[name]
+	mayStore := member.term != m.term() || member.follows == "" || m.mayTransfer
+	return mayStore && member.longestSync(m.at) > quick.sync
 }
 
 // mayFallSilent reports whether a node leads, but may send nothing because its disk hangs. It can step down only when

@@ -51,6 +51,7 @@ func Draw(seed uint64) Plan {
 			repairs = slices.Delete(repairs, which, which+1)
 			continue
 		}
+		d.isHeld = slices.Contains(repairs, "release")
 		steps, repair := d.event()
 		plan = append(plan, steps...)
 		if repair != "" {
@@ -81,6 +82,7 @@ type dice struct {
 	*rand.Rand
 	nodes    int // how many names are in use
 	isRemote bool
+	isHeld   bool // messages are held
 }
 
 func (d *dice) oneOf(choices ...string) string { return choices[d.IntN(len(choices))] }
@@ -110,7 +112,7 @@ func (d *dice) event() (steps []string, repair string) {
 		return d.troubleOfShell(names)
 	case kind < 15 || d.nodes == 1:
 		return d.troubleOfNodes(names)
-	case kind < 20:
+	case kind < 20 || d.isHeld: // the end of a short cut would release some of the messages
 		return d.troubleOfLinks(names), "heal"
 	case kind < 22:
 		return d.shortCut(names), ""

@@ -41,11 +41,8 @@ func Wrap(text string, width, indent int) string {
 	for _, part := range unbreakable(text, width-indent) {
 		word := strings.TrimLeft(part, " ")
 		n := Width(word)
-		if used+Width(part) > width && used > 0 && (used > indent || n <= width) {
-			used = indent
-			if n <= width {
-				used = min(indent, width-n)
-			}
+		if used+Width(part) > width && used > 0 {
+			used = min(indent, max(width-n, 0))
 			b.WriteString("\n" + strings.Repeat(" ", used))
 			part = word
 		}

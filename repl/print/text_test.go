@@ -24,6 +24,7 @@ func TestWrap(t *testing.T) {
 		{"see `help get -stale`", 12, 0, "see `help\nget -stale`"},
 		{"revision 5  leader n1", 12, 0, "revision 5\nleader n1"},
 		{"at 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082", 34, 0, "at\n127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"},
+		{"g kv-0.kv-headless.produ", 21, 20, "g\nkv-0.kv-headless.produ"},
 		{"日本 語", 5, 0, "日本\n語"},
 	} {
 		if got := Wrap(c.text, c.width, c.indent); got != c.want {
@@ -49,6 +50,7 @@ func TestParagraphs(t *testing.T) {
 func FuzzWrap(f *testing.F) {
 	f.Add("node-9091 and node-9092 refuse connections; see `help recover`.", uint8(20), uint8(4))
 	f.Add("warning  kv-0.kv-headless.production.svc.cluster.local  1 2 3 4 5 6 7 8 9", uint8(50), uint8(20))
+	f.Add("g kv-0.kv-headless.produ", uint8(21), uint8(20))
 	f.Fuzz(func(t *testing.T, text string, width, indent uint8) {
 		unusual := func(r rune) bool { return r < ' ' || r > '~' }
 		if indent >= width || strings.ContainsFunc(text, unusual) {

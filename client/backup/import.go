@@ -14,6 +14,9 @@ type Record struct {
 	Value []byte
 	// Line is its place in the file, for errors; 0 in a Copy.
 	Line int
+	// OnRepeat is nil unless the last value of a key counts in the record's file, as in .properties. It is then told of
+	// each line that replaces an earlier one. All records of a file must have the same function.
+	OnRepeat func(key string, earlier, later int)
 }
 
 // fewKeys is the most keys of an import that are read one by one. For more, the range from the first to the last is
@@ -22,7 +25,7 @@ const fewKeys = 1024
 
 // NewImportPlan is NewPlan for records in any order. The plan deletes nothing. It reads all records before it asks
 // the cluster, and keeps their values. Errors: those of records and client.List, and one that names the lines of a
-// key that is empty or occurs twice.
+// key that is empty, or occurs twice without Record.OnRepeat.
 func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, error], progress func(keys uint64)) (*Plan, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -30,6 +33,7 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 	defer sorted.spool.close() // an error concerns a temporary file that was deleted already
 	p := &Plan{isImport: true, txnBytes: mostTxnBytes, spool: new(spool)}
 	keys := &p.Backup.Keys
+	var onRepeat func(key string, earlier, later int)
 	for r, err := range records {
 		switch {
 		case err != nil:
@@ -46,9 +50,15 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 			keys.To = r.Key + "\x00"
 		}
 		p.Backup.Count++
+		onRepeat = r.OnRepeat
 		sorted.add(entry{key: r.Key, value: r.Value, number: uint64(r.Line)})
 	}
-	wanted := unique(sorted.all())
+	entries := sorted.all()
+	if onRepeat != nil {
+		p.Backup.Count -= reportRepeats(entries, onRepeat)
+		entries = lastOfEach(entries)
+	}
+	wanted := unique(entries)
 	found, err := p.present(ctx, newPatient(st), wanted)
 	if err != nil {
 		return nil, err
@@ -70,6 +80,42 @@ func NewImportPlan(ctx context.Context, st Store, records iter.Seq2[Record, erro
 		p.txnBytes = mostEtcdBytes
 	}
 	return p, nil
+}
+
+// reportRepeats reports and counts the sorted entries that have the key of the entry before.
+func reportRepeats(sorted iter.Seq2[entry, error], report func(key string, earlier, later int)) (repeats uint64) {
+	var last entry
+	for e, err := range sorted {
+		if err != nil {
+			break // the next pass meets the error, too
+		}
+		if e.key == last.key {
+			report(e.key, int(last.number), int(e.number))
+			repeats++
+		}
+		last = e
+	}
+	return repeats
+}
+
+// lastOfEach yields the last one of the sorted entries with the same key.
+func lastOfEach(sorted iter.Seq2[entry, error]) iter.Seq2[entry, error] {
+	return func(yield func(entry, error) bool) {
+		var last entry
+		for e, err := range sorted {
+			if err != nil {
+				yield(entry{}, err)
+				return
+			}
+			if last.key != "" && e.key != last.key && !yield(last, nil) {
+				return
+			}
+			last = e
+		}
+		if last.key != "" {
+			yield(last, nil)
+		}
+	}
 }
 
 // unique yields sorted entries as keys, and an error for one that occurs twice.

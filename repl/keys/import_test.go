@@ -25,7 +25,7 @@ func TestImportFromPipe(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{
-		"A=1\nB=2\nA=3":                        `line 3: duplicate key "A", which is also in line 1`,
+		"key,value\nA,1\nA,3":                  `line 3: duplicate key "A", which is also in line 2`,
 		"A=1\nB='":                             "line 2: the quote is not closed",
 		`{"": 1}`:                              "line 1: the key is empty",
 		"A=1\nB=" + strings.Repeat("x", 2<<20): `key "B": the value has`,
@@ -36,4 +36,24 @@ func TestImportFromPipe(t *testing.T) {
 		}
 	}
 	must(t, s, "expect list -count == 1")
+}
+
+func TestImportTakesLastValue(t *testing.T) {
+	t.Parallel()
+	s := transcript.Start(t, table, 1)
+	for _, format := range []string{"properties", "env"} {
+		s.Env.In = strings.NewReader("a=1\nb=2\na=3\nz=4\na=5\nz=6\n")
+		code, text := run(t, s, "import - "+format+"/ -format "+format)
+		for _, want := range []string{
+			"3 keys added", "warning: line 3 sets", `/a" again, and replaces line 1`,
+			`/a" again, and replaces line 3`, `/z" again, and replaces line 4`,
+		} {
+			if code != print.ExitOK || strings.Count(text, want) != 1 {
+				t.Errorf("%s: exit code %d, want %q once in:\n%s", format, code, want, text)
+			}
+		}
+		if got := value(t, s, format+"/a") + value(t, s, format+"/b") + value(t, s, format+"/z"); got != "526" {
+			t.Errorf("%s: the values are %s", format, got)
+		}
+	}
 }

@@ -48,6 +48,8 @@ type codec struct {
 	title       string
 	read        func(s *source) error
 	readObjects func(s *source) error // with Options.KeyField
+	// lastWins: all usual readers of the format take the last value of a repeated key.
+	lastWins bool
 	// refuse says why the format cannot hold a record, or returns "".
 	refuse func(r backup.Record) string
 	// misreads names usual readers of the format that may get a record wrong, or returns "".
@@ -62,9 +64,9 @@ var codecs = map[Format]codec{
 	YAML:       {title: "YAML", read: readYAML, readObjects: readYAMLObjects, refuse: refuseNothing, write: writeYAML, nest: nestYAML},
 	CSV:        {title: "CSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter(',')},
 	TSV:        {title: "TSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter('\t')},
-	Env:        {title: ".env", read: readEnv, refuse: refuseEnv, misreads: misreadsEnv, write: writeEnv},
+	Env:        {title: ".env", read: readEnv, lastWins: true, refuse: refuseEnv, misreads: misreadsEnv, write: writeEnv},
 	TOML:       {title: "TOML", read: readTOML},
-	Properties: {title: ".properties", read: readProperties},
+	Properties: {title: ".properties", read: readProperties, lastWins: true},
 	Consul:     {title: "an export of Consul", read: readJSONLines},
 }
 

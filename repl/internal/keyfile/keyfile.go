@@ -67,6 +67,8 @@ type source struct {
 	emit func(line int, key string, value []byte) error
 	// note takes a remark about what is left out, or may be meant otherwise.
 	note func(format string, args ...any)
+	// onRepeat is backup.Record.OnRepeat.
+	onRepeat func(key string, earlier, later int)
 }
 
 var errStopped = errors.New("the caller wants no more keys")
@@ -75,7 +77,7 @@ var errStopped = errors.New("the caller wants no more keys")
 func Read(r io.Reader, o Options, note func(text string)) Records {
 	return collect(note, func(s *source) error {
 		s.Options, s.in = o, bufio.NewReaderSize(textfile.NewReader(r), headBytes)
-		err := s.read()
+		err := s.read(warnOfRepeats(note))
 		if err == nil || errors.Is(err, errStopped) {
 			return err
 		}
@@ -91,7 +93,7 @@ func collect(note func(text string), read func(s *source) error) Records {
 			if len(key)+len(value) > maxValue {
 				return errorAt(line, "the key and its value are larger than %d MiB, more than a cluster can store", maxValue>>20)
 			}
-			if !yield(backup.Record{Key: key, Value: value, Line: line}, nil) {
+			if !yield(backup.Record{Key: key, Value: value, Line: line, OnRepeat: s.onRepeat}, nil) {
 				return errStopped
 			}
 			return nil
@@ -113,7 +115,21 @@ func once(note func(text string)) func(format string, args ...any) {
 	}
 }
 
-func (s *source) read() error {
+// warnOfRepeats returns a backup.Record.OnRepeat that names the first repeated keys.
+func warnOfRepeats(note func(text string)) func(key string, earlier, later int) {
+	repeats := 0
+	return func(key string, earlier, later int) {
+		repeats++
+		switch {
+		case repeats <= mostNamed:
+			note(fmt.Sprintf("warning: line %d sets %.100q again, and replaces line %d.", later, key, earlier))
+		case repeats == mostNamed+1:
+			note("warning: more keys are repeated. The last value of each one counts.")
+		}
+	}
+}
+
+func (s *source) read(onRepeat func(key string, earlier, later int)) error {
 	head, err := s.in.Peek(headBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
@@ -134,6 +150,9 @@ func (s *source) read() error {
 		}
 	}
 	c := codecs[format]
+	if c.lastWins {
+		s.onRepeat = onRepeat
+	}
 	if other := s.namedAs(); other != nil {
 		if format == TOML { // it has sections, but values by other rules
 			return other.refusal()

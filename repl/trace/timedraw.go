@@ -27,6 +27,25 @@ var signs = []struct {
 
 // Draw implements print.Drawer.
 func (t timeline) Draw(width int) string {
+	lines := t.chart(width)
+	for _, s := range t.sentences() {
+		lines = append(lines, print.Wrap(s, widthOf(width), len("a  ")+len(clock)+2))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// DrawLeaders is Draw for the report of a failed test, which lists the faults by itself. If it is brief, it has no
+// sentences.
+func (t timeline) DrawLeaders(width int, brief bool) string {
+	t.Marks = nil
+	if brief {
+		return strings.Join(t.chart(width), "\n")
+	}
+	return t.Draw(width)
+}
+
+// chart returns the rows of the drawing, with their legend.
+func (t timeline) chart(width int) []string {
 	label := len("no leader")
 	for _, name := range t.Members {
 		if fitsBeside(name, width) {
@@ -46,11 +65,7 @@ func (t timeline) Draw(width int) string {
 	if len(t.Marks) > 0 {
 		lines = append(lines, warning(print.Pad("marks", label)+t.markRow(columns)))
 	}
-	lines = append(lines, print.Dim(print.Wrap(t.legend(), width, 0)))
-	for _, s := range t.sentences() {
-		lines = append(lines, print.Wrap(s, width, len("a  ")+len(clock)+2))
-	}
-	return strings.Join(lines, "\n")
+	return append(lines, print.Dim(print.Wrap(t.legend(), width, 0)))
 }
 
 // column returns the column of a time.

@@ -190,9 +190,15 @@ func (p *playgroundFlags) startChaos(ctx context.Context, session *script.Sessio
 
 // report says what happened to the cluster while a program failed.
 func (p *playgroundFlags) report(ctx context.Context, session *script.Session, code int) {
-	fmt.Fprintf(p.err, "\nThe program failed with exit code %d.\n\n", code)
+	fmt.Fprintf(p.err, "\nThe program failed with exit code %d.\n", code)
+	hadFaults := len(session.Env.Playground.Actions()) > 0
 	if err := repl.Report(ctx, p.err, session.Env.Playground); err != nil {
 		session.Err.Error(err, "")
 	}
-	fmt.Fprintf(p.err, "\nRepeat the random faults with -seed %d.\n", p.cfg.Seed)
+	switch {
+	case hadFaults && p.chaos:
+		fmt.Fprintf(p.err, "Repeat the random faults with -chaos -seed %d.\n", p.cfg.Seed)
+	case hadFaults:
+		fmt.Fprintf(p.err, "If a fault was random, as `drop` is, repeat it with -seed %d.\n", p.cfg.Seed)
+	}
 }

@@ -35,7 +35,19 @@ func TestRunReportsAFailure(t *testing.T) {
 	if !strings.Contains(r.err, `"n9" does not exist`) || strings.Contains(r.out, "Faults") {
 		t.Errorf("errors and the report belong on standard error; output:\n%s", r.out)
 	}
+	if strings.Count(r.err, "isolate n3") != 1 {
+		t.Errorf("the report must name a fault once:\n%s", r.err)
+	}
 	expectEmpty(t, tmp)
+}
+
+func TestRunWithoutFaultsNamesNoSeed(t *testing.T) {
+	t.Parallel()
+	r := kv(t, nil, "playground", "-nodes", "1", "-run", "exit 42")
+	r.expect(t, 42, "There were no faults.")
+	if strings.Contains(r.err, "-seed") {
+		t.Errorf("the report is:\n%s", r.err)
+	}
 }
 
 // The child holds the output open, so the test waits for its end.

@@ -27,7 +27,7 @@ func TestRunUsesCmd(t *testing.T) {
 	tmp := t.TempDir()
 	const line = `kv put "a b" 1 && kv get "a b" && kv nodes && echo %ETCD_ENDPOINTS% && exit 42`
 	r := kv(t, []string{"TMP=" + tmp, lifeline + "="}, "playground", "-nodes", "1", "-seed", "7", "-run", line)
-	r.expect(t, 42, "\n1\n", "running", "http://127.0.0.1:", "exit code 42", "Timeline:", "-seed 7")
+	r.expect(t, 42, "\n1\n", "running", "http://127.0.0.1:", "exit code 42", "Timeline:", "no faults")
 	expectNoFiles(t, tmp)
 }
 

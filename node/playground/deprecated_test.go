@@ -41,6 +41,9 @@ func TestDeprecatedFaults(t *testing.T) {
 		}
 
 		c.Mark("tea")
+		if actions := c.Actions(); actions[len(actions)-1].Text != "tea" {
+			t.Errorf("the last action is %v", actions[len(actions)-1])
+		}
 		c.MarkFault("storm")
 		c.MarkHealed("storm")
 		kv, err := client.Dial(c.Addresses(), client.WithDialOptions(testsched.DialOption(t)))

@@ -72,7 +72,11 @@ func (r *records) act(at time.Time, action kvv1.Event_Action, node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.add(at, &kvv1.Event{Kind: kvv1.Event_KIND_ACTION, Action: action, Peer: node})
-	r.remember(at, strings.ToLower(strings.TrimPrefix(action.String(), "ACTION_"))+" "+node)
+	text := node // that of Mark
+	if action != kvv1.Event_ACTION_UNSPECIFIED {
+		text = strings.ToLower(strings.TrimPrefix(action.String(), "ACTION_")) + " " + node
+	}
+	r.remember(at, text)
 }
 
 // update records which faults have ended and begun.

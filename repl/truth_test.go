@@ -119,6 +119,8 @@ func TestTruthCases(t *testing.T) {
 		"hung voter":           "# remote 3; slow-disk n3 15s; # flap leader 1100ms; # put; # mend",
 		"hung leader":          "# remote 2; # load; slow-disk n1 15s; # wait 7s; # glance; # mend",
 		"deposed leader":       "# remote 3; # load; cut n2 n1 -one-way; cut n3 n1 -one-way; # put; # mend",
+		"one of two stops":     "# remote 2; kill leader; # wait 1.865s; start all; # look; stop leader; # glance",
+		"far leader":           "# remote 3; delay n1 n2 300ms; delay n1 n3 300ms; # look",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

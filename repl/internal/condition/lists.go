@@ -82,8 +82,12 @@ func withoutView(list client.Membership) client.Membership {
 	return list
 }
 
+// lastWords is how long a leader may still hear from a member that has stopped answering this client. A member that
+// stops closes its client port first, its last answers take time to arrive, and LastContact is rounded down.
+const lastWords = 50 * time.Millisecond
+
 // HeardSince reports whether the leader has heard from a member since a time, according to a list that was asked for at
 // listedAt. If it has not, a member that has been silent since then is Facts.Unconfirmed.
 func HeardSince(m client.MemberStatus, listedAt, since time.Time) bool {
-	return !listedAt.Add(-m.LastContact).Before(since)
+	return !listedAt.Add(-m.LastContact).Before(since.Add(lastWords))
 }

@@ -121,6 +121,11 @@ func everyCall() map[string]call {
 			}
 			return drain(pages)
 		}},
+		"Client.LimitOutage": {do: func(ctx ctx, p *program) error {
+			ctx, stop := p.LimitOutage(ctx, time.Second)
+			defer stop()
+			return errorOf(p.Members(ctx))
+		}},
 		"Client.NewSession": {releases: true, do: func(ctx ctx, p *program) error {
 			s, err := p.NewSession(ctx, time.Hour)
 			if err != nil {

@@ -106,6 +106,17 @@ func ExampleClient_CheckPeers() {
 	// Output: 0 peers, 0 other nodes
 }
 
+// A transfer of leadership may take 15 s. This one ends after 2 s if the cluster has no majority.
+func ExampleClient_LimitOutage() {
+	c, ctx, done := exampleClient()
+	defer done()
+	ctx, stop := c.LimitOutage(ctx, 2*time.Second)
+	defer stop()
+	if _, err := c.TransferLeadership(ctx, ""); err != nil {
+		log.Fatal(err)
+	}
+}
+
 // Does n1 reach the ports of n2 and n3?
 func ExampleClient_CheckLinks() {
 	c, ctx, done := exampleClient()

@@ -69,6 +69,7 @@ func New(cfg Config) *script.Session {
 	}
 	s := script.New(env, table, printer(cfg, cfg.Out), printer(cfg, cfg.Err))
 	s.Check = checkOnEtcd
+	command.Of[outageLimit](env.State)
 	return s
 }
 

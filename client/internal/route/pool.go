@@ -187,6 +187,8 @@ func (p *pool) race(ctx context.Context, end time.Time, addresses []string) stri
 // Connect waits until the connection to an address is open or has failed, or the time of a request is over. A short
 // timeout of the next request then need not cover the lookup and the handshake.
 func (r *Router) Connect(ctx context.Context, address string) {
+	ctx, ended := r.untilCutoff(ctx, new(request))
+	defer ended(kverr.ErrUnreachable) // an open connection is not yet an answer
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, r.cfg.Timeout)

@@ -110,13 +110,15 @@ func Invoke[M any](ctx context.Context, r *Router, o Options, method string, req
 }
 
 // Ask sends a unary request to one address, once. The answer is from the member's own state.
-func (r *Router) Ask(ctx context.Context, address, method string, req proto.Message, resp Response) error {
+func (r *Router) Ask(ctx context.Context, address, method string, req proto.Message, resp Response) (err error) {
 	q := request{Options: Options{At: address, Local: true}, method: method, end: time.Now().Add(r.cfg.Timeout)}
 	q.send = func(ctx context.Context, c *conn) (answer, error) { return resp, c.invoke(ctx, method, req, resp) }
 	if end, ok := ctx.Deadline(); ok {
 		q.end = end
 	}
 	defer r.beginWait(ctx, "")(nil) // the caller asks several addresses, so the failure of one says little
+	ctx, asked := r.untilCutoff(ctx, &q)
+	defer func() { asked(err) }()
 	ended, _ := r.attempt(ctx, address, &q, 0)
 	if e := r.conclude(ctx, &q, ended); e != nil {
 		return e
@@ -144,6 +146,8 @@ func (c *conn) invoke(ctx context.Context, method string, req proto.Message, res
 func (r *Router) run(ctx context.Context, q *request) (err error) {
 	waited := r.beginWait(ctx, q.At)
 	defer func() { waited(err) }()
+	ctx, ended := r.untilCutoff(ctx, q)
+	defer func() { ended(err) }()
 	q.sessions = r.sessions.Load()
 	if q.Attempt == 0 {
 		q.end = time.Now().Add(max(q.Timeout, r.cfg.Timeout))

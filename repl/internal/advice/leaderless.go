@@ -69,15 +69,20 @@ func adviseStart(p *playground.Cluster, err error) error {
 	return kverr.Advise(err, advice)
 }
 
-// quorumWait bounds the time by which the count of the voters delays an error.
-const quorumWait = 1500 * time.Millisecond
+// quorumWait bounds the time by which the count of the voters delays an error. With -timeout, the bound is
+// lateQuorumWait, because the command has used up its time.
+const quorumWait, lateQuorumWait = 1500 * time.Millisecond, 200 * time.Millisecond
 
 // condition returns the condition of the cluster, as far as it can be found out within quorumWait.
 func (l *Line) condition() condition.Condition {
 	if l.Env.Client == nil {
 		return condition.Condition{}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), quorumWait)
+	wait := quorumWait
+	if _, isGiven := l.Env.Client.Timeout(); isGiven {
+		wait = lateQuorumWait
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
 	c, _ := condition.In(l.Env).Glance(ctx, l.Env) // the condition says if no member answers
 	return c

@@ -34,6 +34,8 @@ type view struct {
 
 	// Only `health` sets what follows.
 
+	// shortCommitWait is how long the write was awaited, if -timeout has ended it before commitWait; otherwise 0.
+	shortCommitWait time.Duration
 	// peers is what the members that answer have found at the addresses of their -peers.
 	peers []command.Answer[*kvv1.PeerCheck]
 	// links are the calls that the members have tried to each other.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/condition"
 	"kv/repl/internal/links"
@@ -35,7 +36,9 @@ var health = &command.Command{
 		if errors.Is(err, client.ErrClusterMismatch) || condition.IsUnready(err) { // further requests would fail, too
 			return nil, noList(ctx, env, err)
 		}
+		began := time.Now()
 		took, failed := commit(ctx, env)
+		waited := time.Since(began)
 		if env.Client.IsEtcd(ctx) {
 			return etcdHealth(ctx, env)
 		}
@@ -44,6 +47,9 @@ var health = &command.Command{
 			return nil, err // says nothing about the cluster
 		} else if err != nil {
 			return nil, noList(ctx, env, err)
+		}
+		if waited < commitWait && errors.Is(failed, context.DeadlineExceeded) {
+			v.shortCommitWait = waited.Round(100 * time.Millisecond)
 		}
 		v.peers = v.checkPeers(ctx, env.Client)
 		endWait := waiting.For(ctx, "until each follower has stored an entry")
@@ -56,7 +62,10 @@ var health = &command.Command{
 		v.faults, v.forPerson = condition.FaultsOf(env.Playground), env.Screen && waiting.Attended(ctx)
 		condition.Said(env, v.condition())
 		v.notRenewed = env.Client.Renew(ctx)
-		v.links = v.checkLinks(ctx, env.Client)
+		v.links = v.checkLinks(ctx, env)
+		if ctx.Err() != nil { // the checks that were cut short have found nothing, which would look like health
+			return nil, kverr.From(ctx.Err())
+		}
 		v.credentials = env.Client.SavedCredentials()
 		findings := judge(v, took, failed)
 		switch {
@@ -76,7 +85,12 @@ var health = &command.Command{
 const commitWait = 2 * time.Second
 
 // unconfirmed is all that a failed write of `health` proves by itself.
-var unconfirmed = fmt.Sprintf("no write was confirmed within %d s", commitWait/time.Second)
+func (v view) unconfirmed() string { return "no write was confirmed within " + v.commitTime() }
+
+// commitTime says how long `health` has waited for its write.
+func (v view) commitTime() string {
+	return fmt.Sprintf("%g s", cmp.Or(v.shortCommitWait, commitWait).Seconds())
+}
 
 // verdictOnWrites is the verdict after the write of `health` has failed. A slow cluster may still accept writes, and so
 // may one of which this client reaches only a part.
@@ -85,7 +99,7 @@ func (v view) verdictOnWrites() string {
 	if c.Outlook() <= condition.NoLeader && !c.MayHideLeader() && !c.IsLeaderAlone() {
 		return "The cluster does not accept writes."
 	}
-	return fmt.Sprintf("No write was confirmed within %d s.", commitWait/time.Second)
+	return "No write was confirmed within " + v.commitTime() + "."
 }
 
 // commit lets a majority write an entry to disk, which changes nothing, and returns how long that took. It leaves
@@ -172,9 +186,9 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 	isLate := errors.Is(failed, client.ErrTimeout) || (isRefused && c.Outlook() > condition.NoLeader)
 	switch detail := fmt.Sprintf("a write took %v", print.Duration(took)); {
 	case isLate && !v.blocked(), isRefused && c.MayHideLeader():
-		return finding{bad, "writes", unconfirmed, v.unlessHeld(v.delay())}
+		return finding{bad, "writes", v.unconfirmed(), v.unlessHeld(v.delay())}
 	case failed != nil && v.blocked() && v.mayBeSlow():
-		return finding{bad, "writes", unconfirmed, strings.Join(c.Consequence(), " ")}
+		return finding{bad, "writes", v.unconfirmed(), strings.Join(c.Consequence(), " ")}
 	case isRefused && c.Leader == "":
 		return finding{bad, "writes", "refused, since there is no leader", ""}
 	case isRefused && !v.blocked():

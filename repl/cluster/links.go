@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/proto/words"
+	"kv/repl/command"
 	"kv/repl/internal/condition"
 	"kv/repl/internal/links"
 	"kv/repl/print"
@@ -20,18 +21,40 @@ import (
 const slowLink = time.Second
 
 // checkLinks has the members that answer try each member that is known to run.
-func (v view) checkLinks(ctx context.Context, c *client.Client) links.Links {
-	var callers, receivers []string
+func (v view) checkLinks(ctx context.Context, env *command.Env) links.Links {
+	answering, running := v.linkEnds()
+	return links.Check(ctx, env, answering, running)
+}
+
+// linkEnds returns the members that answer this client, and all that are known to run.
+func (v view) linkEnds() (answering, running []string) {
 	for i, own := range v.own {
 		answers := own.Err == nil && own.Value.Role != client.RoleWaiting
 		if answers {
-			callers = append(callers, v.Members[i].Name)
+			answering = append(answering, v.Members[i].Name)
 		}
 		if answers || (own.Err != nil && v.reaches(i)) {
-			receivers = append(receivers, v.Members[i].Name)
+			running = append(running, v.Members[i].Name)
 		}
 	}
-	return links.Check(ctx, c, callers, receivers)
+	return answering, running
+}
+
+// judgeUnchecked returns a finding if members that run have not tried each other. That is no warning, because it is
+// ordinary for a member that this client reaches only through others, and for one with an older release.
+func (v view) judgeUnchecked() []finding {
+	_, running := v.linkEnds()
+	var unchecked []string
+	for _, from := range running {
+		if slices.ContainsFunc(running, func(to string) bool { return to != from && !v.links.Tried(from, to) }) {
+			unchecked = append(unchecked, from)
+		}
+	}
+	if len(unchecked) == 0 {
+		return nil
+	}
+	detail := "the links from " + words.List(unchecked) + " to the other members were not checked"
+	return []finding{{ok, "links", print.Visible(detail), ""}}
 }
 
 // judgeLinks returns a warning for each port that members do not reach, and for each link that is too slow.
@@ -60,7 +83,7 @@ func (v view) judgeLinks() (found []finding) {
 		}
 		found = append(found, f)
 	}
-	return slices.Concat(v.judgeLoopback(), found, v.judgeSlowLinks())
+	return slices.Concat(v.judgeLoopback(), found, v.judgeSlowLinks(), v.judgeFarLeader(), v.judgeUnchecked())
 }
 
 // failedPort is a port of a member, and the way in which calls to it fail.
@@ -103,6 +126,34 @@ func (v view) judgeSlowLinks() (found []finding) {
 		}
 	}
 	return found
+}
+
+// nearLink is the round trip below which a link is not slow. Leaders use the same limit for SlowRoundTrip.
+const nearLink = 250 * time.Millisecond
+
+// judgeFarLeader returns a warning if writes wait for slow links of the leader, while another voter has fast links to a
+// majority. Raft keeps such a leader, because its heartbeats still arrive in time.
+func (v view) judgeFarLeader() []finding {
+	c := v.condition()
+	isBehindSlowLink := func(m condition.Member) bool { return m.Trouble == condition.SlowLink }
+	if c.Outlook() != condition.Writable || c.Held || !slices.ContainsFunc(c.Delaying(), isBehindSlowLink) {
+		return nil
+	}
+	sound := condition.Names(c.Where(func(m condition.Member) bool {
+		return m.Voter && m.InContact && !m.Idle && (m.Trouble == condition.None || isBehindSlowLink(m))
+	}))
+	isFar := func(l links.Link) bool { return l.RoundTrip() >= nearLink }
+	areNear := condition.Links(func(a, b string) bool {
+		return v.links.Work(a, b) && !slices.ContainsFunc(v.links.Between(a, b), isFar)
+	})
+	for _, name := range sound {
+		if name != c.Leader && len(areNear.ReachedBy(name, sound)) >= c.Needed() {
+			detail := fmt.Sprintf("the leader %s is far from a majority, but %s is near one", c.Leader, name)
+			advice := fmt.Sprintf("`transfer %s` makes writes faster.", name)
+			return []finding{{warning, "links", print.Visible(detail), print.Visible(advice)}}
+		}
+	}
+	return nil
 }
 
 // mayBeLinked reports whether nothing is known to be wrong with the link between two members.

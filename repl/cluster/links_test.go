@@ -4,11 +4,13 @@ import (
 	"context"
 	"net"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	"kv/client"
 	"kv/node"
 	"kv/node/testsched"
 	"kv/proto/dial"
@@ -58,6 +60,7 @@ func TestHealthTriesLinks(t *testing.T) {
 				s := startThree(t)
 				outputOf(t, s, faults)
 				s.Env.Playground = nil // the shell knows no injected fault
+				giveTimeout(t, s, 10*time.Second)
 				began := time.Now()
 				out := outputOf(t, s, "health")
 				took := time.Since(began)
@@ -67,6 +70,138 @@ func TestHealthTriesLinks(t *testing.T) {
 			})
 		})
 	}
+}
+
+// giveTimeout does what -timeout does.
+func giveTimeout(t *testing.T, s *script.Session, timeout time.Duration) {
+	s.Env.Client = s.Env.Client.Clone(client.WithTimeout(timeout))
+	t.Cleanup(func() { s.Env.Client.Close() })
+}
+
+// startWithSilentLink returns a shell that does not know that the followers n2 and n3 are cut apart.
+func startWithSilentLink(t *testing.T) *script.Session {
+	s := startThree(t)
+	outputOf(t, s, "cut n2 n3")
+	s.Env.Playground = nil
+	return s
+}
+
+func TestCheckOfLinksEndsInTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		timeout, within time.Duration
+		want            string
+	}{
+		"-timeout 1s": {time.Second, time.Second, "no answer within 0.8 s; in so short a time, kv cannot tell"},
+		"no -timeout": {0, 2 * time.Second, "no answer within 1.8 s; in so short a time, kv cannot tell"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) {
+				s := startWithSilentLink(t)
+				giveTimeout(t, s, c.timeout)
+				began := time.Now()
+				out := outputOf(t, s, "health")
+				if took := time.Since(began); !strings.Contains(out, c.want) || took > c.within {
+					t.Errorf("want %q within %v, got after %v:\n%s", c.want, c.within, took, out)
+				}
+			})
+		})
+	}
+}
+
+func TestInterruptedHealthReportsNothing(t *testing.T) {
+	testsched.Virtual(t, func(t *testing.T) {
+		s := startWithSilentLink(t)
+		var out strings.Builder
+		s.Out.Out = &out
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		if code, _ := s.Run(ctx, "health"); code != print.ExitFailed || out.Len() > 0 {
+			t.Errorf("exit code %d, and this report:\n%s", code, &out)
+		}
+	})
+}
+
+func TestHealthSaysThatLinksWereNotChecked(t *testing.T) {
+	testsched.Virtual(t, func(t *testing.T) {
+		s := startWithSilentLink(t)
+		var others sync.WaitGroup
+		defer others.Wait()
+		for range 4 { // as many as a member serves at a time
+			others.Go(func() { _, _ = s.Env.Client.CheckLinks(t.Context(), "n2", []string{"n3"}) })
+			others.Go(func() { _, _ = s.Env.Client.CheckLinks(t.Context(), "n3", []string{"n2"}) })
+		}
+		time.Sleep(100 * time.Millisecond)
+		const want = "ok       links      the links from n2 and n3 to the other members were not checked"
+		if out := outputOf(t, s, "health"); !strings.Contains(out, want) {
+			t.Errorf("want %q, got:\n%s", want, out)
+		}
+	})
+}
+
+func TestHealthAdvisesTransferFromFarLeader(t *testing.T) {
+	const far = "delay n1 n2 300ms; delay n1 n3 300ms"
+	for faults, want := range map[string]bool{
+		far:                          true,
+		far + "; delay n2 n3 300ms":  false,
+		far + "; cut n2 n3":          false,
+		far + "; slow-disk n3 700ms": false,
+		"delay n1 n2 300ms":          false,
+	} {
+		t.Run(faults, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				s := startThree(t)
+				outputOf(t, s, faults)
+				time.Sleep(5 * time.Second) // the leader measures its links
+				s.Env.Playground = nil
+				out := output(t, s, "health")
+				if strings.Contains(out, "`transfer n2`") != want {
+					t.Fatalf("want advice: %v, got:\n%s", want, out)
+				}
+				if !want {
+					return
+				}
+				outputOf(t, s, "transfer n2")
+				time.Sleep(5 * time.Second)
+				out = outputOf(t, s, "health")
+				if strings.Contains(out, "transfer") || !strings.Contains(out, "ok       writes") {
+					t.Errorf("after the transfer:\n%s", out)
+				}
+			})
+		})
+	}
+}
+
+// bridge is the network of a container. The Raft ports of all containers are at 10.0.0.1. Once it is closed, the
+// container's loopback is its own.
+type bridge struct {
+	dial.Network
+	closed *atomic.Bool
+}
+
+func (b bridge) Dial(ctx context.Context, address string) (net.Conn, error) {
+	port, isRaft := strings.CutPrefix(address, "10.0.0.1:")
+	switch {
+	case isRaft:
+		return b.Network.Dial(ctx, "127.0.0.1:"+port)
+	case b.closed.Load():
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	return b.Network.Dial(ctx, address)
+}
+
+func TestPublishedClientPortsAreNotTried(t *testing.T) {
+	testsched.Virtual(t, func(t *testing.T) {
+		var closed atomic.Bool
+		c := startSecured(t, 3, func(cfg *node.Config) {
+			cfg.AdvertiseRaft, cfg.Network = "10.0.0.1", bridge{cfg.Network, &closed}
+		})
+		closed.Store(true)
+		out := outputOf(t, c.admin, "health")
+		if strings.Contains(out, "links") || !strings.Contains(out, "1 more failure tolerated") {
+			t.Errorf("health says:\n%s", out)
+		}
+	})
 }
 
 func TestLinksAreNotTriedWhileMessagesAreHeld(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	"kv/repl/internal/condition"
@@ -31,14 +30,15 @@ type measures struct {
 
 // readMeasuredRecord reads the record of all members. If enough voters answer to elect a leader, but they have none,
 // the record also has their measures.
-func readMeasuredRecord(ctx context.Context, c *client.Client) (record, error) {
+func readMeasuredRecord(ctx context.Context, env *command.Env) (record, error) {
+	c := env.Client
 	r, err := readRecord(ctx, c, "", 0)
 	_, leader := historyOf(r).lastLeaders()
 	voters := r.answeringVoters()
 	if err != nil || leader.Term != 0 || len(voters) <= r.voters/2 {
 		return r, err
 	}
-	m := measures{links: links.Check(ctx, c, voters, voters), syncs: make(map[string]time.Duration)}
+	m := measures{links: links.Check(ctx, env, voters, voters), syncs: make(map[string]time.Duration)}
 	for _, a := range command.AskMembers(ctx, voters, c.Status) {
 		m.syncs[a.Member] = max(a.Value.SlowSync, a.Value.Stalled)
 	}

@@ -47,7 +47,7 @@ func allAnswer(c condition.Condition) string { return c.Leader + " leads, and al
 // links. All is well only if each link has worked. Links stay unknown after Ctrl-C, and at members before 0.8.0.
 func describeLinks(ctx context.Context, env *command.Env, c condition.Condition) string {
 	names := condition.Names(c.Members)
-	tried := links.Check(ctx, env.Client, names, names)
+	tried := links.Check(ctx, env, names, names)
 	switch {
 	case slices.ContainsFunc(tried, links.Link.Failed):
 		return c.Leader + " leads, but not all members reach each other. `health` names the links."

@@ -60,7 +60,7 @@ func TestAnswersInTrouble(t *testing.T) {
 
 // whyForPerson returns the answer of `why` as a person sees it.
 func whyForPerson(t *testing.T, env *command.Env) string {
-	env.Screen = true
+	env.Screen, env.Typed = true, true
 	ctx, line := waiting.Begin(t.Context(), env, &print.Printer{Out: new(strings.Builder)}, 0)
 	defer line.End()
 	commands := table[1].Commands

@@ -39,7 +39,7 @@ var why = &command.Command{
 			return nil, command.NotFound("no write of this session has failed")
 		}
 		began, present := time.Now(), presentCondition(ctx, env)
-		r, err := readMeasuredRecord(ctx, env.Client)
+		r, err := readMeasuredRecord(ctx, env)
 		now := <-present
 		if len(r.measures.links) > 0 && time.Since(began) > lateNews { // an election may have ended meanwhile
 			now = <-presentCondition(ctx, env)

@@ -25,7 +25,7 @@ func (c *Conn) Reach(ctx context.Context, member *kvv1.Member) error {
 	switch {
 	case problem != nil:
 		return errors.New(problem.Text)
-	case failure.Is(kverr.ErrTimeout):
+	case failure.Is(kverr.ErrTimeout), ctx.Err() != nil:
 		return linkcheck.NoAnswer(linkcheck.ConnectWait)
 	case failure.Is(kverr.ErrLostConnection):
 		return errors.New("the connection was closed")

@@ -8,13 +8,18 @@ import (
 	"sync"
 	"time"
 
-	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/repl/command"
+	"kv/repl/internal/question"
 	"kv/repl/internal/waiting"
 )
 
-// checkWait is a little more than a member may take to try its links.
-const checkWait = 10 * time.Second
+const (
+	// checkWait is a little more than a member may take to try its links.
+	checkWait = 10 * time.Second
+	// scriptWait is the time for the check in a script without -timeout. A monitor may give up after a few seconds.
+	scriptWait = 2 * time.Second
+)
 
 // Link is the result of a call from one member to a port of another member.
 type Link struct {
@@ -33,15 +38,15 @@ type Links []Link
 
 // Check asks each of the callers to try the ports of the receivers. It takes seconds if a port is silent, so members
 // that may be dead or frozen should be left out.
-func Check(ctx context.Context, c *client.Client, callers, receivers []string) Links {
+func Check(ctx context.Context, env *command.Env, callers, receivers []string) Links {
 	defer waiting.For(ctx, "until the members have tried to reach each other")()
-	ctx, cancel := context.WithTimeout(waiting.Off(ctx), checkWait)
+	ctx, cancel := context.WithTimeout(waiting.Off(ctx), timeFor(env))
 	defer cancel()
 	found := make([]Links, len(callers))
 	var calls sync.WaitGroup
 	for i, caller := range callers {
 		calls.Go(func() {
-			checks, _ := c.CheckLinks(ctx, caller, receivers) // after an error, the caller's links are unknown
+			checks, _ := env.Client.CheckLinks(ctx, caller, receivers) // after an error, its links are unknown
 			for _, check := range checks {
 				found[i] = append(found[i], Link{caller, check})
 			}
@@ -49,6 +54,22 @@ func Check(ctx context.Context, c *client.Client, callers, receivers []string) L
 	}
 	calls.Wait()
 	return slices.Concat(found...)
+}
+
+// timeFor returns how long a check may take in a command.
+func timeFor(env *command.Env) time.Duration {
+	switch timeout, isGiven := env.Client.Timeout(); {
+	case isGiven:
+		return min(timeout, checkWait)
+	case question.IsAsked(env):
+		return checkWait
+	}
+	return scriptWait
+}
+
+// Tried reports whether a member has tried the Raft port of another one.
+func (all Links) Tried(from, to string) bool {
+	return slices.ContainsFunc(all.Between(from, to), func(l Link) bool { return l.From == from })
 }
 
 // Between returns the calls of two members to each other's Raft ports.

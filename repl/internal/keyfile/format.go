@@ -43,13 +43,14 @@ func (f Format) Writable() bool { return codecs[f].write != nil }
 // Nestable reports whether WriteNested writes the format.
 func (f Format) Nestable() bool { return codecs[f].nest != nil }
 
+// takesLastValue reports whether all usual readers of the format take the last value of a repeated key.
+func (f Format) takesLastValue() bool { return f == Env || f == Properties }
+
 // codec reads and writes a format. A function is nil if the format has no such use.
 type codec struct {
 	title       string
 	read        func(s *source) error
 	readObjects func(s *source) error // with Options.KeyField
-	// lastWins: all usual readers of the format take the last value of a repeated key.
-	lastWins bool
 	// refuse says why the format cannot hold a record, or returns "".
 	refuse func(r backup.Record) string
 	// misreads names usual readers of the format that may get a record wrong, or returns "".
@@ -64,9 +65,9 @@ var codecs = map[Format]codec{
 	YAML:       {title: "YAML", read: readYAML, readObjects: readYAMLObjects, refuse: refuseNothing, write: writeYAML, nest: nestYAML},
 	CSV:        {title: "CSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter(',')},
 	TSV:        {title: "TSV", read: readCSV, readObjects: readCSVObjects, refuse: refuseNothing, write: csvWriter('\t')},
-	Env:        {title: ".env", read: readEnv, lastWins: true, refuse: refuseEnv, misreads: misreadsEnv, write: writeEnv},
+	Env:        {title: ".env", read: readEnv, refuse: refuseEnv, misreads: misreadsEnv, write: writeEnv},
 	TOML:       {title: "TOML", read: readTOML},
-	Properties: {title: ".properties", read: readProperties, lastWins: true},
+	Properties: {title: ".properties", read: readProperties},
 	Consul:     {title: "an export of Consul", read: readJSONLines},
 }
 

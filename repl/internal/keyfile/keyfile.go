@@ -150,7 +150,7 @@ func (s *source) read(onRepeat func(key string, earlier, later int)) error {
 		}
 	}
 	c := codecs[format]
-	if c.lastWins {
+	if format.takesLastValue() {
 		s.onRepeat = onRepeat
 	}
 	if other := s.namedAs(); other != nil {

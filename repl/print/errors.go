@@ -228,6 +228,9 @@ func (p *Printer) Error(err error, place string) int {
 		_ = p.object(reportOf(f, place), encoder{}, "\n") // standard error is the last place that could report it
 		return f.ExitCode
 	}
+	if p.Reword != nil && !errors.As(err, new(interface{ ShowsValue() })) {
+		f.Error, f.Advice = p.Reword(f.Error), p.Reword(f.Advice)
+	}
 	lines := []string{color.RedString("error: ") + Visible(f.Error)}
 	if errors.As(err, new(*command.VerdictError)) {
 		lines = []string{color.RedString("%s", Visible(f.Error))} // an answer, not a failure

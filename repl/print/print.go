@@ -109,6 +109,9 @@ type Printer struct {
 	Size func() (columns, rows int)
 	// Hex shows keys and values in hexadecimal.
 	Hex bool
+	// Reword changes the commands that an error or a hint suggests, as for a person who starts kv with `go run`; nil
+	// changes nothing. It never gets keys and values that are printed as answers.
+	Reword func(message string) string
 }
 
 var colors = regexp.MustCompile("\x1b\\[[0-9;]*m")

@@ -64,13 +64,41 @@ func TestLessonAfterArrange(t *testing.T) {
 	})
 }
 
-// TestArrangeIsADetour: a student who replaces the cluster in a lesson is told so, and finds back.
+// TestArrangeEndsALesson: the prompt and the page do not show a lesson beside a cluster that it knows nothing of.
+func TestArrangeEndsALesson(t *testing.T) {
+	asPerson(t, func(s *student) {
+		s.types("learn 1.2; put mine 1")
+		s.answers(false)
+		s.tries("arrange n1=1,2 n2=2")
+		s.types("arrange n1=1 n2=1")
+		if ProgressOf(s.session.Env.State) == nil {
+			s.t.Fatal("an `arrange` that has failed or was declined has ended the lesson")
+		}
+		s.types("arrange -y n1=1 n2=1")
+		s.awaits("The lesson has ended")
+		if p := ProgressOf(s.session.Env.State); p != nil || !s.isArranged() {
+			s.t.Errorf("%+v", p)
+		}
+		s.types("learn " + lessonFile(s.t.(*testing.T), "short.kv", "# Mine\n## Look.\nleader\n") + "; leader")
+		s.types("arrange n1=1")
+		if p := ProgressOf(s.session.Env.State); p != nil {
+			s.t.Errorf("the finished lesson stays: %+v", p)
+		}
+		s.inScript()
+		s.types("learn 1.2; arrange n1=1")
+		if ProgressOf(s.session.Env.State) == nil {
+			s.t.Error("`arrange` has ended the lesson of a script")
+		}
+	})
+}
+
+// TestArrangeIsADetour: a student who replaces the cluster in a lesson that uses `arrange` is told so, and finds back.
 func TestArrangeIsADetour(t *testing.T) {
 	asPerson(t, func(s *student) {
-		s.types("learn 1.2; arrange n1=1 n2=1 n3=1; elect n1; release; expect leader == n1 within 30s")
+		s.types("learn " + lessonFile(s.t.(*testing.T), "arrange.kv", withArrange) + "; arrange n1=1 n2=1 n3=1")
 		s.awaits("`arrange n1=1 n2=1 n3=1`")
 		s.types("learn skip")
-		if s.isArranged() || s.progress().Step != 2 {
+		if len(s.session.Env.Playground.Names()) != 2 || s.progress().Step != 2 {
 			s.t.Errorf("%+v", s.progress())
 		}
 	})

@@ -64,6 +64,7 @@ func (c *course) follow(ctx context.Context, o *observe.Command) context.Context
 		cmd.Before = situationOf(o.Env)
 		_ = r.send(ctx, o.Env, judge.CommandBegan{Command: cmd}) // it fails only if the lesson was stopped
 	}
+	replaces := o.Parsed.Name == "arrange" && o.Env.Person() && (r == nil || !r.lesson.uses("arrange"))
 	tapped, collected := fresh.CollectWrites(ctx)
 	o.AfterEnd(func(result observe.Result) {
 		for _, w := range collected() {
@@ -71,11 +72,30 @@ func (c *course) follow(ctx context.Context, o *observe.Command) context.Context
 			cmd.Sent = append(cmd.Sent, judge.Write{Keys: w.Keys, Succeeded: w.Succeeded})
 		}
 		cmd.Err = result.Err
+		if replaces && result.Err == nil && !result.Declined && c.endForArrange(ctx, r != nil) {
+			return
+		}
 		if r != nil && !result.Declined && !errors.Is(result.Err, command.ErrDeclined) {
 			_ = r.send(ctx, o.Env, judge.CommandEnded{Command: cmd, Visit: state.Current().Number}) // as above
 		}
 	})
 	return tapped
+}
+
+// endForArrange ends the lesson after a person has arranged another cluster, and reports whether it has. A finished
+// lesson only leaves the page, without a word.
+func (c *course) endForArrange(ctx context.Context, unfinished bool) bool {
+	_, done, err := c.act(ctx)
+	if err != nil { // a `learn` command is running, and decides what becomes of the lesson
+		return false
+	}
+	defer done()
+	r := c.run.Load()
+	c.end()
+	if r != nil && unfinished {
+		r.print(dim("The lesson has ended, because `arrange` has replaced its cluster."))
+	}
+	return true
 }
 
 // describe returns a command as the judge needs it. Its keys are the lesson's if a step has a command with these

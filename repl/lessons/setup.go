@@ -84,9 +84,12 @@ func (r *run) leftovers() []string {
 }
 
 // destroys reports whether a bound lesson lets a node lie or arranges logs. Either may destroy any key.
-func (l *lesson) destroys() bool {
-	destroys := func(in lessonfile.Instruction) bool { return in.Action.Name == "lie" || in.Action.Name == "arrange" }
-	return slices.ContainsFunc(l.Instructions(len(l.Steps)), destroys)
+func (l *lesson) destroys() bool { return l.uses("lie") || l.uses("arrange") }
+
+// uses reports whether a bound lesson has a command with this name, in a step or in its preparation.
+func (l *lesson) uses(name string) bool {
+	isNamed := func(in lessonfile.Instruction) bool { return in.Action.Name == name }
+	return slices.ContainsFunc(l.Instructions(len(l.Steps)), isNamed)
 }
 
 // oddity is why no repair can make a cluster an ordinary one, in the words for three occasions.

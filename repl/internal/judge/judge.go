@@ -97,7 +97,7 @@ func (d *decision) note(event Event) {
 		d.rechecking, d.queue = false, slices.Clone(d.queue)
 		d.queue[0].rechecked, d.queue[0].wrongAnswer = true, !e.AsExpected
 	case LineRefused:
-		d.tell(d.current(), d.current().reminder())
+		d.tellOnPath(d.current(), d.current().reminder())
 		d.emit(Release{Caller: d.Caller})
 	case HintAsked:
 		if v := d.current(); v.challenge != nil && v.hints < len(v.challenge.Hints) {

@@ -195,9 +195,17 @@ var rules = []struct {
 		{failsFromVisit(1, "kill n1"), "release kill n1"},
 		{offPath, "page"},
 	}},
-	{rule: "off the path, the way back takes the place of a reminder", lesson: killTwo + log, exchanges: []exchange{
+	{rule: "off the path, the way back is told once, and no reminder", lesson: killTwo + log, exchanges: []exchange{
 		{types("kill n1"), "say `kill n1` has taken… | release kill n1"},
-		{types("kill n3"), "say `kill n1` has taken… | release kill n3"},
+		{types("kill n3"), "release kill n3"},
+		{types("help"), "release help"},
+		{mistypes, "release typo"},
+		{offPath, "page `kill n1`"},
+	}},
+	{rule: "it is told again after a return to the path", lesson: status + log, exchanges: []exchange{
+		{types("kill n1"), "say `kill n1` has taken… | release kill n1"},
+		{types("start n1"), "say This step waits for `status`. | release start n1"},
+		{types("kill n1"), "say `kill n1` has taken… | release kill n1"},
 	}},
 	{rule: "a key matters only if the lesson uses it", lesson: status + read, exchanges: []exchange{
 		{types("put b 1"), "say This step waits for `status`. | release put b 1"},
@@ -218,7 +226,8 @@ var rules = []struct {
 		{types("hold n2 n3"), ""},
 		{waits(LookEvery), "release hold n2 n3"},
 		{waits(Patience), ""},
-		{tick, "say `kill n1` has taken the cluster off the path…"},
+		{tick, ""},
+		{offPath, "page `kill n1`"},
 	}},
 	{rule: "a wait after another order says that it may be in vain", lesson: inOrder + log, exchanges: []exchange{
 		{types("kill n1"), "release kill n1"},

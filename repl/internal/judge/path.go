@@ -45,6 +45,8 @@ type path struct {
 	changes []change // the oldest first, and at most one for each property
 	// spare are the commands that the last step has not needed. The person may still type them.
 	spare []lessonfile.Instruction
+	// told is the Visit.OffPath of which the person knows, until the cluster is back on the path.
+	told string
 }
 
 // change is the value that a property has on the path, and the first detour that may have changed it.
@@ -135,6 +137,7 @@ func (d *decision) survey() {
 			return
 		}
 	}
+	d.path.told = ""
 }
 
 // reliesOn reports whether a property matters from a visit on. A pause does not, because it is easily ended. Keys

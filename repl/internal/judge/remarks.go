@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"cmp"
 	"strings"
 	"time"
 )
@@ -48,7 +47,19 @@ func (d *decision) remind(v *Visit, c *Command, remark string) {
 		d.postpone(v, StepWait, remark)
 		return
 	}
-	d.tell(v, cmp.Or(v.WayBack(), remark))
+	d.tellOnPath(v, remark)
+}
+
+// tellOnPath is tell for a remark that is useless off the path. There the person is told the way back instead, but only
+// once: they may have left the lesson on purpose, and the prompt still shows it.
+func (d *decision) tellOnPath(v *Visit, remark string) {
+	switch {
+	case v.OffPath == "":
+		d.tell(v, remark)
+	case v.OffPath != d.path.told && d.isWatching(v):
+		d.path.told = v.OffPath
+		d.tell(v, v.WayBack())
+	}
 }
 
 // postpone reminds the person after some time, unless another command has been judged or the step is over by then.
@@ -64,7 +75,7 @@ func (d *decision) remindIfDue() {
 		return
 	}
 	v.due = time.Time{}
-	d.tell(v, cmp.Or(v.WayBack(), v.postponed))
+	d.tellOnPath(v, v.postponed)
 }
 
 // Waiting returns a sentence that says what kv has been waiting for since some seconds, or "". paused is as in Input.

@@ -59,7 +59,7 @@ func (d *decision) judge(v *Visit, r *report) {
 	open, own, attempted := v.open(), v.firstOpen(r.does), v.firstOpen(r.IsAbout)
 	switch {
 	case v.lost:
-		d.tell(v, v.WayBack())
+		d.tellOnPath(v, "")
 	case v.challenge != nil: // any command may be a part of a solution, and the next one may end what it has done
 		d.waitForLook(v, r, StepWait)
 		d.postpone(v, DoubtAfter, NotReached)

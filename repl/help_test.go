@@ -47,6 +47,10 @@ func TestHelpOnATerminal(t *testing.T) {
 			if len(rows) > 22 || slices.ContainsFunc(rows, func(row string) bool { return print.Width(row) > columns }) {
 				t.Errorf("at %d columns, `help` is\n%s", columns, text)
 			}
+			explains := func(name string) bool { return strings.Contains(text, "\n  "+name+" ") }
+			if columns >= 80 && (!explains("explain") || explains("start") != playground) {
+				t.Errorf("at %d columns, `help` is wrong about `explain` or `start`:\n%s", columns, text)
+			}
 			for _, g := range Commands {
 				for _, c := range g.Commands {
 					want := g.Title != "Users" && (playground || !c.Playground)

@@ -15,7 +15,9 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/advice"
 	"kv/repl/internal/background"
+	"kv/repl/internal/condition"
 	"kv/repl/internal/marks"
 	"kv/repl/line"
 	"kv/repl/page"
@@ -93,9 +95,8 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 			welcome = append(welcome, "See it in a browser: "+link)
 		}
 	}
-	addresses := s.Connection().Client.Addresses()
 	newcomer, arrived := firstVisit(historyFile, s.Env.Playground != nil)
-	for _, text := range append(welcome, greeting(first, addresses, s.Env.Playground != nil, newcomer)...) {
+	for _, text := range append(welcome, greetingFor(s, first, newcomer)...) {
 		if err := screen.Line(print.Wrap(text, screen.Width(), 0)); err != nil {
 			return err
 		}
@@ -135,6 +136,19 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 		}
 		p.refresh()
 	}
+}
+
+// greetingFor is greeting for a session. If no node runs, it says how to start one.
+func greetingFor(s *script.Session, first condition.Condition, newcomer bool) []string {
+	connection := s.Connection()
+	addresses := connection.Client.Addresses()
+	text := strings.Join(greeting(first, addresses, s.Env.Playground != nil, newcomer), "\n")
+	if first.Outlook() == condition.NoAnswer && connection.NoNode != nil {
+		if start := connection.NoNode(); start != "" {
+			text = addresses[0] + " refuses connections. This shell connects as soon as it can.\n" + start
+		}
+	}
+	return strings.Split(advice.Reword(s.Err, text), "\n")
 }
 
 // Edit lets a person change a text in their editor, on a terminal that has no prompt.

@@ -15,6 +15,9 @@ type Connection struct {
 	// lead it to this cluster. Otherwise it stands behind | in a script, and chooses its own. If Variables is nil, a
 	// program inherits the addresses alone.
 	Variables func(inherit bool) []string
+	// NoNode returns how to start a node if none runs at the cluster's address on this machine, and otherwise "". It is
+	// the advice for a typed command that reaches no member. It may be nil.
+	NoNode func() string
 }
 
 func (c Connection) variables(inherit bool) []string {

@@ -158,7 +158,7 @@ func (s *Session) execute(
 	line := advice.Line{
 		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
 		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err, Place: s.script.place(st.Line),
-		Typed: s.typed(), Single: s.Single,
+		Typed: s.typed(), Single: s.Single, NoNode: s.Connection().NoNode,
 	}
 	return c, line.Run(err, func() error { return run(c) })
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
+	"kv/repl/internal/advice"
 	"kv/repl/print"
 )
 
@@ -44,16 +45,18 @@ func (s *Session) audience(ctx context.Context) audience {
 	open := c.Credentials() == nil
 	switch {
 	case s.Env.Playground != nil:
-		first := []string{"put", "get", "kill", "learn", "why", "leader", "members", "list"}
+		first := []string{"put", "get", "explain", "kill", "start", "why", "learn", "leader", "members", "list"}
 		return audience{title: "In this playground", first: first, open: open}
 	case c.IsEtcd(ctx):
 		first := []string{"tree", "find", "list", "get", "watch", "members", "health", "leader", "put"}
 		return audience{title: "On this etcd", first: first, etcd: true}
 	case open:
-		first := []string{"put", "get", "delete", "leader", "join", "members", "health", "list", "tree", "find"}
+		first := []string{
+			"put", "get", "delete", "leader", "join", "explain", "members", "health", "list", "tree", "find",
+		}
 		return audience{title: "On this open cluster", first: first, open: true}
 	}
-	first := []string{"whoami", "put", "get", "leader", "join", "health", "token", "list", "tree", "find"}
+	first := []string{"whoami", "put", "get", "leader", "join", "explain", "health", "token", "list", "tree", "find"}
 	return audience{title: "On this secured cluster", first: first}
 }
 
@@ -61,13 +64,15 @@ func (s *Session) audience(ctx context.Context) audience {
 type summary struct {
 	title  string
 	start  string
+	more   string
 	first  []*command.Command
 	groups command.Table
 }
 
 func (s *Session) summary(ctx context.Context) summary {
 	a := s.audience(ctx)
-	m := summary{title: a.title, start: a.start}
+	const more = "More: `help COMMAND`, `help GROUP`, `help all`, `help words`"
+	m := summary{title: a.title, start: advice.Reword(s.Out, a.start), more: advice.Reword(s.Out, more)}
 	for _, g := range s.tableFor(a, s.table) {
 		g.Commands = command.Table{g}.All()
 		if len(g.Commands) > 0 {
@@ -121,8 +126,7 @@ func (m summary) draw(width, explained, rows int) string {
 	for _, g := range m.groups {
 		lines = append(lines, groupRows(print.Pad(bold(g.Title), column), firstWords(g.Commands), width, rows))
 	}
-	const more = "More: `help COMMAND`, `help GROUP`, `help all`, `help words`"
-	return strings.Join(append(lines, print.Wrap(more, width, 0)), "\n")
+	return strings.Join(append(lines, print.Wrap(m.more, width, 0)), "\n")
 }
 
 // shortUsage returns the name of a command, with its arguments if they leave room for its help at 60 columns.

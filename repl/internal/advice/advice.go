@@ -32,6 +32,8 @@ type Line struct {
 	Place string
 	// Typed: a person has typed the line at a prompt. Single: the line is the arguments of kv.
 	Typed, Single bool
+	// NoNode is that of the session's script.Connection.
+	NoNode func() string
 }
 
 // Origin is the text around a statement.
@@ -49,7 +51,7 @@ type Origin struct {
 //  1. It warns of words that lose characters (quoting.go), and of lookalikes of the syntax (lookalikes.go).
 //  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
-//  4. It says why a cluster has no leader (leaderless.go).
+//  4. It says why a cluster has no leader (leaderless.go), and how to start a node if none runs (nonode.go).
 func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.warnOfVariables()
@@ -70,7 +72,7 @@ func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.addInstead(err)
 	}
-	return l.adviseLeaderless(l.adviseOtherMember(err))
+	return l.adviseLeaderless(l.adviseOtherMember(l.adviseStart(err)))
 }
 
 // say prints a remark at once. A note would come only when the command ends, which a watch never does.

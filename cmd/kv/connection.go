@@ -90,7 +90,9 @@ func (c *connection) dial(env *command.Env) error {
 		return err
 	}
 	c.dialed, c.notice = c.target, cluster.Notice()
-	c.session.Connect(connectionTo(cluster, c.client))
+	connection, single := connectionTo(cluster, c.client), command.Of[singleAddress](env.State)
+	connection.NoNode = func() string { return single.noNode(cluster) }
+	c.session.Connect(connection)
 	if format := cluster.Format; format != "" {
 		c.session.Out.Format, c.session.Err.Format, env.Screen = format, format, format == print.Table
 	}

@@ -76,16 +76,22 @@ func (s streams) session(subcommand string) *script.Session {
 }
 
 // run runs a subcommand and returns the exit code.
-func run(ctx context.Context, args []string, s streams) int {
-	args, err := s.commandLine(args)
+func run(ctx context.Context, given []string, s streams) int {
+	args, err := s.commandLine(given)
 	session := s.session(args[0])
+	defer session.Close()
+	c, program := commandOf(session, args), s.typedAs()
+	if program != "" && !c.RunsScript {
+		session.Out.Reword, session.Err.Reword = outsideShell(program), outsideShell(program)
+	}
 	if err != nil {
 		return session.Err.Error(err, "")
 	}
+	if text := shortHelp(given, args, c); text != "" && program != "" {
+		return showShortHelp(session.Out, text, program)
+	}
 	ctx = context.WithValue(ctx, argumentsKey{}, args)
-	c := commandOf(session, args)
 	session.Single, session.Env.Piped = true, c.ReadsPipe && s.piped()
-	defer session.Close()
 	if session.Global != nil || c.Asks {
 		return s.runSingle(ctx, session, c, args)
 	}

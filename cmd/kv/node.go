@@ -98,7 +98,7 @@ func (s streams) node() *command.Command {
 				if err := n.prepare(ctx, f); err != nil {
 					return nil, err
 				}
-				return nil, n.run(ctx)
+				return nil, n.explain(n.run(ctx))
 			}
 		},
 	}
@@ -169,7 +169,7 @@ func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
 	n.advisor = n.newAdvisor(ctx, f)
 	n.forPerson = n.isForPerson(ctx, f)
 	if n.forPerson {
-		n.advisor.Program = words.ShellWord(os.Args[0]) // a person who types ./kv may have no kv on the PATH
+		n.advisor.Program = n.typedAs()
 	}
 	if n.cfg.Bootstrap && n.join != "" {
 		both := command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")

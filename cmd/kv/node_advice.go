@@ -96,8 +96,13 @@ func (n *nodeFlags) adviseRunning(member *node.Node) {
 
 // warnOfOtherCluster prints a warning once -join has led to another cluster. It returns then, or when ctx ends.
 func (n *nodeFlags) warnOfOtherCluster(ctx context.Context, member *node.Node) {
-	if address := member.AwaitOtherCluster(ctx); address != "" {
-		n.note(slog.LevelWarn, n.advisor.OtherCluster(address, len(member.Voters())))
+	address := member.AwaitOtherCluster(ctx)
+	switch voters := len(member.Voters()); {
+	case address == "":
+	case n.console != nil && voters > 1: // the console has short words for this
+		n.cfg.Logger.Warn("-join leads to another cluster", "address", address, "error", kverr.ErrClusterMismatch)
+	default:
+		n.note(slog.LevelWarn, n.advisor.OtherCluster(address, voters))
 	}
 }
 

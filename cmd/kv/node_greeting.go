@@ -2,10 +2,10 @@ package main
 
 import (
 	"cmp"
-	"path/filepath"
 	"slices"
 
 	"kv/cmd/kv/internal/console"
+	"kv/cmd/kv/internal/slip"
 	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/proto/words"
@@ -68,7 +68,7 @@ func (n *nodeFlags) greetMember(member *node.Node) {
 func (n *nodeFlags) introduce(member *node.Node, state string) console.Paragraph {
 	return console.Paragraph{
 		Text: member.Name() + " " + state + ",",
-		End:  "with its data in " + words.ShellWord(n.dataDir()) + ".",
+		End:  "with its data in " + slip.WholePath(n.dataDir()) + ".",
 	}
 }
 
@@ -107,7 +107,7 @@ func (n *nodeFlags) waysToGrow(member *node.Node) (ways []console.Paragraph) {
 // for an open cluster.
 func (n *nodeFlags) addElsewhere(member *node.Node, token []string) []console.Paragraph {
 	text := "To add another machine, run this there, with its address as HOST:"
-	join := []string{"kv node -host HOST", "-join " + words.ShellWord(member.KVAddress())}
+	join := []string{n.advisor.Program + " node -host HOST", "-join " + words.ShellWord(member.KVAddress())}
 	join = slices.Concat(join, n.advisor.SharedFlags())
 	if token == nil {
 		return []console.Paragraph{step(text, join...)}
@@ -132,10 +132,7 @@ func (n *nodeFlags) asAdmin(member *node.Node, subcommand string) []string {
 }
 
 // fileFlag returns a flag with the absolute path of a file, because the next terminal may be in another directory.
-func fileFlag(name, file string) string {
-	absolute, _ := filepath.Abs(file) // fails only without a working directory
-	return name + " " + words.ShellWord(cmp.Or(absolute, file))
-}
+func fileFlag(name, file string) string { return name + " " + slip.WholePath(file) }
 
 func step(text string, command ...string) console.Paragraph {
 	return console.Paragraph{Text: text, Command: command}

@@ -26,7 +26,7 @@ func (n *nodeFlags) isForPerson(ctx context.Context, f *flag.FlagSet) bool {
 	if inScript || command.Given(f, "log-format") || command.Given(f, "log-level") {
 		return false
 	}
-	return n.typed() && isSameFile(n.in, n.out) && isSameFile(n.in, n.err)
+	return n.typedAs() != "" && isSameFile(n.in, n.out) && isSameFile(n.in, n.err)
 }
 
 func isSameFile(a, b any) bool {
@@ -36,6 +36,14 @@ func isSameFile(a, b any) bool {
 		return info
 	}
 	return os.SameFile(describe(a), describe(b))
+}
+
+// explain returns the error with which the node has ended, as its reader should get it.
+func (n *nodeFlags) explain(err error) error {
+	if !n.forPerson {
+		return err
+	}
+	return n.advisor.WrongFolder(err)
 }
 
 func (n *nodeFlags) dataDir() string { return cmp.Or(n.cfg.DataDir, node.DefaultDataDir) }

@@ -15,11 +15,13 @@ import (
 )
 
 // typeIn opens a terminal of 80 columns whose home and working directory are dir, and types a line there.
-func typeIn(t *testing.T, dir, line string) *ptytest.Terminal {
+func typeIn(t *testing.T, dir, line string) *ptytest.Terminal { return typeOn(t, 80, dir, line) }
+
+func typeOn(t *testing.T, columns int, dir, line string) *ptytest.Terminal {
 	cmd := interactiveBash(t, fmt.Sprint("127.0.0.1:", freePort(t))) // a command must name its cluster
 	cmd.Dir, cmd.Env = dir, append(cmd.Env, "HOME="+dir, "XDG_CONFIG_HOME="+dir)
 	cmd.Cancel = nil // the clean-up still needs the shell
-	x := ptytest.StartWithRows(t, cmd, 80, 100)
+	x := ptytest.StartWithRows(t, cmd, columns, 100)
 	x.Wait(`^\$$`)
 	x.Press("echo; " + line + "\r") // the terminal does not echo the end of the line
 	return x
@@ -28,6 +30,13 @@ func typeIn(t *testing.T, dir, line string) *ptytest.Terminal {
 // typeNode is typeIn for a line that starts a node. A node outlives its terminal, so the end of the test stops it.
 func typeNode(t *testing.T, dir, line string) *ptytest.Terminal {
 	x := typeIn(t, dir, line)
+	t.Cleanup(func() { stopTyped(x) })
+	return x
+}
+
+// typeNodeWide is typeNode on a terminal that does not break the whole path of dir.
+func typeNodeWide(t *testing.T, dir, line string) *ptytest.Terminal {
+	x := typeOn(t, len(dir)+50, dir, line)
 	t.Cleanup(func() { stopTyped(x) })
 	return x
 }
@@ -67,11 +76,10 @@ func lastCommand(x *ptytest.Terminal, label, end string) string {
 
 func TestNodeGreetsAPerson(t *testing.T) {
 	t.Parallel()
-	x := typeNode(t, t.TempDir(), ownPorts(t)+"kv node -bootstrap")
-	x.Wait(`^node-\d+ has created cluster kv, with its data in ./data/node1.
+	x := typeNodeWide(t, t.TempDir(), ownPorts(t)+"kv node -bootstrap")
+	x.Wait(`^node-\d+ has created cluster kv,\swith its data in /.+/data/node1.
 Open a shell:  kv repl localhost:\d+
-Add a node:    KV_PORT=\d+ RAFT_PORT=\d+ DATA_DIR=./data/node2 \\
-               kv node -join localhost:\d+$`)
+Add a node:    KV_PORT=\d+ RAFT_PORT=\d+[\s\\]+DATA_DIR=/.+/data/node2[\s\\]+kv node -join localhost:\d+$`)
 	x.Wait(`^\d\d:\d\d:\d\d  node-\d+ became leader of term \d+: it is the only voter$`)
 	stopTyped(x)
 	expected := regexp.MustCompile(`became leader|shut down|is loading|warning:`) // the machine may be slow or small
@@ -125,7 +133,7 @@ func TestPrintedCommandsWork(t *testing.T) {
 		t.Run(flags, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			first := typeNode(t, dir, ownPorts(t)+"kv node -bootstrap -stop-timeout 1ms "+steadyLeader+" "+flags)
+			first := typeNodeWide(t, dir, ownPorts(t)+"kv node -bootstrap -stop-timeout 1ms "+steadyLeader+" "+flags)
 			first.Wait(`^Add a node:`)
 			shell := printedCommand(first, "Open a shell:")
 			typeIn(t, dir, shell+" "+patiently+" -c 'put a 1'").Wait(`^OK`)

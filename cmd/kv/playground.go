@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -121,7 +122,9 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 		if len(addresses) == 1 {
 			nodes = "1 node runs"
 		}
-		return p.run(ctx, cfg, args, nodes+" in this process. From another terminal: kv repl "+addresses[0])
+		shell := cmp.Or(p.typedAs(), "kv") + " repl " + addresses[0]
+		shell = strings.ReplaceAll(shell, " ", "\u00a0") // print.Wrap keeps the command on one row
+		return p.run(ctx, cfg, args, nodes+" in this process. From another terminal: "+shell)
 	})
 }
 

@@ -112,6 +112,7 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	if session.Env.In == nil {
 		if screen, release := sf.screen(); screen != nil {
 			defer release()
+			session.Err.Reword = startingWith(cmp.Or(sf.typedAs(), "kv"))
 			return repl.Interactive(ctx, session, sf.in.(*os.File), screen, historyFile(), welcome...)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"kv/client"
+	"kv/cmd/kv/internal/target"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -34,6 +35,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 		}
 	}
 	single := command.Of[singleAddress](session.Env.State)
+	single.forPerson = !c.RunsScript && s.typedAs() != ""
 	code, _ := session.Run(ctx, script.Quote(args))
 	if advice := single.advice(); advice != "" {
 		_ = session.Err.Line(print.Dim(advice)) // there is nowhere to report it
@@ -51,7 +53,9 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 // singleAddress notices that a command fails because the one member that it knows is down.
 type singleAddress struct {
 	client      *client.Client // nil if the errors are for a program
+	forPerson   bool           // a person has typed the command
 	unreachable bool
+	advised     bool // the error has said how to start a node
 }
 
 var _ command.Observer = (*singleAddress)(nil)
@@ -59,12 +63,27 @@ var _ command.Observer = (*singleAddress)(nil)
 // Ran is called by the session; see command.Of.
 func (a *singleAddress) Ran(r command.Ran) { a.unreachable = errors.Is(r.Err, client.ErrUnreachable) }
 
-// advice returns how to reach the cluster, "" if that was not the problem.
-func (a *singleAddress) advice() string {
-	if !a.unreachable || a.client == nil || len(a.client.Addresses()) != 1 {
+// noNode is script.Connection.NoNode for a single command.
+func (a *singleAddress) noNode(cluster target.Cluster) string {
+	if !a.forPerson || a.client == nil || a.meantEtcdctl() {
 		return ""
 	}
-	if os.Getenv("ETCDCTL_ENDPOINTS") != "" && a.client.Addresses()[0] == "localhost:8080" {
+	advice := noNodeAdvice(cluster, "add -addr %s.")
+	a.advised = advice != ""
+	return advice
+}
+
+// meantEtcdctl reports whether the command has used the default address, although etcdctl would use another one.
+func (a *singleAddress) meantEtcdctl() bool {
+	return os.Getenv("ETCDCTL_ENDPOINTS") != "" && a.client.Addresses()[0] == "localhost:8080"
+}
+
+// advice returns how to reach the cluster, "" if that was not the problem.
+func (a *singleAddress) advice() string {
+	if !a.unreachable || a.advised || a.client == nil || len(a.client.Addresses()) != 1 {
+		return ""
+	}
+	if a.meantEtcdctl() {
 		return "kv does not take its address from ETCDCTL_ENDPOINTS. To use that cluster, set KV_ADDR=$ETCDCTL_ENDPOINTS."
 	}
 	address, other, more := a.client.Addresses()[0], "HOST:PORT", ""

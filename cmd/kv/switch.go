@@ -22,6 +22,7 @@ var noteOwnEndpoints sync.Once
 func connectionTo(cluster target.Cluster, c *client.Client) script.Connection {
 	return script.Connection{
 		Client: c, Name: cluster.Name(),
+		NoNode: func() string { return noNodeAdvice(cluster, "run `kv repl %s`.") },
 		Variables: func(inherit bool) []string {
 			if own := target.OwnEndpoints(); inherit && own != "" {
 				noteOwnEndpoints.Do(func() {

@@ -113,7 +113,7 @@ func TestThreeTerminals(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	must(t, err)
 	for _, line := range readmeLines {
-		if !strings.Contains(string(readme), "\n"+line+"\n") {
+		if !strings.Contains(string(readme), "\n"+strings.Replace(line, "kv node", "./kv node", 1)+"\n") {
 			t.Fatalf("the README lacks %q", line)
 		}
 	}

@@ -49,11 +49,26 @@ func isYes(answer string) bool {
 // typed reports whether a person typed this command into a shell. In doubt it is false, so that no script waits for an
 // answer: a terminal alone proves nothing, since scripts run on terminals, too.
 func (s streams) typed() bool {
-	if !repl.Terminal(s.in, s.out) || !repl.Terminal(s.err, s.err) || !isForegroundJob(s.in.(*os.File)) {
-		return false
-	}
-	parent, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid())) // only Linux has it
-	return !isScripted(strings.Split(strings.TrimSuffix(string(parent), "\x00"), "\x00"), startedDirectly())
+	return s.isTerminalOf(os.Getpid()) && !isScripted(commandLineOf(os.Getppid()), startedDirectly())
+}
+
+// isTerminalOf reports whether all streams are a terminal, on which a process is the job in the foreground.
+func (s streams) isTerminalOf(pid int) bool {
+	return repl.Terminal(s.in, s.out) && repl.Terminal(s.err, s.err) && isForegroundJob(s.in.(*os.File), pid)
+}
+
+// commandLineOf returns the name and the arguments of a process, or one empty word if they are not known.
+func commandLineOf(pid int) []string {
+	line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // only Linux has it
+	return strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")
+}
+
+// parentOf returns the parent of a process, or 0 if that is not known.
+func parentOf(pid int) (parent int) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // only Linux has it
+	_, rest, _ := strings.Cut(string(status), "\nPPid:")
+	_, _ = fmt.Sscan(rest, &parent)
+	return parent
 }
 
 // jobMakers put their child in the foreground as a shell does, whoever runs them.

@@ -5,4 +5,4 @@ package main
 import "os"
 
 // isForegroundJob is false where process groups cannot tell.
-func isForegroundJob(*os.File) bool { return false }
+func isForegroundJob(*os.File, int) bool { return false }

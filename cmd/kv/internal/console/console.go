@@ -28,6 +28,7 @@ type Console struct {
 	holding    bool       // ordinary events wait for the greeting
 	held       []entry
 	warned     []string // the first warnings of the start; nil after the greeting
+	retold     []string // see retell
 	hidesAudit bool
 	refusals   refusals
 	day        string // of the newest entry that was shown
@@ -84,6 +85,10 @@ func (c *Console) HideAudit() (restore func()) {
 func (c *Console) add(e entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	e, isNews := c.retell(e)
+	if !isNews {
+		return
+	}
 	ordinary := e.level < slog.LevelWarn
 	needless := e.isRoutine() || (c.holding && e.isStepOfStart()) || (c.hidesAudit && e.isAudit())
 	if (ordinary && needless) || (!ordinary && c.refusals.isRepeat(e)) {

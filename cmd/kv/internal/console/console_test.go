@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"kv/proto/kverr"
 	"kv/repl/print"
 )
 
@@ -50,6 +51,21 @@ Hello.
 		restore()
 		c.Greet(Paragraph{Text: "Hello."})
 		log.Info("audit", "action", "add user", "user", "bob", "method", "AddUser")
+	})
+}
+
+func TestTwoClustersAreToldOnce(t *testing.T) {
+	expect(t, `
+12:00:00  warning: the node at db1:8080 is in another cluster, which does not
+          share this node's keys. Was one of them started in the wrong folder,
+          or was its data deleted? To keep your keys, see "Two clusters by
+          mistake" in docs/node.md.
+12:00:00  warning: cannot connect (address: db2:8080): refused
+`, func(c *Console, log *slog.Logger) {
+		log.Warn("cannot connect", "address", "db1:8080", "error", kverr.ErrClusterMismatch.Withf("cluster 1f, not 2e"))
+		log.Warn("-join leads elsewhere", "join", "db1:8080", "cluster-id", "2e")
+		log.Warn("-join leads elsewhere", "address", "db1:8080", "error", kverr.ErrClusterMismatch)
+		log.Warn("cannot connect", "address", "db2:8080", "error", errors.New("refused"))
 	})
 }
 

@@ -16,6 +16,8 @@ type entry struct {
 	level   slog.Level
 	message string
 	facts   []fact
+	// mismatch says that one of the facts is the error of a call to another cluster.
+	mismatch bool
 }
 
 // fact is an attribute of a record. Its value is not empty.

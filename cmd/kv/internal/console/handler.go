@@ -34,8 +34,12 @@ func (h handler) WithGroup(name string) slog.Handler {
 
 // Handle implements slog.Handler.
 func (h handler) Handle(_ context.Context, r slog.Record) error {
-	facts := slices.Concat(h.facts, factsOf(h.group, slices.Collect(r.Attrs)))
-	h.console.add(entry{time: r.Time, level: r.Level, message: r.Message, facts: facts})
+	attributes := slices.Collect(r.Attrs)
+	h.console.add(entry{
+		time: r.Time, level: r.Level, message: r.Message,
+		facts:    slices.Concat(h.facts, factsOf(h.group, attributes)),
+		mismatch: slices.ContainsFunc(attributes, isMismatch),
+	})
 	return nil
 }
 

@@ -62,7 +62,7 @@ func (a *Advisor) NextNode(exposed bool, token []string) []string {
 		return nil
 	}
 	join := a.Program + " node -join " + words.ShellWord(own.address())
-	kvPort, raftPort, dir := fmt.Sprint(place.KVPort), fmt.Sprint(place.RaftPort), words.ShellWord(place.DataDir)
+	kvPort, raftPort, dir := fmt.Sprint(place.KVPort), fmt.Sprint(place.RaftPort), WholePath(place.DataDir)
 	parts := []string{"KV_PORT=" + kvPort, "RAFT_PORT=" + raftPort, "DATA_DIR=" + dir, join}
 	if a.own.AsFlags {
 		parts = []string{join, "-kv-port " + kvPort, "-raft-port " + raftPort, "-data-dir " + dir}

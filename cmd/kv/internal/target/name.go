@@ -17,6 +17,9 @@ func (c Cluster) Name() string { return cmp.Or(c.Context, c.Login, command.First
 // reason to expect another one.
 func (c Cluster) Notice() string { return c.notice }
 
+// IsSecured reports whether commands use credentials, a secret or TLS for the cluster.
+func (c Cluster) IsSecured() bool { return c.Credentials != "" || c.secret != "" || c.secure }
+
 // named reports whether the command line names a cluster.
 func (t Target) named() bool { return t.Addr != "" || t.Context != "" || t.Credentials != "" }
 

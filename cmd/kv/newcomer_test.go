@@ -158,7 +158,7 @@ func TestAdviceWhileNoNodeRuns(t *testing.T) {
 		"write":   {"./kv put a 1 -timeout 200ms", start + ", add -addr HOST:PORT.$"},
 		"health":  {"./kv health -timeout 200ms", start + ", add -addr HOST:PORT.$"},
 		"context": {"XDG_CONFIG_HOME=$PWD/c; ./kv context add prod $KV_ADDR; ./kv get a -timeout 200ms", restart},
-		"script":  {"sh -c './kv get a -timeout 200ms; true'", `Check the address, and whether the node runs.\nIf only`},
+		"script":  {"sh -c './kv get a -timeout 200ms; true'", `whether the node runs.\nIf only this member`},
 		"format":  {"./kv get a -timeout 200ms -o plain", `Check the address, and whether the node runs.$`},
 	} {
 		t.Run(name, func(t *testing.T) {

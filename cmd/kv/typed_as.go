@@ -11,8 +11,8 @@ import (
 	"kv/repl/command"
 )
 
-// This file finds out how a person has started kv, so that the commands that kv suggests begin in the same way. A person
-// who types ./kv or `go run` may have no kv on the PATH.
+// This file finds out how a person has started kv, so that the commands that kv suggests begin in the same way.
+// A person who types ./kv or `go run` may have no kv on the PATH.
 
 // typedAs returns what a person has typed to start kv, such as "./kv" or "go run ./cmd/kv". It returns "" if no person
 // has, and in doubt. It chooses only the wording: typed decides whether kv may ask a question.

@@ -37,9 +37,11 @@ func (*outageLimit) Observe(ctx context.Context, c *observe.Command) context.Con
 	return ctx
 }
 
-// endsAtTimeout reports whether a command waits only for the cluster, and is not meant to outlast an outage.
+// endsAtTimeout reports whether a command waits only for the cluster, and is not meant to outlast an outage. A stale
+// read needs no majority: `backup -stale` saves the keys during an outage, however long that takes.
 func endsAtTimeout(p *command.Parsed) bool {
-	if slices.Contains([]string{"lock", "watch", "edit"}, p.Name) || p.Flags["follow"] != "" {
+	hasOwnTime := slices.Contains([]string{"lock", "watch", "edit"}, p.Name) || p.Flags["follow"] != ""
+	if hasOwnTime || p.Flags["stale"] != "" {
 		return false
 	}
 	isNamed := func(c *command.Command) bool { return c.Name == p.Name }

@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	"kv/node/testsched"
+	"kv/repl/command"
 	"kv/repl/internal/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -80,5 +81,13 @@ func TestCommandsKeepTheirTime(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestStaleBackupOutlastsTheTimeout(t *testing.T) {
+	usual := &command.Parsed{Name: "backup"}
+	stale := &command.Parsed{Name: "backup", Flags: map[string]string{"stale": "true"}}
+	if !endsAtTimeout(usual) || endsAtTimeout(stale) {
+		t.Error("only the backup that needs a majority must end at its timeout")
 	}
 }

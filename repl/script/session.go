@@ -266,6 +266,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 	}
 	env.Program = s.programRunner(r)
 	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
+	noteWrite := lastwrite.Begin(env, c.Name, c.began)
 	answer, err := c.run(running, env, c.args)
 	c.answer = answer
 	if err == nil || print.IsList(answer) { // what a check found is printed beside its verdict
@@ -287,7 +288,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 		env.State.FailedWrite.Store(&command.FailedWrite{Line: c.text, Err: err, Began: c.began, Ended: time.Now()})
 		err = &command.WriteError{Err: err}
 	case c.Writes:
-		lastwrite.Note(env, c.Name, c.began)
+		noteWrite()
 	}
 	return err
 }

@@ -12,6 +12,8 @@ import (
 type Write struct {
 	Command      string // its name
 	Began, Ended time.Time
+	// Held: a playground held messages during the write, as in slow motion. So its time says nothing about the cluster.
+	Held bool
 }
 
 type memory struct{ atomic.Pointer[Write] }
@@ -19,11 +21,24 @@ type memory struct{ atomic.Pointer[Write] }
 // Forget drops the last write of a session.
 func Forget(env *command.Env) { command.Of[memory](env.State).Store(nil) }
 
-// Note records that a command has just succeeded. Other commands than put and delete are ignored: those that write also
-// wait for a person, a file or a lock.
-func Note(env *command.Env, name string, began time.Time) {
-	if name == "put" || name == "delete" {
-		command.Of[memory](env.State).Store(&Write{name, began, time.Now()})
+// Begin is called before a command runs. It returns a function that records that the command has just succeeded. Other
+// commands than put and delete are ignored: those that write also wait for a person, a file or a lock.
+func Begin(env *command.Env, name string, began time.Time) (succeeded func()) {
+	if name != "put" && name != "delete" {
+		return func() {}
+	}
+	var held bool
+	var holdChanged <-chan struct{}
+	if env.Playground != nil {
+		held, holdChanged = env.Playground.Network().Clock().State()
+	}
+	return func() {
+		select {
+		case <-holdChanged:
+			held = true
+		default:
+		}
+		command.Of[memory](env.State).Store(&Write{Command: name, Began: began, Ended: time.Now(), Held: held})
 	}
 }
 

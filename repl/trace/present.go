@@ -7,6 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"kv/client"
+	"kv/proto/fault"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/internal/condition"
@@ -18,7 +21,22 @@ import (
 // A write is worth a sentence if it has taken slowWrite, and has ended at most recentWrite ago.
 const slowWrite, recentWrite = 100 * time.Millisecond, 5 * time.Minute
 
-// describePresent returns the paragraph with which `why` begins for a person. It is "" for the zero condition.
+// recentChange is how long an election or a failed write is the latest news outside a playground.
+const recentChange = time.Minute
+
+// isLatestNews reports whether nothing has been broken since a time. Only a playground records what is done to it. A
+// hold breaks nothing: it is how the page pauses.
+func isLatestNews(env *command.Env, r record, at time.Time) bool {
+	if env.Playground == nil {
+		return r.now.Sub(at) < recentChange
+	}
+	return !slices.ContainsFunc(r.events, func(e client.Event) bool {
+		isFault := e.Kind == kvv1.Event_KIND_FAULT_BEGAN && e.Fault != nil && e.Fault.Kind != fault.Hold
+		return e.Time.After(at) && (isFault || takesDown(e))
+	})
+}
+
+// describePresent returns the paragraph about the present that `why` has for a person. It is "" for the zero condition.
 func describePresent(ctx context.Context, env *command.Env, c condition.Condition) string {
 	if len(c.Members) == 0 {
 		return ""
@@ -78,7 +96,7 @@ func activeFaults(env *command.Env) []string {
 // lastSlowWrite returns sentences about the last write of the session, if it has succeeded, but slowly.
 func lastSlowWrite(env *command.Env) []string {
 	w, failed := lastwrite.Of(env), env.State.FailedWrite.Load()
-	if w == nil || (failed != nil && failed.Ended.After(w.Ended)) {
+	if w == nil || w.Held || (failed != nil && failed.Ended.After(w.Ended)) {
 		return nil
 	}
 	took := w.Ended.Sub(w.Began)

@@ -26,6 +26,9 @@ func TestAnswersInTrouble(t *testing.T) {
 		"a slow write": {[]string{"slow-disk n1 100ms; put a 2"},
 			"^Now: n1 leads.* `slow-disk n1 100ms` is active. Your last put took \\d+ ms. `explain"},
 		"a fast write after a slow one": {[]string{"slow-disk n1 100ms; put a 2; heal; put a 3"}, `^Now: All is well`},
+		"a write in slow motion":        {[]string{"hold -pace 1.5s; put a 2; release"}, `^Now: All is well`},
+		"a slow write after slow motion": {[]string{"hold -pace 1.5s; put a 2; release; slow-disk n1 100ms; put a 3"},
+			`Your last put took \d+ ms`},
 		"slow disks": {[]string{"slow-disk n2 8s; slow-disk n3 8s; kill n1"},
 			`elections are slow: a sync of n[23] took 8.00 s. .* -heartbeat-timeout`},
 		"a slow link": {[]string{"delay n2 n3 1400ms; kill n1"},
@@ -51,6 +54,51 @@ func TestAnswersInTrouble(t *testing.T) {
 				}
 				got := whyForPerson(t, s.Env)
 				if !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(got), " ")) {
+					t.Errorf("want %s in\n%s", c.want, got)
+				}
+			})
+		})
+	}
+}
+
+// TestWhyOnPageBeginsWithNews: the page shows only the first rows of an answer, so these have what has happened last.
+func TestWhyOnPageBeginsWithNews(t *testing.T) {
+	all := append(slices.Clone(table), command.Group{Title: "Playground", Commands: playground.Commands})
+	const elected = `^n[23] became leader in term \d+ because n1, the leader of term 2, was killed\. `
+	for name, c := range map[string]struct {
+		steps []string
+		want  string
+	}{
+		"nothing":           {nil, `^Now: All is well`},
+		"an election":       {[]string{"kill n1"}, elected + `.* Now: n1 is not running`},
+		"a repair after it": {[]string{"kill n1", "start n1"}, elected + `.* Now: All is well`},
+		"a pause after it":  {[]string{"kill n1", "hold -pace step"}, elected},
+		"a fault after it":  {[]string{"kill n1", "start n1", "isolate n1"}, `^Now: n1`},
+		"a kill after it":   {[]string{"kill n1", "start n1", "kill n1"}, `^Now: n1 is not running`},
+		"no leader":         {[]string{"kill n2", "kill n1 -y"}, `^There has been no leader .* was killed`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			testsched.Virtual(t, func(t *testing.T) {
+				s := transcript.Start(t, all, 3)
+				serve := func(line string) string {
+					var out strings.Builder
+					page := command.Guest{
+						Out: &out, Columns: 70, Above: func(string) {}, Confirm: func(string) bool { return true },
+					}
+					code := s.Env.Serve(t.Context(), page, line)
+					if code != print.ExitOK {
+						t.Fatalf("%s: exit code %d\n%s", line, code, &out)
+					}
+					return strings.Join(strings.Fields(out.String()), " ")
+				}
+				serve("expect events -o plain contains 'made n3 a voter' within 10s")
+				for _, line := range c.steps {
+					serve(line)
+					time.Sleep(5 * time.Second)
+				}
+				got := serve("why")
+				if !regexp.MustCompile(c.want).MatchString(got) {
 					t.Errorf("want %s in\n%s", c.want, got)
 				}
 			})

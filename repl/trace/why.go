@@ -64,10 +64,12 @@ var why = &command.Command{
 			return nil, err
 		}
 		x := whyElection(r)
+		isNews := x.TermBefore != 0 && isLatestNews(env, r, x.at)
 		if failed != nil && about != "election" && (about == "write" || !x.at.After(failed.Ended)) {
-			x = whyWrite(r, failed)
+			x, isNews = whyWrite(r, failed), isLatestNews(env, r, failed.Ended)
 		}
 		x.trouble = trouble
+		x.summaryFirst = isNews && env.Person() && env.IsGuest()
 		return x.withDamage(r), nil
 	},
 }
@@ -103,6 +105,8 @@ type explanation struct {
 	// may be "".
 	trouble, gap string
 	gapDated     dating
+	// summaryFirst puts the summary before the trouble. The page shows only the first rows of an answer.
+	summaryFirst bool
 }
 
 // GapBefore returns how long the cluster had no leader before a member became the present one, or "" if that is not
@@ -141,7 +145,11 @@ func (x *explanation) say(format string, args ...any) {
 // Draw implements print.Drawer.
 func (x explanation) Draw(width int) string {
 	x.Events = slices.DeleteFunc(slices.Clone(x.Events), func(e event) bool { return e.undone })
-	if x.trouble != "" {
+	switch {
+	case x.trouble == "":
+	case x.summaryFirst:
+		x.Summary = append(slices.Clone(x.Summary), x.trouble)
+	default:
 		return print.Wrap(x.trouble, width, 0) + "\n\n" + x.text(width)
 	}
 	return x.text(width)

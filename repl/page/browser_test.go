@@ -103,7 +103,8 @@ func quoted(text string) string { return regexp.QuoteMeta(text) }
 func (w window) press(part, command string) {
 	before := browse.Eval[int](w.Page, runsOf(command))
 	const buttons = `[...document.querySelectorAll("%s button:not([aria-disabled])")]`
-	w.Click(fmt.Sprintf(buttons+`.find(b => b.lastChild.textContent === %q)`, part, command))
+	const commandOf = `(b.querySelector("code")?.textContent ?? b.title.split("\n")[0])`
+	w.Click(fmt.Sprintf(buttons+`.find(b => %s === %q)`, part, commandOf, command))
 	w.Wait(fmt.Sprintf("%s > %d", runsOf(command), before))
 }
 
@@ -370,7 +371,8 @@ func TestPageFirstWrite(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()
 	w := openThree(t)
-	w.shows("#welcome", "Three real Raft.nodes.*hold -pace 1.5s; put city Rome")
+	w.shows("#welcome", "Three real Raft.nodes")
+	w.shows(`#welcome [title="hold -pace 1.5s; put city Rome"]`, "^Show me one write$")
 	w.look(t, "welcome")
 	w.Type(" ")
 	w.ran("hold -pace step")
@@ -409,7 +411,6 @@ func TestFiveNodes(t *testing.T) {
 	w.enter("partition n1 n2 | n3 n4 n5")
 	w.leader([]string{"n3", "n4", "n5"}, 2)
 	w.Wait(`document.querySelectorAll(".link.cut").length === 6`)
-	w.shows("#quorum", "3 of 5")
 	w.shows(".split", "2 of 5: no majority3 of 5: a majority")
 }
 

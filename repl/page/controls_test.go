@@ -27,6 +27,18 @@ func TestPageEndsFirstWrite(t *testing.T) {
 	w.shows("#write .now", "Everywhere")
 }
 
+// TestPageKeepsAnswer: the end of the first write and of its slow motion do not replace the answer of a later command.
+func TestPageKeepsAnswer(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.Click(button("#welcome", "Show me one write"))
+	w.shows("#write .now", "Stored")
+	w.press("#tools", "why")
+	w.ran("release")
+	w.reads("#output .job:last-child", "^kv> why ?Now: ")
+}
+
 // TestPageLeadsOn: a pause, a wrong command and a projector are no dead ends in a lesson, and there is a way back.
 func TestPageLeadsOn(t *testing.T) {
 	testsched.Long(t)

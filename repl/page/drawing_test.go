@@ -42,7 +42,8 @@ func TestPageShowsWrites(t *testing.T) {
 	w := openThree(t)
 	w.enter("put city Rome; put color blue; put pet cat; put river Nile; kill n1")
 	w.leader(w.others("n1"), 1)
-	w.Wait(`document.querySelectorAll(".entry.housekeeping.applied").length === 4`)
+	w.Wait(module("playback.js") + ".then(p => p.latest().members.filter(m => m.applied === 18).length === 2)")
+	w.settle()
 	for _, name := range w.others("n1") {
 		w.shows("[data-log="+name+"]", "city = Rome.*color = blue.*pet = cat.*river = Nile.*city = Rome")
 		w.data(name, "^city = Romecolor = bluepet = catriver = Nile$")

@@ -67,7 +67,7 @@ func TestTabSandbox(t *testing.T) {
 	w.Click(`document.querySelector("#line")`)
 	w.Type("kill n2 n3\r")
 	w.Click(`document.querySelector("#question[open] [value=yes]")`)
-	w.shows("#quorum", "1 of 3")
+	w.says("No majority: 1 of 3")
 	browse.Eval[any](w.Page, `delete Navigator.prototype.clipboard`) // as in a frame, or with plain HTTP
 	w.Click(button("#prompt", "Copy link"))
 	w.Wait(`document.activeElement.value.includes("#run=put")`)

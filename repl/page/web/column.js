@@ -1,7 +1,7 @@
 // The column beside the picture, outside of the course: the welcome, the stages of a write, or the meters and what has
 // happened.
 import { ofLoad } from './commands.js'
-import { followedWrite, isAtRest, isWelcome, learn, playAt } from './controls.js'
+import { followedWrite, hasMeters, isAtRest, isWelcome, learn, playAt } from './controls.js'
 import { nextLesson } from './course.js'
 import { hasDetails } from './details.js'
 import { $, grouped } from './dom.js'
@@ -10,24 +10,31 @@ import { openTab } from './panes.js'
 import { isPast } from './playback.js'
 import { classes, h, render } from './render.js'
 import { button, run, running } from './shell.js'
-import { capitalized, spelled } from './words.js'
+import { beginsAlike, capitalized, spelled } from './words.js'
 import { lastStage } from './write.js'
 
 /** @import { Frame } from './frame.js' */
+/** @import { Moment } from './playback.js' */
 /** @import { Attributes, Content, Shape } from './render.js' */
 
-const firstWrite = { words: 'Show me one write', command: `${playAt(1500)}; put city Rome` }
+const firstWrite = {
+  words: 'Show me one write',
+  command: `${playAt(1500)}; put city Rome`,
+  isQuiet: true,
+  keepsPlace: true,
+}
 const restTime = 4000 // ms for which the end of that write stays in slow motion, so that it can be read
 const unknown = 4 // the exit code of a write that may have happened
 
 let slowWrite = 0 // the ID of the last request that was seen in slow motion
-let isShowing = false // the first write has its answer, and its slow motion goes on
+/** @type {import('./output.js').Job | undefined} The first write, while it has its answer and slow motion goes on. */
+let showing
 let lastMotion = 0 // the time of the last frame in which there was something to watch
 
 /** @param {string} look */
 const firstWriteButton = look =>
-  button(firstWrite, { class: look }, () => {
-    isShowing = true
+  button(firstWrite, { class: look }, job => {
+    showing = job
   })
 
 /**
@@ -36,10 +43,10 @@ const firstWriteButton = look =>
  */
 export function endFirstWrite(frame) {
   if (!isAtRest(frame) || isPast() || hasDetails()) lastMotion = frame.time
-  if (!frame.slow_motion || frame.lesson) isShowing = false
-  if (!isShowing || frame.time - lastMotion < restTime) return
-  isShowing = false
-  run('release')
+  if (!frame.slow_motion || frame.lesson) showing = undefined
+  if (!showing || frame.time - lastMotion < restTime) return
+  run('release', 'release', { keepsPlace: true, below: showing })
+  showing = undefined
 }
 
 /**
@@ -85,11 +92,10 @@ function stagesOf({ stage, stages }) {
       ),
     ),
     lesson &&
-      onward(
-        'Next: what is consensus?',
-        [`Lesson ${lesson.place}, ${lesson.minutes} min\u2002`, h('code', {}, `learn ${lesson.name}`)],
-        running(learn('', lesson.name)),
-      ),
+      onward('Next: what is consensus?', `Lesson ${lesson.place}, ${lesson.minutes} min`, {
+        ...running(learn('', lesson.name)),
+        title: `learn ${lesson.name}`,
+      }),
   )
 }
 
@@ -120,15 +126,17 @@ function metersOf({
 /**
  * Lists commands beside what they caused, the newest first.
  * @param {Frame} frame
+ * @param {string[]} said What other parts of the page say now. The list does not repeat it.
  */
-function storyOf({ commands, story }) {
+function storyOf({ commands, story }, said) {
+  const unsaid = story.filter(line => !said.some(text => beginsAlike(text, line.text)))
   const all = [
     ...commands.map(c => ({
       ...c,
       key: `command ${c.id}`,
       look: classes('command', c.code === unknown ? 'unknown' : c.code && 'failed'),
     })),
-    ...story.map(line => ({ ...line, key: `line ${line.id}`, look: line.important ? 'important' : 'detail' })),
+    ...unsaid.map(line => ({ ...line, key: `line ${line.id}`, look: line.important ? 'important' : 'detail' })),
   ]
     .sort((a, b) => a.time - b.time)
     .reverse() // a cause may share its millisecond
@@ -142,26 +150,30 @@ function storyOf({ commands, story }) {
   )
 }
 
-/** @param {Frame} frame */
-const overview = frame =>
+/** @type {(frame: Moment, said: string[]) => Shape} */
+const overview = (frame, said) =>
   h(
     'div',
     { key: 'overview', id: 'overview' },
     !frame.playground && h('h2', {}, frame.cluster_name || 'The cluster'),
-    metersOf(frame),
     frame.playground && !slowWrite && !frame.lesson && !frame.load && firstWriteButton('button play'),
     button(ofLoad(frame, loadRate), { key: 'load' }),
+    hasMeters(frame) && metersOf(frame), // below the button, which keeps its place when they appear
     h('h3', { 'aria-level': 2 }, 'What happened'),
-    storyOf(frame),
+    storyOf(frame, said),
     frame.playground && toCourse(),
   )
 
 /**
- * @param {Frame} frame The one that is shown.
+ * @param {Moment} frame The one that is shown.
  * @param {Frame} latest
+ * @param {string[]} said The remark below the headline, and the last answer of the shell.
  */
-export function drawColumn(frame, latest) {
+export function drawColumn(frame, latest, said) {
   if (frame.slow_motion && frame.request?.state === 'waiting') slowWrite = frame.request.id
   const write = followedWrite(frame, slowWrite)
-  render($('#cluster'), isWelcome(latest) ? welcome(frame.members.length) : write ? stagesOf(write) : overview(frame))
+  const view = isWelcome(latest) ? welcome(frame.members.length) : write ? stagesOf(write) : overview(frame, said)
+  // On a phone, each view is arranged to be read from the top of the panel.
+  if (view.attributes.id !== $('#cluster > div')?.id) $('#panel').scrollTop = 0
+  render($('#cluster'), view)
 }

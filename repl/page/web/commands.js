@@ -63,10 +63,10 @@ export function general(frame) {
  * @returns {Offer}
  */
 export function ofLoad(frame, loadRate) {
-  if (frame.load) return offer('Stop the load', 'load stop')
+  if (frame.load) return { ...offer('Stop the load', 'load stop'), isQuiet: true }
   const question = `Run ${grouped(loadRate)} operations per second on keys below load/, until you stop them?`
   const command = `load ${loadRate}`
-  return { ...changing(frame, 'Start a load', holds(frame) ? '' : command, question), shown: command }
+  return { ...changing(frame, 'Start a load', holds(frame) ? '' : command, question), shown: command, isQuiet: true }
 }
 
 /**

@@ -10,6 +10,8 @@ import { lastStage, writeOf } from './write.js'
  * @property {string} words
  * @property {string} command '' if the button does nothing at the moment.
  * @property {string} [shown] What the button and the output show in place of the command.
+ * @property {boolean} [isQuiet] The button has only its words, and its command is in a tooltip.
+ * @property {boolean} [keepsPlace] Its output does not push later answers out of view.
  * @property {string} [question] What is asked first.
  * @property {string} [group] Only one button of a group runs at a time. By default, a command is its own group.
  */
@@ -72,10 +74,12 @@ export function motionOf(frame, pace) {
   const toggle = isPaused ? playAt(pace) : pause
   const step = isPlaying(frame) ? pause : stepOf(frame)
   const unlessGuided = (/** @type {string} */ command) => (isGuided(frame) ? '' : command)
+  const release = holds(frame) ? unlessGuided('release') : ''
+  const motion = { group: 'motion', isQuiet: true }
   return {
-    toggle: { words: isPaused ? 'Play' : 'Pause', command: unlessGuided(toggle), shown: toggle, group: 'motion' },
-    step: { words: 'Step', command: step, shown: step || 'deliver', group: 'motion' },
-    release: { words: 'Real time', command: holds(frame) ? unlessGuided('release') : '', shown: 'release' },
+    toggle: { words: isPaused ? 'Play' : 'Pause', command: unlessGuided(toggle), shown: toggle, ...motion },
+    step: { words: 'Step', command: step, shown: step || 'deliver', ...motion },
+    release: { words: 'Real time', command: release, shown: 'release', isQuiet: true },
   }
 }
 
@@ -98,6 +102,7 @@ export const learn = (words, argument, isEnabled = true) => ({
   command: isEnabled ? `learn ${argument}` : '',
   shown: `learn ${argument}`,
   group: 'learn',
+  isQuiet: true,
 })
 
 /**
@@ -109,7 +114,7 @@ export function onwardOf({ done, challenge, choices, commands, next, next_place:
   if (done && !next) return learn('Back to the playground', 'stop')
   if (done) return learn(`Next: ${place.includes('.') ? `${place} ` : 'the challenge, '}${next} →`, 'next')
   if (challenge) return learn('Give me a hint', 'hint')
-  return choices ? undefined : { ...learn('Do it', 'skip'), shown: commands }
+  return choices ? undefined : { ...learn('Do it', 'skip'), shown: commands, isQuiet: false }
 }
 
 /**
@@ -136,6 +141,12 @@ export const isWelcome = frame =>
   frame.links.length === 0 &&
   frame.leaders.length <= 1 &&
   frame.members.every(m => isRunning(m) && !m.fault && m.revision <= 1)
+
+/**
+ * Reports whether the column has the meters. An idle playground has nothing to measure.
+ * @param {Frame & {busy: boolean}} frame It is busy if some program writes a lot.
+ */
+export const hasMeters = frame => !frame.playground || frame.load || frame.busy
 
 const partOfWrite = ['hold', 'deliver', 'release', 'put']
 

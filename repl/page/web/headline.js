@@ -1,5 +1,6 @@
 // Shows the two sentences above the picture. sentences.js chooses them.
 import { $, say } from './dom.js'
+import { lastAnswer } from './output.js'
 import { compact } from './panes.js'
 import { flightsAt, oldest } from './playback.js'
 import { render, sparing } from './render.js'
@@ -21,13 +22,16 @@ export function sayHeadline(headline, remark = '', writes = []) {
 }
 
 /**
+ * Shows the sentences of a moment, and returns the remark.
  * @param {Moment} frame
  * @param {Frame} latest
  * @param {number} time
  */
 export function drawHeadline(frame, latest, time) {
   const moving = flightsAt(time).findLast(m => m.was_held && !m.isLost)
-  const [headline = '', remark] = sentencesOf(frame, { latest, moving, time, oldest: oldest() })
+  const context = { latest, moving, time, oldest: oldest(), answer: lastAnswer() }
+  const [headline = '', remark = ''] = sentencesOf(frame, context)
   const writes = writesOf(frame).map(entry => visible(formsOf(entry)[0]))
   sayHeadline(headline, remark, writes)
+  return remark
 }

@@ -58,7 +58,7 @@ export function arrange(names, pixelsWide, pixelsHigh, unit, hasCells = false) {
   const entryHeight = Math.min(tallestEntry, pitch - (hasMarkLabels ? markRows : 16))
   const laneHeight = Math.min(84, Math.max(pitch - 24, entryHeight + 8))
   const radius = Math.min(31, pitch * 0.36)
-  const deepest = count === 3 || hasCells ? 94 : 160
+  const deepest = hasCells ? 94 : 160
   const depth = count < 3 ? 0 : Math.min(deepest, width * 0.17) + Math.max(0, width - 1000) * 0.15
   const points = names.map((_, i) => {
     const across = count === 1 ? 0 : (2 * i) / (count - 1) - 1

@@ -26,12 +26,15 @@ import { wordsOf } from './words.js'
 
 const heldAt = 0.8 // of the way
 const ranks = { moving: 0, next: 1, lost: 2, held: 3, blocked: 4 } // who gets a link, and the room for a label
-// A label tries these parts of its way, and then the same places shifted by these parts of its width and its height.
+// A label tries these parts of its way. It first tries to stand beside the arrow, and then on it, shifted by these parts
+// of its width and its height.
 const labelParts = [0.4, 0.5, 0.3, 0.6, 0.2, 0.1, 0.7]
 const shifts = [0, 0.25, -0.25, 0.48, -0.48].flatMap(right => [0, -0.4, 0.4].map(down => [right, down]))
 // Between crowded nodes, a label that a lesson speaks of also tries these.
 const farShifts = [-0.8, -1.1].flatMap(right => [0, 0.6, -0.6].map(down => [right, down]))
 const widestLabel = 132
+const clearance = 8 // between a label and an arrow, whose head is wider than its shaft
+const arrowParts = Array.from({ length: 21 }, (_, i) => i / 20) // the points of an arrow that a label avoids
 const stillness = matchMedia('(prefers-reduced-motion: reduce)')
 
 /** @type {Map<string, number>} The place that the label of each link has had, so that labels do not jump. */
@@ -118,28 +121,48 @@ function labelsOf({ message, state, behind }, { frame, fields, isWelcome }) {
 }
 
 /**
+ * Returns the shifts that put a label next to an arrow. It touches an upright arrow with an edge, and a slanted one
+ * with a corner.
+ * @param {(part: number) => Point} way
+ * @param {number} side See drawLabel. With 0, both sides are tried.
+ * @param {number} width
+ * @param {number} height
+ */
+function shiftsBeside(way, side, width, height) {
+  const [from, to] = [way(0), way(1)]
+  const slant = Math.sign(Math.round(to.x - from.x) * (to.y - from.y))
+  const right = 0.5 + clearance / width
+  const down = -slant * (0.5 + clearance / height / 2)
+  return (side ? [side] : [1, -1]).map(sign => [sign * right, sign * down])
+}
+
+/**
  * Draws the label of an arrow on its way or beside it, in the largest form for which there is room.
  * @param {Arrow} arrow
  * @param {(part: number) => Point} way
  * @param {number} side 1 or -1 if another arrow comes the other way, and the label should keep to the right or left.
- * @param {Point[]} others Points on the arrows of other links. A label that covers one seems to belong to that arrow.
+ * @param {{own: Point[], others: Point[]}} points On the arrows of its own link, and of the others. It covers its own
+ *   if it must, and the others only as a last resort, because it then seems to belong to them.
  * @param {Stage} stage
  */
-function drawLabel(arrow, way, side, others, stage) {
+function drawLabel(arrow, way, side, { own, others }, stage) {
   const link = directionOf(arrow.message)
   const isCrowded = arrow.isSpokenOf && stage.layout.places.size > crowd
   for (const lines of labelsOf(arrow, stage)) {
     const width = Math.max(...lines.map(l => widthOf(l.words, l.size, true))) + 14
     const height = lines.length * 15 + 7
-    const allShifts = [...(side ? [[side * 0.48, 0]] : []), ...shifts, ...(isCrowded ? farShifts : [])]
+    const beside = shiftsBeside(way, side, width, height)
+    const allShifts = [...beside, ...(side ? [[side * 0.48, 0]] : []), ...shifts, ...(isCrowded ? farShifts : [])]
     const boxes = allShifts.flatMap(([right, down]) =>
       labelParts.map(way).map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })),
     )
     const last = boxes[lastPlaces.get(link) ?? 0] ?? boxes[0] // there were more places beside an opposed arrow
     const wanted = [...boxes.slice(0, 1), last, ...boxes]
-    const isClear = (/** @type {Point} */ b) =>
-      others.every(p => Math.abs(p.x - b.x) > width / 2 + 4 || Math.abs(p.y - b.y) > height / 2 + 4)
-    const box = stage.room.find([...wanted.filter(isClear), ...wanted])
+    /** @type {(points: Point[]) => (box: Point) => boolean} */
+    const avoids = points => b =>
+      points.every(p => Math.abs(p.x - b.x) > width / 2 + 4 || Math.abs(p.y - b.y) > height / 2 + 4)
+    const clearOfOthers = wanted.filter(avoids(others))
+    const box = stage.room.find([...clearOfOthers.filter(avoids(own)), ...clearOfOthers, ...wanted])
     if (!box) continue
     lastPlaces.set(link, boxes.indexOf(box))
     const top = box.y - height / 2
@@ -169,8 +192,11 @@ export function drawMessages(stage) {
   const isCrowded = layout.places.size > crowd
   const labels = drawn.map(({ arrow, way, side }) => {
     const { from, to } = arrow.message
-    const others = drawn.filter(d => d.key !== `${from} ${to}` && d.key !== `${to} ${from}`)
-    const points = others.flatMap(d => labelParts.map(d.way))
+    const own = drawn.filter(d => d.key === `${from} ${to}` || d.key === `${to} ${from}`)
+    const points = {
+      own: own.flatMap(d => arrowParts.map(d.way)),
+      others: drawn.filter(d => !own.includes(d)).flatMap(d => arrowParts.map(d.way)),
+    }
     const isMinor = (arrow.state === 'held' && arrows.some(a => a.isSpokenOf)) || (isCrowded && arrow !== arrows[0])
     const distracts = isMinor && !arrow.isSpokenOf
     return !layout.phone && !distracts && drawLabel(arrow, way, side, points, stage)

@@ -11,6 +11,7 @@ import { button, run } from './shell.js'
 /** @import { Frame } from './frame.js' */
 
 const paces = [3000, 1500, 1000, 700] // ms for each step. The place after the last one is real time
+const undo = { words: 'Undo', command: 'undo', isQuiet: true }
 
 /** @type {HTMLInputElement} */ const speed = $('#speed input')
 let pace = paces[1] // at which Play goes on
@@ -18,14 +19,13 @@ let isDragged = false
 
 /** Returns the buttons that replay an earlier moment. They run no command, because they change nothing. */
 function replayButtons() {
-  /** @type {(words: string, hint: string, look: string, onclick: () => void) => import('./render.js').Shape} */
-  const plain = (words, hint, look, onclick) =>
-    h('button', { type: 'button', class: `button ${look}`, onclick }, h('span', {}, words), h('code', {}, hint))
+  /** @type {(words: string, title: string, look: string, onclick: () => void) => import('./render.js').Shape} */
+  const plain = (words, title, look, onclick) =>
+    h('button', { type: 'button', class: `button ${look}`, title, onclick }, h('span', {}, words))
+  const toggle = isPlaying() ? 'Pause' : 'Play'
   return [
-    plain(isPlaying() ? 'Pause' : 'Play', 'the replay', isPlaying() ? 'pause' : 'play', () =>
-      show(moment(), !isPlaying()),
-    ),
-    plain('Back to now', 'End', '', () => show(Infinity)),
+    plain(toggle, `${toggle} the replay\nKey: Space`, toggle.toLowerCase(), () => show(moment(), !isPlaying())),
+    plain('Back to now', 'Key: End', '', () => show(Infinity)),
   ]
 }
 
@@ -33,9 +33,9 @@ function replayButtons() {
 function motionButtons(frame) {
   const { toggle, step, release } = motionOf(frame, pace)
   return [
-    button(toggle, { class: `button ${toggle.words.toLowerCase()}`, title: 'Space' }),
-    button(step, { class: 'button repeats', title: 'Right arrow' }),
-    canUndo && button({ words: 'Undo', command: 'undo' }, { id: 'undo', class: 'button repeats', title: 'U' }),
+    button(toggle, { class: `button ${toggle.words.toLowerCase()}`, title: 'Key: Space' }),
+    button(step, { class: 'button repeats', title: 'Key: right arrow' }),
+    canUndo && button(undo, { id: 'undo', class: 'button repeats', title: 'Key: U' }),
     button(release, { id: 'release' }),
   ]
 }

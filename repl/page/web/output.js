@@ -16,9 +16,15 @@ import { count } from './words.js'
  * @property {boolean} slow It has run for long enough to get a button that cancels it.
  * @property {boolean} canceled
  * @property {AbortController} connection
+ * @property {boolean} [keepsPlace]
  * @property {number} [id] Its number at the server.
  * @property {number} [code] Its exit code, once it has ended.
  * @property {Origin} [origin] If it has replaced the cluster.
+ */
+/**
+ * @typedef {object} Place Keeps a command from pushing a later answer out of view, such as that of `why`.
+ * @property {boolean} [keepsPlace] The command does not move to the end of the output when it prints something.
+ * @property {Job} [below] The command is listed right below this one, and not at the end.
  */
 
 /** @type {HTMLElement} */ const output = $('#output')
@@ -39,13 +45,16 @@ const isRunning = job => job.code === undefined
 
 export const allJobs = () => jobs
 
+export const lastAnswer = () => jobs.at(-1)?.text ?? ''
+
 /**
  * Runs a line of the shell and shows its answer. Earlier commands go on.
  * @param {string} line
  * @param {string} title What is shown in its place.
+ * @param {Place} [place]
  * @returns {Promise<Job>}
  */
-export async function start(line, title) {
+export async function start(line, title, { keepsPlace, below } = {}) {
   /** @type {Job} */
   const job = {
     serial: ++serial,
@@ -55,9 +64,11 @@ export async function start(line, title) {
     step: isEmpty() ? '' : stepOf(latest().lesson),
     slow: false,
     canceled: false,
+    keepsPlace,
     connection: new AbortController(),
   }
-  jobs = [...jobs.filter((other, i) => isRunning(other) || i > jobs.length - mostJobs), job]
+  jobs = jobs.filter((other, i) => isRunning(other) || i > jobs.length - mostJobs)
+  jobs.splice(below ? jobs.indexOf(below) + 1 : jobs.length, 0, job)
   const timer = setTimeout(() => {
     job.slow = true
     draw()
@@ -85,7 +96,7 @@ function take(job, { id, erase, output = '', question, code, ends_with_result: e
       .join('')
   job.text += output
   if (job.text.length > mostText) job.text = `(earlier output is left out)\n…${job.text.slice(-mostText / 2)}`
-  if (output && !erase) jobs = [...jobs.filter(other => other !== job), job]
+  if (output && !erase && !job.keepsPlace) jobs = [...jobs.filter(other => other !== job), job]
   if (question) confirm(question, job.title).then(yes => signal(job.id, yes ? 'yes' : 'no'))
   if (!isDue) requestAnimationFrame(draw)
   isDue = true
@@ -189,6 +200,9 @@ function countHiddenLines() {
   const isLarge = document.body.classList.contains('reading')
   say($('#more'), isLarge ? 'Less ▾' : lines > 0 ? `${count(lines, 'more line')} ▴` : '')
 }
+
+// On a phone the answer is below its button, and may be out of view.
+$('#tools').addEventListener('click', () => output.scrollIntoView({ block: 'nearest' }))
 
 new ResizeObserver(() => {
   if (jobs.length) draw()

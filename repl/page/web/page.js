@@ -11,6 +11,7 @@ import { drawHeadline, sayHeadline } from './headline.js'
 import { addOwnValues, drawKeys } from './keys.js'
 import { drawLesson } from './lesson.js'
 import { drawControls } from './motion.js'
+import { lastAnswer } from './output.js'
 import { currentTab, openTab } from './panes.js'
 import { drawMotion, drawPicture } from './picture.js'
 import { add, isEmpty, isPast, isSettled, latest, moment, view } from './playback.js'
@@ -43,8 +44,9 @@ function drawMoment(time) {
   body.classList.toggle('status-only', now.status_only)
   body.classList.toggle('crowded', now.members.length > 3)
   body.classList.toggle('past', isPast())
+  let remark = ''
   if (lost) sayHeadline(lost)
-  else drawHeadline(frame, now, time)
+  else remark = drawHeadline(frame, now, time)
   drawPicture(frame, time, { fields: fields.checked, isWelcome: isWelcome(now) })
   drawControls(now)
   drawTimeline(now)
@@ -54,7 +56,7 @@ function drawMoment(time) {
     general(now).map(offer => button(offer)),
   )
   const columns = {
-    cluster: () => drawColumn(frame, now),
+    cluster: () => drawColumn(frame, now, [remark, lastAnswer()]),
     lesson: () => drawLesson(now),
     course: () => drawCourse(now.lesson),
     keys: () => drawKeys(now),

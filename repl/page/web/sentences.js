@@ -3,7 +3,7 @@ import { openingOf, whileLeaderless } from './arranged.js'
 import { nextOf } from './controls.js'
 import { hides, holds, isRunning, leaderOf, linkOf, sidesOf } from './frame.js'
 import { delay } from './playback.js'
-import { count, listed, spelled, visible, wordsOf } from './words.js'
+import { beginsAlike, count, listed, spelled, visible, wordsOf } from './words.js'
 import { lastStage, writeOf } from './write.js'
 
 /** @import { Frame, Member } from './frame.js' */
@@ -15,6 +15,7 @@ import { lastStage, writeOf } from './write.js'
  * @property {Message} [moving] The held message that is being delivered.
  * @property {number} time The moment that is shown.
  * @property {number} oldest The time of the first frame that the page keeps.
+ * @property {string} [answer] The last answer of the shell.
  */
 
 const newsTime = 12_000 // ms for which the second sentence says what has happened; then it says how things are
@@ -93,13 +94,15 @@ function outlook(frame, { latest, moving }) {
 }
 
 /**
- * Returns the last important event, while it is new and no fault has ended since.
+ * Returns the last important event, while it is new and no fault has ended since. If the shell has just told it, as
+ * after `why`, it is not repeated.
  * @param {Moment} frame
  * @param {Context} context
  */
-function newsOf(frame, { time, oldest }) {
+function newsOf(frame, { time, oldest, answer = '' }) {
   const since = Math.max(oldest, frame.repaired, time - newsTime - delay, ...frame.members.map(m => m.started))
-  return frame.story.findLast(line => line.important && since <= line.time && line.time <= time)?.text
+  const news = frame.story.findLast(line => line.important && since <= line.time && line.time <= time)?.text
+  return news && !beginsAlike(news, answer) ? news : undefined
 }
 
 /**

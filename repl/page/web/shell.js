@@ -9,6 +9,7 @@ import { readList, writeList } from './stored.js'
 
 /** @import { Offer } from './controls.js' */
 /** @import { Frame } from './frame.js' */
+/** @import { Job } from './output.js' */
 
 /** @type {HTMLInputElement} */ const line = $('#line')
 
@@ -30,14 +31,15 @@ let isPreview = false
  * Runs a command, and returns when it has ended.
  * @param {string} command
  * @param {string} [shown] Stands in its place in the output and the history.
+ * @param {import('./output.js').Place} [place]
  */
-export function run(command, shown = command) {
+export function run(command, shown = command, place = undefined) {
   if (typed.at(-1) !== shown) typed.push(shown)
   typed.splice(0, typed.length - mostRemembered)
   writeList('sessionStorage', 'history', typed)
   recalled = typed.length
   show(Infinity) // the effect is to be seen now
-  const ended = start(command, shown)
+  const ended = start(command, shown, place)
   dispatchEvent(new CustomEvent('command', { detail: { command, shown, ended } }))
   return ended
 }
@@ -59,18 +61,18 @@ const pressed = new Map()
  * Returns the attributes that make a button run a command. After a click the button is busy until a frame shows what
  * the command has done. Before that, it would offer the same command again, such as the kill of a dead leader.
  * @param {Offer} offer
- * @param {() => void} [after] Is called when the command has ended.
+ * @param {(job: Job) => void} [after] Is called when the command has ended.
  */
-export function running({ command, shown = command, question, group = command }, after) {
+export function running({ command, shown = command, question, group = command, keepsPlace }, after) {
   const last = pressed.get(group)
   const isBusy = last !== undefined && (last === 'running' || last === latest())
   const onclick = async () => {
     if (question && !(await confirm(question, command))) return
     pressed.set(group, 'running')
-    await run(command, shown)
+    const job = await run(command, shown, { keepsPlace })
     pressed.set(group, latest())
     stir(performance.now())
-    after?.()
+    after?.(job)
   }
   return {
     type: 'button',
@@ -83,16 +85,19 @@ export function running({ command, shown = command, question, group = command },
 /**
  * Describes the button for a command.
  * @param {Offer} offer
- * @param {import('./render.js').Attributes} [attributes]
- * @param {() => void} [after] Is called when the command has ended.
+ * @param {import('./render.js').Attributes} [attributes] A title becomes the last line of the tooltip.
+ * @param {(job: Job) => void} [after] Is called when the command has ended.
  */
-export const button = (offer, attributes = {}, after = undefined) =>
-  h(
+export function button(offer, attributes = {}, after = undefined) {
+  const command = offer.shown ?? offer.command
+  const tooltip = [offer.isQuiet && command, attributes.title].filter(Boolean).join('\n')
+  return h(
     'button',
-    { class: 'button', ...running(offer, after), ...attributes },
+    { class: 'button', ...running(offer, after), ...attributes, title: tooltip || undefined },
     h('span', {}, offer.words),
-    h('code', {}, offer.shown ?? offer.command),
+    !offer.isQuiet && h('code', {}, command),
   )
+}
 
 // The second click of a double click would land on whatever the first one has brought, such as the answer to a
 // prediction. So would a key that is held down. Only buttons that are meant to be pressed in a row take these.

@@ -159,3 +159,13 @@ export function shortName(name, names) {
  * @param {string} text
  */
 export const visible = text => text.replace(/[\p{Cc}\p{Cf}]/gu, '\ufffd')
+
+/**
+ * Reports whether two texts begin with the same sentence, however they are wrapped.
+ * @param {string} a
+ * @param {string} b
+ */
+export function beginsAlike(a, b) {
+  const [first, second] = [a, b].map(text => text.split(/\.(?:\s|$)/, 1)[0].replace(/\s+/g, ' '))
+  return first === second
+}

@@ -41,26 +41,32 @@ const conflict = frame([
 for (const [name, shown, layout, want, marked] of [
   ['the setup is folded', frame(), laptop, '[1–12] data'],
   ['an election does not hide a write', afterKill(puts(2, 1), election(3)), laptop, '[1–12] 13 (14) (15) data'],
-  ['four writes and an election', afterKill(puts(2, 4), election(3)), laptop, '[1–12] 13 14 15 16 (17) (18) data'],
-  ['the same with equal logs', same(log(...puts(2, 4), ...election(3))), laptop, '[1–12] 13 14 15 16 (17) (18) data'],
+  ['three writes and an election', afterKill(puts(2, 3), election(3)), laptop, '[1–12] 13 14 15 (16) (17) data'],
+  ['four writes and an election', afterKill(puts(2, 4), election(3)), laptop, '[1–12] 13 14 15 16 [17–18] data'],
+  ['the same with equal logs', same(log(...puts(2, 4), ...election(3))), laptop, '[1–12] 13 14 15 16 [17–18] data'],
   [
     'housekeeping folds before a write does',
-    same(log(...puts(2, 2), ...election(3), ...puts(3, 2), ...election(4), ...election(5))),
+    same(log(...puts(2, 2), ...election(3), ...puts(3, 1), ...election(4), ...election(5))),
     laptop,
-    '[1–12] 13 14 [15–16] 17 18 [19–22] data',
+    '[1–12] 13 14 [15–16] 17 [18–21] data',
   ],
   ['old writes fold', same(log(...puts(2, 10))), laptop, '[1–18] 19 20 21 22 data'],
   ['a wider window shows more', same(log(...puts(2, 10))), wide, '[1–12] 13 14 15 16 17 18 19 20 21 22 data'],
   ['the data stays if a node is far behind', afterKill([], puts(3, 12)), laptop, '[1–20] 21 22 23 24 data'],
   ['a phone has four writes', same(log(...puts(2, 4), ...election(3))), phone, '[1–12] 13 14 15 16 [17–18]'],
-  ['a conflict comes before newer writes', conflict, laptop, '[1–13] 14 15 16 17 [18–22] 23 data'],
+  ['a conflict comes before newer writes', conflict, laptop, '[1–13] 14 15 16 17 [18–23] data'],
   ['marked housekeeping is not slim', afterKill(puts(2, 1), election(3)), laptop, '[1–12] 13 (14) 15 data', [15]],
   ['marks displace the data', same(log(...puts(2, 7))), laptop, '[1–12] 13 14 15 16 17 18 19', seven],
-  ['a lost entry stays', { ...same(log(...puts(2, 8))), lost }, laptop, '[1–12] 13 [14–16] 17 18 19 20 data'],
+  ['a lost entry stays', { ...same(log(...puts(2, 8))), lost }, laptop, '[1–12] 13 [14–17] 18 19 20 data'],
   ['a load has one fold', { ...same(log(...puts(2, 9))), busy: true }, laptop, '[1–21] data'],
 ]) {
   test(name, () => assert.equal(columnsOf(shown, layout, marked), want))
 }
+
+test('the label of a reply has room between three nodes', () => {
+  const [first, second] = [...laptop.places.values()]
+  assert.ok(second.x - laptop.radius - first.x >= 125)
+})
 
 test('changes of the voters stay in view, except those of the setup', () => {
   const changes = { 12: { added: 'n3' }, 15: { added: 'n4' }, 18: { removed: 'n3' } }

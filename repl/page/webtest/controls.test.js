@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { general, ofLoad, ofMember } from '../web/commands.js'
-import { exitsOf, followedWrite, isAtRest, isWelcome, motionOf, nextOf, onwardOf } from '../web/controls.js'
+import { exitsOf, followedWrite, hasMeters, isAtRest, isWelcome, motionOf, nextOf, onwardOf } from '../web/controls.js'
 import { frame, leader, links, log, member, message, request, slowFrame } from './frames.js'
 
 const three = [leader('n1'), member('n2'), member('n3')]
@@ -94,6 +94,20 @@ for (const [name, fields, onward, exits] of [
     assert.deepEqual(enabled, exits.split(' ').map(word => `learn ${word}`))
   })
 }
+
+test('only the buttons for commands that are worth learning show them', () => {
+  const showing = offers => offers.filter(offer => !offer.isQuiet).map(offer => offer.words)
+  assert.deepEqual(showing([...Object.values(motionOf(frame(), 1500)), ofLoad(frame(), 100)]), [])
+  assert.deepEqual(showing([onwardOf(lesson()), onwardOf(lesson({ done: true })), ...exitsOf(lesson())]), ['Do it'])
+  assert.deepEqual(showing(general(frame())), ['Write a key', 'Kill the leader', 'Why?', 'Repair'])
+})
+
+test('a playground has meters only under a load', () => {
+  assert.ok(!hasMeters(frame()))
+  assert.ok(hasMeters(frame(three, { load: true })))
+  assert.ok(hasMeters(frame(three, { busy: true })), 'the load of another program')
+  assert.ok(hasMeters(frame(three, { playground: false })))
+})
 
 const typed = (name, time = 1) => ({ id: time, time, text: name, name, code: 0 })
 

@@ -116,6 +116,8 @@ for (const [shown, want, context] of [
   [frame([leader('node-9090'), member('node-9091'), member('node-9092')]), /term 2. All others follow./],
   [{ ...healthy, story: news }, /\/ n1 became leader.$/],
   [{ ...healthy, story: news }, /\/ Each heartbeat/, { time: 60_000 }],
+  [{ ...healthy, story: news }, /\/ Each heartbeat resets their/, { answer: 'n1 became\nleader.\nNow: All is well.' }],
+  [{ ...healthy, story: news }, / n1 became leader.$/, { answer: 'Now: All is well.\n\nn1 became leader.' }],
   [{ ...healthy, links: split }, /\/ The network is split: n1 and n2 \| n3.$/],
   [frame([leader('n1'), member('n2'), killed('n3')]), /n2 follows. \/ 2 of 3 .* So writes go on.$/],
   [frame([leader('n1'), killed('n2'), killed('n3')]), /^No majority: 1 of 3 voters can be reached./],

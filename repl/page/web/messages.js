@@ -28,7 +28,7 @@ const heldAt = 0.8 // of the way
 const ranks = { moving: 0, next: 1, lost: 2, held: 3, blocked: 4 } // who gets a link, and the room for a label
 // A label tries these parts of its way. It first tries to stand beside the arrow, and then on it, shifted by these parts
 // of its width and its height.
-const labelParts = [0.4, 0.5, 0.3, 0.6, 0.2, 0.1, 0.7]
+const labelParts = [0.4, 0.5, 0.3, 0.6, 0.2, 0.1, 0.7, 0.8, 0.9]
 const shifts = [0, 0.25, -0.25, 0.48, -0.48].flatMap(right => [0, -0.4, 0.4].map(down => [right, down]))
 // Between crowded nodes, a label that a lesson speaks of also tries these.
 const farShifts = [-0.8, -1.1].flatMap(right => [0, 0.6, -0.6].map(down => [right, down]))
@@ -152,7 +152,9 @@ function drawLabel(arrow, way, side, { own, others }, stage) {
     const width = Math.max(...lines.map(l => widthOf(l.words, l.size, true))) + 14
     const height = lines.length * 15 + 7
     const beside = shiftsBeside(way, side, width, height)
-    const allShifts = [...beside, ...(side ? [[side * 0.48, 0]] : []), ...shifts, ...(isCrowded ? farShifts : [])]
+    const elsewhere = [...(side ? [[side * 0.48, 0]] : []), ...shifts, ...(isCrowded ? farShifts : [])]
+    // Anywhere else, the largest form would leave no room for the label of the opposed arrow.
+    const allShifts = side && lines.length > 2 ? beside : [...beside, ...elsewhere]
     const boxes = allShifts.flatMap(([right, down]) =>
       labelParts.map(way).map(p => ({ x: p.x + right * width, y: p.y + down * height, width, height })),
     )

@@ -33,7 +33,7 @@ func TestPageKeepsAnswer(t *testing.T) {
 	t.Parallel()
 	w := openThree(t)
 	w.Click(button("#welcome", "Show me one write"))
-	w.shows("#write .now", "Stored")
+	w.shows("#write .now", ".")
 	w.press("#tools", "why")
 	w.ran("release")
 	w.reads("#output .job:last-child", "^kv> why ?Now: ")

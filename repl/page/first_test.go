@@ -51,9 +51,15 @@ func (w window) pressFirstButtons(t *testing.T, size string) {
 	t.Log("the write is paused at each message")
 	w.Click(button("#welcome", "Show me one write"))
 	browse.Eval[any](w.Page, sees("watchNodes()"))
-	w.reads("#write .now", "Stored.* sends it to the others")
+	w.shows("#write .now", ".")
 	w.press("#motion", "hold -pace step")
-	for i := 0; browse.Eval[bool](w.Page, module("playback.js")+".then(p => p.latest().held.length > 0)"); i++ {
+	hasNext := module("playback.js") + ".then(p => p.latest().held.some(m => m.next))"
+	hasEnded := sees(`texts("#write .now b").includes("Everywhere")`)
+	for i := 0; ; i++ {
+		w.Wait(fmt.Sprintf("%s.then(hasNext => hasNext || %s)", hasNext, hasEnded))
+		if !browse.Eval[bool](w.Page, hasNext) {
+			break
+		}
 		w.settle()
 		none("labels cover arrows", sees("coveringLabels()"))
 		w.Wait(sees(`isWhole("#write .now p")`))

@@ -133,7 +133,8 @@ function shiftsBeside(way, side, width, height) {
   const slant = Math.sign(Math.round(to.x - from.x) * (to.y - from.y))
   const right = 0.5 + clearance / width
   const down = -slant * (0.5 + clearance / height / 2)
-  return (side ? [side] : [1, -1]).map(sign => [sign * right, sign * down])
+  const bothSides = slant ? [1, -1] : [-1, 1] // the outside of the curve comes first
+  return (side ? [side] : bothSides).map(sign => [sign * right, sign * down])
 }
 
 /**

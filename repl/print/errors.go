@@ -161,8 +161,8 @@ var advice = map[string]string{
 	kverr.ErrKeyTooLarge.Reason:     "`kv node -max-key-bytes` sets the limit.",
 	kverr.ErrValueTooLarge.Reason:   "`kv node -max-value-bytes` sets the limit.",
 
-	kverr.ErrWaiting.Reason: "If there is no cluster yet, run `kv init` for nodes with -peers, or start one node " +
-		"with -bootstrap. If there is one, start the node with -peers or -join.",
+	kverr.ErrWaiting.Reason: "If there is a cluster, start the node with -peers or -join. If there is none yet, " +
+		"run `kv init` for nodes with -peers. -bootstrap is only for the first member of a new cluster.",
 
 	kverr.ErrUnauthenticated.Reason: "Ask an admin for a token (`kv token USER`) and run `kv login`, or name a file with -credentials. " +
 		"If no admin can log in, member.pem in the data directory of a member is such a file.",
@@ -225,6 +225,7 @@ func (p *Printer) Error(err error, place string) int {
 		return f.ExitCode
 	}
 	if p.Format == JSON || p.Format == JSONLines {
+		_ = p.write(p.errorPrefix())
 		_ = p.object(reportOf(f, place), encoder{}, "\n") // standard error is the last place that could report it
 		return f.ExitCode
 	}
@@ -247,7 +248,7 @@ func (p *Printer) Error(err error, place string) int {
 		if showsValue || isVerbatim(line) { // also behind a place
 			show = p.verbatim
 		}
-		_ = show(place + strings.TrimSuffix(line, "\n"))
+		_ = show(p.errorPrefix() + place + strings.TrimSuffix(line, "\n"))
 	}
 	return f.ExitCode
 }

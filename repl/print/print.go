@@ -129,7 +129,9 @@ func (p *Printer) write(text string) error {
 
 // Line prints a text for people, and a newline. On a terminal, lines that are too long are broken between words. A line
 // that begins with exactly two blanks stays whole, so that a command in it can be copied.
-func (p *Printer) Line(text string) error { return p.verbatim(sentences(text, p.Width())) }
+func (p *Printer) Line(text string) error {
+	return p.verbatim(p.markWarning(sentences(text, p.Width())))
+}
 
 // verbatim is Line for a text whose lines must stay as they are, such as a value or a drawing.
 func (p *Printer) verbatim(text string) error { return p.write(text + "\n") }

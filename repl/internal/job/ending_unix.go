@@ -4,10 +4,13 @@ package job
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"syscall"
 	"time"
+
+	"kv/repl/internal/journal"
 )
 
 const (
@@ -72,8 +75,8 @@ func (s *supervisor) handleLeftovers() {
 	default:
 		// A job whose work is cut off must not look like a success, even if a signal has asked for its end.
 		if s.lingering != nil || (s.status.ExitStatus() == 0 && len(descendants()) > 0) {
-			fmt.Fprintf(os.Stderr, "warning: kv ends %s, which the program has left running. To let such a process "+
-				"finish, end the script with `wait`.\n", survivors())
+			printWarning("warning: kv ends " + survivors() + ", which the program has left running. " +
+				"To let such a process finish, end the script with `wait`.")
 		}
 		s.end(graceTime)
 	}
@@ -134,7 +137,11 @@ func (s *supervisor) warn() {
 	if s.Locked && !s.abandon {
 		text += " kv keeps the lock and waits. Ctrl-C or SIGTERM releases the lock anyway."
 	}
-	fmt.Fprintln(os.Stderr, text)
+	printWarning(text)
+}
+
+func printWarning(text string) {
+	fmt.Fprintln(os.Stderr, journal.Prefix(os.Stderr, slog.LevelWarn)+text)
 }
 
 // outcome returns the last report of a job that is finished.

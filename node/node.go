@@ -121,7 +121,7 @@ func (n *Node) currentMember() (*member, error) {
 		return nil, n.seeker.Err()
 	}
 	return nil, kverr.ErrWaiting.Withf("node %q does not belong to a cluster yet", n.cfg.Name).WithAdvice(
-		"Run `join ADDRESS` on a member to add this node. If there is no cluster yet, restart it with -bootstrap.")
+		"Run `join ADDRESS` on a member to add this node. -bootstrap is only for the first member of a new cluster.")
 }
 
 // servingMember is currentMember for the requests that read or write keys. Errors: those of currentMember, and

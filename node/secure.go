@@ -35,8 +35,9 @@ func (c Config) secured(id storage.Identity, exposed bool) (bool, error) {
 	case !asked && (!exposed || c.AllowAnyone):
 		return false, nil
 	case !c.Bootstrap && c.Token == "" && c.SecretFile == "":
-		return false, errors.New("a node that is secured or listens beyond loopback needs -bootstrap, or -join with -token: " +
-			"run `kv token` as an admin to get one; for an open cluster, add -insecure-allow-anyone instead")
+		return false, errors.New("a node that is secured or listens beyond loopback needs -join with -token: " +
+			"run `kv token` as an admin to get one. -bootstrap is only for the first member of a new cluster. " +
+			"For an open cluster, add -insecure-allow-anyone instead of a token")
 	}
 	return true, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/proto/owner"
 	"kv/proto/words"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -35,7 +36,7 @@ func (s streams) recover() *command.Command {
 				}
 				r, err := node.OpenRecovery(ctx, *dir)
 				if err != nil {
-					return nil, err
+					return nil, owner.Explain(err, "data directory "+*dir)
 				}
 				defer r.Close()
 				found := survivor{

@@ -10,6 +10,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/proto/owner"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -46,7 +47,8 @@ var backupCommand = &command.Command{
 				return verifyBackup(ctx, env, args[0])
 			case *dir != "":
 				b.full = true
-				return b.toDir(ctx, env, *dir, keep)
+				saved, err := b.toDir(ctx, env, *dir, keep)
+				return saved, owner.Explain(err, "backup directory "+*dir)
 			}
 			if b.keys, err = rangeOf(command.First(args[1:])); err != nil {
 				return nil, err

@@ -211,9 +211,9 @@ func (n *nodeFlags) logger() *slog.Logger {
 	_ = level.UnmarshalText([]byte(n.logLevel)) // the flag takes known levels only
 	options := &slog.HandlerOptions{Level: level}
 	if n.logFormat == "json" {
-		return slog.New(slog.NewJSONHandler(n.err, options))
+		return slog.New(slog.NewJSONHandler(withPriorities(n.err), options))
 	}
-	return slog.New(slog.NewTextHandler(n.err, options))
+	return slog.New(slog.NewTextHandler(withPriorities(n.err), options))
 }
 
 // run runs the node until ctx ends, Ctrl-C is pressed, or the node ends by itself.
@@ -241,7 +241,8 @@ func (n *nodeFlags) run(ctx context.Context) error {
 		defer stop()
 	}
 	err := n.serve(ctx, func() { limit.Log(log) }, func() { go memory.Tune(ctx) })
-	if !n.waitsAfter(err) {
+	startAwaited := notifySocket() != "" && n.opened.Load() == nil // systemctl would wait for ever
+	if !n.waitsAfter(err) || startAwaited {
 		return err
 	}
 	n.removal.Store(&err)
@@ -373,9 +374,14 @@ func (n *nodeFlags) current() (*node.Node, error) {
 // enter brings an open node into its cluster as the flags say, and announces it.
 func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 	log := n.cfg.Logger
-	if cluster, _ := member.Cluster(); cluster == "" && n.cfg.Token != "" && n.join == "" {
-		return command.Misuse("-token needs -join and the client address of a member")
+	if err := n.checkJoin(member); err != nil {
+		return err
 	}
+	// A join, a majority and `kv init` depend on other machines, which may start only after this one.
+	if err := notifyReady(); err != nil {
+		log.Warn("cannot tell systemd that the node has started", "error", err)
+	}
+	n.note(slog.LevelWarn, n.containerWarning(member))
 	if n.lacksAdvertise(member) {
 		log.Warn("other machines cannot reach the advertised address: pass -advertise with this machine's name or address",
 			"advertised", member.KVAddress())
@@ -400,6 +406,20 @@ func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 	} else {
 		n.announce(member)
 		n.adviseRunning(member)
+	}
+	return nil
+}
+
+// checkJoin returns an error for flags with which a node without a cluster can never join one.
+func (n *nodeFlags) checkJoin(member *node.Node) error {
+	switch cluster, _ := member.Cluster(); {
+	case cluster != "":
+		return nil
+	case n.cfg.Token != "" && n.join == "":
+		return command.Misuse("-token needs -join and the client address of a member")
+	case n.advisor.JoinsItself():
+		own := fmt.Errorf("-join %s is this node's own address, but -join needs the client address of a member", n.join)
+		return kverr.Advise(own, n.advisor.OwnAddress())
 	}
 	return nil
 }
@@ -442,10 +462,6 @@ func (n *nodeFlags) stop(member *node.Node) {
 // stopped, at once.
 func (n *nodeFlags) joinCluster(ctx context.Context, member *node.Node) error {
 	defer n.tellIfSlow(member.Name() + " is waiting to join the cluster at " + n.join)()
-	if cluster, _ := member.Cluster(); cluster == "" && n.advisor.JoinsItself() {
-		own := fmt.Errorf("-join %s is this node's own address, but -join needs the client address of a member", n.join)
-		return kverr.Advise(own, n.advisor.OwnAddress())
-	}
 	if err := member.Join(ctx, target.Addresses(n.join)); err != nil && ctx.Err() == nil {
 		return kverr.Advise(fmt.Errorf("join %s: %w", n.join, err), n.advisor.NotJoined(err))
 	}

@@ -14,6 +14,7 @@ import (
 	"kv/node"
 	"kv/node/storage"
 	"kv/proto/kverr"
+	"kv/proto/owner"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -62,7 +63,10 @@ func (n *nodeFlags) advises() bool {
 
 // notOpened adds what to do to an error of node.Open.
 func (n *nodeFlags) notOpened(err error) error {
+	err = owner.Explain(err, "data directory "+n.dataDir())
 	switch {
+	case notifySocket() != "" && errors.Is(err, syscall.EROFS):
+		return kverr.Advise(err, "The unit must allow that directory with ReadWritePaths=. See "+servicesPage+".")
 	case len(n.cfg.Peers) > 0:
 		return advised(err)
 	case !n.advises():
@@ -87,10 +91,14 @@ func (n *nodeFlags) adviseRunning(member *node.Node) {
 	if !n.advises() {
 		return
 	}
-	if cluster, _ := member.Cluster(); cluster == "" {
-		n.note(slog.LevelInfo, n.advisor.Waiting())
-	} else {
+	switch cluster, _ := member.Cluster(); {
+	case cluster != "":
 		n.note(slog.LevelWarn, n.advisor.Member(len(member.Voters())))
+	case notifySocket() != "": // nobody can press Ctrl-C, and the start before this one may have failed to join
+		n.note(slog.LevelWarn, "this node has no cluster: restart it with -join. "+
+			"-bootstrap is only for the first member of a new cluster. See "+servicesPage+".")
+	default:
+		n.note(slog.LevelInfo, n.advisor.Waiting())
 	}
 }
 

@@ -44,6 +44,9 @@ func (o *output) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// Unwrap is for print.JournalPrefix.
+func (o *output) Unwrap() io.Writer { return o.to }
+
 // drain writes until nothing waits.
 func (o *output) drain() {
 	for {

@@ -79,7 +79,7 @@ func (s streams) repl() *command.Command {
 					args, scriptArgs = args[:1], args[1:]
 				}
 				t.Addr = strings.Join(args, ",")
-				cluster, err := t.Resolve(sf.timeout, s.err)
+				cluster, err := t.Resolve(sf.timeout, s.remarks())
 				if err != nil {
 					return nil, err
 				}
@@ -106,6 +106,7 @@ func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, w
 	session.KeepGoing, session.Out.Hex = sf.keepGoing, sf.hex
 	session.Programs = sf.programs().Commands
 	sf.connect(session)
+	sf.warnInContainer(session)
 	if sf.file == "" && sf.lines == "" {
 		session.Env.In = nil // standard input has the commands
 	}

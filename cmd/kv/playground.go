@@ -131,7 +131,9 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 // withCluster runs the nodes until use returns. use gets them, and a client.
 func (p *playgroundFlags) withCluster(ctx context.Context, use func(repl.Config) error) error {
 	if p.verbose {
-		p.cfg.Logger = func(name string) *slog.Logger { return slog.New(slog.NewTextHandler(p.err, nil)).With("node", name) }
+		p.cfg.Logger = func(name string) *slog.Logger {
+			return slog.New(slog.NewTextHandler(withPriorities(p.err), nil)).With("node", name)
+		}
 	}
 	p.cfg.Tune = p.tune
 	opening, cancel := context.WithTimeout(ctx, time.Minute)

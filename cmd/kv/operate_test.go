@@ -9,30 +9,28 @@ import (
 	"testing"
 )
 
-// The deployment files, with the instructions in their comments, use only commands, flags and
-// variables that kv has.
+// The deployment files and their page of the manual use only commands, flags and variables that kv has.
 func TestDeploymentFiles(t *testing.T) {
 	t.Parallel()
-	settings := map[string]string{"HOST": "10.0.0.1", "BACKUPS": "7", "COMPOSE_PROJECT_NAME": "kv"}
+	const page = "../../" + servicesPage
+	settings := map[string]string{"HOST": "10.0.0.1", "BACKUP_DIR": "b", "BACKUPS": "7", "COMPOSE_PROJECT_NAME": "kv"}
 	for _, c := range []struct {
 		file, pattern string
 		check         func(t *testing.T, words []string)
 	}{
 		{"kv.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
-		{"kv.service", `^#   (?:\(umask 077; set -C; )?kv ([^>\n]*)`, checkCommandLine},
-		{"kv.service", `FIRST_START=(.*)'`, checkNodeFlags},
 		{"kv.service", `^Environment=(.*)`, checkVariables},
-		{"kv.service", `'(KV_\w+|NODE_ID)=`, checkVariables},
 		{"kv-backup.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
 		{"Dockerfile", `^ENV (.*)`, checkVariables},
 		{"compose.yaml", `command: >-\n(.*\n.*)`, checkCommandLine},
 		{"compose.yaml", `test: \[CMD, kv, (.*)\]`, checkCommandLine},
-		{"compose.yaml", `compose exec .*? kv ([^)\n]*)`, checkCommandLine},
-		{"compose.yaml", `FIRST_START=(\S+)`, checkNodeFlags},
 		{"compose.yaml", `^ +([A-Z_]+):`, checkVariables},
 		{"compose.peers.yaml", `command: >-\n(.*\n.*)`, checkCommandLine},
-		{"compose.peers.yaml", `compose exec .*? kv ([^>\n]*)`, checkCommandLine},
 		{"compose.peers.yaml", `^ +([A-Z_]+):`, checkVariables},
+		{page, `^docker run .* kv ((?:node|playground).*)`, checkCommandLine},
+		{page, `docker (?:compose )?exec (?:-T )?\w+ kv ([^)<>\x60\n]*)`, checkCommandLine},
+		{page, `(?:FIRST_START|KV_FLAGS)=([^'\n]*)'`, checkNodeFlags},
+		{page, `\b(KV_(?:PEERS|SECRET_FILE|TOKEN)|NODE_ID|DATA_DIR)=`, checkVariables},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			text, err := os.ReadFile("../../examples/operate/" + c.file)
@@ -49,6 +47,23 @@ func TestDeploymentFiles(t *testing.T) {
 				c.check(t, strings.Fields(strings.ReplaceAll(line, ", ", " ")))
 			}
 		})
+	}
+}
+
+// Podman has no default registry and no log driver "local", and without a grace period it may kill a member at once.
+func TestContainerFilesSuitPodman(t *testing.T) {
+	t.Parallel()
+	for file, patterns := range map[string][]string{
+		"Dockerfile":   {`FROM docker\.io/library/golang:`},
+		"compose.yaml": {`driver: json-file, options: \{max-size: `, `stop_grace_period: `},
+	} {
+		text, err := os.ReadFile("../../examples/operate/" + file)
+		must(t, err)
+		for _, pattern := range patterns {
+			if !regexp.MustCompile(pattern).Match(text) {
+				t.Errorf("%s does not match %s", file, pattern)
+			}
+		}
 	}
 }
 

@@ -1,10 +1,7 @@
-# An image that contains only kv. compose.yaml and the Helm chart run it. To build it alone, type in
-# the root of the repository:
-#   docker build -f examples/operate/Dockerfile -t kv .
-#
-# A test checks kv's flags and variables in this file. No test builds or runs the image.
+# An image that contains only kv. compose.yaml and the Helm chart run it. docs/services.md shows how to build
+# and run it alone.
 
-FROM golang:1.26 AS build
+FROM docker.io/library/golang:1.26 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -1,18 +1,5 @@
-# Changes compose.yaml so that all members start alike, with a secret. In this directory:
-#   export COMPOSE_FILE=compose.yaml:compose.peers.yaml KV_SECRET_FILE=~/kv-secret/kv.secret
-#   mkdir -m 700 ~/kv-secret
-#   (umask 022; set -C; kv secret > $KV_SECRET_FILE)
-#   docker compose up -d
-#   docker compose exec kv1 kv init kv1
-#
-# The directory protects the file, which the containers' user must be able to read. set -C refuses to overwrite
-# an earlier secret, without which no restore accepts the clients' credentials. Later starts need the
-# first line and `docker compose up --wait`. kv init saves no login there, and commands in a container need none.
-#
-# If the volumes already have a cluster, take the secret from it before you set COMPOSE_FILE, and replace
-# the containers one at a time:
-#   docker compose exec -T kv1 kv secret -from /data > $KV_SECRET_FILE
-#   for member in kv1 kv2 kv3; do docker compose up --wait $member; done
+# Changes compose.yaml so that all members start alike, with a secret. A member that loses its volume then replaces
+# itself. docs/services.md has the steps.
 
 x-member: &member
   environment:

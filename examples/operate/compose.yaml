@@ -1,23 +1,7 @@
-# Runs a secured cluster of three members. Create it once, in this directory:
-#   FIRST_START=-bootstrap docker compose up --wait kv1
-#   KV_TOKEN=$(docker compose exec -T kv1 kv token) docker compose up --wait kv2
-#   KV_TOKEN=$(docker compose exec -T kv1 kv token) docker compose up --wait kv3
-#   docker compose up --wait
+# Runs a secured cluster of three members. docs/services.md has the steps to create, use, back up and upgrade it.
+# After a change of this file or of the image, a plain `docker compose up` replaces all members at once.
 #
-# Do not skip the last line, which is also the command for every later start. It replaces the
-# containers. That deletes kv1's log, which contains a join token, and drops -bootstrap, which
-# would create a second cluster after the loss of the volume.
-#
-# `docker compose down` keeps the data, and `down --volumes` deletes it. Never restore a member's volume from a copy.
-#
-# Clients on the same network connect to kv1:8080, kv2:8080 and kv3:8080. -extra-hosts puts the other names that
-# Docker's DNS has for a container into its certificate. Administer the cluster like this:
-#   docker compose exec kv1 kv members
-#   docker compose exec kv1 kv user add alice -write app/
-#
-# With compose.peers.yaml, the members need no tokens, and one that loses its volume replaces itself.
-#
-# A test checks kv's flags and variables in this file. No test starts the containers.
+# -extra-hosts puts the other names that Docker's DNS has for a container into its certificate.
 
 name: kv
 
@@ -30,7 +14,8 @@ x-member: &member
     interval: 5s
     start_period: 30s
   restart: unless-stopped
-  logging: {driver: local}
+  stop_grace_period: 30s # a leader hands over before it stops
+  logging: {driver: json-file, options: {max-size: 20m, max-file: "5"}}
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]

@@ -18,6 +18,7 @@ contents:
   - {src: ../kv.service, dst: /usr/lib/systemd/system/kv.service}
   - {src: ../kv-backup.service, dst: /usr/lib/systemd/system/kv-backup.service}
   - {src: ../kv-backup.timer, dst: /usr/lib/systemd/system/kv-backup.timer}
+  - {src: ../kv-backup-retry.timer, dst: /usr/lib/systemd/system/kv-backup-retry.timer}
   - {src: ../sysusers.conf, dst: /usr/lib/sysusers.d/kv.conf}
   - {src: completion/kv.bash, dst: /usr/share/bash-completion/completions/kv}
   - {src: completion/kv.fish, dst: /usr/share/fish/vendor_completions.d/kv.fish}

@@ -210,8 +210,8 @@ func TestLeaderSurvivesLostHeartbeats(t *testing.T) {
 	})
 }
 
-// n1 steps down because it gets no answers, while its appends still wait for them. Its heartbeats would still arrive, and
-// keep n2 and n3 from an election.
+// n1 steps down because it gets no answers, while its appends still wait for them. Its heartbeats would still arrive,
+// and keep n2 and n3 from an election.
 func TestDeposedLeaderSendsNoHeartbeats(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

@@ -49,8 +49,8 @@ func TestReturningVoterEndsASlowRound(t *testing.T) {
 	}
 }
 
-// n2 campaigns while n1 is cut off. n1 returns in time to refuse its vote, because it has an entry that n2 lacks. Now n2
-// could only win with the vote of n3, whose disk hangs, while n1 can win with the vote of n2.
+// n2 campaigns while n1 is cut off. n1 returns in time to refuse its vote, because it has an entry that n2 lacks. Now
+// n2 could only win with the vote of n3, whose disk hangs, while n1 can win with the vote of n2.
 func TestRefusingVoterEndsASlowRound(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

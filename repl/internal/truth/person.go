@@ -163,8 +163,8 @@ func (p *person) typeUntil(line string, interrupt time.Duration) statement {
 		p.lastKey = p.world.ledger.newKey()
 		typed = fmt.Sprintf("put %s %s", p.lastKey, p.lastKey)
 	}
-	code := p.prompt.Run(ctx, typed)
-	answer := p.world.hear(statement{source: line, text: p.screen.take(), asked: asked, succeeded: code == print.ExitOK})
+	succeeded := p.prompt.Run(ctx, typed) == print.ExitOK
+	answer := p.world.hear(statement{source: line, text: p.screen.take(), asked: asked, succeeded: succeeded})
 	if line == put || line == whyWrite {
 		p.world.noteOutcome(p.lastKey, answer)
 	}

@@ -207,8 +207,14 @@ func TestWrongFolder(t *testing.T) {
 	says(first, "has created")
 	second = typeNode(t, right, strings.Replace(follower, steadyLeader, "", 1))
 	says(second, `is in another cluster(?s:.*)Two clusters by mistake`)
-	says(first, `members of its old cluster still call it(?s:.*)Two clusters by mistake`)
+	says(first, `take this node for one of theirs(?s:.*)Two clusters by mistake`)
 	if shown := first.Screen() + second.Screen(); regexp.MustCompile(`\b[0-9a-f]{16}\b`).MatchString(shown) {
 		t.Errorf("the nodes show the ID of a cluster:\n%s", shown)
+	}
+	for _, line := range []string{"get a", "health"} {
+		got := screenOf(t, wrong, fmt.Sprintf("kv %s -addr localhost:%d", line, port))
+		if !strings.Contains(strings.Join(strings.Fields(got), " "), "Was a node started in the wrong folder") {
+			t.Errorf("%s shows\n%s", line, got)
+		}
 	}
 }

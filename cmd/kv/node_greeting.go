@@ -50,7 +50,7 @@ func (n *nodeFlags) greetMember(member *node.Node) {
 	state := "has joined " + cluster
 	switch {
 	case member.Created():
-		state = "has created " + cluster
+		state = "has created " + cluster + ", new and empty"
 	case refusalOf(member) != nil: // the node logs the reason and the advice as an error
 		n.console.Greet(n.introduce(member, "has restarted without serving clients"))
 		return

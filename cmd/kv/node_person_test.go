@@ -77,7 +77,7 @@ func lastCommand(x *ptytest.Terminal, label, end string) string {
 func TestNodeGreetsAPerson(t *testing.T) {
 	t.Parallel()
 	x := typeNodeWide(t, t.TempDir(), ownPorts(t)+"kv node -bootstrap")
-	x.Wait(`^node-\d+ has created cluster kv,\swith its data in /.+/data/node1.
+	x.Wait(`^node-\d+ has created cluster kv, new and empty,\swith its data in /.+/data/node1.
 Open a shell:  kv repl localhost:\d+
 Add a node:    KV_PORT=\d+ RAFT_PORT=\d+[\s\\]+DATA_DIR=/.+/data/node2[\s\\]+kv node -join localhost:\d+$`)
 	x.Wait(`^\d\d:\d\d:\d\d  node-\d+ became leader of term \d+: it is the only voter$`)

@@ -13,6 +13,7 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/advice"
 	"kv/repl/internal/condition"
 	"kv/repl/internal/links"
 	"kv/repl/internal/waiting"
@@ -315,7 +316,11 @@ func (v view) judgeMember(i int) (found []finding) {
 	found = append(found, v.judgeSpeed(i)...)
 	if id := own.Value.WantedBy; id != "" {
 		detail := "the members of another cluster, " + id + ", take it for one of theirs"
-		found = append(found, finding{bad, m.Name, detail, rejoin(m.Name, own.Value)})
+		remedy := rejoin(m.Name, own.Value)
+		if v.forPerson && onLoopback(m.KVAddress) {
+			remedy = advice.TwoClusters
+		}
+		found = append(found, finding{bad, m.Name, detail, remedy})
 	}
 	if address := own.Value.OtherClusterAt; address != "" {
 		found = append(found, judgeJoin(m.Name, address))

@@ -75,6 +75,7 @@ func (w window) pressFirstButtons(t *testing.T, size string) {
 	saying := func(parts string) string { return sees(`texts(%q).filter(text => /%s/.test(text))`, parts, cause) }
 	w.reads("header", cause)
 	none("the headline is repeated", saying("#story li"))
+	w.story(`became leader in term ([3-9]|\d\d)\.`)
 	w.saveScreenshot(t, size+"-first-kill")
 	for range 2 {
 		w.press("#tools", "why")

@@ -52,6 +52,7 @@ type Origin struct {
 //  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
 //  4. It says why a cluster has no leader (leaderless.go), and how to start a node if none runs (nonode.go).
+//  5. It tells a person in plain words that two clusters have met (twoclusters.go).
 func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.warnOfVariables()
@@ -72,7 +73,7 @@ func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.addInstead(err)
 	}
-	return l.adviseLeaderless(l.adviseOtherMember(l.adviseStart(err)))
+	return l.adviseLeaderless(l.adviseOtherMember(l.adviseStart(l.explainTwoClusters(err))))
 }
 
 // say prints a remark at once. A note would come only when the command ends, which a watch never does.

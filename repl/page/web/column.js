@@ -126,10 +126,15 @@ function metersOf({
 /**
  * Lists commands beside what they caused, the newest first.
  * @param {Frame} frame
- * @param {string[]} said What other parts of the page say now. The list does not repeat it.
+ * @param {string[]} said What other parts of the page say now. The list does not repeat it. Of a sentence with a
+ *   reason, such as that about an election, it keeps the part before the reason.
  */
 function storyOf({ commands, story }, said) {
-  const unsaid = story.filter(line => !said.some(text => beginsAlike(text, line.text)))
+  const unsaid = story.flatMap(line => {
+    if (!said.some(text => beginsAlike(text, line.text))) return [line]
+    const [event, reason] = line.text.split(' because ')
+    return reason ? [{ ...line, text: `${event}.` }] : []
+  })
   const all = [
     ...commands.map(c => ({
       ...c,

@@ -26,8 +26,8 @@ func (e entry) aboutTwoClusters() string {
 		return "the node at " + e.get("address") + " is in another cluster, which does not share this node's keys. " +
 			"Was one of them started in the wrong folder, or was its data deleted? " + toKeepKeys
 	case e.has("other-cluster") && e.has("name"):
-		return "this node has a new cluster, but members of its old cluster still call it. " +
-			"Is this the wrong folder, or was the data deleted? " + toKeepKeys
+		return "members of another cluster take this node for one of theirs. " +
+			"Was one of the nodes started in the wrong folder, or was its data deleted? " + toKeepKeys
 	}
 	return ""
 }

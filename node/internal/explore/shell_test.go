@@ -166,6 +166,10 @@ func (p past) refuteOrder(events []told) (lies []string) {
 		if e.Kind == "vote-granted" || e.Kind == "leader" {
 			s.candidate, s.voter = e.Peer, e.Member
 		}
+		// A candidate repeats its request to a slow voter, which may grant a second copy after the first has counted.
+		if _, isRepeat := seen[s]; isRepeat && e.Kind == "vote-granted" {
+			continue
+		}
 		for earlier, first := range seen {
 			follows := earlier.number > s.number && (s.voter == "" || s.voter == earlier.voter && earlier.number == s.number+1)
 			if follows && earlier.candidate == s.candidate && earlier.term == s.term {

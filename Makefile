@@ -52,7 +52,7 @@ long: ## run the tests that call testsched.Long or testsched.Size, at their full
 # The race detector has nothing to find in tests that compute for seconds on one goroutine, and makes them ten times slower.
 # It does not reach the programs that a test compiles.
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|PowerFailureAnywhere
-SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/keyfile|repl/syntax
+SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/data/keyfile|repl/syntax
 COMPILING = Examples
 RACE = $(GO) test -race -short -timeout 30m -run . -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
@@ -80,13 +80,13 @@ fuzz: ## run each fuzz target for FUZZTIME=10s
 		done; \
 	done
 
-# node/internal/explore/DESIGN.md explains ONLY.
+# node/internal/nodetest/explore/DESIGN.md explains ONLY.
 RUNS ?= 2000
 SEED ?= $(shell date +%s)
 explore: ## interrupt joins, removals and elections at random steps, RUNS=2000 times
-	$(GO) test -timeout 0 ./node/internal/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
+	$(GO) test -timeout 0 ./node/internal/nodetest/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
-# repl/internal/truth/DESIGN.md explains PLAN and TRANSCRIPTS.
+# repl/internal/shelltest/truth/DESIGN.md explains PLAN and TRANSCRIPTS.
 truth: RUNS = $(if $(PLAN),1,1000)
 truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what the shell says
 	$(GO) test -count 1 -timeout 0 ./repl -run '^TestTruth(OfSlowElections)?$$' $(if $(PLAN),-v) -runs $(RUNS) -seed $(SEED) \
@@ -95,7 +95,7 @@ truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what
 # It also checks that events and why tell the truth about the faults. .ci/chaos has more settings.
 chaos: ## check that chaos finds the planted bugs, and none without them. CHAOS_SEEDS=200 for many seeds
 	$(GO) test -tags planted -count 1 -parallel 3 -v -run '^TestChaosFinds' ./repl/chaos
-	$(GO) test -timeout 0 ./node/internal/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
+	$(GO) test -timeout 0 ./node/internal/nodetest/explore -run StoryOfChaos -stories $${CHAOS_SEEDS:-6} -seed $${CHAOS_FROM:-1}
 	GO="$(GO)" bash .ci/chaos
 
 STARTS ?= 5
@@ -227,7 +227,7 @@ vuln: ## look for known vulnerabilities, if their database can be reached
 
 on-etcd: ## run the shell and kv migrate on a real etcd. ETCD=PROGRAM for another release than 3.7
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
-		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client ./client/backup ./repl/keys ./repl/internal/keyspace ./repl/page ./cmd/kv
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client ./client/backup ./repl/keys ./repl/internal/data/keyspace ./repl/page ./cmd/kv
 
 # FLAGS are those of go test, such as '-run TestWatch'.
 etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness ## run tests of Kubernetes and etcd on kv, in 9 minutes

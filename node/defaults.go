@@ -12,7 +12,7 @@ import (
 
 	"kv/node/diag"
 	"kv/node/fsm"
-	"kv/node/internal/membership"
+	"kv/node/internal/members/membership"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node/auth"
-	"kv/node/internal/peers"
+	"kv/node/internal/members/peers"
 	"kv/node/internal/secret"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"

@@ -3,8 +3,8 @@ package node
 import (
 	"context"
 
-	"kv/node/internal/join"
-	"kv/node/internal/membership"
+	"kv/node/internal/members/join"
+	"kv/node/internal/members/membership"
 	"kv/node/storage"
 	"kv/proto/kverr"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"kv/node/internal/beat"
-	"kv/node/internal/wait"
+	"kv/node/internal/timing/beat"
+	"kv/node/internal/timing/wait"
 )
 
 // lead runs while this member leads, after it has applied all entries of earlier terms. ctx ends with its

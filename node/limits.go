@@ -7,7 +7,7 @@ import (
 
 	"kv/node/compactor"
 	"kv/node/fsm"
-	"kv/node/internal/admin"
+	"kv/node/internal/service/admin"
 	kvv1 "kv/proto/kv/v1"
 )
 

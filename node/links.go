@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"kv/node/consensus"
-	"kv/node/internal/linkcheck"
-	"kv/node/internal/wait"
+	"kv/node/internal/members/linkcheck"
+	"kv/node/internal/timing/wait"
 	"kv/proto/kverr"
 )
 

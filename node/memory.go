@@ -3,9 +3,9 @@ package node
 import (
 	"cmp"
 
-	"kv/node/internal/admin"
-	"kv/node/internal/bounds"
-	"kv/node/internal/wait"
+	"kv/node/internal/service/admin"
+	"kv/node/internal/service/bounds"
+	"kv/node/internal/timing/wait"
 )
 
 // defaultHistoryBytes returns the size of the history that nobody has chosen: 256 MiB, or an eighth of a small memory.

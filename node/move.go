@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"kv/node/internal/wait"
+	"kv/node/internal/timing/wait"
 	"kv/node/storage"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"kv/node/auth"
-	"kv/node/internal/peers"
+	"kv/node/internal/members/peers"
 	"kv/node/internal/secret"
 	"kv/proto/words"
 )

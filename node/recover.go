@@ -17,7 +17,7 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
-	"kv/node/internal/safeguard"
+	"kv/node/internal/members/safeguard"
 	"kv/node/storage"
 	"kv/node/transport"
 	"kv/proto/dial"

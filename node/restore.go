@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"kv/node/consensus"
-	"kv/node/internal/join"
-	"kv/node/internal/membership"
+	"kv/node/internal/members/join"
+	"kv/node/internal/members/membership"
 	"kv/node/storage"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"kv/node/auth"
 	"kv/node/fsm"
-	"kv/node/internal/membership"
-	"kv/node/internal/safeguard"
+	"kv/node/internal/members/membership"
+	"kv/node/internal/members/safeguard"
 	"kv/node/storage"
 	"kv/proto/kverr"
 	"kv/proto/pki"

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"kv/node/auth"
-	"kv/node/internal/hello"
+	"kv/node/internal/members/hello"
 	"kv/proto/dial"
 	"kv/proto/kverr"
 )

@@ -10,7 +10,7 @@ import (
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 	"kv/repl/script"
 )

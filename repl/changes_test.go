@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"kv/node/testsched"
-	"kv/repl/internal/changes"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/session/changes"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // TestChanges: these are the lines that the undo of a browser tab takes back, and those that it skips.

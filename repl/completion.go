@@ -11,8 +11,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"kv/repl/internal/backslash"
-	"kv/repl/internal/keyspace"
+	"kv/repl/internal/data/keyspace"
+	"kv/repl/internal/lang/backslash"
 	"kv/repl/line"
 	"kv/repl/print"
 	"kv/repl/script"

@@ -10,8 +10,8 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 	"kv/repl/script"
 	"kv/repl/syntax"

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"kv/node/testsched"
-	"kv/repl/internal/glossary"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/lang/glossary"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"kv/client"
 	"kv/node/testsched"
-	"kv/repl/internal/slowmotion"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/course/slowmotion"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"kv/repl/internal/background"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/seen"
+	"kv/repl/internal/session/background"
+	"kv/repl/internal/session/seen"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 	"kv/repl/script"
 )

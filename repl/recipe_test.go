@@ -9,7 +9,7 @@ import (
 
 	"kv/node"
 	"kv/node/testsched"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
 

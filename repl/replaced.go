@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/repl/internal/background"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/fresh"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/session/background"
+	"kv/repl/internal/trouble/condition"
 )
 
 // playgroundName is the name of the cluster of every playground.

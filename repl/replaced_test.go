@@ -3,7 +3,7 @@ package repl
 import (
 	"testing"
 
-	"kv/repl/internal/condition"
+	"kv/repl/internal/trouble/condition"
 )
 
 func TestIsReset(t *testing.T) {

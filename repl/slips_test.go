@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"kv/node/testsched"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // TestSlipsShowTheWayOn: a line that a beginner tries gets advice, and no question that is asked in vain.

@@ -5,8 +5,8 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/fresh"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/script"
 )
 

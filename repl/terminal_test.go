@@ -17,7 +17,7 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/playground"
-	"kv/repl/internal/tabwait"
+	"kv/repl/internal/lang/tabwait"
 	"kv/repl/ptytest"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"kv/repl/cluster"
 	"kv/repl/command"
-	"kv/repl/internal/observe"
+	"kv/repl/internal/session/observe"
 	"kv/repl/keys"
 	"kv/repl/trace"
 	"kv/repl/users"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kv/repl/command"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"kv/repl/internal/background"
+	"kv/repl/internal/session/background"
 )
 
 // showPause is the least time between two batches of changes, so that a person can still type during a flood.

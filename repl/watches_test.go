@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/background"
+	"kv/repl/internal/session/background"
 	"kv/repl/print"
 )
 

@@ -31,7 +31,7 @@ var exceptions = map[string]string{
 }
 
 // These packages start nodes for the tests of the shell.
-const transcripts, truth = "kv/repl/internal/transcript", "kv/repl/internal/truth"
+const transcripts, truth = "kv/repl/internal/shelltest/transcript", "kv/repl/internal/shelltest/truth"
 
 // restrictions say who may import what. A name that ends in "/..." stands for a package and all below it.
 var restrictions = []struct {
@@ -46,17 +46,17 @@ var restrictions = []struct {
 	{"google.golang.org/grpc/...",
 		[]string{"kv/proto/...", "kv/client/...", "kv/node/...", "kv/repl/load", transcripts, truth},
 		"the shell reaches a cluster through the client"},
-	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", "kv/repl/internal/transcript"},
+	{"go.etcd.io/...", []string{"kv/node/etcd", "kv/client/internal/etcd", "kv/repl/internal/shelltest/transcript"},
 		"etcd's API is translated at the edge"},
 	{"github.com/prometheus/...", []string{"kv/node/metrics"}, "a program that embeds a node need not link Prometheus"},
 	{"github.com/chzyer/readline", []string{"kv/repl/line"}, "the terminal is an argument"},
 	{"github.com/fatih/color", []string{"kv/repl/..."}, "only the shell draws"},
-	{"github.com/chromedp/...", []string{"kv/repl/internal/browse"}, "a browser is for tests"},
+	{"github.com/chromedp/...", []string{"kv/repl/internal/shelltest/browse"}, "a browser is for tests"},
 	{"kv/node", []string{"kv/node/metrics", "kv/node/playground", transcripts, truth, "kv/cmd/..."},
 		"the parts of a member do not know the whole"},
 	{"kv/node/consensus", []string{"kv/node", "kv/node/internal/...", "kv/node/server", "kv/node/diag"},
 		"other parts get what they need of Raft as an argument"},
-	{"kv/node/internal/nosync", []string{"kv/node/storage", "kv/node/testsched"}, "only a test may turn syncs off"},
+	{"kv/node/internal/nodetest/nosync", []string{"kv/node/storage", "kv/node/testsched"}, "only a test may turn syncs off"},
 	{"kv/node/testsched", []string{transcripts, truth},
 		"the clusters of other programs, also those of kvtest, sync and run in real time"},
 	{"kv/node/server", []string{"kv/node", "kv/node/internal/...", "kv/node/etcd"}, "the gate calls the parts, not the reverse"},
@@ -71,12 +71,12 @@ var restrictions = []struct {
 var pure = map[string][]string{
 	"kv/node/fsm": {"kv/node/planted", "kv/proto/kv/v1", "kv/proto/wire"},
 	"kv/node/internal/replication": {
-		"kv/node/clock", "kv/node/internal/lock", "kv/node/internal/pace", "kv/node/internal/slow",
+		"kv/node/clock", "kv/node/internal/timing/lock", "kv/node/internal/timing/pace", "kv/node/internal/timing/slow",
 		"kv/proto/kv/v1", "kv/proto/kverr",
 	},
-	"kv/repl/line": {"kv/proto/...", "kv/repl/internal/hostshell"},
-	"kv/repl/internal/judge": {
-		"kv/client", "kv/proto/fault", "kv/repl/command", "kv/repl/internal/lessonfile", "kv/repl/print",
+	"kv/repl/line": {"kv/proto/...", "kv/repl/internal/system/hostshell"},
+	"kv/repl/internal/course/judge": {
+		"kv/client", "kv/proto/fault", "kv/repl/command", "kv/repl/internal/course/lessonfile", "kv/repl/print",
 	},
 	"kv/repl/syntax": {},
 }
@@ -176,9 +176,9 @@ var ownSockets = map[string][]string{
 	// The operating system's dial.Network.
 	"kv/proto/dial/tcp.go": {"net.Listen", "net.Dialer", "net.DefaultResolver"},
 	// They give gRPC a dialer that uses package dial.
-	"kv/client/internal/route/pool.go":          {"grpc.NewClient"},
-	"kv/node/internal/clientport/clientport.go": {"grpc.NewClient"},
-	"kv/node/transport/conn.go":                 {"grpc.NewClient"},
+	"kv/client/internal/route/pool.go":                  {"grpc.NewClient"},
+	"kv/node/internal/service/clientport/clientport.go": {"grpc.NewClient"},
+	"kv/node/transport/conn.go":                         {"grpc.NewClient"},
 	// Its connection is in memory.
 	"kv/node/server/relay.go": {"http.Transport"},
 	// A playground reserves real ports unless it has a dial.Network.

@@ -1,6 +1,6 @@
 package auth
 
-import "kv/node/internal/loglimit"
+import "kv/node/internal/service/loglimit"
 
 const (
 	MaxAnonymous = maxAnonymous

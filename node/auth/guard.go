@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"kv/node/fsm"
-	"kv/node/internal/loglimit"
 	"kv/node/internal/secret"
+	"kv/node/internal/service/loglimit"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"

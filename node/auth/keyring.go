@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/pki"

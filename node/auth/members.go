@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 	"kv/proto/kverr"
 )
 

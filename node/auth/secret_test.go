@@ -19,7 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node"
-	"kv/node/internal/hello"
+	"kv/node/internal/members/hello"
 	"kv/node/internal/secret"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"

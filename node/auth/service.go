@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/fsm"
-	"kv/node/internal/linkcheck"
+	"kv/node/internal/members/linkcheck"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/pki"

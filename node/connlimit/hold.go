@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 	"kv/proto/kverr"
 )
 

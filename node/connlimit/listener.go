@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 	"kv/proto/kverr"
 )
 

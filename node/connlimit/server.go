@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/tap"
 
-	"kv/node/internal/bounds"
-	"kv/node/internal/loglimit"
+	"kv/node/internal/service/bounds"
+	"kv/node/internal/service/loglimit"
 	"kv/proto/kverr"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
-	"kv/node/internal/pace"
+	"kv/node/internal/timing/pace"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

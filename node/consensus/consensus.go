@@ -21,8 +21,8 @@ import (
 
 	"kv/node/clock"
 	"kv/node/fsm"
-	"kv/node/internal/beat"
-	"kv/node/internal/slow"
+	"kv/node/internal/timing/beat"
+	"kv/node/internal/timing/slow"
 	"kv/node/storage"
 	"kv/node/transport"
 	"kv/proto/dial"

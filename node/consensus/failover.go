@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/beat"
+	"kv/node/internal/timing/beat"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/sockerr"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/beat"
+	"kv/node/internal/timing/beat"
 	kvv1 "kv/proto/kv/v1"
 )
 

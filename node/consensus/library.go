@@ -10,9 +10,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/lock"
-	"kv/node/internal/pace"
 	"kv/node/internal/replication"
+	"kv/node/internal/timing/lock"
+	"kv/node/internal/timing/pace"
 	"kv/node/transport"
 )
 

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/internal/lineage"
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc"
 
-	"kv/node/internal/beat"
+	"kv/node/internal/timing/beat"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"kv/node/internal/pace"
+	"kv/node/internal/timing/pace"
 	"kv/node/planted"
 	"kv/proto/kverr"
 )

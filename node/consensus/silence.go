@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/beat"
+	"kv/node/internal/timing/beat"
 )
 
 // wakefulness knows since when this member has been running without a pause. A member that was paused, by a signal, by

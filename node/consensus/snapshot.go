@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/beat"
+	"kv/node/internal/timing/beat"
 	"kv/proto/kverr"
 )
 

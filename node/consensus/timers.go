@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -10,7 +10,7 @@ import (
 
 	"kv/node/connlimit"
 	"kv/node/fsm"
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

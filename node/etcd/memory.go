@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/node/connlimit"
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 )
 
 // etcd's API has one response where kv's has pages, and its requests wait here between attempts. The gate sees neither,

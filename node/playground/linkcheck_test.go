@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"kv/node/internal/linkcheck"
+	"kv/node/internal/members/linkcheck"
 	"kv/node/testsched"
 	"kv/proto/fault"
 )

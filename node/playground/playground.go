@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"kv/node"
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 	"kv/node/playground/faultnet"
 	"kv/node/storage"
 	"kv/proto/kverr"

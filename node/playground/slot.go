@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node"
-	"kv/node/internal/lock"
-	"kv/node/internal/safeguard"
+	"kv/node/internal/members/safeguard"
+	"kv/node/internal/timing/lock"
 	"kv/node/playground/faultdisk"
 	"kv/node/playground/pause"
 	"kv/node/storage"

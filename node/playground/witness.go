@@ -10,7 +10,7 @@ import (
 
 	"kv/node"
 	"kv/node/internal/lineage"
-	"kv/node/internal/safeguard"
+	"kv/node/internal/members/safeguard"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc/peer"
 
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 	"kv/proto/kverr"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"kv/node/auth"
 	"kv/node/connlimit"
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"kv/node/connlimit"
-	"kv/node/internal/loglimit"
+	"kv/node/internal/service/loglimit"
 )
 
 // HandleHTTP sets the handler of the requests to the client port that are not gRPC, before Serve. Their contexts have

@@ -11,7 +11,7 @@ import (
 	"kv/node/auth"
 	"kv/node/consensus"
 	"kv/node/fsm"
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/proto/wire"

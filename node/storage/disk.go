@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"kv/node/internal/nosync"
-	"kv/node/internal/slow"
+	"kv/node/internal/nodetest/nosync"
+	"kv/node/internal/timing/slow"
 	"kv/node/latency"
 	"kv/proto/owner"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 )
 
 // Log is Raft's log on disk. It is safe for concurrent use: writers take turns, and readers do not

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 	"kv/node/planted"
 )
 

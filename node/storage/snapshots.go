@@ -16,7 +16,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/lock"
+	"kv/node/internal/timing/lock"
 )
 
 // retain is how many snapshots stay on disk. Only the newest is used; the one before is for manual

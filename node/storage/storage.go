@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/slow"
+	"kv/node/internal/timing/slow"
 	"kv/node/latency"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/internal/nosync"
+	"kv/node/internal/nodetest/nosync"
 )
 
 // realSyncs is a variable of the environment. If it is set, SkipSyncs has no effect.

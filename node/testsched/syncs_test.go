@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/node/internal/nosync"
+	"kv/node/internal/nodetest/nosync"
 )
 
 func TestSkipSyncs(t *testing.T) {

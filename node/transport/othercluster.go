@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"kv/node/internal/hello"
+	"kv/node/internal/members/hello"
 )
 
 // otherCluster is a call of another cluster for a member with this node's name. There are such calls if this node was that

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/connectivity"
 
-	"kv/node/internal/linkcheck"
+	"kv/node/internal/members/linkcheck"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -15,8 +15,8 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/node/connlimit"
-	"kv/node/internal/lock"
 	"kv/node/internal/replication"
+	"kv/node/internal/timing/lock"
 )
 
 // Transport is one node's end of all its connections to others. Its methods are safe for concurrent use.

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"kv/node/fsm"
-	"kv/node/internal/bounds"
+	"kv/node/internal/service/bounds"
 	kvv1 "kv/proto/kv/v1"
 )
 

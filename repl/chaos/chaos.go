@@ -17,7 +17,7 @@ import (
 	"kv/client"
 	"kv/repl/check"
 	"kv/repl/command"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/load"
 	"kv/repl/print"
 )

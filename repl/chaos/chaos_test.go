@@ -19,9 +19,9 @@ import (
 	"kv/repl/chaos"
 	"kv/repl/check"
 	"kv/repl/command"
-	"kv/repl/internal/browse"
-	"kv/repl/internal/testfilter"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/browse"
+	"kv/repl/internal/shelltest/testfilter"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
 )

@@ -7,7 +7,7 @@ import (
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // TestGather: members run again whatever their state was, and nodes that were removed stay out.

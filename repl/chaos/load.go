@@ -15,8 +15,8 @@ import (
 	"kv/client"
 	"kv/repl/check"
 	"kv/repl/command"
-	"kv/repl/internal/running"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/session/running"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/load"
 	"kv/repl/print"
 )

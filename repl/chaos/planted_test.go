@@ -14,7 +14,7 @@ import (
 
 	"kv/node"
 	"kv/node/planted"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // plantedBugs are bugs, each with a run of chaos that finds it with every second or third seed.

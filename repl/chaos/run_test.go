@@ -12,7 +12,7 @@ import (
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/load"
 	"kv/repl/print"
 )

@@ -13,9 +13,9 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/question"
-	"kv/repl/internal/whois"
+	"kv/repl/internal/lang/whois"
+	"kv/repl/internal/session/question"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

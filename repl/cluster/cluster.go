@@ -10,8 +10,8 @@ import (
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/links"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/links"
 )
 
 // Commands are the commands of this package.

@@ -16,7 +16,7 @@ import (
 	"kv/node/testsched"
 	"kv/repl/cluster"
 	"kv/repl/command"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/keys"
 	"kv/repl/print"
 )

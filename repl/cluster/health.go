@@ -13,10 +13,10 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/advice"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/links"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/lang/advice"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/links"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

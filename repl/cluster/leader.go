@@ -9,8 +9,8 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/whois"
+	"kv/repl/internal/lang/whois"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
 

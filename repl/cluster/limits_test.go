@@ -11,7 +11,7 @@ import (
 	"kv/node"
 	"kv/node/storage"
 	"kv/node/testsched"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/script"
 )
 

@@ -10,8 +10,8 @@ import (
 	"kv/client"
 	"kv/proto/words"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/links"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/links"
 	"kv/repl/print"
 )
 

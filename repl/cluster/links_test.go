@@ -15,7 +15,7 @@ import (
 	"kv/node/testsched"
 	"kv/proto/dial"
 	"kv/repl/command"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/playground"
 	"kv/repl/print"
 	"kv/repl/script"

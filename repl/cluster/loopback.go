@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/repl/internal/links"
+	"kv/repl/internal/trouble/links"
 	"kv/repl/print"
 )
 

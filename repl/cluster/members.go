@@ -7,8 +7,8 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

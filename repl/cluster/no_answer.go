@@ -5,8 +5,8 @@ import (
 
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/question"
+	"kv/repl/internal/session/question"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
 

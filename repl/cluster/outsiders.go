@@ -11,7 +11,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
+	"kv/repl/internal/trouble/condition"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
 

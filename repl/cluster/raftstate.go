@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"kv/client"
-	"kv/repl/internal/figure2"
+	"kv/repl/internal/course/figure2"
 	"kv/repl/print"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/whois"
+	"kv/repl/internal/lang/whois"
 	"kv/repl/print"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"flag"
 
-	"kv/repl/internal/signature"
+	"kv/repl/internal/lang/signature"
 )
 
 // On returns the command as if @member followed its arguments, or nil if it does not take that. A command takes it if

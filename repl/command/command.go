@@ -11,7 +11,7 @@ import (
 	"io"
 	"strings"
 
-	"kv/repl/internal/signature"
+	"kv/repl/internal/lang/signature"
 )
 
 // Command is something a person can type.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"kv/proto/dial"
-	"kv/repl/internal/signature"
-	"kv/repl/internal/whois"
+	"kv/repl/internal/lang/signature"
+	"kv/repl/internal/lang/whois"
 )
 
 // findMember lets the flag -at, and a first argument of the type MEMBER, be any word that package whois knows. Run

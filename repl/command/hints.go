@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"kv/proto/words"
-	"kv/repl/internal/paste"
+	"kv/repl/internal/lang/paste"
 )
 
 // flagSynonyms are the names that etcdctl and consul have for flags of kv. They work in each command that has the flag.

@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"kv/proto/owner"
-	"kv/repl/internal/hostshell"
-	"kv/repl/internal/job"
+	"kv/repl/internal/system/hostshell"
+	"kv/repl/internal/system/job"
 )
 
 // Host is the machine that the shell runs on. Commands reach its files and programs through

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strings"
 
-	"kv/repl/internal/signature"
+	"kv/repl/internal/lang/signature"
 )
 
 // beginsURL matches the scheme of a URL. A single letter is a drive of Windows.

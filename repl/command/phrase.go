@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"kv/repl/internal/paste"
+	"kv/repl/internal/lang/paste"
 )
 
 // fillers are the words that a person puts before the name of a command, as in `show leader` and `who is the leader?`.

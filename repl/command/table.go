@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"kv/repl/internal/keyspace"
-	"kv/repl/internal/signature"
-	"kv/repl/internal/tabwait"
+	"kv/repl/internal/data/keyspace"
+	"kv/repl/internal/lang/signature"
+	"kv/repl/internal/lang/tabwait"
 )
 
 // Table is all commands of a shell, in groups.

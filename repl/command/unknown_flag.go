@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"kv/proto/words"
-	"kv/repl/internal/signature"
+	"kv/repl/internal/lang/signature"
 )
 
 // This file answers a flag that a command does not have. Most often another command has it, so the answer names what

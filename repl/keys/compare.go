@@ -13,8 +13,8 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/seen"
-	"kv/repl/internal/textdiff"
+	"kv/repl/internal/data/textdiff"
+	"kv/repl/internal/session/seen"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

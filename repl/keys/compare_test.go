@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"kv/node/testsched"
-	"kv/repl/internal/seen"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/session/seen"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
 

@@ -12,7 +12,7 @@ import (
 	"kv/client/backup"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/paste"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -10,8 +10,8 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
-	"kv/repl/internal/paste"
-	"kv/repl/internal/question"
+	"kv/repl/internal/lang/paste"
+	"kv/repl/internal/session/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -9,7 +9,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/document"
+	"kv/repl/internal/data/document"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // TestEditorFails: the person decides on a text that the editor saved before it failed, and a no does not lose it.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // otherOnEtcd is all that etcd answers differently.

@@ -10,7 +10,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
-	"kv/repl/internal/keyfile"
+	"kv/repl/internal/data/keyfile"
 	"kv/repl/print"
 )
 

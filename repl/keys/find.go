@@ -12,8 +12,8 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/keyspace"
-	"kv/repl/internal/paste"
+	"kv/repl/internal/data/keyspace"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

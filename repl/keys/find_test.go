@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kv/node/testsched"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
 

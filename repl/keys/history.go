@@ -7,7 +7,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/question"
+	"kv/repl/internal/session/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -18,8 +18,8 @@ import (
 
 	"kv/client/backup"
 	"kv/repl/command"
-	"kv/repl/internal/keyfile"
-	"kv/repl/internal/question"
+	"kv/repl/internal/data/keyfile"
+	"kv/repl/internal/session/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

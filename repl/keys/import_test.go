@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
 

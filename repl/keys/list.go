@@ -10,7 +10,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/keyspace"
+	"kv/repl/internal/data/keyspace"
 )
 
 // screenful is how many elements of a list a person sees without -limit.

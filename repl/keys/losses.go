@@ -13,8 +13,8 @@ import (
 	"kv/proto/kverr"
 	"kv/proto/words"
 	"kv/repl/command"
-	"kv/repl/internal/paste"
-	"kv/repl/internal/question"
+	"kv/repl/internal/lang/paste"
+	"kv/repl/internal/session/question"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

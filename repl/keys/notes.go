@@ -7,10 +7,10 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	assessment "kv/repl/internal/condition"
-	"kv/repl/internal/keyspace"
-	"kv/repl/internal/paste"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/data/keyspace"
+	"kv/repl/internal/lang/paste"
+	assessment "kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

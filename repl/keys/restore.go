@@ -11,8 +11,8 @@ import (
 
 	"kv/client/backup"
 	"kv/repl/command"
-	"kv/repl/internal/keyfile"
-	"kv/repl/internal/paste"
+	"kv/repl/internal/data/keyfile"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"kv/node"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // TestRestoreIntoOldCluster: a cluster whose version is too low to raise its revision gets the keys, with one warning.

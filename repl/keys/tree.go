@@ -10,7 +10,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/keyspace"
+	"kv/repl/internal/data/keyspace"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"kv/repl/internal/document"
-	"kv/repl/internal/textdiff"
+	"kv/repl/internal/data/document"
+	"kv/repl/internal/data/textdiff"
 	"kv/repl/print"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 )
 
 // TestHistoryOnTerminal: versions that a table would cut are shown by their changes.

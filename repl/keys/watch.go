@@ -10,7 +10,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/background"
+	"kv/repl/internal/session/background"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -18,7 +18,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/internal/running"
+	"kv/repl/internal/session/running"
 )
 
 // timeout bounds the start, and the wait for a leader.

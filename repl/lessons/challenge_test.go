@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kv/node/testsched"
-	"kv/repl/internal/judge"
+	"kv/repl/internal/course/judge"
 )
 
 // ways has, for each challenge, a solution other than that of its file, and near misses.

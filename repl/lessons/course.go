@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/marks"
-	"kv/repl/internal/observe"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/session/marks"
+	"kv/repl/internal/session/observe"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

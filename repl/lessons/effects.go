@@ -12,12 +12,12 @@ import (
 
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/fresh"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/marks"
-	"kv/repl/internal/slowmotion"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/course/slowmotion"
+	"kv/repl/internal/session/marks"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"kv/repl/command"
-	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/course/lessonfile"
 	"kv/repl/print"
 )
 

@@ -17,7 +17,7 @@ import (
 	"kv/node/testsched"
 	"kv/proto/fault"
 	"kv/proto/words"
-	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/course/lessonfile"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
-	"kv/repl/internal/marks"
+	"kv/repl/internal/session/marks"
 	"kv/repl/print"
 )
 

@@ -9,13 +9,13 @@ import (
 
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/fresh"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/observe"
-	"kv/repl/internal/running"
-	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/course/slowmotion"
+	"kv/repl/internal/session/observe"
+	"kv/repl/internal/session/running"
+	"kv/repl/internal/trouble/condition"
 )
 
 // Observe notes what a command does, and has it judged when it ends.

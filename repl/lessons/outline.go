@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/marks"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/session/marks"
 )
 
 // Chapter is a part of the course.

@@ -10,8 +10,8 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/marks"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/session/marks"
 )
 
 const withPrediction = `# Mine

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
 )
 
 // Progress is how far a session is in its lesson.

@@ -10,12 +10,12 @@ import (
 	"kv/node/playground"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/fresh"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/running"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/session/running"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/waiting"
 )
 
 // One mechanism starts a lesson, goes back, and leads out of every dead end: playUpTo.

@@ -12,10 +12,10 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/observe"
-	"kv/repl/internal/running"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/session/observe"
+	"kv/repl/internal/session/running"
 	"kv/repl/print"
 )
 

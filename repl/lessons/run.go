@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/fresh"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/slowmotion"
 	"kv/repl/print"
 )
 

@@ -10,11 +10,11 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/fresh"
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
-	"kv/repl/internal/running"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
+	"kv/repl/internal/session/running"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

@@ -2,7 +2,7 @@ package lessons
 
 import (
 	"kv/repl/command"
-	"kv/repl/internal/marks"
+	"kv/repl/internal/session/marks"
 )
 
 // Give lets `learn FILE` start a lesson in a browser tab, which has no files. Call it before the first command.

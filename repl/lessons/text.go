@@ -7,8 +7,8 @@ import (
 
 	"github.com/fatih/color"
 
-	"kv/repl/internal/judge"
-	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/course/judge"
+	"kv/repl/internal/course/lessonfile"
 	"kv/repl/print"
 )
 

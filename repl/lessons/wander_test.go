@@ -14,7 +14,7 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/lessonfile"
+	"kv/repl/internal/course/lessonfile"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

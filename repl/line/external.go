@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"kv/proto/owner"
-	"kv/repl/internal/hostshell"
+	"kv/repl/internal/system/hostshell"
 )
 
 // beginsJSON matches a JSON object or array, also a broken one, but neither a template nor a section of an INI file.

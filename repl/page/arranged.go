@@ -9,8 +9,8 @@ import (
 	"kv/node/playground/faultnet"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/internal/ballots"
-	"kv/repl/internal/examlogs"
+	"kv/repl/internal/course/ballots"
+	"kv/repl/internal/course/examlogs"
 )
 
 // arranged describes a cluster that `arrange` has started.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"kv/repl"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/page"
 )
 

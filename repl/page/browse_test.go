@@ -11,8 +11,8 @@ import (
 	"kv/client"
 	"kv/node/testsched"
 	"kv/repl"
-	"kv/repl/internal/browse"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/browse"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/page"
 )
 

@@ -12,7 +12,7 @@ import (
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 	"kv/repl/page"
 	"kv/repl/syntax"
 )

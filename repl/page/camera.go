@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/running"
+	"kv/repl/internal/session/running"
 	"kv/repl/lessons"
 )
 

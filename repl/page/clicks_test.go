@@ -11,7 +11,7 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 	"kv/repl/lessons"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kv/node/testsched"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 )
 
 // atStep waits until a lesson shows a step.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"kv/node/testsched"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 )
 
 // step delivers the message that the frames call the next one.

@@ -16,7 +16,7 @@ import (
 	"kv/client"
 	"kv/node/etcd/etcdtest"
 	"kv/repl"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 	"kv/repl/page"
 	"kv/repl/print"
 	"kv/repl/script"

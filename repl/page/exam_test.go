@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"kv/node/testsched"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 )
 
 // onLaptopAndPhone runs a test once in each of the two smallest windows. look checks the picture, and saves it.

@@ -7,8 +7,8 @@ import (
 
 	"kv/client"
 	"kv/node/playground/faultnet"
-	"kv/repl/internal/ballots"
-	"kv/repl/internal/figure2"
+	"kv/repl/internal/course/ballots"
+	"kv/repl/internal/course/figure2"
 )
 
 // fact is a line of what a click on a member or a message shows. Names are those of figure 2 in the Raft paper.

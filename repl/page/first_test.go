@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"kv/node/testsched"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 )
 
 //go:embed testdata/first.js

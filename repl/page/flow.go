@@ -6,7 +6,7 @@ import (
 
 	"kv/node/playground"
 	"kv/node/playground/faultnet"
-	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/course/slowmotion"
 )
 
 const (

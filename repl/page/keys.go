@@ -11,7 +11,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	"kv/repl/internal/keyspace"
+	"kv/repl/internal/data/keyspace"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync"
 
-	"kv/repl/internal/fresh"
-	"kv/repl/internal/observe"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/session/observe"
 	"kv/repl/lessons"
 )
 

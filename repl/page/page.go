@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/observe"
-	"kv/repl/internal/pageport"
-	"kv/repl/internal/requests"
+	"kv/repl/internal/session/observe"
+	"kv/repl/internal/session/pageport"
+	"kv/repl/internal/session/requests"
 	"kv/repl/lessons"
 	"kv/repl/print"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"kv/node/playground"
-	"kv/repl/internal/examlogs"
+	"kv/repl/internal/course/examlogs"
 	"kv/repl/lessons"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"sync"
 
-	"kv/repl/internal/observe"
-	"kv/repl/internal/running"
+	"kv/repl/internal/session/observe"
+	"kv/repl/internal/session/running"
 	"kv/repl/print"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"kv/client"
-	"kv/repl/internal/requests"
+	"kv/repl/internal/session/requests"
 )
 
 // clientRequest is the last request of the shell's client.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"kv/client"
-	"kv/repl/internal/requests"
+	"kv/repl/internal/session/requests"
 )
 
 // A put may have its entry before the first frame. The entry of an earlier, equal put is not taken for it.

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"kv/repl/command"
-	"kv/repl/internal/observe"
-	"kv/repl/internal/running"
+	"kv/repl/internal/session/observe"
+	"kv/repl/internal/session/running"
 	"kv/repl/print"
 )
 

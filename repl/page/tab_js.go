@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"kv/repl/command"
-	"kv/repl/internal/changes"
+	"kv/repl/internal/session/changes"
 )
 
 // Handler answers the requests of a page that runs in the same browser tab as its session. Nobody else can reach it, so

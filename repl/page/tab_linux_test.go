@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/browse"
+	"kv/repl/internal/shelltest/browse"
 	"kv/repl/lessons"
 )
 

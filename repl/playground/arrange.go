@@ -8,9 +8,9 @@ import (
 
 	"kv/node/playground"
 	"kv/repl/command"
-	"kv/repl/internal/examlogs"
-	"kv/repl/internal/fresh"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/course/examlogs"
+	"kv/repl/internal/course/fresh"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

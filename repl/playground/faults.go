@@ -14,7 +14,7 @@ import (
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
-	"kv/repl/internal/signature"
+	"kv/repl/internal/lang/signature"
 	"kv/repl/print"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"kv/proto/fault"
 	"kv/repl/command"
-	"kv/repl/internal/slowmotion"
+	"kv/repl/internal/course/slowmotion"
 )
 
 var hold = paced(breaks(fault.Hold, nil, command.Command{

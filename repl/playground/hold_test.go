@@ -9,8 +9,8 @@ import (
 
 	"kv/node/playground/faultnet"
 	"kv/node/testsched"
-	"kv/repl/internal/slowmotion"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/course/slowmotion"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
 )

@@ -12,8 +12,8 @@ import (
 	"kv/proto/fault"
 	"kv/repl/cluster"
 	"kv/repl/command"
-	"kv/repl/internal/waiting"
-	"kv/repl/internal/whois"
+	"kv/repl/internal/lang/whois"
+	"kv/repl/internal/trouble/waiting"
 )
 
 // The states of a node that is up, and of one that can be started.

@@ -11,7 +11,7 @@ import (
 
 	"kv/node/playground/faultnet"
 	"kv/node/testsched"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
 

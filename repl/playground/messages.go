@@ -11,9 +11,9 @@ import (
 
 	"kv/node/playground/faultnet"
 	"kv/repl/command"
-	"kv/repl/internal/ballots"
-	"kv/repl/internal/slowmotion"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/course/ballots"
+	"kv/repl/internal/course/slowmotion"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

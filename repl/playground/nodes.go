@@ -10,9 +10,9 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/cluster"
 	"kv/repl/command"
-	"kv/repl/internal/question"
-	"kv/repl/internal/waiting"
-	"kv/repl/internal/whois"
+	"kv/repl/internal/lang/whois"
+	"kv/repl/internal/session/question"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -2,7 +2,7 @@ package playground
 
 import (
 	"kv/proto/kverr"
-	"kv/repl/internal/whois"
+	"kv/repl/internal/lang/whois"
 )
 
 // notNodes has advice for the words that a person gives to `stop`, `kill` or `start`, and that name no node.

@@ -13,7 +13,7 @@ import (
 	"kv/node/testsched"
 	"kv/repl/check"
 	"kv/repl/command"
-	"kv/repl/internal/ballots"
+	"kv/repl/internal/course/ballots"
 	"kv/repl/print"
 	"kv/repl/script"
 )

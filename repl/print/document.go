@@ -6,7 +6,7 @@ import (
 
 	"github.com/fatih/color"
 
-	"kv/repl/internal/document"
+	"kv/repl/internal/data/document"
 )
 
 // valueTexter is a Texter whose text has whole values. TextWith is Text with each value as show returns it. Its last

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"kv/repl/internal/journal"
+	"kv/repl/internal/system/journal"
 )
 
 // JournalPrefix returns "<4>" for a warning and "<3>" for an error, if w is standard error and that leads to systemd's

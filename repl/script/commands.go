@@ -12,7 +12,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/advice"
-	"kv/repl/internal/background"
-	"kv/repl/internal/observe"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/lang/advice"
+	"kv/repl/internal/session/background"
+	"kv/repl/internal/session/observe"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

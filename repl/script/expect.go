@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/expectation"
+	"kv/repl/internal/lang/expectation"
 	"kv/repl/print"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/expectation"
-	"kv/repl/internal/signature"
+	"kv/repl/internal/lang/expectation"
+	"kv/repl/internal/lang/signature"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

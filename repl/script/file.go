@@ -16,7 +16,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/proto/textfile"
-	"kv/repl/internal/advice"
+	"kv/repl/internal/lang/advice"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

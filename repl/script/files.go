@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"kv/repl/command"
-	"kv/repl/internal/backslash"
+	"kv/repl/internal/lang/backslash"
 	"kv/repl/syntax"
 )
 

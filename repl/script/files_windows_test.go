@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"kv/repl/internal/testfilter"
+	"kv/repl/internal/shelltest/testfilter"
 	"kv/repl/print"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
-	"kv/repl/internal/glossary"
+	"kv/repl/internal/lang/glossary"
 	"kv/repl/print"
 )
 

@@ -2,8 +2,8 @@ package script
 
 import (
 	"kv/repl/command"
-	"kv/repl/internal/examlogs"
-	"kv/repl/internal/signature"
+	"kv/repl/internal/course/examlogs"
+	"kv/repl/internal/lang/signature"
 	"kv/repl/syntax"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"kv/repl/command"
-	"kv/repl/internal/hostshell"
+	"kv/repl/internal/system/hostshell"
 	"kv/repl/print"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

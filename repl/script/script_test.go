@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/testfilter"
+	"kv/repl/internal/shelltest/testfilter"
 	"kv/repl/print"
 	"kv/repl/script"
 )

@@ -17,10 +17,10 @@ import (
 
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/advice"
-	"kv/repl/internal/background"
-	"kv/repl/internal/lastwrite"
-	"kv/repl/internal/observe"
+	"kv/repl/internal/lang/advice"
+	"kv/repl/internal/session/background"
+	"kv/repl/internal/session/lastwrite"
+	"kv/repl/internal/session/observe"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
-	"kv/repl/internal/advice"
+	"kv/repl/internal/lang/advice"
 	"kv/repl/print"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/signature"
-	"kv/repl/internal/tabwait"
+	"kv/repl/internal/lang/signature"
+	"kv/repl/internal/lang/tabwait"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/syntax"
 )
 

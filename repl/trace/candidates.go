@@ -9,8 +9,8 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/links"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/links"
 	"kv/repl/print"
 )
 

@@ -13,7 +13,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/words"
 	"kv/repl/command"
-	"kv/repl/internal/paste"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/print"
 )
 

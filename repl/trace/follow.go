@@ -8,7 +8,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

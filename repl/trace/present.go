@@ -12,9 +12,9 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/words"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/lastwrite"
-	"kv/repl/internal/links"
+	"kv/repl/internal/session/lastwrite"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/links"
 	"kv/repl/print"
 )
 

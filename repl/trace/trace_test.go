@@ -13,7 +13,7 @@ import (
 	"kv/node/testsched"
 	"kv/proto/fault"
 	"kv/repl/command"
-	"kv/repl/internal/transcript"
+	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/keys"
 	"kv/repl/playground"
 	"kv/repl/print"

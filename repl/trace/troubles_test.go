@@ -9,8 +9,8 @@ import (
 
 	"kv/node/testsched"
 	"kv/repl/command"
-	"kv/repl/internal/transcript"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/shelltest/transcript"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/playground"
 	"kv/repl/print"
 )

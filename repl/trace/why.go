@@ -11,8 +11,8 @@ import (
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
-	"kv/repl/internal/condition"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/trouble/condition"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

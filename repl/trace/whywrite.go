@@ -10,7 +10,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/waiting"
+	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
 

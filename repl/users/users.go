@@ -12,7 +12,7 @@ import (
 	"kv/client"
 	"kv/proto/pki"
 	"kv/repl/command"
-	"kv/repl/internal/question"
+	"kv/repl/internal/session/question"
 	"kv/repl/print"
 )
 

@@ -3,7 +3,7 @@
 // Raft assumes that no member forgets what it has stored. If an operator starts members from old copies of their disks,
 // the log can fork: two groups of members commit different entries at the same index. A lineage has enough of the log
 // to notice that, even after snapshots have replaced the entries: the term of each committed entry, the members, and
-// the former members. node/internal/safeguard/DESIGN.md says what a member does about a fork.
+// the former members. node/internal/members/safeguard/DESIGN.md says what a member does about a fork.
 package lineage
 
 import (

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
-	"kv/node/internal/membership"
+	"kv/node/internal/members/membership"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )

@@ -6,9 +6,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/lock"
-	"kv/node/internal/pace"
-	"kv/node/internal/slow"
+	"kv/node/internal/timing/lock"
+	"kv/node/internal/timing/pace"
+	"kv/node/internal/timing/slow"
 	kvv1 "kv/proto/kv/v1"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"kv/node/internal/pace"
+	"kv/node/internal/timing/pace"
 	kvv1 "kv/proto/kv/v1"
 )
 

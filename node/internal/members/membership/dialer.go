@@ -1,0 +1,24 @@
+package membership
+
+import (
+	"crypto/tls"
+
+	"kv/node/auth"
+	"kv/node/internal/service/clientport"
+	"kv/proto/dial"
+)
+
+// Dialer reaches the client ports of other nodes.
+type Dialer struct {
+	TCP   *dial.TCP
+	Guard *auth.Guard // nil in an open cluster
+}
+
+// dial connects as a member of this cluster.
+func (d Dialer) dial(address string) (*clientport.Conn, error) {
+	var security *tls.Config
+	if d.Guard != nil {
+		security = d.Guard.DialTLS("")
+	}
+	return clientport.Dial(d.TCP, address, security)
+}

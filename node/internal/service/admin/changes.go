@@ -1,0 +1,146 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"kv/node/internal/members/membership"
+	"kv/node/internal/members/replica"
+	"kv/node/internal/timing/wait"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+var _ kvv1.ClusterServer = (*Service)(nil)
+
+// Invite implements kvv1.ClusterServer: a member asks this waiting node to join. A member of the same cluster that
+// has no leader connects to the caller instead: they may both have moved. Errors: ErrAlreadyMember, and those of
+// Node.Join.
+func (s *Service) Invite(ctx context.Context, req *kvv1.InviteRequest) (*kvv1.InviteResponse, error) {
+	if len(req.GetAddresses()) == 0 {
+		return nil, kverr.ErrInvalid.Withf("the invitation has no addresses")
+	}
+	name := s.cfg.Self.GetName()
+	if id, cluster := s.cfg.Node.Cluster(); id != "" {
+		m := s.cfg.Member()
+		if id != req.GetClusterId() {
+			return nil, kverr.ErrAlreadyMember.Withf("node %q already belongs to cluster %q (%s), which is not this one", name, cluster, id)
+		}
+		if m == nil || m.Consensus.Leader().ID != "" {
+			return nil, kverr.ErrAlreadyMember.Withf("node %q is already a member of this cluster", name)
+		}
+		if _, err := m.Registration.Connect(ctx, req.GetAddresses()[0]); err != nil {
+			return nil, err
+		}
+		return &kvv1.InviteResponse{Member: m.Self}, nil
+	}
+	if err := s.cfg.Node.Join(ctx, req.GetAddresses()); err != nil {
+		return nil, err
+	}
+	if id, cluster := s.cfg.Node.Cluster(); req.GetClusterId() != "" && id != req.GetClusterId() {
+		return nil, kverr.ErrAlreadyMember.Withf("node %q has just joined cluster %q (%s)", name, cluster, id)
+	}
+	return &kvv1.InviteResponse{Member: s.cfg.Self}, nil
+}
+
+// AddMember implements kvv1.ClusterServer: it invites the waiting node at a client address, which then joins
+// as if it had been started with -join. Without a leader, the node must be a member that has moved: the two
+// exchange their addresses, so that they can elect a leader. Errors: ErrNodeUnreachable, ErrNotKV,
+// ErrAlreadyMember, ErrNoLeader, and those of membership.Manager.Add.
+func (s *Service) AddMember(ctx context.Context, req *kvv1.AddMemberRequest) (*kvv1.AddMemberResponse, error) {
+	m, err := s.cfg.Running()
+	if err != nil {
+		return nil, err
+	}
+	if m.Consensus.Leader().ID == "" {
+		moved, err := m.Registration.Connect(ctx, req.GetAddress())
+		if err != nil {
+			return nil, err
+		}
+		return &kvv1.AddMemberResponse{Header: m.CurrentHeader(), Member: moved}, nil
+	}
+	added, err := m.Manager.Invite(ctx, req.GetAddress())
+	if err != nil {
+		return nil, err
+	}
+	return &kvv1.AddMemberResponse{Header: m.CurrentHeader(), Member: added}, nil
+}
+
+// RemoveMember implements kvv1.ClusterServer. A leader that is to remove itself transfers leadership, and
+// the next leader removes it. Errors: ErrMemberNotFound, ErrUnsafeRemoval, and those of a write.
+func (s *Service) RemoveMember(ctx context.Context, req *kvv1.RemoveMemberRequest) (*kvv1.RemoveMemberResponse, error) {
+	m, err := s.cfg.Running()
+	if err != nil {
+		return nil, err
+	}
+	if m.Consensus.IsLeader() {
+		row, err := m.Manager.Remove(ctx, req.GetName())
+		if !errors.Is(err, membership.ErrLeads) {
+			return &kvv1.RemoveMemberResponse{Header: m.CurrentHeader(), Member: row}, err
+		}
+		if err := m.Consensus.Transfer(ctx, ""); err != nil {
+			return nil, err
+		}
+		if err := m.awaitReadyLeader(ctx); err != nil {
+			return nil, err
+		}
+	}
+	resp := new(kvv1.RemoveMemberResponse)
+	err = m.Forwarder.Call(ctx, kvv1.Cluster_RemoveMember_FullMethodName, req, resp)
+	if err != nil && req.GetName() == m.Self.GetName() && errors.Is(s.cfg.Node.Err(), kverr.ErrRemoved) {
+		// This node was removed, which has canceled the forwarded call.
+		return &kvv1.RemoveMemberResponse{Header: m.CurrentHeader(), Member: m.Self}, nil
+	}
+	return resp, err
+}
+
+// awaitReadyLeader waits until the leader serves reads: before that, a new leader cannot change the
+// membership. If this member's own disk is slow, it may never keep up with the leader while clients write. Then it
+// waits for only an election timeout.
+func (m *Member) awaitReadyLeader(ctx context.Context) error {
+	for began := time.Now(); ; {
+		attempt, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		err := m.Consensus.AwaitReadIndex(attempt)
+		cancel()
+		if err == nil || (m.Consensus.Status().SlowSync > 0 && time.Since(began) > m.ElectionTimeout) {
+			return nil
+		}
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
+			return kverr.From(ctx.Err())
+		}
+	}
+}
+
+// TransferLeadership implements kvv1.ClusterServer. Errors: ErrMemberNotFound, ErrNotVoter, ErrInvalid,
+// ErrTransferring.
+func (s *Service) TransferLeadership(ctx context.Context, req *kvv1.TransferLeadershipRequest) (*kvv1.TransferLeadershipResponse, error) {
+	m, err := s.cfg.Running()
+	if err != nil {
+		return nil, err
+	}
+	response := func(leader kverr.Leader) *kvv1.TransferLeadershipResponse {
+		return &kvv1.TransferLeadershipResponse{Header: m.CurrentHeader(), Leader: replica.LeaderMessage(leader)}
+	}
+	if m.Consensus.IsLeader() {
+		m.Record(&kvv1.Event{Kind: kvv1.Event_KIND_TRANSFER_REQUESTED, Peer: req.GetName()})
+		if err := m.Consensus.Transfer(ctx, req.GetName()); err != nil {
+			return nil, err
+		}
+		return response(m.Consensus.LeaderHint()), nil
+	}
+	before, resp := m.Consensus.LeaderHint(), new(kvv1.TransferLeadershipResponse)
+	err = m.Forwarder.Call(ctx, kvv1.Cluster_TransferLeadership_FullMethodName, req, resp)
+	if !errors.Is(err, kverr.ErrLostLeadership) {
+		return resp, err
+	}
+	// A forwarded call ends when another leader is elected, which is what this call asked for.
+	var leader kverr.Leader
+	if m.Consensus.Await(ctx, func() bool { leader = m.Consensus.LeaderHint(); return leader.Name != "" }) != nil {
+		return nil, err
+	}
+	if name := req.GetName(); leader.Name == name || name == "" && leader.Name != before.Name {
+		return response(leader), nil
+	}
+	return nil, err
+}

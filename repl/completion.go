@@ -148,9 +148,9 @@ func completion(lexer *syntax.Lexer, words []string) (found line.Completion) {
 		found.Note = fmt.Sprintf("Tab shows at most %d; type more to see any others.", len(words))
 	}
 	// The editor inserts what all tails begin with. With quotes and escapes, that may be half of one, or too little.
-	common := max(part, shared(words)) // one begins with the other
+	common := max(part, commonPrefix(words)) // one begins with the other
 	switch want := tail(common, false); {
-	case len(words) == 1 || shared(found.Tails) == want:
+	case len(words) == 1 || commonPrefix(found.Tails) == want:
 	case want != "":
 		found = line.Completion{Words: []string{print.Visible(common)}, Tails: []string{want}}
 	default:
@@ -159,8 +159,8 @@ func completion(lexer *syntax.Lexer, words []string) (found line.Completion) {
 	return found
 }
 
-// shared returns the whole characters that all texts begin with.
-func shared(texts []string) string {
+// commonPrefix returns the whole characters that all texts begin with.
+func commonPrefix(texts []string) string {
 	common := texts[0]
 	for _, text := range texts {
 		common = keyspace.Shared(common, text)

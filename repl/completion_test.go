@@ -39,7 +39,7 @@ func TestCompletionQuotes(t *testing.T) {
 	} {
 		var lexer syntax.Lexer
 		lexer.Feed(c.typed)
-		if got := shared(completion(&lexer, c.words).Tails); got != c.want {
+		if got := commonPrefix(completion(&lexer, c.words).Tails); got != c.want {
 			t.Errorf("%s with %q: Tab inserts %q, want %q", c.typed, c.words, got, c.want)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/lang/advice"
 	"kv/repl/internal/session/background"
-	"kv/repl/internal/session/marks"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/line"
 	"kv/repl/page"
@@ -88,7 +88,7 @@ func Interactive(ctx context.Context, s *script.Session, in, out *os.File, histo
 	running.Store(&endWatches) // a dumb terminal sends a signal at the prompt, too
 	defer handleInterrupts(&running)()
 	if historyFile != "" && !s.Env.IsGuest() {
-		command.Of[marks.Done](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
+		command.Of[shared.LessonsDone](s.Env.State).KeepIn(s.Env.Host, historyFile+".lessons")
 	}
 	if s.Env.Playground != nil {
 		if link, err := page.Open(s.Env); err == nil {

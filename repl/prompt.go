@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kv/repl/internal/session/background"
-	"kv/repl/internal/session/seen"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -151,7 +151,7 @@ func (p *prompt) update(ctx context.Context) (condition.Condition, error) {
 	if c.ClusterID != "" { // a node that is starting does not know it yet
 		p.reached = c
 	}
-	seen.In(&env).Note(c.Via)
+	shared.RevisionsOf(&env).Note(c.Via)
 
 	running := slices.Concat(env.State.Status(), watches.Names())
 	text := lieWarning(env.Playground) + promptText(c, p.cluster.Name, running, p.display.width())

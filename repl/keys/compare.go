@@ -14,7 +14,7 @@ import (
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/internal/data/textdiff"
-	"kv/repl/internal/session/seen"
+	"kv/repl/internal/session/shared"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -64,7 +64,7 @@ var compareCommand = &command.Command{
 
 // revisionAgo returns a revision that the cluster had some time ago, and says which.
 func revisionAgo(env *command.Env, cluster string, ago time.Duration) (uint64, error) {
-	m, ok := seen.In(env).Before(cluster, time.Now().Add(-ago))
+	m, ok := shared.RevisionsOf(env).Before(cluster, time.Now().Add(-ago))
 	if !ok {
 		return 0, errors.New("-since works only at the prompt of `kv repl`, since a cluster does not record times; " +
 			"use -rev, for which `list -sort mod -reverse -o table` shows the newest revisions")

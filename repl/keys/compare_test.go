@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"kv/node/testsched"
-	"kv/repl/internal/session/seen"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 )
@@ -17,7 +17,7 @@ func TestCompareSince(t *testing.T) {
 		s := transcript.Start(t, table, 1)
 		for _, key := range []string{"first", "second", "third"} {
 			status, _ := s.Env.Client.Status(t.Context(), "")
-			seen.In(s.Env).Note(status)
+			shared.RevisionsOf(s.Env).Note(status)
 			time.Sleep(40 * time.Second)
 			must(t, s, "put "+key+" v")
 		}

@@ -18,7 +18,7 @@ import (
 	"kv/client"
 	"kv/node/playground"
 	"kv/repl"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 )
 
 // timeout bounds the start, and the wait for a leader.
@@ -31,7 +31,7 @@ type Cluster struct {
 	Client *client.Client
 
 	t         testing.TB
-	loads     *running.Keeper
+	loads     *shared.Keeper
 	variables *variables
 }
 
@@ -72,7 +72,7 @@ func StartWith(t testing.TB, cfg playground.Config) *Cluster {
 		t.Fatalf("connect to the playground: %v", err)
 	}
 	t.Cleanup(func() { c.Close() })
-	loads := new(running.Keeper)
+	loads := new(shared.Keeper)
 	t.Cleanup(loads.Discard)
 	return &Cluster{Cluster: cluster, Client: c, t: t, loads: loads, variables: new(variables)}
 }

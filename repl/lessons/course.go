@@ -11,8 +11,8 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/course/judge"
 	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/session/marks"
 	"kv/repl/internal/session/observe"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
@@ -106,7 +106,7 @@ func (c *course) begin(ctx context.Context, env *command.Env, l *lesson, step in
 // beginNext starts the lesson after the last one, or at first the first one that is not done.
 func (c *course) beginNext(ctx context.Context, env *command.Env) error {
 	if c.reached == nil {
-		return c.begin(ctx, env, firstOpen(command.Of[marks.Done](env.State).Names()), 0)
+		return c.begin(ctx, env, firstOpen(command.Of[shared.LessonsDone](env.State).Names()), 0)
 	}
 	if c.reached.next() == nil {
 		return command.NotFound("the course ends with the %s; `learn` lists the lessons", c.reached.heading())

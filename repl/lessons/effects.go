@@ -16,7 +16,7 @@ import (
 	"kv/repl/internal/course/judge"
 	"kv/repl/internal/course/lessonfile"
 	"kv/repl/internal/course/slowmotion"
-	"kv/repl/internal/session/marks"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 )
@@ -110,7 +110,7 @@ func (r *run) recheck(e judge.Recheck) judge.Rechecked {
 
 func (r *run) wrapUp(e judge.WrapUp) (result judge.WrappedUp) {
 	if e.Earned && r.lesson.number > 0 {
-		if err := command.Of[marks.Done](r.env.State).Add(r.lesson.Name); err != nil {
+		if err := command.Of[shared.LessonsDone](r.env.State).Add(r.lesson.Name); err != nil {
 			result.Problem = fmt.Sprintf("\nThe next shell will not know that this lesson is done: %v\n", err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
-	"kv/repl/internal/session/marks"
+	"kv/repl/internal/session/shared"
 	"kv/repl/print"
 )
 
@@ -31,7 +31,7 @@ func (s summary) Plain() string { return s.Lesson + "\t" + s.Title }
 
 // list returns the lessons: for a person in their chapters, for a program by their numbers.
 func list(env *command.Env) any {
-	done := command.Of[marks.Done](env.State).Names()
+	done := command.Of[shared.LessonsDone](env.State).Names()
 	if env.Screen {
 		return contents{Outline(env.State), firstOpen(done)}
 	}

@@ -14,7 +14,7 @@ import (
 	"kv/repl/internal/course/lessonfile"
 	"kv/repl/internal/course/slowmotion"
 	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/condition"
 )
 
@@ -127,7 +127,7 @@ func situationOf(env *command.Env) judge.Situation {
 	if a, isArranged := p.Arranged(); isArranged {
 		s[judge.Property{Kind: "arrangement"}] = fmt.Sprint(a)
 	}
-	if command.Of[running.Load](env.State).Load() {
+	if command.Of[shared.Load](env.State).Load() {
 		s[judge.Property{Kind: "load"}] = "on"
 	}
 	return s

@@ -8,7 +8,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/session/marks"
+	"kv/repl/internal/session/shared"
 )
 
 // Chapter is a part of the course.
@@ -40,7 +40,7 @@ type Item struct {
 
 // Outline returns the chapters of the course, and what the person of a session has done.
 func Outline(s *command.State) []Chapter {
-	done := command.Of[marks.Done](s).Names()
+	done := command.Of[shared.LessonsDone](s).Names()
 	var outline []Chapter
 	for i, c := range chapters {
 		out := Chapter{Number: i + 1, Title: c.title, Question: c.question, Challenge: named(c.challenge).item(done)}

@@ -11,7 +11,7 @@ import (
 	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/internal/course/lessonfile"
-	"kv/repl/internal/session/marks"
+	"kv/repl/internal/session/shared"
 )
 
 const withPrediction = `# Mine
@@ -57,7 +57,7 @@ func TestPrediction(t *testing.T) {
 			s.session.Run(t.Context(), "get a @n1")
 			s.awaits("The lesson is done.")
 		}
-		if done := command.Of[marks.Done](s.session.Env.State).Names(); len(done) > 0 {
+		if done := command.Of[shared.LessonsDone](s.session.Env.State).Names(); len(done) > 0 {
 			t.Errorf("a file is in the list: %q", done)
 		}
 		s.types("expect b fails with usage") // no prediction is open

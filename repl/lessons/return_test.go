@@ -15,7 +15,7 @@ import (
 	"kv/repl/internal/course/judge"
 	"kv/repl/internal/course/lessonfile"
 	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/print"
 )
 
@@ -239,7 +239,7 @@ type crashWatcher struct{ announced []bool }
 
 func (w *crashWatcher) Observe(ctx context.Context, c *observe.Command) context.Context {
 	if c.Asked && c.Runs() && c.Parsed.Name == "kill" {
-		_, ongoing := command.Of[running.Preparations](c.Env.State).Count()
+		_, ongoing := command.Of[shared.Preparations](c.Env.State).Count()
 		w.announced = append(w.announced, ongoing)
 	}
 	return ctx
@@ -251,7 +251,7 @@ func TestReplayIsPreparation(t *testing.T) {
 		var w crashWatcher
 		s.types("learn 1.2; learn skip; learn skip")
 		s.session.Run(observe.With(s.t.Context(), &w), "learn again")
-		_, ongoing := command.Of[running.Preparations](s.session.Env.State).Count()
+		_, ongoing := command.Of[shared.Preparations](s.session.Env.State).Count()
 		if ongoing || !slices.Equal(w.announced, []bool{true}) {
 			s.t.Errorf("announced: %v; still going on: %t", w.announced, ongoing)
 		}

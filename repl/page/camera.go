@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/lessons"
 )
 
@@ -14,7 +14,7 @@ import (
 type camera struct {
 	ctx          context.Context
 	env          *command.Env
-	preparations *running.Preparations
+	preparations *shared.Preparations
 
 	collector *collector // nil before the first frame
 	prepared  int64      // how many preparations had ended when the collector began
@@ -22,7 +22,7 @@ type camera struct {
 }
 
 func newCamera(ctx context.Context, env *command.Env) *camera {
-	return &camera{ctx: ctx, env: env, preparations: command.Of[running.Preparations](env.State)}
+	return &camera{ctx: ctx, env: env, preparations: command.Of[shared.Preparations](env.State)}
 }
 
 // frame returns what to show now. It reports false if a preparation is going on, and there is no earlier frame.

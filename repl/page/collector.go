@@ -15,7 +15,7 @@ import (
 	"kv/repl/internal/course/fresh"
 	"kv/repl/internal/course/slowmotion"
 	"kv/repl/internal/session/requests"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/lessons"
 	"kv/repl/trace"
@@ -240,7 +240,7 @@ func (c *collector) frame() frame {
 			f.Writes = c.writes.second
 		}
 	}
-	f.keyList, f.Load = c.keys, command.Of[running.Load](c.env.State).Load()
+	f.keyList, f.Load = c.keys, command.Of[shared.Load](c.env.State).Load()
 	if f.TimersWait {
 		c.heldAt = time.Now()
 	}

@@ -18,8 +18,8 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/pageport"
 	"kv/repl/internal/session/requests"
+	"kv/repl/internal/session/shared"
 	"kv/repl/lessons"
 	"kv/repl/print"
 )
@@ -93,7 +93,7 @@ func (s *server) open(env *command.Env) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.http == nil {
-		open := command.Of[pageport.Port](env.State).Listen
+		open := command.Of[shared.PagePort](env.State).Listen
 		if open == nil {
 			open = listen
 		}

@@ -25,7 +25,7 @@ import (
 	"kv/node/testsched"
 	"kv/repl"
 	"kv/repl/command"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/page"
 	"kv/repl/print"
@@ -401,7 +401,7 @@ func TestPreparationIsNotShown(t *testing.T) {
 		}
 		switch {
 		case end == nil && all(f):
-			end = command.Of[running.Preparations](s.Env.State).Begin()
+			end = command.Of[shared.Preparations](s.Env.State).Begin()
 			if code, _ := s.Run(t.Context(), "kill n2 n3 -y"); code != print.ExitOK {
 				t.Fatalf("exit code %d", code)
 			}

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/print"
 )
 
@@ -22,13 +22,13 @@ type recap struct {
 }
 
 type replayedAnswer struct {
-	running.Replayed
+	shared.Replayed
 	observe.Result
 }
 
 // Observe implements observe.Observer.
 func (r *recap) Observe(ctx context.Context, c *observe.Command) context.Context {
-	replayed, isReplayed := running.ReplayedIn(ctx)
+	replayed, isReplayed := shared.ReplayedIn(ctx)
 	switch {
 	case !c.Asked: // the person sees this answer, and it is the newer one
 		r.mu.Lock()

@@ -12,7 +12,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/session/observe"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/print"
 )
 
@@ -92,7 +92,7 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 
 // serve runs a line, and returns the last reply.
 func (s *server) serve(ctx context.Context, guest command.Guest, line string) reply {
-	preparations := command.Of[running.Preparations](s.env.State)
+	preparations := command.Of[shared.Preparations](s.env.State)
 	before, _ := preparations.Count()
 	began := millisOf(time.Now())
 	var replayed recap

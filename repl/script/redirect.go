@@ -31,13 +31,13 @@ func (s *Session) redirect(ctx context.Context, c *call, exited func()) (*reader
 	}
 	cmd.Env = s.programEnvironment(s.script == nil && (s.prompted || s.Env.Person()), nil)
 	turn := new(sync.Mutex)
-	cmd.Stdout, cmd.Stderr = shared(s.Out.Out, turn), shared(s.Err.Out, turn)
+	cmd.Stdout, cmd.Stderr = forPrograms(s.Out.Out, turn), forPrograms(s.Err.Out, turn)
 	return newReader(ctx, cmd, exited), nil
 }
 
-// shared returns w for several programs at once: a reader, and the program of -run that writes to it. They get a file
-// itself. For any other writer, each has a goroutine that copies its output.
-func shared(w io.Writer, turn *sync.Mutex) io.Writer {
+// forPrograms returns w for several programs at once: a reader, and the program of -run that writes to it. They get a
+// file itself. For any other writer, each has a goroutine that copies its output.
+func forPrograms(w io.Writer, turn *sync.Mutex) io.Writer {
 	if _, isFile := w.(*os.File); isFile {
 		return w
 	}

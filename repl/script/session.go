@@ -19,8 +19,8 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/lang/advice"
 	"kv/repl/internal/session/background"
-	"kv/repl/internal/session/lastwrite"
 	"kv/repl/internal/session/observe"
+	"kv/repl/internal/session/shared"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -266,7 +266,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 	}
 	env.Program = s.programRunner(r)
 	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
-	noteWrite := lastwrite.Begin(env, c.Name, c.began)
+	noteWrite := shared.BeginWrite(env, c.Name, c.began)
 	answer, err := c.run(running, env, c.args)
 	c.answer = answer
 	if err == nil || print.IsList(answer) { // what a check found is printed beside its verdict

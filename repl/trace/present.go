@@ -12,7 +12,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/words"
 	"kv/repl/command"
-	"kv/repl/internal/session/lastwrite"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/internal/trouble/links"
 	"kv/repl/print"
@@ -95,7 +95,7 @@ func activeFaults(env *command.Env) []string {
 
 // lastSlowWrite returns sentences about the last write of the session, if it has succeeded, but slowly.
 func lastSlowWrite(env *command.Env) []string {
-	w, failed := lastwrite.Of(env), env.State.FailedWrite.Load()
+	w, failed := shared.LastWrite(env), env.State.FailedWrite.Load()
 	if w == nil || w.Held || (failed != nil && failed.Ended.After(w.Ended)) {
 		return nil
 	}

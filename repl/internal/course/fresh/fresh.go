@@ -10,9 +10,8 @@ import (
 	"kv/repl/command"
 	"kv/repl/internal/course/ballots"
 	"kv/repl/internal/course/slowmotion"
-	"kv/repl/internal/session/lastwrite"
 	"kv/repl/internal/session/question"
-	"kv/repl/internal/session/running"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/condition"
 )
 
@@ -55,7 +54,7 @@ func Watch(ctx context.Context) (_ context.Context, replaced *atomic.Bool) {
 
 // Replace calls replace, which gives the playground another cluster, and moves the session to that cluster.
 func Replace(ctx context.Context, env *command.Env, replace func() error) error {
-	defer command.Of[running.Preparations](env.State).Begin()()
+	defer command.Of[shared.Preparations](env.State).Begin()()
 	CalmDown(ctx, env)
 	err := replace()
 	noteBeginning(env)
@@ -73,6 +72,6 @@ func Forget(env *command.Env) {
 	env.History.Reset()
 	env.State.FailedWrite.Store(nil)
 	OwnersOf(env).forget()
-	lastwrite.Forget(env)
+	shared.ForgetLastWrite(env)
 	condition.Forget(env)
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"kv/repl/command"
-	"kv/repl/internal/session/pageport"
+	"kv/repl/internal/session/shared"
 	"kv/repl/page"
 )
 
@@ -28,7 +28,7 @@ const pageTime = 4 * time.Second
 // readPage opens the page of the person's shell, and returns its facts as a statement.
 func (w *world) readPage() statement {
 	env, network := w.person.session.Env, w.gate.Network
-	command.Of[pageport.Port](env.State).Listen = func() ([]net.Listener, error) {
+	command.Of[shared.PagePort](env.State).Listen = func() ([]net.Listener, error) {
 		l, err := network.Listen("127.0.0.1:0")
 		return []net.Listener{l}, err
 	}

@@ -1,6 +1,4 @@
-// Package seen remembers when a session saw which revision. A cluster does not record the time of a revision, so only
-// this can turn "a minute ago" into one.
-package seen
+package shared
 
 import (
 	"slices"
@@ -20,14 +18,15 @@ type Moment struct {
 	Revision uint64
 }
 
-// Revisions has the moments of each cluster. It is safe for concurrent use.
+// Revisions remembers when a session saw which revision of each cluster. A cluster does not record the time of a
+// revision, so only this can turn "a minute ago" into one. It is safe for concurrent use.
 type Revisions struct {
 	mu      sync.Mutex
 	moments map[string][]Moment // by cluster ID, oldest first; guarded by mu
 }
 
-// In returns the Revisions of a session.
-func In(env *command.Env) *Revisions { return command.Of[Revisions](env.State) }
+// RevisionsOf returns the Revisions of a session.
+func RevisionsOf(env *command.Env) *Revisions { return command.Of[Revisions](env.State) }
 
 // Note notes the revision in a status that has just arrived.
 func (r *Revisions) Note(s client.Status) {

@@ -1,5 +1,4 @@
-// Package running tells the page and the lessons what a session runs in the background.
-package running
+package shared
 
 import "sync/atomic"
 

@@ -1,5 +1,4 @@
-// Package marks remembers which lessons a person has done.
-package marks
+package shared
 
 import (
 	"errors"
@@ -12,9 +11,9 @@ import (
 	"kv/repl/command"
 )
 
-// Done is the names of the lessons that are done. It is a value of a command.State, so the shell and the page share it.
-// The zero value keeps them in memory.
-type Done struct {
+// LessonsDone is the names of the lessons that are done. It is a value of a command.State, so the shell and the page
+// share it. The zero value keeps them in memory.
+type LessonsDone struct {
 	mu    sync.Mutex
 	host  *command.Host // guarded by mu
 	file  string        // guarded by mu; one name per line; "" for none
@@ -23,14 +22,14 @@ type Done struct {
 }
 
 // KeepIn keeps the names in a file, too, which other shells may share. The file is created for the first name.
-func (d *Done) KeepIn(host *command.Host, file string) {
+func (d *LessonsDone) KeepIn(host *command.Host, file string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.host, d.file = host, file
 }
 
 // KeepWith is for a browser tab, which has no files. It begins with the given names, and passes each new one to save.
-func (d *Done) KeepWith(names []string, save func(name string)) {
+func (d *LessonsDone) KeepWith(names []string, save func(name string)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.merge(names)
@@ -38,7 +37,7 @@ func (d *Done) KeepWith(names []string, save func(name string)) {
 }
 
 // Names returns the names, without those of a file that cannot be read.
-func (d *Done) Names() []string {
+func (d *LessonsDone) Names() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	_ = d.read() // Add reports it
@@ -46,7 +45,7 @@ func (d *Done) Names() []string {
 }
 
 // Add adds a name. After an error it is kept in memory only.
-func (d *Done) Add(name string) error {
+func (d *LessonsDone) Add(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.merge([]string{name})
@@ -63,7 +62,7 @@ func (d *Done) Add(name string) error {
 }
 
 // read adds the names in the file. d.mu is held.
-func (d *Done) read() error {
+func (d *LessonsDone) read() error {
 	if d.file == "" {
 		return nil
 	}
@@ -81,7 +80,7 @@ func (d *Done) read() error {
 }
 
 // merge adds names in memory. d.mu is held.
-func (d *Done) merge(names []string) {
+func (d *LessonsDone) merge(names []string) {
 	d.names = append(d.names, names...)
 	slices.Sort(d.names)
 	d.names = slices.Compact(d.names)

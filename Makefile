@@ -7,7 +7,7 @@ FLAGS ?=
 
 ## Every day
 
-# With cgo, a node could not set its timer slack; see docs/performance.md.
+# With cgo, a node could not set its timer slack; see docs/operate/performance.md.
 build: ## build ./kv
 	CGO_ENABLED=0 $(GO) build -o kv ./cmd/kv
 
@@ -241,7 +241,7 @@ programs: ## compare kv lock with flock(1), in 3 minutes. Needs Linux and etcdct
 node-retry: ## lint examples/node-retry, and check that its test finds the bug. Needs Node.js and npm
 	GO="$(GO)" bash .ci/node-retry
 
-kubernetes: ## run docs/kubernetes.md on a real API server. Needs root on Linux, and Kubernetes or micromamba
+kubernetes: ## run docs/operate/kubernetes.md on a real API server. Needs root on Linux, and Kubernetes or micromamba
 	GO="$(GO)" bash .ci/kubernetes $(FLAGS)
 
 ## Measurements

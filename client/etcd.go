@@ -10,7 +10,7 @@ import (
 // as user, unless that is "". On a kv cluster the option has no effect, and costs no request.
 //
 // etcd has no request IDs, so a write is never sent again once it may have been executed. A call without a
-// counterpart fails with ErrUnsupported. Figures that etcd does not report are 0. docs/etcd.md has the details.
+// counterpart fails with ErrUnsupported. Figures that etcd does not report are 0. docs/use/etcd.md has the details.
 func WithEtcd(user, password string) Option {
 	return func(c *config) { c.Etcd = etcd.New(user, password) }
 }

@@ -229,7 +229,7 @@ func TestGivenUpMemberIsRecovered(t *testing.T) {
 	})
 }
 
-// The override of docs/recovery.md. n2 has the mark of this release, and n3 that of 0.5.0. The real n1 is lost.
+// The override of docs/operate/recovery.md. n2 has the mark of this release, and n3 that of 0.5.0. The real n1 is lost.
 func TestMarkOfDrillIsRemoved(t *testing.T) {
 	testsched.Slow(t)
 	atSites(t, func(s *site) {

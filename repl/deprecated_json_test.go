@@ -17,7 +17,7 @@ import (
 )
 
 // conflicts matches the fields of e01555d, as COMMAND/PATH, that have another form since b749f9c; see
-// docs/upgrade-protocol-1.md.
+// docs/upgrade/upgrade-protocol-1.md.
 var conflicts = regexp.MustCompile(`^(txn/results\[\]\.found|health/facts\.serves|timeline/members\[\]|load/errors|why/events\[\]|learn/state)`)
 
 // addTypes adds the JSON type of each field of a value under its path, such as results[].key.

@@ -15,7 +15,7 @@ import (
 
 // The manual's check runs this recipe only on a new store, whose history is not old enough to be compacted.
 func TestRecipeRemovesNamesFromIdleStore(t *testing.T) {
-	page, err := os.ReadFile("../docs/keys.md")
+	page, err := os.ReadFile("../docs/use/keys.md")
 	if err != nil {
 		t.Fatal(err)
 	}

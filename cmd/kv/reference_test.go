@@ -21,7 +21,7 @@ Each command works at the prompt, in a script, and as arguments of ` + "`kv`" + 
 the command line only, except for ` + "`context`" + `, which also works at the prompt of ` + "`kv repl`" + `.
 The commands of a playground need ` + "`kv playground`" + `.
 ` + "`help COMMAND`" + ` prints the same text with the first example.
-[Scripts](scripts.md) describes quoting, formats and exit codes.
+[Scripts](use/scripts.md) describes quoting, formats and exit codes.
 
 `
 

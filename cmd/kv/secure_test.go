@@ -59,7 +59,7 @@ func suggested(t *testing.T, text string) string {
 	return match[1]
 }
 
-// TestSecuredCluster runs the lines of "Several machines" in docs/node.md, and copies the lines that kv prints.
+// TestSecuredCluster runs the lines of "Several machines" in docs/operate/node.md, and copies the lines that kv prints.
 func TestSecuredCluster(t *testing.T) {
 	t.Parallel()
 	admin, alice, program := newAccount(t), newAccount(t), newAccount(t)

@@ -13,7 +13,7 @@ import (
 // This file has what a node tells systemd: that it has started, and the priority of each line of its log.
 
 // servicesPage is the page of the manual on systemd and containers.
-const servicesPage = "docs/services.md"
+const servicesPage = "docs/operate/services.md"
 
 // notifySocket returns where systemd waits for a service of Type=notify, or "" outside such a service.
 func notifySocket() string { return os.Getenv("NOTIFY_SOCKET") }

@@ -1,4 +1,4 @@
-# An image that contains only kv. compose.yaml and the Helm chart run it. docs/services.md shows how to build
+# An image that contains only kv. compose.yaml and the Helm chart run it. docs/operate/services.md shows how to build
 # and run it alone.
 
 FROM docker.io/library/golang:1.26 AS build

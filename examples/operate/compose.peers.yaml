@@ -1,5 +1,5 @@
 # Changes compose.yaml so that all members start alike, with a secret. A member that loses its volume then replaces
-# itself. docs/services.md has the steps.
+# itself. docs/operate/services.md has the steps.
 
 x-member: &member
   environment:

@@ -1,4 +1,4 @@
-# Runs a secured cluster of three members. docs/services.md has the steps to create, use, back up and upgrade it.
+# Runs a secured cluster of three members. docs/operate/services.md has the steps to create, use, back up and upgrade it.
 # After a change of this file or of the image, a plain `docker compose up` replaces all members at once.
 #
 # -extra-hosts puts the other names that Docker's DNS has for a container into its certificate.

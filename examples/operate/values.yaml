@@ -1,4 +1,4 @@
-# The manual's page kubernetes.md says how to install, scale and restore a cluster.
+# The manual's page operate/kubernetes.md says how to install, scale and restore a cluster.
 
 # The image that you have built from the Dockerfile, such as registry.example.com/kv:0.9.0. Required.
 image: ""

@@ -300,7 +300,7 @@ func TestNames(t *testing.T) {
 			}
 		}
 	}
-	readme, err := os.ReadFile("../../docs/monitoring.md")
+	readme, err := os.ReadFile("../../docs/operate/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// slowestSync and slowestLinks are the limits that docs/sizing.md gives for the default settings.
+// slowestSync and slowestLinks are the limits that docs/operate/sizing.md gives for the default settings.
 const slowestSync = 1500 * time.Millisecond
 
 var slowestLinks = fault.Fault{Kind: fault.Delay, Delay: 300 * time.Millisecond}

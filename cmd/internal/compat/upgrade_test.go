@@ -26,7 +26,7 @@ type upgrade struct {
 	history          *check.History
 }
 
-// A cluster of the release is upgraded member by member, as docs/compatibility.md says. One run has a delay between
+// A cluster of the release is upgraded member by member, as docs/upgrade/compatibility.md says. One run has a delay between
 // the members, at which leaders pipeline their appends.
 func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
 

@@ -107,7 +107,7 @@ func TestArchitectureLinksEachDesign(t *testing.T) {
 // misplacedCommits returns the places in the manual that name the commit of a release outside the table of formats, as
 // FILE:LINE: COMMIT, and the commits that the table lacks.
 func misplacedCommits(t *testing.T, root fs.FS, commits []string) (faults []string) {
-	const tablePage, tableHeading = "docs/compatibility.md", "## Versions and formats"
+	const tablePage, tableHeading = "docs/upgrade/compatibility.md", "## Versions and formats"
 	pages, err := fs.Glob(root, "docs/*.md")
 	must(t, err)
 	inTable := make(map[string]bool)
@@ -160,14 +160,14 @@ func TestManualNamesCommitsOnlyInTheTableOfFormats(t *testing.T) {
 func TestMisplacedCommitsAreFound(t *testing.T) {
 	t.Parallel()
 	got := misplacedCommits(t, fstest.MapFS{
-		"README.md":             {Data: []byte("## Versions and formats\n| aaa1111 |")},
-		"docs/compatibility.md": {Data: []byte("## Versions and formats\n| aaa1111 |\nsee aaa1111\n## Upgrade\n| bbb2222 |")},
+		"README.md":                     {Data: []byte("## Versions and formats\n| aaa1111 |")},
+		"docs/upgrade/compatibility.md": {Data: []byte("## Versions and formats\n| aaa1111 |\nsee aaa1111\n## Upgrade\n| bbb2222 |")},
 	}, []string{"aaa1111", "bbb2222"})
 	want := []string{
-		"docs/compatibility.md:3: aaa1111",
-		"docs/compatibility.md:5: bbb2222",
+		"docs/upgrade/compatibility.md:3: aaa1111",
+		"docs/upgrade/compatibility.md:5: bbb2222",
 		"README.md:2: aaa1111",
-		"docs/compatibility.md: the table lacks bbb2222",
+		"docs/upgrade/compatibility.md: the table lacks bbb2222",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -19,12 +19,12 @@ import (
 
 // block returns the block that begins with a comment, from the manual or from the README of these examples.
 func block(t *testing.T, comment string) string {
-	manual, err := os.ReadFile("../../../docs/etcd.md")
+	manual, err := os.ReadFile("../../../docs/use/etcd.md")
 	require.NoError(t, err)
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(manual)+string(readme), "\n# "+comment+"\n")
-	require.True(t, found, "neither docs/etcd.md nor the README has a block %q", comment)
+	require.True(t, found, "neither docs/use/etcd.md nor the README has a block %q", comment)
 	text, _, _ := strings.Cut(rest, "```")
 	return text
 }

@@ -59,7 +59,7 @@ func TestTwoClustersAreToldOnce(t *testing.T) {
 12:00:00  warning: the node at db1:8080 is in another cluster, which does not
           share this node's keys. Was one of them started in the wrong folder,
           or was its data deleted? To keep your keys, see "Two clusters by
-          mistake" in docs/node.md.
+          mistake" in docs/operate/node.md.
 12:00:00  warning: cannot connect (address: db2:8080): refused
 `, func(c *Console, log *slog.Logger) {
 		log.Warn("cannot connect", "address", "db1:8080", "error", kverr.ErrClusterMismatch.Withf("cluster 1f, not 2e"))

@@ -11,7 +11,7 @@ import (
 // This file has the words for two clusters that have met, as after a start in the wrong folder. The node logs that
 // several times, with the IDs of the clusters. A person is told once what has happened, and where to read on.
 
-const toKeepKeys = `To keep your keys, see "Two clusters by mistake" in docs/node.md.`
+const toKeepKeys = `To keep your keys, see "Two clusters by mistake" in docs/operate/node.md.`
 
 // isMismatch reports whether an attribute is the error of a call to another cluster.
 func isMismatch(a slog.Attr) bool {

@@ -37,7 +37,7 @@ func (a *Advisor) WrongFolder(err error) error {
 		WholePath(a.own.DataDir))
 	return kverr.Advise(taken, "Is this the wrong folder? Restart a member where you first started it.\n"+
 		"If this is a further node, give it another name with -node-id.\n"+
-		"If the data is lost, see \"Replace a member\" in docs/members.md.")
+		"If the data is lost, see \"Replace a member\" in docs/operate/members.md.")
 }
 
 // RunningMember returns the client address of a member that runs from a numbered directory in ./data, or "".

@@ -6,5 +6,5 @@
 // PR_SET_TIMERSLACK(2const).
 //
 // The slack cannot be given to the monitor alone. Timers may fire later by as much, and so may the scheduler hand a
-// goroutine from a busy processor to an idle one. docs/performance.md has the effect on latency.
+// goroutine from a busy processor to an idle one. docs/operate/performance.md has the effect on latency.
 package timerslack

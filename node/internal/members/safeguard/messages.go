@@ -7,7 +7,7 @@ import (
 	"kv/proto/kverr"
 )
 
-// This file has what a member says when it stops serving. docs/recovery.md quotes these messages.
+// This file has what a member says when it stops serving. docs/operate/recovery.md quotes these messages.
 
 // stoppedText takes the cause, the name of the member and its data directory.
 const stoppedText = `%s.
@@ -15,7 +15,7 @@ Member %[2]q does not start again. Its data directory may have the only copy of 
   1. Make it a separate cluster: kv recover -data-dir %[3]s
   2. Start it on ports that your clients do not use, and save its keys with kv backup.
   3. If the old cluster still lists %[2]q, remove it there. Then join with a new data directory.
-If the cause is a recovery that you only practised on a copy, follow docs/recovery.md instead.`
+If the cause is a recovery that you only practised on a copy, follow docs/operate/recovery.md instead.`
 
 // divergedError is a consensus.ErrDiverged with a text of its own.
 type divergedError string
@@ -43,7 +43,7 @@ func givenUpError(name string, s successor) *kverr.Error {
 	advice := fmt.Sprintf("First find out which cluster your clients use. "+
 		"1. If they use the new cluster, stop %[2]q, and keep all old members off, above all the original %[1]q: "+
 		"with it, both clusters would confirm writes. Keep the data directory of %[2]q, which may have the only copy "+
-		"of some writes: see docs/recovery.md. "+
+		"of some writes: see docs/operate/recovery.md. "+
 		"2. If only a copy of %[1]q was recovered for practice, and they use the old cluster, stop the copy and start "+
 		"the real %[1]q: %[2]q then serves again.", survivor, name)
 	return kverr.ErrClusterMismatch.Withf("the cluster of this member was replaced: kv recover has made the cluster "+

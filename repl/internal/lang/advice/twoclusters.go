@@ -11,7 +11,7 @@ import (
 
 // TwoClusters is the advice for a person whose node is called by the members of another cluster.
 const TwoClusters = "Was a node started in the wrong folder, or was its data deleted? " +
-	`To keep your keys or to start over, see "Two clusters by mistake" in docs/node.md.`
+	`To keep your keys or to start over, see "Two clusters by mistake" in docs/operate/node.md.`
 
 // explainTwoClusters shortens the error of a node that refuses requests because another cluster calls it. The node's
 // own text is meant for an operator, and scripts still get it.

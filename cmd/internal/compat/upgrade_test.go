@@ -26,8 +26,8 @@ type upgrade struct {
 	history          *check.History
 }
 
-// A cluster of the release is upgraded member by member, as docs/upgrade/compatibility.md says. One run has a delay between
-// the members, at which leaders pipeline their appends.
+// A cluster of the release is upgraded member by member, as docs/upgrade/compatibility.md says. One run has a
+// delay between the members, at which leaders pipeline their appends.
 func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
 
 func testRollingUpgrade(t *testing.T, release, current string) {

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// manual has the blocks of commands in docs/operate/kubernetes.md, and that of the chart's upgrade in docs/upgrade/upgrade-steps.md.
+// manual has the blocks of commands in docs/operate/kubernetes.md, and that of the chart's upgrade in
+// docs/upgrade/upgrade-steps.md.
 type manual struct {
 	blocks map[string][]string // by the heading above them
 	used   sync.Map            // of place

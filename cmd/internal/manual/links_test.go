@@ -160,8 +160,10 @@ func TestManualNamesCommitsOnlyInTheTableOfFormats(t *testing.T) {
 func TestMisplacedCommitsAreFound(t *testing.T) {
 	t.Parallel()
 	got := misplacedCommits(t, fstest.MapFS{
-		"README.md":                     {Data: []byte("## Versions and formats\n| aaa1111 |")},
-		"docs/upgrade/compatibility.md": {Data: []byte("## Versions and formats\n| aaa1111 |\nsee aaa1111\n## Upgrade\n| bbb2222 |")},
+		"README.md": {Data: []byte("## Versions and formats\n| aaa1111 |")},
+		"docs/upgrade/compatibility.md": {
+			Data: []byte("## Versions and formats\n| aaa1111 |\nsee aaa1111\n## Upgrade\n| bbb2222 |"),
+		},
 	}, []string{"aaa1111", "bbb2222"})
 	want := []string{
 		"docs/upgrade/compatibility.md:3: aaa1111",

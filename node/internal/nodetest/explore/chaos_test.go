@@ -36,7 +36,8 @@ func TestStoryOfChaos(t *testing.T) {
 			testsched.Virtual(t, func(t *testing.T) {
 				defer func() {
 					if t.Failed() {
-						t.Logf("repeat it with: go test ./node/internal/nodetest/explore -count 10 -run StoryOfChaos -stories 1 -seed %d", seed)
+						t.Logf("repeat it with: go test ./node/internal/nodetest/explore "+
+							"-count 10 -run StoryOfChaos -stories 1 -seed %d", seed)
 					}
 				}()
 				s := newStage(t, 3+2*int(seed%2))

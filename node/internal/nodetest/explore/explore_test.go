@@ -193,7 +193,8 @@ func explore(t *testing.T, s scenario) (steps int) {
 		if s.second.fault != "" && !slices.Contains(secondFaults, s.second.fault) {
 			t.Fatalf("%q cannot be a second fault; these can: %s", s.second.fault, secondFaults)
 		}
-		perform(t, s, "go test ./node/internal/nodetest/explore -run Explore -runs 10 -only "+s.String(), func(r *run) { steps = r.explore() })
+		repeat := "go test ./node/internal/nodetest/explore -run Explore -runs 10 -only " + s.String()
+		perform(t, s, repeat, func(r *run) { steps = r.explore() })
 	})
 	return steps
 }

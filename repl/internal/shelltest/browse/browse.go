@@ -94,7 +94,8 @@ func (p *Page) Wait(condition string) {
 	isTrue := "Promise.resolve(" + condition + ").then(Boolean)"
 	for deadline := time.Now().Add(30 * time.Second); !Eval[bool](p, isTrue); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			p.t.Fatalf("this stays false: %s\nThe page shows:\n%s", condition, Eval[string](p, "document.body.innerText"))
+			p.t.Fatalf("this stays false: %s\nThe page shows:\n%s",
+				condition, Eval[string](p, "document.body.innerText"))
 		}
 	}
 }

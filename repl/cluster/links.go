@@ -128,9 +128,6 @@ func (v view) judgeSlowLinks() (found []finding) {
 	return found
 }
 
-// nearLink is the round trip below which a link is not slow. Leaders use the same limit for SlowRoundTrip.
-const nearLink = 250 * time.Millisecond
-
 // judgeFarLeader returns a warning if writes wait for slow links of the leader, while another voter has fast links to a
 // majority. Raft keeps such a leader, because its heartbeats still arrive in time.
 func (v view) judgeFarLeader() []finding {
@@ -142,7 +139,7 @@ func (v view) judgeFarLeader() []finding {
 	sound := condition.Names(c.Where(func(m condition.Member) bool {
 		return m.Voter && m.InContact && !m.Idle && (m.Trouble == condition.None || isBehindSlowLink(m))
 	}))
-	isFar := func(l links.Link) bool { return l.RoundTrip() >= nearLink }
+	isFar := func(l links.Link) bool { return l.RoundTrip() >= condition.SlowRoundTrip }
 	areNear := condition.Links(func(a, b string) bool {
 		return v.links.Work(a, b) && !slices.ContainsFunc(v.links.Between(a, b), isFar)
 	})

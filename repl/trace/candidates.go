@@ -17,9 +17,6 @@ import (
 // This file says why no candidate has won. To a candidate, a slow voter looks like one that is cut off. So the events
 // cannot tell the two apart, and `why` has the voters measure their disks and links.
 
-// slowRoundTrip is the time from which a link delays an election notably.
-const slowRoundTrip = 250 * time.Millisecond
-
 // measures are what the voters that answer have measured. The zero value knows nothing.
 type measures struct {
 	links links.Links
@@ -68,7 +65,7 @@ func (m measures) delays(voters []string) (clauses []string) {
 	if m.syncs[disk] >= condition.SlowSync {
 		clauses = append(clauses, fmt.Sprintf("a sync of %s took %v", disk, print.Duration(m.syncs[disk])))
 	}
-	if link.RoundTrip() >= slowRoundTrip {
+	if link.RoundTrip() >= condition.SlowRoundTrip {
 		clauses = append(clauses, fmt.Sprintf("a round trip between %s and %s took %v",
 			link.From, link.GetMember(), print.Duration(link.RoundTrip())))
 	}

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"kv/client"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/words"
 )
 
 // This file explains why a majority that is in contact has no leader.
 
-// slowRoundTrip is the time from which a round trip is slow. Leaders use the same limit for SlowRoundTrip.
-const slowRoundTrip = 250 * time.Millisecond
+// SlowRoundTrip is the time from which a round trip is slow. A leader reports its slow links from the same limit.
+const SlowRoundTrip = 250 * time.Millisecond
 
 // link is the way between two members.
 type link struct {
@@ -32,7 +33,7 @@ func (f Facts) linksAmong(voters []string) (allLinked bool, slowest link) {
 				continue
 			}
 			took := f.Faults.roundTrip(a, b)
-			if took >= slowRoundTrip && took > slowest.roundTrip {
+			if took >= SlowRoundTrip && took > slowest.roundTrip {
 				slowest = link{a, b, took}
 			}
 		}
@@ -44,7 +45,7 @@ func (f Facts) linksAmong(voters []string) (allLinked bool, slowest link) {
 func (c Condition) WithRoundTrip(from, to string, took time.Duration) Condition {
 	present := Names(c.present())
 	isNeeded := slices.Contains(present, from) && slices.Contains(present, to)
-	if isNeeded && took >= slowRoundTrip && took > c.slowest.roundTrip {
+	if isNeeded && took >= SlowRoundTrip && took > c.slowest.roundTrip {
 		c.slowest = link{min(from, to), max(from, to), took}
 	}
 	return c
@@ -60,15 +61,25 @@ type RoundTrips struct {
 // Measure has the voters that are in contact try each other. That may take seconds.
 func (r *RoundTrips) Measure(ctx context.Context, cluster *client.Client, c Condition) {
 	ctx, voters := client.ObserveWaits(ctx, nil), Names(c.present())
+	TryLinks(ctx, cluster, voters, voters, func(caller int, check *kvv1.LinkCheck) {
+		took := time.Duration(check.GetRoundTripMs()) * time.Millisecond
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.links = append(r.links, link{voters[caller], check.GetMember(), took})
+	})
+}
+
+// TryLinks asks all callers at once to try the ports of the receivers. As soon as a caller has answered, each of its
+// results is passed to found, with the caller's index. The calls of found for different callers may overlap.
+func TryLinks(
+	ctx context.Context, cluster *client.Client, callers, receivers []string, found func(int, *kvv1.LinkCheck),
+) {
 	var calls sync.WaitGroup
-	for _, voter := range voters {
+	for i, caller := range callers {
 		calls.Go(func() {
-			checks, _ := cluster.CheckLinks(ctx, voter, voters) // after an error, the voter's links are unknown
-			r.mu.Lock()
-			defer r.mu.Unlock()
+			checks, _ := cluster.CheckLinks(ctx, caller, receivers) // after an error, the caller's links are unknown
 			for _, check := range checks {
-				took := time.Duration(check.GetRoundTripMs()) * time.Millisecond
-				r.links = append(r.links, link{voter, check.GetMember(), took})
+				found(i, check)
 			}
 		})
 	}

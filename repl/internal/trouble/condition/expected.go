@@ -46,7 +46,7 @@ func (f Facts) mayAnswerLate(i int) bool {
 		return false
 	}
 	// After a cut in both directions, the two silences are about equal.
-	return m.LastContact < appendTimeout && m.LastContact-heard.LastContact > slowRoundTrip
+	return m.LastContact < appendTimeout && m.LastContact-heard.LastContact > SlowRoundTrip
 }
 
 // formerTrouble returns the trouble that a member had at the last look. If that look has found no members at all, the

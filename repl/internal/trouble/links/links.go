@@ -5,12 +5,12 @@ package links
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	"kv/repl/internal/session/question"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/internal/trouble/waiting"
 )
 
@@ -43,16 +43,9 @@ func Check(ctx context.Context, env *command.Env, callers, receivers []string) L
 	ctx, cancel := context.WithTimeout(waiting.Off(ctx), timeFor(env))
 	defer cancel()
 	found := make([]Links, len(callers))
-	var calls sync.WaitGroup
-	for i, caller := range callers {
-		calls.Go(func() {
-			checks, _ := env.Client.CheckLinks(ctx, caller, receivers) // after an error, its links are unknown
-			for _, check := range checks {
-				found[i] = append(found[i], Link{caller, check})
-			}
-		})
-	}
-	calls.Wait()
+	condition.TryLinks(ctx, env.Client, callers, receivers, func(caller int, check *kvv1.LinkCheck) {
+		found[caller] = append(found[caller], Link{callers[caller], check})
+	})
 	return slices.Concat(found...)
 }
 

@@ -58,6 +58,8 @@ var restrictions = []struct {
 		"other parts get what they need of Raft as an argument"},
 	{"kv/node/internal/nodetest/nosync", []string{"kv/node/storage", "kv/node/testsched"},
 		"only a test may turn syncs off"},
+	{"kv/node/internal/nodetest/...", []string{"kv/node/storage", "kv/node/testsched"}, "it is support for tests"},
+	{"kv/repl/internal/shelltest/...", []string{"kv/repl/internal/shelltest/..."}, "it is support for tests"},
 	{"kv/node/testsched", []string{transcripts, truth},
 		"the clusters of other programs, also those of kvtest, sync and run in real time"},
 	{"kv/node/server", []string{"kv/node", "kv/node/internal/...", "kv/node/etcd"}, "the gate calls the parts, not the reverse"},
@@ -80,6 +82,12 @@ var pure = map[string][]string{
 		"kv/client", "kv/proto/fault", "kv/repl/command", "kv/repl/internal/course/lessonfile", "kv/repl/print",
 	},
 	"kv/repl/syntax": {},
+}
+
+// basicTopics are the internal folders on which the others build. They import no other internal folder.
+var basicTopics = []string{
+	"kv/node/internal/timing/...",
+	"kv/repl/internal/data/...", "kv/repl/internal/session/...", "kv/repl/internal/system/...",
 }
 
 type goPackage struct {
@@ -121,6 +129,43 @@ func TestLayout(t *testing.T) {
 	}
 }
 
+// topics has the entries of the two large internal folders. Each list must stay short enough to be read at a glance.
+var topics = map[string][]string{
+	"kv/node/internal/": {"members", "memnet", "nodetest", "prefill", "replication", "service", "timing"},
+	"kv/repl/internal/": {"course", "data", "lang", "session", "shelltest", "system", "trouble"},
+}
+
+func TestInternalPackagesStandInTopics(t *testing.T) {
+	t.Parallel()
+	const mostTopics = 12
+	for folder, names := range topics {
+		if len(names) > mostTopics {
+			t.Errorf("%s has %d entries, but may have only %d", folder, len(names), mostTopics)
+		}
+		for _, p := range packages(t) {
+			below, isInside := strings.CutPrefix(p.ImportPath, folder)
+			topic, _, _ := strings.Cut(below, "/")
+			if isInside && !slices.Contains(names, topic) {
+				t.Errorf("%s belongs in one of the folders %v", p.ImportPath, names)
+			}
+		}
+	}
+}
+
+func TestInternalTestSupportIsKnownByItsPath(t *testing.T) {
+	t.Parallel()
+	all := packages(t)
+	program := all[slices.IndexFunc(all, func(p goPackage) bool { return p.ImportPath == "kv/cmd/kv" })]
+	product := append(program.Deps, "kv/node/internal/memnet") // the playground in a browser tab runs on memnet
+	for _, p := range all {
+		isInternal := within(p.ImportPath, "kv/node/internal/...", "kv/repl/internal/...")
+		isSupport := within(p.ImportPath, "kv/node/internal/nodetest/...", "kv/repl/internal/shelltest/...")
+		if isInternal && !isSupport && !slices.Contains(product, p.ImportPath) {
+			t.Errorf("the program does not import %s; support for tests belongs in nodetest or shelltest", p.ImportPath)
+		}
+	}
+}
+
 // forbidden returns why importer may not import path, or "".
 func forbidden(importer, path string) string {
 	for _, r := range restrictions {
@@ -133,6 +178,11 @@ func forbidden(importer, path string) string {
 	}
 	if may, listed := pure[importer]; listed && !within(path, may...) {
 		return "it must stay small"
+	}
+	for _, topic := range basicTopics {
+		if within(importer, topic) && strings.Contains(path, "/internal/") && !within(path, topic) {
+			return "the other internal folders build on this one"
+		}
 	}
 	if from, to := layerOf(importer), layerOf(path); from != to && !slices.Contains(layers[from], to) {
 		return "it is not in a layer below"

@@ -108,10 +108,8 @@ func TestArchitectureLinksEachDesign(t *testing.T) {
 // FILE:LINE: COMMIT, and the commits that the table lacks.
 func misplacedCommits(t *testing.T, root fs.FS, commits []string) (faults []string) {
 	const tablePage, tableHeading = "docs/upgrade/compatibility.md", "## Versions and formats"
-	pages, err := fs.Glob(root, "docs/*.md")
-	must(t, err)
 	inTable := make(map[string]bool)
-	for _, page := range append(pages, "README.md") {
+	for _, page := range append(manualPages(t, root), "README.md") {
 		text, err := fs.ReadFile(root, page)
 		must(t, err)
 		section := ""

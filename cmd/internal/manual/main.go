@@ -23,6 +23,9 @@ var shipped = map[string]string{
 	"examples/operate":   "examples/operate",
 }
 
+// indexPage is the index of the manual in the source. Beside the project's README it needs another name, shippedIndex.
+const indexPage, shippedIndex = "docs/README.md", "index.md"
+
 func main() {
 	if len(os.Args) != 3 {
 		fmt.Fprintln(os.Stderr, "usage: manual SOURCE DIRECTORY")
@@ -59,6 +62,9 @@ func ship(source fs.FS, root, dir string) error {
 
 // placeOf returns the path in the manual of a path in the source, "" if it is not shipped.
 func placeOf(file string) string {
+	if file == indexPage {
+		return shippedIndex
+	}
 	for from, to := range shipped {
 		if below, ok := strings.CutPrefix(file+"/", from+"/"); ok {
 			return path.Join(to, below)

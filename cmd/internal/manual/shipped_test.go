@@ -1,9 +1,9 @@
 package main
 
 import (
-	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -18,8 +18,13 @@ func TestShippedManual(t *testing.T) {
 			must(t, ship(os.DirFS(repository), root, dirs[0]))
 		}
 	}
-	pages, err := fs.Glob(os.DirFS(repository+"/docs"), "*.md")
-	must(t, err)
+	pages := []string{"README.md"}
+	for _, page := range manualPages(t, os.DirFS(repository)) {
+		if slices.Contains(pages, placeOf(page)) {
+			t.Errorf("%s would overwrite another page", page)
+		}
+		pages = append(pages, placeOf(page))
+	}
 	for _, dir := range dirs {
 		for _, file := range append(pages, "examples/operate/alerts.yml", "examples/operate/dashboard.json") {
 			if info, err := os.Stat(filepath.Join(dir, file)); err != nil || info.Size() == 0 {

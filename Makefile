@@ -1,4 +1,4 @@
-# `make help` prints the comments that begin with ##.
+# `make help-all` prints the comments that begin with ##. `make help` prints only their first section.
 GO ?= go
 TOOL = $(GO) tool -modfile="$(CURDIR)/proto/tools/go.mod"
 FLAGS ?=
@@ -11,23 +11,28 @@ FLAGS ?=
 build: ## build ./kv
 	CGO_ENABLED=0 $(GO) build -o kv ./cmd/kv
 
+# A line is new if it has changed since 0.4.0.
 STYLE_BASE = c781929
-style: ## run gofmt, and check the lines of Go that have changed since 0.4.0
+style: ## run gofmt, and check the new lines of Go
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "run gofmt -w on:" $$files; exit 1; }
 	@. .ci/checkout; if has_commit $(STYLE_BASE) 'the check of new lines'; then $(GO) run ./cmd/internal/style $(STYLE_BASE); fi
 
 test: ## run the tests, also the slow ones
 	$(GO) test -run . ./...
 
-check: ## run what CI runs on each change. STEPS=-all for every step, STEPS=-list for their names
+check: ## run what CI runs. STEPS=-all for every step, -list for the names
 	@bash .ci/run $(STEPS)
 
 gen: ## generate the Go code of the .proto files
 	cd proto && $(TOOL) buf lint && $(TOOL) buf generate && $(TOOL) buf generate --template buf.gen.vtproto.yaml
 	cd proto && $(TOOL) buf generate ../node/etcd/internal/lockpb -o ../node/etcd/internal/lockpb
 
-help: ## list the targets
-	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z%-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' Makefile
+LIST_TARGETS = awk -F ':.*\#\# ' '/^\#\# / { print "\n" substr($$0, 4) } /^[a-z%-]+:.*\#\# / { printf "  %-12s %s\n", $$1, $$2 }'
+help: ## list the everyday targets
+	@sed '/^## More tests/,$$d' Makefile | $(LIST_TARGETS)
+
+help-all: ## list all targets: more tests, linters, measurements, releases
+	@$(LIST_TARGETS) Makefile
 
 ## More tests
 

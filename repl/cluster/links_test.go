@@ -161,6 +161,9 @@ func TestHealthAdvisesTransferFromFarLeader(t *testing.T) {
 				if !want {
 					return
 				}
+				if !strings.Contains(out, "the leader n1 is far from a majority, but n2 is near one") {
+					t.Errorf("the advice lacks its reason:\n%s", out)
+				}
 				outputOf(t, s, "transfer n2")
 				time.Sleep(5 * time.Second)
 				out = outputOf(t, s, "health")

@@ -188,13 +188,20 @@ func TestWrongFolder(t *testing.T) {
 	const flags = " -stop-timeout 1ms " + steadyLeader
 	founder := fmt.Sprintf("KV_PORT=%d RAFT_PORT=%d kv node -bootstrap", port, freePort(t)) + flags
 	join := fmt.Sprint("kv node -join localhost:", port)
-	follower := ownPorts(t) + "DATA_DIR=data/node2 " + join + flags
+	followerPort := freePort(t)
+	follower := fmt.Sprintf("KV_PORT=%d RAFT_PORT=%d DATA_DIR=data/node2 ", followerPort, freePort(t)) + join + flags
 	says := func(x *ptytest.Terminal, text string) { x.Wait(strings.ReplaceAll(text, " ", `\s+`)) }
 
 	first, second := typeNode(t, right, founder), typeNode(t, right, follower)
 	says(second, "has joined")
-	third := typeNode(t, right, ownPorts(t)+"DATA_DIR=data/node3 "+join+flags)
+	otherFollower := ownPorts(t) + "DATA_DIR=data/node3 " + join
+	third := typeNode(t, right, otherFollower+flags)
 	says(third, "has joined")
+	await := func(port int, expectation string) {
+		line := "expect " + expectation + " within 1m"
+		finish(t, kvCommand(t, nil, "repl", fmt.Sprint("localhost:", port), "-c", line)).expect(t, 0)
+	}
+	await(port, `health contains "3 of 3 voters"`)
 	stopTyped(second)
 	got := screenOf(t, wrong, follower)
 	if !strings.Contains(got, "Is this the wrong folder?") || strings.Contains(got, "remove") {
@@ -216,5 +223,14 @@ func TestWrongFolder(t *testing.T) {
 		if !strings.Contains(strings.Join(strings.Fields(got), " "), "Was a node started in the wrong folder") {
 			t.Errorf("%s shows\n%s", line, got)
 		}
+	}
+
+	typeNode(t, right, otherFollower+" -stop-timeout 1ms")
+	await(followerPort, fmt.Sprintf(`members contains ":%d"`, port)) // the old cluster has applied its log
+	got = screenOf(t, right, fmt.Sprint("kv health -addr localhost:", followerPort))
+	got = strings.Join(strings.Fields(got), " ")
+	forOperators := regexp.MustCompile(`its (output|log) says`)
+	if !strings.Contains(got, "Two clusters by mistake") || forOperators.MatchString(got) {
+		t.Errorf("health in the old cluster shows\n%s", got)
 	}
 }

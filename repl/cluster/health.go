@@ -13,7 +13,6 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/lang/advice"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/internal/trouble/links"
 	"kv/repl/internal/trouble/waiting"
@@ -316,14 +315,10 @@ func (v view) judgeMember(i int) (found []finding) {
 	found = append(found, v.judgeSpeed(i)...)
 	if id := own.Value.WantedBy; id != "" {
 		detail := "the members of another cluster, " + id + ", take it for one of theirs"
-		remedy := rejoin(m.Name, own.Value)
-		if v.forPerson && onLoopback(m.KVAddress) {
-			remedy = advice.TwoClusters
-		}
-		found = append(found, finding{bad, m.Name, detail, remedy})
+		found = append(found, v.forNewcomer(m, finding{bad, m.Name, detail, rejoin(m.Name, own.Value)}))
 	}
 	if address := own.Value.OtherClusterAt; address != "" {
-		found = append(found, judgeJoin(m.Name, address))
+		found = append(found, v.forNewcomer(m, judgeJoin(m.Name, address)))
 	}
 	if tried := v.tried(m.Name); tried != "" && !v.FromLeader {
 		found = append(found, finding{warning, m.Name, "it runs, but other members cannot connect to it at " + tried, "If it has moved, `join` its client address."})

@@ -11,6 +11,7 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/lang/advice"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
@@ -108,7 +109,8 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 		refusal := kverr.From(err)
 		return finding{bad, m.Name, print.Visible(refusal.Text), print.Visible(refusal.Advice)}, true
 	case errors.Is(err, client.ErrClusterMismatch):
-		return finding{bad, m.Name, "a node of another cluster answers at " + m.KVAddress, twoClusters}, true
+		detail := "a node of another cluster answers at " + m.KVAddress
+		return v.forNewcomer(m, finding{bad, m.Name, detail, twoClusters}), true
 	case errors.Is(err, client.ErrUntrusted), errors.Is(err, client.ErrUnauthenticated):
 		detail := "a node answers at " + m.KVAddress + ", but not as a member: " + print.Describe(err).Error
 		advice := "Check its certificate and its clock, and whether it belongs to another cluster. " + twoClusters
@@ -121,6 +123,15 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 // twoClusters is the advice about a node of another cluster. Either cluster may have the data that counts.
 const twoClusters = "Keep the data of both clusters. If `kv recover` or a restore has replaced one of them, stop the " +
 	"members of the old one. If the node began empty and needed -join instead of -bootstrap, its log says what to do."
+
+// forNewcomer gives a finding about two clusters the advice of a typed node, if a person reads it and the member is on
+// loopback. There the likely cause is a wrong folder, and not a recovery.
+func (v view) forNewcomer(m client.MemberStatus, f finding) finding {
+	if v.forPerson && onLoopback(m.KVAddress) {
+		f.Advice = advice.TwoClusters
+	}
+	return f
+}
 
 // judgeJoin returns the finding about a member whose -join leads to another cluster. It is only a warning, because a
 // healthy cluster may have outlived the node at that address.

@@ -79,7 +79,7 @@ func (w window) pressFirstButtons(t *testing.T, size string) {
 	w.saveScreenshot(t, size+"-first-kill")
 	for range 2 {
 		w.press("#tools", "why")
-		w.reads("#output .job:last-child", cause)
+		w.reads("#output .job:last-child", cause+`.* so writes go on\.`)
 		none("the answer is repeated", saying("#remark, #story li"))
 	}
 	none("why calls the write slow", sees(`texts("#output pre").filter(text => /last\s+put/.test(text))`))

@@ -99,3 +99,30 @@ func TestSplitVoteEndsASlowRound(t *testing.T) {
 		})
 	}
 }
+
+// n1 has the longest log, but reaches only n2, so it cannot win and refuses n2 in every round. n2 needs the votes of n3
+// and n4, which take longer than a round lasts after a refusal.
+func TestRefusingVoterDoesNotEndEveryRound(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, _ := clusterLedByN1(t, 5)
+		cutFromN1 := func(name string) fault.Fault { return fault.Fault{Kind: fault.Cut, From: "n1", To: name} }
+		storeWithoutMajority := func() {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			_, _ = dial(t, c, "n1").Put(ctx, "k", nil)
+		}
+		must(t, c.Kill(t.Context(), "n5"))
+		for _, name := range []string{"n3", "n4"} {
+			must(t, c.Break(cutFromN1(name)))
+			must(t, c.Break(slowDisk(name, 3*time.Second)))
+		}
+		storeWithoutMajority() // on n1 and n2
+		must(t, c.Break(cutFromN1("n2")))
+		storeWithoutMajority() // only on n1
+		must(t, c.Kill(t.Context(), "n1"))
+		c.End(cutFromN1("n2"))
+		must(t, c.Start(t.Context(), "n1"))
+		wantPutWithin(t, c, time.Minute)
+	})
+}

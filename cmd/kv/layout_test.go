@@ -131,7 +131,10 @@ func TestLayout(t *testing.T) {
 
 // topics has the entries of the two large internal folders. Each list must stay short enough to be read at a glance.
 var topics = map[string][]string{
-	"kv/node/internal/": {"members", "memnet", "nodetest", "prefill", "replication", "service", "timing"},
+	"kv/node/internal/": {
+		"members", "memnet", "nodetest", "prefill", "replication", "service", "timing",
+		"lineage", "secret", // exported names have their types, so `make compat` forbids a move
+	},
 	"kv/repl/internal/": {"course", "data", "lang", "session", "shelltest", "system", "trouble"},
 }
 

@@ -118,6 +118,7 @@ func TestTruthCases(t *testing.T) {
 		"page has an old list": "# remote 3; kill n3; add; # wait 5s; kill all; start n3; # look",
 		"hung voter":           "# remote 3; slow-disk n3 15s; # flap leader 1100ms; # put; # mend",
 		"hung leader":          "# remote 2; # load; slow-disk n1 15s; # wait 7s; # glance; # mend",
+		"slow leader":          "# nodes 3; # load; slow-disk n1 3.411s; # look",
 		"deposed leader":       "# remote 3; # load; cut n2 n1 -one-way; cut n3 n1 -one-way; # put; # mend",
 		"one of two stops":     "# remote 2; kill leader; # wait 1.865s; start all; # look; stop leader; # glance",
 		"far leader":           "# remote 3; delay n1 n2 300ms; delay n1 n3 300ms; # look",

@@ -50,7 +50,12 @@ var hindrances = map[string]func(put timeline) time.Duration{
 	// A leader applies no entry before its own disk has it, and hands over during its third slow sync in a row. A
 	// leader whose sync lasts for stallTimeout falls silent instead, and is replaced.
 	"the leader has a slow disk": func(put timeline) time.Duration {
-		sync := put[0].leaderSync()
+		var sync time.Duration
+		for _, m := range put { // the first moment may be from just before the disk became slow
+			if m.term() == put[0].term() {
+				sync = max(sync, m.leaderSync())
+			}
+		}
 		if sync >= stallTimeout {
 			return stallTimeout
 		}

@@ -224,6 +224,8 @@ func TestPastReturns(t *testing.T) {
 		"transfer/3/healthy/open/ip/old-majority-unseen/n2/31/4",
 		"transfer/3/healthy/open/ip/give-up/n3/31/4",
 		"join-by-snapshot/4/healthy/open/ip/old-majority-unseen/n2/95/503", // a learner has the last copy of a write
+		// n2 forwards a put on its stream to n1, which has returned as the only voter.
+		"join-by-snapshot/3/down/open/names/old-disk/n1/105/533",
 	} {
 		exploreNamed(t, name)
 	}

@@ -133,7 +133,7 @@ func (r *run) newCall(ctx context.Context, from, method string) call {
 
 // sending is called before a request is sent. It reports whether that is a step.
 func (c call) sending(req any) bool {
-	if c.method == "Put" || c.method == "ReadIndex" {
+	if c.method == "Put" || c.method == "Stream" || c.method == "ReadIndex" {
 		c.run.noteForwarded(c.from, c.to)
 	}
 	if c.servesRead() {

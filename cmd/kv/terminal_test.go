@@ -53,6 +53,10 @@ func TestReadmeConversation(t *testing.T) {
 	}
 	x.Wait(`(?s)> why\n.*\nplayground .*>$`)
 	_, got, _ := strings.Cut(x.Screen(), "\nplayground ")
+	// On a busy machine the put may take 100 ms or more, and only then does `why` speak of it.
+	if regexp.MustCompile(`leader n1  (\d{3} ms|[\d.]+ s)\n`).MatchString(got) {
+		got = regexp.MustCompile(`(?s) Your last put took .*? time goes\.`).ReplaceAllString(got, "")
+	}
 	got = plain("playground " + got[:strings.LastIndex(got, "\nplayground ")])
 	if strings.Contains(got, "playground n3[leader]") { // either of the two may win
 		got = strings.NewReplacer("n2 and n3", "n2 and n3", "n2", "n3", "n3", "n2").Replace(got)

@@ -1,6 +1,7 @@
 package playground_test
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"kv/node/playground/faultnet"
 	"kv/node/testsched"
+	"kv/proto/fault"
 	"kv/repl/internal/course/slowmotion"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
@@ -175,5 +177,18 @@ func TestSteps(t *testing.T) {
 		if name := motion.NextTimeout(); name != "" {
 			t.Errorf("%s times out without a majority", name)
 		}
+	})
+}
+
+// An append and a heartbeat wait on one link. While `deliver` delivers the append, slow motion passes the heartbeat.
+func TestDeliverBesideSlowMotion(t *testing.T) {
+	inSlowMotion(t, 3, func(t *testing.T, s *script.Session, run func(string)) {
+		run("hold -pace step")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, _ = s.Ask(ctx, "put a 1 -at n1") // its appends stay held
+		run("cut n1 n2; expect messages -o csv contains n1,n2,false,heartbeat within 30s")
+		s.Env.Playground.End(fault.Fault{Kind: fault.Cut, From: "n1", To: "n2"})
+		run("deliver n1 n2; expect messages -o csv contains n2,n1,true,append within 30s")
 	})
 }

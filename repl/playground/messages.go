@@ -167,8 +167,18 @@ func byID(ctx context.Context, env *command.Env, words []string, do func(context
 	if err != nil {
 		return nil, err
 	}
-	return collect(env, uint64(len(ids)), func(i uint64) (faultnet.Message, error) { return do(ctx, ids[i]) })
+	return collect(env, uint64(len(ids)), func(i uint64) (faultnet.Message, error) {
+		m, err := do(ctx, ids[i])
+		isNamed := slices.Contains(words, strconv.FormatUint(ids[i], 10))
+		if err != nil && !isNamed && slowmotion.Of(env).WasRoutine(ids[i]) {
+			return m, errPassed
+		}
+		return m, err
+	})
 }
+
+// errPassed says that a routine message between two nodes, such as a heartbeat, was gone when its turn came.
+var errPassed = errors.New("slow motion has already delivered the message")
 
 // idsOf returns the IDs that words are, or those of the messages that are held from one node to another.
 func idsOf(ctx context.Context, env *command.Env, words []string) ([]uint64, error) {
@@ -219,6 +229,7 @@ func collect(env *command.Env, n uint64, next func(i uint64) (faultnet.Message, 
 		switch {
 		case err == nil:
 			all = append(all, messageOf(env, m))
+		case errors.Is(err, errPassed) && (all != nil || i+1 < n): // it is an error only if no message was left
 		case all == nil:
 			return nil, err
 		default:

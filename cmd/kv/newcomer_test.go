@@ -233,4 +233,8 @@ func TestWrongFolder(t *testing.T) {
 	if !strings.Contains(got, "Two clusters by mistake") || forOperators.MatchString(got) {
 		t.Errorf("health in the old cluster shows\n%s", got)
 	}
+	got = screenOf(t, right, fmt.Sprintf("sh -c 'kv health -addr localhost:%d; true'", followerPort))
+	if !forOperators.MatchString(strings.Join(strings.Fields(got), " ")) {
+		t.Errorf("health in a script on a terminal shows\n%s", got)
+	}
 }

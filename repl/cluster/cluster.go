@@ -31,6 +31,8 @@ type view struct {
 	before *condition.Condition
 	// forPerson: a person reads the answer.
 	forPerson bool
+	// isTyped: a person has typed the command. Unlike forPerson, it is false for a script on a terminal.
+	isTyped bool
 
 	// Only `health` sets what follows.
 

@@ -13,6 +13,7 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/session/question"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/internal/trouble/links"
 	"kv/repl/internal/trouble/waiting"
@@ -60,6 +61,7 @@ var health = &command.Command{
 			v.askForList(ctx, env, best.Member) // another leader was elected during the waits
 		}
 		v.faults, v.forPerson = condition.FaultsOf(env.Playground), env.Screen && waiting.Attended(ctx)
+		v.isTyped = question.IsAsked(env)
 		condition.Said(env, v.condition())
 		v.notRenewed = env.Client.Renew(ctx)
 		v.links = v.checkLinks(ctx, env)

@@ -127,7 +127,7 @@ const twoClusters = "Keep the data of both clusters. If `kv recover` or a restor
 // forNewcomer gives a finding about two clusters the advice of a typed node, if a person reads it and the member is on
 // loopback. There the likely cause is a wrong folder, and not a recovery.
 func (v view) forNewcomer(m client.MemberStatus, f finding) finding {
-	if v.forPerson && onLoopback(m.KVAddress) {
+	if v.forPerson && v.isTyped && onLoopback(m.KVAddress) {
 		f.Advice = advice.TwoClusters
 	}
 	return f

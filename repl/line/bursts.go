@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"regexp"
 	"time"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -29,13 +30,14 @@ var (
 // or a paste.
 type bursts struct {
 	in *bufio.Reader
-	// awaitsWord reports whether the typed line ends where a word is expected.
-	awaitsWord func() bool
+	// awaitsWord reports whether the typed line ends where a word is expected. It gets lastText.
+	awaitsWord func(lastText string) bool
 	// warn tells the person that input was left out.
 	warn func(text string)
 
-	midRow bool      // the last burst had no Enter
-	peeked chan bool // gets a value when in may be used again; nil if it is not in use
+	midRow   bool      // the last burst had no Enter
+	lastText string    // the last burst if it had only text, or else ""
+	peeked   chan bool // gets a value when in may be used again; nil if it is not in use
 }
 
 // next returns the next burst, or "" in place of one that is too long.
@@ -71,19 +73,24 @@ func (b *bursts) next() (string, error) {
 			break
 		}
 	}
+	unbracketed = unbracketed || b.isPaste(sent)
+	b.lastText = ""
 	switch {
 	case refused:
 		return "", nil
-	case unbracketed || b.isPaste(sent):
+	case unbracketed:
 		return pasteBegin + string(sent) + pasteDone, nil
 	}
 	b.midRow = !bytes.ContainsAny(sent, "\r\n")
+	if !bytes.ContainsFunc(sent, unicode.IsControl) {
+		b.lastText = string(sent)
+	}
 	return string(sent), nil
 }
 
 // isPaste reports whether keys are a paste that is not bracketed.
 func (b *bursts) isPaste(sent []byte) bool {
-	return b.midRow && rowsOfText.Match(sent) && b.awaitsWord()
+	return b.midRow && rowsOfText.Match(sent) && b.awaitsWord(b.lastText)
 }
 
 // endsInKey reports whether the last key may still lack some of its bytes.

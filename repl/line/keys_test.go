@@ -15,7 +15,8 @@ func FuzzKeys(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, input []byte) {
 		terminal := &bursts{
-			in: bufio.NewReader(bytes.NewReader(input)), awaitsWord: func() bool { return true }, warn: func(string) {},
+			in: bufio.NewReader(bytes.NewReader(input)), awaitsWord: func(string) bool { return true },
+			warn: func(string) {},
 		}
 		keys, err := io.ReadAll(&keyReader{terminal: terminal})
 		if err != nil || bytes.ContainsAny(keys, "\x00\x1b\n") {
@@ -37,6 +38,32 @@ func TestPasteThatIsNotBracketed(t *testing.T) {
 	} {
 		if got := rowsOfText.MatchString(sent); got != isPaste {
 			t.Errorf("%q counts as a paste: %v", sent, got)
+		}
+	}
+}
+
+// On a busy machine, rows can arrive before the editor has shown the keys that were typed before them.
+func TestPasteWhileEditorIsBehind(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		typed, shown string
+		isValue      bool
+	}{
+		{"put k ", "put k ", true},
+		{"put k ", "put k", true},
+		{"put long-key '", "", true},
+		{"get k", "get ", false},
+		{" ", "", false},
+		{"\x7f", "put k ", true},
+	} {
+		e := &Editor{cfg: Config{Paste: func(_, pasted string) string { return pasted }}, before: c.shown}
+		sent := io.MultiReader(strings.NewReader(c.typed), strings.NewReader("a\rb\r"))
+		terminal := &bursts{in: bufio.NewReader(sent), awaitsWord: e.awaitsWord}
+		if typed, err := terminal.next(); typed != c.typed || err != nil {
+			t.Fatalf("%+v: the first burst is %q, %v", c, typed, err)
+		}
+		if rows, err := terminal.next(); strings.HasPrefix(rows, pasteBegin) != c.isValue || err != nil {
+			t.Errorf("%+v: the rows become %q, %v", c, rows, err)
 		}
 	}
 }

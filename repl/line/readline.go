@@ -131,11 +131,15 @@ func (e *Editor) tabIsText() bool {
 }
 
 // awaitsWord reports whether a line has been begun, and ends with a blank or a quote. Any goroutine may call it.
-func (e *Editor) awaitsWord() bool {
+//
+// lastText is the text that was typed last. Keys are read ahead of the editor, so the line may still lack that text.
+// If the line has it already, adding it again does not change how the line ends.
+func (e *Editor) awaitsWord(lastText string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	begun := e.cfg.Paste != nil && e.question == "" && strings.TrimSpace(e.before) != ""
-	return begun && strings.ContainsAny(e.before[len(e.before)-1:], ` '"`)
+	typed := e.before + lastText
+	begun := e.cfg.Paste != nil && e.question == "" && strings.TrimSpace(typed) != ""
+	return begun && strings.ContainsAny(typed[len(typed)-1:], ` '"`)
 }
 
 // readText reads what follows keyText.

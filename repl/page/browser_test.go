@@ -14,6 +14,7 @@ import (
 	"kv/repl"
 	"kv/repl/internal/shelltest/browse"
 	"kv/repl/page"
+	"kv/repl/script"
 	"kv/repl/syntax"
 )
 
@@ -26,26 +27,33 @@ type window struct {
 	names []string
 }
 
-// open opens the page of a temporary playground, whose lessons get fresh clusters.
-func open(t *testing.T, nodes int) window {
+// temporary returns a session on a temporary playground, whose lessons get fresh clusters.
+func temporary(t *testing.T, nodes int, options ...client.Option) *script.Session {
 	t.Helper()
 	p, err := playground.Open(t.Context(), playground.Config{Nodes: nodes, FreePorts: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { p.Close() })
-	c, err := client.Dial(p.Addresses())
+	c, err := client.Dial(p.Addresses(), options...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
 	s := repl.New(repl.Config{Client: c, Playground: p, Out: io.Discard, Err: io.Discard})
 	t.Cleanup(s.Close)
+	return s
+}
+
+// open opens the page of a temporary playground.
+func open(t *testing.T, nodes int) window {
+	t.Helper()
+	s := temporary(t, nodes)
 	link, err := page.Open(s.Env)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return window{browse.Open(t, link), p.Names()}
+	return window{browse.Open(t, link), s.Env.Playground.Names()}
 }
 
 // leader waits until one of these members leads, and n others follow. It returns the leader.

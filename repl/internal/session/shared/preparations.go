@@ -1,6 +1,10 @@
 package shared
 
-import "sync/atomic"
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
 
 // Preparations counts how often lessons have replaced, repaired or prepared the cluster. What the nodes go through
 // meanwhile means nothing to a person. It is a value of a command.State.
@@ -17,4 +21,24 @@ func (p *Preparations) Count() (begun int64, ongoing bool) {
 	ended := p.ended.Load()
 	begun = p.begun.Load()
 	return begun, begun > ended
+}
+
+// Watch returns a function that reports whether a preparation has been going on at any time since this call.
+func (p *Preparations) Watch() (overlaps func() bool) {
+	ended := p.ended.Load()
+	return func() bool { return p.begun.Load() > ended }
+}
+
+// Wait waits until no preparation is going on. It returns an error if ctx ends before.
+func (p *Preparations) Wait(ctx context.Context) error {
+	for {
+		if _, ongoing := p.Count(); !ongoing {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
+	"kv/repl/internal/session/shared"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
@@ -34,6 +35,9 @@ type Line struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	wake    chan struct{} // buffered by one: a wait has begun
+
+	// metPreparation reports whether a lesson or `arrange` has worked on the cluster while the command ran.
+	metPreparation func() bool
 
 	measure    sync.Once // begins to fill roundTrips
 	roundTrips condition.RoundTrips
@@ -71,6 +75,7 @@ func Begin(ctx context.Context, env *command.Env, out *print.Printer, style Styl
 		return Off(ctx), nil
 	}
 	l := &Line{env: env, screen: screen{out: out, env: env, style: style}, wake: make(chan struct{}, 1)}
+	l.metPreparation = command.Of[shared.Preparations](env.State).Watch()
 	drawing, cancel := context.WithCancel(context.WithoutCancel(ctx)) // after Ctrl-C, a command may still have to wait
 	l.cancel = cancel
 	l.running.Go(func() { l.draw(drawing) })

@@ -74,6 +74,9 @@ func (l *Line) Explain(ctx context.Context, err error) error {
 	if l == nil || err == nil {
 		return err
 	}
+	if errors.Is(err, client.ErrClusterMismatch) && l.metPreparation() {
+		return giveCause(err, "the playground got a new cluster while this command ran", "Run the command again.")
+	}
 	l.mu.Lock()
 	failed := cmp.Or(l.failed, new(wait))
 	l.mu.Unlock()
@@ -91,6 +94,11 @@ func (l *Line) Explain(ctx context.Context, err error) error {
 		forWhy.Err = withCause(w.Err, cause, advice)
 		l.env.State.FailedWrite.Store(&forWhy)
 	}
+	return giveCause(err, cause, advice)
+}
+
+// giveCause is withCause for the error of a whole command, which may have done a part of its work.
+func giveCause(err error, cause, advice string) error {
 	if partial, ok := errors.AsType[*command.PartialError](err); ok {
 		partial.Err = withCause(partial.Err, cause, advice)
 		return err

@@ -1,6 +1,6 @@
 // Package slow notices that a disk or a link is slow, so that a member can tell a person.
-// The time of a slow sync also lengthens two waits before an election, and can make a leader refuse a transfer; see
-// failover.go, rivals.go and successor.go in package consensus. No rule of safety depends on it.
+// The time of a slow sync also lengthens some waits of an election, and can make a leader refuse a transfer; see
+// failover.go, rivals.go, slowvotes.go and successor.go in package consensus. No rule of safety depends on it.
 package slow
 
 import (

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -26,6 +27,10 @@ type upgrade struct {
 	history          *check.History
 }
 
+// upgrading limits how many clusters are upgraded at once. Unlike the other tests, each upgrade has a load. With all
+// releases at once, this process would get too little time to pass on the heartbeats that it delays.
+var upgrading = make(chan struct{}, max(2, runtime.NumCPU()))
+
 // A cluster of the release is upgraded member by member, as docs/upgrade/compatibility.md says. One run has a
 // delay between the members, at which leaders pipeline their appends.
 func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
@@ -34,6 +39,8 @@ func testRollingUpgrade(t *testing.T, release, current string) {
 	for name, u := range map[string]*upgrade{"open, with a delay": {roundTrip: 6 * time.Millisecond}, "secured": {secured: true}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			upgrading <- struct{}{}
+			t.Cleanup(func() { <-upgrading })
 			u.place, u.release, u.current = newPlace(t), release, current
 			u.startRelease()
 			u.startLoad()

@@ -30,7 +30,7 @@ var (
 // or a paste.
 type bursts struct {
 	in *bufio.Reader
-	// awaitsWord reports whether the typed line ends where a word is expected. It gets lastText.
+	// awaitsWord reports whether the typed line ends where a word is expected.
 	awaitsWord func(lastText string) bool
 	// warn tells the person that input was left out.
 	warn func(text string)

@@ -133,7 +133,7 @@ func (e *Editor) tabIsText() bool {
 // awaitsWord reports whether a line has been begun, and ends with a blank or a quote. Any goroutine may call it.
 //
 // lastText is the text that was typed last. Keys are read ahead of the editor, so the line may still lack that text.
-// If the line has it already, adding it again does not change how the line ends.
+// If the line already has the text, a second copy does not change how the line ends.
 func (e *Editor) awaitsWord(lastText string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

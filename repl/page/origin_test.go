@@ -1,32 +1,16 @@
 package page_test
 
 import (
-	"io"
 	"testing"
 
-	"kv/client"
-	"kv/node/playground"
 	"kv/node/testsched"
-	"kv/repl"
 )
 
 // TestOrigin: the last reply to a line that has replaced the cluster says how a link gets to the same point.
 func TestOrigin(t *testing.T) {
 	testsched.Long(t)
 	t.Parallel()
-	p, err := playground.Open(t.Context(), playground.Config{Nodes: 3, FreePorts: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { p.Close() })
-	c, err := client.Dial(p.Addresses())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { c.Close() })
-	s := repl.New(repl.Config{Client: c, Playground: p, Out: io.Discard, Err: io.Discard})
-	t.Cleanup(s.Close)
-	v := visit(t, s)
+	v := visit(t, temporary(t, 3))
 	for _, c := range []struct{ line, want string }{
 		{"leader", ""},
 		{"leader; learn race; learn skip", `{"lesson":"3.2","step":1,"is_own":false,"commands":["learn skip"]}`},

@@ -90,8 +90,8 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 	j.reply(s.serve(j.ctx, guest, req.Line))
 }
 
-// serve runs a line, and returns the last reply. A person's line waits while a lesson prepares the cluster, because it
-// would disturb the lesson, or reach nodes that are being replaced.
+// serve runs a line, and returns the last reply. A person's line waits while a lesson prepares the cluster. Otherwise
+// the line would disturb the lesson, or reach nodes that are being replaced.
 func (s *server) serve(ctx context.Context, guest command.Guest, line string) reply {
 	preparations := command.Of[shared.Preparations](s.env.State)
 	if guest.Format == "" && preparations.Wait(ctx) != nil {

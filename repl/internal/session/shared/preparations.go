@@ -23,13 +23,13 @@ func (p *Preparations) Count() (begun int64, ongoing bool) {
 	return begun, begun > ended
 }
 
-// Watch returns a function that reports whether a preparation has been going on at any time since this call.
+// Watch returns a function that reports whether a preparation has been going on at any time since Watch was called.
 func (p *Preparations) Watch() (overlaps func() bool) {
 	ended := p.ended.Load()
 	return func() bool { return p.begun.Load() > ended }
 }
 
-// Wait waits until no preparation is going on. It returns an error if ctx ends before.
+// Wait waits until no preparation is going on. It returns an error if ctx ends first.
 func (p *Preparations) Wait(ctx context.Context) error {
 	for {
 		if _, ongoing := p.Count(); !ongoing {

@@ -75,7 +75,8 @@ func (l *Line) Explain(ctx context.Context, err error) error {
 		return err
 	}
 	if errors.Is(err, client.ErrClusterMismatch) && l.metPreparation() {
-		return giveCause(err, "the playground got a new cluster while this command ran", "Run the command again.")
+		const cause = "the playground got a new cluster while this command ran"
+		return withCommandCause(err, cause, "Run the command again.")
 	}
 	l.mu.Lock()
 	failed := cmp.Or(l.failed, new(wait))
@@ -94,11 +95,11 @@ func (l *Line) Explain(ctx context.Context, err error) error {
 		forWhy.Err = withCause(w.Err, cause, advice)
 		l.env.State.FailedWrite.Store(&forWhy)
 	}
-	return giveCause(err, cause, advice)
+	return withCommandCause(err, cause, advice)
 }
 
-// giveCause is withCause for the error of a whole command, which may have done a part of its work.
-func giveCause(err error, cause, advice string) error {
+// withCommandCause is withCause for the error of a whole command, which may have done a part of its work.
+func withCommandCause(err error, cause, advice string) error {
 	if partial, ok := errors.AsType[*command.PartialError](err); ok {
 		partial.Err = withCause(partial.Err, cause, advice)
 		return err

@@ -91,6 +91,10 @@ SEED ?= $(shell date +%s)
 explore: ## interrupt joins, removals and elections at random steps, RUNS=2000 times
 	$(GO) test -timeout 0 ./node/internal/nodetest/explore -run Explore -runs $(RUNS) -seed $(SEED) -only '$(ONLY)'
 
+life: RUNS = 100
+life: ## replace all members of a secured cluster under its clients, in RUNS=100 random orders
+	$(GO) test -count 1 -timeout 0 ./node/auth -run '^TestClientsOutliveAllMembers$$' -runs $(RUNS) -seed $(SEED)
+
 # repl/internal/shelltest/truth/DESIGN.md explains PLAN and TRANSCRIPTS.
 truth: RUNS = $(if $(PLAN),1,1000)
 truth: ## play RUNS=1000 random plans, and judge the cluster's progress and what the shell says
@@ -270,7 +274,7 @@ release: ## write programs, archives, packages and the site to dist. PLATFORMS=l
 	GO="$(GO)" bash cmd/internal/packaging/build $(PLATFORMS)
 
 # The oldest comes first. The release with protocol 1 is not listed, because later ones conflict with it.
-RELEASES = b749f9c e9dbe03 c781929 cc740fc 6951b98 3a97077 64a2192
+RELEASES = b749f9c e9dbe03 c781929 cc740fc 6951b98 3a97077 64a2192 e2c56a7
 compat: ## check that the programs and the data of all releases still work
 	GO="$(GO)" bash .ci/compat $(RELEASES)
 

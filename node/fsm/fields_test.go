@@ -59,6 +59,7 @@ var releaseVersions = map[string]uint32{
 	"6951b98": kvv1.Version4,
 	"3a97077": kvv1.Version4,
 	"64a2192": kvv1.Version4,
+	"e2c56a7": kvv1.Version4,
 }
 
 var (

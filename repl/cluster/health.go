@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	goversion "go/version"
 	"maps"
 	"slices"
 	"strings"
@@ -439,7 +440,7 @@ func (v view) judgeVersions() (found []finding) {
 	}
 	if len(versions) > 1 {
 		var parts []string
-		for _, version := range slices.Sorted(maps.Keys(versions)) {
+		for _, version := range slices.SortedFunc(maps.Keys(versions), compareReleases) {
 			parts = append(parts, version+" on "+strings.Join(versions[version], ", "))
 		}
 		found = append(found, finding{warning, "versions", strings.Join(parts, "; "), "Upgrade the older ones, one after the other."})
@@ -449,4 +450,9 @@ func (v view) judgeVersions() (found []finding) {
 		found = append(found, finding{warning, "upgrade", detail, "To raise the version, " + v.Upgrade + "."})
 	}
 	return found
+}
+
+// compareReleases orders versions by their numbers, so that 0.9.0 comes before 0.10.0. Go's own have the same form.
+func compareReleases(a, b string) int {
+	return cmp.Or(goversion.Compare("go"+a, "go"+b), strings.Compare(a, b))
 }

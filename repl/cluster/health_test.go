@@ -114,6 +114,10 @@ func TestJudge(t *testing.T) {
 		"a long round trip": {change: func(v *view) {
 			v.own[0].Value.ClockOffset, v.own[0].Value.ClockError, v.own[1].Value.ClockError = 6*time.Second, 2*time.Second, time.Millisecond
 		}},
+		"a version with two digits": {
+			change: func(v *view) { v.own[2].Value.Self.Version = "0.10.0" },
+			want:   []string{"warning versions: 0.2.0 on n1, n2; 0.10.0 on n3"},
+		},
 		"two versions": {change: func(v *view) { v.own[2].Value.Self.Version = "0.1.0" }, want: []string{"warning versions: 0.1.0 on n3; 0.2.0 on n1, n2"}},
 		"cut off":      {change: func(v *view) { v.Members[1].Reachable = false }, want: []string{"warning majority: 2 of 3", "warning n2: it runs, but the leader does not reach it"}},
 		"just elected": {change: func(v *view) {

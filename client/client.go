@@ -76,6 +76,7 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 func newClient(cfg config, router *route.Router, credentials *credentialsFile) *Client {
 	c := &Client{cfg: cfg, router: router, credentials: credentials}
 	if credentials != nil {
+		router.UseKeyFile(credentials)
 		router.Go(c.keepRenewing)
 	}
 	return c
@@ -94,7 +95,13 @@ func (c *Client) Clone(opts ...Option) *Client {
 
 // Close ends all calls and sessions; the outcome of a write in progress is unknown. It revokes nothing: leases end by
 // their time to live. A second Close does nothing. It returns nil.
+//
+// If the client has just asked for the members and saves their addresses (see WithCredentials), Close first waits for
+// that answer, for a second at most.
 func (c *Client) Close() error {
+	if c.credentials != nil && c.credentials.learns() {
+		c.router.AwaitMembers()
+	}
 	c.router.Close()
 	return nil
 }

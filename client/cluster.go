@@ -365,7 +365,8 @@ func (c *Client) RemoveMember(ctx context.Context, name string) (Member, error) 
 
 // TransferLeadership transfers leadership to a member, or for "" to the voter with the longest log,
 // and returns the new leader. Without a deadline it has at least 15 s. Errors: ErrMemberNotFound,
-// ErrNotVoter, ErrNodeUnreachable, and those of an unavailable cluster.
+// ErrNotVoter, ErrNodeUnreachable, and those of an unavailable cluster. If the request may have
+// reached that member, the outcome of an error is unknown: a slow member can take over later.
 func (c *Client) TransferLeadership(ctx context.Context, name string) (Leader, error) {
 	resp, err := invoke[kvv1.TransferLeadershipResponse](ctx, c, changeMembership, kvv1.Cluster_TransferLeadership_FullMethodName, &kvv1.TransferLeadershipRequest{Name: name})
 	return leaderOf(resp.GetLeader()), err

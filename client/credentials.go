@@ -5,16 +5,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"kv/client/internal/route"
-	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
-	"kv/proto/owner"
 	"kv/proto/pki"
 )
 
@@ -23,8 +18,9 @@ type Credentials = pki.Credentials
 
 // WithCredentials connects to a secured cluster with a file from `kv user add -out`; "" is none. The client
 // renews the certificate and writes it to the file, with the addresses of new members if their cluster has
-// answered at an address of the file. It also notices when another program replaces the file.
-// Clone ignores this option.
+// answered at an address of the file. It also notices when another program replaces the file: if a
+// member refuses the old key, the client connects again with the new one. Only the logger of WithLogger is
+// told of a renewal that fails. Clone ignores this option.
 func WithCredentials(file string) Option { return func(c *config) { c.credentialsFile = file } }
 
 // Login exchanges a user's token for credentials with a new key. It sends the token only to members of the
@@ -141,100 +137,4 @@ func (c *Client) keepRenewing(ctx context.Context) {
 		}
 		wait = min(max(time.Until(c.Credentials().Leaf().NotAfter).Abs()/10, time.Second/2), time.Hour)
 	}
-}
-
-// credentialsFile is a credentials file and its newest contents. It is safe for concurrent use.
-type credentialsFile struct {
-	path string
-
-	mu      sync.Mutex   // guards what follows
-	stored  []byte       // when the file was last read
-	saved   *Credentials // in stored
-	current *Credentials // newer than saved if the file cannot be written
-}
-
-// get returns the newest credentials. While the file cannot be read, they stay the same.
-func (f *credentialsFile) get() *Credentials {
-	c, _ := f.read()
-	return c
-}
-
-// getSaved returns the credentials that the file had when it could last be read.
-func (f *credentialsFile) getSaved() *Credentials {
-	f.get()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.saved
-}
-
-func (f *credentialsFile) read() (*Credentials, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	data, err := owner.ReadFile(f.path)
-	if err != nil || f.current != nil && slices.Equal(data, f.stored) {
-		return f.current, err
-	}
-	c, err := pki.ParseCredentials(data)
-	if err != nil {
-		return f.current, fmt.Errorf("%s: %w", f.path, err)
-	}
-	f.stored, f.saved, f.current = data, c, c
-	return c, nil
-}
-
-// renew replaces a certificate, unless another program has done so meanwhile.
-func (f *credentialsFile) renew(old, leaf *x509.Certificate) error {
-	err := f.update(func(c *Credentials) bool {
-		unchanged := c.Leaf().Equal(old)
-		c.Chain = []*x509.Certificate{leaf}
-		return unchanged
-	})
-	if err != nil {
-		return fmt.Errorf("cannot save the new certificate: %w", err)
-	}
-	return nil
-}
-
-// learn saves the addresses of the members if there are new ones. The address of the login stays: it may be the
-// only one that this machine reaches.
-//
-// It learns only from a cluster that was reached at an address of the file. A cluster that `kv recover` has made from a
-// copy accepts the same credentials, and a single look at it must not send later commands there.
-func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string) {
-	var addresses []string
-	for _, m := range members.GetMembers() {
-		addresses = append(addresses, strings.Fields(m.GetMember().GetKvAddress())...) // none while it moves
-	}
-	_ = f.update(func(c *Credentials) bool { // the file may be read-only
-		old, login := c.Addresses, c.Addresses[:min(1, len(c.Addresses))]
-		c.Addresses = slices.Concat(login, missing(addresses, login))
-		isOwn := slices.ContainsFunc(old, func(a string) bool { return slices.Contains(reached, dial.Address(a)) })
-		return isOwn && pki.IsRenewable(c.Leaf()) && len(missing(addresses, old)) > 0
-	})
-}
-
-// update changes a copy of the credentials, and keeps it if change returns true. The file keeps its modification
-// time, by which the shell finds the latest login.
-func (f *credentialsFile) update(change func(*Credentials) bool) error {
-	f.get()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	next := *f.current
-	if !change(&next) {
-		return nil
-	}
-	f.current = &next
-	info, err := os.Stat(f.path)
-	if err != nil {
-		return err
-	}
-	if !info.Mode().IsRegular() { // a pipe would take the data and keep nothing
-		return fmt.Errorf("%s is not a regular file", f.path)
-	}
-	return next.Write(f.path, info.ModTime())
-}
-
-func (f *credentialsFile) verifyServer(chain []*x509.Certificate) error {
-	_, err := pki.VerifyServer(chain, f.get().CAs, time.Now())
-	return err
 }

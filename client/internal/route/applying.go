@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -25,18 +28,23 @@ func (r *Router) isApplying(ctx context.Context, address string) bool {
 	return status.GetCommitIndex() > status.GetHeader().GetAppliedIndex()
 }
 
-// look returns the status of a member of the cluster, nil if it does not answer soon. Unlike an attempt, it draws no
-// conclusion about the order of the addresses.
+// look returns the status of a member of the cluster, nil if it does not answer soon.
 func (r *Router) look(ctx context.Context, address string) *kvv1.StatusResponse {
+	const method = kvv1.Cluster_Status_FullMethodName
+	return peek[kvv1.StatusResponse](ctx, r, address, method, new(kvv1.StatusRequest), lookWithin)
+}
+
+// peek sends a unary request to an address once. It returns nil unless a member of the cluster answers in time. Unlike
+// an attempt, it draws no conclusion about the order of the addresses.
+func peek[M any](ctx context.Context, r *Router, address, method string, req proto.Message, timeout time.Duration) *M {
 	c, e := r.pool.get(address)
 	if e != nil {
 		return nil
 	}
-	q := request{Options: Options{Local: true}, method: kvv1.Cluster_Status_FullMethodName}
-	q.send = unary[kvv1.StatusResponse](q.method, new(kvv1.StatusRequest))
-	ended := r.send(ctx, c, &q, lookWithin)
+	q := request{Options: Options{Local: true}, method: method, send: unary[M](method, req)}
+	ended := r.send(ctx, c, &q, timeout)
 	if ended.err != nil || ended.answer.GetHeader().GetClusterId() != r.members.clusterID() {
 		return nil
 	}
-	return ended.answer.(*kvv1.StatusResponse)
+	return any(ended.answer).(*M)
 }

@@ -91,6 +91,16 @@ func (a *attempts) fail(address string, e *kverr.Error, next action) {
 	}
 }
 
+// noteFailedTransfer notes whether a transfer of leadership may still take effect after an attempt has failed.
+func (a *attempts) noteFailedTransfer(e *kverr.Error) {
+	switch {
+	case e.Is(kverr.ErrTransferring): // the leader says "not done" only so that the client tries again
+		a.unknown = true
+	case e.Is(kverr.ErrNodeUnreachable): // the outcome of this error covers the earlier attempts
+		a.unknown = false
+	}
+}
+
 // maxFullAnswers is how often a member may lack the room for a new stream before the request fails. The member may not
 // have noticed yet that other streams have ended.
 const maxFullAnswers = 4

@@ -153,7 +153,7 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 	ctx, mark := kverr.WithSentMark(mux.ForCluster(ctx, ""))
 	status := new(kvv1.StatusResponse)
 	if err := c.invoke(ctx, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), status); err != nil {
-		return nil, r.unlessMoved(ctx, c, judge(err, true, mark.Sent(), c.dialer.Problem()))
+		return nil, r.unlessNewKey(c, r.unlessMoved(ctx, c, judge(err, true, mark.Sent(), c.dialer.Problem())))
 	}
 	return status.GetHeader(), nil
 }

@@ -75,6 +75,13 @@ func (m *members) clusterID() string {
 	return m.id
 }
 
+// leaderTerm returns the term of the known leader, or 0.
+func (m *members) leaderTerm() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.leader.Term
+}
+
 // mismatchError returns the error of a client whose addresses belong to different clusters, or nil.
 func (m *members) mismatchError() *kverr.Error {
 	m.mu.Lock()

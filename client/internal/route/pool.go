@@ -40,7 +40,8 @@ const (
 // pool has one connection for each address, which is made when it is first needed. A connection
 // without requests is closed by gRPC after half an hour.
 type pool struct {
-	cfg *Config
+	cfg     *Config
+	keyFile KeyFile
 
 	mu    sync.Mutex       // guards conns
 	conns map[string]*conn // nil once the pool is closed
@@ -54,6 +55,8 @@ type conn struct {
 	dialer  *dial.Dialer
 	created time.Time
 	checked atomic.Bool // see version.go
+	// keyVersion is that of the KeyFile when the connection was created.
+	keyVersion uint64
 }
 
 // get returns the connection to an address.
@@ -71,6 +74,7 @@ func (p *pool) get(address string) (*conn, *kverr.Error) {
 	if err != nil {
 		return nil, kverr.ErrInvalid.Withf("cannot connect to %q: %v", address, err)
 	}
+	c.keyVersion = p.keyFile.KeyVersion()
 	p.conns[address] = c
 	return c, nil
 }
@@ -81,9 +85,13 @@ func (p *pool) close() {
 	p.conns = nil
 	p.mu.Unlock()
 	for _, c := range conns {
-		_ = c.grpc.Close() // the only error is that it was closed before
-		c.mux.Close()
+		c.close()
 	}
+}
+
+func (c *conn) close() {
+	_ = c.grpc.Close() // the only error is that it was closed before
+	c.mux.Close()
 }
 
 func newConn(address string, cfg *Config) (*conn, error) {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -83,6 +84,8 @@ type request struct {
 	id      session.ID
 	// sessions is the table of the Router when the request began, and so stands for its cluster.
 	sessions *session.Table
+	// keyVersion is that of the KeyFile when the request began.
+	keyVersion uint64
 
 	attempted func(address string, succeeded bool) // see Observer; nil for none
 }
@@ -148,7 +151,7 @@ func (r *Router) run(ctx context.Context, q *request) (err error) {
 	defer func() { waited(err) }()
 	ctx, ended := r.untilCutoff(ctx, q)
 	defer func() { ended(err) }()
-	q.sessions = r.sessions.Load()
+	q.sessions, q.keyVersion = r.sessions.Load(), r.pool.keyFile.KeyVersion()
 	if q.Attempt == 0 {
 		q.end = time.Now().Add(max(q.Timeout, r.cfg.Timeout))
 	}
@@ -258,6 +261,9 @@ func (r *Router) try(ctx context.Context, q *request, a *attempts) *kverr.Error 
 			return nil
 		}
 		next := decide(q.Kind, e)
+		if q.method == kvv1.Cluster_TransferLeadership_FullMethodName {
+			a.noteFailedTransfer(e)
+		}
 		if q.Attempt > 0 && errors.Is(e, kverr.ErrOverloaded) {
 			next = a.afterFullMember(q.Resumes)
 		}
@@ -324,7 +330,7 @@ func (r *Router) choose(ctx context.Context, q *request, a *attempts) (address s
 		a.restart()
 	}
 	for {
-		if e := r.outdated(q); e != nil {
+		if e := cmp.Or(r.outdated(q), r.checkSameKey(q, a)); e != nil {
 			return "", false, e
 		}
 		left := q.open.without(a.left(r.addresses(q)))
@@ -455,6 +461,7 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 		return errClosed()
 	}
 	e := r.unlessMoved(ctx, c, judge(err, q.Kind == Read, ended.sent, r.problem(c)))
+	e = r.unlessNewKey(c, e)
 	if e.Leader != nil {
 		r.members.noteLeader(*e.Leader)
 	}

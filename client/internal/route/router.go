@@ -60,6 +60,7 @@ type Config struct {
 type Router struct {
 	cfg      Config
 	members  members
+	learning learning
 	pool     pool
 	sessions atomic.Pointer[session.Table] // Forget replaces it
 	waiters  waiters
@@ -82,7 +83,7 @@ func New(cfg Config) *Router {
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)
 	r.members.confirmed = make(map[string]bool)
-	r.pool = pool{cfg: &r.cfg, conns: make(map[string]*conn)}
+	r.pool = pool{cfg: &r.cfg, keyFile: noKeyFile{}, conns: make(map[string]*conn)}
 	r.waiters.served, r.obsolete = make(chan struct{}), r.leaderChangedSince
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r
@@ -121,27 +122,6 @@ func (r *Router) Go(run func(ctx context.Context)) bool {
 	return true
 }
 
-// answered learns from the header of an answer. After the first answer under a leader it asks for
-// the members, so that one address is enough to find all of them.
-func (r *Router) answered(address string, q *request, h *kvv1.Header) error {
-	newLeader, err := r.members.answered(address, q, h)
-	if newLeader && !r.cfg.Anonymous {
-		r.Go(func(ctx context.Context) {
-			ctx, cancel := context.WithTimeout(ctx, learnTimeout)
-			defer cancel()
-			m := new(kvv1.MembersResponse)
-			if err := r.Ask(ctx, address, kvv1.Cluster_Members_FullMethodName, new(kvv1.MembersRequest), m); err != nil {
-				r.cfg.Logger.Debug("learn members", "address", address, "error", err)
-				return
-			}
-			r.Learn(m)
-		})
-	}
-	return err
-}
-
-const learnTimeout = 2 * time.Second
-
 // Unreachable returns the error of addresses that have all failed.
 func Unreachable(addresses []string, errs []error) error {
 	var a attempts
@@ -155,17 +135,6 @@ func Unreachable(addresses []string, errs []error) error {
 // Addresses returns the client addresses of all known members, in the order in which a request
 // tries them. They must not be changed.
 func (r *Router) Addresses() []string { return r.members.order() }
-
-// Learn takes over the members of an answer.
-func (r *Router) Learn(m *kvv1.MembersResponse) {
-	r.members.learn(m)
-	if r.cfg.Learned != nil && m.GetFromLeader() {
-		r.cfg.Learned(m)
-	}
-	if r.cfg.LearnedAt != nil && m.GetFromLeader() {
-		r.cfg.LearnedAt(m, r.members.reachedBy(m.GetHeader().GetClusterId()))
-	}
-}
 
 // Members asks for the members.
 func (r *Router) Members(ctx context.Context) (*kvv1.MembersResponse, error) {

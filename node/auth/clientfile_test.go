@@ -1,0 +1,257 @@
+package auth_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"kv/client"
+	"kv/node"
+	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+	"kv/proto/pki"
+)
+
+// loginFile adds a user for the keys below app/, logs in at some addresses, and returns the credentials file.
+func (c *cluster) loginFile(user string, addresses ...string) string {
+	c.do(&kvv1.AddUserRequest{Name: user, Grants: readWrite("app/")})
+	network := client.WithDialOptions(testsched.DialOption(c.t))
+	credentials := must(client.Login(testContext(c.t), addresses, c.token(user), network))
+	file := filepath.Join(c.t.TempDir(), user+".pem")
+	expect(c.t, credentials.Write(file, time.Now()), nil)
+	return file
+}
+
+// replaceUser removes a user, adds the user again, and returns a file with the new key.
+func (c *cluster) replaceUser(user string) string {
+	c.do(&kvv1.RemoveUserRequest{Name: user})
+	return c.loginFile(user, c.leader().KVAddress())
+}
+
+// removeByClient removes a member as `kv remove` does. Unlike remove, it lets the member run until then.
+func (c *cluster) removeByClient(m *member) {
+	other := c.members[slices.IndexFunc(c.members, func(other *member) bool { return other != m })]
+	admin := newClient(c.t, other.credentials(), other.KVAddress())
+	defer admin.Close()
+	_, err := admin.RemoveMember(c.t.Context(), m.Name())
+	expect(c.t, err, nil)
+	c.kill(m)
+}
+
+func moveFile(t *testing.T, from, to string) { expect(t, os.Rename(from, to), nil) }
+
+func addressesIn(file string) []string { return must(pki.ReadCredentials(file)).Addresses }
+
+// dialFile returns a client for the addresses in a credentials file.
+func dialFile(t *testing.T, file string, options ...grpc.DialOption) *client.Client {
+	network := client.WithDialOptions(append(options, testsched.DialOption(t))...)
+	c := must(client.Dial(addressesIn(file), client.WithCredentials(file), network))
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// putOnce does what `kv put` does.
+func putOnce(t *testing.T, file string, options ...grpc.DialOption) {
+	t.Helper()
+	c := dialFile(t, file, options...)
+	defer c.Close()
+	_, err := c.Put(t.Context(), "app/k", nil)
+	expect(t, err, nil)
+}
+
+// tunnelTo passes connections on to a member.
+func tunnelTo(t *testing.T, m *member) net.Listener {
+	l := listen(t)
+	carry := func(to, from net.Conn) {
+		_, _ = io.Copy(to, from) // it ends with either connection
+		to.Close()
+	}
+	go func() {
+		for near, err := l.Accept(); err == nil; near, err = l.Accept() {
+			far, err := testsched.TCP(t).Dial(t.Context(), m.KVAddress(), 0)
+			if err != nil {
+				near.Close()
+				continue
+			}
+			go carry(near, far)
+			go carry(far, near)
+		}
+	}()
+	return l
+}
+
+// around returns an option that lets a function make or replace each unary call of a method. call makes it.
+func around(method string, f func(ctx context.Context, reply any, call func() error) error) grpc.DialOption {
+	return grpc.WithChainUnaryInterceptor(func(
+		ctx context.Context, called string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker,
+		options ...grpc.CallOption,
+	) error {
+		call := func() error { return invoke(ctx, called, req, reply, conn, options...) }
+		if called != method {
+			return call()
+		}
+		return f(ctx, reply, call)
+	})
+}
+
+func TestLoginKeepsGivenAddressesAndDropsFormerMembers(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, nil)
+		var given []string
+		for i, m := range c.members {
+			tunnel := tunnelTo(t, m)
+			given = append(given, tunnel.Addr().String())
+			if i == 1 {
+				tunnel.Close() // a tunnel that is down stays, too
+			}
+		}
+		file := c.loginFile("alice", given...)
+		for i, replaced := range []int{1, 0, 0, 2} {
+			c.remove(c.members[replaced])
+			c.join(fmt.Sprint("n", 4+i))
+			putOnce(t, file)
+			want := slices.Clone(given)
+			for _, m := range c.members {
+				want = append(want, m.KVAddress())
+			}
+			if got := addressesIn(file); !slices.Equal(got, want) {
+				t.Fatalf("after replacement %d the login has %v, want %v", i+1, got, want)
+			}
+		}
+		before := must(os.Stat(file))
+		putOnce(t, file)
+		if !os.SameFile(before, must(os.Stat(file))) {
+			t.Error("the file was written without a new address")
+		}
+	})
+}
+
+func TestCloseWaitsBrieflyForTheMembers(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t}
+		file := c.loginFile("alice", c.open("n1", "").KVAddress())
+		c.join("n2")
+		for _, test := range []struct {
+			answerAfter, closeWithin time.Duration
+			addresses                int
+		}{{time.Hour, 1100 * time.Millisecond, 1}, {600 * time.Millisecond, 700 * time.Millisecond, 2}} {
+			began := time.Now()
+			putOnce(t, file, around(listMembers, func(ctx context.Context, _ any, call func() error) error {
+				select {
+				case <-time.After(test.answerAfter):
+				case <-ctx.Done():
+				}
+				return call()
+			}))
+			if took, got := time.Since(began), addressesIn(file); took > test.closeWithin || len(got) != test.addresses {
+				t.Errorf("%+v: the login has %v after %v", test, got, took)
+			}
+		}
+	})
+}
+
+func TestClientLeavesAFileAloneThatIsBeingWritten(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t}
+		file := c.loginFile("alice", c.open("n1", "").KVAddress())
+		alice := dialFile(t, file)
+		c.join("n2")
+		const firstPart = "-----BEGIN CERT"
+		expect(t, os.WriteFile(file, []byte(firstPart), 0o600), nil)
+		must(alice.Members(t.Context()))
+		alice.Close()
+		if string(must(os.ReadFile(file))) != firstPart {
+			t.Error("the client has replaced the file with its old credentials")
+		}
+	})
+}
+
+func TestRefusedClientUsesItsNewKeyAtAllMembers(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, ctx := newCluster(t, nil), t.Context()
+		file := c.loginFile("alice", c.leader().KVAddress())
+		alice := dialFile(t, file)
+		lease, watch := must(alice.Grant(ctx, time.Hour)).ID, follow(t, alice, "app/k")
+		newFile := c.replaceUser("alice")
+		watch.expectNext(kverr.ErrUnauthenticated.Reason)
+		neverAccepted := dialFile(t, file)
+		for _, refused := range []*client.Client{alice, neverAccepted} {
+			_, err := refused.Put(ctx, "app/k", nil)
+			expect(t, err, kverr.ErrUnauthenticated)
+		}
+
+		moveFile(t, newFile, file)
+		for _, accepted := range []*client.Client{alice, neverAccepted} {
+			_, err := accepted.Put(ctx, "app/k", nil)
+			expect(t, err, nil)
+		}
+		_, err := alice.KeepAlive(ctx, lease)
+		expect(t, err, kverr.ErrPermissionDenied)
+		c.kill(c.leader())
+		if h := must(alice.Health(ctx)); h.Reachable != 2 {
+			t.Errorf("%d members accept the client, want 2", h.Reachable)
+		}
+		_, err = alice.Put(ctx, "app/k", nil)
+		expect(t, err, nil)
+	})
+}
+
+// The store keeps the request IDs of the old and the new user apart, so it would not recognize the second attempt.
+func TestWriteWithALostAnswerIsNotRepeatedWithANewKey(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, ctx := newCluster(t, nil), t.Context()
+		file := c.loginFile("alice", c.leader().KVAddress())
+		var wasLost atomic.Bool
+		loseFirstAnswer := around(kvv1.KV_Put_FullMethodName, func(_ context.Context, _ any, call func() error) error {
+			if err := call(); err != nil || wasLost.Swap(true) {
+				return err
+			}
+			moveFile(t, c.replaceUser("alice"), file)
+			return kverr.ErrLostConnection
+		})
+		alice := dialFile(t, file, loseFirstAnswer).Clone(client.WithUnaryCalls())
+		defer alice.Close()
+		_, err := alice.Put(ctx, "app/k", nil)
+		writes := must(alice.Get(ctx, "app/k")).KV.Version
+		if writes != 1 || err == nil || client.OutcomeOf(err) != client.Unknown {
+			t.Errorf("the put was executed %d times, and returned %v; want once, and an unknown outcome", writes, err)
+		}
+	})
+}
+
+func TestRenewalClosesNoConnection(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t, tune: func(cfg *node.Config) { cfg.CertificateLifetime = time.Minute }}
+		file := c.loginFile("alice", c.open("n1", "").KVAddress())
+		var dials atomic.Int32
+		alice := dialFile(t, file, grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+			dials.Add(1)
+			return testsched.TCP(t).Dial(ctx, address, 0)
+		}))
+		first := alice.Credentials().Leaf()
+		must(alice.Put(t.Context(), "app/k", nil))
+		time.Sleep(30 * time.Second)
+		c.do(&kvv1.RemoveUserRequest{Name: "alice"})
+		_, err := alice.Put(t.Context(), "app/k", nil)
+		expect(t, err, kverr.ErrUnauthenticated)
+		if renewed := !alice.SavedCredentials().Leaf().Equal(first); !renewed || dials.Load() != 1 {
+			t.Errorf("renewed: %v, with %d connections; want one", renewed, dials.Load())
+		}
+	})
+}

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -222,7 +223,21 @@ func (m *membership) Conn(s Server) grpc.ClientConnInterface {
 // if name is "", and returns once another member leads. Errors: ErrNotLeader, ErrNoLeader,
 // ErrInvalid if there is no other voter or the election would need this member's slow disk,
 // ErrMemberNotFound, ErrNotVoter, ErrNodeUnreachable, ErrTransferring if it failed, and those of ctx.
+//
+// The outcome of ErrNodeUnreachable is unknown if that voter may have got the request, in this call or an earlier one.
+// ErrTransferring is always "not done", because clients repeat only such a transfer.
 func (c *Consensus) Transfer(ctx context.Context, name string) error {
+	term := c.info.Term()
+	err := c.transfer(ctx, name)
+	asked := Name(string(c.library.replicator.AskedToCampaign(term)))
+	if errors.Is(err, kverr.ErrNodeUnreachable) && asked != "" && (name == asked || name == "") {
+		late := kverr.ErrNodeUnreachable.Withf("member %q has not taken over in time, but may still do so", asked)
+		return late.WithOutcome(kverr.Unknown)
+	}
+	return err
+}
+
+func (c *Consensus) transfer(ctx context.Context, name string) error {
 	self := Name(c.cfg.ID)
 	var target Server
 	for _, s := range c.info.Servers() {

@@ -101,6 +101,8 @@ type call struct {
 	target  raft.ServerAddress
 	timeout time.Duration
 	wait    bool // for a connection, instead of failing at once
+
+	mark *kverr.SentMark // that invoke sets; nil for none
 }
 
 // invoke makes one of Raft's unary calls, within c.timeout.
@@ -112,7 +114,7 @@ func invoke[Req, Resp any](t *Transport, c call, method func(kvv1.RaftClient, co
 	}
 	ctx, cancel := t.cfg.Clock.WithTimeout(t.calls.context(), c.timeout)
 	defer cancel()
-	resp, err := method(kvv1.NewRaftClient(p.control), ctx, req, grpc.WaitForReady(c.wait))
+	resp, err := method(kvv1.NewRaftClient(p.control), c.mark.In(ctx), req, grpc.WaitForReady(c.wait))
 	if err != nil {
 		return none, t.refused(callError(ctx, c, err))
 	}

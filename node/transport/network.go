@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"kv/node/internal/replication"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // network implements replication.Network.
@@ -44,7 +46,12 @@ func (n network) RequestPreVote(id raft.ServerID, address raft.ServerAddress, r 
 }
 
 func (n network) TimeoutNow(id raft.ServerID, address raft.ServerAddress, r *kvv1.TimeoutNowRequest) (*kvv1.TimeoutNowResponse, error) {
-	return invoke(n.t, call{name: "timeout now", id: id, target: address, timeout: n.t.cfg.ElectionTimeout}, kvv1.RaftClient.TimeoutNow, r)
+	c := call{name: "timeout now", id: id, target: address, timeout: n.t.cfg.ElectionTimeout, mark: new(kverr.SentMark)}
+	resp, err := invoke(n.t, c, kvv1.RaftClient.TimeoutNow, r)
+	if err != nil && !c.mark.Sent() {
+		return nil, fmt.Errorf("%w: %w", replication.ErrNotSent, err)
+	}
+	return resp, err
 }
 
 // link implements replication.Link.

@@ -80,7 +80,7 @@ func (s *Service) RemoveMember(ctx context.Context, req *kvv1.RemoveMemberReques
 			return &kvv1.RemoveMemberResponse{Header: m.CurrentHeader(), Member: row}, err
 		}
 		if err := m.Consensus.Transfer(ctx, ""); err != nil {
-			return nil, err
+			return nil, kverr.From(err).WithOutcome(kverr.NotDone) // even if the transfer follows, no removal does
 		}
 		if err := m.awaitReadyLeader(ctx); err != nil {
 			return nil, err

@@ -16,8 +16,13 @@ const lateVerdict = 3 * time.Second
 func (c *Client) Timeout() (d time.Duration, isSet bool) { return c.cfg.Timeout, c.cfg.TimeoutGiven }
 
 // LimitOutage returns a context for a task of several calls, such as a command of the shell. If no majority of the
-// voters is reachable when d has passed, the calls that are under way time out. Later reads get 0.2 s, in which the
+// voters is reachable when d has passed, the calls that are under way time out. Later reads get 1 s, in which the
 // members that run can still report their state. With a majority, each call keeps its time.
+//
+// LimitOutage judges by what this client sees, from shortly before d until 3 s after it, and never takes its verdict
+// back. So it errs if the outage ends soon, or if an election runs while the client reaches only a minority, as through
+// a tunnel to one member. All later writes then fail, although the cluster works. It also counts the time in which the
+// task waits for something else. Do not use it for a task that must not stop half done, such as an import.
 //
 // The caller must call stop when the task has ended. That does not end the context.
 func (c *Client) LimitOutage(ctx context.Context, d time.Duration) (_ context.Context, stop func()) {
@@ -48,7 +53,8 @@ func (c *Client) watchMajority(ctx context.Context, d time.Duration, cutoff *rou
 		}
 		// If members have answered the task, their silence may only mean that the task fills a slow link.
 		isSilent := err != nil && !cutoff.Answered()
-		if isSilent || (h.Voters > 0 && h.Reachable <= h.Voters/2) {
+		// On etcd, Reachable counts only the members that this client reaches, but a leader proves a majority.
+		if isSilent || (!h.Quorum && h.Voters > 0 && h.Reachable <= h.Voters/2) {
 			cutoff.Reach()
 			return
 		}

@@ -8,13 +8,11 @@ import (
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/session/observe"
-	"kv/repl/keys"
 	"kv/repl/trace"
-	"kv/repl/users"
 )
 
-// outageLimit ends a command at its -timeout if no majority is reachable. The timeout of the client bounds only one
-// request, but a command may send several, and some requests have more time.
+// outageLimit ends a command about the cluster at its -timeout if no majority is reachable. The timeout of the client
+// bounds only one request, but such a command may send several, and some requests have more time.
 type outageLimit struct{}
 
 // ownTimeKey marks the context of `expect … within`, whose commands keep their time.
@@ -37,13 +35,14 @@ func (*outageLimit) Observe(ctx context.Context, c *observe.Command) context.Con
 	return ctx
 }
 
-// endsAtTimeout reports whether a command waits only for the cluster, and is not meant to outlast an outage. A stale
-// read needs no majority: `backup -stale` saves the keys during an outage, however long that takes.
+// endsAtTimeout reports whether a command gets the limit. The limit can err; see Client.LimitOutage. So it is not for
+// commands that may work for long or wait for input, such as those on keys. Each of their requests has its own timeout.
 func endsAtTimeout(p *command.Parsed) bool {
-	hasOwnTime := slices.Contains([]string{"lock", "watch", "edit"}, p.Name) || p.Flags["follow"] != ""
-	if hasOwnTime || p.Flags["stale"] != "" {
+	writesMany := p.Name == "ping" && p.Flags["write"] != "" && p.Flags["n"] != ""
+	needsNoMajority := p.Name == "snapshot" || p.Flags["follow"] != ""
+	if writesMany || needsNoMajority {
 		return false
 	}
 	isNamed := func(c *command.Command) bool { return c.Name == p.Name }
-	return slices.ContainsFunc(slices.Concat(keys.Commands, cluster.Commands, users.Commands, trace.Commands), isNamed)
+	return slices.ContainsFunc(slices.Concat(cluster.Commands, trace.Commands), isNamed)
 }

@@ -9,7 +9,6 @@ import (
 
 	"kv/client"
 	"kv/node/testsched"
-	"kv/repl/command"
 	"kv/repl/internal/shelltest/transcript"
 	"kv/repl/print"
 	"kv/repl/script"
@@ -81,13 +80,5 @@ func TestCommandsKeepTheirTime(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-func TestStaleBackupOutlastsTheTimeout(t *testing.T) {
-	usual := &command.Parsed{Name: "backup"}
-	stale := &command.Parsed{Name: "backup", Flags: map[string]string{"stale": "true"}}
-	if !endsAtTimeout(usual) || endsAtTimeout(stale) {
-		t.Error("only the backup that needs a majority must end at its timeout")
 	}
 }

@@ -476,3 +476,23 @@ func TestPasswordsOnEtcd(t *testing.T) {
 		t.Errorf("put with an expired token: %v after %d logins", err, logins.Load())
 	}
 }
+
+// Through a tunnel, only one of three voters answers the client, although the cluster is healthy.
+func TestOneReachableMemberIsNoOutageOnEtcd(t *testing.T) {
+	t.Parallel()
+	only := etcdtest.Start(t, 3, nil).Addresses[0]
+	tunnel := grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		if address != only {
+			return nil, errors.New("no route")
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	})
+	c, err := client.Dial([]string{only}, client.WithEtcd("", ""), client.WithDialOptions(tunnel))
+	must(t, err)
+	defer c.Close()
+	ctx, stop := c.LimitOutage(t.Context(), 3*time.Second)
+	defer stop()
+	for began := time.Now(); time.Since(began) < 5*time.Second; time.Sleep(100 * time.Millisecond) {
+		must(t, errOf(c.Put(ctx, "k", nil)))
+	}
+}

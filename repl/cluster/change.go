@@ -99,6 +99,12 @@ var remove = &command.Command{
 				if !confirmed {
 					return command.Unchanged, err
 				}
+				// The time that a person took to answer does not count, so the command's limit begins anew.
+				if timeout, isGiven := env.Client.Timeout(); isGiven && question.IsAsked(env) {
+					var stop func()
+					ctx, stop = env.Client.LimitOutage(ctx, timeout)
+					defer stop()
+				}
 			}
 			m, err := env.Client.RemoveMember(ctx, name)
 			if err != nil {

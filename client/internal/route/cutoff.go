@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// lastChance is the time that a read gets after its Cutoff has been reached. It lets the members that run answer.
-const lastChance = 200 * time.Millisecond
+// lastChance is the time that a read gets after its Cutoff has been reached. It lets the members that run answer,
+// also from another continent.
+const lastChance = time.Second
 
 // Cutoff ends the requests of a context early, as if their time were over. It is safe for concurrent use.
 type Cutoff struct {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"flag"
 	"strings"
@@ -37,6 +39,30 @@ type connection struct {
 	client  *client.Client
 	dialed  target.Target // that client was made for
 	notice  string        // which cluster that is, until a person has seen it
+
+	cluster target.Cluster // of client
+	isUsed  bool           // a command has needed the cluster
+	format  print.Format   // of the last command's -o; "" for none
+}
+
+var _ command.Observer = (*connection)(nil)
+
+// Ran is called by the session; see command.Of.
+func (c *connection) Ran(r command.Ran) {
+	if r.Parsed != nil {
+		c.format = print.Format(r.Parsed.Flags["o"])
+	}
+}
+
+// updateCredentials is called when the command has succeeded. It ends the session, and lets the client save a renewed
+// certificate and the addresses of new members before the process exits.
+func (c *connection) updateCredentials(ctx context.Context) {
+	if !c.isUsed || c.client == nil || c.cluster.Credentials == "" {
+		return
+	}
+	c.session.Close() // what the commands have left running may still need the client
+	c.cluster.RenewAgain(ctx, c.client, cmp.Or(c.format, c.session.Err.Format))
+	c.client.Close()
 }
 
 // flags defines the flags that all single commands share; see script.Session.Global.
@@ -55,6 +81,7 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 			}
 		}
 		env.Client = c.client
+		c.isUsed = c.isUsed || !c.worksAlone(f)
 		if !command.Given(f, "o") && c.session.Err.Format != print.JSON && c.session.Err.Format != print.JSONLines {
 			command.Of[singleAddress](env.State).client = c.client
 		}
@@ -89,7 +116,7 @@ func (c *connection) dial(env *command.Env) error {
 	if c.client, err = cluster.Dial(); err != nil {
 		return err
 	}
-	c.dialed, c.notice = c.target, cluster.Notice()
+	c.dialed, c.cluster, c.notice = c.target, cluster, cluster.Notice()
 	connection, single := connectionTo(cluster, c.client), command.Of[singleAddress](env.State)
 	connection.NoNode = func() string { return single.noNode(cluster) }
 	c.session.Connect(connection)

@@ -57,7 +57,8 @@ func (s streams) session(subcommand string) *script.Session {
 		return slices.ContainsFunc(programs.Commands, func(c *command.Command) bool { return c.Name == name && c.New != nil && c != version })
 	}
 	if !hasOwnFlags(subcommand) {
-		shared := &connection{session: session}
+		shared := command.Of[connection](session.Env.State)
+		shared.session = session
 		session.Global = func(f *flag.FlagSet) func(*command.Env) error {
 			if hasOwnFlags(f.Name()) { // a program in the file of `kv source`
 				return nil

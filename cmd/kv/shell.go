@@ -92,7 +92,11 @@ func (s streams) repl() *command.Command {
 				sf.format, sf.connect = cmp.Or(sf.format, cluster.Format), shell.attach
 				cfg := repl.Config{Client: c, Programs: command.Group{Title: "Contexts", Commands: []*command.Command{contextCommand(shell)}}}
 				addConnect(&cfg.Programs, shell)
-				return nil, sf.run(ctx, cfg, scriptArgs)
+				if err := sf.run(ctx, cfg, scriptArgs); err != nil {
+					return nil, err
+				}
+				shell.cluster.RenewAgain(ctx, shell.client, sf.format)
+				return nil, nil
 			}
 		},
 	}

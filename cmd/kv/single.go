@@ -46,7 +46,9 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	}
 	if code != print.ExitOK {
 		editor.rescue()
+		return code
 	}
+	command.Of[connection](session.Env.State).updateCredentials(ctx)
 	return code
 }
 

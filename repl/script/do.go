@@ -66,6 +66,7 @@ func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call
 	ctx, line := waiting.Begin(ctx, new(*env), s.waitingScreen(), waitingStyle(env, remarks.Format))
 	defer line.End()
 	holdWhileAsking(ctx, env)
+	observed.JSON = remarks.Format == print.JSON || remarks.Format == print.JSONLines
 	ctx = observed.Begin(ctx)
 
 	err := s.runPaged(ctx, env, c, func(p print.Printer, answer any) error {
@@ -78,7 +79,7 @@ func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call
 		}
 		return p.Value(answer, 0)
 	})
-	if remarks.Format == print.JSON || remarks.Format == print.JSONLines {
+	if observed.JSON {
 		return err
 	}
 	return line.Explain(ctx, err)

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/proto/pki"
 	"kv/repl/command"
+	"kv/repl/internal/session/observe"
 	"kv/repl/print"
 )
 
@@ -48,6 +50,7 @@ func tokenFlags(f *flag.FlagSet) *tokenOptions {
 // issue creates the token or the file. It calls prepare first, but only once it is clear that the file can be written.
 func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func() error) (any, error) {
 	var answer any
+	var written *client.Credentials
 	create := func(file io.Writer) error {
 		if err := prepare(); err != nil {
 			return err
@@ -60,13 +63,13 @@ func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func
 			answer = created{text, t.User, publicAddress(ctx, env.Client), print.Duration(cmp.Or(t.TTL, time.Hour))}
 			return nil
 		}
-		c, err := client.Login(ctx, env.Client.Addresses(), text)
+		written, err = client.Login(ctx, env.Client.Addresses(), text)
 		if err != nil {
 			return err
 		}
 		answer = sentence(fmt.Sprintf("OK  %s has the credentials of %s. Use it with -credentials or $KV_CREDENTIALS.",
 			t.out, t.User))
-		_, err = file.Write(c.Encode())
+		_, err = file.Write(written.Encode())
 		return err
 	}
 	var err error
@@ -78,7 +81,20 @@ func (t *tokenOptions) issue(ctx context.Context, env *command.Env, prepare func
 	if err != nil {
 		return nil, err
 	}
+	if written != nil && !observe.PrintsJSON(ctx) {
+		env.Note("%s", aboutExpiry(written))
+	}
 	return answer, nil
+}
+
+// aboutExpiry says when a new credentials file expires, and who renews it.
+func aboutExpiry(c *client.Credentials) string {
+	text := "The certificate expires on " + c.Leaf().NotAfter.Local().Format("2 Jan 2006 15:04")
+	if !pki.IsRenewable(c.Leaf()) {
+		return text + " and is never renewed. Replace the file before then."
+	}
+	return text + ". kv and its Go client renew it if they can write the file. Other clients, such as etcd's, " +
+		"do not: for them, choose a lifetime with -valid."
 }
 
 // publicAddress returns an address of the cluster for another machine. The client's own may be on loopback.

@@ -7,11 +7,11 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
-	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -41,6 +41,8 @@ type Cluster struct {
 	access access
 	notice string
 	warn   io.Writer // nil for no warnings
+
+	renewalTimedOut *atomic.Bool // set by Dial; nil unless Resolve has chosen a credentials file
 }
 
 // Dial returns a client for a person or a script.
@@ -62,13 +64,7 @@ func (c Cluster) Dial(options ...client.Option) (*client.Client, error) {
 		dialed.Close()
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	// The next command tries again. This one reports the errors of the cluster by itself.
-	if err := dialed.Renew(ctx); err != nil && !errors.As(err, new(*kverr.Error)) && c.warn != nil {
-		fmt.Fprintf(c.warn, "warning: the credentials expire on %s and were not renewed: %s\n",
-			dialed.SavedCredentials().Leaf().NotAfter.Local().Format("2 Jan 2006 15:04"), print.Visible(err.Error()))
-	}
+	c.renew(dialed)
 	c.checkLogin(dialed)
 	return dialed, nil
 }

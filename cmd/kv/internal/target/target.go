@@ -27,6 +27,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"kv/client"
@@ -95,6 +96,7 @@ func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) 
 		c.options = []client.Option{client.WithCredentials(""), client.WithTLS(config)}
 	case c.Credentials != "":
 		c.options = []client.Option{client.WithCredentials(c.Credentials)}
+		c.renewalTimedOut = new(atomic.Bool)
 	default:
 		err = c.Target.secureAsEtcd(&c)
 	}

@@ -31,6 +31,8 @@ type Command struct {
 	Refused bool
 	// Asked: another command or a lesson has asked for the answer, and nobody sees that answer.
 	Asked bool
+	// JSON: the command prints JSON, also on standard error.
+	JSON bool
 
 	onRequest       []RequestObserver
 	onEnd, afterEnd []func(Result)
@@ -79,8 +81,13 @@ func (c *Command) Begin(ctx context.Context) context.Context {
 	for _, o := range slices.Concat(command.All[Observer](c.Env.State), observersIn(ctx), []Observer{exported{}}) {
 		ctx = o.Observe(ctx, c)
 	}
-	return client.ObserveCalls(ctx, c.request)
+	return client.ObserveCalls(context.WithValue(ctx, jsonKey{}, c.JSON), c.request)
 }
+
+type jsonKey struct{}
+
+// PrintsJSON returns Command.JSON for the command that runs with a context.
+func PrintsJSON(ctx context.Context) bool { return ctx.Value(jsonKey{}) == true }
 
 // request tells all observers of a request.
 func (c *Command) request(call *kvv1.Call) func(address string, succeeded bool) {

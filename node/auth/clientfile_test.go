@@ -155,7 +155,8 @@ func TestCloseWaitsBrieflyForTheMembers(t *testing.T) {
 				}
 				return call()
 			}))
-			if took, got := time.Since(began), addressesIn(file); took > test.closeWithin || len(got) != test.addresses {
+			took, got := time.Since(began), addressesIn(file)
+			if took > test.closeWithin || len(got) != test.addresses {
 				t.Errorf("%+v: the login has %v after %v", test, got, took)
 			}
 		}

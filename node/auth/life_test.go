@@ -17,7 +17,7 @@ import (
 
 var (
 	lifeRuns = flag.Uint64("runs", 1, "number of seeds for TestClientsOutliveAllMembers")
-	lifeSeed = flag.Uint64("seed", 2, "first seed for TestClientsOutliveAllMembers")
+	lifeSeed = flag.Uint64("seed", 6, "first seed for TestClientsOutliveAllMembers")
 )
 
 // Clients begin with the address of the only member, and are never restarted. They outlive all members that they began

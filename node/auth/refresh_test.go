@@ -71,14 +71,15 @@ func TestRefreshTakesOnlyTheListOfTheLeader(t *testing.T) {
 				file := c.loginFile("alice", c.open("n1", "").KVAddress())
 				c.join("n2")
 				var questions atomic.Int32
-				alice := dialFile(t, file, around(listMembers, func(_ context.Context, reply any, call func() error) error {
+				spoilRefresh := around(listMembers, func(_ context.Context, reply any, call func() error) error {
 					if err := call(); err != nil || questions.Add(1) == 1 {
 						return err
 					}
 					list := reply.(*kvv1.MembersResponse)
 					list.Members = list.Members[:1]
 					return spoil(list)
-				}))
+				})
+				alice := dialFile(t, file, spoilRefresh)
 				want := []string{c.members[0].KVAddress(), c.members[1].KVAddress()}
 				for range 2 {
 					must(alice.Put(t.Context(), "app/k", nil))

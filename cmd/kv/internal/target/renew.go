@@ -31,7 +31,7 @@ func (c Cluster) renew(dialed *client.Client) {
 }
 
 // RenewAgain is called with the client from Dial once its command has succeeded. If the renewal in Dial has timed out,
-// it makes the second attempt. It warns of a failure, unless the output has the format JSON or no member can be reached.
+// it makes the second attempt. It warns of a failure, unless the output is JSON or no member can be reached.
 func (c Cluster) RenewAgain(ctx context.Context, dialed *client.Client, format print.Format) {
 	if c.renewalTimedOut == nil || !c.renewalTimedOut.Load() {
 		return

@@ -199,8 +199,12 @@ func TestDistantMemberReportsAnOutage(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		d := startDistant(t, 250*time.Millisecond, 2*time.Second)
 		d.cause("kill n1 n3 -y; wait 5s")
-		d.expect("health", print.ExitNoQuorum, "1 of 3 voters is reachable")
-		d.expect("leader", print.ExitNoQuorum, "1 of 3 voters")
+		for _, line := range []string{"leader", "health", "get a"} {
+			took := d.expect(line, print.ExitNoQuorum, "1 of 3 voters is reachable")
+			if took > 4*time.Second || strings.Contains(d.out.String(), "0 of 3") {
+				t.Errorf("%s, after %v:\n%s", line, took, &d.out)
+			}
+		}
 	})
 }
 

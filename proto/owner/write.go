@@ -14,8 +14,7 @@ import (
 
 // WriteOptions are the options of WriteFile.
 type WriteOptions struct {
-	// ModTime is the modification time of the file; zero is the time of writing. The time that the file already has
-	// marks an update of its contents, which fails if another program changes or deletes the file meanwhile.
+	// ModTime is the modification time of the file; zero is the time of writing.
 	ModTime time.Time
 	// SameOwner makes WriteFile fail if the process may not give the new file to the owner of the old one. Otherwise
 	// the file then belongs to the user of the process.
@@ -71,8 +70,6 @@ func followLinks(name string) string {
 func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	dir, _ := filepath.Split(name)
 	dir = cmp.Or(dir, ".")
-	old, err := os.Stat(name)
-	isUpdate := err == nil && old.ModTime().Equal(o.ModTime)
 	f, temp, err := TempFile(dir, ".kv-")
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("directory %q does not exist", filepath.Dir(name))
@@ -94,9 +91,6 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
 		return about(name, err)
 	}
-	if isUpdate && hasChanged(name, old) {
-		return fmt.Errorf("another program has changed %s", name)
-	}
 	err = Retry(func() error { return os.Rename(f.Name(), name) })
 	if errors.Is(err, syscall.EBUSY) {
 		return fmt.Errorf("%w: a file that is mounted by itself cannot be replaced; mount its directory instead", about(name, err))
@@ -109,12 +103,6 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 		d.Close()
 	}
 	return nil
-}
-
-// hasChanged reports whether a file was written, replaced or deleted since old described it.
-func hasChanged(name string, old fs.FileInfo) bool {
-	now, err := os.Stat(name)
-	return err != nil || !os.SameFile(old, now) || old.Size() != now.Size() || !old.ModTime().Equal(now.ModTime())
 }
 
 // inherit gives f the owner and the permissions of the file that it will replace, if there is one that can be read.

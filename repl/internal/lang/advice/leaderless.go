@@ -70,8 +70,8 @@ func adviseStart(p *playground.Cluster, err error) error {
 }
 
 // quorumWait bounds the time by which the count of the voters delays an error. With -timeout, the bound is
-// lateQuorumWait, because the command has used up its time.
-const quorumWait, lateQuorumWait = 1500 * time.Millisecond, 200 * time.Millisecond
+// lateQuorumWait, because the command has used up its time. That still lets a distant member answer.
+const quorumWait, lateQuorumWait = 1500 * time.Millisecond, time.Second
 
 // condition returns the condition of the cluster, as far as it can be found out within quorumWait.
 func (l *Line) condition() condition.Condition {

@@ -64,7 +64,7 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 	}
 	var credentials *credentialsFile
 	if cfg.credentialsFile != "" {
-		credentials = &credentialsFile{path: cfg.credentialsFile}
+		credentials = &credentialsFile{path: cfg.credentialsFile, dialed: cfg.Addresses}
 		if _, err := credentials.read(); err != nil {
 			return nil, ErrInvalid.Withf("read credentials: %v", err)
 		}
@@ -76,7 +76,7 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 func newClient(cfg config, router *route.Router, credentials *credentialsFile) *Client {
 	c := &Client{cfg: cfg, router: router, credentials: credentials}
 	if credentials != nil {
-		router.UseKeyFile(credentials)
+		router.FollowKey(credentials.readKey)
 		router.Go(c.keepRenewing)
 	}
 	return c
@@ -99,7 +99,7 @@ func (c *Client) Clone(opts ...Option) *Client {
 // If the client has just asked for the members and saves their addresses (see WithCredentials), Close first waits for
 // that answer, for a second at most.
 func (c *Client) Close() error {
-	if c.credentials != nil && c.credentials.learns() {
+	if c.credentials != nil && pki.IsRenewable(c.Credentials().Leaf()) { // no other file is ever written
 		c.router.AwaitMembers()
 	}
 	c.router.Close()

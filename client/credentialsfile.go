@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"kv/client/internal/route"
 	"kv/proto/dial"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/owner"
@@ -19,18 +19,19 @@ import (
 )
 
 // advertisedPrefix begins the second line of a file that has learned addresses. That line lists the addresses that
-// members advertised at the time, so all others were given by a person. Other programs and older releases ignore it.
+// members advertised at the time, so a person may have given the others. Older releases ignore the line.
 const advertisedPrefix = "# advertised by members: "
 
 // credentialsFile is a credentials file and its newest contents. It is safe for concurrent use.
 type credentialsFile struct {
-	path       string
-	keyVersion atomic.Uint64 // see route.KeyFile
+	path   string
+	dialed []string // the addresses of Dial
 
 	mu      sync.Mutex   // guards what follows
 	stored  []byte       // when the file was last read
 	saved   *Credentials // in stored
 	current *Credentials // newer than saved if the file cannot be written
+	key     route.Key    // of current
 	// advertised are the addresses of current that came from members; empty if the file does not say.
 	advertised []string
 }
@@ -49,20 +50,12 @@ func (f *credentialsFile) getSaved() *Credentials {
 	return f.saved
 }
 
-// KeyVersion implements route.KeyFile.
-func (f *credentialsFile) KeyVersion() uint64 { return f.keyVersion.Load() }
-
-// ReadKeyVersion implements route.KeyFile.
-func (f *credentialsFile) ReadKeyVersion() uint64 {
+// readKey reads the file, and describes its key. A renewed certificate keeps its key.
+func (f *credentialsFile) readKey() route.Key {
 	f.get()
-	return f.KeyVersion()
-}
-
-// learns reports whether learn may change the file. A file with a fixed lifetime is never written.
-func (f *credentialsFile) learns() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return pki.IsRenewable(f.current.Leaf())
+	return f.key
 }
 
 func (f *credentialsFile) read() (*Credentials, error) {
@@ -77,7 +70,10 @@ func (f *credentialsFile) read() (*Credentials, error) {
 		return f.current, fmt.Errorf("%s: %w", f.path, err)
 	}
 	if f.current != nil && !bytes.Equal(c.Leaf().RawSubjectPublicKeyInfo, f.current.Leaf().RawSubjectPublicKeyInfo) {
-		f.keyVersion.Add(1)
+		f.key.Version++
+		if info, err := os.Stat(f.path); err == nil {
+			f.key.Written = info.ModTime()
+		}
 	}
 	_, rest, _ := strings.Cut(string(data), advertisedPrefix)
 	line, _, _ := strings.Cut(rest, "\n")
@@ -85,55 +81,58 @@ func (f *credentialsFile) read() (*Credentials, error) {
 	return c, nil
 }
 
-// renew replaces a certificate, unless another program has done so meanwhile.
+// renew replaces a certificate, unless another call or program has done so meanwhile. It returns an error if the file
+// lacks the newest certificate afterwards.
 func (f *credentialsFile) renew(old, leaf *x509.Certificate) error {
 	err := f.update(func(c *Credentials) bool {
-		unchanged := c.Leaf().Equal(old)
-		c.Chain = []*x509.Certificate{leaf}
-		return unchanged
+		if c.Leaf().Equal(old) {
+			c.Chain = []*x509.Certificate{leaf}
+		}
+		return !c.Leaf().Equal(f.saved.Leaf())
 	})
-	if err != nil && f.get().Leaf().Equal(leaf) { // otherwise another program was quicker
+	if err != nil && !f.getSaved().Leaf().Equal(f.get().Leaf()) {
 		return fmt.Errorf("cannot save the new certificate: %w", err)
 	}
 	return nil
 }
 
-// learn saves the addresses of the members if there are new ones.
-//
-// It learns only from a cluster that was reached at an address of the file. A cluster that `kv recover` has made from a
-// copy accepts the same credentials, and a single look at it must not send later commands there.
+// learn saves the addresses of the members if there are new ones. It drops those of former members, because each
+// command would ask them. The first address stays, because it names the login. So do addresses that no member has
+// advertised, such as those of tunnels: they may be the only ones that this machine reaches.
 func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string) {
-	var addresses []string
+	var advertised []string
 	for _, m := range members.GetMembers() {
-		addresses = append(addresses, strings.Fields(m.GetMember().GetKvAddress())...) // none while it moves
+		advertised = append(advertised, strings.Fields(m.GetMember().GetKvAddress())...) // none while it moves
 	}
-	isReached := func(a string) bool { return slices.Contains(reached, dial.Address(a)) }
 	_ = f.update(func(c *Credentials) bool { // the file may be read-only
-		isOwn := slices.ContainsFunc(c.Addresses, isReached)
-		if !isOwn || !pki.IsRenewable(c.Leaf()) || len(missing(addresses, c.Addresses)) == 0 {
+		hasNew := len(missing(advertised, c.Addresses)) > 0
+		if !hasNew || !pki.IsRenewable(c.Leaf()) || !f.isOwnCluster(advertised, reached) {
 			return false
 		}
-		// The first address names the login. Given addresses, such as those of tunnels, may be the only ones that this
-		// machine reaches. Those of former members must go, because each command would ask them.
-		former := slices.DeleteFunc(missing(f.learnedAddresses(addresses), addresses), isReached)
+		former := missing(f.advertised, slices.Concat(advertised, reached))
 		kept := slices.Concat(c.Addresses[:1], missing(c.Addresses[1:], former))
-		c.Addresses, f.advertised = slices.Concat(kept, missing(addresses, kept)), addresses
+		c.Addresses, f.advertised = slices.Concat(kept, missing(advertised, kept)), advertised
 		return true
 	})
 }
 
-// learnedAddresses returns the addresses of the file that came from members. If the file does not say, they begin with
-// the first one that a member advertises now, because Login lists the given addresses first. f.mu is held.
-func (f *credentialsFile) learnedAddresses(advertisedNow []string) []string {
-	if len(f.advertised) > 0 {
-		return f.advertised
+// isOwnCluster reports whether a cluster is that of the file. A cluster that `kv recover` has made from a copy accepts
+// the same credentials, and a look at it must not send later commands there. So the cluster must have answered at an
+// address of the file. A copy of n3 may run at the address of n3 while n1 and n2 go on, so half of the file's addresses
+// must also be the cluster's own or those of Dial, at which the client would have noticed two clusters. f.mu is held.
+func (f *credentialsFile) isOwnCluster(advertised, reached []string) bool {
+	own := canonical(f.current.Addresses)
+	hasAnswered := len(missing(own, canonical(reached))) < len(own)
+	unchecked := missing(own, canonical(slices.Concat(advertised, f.dialed)))
+	return hasAnswered && 2*len(unchecked) <= len(own)
+}
+
+// canonical returns addresses in a form in which they can be compared.
+func canonical(addresses []string) (out []string) {
+	for _, a := range addresses {
+		out = append(out, strings.Replace(dial.Address(a), "localhost:", "127.0.0.1:", 1))
 	}
-	for i, a := range f.current.Addresses {
-		if slices.Contains(advertisedNow, a) {
-			return f.current.Addresses[i:]
-		}
-	}
-	return nil
+	return out
 }
 
 // update changes a copy of the credentials, and keeps it if change returns true. The file keeps its modification
@@ -154,24 +153,28 @@ func (f *credentialsFile) update(change func(*Credentials) bool) error {
 	if !info.Mode().IsRegular() { // a pipe would take the data and keep nothing
 		return fmt.Errorf("%s is not a regular file", f.path)
 	}
-	return owner.WriteFile(f.path, owner.WriteOptions{ModTime: info.ModTime(), SameOwner: true}, f.writeUnlessChanged)
+	return owner.WriteFile(f.path, owner.WriteOptions{ModTime: info.ModTime(), SameOwner: true}, f.write)
 }
 
-// writeUnlessChanged writes the new contents of the file. It fails if the file has changed since it was read, because
-// it may hold a new key by now. WriteFile notices a change that comes later. f.mu is held.
-func (f *credentialsFile) writeUnlessChanged(w io.Writer) error {
-	data, err := owner.ReadFile(f.path)
-	if err != nil {
-		return err
-	}
-	if !bytes.Equal(data, f.stored) {
-		return fmt.Errorf("another program has changed %s", f.path)
+// write writes the new contents of the file to the writer of owner.WriteFile. f.mu is held.
+func (f *credentialsFile) write(w io.Writer) error {
+	if replacement, ok := w.(interface{ ReplaceOnlyIf(func() error) }); ok {
+		replacement.ReplaceOnlyIf(f.checkUnchanged)
 	}
 	text := string(f.current.Encode())
 	if len(f.advertised) > 0 {
 		text = strings.Replace(text, "\n", "\n"+advertisedPrefix+strings.Join(f.advertised, " ")+"\n", 1)
 	}
-	_, err = io.WriteString(w, text)
+	_, err := io.WriteString(w, text)
+	return err
+}
+
+// checkUnchanged returns an error if the file has changed since it was read: it may hold a new key now. f.mu is held.
+func (f *credentialsFile) checkUnchanged() error {
+	data, err := owner.ReadFile(f.path)
+	if err == nil && !bytes.Equal(data, f.stored) {
+		return fmt.Errorf("another program has changed %s", f.path)
+	}
 	return err
 }
 

@@ -42,15 +42,16 @@ type connection struct {
 
 	cluster target.Cluster // of client
 	isUsed  bool           // a command has needed the cluster
-	format  print.Format   // of the last command's -o; "" for none
+	last    *lastFormat
 }
 
-var _ command.Observer = (*connection)(nil)
+// lastFormat is the -o of a session's last command; "" if it had none.
+type lastFormat struct{ print.Format }
 
-// Ran is called by the session; see command.Of.
-func (c *connection) Ran(r command.Ran) {
+// Ran implements command.Observer.
+func (l *lastFormat) Ran(r command.Ran) {
 	if r.Parsed != nil {
-		c.format = print.Format(r.Parsed.Flags["o"])
+		l.Format = print.Format(r.Parsed.Flags["o"])
 	}
 }
 
@@ -61,7 +62,7 @@ func (c *connection) updateCredentials(ctx context.Context) {
 		return
 	}
 	c.session.Close() // what the commands have left running may still need the client
-	c.cluster.RenewAgain(ctx, c.client, cmp.Or(c.format, c.session.Err.Format))
+	c.cluster.RenewAgain(ctx, c.client, cmp.Or(c.last.Format, c.session.Err.Format))
 	c.client.Close()
 }
 

@@ -58,7 +58,7 @@ func (s streams) session(subcommand string) *script.Session {
 	}
 	if !hasOwnFlags(subcommand) {
 		shared := command.Of[connection](session.Env.State)
-		shared.session = session
+		shared.session, shared.last = session, command.Of[lastFormat](session.Env.State)
 		session.Global = func(f *flag.FlagSet) func(*command.Env) error {
 			if hasOwnFlags(f.Name()) { // a program in the file of `kv source`
 				return nil

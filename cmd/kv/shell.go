@@ -95,7 +95,7 @@ func (s streams) repl() *command.Command {
 				if err := sf.run(ctx, cfg, scriptArgs); err != nil {
 					return nil, err
 				}
-				shell.cluster.RenewAgain(ctx, shell.client, sf.format)
+				shell.cluster.RenewAgain(ctx, shell.client, cmp.Or(shell.last.Format, sf.format))
 				return nil, nil
 			}
 		},

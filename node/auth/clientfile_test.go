@@ -117,9 +117,11 @@ func TestLoginKeepsGivenAddressesAndDropsFormerMembers(t *testing.T) {
 			}
 		}
 		file := c.loginFile("alice", given...)
-		for i, replaced := range []int{1, 0, 0, 2} {
+		c.join("n4")
+		putOnce(t, file)
+		for i, replaced := range []int{1, 0, 3} {
 			c.remove(c.members[replaced])
-			c.join(fmt.Sprint("n", 4+i))
+			c.join(fmt.Sprint("n", 5+i))
 			putOnce(t, file)
 			want := slices.Clone(given)
 			for _, m := range c.members {
@@ -133,6 +135,28 @@ func TestLoginKeepsGivenAddressesAndDropsFormerMembers(t *testing.T) {
 		putOnce(t, file)
 		if !os.SameFile(before, must(os.Stat(file))) {
 			t.Error("the file was written without a new address")
+		}
+	})
+}
+
+// The file has the addresses of n1, n2 and n3. A copy of n1 that `kv recover` has made would look like this cluster.
+func TestLoginLearnsFromAMinorityOnlyIfAllItsAddressesWereAsked(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t}
+		n1 := c.open("n1", "").KVAddress()
+		file := c.loginFile("alice", n1, "127.0.0.1:2", "127.0.0.1:3")
+		before, n4 := addressesIn(file), c.join("n4").KVAddress()
+		network := client.WithDialOptions(testsched.DialOption(t))
+		onlyAtN1 := must(client.Dial([]string{n1}, client.WithCredentials(file), network))
+		must(onlyAtN1.Members(t.Context()))
+		onlyAtN1.Close()
+		if got := addressesIn(file); !slices.Equal(got, before) {
+			t.Errorf("a look at one address of three has changed the login to %v", got)
+		}
+		putOnce(t, file)
+		if got, want := addressesIn(file), append(before, n4); !slices.Equal(got, want) {
+			t.Errorf("the login has %v, want %v", got, want)
 		}
 	})
 }
@@ -211,27 +235,86 @@ func TestRefusedClientUsesItsNewKeyAtAllMembers(t *testing.T) {
 	})
 }
 
+// loseFirstAnswer returns an option that loses the answer to the first unary put, and calls meanwhile.
+func loseFirstAnswer(meanwhile func()) grpc.DialOption {
+	var wasLost atomic.Bool
+	return around(kvv1.KV_Put_FullMethodName, func(_ context.Context, _ any, call func() error) error {
+		if err := call(); err != nil || wasLost.Swap(true) {
+			return err
+		}
+		meanwhile()
+		return kverr.ErrLostConnection
+	})
+}
+
 // The store keeps the request IDs of the old and the new user apart, so it would not recognize the second attempt.
 func TestWriteWithALostAnswerIsNotRepeatedWithANewKey(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		c, ctx := newCluster(t, nil), t.Context()
 		file := c.loginFile("alice", c.leader().KVAddress())
-		var wasLost atomic.Bool
-		loseFirstAnswer := around(kvv1.KV_Put_FullMethodName, func(_ context.Context, _ any, call func() error) error {
-			if err := call(); err != nil || wasLost.Swap(true) {
-				return err
-			}
-			moveFile(t, c.replaceUser("alice"), file)
-			return kverr.ErrLostConnection
-		})
-		alice := dialFile(t, file, loseFirstAnswer).Clone(client.WithUnaryCalls())
+		lose := loseFirstAnswer(func() { moveFile(t, c.replaceUser("alice"), file) })
+		alice := dialFile(t, file, lose).Clone(client.WithUnaryCalls())
 		defer alice.Close()
 		_, err := alice.Put(ctx, "app/k", nil)
 		writes := must(alice.Get(ctx, "app/k")).KV.Version
 		if writes != 1 || err == nil || client.OutcomeOf(err) != client.Unknown {
 			t.Errorf("the put was executed %d times, and returned %v; want once, and an unknown outcome", writes, err)
 		}
+	})
+}
+
+func TestWriteWithALostAnswerIsNotRepeatedAfterARefusal(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, ctx := &cluster{t: t}, t.Context()
+		n1 := c.open("n1", "").KVAddress()
+		file := c.loginFile("alice", n1)
+		lose := loseFirstAnswer(func() { c.do(&kvv1.RemoveUserRequest{Name: "alice"}) })
+		program := dialFile(t, file, lose).Clone(client.WithUnaryCalls())
+		defer program.Close()
+		must(program.Get(ctx, "app/k"))
+		moveFile(t, c.loginFile("bob", n1), file)
+		_, err := program.Put(ctx, "app/k", nil)
+		if writes := must(program.Get(ctx, "app/k")).KV.Version; writes != 1 {
+			t.Errorf("the put was executed %d times, and returned %v", writes, err)
+		}
+	})
+}
+
+func TestWriteIsRepeatedAfterTheSameUserGotAnotherKey(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, ctx := newCluster(t, nil), t.Context()
+		file := c.loginFile("alice", c.leader().KVAddress())
+		alice := dialFile(t, file, loseFirstAnswer(func() {})).Clone(client.WithUnaryCalls())
+		defer alice.Close()
+		must(alice.Get(ctx, "app/k"))
+		expect(t, c.user("alice", readWrite("app/")).Write(file, time.Now()), nil)
+		_, err := alice.Put(ctx, "app/k", nil)
+		if writes := must(alice.Get(ctx, "app/k")).KV.Version; writes != 1 || err != nil {
+			t.Errorf("the put was executed %d times, and returned %v", writes, err)
+		}
+	})
+}
+
+// The renewal in the background begins after a second, and overtakes the caller's.
+func TestOvertakenRenewalReportsThatNothingWasSaved(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t, tune: func(cfg *node.Config) { cfg.CertificateLifetime = time.Minute }}
+		file := c.loginFile("alice", c.open("n1", "").KVAddress())
+		time.Sleep(30 * time.Second)
+		var calls atomic.Int32
+		delayFirst := around(kvv1.Auth_Renew_FullMethodName, func(_ context.Context, _ any, call func() error) error {
+			if calls.Add(1) == 1 {
+				time.Sleep(2 * time.Second)
+			}
+			return call()
+		})
+		alice := dialFile(t, file, delayFirst)
+		expect(t, os.Remove(file), nil)
+		expect(t, alice.Renew(t.Context()), os.ErrNotExist)
 	})
 }
 

@@ -79,7 +79,8 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	}
 	defer temp.Remove()
 	defer f.Close()
-	if err := write(namedWriter{f, name}); err != nil {
+	w := &replacement{namedWriter{f, name}, func() error { return nil }}
+	if err := write(w); err != nil {
 		return err
 	}
 	if err := os.Chtimes(f.Name(), o.ModTime, o.ModTime); err != nil {
@@ -90,6 +91,9 @@ func replace(name string, o WriteOptions, write func(io.Writer) error) error {
 	}
 	if err := cmp.Or(f.Sync(), f.Close()); err != nil {
 		return about(name, err)
+	}
+	if err := w.check(); err != nil {
+		return err
 	}
 	err = Retry(func() error { return os.Rename(f.Name(), name) })
 	if errors.Is(err, syscall.EBUSY) {
@@ -114,6 +118,16 @@ func inherit(f *os.File, name string) error {
 	defer old.Close()
 	return Copy(f, old)
 }
+
+// replacement writes the new contents of a regular file.
+type replacement struct {
+	namedWriter
+	check func() error
+}
+
+// ReplaceOnlyIf sets a check that runs after the sync, just before the rename. Its error leaves the old file as it is.
+// Package client uses that to update a file without a lock.
+func (r *replacement) ReplaceOnlyIf(check func() error) { r.check = check }
 
 // namedWriter writes to a file, and has another name for it in errors.
 type namedWriter struct {

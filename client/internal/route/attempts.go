@@ -96,7 +96,7 @@ func (a *attempts) noteFailedTransfer(e *kverr.Error) {
 	switch {
 	case e.Is(kverr.ErrTransferring): // the leader says "not done" only so that the client tries again
 		a.unknown = true
-	case e.Is(kverr.ErrNodeUnreachable): // the outcome of this error covers the earlier attempts
+	case e.Is(kverr.ErrNodeUnreachable): // the leader says "unknown" if any of its requests may have arrived
 		a.unknown = false
 	}
 }

@@ -153,7 +153,8 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 	ctx, mark := kverr.WithSentMark(mux.ForCluster(ctx, ""))
 	status := new(kvv1.StatusResponse)
 	if err := c.invoke(ctx, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), status); err != nil {
-		return nil, r.unlessNewKey(c, r.unlessMoved(ctx, c, judge(err, true, mark.Sent(), c.dialer.Problem())))
+		e := r.unlessMoved(ctx, c, judge(err, true, mark.Sent(), c.dialer.Problem()))
+		return nil, r.reconnectForNewKey(c, e)
 	}
 	return status.GetHeader(), nil
 }

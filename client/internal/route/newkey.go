@@ -1,62 +1,56 @@
 package route
 
 import (
+	"time"
+
 	"kv/proto/kverr"
 )
 
-// KeyFile is the file with the client's private key, which another program may replace. The version of the key rises
-// each time the file has another key. A renewed certificate keeps its key.
-type KeyFile interface {
-	// KeyVersion returns the version that the file had when it was last read. It does no I/O.
-	KeyVersion() uint64
-	// ReadKeyVersion reads the file, and returns its version.
-	ReadKeyVersion() uint64
+// Key describes the private key in a client's credentials file.
+type Key struct {
+	Version uint64    // rises each time the file has another key
+	Written time.Time // the modification time of the file when it got this key; zero for the first key
 }
 
-// noKeyFile is the KeyFile of a client without a credentials file.
-type noKeyFile struct{}
+// FollowKey must be called before the first request. read reads the credentials file.
+func (r *Router) FollowKey(read func() Key) { r.readKey = read }
 
-func (noKeyFile) KeyVersion() uint64     { return 0 }
-func (noKeyFile) ReadKeyVersion() uint64 { return 0 }
-
-// UseKeyFile must be called before the first request.
-func (r *Router) UseKeyFile(f KeyFile) { r.pool.keyFile = f }
-
-// unlessNewKey returns e, the error of an attempt, unless the member has refused a key that the file no longer has. A
-// connection keeps the key of its handshake, so all old connections are closed then, and the request is tried again.
-func (r *Router) unlessNewKey(c *conn, e *kverr.Error) *kverr.Error {
-	if !e.Is(kverr.ErrUnauthenticated) {
+// reconnectForNewKey returns e, the error of an attempt, unless the member has refused a key that the file no longer
+// has. A connection keeps the key of its handshake, so all connections are closed then, and the request is tried again.
+func (r *Router) reconnectForNewKey(c *conn, e *kverr.Error) *kverr.Error {
+	if r.readKey == nil || !e.Is(kverr.ErrUnauthenticated) {
 		return e
 	}
-	version := r.pool.keyFile.ReadKeyVersion()
+	version := r.readKey().Version
 	if version == c.keyVersion {
 		return e
 	}
-	for _, old := range r.pool.takeOlder(version) {
+	for _, old := range r.pool.useKey(version) {
 		old.close()
 	}
 	return kverr.ErrLostConnection.Withf("the credentials file has a new key").WithOutcome(e.Outcome)
 }
 
-// takeOlder removes the connections that are older than a version of the key, and returns them.
-func (p *pool) takeOlder(keyVersion uint64) (older []*conn) {
+// useKey empties the pool if a version of the key is new, and returns the connections that it had.
+func (p *pool) useKey(version uint64) (old map[string]*conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for address, c := range p.conns {
-		if c.keyVersion < keyVersion {
-			older = append(older, c)
-			delete(p.conns, address)
-		}
+	if p.conns != nil && version > p.keyVersion.Load() {
+		old, p.conns = p.conns, make(map[string]*conn)
+		p.keyVersion.Store(version)
 	}
-	return older
+	return old
 }
 
-// checkSameKey returns an error if a write that may have been executed would be sent again with another key. That key
-// may be a new user's. The store keeps the request IDs of each user apart, so it would execute the write twice.
+// checkSameKey returns an error if a write may have been executed, and its key was refused or replaced meanwhile.
+// The new key may be a new user's, and the store keeps the request IDs of each user apart: it would write twice.
 func (r *Router) checkSameKey(q *request, a *attempts) *kverr.Error {
 	mayBeDone := q.Kind == Write && (a.unknown || q.open.count() > 0)
-	if mayBeDone && r.pool.keyFile.ReadKeyVersion() != q.keyVersion {
-		return kverr.ErrLostConnection.Withf("the credentials file got a new key before the write was answered")
+	if !mayBeDone || r.readKey == nil {
+		return nil
+	}
+	if r.pool.keyVersion.Load() != q.keyVersion || r.readKey().Written.After(q.began) {
+		return kverr.ErrLostConnection.Withf("the client changed to a new key before the write was answered")
 	}
 	return nil
 }

@@ -40,8 +40,8 @@ const (
 // pool has one connection for each address, which is made when it is first needed. A connection
 // without requests is closed by gRPC after half an hour.
 type pool struct {
-	cfg     *Config
-	keyFile KeyFile
+	cfg        *Config
+	keyVersion atomic.Uint64 // see useKey; changed under mu
 
 	mu    sync.Mutex       // guards conns
 	conns map[string]*conn // nil once the pool is closed
@@ -55,7 +55,7 @@ type conn struct {
 	dialer  *dial.Dialer
 	created time.Time
 	checked atomic.Bool // see version.go
-	// keyVersion is that of the KeyFile when the connection was created.
+	// keyVersion is that of the pool when the connection was created.
 	keyVersion uint64
 }
 
@@ -74,7 +74,7 @@ func (p *pool) get(address string) (*conn, *kverr.Error) {
 	if err != nil {
 		return nil, kverr.ErrInvalid.Withf("cannot connect to %q: %v", address, err)
 	}
-	c.keyVersion = p.keyFile.KeyVersion()
+	c.keyVersion = p.keyVersion.Load()
 	p.conns[address] = c
 	return c, nil
 }

@@ -80,11 +80,12 @@ type request struct {
 
 	method  string // of send, if it is a unary call
 	address string // of the member At
+	began   time.Time
 	end     time.Time
 	id      session.ID
 	// sessions is the table of the Router when the request began, and so stands for its cluster.
 	sessions *session.Table
-	// keyVersion is that of the KeyFile when the request began.
+	// keyVersion is that of the pool when the request began.
 	keyVersion uint64
 
 	attempted func(address string, succeeded bool) // see Observer; nil for none
@@ -151,9 +152,9 @@ func (r *Router) run(ctx context.Context, q *request) (err error) {
 	defer func() { waited(err) }()
 	ctx, ended := r.untilCutoff(ctx, q)
 	defer func() { ended(err) }()
-	q.sessions, q.keyVersion = r.sessions.Load(), r.pool.keyFile.KeyVersion()
+	q.began, q.sessions, q.keyVersion = time.Now(), r.sessions.Load(), r.pool.keyVersion.Load()
 	if q.Attempt == 0 {
-		q.end = time.Now().Add(max(q.Timeout, r.cfg.Timeout))
+		q.end = q.began.Add(max(q.Timeout, r.cfg.Timeout))
 	}
 	if end, ok := ctx.Deadline(); ok {
 		q.end = end
@@ -461,7 +462,7 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 		return errClosed()
 	}
 	e := r.unlessMoved(ctx, c, judge(err, q.Kind == Read, ended.sent, r.problem(c)))
-	e = r.unlessNewKey(c, e)
+	e = r.reconnectForNewKey(c, e)
 	if e.Leader != nil {
 		r.members.noteLeader(*e.Leader)
 	}

@@ -66,6 +66,8 @@ type Router struct {
 	waiters  waiters
 	obsolete func(sent time.Time) bool // leaderChangedSince, bound once
 
+	readKey func() Key // see FollowKey; nil without a credentials file
+
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 
@@ -83,7 +85,7 @@ func New(cfg Config) *Router {
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)
 	r.members.confirmed = make(map[string]bool)
-	r.pool = pool{cfg: &r.cfg, keyFile: noKeyFile{}, conns: make(map[string]*conn)}
+	r.pool = pool{cfg: &r.cfg, conns: make(map[string]*conn)}
 	r.waiters.served, r.obsolete = make(chan struct{}), r.leaderChangedSince
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	return r

@@ -111,13 +111,19 @@ func TestRevisionSurvivesRestart(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		cluster := newCluster(t, 2)
 		c := connect(t, cluster.Node("n1"), nil)
-		revision := c.put("k", "v")
-		for _, do := range []func(context.Context, string) error{cluster.Kill, cluster.Start} {
-			must(0, do(c.ctx, "n1"))
-			must(0, do(c.ctx, "n2"))
+		for _, withSnapshot := range []bool{false, true} {
+			if withSnapshot { // n1 then starts with a state that lacks only the last put
+				must(kvv1.NewClusterClient(c.conn).Snapshot(c.ctx, new(kvv1.SnapshotRequest)))
+			}
+			revision := c.put("k", "v")
+			for _, do := range []func(context.Context, string) error{cluster.Kill, cluster.Start} {
+				must(0, do(c.ctx, "n1"))
+				must(0, do(c.ctx, "n2"))
+			}
+			c = connect(t, cluster.Node("n1"), nil)
+			header := must(c.Status(c.ctx, new(pb.StatusRequest))).GetHeader()
+			expect(t, "the revision must not go back after a restart", header.GetRevision(), revision)
 		}
-		c = connect(t, cluster.Node("n1"), nil)
-		expect(t, "the revision", must(c.Status(c.ctx, new(pb.StatusRequest))).GetHeader().GetRevision(), revision)
 	})
 }
 

@@ -103,6 +103,88 @@ func TestCallCanceledDuringItsFirstWriteLeavesTheQueue(t *testing.T) {
 	})
 }
 
+// unlock deletes the key of a holder or a waiter.
+func (c etcdClient) unlock(key string) {
+	req := &lockpb.UnlockRequest{Key: []byte(key)}
+	must(0, c.conn.Invoke(c.ctx, "/v3lockpb.Lock/Unlock", req, new(lockpb.WriteResponse)))
+}
+
+// enqueue is lock for the name l. It returns when the call has ended or waits for its turn.
+func (c *scripted) enqueue(lease int64) (ended <-chan error, cancel func()) {
+	ctx, cancel := context.WithCancel(c.ctx)
+	ended = c.lock(ctx, "l", lease)
+	time.Sleep(100 * time.Millisecond)
+	return ended, cancel
+}
+
+// Two calls with the same lease wait for a lock, and one is canceled. The member deletes the key of the canceled call,
+// but that write is delayed until the other call holds the lock.
+func TestLateCleanupReleasesNoLock(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct{ cancelSecond, compact bool }{
+		"the first call is canceled":  {},
+		"the second call is canceled": {cancelSecond: true},
+		"the history is compacted":    {compact: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withScripted(t, func(t *testing.T, c *scripted) {
+				must(0, <-c.lock(c.ctx, "l", 1))
+				first, cancelFirst := c.enqueue(2)
+				if tt.compact {
+					must(c.Compact(c.ctx, &pb.CompactionRequest{Revision: c.put("other", "v")}))
+				}
+				second, cancelSecond := c.enqueue(2)
+				remaining, cancel := second, cancelFirst
+				if tt.cancelSecond {
+					remaining, cancel = first, cancelSecond
+				}
+				c.nextWrite <- func(apply func()) error {
+					time.Sleep(time.Second)
+					apply()
+					return nil
+				}
+				cancel()
+				time.Sleep(100 * time.Millisecond)
+				expect(t, "the cleanup has begun", len(c.nextWrite) == 0, true)
+				c.unlock("l/1")
+				must(0, <-remaining)
+				time.Sleep(2 * time.Second)
+				if c.version("l/2") == 0 {
+					t.Error("a canceled call has deleted the holder's key, so another client can get the lock, too")
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyTheFirstKeyGetsTheLock(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		must(0, <-c.lock(c.ctx, "l", 3))
+		_, giveUp := c.enqueue(2)
+		last, _ := c.enqueue(1)
+		giveUp()
+		time.Sleep(time.Second)
+		if len(last) > 0 {
+			t.Fatalf("the lock is still held, but a call has stopped waiting when the one before it left: %v", <-last)
+		}
+
+		must(c.LeaseRevoke(c.ctx, &pb.LeaseRevokeRequest{ID: 1}))
+		c.unlock("l/3")
+		refusal := status.Convert(<-last).Message()
+		expect(t, "a waiter whose lease has ended must not get the lock", refusal, "mutex: session is expired")
+	})
+}
+
+func TestWaiterMissesNoUnlock(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		must(0, <-c.lock(c.ctx, "l", 1))
+		c.nextWatch <- func() { c.unlock("l/1") }
+		expect(t, "a waiter must notice an unlock between its read and its watch", <-c.lock(c.ctx, "l", 2), nil)
+	})
+}
+
 func TestLocksOverHTTP(t *testing.T) {
 	t.Parallel()
 	w := web{t: t, base: "http://" + newCluster(t, 1).Addresses()[0]}

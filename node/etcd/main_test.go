@@ -72,7 +72,12 @@ type etcdClient struct {
 }
 
 func connect(t testing.TB, n *node.Node, security *tls.Config) etcdClient {
-	c := must(grpc.NewClient("passthrough:///"+n.KVAddress(), (&dial.Dialer{TLS: security, TCP: testsched.TCP(t)}).Options()...))
+	return connectTo(t, n.KVAddress(), security)
+}
+
+func connectTo(t testing.TB, address string, security *tls.Config) etcdClient {
+	dialer := &dial.Dialer{TLS: security, TCP: testsched.TCP(t)}
+	c := must(grpc.NewClient("passthrough:///"+address, dialer.Options()...))
 	t.Cleanup(func() { c.Close() })
 	return etcdClient{pb.NewKVClient(c), pb.NewWatchClient(c), pb.NewLeaseClient(c), pb.NewClusterClient(c), pb.NewMaintenanceClient(c), c, testContext(t)}
 }
@@ -83,6 +88,13 @@ func single(t *testing.T) etcdClient { return connect(t, newCluster(t, 1).Node("
 // put returns the revision.
 func (c etcdClient) put(key, value string) int64 {
 	return must(c.Put(c.ctx, &pb.PutRequest{Key: []byte(key), Value: []byte(value)})).GetHeader().GetRevision()
+}
+
+// grant creates leases that outlast the test.
+func (c etcdClient) grant(leases ...int64) {
+	for _, id := range leases {
+		must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{ID: id, TTL: 3600}))
+	}
 }
 
 type watchStream struct{ pb.Watch_WatchClient }

@@ -130,3 +130,15 @@ func TestLateAnswerHasTheTimeThatIsLeft(t *testing.T) {
 		expect(t, "the TTL of the answer that has waited", must(renewals.Recv()).GetTTL(), int64(7))
 	})
 }
+
+// The member raises a short TTL to etcd's minimum, and the client goes by the answer.
+func TestLeaseHasTheTTLOfItsAnswer(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		for ttl := range int64(4) {
+			granted := must(c.LeaseGrant(c.ctx, &pb.LeaseGrantRequest{TTL: ttl}))
+			stored, _ := c.machine.Lease(uint64(granted.GetID()))
+			expect(t, "a lease must last for the seconds that were promised", stored.TTL.Seconds(), granted.GetTTL())
+		}
+	})
+}

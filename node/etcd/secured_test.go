@@ -19,6 +19,8 @@ import (
 	"kv/client"
 	"kv/node"
 	"kv/node/etcd/internal/lockpb"
+	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // The clients verify the server in the standard way, by its address.
@@ -90,4 +92,31 @@ func TestSecuredCluster(t *testing.T) {
 	must(admin.Put(ctx, "app/a", nil))
 	expect(t, "the watch of a removed user", status.Code(errOf(s.Recv())), codes.Unauthenticated)
 	expect(t, "the lock that the user waits for", status.Code(<-waiting), codes.Unauthenticated)
+}
+
+// A member looks for the streams of revoked users only five times a second. Here the next write comes before that.
+func TestWatchSendsNothingAfterARevocation(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, n := testContext(t), newSecured(t)
+		for user, revoke := range map[string]func(string) error{
+			"removed":    func(user string) error { return n.admin.RemoveUser(ctx, user) },
+			"restricted": func(user string) error { return n.admin.SetGrants(ctx, user, grantsOf("other/")) },
+		} {
+			c := connect(t, n.Node, n.addUser(user, grantsOf("app/")))
+			ofEtcd := c.watch().create(&pb.WatchCreateRequest{Key: []byte("app/k")})
+			expect(t, "the watch is refused", ofEtcd.next().GetCanceled(), false)
+			ofKV := must(kvv1.NewKVClient(c.conn).Watch(ctx, &kvv1.WatchRequest{Key: []byte("app/k")}))
+			must(ofKV.Recv())
+
+			must(0, revoke(user))
+			must(n.admin.Put(ctx, "app/k", []byte("secret")))
+			for api, err := range map[string]error{"etcd": errOf(ofEtcd.Recv()), "kv": errOf(ofKV.Recv())} {
+				if err == nil {
+					t.Errorf("%s's API has sent the %s user an event from after the revocation", api, user)
+				}
+			}
+			expect(t, "the watches must end by themselves", ctx.Err(), nil)
+		}
+	})
 }

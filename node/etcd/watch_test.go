@@ -100,6 +100,38 @@ func TestProgressIsExact(t *testing.T) {
 	})
 }
 
+// A client resumes after the last revision that it was told of, so it would never get an event below that.
+func TestProgressNeverOvertakesAnEvent(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		s := c.watch().create(&pb.WatchCreateRequest{Key: []byte("k"), ProgressNotify: true})
+		s.next()
+		c.watchesLag.Store(true)
+		written := c.put("k", "v")
+		s.requestProgress()
+		time.Sleep(3 * time.Second) // for the periodic notifications
+		c.hub.Publish()
+		for r := s.next(); len(r.GetEvents()) == 0; r = s.next() {
+			if revision := r.GetHeader().GetRevision(); revision >= written || revision == 0 {
+				t.Fatalf("progress to revision %d was reported before the event of revision %d", revision, written)
+			}
+		}
+	})
+}
+
+// A put arrives while the member creates a watch.
+func TestWatchHasEachEventAfterTheRevisionOfItsCreation(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		c.nextHeader <- func() { c.put("k", "meanwhile") }
+		s := c.watch().create(&pb.WatchCreateRequest{Key: []byte("k")})
+		created := s.next().GetHeader().GetRevision()
+		c.put("k", "later")
+		first := s.next().GetEvents()[0].GetKv().GetModRevision()
+		expect(t, "the first event must follow the revision at which the watch was created", first, created+1)
+	})
+}
+
 func TestLargeRevision(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -79,10 +80,22 @@ func TestValidity(t *testing.T) {
 				}
 			}
 		})
+		part(t, "open connection", func(t *testing.T) {
+			expiring := reissue(m.ca(), alice, time.Now().Add(2*time.Second-time.Hour))
+			conn := m.as(t, expiring)
+			conn.expect(put("app/k"), nil)
+			time.Sleep(time.Until(expiring.Leaf().NotAfter) + time.Second)
+			if err := conn.err(put("app/k")); !errors.Is(err, kverr.ErrUnauthenticated) {
+				t.Errorf("a connection must not outlast its certificate, but a put has the error %v", err)
+			}
+		})
 		part(t, "fixed lifetime", func(t *testing.T) {
 			token := c.do(&kvv1.CreateTokenRequest{User: "alice", ValidMs: hourMs}).(*kvv1.CreateTokenResponse).GetToken()
 			fixed := must(client.Login(testContext(t), []string{m.KVAddress()}, token, client.WithTimeout(timeout),
 				client.WithDialOptions(testsched.DialOption(t))))
+			if left := time.Until(fixed.Leaf().NotAfter); left > time.Hour {
+				t.Errorf("a certificate must end when its token says, but one for an hour lasts %v", left)
+			}
 			m.as(t, fixed).expect(new(kvv1.RenewRequest), kverr.ErrPermissionDenied)
 			m.as(t, alice).expect(new(kvv1.RenewRequest), nil)
 		})

@@ -88,6 +88,23 @@ func TestTokens(t *testing.T) {
 			})
 			conn.expect(login(forUser), nil)
 		})
+		part(t, "a caller must have the key that it registers", func(t *testing.T) {
+			unsigned, otherKey := login(c.token("alice")), enroll(c.token(""), "n9", pki.NewKey())
+			unsigned.Csr[len(unsigned.Csr)-1] ^= 1
+			otherKey.Member.Incarnation = pki.Fingerprint(pki.NewKey().Public())
+			n2.as(t, nil).expect(unsigned, kverr.ErrInvalid)
+			n2.as(t, nil).expect(otherKey, kverr.ErrInvalid)
+		})
+		part(t, "a token ends with its user, and at the time that was asked for", func(t *testing.T) {
+			c.do(&kvv1.AddUserRequest{Name: "bob"})
+			ofEarlierBob := c.token("bob")
+			c.do(&kvv1.RemoveUserRequest{Name: "bob"})
+			c.do(&kvv1.AddUserRequest{Name: "bob"})
+			brief := c.do(&kvv1.CreateTokenRequest{User: "bob", TtlMs: 100}).(*kvv1.CreateTokenResponse).GetToken()
+			time.Sleep(101 * time.Millisecond)
+			n2.as(t, nil).expect(login(ofEarlierBob), kverr.ErrInvalidToken)
+			n2.as(t, nil).expect(login(brief), kverr.ErrInvalidToken)
+		})
 		part(t, "false server", func(t *testing.T) {
 			foreign, disguised := forge(foreignCA(), n2.credentials()), forge(foreignCA(), n2.credentials())
 			disguised.CAs = []*x509.Certificate{alice.CAs[0], disguised.CAs[0]}

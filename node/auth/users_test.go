@@ -189,6 +189,13 @@ func TestGrants(t *testing.T) {
 			denied(t, foreign...)
 			denied(t, &kvv1.PutRequest{Key: []byte("write/k"), IfModRevision: new(uint64)})
 		})
+		part(t, "each write and each part of a transaction needs its grant", func(t *testing.T) {
+			own, other := comparing([]byte("app/k"), nil), comparing([]byte("other"), nil)
+			denied(t,
+				&kvv1.RevertRequest{Key: []byte("read/k"), Revision: 1},
+				&kvv1.TxnRequest{Compare: slices.Concat(own.Compare, other.Compare, own.Compare)},
+				&kvv1.TxnRequest{Success: slices.Concat(ops(put("app/a")), ops(put("other")), ops(put("app/b")))})
+		})
 		part(t, "lease of another user", func(t *testing.T) {
 			send(t, alice, kverr.ErrPermissionDenied, append(onLease, &kvv1.RevokeLeaseRequest{Lease: lease})...)
 			send(t, bob, nil, onLease...)

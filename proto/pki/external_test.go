@@ -54,6 +54,28 @@ func verify(root issued, chain ...*x509.Certificate) string {
 	return fmt.Sprint("valid ", id)
 }
 
+// An external CA may give its users certificates that are valid for servers, too.
+func TestServerNeedsTheServerCertificateOfAMember(t *testing.T) {
+	t.Parallel()
+	root := issued{}.issue(t, "root", x509.Certificate{})
+	for _, c := range []struct {
+		uri   string
+		usage x509.ExtKeyUsage
+		valid bool
+	}{
+		{"kv:member/n1", x509.ExtKeyUsageServerAuth, true},
+		{"kv:member/n1", x509.ExtKeyUsageClientAuth, false},
+		{"kv:user/n1", x509.ExtKeyUsageServerAuth, false},
+	} {
+		template := withURI(c.uri)
+		template.ExtKeyUsage = []x509.ExtKeyUsage{c.usage}
+		got := verify(root, root.issue(t, "n1", template).Certificate)
+		if strings.HasPrefix(got, "valid") != c.valid {
+			t.Errorf("only a member's certificate for servers is trusted, but %s for %v gives %q", c.uri, c.usage, got)
+		}
+	}
+}
+
 func TestNameConstraints(t *testing.T) {
 	t.Parallel()
 	ours := []string{"example.com"}

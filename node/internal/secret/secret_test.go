@@ -48,6 +48,29 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
+// TLS proves only that the other side has the key of its first certificate. A node shows its own to whoever asks.
+func TestOnlyTheFirstCertificateProvesTheSecret(t *testing.T) {
+	var secrets []*secret.Secret
+	var chain []*x509.Certificate
+	for range 2 {
+		s, err := secret.Parse(secret.New(nil))
+		if err != nil {
+			t.Fatal(err)
+		}
+		certificate, err := x509.ParseCertificate(s.ClientTLS().Certificates[0].Certificate[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		secrets, chain = append(secrets, s), append(chain, certificate)
+	}
+	if !secrets[0].ProvedBy(chain) {
+		t.Error("the first certificate does not prove its secret")
+	}
+	if secrets[1].ProvedBy(chain) || secrets[1].ProvedBy(nil) {
+		t.Error("a caller without the key has proved the secret")
+	}
+}
+
 func TestDamagedFiles(t *testing.T) {
 	file := strings.TrimSpace(newFile(t))
 	damaged := []string{file + "0", file + "\n" + file, strings.Replace(file, "MII", "", 1), strings.Replace(file, "PRIVATE KEY", "", 2)}

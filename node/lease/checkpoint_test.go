@@ -22,6 +22,7 @@ type cluster struct {
 	members [3]*Lessor
 	leader  *Lessor
 	depose  func()
+	delay   func(*kvv1.Command) // is called before each write; may be nil
 
 	mu          sync.Mutex // guards the log
 	index, term uint64
@@ -40,6 +41,9 @@ func newCluster(t *testing.T) *cluster {
 }
 
 func (c *cluster) write(command *kvv1.Command) fsm.Result {
+	if c.delay != nil {
+		c.delay(command)
+	}
 	data, err := fsm.AppendCommand(nil, command)
 	if err != nil {
 		c.t.Error(err)
@@ -156,6 +160,36 @@ func TestLeaseNeverExpiresEarly(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A renewal arrives while an older checkpoint is on its way into the log. The next leader must not go by that one.
+func TestRenewalOutlastsACheckpointThatIsUnderWay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const ttl = time.Minute
+		c := newCluster(t)
+		underWay := make(chan struct{}, 1)
+		c.delay = func(command *kvv1.Command) {
+			taken := command.GetCheckpointLeases().GetCheckpoints()
+			if len(taken) > 0 && taken[0].GetRemainingMs() > 0 {
+				underWay <- struct{}{}
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		id := c.grant(ttl)
+		<-underWay
+		c.delay = nil
+		renewed := time.Now()
+		if err := c.renew(id); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		c.elect(0)
+		time.Sleep(time.Until(renewed.Add(ttl - time.Millisecond)))
+		if !c.exists(id) {
+			t.Error("a lease has ended less than its TTL after a confirmed renewal")
+		}
+	})
 }
 
 func TestOwnerHasTimeAfterAnOutage(t *testing.T) {

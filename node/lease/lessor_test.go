@@ -282,6 +282,39 @@ func TestReusedID(t *testing.T) {
 	}
 }
 
+// A lease ends while it is listed, and another user gets its ID. The caller was only checked against the first owner.
+func TestListShowsNoKeysOfTheNextLeaseWithAnID(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	l := newLessor(m)
+	l.setDeadlines(l.newTerm())
+	grantID(m, 7, 1000)
+	l.cfg.Now = func() time.Time { // ListLeases reads the clock between the lease and its keys
+		m.Revoke(7)
+		grantID(m, 7, 1000)
+		m.Do(&kvv1.Command{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: []byte("secret"), Lease: 7}}})
+		return time.Now()
+	}
+	resp, err := l.ListLeases(t.Context(), &kvv1.ListLeasesRequest{Lease: 7})
+	if !errors.Is(err, kverr.ErrLeaseNotFound) {
+		t.Errorf("a lease that has ended must not show the keys of its successor: %v, %v", resp, err)
+	}
+}
+
+func TestNoLeaseIsListedWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	l := newLessor(m)
+	l.setDeadlines(l.newTerm())
+	l.cfg.Confirm = func(context.Context) error { return kverr.ErrNoQuorum }
+	for _, id := range []uint64{0, m.Grant(time.Hour), 1000} {
+		resp, err := l.ListLeases(t.Context(), &kvv1.ListLeasesRequest{Lease: id})
+		if !errors.Is(err, kverr.ErrNoQuorum) {
+			t.Errorf("a leader that may be deposed has answered for lease %d: %v, %v", id, resp, err)
+		}
+	}
+}
+
 func TestKeysInPages(t *testing.T) {
 	t.Parallel()
 	m := fsmtest.New(t)

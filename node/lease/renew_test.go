@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"kv/node/fsm"
 	"kv/node/fsm/fsmtest"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -88,6 +91,42 @@ func TestRenewSeveralWithoutMajority(t *testing.T) {
 	for i, err := range errs { // a deposed leader may not know the second lease
 		if !errors.Is(err, kverr.ErrNoQuorum) {
 			t.Errorf("renewal %d: %v", i, err)
+		}
+	}
+}
+
+// Each of these happens after the leader has moved the deadline, while it waits for a majority.
+func TestRenewalIsNotConfirmedIfItNoLongerCounts(t *testing.T) {
+	t.Parallel()
+	for event, happen := range map[string]func(*Lessor, *fsmtest.Machine){
+		"the lease was revoked": func(_ *Lessor, m *fsmtest.Machine) { m.Revoke(7) },
+		"its ID was granted again": func(_ *Lessor, m *fsmtest.Machine) {
+			m.Revoke(7)
+			grantID(m, 7, 1000)
+		},
+		"the lease has expired": func(l *Lessor, _ *fsmtest.Machine) {
+			l.deadlines.expire(time.Now().Add(time.Hour), 1)
+		},
+		"a new term has begun": func(_ *Lessor, m *fsmtest.Machine) {
+			put := &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: []byte("k")}}
+			data, err := fsm.AppendCommand(nil, &kvv1.Command{Op: put})
+			if err != nil {
+				t.Fatal(err)
+			}
+			index, term := m.Applied()
+			m.Apply(&raft.Log{Index: index + 1, Term: term + 1, Data: data})
+		},
+	} {
+		m := fsmtest.New(t)
+		grantID(m, 7, 1000)
+		l := newLessor(m)
+		l.setDeadlines(l.newTerm())
+		l.cfg.Confirm = func(context.Context) error {
+			happen(l, m)
+			return nil
+		}
+		if _, errs := l.Renew(t.Context(), []uint64{7}); errs[0] == nil {
+			t.Errorf("a renewal is confirmed although %s", event)
 		}
 	}
 }

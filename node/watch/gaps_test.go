@@ -90,3 +90,57 @@ func TestNoProgressPastAJump(t *testing.T) {
 		t.Errorf("the group has progress %d, %v", p, err)
 	}
 }
+
+// One watch begins and another ends after a change was published, but before the hub has offered it.
+func TestWatchMissesNothingWhenOthersComeAndGo(t *testing.T) {
+	t.Parallel()
+	for kind, of := range map[string]func(key string) filter{
+		"key":   func(key string) filter { return filter{key: key} },
+		"range": func(key string) filter { return filter{within: fsm.Range{From: key, To: key + "z"}} },
+	} {
+		s := newStore(t)
+		watchers := make(map[string]*watcher)
+		add := func(key string) {
+			w, _, err := s.hub.add(of(key), 0, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			watchers[key] = w
+		}
+		check := func(event string, happen func()) {
+			s.put(1, "b")
+			s.hub.Publish()
+			happen()
+			s.hub.offerPublished()
+			if changes, _, _ := s.hub.takeBuffered(watchers["b"]); len(changes) != 1 {
+				t.Errorf("the watch of a %s must get each change once, but got %d when %s", kind, len(changes), event)
+			}
+		}
+		add("a")
+		add("b")
+		check("another began", func() { add("c") })
+		check("another ended", func() { s.hub.remove(watchers["a"]) })
+	}
+}
+
+func TestNoProgressBeforeAChangeIsSentOrWithoutALeader(t *testing.T) {
+	t.Parallel()
+	s := newStore(t)
+	g := s.hub.NewGroup()
+	w, _, err := g.Add(new(kvv1.WatchRequest), func(*kvv1.WatchResponse) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.put(1, "k")
+	s.hub.Publish()
+	s.hub.offerPublished()
+	if p := w.Progress(); p >= s.Revision() {
+		t.Errorf("a watch reports progress to revision %d before it has sent that change", p)
+	}
+	for hasLeader, want := range map[bool]uint64{true: s.Revision(), false: 0} {
+		s.hub.cfg.Fresh = func() bool { return hasLeader }
+		if p, err := g.Flush(nil); p != want || w.Progress() != want {
+			t.Errorf("leader %t: progress must be %d, but is %d and %d: %v", hasLeader, want, p, w.Progress(), err)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -13,6 +14,7 @@ import (
 
 	"kv/node"
 	"kv/node/testsched"
+	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -130,6 +132,50 @@ func TestForwardRenewals(t *testing.T) {
 			})
 		})
 	}
+}
+
+// brokenAtAnswer is a stream that breaks in place of its first answer.
+type brokenAtAnswer struct{ grpc.ClientStream }
+
+func (s brokenAtAnswer) RecvMsg(m any) error {
+	if err := s.ClientStream.RecvMsg(m); err != nil {
+		return err
+	}
+	return kverr.ToStatus(kverr.ErrLostConnection)
+}
+
+// Two puts without request IDs overlap, so the follower sends one on a stream. The leader's answer to that one is lost.
+func TestFollowerDoesNotRepeatAForwardedWrite(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		loseAnswers := func(
+			ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
+			open grpc.Streamer, opts ...grpc.CallOption,
+		) (grpc.ClientStream, error) {
+			stream, err := open(ctx, desc, cc, method, opts...)
+			if err == nil && method == kvv1.KV_Stream_FullMethodName {
+				stream = brokenAtAnswer{stream}
+			}
+			return stream, err
+		}
+		ctx, key := testContext(t), []byte("k")
+		c := newCluster(ctx, t, func(cfg *node.Config) {
+			cfg.DialOptions = append(cfg.DialOptions, grpc.WithChainStreamInterceptor(loseAnswers))
+		})
+		follower := c.Node(otherThan(c, c.Leader()))
+		inject(t, c, fault.Fault{Kind: fault.Delay, Delay: 10 * time.Millisecond})
+		errs := make(chan error)
+		for range 2 {
+			go func() { errs <- follower.ForwardPut(ctx, &kvv1.PutRequest{Key: key}) }()
+		}
+		if err := cmp.Or(<-errs, <-errs); err == nil || kverr.From(err).Outcome != kverr.Unknown {
+			t.Errorf("a put whose answer is lost must have an unknown outcome, but the error is %v", err)
+		}
+		got, err := api(t, follower).Get(ctx, &kvv1.GetRequest{Key: key})
+		if version := got.GetKv().GetVersion(); version != 2 {
+			t.Errorf("each of two puts must be executed once, but the key has version %d: %v", version, err)
+		}
+	})
 }
 
 func termOf(n *node.Node) uint64 {

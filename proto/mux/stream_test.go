@@ -107,3 +107,34 @@ func TestAnsweredCallIsNotCanceled(t *testing.T) {
 		t.Errorf("a call that was sent ended with %v, one that was not with %v", broken.err, late.err)
 	}
 }
+
+func TestFailedSendLeavesEarlierCallsSent(t *testing.T) {
+	t.Parallel()
+	s := newStream()
+	earlier := enqueue(t, s, 1)
+	s.next(time.Now())
+	later := enqueue(t, s, 1)
+	failed, _ := s.next(time.Now())
+	s.unsend(failed)
+	if !earlier.sent {
+		t.Error("a call that the member may have executed counts as not sent, so it could be executed twice")
+	}
+	if later.sent {
+		t.Error("a call of the message that has failed counts as sent")
+	}
+}
+
+// A member checks the cluster ID once for a whole message.
+func TestEachCallIsSentWithTheIDOfItsCluster(t *testing.T) {
+	t.Parallel()
+	s := newStream()
+	for _, cluster := range []string{"", "a", "b", "a"} {
+		c := NewCall()
+		c.waiter, c.Cluster = newWaiter(), cluster
+		c.Put().Key = []byte("k")
+		s.add(c, time.Minute)
+		if got := c.batch.cluster; got != cluster {
+			t.Errorf("a write for the cluster %q is in a message for %q, so another could execute it", cluster, got)
+		}
+	}
+}

@@ -3,11 +3,15 @@ package client_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"kv/client"
 	"kv/node/testsched"
@@ -148,6 +152,8 @@ func TestOutcomeAfterLostAttempt(t *testing.T) {
 		kverr.ErrFutureRevision:                      client.NotDone,
 		kverr.ErrQuota:                               client.NotDone,
 		kverr.ErrValueTooLarge:                       client.Unknown,
+		kverr.ErrPermissionDenied:                    client.Unknown,
+		kverr.ErrInvalid:                             client.Unknown,
 		kverr.ErrSequence:                            client.Unknown,
 		kverr.ErrSessionUnknown:                      client.Unknown,
 		kverr.ErrOverloaded.WithRetryAfter(1e9 * 60): client.Unknown,
@@ -322,5 +328,59 @@ func TestConcurrentWritesExecuteOnce(t *testing.T) {
 		if st.executed != workers*each || st.keys["k"].Version != workers*each {
 			t.Errorf("%d writes were executed %d times", workers*each, st.executed)
 		}
+	})
+}
+
+// Each attempt seems to be sent, and gets no answer.
+func TestWriteIsRepeatedOnlyWithItsRequestID(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		var ids []*kvv1.RequestID // of the attempts; nil for an attempt without one
+		lose := func(
+			ctx context.Context, method string, req, resp any, cc *grpc.ClientConn,
+			invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+		) error {
+			switch req := req.(type) {
+			case *kvv1.StatusRequest, *kvv1.MembersRequest:
+				return invoke(ctx, method, req, resp, cc, opts...)
+			case interface{ GetRequestId() *kvv1.RequestID }:
+				ids = append(ids, proto.CloneOf(req.GetRequestId()))
+			default:
+				ids = append(ids, nil)
+			}
+			kverr.SentMarkOf(ctx).Note(true)
+			return kverr.ErrLostConnection
+		}
+		ctx, losing := t.Context(), client.WithDialOptions(grpc.WithUnaryInterceptor(lose))
+		c := newClient(t, []string{newMember(t, "n1").address}, client.WithUnaryCalls(), losing)
+		check := func(write string, err error) {
+			t.Helper()
+			if outcome := client.OutcomeOf(err); outcome != client.Unknown {
+				t.Errorf("%s may have been executed, but its outcome is %v: %v", write, outcome, err)
+			}
+			looksNew := func(id *kvv1.RequestID) bool { return id.GetSequence() == 0 || !proto.Equal(id, ids[0]) }
+			if len(ids) > 1 && slices.ContainsFunc(ids, looksNew) {
+				t.Errorf("%s could be executed twice: its attempts have the request IDs %v", write, ids)
+			}
+			ids = nil
+		}
+		check("Put", errorOf(c.Put(ctx, "k", nil)))
+		check("Delete", errorOf(c.Delete(ctx, "k")))
+		check("DeleteRange", errorOf(c.DeleteRange(ctx, client.Prefix("k"))))
+		for _, op := range []client.Op{client.OpPut("k", nil), client.OpDelete("k")} {
+			inElse := client.Txn{Else: []client.Op{client.OpGet("other"), op}}
+			check("Txn", errorOf(c.Txn(ctx, client.Txn{Then: []client.Op{op}})))
+			check("Txn with Else", errorOf(c.Txn(ctx, inElse)))
+			check("a nested Txn", errorOf(c.Txn(ctx, client.Txn{Then: []client.Op{client.OpTxn(inElse)}})))
+		}
+		check("Revert", errorOf(c.Revert(ctx, "k", 1)))
+		check("Compact", errorOf(c.Compact(ctx, 1)))
+		check("Grant", errorOf(c.Grant(ctx, time.Hour)))
+		check("Revoke", errorOf(c.Revoke(ctx, 1)))
+		check("AddUser", c.AddUser(ctx, "alice", client.Grants{}))
+		check("SetGrants", c.SetGrants(ctx, "alice", client.Grants{}))
+		check("RemoveUser", c.RemoveUser(ctx, "alice"))
+		check("RemoveMember", errorOf(c.RemoveMember(ctx, "n2")))
+		check("TransferLeadership", errorOf(c.TransferLeadership(ctx, "n2")))
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // answeringAt scripts a member whose writes end at a time. Until then it is applying an entry, or idle.
@@ -147,6 +148,28 @@ func leavesASilentLeader(t *testing.T, call func(context.Context, *client.Client
 		err := call(t.Context(), newClient(t, net.addresses, withDialer(net.dial)))
 		if took := time.Since(began); err != nil || took < time.Second || took > 1200*time.Millisecond {
 			t.Errorf("after %v: %v", took, err)
+		}
+	})
+}
+
+// The member is still applying a deletion when the timeout is over. It refuses the attempt that follows.
+func TestOutcomeOfALargeDeletionStaysUnknown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net, began := newSlowNet(t, make([]time.Duration, 1)), time.Now()
+		net.members[0].script(func(m *member) {
+			answeringAt(began.Add(time.Minute), true)(m)
+			applying := m.hook
+			m.hook = func(ctx context.Context, req any, handle func() (any, error)) (any, error) {
+				if _, deletes := req.(*kvv1.DeleteRequest); deletes && time.Since(began) > time.Second {
+					return nil, kverr.ErrPermissionDenied
+				}
+				return applying(ctx, req, handle)
+			}
+		})
+		c := newClient(t, net.addresses, withDialer(net.dial), client.WithUnaryCalls())
+		_, err := c.DeleteRange(t.Context(), client.Prefix("k"))
+		if !errors.Is(err, client.ErrPermissionDenied) || client.OutcomeOf(err) != client.Unknown {
+			t.Errorf("the first attempt may be executed, but the outcome is %v: %v", client.OutcomeOf(err), err)
 		}
 	})
 }

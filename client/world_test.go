@@ -33,22 +33,29 @@ type world struct {
 func onBothAPIs(t *testing.T, nodes int, tune func(*node.Config), test func(t *testing.T, w *world)) {
 	for _, api := range []string{"kv", "etcd"} {
 		t.Run(api, func(t *testing.T) {
-			testsched.Virtual(t, func(t *testing.T) {
-				cluster := mustGet(playground.Open(t.Context(), playground.Config{
-					Nodes: nodes, Dir: t.TempDir(), FreePorts: true,
-					Tune: func(cfg *node.Config) {
-						cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
-						if tune != nil {
-							tune(cfg)
-						}
-					},
-				}))
-				t.Cleanup(func() { cluster.Close() })
-				other := newClient(t, cluster.Addresses(), client.WithTimeout(time.Minute))
-				test(t, &world{cluster, t, api == "etcd", other})
-			})
+			testsched.Virtual(t, func(t *testing.T) { test(t, newWorld(t, nodes, tune, api == "etcd")) })
 		})
 	}
+}
+
+// onEtcdAPI runs a test with one node, whose clients take it for etcd.
+func onEtcdAPI(t *testing.T, test func(t *testing.T, w *world)) {
+	testsched.Virtual(t, func(t *testing.T) { test(t, newWorld(t, 1, nil, true)) })
+}
+
+func newWorld(t *testing.T, nodes int, tune func(*node.Config), etcd bool) *world {
+	cluster := mustGet(playground.Open(t.Context(), playground.Config{
+		Nodes: nodes, Dir: t.TempDir(), FreePorts: true,
+		Tune: func(cfg *node.Config) {
+			cfg.Network, cfg.SegmentBytes = testsched.TCP(t).Network, testsched.SegmentBytes
+			if tune != nil {
+				tune(cfg)
+			}
+		},
+	}))
+	t.Cleanup(func() { cluster.Close() })
+	other := newClient(t, cluster.Addresses(), client.WithTimeout(time.Minute))
+	return &world{cluster, t, etcd, other}
 }
 
 // mustGet is for the steps that prepare a test.
@@ -72,6 +79,21 @@ func (w *world) dial(opts ...client.Option) *client.Client {
 		w.t.Fatal("the client uses the wrong API")
 	}
 	return c
+}
+
+// dialWithAnswers is dial for a client that calls answered after each unary request that has succeeded, before it sees
+// the answer. An error takes the place of the answer. On etcd's API, answered gets the translated requests, too.
+func (w *world) dialWithAnswers(answered func(req any) error) *client.Client {
+	intercept := func(
+		ctx context.Context, method string, req, resp any, cc *grpc.ClientConn,
+		invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+	) error {
+		if err := invoke(ctx, method, req, resp, cc, opts...); err != nil {
+			return err
+		}
+		return answered(req)
+	}
+	return w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(intercept)))
 }
 
 // likeEtcd returns the options with which a client takes a kv node for etcd.

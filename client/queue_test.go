@@ -1,0 +1,133 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"kv/client"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// waitForLock calls Lock in the background, and returns when that call waits for its turn.
+func waitForLock(ctx context.Context, m *client.Mutex) <-chan error {
+	result := make(chan error, 1)
+	go func() { result <- m.Lock(ctx) }()
+	time.Sleep(time.Second)
+	return result
+}
+
+func TestLockHasOneHolder(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, c := within(t, time.Minute), w.dial()
+		s := w.session(c)
+		holder, second, third := client.NewMutex(s, "q"), client.NewMutex(s, "q"), client.NewMutex(s, "q")
+		mustDo(holder.Lock(ctx))
+
+		heir := mustGet(c.NewSession(ctx, 0, client.WithExistingLease(mustGet(c.Grant(ctx, time.Hour)).ID)))
+		defer heir.Close(ctx)
+		if err := client.NewMutex(heir, "q").TryLock(ctx); !errors.Is(err, client.ErrLocked) {
+			t.Fatalf("a session that takes over one lease must not take the lock of another: %v", err)
+		}
+
+		// Another program deletes the key of the third call. Then the second call gives up, which wakes the third.
+		impatient, giveUp := context.WithCancel(ctx)
+		waitForLock(impatient, second)
+		locked := waitForLock(ctx, third)
+		mustGet(w.other.Delete(ctx, w.keys("q/")[2]))
+		giveUp()
+		time.Sleep(time.Second)
+		if len(locked) > 0 {
+			t.Fatalf("the lock is still held, but a waiter whose key was deleted has stopped waiting: %v", <-locked)
+		}
+
+		mustDo(holder.Unlock(ctx))
+		mustDo(<-locked)
+		if w.isHeld(holder) || w.isHeld(second) || !w.isHeld(third) {
+			t.Error("the condition Held must be true for the holder, and for nobody else")
+		}
+	})
+}
+
+// The key of a lock of etcd's clients is empty, and is named by its lease in hexadecimal.
+func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		lease := mustGet(w.other.GrantID(t.Context(), 0xab, time.Hour)).ID
+		mustGet(w.other.Put(t.Context(), "q/ab", nil, client.WithLease(lease)))
+		if err := client.NewMutex(w.session(w.dial()), "q").TryLock(t.Context()); !errors.Is(err, client.ErrLocked) {
+			t.Errorf("a client of etcd holds the lock, but TryLock returns %v", err)
+		}
+	})
+}
+
+func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, s := t.Context(), w.session(w.dial())
+		election := client.NewElection(s, "e")
+		mustDo(election.Campaign(ctx, nil))
+		mustDo(election.Proclaim(ctx, []byte("v")))
+		if leader, err := election.Leader(ctx); leader.Lease != s.Lease() {
+			t.Errorf("a leader must keep its place and its lease, but others see %+v, %v", leader, err)
+		}
+	})
+}
+
+// The holder unlocks when the waiter has read the queue, but has not begun to watch it.
+func TestWaiterMissesNoUnlock(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, holder := within(t, time.Minute), client.NewMutex(w.session(w.other), "q")
+		mustDo(holder.Lock(ctx))
+		c := w.dialWithAnswers(func(req any) error {
+			if _, reads := req.(*kvv1.TxnRequest); reads && holder.Token() != 0 {
+				return holder.Unlock(ctx)
+			}
+			return nil
+		})
+		if err := client.NewMutex(w.session(c), "q").Lock(ctx); err != nil {
+			t.Errorf("a waiter has missed an unlock between its read and its watch: %v", err)
+		}
+	})
+}
+
+func TestObserverMissesNoChangeWhileItIsBusy(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, election := within(t, 10*time.Second), client.NewElection(w.session(w.dial()), "e")
+		mustDo(election.Campaign(ctx, []byte("leader")))
+		for leader, err := range election.Observe(ctx) {
+			if err != nil {
+				t.Fatalf("an observer still shows a leader that has resigned: %v", err)
+			}
+			if leader.Key == "" {
+				break
+			}
+			mustDo(election.Resign(ctx))
+		}
+	})
+}
+
+// The answer to the first renewal takes longer than the lease lasts.
+func TestSessionBeginsWithALiveLease(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		const ttl = 2 * time.Second
+		ctx, delayed := t.Context(), false
+		c := w.dialWithAnswers(func(req any) error {
+			if _, renews := req.(*kvv1.KeepAliveLeaseRequest); renews && !delayed {
+				delayed = true
+				time.Sleep(ttl + time.Second)
+			}
+			return nil
+		})
+		s := mustGet(c.NewSession(ctx, ttl))
+		defer s.Close(ctx)
+		if _, err := w.other.LeaseInfo(ctx, s.Lease()); err != nil {
+			t.Errorf("a session has begun with a lease that had expired: %v", err)
+		}
+	})
+}

@@ -7,6 +7,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // The deployment files and their page of the manual use only commands, flags and variables that kv has.
@@ -50,19 +53,70 @@ func TestDeploymentFiles(t *testing.T) {
 	}
 }
 
-// Podman has no default registry and no log driver "local", and without a grace period it may kill a member at once.
-func TestContainerFilesSuitPodman(t *testing.T) {
+// Podman has no default registry.
+func TestBaseImagesNameTheirRegistry(t *testing.T) {
 	t.Parallel()
-	for file, patterns := range map[string][]string{
-		"Dockerfile":   {`FROM docker\.io/library/golang:`},
-		"compose.yaml": {`driver: json-file, options: \{max-size: `, `stop_grace_period: `},
-	} {
-		text, err := os.ReadFile("../../examples/operate/" + file)
-		must(t, err)
-		for _, pattern := range patterns {
-			if !regexp.MustCompile(pattern).Match(text) {
-				t.Errorf("%s does not match %s", file, pattern)
-			}
+	text, err := os.ReadFile("../../examples/operate/Dockerfile")
+	must(t, err)
+	stages := regexp.MustCompile(`(?mi)^FROM (?:--\S+ )*(\S+)(?: AS (\S+))?`).FindAllStringSubmatch(string(text), -1)
+	if len(stages) == 0 {
+		t.Fatal("the Dockerfile has no FROM")
+	}
+	local := map[string]bool{"scratch": true}
+	for _, stage := range stages {
+		image, name := stage[1], stage[2]
+		host, _, hasPath := strings.Cut(image, "/")
+		hasRegistry := hasPath && strings.Contains(host, ".")
+		if !hasRegistry && !local[image] {
+			t.Errorf("the image %s names no registry, so podman cannot pull it", image)
+		}
+		local[name] = true
+	}
+}
+
+// composeService is a service of compose.yaml, with the settings that it inherits.
+type composeService struct {
+	Command         string
+	StopGracePeriod time.Duration `yaml:"stop_grace_period"`
+	Logging         struct {
+		Driver  string
+		Options map[string]string
+	}
+}
+
+func composeServices(t *testing.T) map[string]composeService {
+	text, err := os.ReadFile("../../examples/operate/compose.yaml")
+	must(t, err)
+	var file struct{ Services map[string]composeService }
+	must(t, yaml.Unmarshal(text, &file))
+	if len(file.Services) == 0 {
+		t.Fatal("compose.yaml has no services")
+	}
+	return file.Services
+}
+
+// Without a grace period, podman may kill a member at once.
+func TestComposeGivesEachMemberTimeToStop(t *testing.T) {
+	t.Parallel()
+	const closing = 3 * time.Second // how long Node.Stop may take after -stop-timeout
+	for name, service := range composeServices(t) {
+		var set flag.FlagSet
+		var flags nodeFlags
+		flags.define(&set)
+		words := strings.Fields(os.Expand(service.Command, func(string) string { return "" }))
+		must(t, set.Parse(words[1:]))
+		if needed := flags.stopTimeout + closing; service.StopGracePeriod <= needed {
+			t.Errorf("%s is killed after %v, but may need %v to stop", name, service.StopGracePeriod, needed)
+		}
+	}
+}
+
+// Docker's driver "local" would bound the log by itself, but podman does not have it.
+func TestComposeBoundsTheLogOfEachMember(t *testing.T) {
+	t.Parallel()
+	for name, service := range composeServices(t) {
+		if log := service.Logging; log.Driver != "json-file" || log.Options["max-size"] == "" {
+			t.Errorf("%s logs with %+v, but needs the driver json-file with a max-size", name, log)
 		}
 	}
 }

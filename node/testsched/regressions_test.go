@@ -25,6 +25,33 @@ func TestRegressionsOfSafetyAlwaysRun(t *testing.T) {
 	}
 }
 
+func TestEachPromiseHasItsFileAndItsTest(t *testing.T) {
+	project := os.DirFS("../..")
+	page, err := fs.ReadFile(project, "docs/architecture.md")
+	table := regexp.MustCompile(`\| promise \| kept by \| guarded by \|.*\n.*\n((?:\|.*\n)+)`).FindSubmatch(page)
+	if table == nil {
+		t.Fatalf("docs/architecture.md has no table of promises: %v", err)
+	}
+	runs := plainTests(t, project, "client", "cmd/kv", "node", "proto")
+	for row := range strings.Lines(string(table[1])) {
+		files := regexp.MustCompile(`[\w/]+\.go\b`).FindAllString(row, -1)
+		tests := regexp.MustCompile(`\bTest\w+`).FindAllString(row, -1)
+		if len(files) == 0 || len(tests) == 0 {
+			t.Errorf("a promise in docs/architecture.md needs a file and a test: %s", row)
+		}
+		for _, file := range files {
+			if _, err := fs.Stat(project, file); err != nil {
+				t.Errorf("docs/architecture.md names a file that does not exist: %v", err)
+			}
+		}
+		for _, name := range tests {
+			if !runs[name] {
+				t.Errorf("docs/architecture.md names %s, but that test is missing, or calls Slow or Long", name)
+			}
+		}
+	}
+}
+
 // plainTests returns the names of the tests below some folders that begin with neither Slow nor Long.
 func plainTests(t *testing.T, project fs.FS, folders ...string) map[string]bool {
 	t.Helper()

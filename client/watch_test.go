@@ -433,6 +433,9 @@ func TestQuietWatchLeavesItsMember(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		cutOff, m := newMember(t, "n1"), newMember(t, "n2")
+		cutOff.script(func(*member) { // if n1 refused the question for the members, the next watch could go to n2
+			cutOff.members = func() (*kvv1.MembersResponse, error) { return table(cutOff, m), nil }
+		})
 		var pulse atomic.Uint64
 		scriptWatches(cutOff, func(r *kvv1.WatchRequest) ([]*kvv1.WatchResponse, error) {
 			pulse.Store(r.GetProgressMs())

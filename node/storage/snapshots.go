@@ -97,6 +97,11 @@ func openSnapshots(d disk, logger *slog.Logger) (*SnapshotStore, error) {
 		}
 	}
 	if len(all) > 0 {
+		// A process that was killed right after a rename leaves a name that only the page cache has. That snapshot may
+		// replace the log now.
+		if err := d.syncNames(); err != nil {
+			return nil, err
+		}
 		s.newest = all[0]
 	}
 	return s, nil

@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -181,5 +182,115 @@ func TestDamageOfOpenLog(t *testing.T) {
 	}
 	if again := l.StoreLog(entry(4, 1, 1)); !errors.Is(again, ErrCorrupt) || len(reported) != 1 {
 		t.Fatalf("after it: %v, OnFatal called %d times", again, len(reported))
+	}
+}
+
+// A sector of zeros is the sign of a write that a power cut has torn, but only in the last frame. Before another frame,
+// it is damage to entries that were synced.
+func TestZeroedSectorInsideTheLogIsNotItsEnd(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := mustOpen(t, dir, small)
+	store(t, l, entry(1, 1, 10))
+	store(t, l, batch(2, 1, 2, 1200)...)
+	must(t, l.DeleteRange(3, 3)) // the last frame of the first segment
+	store(t, l, entry(3, 2, 10))
+	store(t, l, entry(4, 2, 1200))
+	store(t, l, entry(5, 2, 10))
+	must(t, l.Close())
+	whole := files(t, dir)
+	for _, s := range l.segments {
+		end := s.end.Load()
+		if s == l.active() {
+			end -= sector // the last frame
+		}
+		for at := int64(0); at < end; at += sector {
+			damaged := maps.Clone(whole)
+			damaged[s.name] = bytes.Clone(whole[s.name])
+			clear(damaged[s.name][at : at+sector])
+			expectRefusal(t, fmt.Sprintf("zeros at offset %d of %s", at, s.name), damaged)
+		}
+	}
+}
+
+// expectRefusal checks that a log with these files does not open, and is left as it is.
+func expectRefusal(t *testing.T, damage string, image map[string][]byte) {
+	t.Helper()
+	dir := t.TempDir()
+	put(t, dir, image)
+	l, err := openLogAt(dir, small)
+	switch {
+	case err == nil:
+		t.Errorf("%s: synced entries are lost without notice; the log opens with %s", damage, span(contents(t, l)))
+		must(t, l.Close())
+	case !errors.Is(err, ErrCorrupt):
+		t.Errorf("%s: %v", damage, err)
+	case !maps.EqualFunc(files(t, dir), image, bytes.Equal):
+		t.Errorf("%s: a refused log was changed", damage)
+	}
+}
+
+func TestOnlyTheLastSegmentMayBeTorn(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := mustOpen(t, dir, small)
+	store(t, l, entry(1, 1, 3000))
+	store(t, l, entry(2, 1, 3000))
+	must(t, l.Close())
+	image := files(t, dir)
+	clear(image[segmentName(1)][2*sector : 3*sector])
+	expectRefusal(t, "zeros in the only entry of the first segment", image)
+}
+
+// All checksums are right in these logs.
+func TestLogWithAMissingFrameIsRefused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := mustOpen(t, dir, small)
+	for _, e := range batch(1, 1, 4, 10) { // entry n is in sector n
+		store(t, l, e)
+	}
+	must(t, l.DeleteRange(1, 1))
+	must(t, l.Close())
+
+	image := files(t, dir)
+	data := image[segmentName(1)]
+	copy(data[3*sector:4*sector], data[2*sector:])
+	expectRefusal(t, "entry 2 in place of entry 3", image)
+	clear(data[2*sector:])
+	expectRefusal(t, "the segment ends before the first entry", image)
+}
+
+func TestSegmentUnderAnotherNameIsRefused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := mustOpen(t, dir, roomy)
+	store(t, l, entry(1, 1, 10))
+	old := files(t, dir)[segmentName(1)]
+	must(t, l.DeleteRange(1, 1))
+	store(t, l, entry(1, 2, 10))
+	must(t, l.Close())
+	image := files(t, dir)
+	image[segmentName(2)] = old
+	expectRefusal(t, "an old segment in place of the last one", image)
+}
+
+// The rest of a torn frame must not stay behind a shorter frame, where the next start would take it for damage.
+func TestTornFrameIsClearedAtTheStart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := mustOpen(t, dir, small)
+	store(t, l, entry(1, 1, 1200))
+	must(t, l.Close())
+	image := files(t, dir)
+	clear(image[segmentName(1)][sector : 2*sector])
+	put(t, dir, image)
+
+	l = mustOpen(t, dir, small)
+	want := batch(1, 2, 1, 10)
+	store(t, l, want...)
+	must(t, l.Close())
+	if found := contents(t, mustOpen(t, dir, small)); !equal(found, want) {
+		t.Errorf("the log has %s, but %s was synced", span(found), span(want))
 	}
 }

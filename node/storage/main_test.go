@@ -37,7 +37,7 @@ func TestRealSyncs(t *testing.T) {
 	if err := errors.Join(err, datasync(file), syncDir(dir), file.Close(), dir.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if datasync(file) == nil {
+	if datasync(file) == nil || d.sync(file) == nil {
 		t.Error("a closed file was synced")
 	}
 }

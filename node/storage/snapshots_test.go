@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -217,5 +218,47 @@ func TestFailedSnapshot(t *testing.T) {
 	}
 	if _, ok := s.Newest(); ok || len(names(t, dir)) > 0 {
 		t.Errorf("left %q", names(t, dir))
+	}
+}
+
+// A member may finish a snapshot of its own after it has installed a newer one, which has replaced its log.
+func TestLateSnapshotDoesNotHideANewerOne(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := mustOpenSnapshots(t, dir)
+	for _, index := range []uint64{10, 8, 9} {
+		writeSnapshot(t, s, index, 1, random(10))
+	}
+	for _, s := range []*SnapshotStore{s, mustOpenSnapshots(t, dir)} {
+		if newest, _ := s.Newest(); newest.Index != 10 {
+			t.Errorf("the newest snapshot has gone back from entry 10 to entry %d", newest.Index)
+		}
+	}
+}
+
+// The log is cut as soon as a snapshot has been closed without an error.
+func TestSnapshotFailsIfAnyOfItsStepsFails(t *testing.T) {
+	t.Parallel()
+	for failing := 1; ; failing++ {
+		countdown, failed := 0, DiskOp{}
+		s := mustOpenSnapshots(t, t.TempDir())
+		s.disk.hook = check(func(op DiskOp) error {
+			countdown--
+			if countdown != 0 {
+				return nil
+			}
+			failed = op
+			return syscall.EIO
+		})
+		sink := createSnapshot(t, s, 7, 3)
+		countdown = failing
+		err := sink.Close()
+		if countdown > 0 { // each step has had its turn
+			must(t, err)
+			return
+		}
+		if _, published := s.Newest(); published || !errors.Is(err, syscall.EIO) {
+			t.Errorf("the %s of %s has failed, but the snapshot counts: %v", failed.Kind, failed.Path, err)
+		}
 	}
 }

@@ -58,3 +58,59 @@ func TestDamagedSnapshotMeta(t *testing.T) {
 		})
 	}
 }
+
+func newStores(t *testing.T, d *Dir, o Options) *Stores {
+	t.Helper()
+	must(t, d.CreateStores(o))
+	s, err := d.OpenStores(o)
+	must(t, err)
+	t.Cleanup(func() { s.Close() })
+	return s
+}
+
+// A member that started with an empty store in place of a lost one would forget its vote, or confirmed entries.
+func TestMemberDoesNotStartWithoutOneOfItsStores(t *testing.T) {
+	t.Parallel()
+	for _, lost := range []string{voteFile, logDir, snapshotsDir} {
+		d := openDir(t, t.TempDir())
+		s := newStores(t, d, small)
+		must(t, ballot{1, 1, "n1"}.store(s.Vote))
+		must(t, storeSnapshot(t, s, 5))
+		store(t, s.Log, entry(6, 1, 10))
+		must(t, s.Close())
+		must(t, d.RemoveFile(lost))
+		s, err := d.OpenStores(small)
+		if !errors.Is(err, ErrCorrupt) {
+			t.Errorf("a member that has lost its %s is not refused: %v", lost, err)
+		}
+		if err == nil {
+			s.Close()
+		}
+	}
+}
+
+// The snapshot ends with entry 5 of term 1, and the log has three entries.
+func TestLogIsKeptOnlyIfItContinuesTheSnapshot(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		first, term uint64
+		kept        int
+		err         error
+	}{
+		"the log ends before the snapshot":    {first: 2, term: 1},
+		"the log ends with the snapshot":      {first: 3, term: 1, kept: 3},
+		"the log goes beyond the snapshot":    {first: 4, term: 1, kept: 3},
+		"the log has another entry 5":         {first: 4, term: 2},
+		"the log begins with another entry 5": {first: 5, term: 2},
+		"the log begins after the snapshot":   {first: 6, term: 2, kept: 3},
+		"entry 6 is missing":                  {first: 7, term: 1, kept: 3, err: ErrCorrupt},
+	} {
+		s := newStores(t, openDir(t, t.TempDir()), small)
+		store(t, s.Log, batch(c.first, c.term, 3, 10)...)
+		must(t, storeSnapshot(t, s, 5))
+		err := s.Reconcile()
+		if kept := len(contents(t, s.Log)); kept != c.kept || !errors.Is(err, c.err) {
+			t.Errorf("%s: %d entries are kept, with the error %v; want %d and %v", name, kept, err, c.kept, c.err)
+		}
+	}
+}

@@ -116,3 +116,30 @@ func TestCommitIndexIsAwaited(t *testing.T) {
 		t.Error("a watch must count unless the follower refuses the message")
 	}
 }
+
+// A delayed append arrives after the follower has found that it needs a snapshot. If Raft applied the entries first,
+// the snapshot would take the state back.
+func TestNoAppendOvertakesASnapshot(t *testing.T) {
+	withPair(t, func(p *pair) {
+		installed := make(chan error, 1)
+		go func() {
+			_, err := p.follower.HandleSnapshot(p.Context(), &kvv1.SnapshotHeader{
+				SnapshotVersion: 1, Term: 2, LastLogIndex: 1, LastLogTerm: 2, Configuration: oneVoter,
+			}, strings.NewReader(""))
+			installed <- err
+		}()
+		lookAtLog := p.take()
+		p.store(2, 2, 0)
+		delayed := p.send(1, 2, 2)
+		p.expectNoRequest("an append has overtaken the snapshot")
+		lookAtLog.Respond(rejected, nil)
+		snapshot := p.take()
+		p.expectNoRequest("an append does not wait for the installation")
+		snapshot.Respond(&raft.InstallSnapshotResponse{Term: 2, Success: true}, nil)
+		if err := <-installed; err != nil {
+			p.Fatal(err)
+		}
+		p.take().Respond(accepted, nil)
+		delayed.expect(true, 2)
+	})
+}

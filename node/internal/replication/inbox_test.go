@@ -81,3 +81,23 @@ func FuzzInbox(f *testing.F) {
 		}
 	})
 }
+
+// Merged appends share one answer, and Raft checks only the term, the leader and the previous entry of the first.
+func TestOnlyAContinuationIsMerged(t *testing.T) {
+	t.Parallel()
+	for difference, change := range map[string]func(*kvv1.AppendEntriesRequest){
+		"term":           func(r *kvv1.AppendEntriesRequest) { r.Term++ },
+		"leader":         func(r *kvv1.AppendEntriesRequest) { r.Caller = caller },
+		"previous index": func(r *kvv1.AppendEntriesRequest) { r.PrevLogIndex++ },
+		"previous term":  func(r *kvv1.AppendEntriesRequest) { r.PrevLogTerm-- },
+	} {
+		first, next := appendOf(2, 1, 1, 0), appendOf(2, 2, 1, 0)
+		if !continues(first, next) {
+			t.Fatal("a continuation is not merged")
+		}
+		change(next)
+		if continues(first, next) {
+			t.Errorf("an append with another %s shares the answer of the one before it", difference)
+		}
+	}
+}

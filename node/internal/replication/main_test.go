@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -22,11 +23,12 @@ const followerAddress = "n2:1"
 type fakeMember struct {
 	leader  func() (uint64, raft.ServerID)
 	address func() raft.ServerAddress // of the follower; nil for followerAddress
+	durable *atomic.Uint64            // the last entry on the disk of a leader
 }
 
 func (m fakeMember) Leader() (uint64, raft.ServerID)       { return m.leader() }
 func (fakeMember) DiskError() error                        { return nil }
-func (fakeMember) Durable(upTo uint64) uint64              { return upTo }
+func (m fakeMember) Durable(upTo uint64) uint64            { return min(upTo, m.durable.Load()) }
 func (fakeMember) Applied() uint64                         { return 0 }
 func (fakeMember) Received(*raft.AppendEntriesRequest)     {}
 func (fakeMember) Candidate(id string, _, _ uint64) string { return id }
@@ -111,6 +113,7 @@ type pair struct {
 	leader, follower *Replicator
 	log              countedLog
 	term             atomic.Uint64
+	durable          atomic.Uint64          // the last entry on the leader's disk
 	address          atomic.Value           // of the follower, in the configuration
 	checked          atomic.Pointer[func()] // called when the leader looks at its term
 }
@@ -121,11 +124,13 @@ func withPair(t *testing.T, test func(*pair)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &pair{T: t, log: countedLog{InmemStore: raft.NewInmemStore()}}
 		p.term.Store(2)
+		p.durable.Store(math.MaxUint64)
 		p.address.Store(raft.ServerAddress(followerAddress))
 		p.follower = New(Config{ID: "n2", HeartbeatTimeout: time.Second, Member: fakeMember{
 			leader: func() (uint64, raft.ServerID) { return 0, "" },
 		}})
 		p.leader = New(Config{ID: "n1", Address: "n1:1", HeartbeatTimeout: time.Second, Log: &p.log, MaxAppendBytes: 1 << 20, Member: fakeMember{
+			durable: &p.durable,
 			address: func() raft.ServerAddress { return p.address.Load().(raft.ServerAddress) },
 			leader: func() (uint64, raft.ServerID) {
 				if checked := p.checked.Load(); checked != nil {
@@ -195,6 +200,17 @@ var (
 
 // take returns the next request that reaches the follower's Raft.
 func (p *pair) take() *raft.RPC { return new(<-p.follower.Consumer()) }
+
+// expectNoRequest fails with a message if a request reaches the follower's Raft before time passes.
+func (p *pair) expectNoRequest(message string) {
+	p.Helper()
+	synctest.Wait()
+	select {
+	case rpc := <-p.follower.Consumer():
+		p.Fatalf("%s: %+v", message, rpc.Command)
+	default:
+	}
+}
 
 func indexes(rpc *raft.RPC) (all []uint64) {
 	for _, e := range rpc.Command.(*raft.AppendEntriesRequest).Entries {

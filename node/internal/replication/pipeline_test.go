@@ -67,15 +67,20 @@ func TestPipelineFallsBack(t *testing.T) {
 	}
 }
 
-// A deposed leader's log has entries of its successor, which it must not send in its own name.
+// A deposed leader's log has entries of its successor, which it must not send in its own name. The entry here has
+// term 2, because the follower would refuse one of term 3, and that would end the pipeline, too.
 func TestPipelineEndsWithItsTerm(t *testing.T) {
 	withPair(t, func(p *pair) {
 		p.startFar()
-		p.term.Store(3)
-		p.store(2, 2, 10)
 		synctest.Wait()
+		p.term.Store(3)
+		if err := p.log.StoreLog(&raft.Log{Index: 2, Term: 2}); err != nil {
+			p.Fatal(err)
+		}
+		p.leader.Appended()
+		p.expectNoRequest("the pipeline of term 2 has sent an entry that it read in term 3")
 		if pl := p.pipeline(); !isClosed(pl.ended) || pl.confirmed != 1 {
-			p.Fatal("the entry was sent")
+			p.Fatal("the pipeline outlasts its term")
 		}
 	})
 }
@@ -131,6 +136,41 @@ func TestPipelineCatchesUp(t *testing.T) {
 		<-p.pipeline().ended
 		if reads := p.log.reads.Load(); reads != last-1 {
 			p.Errorf("%d reads for %d entries", reads, last-1)
+		}
+	})
+}
+
+// The pipeline of a silent follower begins after an entry that the follower may lack.
+func TestPipelineConfirmsNoEntryBeforeItsStart(t *testing.T) {
+	withPair(t, func(p *pair) {
+		p.store(2, 3, 10)
+		link, err := p.leader.connect(p.seen(), followerAddress, 0)
+		if err != nil {
+			p.Fatal(err)
+		}
+		p.leader.openPipeline(p.seen(), link, 2, 2)
+		p.take().Respond(rejected, nil)
+		synctest.Wait()
+		result := p.send(2, 2, 0)
+		synctest.Wait()
+		if len(result.done) > 0 {
+			p.Fatal("Raft has an answer for entry 2, which the follower was never sent")
+		}
+		p.take().Respond(rejected, nil)
+		result.expect(false, 2)
+	})
+}
+
+func TestWithheldEntriesAreNotSent(t *testing.T) {
+	withPair(t, func(p *pair) {
+		p.startFar()
+		defer p.leader.Withhold(2)()
+		p.store(2, 2, 10)
+		p.expectNoRequest("the pipeline has sent an entry during a handover")
+		result := p.send(2, 2, 1)
+		p.expectNoRequest("Raft has sent an entry during a handover")
+		if <-result.done == nil {
+			p.Error("an append that was not sent has succeeded")
 		}
 	})
 }

@@ -93,6 +93,7 @@ func batchOf(commands ...byte) (*Batch, chan []uint64) {
 		}
 		if err != nil {
 			close(done)
+			return
 		}
 		select {
 		case done <- revisions:
@@ -122,7 +123,7 @@ func TestWaitingBatchesShareEntry(t *testing.T) {
 		}
 		start(t, b)
 		if got := <-e.proposed; !slices.Equal(got, []byte{1, 2, 4}) {
-			t.Errorf("the entry is %v", got)
+			t.Errorf("the entry must have exactly the commands that were not canceled, but it is %v", got)
 		}
 		close(e.release)
 		for i, want := range [][]uint64{{1}, {2, 0, 4}, {0}} {
@@ -254,4 +255,20 @@ func TestTraceOfWrite(t *testing.T) {
 // Propose proposes a batch of one command and returns its result.
 func (b *batcher) Propose(ctx context.Context, command []byte) (fsm.Result, error) {
 	return await(ctx, command, b.ProposeBatch)
+}
+
+// A caller repeats a write that is reported as not done. After these errors, the entry may still be committed.
+func TestWriteThatMayBeCommittedHasAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newLeader(t)
+		for _, failure := range []error{raft.ErrLeadershipLost, raft.ErrRaftShutdown, errors.New("the disk is full")} {
+			propose := func([]byte) raft.ApplyFuture { return future{err: failure} }
+			b := newBatcher(propose, m.translate, none, new(steps))
+			start(t, b)
+			if _, err := b.Propose(t.Context(), []byte{1}); err == nil || kverr.From(err).Outcome != kverr.Unknown {
+				t.Errorf("after %q the outcome must be unknown, but the result is: %v", failure, err)
+			}
+		}
+	})
 }

@@ -31,7 +31,7 @@ func preloadCopy(t *testing.T, path string) *Preload {
 // newMemberWithSnapshot returns a member that has not started, and the ID of its snapshot, which ends at entry 5.
 func newMemberWithSnapshot(t *testing.T, path string) (*testMember, string) {
 	t.Helper()
-	m := newMemberIn(t, "n1", path, storage.Options{})
+	m := newMemberIn(t, "n1", path, storage.Options{}, nil)
 	source := fsm.New(fsm.Options{})
 	source.ApplyBatch([]*raft.Log{{Index: 5, Term: 1, Type: raft.LogCommand, Data: putCommand(t, "k")}})
 	state := source.TakeSnapshot()

@@ -20,7 +20,7 @@ func TestOnlyAQuickCandidateYieldsToARefusingVoter(t *testing.T) {
 		// The disk's clock advances by syncTime at each reading, so a sync seems to take at least that long.
 		var now, syncTime atomic.Int64
 		clock := func() time.Duration { return time.Duration(now.Add(syncTime.Load())) }
-		m := newMemberIn(t, "n1", t.TempDir(), storage.Options{Clock: clock})
+		m := newMemberIn(t, "n1", t.TempDir(), storage.Options{Clock: clock}, nil)
 		m.start(t)
 		r, s := m.library.raft(), m.library.slowVotes
 

@@ -3,6 +3,8 @@ package consensus
 import (
 	"errors"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 // newFollower returns a member that has applied ten entries of term 1, and its leader.
@@ -150,4 +152,22 @@ func TestInvalidPreviousTerm(t *testing.T) {
 		t.Errorf("the member failed: %v", err)
 	default:
 	}
+}
+
+// A request that ends before the log begins says nothing about the entries of the log.
+func TestOldRequestCommitsNothingAfterTheSnapshot(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m, leader := newFollower(t)
+		m.snapshot(t, 1)
+		if !leader.append(t, 1, 10, 1, 12, 10) {
+			t.Fatal("the entries after the snapshot are rejected")
+		}
+		for _, last := range []uint64{3, 5, 9} {
+			leader.append(t, 1, 3, 1, last, 12)
+			if committed := m.Status().CommitIndex; committed != 10 {
+				t.Fatalf("a request that ends with entry %d has committed entry %d", last, committed)
+			}
+		}
+	})
 }

@@ -53,6 +53,21 @@ func TestCopiedMemberIsRefused(t *testing.T) {
 	})
 }
 
+// A copy of a data directory remembers the address that the original advertises. n1 knows the original already.
+func TestCopyThatAdvertisesTheSameAddressIsRefused(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		servers := make(map[raft.ServerID]raft.ServerAddress)
+		peer, original := mustOpen(t, "n1", configuration(servers)), mustOpen(t, "n2", configuration(servers))
+		servers["n1"], servers["n2"] = peer.LocalAddr(), original.LocalAddr()
+		mustConfirm(t, original, "n1")
+		copied := mustOpen(t, "n2", func(c *setup) { c.Advertise = string(original.LocalAddr()) })
+		if _, err := copied.Confirm(t.Context(), "n1", peer.LocalAddr(), 1); !errors.Is(err, kverr.ErrDuplicate) {
+			t.Errorf("two processes act as n2: the call of the second one returns %v", err)
+		}
+	})
+}
+
 // A member that was restarted, on the same port or another one, is admitted, and found at its new address by those that it
 // has called.
 func TestMovedMemberIsAdmitted(t *testing.T) {

@@ -49,6 +49,25 @@ func TestFromBackup(t *testing.T) {
 	}
 }
 
+func TestRestoredLeaseKeepsItsOwnerAndItsTime(t *testing.T) {
+	t.Parallel()
+	m := New(Options{})
+	results(t, m, join(must(addUser("alice", 3)), must(by(3, grantCommand(9000)))))
+	whole := new(kvv1.BackupPart)
+	_, parts := m.Backup("")
+	for part := range parts {
+		proto.Merge(whole, part)
+	}
+	again, err := fromPart(whole)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, _ := m.Lease(1)
+	if got, _ := again.Lease(1); got != want || got.Owner != 3 {
+		t.Errorf("the lease %+v is restored as %+v", want, got)
+	}
+}
+
 // FuzzFromBackup: a member can load the snapshot of each state that is accepted.
 func FuzzFromBackup(f *testing.F) {
 	seed, _ := proto.Marshal(backupOf(f, possibleBackup))

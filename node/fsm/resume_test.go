@@ -69,6 +69,36 @@ func TestNoWatchResumesFromBeforeAdvance(t *testing.T) {
 	}
 }
 
+// A watch resumes at or before a change that is compacted. It gets that change or is refused, but never skips it.
+func TestResumedWatchSkipsNoCompactedChange(t *testing.T) {
+	t.Parallel()
+	m := atVersion(t, kvv1.Version4)
+	results(t, m, join(put("gone", "2"), del("gone"), put("kept", "4"), put("other", "5"), put("other", "6")))
+	do(t, m, automaticCompaction(6))
+	exact := m.View()
+	defer exact.Release()
+	blurred := restored(t, persisted(t, m)).View() // as after many deletions
+	defer blurred.Release()
+	blurred.tombstones = tombstones{{key: "g", prefix: true, put: 2, deleted: 3}}
+	for _, c := range []struct {
+		key      string
+		revision uint64
+		isPut    bool
+	}{{"gone", 2, true}, {"gone", 3, false}, {"kept", 4, true}} {
+		for _, v := range []*View{exact, blurred} {
+			for _, r := range []Range{prefixed(c.key), {c.key, c.key + "\x00"}} {
+				for start := uint64(1); start <= c.revision+1; start++ {
+					item, ok := v.Missed(r, start, c.isPut, !c.isPut)
+					if quiet := ok && item == nil; quiet != (start > c.revision) {
+						t.Errorf("%q changed at revision %d; a watch of %q from %d is said to miss nothing: %t",
+							c.key, c.revision, r, start, quiet)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestInvalidTombstones(t *testing.T) {
 	t.Parallel()
 	file := func(format, version uint32, covered uint64, ts ...tombstone) []byte {

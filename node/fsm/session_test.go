@@ -227,3 +227,51 @@ func TestRequestsOfTwoKindsWithOneHash(t *testing.T) {
 		}
 	}
 }
+
+// numberedPut is a write of a session whose client has received the results of all its earlier writes.
+func numberedPut(session, sequence uint64) []byte {
+	id := &kvv1.RequestID{Session: session, Sequence: sequence, Acknowledged: sequence}
+	return must(identified(putCommand("k", fmt.Sprint(session, sequence)), id))
+}
+
+func TestDelayedAttemptIsNotAppliedAgain(t *testing.T) {
+	t.Parallel()
+	for situation, c := range map[string]struct {
+		meanwhile []byte
+		want      error
+	}{
+		"its result is kept":         {put("k", "other"), nil},
+		"its result is acknowledged": {numberedPut(1, 2), ErrSequence},
+		"its session is forgotten":   {numberedPut(2, 1), ErrSessionUnknown},
+	} {
+		m := New(Options{})
+		m.state.sessions.limits.sessions = 1
+		do(t, m, numberedPut(1, 1))
+		revision := do(t, m, c.meanwhile).Revision
+		for member, m := range map[string]*Machine{"running": m, "restarted": restored(t, persisted(t, m))} {
+			if r := do(t, m, numberedPut(1, 1)); r.Err != c.want || m.Revision() != revision {
+				t.Errorf("a write is repeated when %s: a %s member returns %s", situation, member, showResult(r))
+			}
+		}
+	}
+}
+
+// A snapshot is written while later entries are applied. If it had the result of a later write, a member that starts
+// from it would take that write for a repetition.
+func TestSnapshotHasNoResultOfALaterWrite(t *testing.T) {
+	t.Parallel()
+	m := New(Options{})
+	do(t, m, numberedPut(1, 1))
+	snapshot := m.TakeSnapshot()
+	defer snapshot.Release()
+	do(t, m, numberedPut(1, 2))
+	var file sink
+	if err := snapshot.Persist(&file); err != nil {
+		t.Fatal(err)
+	}
+	restarted := restored(t, file.Bytes())
+	do(t, restarted, numberedPut(1, 2))
+	if restarted.Hash() != m.Hash() {
+		t.Error("a member that starts from the snapshot loses the write after it")
+	}
+}

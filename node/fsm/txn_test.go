@@ -49,3 +49,17 @@ func TestKeptResultsDoNotRetainValues(t *testing.T) {
 		t.Errorf("the key %q of the result is the store's own", got)
 	}
 }
+
+// The leader proposes the expiry of a lease. Before that is applied, the lease is revoked and its ID is granted again.
+func TestLateExpiryEndsNoNewerLease(t *testing.T) {
+	t.Parallel()
+	m, grant := New(Options{}), grantCommand(1000)
+	grant.GetGrantLease().Lease = 7
+	results(t, m, join(must(grant), must(revokeCommand(7)), must(grant)))
+	for _, expired := range []uint64{1, 2} {
+		do(t, m, must(&kvv1.Command{Op: revokeCommand(7).GetOp(), ExpiredGrant: expired}))
+		if _, alive := m.Lease(7); alive != (expired == 1) {
+			t.Errorf("after the expiry of grant %d, the lease of grant 2 is alive: %t", expired, alive)
+		}
+	}
+}

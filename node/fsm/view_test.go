@@ -217,3 +217,21 @@ func TestCompactedValuesAreFreed(t *testing.T) {
 		t.Errorf("%d changes of %d bytes are kept", s.HistoryChanges, s.HistoryBytes)
 	}
 }
+
+func TestListOfAnEarlierRevisionHasTheKeysThatWereDeletedSince(t *testing.T) {
+	t.Parallel()
+	m := New(Options{})
+	results(t, m, join(put("a", "1"), put("b", "1"), del("a"), del("b")))
+	v := m.View()
+	defer v.Release()
+	for revision, want := range map[uint64]string{2: "a", 3: "ab", 4: "b", 5: ""} {
+		found := ""
+		v.at(revision).Scan(Range{}, false, func(it *Item) bool {
+			found += it.Key
+			return true
+		})
+		if found != want {
+			t.Errorf("revision %d had the keys %q, but its list has %q", revision, want, found)
+		}
+	}
+}

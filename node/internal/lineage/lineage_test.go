@@ -202,3 +202,28 @@ func TestJudge(t *testing.T) {
 		}
 	}
 }
+
+// Our log has the entries 1 to 10 of term 3. After a snapshot, another member may know the term of only one entry.
+func TestOneEntryCanProveAFork(t *testing.T) {
+	ours := side("n1|n1|").Lineage
+	ours.Terms = []*kvv1.TermRange{{Term: 3, FirstIndex: 1, LastIndex: 10, BeganAt: 100}}
+	for _, c := range []struct {
+		index, term uint64
+		beganAt     int64
+		forked      bool
+	}{
+		{10, 3, 0, false}, {10, 4, 0, true}, {10, 3, 200, true},
+		{11, 3, 0, false}, {11, 4, 0, false}, {11, 2, 0, true}, {11, 3, 200, true},
+	} {
+		theirs := []*kvv1.TermRange{{Term: c.term, FirstIndex: c.index, LastIndex: c.index, BeganAt: c.beganAt}}
+		if fork := FindFork(ours.Terms, theirs); (fork != nil) != c.forked {
+			t.Errorf("%+v: the proof of a fork is %+v", c, fork)
+		}
+		if c.beganAt == 0 && Lacks(ours, Entry{Index: c.index, Term: c.term}, "n1") != c.forked {
+			t.Errorf("%+v: our log is said to lack the entry: %t", c, !c.forked)
+		}
+	}
+	if !Lacks(ours, Entry{Index: 10, Term: 3}, "n2") {
+		t.Error("an entry at which n2 was a member passes for ours, although our log never had n2")
+	}
+}

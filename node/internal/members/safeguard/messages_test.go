@@ -73,3 +73,13 @@ func TestForkOutlastsSuccessors(t *testing.T) {
 		t.Errorf("the next start gets %v", err)
 	}
 }
+
+func TestMarkWithoutACauseStillStopsTheMember(t *testing.T) {
+	dir := openDir(t, t.TempDir())
+	if err := dir.WriteFile(divergedFile, nil); err != nil {
+		t.Fatal(err)
+	}
+	if err := ReadMark(dir, "n1").Stopped(); !errors.Is(err, consensus.ErrDiverged) {
+		t.Errorf("a member whose log may have forked starts with %v", err)
+	}
+}

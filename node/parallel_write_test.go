@@ -135,7 +135,8 @@ func TestApplyWaitsForLeaderDisk(t *testing.T) {
 	})
 }
 
-// checkNotCommitted checks for a while that no member counts entries after last as committed.
+// checkNotCommitted checks that no member counts entries after last as committed. It watches for 600 ms, because an
+// idle leader repeats its commit index after 250 to 500 ms.
 func checkNotCommitted(t *testing.T, c *playground.Cluster, done chan error, last uint64) {
 	t.Helper()
 	for range 30 {
@@ -148,7 +149,7 @@ func checkNotCommitted(t *testing.T, c *playground.Cluster, done chan error, las
 		select {
 		case err := <-done:
 			t.Fatalf("the put has returned: %v", err)
-		case <-time.After(5 * time.Millisecond):
+		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

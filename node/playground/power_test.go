@@ -15,6 +15,7 @@ import (
 	"kv/node"
 	"kv/node/storage"
 	"kv/node/testsched"
+	"kv/proto/fault"
 )
 
 // killAll cuts the power of all nodes at the same time, and starts them again.
@@ -73,6 +74,32 @@ func TestPowerCutOfAllNodes(t *testing.T) {
 			}
 		}
 		waitAgree(t, c)
+	})
+}
+
+// The followers have slow disks. All nodes lose power right after a write is confirmed, and the leader stays down.
+func TestConfirmedWriteIsOnTheDisksOfAMajority(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, leader, followers, _, _ := quiet(t, 3)
+		for _, name := range followers {
+			must(t, c.Break(fault.Fault{Kind: fault.SlowDisk, Node: name, Delay: 500 * time.Millisecond}))
+		}
+		put(t, dial(t, c, leader), "k", "confirmed")
+		isolate(t, c, leader)
+		for _, name := range append(followers, leader) {
+			must(t, c.Kill(testContext(t), name))
+		}
+		heal(t, c)
+		for _, name := range followers {
+			must(t, c.Start(testContext(t), name))
+		}
+		waitLeader(t, c, leader)
+		got, err := dial(t, c, followers...).Get(testContext(t), "k")
+		must(t, err)
+		if got.KV == nil || string(got.KV.Value) != "confirmed" {
+			t.Errorf("a confirmed write was on no follower's disk: the key is %+v", got.KV)
+		}
 	})
 }
 

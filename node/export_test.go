@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"kv/node/internal/members/membership"
 	kvv1 "kv/proto/kv/v1"
 )
 
@@ -16,3 +17,6 @@ func (n *Node) SendsProgress() bool { return n.member.Load().replica.Fresh() }
 func (n *Node) ForwardPut(ctx context.Context, req *kvv1.PutRequest) error {
 	return n.member.Load().forwarder.Call(ctx, kvv1.KV_Put_FullMethodName, req, new(kvv1.PutResponse))
 }
+
+// Newcomers returns the part of a member that asks the others who the members are.
+func (n *Node) Newcomers() *membership.Newcomers { return n.member.Load().newcomers }

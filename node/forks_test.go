@@ -530,6 +530,24 @@ func TestRemovedDirectoryIsRecovered(t *testing.T) {
 	})
 }
 
+// A member whose log has forked is recovered only to save its data. The other members have the confirmed writes.
+func TestRecoveryOfAForkedMemberGivesUpNobody(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n3")
+		s.must(os.WriteFile(s.markOf("n3"), []byte(consensus.ErrDiverged.Error()), 0o600))
+		s.must(s.recover("n3"))
+		s.start("n3")
+		s.expectRunning("n1", "n2", "n3")
+		for _, name := range []string{"n1", "n2"} {
+			if err := s.nodes[name].Ready(s.ctx); err != nil {
+				s.Errorf("the healthy member %s no longer serves: %v", name, err)
+			}
+		}
+	})
+}
+
 // A member that was removed while it was down does not know that. It cannot be recovered beside its cluster, and
 // recovering it while the cluster is down does not make a successor that the cluster believes.
 func TestRecoveredFormerMemberStopsNobody(t *testing.T) {

@@ -117,6 +117,26 @@ func TestGivenUpMembersStop(t *testing.T) {
 	}
 }
 
+// A watch that stayed at a given-up member would miss all events of the new cluster.
+func TestWatchEndsWhenItsMemberIsGivenUp(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.kill("n1", "n2", "n3")
+		s.must(s.recover("n1"))
+		s.start("n2", "n3")
+		awaitReady(s.ctx, s.T, s.nodes["n2"])
+		w, _ := newWatch(s.ctx, s.T, s.nodes["n2"], new(kvv1.WatchRequest))
+		s.start("n1")
+		s.expectGivenUp("n2")
+		select {
+		case <-w.ended:
+		default:
+			s.Error("n2 is given up, but its watch stays open")
+		}
+	})
+}
+
 // Somebody recovers a copy of n1 while the cluster is down, for practice. That stops no member, also not when the real
 // n1 is down later.
 func TestRecoveredCopyStopsNobody(t *testing.T) {

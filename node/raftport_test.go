@@ -201,3 +201,28 @@ func TestVoteForInvalidCandidate(t *testing.T) {
 		})
 	}
 }
+
+// A notice of removal may be meant for an earlier node with the same name, or come from an old copy of a former leader.
+func TestOutdatedNoticeOfRemovalStopsNobody(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2")
+		s.remove("n1", "n2")
+		s.kill("n2")
+		former := "n2@" + identityOf(s.T, s.dir("n2")).Incarnation
+		status, err := api(s.T, s.nodes["n1"]).Status(s.ctx, new(kvv1.StatusRequest))
+		s.must(err)
+		ctx, conn := dialRaftPort(s.ctx, s.T, s.nodes["n1"])
+		port := kvv1.NewRaftClient(conn)
+
+		_, err = port.Removed(ctx, &kvv1.RemovedRequest{Name: "n1", Incarnation: "earlier"})
+		fails(s.T, "the removal of an earlier n1", err, kverr.ErrWrongReceiver)
+
+		fromFormer, _ := metadata.FromOutgoingContext(ctx)
+		fromFormer.Set("kv-from", former)
+		notice := &kvv1.RemovedRequest{Name: "n1", Incarnation: status.GetSelf().GetIncarnation()}
+		_, err = port.Removed(metadata.NewOutgoingContext(ctx, fromFormer), notice)
+		fails(s.T, "a notice from a removed member", err, kverr.ErrUntrusted)
+		s.expectRunning("n1")
+	})
+}

@@ -250,3 +250,41 @@ func TestRestoreCanceledBetweenTransactions(t *testing.T) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
+
+// withLeader is a cluster that reports a leader, so that failed calls are repeated.
+type withLeader struct{ *memory }
+
+func (withLeader) Leader(context.Context) (client.Leader, error) {
+	return client.Leader{Name: "n1"}, nil
+}
+
+func (withLeader) Status(context.Context, string) (client.Status, error) { return client.Status{}, nil }
+
+func (m withLeader) AdvanceRevision(context.Context, uint64) (client.Header, error) {
+	return m.header(), nil
+}
+
+// The answer to the first attempt of a transaction is lost, and all later attempts are refused.
+func TestOutcomeStaysUnknownAfterARefusedRepetition(t *testing.T) {
+	t.Parallel()
+	for _, refusal := range []error{kverr.ErrNoLeader, kverr.ErrPermissionDenied, kverr.ErrTooManyOps} {
+		m := newMemory()
+		m.set("a", "v", 0)
+		m.set("b", "v", 0)
+		file := written(t, m, client.Range{})
+		m = newMemory()
+		m.before = func(n int) error {
+			switch n {
+			case 1, 2: // these only try the limits of the cluster
+				return nil
+			case 3:
+				return kverr.ErrTimeout
+			}
+			return refusal
+		}
+		r, err := restore(t, withLeader{m}, file)
+		if !errors.Is(err, refusal) || client.OutcomeOf(err) != client.Unknown || r.Unknown != 2 {
+			t.Errorf("two keys may have been written, but the restore reports %d as unknown: %v", r.Unknown, err)
+		}
+	}
+}

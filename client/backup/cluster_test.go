@@ -232,6 +232,10 @@ func TestBackupFromOneSurvivor(t *testing.T) {
 		if _, err := backup.Write(t.Context(), backup.Of(shortTimeoutClient(t, before)), &file, backup.Options{}); err == nil {
 			t.Error("a linearizable backup succeeds without a majority")
 		}
+		at := client.At(nodes.Node(survivor).KVAddress())
+		if _, _, err := shortTimeoutClient(t, before).BackupState(t.Context(), at); err == nil {
+			t.Error("a member without a majority gives a full backup its revision and users, which may be old")
+		}
 		file.Reset()
 		s, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Read: backup.Read{Stale: true, At: survivor}})
 		if err != nil || s.StaleAt != survivor {
@@ -241,6 +245,8 @@ func TestBackupFromOneSurvivor(t *testing.T) {
 		if err != nil || head.StaleAt != survivor || len(all) == 0 || uint64(len(all)) != s.Count {
 			t.Fatalf("%+v, %v", head, err)
 		}
+		// The new nodes take the ports of the lost ones, and would serve no keys if the survivor called them there.
+		check(t, nodes.Kill(t.Context(), survivor))
 		_, fresh := cluster(t)
 		if r := restored(t, backup.Of(fresh), file.Bytes()); r.Put != s.Count {
 			t.Errorf("%+v", r)

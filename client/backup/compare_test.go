@@ -110,6 +110,31 @@ func TestBackupOfBrokenListing(t *testing.T) {
 	}
 }
 
+// moving is a cluster in which another client moves the key z to a, right after the first scan has begun.
+type moving struct{ *memory }
+
+func (m moving) Scan(
+	ctx context.Context, keys client.Range, r backup.Read,
+) (client.Header, iter.Seq2[client.KeyValue, error], error) {
+	if m.scans == 1 {
+		m.set("a", "v", 0)
+		m.remove("z")
+	}
+	return m.memory.Scan(ctx, keys, r)
+}
+
+func TestInterruptedBackupIsOfOneRevision(t *testing.T) {
+	t.Parallel()
+	m := newMemory()
+	m.set("k", "v", 0)
+	m.set("z", "v", 0)
+	want := written(t, m, client.Range{})
+	m.scans, m.breakEvery = 0, 1
+	if got := written(t, moving{m}, client.Range{}); string(got) != string(want) {
+		t.Errorf("the backup mixes two revisions:\n%s\nwant:\n%s", got, want)
+	}
+}
+
 // A backup of an earlier revision also continues after a broken scan.
 func TestBackupOfPastRevision(t *testing.T) {
 	t.Parallel()

@@ -15,6 +15,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
+	"kv/node/storage"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -177,6 +178,40 @@ func TestStoredFullBackupIsRestored(t *testing.T) {
 		m := newMemory()
 		if restored(t, m, file); len(m.values()) != 2 || m.values()["color"] != "blue" {
 			t.Errorf("a restore gives %q", m.values())
+		}
+	})
+}
+
+// The disk of the founder fails when it has stored the term, but not yet the keys.
+func TestHalfRestoredNodeIsEmptyAtItsNextStart(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		old := startPeers(t, 1, "", untuned)
+		check(t, old.init(nil))
+		must(old.dial().Put(t.Context(), "k", []byte("v")))
+		file, dir := saved(t, old.dial(), true), t.TempDir()
+		old.kill()
+
+		failing := startPeers(t, 1, "", func(cfg *node.Config) {
+			cfg.DataDir = dir
+			cfg.DiskHook = cfg.DiskHook.Before(func(op storage.DiskOp) error {
+				if strings.HasSuffix(op.Path, "state.bin") {
+					return errors.New("the disk is full")
+				}
+				return nil
+			})
+		})
+		if failing.init(file) == nil {
+			t.Fatal("a restore has succeeded without storing the keys")
+		}
+		failing.kill()
+
+		again := startPeers(t, 1, "", func(cfg *node.Config) { cfg.DataDir = dir })
+		if err := again.init(file); err != nil {
+			t.Fatalf("the restore cannot be repeated: %v", err)
+		}
+		if got := valuesOf(t, again.dial(), ""); got["k"] != "v" {
+			t.Errorf("the restored cluster has the keys %v", got)
 		}
 	})
 }

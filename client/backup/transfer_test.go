@@ -78,6 +78,32 @@ func TestTransfer(t *testing.T) {
 	})
 }
 
+// This is the part of TestTransfer that is quick enough for every run, on one node.
+func TestMoveLosesNoWrite(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		p := startPeers(t, 1, "", untuned)
+		check(t, p.init(nil))
+		c := p.dial()
+		testOneWriteMeanwhile(t, c)
+		testInterruptions(t, c)
+	})
+}
+
+// A move deletes a source that is equal to its target.
+func TestNoKeyIsMovedOntoItself(t *testing.T) {
+	t.Parallel()
+	for _, move := range []backup.Transfer{
+		{From: "a", To: "a", Move: true},
+		{From: "a/", To: "a/b/", Prefix: true, Move: true},
+		{From: "a/b/", To: "a/", Prefix: true, Move: true},
+	} {
+		if _, err := backup.NewTransferPlan(t.Context(), newMemory(), move, nil); !errors.Is(err, client.ErrInvalid) {
+			t.Errorf("%+v could delete its own target, but is planned with the error %v", move, err)
+		}
+	}
+}
+
 func TestTransferOnEtcd(t *testing.T) {
 	t.Parallel()
 	c, err := client.Dial(etcdtest.Start(t, 1, nil).Addresses, client.WithEtcd("", ""), client.WithTimeout(time.Minute))

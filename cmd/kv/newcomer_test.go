@@ -113,13 +113,6 @@ func TestGreetingsUnderGoRun(t *testing.T) {
 	node.Wait(`^Open a shell:  ./go run ./cmd/kv repl localhost:\d+$`)
 	node.Wait(`./go run ./cmd/kv node -join localhost:\d+`)
 
-	// As before, kv asks nothing under `go run`.
-	address := " -addr " + node.Wait(`repl (localhost:\d+)`) + " " + patiently
-	line := "kv put a/1 1" + address + "; kv put a/2 2" + address + "; " + goRun + " delete a/ -prefix" + address
-	if got := screenOf(t, dir, line); !strings.Contains(got, "Deleted 2 keys") {
-		t.Errorf("got\n%s", got)
-	}
-
 	playground := typeIn(t, dir, goRun+" playground -free-ports -nodes 1")
 	playground.Wait(`terminal:\s./go run ./cmd/kv repl 127.0.0.1:\d+$`)
 	playground.Wait(`1/1>$`)
@@ -127,6 +120,53 @@ func TestGreetingsUnderGoRun(t *testing.T) {
 	playground.Wait("`./go run ./cmd/kv node` is a program")
 	playground.Press("exit\r")
 	playground.Wait(`\$\z`)
+}
+
+func TestOnlyAPersonIsAskedUnderGoRun(t *testing.T) {
+	t.Parallel()
+	dir, address := newClone(t), sharedCluster(t)
+	fill := func() { call(t, "", "repl", address, "-c", "put go-run/a 1; put go-run/b 2").expect(t, 0) }
+	line := goRun + " delete go-run/ -prefix -addr " + address + " " + patiently
+	fill()
+	x := typeIn(t, dir, line+"; echo ended $?")
+	if x.Wait(`\[y/N\]|Deleted`) == "Deleted" {
+		t.Fatal("kv has deleted the keys without a question")
+	}
+	x.Press("n\r")
+	x.Wait(`^ended 1`)
+
+	for _, script := range []string{
+		"sh " + write(t, "plain.sh", line+"\n"),
+		"sh " + write(t, "exec.sh", "exec "+line+"\n"),
+		"bash " + write(t, "exec.bash", "exec "+line+"\n"),
+		"bash " + write(t, "jobs.sh", "set -m\n"+line+"\ntrue\n"),
+		"(exec -a '' bash " + write(t, "nameless.sh", "set -m\n"+line+"\ntrue\n") + ")", // as if /proc hid the shell
+		line + " | cat",
+	} {
+		fill()
+		if got := screenOf(t, dir, script); !strings.Contains(got, "Deleted 2 keys") {
+			t.Errorf("`%s` shows\n%s", script, got)
+		}
+	}
+}
+
+func TestRewordingKeepsTheUsersText(t *testing.T) {
+	t.Parallel()
+	for message, want := range map[string]string{
+		"no key \"x`help`\"; see `help get`": "no key \"x`help`\"; see `./kv help get`",
+		"no key 'a `kv b`'; see `help`":      "no key 'a `kv b`'; see `./kv help`",
+		"no key x`help` or `helper`":         "no key x`help` or `helper`",
+		"n1's log: `kv log`; n2's: `kv log`": "n1's log: `./kv log`; n2's: `./kv log`",
+		"run `kv get '`help`'`":              "run `./kv get '`help`'`",
+		"run\n  kv put a \\`help \\`":        "run\n  ./kv put a \\`help \\`",
+	} {
+		if got := outsideShell("./kv")(message); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	if got := screenOf(t, newClone(t), "./kv repl -f '`help`'"); !strings.Contains(got, "`help`") {
+		t.Errorf("the error has changed the name of the file:\n%s", got)
+	}
 }
 
 func TestStartingWith(t *testing.T) {

@@ -49,7 +49,8 @@ func isYes(answer string) bool {
 // typed reports whether a person typed this command into a shell. In doubt it is false, so that no script waits for an
 // answer: a terminal alone proves nothing, since scripts run on terminals, too.
 func (s streams) typed() bool {
-	return s.isTerminalOf(os.Getpid()) && !isScripted(commandLineOf(os.Getppid()), startedDirectly())
+	_, isSure := s.typedProgram()
+	return isSure
 }
 
 // isTerminalOf reports whether all streams are a terminal, on which a process is the job in the foreground.

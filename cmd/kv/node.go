@@ -175,6 +175,9 @@ func (n *nodeFlags) prepare(ctx context.Context, f *flag.FlagSet) error {
 		both := command.Misuse("-bootstrap creates a new cluster and -join joins an existing one; give one of them")
 		return kverr.Advise(both, n.advisor.BothWays())
 	}
+	if n.typedAs() != "" && n.advises() {
+		return n.advisor.PlaygroundInTheWay()
+	}
 	return nil
 }
 

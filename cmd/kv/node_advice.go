@@ -91,6 +91,7 @@ func (n *nodeFlags) adviseRunning(member *node.Node) {
 	if !n.advises() {
 		return
 	}
+	n.warnOfPlayground(member)
 	switch cluster, _ := member.Cluster(); {
 	case cluster != "":
 		n.note(slog.LevelWarn, n.advisor.Member(len(member.Voters())))
@@ -99,6 +100,13 @@ func (n *nodeFlags) adviseRunning(member *node.Node) {
 			"-bootstrap is only for the first member of a new cluster. See "+servicesPage+".")
 	default:
 		n.note(slog.LevelInfo, n.advisor.Waiting())
+	}
+}
+
+// warnOfPlayground warns a person whose node has joined a playground, or is about to.
+func (n *nodeFlags) warnOfPlayground(member *node.Node) {
+	if n.forPerson {
+		n.note(slog.LevelWarn, n.advisor.NearPlayground(member.Cluster()))
 	}
 }
 

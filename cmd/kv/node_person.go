@@ -81,6 +81,7 @@ func (n *nodeFlags) greetOnceAdded(ctx context.Context, member *node.Node) {
 		}
 	}
 	n.greetMember(member)
+	n.warnOfPlayground(member)
 }
 
 // tellOfMissingLeader names the voters that a restarted member needs, unless the member soon has a leader.

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/cmd/kv/internal/slip"
 	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/node/playground"
@@ -113,6 +114,12 @@ func insteadOfArguments(args []string) string {
 
 // open runs the nodes, and the shell on them.
 func (p *playgroundFlags) open(ctx context.Context, args []string) error {
+	other := ""
+	hasPrompt := p.file == "" && p.lines == "" && repl.Terminal(p.in, p.in)
+	if hasPrompt && !p.cfg.FreePorts { // commands that are meant for another kv must not reach this playground
+		other = slip.OtherKV(nil)
+		p.cfg.FreePorts = other != ""
+	}
 	return p.withCluster(ctx, func(cfg repl.Config) error {
 		addresses := cfg.Playground.Addresses()
 		own := connectionTo(target.Cluster{Addresses: addresses}, cfg.Client)
@@ -124,8 +131,22 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 		}
 		shell := cmp.Or(p.typedAs(), "kv") + " repl " + addresses[0]
 		shell = strings.ReplaceAll(shell, " ", "\u00a0") // print.Wrap keeps the command on one row
-		return p.run(ctx, cfg, args, nodes+" in this process. From another terminal: "+shell)
+		welcome := append(besideOther(other, addresses[0]), nodes+" in this process. From another terminal: "+shell)
+		return p.run(ctx, cfg, args, welcome...)
 	})
+}
+
+// besideOther returns what a playground with the address own says about another kv, whose address is "" for none.
+func besideOther(other, own string) []string {
+	switch {
+	case other == "":
+		return nil
+	case strings.HasSuffix(own, fmt.Sprint(":", playground.FirstKVPort)):
+		return []string{"Another kv runs at " + other + ". This playground keeps the ports that are saved in its " +
+			"directory, so commands without -addr reach the playground."}
+	default:
+		return []string{"Another kv runs at " + other + ", so this playground uses other ports."}
+	}
 }
 
 // withCluster runs the nodes until use returns. use gets them, and a client.

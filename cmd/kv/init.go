@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"syscall"
 	"time"
 
 	"kv/client"
@@ -74,6 +75,9 @@ func initialized(ctx context.Context, run node.Init, cluster *node.Initialized) 
 	switch file, err := logInAsAdmin(ctx, cluster); {
 	case errors.Is(err, kverr.ErrExternalCA):
 		return done + "To act as an admin, pass -credentials with member.pem from the data directory of a member."
+	case errors.Is(err, syscall.EROFS): // as in the containers of the chart and of Compose
+		return done + "A job needs no login, so none was saved. " +
+			"To log in, run `kv init ADDRESS -secret FILE` with a writable home directory."
 	case err != nil: // the cluster runs, which is all that a job asks for
 		return done + fmt.Sprintf("You are not logged in: %v. To log in, run `kv init ADDRESS -secret FILE` with a home directory.", err)
 	default:

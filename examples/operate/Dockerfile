@@ -13,7 +13,7 @@ RUN mkdir /data /image && mkdir -m 1777 /image/tmp
 FROM scratch
 COPY --from=build /kv /bin/kv
 COPY --from=build /NOTICES.txt /usr/share/licenses/kv/NOTICES.txt
-# A node needs no /tmp, but a playground does.
+# A node needs no /tmp, but a playground and commands such as `kv restore` do.
 COPY --from=build /image /
 # A new volume inherits the owner of this directory. For a bind mount, set the owner yourself.
 COPY --from=build --chown=65532:65532 /data /data

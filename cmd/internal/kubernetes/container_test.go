@@ -37,6 +37,8 @@ func (k *kubelet) makeRoot(p pod) error {
 	root := rootOf(p)
 	err := cmp.Or(
 		os.MkdirAll(root+"/bin", 0o755),
+		os.MkdirAll(root+"/.config", 0o755),
+		bind(root+"/.config", root+"/.config", true), // a login fails as on a read-only root
 		os.MkdirAll(root+"/etc", 0o755),
 		os.WriteFile(root+"/etc/resolv.conf", []byte(resolvConf(gateway.String(), p.Metadata.Namespace)), 0o644),
 		os.WriteFile(root+"/etc/hosts", []byte("127.0.0.1 localhost\n::1 localhost\n"), 0o644),
@@ -71,6 +73,10 @@ func (k *kubelet) provide(p pod, v volume) (dir string, _ error) {
 	if v.Secret != nil {
 		dir = rootOf(p) + "-" + v.Name
 		return dir, k.writeSecret(dir, p.Metadata.Namespace, v.Secret, p.ids().FSGroup)
+	}
+	if v.EmptyDir != nil {
+		dir = rootOf(p) + "-" + v.Name
+		return dir, cmp.Or(os.MkdirAll(dir, 0o777), os.Chmod(dir, 0o777))
 	}
 	c, err := k.claim(p, v)
 	if err != nil {

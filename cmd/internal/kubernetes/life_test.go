@@ -48,6 +48,7 @@ func (s *scenario) install() {
 	s.contains(out, "\nyes\n")
 	s.members = s.awaitMembers(3)
 	s.connect()
+	s.kv(s.members[0], "backup", "/tmp/keys.kv") // a restore needs a writable /tmp, or it takes the member's memory
 
 	secret := s.sh("cat kv.secret")
 	s.fails("cannot overwrite", s.block("Install", 1))
@@ -235,7 +236,9 @@ func (s *scenario) restore() {
 	s.follow("Restore", 1)
 	s.awaitGone(s.members...)
 	s.awaitAnswers("kv init", s.members...) // they wait, and do not create an empty cluster
-	s.contains(s.sh(restore), "Restored ")
+	log := s.sh(restore)
+	s.contains(log, "Restored ")
+	s.contains(log, "A job needs no login")
 	s.resumeClients(want, "restored/")
 
 	s.sh("kubectl delete job first-backup")

@@ -97,6 +97,7 @@ type volume struct {
 	Name                  string
 	PersistentVolumeClaim *claimVolume
 	Secret                *secretVolume
+	EmptyDir              *struct{}
 }
 
 type claimVolume struct {

@@ -86,7 +86,12 @@ with --reuse-values, and Kubernetes would take a limit of null for 0.
 {{- $root := first . }}
 {{- $own := set (include "kv.labels" $root | fromYaml) "app.kubernetes.io/component" (last .) -}}
 labels: {{- merge $own (include "kv.strings" $root.Values.podLabels | fromJson) | toYaml | nindent 2 }}
-{{- with include "kv.strings" $root.Values.podAnnotations | fromJson }}
+{{- $defaults := dict }}
+{{- if eq (last .) "member" }}
+{{- /* Otherwise the emptyDir at /tmp keeps the autoscaler from removing the member's machine. */}}
+{{- $_ := set $defaults "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "tmp" }}
+{{- end }}
+{{- with include "kv.strings" $root.Values.podAnnotations | fromJson | mergeOverwrite $defaults }}
 annotations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}

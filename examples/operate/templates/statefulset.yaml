@@ -92,7 +92,11 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /etc/kv, readOnly: true}
+            - {name: tmp, mountPath: /tmp}
       volumes:
+        # Without /tmp, `kv restore` in this Pod keeps all values in memory, and the kernel may kill the member.
+        # A sizeLimit would evict the member instead.
+        - {name: tmp, emptyDir: {}}
         - {{ include "kv.secretVolume" . | indent 10 | trim }}
   volumeClaimTemplates:
     - metadata:

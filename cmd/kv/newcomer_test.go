@@ -164,7 +164,7 @@ func TestRewordingKeepsTheUsersText(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if got := screenOf(t, newClone(t), "./kv repl -f '`help`'"); !strings.Contains(got, "`help`") {
+	if got := screenOf(t, newClone(t), "./kv import '`help`'"); !strings.Contains(got, "`help`") {
 		t.Errorf("the error has changed the name of the file:\n%s", got)
 	}
 }

@@ -122,6 +122,9 @@ func TestTruthCases(t *testing.T) {
 		"deposed leader":       "# remote 3; # load; cut n2 n1 -one-way; cut n3 n1 -one-way; # put; # mend",
 		"one of two stops":     "# remote 2; kill leader; # wait 1.865s; start all; # look; stop leader; # glance",
 		"far leader":           "# remote 3; delay n1 n2 300ms; delay n1 n3 300ms; # look",
+		"transfer during hold": "# nodes 3; kill n1; # put; hold; transfer n3; # glance",
+		"hung last follower":   "# remote 2; # load; slow-disk n2 9s; # wait 2s; kill n1; heal; # look; # obey",
+		"hung stale reader":    "# remote 2; # load; slow-disk n2 14s; # wait 2s; kill n1; # look",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

@@ -5,9 +5,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"strings"
 
 	"kv/client"
 	"kv/repl/command"
+	assessment "kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
 
@@ -112,20 +114,32 @@ func noteAge(ctx context.Context, env *command.Env, h client.Header, f *client.F
 	if f == nil {
 		return
 	}
-	text := "its last contact with a leader was " + print.Duration(f.LastContact).String() + " ago"
+	var clauses []string
 	switch etcd := env.Client.IsEtcd(ctx); {
 	case etcd && h.Leader.Name != h.Member:
-		text = "etcd does not say how old"
+		clauses = []string{"etcd does not say how old"}
 	case f.NeverContacted && !etcd:
-		text = "it has had no contact with a leader since it started"
+		clauses = []string{"it has had no contact with a leader since it started"}
 	case h.Leader.Name == h.Member:
-		text = "it may have lost its leadership"
+		clauses = []string{"it may have lost its leadership"}
+	case hasQuickDisk(ctx, env, h.Member): // a member takes the end of a slow sync for a contact
+		clauses = []string{"its last contact with a leader was " + print.Duration(f.LastContact).String() + " ago"}
 	}
 	if f.CommitIndex > h.AppliedIndex {
-		text += fmt.Sprintf(", and it is %s behind", print.Count(f.CommitIndex-h.AppliedIndex, "entry"))
+		clauses = append(clauses, fmt.Sprintf("it is %s behind", print.Count(f.CommitIndex-h.AppliedIndex, "entry")))
 	}
-	env.Note("%s answered from its own state, which may be old: %s.", h.Member, text)
+	text := h.Member + " answered from its own state, which may be old"
+	if len(clauses) > 0 {
+		text += ": " + strings.Join(clauses, ", and ")
+	}
+	env.Note("%s.", text)
 	noteUnapplied(ctx, env, h)
+}
+
+// hasQuickDisk reports whether a member says that its recent syncs were not slow.
+func hasQuickDisk(ctx context.Context, env *command.Env, member string) bool {
+	status := command.AskMembers(ctx, []string{member}, env.Client.Status)[0]
+	return status.Err == nil && max(status.Value.SlowSync, status.Value.Stalled) < assessment.SlowSync
 }
 
 // replica is a key in the state of one member.

@@ -37,6 +37,20 @@ func (h *history) dateByEvent(member string, at time.Time) {
 	}
 }
 
+// handedOverQuickly reports whether a leader has handed over, and the next term had a leader right after that. A
+// successor with a slow disk may become a candidate long after the old leader has stopped.
+func (h *history) handedOverQuickly(leader span) bool {
+	isNext := func(s span) bool {
+		return s.State == leading && s.Term == leader.Term+1 && s.From.Sub(leader.To) <= lateNews
+	}
+	for _, spans := range h.spans {
+		if slices.ContainsFunc(spans, isNext) {
+			return h.handedOver[leader.Term]
+		}
+	}
+	return false
+}
+
 // backdate moves the end of a member's time as the leader of a term to an earlier time, unless the end itself is
 // recorded.
 func (h *history) backdate(member string, term uint64, at time.Time, dated dating) {
@@ -47,6 +61,9 @@ func (h *history) backdate(member string, term uint64, at time.Time, dated datin
 	led, next := &all[i], &all[i+1]
 	if led.Term != term || led.dated == byEvent || at.After(led.To) {
 		return
+	}
+	if at.Before(led.From) { // as when a follower with a slow disk has recognized a leader that was already gone
+		dated = byNotice
 	}
 	between := span{Member: member, State: cutOff, Term: term, From: latest(at, led.From), To: led.To}
 	led.To, led.dated, led.noticed = between.From, dated, latest(led.noticed, led.To)

@@ -93,8 +93,8 @@ func (h *history) addVote(e client.Event) {
 // A follower that left the leader only for the winner's election does not count, unless the winner had been out of
 // contact for longer than an election timer runs. Then the winner was frozen, and the leader has led without it.
 //
-// If the followers have left at different times, the last contact is only a bound. A follower that thaws reads old
-// heartbeats, and takes them for a contact.
+// The last contact is only a bound, unless several followers have left, and all at about the same time. A follower that
+// thaws takes old heartbeats for a contact, and a follower with a slow disk takes the end of its sync for a contact.
 func (h *history) lastHeard(leader, winner string) (last time.Time, dated dating) {
 	var ran time.Time
 	w := h.followers[winner]
@@ -111,10 +111,18 @@ func (h *history) lastHeard(leader, winner string) (last time.Time, dated dating
 	if h.leaving[leader].After(last) {
 		return h.leaving[leader], byEvent
 	}
+	agreeing := 0
 	for _, f := range h.followers {
-		if f.leader == leader && !f.left.IsZero() && last.Sub(f.left) > lateNews {
-			dated = byNotice
+		if f.leader != leader || f.left.IsZero() {
+			continue
 		}
+		if last.Sub(f.left) > lateNews {
+			return last, byNotice
+		}
+		agreeing++
+	}
+	if agreeing < 2 {
+		return last, byNotice
 	}
 	return last, dated
 }

@@ -275,7 +275,7 @@ func (h *history) leaders() []span {
 			if s.State != leading {
 				continue
 			}
-			if s.dated == byNotice && h.handedOver[s.Term] {
+			if s.dated == byNotice && h.handedOverQuickly(s) {
 				s.dated = byEvent
 			}
 			all = append(all, s)

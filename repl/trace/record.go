@@ -40,6 +40,10 @@ type record struct {
 	plainElections bool
 	// measures are set by readMeasuredRecord.
 	measures measures
+	// listedBy is the member that has listed the members as their leader; "" if no leader has.
+	listedBy string
+	// leaderInDoubt is the result of isLeaderInDoubt. Only `why` sets it.
+	leaderInDoubt bool
 }
 
 // votersOf returns those of some members that vote.
@@ -62,6 +66,9 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 		}
 		r.members, r.voters, r.clusterName = members.Names(), len(members.Voters()), members.ClusterName
 		r.learners = without(r.members, members.Voters())
+		if members.FromLeader {
+			r.listedBy = members.Leader.Name
+		}
 	}
 	c.Resolve(ctx)
 	answers := askForEvents(ctx, c, r.members, within)
@@ -88,6 +95,20 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 	}
 	r.events = merge(r.events)
 	return r, nil
+}
+
+// isLeaderInDoubt reports whether the events end with a leader that does not confirm that it leads. Its end may not be
+// recorded: a frozen leader records nothing, and neither does a follower that waits for its disk.
+func isLeaderInDoubt(ctx context.Context, c *client.Client, r record) bool {
+	_, leader := historyOf(r).lastLeaders()
+	switch {
+	case leader.Term == 0, leader.Member == r.listedBy:
+		return false
+	case slices.Contains(r.silent, leader.Member):
+		return true
+	default: // it may have been elected after the members were listed
+		return command.AskMembers(ctx, []string{leader.Member}, c.Status)[0].Value.Role != client.RoleLeader
+	}
 }
 
 // staleAfter is the age at which an answer no longer tells the present: an election takes less time.

@@ -40,6 +40,7 @@ var why = &command.Command{
 		}
 		began, present := time.Now(), presentCondition(ctx, env)
 		r, err := readMeasuredRecord(ctx, env)
+		r.leaderInDoubt = isLeaderInDoubt(ctx, env.Client, r)
 		now := <-present
 		if len(r.measures.links) > 0 && time.Since(began) > lateNews { // an election may have ended meanwhile
 			now = <-presentCondition(ctx, env)
@@ -249,7 +250,7 @@ func whyElection(r record) explanation {
 		x.say("%s had raised its term as a candidate, and a higher term deposes even a leader that a majority follows.",
 			e.Peer)
 	}
-	if now.Term != 0 && previous.Term != 0 && gap.isProven() && h.consecutive(previous, now) {
+	if now.Term != 0 && previous.Term != 0 && gap.isProven() && h.consecutive(previous, now) && !r.leaderInDoubt {
 		x.gap, x.gapDated = gap.length(r.now), gap.dated
 		x.say("There was no leader for %s%s.", x.gap, gap.origin())
 	}

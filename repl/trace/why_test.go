@@ -57,8 +57,7 @@ func TestWhySaysOnlyWhatIsKnown(t *testing.T) {
 		"a majority may run": {"n1 n2", `
 			1 n3 leader Peer=n1 Term=2
 			9 n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s`,
-			"The members that answered have known no leader for 52.0 s, but the others may have one. " +
-				"The time without a leader is counted from the last known contact with n1."},
+			"The members that answered have known no leader for at least 52.0 s, but the others may have one."},
 		"a candidate was cut off long before": {"n1", `
 			1  n2 leader Peer=n1 Term=2
 			1  n3 leader Peer=n1 Term=2
@@ -75,6 +74,14 @@ func TestWhySaysOnlyWhatIsKnown(t *testing.T) {
 			8 n2 role Role=leader Term=3`,
 			"n2 became leader in term 3 because n1, the leader of term 2, was stopped. " +
 				"There was no leader for at least 1.00 s."},
+		"a slow follower recognizes the old leader late": {"n1", `
+			1    n3 leader Peer=n1 Term=2
+			30   n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s
+			30.9 n2 leader Peer=n1 Term=2
+			30.9 n2 leader Term=3
+			31   n3 role Role=leader Term=3`,
+			"n3 became leader in term 3 because n1, the leader of term 2, no longer reached n3. " +
+				"There was no leader for at least 100 ms."},
 		"the only voter was restarted": {"", `
 			1 n1 role Role=leader Term=2
 			5 n1 stopped Cause=shut-down

@@ -109,7 +109,7 @@ func (x *explanation) sayLeader(r record, h *history, w *command.FailedWrite) {
 			x.say("The cluster had no leader from %s to %s, and a write needs one.", s.start(), s.To.Format(clock))
 		}
 	}
-	if _, now := h.lastLeaders(); now.Term != 0 {
+	if _, now := h.lastLeaders(); now.Term != 0 && !r.leaderInDoubt {
 		x.say("%s is the leader now.", now.Member)
 	}
 }

@@ -31,6 +31,10 @@ func TestOutagesAreNeitherInventedNorShrunk(t *testing.T) {
 		"a thawed follower reads old heartbeats": {"n1", followed + `
 			10   n2 role Role=candidate Term=3 Peer=n1 Cause=leader-exited Duration=250ms
 			30.5 n3 role Role=candidate Term=3 Peer=n1 Cause=leader-exited Duration=250ms` + n3Wins, "at least 750 ms"},
+		"only one follower dates the last contact": {"n1", followed + `
+			30 n3 role Role=candidate Term=3 Peer=n1 Cause=election-timeout Duration=1s` + n3Wins, "at least 2.00 s"},
+		"a slow successor takes over": {"n1", followed + `
+			20 n3 role Role=candidate Term=3 Peer=n1 Cause=transfer` + n3Wins, "at least 11.0 s"},
 		"a thawed leader steps down": {"n2", "0 n1 role Role=leader Term=2" + n3IsCutOff + `
 			30 n1 role Role=follower Term=2 Cause=quorum-timeout Duration=1s` + n3Wins, "at least 2.00 s"},
 		"the majority has lost its events": {"", n3IsCutOff + `

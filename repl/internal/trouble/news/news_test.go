@@ -13,7 +13,7 @@ import (
 )
 
 // cluster returns the condition of three members, with a letter for each: L leads, f follows, x refuses connections,
-// c is cut off from the leader, s has a slow disk, and d has a slow link.
+// c is cut off from the leader, p is frozen, s has a slow disk, and d has a slow link.
 func cluster(letters string) condition.Condition {
 	f := condition.Facts{Membership: client.Membership{FromLeader: strings.Contains(letters, "L")}}
 	f.ClusterID = "first"
@@ -28,6 +28,8 @@ func cluster(letters string) condition.Condition {
 			m.Role, own.Value.Role = client.RoleLeader, client.RoleLeader
 		case 'x':
 			own.Err = client.ErrUnreachable.WithCause(syscall.ECONNREFUSED)
+		case 'p':
+			own.Err = client.ErrTimeout
 		case 'd':
 			m.SlowRoundTrip = time.Second
 		case 's':
@@ -76,6 +78,17 @@ func TestUnseenLeaderEndsOutage(t *testing.T) {
 	p.term++
 	p.see("fLf", time.Minute)
 	if told := strings.Join(p.told, " "); !strings.Contains(told, "n2 leads now, after about 9 s") {
+		t.Errorf("the news is %q", told)
+	}
+}
+
+func TestOutageAfterAFrozenLeaderIsALowerBound(t *testing.T) {
+	t.Parallel()
+	p := prompt{now: time.Now()}
+	p.see("Lff", time.Minute)
+	p.see("pff", 9*time.Second)
+	p.see("fLf", time.Minute)
+	if told := strings.Join(p.told, " "); !strings.Contains(told, "n2 leads now, after at least 7 s") {
 		t.Errorf("the news is %q", told)
 	}
 }

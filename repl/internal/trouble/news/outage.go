@@ -16,7 +16,7 @@ type outage struct {
 	// first and last are when the cluster was seen without a leader; zero while it has one.
 	first, last time.Time
 	term        uint64 // of the last condition that has shown one
-	sawStart    bool   // the condition right before first had a leader
+	sawStart    bool   // the condition right before first had a leader, whose loss was noticed at once
 	watching    bool   // nothing was missed since the last condition
 	hadMajority bool   // the last condition without a leader had enough voters to elect one in its term
 	// length is the time without a leader before the present one, such as "about 3 s"; "" if it is not known.
@@ -40,11 +40,14 @@ func (o *outage) see(now time.Time, c condition.Condition) {
 		// A member that is starting reports the term 0, which does not show that the term has stayed the same.
 		mayHaveHadLeader := !o.watching && (c.Term != o.term || o.hadMajority || c.Term == 0)
 		if o.first.IsZero() || mayHaveHadLeader {
-			o.first, o.sawStart = now, o.watching
+			// A leader that freezes reports no change, so the prompt may notice its loss many seconds later.
+			o.first, o.sawStart = now, o.watching && len(c.Where(mayBeFrozen)) == 0
 		}
 		o.last, o.term, o.watching, o.hadMajority = now, c.Term, true, c.Majority()
 	}
 }
+
+func mayBeFrozen(m condition.Member) bool { return m.Trouble == condition.Silent && !m.Refuses() }
 
 // measure returns the length of the outage, once the leader of a term is seen.
 func (o *outage) measure(now time.Time, term uint64) string {

@@ -3,19 +3,17 @@ package slip
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net"
-	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/status"
-
+	"kv/client"
 	"kv/node"
 	"kv/proto/dial"
-	kvv1 "kv/proto/kv/v1"
 )
 
 // This file finds out whether kv listens at a port of this machine. It sends no credentials.
@@ -46,44 +44,48 @@ func occupants(tcp *dial.TCP, ports []int) []occupant {
 }
 
 func occupantOf(ctx context.Context, tcp *dial.TCP, address string) occupant {
-	if refusesPlainText(ctx, tcp, address) {
+	const settingsFrame = 4 // a server of gRPC begins with this type of frame, after 3 bytes for its length
+	switch first := firstBytes(ctx, tcp, address); {
+	case bytes.Equal(first, refusal):
 		return realNode
+	case first == nil, first[3] != settingsFrame:
+		return notKV
 	}
 	dialer := &dial.Dialer{TCP: tcp}
-	conn, err := grpc.NewClient("passthrough:///"+address, dialer.Options()...)
+	c, err := client.Dial([]string{address}, client.WithDialOptions(dialer.Options()...))
 	if err != nil {
 		return notKV
 	}
-	defer conn.Close()
-	answer, err := kvv1.NewClusterClient(conn).Status(ctx, new(kvv1.StatusRequest))
+	defer c.Close()
+	status, err := c.Status(ctx, "")
+	// Another server of gRPC causes the standard text of ErrNotKV. A Raft port sends a text of its own.
+	isRaftPort := errors.Is(err, client.ErrNotKV) && !strings.Contains(err.Error(), client.ErrNotKV.Text)
 	switch {
-	case answer.GetClusterName() == playgroundCluster:
+	case status.ClusterName == playgroundCluster:
 		return playgroundNode
-	case err == nil, slices.ContainsFunc(status.Convert(err).Details(), isDetailOfKV): // a Raft port sends an error
+	case isRaftPort, err == nil && !c.IsEtcd(ctx):
 		return realNode
 	default:
 		return notKV
 	}
 }
 
-func isDetailOfKV(detail any) bool {
-	_, ok := detail.(*kvv1.ErrorDetail)
-	return ok
-}
+// refusal is how a secured node begins its answer to a client without TLS: a dial.Refusal without its fields.
+var refusal = bytes.TrimRight(dial.Refusal{}.Bytes(), "\x00")
 
-// refusesPlainText reports whether a server answers with a dial.Refusal, as only a secured node does.
-func refusesPlainText(ctx context.Context, tcp *dial.TCP, address string) bool {
+// firstBytes greets a server as a client of gRPC does. It returns as many bytes of the answer as refusal has, or nil.
+func firstBytes(ctx context.Context, tcp *dial.TCP, address string) []byte {
 	conn, err := tcp.Dial(ctx, address, probeWait)
 	if err != nil {
-		return false
+		return nil
 	}
 	defer conn.Close()
 	deadline, _ := ctx.Deadline()
-	_ = conn.SetDeadline(deadline)                                  // ReadFull has the error of a broken connection
-	_, _ = io.WriteString(conn, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") // each client of gRPC begins with this
-
-	want := bytes.TrimRight(dial.Refusal{}.Bytes(), "\x00") // the part that comes before the fields
-	got := make([]byte, len(want))
-	_, err = io.ReadFull(conn, got)
-	return err == nil && bytes.Equal(got, want)
+	_ = conn.SetDeadline(deadline) // ReadFull has the error of a broken connection
+	_, _ = io.WriteString(conn, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+	first := make([]byte, len(refusal))
+	if _, err := io.ReadFull(conn, first); err != nil {
+		return nil
+	}
+	return first
 }

@@ -125,6 +125,7 @@ func TestTruthCases(t *testing.T) {
 		"transfer during hold": "# nodes 3; kill n1; # put; hold; transfer n3; # glance",
 		"hung last follower":   "# remote 2; # load; slow-disk n2 9s; # wait 2s; kill n1; heal; # look; # obey",
 		"hung stale reader":    "# remote 2; # load; slow-disk n2 14s; # wait 2s; kill n1; # look",
+		"quick restart":        "# nodes 2; restart all; # wait 20s; kill leader; # wait 5s; # glance",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

@@ -210,6 +210,10 @@ func (h *history) dropExited(refusing []string, at time.Time) {
 	}
 }
 
+// hasUndatedSuccessor reports whether a later term than that of the last known leader has had a leader, too. It is then
+// not known since when there has been none.
+func (h *history) hasUndatedSuccessor(last span) bool { return last.Term < h.term && h.untimed[h.term] }
+
 // consecutive reports whether it is known that no member led between two spans. If the members that answer have missed an
 // election, there may have been another leader, or the second one may have begun earlier.
 func (h *history) consecutive(first, second span) bool {

@@ -298,6 +298,7 @@ func (h *history) gaps() []span {
 	for i, s := range leaders {
 		switch {
 		case s.To.IsZero(), outlasted(s, leaders):
+		case i+1 == len(leaders) && h.hasUndatedSuccessor(s):
 		case i+1 == len(leaders):
 			gaps = append(gaps, h.witnesses.gapAfter(s, time.Time{}))
 		case s.To.Before(leaders[i+1].From) && h.consecutive(s, leaders[i+1]):

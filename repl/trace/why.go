@@ -208,7 +208,8 @@ func whyElection(r record) explanation {
 	x.at = latest(now.From, previous.To)
 	x.succession = &succession{Leader: now.Member, Term: now.Term, Elected: now.From, LeaderBefore: previous.Member, TermBefore: previous.Term}
 	gap := h.witnesses.gapAfter(previous, now.From)
-	if now.Term == 0 && previous.Term != 0 {
+	isUndated := now.Term == 0 && h.hasUndatedSuccessor(previous)
+	if now.Term == 0 && previous.Term != 0 && !isUndated {
 		x.LeaderlessSince = gap.From
 	}
 	if now.Term == 0 {
@@ -225,6 +226,11 @@ func whyElection(r record) explanation {
 	case now.Term == 0 && previous.Term == 0:
 		x.say("No election is recorded.")
 		x.sayDelays(r)
+	case isUndated:
+		x.say("No leader is known.")
+		if !h.mayHide(r) {
+			x.sayCandidates(r, h)
+		}
 	case now.Term == 0 && h.mayHide(r):
 		x.say("The members that answered have known no leader for %s, but the others may have one.", gap.length(r.now))
 	case now.Term == 0 && gap.unproven:
@@ -254,7 +260,7 @@ func whyElection(r record) explanation {
 		x.gap, x.gapDated = gap.length(r.now), gap.dated
 		x.say("There was no leader for %s%s.", x.gap, gap.origin())
 	}
-	if now.Term == 0 && gap.dated == byLastContact {
+	if now.Term == 0 && gap.dated == byLastContact && !isUndated {
 		x.say("The time without a leader is counted from the last known contact with %s.", previous.Member)
 	}
 	if r.arranged {

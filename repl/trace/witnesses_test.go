@@ -77,3 +77,22 @@ func TestDeadMembersMayHaveHadLeader(t *testing.T) {
 		}
 	}
 }
+
+// n1 has restarted at once, and has led until it was killed. Its own events, which would show that, are missing.
+func TestNoOutageIsDatedAcrossAnUndatedLeader(t *testing.T) {
+	t.Parallel()
+	r := recordOf(t, "n1 n2", "n1", `
+		1   n2 role Role=leader Term=3
+		5   - action Action=kill Peer=n1
+		5   - action Action=kill Peer=n2
+		5.1 n2 started
+		5.2 n2 leader Peer=n1 Term=4
+		40  - action Action=kill Peer=n1
+		42  n2 role Role=candidate Term=5 Peer=n1 Cause=election-timeout Duration=2s`)
+	if x := whyElection(r); x.Summary[0] != "No leader is known." || !x.LeaderlessSince.IsZero() {
+		t.Errorf("why says %q, and dates the outage at %v", x.Summary, x.LeaderlessSince)
+	}
+	for _, gap := range historyOf(r).gaps() {
+		t.Errorf("the timeline has no leader for %s", gap.length(r.now))
+	}
+}

@@ -40,14 +40,17 @@ func (o *outage) see(now time.Time, c condition.Condition) {
 		// A member that is starting reports the term 0, which does not show that the term has stayed the same.
 		mayHaveHadLeader := !o.watching && (c.Term != o.term || o.hadMajority || c.Term == 0)
 		if o.first.IsZero() || mayHaveHadLeader {
-			// A leader that freezes reports no change, so the prompt may notice its loss many seconds later.
-			o.first, o.sawStart = now, o.watching && len(c.Where(mayBeFrozen)) == 0
+			o.first, o.sawStart = now, o.watching && len(c.Where(isNoticedLate)) == 0
 		}
 		o.last, o.term, o.watching, o.hadMajority = now, c.Term, true, c.Majority()
 	}
 }
 
-func mayBeFrozen(m condition.Member) bool { return m.Trouble == condition.Silent && !m.Refuses() }
+// isNoticedLate reports whether a member may have failed many seconds ago. A member that freezes reports no change, and
+// a member that is starting has been down before.
+func isNoticedLate(m condition.Member) bool {
+	return m.Trouble == condition.Starting || (m.Trouble == condition.Silent && !m.Refuses())
+}
 
 // measure returns the length of the outage, once the leader of a term is seen.
 func (o *outage) measure(now time.Time, term uint64) string {

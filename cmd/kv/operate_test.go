@@ -22,7 +22,7 @@ func TestDeploymentFiles(t *testing.T) {
 		check         func(t *testing.T, words []string)
 	}{
 		{"kv.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
-		{"kv.service", `^Environment=(.*)`, checkVariables},
+		{"kv.service", `^Environment=(.*=\S.*)`, checkVariables}, // the empty ones are for ExecStart
 		{"kv-backup.service", `^ExecStart=\S+/kv (.*)`, checkCommandLine},
 		{"Dockerfile", `^ENV (.*)`, checkVariables},
 		{"compose.yaml", `command: >-\n(.*\n.*)`, checkCommandLine},

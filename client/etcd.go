@@ -12,7 +12,7 @@ import (
 // etcd has no request IDs, so a write is never sent again once it may have been executed. A call without a
 // counterpart fails with ErrUnsupported. Figures that etcd does not report are 0. docs/use/etcd.md has the details.
 func WithEtcd(user, password string) Option {
-	return func(c *config) { c.Etcd = etcd.New(user, password) }
+	return func(c *config) { c.Etcd = etcd.New(user, password, c.Etcd) }
 }
 
 // IsEtcd reports whether the cluster is etcd; see WithEtcd. If the client has not reached it yet, it tries once, and

@@ -23,7 +23,11 @@ import (
 // concurrent use. A nil Servers has none.
 type Servers struct {
 	login login
+	*known
+}
 
+// known is the part of Servers that does not depend on the user.
+type known struct {
 	mu     sync.Mutex
 	states map[string]*state   // by address; guarded by mu
 	left   map[string]bool     // the addresses whose state is that of a server that is no longer there; guarded by mu
@@ -33,10 +37,16 @@ type Servers struct {
 // identity names a member.
 type identity struct{ cluster, member uint64 }
 
-// New returns Servers that log in as a user, unless that is "".
-func New(user, password string) *Servers {
-	return &Servers{login: login{user: user, password: password, turn: make(chan struct{}, 1)},
-		states: make(map[string]*state), left: make(map[string]bool), first: make(map[identity]string)}
+// New returns Servers that log in as a user, unless that is "". They share all else with earlier, which may be nil.
+// A clone with another user must know before its first write that the cluster is etcd, or it could repeat that write.
+func New(user, password string, earlier *Servers) *Servers {
+	s := &Servers{login: login{user: user, password: password, turn: make(chan struct{}, 1)}}
+	if earlier != nil {
+		s.known = earlier.known
+		return s
+	}
+	s.known = &known{states: make(map[string]*state), left: make(map[string]bool), first: make(map[identity]string)}
+	return s
 }
 
 // Has reports whether etcd has answered at an address.

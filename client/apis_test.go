@@ -111,7 +111,15 @@ func TestLeaseLastsForItsTTLAndIsNotRenewedAfterwards(t *testing.T) {
 		const ttl = 2500 * time.Millisecond // etcd has whole seconds
 		ctx, c := t.Context(), w.dial()
 		lease := mustGet(c.Grant(ctx, ttl)).ID
+		mustGet(c.Put(ctx, "k", nil, client.WithTTL(ttl)))
+		exact := mustGet(w.other.Grant(ctx, ttl)).ID
+		if promised := mustGet(c.KeepAlive(ctx, exact)).TTL; promised > ttl {
+			t.Errorf("a renewal promises %v for a lease of %v", promised, ttl)
+		}
 		time.Sleep(ttl - 100*time.Millisecond)
+		if mustGet(c.Get(ctx, "k")).KV == nil {
+			t.Error("a key has ended before its TTL")
+		}
 		if _, err := c.LeaseInfo(ctx, lease); err != nil {
 			t.Errorf("a lease has ended before its TTL: %v", err)
 		}
@@ -297,4 +305,52 @@ func (s slowEvents) RecvMsg(m any) error {
 		time.Sleep(2 * time.Second)
 	}
 	return err
+}
+
+func TestWatchLeavesAMemberThatIsCutOff(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
+		ctx := within(t, 30*time.Second)
+		watch := mustGet(w.dial().WatchKey(ctx, "k"))
+		mustDo(w.Break(fault.Fault{Kind: fault.Isolate, Node: watch.Member}))
+		mustGet(w.other.Put(ctx, "k", nil))
+		for _, err := range watch.All() {
+			if err != nil {
+				t.Errorf("a watch has missed a change, because it has stayed at a member without a leader: %v", err)
+			}
+			break
+		}
+	})
+}
+
+// An old etcd answers a request for progress with its newest revision, even if it has not sent all events before it.
+func TestWatchTrustsNoProgressOfAnOldEtcd(t *testing.T) {
+	t.Parallel()
+	onEtcdAPI(t, func(t *testing.T, w *world) {
+		for version, want := range map[string]bool{"3.4.30": false, "3.4.31": true, "3.5.12": false, "3.5.13": true} {
+			c := w.dial(withEtcdVersion(version))
+			watch := mustGet(c.WatchKey(within(t, time.Second), "k", client.Progress(200*time.Millisecond)))
+			newest, trusted := mustGet(w.other.Put(t.Context(), "other", nil)).Revision, false
+			for got := range watch.All() {
+				trusted = trusted || got.Revision == newest
+			}
+			if trusted != want {
+				t.Errorf("a watch trusts the progress of etcd %s: %t, want %t", version, trusted, want)
+			}
+		}
+	})
+}
+
+// withEtcdVersion replaces the version in the status of etcd's API.
+func withEtcdVersion(version string) client.Option {
+	return client.WithDialOptions(grpc.WithUnaryInterceptor(func(
+		ctx context.Context, method string, req, resp any, cc *grpc.ClientConn,
+		invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+	) error {
+		err := invoke(ctx, method, req, resp, cc, opts...)
+		if answer, ok := resp.(*pb.StatusResponse); ok {
+			answer.Version = version
+		}
+		return err
+	}))
 }

@@ -112,3 +112,12 @@ func TestAssemblyOfRandomStreams(t *testing.T) {
 		}
 	})
 }
+
+func TestWatchNeverResumesBeforeWhatItHasDelivered(t *testing.T) {
+	t.Parallel()
+	a := assembly{begun: true, done: 9}
+	a.add(&kvv1.WatchResponse{Header: &kvv1.Header{Revision: 5}})
+	if got := a.start(); got != 10 {
+		t.Errorf("after a message of a member that is behind, the watch repeats the changes from revision %d", got)
+	}
+}

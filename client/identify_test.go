@@ -6,10 +6,13 @@ import (
 	"io"
 	"log"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc/metadata"
 
 	"kv/client"
 	"kv/node"
@@ -215,4 +218,34 @@ func TestMemberAnswersAtTheGivenAddress(t *testing.T) {
 	if _, err := c.Events(ctx, "n1", client.EventsRequest{}); err != nil {
 		t.Errorf("events: %v", err)
 	}
+}
+
+// Without the ID, another cluster at the same address would execute a write before the client notices the change.
+func TestEachUnaryWriteNamesItsCluster(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(func(m *member) {
+			m.hook = func(ctx context.Context, _ any, handle func() (any, error)) (any, error) {
+				if slices.Contains(metadata.ValueFromIncomingContext(ctx, "kv-cluster"), m.cluster) {
+					return nil, client.ErrQuota // any error that tells the test that the ID has arrived
+				}
+				return handle()
+			}
+		})
+		ctx, c := t.Context(), newClient(t, []string{m.address}, client.WithUnaryCalls())
+		for write, err := range map[string]error{
+			"Put":          errorOf(c.Put(ctx, "k", nil)),
+			"Delete":       errorOf(c.Delete(ctx, "k")),
+			"Txn":          errorOf(c.Txn(ctx, client.Txn{Then: []client.Op{client.OpDelete("k")}})),
+			"Revert":       errorOf(c.Revert(ctx, "k", 1)),
+			"Compact":      errorOf(c.Compact(ctx, 1)),
+			"Revoke":       errorOf(c.Revoke(ctx, 1)),
+			"RemoveMember": errorOf(c.RemoveMember(ctx, "n2")),
+		} {
+			if !errors.Is(err, client.ErrQuota) {
+				t.Errorf("%s does not name its cluster, so another could execute it: %v", write, err)
+			}
+		}
+	})
 }

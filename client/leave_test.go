@@ -519,3 +519,24 @@ func TestImpatientLocksOnEtcd(t *testing.T) {
 	few, many := bytesOfWaiters(t.Context(), c, w.other, l, 30), bytesOfWaiters(t.Context(), c, w.other, l, 300)
 	t.Logf("30 waiters receive %d bytes, and 300 receive %d", few, many)
 }
+
+// The context of Close ends when the lease is revoked, but the answer has not arrived. The second try reaches nobody.
+func TestCloseThatMayHaveRevokedTheLeaseHasAnUnknownOutcome(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		c := w.dialWithAnswers(func(req any) error {
+			if _, revokes := req.(*kvv1.RevokeLeaseRequest); !revokes {
+				return nil
+			}
+			mustDo(w.Kill(t.Context(), "n1"))
+			time.Sleep(time.Second) // the client notices that its connection is closed
+			cancel()
+			return ctx.Err()
+		})
+		if err := w.session(c).Close(ctx); err == nil || client.OutcomeOf(err) != client.Unknown {
+			t.Errorf("the lease was revoked, so the outcome must be unknown, but the error is %v", err)
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -149,4 +150,37 @@ func TestListingWithoutProgressEnds(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// The answer breaks off after the change at revision 9. The next answer lacks some of the revisions 2 to 8.
+func TestInterruptedHistorySkipsNoChange(t *testing.T) {
+	t.Parallel()
+	type span struct{ oldest, newest uint64 }
+	for want, second := range map[error]span{client.ErrFutureRevision: {2, 7}, client.ErrCompacted: {3, 9}} {
+		testsched.Virtual(t, func(t *testing.T) {
+			var resumed atomic.Bool
+			m := newMember(t, "n1")
+			page := func(s span) *kvv1.HistoryResponse {
+				resp := &kvv1.HistoryResponse{Header: m.header(), OldestRevision: s.oldest}
+				resp.Header.Revision = s.newest
+				resp.Changes = []*kvv1.Change{{Kv: &kvv1.KeyValue{ModRevision: s.newest}}}
+				return resp
+			}
+			m.script(func(m *member) {
+				m.history = func(_ *kvv1.HistoryRequest, stream kvv1.KV_HistoryServer) error {
+					if resumed.Swap(true) {
+						return stream.Send(page(second))
+					}
+					return cmp.Or[error](stream.Send(page(span{2, 9})), client.ErrShutdown)
+				}
+			})
+			var last error
+			for _, err := range mustGet(newClient(t, []string{m.address}).History(t.Context(), "k")).All() {
+				last = err
+			}
+			if !errors.Is(last, want) {
+				t.Errorf("a history with a gap must end with %q, but ends with %v", want, last)
+			}
+		})
+	}
 }

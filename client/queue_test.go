@@ -63,15 +63,49 @@ func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
 	})
 }
 
+// After the proclamation, the leader's key has changed later than the waiter's. The client reads the queue with a
+// transaction, or with a list if the store refuses that.
 func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, s := t.Context(), w.session(w.dial())
+		var refusal error
+		c := w.dialWithAnswers(func(req any) error {
+			if _, isTxn := req.(*kvv1.TxnRequest); isTxn {
+				return refusal
+			}
+			return nil
+		})
+		ctx, s := t.Context(), w.session(c)
 		election := client.NewElection(s, "e")
 		mustDo(election.Campaign(ctx, nil))
+		waitForLock(ctx, client.NewMutex(w.session(w.other), "e"))
 		mustDo(election.Proclaim(ctx, []byte("v")))
-		if leader, err := election.Leader(ctx); leader.Lease != s.Lease() {
-			t.Errorf("a leader must keep its place and its lease, but others see %+v, %v", leader, err)
+		for _, refusal = range []error{nil, client.ErrResultTooLarge} {
+			if leader, err := election.Leader(ctx); leader.Lease != s.Lease() {
+				t.Errorf("a leader must keep its place and its lease, but others see %+v, %v", leader, err)
+			}
+		}
+	})
+}
+
+// Before the first call of Lock learns that it has the lock, its key is deleted, and a second call gets the lock.
+func TestLateLockKeepsTheTokenOfTheHolder(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		var m *client.Mutex
+		ctx, overtaken := t.Context(), false
+		c := w.dialWithAnswers(func(req any) error {
+			if _, reads := req.(*kvv1.TxnRequest); !reads || overtaken {
+				return nil
+			}
+			overtaken = true
+			mustGet(w.other.DeleteRange(ctx, client.Prefix("q/")))
+			return m.Lock(ctx)
+		})
+		m = client.NewMutex(w.session(c), "q")
+		mustDo(m.Lock(ctx))
+		if !w.isHeld(m) {
+			t.Error("a call that has lost the lock has replaced the token of the holder")
 		}
 	})
 }
@@ -128,6 +162,32 @@ func TestSessionBeginsWithALiveLease(t *testing.T) {
 		defer s.Close(ctx)
 		if _, err := w.other.LeaseInfo(ctx, s.Lease()); err != nil {
 			t.Errorf("a session has begun with a lease that had expired: %v", err)
+		}
+	})
+}
+
+// The answer to the first renewal takes a second, and no later renewal succeeds.
+func TestNewSessionEndsNoLaterThanItsLease(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		const ttl = 2 * time.Second
+		var renewed time.Time
+		c := w.dialWithAnswers(func(req any) error {
+			if _, renews := req.(*kvv1.KeepAliveLeaseRequest); !renews {
+				return nil
+			}
+			if !renewed.IsZero() {
+				return client.ErrInvalid
+			}
+			renewed = time.Now()
+			time.Sleep(time.Second)
+			return nil
+		})
+		s := mustGet(c.NewSession(t.Context(), ttl))
+		defer s.Close(t.Context())
+		<-s.Done()
+		if lasted := time.Since(renewed); lasted > ttl {
+			t.Errorf("a session has lasted for %v after the renewal of a lease of %v", lasted, ttl)
 		}
 	})
 }

@@ -38,6 +38,11 @@ func onBothAPIs(t *testing.T, nodes int, tune func(*node.Config), test func(t *t
 	}
 }
 
+// onKVAPI runs a test with one node, whose clients use kv's API.
+func onKVAPI(t *testing.T, test func(t *testing.T, w *world)) {
+	testsched.Virtual(t, func(t *testing.T) { test(t, newWorld(t, 1, nil, false)) })
+}
+
 // onEtcdAPI runs a test with one node, whose clients take it for etcd.
 func onEtcdAPI(t *testing.T, test func(t *testing.T, w *world)) {
 	testsched.Virtual(t, func(t *testing.T) { test(t, newWorld(t, 1, nil, true)) })

@@ -232,3 +232,27 @@ func TestRelayIsLeftAfterItsOwnAnswer(t *testing.T) {
 		}
 	}
 }
+
+// The Router forgets its cluster when a write has chosen an address, but is not sent yet.
+func TestWriteIsNotSentToTheNextCluster(t *testing.T) {
+	r := New(Config{})
+	defer r.Close()
+	q := &request{Options: Options{Kind: Write}, sessions: r.sessions.Load()}
+	r.Forget()
+	if _, _, e := r.bounds(q); e == nil {
+		t.Error("a write for a cluster that was replaced may be sent to the new one")
+	}
+}
+
+// A member that is cut off answers with its own list, which may be old.
+func TestOnlyTheMembersOfALeaderAreSaved(t *testing.T) {
+	for _, fromLeader := range []bool{false, true} {
+		saved := false
+		r := New(Config{LearnedAt: func(*kvv1.MembersResponse, []string) { saved = true }})
+		r.Learn(&kvv1.MembersResponse{FromLeader: fromLeader})
+		r.Close()
+		if saved != fromLeader {
+			t.Errorf("only a leader's list may be saved: saved %t, from the leader %t", saved, fromLeader)
+		}
+	}
+}

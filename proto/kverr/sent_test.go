@@ -26,3 +26,21 @@ func TestOnlyARefusalForSizeIsNotSent(t *testing.T) {
 		}
 	}
 }
+
+// gRPC has the same error for a request that is too large for the server, and an answer that is too large for us.
+func TestRequestWithATooLargeAnswerWasSent(t *testing.T) {
+	t.Parallel()
+	end := &stats.End{Error: status.Error(codes.ResourceExhausted, "grpc: received message larger than max (9 vs. 8)")}
+	for when, events := range map[string][]stats.RPCStats{
+		"before the trailer": {new(stats.OutPayload), new(stats.InHeader), end},
+		"after the trailer":  {new(stats.OutPayload), new(stats.InHeader), new(stats.InTrailer), end},
+	} {
+		ctx, mark := kverr.WithSentMark(t.Context())
+		for _, event := range events {
+			kverr.SentHandler{}.HandleRPC(ctx, event)
+		}
+		if !mark.Sent() {
+			t.Errorf("a request that was answered counts as not sent if the call ends %s", when)
+		}
+	}
+}

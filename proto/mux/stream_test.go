@@ -2,9 +2,13 @@ package mux
 
 import (
 	"errors"
+	"io"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
+	"kv/proto/kverr"
 	"kv/proto/wire"
 )
 
@@ -135,6 +139,30 @@ func TestEachCallIsSentWithTheIDOfItsCluster(t *testing.T) {
 		s.add(c, time.Minute)
 		if got := c.batch.cluster; got != cluster {
 			t.Errorf("a write for the cluster %q is in a message for %q, so another could execute it", cluster, got)
+		}
+	}
+}
+
+// failingSend is a gRPC stream that fails before or after it has written a message.
+type failingSend struct {
+	grpc.ClientStream
+	mark    *kverr.SentMark
+	written bool
+}
+
+func (f failingSend) SendMsg(any) error {
+	f.mark.Note(f.written)
+	return io.EOF
+}
+
+func TestCallCountsAsSentOnceItsMessageWasWritten(t *testing.T) {
+	t.Parallel()
+	for _, written := range []bool{false, true} {
+		s, mark := newStream(), new(kverr.SentMark)
+		c := enqueue(t, s, 1)
+		s.send(failingSend{mark: mark, written: written}, mark, nil)
+		if c.sent != written {
+			t.Errorf("a call must count as sent if its message was written: sent %t, written %t", c.sent, written)
 		}
 	}
 }

@@ -150,3 +150,19 @@ func TestWritesBeyondTheBoundWait(t *testing.T) {
 		t.Errorf("after one has ended: %v", got)
 	}
 }
+
+// The store forgets the result of an acknowledged write. The table uses its slots again after maxWrites writes.
+func TestOpenWriteIsNeverAcknowledged(t *testing.T) {
+	t.Parallel()
+	s := countedSessions()
+	for range maxWrites + 1 {
+		open := s.write(0)
+		s.End(s.write(0))
+		next := s.write(0)
+		if got := next.message(); got.Acknowledged > open.sequence {
+			t.Fatalf("write %d is still open, but %v acknowledges it", open.sequence, got)
+		}
+		s.End(next)
+		s.End(open)
+	}
+}

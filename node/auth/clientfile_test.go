@@ -2,6 +2,8 @@ package auth_test
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -16,6 +18,7 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/auth"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -336,6 +339,72 @@ func TestRenewalClosesNoConnection(t *testing.T) {
 		expect(t, err, kverr.ErrUnauthenticated)
 		if renewed := !alice.SavedCredentials().Leaf().Equal(first); !renewed || dials.Load() != 1 {
 			t.Errorf("renewed: %v, with %d connections; want one", renewed, dials.Load())
+		}
+	})
+}
+
+// Another login replaces the file while the answer to a renewal is on its way.
+func TestLateRenewalLeavesANewLoginAlone(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t, tune: func(cfg *node.Config) { cfg.CertificateLifetime = 6 * time.Second }}
+		n1 := c.open("n1", "").KVAddress()
+		file := c.loginFile("alice", n1)
+		time.Sleep(3 * time.Second)
+		newFile := c.loginFile("bob", n1)
+		want := must(os.ReadFile(newFile))
+		replace := around(kvv1.Auth_Renew_FullMethodName, func(_ context.Context, _ any, call func() error) error {
+			defer moveFile(t, newFile, file)
+			return call()
+		})
+		expect(t, dialFile(t, file, replace).Renew(t.Context()), nil)
+		if !slices.Equal(must(os.ReadFile(file)), want) {
+			t.Error("the renewal of the old certificate has overwritten the new login")
+		}
+	})
+}
+
+// The only address in the file is down. The cluster at the other address could be a copy that `kv recover` has made.
+func TestLoginLearnsNothingUnlessOneOfItsAddressesAnswers(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const down = "127.0.0.1:2"
+		c := &cluster{t: t}
+		n1 := c.open("n1", "").KVAddress()
+		file := c.loginFile("alice", n1)
+		own := must(pki.ReadCredentials(file))
+		own.Addresses = []string{down}
+		expect(t, own.Write(file, time.Now()), nil)
+		network := client.WithDialOptions(testsched.DialOption(t))
+		alice := must(client.Dial([]string{down, n1}, client.WithCredentials(file), network))
+		must(alice.Members(t.Context()))
+		alice.Close()
+		if got := addressesIn(file); !slices.Equal(got, own.Addresses) {
+			t.Errorf("a cluster at none of the login's addresses has changed them to %v", got)
+		}
+	})
+}
+
+func TestLoginTrustsOnlyTheCAOfItsToken(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, other := &cluster{t: t}, foreignCA()
+		n1 := c.open("n1", "").KVAddress()
+		c.do(&kvv1.AddUserRequest{Name: "alice"})
+		swap := around(kvv1.Auth_Login_FullMethodName, func(_ context.Context, reply any, call func() error) error {
+			if err := call(); err != nil {
+				return err
+			}
+			resp := reply.(*kvv1.LoginResponse)
+			leaf := must(x509.ParseCertificate(resp.Certificate))
+			subject := auth.Subject{Identity: must(pki.IdentityOf(leaf)), Key: leaf.PublicKey, Lifetime: time.Hour}
+			resp.Certificate, resp.Ca = must(other.Issue(subject, time.Now())).Raw, other.Certificate.Raw
+			return nil
+		})
+		network := client.WithDialOptions(swap, testsched.DialOption(t))
+		_, err := client.Login(t.Context(), []string{n1}, c.token("alice"), network)
+		if !errors.Is(err, kverr.ErrUntrusted) {
+			t.Errorf("a login must refuse a CA that its token does not name, but the error is %v", err)
 		}
 	})
 }

@@ -187,3 +187,29 @@ func TestNamesakeElsewhereReplacesNobody(t *testing.T) {
 		expect(t, namesake.AwaitVoter(testContext(t)), nil)
 	})
 }
+
+// A gRPC server sends its settings as soon as it has accepted a connection.
+func TestSecretDoesNotOpenTheRaftPort(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c, file := &cluster{t: t}, newSecret(t, "")
+		for number := 1; number <= 3; number++ {
+			c.members = append(c.members, c.peer(number, file, t.TempDir()))
+		}
+		must(c.init(file))
+		c.join()
+		n1 := c.members[0]
+		own := *n1.credentials().TLS()
+		proof := must(secret.Read(file)).ClientTLS().Certificates[0]
+		for want, certificate := range map[bool]tls.Certificate{true: own, false: proof} {
+			cfg := &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}
+			cfg.Certificates = []tls.Certificate{certificate}
+			conn := must(dialTLS(t, n1.RaftAddress(), cfg))
+			_, err := conn.Read(make([]byte, 1))
+			conn.Close()
+			if accepted := err == nil; accepted != want {
+				t.Errorf("the Raft port is only for members: member %t, accepted %t: %v", want, accepted, err)
+			}
+		}
+	})
+}

@@ -95,3 +95,17 @@ func TestObserverSeesEachLeaderAndNoCandidate(t *testing.T) {
 		sees("successor")
 	})
 }
+
+// After the proclamation, the leader's key has changed later than the candidate's.
+func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		leader := c.campaign("l", 1, "first")
+		_, cancel := c.enqueue(2)
+		defer cancel()
+		must(0, c.proclaim(leader, "second"))
+		resp := new(lockpb.LeaderResponse)
+		must(0, c.election("Leader", &lockpb.LeaderRequest{Name: []byte("l")}, resp))
+		expect(t, "the leader must be the key that was created first", string(resp.GetKv().GetKey()), "l/1")
+	})
+}

@@ -17,6 +17,7 @@ import (
 	"kv/node/etcd/internal/lockpb"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 )
 
 // TestSameLocks and TestLocksUnderChaos in examples/versus have more.
@@ -203,4 +204,20 @@ func TestReflectionKnowsLocks(t *testing.T) {
 		_, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(d.ServiceName))
 		expect(t, fmt.Sprint("the descriptor of ", d.ServiceName), err, nil)
 	}
+}
+
+// The holder calls Lock again. That call finds the holder's key, and then fails to read the queue.
+func TestFailedRepetitionReleasesNoLock(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		must(0, <-c.lock(c.ctx, "l", 1))
+		c.nextRead <- nil
+		c.nextRead <- kverr.ErrOverloaded
+		if err := <-c.lock(c.ctx, "l", 1); err == nil {
+			t.Fatal("the second call has not failed")
+		}
+		if c.version("l/1") == 0 {
+			t.Error("a call that has failed has released the lock that an earlier call was given")
+		}
+	})
 }

@@ -34,6 +34,8 @@ type scripted struct {
 	nextWatch, nextHeader chan func()
 	// An error in nextListError ends the next list, after its pages.
 	nextListError chan error
+	// Each value in nextRead is the result of one quorum round for a read. Without one, the round succeeds.
+	nextRead chan error
 	// While watchesLag is set, the watches are not told of writes.
 	watchesLag atomic.Bool
 
@@ -49,6 +51,7 @@ func withScripted(t *testing.T, test func(t *testing.T, c *scripted)) {
 			nextWrite:     make(chan func(func()) error, 2),
 			nextWatch:     make(chan func(), 1),
 			nextListError: make(chan error, 1),
+			nextRead:      make(chan error, 2),
 			nextHeader:    make(chan func(), 1),
 		}
 		c.hub = watch.NewHub(watch.Config{Machine: c.machine, Header: c.header, Fresh: func() bool { return true }})
@@ -73,7 +76,7 @@ func (c *scripted) serve(t *testing.T) string {
 		Machine:        c.machine,
 		Propose:        c.propose,
 		Header:         c.header,
-		AwaitReadIndex: func(context.Context) error { return nil },
+		AwaitReadIndex: c.awaitReadIndex,
 		Watch: func(ctx context.Context, req *kvv1.WatchRequest, send func(*kvv1.WatchResponse) error) error {
 			runNext(c.nextWatch)
 			return c.hub.Serve(ctx, req, send)
@@ -107,6 +110,15 @@ func (s services) List(req *kvv1.ListRequest, to kvv1.KV_ListServer) error {
 	default:
 	}
 	return err
+}
+
+func (c *scripted) awaitReadIndex(context.Context) error {
+	select {
+	case err := <-c.nextRead:
+		return err
+	default:
+		return nil
+	}
 }
 
 func runNext(functions chan func()) {

@@ -334,3 +334,16 @@ func TestKeysInPages(t *testing.T) {
 		}
 	}
 }
+
+func TestStallShortensNoLease(t *testing.T) {
+	t.Parallel()
+	for _, ttl := range []int{1000, 4000, 60_000} {
+		d, now := newDeadlines(), at(2000)
+		d.add(aLease(1, ttl), at(0))
+		before := d.remaining(1, now)
+		d.spare(now)
+		if after := d.remaining(1, now); after < before {
+			t.Errorf("a stall of the leader has shortened a lease from %v to %v", before, after)
+		}
+	}
+}

@@ -144,3 +144,24 @@ func TestNoProgressBeforeAChangeIsSentOrWithoutALeader(t *testing.T) {
 		}
 	}
 }
+
+// The watch has not read the two changes of its key yet when a snapshot replaces the history that has them.
+func TestSnapshotHidesNoChangeFromAWatchThatIsBehind(t *testing.T) {
+	t.Parallel()
+	leader, follower := newStore(t), newStore(t)
+	for _, s := range []*store{leader, follower} {
+		s.put(1, "k")
+		s.put(1, "k")
+	}
+	w, _, err := follower.hub.add(filter{key: "k"}, 2, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	leader.put(1, "other")
+	leader.put(1, "other")
+	leader.Compact(leader.Revision())
+	follower.install(t, leader)
+	if _, complete, _ := follower.hub.takeBuffered(w); complete != 1 {
+		t.Errorf("a watch that has sent no change counts as complete up to revision %d", complete)
+	}
+}

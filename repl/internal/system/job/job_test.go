@@ -260,3 +260,28 @@ func TestDefaultPath(t *testing.T) {
 		}
 	}
 }
+
+// The job is ending already when kv falls silent. The lease may then end before the first grace does.
+func TestEarliestTimeToKillCounts(t *testing.T) {
+	t.Parallel()
+	var s supervisor // it has no process to signal
+	for _, grace := range []time.Duration{time.Hour, time.Second, time.Hour} {
+		s.end(grace)
+	}
+	if left := time.Until(s.killAt); left > time.Second {
+		t.Errorf("the job must be killed within a second, but may run for %v", left)
+	}
+}
+
+// The program has ended and its group was killed, but a descendant in another group is left.
+func TestLockIsKeptWhileADescendantRuns(t *testing.T) {
+	t.Parallel()
+	s := supervisor{plan: plan{Locked: true}, adopts: true, ending: ending{killedAt: time.Now()}}
+	if s.finished() {
+		t.Error("the job counts as finished, so its lock is released while a descendant runs")
+	}
+	s.childless = true
+	if !s.finished() {
+		t.Error("a job without processes keeps its lock")
+	}
+}

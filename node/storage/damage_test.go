@@ -294,3 +294,52 @@ func TestTornFrameIsClearedAtTheStart(t *testing.T) {
 		t.Errorf("the log has %s, but %s was synced", span(found), span(want))
 	}
 }
+
+// A first start that was interrupted also leaves one segment and no meta file, but that segment has no entries.
+func TestLogWithoutItsMetaFileIsNotTakenForANewOne(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := mustOpen(t, dir, small)
+	store(t, l, entry(1, 1, 10))
+	must(t, l.Close())
+	first := segmentName(1)
+	expectRefusal(t, "only the first segment is left", map[string][]byte{first: files(t, dir)[first]})
+}
+
+// The process ended right after it had begun a segment, so no later entry shows that one is missing.
+func TestLostEntryBeforeAnEmptySegmentIsNoticed(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := mustOpen(t, dir, small)
+	store(t, l, entry(1, 1, 10))
+	store(t, l, entry(2, 1, 10))
+	_, err := l.startSegment(func(*logMeta) {}, 3)
+	must(t, errors.Join(err, l.Close()))
+	damaged := files(t, dir)
+	clear(damaged[segmentName(1)][l.entries[1].frame:])
+	expectRefusal(t, "zeros in place of entry 2", damaged)
+}
+
+// While the log is open, the disk puts the sector of entry 1 in the place of entry 2. Its checksums are right.
+func TestMisplacedEntryIsNotReturnedForAnother(t *testing.T) {
+	t.Parallel()
+	for name, get := range map[string]func(*Log, uint64, *raft.Log) error{
+		"GetLog": (*Log).GetLog, "GetOutline": (*Log).GetOutline,
+	} {
+		l := mustOpen(t, t.TempDir(), small)
+		store(t, l, entry(1, 1, 10))
+		store(t, l, entry(2, 1, 10))
+		l.cache.keep(0)
+		misplaced := make([]byte, sector)
+		_, err := l.active().file.ReadAt(misplaced, l.entries[0].frame)
+		must(t, err)
+		_, err = l.active().file.WriteAt(misplaced, l.entries[1].frame)
+		must(t, err)
+
+		var got raft.Log
+		if err := get(l, 2, &got); !errors.Is(err, ErrCorrupt) {
+			t.Errorf("%s returns entry %d for entry 2, with the error %v", name, got.Index, err)
+		}
+		l.Close()
+	}
+}

@@ -166,10 +166,12 @@ func TestPreVoteError(t *testing.T) {
 	t.Parallel()
 	a, b := mustOpen(t, "n1", nil), mustOpen(t, "n2", nil)
 	answer(t, b, func(raft.RPC) (any, error) { return nil, errors.New("unexpected command") })
-	err := a.RequestPreVote("n2", b.LocalAddr(), &raft.RequestPreVoteRequest{Term: 2}, &raft.RequestPreVoteResponse{})
+	request := &raft.RequestPreVoteRequest{RPCHeader: header("n1"), Term: 2}
+	err := a.RequestPreVote("n2", b.LocalAddr(), request, &raft.RequestPreVoteResponse{})
 	if err == nil || strings.Contains(err.Error(), "unexpected command") {
-		t.Fatalf("got %v", err)
+		t.Fatalf("Raft would count this error as a granted vote: %v", err)
 	}
+	mustContain(t, err.Error(), "the peer returned an error")
 }
 
 // Calls to a node whose Raft does not answer end at their deadline, and Raft does not receive them later.

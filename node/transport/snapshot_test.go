@@ -132,15 +132,17 @@ func TestSnapshotOfKnownEntriesIsNotInstalled(t *testing.T) {
 	go func() {
 		rpc := <-b.Consumer()
 		r, ok := rpc.Command.(*raft.AppendEntriesRequest)
-		if !ok || r.PrevLogEntry != 5 || r.PrevLogTerm != 2 || r.Term != 2 || string(r.ID) != "n1" {
-			t.Errorf("raft received %+v", rpc.Command)
+		if !ok || r.PrevLogEntry != 5 || r.PrevLogTerm != 2 || r.Term != 3 || string(r.ID) != "n1" {
+			t.Errorf("Raft must be asked whether it has entry 5 of term 2, but received %+v", rpc.Command)
 		}
-		rpc.Respond(&raft.AppendEntriesResponse{Term: 2, Success: true}, nil)
+		rpc.Respond(&raft.AppendEntriesResponse{Term: 3, Success: true}, nil)
 	}()
 	const size = 8 * chunkBytes
+	request := snapshotRequest(size)
+	request.Term = 3 // the snapshot is from before this leader's term
 	resp := raft.InstallSnapshotResponse{}
-	err := a.InstallSnapshot("n2", b.LocalAddr(), snapshotRequest(size), &resp, bytes.NewReader(make([]byte, size)))
-	if err != nil || !resp.Success || resp.Term != 2 {
+	err := a.InstallSnapshot("n2", b.LocalAddr(), request, &resp, bytes.NewReader(make([]byte, size)))
+	if err != nil || !resp.Success || resp.Term != 3 {
 		t.Fatalf("answer %+v, %v", resp, err)
 	}
 }

@@ -272,3 +272,24 @@ func TestWriteThatMayBeCommittedHasAnUnknownOutcome(t *testing.T) {
 		}
 	})
 }
+
+// The call ends while its command waits in the queue. The caller may now repeat the write.
+func TestWriteThatWasReportedAsNotDoneIsNeverProposed(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		e := newEntries()
+		close(e.release)
+		b := newBatcher(e.propose, same, none, new(steps))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := b.ProposeOwn(ctx, []byte{1}); kverr.From(err).Outcome != kverr.NotDone {
+			t.Fatalf("a write that only waited ends with %v", err)
+		}
+		start(t, b)
+		_, err := b.ProposeOwn(t.Context(), []byte{2})
+		must(t, err)
+		if entry := <-e.proposed; entry[0] != 2 {
+			t.Errorf("command 1 was reported as not done, but the first entry has the commands %v", entry)
+		}
+	})
+}

@@ -91,3 +91,18 @@ func TestOnlyVoterNoticesACommittedEntryThatItLacks(t *testing.T) {
 		}
 	})
 }
+
+// The leader of term 1 has a forked log, but can no longer replace an entry of n1, which is in term 2.
+func TestDeposedLeaderStopsNobody(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newLeader(t)
+		last := m.Status().LastIndex
+		leaderOf(t, m).install(t, 1, last, last)
+		select {
+		case err := <-m.failed:
+			t.Errorf("a message of an earlier term has stopped the member: %v", err)
+		default:
+		}
+	})
+}

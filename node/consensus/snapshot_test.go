@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/hashicorp/raft"
+
 	"kv/node/testsched"
 )
 
@@ -168,6 +170,21 @@ func TestOldRequestCommitsNothingAfterTheSnapshot(t *testing.T) {
 			if committed := m.Status().CommitIndex; committed != 10 {
 				t.Fatalf("a request that ends with entry %d has committed entry %d", last, committed)
 			}
+		}
+	})
+}
+
+// A snapshot of the leader was stored, but could not be applied. The state lacks its entries.
+func TestNoEntryFollowsASnapshotThatWasNotApplied(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.start(t)
+		sink, err := m.cfg.Stores.Snapshots.Create(raft.SnapshotVersionMax, 5, 1, raft.Configuration{}, 1, nil)
+		must(t, err)
+		must(t, sink.Close())
+		if leaderOf(t, m).append(t, 1, 5, 1, 6, 0) {
+			t.Error("the member confirms entry 6, although its state lacks the entries 1 to 5")
 		}
 	})
 }

@@ -31,3 +31,18 @@ func TestMajorityNeverComesToDependOnAMemberThatStoresNothing(t *testing.T) {
 		}
 	})
 }
+
+// The learner n3 has just stored entries, but not the one that has promoted n2.
+func TestLearnerIsPromotedOnlyIfItKnowsAllVoters(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		followers := m.withFollowers(t, 0, 2)
+		m.startLeading(t)
+		followers[1].storesNothing.Store(true)
+		must(t, m.Promote("n2@1"))
+		if err := m.Promote("n3@1"); !errors.Is(err, kverr.ErrNodeUnreachable) {
+			t.Errorf("n3 does not know that n2 votes, but its promotion was not refused: %v", err)
+		}
+	})
+}

@@ -111,3 +111,97 @@ func TestNodeThatAsksToJoinIsNotQuiet(t *testing.T) {
 		}
 	})
 }
+
+// editDuringFound returns options that change the answers of n2 while a node checks whether it may found a cluster.
+func editDuringFound(edit func(*kvv1.DescribeResponse)) []grpc.DialOption {
+	return []grpc.DialOption{grpc.WithChainUnaryInterceptor(func(
+		ctx context.Context, method string, req, resp any, conn *grpc.ClientConn, next grpc.UnaryInvoker,
+		options ...grpc.CallOption,
+	) error {
+		err := next(ctx, method, req, resp, conn, options...)
+		answer, _ := resp.(*kvv1.DescribeResponse)
+		serving, _ := grpc.Method(ctx)
+		if serving == kvv1.Peers_Found_FullMethodName && answer.GetSelf().GetName() == "n2" {
+			edit(answer)
+		}
+		return err
+	})}
+}
+
+// askToFound reports whether a node founds a cluster on request, without the checks that `kv init` makes first.
+func askToFound(t *testing.T, n *node.Node) bool {
+	t.Helper()
+	stream, err := connect(t, n).Found(within(t))
+	check(t, err)
+	check(t, stream.Send(new(kvv1.FoundRequest)))
+	resp, err := stream.CloseAndRecv()
+	return err == nil && resp.GetFounded()
+}
+
+// What `kv init` has seen may be outdated when its request arrives, and a second `kv init` may ask another node.
+func TestNodeFoundsNoSecondCluster(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		var edit func(*kvv1.DescribeResponse)
+		options := editDuringFound(func(r *kvv1.DescribeResponse) { edit(r) })
+		n1 := open(t, 1, node.Config{Peers: three[:2], DialOptions: options})
+		if askToFound(t, open(t, 2, node.Config{Peers: three[:2]})) {
+			t.Fatal("n2 has founded a cluster, although only the first of the peers may")
+		}
+		for situation, answer := range map[string]func(*kvv1.DescribeResponse){
+			"has a cluster":          func(r *kvv1.DescribeResponse) { r.ClusterId = "old" },
+			"is called by a cluster": func(r *kvv1.DescribeResponse) { r.Contact, r.QuietMs = "old", 0 },
+			"has only just started":  func(r *kvv1.DescribeResponse) { r.QuietMs = 0 },
+		} {
+			edit = answer
+			if askToFound(t, n1) {
+				t.Fatalf("n1 has founded a cluster, although n2 %s", situation)
+			}
+		}
+		edit = func(*kvv1.DescribeResponse) {}
+		if !askToFound(t, n1) {
+			t.Error("n1 founds no cluster, although both peers are empty and quiet")
+		}
+	})
+}
+
+// n2 joins, but gets no entries, and so stays a learner. A write would be only on the disk of n1.
+func TestNewClusterServesNobodyUntilAMajorityOfItsPeersVote(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		noStreams := grpc.WithChainStreamInterceptor(func(
+			context.Context, *grpc.StreamDesc, *grpc.ClientConn, string, grpc.Streamer, ...grpc.CallOption,
+		) (grpc.ClientStream, error) {
+			return nil, errors.New("the message was lost")
+		})
+		n1 := open(t, 1, node.Config{Peers: three[:2], DialOptions: []grpc.DialOption{noStreams}})
+		n2 := open(t, 2, node.Config{Peers: three[:2]})
+		if runInit(t) == nil {
+			t.Error("`kv init` has succeeded with one of two voters")
+		}
+		if id, _ := n2.Cluster(); id == "" {
+			t.Fatal("n2 has not joined")
+		}
+		if n1.Ready(within(t)) == nil {
+			t.Errorf("a new cluster of two peers serves clients with the voters %v", n1.Voters())
+		}
+	})
+}
+
+// The stream ends between two parts of the backup, without the message that says that the backup is complete.
+func TestPartOfABackupFoundsNoCluster(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		n1 := open(t, 1, node.Config{Peers: three[:1]})
+		for _, complete := range []bool{false, true} {
+			stream, err := connect(t, n1).Found(within(t))
+			check(t, err)
+			check(t, stream.Send(&kvv1.FoundRequest{Backup: &kvv1.BackupHead{Revision: 5}}))
+			emptyPart := []byte{0} // its length
+			check(t, stream.Send(&kvv1.FoundRequest{Chunk: emptyPart, Complete: complete}))
+			if resp, err := stream.CloseAndRecv(); resp.GetFounded() != complete {
+				t.Fatalf("the backup is complete: %t; a cluster was founded: %t; %v", complete, resp.GetFounded(), err)
+			}
+		}
+	})
+}

@@ -288,3 +288,17 @@ func TestOutcomeStaysUnknownAfterARefusedRepetition(t *testing.T) {
 		}
 	}
 }
+
+// Another client writes the value of the backup, but with a lease. So the key will vanish.
+func TestKeyWithALeaseDoesNotCountAsRestored(t *testing.T) {
+	t.Parallel()
+	m := newMemory()
+	m.set("k", "backup", 0)
+	file := written(t, m, client.Range{})
+	m.remove("k")
+	p := plan(t, m, file)
+	m.set("k", "backup", 3)
+	if r, err := p.Apply(t.Context(), m, nil); err != nil || r.Put != 0 || r.Changed != 1 {
+		t.Errorf("the key must be reported as changed by another client: %+v, %v", r, err)
+	}
+}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
@@ -127,6 +129,8 @@ func TestLossOfAllMachines(t *testing.T) {
 		lost := must(user.Put(ctx, "billing/lost", nil)).Revision
 		if err := old.init(file); !errors.Is(err, client.ErrAlreadyMember) || must(user.Get(ctx, "billing/lost")).KV == nil {
 			t.Errorf("into a cluster that exists: %v", err)
+		} else if !strings.Contains(err.Error(), "nothing was restored") {
+			t.Errorf("a cluster that was never restored passes for one from this backup: %v", err)
 		}
 		old.kill()
 
@@ -212,6 +216,33 @@ func TestHalfRestoredNodeIsEmptyAtItsNextStart(t *testing.T) {
 		}
 		if got := valuesOf(t, again.dial(), ""); got["k"] != "v" {
 			t.Errorf("the restored cluster has the keys %v", got)
+		}
+	})
+}
+
+// A key is written after the users and leases were read, and before the keys are.
+func TestFullBackupIsOfOneRevision(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		p := startPeers(t, 1, "", untuned)
+		check(t, p.init(nil))
+		writer := p.dial()
+		must(writer.Put(t.Context(), "earlier", nil))
+		writeBeforeScan := grpc.WithChainStreamInterceptor(func(
+			ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, next grpc.Streamer,
+			options ...grpc.CallOption,
+		) (grpc.ClientStream, error) {
+			if method == kvv1.KV_List_FullMethodName {
+				must(writer.Put(t.Context(), "later", nil, client.WithTTL(time.Hour)))
+			}
+			return next(ctx, desc, conn, method, options...)
+		})
+		file := saved(t, p.dial(client.WithDialOptions(writeBeforeScan)), true)
+		if must(writer.Get(t.Context(), "later")).KV == nil {
+			t.Fatal("nothing was written during the backup")
+		}
+		if summary, err := backup.Verify(bytes.NewReader(file)); err != nil || summary.Count != 1 {
+			t.Errorf("the keys and the leases of the backup are of different revisions: %v\n%s", err, file)
 		}
 	})
 }

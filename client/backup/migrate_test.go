@@ -99,6 +99,10 @@ func TestMigrate(t *testing.T) {
 		"lease removed":       {during: []step{attach("ttl", 0)}, first: changed},
 		"lease changed":       {during: []step{attach("ttl", 0xa)}, first: changed},
 		"used after the copy": {between: []step{deleteFrom(inTarget, "a")}, second: inUse},
+		"unfinished copy of another source": {
+			during: []step{grant}, between: []step{putTo(inTarget, "kv-migrate-unfinished")},
+			first: changed, second: inUse,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

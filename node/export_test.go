@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"kv/node/fsm"
 	"kv/node/internal/members/membership"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -20,3 +21,16 @@ func (n *Node) ForwardPut(ctx context.Context, req *kvv1.PutRequest) error {
 
 // Newcomers returns the part of a member that asks the others who the members are.
 func (n *Node) Newcomers() *membership.Newcomers { return n.member.Load().newcomers }
+
+// BeginRemoval has the leader delete a member's row, which is the first step of a removal.
+func (n *Node) BeginRemoval(ctx context.Context, name string) error {
+	m := n.member.Load()
+	row, _ := m.replica.Machine.Member(name)
+	remove := &kvv1.RemoveMemberCommand{Name: name, Incarnation: row.GetIncarnation()}
+	command, err := fsm.AppendCommand(nil, &kvv1.Command{Op: &kvv1.Command_RemoveMember{RemoveMember: remove}})
+	if err != nil {
+		return err
+	}
+	_, err = m.consensus.ProposeOwn(ctx, command)
+	return err
+}

@@ -548,6 +548,22 @@ func TestRecoveryOfAForkedMemberGivesUpNobody(t *testing.T) {
 	})
 }
 
+// n2 was told that it is removed, so it may lack later writes. n1 still has n2 in its configuration.
+func TestRecoveryOfARemovedMemberGivesUpNobody(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2")
+		s.kill("n1", "n2")
+		editIdentity(s.T, s.dir("n2"), func(id *storage.Identity) { id.Removed = true })
+		s.must(s.recover("n2"))
+		s.start("n1", "n2")
+		s.expectRunning("n1", "n2")
+		if s.isMarked("n1") {
+			s.Error("the recovery of a removed member has replaced the cluster of n1")
+		}
+	})
+}
+
 // A member that was removed while it was down does not know that. It cannot be recovered beside its cluster, and
 // recovering it while the cluster is down does not make a successor that the cluster believes.
 func TestRecoveredFormerMemberStopsNobody(t *testing.T) {

@@ -147,3 +147,18 @@ func TestLeaderAfterFailedTransfer(t *testing.T) {
 		}
 	})
 }
+
+// n1 has not noticed yet that it has lost its majority. Another leader would not know of the renewal.
+func TestLeaderWithoutAMajorityRenewsNoLease(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2")
+		n1 := s.nodes["n1"]
+		lease := grant(s.ctx, s.T, n1, "k", time.Hour)
+		s.must(keepAlive(s.ctx, s.T, n1, lease)) // the next renewal needs no log entry
+		s.kill("n2")
+		if keepAlive(s.ctx, s.T, n1, lease) == nil {
+			s.Error("n1 has renewed a lease, although no majority confirms that it leads")
+		}
+	})
+}

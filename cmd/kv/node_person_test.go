@@ -139,10 +139,17 @@ func TestPrintedCommandsWork(t *testing.T) {
 			typeIn(t, dir, shell+" "+patiently+" -c 'put a 1'").Wait(`^OK`)
 			end := steadyLeader
 			if flags != "" {
-				end = `\)`
+				end = `\)"?`
 			}
-			typeNode(t, dir, lastCommand(first, "Add a node:", end)).Wait(`has joined`)
+			add := lastCommand(first, "Add a node:", end)
+			second := typeNode(t, dir, add+" -stop-timeout 1ms")
+			second.Wait(`has joined`)
 			first.Wait(`made node-\d+ a voter`)
+
+			// The same command restarts the member, although no cluster runs that could give a token.
+			stopTyped(second)
+			stopTyped(first)
+			typeNode(t, dir, add).Wait(`has restarted`)
 		})
 	}
 }

@@ -104,7 +104,7 @@ func (a *Advisor) showFor(l Line, dir directory) string {
 		if !secured && a.joinsOtherMachine() { // nobody is logged in on a new machine, so `kv token` would fail
 			flags, note = append(flags, "-token", "TOKEN"), "\nTOKEN is the same token as before."
 		} else {
-			set("KV_TOKEN", "-token", "$("+a.Program+" token "+access+")")
+			set("KV_TOKEN", "-token", `"$(`+a.Program+" token "+access+`)"`)
 		}
 	}
 	for _, flag := range l.Flags {

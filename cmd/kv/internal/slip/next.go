@@ -72,8 +72,9 @@ func (a *Advisor) NextNode(exposed bool, token []string) []string {
 	}
 	parts = append(parts, a.SharedFlags()...)
 	if token != nil {
-		parts = slices.Concat(parts, []string{"-token $(" + token[0]}, token[1:])
-		parts[len(parts)-1] += ")"
+		// With the quotes, the same command restarts the member while the cluster is down and gives no token.
+		parts = slices.Concat(parts, []string{`-token "$(` + token[0]}, token[1:])
+		parts[len(parts)-1] += `)"`
 	}
 	return parts
 }

@@ -83,6 +83,13 @@ func (m *member) raft(t *testing.T, own *pki.Credentials, from string) conn {
 	return connect(t, m.RaftAddress(), own).with("kv-cluster", cluster, "kv-to", m.id(), "kv-from", from, kvv1.ProtocolKey, fmt.Sprint(kvv1.ProtocolVersion))
 }
 
+// process returns what a member sends as kv-process. While the member runs, a call in its name without this value is
+// refused as that of a copy.
+func (m *member) process(t *testing.T) string {
+	resp := m.raft(t, m.credentials(), m.id()).expect(new(kvv1.IdentifyRequest), nil)
+	return resp.(*kvv1.IdentifyResponse).GetProcess()
+}
+
 // with adds metadata.
 func (c conn) with(pairs ...string) conn {
 	c.ctx = metadata.AppendToOutgoingContext(c.ctx, pairs...)
@@ -99,13 +106,26 @@ func (c conn) open(req proto.Message) (grpc.ClientStream, proto.Message, error) 
 	}
 	_ = stream.SendMsg(req) // RecvMsg returns the status
 	resp := empty(m.Output())
-	if err := stream.RecvMsg(resp); err != nil {
-		return nil, nil, kverr.FromStatus(err)
-	}
-	if r, ok := resp.(*kvv1.StreamResponse); ok && r.GetAnswers()[0].GetFailure() != nil {
-		return nil, nil, kverr.FromFailure(r.GetAnswers()[0].GetFailure())
+	if err := receive(stream, resp); err != nil {
+		return nil, nil, err
 	}
 	return stream, resp, nil
+}
+
+// exchange sends a further request on an open stream, and returns its error as open does.
+func exchange(stream grpc.ClientStream, req proto.Message) error {
+	_ = stream.SendMsg(req) // RecvMsg returns the status
+	return receive(stream, empty(methodOf(req).Output()))
+}
+
+func receive(stream grpc.ClientStream, resp proto.Message) error {
+	if err := stream.RecvMsg(resp); err != nil {
+		return kverr.FromStatus(err)
+	}
+	if r, ok := resp.(*kvv1.StreamResponse); ok && r.GetAnswers()[0].GetFailure() != nil {
+		return kverr.FromFailure(r.GetAnswers()[0].GetFailure())
+	}
+	return nil
 }
 
 // call retries during elections, which a busy machine may cause at any time.

@@ -46,30 +46,33 @@ func TestRaftPort(t *testing.T) {
 		clusterID, _ := c.leader().Cluster()
 		n1, n2, n4 := c.members[0], c.members[1], c.join("n4")
 		admin := c.user("n2", &kvv1.Grants{Admin: true})
+		processes := map[string]string{"n2": n2.process(t), "n4": n4.process(t)}
 
 		// As long as n4 is a member, its messages are accepted, but only in its own name.
-		process := n4.raft(t, n4.credentials(), n4.id()).expect(new(kvv1.IdentifyRequest), nil).(*kvv1.IdentifyResponse).GetProcess()
-		open, outdated := n1.raft(t, n4.credentials(), n4.id()).with("kv-process", process), raftMessages(n4.id(), 0)[:3]
+		open := n1.raft(t, n4.credentials(), n4.id()).with("kv-process", processes["n4"])
+		outdated := raftMessages(n4.id(), 0)[:3]
 		for _, req := range append(outdated, get("k")) {
 			open.expect(req, nil)
 		}
 		for _, req := range append(raftMessages(n2.id(), 1000), &kvv1.JoinRequest{Member: row("n2", n2.incarnation()), ClusterId: clusterID}) {
 			open.expect(req, kverr.ErrUnauthenticated)
 		}
-		stream, resp, err := open.open(outdated[2])
+		stream, _, err := open.open(outdated[2])
 		expect(t, err, nil)
-		forwarding, answers, err := open.open(streamed(&kvv1.GetRequest{Key: []byte("k"), Consistency: kvv1.Consistency_CONSISTENCY_STALE}))
+		staleGet := &kvv1.GetRequest{Key: []byte("k"), Consistency: kvv1.Consistency_CONSISTENCY_STALE}
+		forwarding, _, err := open.open(streamed(staleGet))
 		expect(t, err, nil)
 		openAdmin := n1.as(t, n4.credentials())
 		openAdmin.expect(put("k"), nil)
 		c.remove(n4)
 
 		part(t, "connections from before the removal", func(t *testing.T) {
-			expect(t, stream.SendMsg(outdated[2]), nil)
-			expect(t, kverr.FromStatus(stream.RecvMsg(resp)), kverr.ErrUntrusted)
-			expect(t, forwarding.SendMsg(streamed(put("k"))), nil)
-			expect(t, forwarding.RecvMsg(answers), nil)
-			expect(t, kverr.FromFailure(answers.(*kvv1.StreamResponse).GetAnswers()[0].GetFailure()), kverr.ErrUntrusted)
+			if err := exchange(stream, outdated[2]); !errors.Is(err, kverr.ErrUntrusted) {
+				t.Errorf("a removed member must not append entries on a stream that it opened before: got %v", err)
+			}
+			if err := exchange(forwarding, streamed(put("k"))); !errors.Is(err, kverr.ErrUntrusted) {
+				t.Errorf("a removed member must not forward writes on a stream that it opened before: got %v", err)
+			}
 			expect(t, open.err(put("k")), kverr.ErrUntrusted)
 			expect(t, openAdmin.err(put("k")), kverr.ErrUnauthenticated)
 		})
@@ -89,10 +92,20 @@ func TestRaftPort(t *testing.T) {
 			"forged name":               {forged, n2.id(), kverr.ErrUnauthenticated},
 			"forged name and server ID": {forged, "n2@" + pki.Fingerprint(forged.Key.Public()), kverr.ErrUntrusted},
 		} {
+			claimed, incarnation, _ := strings.Cut(attacker.id, "@")
+			self := row(claimed, incarnation)
+			// Join is open to a node that is no member, so that it can learn of its removal. Later checks refuse it.
+			wantAsNew, wantAsMember := attacker.want, attacker.want
+			if errors.Is(attacker.want, kverr.ErrUntrusted) {
+				wantAsNew, wantAsMember = kverr.ErrUnauthenticated, kverr.ErrMemberNotFound
+			}
+			if attacker.id == n4.id() {
+				wantAsMember = kverr.ErrRemoved
+			}
 			part(t, name, func(t *testing.T) {
 				c.unchanged(t, func() {
 					for _, m := range c.members {
-						conn := m.raft(t, attacker.own, attacker.id)
+						conn := m.raft(t, attacker.own, attacker.id).with("kv-process", processes[claimed])
 						for _, req := range append(raftMessages(attacker.id, 1000), &kvv1.RemovedRequest{Name: m.Name(), Incarnation: m.incarnation()}) {
 							conn.expect(req, attacker.want)
 						}
@@ -101,12 +114,8 @@ func TestRaftPort(t *testing.T) {
 								conn.expect(empty(method.Input()), attacker.want)
 							}
 						}
-						name, incarnation, _ := strings.Cut(attacker.id, "@")
-						for _, id := range []string{"", clusterID} {
-							if _, _, err := conn.open(&kvv1.JoinRequest{Member: row(name, incarnation), ClusterId: id}); err == nil {
-								t.Errorf("joined with the cluster ID %q", id)
-							}
-						}
+						conn.expect(&kvv1.JoinRequest{Member: self}, wantAsNew)
+						conn.expect(&kvv1.JoinRequest{Member: self, ClusterId: clusterID}, wantAsMember)
 					}
 				})
 			})
@@ -118,6 +127,7 @@ func TestRaftPort(t *testing.T) {
 		// The warning about another cluster tells the operator to give up the data directory.
 		part(t, "false warning", func(t *testing.T) {
 			conn := connect(t, n1.RaftAddress(), n4.credentials()).with("kv-cluster", "other", "kv-to", "n1@0", "kv-from", n4.id())
+			conn = conn.with("kv-process", processes["n4"], kvv1.ProtocolKey, fmt.Sprint(kvv1.ProtocolVersion))
 			conn.expect(new(kvv1.JoinRequest), kverr.ErrClusterMismatch)
 			if status := n1.admin(t).expect(new(kvv1.StatusRequest), nil).(*kvv1.StatusResponse); status.GetWantedBy() != "" {
 				t.Error("a removed member has caused the warning")

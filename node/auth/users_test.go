@@ -265,12 +265,13 @@ func TestGrants(t *testing.T) {
 				for stream, resp := range streams {
 					err := stream.RecvMsg(resp)
 					if err == nil {
-						t.Fatalf("received %v after %T", resp, change)
+						t.Fatalf("a stream must end when its user's rights change, but has %v after %T", resp, change)
 					}
 					expect(t, kverr.FromStatus(err), want)
 				}
 			}
 			ends(&kvv1.SetGrantsRequest{Name: "carol", Grants: readWrite("app")}, kverr.ErrGrantsChanged)
+			ends(&kvv1.SetGrantsRequest{Name: "carol", Grants: readWrite("app/")}, kverr.ErrGrantsChanged)
 			ends(&kvv1.RemoveUserRequest{Name: "carol"}, kverr.ErrUnauthenticated)
 		})
 		part(t, "quota exhausted", func(t *testing.T) {

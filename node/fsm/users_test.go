@@ -94,3 +94,21 @@ func TestOneLoginTooManyEndsTheOldest(t *testing.T) {
 		t.Errorf("keys %v", got)
 	}
 }
+
+// An open stream keeps the grants with which it began, until it sees that its user has another version.
+func TestEachChangeOfGrantsGivesTheUserANewVersion(t *testing.T) {
+	t.Parallel()
+	m := New(Options{})
+	do(t, m, must(addUser("alice", 1)))
+	prefix := [][]byte{[]byte("b/")}
+	for _, grants := range []*kvv1.Grants{{Admin: true}, {Read: prefix, Write: prefix}, {Read: prefix}, {}} {
+		before := m.Users().User("alice").GetVersion()
+		change := &kvv1.SetGrantsCommand{Name: "alice", Grants: grants}
+		do(t, m, must(&kvv1.Command{Op: &kvv1.Command_SetGrants{SetGrants: change}}))
+		m = restored(t, persisted(t, m))
+		if after := m.Users().User("alice").GetVersion(); after <= before {
+			t.Errorf("open streams would keep their rights: with the grants {%v}, the version goes from %d to %d",
+				grants, before, after)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"context"
 	"errors"
 	"sync/atomic"
 	"testing"
@@ -117,6 +118,21 @@ func TestReadWaitsUntilAllCommittedEntriesAreApplied(t *testing.T) {
 			synctest.Wait()
 		}
 		committed := m.Status().CommitIndex
+		for name, wait := range map[string]func(context.Context) error{
+			"AwaitReadIndex": m.AwaitReadIndex,
+			"ConfirmLeader":  m.ConfirmLeader,
+			"StateAt": func(ctx context.Context) error {
+				_, _, err := m.StateAt(ctx, committed)
+				return err
+			},
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			if err := wait(ctx); !errors.Is(err, kverr.ErrTimeout) {
+				t.Errorf("a read must fail if its time ends before the entries are applied, but %s returns %v",
+					name, err)
+			}
+			cancel()
+		}
 		must(t, m.AwaitReadIndex(t.Context()))
 		if applied := m.library.applier.applied(); applied < committed {
 			t.Errorf("a read sees entry %d, but entry %d was committed before it began", applied, committed)

@@ -263,6 +263,43 @@ func TestWriteThatEtcdMayHaveExecutedIsNotRepeated(t *testing.T) {
 	})
 }
 
+// etcd executes each kind of write, but the answer is lost.
+func TestNoKindOfWriteIsRepeatedOnEtcd(t *testing.T) {
+	t.Parallel()
+	onEtcdAPI(t, func(t *testing.T, w *world) {
+		ctx, executed := t.Context(), 0
+		c := w.dialWithAnswers(func(req any) error {
+			switch req.(type) {
+			case *pb.PutRequest, *pb.DeleteRangeRequest, *pb.TxnRequest, *pb.CompactionRequest,
+				*pb.LeaseGrantRequest, *pb.LeaseRevokeRequest:
+				if executed++; executed == 1 {
+					return status.Error(codes.Unavailable, "connection reset")
+				}
+			}
+			return nil
+		})
+		lease := mustGet(w.other.Grant(ctx, time.Hour)).ID
+		revision := mustGet(w.other.Put(ctx, "k", nil)).Revision
+		txn := client.Txn{Then: []client.Op{client.OpPut("k", nil)}}
+		for method, write := range map[string]func() error{
+			"Put":         func() error { return errorOf(c.Put(ctx, "k", nil)) },
+			"Delete":      func() error { return errorOf(c.Delete(ctx, "k")) },
+			"DeleteRange": func() error { return errorOf(c.DeleteRange(ctx, client.Prefix("k"))) },
+			"Txn":         func() error { return errorOf(c.Txn(ctx, txn)) },
+			"Compact":     func() error { return errorOf(c.Compact(ctx, revision)) },
+			"Grant":       func() error { return errorOf(c.Grant(ctx, time.Hour)) },
+			"GrantID":     func() error { return errorOf(c.GrantID(ctx, 99, time.Hour)) },
+			"Revoke":      func() error { return errorOf(c.Revoke(ctx, lease)) },
+		} {
+			executed = 0
+			if err := write(); executed != 1 || client.OutcomeOf(err) != client.Unknown {
+				t.Errorf("%s must be sent once and have an unknown outcome, but has %d executions and the error %v",
+					method, executed, err)
+			}
+		}
+	})
+}
+
 // etcd sends a large revision in fragments. Each one takes so long here that notices of progress come between them.
 func TestWatchOfEtcdKeepsARevisionWhole(t *testing.T) {
 	t.Parallel()

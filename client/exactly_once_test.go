@@ -292,6 +292,32 @@ func TestFirstWriteOfNewSession(t *testing.T) {
 	})
 }
 
+// The answer to a put is lost, and a read shows the client a later index. If the retry named that index, a store that
+// has forgotten the session would take it for a new one, and execute the put again.
+func TestRetryDoesNotPassForANewSession(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		var c *client.Client
+		var opened []uint64
+		c = w.dialWithAnswers(func(req any) error {
+			put, ok := req.(*kvv1.PutRequest)
+			if !ok {
+				return nil
+			}
+			opened = append(opened, put.GetRequestId().GetOpened())
+			if len(opened) > 1 {
+				return nil
+			}
+			mustGet(c.Get(t.Context(), "k"))
+			return kverr.ErrLostLeadership
+		})
+		mustGet(c.Put(t.Context(), "k", nil))
+		if len(opened) != 2 || opened[0] != opened[1] {
+			t.Errorf("both attempts must name the index at which their session was opened, but name %v", opened)
+		}
+	})
+}
+
 func TestConcurrentWritesExecuteOnce(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

@@ -10,8 +10,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"kv/node"
+	"kv/node/fsm"
 	"kv/node/playground"
 	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -84,5 +86,27 @@ func TestRefusedRetryLeavesTheOutcomeUnknown(t *testing.T) {
 			expect(t, key+": the outcome must be reported as unknown", err, rpctypes.ErrGRPCTimeout)
 			expect(t, key+": the put must be executed once", c.version(key), 1)
 		}
+	})
+}
+
+// The result of a put is lost. Before the retry, so many other clients write that the store forgets the member's
+// session.
+func TestWriteOfAForgottenSessionIsNotExecutedAgain(t *testing.T) {
+	t.Parallel()
+	withScripted(t, func(t *testing.T, c *scripted) {
+		const keptSessions = 10_000
+		var others []byte
+		for i := range uint64(keptSessions) {
+			put := &kvv1.PutRequest{Key: []byte("other"), RequestId: &kvv1.RequestID{Session: i + 1, Sequence: 1}}
+			others = must(fsm.AppendCommand(others, &kvv1.Command{Op: &kvv1.Command_Put{Put: put}}))
+		}
+		c.nextWrite <- func(apply func()) error {
+			apply()
+			c.apply(others)
+			return kverr.ErrLostLeadership
+		}
+		_, err := c.Put(c.ctx, &pb.PutRequest{Key: []byte("k")})
+		expect(t, "the put must be executed once", c.version("k"), 1)
+		expect(t, "the outcome must be reported as unknown", err, rpctypes.ErrGRPCTimeout)
 	})
 }

@@ -2,11 +2,15 @@ package client_test
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"kv/client"
 	"kv/node/testsched"
@@ -70,6 +74,54 @@ func TestListingGoesOn(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Each key is the very next one after the key before it. On kv's API, each answer breaks off in the middle. On
+// etcd's API, the keys need more than one request.
+func TestListingSkipsNoKeyWhereItGoesOn(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		var want []string
+		var puts []client.Op
+		for i := range 100 {
+			want = append(want, "k"+strings.Repeat("\x00", i))
+			puts = append(puts, client.OpPut(want[i], nil))
+		}
+		mustGet(w.other.Txn(t.Context(), client.Txn{Then: puts}))
+		var options []client.Option
+		if !w.etcd {
+			options = append(options, client.WithDialOptions(grpc.WithStreamInterceptor(breakLists)))
+		}
+		got, err := listed(mustGet(w.dial(options...).List(t.Context(), "k")), func(int) {})
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("a listing must have each key once, but has %d of %d: %v", len(got), len(want), err)
+		}
+	})
+}
+
+func breakLists(
+	ctx context.Context, desc *grpc.StreamDesc, cc *grpc.ClientConn, method string,
+	open grpc.Streamer, opts ...grpc.CallOption,
+) (grpc.ClientStream, error) {
+	stream, err := open(ctx, desc, cc, method, opts...)
+	return &breakingList{ClientStream: stream}, err
+}
+
+// breakingList is a stream that breaks in the middle of the first page that has several keys.
+type breakingList struct {
+	grpc.ClientStream
+	broken bool
+}
+
+func (s *breakingList) RecvMsg(m any) error {
+	if s.broken {
+		return client.ErrShutdown
+	}
+	err := s.ClientStream.RecvMsg(m)
+	if page, _ := m.(*kvv1.ListResponse); len(page.GetKvs()) > 1 {
+		page.Kvs, s.broken = page.Kvs[:len(page.Kvs)/2], true
+	}
+	return err
 }
 
 func TestListingThatCannotGoOn(t *testing.T) {

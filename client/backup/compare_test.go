@@ -110,6 +110,20 @@ func TestBackupOfBrokenListing(t *testing.T) {
 	}
 }
 
+// The scan breaks after each key, and most keys begin with the key before them.
+func TestInterruptedBackupSkipsNoKey(t *testing.T) {
+	t.Parallel()
+	m := newMemory()
+	for _, key := range []string{"a", "a\x00", "a\x00\x00", "a1", "a1/x", "a10", "a\xff", "a\xff\xff", "b"} {
+		m.set(key, "v", 0)
+	}
+	want := written(t, m, client.Range{})
+	m.breakEvery = 1
+	if got := written(t, m, client.Range{}); string(got) != string(want) {
+		t.Errorf("an interrupted backup must have each key once:\n%s\nwant:\n%s", got, want)
+	}
+}
+
 // moving is a cluster in which another client moves the key z to a, right after the first scan has begun.
 type moving struct{ *memory }
 

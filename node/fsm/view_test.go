@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 )
@@ -232,6 +233,28 @@ func TestListOfAnEarlierRevisionHasTheKeysThatWereDeletedSince(t *testing.T) {
 		})
 		if found != want {
 			t.Errorf("revision %d had the keys %q, but its list has %q", revision, want, found)
+		}
+	}
+}
+
+// Each key is the very next one after the key before it.
+func TestScanSkipsNoKeyBetweenTwoPages(t *testing.T) {
+	t.Parallel()
+	const keys = 2 * firstPage
+	m := New(Options{})
+	for i := range keys {
+		do(t, m, put("k"+strings.Repeat("\x00", i), "v"))
+	}
+	v := m.View()
+	defer v.Release()
+	for _, reverse := range []bool{false, true} {
+		found := 0
+		v.at(m.Revision()).Scan(Range{}, reverse, func(*Item) bool {
+			found++
+			return true
+		})
+		if found != keys {
+			t.Errorf("a scan must have each key once, but has %d of %d (reverse: %t)", found, keys, reverse)
 		}
 	}
 }

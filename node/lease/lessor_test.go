@@ -329,9 +329,17 @@ func TestKeysInPages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if len(resp.Leases[0].Keys) == 0 {
+			t.Fatalf("a page must skip no key, but the page after %q is empty", after)
+		}
 		if keys := resp.Leases[0].Keys; len(keys) != maxListedKeys || string(keys[0]) != first || resp.More != (after == "") {
 			t.Errorf("after %q: %d keys from %q on, more %t", after, len(keys), keys[0], resp.More)
 		}
+	}
+	const next = "0999\x00"
+	m.Do(&kvv1.Command{Op: &kvv1.Command_Put{Put: &kvv1.PutRequest{Key: []byte(next), Lease: 7}}})
+	if keys, _ := l.keys(7, []byte("0999")); string(keys[0]) != next {
+		t.Errorf("a page must skip no key, but begins with %q instead of %q", keys[0], next)
 	}
 }
 

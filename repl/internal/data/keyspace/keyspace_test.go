@@ -152,6 +152,33 @@ func TestTreeAndCompleteOnEtcd(t *testing.T) {
 	checkComplete(t, c, keys)
 }
 
+func TestCursorSkipsNoKeyBetweenTwoPages(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := transcript.Start(t, nil, 1).Env.Client
+		want := []string{"a", "a\x00", "a1", "a1/x", "a\xff", "b"}
+		for _, key := range want {
+			if _, err := c.Put(t.Context(), key, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		var got []string
+		cursor := keyspace.Cursor{Client: c}
+		for !cursor.Done() && len(got) <= len(want) {
+			page, err := cursor.Next(t.Context(), 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, kv := range page {
+				got = append(got, kv.Key)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("the pages must have each key once: got %q, want %q", got, want)
+		}
+	})
+}
+
 func TestCancel(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

@@ -352,6 +352,8 @@ func (t *Teller) succession(c condition.Condition, gap func() string) string {
 	switch {
 	case t.leader.told == "" && t.outage.length == "": // its election may have been long before this shell was opened
 		return text + "."
+	case c.Term < t.term: // an old leader, whose disk hangs, has not stepped down yet: no election has ended an outage
+		return text + "."
 	case t.leader.hasChanged():
 	case c.Term == t.term:
 		return c.Leader + " still leads."

@@ -93,6 +93,20 @@ func TestOutageAfterAFrozenLeaderIsALowerBound(t *testing.T) {
 	}
 }
 
+// The disk of n1 hangs, so n1 still leads in its old term when its successor n2 has stepped down.
+func TestLeaderOfAnOlderTermEndsNoOutage(t *testing.T) {
+	t.Parallel()
+	p := prompt{now: time.Now()}
+	p.see("Lff", time.Minute)
+	p.see("fLf", time.Minute)
+	p.term, p.leader = 1, "n1"
+	p.see("Lcx", 11*time.Second)
+	p.see("Lfx", time.Minute)
+	if last := p.told[len(p.told)-1]; !strings.Contains(last, "n1 leads now.") {
+		t.Errorf("the news is %q", p.told)
+	}
+}
+
 func TestNews(t *testing.T) {
 	t.Parallel()
 	const short, long = 100 * time.Millisecond, time.Minute

@@ -106,3 +106,16 @@ func TestNoEntryTimeStaysNone(t *testing.T) {
 		t.Fatalf("an entry without a time got %v", at)
 	}
 }
+
+func TestRefusalNeverArrivesAsConsent(t *testing.T) {
+	for message, consents := range map[string]bool{
+		"append":   appendResponseFromProto(appendResponseToProto(&raft.AppendEntriesResponse{Term: 1})).Success,
+		"snapshot": snapshotResponseFromProto(snapshotResponseToProto(&raft.InstallSnapshotResponse{Term: 1})).Success,
+		"vote":     voteResponseFromProto(voteResponseToProto(&raft.RequestVoteResponse{Term: 1})).Granted,
+		"pre-vote": preVoteResponseFromProto(preVoteResponseToProto(&raft.RequestPreVoteResponse{Term: 1})).Granted,
+	} {
+		if consents {
+			t.Errorf("a refused %s must not count for a majority, but arrives as accepted", message)
+		}
+	}
+}

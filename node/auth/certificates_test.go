@@ -158,3 +158,30 @@ func TestExternalCA(t *testing.T) {
 		expect(t, err, nil)
 	})
 }
+
+func TestClientGivesNoMoreAccessThanWasAskedFor(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, c := t.Context(), &cluster{t: t}
+		n1 := c.open("n1", "")
+		c.do(&kvv1.AddUserRequest{Name: "bob"})
+		admin := newClient(t, n1.credentials(), n1.KVAddress())
+		grants := client.Grants{Read: []string{"r/"}, Write: []string{"w/"}}
+		expect(t, admin.AddUser(ctx, "alice", grants), nil)
+		expect(t, admin.SetGrants(ctx, "bob", grants), nil)
+		for _, user := range must(admin.Users(ctx)) {
+			if user.Admin || !slices.Equal(user.Read, grants.Read) || !slices.Equal(user.Write, grants.Write) {
+				t.Errorf("a user must have exactly the grants %+v, but is %+v", grants, user)
+			}
+		}
+
+		request := client.TokenRequest{User: "alice", TTL: time.Second, Valid: time.Hour}
+		used, unused := must(admin.CreateToken(ctx, request)), must(admin.CreateToken(ctx, request))
+		resp := n1.as(t, nil).expect(login(used), nil).(*kvv1.LoginResponse)
+		if left := time.Until(must(x509.ParseCertificate(resp.Certificate)).NotAfter); left > request.Valid {
+			t.Errorf("a login must end after %v, but lasts for %v", request.Valid, left)
+		}
+		time.Sleep(2 * request.TTL)
+		n1.as(t, nil).expect(login(unused), kverr.ErrInvalidToken)
+	})
+}

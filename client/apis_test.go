@@ -391,3 +391,41 @@ func withEtcdVersion(version string) client.Option {
 		return err
 	}))
 }
+
+func TestCompactionKeepsTheChangesOfItsRevision(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, c := t.Context(), w.dial()
+		mustGet(c.Put(ctx, "k", nil))
+		deletion := mustGet(c.Delete(ctx, "k")).Revision
+		mustGet(c.Put(ctx, "k", nil))
+		mustGet(c.Compact(ctx, deletion))
+		if oldest := mustGet(c.History(ctx, "k")).Oldest; oldest > deletion {
+			t.Errorf("a compaction at revision %d must keep it, but the history begins at %d", deletion, oldest)
+		}
+	})
+}
+
+// On etcd's API, the client searches for a deleted key in batches of 128 revisions. The key here exists for a single
+// revision, near the border between two batches.
+func TestHistorySkipsNoShortLivedKey(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, c := t.Context(), w.dial()
+		put := mustGet(c.Put(ctx, "k", nil)).Revision
+		mustGet(c.Delete(ctx, "k"))
+		for age := 2; age <= 130; age++ {
+			mustGet(c.Put(ctx, "other", nil))
+			if age < 127 {
+				continue
+			}
+			var got []uint64
+			for change, err := range mustGet(c.History(ctx, "k")).All() {
+				got = append(got, mustGet(change, err).KV.ModRevision)
+			}
+			if len(got) != 2 || got[0] != put+1 || got[1] != put {
+				t.Errorf("after %d revisions, the history must have the deletion and the put, but has %v", age, got)
+			}
+		}
+	})
+}

@@ -40,6 +40,11 @@ func TestTLSFiles(t *testing.T) {
 	a.sign("me", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 	cfg, err := client.TLSFiles{CA: a.path("ca.crt"), Cert: a.path("me.crt"), Key: a.path("me.key"), ServerName: "kv.test"}.Load()
 	must(t, err)
+	onlyOwn := x509.NewCertPool()
+	onlyOwn.AddCert(a.cert)
+	if !cfg.RootCAs.Equal(onlyOwn) || cfg.InsecureSkipVerify {
+		t.Error("a client must trust the CA that it was given, and no other")
+	}
 	_, err = newClient(t, []string{m.address}, client.WithTLS(cfg)).Get(within(t, time.Minute), "k")
 	must(t, err)
 	for _, files := range []client.TLSFiles{{CA: a.path("none")}, {CA: a.path("me.key")}, {Cert: a.path("me.crt")}, {Cert: a.path("me.crt"), Key: a.path("ca.key")}} {

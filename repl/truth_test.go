@@ -101,6 +101,7 @@ func TestTruthCases(t *testing.T) {
 		"lost answers":         "# remote 3; cut n2 n3 -one-way; transfer n3; # look",
 		"frozen leader":        "# remote 3; pause n1; # reopen",
 		"next morning":         "# remote 3; stop all; start n1; # reopen; # look; # obey",
+		"hung leader restarts": "# nodes 4; slow-disk n1 17.744s; # interrupt; restart leader",
 		"killed during hold":   "# nodes 3; hold; kill n3; # look",
 		"stop during hold":     "# nodes 3; transfer n2; hold; stop n2; # look",
 		"cut during hold":      "# nodes 2; hold; cut n1 n2; kill n1; # look",

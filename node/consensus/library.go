@@ -53,6 +53,7 @@ type instance struct {
 	stuck      atomic.Pointer[string] // why it must be replaced; nil while it need not
 	scanning   atomic.Bool            // see scanningTransport
 	closing    lock.Once
+	failed     chan struct{} // closed when failure is set
 	shut       chan struct{} // closed when the library's goroutines have ended
 	ended      chan struct{} // closed when the leader's work has ended, too
 }
@@ -93,7 +94,10 @@ func (l *library) start() error {
 	}
 	l.applier.installed.Store(false)
 	l.copyVote()
-	i := &instance{leadership: make(chan bool, 8), shut: make(chan struct{}), ended: make(chan struct{})}
+	i := &instance{
+		leadership: make(chan bool, 8),
+		failed:     make(chan struct{}), shut: make(chan struct{}), ended: make(chan struct{}),
+	}
 	if err := l.newRaft(i); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}

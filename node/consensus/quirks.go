@@ -47,7 +47,9 @@ func (t scanningTransport) SetHeartbeatHandler(handler func(raft.RPC)) {
 // (https://github.com/hashicorp/raft/issues/661). Deferred functions run, so that the library
 // can still be shut down.
 func (i *instance) exitGoroutine(err error) {
-	i.failure.CompareAndSwap(nil, &err)
+	if i.failure.CompareAndSwap(nil, &err) {
+		close(i.failed)
+	}
 	runtime.Goexit()
 }
 

@@ -246,7 +246,7 @@ func (v *failingVotes) Set([]byte, []byte) error {
 // A goroutine of the library can end within a call to a store, and the library still shuts down.
 func TestLibraryGoroutinesMayExit(t *testing.T) {
 	t.Parallel()
-	votes := &failingVotes{InmemStore: raft.NewInmemStore(), instance: new(instance)}
+	votes := &failingVotes{InmemStore: raft.NewInmemStore(), instance: &instance{failed: make(chan struct{})}}
 	r := startLibrary(t, quick, unblocked(), votes, newPeers(), "n1", "n2")
 	waitUntil(t, "a vote", votes.failed.Load)
 	returns(t, "Shutdown", func() { _ = r.Shutdown().Error() })

@@ -60,7 +60,7 @@ func (c *Consensus) successor(ctx context.Context) Server {
 // askForTransfer asks the library for a transfer, and returns its error. The library waits for the disk before it
 // begins. If this member hands over meanwhile (handover.go), askForTransfer returns the successor at once.
 func (c *Consensus) askForTransfer(target Server) (overtaken *succession, err error) {
-	answer := make(chan error, 1)
+	answer, i := make(chan error, 1), c.library.instance.Load()
 	go func() { // it ends with the library at the latest
 		answer <- c.library.ask(func(r *raft.Raft) raft.Future {
 			return r.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Address))
@@ -74,6 +74,8 @@ func (c *Consensus) askForTransfer(target Server) (overtaken *succession, err er
 		select {
 		case err := <-answer:
 			return nil, err
+		case <-i.failed: // the library would answer only when it is closed, and a node that stops waits here first
+			return nil, *i.failure.Load()
 		case <-changed:
 		}
 	}

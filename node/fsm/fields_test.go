@@ -60,6 +60,7 @@ var releaseVersions = map[string]uint32{
 	"3a97077": kvv1.Version4,
 	"64a2192": kvv1.Version4,
 	"e2c56a7": kvv1.Version4,
+	"2ecb901": kvv1.Version4,
 }
 
 var (

@@ -74,8 +74,40 @@ func (s *Service) RemoveMember(ctx context.Context, req *kvv1.RemoveMemberReques
 	if err != nil {
 		return nil, err
 	}
+	row, isListed := m.Machine.Member(req.GetName())
+	if isListed && !m.Consensus.IsLeader() && membership.ServerID(row) == m.Consensus.Leader().ID {
+		return s.removeLeader(ctx, m, row)
+	}
+	return s.remove(ctx, m, req.GetName())
+}
+
+// removeLeader is RemoveMember at a follower, for the row of its leader. When n2 forwards the removal of n1 to n1, n1
+// only hands over, because no call is forwarded twice. So n2 repeats the call once, under the next leader.
+func (s *Service) removeLeader(ctx context.Context, m *Member, row *kvv1.Member) (*kvv1.RemoveMemberResponse, error) {
+	resp, firstErr := s.remove(ctx, m, row.GetName())
+	// The error depends on what reaches this member first: news of the next leader, or the old leader's answer.
+	isUnknown, isRefused := errors.Is(firstErr, kverr.ErrLostLeadership), errors.Is(firstErr, kverr.ErrNotLeader)
+	if (!isUnknown && !isRefused) || !m.catchesUpWithin(ctx, 4*m.ElectionTimeout) {
+		return resp, firstErr
+	}
+	removed := &kvv1.RemoveMemberResponse{Header: m.CurrentHeader(), Member: row}
+	if current, ok := m.Machine.Member(row.GetName()); ok && current.GetIncarnation() != row.GetIncarnation() {
+		return removed, nil // a new member has the name by now, and must stay
+	}
+	switch resp, err := s.remove(ctx, m, row.GetName()); {
+	case errors.Is(err, kverr.ErrMemberNotFound):
+		return removed, nil
+	case err != nil && isUnknown: // the first call may still take effect
+		return nil, firstErr
+	default:
+		return resp, err
+	}
+}
+
+// remove makes one attempt to remove a member.
+func (s *Service) remove(ctx context.Context, m *Member, name string) (*kvv1.RemoveMemberResponse, error) {
 	if m.Consensus.IsLeader() {
-		row, err := m.Manager.Remove(ctx, req.GetName())
+		row, err := m.Manager.Remove(ctx, name)
 		if !errors.Is(err, membership.ErrLeads) {
 			return &kvv1.RemoveMemberResponse{Header: m.CurrentHeader(), Member: row}, err
 		}
@@ -87,8 +119,8 @@ func (s *Service) RemoveMember(ctx context.Context, req *kvv1.RemoveMemberReques
 		}
 	}
 	resp := new(kvv1.RemoveMemberResponse)
-	err = m.Forwarder.Call(ctx, kvv1.Cluster_RemoveMember_FullMethodName, req, resp)
-	if err != nil && req.GetName() == m.Self.GetName() && errors.Is(s.cfg.Node.Err(), kverr.ErrRemoved) {
+	err := m.Forwarder.Call(ctx, kvv1.Cluster_RemoveMember_FullMethodName, &kvv1.RemoveMemberRequest{Name: name}, resp)
+	if err != nil && name == m.Self.GetName() && errors.Is(s.cfg.Node.Err(), kverr.ErrRemoved) {
 		// This node was removed, which has canceled the forwarded call.
 		return &kvv1.RemoveMemberResponse{Header: m.CurrentHeader(), Member: m.Self}, nil
 	}
@@ -99,17 +131,24 @@ func (s *Service) RemoveMember(ctx context.Context, req *kvv1.RemoveMemberReques
 // membership. If this member's own disk is slow, it may never keep up with the leader while clients write. Then it
 // waits for only an election timeout.
 func (m *Member) awaitReadyLeader(ctx context.Context) error {
-	for began := time.Now(); ; {
-		attempt, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-		err := m.Consensus.AwaitReadIndex(attempt)
-		cancel()
-		if err == nil || (m.Consensus.Status().SlowSync > 0 && time.Since(began) > m.ElectionTimeout) {
-			return nil
-		}
-		if !wait.Sleep(ctx, 20*time.Millisecond) {
+	for !m.catchesUpWithin(ctx, m.ElectionTimeout) && m.Consensus.Status().SlowSync == 0 {
+		if ctx.Err() != nil {
 			return kverr.From(ctx.Err())
 		}
 	}
+	return nil
+}
+
+// catchesUpWithin reports whether this member gets a read index from a leader, and applies it, within a timeout.
+func (m *Member) catchesUpWithin(ctx context.Context, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for m.Consensus.AwaitReadIndex(ctx) != nil {
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
+			return false
+		}
+	}
+	return true
 }
 
 // TransferLeadership implements kvv1.ClusterServer. Errors: ErrMemberNotFound, ErrNotVoter, ErrInvalid,

@@ -1,11 +1,18 @@
 package main
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
+	"syscall"
 	"testing"
+	"time"
+
+	"kv/node/storage"
+	"kv/node/testsched"
 )
 
 // TestMistakenBootstrap: the second node has created a cluster, and has a key. Its advice is run by the system's
@@ -52,6 +59,41 @@ func TestMistakenBootstrap(t *testing.T) {
 			if _, err := os.Stat(filepath.Join(n2.dir+".old", "member.json")); err != nil {
 				t.Errorf("the old directory is gone: %v", err)
 			}
+		})
+	}
+}
+
+// The disk holds the last of the founder's first writes: its own row, which has its client address.
+func TestFounderIsReadyOnlyAfterItsFirstWrites(t *testing.T) {
+	for _, end := range []string{"written", "signal", "disk error"} {
+		t.Run(end, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) {
+				d := newDesk(t)
+				d.disk = d.disk.Before(func(op storage.DiskOp) error {
+					isLog := filepath.Base(filepath.Dir(op.Path)) == "log"
+					if !isLog || !bytes.Contains(op.Data, []byte(":8080")) {
+						return nil
+					}
+					time.Sleep(4 * time.Second) // run returns after 3 s
+					if end == "disk error" {
+						return syscall.EIO
+					}
+					return nil
+				})
+				isReady := func() bool { return strings.Contains(d.story.text(), "is a member of cluster") }
+				d.run(0, "kv node -bootstrap")
+				if isReady() {
+					t.Fatal("the node is ready before its row is written")
+				}
+				if end == "signal" {
+					d.stop(0)
+				}
+				time.Sleep(10 * time.Second)
+				runs, hasFailed := d.terminals[0].node() != nil, strings.Contains(d.story.text(), "\nerror: ")
+				if runs != (end == "written") || isReady() != runs || hasFailed != (end == "disk error") {
+					t.Errorf("runs: %v, ready: %v, failed: %v", runs, isReady(), hasFailed)
+				}
+			})
 		})
 	}
 }

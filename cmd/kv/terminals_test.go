@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"kv/node"
+	"kv/node/storage"
 	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -151,6 +152,7 @@ type desk struct {
 	t         *testing.T
 	terminals [3]*nodeTerminal // nil before the first command
 	story     process          // all that was typed and printed
+	disk      storage.DiskHook // of all nodes; may be nil
 }
 
 // nodeTerminal is the last `kv node` of a terminal.
@@ -277,7 +279,7 @@ func (d *desk) run(i int, line string) {
 	_, err := command.SetFlags(f, strings.Fields(args), false)
 	must(d.t, err)
 	n.cfg.Network, n.cfg.SegmentBytes, n.logLevel = testsched.TCP(d.t).Network, 64<<10, "warn"
-	n.cfg.Logger = n.logger()
+	n.cfg.Logger, n.cfg.DiskHook = n.logger(), d.disk
 	err = n.prepare(ctx, f)
 	go func() {
 		defer close(terminal.ended)

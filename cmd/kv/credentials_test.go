@@ -1,16 +1,24 @@
 package main
 
 import (
+	"context"
+	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"kv/node/auth"
-	"kv/node/playground/slowlink"
+	"google.golang.org/grpc"
+
+	"kv/client"
+	"kv/cmd/kv/internal/target"
+	"kv/node"
+	"kv/node/testsched"
 	"kv/proto/pki"
+	"kv/repl/command"
 )
 
 func readCredentials(t *testing.T, file string) *pki.Credentials {
@@ -37,32 +45,74 @@ func TestNewCredentialsFileNamesItsLastDay(t *testing.T) {
 	}
 }
 
+// distantNetwork makes each connection take three round trips, for TCP, TLS and HTTP/2, and each call one more.
+func distantNetwork(t *testing.T, roundTrip time.Duration) client.Option {
+	connect := func(ctx context.Context, address string) (net.Conn, error) {
+		time.Sleep(3 * roundTrip)
+		return testsched.TCP(t).Dial(ctx, address, 0)
+	}
+	call := func(
+		ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker,
+		options ...grpc.CallOption,
+	) error {
+		time.Sleep(roundTrip)
+		return invoke(ctx, method, req, reply, conn, options...)
+	}
+	t.Cleanup(func() { time.Sleep(3 * roundTrip) })
+	return client.WithDialOptions(grpc.WithContextDialer(connect), grpc.WithChainUnaryInterceptor(call))
+}
+
 // From 300 ms away, the first attempt at a renewal always times out, and the members always come after the answer.
-// kv does not wait long for either, so a busy machine may need a second command.
 func TestDistantCommandUpdatesItsCredentials(t *testing.T) {
 	t.Parallel()
-	const day = 24 * time.Hour
-	admin, file := newAccount(t), filepath.Join(t.TempDir(), "bob.pem")
-	n1 := admin.bootstrap(t)
-	link, err := slowlink.Listen("127.0.0.1:0", n1.address(), 300*time.Millisecond)
-	must(t, err)
-	defer link.Close()
-	admin.kv(t, "user add bob -write k -out", file).expect(t, 0)
-	data, err := os.ReadFile(filepath.Join(n1.dir, auth.CAFile))
-	must(t, err)
-	ca, err := auth.ParseCA(data)
-	must(t, err)
-	bob := readCredentials(t, file)
-	subject := auth.Subject{Identity: bob.Identity(), Key: bob.Key.Public(), Lifetime: 90 * day, Renewable: true}
-	bob.Chain[0], err = ca.Issue(subject, time.Now().Add(-89*day))
-	must(t, err)
-	bob.Addresses = []string{link.Addr()}
+	_, stop := signal.NotifyContext(t.Context(), os.Interrupt) // Go must not set up its signals inside a bubble
+	stop()
+	for _, age := range []time.Duration{0, 30 * time.Second} { // only the older certificate needs a renewal
+		testsched.Virtual(t, func(t *testing.T) {
+			n1, bob := startWithLogin(t)
+			file := filepath.Join(t.TempDir(), "bob.pem")
+			must(t, bob.Write(file, time.Now()))
+			time.Sleep(age)
 
-	waitFor(t, "one command to renew the certificate and to learn the address of n1", func() (bool, any) {
-		must(t, bob.Write(file, time.Now()))
-		r := admin.kv(t, "put k v -timeout 30s -credentials", file)
-		r.expect(t, 0)
-		saved := readCredentials(t, file)
-		return time.Until(saved.Leaf().NotAfter) > 80*day && slices.Contains(saved.Addresses, n1.address()), r
+			s, args := streams{strings.NewReader(""), t.Output(), t.Output()}, []string{"put", "k", "v"}
+			session := s.session(args[0])
+			defer session.Close()
+			cluster, err := target.Target{Addr: bob.Addresses[0], Credentials: file}.Resolve(0, s.err)
+			must(t, err)
+			dialed, err := cluster.Dial(distantNetwork(t, 300*time.Millisecond))
+			must(t, err)
+			defer dialed.Close()
+			shared := command.Of[connection](session.Env.State)
+			shared.cluster, shared.client = cluster, dialed
+			code := s.runSingle(t.Context(), session, commandOf(session, args), args)
+
+			saved := readCredentials(t, file)
+			isRenewed := saved.Leaf().NotAfter.After(bob.Leaf().NotAfter)
+			if code != 0 || isRenewed != (age > 0) || !slices.Contains(saved.Addresses, n1.KVAddress()) {
+				t.Errorf("after %v: exit code %d, renewed: %v, addresses: %q", age, code, isRenewed, saved.Addresses)
+			}
+		})
+	}
+}
+
+// startWithLogin starts a secured node in virtual time. The credentials last for a minute, and lack the address that
+// the node advertises.
+func startWithLogin(t *testing.T) (*node.Node, *pki.Credentials) {
+	n1, err := node.Open(node.Config{
+		Name: "n1", DataDir: t.TempDir(), Secure: true, Bootstrap: true, CertificateLifetime: time.Minute,
+		Advertise: "127.0.0.1:8080", Network: testsched.TCP(t).Network, SegmentBytes: testsched.SegmentBytes,
 	})
+	must(t, err)
+	t.Cleanup(n1.Kill)
+	network := client.WithDialOptions(testsched.DialOption(t))
+	admin, err := client.Dial([]string{n1.KVAddress()}, client.WithCredentials(n1.CredentialsFile()), network)
+	must(t, err)
+	defer admin.Close()
+	must(t, admin.AddUser(t.Context(), "bob", client.Grants{Admin: true}))
+	token, err := admin.CreateToken(t.Context(), client.TokenRequest{User: "bob"})
+	must(t, err)
+	bob, err := client.Login(t.Context(), admin.Addresses(), token, network)
+	must(t, err)
+	bob.Addresses = []string{"localhost:8080"}
+	return n1, bob
 }

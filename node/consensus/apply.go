@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/fsm"
+	"kv/node/internal/timing/lock"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
@@ -32,6 +33,8 @@ type applier struct {
 	stopped atomic.Bool
 	// installed is set when the library has installed a snapshot, until it removes the log.
 	installed atomic.Bool
+	// snapshotTurn orders the installation of a snapshot and the end of an ownSnapshot.
+	snapshotTurn lock.Mutex
 	// exact is how many waiters want a snapshot of the state.
 	exact atomic.Int32
 	// configuration is the newest one that is applied or about to be; nil before the first.
@@ -122,12 +125,18 @@ func (a *applier) Snapshot() (raft.FSMSnapshot, error) {
 	if a.stopped.Load() {
 		return nil, raft.ErrRaftShutdown
 	}
-	return a.machine.Snapshot()
+	state, err := a.machine.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return &ownSnapshot{FSMSnapshot: state, applier: a}, nil
 }
 
 // Restore implements raft.FSM. The library installs a snapshot, and removes the log next if there
 // is one.
 func (a *applier) Restore(r io.ReadCloser) error {
+	a.snapshotTurn.Lock()
+	defer a.snapshotTurn.Unlock()
 	snapshot, _ := a.cfg.Stores.Snapshots.Newest()
 	a.lineage.installed(snapshot)
 	err := a.restore(r)

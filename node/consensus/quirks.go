@@ -59,6 +59,9 @@ func (i *instance) exitGoroutine(err error) {
 // back to the beginning of its log, for ever or until it sends a snapshot that is older than the
 // state. But what is in a snapshot is committed, and the leader has the same entries. So the
 // request can begin where the log does; the library does not look for an entry before entry 1.
+//
+// A leader that was restored from an old disk may have other entries, and this member's answer could commit them. So
+// entries that can no longer be compared are confirmed only if the request says that all of them are committed already.
 func (l *library) received(req *raft.AppendEntriesRequest) {
 	snapshot, _ := l.cfg.Stores.Snapshots.Newest()
 	first, err := l.cfg.Stores.Log.FirstIndex()
@@ -68,26 +71,59 @@ func (l *library) received(req *raft.AppendEntriesRequest) {
 	if err != nil || first == 1 || req.PrevLogEntry >= first || l.applier.applied() < snapshot.Index {
 		return // the library finds what it looks for, or the state is not up to date
 	}
-	missing := first - 1 - req.PrevLogEntry // of the new entries, in the log
-	term := req.PrevLogTerm                 // of the entry before the log
-	switch n := uint64(len(req.Entries)); {
-	case missing == 0:
-	case n == 0:
-		term = snapshot.Term // the request does not say
-	case n < missing:
-		return
-	default:
-		term = req.Entries[missing-1].Term
-	}
-	if first == snapshot.Index+1 && term != snapshot.Term {
-		// The term was read after the snapshot: it is not below that in which the entry was committed.
-		if r := l.running(); r != nil && req.Term >= r.CurrentTerm() {
-			leader := Server{ID: string(req.ID), Address: string(req.Addr), Voter: true}
-			_ = l.forks.refuse(leader, req.Term, snapshot.Index)
+	count := uint64(len(req.Entries))
+	last := req.PrevLogEntry + count
+	trimmed := min(count, first-1-req.PrevLogEntry) // how many of the entries come before the log
+	switch {
+	case first == snapshot.Index+1 && last >= snapshot.Index: // the last entry of the snapshot can be compared
+		term := req.PrevLogTerm
+		if trimmed > 0 {
+			term = req.Entries[trimmed-1].Term
 		}
-		return
+		if term != snapshot.Term {
+			// The term was read after the snapshot: it is not below that in which the entry was committed.
+			if r := l.running(); r != nil && req.Term >= r.CurrentTerm() {
+				leader := Server{ID: string(req.ID), Address: string(req.Addr), Voter: true}
+				_ = l.forks.refuse(leader, req.Term, snapshot.Index)
+			}
+			return
+		}
+	case count > 0 && last < first && req.LeaderCommitIndex < last:
+		return // no entry can be compared, so the library rejects the request
 	}
-	req.PrevLogEntry, req.PrevLogTerm, req.Entries = 0, 0, req.Entries[min(missing, uint64(len(req.Entries))):]
+	req.PrevLogEntry, req.PrevLogTerm, req.Entries = 0, 0, req.Entries[trimmed:]
+}
+
+// ownSnapshot is a snapshot that this member takes itself. The library records whichever snapshot ends last as its
+// newest: https://github.com/hashicorp/raft/blob/v1.8.0/snapshot.go#L203. Suppose that n3 begins a snapshot at index
+// 10, installs the leader's at index 50, and then ends its own. As a leader, n3 would find the term of entry 50 neither
+// in its log nor in that record, and could send a new member no entries.
+type ownSnapshot struct {
+	raft.FSMSnapshot
+	applier   *applier
+	holdsTurn bool
+}
+
+// Persist implements raft.FSMSnapshot. It fails if the leader's snapshot has overtaken this one. Otherwise it delays
+// any installation until Release, which the library calls once it has recorded this snapshot.
+func (s *ownSnapshot) Persist(sink raft.SnapshotSink) error {
+	if err := s.FSMSnapshot.Persist(sink); err != nil { // it closes the sink, so no sync follows the check
+		return err
+	}
+	s.applier.snapshotTurn.Lock()
+	s.holdsTurn = true
+	if newest, _ := s.applier.cfg.Stores.Snapshots.Newest(); newest.ID != sink.ID() {
+		return raft.ErrNothingNewToSnapshot
+	}
+	return nil
+}
+
+// Release implements raft.FSMSnapshot.
+func (s *ownSnapshot) Release() {
+	if s.holdsTurn {
+		s.applier.snapshotTurn.Unlock()
+	}
+	s.FSMSnapshot.Release()
 }
 
 // candidate returns the ID under which the library gets a request for a vote. The library votes only for the voters of

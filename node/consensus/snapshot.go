@@ -111,7 +111,11 @@ func (s *snapshots) takeNow(keep uint64) error {
 // take takes a snapshot and removes from the log what it contains, except for the last keep
 // entries, at least one; 0 leaves it to trailing.
 func (s *snapshots) take(keep uint64) error {
+	applied := s.library.applier.applied()
 	if err := s.library.ask(func(r *raft.Raft) raft.Future { return r.Snapshot() }); err != nil {
+		if s.newest().Index >= applied { // the leader's snapshot has overtaken this one, and replaces the log
+			return nil
+		}
 		if s.tasks.ctx.Err() == nil { // else the member stops
 			s.cfg.Logger.Warn("cannot take a snapshot", "error", err)
 		}

@@ -2,7 +2,9 @@ package consensus
 
 import (
 	"errors"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -185,6 +187,64 @@ func TestNoEntryFollowsASnapshotThatWasNotApplied(t *testing.T) {
 		must(t, sink.Close())
 		if leaderOf(t, m).append(t, 1, 5, 1, 6, 0) {
 			t.Error("the member confirms entry 6, although its state lacks the entries 1 to 5")
+		}
+	})
+}
+
+// The follower has committed the entries 1 to 10 in term 1. Its log has only entry 10, or no entry at all.
+func TestTrimmedEntriesAreConfirmedOnlyIfCommitted(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*testing.T) remoteLeader{
+		"taken": func(t *testing.T) remoteLeader {
+			m, leader := newFollower(t)
+			m.snapshot(t, 1)
+			return leader
+		},
+		"installed": func(t *testing.T) remoteLeader {
+			m := newMember(t, "n1")
+			m.start(t)
+			leader := leaderOf(t, m)
+			leader.install(t, 1, 10, 10)
+			return leader
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) {
+				leader := start(t)
+				for last := uint64(4); last < 10; last++ {
+					if !leader.append(t, 1, 3, 1, last, last) {
+						t.Errorf("the committed entries 4 to %d are rejected", last)
+					}
+				}
+				// The leader of term 2 is an old copy, whose log ended with entry 3.
+				for last := uint64(4); last <= 10; last++ {
+					if leader.append(t, 2, 3, 1, last, last-1) {
+						t.Errorf("the entries 4 to %d of a forked log are confirmed", last)
+					}
+				}
+			})
+		})
+	}
+}
+
+// The library records its own snapshot between Persist and Release. An installation must not end in between.
+func TestInstallationWaitsUntilOwnSnapshotIsRecorded(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m, leader := newFollower(t)
+		own, err := m.library.applier.Snapshot()
+		must(t, err)
+		sink, err := m.cfg.Stores.Snapshots.Create(raft.SnapshotVersionMax, 10, 1, raft.Configuration{}, 1, nil)
+		must(t, err)
+		must(t, own.Persist(sink))
+		var installing sync.WaitGroup
+		installing.Go(func() { leader.install(t, 1, 20, 20) })
+		time.Sleep(100 * time.Millisecond)
+		before := m.library.applier.applied()
+		own.Release()
+		installing.Wait()
+		if after := m.library.applier.applied(); before != 10 || after != 20 {
+			t.Errorf("the state was at index %d before Release, and at %d afterwards", before, after)
 		}
 	})
 }

@@ -194,7 +194,10 @@ func explore(t *testing.T, s scenario) (steps int) {
 			t.Fatalf("%q cannot be a second fault; these can: %s", s.second.fault, secondFaults)
 		}
 		repeat := "go test ./node/internal/nodetest/explore -run Explore -runs 10 -only " + s.String()
-		perform(t, s, repeat, func(r *run) { steps = r.explore() })
+		perform(t, s, repeat, func(r *run) {
+			steps = r.explore()
+			r.checkVictimCanLead()
+		})
 	})
 	return steps
 }

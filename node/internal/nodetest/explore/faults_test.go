@@ -58,7 +58,7 @@ func oldDisks(rollBack func(r *run, victim string)) fault {
 // and their addresses as they were.
 var secondFaults = []string{
 	"power-cut", "power-cut-all", "kill", "exit", "stop", "crash", "pause", "stall", "slow-disk", "disk-error",
-	"isolate", "deaf", "mute", "split", "firewall", "transfer", "snapshot",
+	"isolate", "deaf", "mute", "split", "firewall", "transfer", "snapshot", "trim",
 }
 
 var faults = map[string]fault{
@@ -107,6 +107,7 @@ var faults = map[string]fault{
 	"remove":   {final: true, inject: func(r *run, victim string) { r.remove(victim) }},
 	"join":     {inject: func(r *run, _ string) { r.add(nth(r.voters + 2)) }},
 	"snapshot": {inject: func(r *run, victim string) { r.snapshot(victim); r.halt(powerCut, victim)() }},
+	"trim":     {inject: func(r *run, victim string) { r.snapshot(victim) }},
 
 	// Addresses.
 	"move": {inject: func(r *run, victim string) {

@@ -188,6 +188,23 @@ func (r *run) explore() (steps int) {
 	return steps
 }
 
+// checkVictimCanLead makes the victim of the first fault the leader, and lets it bring a new member up to date.
+func (r *run) checkVictimCanLead() {
+	leader := r.node(r.leader())
+	if r.hasPast() || leader == nil || !slices.Contains(leader.Voters(), r.victim) {
+		return
+	}
+	r.story.tell("THE VICTIM LEADS")
+	r.setDNS(dns{}) // with slow DNS, a join would outlast the operator's patience
+	const newcomer = "n9"
+	if !r.expect(r.repeat(func() bool { return r.transfer(r.victim) }), incomplete, "%s cannot lead", r.victim) {
+		return
+	}
+	if r.expect(r.repeat(func() bool { return r.add(newcomer) }), incomplete, "no node can join under %s", r.victim) {
+		r.checkEnd()
+	}
+}
+
 // injectFaults injects the first fault now, and the second one at its step. It returns when both have ended.
 func (r *run) injectFaults() {
 	defer r.load(outage / 5)()

@@ -5,7 +5,9 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -30,6 +32,34 @@ func TestProgramSyncsBeforeItConfirms(t *testing.T) {
 		p.waitWritten(t, "listed")
 		expectSyncsBeforeConfirmation(t, regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(p.text()), syncs, 2)
 	})
+	t.Run("backup", func(t *testing.T) { expectSyncsAroundRename(t, program) })
+}
+
+// expectSyncsAroundRename makes a backup. Its content must be synced before it has its name, and its directory
+// afterwards. Credentials are written by the same function.
+func expectSyncsAroundRename(t *testing.T, program string) {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	must(t, err)
+	var hasSyncedContent, hasSyncedName atomic.Bool
+	err = synctrap.Set(t.Context(), func(sync synctrap.Sync) {
+		defer sync.Release()
+		synced, _ := os.Readlink(sync.File)
+		switch _, err := os.Stat(filepath.Join(dir, "all.kv")); {
+		case err != nil && filepath.Dir(synced) == dir:
+			hasSyncedContent.Store(true)
+		case err == nil && synced == dir:
+			hasSyncedName.Store(true)
+		}
+	})
+	if err != nil {
+		t.Skipf("this kernel cannot %v", err)
+	}
+	const script = "put a 1; backup all.kv"
+	cmd := exec.Command(program, "playground", "-nodes", "1", "-free-ports", "-timeout", "1m", "-c", script)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TMPDIR="+t.TempDir())
+	if out, err := cmd.CombinedOutput(); err != nil || !hasSyncedContent.Load() || !hasSyncedName.Load() {
+		t.Errorf("content synced: %v, name synced: %v: %v\n%s", hasSyncedContent.Load(), hasSyncedName.Load(), err, out)
+	}
 }
 
 // heldValue is the value whose syncs are held.

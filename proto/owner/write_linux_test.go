@@ -102,3 +102,24 @@ func TestFileOfAnotherUser(t *testing.T) {
 	}
 	expectNames(t, ".", "closed", "f")
 }
+
+// A pipe stands in for a file whose sync fails: it takes writes, but no sync.
+func TestFailedSyncKeepsTheOldFile(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "backup")
+	reader, pipe, err := os.Pipe()
+	if err := errors.Join(err, os.WriteFile(name, []byte("old"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	defer pipe.Close()
+	err = owner.WriteFile(name, owner.WriteOptions{}, func(w io.Writer) error {
+		if err := unix.Dup3(int(pipe.Fd()), int(owner.FileOf(w).Fd()), unix.O_CLOEXEC); err != nil {
+			t.Fatal(err)
+		}
+		_, err := io.WriteString(w, "new")
+		return err
+	})
+	if data, _ := os.ReadFile(name); !errors.Is(err, unix.EINVAL) || string(data) != "old" {
+		t.Errorf("the result is %v, and the file has %q", err, data)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"os"
 	"time"
 
 	"kv/proto/dial"
@@ -36,18 +37,40 @@ const (
 func probe(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration) ([]*x509.Certificate, protocol) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	type answer struct {
-		chain []*x509.Certificate
-		err   error
+	answers := offerHandshakes(ctx, tcp, addresses, config, timeout, patience)
+	for range addresses {
+		a := <-answers
+		alert, _ := errors.AsType[*net.OpError](a.err)
+		if a.chain != nil || (alert != nil && alert.Op == "remote error") {
+			return a.chain, encrypted
+		} else if errors.As(a.err, new(tls.RecordHeaderError)) {
+			return nil, plainText
+		}
 	}
-	handshake := func(address string) (a answer) {
+	return nil, noAnswer
+}
+
+// answer is the result of a handshake.
+type answer struct {
+	address  string
+	chain    []*x509.Certificate // unverified
+	isSilent bool                // the server has accepted the connection, but has not answered in time
+	err      error
+}
+
+// offerHandshakes returns a channel that gets one answer for each address. ProbeTLS describes the arguments.
+func offerHandshakes(
+	ctx context.Context, tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patience time.Duration,
+) <-chan answer {
+	handshake := func(address string) answer {
 		dialing, stop := context.WithTimeout(ctx, cmp.Or(timeout, defaultTimeout))
 		defer stop()
 		conn, err := tcp.Dial(dialing, address, patience)
 		if err != nil {
-			return answer{err: err}
+			return answer{address: address, err: err}
 		}
 		defer conn.Close()
+		a := answer{address: address}
 		probe := cmp.Or(config, new(tls.Config)).Clone()
 		host, _, _ := net.SplitHostPort(address)
 		probe.ServerName = cmp.Or(probe.ServerName, host)
@@ -60,19 +83,12 @@ func probe(tcp *dial.TCP, addresses []string, config *tls.Config, timeout, patie
 		secure := tls.Client(conn, probe)
 		defer secure.Close()
 		a.err = secure.HandshakeContext(ctx)
+		a.isSilent = errors.Is(a.err, os.ErrDeadlineExceeded)
 		return a
 	}
 	answers := make(chan answer, len(addresses))
 	for _, address := range addresses {
 		go func() { answers <- handshake(address) }()
 	}
-	for range addresses {
-		a := <-answers
-		if alert, _ := errors.AsType[*net.OpError](a.err); a.chain != nil || alert != nil && alert.Op == "remote error" {
-			return a.chain, encrypted
-		} else if errors.As(a.err, new(tls.RecordHeaderError)) {
-			return nil, plainText
-		}
-	}
-	return nil, noAnswer
+	return answers
 }

@@ -17,7 +17,9 @@ package target
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
@@ -254,7 +256,34 @@ func (t Target) choose(timeout time.Duration) (addresses []string, credentials s
 	if t.Foreign || t.hasTLSFiles() || t.etcd != (etcdAccess{}) {
 		return addresses, ""
 	}
+	isGiven := len(Addresses(t.Addr, os.Getenv("KV_ADDR"))) > 0
+	if len(logins) > 0 && len(known) > 0 && !isGiven {
+		return t.chooseByLatestLogin(logins, timeout)
+	}
 	return addresses, cmp.Or(credentials, t.loginFor(logins, addresses, timeout))
+}
+
+// chooseByLatestLogin is choose for the addresses of the latest login. On loopback, any program may have taken the port
+// of a member. So the login is used if any address shows its CA, or is silent as a frozen member would be. Otherwise
+// only the first address counts: somebody may have deleted the secured cluster, and started another one there.
+func (t Target) chooseByLatestLogin(logins []profile.Login, timeout time.Duration) ([]string, string) {
+	latest := logins[0]
+	if slices.ContainsFunc(latest.Addresses, func(a string) bool { return !IsLoopback(a) }) {
+		return latest.Addresses, latest.File
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	answers := offerHandshakes(ctx, &dial.TCP{Network: t.network}, latest.Addresses, nil, timeout, connectTimeout)
+	var atFirst []*x509.Certificate
+	for range latest.Addresses {
+		switch a := <-answers; {
+		case a.isSilent, slices.ContainsFunc(a.chain, latest.CAs[0].Equal):
+			return latest.Addresses, latest.File
+		case a.address == latest.Addresses[0]:
+			atFirst = a.chain
+		}
+	}
+	return latest.Addresses[:1], loginWithCA(logins, atFirst)
 }
 
 // loginFor returns the file of the latest login to the cluster at the addresses, "" if there is none.
@@ -273,6 +302,11 @@ func (t Target) loginFor(logins []profile.Login, addresses []string, timeout tim
 		}
 	}
 	chain, _ := ProbeTLS(&dial.TCP{Network: t.network}, addresses, nil, timeout, connectTimeout)
+	return loginWithCA(logins, chain)
+}
+
+// loginWithCA returns the file of the latest login whose CA is among a server's certificates, "" if there is none.
+func loginWithCA(logins []profile.Login, chain []*x509.Certificate) string {
 	for _, l := range logins {
 		if slices.ContainsFunc(chain, l.CAs[0].Equal) {
 			return l.File

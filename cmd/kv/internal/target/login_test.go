@@ -1,0 +1,120 @@
+package target
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"kv/proto/dial"
+	"kv/proto/pki"
+)
+
+// program is what has a port.
+type program struct {
+	name  string
+	serve func(net.Conn) // nil if connections are refused
+}
+
+func securedProgram(name string, c *pki.Credentials) program {
+	config := &tls.Config{
+		Certificates: []tls.Certificate{*c.TLS()}, SessionTicketsDisabled: true,
+		CurvePreferences: []tls.CurveID{tls.X25519},
+	}
+	return program{name, func(conn net.Conn) { _, _ = io.Copy(io.Discard, tls.Server(conn, config)) }}
+}
+
+// plainProgram sends a greeting, whatever it receives.
+func plainProgram(name, greeting string) program {
+	return program{name, func(conn net.Conn) {
+		go io.WriteString(conn, greeting)
+		_, _ = io.Copy(io.Discard, conn)
+	}}
+}
+
+// ports is a network in memory. Of its addresses, the quickest one answers first.
+type ports struct {
+	dial.Network
+	at       map[string]program
+	quickest string
+}
+
+func (p ports) Dial(_ context.Context, address string) (net.Conn, error) {
+	if address != p.quickest {
+		time.Sleep(time.Millisecond)
+	}
+	if p.at[address].serve == nil {
+		return nil, errors.New("connection refused")
+	}
+	near, far := net.Pipe()
+	go p.at[address].serve(far)
+	return near, nil
+}
+
+// choose returns the choice for a command that names no cluster, and how long it took in virtual time.
+func (p ports) choose(t *testing.T) (addresses []string, credentials string, took time.Duration) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		c, err := Target{network: p}.Choose(0, io.Discard)
+		must(t, err)
+		addresses, credentials, took = c.Addresses, c.Credentials, time.Since(began)
+		time.Sleep(time.Minute) // the other handshakes end
+	})
+	return addresses, credentials, took
+}
+
+func TestChoiceOfALoginsCluster(t *testing.T) {
+	newAccount(t)
+	all := []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"}
+	login, older := logIn(t, 0, all...), logIn(t, time.Hour, "127.0.0.1:4")
+	programs := []program{
+		securedProgram("member", login.Credentials),
+		securedProgram("other CA", newCredentials(t)),
+		securedProgram("older login", older.Credentials),
+		plainProgram("open node", "\x00\x00\x00\x04\x00\x00\x00\x00\x00"), // the first frame of HTTP/2
+		plainProgram("web server", "HTTP/1.1 400 Bad Request\r\n\r\n"),
+		plainProgram("silent", ""),
+		{name: "nothing"},
+	}
+	check := func(first, second, third program) {
+		names := []string{first.name, second.name, third.name}
+		wantAddresses, wantFile := all[:1], ""
+		switch {
+		case slices.Contains(names, "member"), slices.Contains(names, "silent"):
+			wantAddresses, wantFile = all, login.File
+		case first.name == "older login":
+			wantFile = older.File
+		}
+		mayWait := slices.Contains(names, "silent") && !slices.Contains(names, "member")
+		for _, quickest := range all {
+			network := ports{at: map[string]program{all[0]: first, all[1]: second, all[2]: third}, quickest: quickest}
+			addresses, file, took := network.choose(t)
+			if !slices.Equal(addresses, wantAddresses) || file != wantFile || (took > time.Millisecond && !mayWait) {
+				t.Fatalf("%s, and %s answers first: %q with %q after %v, want %q with %q",
+					strings.Join(names, ", "), quickest, addresses, file, took, wantAddresses, wantFile)
+			}
+		}
+	}
+	for _, first := range programs {
+		for i, second := range programs {
+			for _, third := range programs[i:] { // only the first address has a role of its own
+				check(first, second, third)
+			}
+		}
+	}
+}
+
+func TestLoginBeyondLoopbackNeedsNoProbe(t *testing.T) {
+	newAccount(t)
+	login := logIn(t, 0, "127.0.0.1:1", "192.0.2.1:1")
+	addresses, file, took := ports{}.choose(t)
+	if !slices.Equal(addresses, login.Addresses) || file != login.File || took > 0 {
+		t.Errorf("%q with %q after %v", addresses, file, took)
+	}
+}

@@ -98,15 +98,16 @@ func (f *credentialsFile) renew(old, leaf *x509.Certificate) error {
 
 // learn saves the addresses of the members if there are new ones. It drops those of former members, because each
 // command would ask them. The first address stays, because it names the login. So do addresses that no member has
-// advertised, such as those of tunnels: they may be the only ones that this machine reaches.
+// advertised, such as those of tunnels: they may be the only ones that this machine reaches. A new file does not
+// say yet which addresses are advertised, so the first answer adds that line, and drops nothing.
 func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string) {
 	var advertised []string
 	for _, m := range members.GetMembers() {
 		advertised = append(advertised, strings.Fields(m.GetMember().GetKvAddress())...) // none while it moves
 	}
 	_ = f.update(func(c *Credentials) bool { // the file may be read-only
-		hasNew := len(missing(advertised, c.Addresses)) > 0
-		if !hasNew || !pki.IsRenewable(c.Leaf()) || !f.isOwnCluster(advertised, reached) {
+		isOutdated := len(f.advertised) == 0 || len(missing(advertised, c.Addresses)) > 0
+		if !isOutdated || !pki.IsRenewable(c.Leaf()) || !f.isOwnCluster(advertised, reached) {
 			return false
 		}
 		former := missing(f.advertised, slices.Concat(advertised, reached))

@@ -408,3 +408,24 @@ func TestLoginTrustsOnlyTheCAOfItsToken(t *testing.T) {
 		}
 	})
 }
+
+// A new file has the addresses of all members, and does not say that the members have advertised them.
+func TestNewLoginDropsAReplacedMember(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const tunnel = "127.0.0.1:2"
+		c := newCluster(t, nil)
+		n1, n2, n3 := c.members[0].KVAddress(), c.members[1].KVAddress(), c.members[2].KVAddress()
+		file := c.loginFile("alice", n1, n2, n3, tunnel)
+		putOnce(t, file)
+		if got, want := addressesIn(file), []string{n1, n2, n3, tunnel}; !slices.Equal(got, want) {
+			t.Errorf("after the first command the login has %v, want %v", got, want)
+		}
+		c.remove(c.members[2])
+		n4 := c.join("n4").KVAddress()
+		putOnce(t, file)
+		if got, want := addressesIn(file), []string{n1, n2, tunnel, n4}; !slices.Equal(got, want) {
+			t.Errorf("after the replacement the login has %v, want %v", got, want)
+		}
+	})
+}

@@ -92,3 +92,28 @@ func TestRefreshTakesOnlyTheListOfTheLeader(t *testing.T) {
 		})
 	}
 }
+
+func TestClientThatGetsOnlyConflictsLearnsNewMembers(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t}
+		n1 := c.open("n1", "")
+		file := c.loginFile("standby", n1.KVAddress())
+		putOnce(t, file)
+		standby := dialFile(t, file)
+		tryToTakeOver := func() {
+			t.Helper()
+			_, err := standby.Put(t.Context(), "app/k", nil, client.IfAbsent())
+			expect(t, err, client.ErrConflict)
+			time.Sleep(time.Second)
+		}
+		tryToTakeOver()
+		c.join("n2")
+		c.join("n3")
+		for range 10 {
+			tryToTakeOver()
+		}
+		c.kill(n1)
+		tryToTakeOver()
+	})
+}

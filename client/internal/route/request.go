@@ -463,6 +463,9 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 	}
 	e := r.unlessMoved(ctx, c, judge(err, q.Kind == Read, ended.sent, r.problem(c)))
 	e = r.reconnectForNewKey(c, e)
+	if q.At == "" && session.IsResult(e) { // a conflict is an answer, too, and a standby may get no other
+		r.refreshMembers(address, nil, refreshAfterAnswer)
+	}
 	if e.Leader != nil {
 		r.members.noteLeader(*e.Leader)
 	}

@@ -194,6 +194,20 @@ func TestWaitForAnAnswerDoesNotCountTowardsTimeout(t *testing.T) {
 	})
 }
 
+func TestStaleReadTakesOneRoundTrip(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const roundTrip = 100 * time.Millisecond
+		d := startDistant(t, roundTrip, 5*time.Second)
+		d.expect("put a 1", print.ExitOK, "")
+		d.cause("wait 1s")
+		took := d.expect("get a -stale -at n2", print.ExitOK, "its last contact with a leader was at least")
+		if took >= 2*roundTrip {
+			t.Errorf("the read took %v", took)
+		}
+	})
+}
+
 func TestDistantMemberReportsAnOutage(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 
 	"kv/client"
 	"kv/repl/command"
-	assessment "kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
 
@@ -122,24 +121,15 @@ func noteAge(ctx context.Context, env *command.Env, h client.Header, f *client.F
 		clauses = []string{"it has had no contact with a leader since it started"}
 	case h.Leader.Name == h.Member:
 		clauses = []string{"it may have lost its leadership"}
-	case hasQuickDisk(ctx, env, h.Member): // a member takes the end of a slow sync for a contact
-		clauses = []string{"its last contact with a leader was " + print.Duration(f.LastContact).String() + " ago"}
+	default: // a member takes the end of a slow sync for a contact, so the true one may be older
+		age := print.Duration(f.LastContact)
+		clauses = []string{fmt.Sprintf("its last contact with a leader was at least %s ago", age)}
 	}
 	if f.CommitIndex > h.AppliedIndex {
 		clauses = append(clauses, fmt.Sprintf("it is %s behind", print.Count(f.CommitIndex-h.AppliedIndex, "entry")))
 	}
-	text := h.Member + " answered from its own state, which may be old"
-	if len(clauses) > 0 {
-		text += ": " + strings.Join(clauses, ", and ")
-	}
-	env.Note("%s.", text)
+	env.Note("%s answered from its own state, which may be old: %s.", h.Member, strings.Join(clauses, ", and "))
 	noteUnapplied(ctx, env, h)
-}
-
-// hasQuickDisk reports whether a member says that its recent syncs were not slow.
-func hasQuickDisk(ctx context.Context, env *command.Env, member string) bool {
-	status := command.AskMembers(ctx, []string{member}, env.Client.Status)[0]
-	return status.Err == nil && max(status.Value.SlowSync, status.Value.Stalled) < assessment.SlowSync
 }
 
 // replica is a key in the state of one member.

@@ -104,13 +104,6 @@ func (m moment) mayLookHidden(name string) bool {
 	return m.members[name].hidden || m.members[name].isUnseen
 }
 
-// keepsMessages reports whether a node may later read a heartbeat of a leader that is gone by then, or that the test
-// has not seen. A heartbeat does not tell its age.
-func (m moment) keepsMessages() bool {
-	isPaused := func(name string) bool { return m.members[name].state == paused }
-	return m.isHeld() || !m.isSteady() || slices.ContainsFunc(m.names(), isPaused)
-}
-
 // mayHearLater reports whether the leader may get an answer that a node has sent by now. A held answer arrives when it
 // is released, even if its sender has stopped.
 func (m moment) mayHearLater(leader, name string) bool {

@@ -49,10 +49,10 @@ var memories = []memory{
 			elected := slices.IndexFunc(past, func(m moment) bool { return m.term() == now.term() })
 			return s.isBetween(past[:elected].outage())
 		}},
-	{"when a leader was last heard", says(`its last contact with a leader was TIME ago`),
+	{"when a leader was last heard", says(`NODE answered .* its last contact with a leader was at least TIME ago`),
 		func(past timeline, s said) bool {
-			least := past.lasted(func(m moment) bool { return m.leader == "" && !m.keepsMessages() })
-			return s.time >= least-dating
+			most := past.lasted(func(m moment) bool { return !m.mustCommit() || !m.inContact(m.leader, s.node[0]) })
+			return s.time <= most+dating
 		}},
 	{"when a member was last heard", says(`warning NODE .*; last contact TIME ago`),
 		func(past timeline, s said) bool {

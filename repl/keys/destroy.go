@@ -99,7 +99,7 @@ func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 	how := undo(&keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
 	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env) {
-		how = "To undo: `delete " + paste.Word(keys.From) + " -prefix`."
+		how = "To undo: `delete " + paste.Word(keys.From) + " -prefix`." + undoesLaterWrites(keys.From)
 	}
 	if r.Put+r.Delete > 0 {
 		env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
@@ -116,5 +116,14 @@ func undo(keys *client.Range, revision uint64) string {
 	if strings.HasPrefix(prefix, "-") {
 		prefix = "-- " + prefix
 	}
-	return fmt.Sprintf(until+"`backup undo-%d.kv -rev %[1]d %s`, then `restore undo-%[1]d.kv`.", revision, prefix)
+	return fmt.Sprintf(until+"`backup undo-%d.kv -rev %[1]d %s`, then `restore undo-%[1]d.kv`.", revision, prefix) +
+		undoesLaterWrites(keys.From)
+}
+
+// undoesLaterWrites returns the warning that follows the commands which take a whole prefix back.
+func undoesLaterWrites(prefix string) string {
+	if prefix == "" {
+		return " That also undoes all later writes."
+	}
+	return " That also undoes all later writes under this prefix."
 }

@@ -1,0 +1,62 @@
+package page_test
+
+import (
+	"fmt"
+	"testing"
+
+	"kv/node/testsched"
+	"kv/repl/internal/shelltest/browse"
+)
+
+func TestPageScrolls(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	w := openThree(t)
+	w.keepsScrollingOfThePerson(t)
+	w.showsVerdicts(t)
+}
+
+func TestTabScrolls(t *testing.T) {
+	link := serveSite(t)
+	t.Parallel()
+	w := openTab(t, link)
+	w.keepsScrollingOfThePerson(t)
+	w.showsVerdicts(t)
+}
+
+func (w window) showsVerdicts(t *testing.T) {
+	w.enter("chaos -for 3s -seed 1")
+	w.ran("chaos -for 3s -seed 1")
+	for _, s := range []screen{{390, 664, false}, {1280, 720, false}} {
+		w.Resize(s.width, s.height, s.dark)
+		browse.Eval[any](w.Page, `document.querySelector("#output").scrollIntoView({ block: "nearest" })`)
+		w.reads("#output", `PASS\s+\d+ fault`)
+		w.saveScreenshot(t, fmt.Sprintf("%dx%d-verdict", s.width, s.height))
+	}
+}
+
+// keepsScrollingOfThePerson scrolls away from a command whose answer grows with each round, and back again.
+func (w window) keepsScrollingOfThePerson(t *testing.T) {
+	const output = `document.querySelector("#output")`
+	awaitGrowth := func() {
+		height := browse.Eval[int](w.Page, output+".scrollHeight")
+		w.Wait(fmt.Sprintf("%s.scrollHeight > %d", output, height))
+	}
+	w.answer("help; put k 0")
+	w.enter("every 200ms put k 1")
+	w.shows("#output .running", "revision.*Cancel")
+	w.enter("every 200ms history k -limit 1000")
+	w.shows("#output .running:last-child", "history.*REVISION.*Cancel")
+
+	browse.Eval[any](w.Page, output+".scrollTop = 0")
+	awaitGrowth()
+	if top := browse.Eval[float64](w.Page, output+".scrollTop"); top != 0 {
+		t.Errorf("a round of `every` has scrolled the output from 0 to %v", top)
+	}
+	browse.Eval[any](w.Page, output+".scrollTop = 1e6")
+	awaitGrowth()
+	w.Wait("(e => e.scrollHeight - e.clientHeight - e.scrollTop < 2)(" + output + ")")
+
+	browse.Eval[any](w.Page, `document.querySelectorAll("#output .running button").forEach(cancel => cancel.click())`)
+	w.Wait(`!document.querySelector("#output .running")`)
+}

@@ -192,11 +192,8 @@ func TestGoRunOf(t *testing.T) {
 
 func TestAdviceWhileNoNodeRuns(t *testing.T) {
 	t.Parallel()
-	const start = `(?s)\n  ./kv node -bootstrap\n  ./kv playground\n.*To use another member`
 	const restart = `repeat its command in the same folder.\nTo use another member, add -addr HOST:PORT.$`
 	for name, c := range map[string]struct{ line, want string }{
-		"write":   {"./kv put a 1 -timeout 200ms", start + ", add -addr HOST:PORT.$"},
-		"health":  {"./kv health -timeout 200ms", start + ", add -addr HOST:PORT.$"},
 		"context": {"XDG_CONFIG_HOME=$PWD/c; ./kv context add prod $KV_ADDR; ./kv get a -timeout 200ms", restart},
 		"script":  {"sh -c './kv get a -timeout 200ms; true'", `whether the node runs.\nIf only this member`},
 		"format":  {"./kv get a -timeout 200ms -o plain", `Check the address, and whether the node runs.$`},
@@ -209,15 +206,6 @@ func TestAdviceWhileNoNodeRuns(t *testing.T) {
 			}
 		})
 	}
-	t.Run("shell", func(t *testing.T) {
-		t.Parallel()
-		x := typeIn(t, newClone(t), "./kv repl -timeout 200ms")
-		x.Wait(start + `.*>$`)
-		x.Press("get a\r")
-		x.Wait(`(?s)> get a\n.*` + start + `.*>$`)
-		x.Press("exit\r")
-		x.Wait(`\$\z`)
-	})
 }
 
 // TestWrongFolder restarts a follower, and then the founder, in a folder without its data.

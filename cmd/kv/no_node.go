@@ -27,6 +27,9 @@ func noNodeAdvice(cluster target.Cluster, useOther string) string {
 	if other != "" || hasCluster(cluster) { // -bootstrap could create a second cluster
 		return "No node runs there. To restart a node, repeat its command in the same folder.\n" + otherwise
 	}
+	if found := slip.OtherKVForClients(nil); found != "" { // it may belong to another cluster
+		return "No node runs there. Another kv answers at " + found + ".\nTo use it, " + fmt.Sprintf(useOther, found)
+	}
 	if !strings.HasSuffix(cluster.Addresses[0], ":8080") {
 		otherwise = "Both listen at localhost:8080. " + otherwise
 	}

@@ -24,6 +24,7 @@ import (
 	"kv/proto/words"
 	"kv/repl"
 	"kv/repl/command"
+	"kv/repl/print"
 	"kv/repl/script"
 )
 
@@ -87,6 +88,9 @@ func (s streams) playground() *command.Command {
 				if p.program != "" || p.serve {
 					return nil, p.test(ctx, command.Given(f, "seed"))
 				}
+				if p.file == "" && p.lines == "" && !repl.Terminal(p.in, p.in) {
+					return nil, p.playInput(ctx)
+				}
 				return nil, p.open(ctx, args)
 			}
 		},
@@ -134,6 +138,29 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 		welcome := append(besideOther(other, addresses[0]), nodes+" in this process. From another terminal: "+shell)
 		return p.run(ctx, cfg, args, welcome...)
 	})
+}
+
+// playInput is open for commands from a pipe or a redirection. If there are none, it says why the playground has ended.
+func (p *playgroundFlags) playInput(ctx context.Context) error {
+	input := &countingReader{Reader: p.in}
+	p.in = input
+	err := p.open(ctx, nil)
+	if err == nil && input.bytes == 0 && p.format != print.JSON && p.format != print.JSONLines {
+		fmt.Fprintln(p.err, "Standard input was empty. Give commands with -c, or keep running with -serve.")
+	}
+	return err
+}
+
+// countingReader counts the bytes that are read.
+type countingReader struct {
+	io.Reader
+	bytes int
+}
+
+func (r *countingReader) Read(b []byte) (int, error) {
+	n, err := r.Reader.Read(b)
+	r.bytes += n
+	return n, err
 }
 
 // besideOther returns what a playground with the address own says about another kv, whose address is "" for none.

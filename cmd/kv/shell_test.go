@@ -249,6 +249,20 @@ func TestPlaygroundScripts(t *testing.T) {
 	finish(t, cmd).expect(t, 0, "PASS  story.kv")
 }
 
+func TestPlaygroundSaysThatItsInputWasEmpty(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		stdin, flags string
+		says         bool
+	}{{"", "", true}, {"", "-o json", false}, {"", "-c exit", false}, {"# no command\n", "", false}} {
+		r := call(t, c.stdin, strings.Fields("playground -nodes 1 -free-ports "+c.flags)...)
+		says := strings.Count(r.err, "\n") == 1 && strings.Contains(r.err, "-c") && strings.Contains(r.err, "-serve")
+		if r.code != 0 || r.out != "" || says != c.says || (!says && r.err != "") {
+			t.Errorf("%+v: %+v", c, r)
+		}
+	}
+}
+
 func TestPlaygroundFlags(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -81,5 +82,50 @@ func TestPlaygroundBesideANode(t *testing.T) {
 		if got := screenOf(t, dir, "kv playground -nodes 1 -c members"); !strings.Contains(got, "127.0.0.1:8080") {
 			t.Errorf("a script's playground does not have its usual port:\n%s", got)
 		}
+	})
+}
+
+// The playground's greeting names the address of n1, which the README kills.
+func TestAddressOfAKilledNodeLeadsToALivingOne(t *testing.T) {
+	inOwnNetwork(t, func() {
+		dir := t.TempDir()
+		playground := typePlayground(t, dir)
+		playground.Press("transfer n2; kill n1 -y\r")
+		playground.Wait(`(?s)n1 was killed.*>$`)
+
+		const found = "Another kv answers at localhost:8081.\nTo use it, "
+		shell := typeIn(t, dir, "kv repl 127.0.0.1:8080")
+		shell.Wait("(?s)" + found + "run `kv repl localhost:8081`.*>$")
+		shell.Press("exit\r")
+		shell.Wait(`\$\z`)
+		single := screenOf(t, dir, "kv get a")
+		if !strings.Contains(single, found+"add -addr localhost:8081") {
+			t.Errorf("a single command shows:\n%s", single)
+		}
+		if both := shell.Screen() + single; strings.Contains(both, "-bootstrap") {
+			t.Errorf("kv advises a new cluster:\n%s", both)
+		}
+		if got := screenOf(t, dir, "sh -c 'kv get a; true'"); strings.Contains(got, "Another kv") {
+			t.Errorf("a script has looked for other nodes:\n%s", got)
+		}
+	})
+}
+
+// kv gives this advice only while no other kv has one of the usual ports.
+func TestAdviceToStartTheFirstNode(t *testing.T) {
+	inOwnNetwork(t, func() {
+		const start = `(?s)\n  ./kv node -bootstrap\n  ./kv playground\n.*To use another member`
+		dir, afterCommand := newClone(t), regexp.MustCompile(start+", add -addr HOST:PORT.$")
+		for _, line := range []string{"./kv put a 1 -timeout 200ms", "./kv health -timeout 200ms"} {
+			if got := screenOf(t, dir, line); !afterCommand.MatchString(got) {
+				t.Errorf("`%s` shows\n%s", line, got)
+			}
+		}
+		x := typeIn(t, dir, "./kv repl -timeout 200ms")
+		x.Wait(start + `.*>$`)
+		x.Press("get a\r")
+		x.Wait(`(?s)> get a\n.*` + start + `.*>$`)
+		x.Press("exit\r")
+		x.Wait(`\$\z`)
 	})
 }

@@ -27,8 +27,16 @@ func usualPorts() (ports []int) {
 }
 
 // OtherKV returns an address at which kv answers on a usual port of a playground, or "". network may be nil.
-func OtherKV(network dial.Network) string {
-	ports := usualPorts()
+func OtherKV(network dial.Network) string { return firstKV(network, usualPorts()) }
+
+// OtherKVForClients is OtherKV without the Raft ports.
+func OtherKVForClients(network dial.Network) string {
+	isRaftPort := func(port int) bool { return port >= playground.FirstRaftPort }
+	return firstKV(network, slices.DeleteFunc(usualPorts(), isRaftPort))
+}
+
+// firstKV returns the address of the first port at which kv answers, or "".
+func firstKV(network dial.Network, ports []int) string {
 	for i, found := range occupants(&dial.TCP{Network: network}, ports) {
 		if found != notKV {
 			return localhost(ports[i])
@@ -66,14 +74,14 @@ func (a *Advisor) playgroundHas(port int) bool {
 	return slices.Contains(occupants(a.tcp, asked), playgroundNode)
 }
 
-// NearPlayground returns a warning if this node's cluster is a playground, or if the node has no cluster yet and the
-// advice of Waiting would lead to a playground. Otherwise it returns "".
+// NearPlayground returns a warning if this node has just joined a playground, or if the node has no cluster yet and
+// the advice of Waiting would lead to a playground. Otherwise it returns "".
 func (a *Advisor) NearPlayground(clusterID, clusterName string) string {
 	const instead = "For a real cluster, leave the playground, and start the first node with -bootstrap."
 	switch {
 	case clusterID == "" && a.own.number() > 0 && a.playgroundHas(playground.FirstKVPort):
 		return "a playground runs at " + localhost(playground.FirstKVPort) + ". " + instead
-	case clusterName == playgroundCluster && !a.own.Bootstrap:
+	case clusterName == playgroundCluster && !a.own.Bootstrap && !a.WasMember(): // a real cluster may have that name
 		return "this node is a member of a playground, and cannot work once the playground has ended. " + instead +
 			" Then press Ctrl-C here, and run:" + a.setAside(a.own.joining(localhost(playground.FirstKVPort)))
 	default:

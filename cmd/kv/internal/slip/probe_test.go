@@ -39,6 +39,13 @@ func TestOtherKVFindsEachKindOfNode(t *testing.T) {
 				if got := OtherKV(cfg.Network); got != c.want {
 					t.Errorf("found kv at %q, want %q", got, c.want)
 				}
+				forClients := c.want
+				if c.want == "localhost:9090" {
+					forClients = ""
+				}
+				if got := OtherKVForClients(cfg.Network); got != forClients {
+					t.Errorf("found a client port at %q, want %q", got, forClients)
+				}
 			})
 		})
 	}

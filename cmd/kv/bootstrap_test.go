@@ -65,7 +65,9 @@ func TestMistakenBootstrap(t *testing.T) {
 
 // The disk holds the last of the founder's first writes: its own row, which has its client address.
 func TestFounderIsReadyOnlyAfterItsFirstWrites(t *testing.T) {
-	for _, end := range []string{"written", "signal", "disk error"} {
+	for end, line := range map[string]string{
+		"written": "kv node -bootstrap", "disk error": "kv node -bootstrap", "signal": "kv node -bootstrap -secure",
+	} {
 		t.Run(end, func(t *testing.T) {
 			testsched.Virtual(t, func(t *testing.T) {
 				d := newDesk(t)
@@ -81,12 +83,15 @@ func TestFounderIsReadyOnlyAfterItsFirstWrites(t *testing.T) {
 					return nil
 				})
 				isReady := func() bool { return strings.Contains(d.story.text(), "is a member of cluster") }
-				d.run(0, "kv node -bootstrap")
+				d.run(0, line)
 				if isReady() {
 					t.Fatal("the node is ready before its row is written")
 				}
 				if end == "signal" {
 					d.stop(0)
+					if !strings.Contains(d.story.text(), "cannot create the first token") {
+						t.Error("the node does not say that the token is missing")
+					}
 				}
 				time.Sleep(10 * time.Second)
 				runs, hasFailed := d.terminals[0].node() != nil, strings.Contains(d.story.text(), "\nerror: ")

@@ -398,14 +398,8 @@ func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 			return nil
 		}
 	}
-	if member.Created() && !awaitFirstWrites(ctx, member) {
+	if member.Created() && !n.completeFounding(ctx, member) {
 		return nil // serve reports why the node has ended
-	}
-	if member.Created() && member.CredentialsFile() != "" {
-		if err := n.welcome(ctx, member); err != nil {
-			log.Warn("cannot create the first token and user: run kv token and kv user add with -credentials",
-				"credentials", member.CredentialsFile(), "error", err)
-		}
 	}
 	if cluster, _ := member.Cluster(); cluster == "" && len(n.cfg.Peers) > 0 {
 		n.awaitPeers(ctx, member)
@@ -414,21 +408,6 @@ func (n *nodeFlags) enter(ctx context.Context, member *node.Node) error {
 		n.adviseRunning(member)
 	}
 	return nil
-}
-
-// awaitFirstWrites waits until the founder of a cluster has applied the cluster version, and then its own row of the
-// member table. The leader's address comes from that row. The result is false if ctx or the node ends first.
-func awaitFirstWrites(ctx context.Context, founder *node.Node) bool {
-	for founder.Stats().Status.GetHeader().GetLeader().GetAddress() == "" {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-founder.Done():
-			return false
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-	return true
 }
 
 // checkJoin returns an error for flags with which a node without a cluster can never join one.

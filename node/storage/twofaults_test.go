@@ -16,6 +16,7 @@ import (
 
 	"kv/node/playground/faultdisk"
 	"kv/node/storage"
+	"kv/node/testsched"
 )
 
 var (
@@ -158,6 +159,7 @@ func snapshotAt(index uint64) action {
 // A follower is killed after each change to its disk, and starts again on the page cache. Then the power is cut before
 // each sync of that second process. Other moments would leave the same disk, because a cut keeps only what was synced.
 func TestKillAndThenPowerCutAnywhere(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	life := []action{
 		voteInNextTerm, appendEntry, appendEntry, appendEntry, appendEntry, appendEntry, snapshotAt(3), trimUpTo(3),

@@ -185,8 +185,8 @@ func TestRenewalWithAWrongClock(t *testing.T) {
 		before, alice := check(os.ReadFile(file)), c.session(file)
 		c.clocks[0].Store(int64(3 * day))
 		expectHealth(t, alice, 0, "was not renewed: cannot use the new certificate from n1", "not valid before")
-		if !bytes.Equal(check(os.ReadFile(file)), before) {
-			t.Error("the file was replaced")
+		if !bytes.Equal(check(pki.ReadCredentials(file)).Encode(), before) { // only a comment may be new
+			t.Error("the credentials were replaced")
 		}
 		if _, err := c.login("bob", client.Grants{}); !strings.Contains(fmt.Sprint(err), "not valid before") {
 			t.Errorf("a login: %v", err)

@@ -36,7 +36,7 @@ func TestRecoveredCopyBesideTheOldCluster(t *testing.T) {
 	copied.ready(t)
 	admin.kv(t, "put k copy -addr", copied.address()).expect(t, 0)
 	admin.kv(t, "members -addr", copied.address()).expect(t, 0, "commands without an address still go to")
-	admin.kv(t, "put k plain").expect(t, 1, "no member can be reached")
+	admin.kv(t, "put k plain").expect(t, 1, "cannot reach "+n1.address())
 
 	n2.start(t, nil)
 	n2.waitWritten(t, "serves no clients")

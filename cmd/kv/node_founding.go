@@ -16,7 +16,7 @@ func (n *nodeFlags) completeFounding(ctx context.Context, founder *node.Node) bo
 	if isSecured && isWritten {
 		err = n.welcome(ctx, founder)
 	}
-	if isSecured && err != nil { // a restart does not make up for it
+	if isSecured && err != nil { // a restart creates neither the token nor the user
 		n.cfg.Logger.Warn("cannot create the first token and user: run kv token and kv user add with -credentials",
 			"credentials", founder.CredentialsFile(), "error", err)
 	}

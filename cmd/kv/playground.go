@@ -140,7 +140,7 @@ func (p *playgroundFlags) open(ctx context.Context, args []string) error {
 	})
 }
 
-// playInput is open for commands from a pipe or a redirection. If there are none, it says why the playground has ended.
+// playInput runs the commands of a pipe or a redirection. If the input is empty, it says why the playground has ended.
 func (p *playgroundFlags) playInput(ctx context.Context) error {
 	input := &countingReader{Reader: p.in}
 	p.in = input

@@ -263,8 +263,8 @@ func (t Target) choose(timeout time.Duration) (addresses []string, credentials s
 	return addresses, cmp.Or(credentials, t.loginFor(logins, addresses, timeout))
 }
 
-// chooseByLatestLogin is choose for the addresses of the latest login. On loopback, any program may have taken the port
-// of a member. So the login is used if any address shows its CA, or is silent as a frozen member would be. Otherwise
+// chooseByLatestLogin returns the result of choose for a login's addresses. On loopback, any program may have a
+// member's port. So the login is used if any address shows its CA, or is silent as a frozen member would be. Otherwise
 // only the first address counts: somebody may have deleted the secured cluster, and started another one there.
 func (t Target) chooseByLatestLogin(logins []profile.Login, timeout time.Duration) ([]string, string) {
 	latest := logins[0]

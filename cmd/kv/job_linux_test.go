@@ -136,13 +136,19 @@ func TestOwnEtcdctlVariables(t *testing.T) {
 func TestCtrlZAfterAJob(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "script.kv")
-	lines := "lock job/z -- true; lock job/z -- true; echo | sh -c 'echo reading; read -r a </dev/tty'\n"
+	lines := "lock job/z -- true; lock job/z -- true; echo | sh -c 'echo $$ reads; read -r a </dev/tty'\n"
 	must(t, os.WriteFile(script, []byte(lines), 0o600))
 	x, run, wait := bashWithKV(t, sharedCluster(t))
 	run("stty susp ^Z; kv repl -echo never -f " + script)
-	x.Wait("^reading")
+	reader, err := strconv.Atoi(x.Wait(`^(\d+) reads`))
+	must(t, err)
 	x.Press("\x1a")
 	wait(128 + int(syscall.SIGTSTP))
+	// bash waits only for kv. Until the reader has stopped too, its pending read can take a key that is meant for bash.
+	waitFor(t, "the reader to stop", func() (bool, any) {
+		state := stateOf(reader)
+		return state == "T", state
+	})
 	run("fg")
 	x.Press("\r")
 	wait(0)

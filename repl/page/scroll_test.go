@@ -25,8 +25,10 @@ func TestTabScrolls(t *testing.T) {
 }
 
 func (w window) showsVerdicts(t *testing.T) {
-	w.enter("chaos -for 3s -seed 1")
-	w.ran("chaos -for 3s -seed 1")
+	// This run prints about 40 lines of faults. It has little load, because a tab computes all nodes on one thread.
+	const chaos = "chaos -for 1s -rate 20 -keys 1 -faults delay -pace 50ms -seed 1"
+	w.enter(chaos)
+	w.ran(chaos)
 	for _, s := range []screen{{390, 664, false}, {1280, 720, false}} {
 		w.Resize(s.width, s.height, s.dark)
 		browse.Eval[any](w.Page, `document.querySelector("#output").scrollIntoView({ block: "nearest" })`)

@@ -71,6 +71,21 @@ func (w window) answers(t testing.TB, command, want string) {
 	}
 }
 
+// ranInSimulatedTime is like ran, for a command that ends only after several seconds of the tab's clock. On a busy
+// machine, that clock is much slower than real time. The command has 30 simulated seconds, and the clock must advance.
+func (w window) ranInSimulatedTime(t testing.TB, command string) {
+	t.Helper()
+	playback, hasEnded := module("playback.js"), runsOf(command)+" > 0"
+	for range 30 {
+		now := browse.Eval[float64](w.Page, playback+".then(p => p.latest().time)")
+		w.Wait(fmt.Sprintf("%s.then(p => %s || p.latest().time >= %f)", playback, hasEnded, now+1000))
+		if browse.Eval[bool](w.Page, hasEnded) {
+			return
+		}
+	}
+	t.Fatalf("%s has not ended after 30 simulated seconds; the output shows %q", command, w.commands())
+}
+
 // commands returns the commands that the output shows.
 func (w window) commands() []string {
 	return browse.Eval[[]string](w.Page, `[...document.querySelectorAll("#output .job b")].map(e => e.textContent)`)
@@ -94,7 +109,10 @@ func TestTab(t *testing.T) {
 	w.enter("every 0s echo busy") // it leaves time for the nodes, and for Cancel
 	w.Click(button("#output", "Cancel"))
 	w.ran("every 0s echo busy")
-	w.answers(t, "start n1; chaos -for 3s -rate 50", "PASS")
+	const chaos = "start n1; chaos -for 3s -rate 50"
+	w.enter(chaos)
+	w.ranInSimulatedTime(t, chaos)
+	w.shows("#output .job:last-child", "PASS")
 
 	t.Log("a lesson that is done survives a reload, and a link names a lesson")
 	w.Go(link + "#lesson=election")
@@ -152,7 +170,7 @@ func TestTabLinks(t *testing.T) {
 	}
 	const markup = "put tag '<img src=x onerror=alert(1)> 5% & é'"
 	w := openTab(t, "file://"+file+"#lesson="+url.QueryEscape(ownLesson)+"&run=put sum 1+1%0A"+markup)
-	w.ran(markup)
+	w.ranInSimulatedTime(t, markup)
 	w.shows("#lesson h2", "^<i>My</i> lesson$")
 	w.shows("#lesson .place", "done$")
 	w.enter("watch sum")
@@ -171,8 +189,8 @@ func TestTabLinks(t *testing.T) {
 
 	w.Go(w.copyLink("6 commands"))
 	w.started()
-	w.ran("get tag") // although the watch goes on
-	w.ran("get sum") // after the watch was canceled, and the question answered
+	w.ranInSimulatedTime(t, "get tag") // although the watch goes on
+	w.ranInSimulatedTime(t, "get sum") // after the watch was canceled, and the question answered
 	w.shows("#output .job:last-child", `1\+1`)
 	if got := w.commands(); !slices.Equal(got, want) {
 		t.Errorf("the copied link runs %q, want %q", got, want)

@@ -109,7 +109,8 @@ func TestChoiceOfALoginsCluster(t *testing.T) {
 		for _, quickest := range all {
 			network := ports{at: map[string]program{all[0]: first, all[1]: second, all[2]: third}, quickest: quickest}
 			addresses, file, took := network.choose(t)
-			if !slices.Equal(addresses, wantAddresses) || file != wantFile || (took > time.Second && !mayWait) {
+			// A slow dial takes 10 ms, and the handshake at most one more.
+			if !slices.Equal(addresses, wantAddresses) || file != wantFile || (took > 11*time.Millisecond && !mayWait) {
 				t.Fatalf("%s, and %s answers first: %q with %q after %v, want %q with %q",
 					strings.Join(names, ", "), quickest, addresses, file, took, wantAddresses, wantFile)
 			}

@@ -99,7 +99,7 @@ func (f *credentialsFile) renew(old, leaf *x509.Certificate) error {
 // learn saves the addresses of the members if there are new ones. It drops those of former members, because each
 // command would ask them. The first address stays, because it names the login. So do addresses that no member has
 // advertised, such as those of tunnels: they may be the only ones that this machine reaches. A new file does not
-// say yet which addresses are advertised, so the first answer only adds the line with advertisedPrefix.
+// say yet which addresses are advertised, so the first answer records them, and drops no address.
 func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string) {
 	var advertised []string
 	for _, m := range members.GetMembers() {

@@ -50,7 +50,7 @@ func TestThreeNodes(t *testing.T) {
 	// A restart needs nothing but the data directory.
 	leader.start(t, nil)
 	leader.ready(t)
-	get(t, c, "key", "while one is away", client.At(leader.address()))
+	getAtRestarted(t, c, leader, "key", "while one is away")
 
 	// A service file repeats the flags of the first start.
 	n1, n3 := all[0], all[2]
@@ -63,7 +63,7 @@ func TestThreeNodes(t *testing.T) {
 	n3.waitWritten(t, "not joining")
 	n3.ready(t)
 	waitVoters(t, c, 3)
-	get(t, c, "key", "while one is away", client.At(n3.address()))
+	getAtRestarted(t, c, n3, "key", "while one is away")
 }
 
 // TestExitCodes: scripts tell by the exit code what became of a command.
@@ -163,7 +163,7 @@ func TestMixedUpClusters(t *testing.T) {
 	a.start(t, a.environment())
 	a.ready(t)
 	waitVoters(t, rest, 3)
-	get(t, rest, "while mixed up", "x", client.At(lost.address()))
+	getAtRestarted(t, rest, lost, "while mixed up", "x")
 	ca := connect(t, a)
 	get(t, ca, "k", "of A")
 	if got, err := ca.Get(t.Context(), "while mixed up"); err != nil || got.KV != nil {

@@ -57,7 +57,7 @@ func TestCopyOfPausedMember(t *testing.T) {
 	paused.signal(t, sigContinue)
 	paused.endsAsCopyOf(t, copied)
 	put(t, c, "k", "v")
-	get(t, c, "k", "v", client.At(copied.address()))
+	getAtRestarted(t, c, copied, "k", "v")
 }
 
 // TestAllMembersMove: no member is at the address that the others know.

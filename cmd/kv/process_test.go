@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -263,6 +264,17 @@ func get(t testing.TB, c *client.Client, key, want string, opts ...client.ReadOp
 	if got.KV == nil || string(got.KV.Value) != want {
 		t.Fatalf("get %s = %v, want %q", key, got.KV, want)
 	}
+}
+
+// getAtRestarted is get at a member whose port was closed a moment ago. A client waits only 100 ms for a new connection
+// to such a member, and a busy machine may need longer. TestReconnectAfterRestart of the client checks that wait.
+func getAtRestarted(t testing.TB, c *client.Client, m *member, key, want string) {
+	t.Helper()
+	waitFor(t, "a new connection to "+m.name, func() (bool, any) {
+		_, err := c.Get(t.Context(), key, client.At(m.address()), client.Stale())
+		return !errors.Is(err, client.ErrUnreachable), err
+	})
+	get(t, c, key, want, client.At(m.address()))
 }
 
 func put(t testing.TB, c *client.Client, key, value string) {

@@ -4,8 +4,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"kv/client"
 )
 
 // TestRecover: two of three voters are lost for good.
@@ -54,5 +52,5 @@ func TestRecover(t *testing.T) {
 	must(t, os.RemoveAll(old.dir))
 	old.start(t, nil, append(old.flags(), "-join", left.address())...)
 	waitVoters(t, again, 2)
-	get(t, again, "k", "v", client.At(old.address()))
+	getAtRestarted(t, again, old, "k", "v")
 }

@@ -14,6 +14,10 @@ import (
 // A browser opens only six HTTP connections to a server, for all its tabs together, and lets further requests wait.
 // WebSockets do not count. So the page sends each request whose answer can last over a WebSocket of its own.
 
+// socketTimeout is how long a new socket may take to send its request. The page's script sends that, and on a busy
+// machine the script may wait for many seconds while the browser draws.
+const socketTimeout = 30 * time.Second
+
 // socketRequest is the only message that the page sends on a socket. It closes the socket to abort the request.
 type socketRequest struct {
 	Token  string `json:"token"`
@@ -28,7 +32,7 @@ func overSocket(routes http.Handler) http.Handler {
 	return websocket.Server{Handler: func(socket *websocket.Conn) { // protect has checked the origin
 		socket.MaxPayloadBytes = 8 * mostRequest // JSON may take six bytes for one of the body
 		var req socketRequest
-		_ = socket.SetReadDeadline(time.Now().Add(requestTimeout)) // the read reports a broken connection
+		_ = socket.SetReadDeadline(time.Now().Add(socketTimeout)) // the read reports a broken connection
 		if websocket.JSON.Receive(socket, &req) != nil || socket.SetReadDeadline(time.Time{}) != nil {
 			return
 		}

@@ -7,6 +7,8 @@ import (
 
 	"golang.org/x/net/websocket"
 
+	"kv/node/testsched"
+	"kv/repl/internal/shelltest/browse"
 	"kv/repl/print"
 )
 
@@ -63,4 +65,20 @@ func TestSocket(t *testing.T) {
 	}
 	socket.Close()
 	v.watch(func(f frame) bool { return len(f.Commands) > 0 && f.Commands[len(f.Commands)-1].Name == "watch" })
+}
+
+// TestPageRunsCommandWhileBusy: a command runs, although the page sends the request only seconds after its socket has
+// opened. That happens on a busy machine.
+func TestPageRunsCommandWhileBusy(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := open(t, 1)
+	w.leader(w.names, 0)
+	browse.Eval[any](w.Page, `(send => {
+		WebSocket.prototype.send = function (request) {
+			setTimeout(() => send.call(this, request), request.includes("put city") ? 6000 : 0)
+		}
+	})(WebSocket.prototype.send)`)
+	w.enter("put city Lima")
+	w.data("n1", "Lima")
 }

@@ -37,11 +37,14 @@
   if (!lesson) return faults
 
   for (const { words, members, key, term, last } of lesson.scene?.marks ?? []) {
+    const lastOf = member => (key ? member.log.findLast(e => !e.housekeeping)?.index : member.last)
+    const hasKey = entry => entry.put?.key === key || (last && entry.details?.every(d => d.startsWith(`put ${key} `)))
     const matches = (member, entry) => (!members.length || members.includes(member.name)) &&
-      (!key || entry.put?.key === key) && (!term || entry.term === term) && (!last || entry.index === member.last)
+      (!key || hasKey(entry)) && (!term || entry.term === term) && (!last || entry.index === lastOf(member))
     const drawn = latest().members.flatMap(m => m.log.filter(e => matches(m, e))
       .map(e => document.querySelector(`[data-log=${m.name}] .marked[data-index="${e.index}"]`)))
-    if (!drawn.length && !lesson.challenge) faults.push(`no log has an entry for the mark "${words}"`)
+    const ends = latest().members.map(m => `${m.name} ends with ${m.log.slice(-4).map(e => e.text)}`).join('; ')
+    if (!drawn.length && !lesson.challenge) faults.push(`no log has an entry for the mark "${words}" (${ends})`)
     if (!drawn.every(e => e && isInside(boxOf(e), picture) && isUncovered(e))) faults.push(`an entry for "${words}" is not in view`)
     if (words && !all('#lesson mark').some(e => e.textContent === words)) faults.push(`"${words}" is not marked in the text`)
   }

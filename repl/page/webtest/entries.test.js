@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { entryOnItsWay, isLost } from '../web/frame.js'
+import { entryOnItsWay, isLost, markedIndexes } from '../web/frame.js'
 import { shortName } from '../web/words.js'
 import { frame, leader, links, log, member, message } from './frames.js'
 
@@ -51,4 +51,23 @@ test('a short name is the part that differs', () => {
   ]) {
     assert.equal(shortName(names[0], names), want)
   }
+})
+
+/** Returns the indexes that a mark of the last entry finds in a log. */
+function markedAsLast(key, entries) {
+  const lesson = { scene: { hide: [], marks: [{ members: [], key, last: true }] } }
+  return markedIndexes(frame([leader('n1', { log: entries })], { lesson }))
+}
+
+test('the last write stays marked after an election', () => {
+  const entries = log('2 city=Rome', '2 city=Oslo', '3', '3')
+  assert.deepEqual(markedAsLast('city', entries), [14])
+  assert.deepEqual(markedAsLast('', entries), [16])
+  assert.deepEqual(markedAsLast('city', log('2 city=Rome', '2 pet=cat', '3')), [])
+})
+
+test('a write is marked if one entry has two attempts at it', () => {
+  const twice = put => [...log('2 city=Rome'), { index: 14, term: 3, commands: 2, details: [put, put] }]
+  assert.deepEqual(markedAsLast('city', twice('put city Oslo')), [14])
+  assert.deepEqual(markedAsLast('city', twice('put cityhall open')), [])
 })

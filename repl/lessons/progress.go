@@ -91,7 +91,7 @@ type Mark struct {
 	Key string `json:"key"`
 	// Term is 0 for any.
 	Term uint64 `json:"term"`
-	// Last: the entry is the last one of its log. With Key, it is the last write, which housekeeping may follow.
+	// Last: the entry is the last one of its log.
 	Last bool `json:"last"`
 }
 

@@ -37,10 +37,9 @@
   if (!lesson) return faults
 
   for (const { words, members, key, term, last } of lesson.scene?.marks ?? []) {
-    const lastOf = member => (key ? member.log.findLast(e => !e.housekeeping)?.index : member.last)
-    const hasKey = entry => entry.put?.key === key || (last && entry.details?.every(d => d.startsWith(`put ${key} `)))
+    const hasKey = entry => entry.put?.key === key || entry.details?.some(d => d.startsWith(`put ${key} `))
     const matches = (member, entry) => (!members.length || members.includes(member.name)) &&
-      (!key || hasKey(entry)) && (!term || entry.term === term) && (!last || entry.index === lastOf(member))
+      (!key || hasKey(entry)) && (!term || entry.term === term) && (!last || entry.index === member.last)
     const drawn = latest().members.flatMap(m => m.log.filter(e => matches(m, e))
       .map(e => document.querySelector(`[data-log=${m.name}] .marked[data-index="${e.index}"]`)))
     const ends = latest().members.map(m => `${m.name} ends with ${m.log.slice(-4).map(e => e.text)}`).join('; ')

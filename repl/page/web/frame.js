@@ -108,18 +108,13 @@ export function entryOnItsWay(frame, messages, member, index) {
 export const hides = (frame, what) => frame.lesson?.scene?.hide.includes(what) ?? false
 
 /**
- * Reports whether an entry is the last write in a member's log, and writes a key. The entries of an election may follow
- * it. If the client has sent the write again, the entry may have several equal commands, and then it has no `put`.
- * @param {Member} member
+ * Reports whether an entry puts a key. After an election, a put may share its entry with a second attempt at it, or
+ * with the new leader's first command. Such an entry has no `put`, but it lists its commands.
  * @param {Entry} entry
  * @param {string} key
  */
-function isLastWrite(member, entry, key) {
-  if (entry.index !== member.log.findLast(e => !e.housekeeping)?.index) return false
-  if (entry.put) return entry.put.key === key
-  const [first, ...repeated] = entry.details ?? []
-  return repeated.length > 0 && repeated.every(command => command === first && command.split(' ').includes(key))
-}
+const putsKey = (entry, key) =>
+  entry.put ? entry.put.key === key : entry.details?.some(command => command.startsWith(`put ${key} `))
 
 /**
  * Reports whether the step of a lesson speaks of an entry.
@@ -128,12 +123,13 @@ function isLastWrite(member, entry, key) {
  * @param {Entry} entry
  */
 export const isMarked = (frame, member, entry) =>
-  frame.lesson?.scene?.marks.some(mark => {
-    if (mark.members.length > 0 && !mark.members.includes(member.name)) return false
-    if (mark.term && mark.term !== entry.term) return false
-    if (mark.key) return mark.last ? isLastWrite(member, entry, mark.key) : mark.key === entry.put?.key
-    return !mark.last || entry.index === member.last
-  }) ?? false
+  frame.lesson?.scene?.marks.some(
+    mark =>
+      (mark.members.length === 0 || mark.members.includes(member.name)) &&
+      (!mark.key || putsKey(entry, mark.key)) &&
+      (!mark.term || mark.term === entry.term) &&
+      (!mark.last || entry.index === member.last),
+  ) ?? false
 
 /** @param {Frame} frame */
 export const markedIndexes = frame =>

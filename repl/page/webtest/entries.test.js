@@ -53,21 +53,13 @@ test('a short name is the part that differs', () => {
   }
 })
 
-/** Returns the indexes that a mark of the last entry finds in a log. */
-function markedAsLast(key, entries) {
-  const lesson = { scene: { hide: [], marks: [{ members: [], key, last: true }] } }
-  return markedIndexes(frame([leader('n1', { log: entries })], { lesson }))
-}
-
-test('the last write stays marked after an election', () => {
-  const entries = log('2 city=Rome', '2 city=Oslo', '3', '3')
-  assert.deepEqual(markedAsLast('city', entries), [14])
-  assert.deepEqual(markedAsLast('', entries), [16])
-  assert.deepEqual(markedAsLast('city', log('2 city=Rome', '2 pet=cat', '3')), [])
-})
-
-test('a write is marked if one entry has two attempts at it', () => {
-  const twice = put => [...log('2 city=Rome'), { index: 14, term: 3, commands: 2, details: [put, put] }]
-  assert.deepEqual(markedAsLast('city', twice('put city Oslo')), [14])
-  assert.deepEqual(markedAsLast('city', twice('put cityhall open')), [])
+test('a write is marked although it shares its entry with another command', () => {
+  const lesson = { scene: { hide: [], marks: [{ members: [], key: 'city', last: true }] } }
+  const marked = (...details) => {
+    const entries = [...log('2 city=Rome'), { index: 14, term: 3, commands: details.length, details }]
+    return markedIndexes(frame([leader('n1', { log: entries })], { lesson }))
+  }
+  assert.deepEqual(marked('put city Oslo', 'put city Oslo'), [14])
+  assert.deepEqual(marked('leader ready', 'put city Oslo'), [14])
+  assert.deepEqual(marked('put cityhall open', 'put pet city'), [])
 })

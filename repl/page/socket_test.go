@@ -67,7 +67,7 @@ func TestSocket(t *testing.T) {
 	v.watch(func(f frame) bool { return len(f.Commands) > 0 && f.Commands[len(f.Commands)-1].Name == "watch" })
 }
 
-// TestPageRunsCommandWhileBusy: a command runs, although the page sends the request only seconds after its socket has
+// TestPageRunsCommandWhileBusy: a command runs, although the page sends the request six seconds after its socket has
 // opened. That happens on a busy machine.
 func TestPageRunsCommandWhileBusy(t *testing.T) {
 	testsched.Long(t)

@@ -108,7 +108,7 @@ export function entryOnItsWay(frame, messages, member, index) {
 export const hides = (frame, what) => frame.lesson?.scene?.hide.includes(what) ?? false
 
 /**
- * Reports whether an entry puts a key. After an election, a put may share its entry with a second attempt at it, or
+ * Reports whether an entry puts a key. After an election, a put may share its entry with a copy of the same put, or
  * with the new leader's first command. Such an entry has no `put`, but it lists its commands.
  * @param {Entry} entry
  * @param {string} key

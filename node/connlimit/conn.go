@@ -21,6 +21,7 @@ type conn struct {
 	written atomic.Int64 // bytes
 	refusal *refusal     // nil unless the connection is beyond Limits.Conns
 	begun   atomic.Int64 // calls since the last read
+	timed   atomic.Bool  // whether SetDeadline has set a deadline
 
 	// For the goroutine that reads.
 	frames frames
@@ -86,6 +87,16 @@ func (c *conn) pause() {
 	if c.paid.After(now) {
 		time.Sleep(c.paid.Sub(now))
 	}
+}
+
+// SetDeadline implements net.Conn, but it clears a deadline only once. gRPC clears its deadline after a handshake, even
+// if that has passed the connection on to net/http. The deadlines that net/http has set by then must stay.
+func (c *conn) SetDeadline(t time.Time) error {
+	wasTimed := c.timed.Swap(!t.IsZero())
+	if t.IsZero() && !wasTimed {
+		return nil
+	}
+	return c.Conn.SetDeadline(t)
 }
 
 // Close implements net.Conn.

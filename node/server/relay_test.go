@@ -34,6 +34,12 @@ func (l proxyListener) Accept() (net.Conn, error) {
 
 func (c proxyConn) LocalAddr() net.Addr { return proxyAddress{c.Conn.LocalAddr()} }
 
+// SetDeadline is late, as on a busy machine. gRPC calls it after the handshake, when net/http has the connection.
+func (c proxyConn) SetDeadline(t time.Time) error {
+	time.Sleep(time.Millisecond)
+	return c.Conn.SetDeadline(t)
+}
+
 func (proxyAddress) OffersHTTP1() bool { return true }
 
 // dialAsProxy returns a connection to a new server that has only a handler for HTTP.
@@ -91,7 +97,7 @@ func TestBodiesThatWereReadHoldNoMemory(t *testing.T) {
 		open, _ := io.Pipe()
 		req, _ := http.NewRequestWithContext(t.Context(), "POST", "http://kv/open", open)
 		go c.RoundTrip(req)
-		synctest.Wait()
+		time.Sleep(time.Second) // until the handler has the request
 		for range 8 {
 			post(t, c, "/v3/kv/put", nil, make([]byte, 1<<20)).Body.Close()
 		}
@@ -165,6 +171,17 @@ func TestCallerThatDoesNotReadLosesItsConnection(t *testing.T) {
 		}
 		if len(written) == 0 {
 			t.Error("the handler still holds its response after two minutes")
+		}
+	})
+}
+
+func TestCallerThatDoesNotFinishItsHeadersLosesItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dialAsProxy(t, connlimit.Limits{}, http.NotFound)
+		io.WriteString(c, "GET / HTTP/1.1\r\n")
+		c.SetReadDeadline(time.Now().Add(time.Minute))
+		if _, err := io.ReadAll(c); err != nil {
+			t.Errorf("the connection is still open after a minute: %v", err)
 		}
 	})
 }

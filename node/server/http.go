@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"log"
 	"log/slog"
@@ -100,7 +101,8 @@ func (p *httpPort) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, 
 	if _, err := io.ReadFull(c, first); err != nil {
 		return nil, nil, io.EOF // which gRPC does not log
 	}
-	c = &peekedConn{c, first}
+	raw := c
+	c = &peekedConn{raw, first}
 	switch http2 := string(first) == "PRI"; {
 	case http2 && offersHTTP1(c):
 		c = p.share(c)
@@ -108,7 +110,7 @@ func (p *httpPort) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, 
 		return p.TransportCredentials.ServerHandshake(c)
 	}
 	// Clear gRPC's deadline before net/http sets its own. Package connlimit then ignores that gRPC clears it again.
-	_ = c.SetDeadline(time.Time{}) // net/http notices a broken connection
+	_ = raw.SetDeadline(time.Time{}) // net/http notices a broken connection
 	if !p.conns.push(c) {
 		return nil, nil, io.EOF
 	}
@@ -177,4 +179,9 @@ func (c *peekedConn) Read(b []byte) (int, error) {
 	n := copy(b, c.first)
 	c.first = c.first[n:]
 	return n, nil
+}
+
+// SetDeadline implements net.Conn. Hijack needs it to clear both deadlines, which package connlimit would ignore.
+func (c *peekedConn) SetDeadline(t time.Time) error {
+	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }

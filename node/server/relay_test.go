@@ -185,3 +185,25 @@ func TestCallerThatDoesNotFinishItsHeadersLosesItsConnection(t *testing.T) {
 		}
 	})
 }
+
+func TestHijackClearsDeadlines(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := dialAsProxy(t, connlimit.Limits{}, func(w http.ResponseWriter, _ *http.Request) {
+			control := http.NewResponseController(w)
+			control.SetReadDeadline(time.Now().Add(time.Second))
+			hijacked, _, err := control.Hijack()
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer hijacked.Close()
+			io.CopyN(hijacked, hijacked, 4)
+		})
+		io.WriteString(c, "POST / HTTP/1.1\r\nHost: kv\r\nContent-Length: 4\r\n\r\n")
+		time.Sleep(time.Minute)
+		io.WriteString(c, "late")
+		if echo, err := io.ReadAll(c); string(echo) != "late" {
+			t.Errorf("the handler has answered %q: %v", echo, err)
+		}
+	})
+}

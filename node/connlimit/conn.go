@@ -90,7 +90,7 @@ func (c *conn) pause() {
 }
 
 // SetDeadline implements net.Conn, but it clears a deadline only once. gRPC clears its deadline after a handshake, even
-// if that has passed the connection on to net/http. The deadlines that net/http has set by then must stay.
+// if the handshake has passed the connection on to net/http. The deadlines that net/http has set by then must stay.
 func (c *conn) SetDeadline(t time.Time) error {
 	wasTimed := c.timed.Swap(!t.IsZero())
 	if t.IsZero() && !wasTimed {

@@ -109,7 +109,7 @@ func (p *httpPort) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, 
 	case http2 || first[0] < 'A' || first[0] > 'Z':
 		return p.TransportCredentials.ServerHandshake(c)
 	}
-	// Clear gRPC's deadline before net/http sets its own. Package connlimit then ignores that gRPC clears it again.
+	// Clear gRPC's deadline before net/http sets its own. Package connlimit then ignores the second clearing, by gRPC.
 	_ = raw.SetDeadline(time.Time{}) // net/http notices a broken connection
 	if !p.conns.push(c) {
 		return nil, nil, io.EOF

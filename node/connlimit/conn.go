@@ -21,7 +21,8 @@ type conn struct {
 	written atomic.Int64 // bytes
 	refusal *refusal     // nil unless the connection is beyond Limits.Conns
 	begun   atomic.Int64 // calls since the last read
-	timed   atomic.Bool  // whether SetDeadline has set a deadline
+
+	afterHandshake func() // see AfterHandshake; nil once it has been called
 
 	// For the goroutine that reads.
 	frames frames
@@ -89,14 +90,18 @@ func (c *conn) pause() {
 	}
 }
 
-// SetDeadline implements net.Conn, but it clears a deadline only once. gRPC clears its deadline after a handshake, even
-// if the handshake has passed the connection on to net/http. The deadlines that net/http has set by then must stay.
+// AfterHandshake arranges for f to be called when gRPC has cleared the deadline of the handshake, which is the last
+// thing that gRPC does with a connection that it does not serve. Package server calls it during the handshake.
+func (c *conn) AfterHandshake(f func()) { c.afterHandshake = f }
+
+// SetDeadline implements net.Conn.
 func (c *conn) SetDeadline(t time.Time) error {
-	wasTimed := c.timed.Swap(!t.IsZero())
-	if t.IsZero() && !wasTimed {
-		return nil
+	err := c.Conn.SetDeadline(t)
+	if f := c.afterHandshake; f != nil {
+		c.afterHandshake = nil
+		f()
 	}
-	return c.Conn.SetDeadline(t)
+	return err
 }
 
 // Close implements net.Conn.

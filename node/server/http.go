@@ -3,7 +3,6 @@ package server
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"log"
 	"log/slog"
@@ -101,19 +100,20 @@ func (p *httpPort) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, 
 	if _, err := io.ReadFull(c, first); err != nil {
 		return nil, nil, io.EOF // which gRPC does not log
 	}
-	raw := c
-	c = &peekedConn{raw, first}
+	accepted := c.(interface{ AfterHandshake(func()) }) // Serve accepts all connections through package connlimit
+	c = &peekedConn{c, first}
 	switch http2 := string(first) == "PRI"; {
 	case http2 && offersHTTP1(c):
 		c = p.share(c)
 	case http2 || first[0] < 'A' || first[0] > 'Z':
 		return p.TransportCredentials.ServerHandshake(c)
 	}
-	// Clear gRPC's deadline before net/http sets its own. Package connlimit then ignores the second clearing, by gRPC.
-	_ = raw.SetDeadline(time.Time{}) // net/http notices a broken connection
-	if !p.conns.push(c) {
-		return nil, nil, io.EOF
-	}
+	// If net/http got the connection now, gRPC could clear the deadlines that net/http sets.
+	accepted.AfterHandshake(func() {
+		if !p.conns.push(c) {
+			_ = c.Close()
+		}
+	})
 	return nil, nil, credentials.ErrConnDispatched
 }
 
@@ -179,9 +179,4 @@ func (c *peekedConn) Read(b []byte) (int, error) {
 	n := copy(b, c.first)
 	c.first = c.first[n:]
 	return n, nil
-}
-
-// SetDeadline implements net.Conn. Hijack needs it to clear both deadlines, which package connlimit would ignore.
-func (c *peekedConn) SetDeadline(t time.Time) error {
-	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
 }

@@ -34,7 +34,7 @@ func (l proxyListener) Accept() (net.Conn, error) {
 
 func (c proxyConn) LocalAddr() net.Addr { return proxyAddress{c.Conn.LocalAddr()} }
 
-// SetDeadline is late, as on a busy machine. gRPC calls it after the handshake, when net/http has the connection.
+// SetDeadline is late, as on a busy machine. gRPC calls it after the handshake, and net/http must wait for that.
 func (c proxyConn) SetDeadline(t time.Time) error {
 	time.Sleep(time.Millisecond)
 	return c.Conn.SetDeadline(t)

@@ -22,7 +22,7 @@ type conn struct {
 	refusal *refusal     // nil unless the connection is beyond Limits.Conns
 	begun   atomic.Int64 // calls since the last read
 
-	afterHandshake func() // see AfterHandshake; nil once it has been called
+	afterHandshake func() // only the goroutine of the handshake writes it, before it passes the connection on
 
 	// For the goroutine that reads.
 	frames frames
@@ -90,11 +90,11 @@ func (c *conn) pause() {
 	}
 }
 
-// AfterHandshake arranges for f to be called when gRPC has cleared the deadline of the handshake, which is the last
-// thing that gRPC does with a connection that it does not serve. Package server calls it during the handshake.
+// AfterHandshake makes the next SetDeadline call f. Package server calls it during a handshake. gRPC's handleRawConn
+// then clears the deadline, which is the last thing that gRPC does with a connection that it does not serve.
 func (c *conn) AfterHandshake(f func()) { c.afterHandshake = f }
 
-// SetDeadline implements net.Conn.
+// SetDeadline implements net.Conn. It also calls the function that was given to AfterHandshake, once.
 func (c *conn) SetDeadline(t time.Time) error {
 	err := c.Conn.SetDeadline(t)
 	if f := c.afterHandshake; f != nil {

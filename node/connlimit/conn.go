@@ -22,7 +22,7 @@ type conn struct {
 	refusal *refusal     // nil unless the connection is beyond Limits.Conns
 	begun   atomic.Int64 // calls since the last read
 
-	afterHandshake func() // only the goroutine of the handshake writes it, before it passes the connection on
+	afterHandshake func() // needs no lock: one goroutine sets and clears this field before net/http can read it
 
 	// For the goroutine that reads.
 	frames frames
@@ -90,8 +90,9 @@ func (c *conn) pause() {
 	}
 }
 
-// AfterHandshake makes the next SetDeadline call f. Package server calls it during a handshake. gRPC's handleRawConn
-// then clears the deadline, which is the last thing that gRPC does with a connection that it does not serve.
+// AfterHandshake stores f, and the next SetDeadline calls f. Package server uses this method during a handshake, to
+// pass the connection to net/http. After such a handshake, gRPC's handleRawConn clears the deadline, and then leaves
+// the connection alone.
 func (c *conn) AfterHandshake(f func()) { c.afterHandshake = f }
 
 // SetDeadline implements net.Conn. It also calls the function that was given to AfterHandshake, once.

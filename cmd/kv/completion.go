@@ -33,7 +33,8 @@ func (s streams) completion() *command.Command {
 				var lexer syntax.Lexer
 				lexer.Feed(command.First(args[1:]))
 				words, part := lexer.Begun()
-				return append([]string{part}, s.complete(ctx, syntax.Texts(words)[min(1, len(words)):], part)...), nil
+				found := s.complete(ctx, syntax.Texts(words)[min(1, len(words)):], part)
+				return append([]string{part}, safeForOldBash(part, found)...), nil
 			case args[0] == "words" && len(args) > 1: // for fish and zsh: the words after kv, of which the last is unfinished
 				last := len(args) - 1
 				return s.complete(ctx, args[1:last], args[last]), nil
@@ -66,7 +67,7 @@ func (s streams) complete(ctx context.Context, words []string, part string) []st
 	ctx, cancel := context.WithTimeout(ctx, completionWait)
 	defer cancel()
 	found := session.Complete(ctx, words, part)
-	return slices.DeleteFunc(found, func(w string) bool { return strings.ContainsAny(w, "\n\t") }) // no shell can take these
+	return slices.DeleteFunc(found, func(w string) bool { return strings.ContainsAny(w, "\n\t\x00") }) // no shell can take these
 }
 
 // flagValue returns the last value of a flag among words that may be incomplete.

@@ -1,0 +1,146 @@
+//go:build unix
+
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/node/playground"
+	"kv/repl/ptytest"
+)
+
+// This file lets tests type into real shells on a terminal, and see which words kv gets.
+
+// recorder is the program kv of such a shell. It passes requests for completion on to the real program. It appends the
+// words of any other command to the file $KV_TEST_WORDS: a zero byte ends each word, and endOfCommand follows the last.
+const recorder = `#!/bin/sh
+case " $* " in
+*" completion "*) exec "$KV_TEST_PROGRAM" "$@" ;;
+esac
+printf '%s\0' "$@" ` + endOfCommand + ` >>"$KV_TEST_WORDS"
+`
+
+const endOfCommand = "END-OF-COMMAND"
+
+// keyboard is an interactive shell with a new home folder, which is also its working directory. It has a cluster of its
+// own at $KV_ADDR.
+type keyboard struct {
+	*ptytest.Terminal
+	t     *testing.T
+	shell string // the name of the program
+	home  string
+	env   []string
+	keys  *client.Client
+
+	wordsFile string
+	read      int // bytes of wordsFile
+}
+
+// newKeyboard prepares a shell, but does not start it. It skips the test if the shell is not installed.
+func newKeyboard(t *testing.T, shell, locale string) *keyboard {
+	t.Helper()
+	if _, err := exec.LookPath(shell); err != nil && shell != "kv" {
+		t.Skipf("%s is not installed", shell)
+	}
+	addr, keys := oneNode(t)
+	program, err := os.Executable()
+	must(t, err)
+	program = cmp.Or(os.Getenv("KV_TEST_PROGRAM"), program) // to see what another release does
+	bin := t.TempDir()
+	k := &keyboard{t: t, shell: shell, home: t.TempDir(), keys: keys, wordsFile: filepath.Join(bin, "words")}
+	writeScript(t, filepath.Join(bin, "kv"), recorder)
+	must(t, os.WriteFile(k.wordsFile, nil, 0o600))
+	k.env = []string{
+		"PATH=" + bin + ":" + os.Getenv("PATH"), "HOME=" + k.home, "TERM=xterm", "LC_ALL=" + locale, "KV_ADDR=" + addr,
+		actAsKV + "=1", "GORACE=atexit_sleep_ms=0", "KV_TEST_PROGRAM=" + program, "KV_TEST_WORDS=" + k.wordsFile,
+	}
+	// Without this folder, fish would read all man pages of the machine in the background.
+	must(t, os.MkdirAll(filepath.Join(k.home, ".local/share/fish/generated_completions"), 0o700))
+	return k
+}
+
+// writeScript writes a program through another process. If this process had the file open for writing, a child that it
+// starts at that moment would inherit it, and Linux would refuse to run the program.
+func writeScript(t *testing.T, file, text string) {
+	t.Helper()
+	write := exec.Command("sh", "-c", `cat >"$1" && chmod 700 "$1"`, "sh", file)
+	write.Stdin = strings.NewReader(text)
+	must(t, write.Run())
+}
+
+// oneNode starts a cluster of one node, and returns its address and a client.
+func oneNode(t *testing.T) (string, *client.Client) {
+	t.Helper()
+	cluster, err := playground.Open(context.Background(), playground.Config{Nodes: 1, FreePorts: true})
+	must(t, err)
+	t.Cleanup(func() { cluster.Close() })
+	keys, err := client.Dial(cluster.Addresses(), client.WithTimeout(mostWait))
+	must(t, err)
+	t.Cleanup(func() { keys.Close() })
+	return cluster.Addresses()[0], keys
+}
+
+// command returns a program that runs in the home folder, with the environment of the shell.
+func (k *keyboard) command(program string, args ...string) *exec.Cmd {
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Env = k.home, k.env
+	return cmd
+}
+
+// start starts the shell, and types lines that set it up.
+func (k *keyboard) start(lines ...string) {
+	k.t.Helper()
+	k.Terminal = ptytest.Start(k.t, k.command(k.shell, "-i"), 200)
+	k.enter(strings.Join(append(lines, "kv ready"), "\r"))
+}
+
+// enter presses keys and Enter, and returns the words of the command that kv then gets.
+func (k *keyboard) enter(keys string) []string {
+	k.t.Helper()
+	k.Press(keys + "\r")
+	return k.nextCommand(keys)
+}
+
+// nextCommand waits until kv gets a command after some keys, and returns its words.
+func (k *keyboard) nextCommand(keys string) []string {
+	k.t.Helper()
+	for deadline := time.Now().Add(mostWait); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		all, err := os.ReadFile(k.wordsFile)
+		must(k.t, err)
+		words, _, found := strings.Cut(string(all[k.read:]), endOfCommand+"\x00")
+		if found {
+			k.read += len(words) + len(endOfCommand) + 1
+			return strings.Split(strings.TrimSuffix(words, "\x00"), "\x00")
+		}
+	}
+	k.t.Fatalf("kv gets no command after %q:\n%s", keys, k.Screen())
+	return nil
+}
+
+// store replaces all keys of the cluster.
+func (k *keyboard) store(keys ...string) {
+	k.t.Helper()
+	_, err := k.keys.DeleteRange(k.t.Context(), client.Prefix(""))
+	must(k.t, err)
+	for _, key := range keys {
+		_, err := k.keys.Put(k.t.Context(), key, nil)
+		must(k.t, err)
+	}
+}
+
+// expectNoEffect fails the test if a name has made the shell create the file `ran`.
+func (k *keyboard) expectNoEffect(format string, args ...any) {
+	k.t.Helper()
+	if os.Remove(filepath.Join(k.home, "ran")) == nil {
+		k.t.Errorf("%s: the shell has run a command", fmt.Sprintf(format, args...))
+	}
+}

@@ -129,6 +129,26 @@ func isFlag(f *flag.FlagSet, word string) bool {
 	return flagPattern.MatchString(word) || word == "-" && f.Lookup("") != nil
 }
 
+// ReadsAsFlag reports whether Parse takes a word for a flag, or for the -- that ends the flags. before are the words
+// between the name of the command and that word. common is that of Parse.
+func (c *Command) ReadsAsFlag(before []string, word string, common func(*flag.FlagSet)) bool {
+	f, _ := c.flags(common)
+	c.translator(f)
+	isValue := false // the next word is the value of a flag
+	for _, earlier := range before {
+		switch {
+		case isValue:
+			isValue = false
+		case isFlag(f, earlier):
+			known := LookupFlag(f, flagName(earlier)) // nil for -ttl=5
+			isValue = known != nil && !isSwitch(known)
+		case earlier == "--" || c.Wraps():
+			return false
+		}
+	}
+	return !isValue && (word == "--" || isFlag(f, word))
+}
+
 // setFlag sets the flag that words begin with, and returns how many words it took.
 func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, error) {
 	name, value, joined := strings.Cut(flagName(words[0]), "=")

@@ -130,7 +130,7 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.Set(args[0], value)
+	return nil, s.assign(args[0], value, isCommand || s.copiesAnswer(args[1]))
 }
 
 func (s *Session) runExpect(ctx context.Context, env *command.Env, args []string) (any, error) {
@@ -197,7 +197,7 @@ func (s *Session) source(ctx context.Context, env *command.Env, args []string) (
 		return nil, err
 	}
 	defer file.Close()
-	sourced := &script{name: name, args: args[1:], outer: s.script}
+	sourced := &script{name: name, args: args[1:], outer: s.script, answered: answersAmong(ctx, args[1:])}
 	if code, exit := s.play(ctx, file, sourced); exit || code != print.ExitOK {
 		return nil, &command.ScriptError{ExitCode: code, Exit: exit}
 	}

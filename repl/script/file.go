@@ -30,6 +30,8 @@ type script struct {
 	args  []string     // $1, $2 …
 	outer *script      // the one that sources it
 	line  atomic.Int64 // the one that runs
+
+	answered map[int]bool // the numbers of the arguments that begin with an answer; see answers.go
 }
 
 func (sc *script) arguments() []string {

@@ -267,7 +267,7 @@ func (s *Session) run(ctx context.Context, env *command.Env, c *call, show func(
 	env.Program = s.programRunner(r)
 	env.Screen = env.Screen && c.reader == "" && (c.format == "" || c.format == print.Table)
 	noteWrite := shared.BeginWrite(env, c.Name, c.began)
-	answer, err := c.run(running, env, c.args)
+	answer, err := c.run(context.WithValue(running, wordsKey{}, c.words), env, c.args)
 	c.answer = answer
 	if err == nil || print.IsList(answer) { // what a check found is printed beside its verdict
 		shown := show(answer)
@@ -298,6 +298,7 @@ type call struct {
 	*command.Command
 	text    string // as it was written
 	run     command.Run
+	words   expanded // after the name
 	args    []string
 	parsed  *command.Parsed // nil unless the command is valid
 	flags   *flag.FlagSet
@@ -353,6 +354,7 @@ func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 	c, err := s.parseCommand(env, st)
 	if err == nil && takesBlock(c.Command) {
 		c.args[0], err = s.keepJSON(c.args[0])
+		err = cmp.Or(err, s.checkBlock(c.args[0]))
 	}
 	return c, err
 }
@@ -384,14 +386,15 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	if err := c.checkLogsInReader(); err != nil {
 		return c, err
 	}
-	texts := make([]string, len(words))
-	for i, w := range words {
-		if texts[i], err = w.Expand(s.Value); err != nil {
-			return c, err
-		}
+	c.words, err = s.expandWords(words)
+	if err == nil {
+		err = s.checkAnswers(found, c.words)
+	}
+	if err != nil {
+		return c, err
 	}
 	var parsed command.Parsed
-	c.run, parsed, err = found.Read(texts, s.flags(c))
+	c.run, parsed, err = found.Read(c.words.texts(), s.flags(c))
 	c.args = slices.Clone(parsed.Args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -410,7 +413,7 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	}
 	c.parsed = &parsed
 	if found.Playground && env.Playground == nil {
-		c.run = s.remote(c, texts)
+		c.run = s.remote(c, c.words.texts())
 	}
 	if own := found.OwnArgs(); found.Wraps() && len(c.args) > own { // the rest of the text, as it was written
 		rest := words[len(words)-(len(c.args)-own)]

@@ -16,24 +16,28 @@ import (
 type memory struct {
 	mu        sync.Mutex // guards all fields
 	variables map[string]string
-	exitCode  int // of the last command
-	met       int // how many expectations were met
+	answered  map[string]bool // the variables whose value begins with an answer; see answers.go
+	exitCode  int             // of the last command
+	met       int             // how many expectations were met
 
 	formatted atomic.Bool           // a command has chosen the format of the session
 	block     atomic.Pointer[block] // the open transaction, nil for none
 }
 
 // Set gives a variable a value.
-func (m *memory) Set(name, value string) error {
+func (m *memory) Set(name, value string) error { return m.assign(name, value, false) }
+
+// assign is Set for a value that may begin with the answer of a command.
+func (m *memory) assign(name, value string, isAnswer bool) error {
 	if !syntax.Name(name) {
 		return command.Misuse("%q is not a variable name: use letters, digits and _, and begin with a letter", name)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.variables == nil {
-		m.variables = make(map[string]string)
+		m.variables, m.answered = make(map[string]string), make(map[string]bool)
 	}
-	m.variables[name] = value
+	m.variables[name], m.answered[name] = value, isAnswer
 	return nil
 }
 

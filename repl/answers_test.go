@@ -1,0 +1,123 @@
+package repl
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"kv/node/testsched"
+	"kv/repl/internal/shelltest/transcript"
+	"kv/repl/print"
+	"kv/repl/script"
+)
+
+// answerCase is a script that runs after `set v = get src`. The file $sub passes its first argument to put. Before the
+// script, the key dst has the value old.
+type answerCase struct {
+	stored, script string
+	dst            string // the value of dst afterwards
+}
+
+// answersAsFlags are refused.
+var answersAsFlags = []answerCase{
+	{stored: "-file=local.txt", script: `put dst "$v"`},
+	{stored: "--file=local.txt", script: `put dst $v`},
+	{stored: "-run=touch ran", script: `watch "$v"`},
+	{stored: "-prefix", script: `delete d $v -y`},
+	{stored: "-recurse", script: `delete d $v -y`},
+	{stored: "-help", script: `put dst $v`},
+	{stored: "-", script: `put dst $v`},
+	{stored: "-", script: `put dst -file $v`},
+	{stored: "-", script: `import -- $v`},
+	{stored: "-", script: `delete d ${v}prefix -y`},
+	{stored: "--", script: `put dst $v -if-absent`},
+	{stored: "-prev", script: `put dst -keep-lease $v`},
+	{stored: "-prev", script: `put dst -ttl=5 $v`},
+	{stored: "-prev", script: `put dst -at -- $v`},
+	{stored: "-prev", script: `set e ''; put dst $e$v`},
+	{stored: "-n=1", script: `every $v 1s put dst new`},
+
+	{stored: "-prev", script: `set w $v; set x "$w"; put dst $x`},
+	{stored: "-prev", script: `set w = echo -- $v; put dst $w`},
+	{stored: "-prev", script: `set w = put dst $v`},
+	{stored: "-prev", script: `every -n 1 1s put dst $v`},
+	{stored: "-prev", script: `2 put dst $v`},
+	{stored: "-prev", script: `expect put dst $v`},
+	{stored: "-prev", script: `source $sub $v`},
+	{stored: "-prev", script: `source $sub -- $v`},
+	{stored: "-prev", script: `source $sub -- $v -prev`},
+	{stored: "-", script: `source $sub $v -k`},
+
+	{stored: "-prefix", script: `txn 'delete d $v'`},
+	{stored: "-prefix", script: `txn 'get a; DEL d $v'`},
+	{stored: "-reverse", script: `txn 'ls $v'`},
+	{stored: "--", script: `txn 'if absent $v a; put dst new'`},
+	{stored: "-prefix", script: `set op delete; txn '$op d $v'`},
+	{stored: "-prefix", script: `txn; delete d $v; commit`},
+	{stored: "-prefix", script: `txn; get d; edit 1 delete d $v; commit`},
+}
+
+// answersAsText work.
+var answersAsText = []answerCase{
+	{"-5", `put dst $v`, "-5"},
+	{"-----BEGIN", `put dst $v`, "-----BEGIN"},
+	{"- item", `put dst $v`, "- item"},
+	{"-prev", `put dst -- $v`, "-prev"},
+	{"-", `put -- dst $v`, "-"},
+	{"--", `put dst -- $v`, "--"},
+	{"-prev", `put dst a$v`, "a-prev"},
+	{"-prev", `list -from $v`, "old"},
+	{"-", `echo $v`, "old"},
+	{"-prev", `expect get src == $v`, "old"},
+	{"-prev", `expect put dst $v fails with usage`, "old"},
+	{"60", `put dst new -ttl $v`, "new"},
+	{"60", `set f -ttl=$v; put dst new $f`, "new"},
+	{"prev", `put dst new -$v`, "new"},
+	{"", `put dst new ${v}-prev`, "new"},
+	{"-prev", `set v -prev; put dst new $v`, "new"},
+	{"-prev", `set f -prev; set g $f; put dst new $g`, "new"},
+	{"-keep-value", `source $sub -- -keep-value $v`, "old"},
+	{"-", `txn 'put dst $v'`, "-"},
+	{"-prev", `txn 'put dst -- $v'`, "-prev"},
+	{"-prev", `txn; put dst -- $v; list -from $v; commit`, "-prev"},
+	{"new -prev", `txn "put dst $v"`, "new"}, // double quotes paste text into code, as in sh
+}
+
+func TestAnswerNeverBecomesAFlag(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := transcript.Start(t, Commands, 1)
+		for _, c := range answersAsFlags {
+			code, errs, dst := c.run(t, s)
+			namesDashes := strings.Contains(errs, "comes from the answer of a command") && strings.Contains(errs, " --")
+			if code != print.ExitUsage || !namesDashes || dst != "old" {
+				t.Errorf("%s, with %q: exit code %d, dst is %q, errors: %s", c.script, c.stored, code, dst, errs)
+			}
+		}
+		for _, c := range answersAsText {
+			if code, errs, dst := c.run(t, s); code != print.ExitOK || dst != c.dst {
+				t.Errorf("%s, with %q: exit code %d, dst is %q, errors: %s", c.script, c.stored, code, dst, errs)
+			}
+		}
+	})
+}
+
+// run runs the script, and returns its exit code, its errors, and the value of dst.
+func (c answerCase) run(t *testing.T, s *script.Session) (code int, errs, dst string) {
+	t.Helper()
+	sub := filepath.Join(t.TempDir(), "sub.kv")
+	if err := os.WriteFile(sub, []byte("put dst $1"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out, failures strings.Builder
+	s.Out.Out, s.Err.Out = &out, &failures
+	text := fmt.Sprintf("put dst old; put src -- $1; set sub $2; set v = get src\n%s", c.script)
+	code = s.Play(t.Context(), strings.NewReader(text), "", []string{c.stored, sub})
+	dst = "missing"
+	if r, err := s.Env.Client.Get(t.Context(), "dst"); err == nil && r.KV != nil {
+		dst = string(r.KV.Value)
+	}
+	return code, failures.String(), dst
+}

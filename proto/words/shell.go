@@ -9,11 +9,12 @@ import (
 	"unicode/utf8"
 )
 
-// plainWord matches a word that sh, bash and zsh read as it is. zsh gives a meaning to = at the beginning of a word.
-var plainWord = regexp.MustCompile(`^[\pL\pN_@%+:,./-][\pL\pN_@%+=:,./-]*$`)
+// plainWord matches a word that sh, bash, zsh and fish read as it is. At the beginning of a word, zsh gives a meaning
+// to =, and fish to %.
+var plainWord = regexp.MustCompile(`^[\pL\pN_@+:,./-][\pL\pN_@%+=:,./-]*$`)
 
-// ShellWord returns a text as one argument for sh, in quotes if it needs them. Apart from newlines and tabs, the result
-// has only characters that a terminal shows, so a person can copy it. No argument can have a zero byte.
+// ShellWord returns a text as one argument for sh, bash, zsh and fish, in quotes if it needs them. Apart from newlines,
+// the result has only characters that a terminal shows, so a person can copy it. No argument can have a zero byte.
 //
 // On Windows the argument is for cmd.exe and PowerShell.
 func ShellWord(text string) string {
@@ -29,9 +30,9 @@ func ShellWord(text string) string {
 		r, size := utf8.DecodeRuneInString(text)
 		isInvalid := r == utf8.RuneError && size == 1
 		switch {
-		case r == '\'':
-			b.WriteString(`'\''`)
-		case r == '\n', r == '\t', unicode.IsPrint(r) && !isInvalid:
+		case r == '\'', r == '\\': // fish reads a backslash as an escape, even between single quotes
+			b.WriteString(`'\` + string(r) + `'`)
+		case r == '\n', unicode.IsPrint(r) && !isInvalid:
 			b.WriteRune(r)
 		default:
 			b.WriteString(`'"$(printf '`)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"kv/client"
@@ -99,7 +98,7 @@ func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 	how := undo(&keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
 	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env) {
-		how = "To undo: `delete " + paste.Word(keys.From) + " -prefix`." + undoesLaterWrites(keys.From)
+		how = "To undo: `delete " + paste.Argument(keys.From, "-prefix") + "`." + undoesLaterWrites(keys.From)
 	}
 	if r.Put+r.Delete > 0 {
 		env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
@@ -112,10 +111,7 @@ func undo(keys *client.Range, revision uint64) string {
 	if keys == nil || *keys != client.Prefix(keys.From) {
 		return fmt.Sprintf(until+"`list -rev %d` shows the old keys, and `revert KEY %[1]d` restores one.", revision)
 	}
-	prefix := paste.Word(keys.From)
-	if strings.HasPrefix(prefix, "-") {
-		prefix = "-- " + prefix
-	}
+	prefix := paste.Argument(keys.From)
 	return fmt.Sprintf(until+"`backup undo-%d.kv -rev %[1]d %s`, then `restore undo-%[1]d.kv`.", revision, prefix) +
 		undoesLaterWrites(keys.From)
 }

@@ -10,8 +10,8 @@ import (
 	"kv/client"
 	"kv/repl/command"
 	"kv/repl/internal/data/document"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 var edit = &command.Command{
@@ -48,7 +48,7 @@ func runEdit(ctx context.Context, env *command.Env, args []string) (any, error) 
 	keep := func() {
 		texts.Store(key, d.text)
 		if env.Person() { // `kv edit` names a file instead
-			env.Note("Your text is kept for the next `edit %s` in this shell.", syntax.Quote(key))
+			env.Note("Your text is kept for the next `edit %s` in this shell.", paste.Argument(key))
 		}
 	}
 	accepted, err := d.revise(document.Is(before.Value))

@@ -72,7 +72,7 @@ func versionAdvice(ctx context.Context, env *command.Env, key string, number uin
 		}
 		if !c.Deleted && c.KV.Version == number {
 			const advice = "Version %d has revision %d; to restore it, write `revert %s %[2]d`."
-			return fmt.Sprintf(advice, number, c.KV.ModRevision, paste.Word(key))
+			return fmt.Sprintf(advice, number, c.KV.ModRevision, paste.Argument(key))
 		}
 	}
 	return ""

@@ -51,7 +51,7 @@ func noteSearch(env *command.Env, word string) {
 	if !env.Screen || !strings.ContainsAny(strings.TrimRight(word, "*"), "*?") {
 		return
 	}
-	env.Note("* and ? are ordinary characters here. To search for keys, write `find %s`.", paste.Word(word))
+	env.Note("* and ? are ordinary characters here. To search for keys, write `find %s`.", paste.Argument(word))
 }
 
 // noteBelow names the keys below a key that does not exist.
@@ -74,8 +74,8 @@ func noteBelow(ctx context.Context, env *command.Env, key string, r read) {
 		noteSearch(env, key)
 		return
 	}
-	env.Note("%s is a folder with %s: %s. See `tree %[1]s` or `list %[1]s`.",
-		paste.Word(folder), print.Count(below.Count, "key"), enumerate(names, below.More()))
+	env.Note("%s is a folder with %s: %s. See `tree %s` or `list %[4]s`.",
+		paste.Word(folder), print.Count(below.Count, "key"), enumerate(names, below.More()), paste.Argument(folder))
 }
 
 // mostNamed is how many keys of a folder a note names.
@@ -104,7 +104,7 @@ func explainDenied(ctx context.Context, env *command.Env, err error) error {
 	}
 	if prefixes := keyspace.Readable(ctx, env.Client, client.Range{}); prefixes != nil {
 		env.Note("You may read the keys that begin with %s. Try `list %s` or `tree`.",
-			enumerate(prefixes, false), paste.Word(prefixes[0]))
+			enumerate(prefixes, false), paste.Argument(prefixes[0]))
 	}
 	return err
 }

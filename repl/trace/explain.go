@@ -47,7 +47,7 @@ var explain = &command.Command{
 		if named == nil || named.Name != "delete" {
 			return "", ""
 		}
-		return "To explain a deletion, write `explain " + paste.Word(args[1]) + " -delete`.", ""
+		return "To explain a deletion, write `explain " + paste.Argument(args[1], "-delete") + "`.", ""
 	},
 }
 

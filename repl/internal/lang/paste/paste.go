@@ -1,4 +1,5 @@
-// Package paste quotes the words of a command in advice, which a person may paste at the prompt or after `kv` in sh.
+// Package paste quotes the words of a command in advice, which a person may paste at the prompt, or after `kv` in sh,
+// bash, zsh or fish.
 package paste
 
 import (
@@ -9,16 +10,33 @@ import (
 	"kv/repl/syntax"
 )
 
-// Word returns a word so that both shells read it as it is. They have no common form for a word with control
-// characters, so that one is quoted for the prompt.
+var (
+	// inDoubleQuotes hides the characters that run a command between double quotes, and that syntax.Quote leaves.
+	inDoubleQuotes = strings.NewReplacer("`", `\x60`, "!", `\x21`)
+	// inSingleQuotes puts quotes and backslashes outside single quotes, because fish reads \' and \\ inside them.
+	inSingleQuotes = strings.NewReplacer("'", `'\''`, `\`, `'\\'`)
+)
+
+// Word returns a word so that all these shells read it as it is. They have no common form for a word that is not
+// printable. Such a word is quoted for the prompt; the other shells read another word then, but run nothing.
 func Word(word string) string {
 	fitsDoubleQuotes := strings.Contains(word, "'") && !strings.ContainsAny(word, "$`\"\\!") // which read better then
-	if fitsDoubleQuotes || !syntax.Printable(word) {
-		return syntax.Quote(word)
+	switch {
+	case fitsDoubleQuotes || !syntax.Printable(word):
+		return inDoubleQuotes.Replace(syntax.Quote(word))
+	case words.ShellWord(word) == word && !strings.Contains(word, `\`):
+		return word
+	case runtime.GOOS == "windows": // where a path keeps its backslashes
+		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 	}
-	quoted := words.ShellWord(word)
-	if runtime.GOOS == "windows" && (quoted != word || strings.Contains(word, `\`)) {
-		return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" // the prompt does not read the quoting of cmd.exe
+	return "'" + inSingleQuotes.Replace(word) + "'"
+}
+
+// Argument returns an argument of a command, and then some flags. If the argument begins with a dash, it follows the
+// flags and --, so that it is no flag itself.
+func Argument(word string, flags ...string) string {
+	if strings.HasPrefix(word, "-") {
+		return strings.Join(append(flags, "--", Word(word)), " ")
 	}
-	return quoted
+	return strings.Join(append([]string{Word(word)}, flags...), " ")
 }

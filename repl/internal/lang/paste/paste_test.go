@@ -6,9 +6,9 @@ import (
 	"kv/repl/syntax"
 )
 
-// FuzzWord: the prompt reads the word back. Package words tests that sh does.
+// FuzzWord: the prompt reads the word back. TestRandomNames in cmd/kv pastes it into other shells.
 func FuzzWord(f *testing.F) {
-	for _, word := range []string{"", "a/b", "R&D", "it's", `"$x" \; #`, "|", "größe", "a\n\xff"} {
+	for _, word := range []string{"", "a/b", "R&D", "it's", `"$x" \; #`, "|", "größe", "a\n\xff", "é\u200d", "\u00a0`!"} {
 		f.Add(word)
 	}
 	f.Fuzz(func(t *testing.T, word string) {
@@ -17,4 +17,12 @@ func FuzzWord(f *testing.F) {
 			t.Errorf("%q is quoted as %s, and read as %+v, %v", word, Word(word), statements, err)
 		}
 	})
+}
+
+func TestArgument(t *testing.T) {
+	for word, want := range map[string]string{"a b": "'a b' -prefix", "-a=b c": "-prefix -- '-a=b c'", "-": "-prefix -- -"} {
+		if got := Argument(word, "-prefix"); got != want {
+			t.Errorf("%q becomes %s, want %s", word, got, want)
+		}
+	}
 }

@@ -111,6 +111,7 @@ type place struct {
 	given   []string            // names of the flags that were given
 	args    signature.Signature // the arguments that may follow
 	value   string              // the name of the value that the last flag waits for, "" if none does
+	ended   bool                // -- has ended the flags
 }
 
 // place returns the place after words. common defines the flags that all commands share; it may be nil.
@@ -128,7 +129,9 @@ func (t Table) place(words []string, common func(*flag.FlagSet)) place {
 		switch word := words[0]; {
 		case c.Wraps() && word == "=": // `set n = list`
 			return t.place(words[1:], common)
-		case isFlag(p.flags, word):
+		case word == "--" && !p.ended:
+			p.ended, p.flags = true, new(flag.FlagSet)
+		case isFlag(p.flags, word) && !p.ended:
 			name, _, joined := strings.Cut(flagName(word), "=")
 			p.given = append(p.given, name)
 			if f := LookupFlag(p.flags, name); f == nil || isSwitch(f) || joined {
@@ -207,17 +210,19 @@ const (
 )
 
 // Complete returns the words that may follow words and begin with part, sorted, at most 100. Keys are completed up to the
-// next slash. The cluster has 1 s to name them, and 100 ms for other names. common defines the flags that all commands
-// share; it may be nil.
+// next slash. The cluster has 1 s to name them, and 100 ms for other names. A name that would be read as a flag is
+// offered only after --. common defines the flags that all commands share; it may be nil.
 func (t Table) Complete(ctx context.Context, env *Env, words []string, part string, common func(*flag.FlagSet)) []string {
 	var found []string
 	switch p := t.place(words, common); {
-	case p.value == "" && strings.HasPrefix(part, "-"):
+	case p.value == "" && strings.HasPrefix(part, "-") && !p.ended:
 		dashes := part[:len(part)-len(flagName(part))]
 		visible(p.flags, func(f *flag.Flag) { found = append(found, dashes+f.Name) })
 	case p.value == "" && len(p.args) > 0:
-		p.value = p.args[0].Name
-		fallthrough
+		found = t.words(ctx, env, p.command, p.args[0].Name, part)
+		if !p.ended {
+			found = withoutFlags(p.flags, found)
+		}
 	default:
 		found = t.words(ctx, env, p.command, p.value, part)
 	}
@@ -225,6 +230,16 @@ func (t Table) Complete(ctx context.Context, env *Env, words []string, part stri
 	slices.Sort(found)
 	found = slices.Compact(found)
 	return found[:min(len(found), mostWords)]
+}
+
+// withoutFlags returns the names that Tab cannot turn into a flag. Tab also inserts the common start of several names,
+// such as the -y of -y.a and -y,b.
+func withoutFlags(f *flag.FlagSet, names []string) []string {
+	names = slices.DeleteFunc(names, func(name string) bool { return name == "--" || isFlag(f, name) })
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		sharesFlag := func(other string) bool { return flagPattern.MatchString(keyspace.Shared(name, other)) }
+		return strings.HasPrefix(name, "-") && slices.ContainsFunc(names, sharesFlag)
+	})
 }
 
 // words returns what may stand for the name of an argument.

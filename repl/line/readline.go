@@ -257,11 +257,26 @@ func (c callbacks) Do(line []rune, cursor int) (tails [][]rune, typed int) {
 		c.menuWidth = 0 // with room for one candidate in a row, the arrow keys move as the person expects
 	}
 	for _, tail := range found.Tails {
+		tail = c.withinQuotes(string(line[:cursor]), tail, string(line[cursor:]))
 		tails = append(tails, []rune(tail))
 		c.menuWidth = max(c.menuWidth, typed+widthInMenu(tail)+2)
 	}
 	c.setWidth() // readline divides by zero if a candidate is wider (https://github.com/chzyer/readline/issues/111)
 	return tails, typed
+}
+
+// withinQuotes returns the tail to insert between two parts of a line. If the tail closes a quote that the second part
+// closes, too, it leaves that quote open.
+func (e *Editor) withinQuotes(before, tail, after string) string {
+	quote := after[:min(1, len(after))]
+	if !strings.ContainsAny(quote, `"'`) || !e.cfg.Unfinished(before) || e.cfg.Unfinished(before+tail) {
+		return tail
+	}
+	tail, endsWithQuote := strings.CutSuffix(strings.TrimSuffix(tail, " "), quote)
+	if !endsWithQuote { // it has gone on in the other kind of quotes
+		tail += quote
+	}
+	return tail
 }
 
 // widthInMenu returns the width of a text on the screen or by readline's count, whichever is larger. Readline counts a

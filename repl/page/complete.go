@@ -3,7 +3,9 @@ package page
 import (
 	"context"
 	"net/http"
+	"strings"
 
+	"kv/repl/internal/data/keyspace"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -27,9 +29,13 @@ func (s *server) complete(w http.ResponseWriter, r *http.Request) {
 	var lexer syntax.Lexer
 	lexer.Feed(req.Line)
 	begun, part := lexer.Begun()
+	ending, _ := lexer.Tail(part) // the closing quote and a space
 	found := []candidate{}
 	for _, word := range s.env.Complete(ctx, syntax.Texts(begun), part) {
 		if tail, ok := lexer.Tail(word); ok {
+			if strings.HasSuffix(word, keyspace.Separator) { // a folder goes on
+				tail = strings.TrimSuffix(tail, ending)
+			}
 			found = append(found, candidate{print.Visible(word), tail})
 		}
 	}

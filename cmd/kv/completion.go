@@ -1,16 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"embed"
+	"flag"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
-	"kv/repl/syntax"
+	"kv/repl/script"
 )
 
 //go:embed completion
@@ -25,19 +30,20 @@ func (s streams) completion() *command.Command {
 		Name: "completion", Args: "SHELL…", Help: "Print a script that completes kv in your shell.",
 		More: "SHELL is bash, fish or zsh. The first lines of the script say how to install it. It asks kv for the\n" +
 			"candidates: commands, flags and, if the cluster answers at once, keys and members.",
-		Example: `eval "$(kv completion bash)"`,
-		Words:   func(context.Context, *command.Env, string) []string { return []string{"bash", "fish", "zsh"} },
-		Run: func(ctx context.Context, _ *command.Env, args []string) (any, error) {
+		Example:   `eval "$(kv completion bash)"`,
+		Words:     func(context.Context, *command.Env, string) []string { return []string{"bash", "fish", "zsh"} },
+		Translate: s.oldCompletion,
+		Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			switch {
-			case args[0] == "line": // for bash: the line up to the cursor
-				var lexer syntax.Lexer
-				lexer.Feed(command.First(args[1:]))
-				words, part := lexer.Begun()
-				found := s.complete(ctx, syntax.Texts(words)[min(1, len(words)):], part)
-				return append([]string{part}, safeForOldBash(part, found)...), nil
-			case args[0] == "words" && len(args) > 1: // for fish and zsh: the words after kv, of which the last is unfinished
-				last := len(args) - 1
-				return s.complete(ctx, args[1:last], args[last]), nil
+			case args[0] == "tab" && len(args) > 1: // fish and zsh pass the words after kv; the last is unfinished
+				return nil, s.answerTab(s.tab(ctx, env, args[1:]))
+			case args[0] == "readline" && len(args) == 3: // bash passes the line up to the cursor, and $COMP_WORDBREAKS
+				line := readBashLine(args[1], args[2])
+				if line.isRedirection || len(line.words) < 2 {
+					return nil, s.answerTab(wantsFiles, nil)
+				}
+				kind, found := s.tab(ctx, env, line.words[1:])
+				return nil, s.answerTab(kind, line.replies(found))
 			}
 			script, err := scripts.ReadFile("completion/kv." + args[0])
 			if err != nil {
@@ -48,26 +54,106 @@ func (s streams) completion() *command.Command {
 	}
 }
 
-// complete returns what may follow the words after kv.
-func (s streams) complete(ctx context.Context, words []string, part string) []string {
-	words, named := s.nameFirst(words)
-	t := target.Target{Addr: flagValue(words, "addr"), Context: flagValue(words, "context"), Credentials: flagValue(words, "credentials")}
-	c, err := t.Dial(0, io.Discard)
-	if err != nil {
-		return nil
+// The first line of the answer to a script. Each shell completes files itself, as it does for any other program.
+const wantsFiles, wantsWords = "files", "words"
+
+// answerTab prints the answer to a script, whichever -o an alias has.
+func (s streams) answerTab(kind string, candidates []string) error {
+	_, err := fmt.Fprintln(s.out, strings.Join(append([]string{kind}, candidates...), "\n"))
+	return err
+}
+
+// tab returns the kind and the candidates of the last of the words after kv.
+func (s streams) tab(ctx context.Context, env *command.Env, words []string) (kind string, found []string) {
+	last := len(words) - 1
+	c, part, joined := s.completer(env, words[:last]), words[last], ""
+	defer c.session.Close()
+	name, value, isJoined := strings.Cut(part, "=")
+	if isJoined && c.takesValue(name) { // -o=ta is completed as -o ta
+		c.words, part, joined = append(c.words, name), value, name+"="
 	}
-	defer c.Close()
-	session := s.session(words[0])
-	defer session.Close()
-	session.Env.Client, session.Single = c, true // a later flag may name another cluster
-	if !named && !strings.HasPrefix(part, "-") && session.Table().Expects(words, commonFlags) == "COMMAND" {
+	if slices.Contains(fileArguments, c.expects()) && !strings.HasPrefix(part, "-") {
+		return wantsFiles, nil
+	}
+	for _, word := range c.complete(ctx, part) {
+		if utf8.ValidString(word) && !strings.ContainsFunc(word, unicode.IsControl) { // the shell shows the word
+			found = append(found, joined+word)
+		}
+	}
+	return wantsWords, found
+}
+
+// The names of the arguments whose candidates are files, and of those whose candidates only the cluster knows.
+var (
+	fileArguments    = []string{"FILE", "DIR", "DIRECTORY"}
+	clusterArguments = []string{"KEY", "PREFIX", "PATTERN", "FROM", "TO", "MEMBER", "NODE", "ID", "USER"}
+)
+
+// completer completes a line of another shell.
+type completer struct {
+	session *script.Session
+	words   []string // the finished words after kv, with the name of the command first
+	named   bool     // there is such a name; otherwise the words begin with help
+	target  target.Target
+}
+
+// completer returns the completer for the finished words after kv. Close its session after use.
+func (s streams) completer(env *command.Env, words []string) *completer {
+	c := new(completer)
+	c.words, c.named = s.nameFirst(words)
+	c.session = s.session(c.words[0])
+	c.session.Single, c.session.CompleteWait = true, completionWait
+	alias := command.Of[connection](env.State).target // in fish, an alias of kv passes its flags to `kv completion`
+	c.target = target.Target{
+		Addr:        cmp.Or(flagValue(c.words, "addr"), alias.Addr),
+		Context:     cmp.Or(flagValue(c.words, "context"), alias.Context),
+		Credentials: cmp.Or(flagValue(c.words, "credentials"), alias.Credentials),
+	}
+	return c
+}
+
+// commonFlags defines the flags that a command of the line takes besides its own.
+func (c *completer) commonFlags(f *flag.FlagSet) {
+	if f.Lookup("o") == nil {
+		f.String("o", "", command.Hidden)
+	}
+	if c.session.Global != nil {
+		c.session.Global(f)
+	}
+}
+
+// expects returns the name of the argument, or of the value of a flag, that follows the words.
+func (c *completer) expects() string { return c.session.Table().Expects(c.words, c.commonFlags) }
+
+// takesValue reports whether a word after the finished words would be a flag that takes a value.
+func (c *completer) takesValue(word string) bool {
+	found, n, err := c.session.Table().Find(c.words)
+	if err != nil {
+		return false
+	}
+	before := c.words[n:]
+	isFlag := found.ReadsAsFlag(before, word, c.commonFlags)
+	return isFlag && !found.ReadsAsFlag(append(before, word), word, c.commonFlags)
+}
+
+// complete returns what may follow the words, and begins with part. It connects only if it needs the cluster.
+func (c *completer) complete(ctx context.Context, part string) []string {
+	name, words := c.expects(), c.words
+	isFlag := strings.HasPrefix(part, "-") && !slices.Contains(words, "--")
+	if name == "COMMAND" && !c.named && !isFlag {
 		words = nil // the name of a command follows, not a subject of `help`
 	}
-	session.CompleteWait = completionWait
+	if !isFlag && slices.Contains(clusterArguments, name) {
+		dialed, err := c.target.Dial(0, io.Discard)
+		if err != nil {
+			return nil
+		}
+		defer dialed.Close()
+		c.session.Env.Client = dialed
+	}
 	ctx, cancel := context.WithTimeout(ctx, completionWait)
 	defer cancel()
-	found := session.Complete(ctx, words, part)
-	return slices.DeleteFunc(found, func(w string) bool { return strings.ContainsAny(w, "\n\t\x00") }) // no shell can take these
+	return c.session.Complete(ctx, words, part)
 }
 
 // flagValue returns the last value of a flag among words that may be incomplete.

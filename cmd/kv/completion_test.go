@@ -3,96 +3,242 @@
 package main
 
 import (
+	"fmt"
+	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
-
-	"kv/repl/ptytest"
 )
 
-// completions are lines that end where Tab is pressed, and the words that are then offered. ADDR is a
-// cluster with the keys of TestCompletion.
-var completions = map[string][]string{
-	"kv pl":                               {"playground"},
-	"kv lease g":                          {"grant"},
-	"kv -o json mem":                      {"members"},
-	"kv get -o ":                          {"csv", "json", "jsonl", "plain", "raw", "table"},
-	"kv node -boot":                       {"-bootstrap"},
-	"kv restore my":                       {"my.backup"},
-	"kv -addr ADDR status n":              {"n1", "n2", "n3"},
-	"kv get -addr=ADDR completion/c":      {"completion/color"},
-	"kv -addr ADDR get completion/host:8": {"completion/host:80"},
-	"kv -addr ADDR get completion/t":      {"completion/two words"},
+// tabCase is a line with Tabs, and the words that kv gets when Enter follows. A bar separates these words.
+type tabCase struct {
+	typed, want string
+	only        string // the shells that the case is for, "" for all; kv is kv's own prompt
 }
 
-// TestCompletion presses Tab in the shells that are installed.
-func TestCompletion(t *testing.T) {
+const otherShells = "bash zsh fish"
+
+// tabKeys are in the cluster for tabCases.
+var tabKeys = []string{
+	"color", "config/db/host", "old app/port", "café crème", "mail/ann@example.com", "sp a", "sp$b", "host:80",
+	"job\x01$(touch ran)", "run$(touch ran)", "it's!", "svc:-run=id", "~root",
+}
+
+// In tabCases, a word after a Tab shows whether the Tab has ended the word before.
+var tabCases = []tabCase{
+	{typed: "mem\t", want: "members"},
+	{typed: "lease g\tx", want: "lease|grant|x"},
+	{typed: "get -sta\t", want: "get|-stale"},
+	{typed: "get -o ta\t", want: "get|-o|table"},
+	{typed: "status n\t", want: "status|n1"},
+	{typed: "pl\t", want: "playground", only: otherShells},
+	{typed: "-o json mem\t", want: "-o|json|members", only: otherShells},
+	{typed: "node -boot\t", want: "node|-bootstrap", only: otherShells},
+	{typed: "get -o=ta\t", want: "get|-o=table", only: otherShells},
+	{typed: "get -stale=col\t", want: "get|-stale=col"},
+
+	{typed: "get col\tx", want: "get|color|x"},
+	{typed: "get conf\t\t\t", want: "get|config/db/host"},
+	{typed: "get old\t\t", want: "get|old app/port"},
+	{typed: "get \"caf\t", want: "get|café crème"},
+	{typed: "get mail/ann@e\t", want: "get|mail/ann@example.com"},
+	{typed: "get sp\t", want: "get|sp", only: "bash fish kv"}, // zsh goes on to the first candidate
+	{typed: "get host:8\t", want: "get|host:80"},
+	{typed: "get \"host:8\t", want: "get|host:80"},
+	{typed: "get \"it\t", want: "get|it's!"},
+	{typed: "get \"old app/p\"" + left + "\t", want: "get|old app/port"},
+	{typed: "get 'old app/p'" + left + "\t", want: "get|old app/port"},
+	{typed: "get app\t", want: "get|app"}, // not the file app.env
+	{typed: "get ~r\t", want: "get|~root", only: "kv"},
+
+	{typed: "get \"run\t", want: "get|run$(touch ran)"},
+	{typed: "get 'run\t", want: "get|run$(touch ran)"},
+	{typed: "get \"run$\t", want: "get|run$(touch ran)", only: "bash"},
+	{typed: "get \"job\t\"", want: "get|job", only: otherShells},
+	{typed: "watch \"svc:\t", want: "watch|svc:-run=id"},
+
+	{typed: "put k -file ap\t", want: "put|k|-file|app.env"},
+	{typed: "put k -file=ap\t", want: "put|k|-file=app.env", only: otherShells},
+	{typed: "put k < ap\t", want: "put|k", only: otherShells},
+	{typed: "put < app.env col\t", want: "put|color", only: "bash zsh"},
+	{typed: "import $HOME/up\t", want: "import|HOME/upload.csv", only: otherShells},
+	{typed: "import lin\t\tf149\t", want: "import|link/f149.csv", only: "bash"}, // bash adds the slash at the second Tab
+	{typed: "import lin\tf149\t", want: "import|link/f149.csv", only: "zsh fish"},
+	{typed: "import many/f149\t", want: "import|many/f149.csv"},
+	{typed: "repl -f ap\t", want: "repl|-f|app.env", only: otherShells},
+}
+
+// asOldBash makes bash lack what the bash 3.2 of macOS lacks.
+const asOldBash = `enable -n compopt 2>/dev/null
+complete() { [[ $* != *nosort* ]] && builtin complete "$@"; }
+`
+
+// TestTab installs each script as its first lines say, and presses Tab and Enter on a terminal.
+func TestTab(t *testing.T) {
 	t.Parallel()
-	addr, _, _ := strings.Cut(sharedCluster(t), ",")
-	call(t, "", "repl", addr, "-c", "put completion/color blue; put completion/host:80 x; put 'completion/two words' y").expect(t, 0)
-	bin := t.TempDir()
-	must(t, os.Symlink(os.Args[0], filepath.Join(bin, "kv")))
-	for shell, complete := range map[string]func(t *testing.T, start func(args ...string) *exec.Cmd, line string, want []string){
-		"bash": completeInBash, "fish": completeInFish, "zsh": completeInZsh,
-	} {
-		path, err := exec.LookPath(shell)
-		if err != nil {
-			t.Logf("%s is not installed", shell)
-			continue
-		}
-		for line, want := range completions {
-			t.Run(shell+"/"+line, func(t *testing.T) {
-				t.Parallel()
-				start := func(args ...string) *exec.Cmd {
-					cmd := kvCommand(t, []string{"PATH=" + bin + ":" + os.Getenv("PATH"), "TERM=xterm"}, args...)
-					cmd.Path, cmd.Args[0] = path, shell
-					must(t, os.WriteFile(filepath.Join(cmd.Dir, "my.backup"), nil, 0o600))
-					return cmd
+	for _, name := range []string{"bash", "bash 3.2", "zsh", "fish", "kv"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			k := newKeyboard(t, strings.Fields(name)[0], "C.UTF-8")
+			if name == "bash 3.2" {
+				k.writeFile(".bashrc", asOldBash)
+			}
+			k.writeFile("app.env", "")
+			k.writeFile("upload.csv", "")
+			for i := range 150 {
+				k.writeFile(fmt.Sprintf("many/f%03d.csv", i), "")
+			}
+			must(t, os.Symlink("many", filepath.Join(k.home, "link")))
+			k.store(tabKeys...)
+			k.startCompleting()
+			for _, c := range tabCases {
+				if c.only == "" || slices.Contains(strings.Fields(c.only), k.shell) {
+					k.expectWords(c.typed, strings.ReplaceAll(c.want, "HOME", k.home))
 				}
-				complete(t, start, strings.ReplaceAll(line, "ADDR", addr), want)
-			})
+			}
+
+			k.store("-run=touch ran")
+			k.expectWords("watch \t", "watch")
+			k.expectWords("watch -- \t", "watch|--|-run=touch ran")
+			k.store("-y.a", "-y,b")
+			k.expectWords("delete \t", "delete")
+			k.store("-5")
+			k.expectWords("put \t", "put|-5")
+		})
+	}
+}
+
+// expectWords types a line after kv, and fails the test unless kv gets the words of want, which bars separate.
+func (k *keyboard) expectWords(typed, want string) {
+	k.t.Helper()
+	var got []string
+	if k.shell == "kv" {
+		awaited := "" // outside quotes, the prompt needs no time
+		if strings.ContainsAny(typed, `"'`) {
+			awaited = want[len(want)-2:]
+		}
+		k.tabAtPrompt(typed, awaited)
+		got = k.enterAtPrompt(typed)
+	} else {
+		got = k.enter("kv " + typed)
+	}
+	if strings.Join(got, "|") != want {
+		k.t.Errorf("%q gives %q, want %s", typed, got, want)
+	}
+	k.expectNoEffect("%q", typed)
+}
+
+// TestTabWithOtherSettings: the way in which kv is started, and its context, do not keep Tab from working.
+func TestTabWithOtherSettings(t *testing.T) {
+	t.Parallel()
+	for _, shell := range strings.Fields(otherShells) {
+		t.Run(shell, func(t *testing.T) {
+			t.Parallel()
+			k := newKeyboard(t, shell, "C.UTF-8")
+			k.store("color")
+			out, err := k.command(k.program, "context", "add", "json", k.addr, "-o", "json").CombinedOutput()
+			if err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+			k.env = append(k.env, "KV_ADDR=", "KV_CONTEXT=json")
+			k.startCompleting()
+			k.expectWords("get col\t", "get|color")
+
+			k.writeFile("go/bin/other", "")
+			writeScript(t, filepath.Join(k.home, "go/bin/kv"), recorder)
+			for _, program := range []string{"~/go/bin/kv", "$HOME/go/bin/kv"} {
+				if got := k.enter(program + " get col\t"); !slices.Equal(got, []string{"get", "color"}) {
+					t.Errorf("%s gets %q", program, got)
+				}
+			}
+
+			other, keys := oneNode(t)
+			_, err = keys.Put(t.Context(), "column", nil)
+			must(t, err)
+			k.enter("alias kv='kv -o json -addr " + other + "'\rkv ready")
+			want := "-o|json|-addr|" + other + "|get|column"
+			if shell == "bash" { // which ignores aliases
+				want = strings.Replace(want, "column", "color", 1)
+			}
+			k.expectWords("get col\t", want)
+		})
+	}
+}
+
+// TestTabWithPackagedScripts puts the scripts into folders like those in which the packages have them.
+func TestTabWithPackagedScripts(t *testing.T) {
+	t.Parallel()
+	const bashCompletion = "/usr/share/bash-completion/bash_completion"
+	for shell, c := range map[string]struct{ file, setUp string }{
+		"bash": {".local/share/bash-completion/completions/kv", "source " + bashCompletion},
+		"zsh":  {"functions/_kv", "fpath=(~/functions $fpath); autoload -Uz compinit; compinit -u"},
+		"fish": {".local/share/fish/vendor_completions.d/kv.fish", "set -p fish_complete_path ~/.local/share/fish/vendor*"},
+	} {
+		t.Run(shell, func(t *testing.T) {
+			t.Parallel()
+			if _, err := os.Stat(bashCompletion); err != nil && shell == "bash" {
+				t.Skip("bash-completion is not installed")
+			}
+			k := newKeyboard(t, shell, "C.UTF-8")
+			script, err := os.ReadFile("completion/kv." + shell)
+			must(t, err)
+			k.writeFile(c.file, string(script))
+			k.writeFile(".zshrc", "")
+			k.store("old app/port")
+			k.start(c.setUp)
+			k.expectWords("get old\t\t", "get|old app/port")
+		})
+	}
+}
+
+func TestTabConnectsOnlyForNamesInTheCluster(t *testing.T) {
+	t.Parallel()
+	node, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer node.Close()
+	var calls atomic.Int32
+	go func() {
+		for conn, err := node.Accept(); err == nil; conn, err = node.Accept() {
+			calls.Add(1)
+			conn.Close()
+		}
+	}()
+	// With this variable, kv asks the node whether it speaks TLS, and waits for the answer.
+	env := []string{"KV_ADDR=" + node.Addr().String(), "KV_SECRET_FILE=secret"}
+	for line, want := range map[string]string{
+		"kv mem":          "words\nmembers\n",
+		"kv lease g":      "words\ngrant\n",
+		"kv get -sta":     "words\n-stale\n",
+		"kv get -o ta":    "words\ntable\n",
+		"kv import ":      "files\n",
+		"kv put k -file=": "files\n",
+	} {
+		if r := kv(t, env, "completion", "readline", "--", line, " ="); r.out != want || calls.Load() > 0 {
+			t.Fatalf("%q: %+v after %d calls, want %q", line, r, calls.Load(), want)
 		}
 	}
+	p := startCommand(t, kvCommand(t, env, "completion", "readline", "--", "kv get ", " ="))
+	waitFor(t, "a call for a key", func() (bool, any) { return calls.Load() > 0, p.text() })
 }
 
-// expectOffered runs a shell, and fails the test unless it prints the words.
-func expectOffered(t *testing.T, words []string, shell *exec.Cmd) {
-	t.Helper()
-	if r := finish(t, shell); r.out != strings.Join(words, "\n")+"\n" {
-		t.Errorf("the shell offers %+v, want %q", r, words)
-	}
-}
-
-func completeInBash(t *testing.T, start func(args ...string) *exec.Cmd, line string, want []string) {
-	const script = `eval "$(kv completion bash)" && complete -p kv >/dev/null || exit
-		COMP_LINE=$1; COMP_POINT=${#1}; COMP_WORDS=(kv); _kv; printf '%s\n' "${COMPREPLY[@]}"`
-	want = slices.Clone(want)
-	for i, word := range want {
-		if before, after, ok := strings.Cut(word, ":"); ok && strings.Contains(line, before+":") {
-			want[i] = after // bash replaces only what follows a colon
+// FuzzBashLine: what bash inserts for a candidate makes the last word of the line that candidate.
+func FuzzBashLine(f *testing.F) {
+	f.Add(`kv get "a b"c:d`, `'$x!`)
+	f.Add(`kv put < file 'a`, `"\`)
+	f.Add(`kv get a\ "`, `"!`)
+	f.Fuzz(func(t *testing.T, text, tail string) {
+		before := readBashLine(text, wordBreaks)
+		want := before.words[len(before.words)-1] + tail
+		replies := before.replies([]string{want})
+		if len(replies) == 0 || strings.ContainsAny(want, "\t\n") {
+			return
 		}
-		want[i] = strings.ReplaceAll(want[i], " ", `\ `)
-	}
-	expectOffered(t, want, start("--norc", "-c", script, "bash", line))
-}
-
-func completeInFish(t *testing.T, start func(args ...string) *exec.Cmd, line string, want []string) {
-	expectOffered(t, want, start("--no-config", "-c", `kv completion fish | source; complete -C "$argv[1]"`, line))
-}
-
-// In zsh only a person at a terminal can press Tab.
-func completeInZsh(t *testing.T, start func(args ...string) *exec.Cmd, line string, want []string) {
-	x := ptytest.Start(t, start("-f", "-i"), 200)
-	x.Press("PS1='ready> '; autoload -Uz compinit; compinit -u -D; source <(kv completion zsh)\r")
-	x.Wait(`^ready>`)
-	shown := regexp.QuoteMeta(strings.Join(want, "  ")) // a list
-	if len(want) == 1 {
-		part := line[strings.LastIndex(line, " ")+1:]
-		shown = regexp.QuoteMeta(line + strings.ReplaceAll(strings.TrimPrefix(want[0], part), " ", `\ `))
-	}
-	x.PressUntil("\x15"+line+"\t", strings.ReplaceAll(shown, "  ", " +"))
+		reply := before.quote + strings.TrimPrefix(replies[0], before.quote) // bash does not double the open quote
+		if after := readBashLine(reply, wordBreaks); want[:before.kept]+after.words[0] != want || after.quote != "" {
+			t.Errorf("%q is completed to %q with %s, which reads as %+v", text, want, replies[0], after)
+		}
+	})
 }

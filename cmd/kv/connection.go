@@ -75,6 +75,9 @@ func (c *connection) flags(f *flag.FlagSet) func(*command.Env) error {
 		if c.color != "" {
 			c.session.Out.Color, c.session.Err.Color = repl.Color(c.color, c.session.Out.Out), repl.Color(c.color, c.session.Err.Out)
 		}
+		if f.Name() == "completion" { // it connects only if it needs to, and no shell reads the format of a context
+			return nil
+		}
 		if c.client == nil || c.target != c.dialed {
 			err := c.dial(env)
 			if err != nil && (!c.worksAlone(f) || errors.As(err, new(*command.UsageError))) {

@@ -1,22 +1,55 @@
 package main
 
 import (
+	"context"
+	"flag"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"kv/repl/command"
+	"kv/repl/syntax"
 )
 
-// This file protects the people who still have the bash script of kv 0.10.1 or earlier. That script cuts a candidate
-// after the last character of $COMP_WORDBREAKS in the typed word, and quotes the rest with `printf %q`. It does not
-// look at the quote that is open.
+// This file answers the completion scripts of kv 0.10.1 and earlier, which people still have installed. The script for
+// bash cuts a candidate after the last character of $COMP_WORDBREAKS in the typed word, and quotes the rest with
+// `printf %q`. It does not look at the quote that is open.
+
+// oldCompletion adds `completion line` and `completion words`.
+func (s streams) oldCompletion(*flag.FlagSet) func(*command.Call) error {
+	return func(c *command.Call) error {
+		switch {
+		case command.First(c.Args) == "line":
+			c.Run = s.completeLine
+		case command.First(c.Args) == "words" && len(c.Args) > 1:
+			c.Run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
+				last := len(args) - 1
+				return s.completeWords(ctx, env, args[1:last], args[last]), nil
+			}
+		}
+		return nil
+	}
+}
+
+// completeLine answers bash, which passes the line up to the cursor.
+func (s streams) completeLine(ctx context.Context, env *command.Env, args []string) (any, error) {
+	var lexer syntax.Lexer
+	lexer.Feed(command.First(args[1:]))
+	words, part := lexer.Begun()
+	found := s.completeWords(ctx, env, syntax.Texts(words)[min(1, len(words)):], part)
+	found = slices.DeleteFunc(found, func(word string) bool { return mayBecomeCode(word) || isCutAtDash(part, word) })
+	return append([]string{part}, found...), nil
+}
+
+// completeWords returns what may follow the words after kv. The scripts read one candidate from each line.
+func (s streams) completeWords(ctx context.Context, env *command.Env, words []string, part string) []string {
+	c := s.completer(env, words)
+	defer c.session.Close()
+	return slices.DeleteFunc(c.complete(ctx, part), func(w string) bool { return strings.ContainsAny(w, "\n\t\x00") })
+}
 
 // wordBreaks is the default of $COMP_WORDBREAKS.
 const wordBreaks = " \t\n\"'@><=;|&(:"
-
-// safeForOldBash returns the candidates for part that the old script can insert neither as code nor as a flag.
-func safeForOldBash(part string, candidates []string) []string {
-	return slices.DeleteFunc(candidates, func(word string) bool { return mayBecomeCode(word) || isCutAtDash(part, word) })
-}
 
 // mayBecomeCode reports whether bash may find syntax in a word that `printf %q` has quoted.
 //

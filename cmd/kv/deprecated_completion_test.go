@@ -4,10 +4,11 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 // tryLine is a function of bash for Ctrl-T. It runs the line as it is, and with each quote after it, because the old
@@ -29,7 +30,7 @@ func startOldBash(t *testing.T, locale string) *keyboard {
 	}
 	script, err := os.ReadFile("testdata/completion-0.10.1.bash")
 	must(t, err)
-	must(t, os.WriteFile(filepath.Join(k.home, ".bashrc"), append(script, tryLine...), 0o600))
+	k.writeFile(".bashrc", string(script)+tryLine)
 	k.start()
 	return k
 }
@@ -51,6 +52,7 @@ func (k *keyboard) try(keys string) (words []string) {
 
 func TestOldBashScriptIsSafe(t *testing.T) {
 	t.Parallel()
+	names := testsched.Size(t, 5, 2500)
 	for _, locale := range []string{"C.UTF-8", "C"} {
 		t.Run(locale, func(t *testing.T) {
 			t.Parallel()
@@ -80,6 +82,39 @@ func TestOldBashScriptIsSafe(t *testing.T) {
 					t.Errorf("%q is completed as %q", key, got)
 				}
 			}
+			random := seeded(t)
+			for range names {
+				start := "k" + randomText(random, typablePieces, 2)
+				k.store(start+randomText(random, allPieces, 5), start+randomText(random, allPieces, 5))
+				if random.IntN(2) == 0 {
+					k.store(start + randomText(random, allPieces, 5))
+				}
+				k.try(keysFor(start, quotes[random.IntN(len(quotes))]) + "\t\t")
+			}
 		})
+	}
+}
+
+func TestAnswersToOldScripts(t *testing.T) {
+	t.Parallel()
+	addr, keys := oneNode(t)
+	for _, key := range []string{"-5", "-run=id", "color", "old app/port"} {
+		_, err := keys.Put(t.Context(), key, nil)
+		must(t, err)
+	}
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"line", "--", "kv pl"}, "pl\nplayground\n"},
+		{[]string{"line", "--", "kv -addr " + addr + " get 'old "}, "old \nold app/\n"},
+		{[]string{"words", "--", "lease", "g"}, "grant\n"},
+		{[]string{"words", "--", "restore", "deprecated_completion_t"}, "deprecated_completion_test.go\n"},
+		{[]string{"words", "--", "get", "-addr", addr, ""}, "-5\ncolor\nold app/\n"},
+		{[]string{"words", "--", "get", "-addr", addr, "--", "-"}, "-5\n-run=id\n"},
+	} {
+		if r := call(t, "", append([]string{"completion"}, c.args...)...); r.out != c.want {
+			t.Errorf("%q: %+v, want %q", c.args, r, c.want)
+		}
 	}
 }

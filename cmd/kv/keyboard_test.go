@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,9 @@ printf '%s\0' "$@" ` + endOfCommand + ` >>"$KV_TEST_WORDS"
 
 const endOfCommand = "END-OF-COMMAND"
 
+// Keys that edit a line.
+const left, home, clearScreen = "\x1b[D", "\x01", "\x0c"
+
 // keyboard is an interactive shell with a new home folder, which is also its working directory. It has a cluster of its
 // own at $KV_ADDR.
 type keyboard struct {
@@ -39,10 +43,13 @@ type keyboard struct {
 	shell string // the name of the program
 	home  string
 	env   []string
-	keys  *client.Client
+
+	program string // the real kv
+	addr    string
+	keys    *client.Client
 
 	wordsFile string
-	read      int // bytes of wordsFile
+	read      int // bytes of wordsFile, or lines of kv's own prompt
 }
 
 // newKeyboard prepares a shell, but does not start it. It skips the test if the shell is not installed.
@@ -56,7 +63,8 @@ func newKeyboard(t *testing.T, shell, locale string) *keyboard {
 	must(t, err)
 	program = cmp.Or(os.Getenv("KV_TEST_PROGRAM"), program) // to see what another release does
 	bin := t.TempDir()
-	k := &keyboard{t: t, shell: shell, home: t.TempDir(), keys: keys, wordsFile: filepath.Join(bin, "words")}
+	k := &keyboard{t: t, shell: shell, home: t.TempDir(), program: program, addr: addr, keys: keys}
+	k.wordsFile = filepath.Join(bin, "words")
 	writeScript(t, filepath.Join(bin, "kv"), recorder)
 	must(t, os.WriteFile(k.wordsFile, nil, 0o600))
 	k.env = []string{
@@ -65,7 +73,17 @@ func newKeyboard(t *testing.T, shell, locale string) *keyboard {
 	}
 	// Without this folder, fish would read all man pages of the machine in the background.
 	must(t, os.MkdirAll(filepath.Join(k.home, ".local/share/fish/generated_completions"), 0o700))
+	// Without a file of the user, zsh would offer to write one. Debian's own files would run compinit.
+	k.writeFile(".zshenv", "unsetopt global_rcs\n")
 	return k
+}
+
+// writeFile writes a file below the home folder.
+func (k *keyboard) writeFile(name, text string) {
+	k.t.Helper()
+	file := filepath.Join(k.home, name)
+	must(k.t, os.MkdirAll(filepath.Dir(file), 0o700))
+	must(k.t, os.WriteFile(file, []byte(text), 0o600))
 }
 
 // writeScript writes a program through another process. If this process had the file open for writing, a child that it
@@ -101,6 +119,27 @@ func (k *keyboard) start(lines ...string) {
 	k.t.Helper()
 	k.Terminal = ptytest.Start(k.t, k.command(k.shell, "-i"), 200)
 	k.enter(strings.Join(append(lines, "kv ready"), "\r"))
+}
+
+// startCompleting installs kv's script with the command in its first lines, and starts the shell.
+func (k *keyboard) startCompleting() {
+	k.t.Helper()
+	if k.shell == "kv" {
+		k.startPrompt()
+		return
+	}
+	if k.shell != "sh" {
+		script, err := k.command(k.program, "completion", k.shell).Output()
+		must(k.t, err)
+		line := regexp.MustCompile(`(?m)^#   (.*)`).FindSubmatch(script)
+		if line == nil {
+			k.t.Fatalf("there is no command that installs\n%s", script)
+		}
+		if out, err := k.command(k.shell, "-c", string(line[1])).CombinedOutput(); err != nil {
+			k.t.Fatalf("%s: %v\n%s", line[1], err, out)
+		}
+	}
+	k.start()
 }
 
 // enter presses keys and Enter, and returns the words of the command that kv then gets.

@@ -1,19 +1,33 @@
-# Completion of kv in bash. Install it with:
-#   kv completion bash > ~/.local/share/bash-completion/completions/kv
+# Completion of kv in bash. Install it with this command (on a Mac, with ~/.bash_profile), and open a new shell:
+#   kv completion bash > ~/.kv-completion.bash && echo 'source ~/.kv-completion.bash' >> ~/.bashrc
 _kv() {
-    local part word tail strip
+    local kv=${COMP_WORDS[0]} kind= reply
+    case $kv in
+    '~/'* | '$HOME/'*) kv=$HOME/${kv#*/} ;;
+    esac
+    # The first line is "files" or "words". kv has cut and quoted the words, because bash inserts them as they are.
     COMPREPLY=()
     {
-        IFS= read -r part
-        # bash completes only what follows the last of these characters.
-        tail=${part##*["$COMP_WORDBREAKS"]}
-        strip=${part%"$tail"}
-        while IFS= read -r word; do
-            word=${word#"$strip"}
-            [[ $word == */ ]] && compopt -o nospace 2>/dev/null # a directory
-            printf -v word '%q' "$word"
-            COMPREPLY+=("$word")
+        read -r kind
+        while IFS= read -r reply; do
+            COMPREPLY+=("$reply")
         done
-    } < <("${COMP_WORDS[0]}" completion line -- "${COMP_LINE:0:COMP_POINT}" 2>/dev/null)
+    } < <("$kv" completion readline -- "${COMP_LINE:0:COMP_POINT}" "$COMP_WORDBREAKS" 2>/dev/null)
+
+    # In an encoding such as GBK or Shift JIS, the last byte of this character would swallow a backslash after it.
+    local character=$'\xe6\x97\xa5'
+    if [[ ${#character} == 2 && ${COMPREPLY[*]} == *[![:ascii:]]* ]]; then
+        COMPREPLY=()
+    fi
+
+    # The bash 3.2 of macOS has no compopt. There, a second reply has the same effect.
+    if [[ $kind == files ]]; then
+        return 0 # without replies, bash completes files
+    elif [[ ${#COMPREPLY[@]} == 0 ]]; then
+        compopt +o default +o bashdefault 2>/dev/null || COMPREPLY=('' ' ')
+    elif [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]%[\"\']} == */ ]]; then # no space after a folder
+        compopt -o nospace 2>/dev/null || COMPREPLY+=("${COMPREPLY[0]} ")
+    fi
 }
-complete -o nosort -F _kv kv 2>/dev/null || complete -F _kv kv # the bash 3.2 of macOS lacks nosort
+complete -o default -o bashdefault -o nosort -F _kv kv 2>/dev/null ||
+    complete -o default -o bashdefault -F _kv kv # before bash 4.4

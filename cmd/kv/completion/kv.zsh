@@ -1,14 +1,28 @@
 #compdef kv
-# Completion of kv in zsh. Install it in a directory of $fpath:
-#   kv completion zsh > ~/.zfunc/_kv
+# Completion of kv in zsh. Install it with this command, and open a new shell:
+#   echo 'source <(kv completion zsh)' >> ~/.zshrc
 _kv() {
-    local -a found directory
-    found=("${(@f)$("${words[1]}" completion words -- "${(@Q)words[2,CURRENT-1]}" "${(Q)PREFIX}" 2>/dev/null)}")
-    [[ $#found == 1 && $found[1] == */ ]] && directory=(-S '')
-    compadd $directory -a found
+    local kv=${(Q)words[1]} before=$compstate[nmatches]
+    case $kv in
+    '~/'* | '$HOME/'*) kv=$HOME/${kv#*/} ;;
+    esac
+    # The unfinished word gets the quotes that are open, so that (Q) reads it as zsh does.
+    local part=$compstate[quote]$PREFIX${compstate[quote]#\$}
+    # The first line is "files" or "words".
+    local -a found
+    found=(${(f)"$("$kv" completion tab -- "${(@Q)words[2,CURRENT-1]}" "${(Q)part}" 2>/dev/null)"})
+    if [[ $found[1] == files ]]; then
+        compset -P 1 '-*='
+        _files
+    else
+        compadd -S '' -- ${(M)found[2,-1]:#*/} # no space after a folder
+        compadd -- ${found[2,-1]:#*/}
+    fi
+    (( compstate[nmatches] > before ))
 }
-if [[ $funcstack[1] == _kv ]]; then
+if [[ ${funcstack[1]-} == _kv ]]; then # zsh has loaded this file from $fpath
     _kv "$@"
 else
+    (( $+functions[compdef] )) || { autoload -Uz compinit && compinit -i }
     compdef _kv kv
 fi

@@ -1,0 +1,155 @@
+//go:build unix
+
+package main
+
+import (
+	"flag"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"unicode"
+	"unicode/utf8"
+
+	"kv/node/testsched"
+	"kv/proto/words"
+	"kv/repl/syntax"
+)
+
+var namesSeed = flag.Uint64("names-seed", 1, "the seed of the random names that shells complete and paste")
+
+func seeded(t *testing.T) *rand.Rand {
+	t.Logf("-names-seed %d", *namesSeed)
+	sum := uint64(0) // each shell and locale gets other names
+	for _, c := range []byte(t.Name()) {
+		sum = 31*sum + uint64(c)
+	}
+	return rand.New(rand.NewPCG(*namesSeed, sum))
+}
+
+// Random names are made of these pieces. A person can type the first kind in any locale.
+var (
+	typablePieces = append(strings.Split("ab'\"$`\\-- !#&()*;<>?[]^{}|~=:@,%", ""),
+		"$(touch ran)", "`touch ran`", ";touch ran;", ">ran ", `\'`, "!#", "$HOME", " -run=id", "%self")
+	printablePieces = append([]string{"é", "ß", "日", "\u00a0", "é\u200d"}, typablePieces...)
+	allPieces       = append([]string{"\x01", "\x1b[2J", "\x7f", "\t", "\n", "\r", "\u0085", "\xc3"}, printablePieces...)
+)
+
+// quotes are those in which a person may begin a word.
+var quotes = []string{"", `"`, "'"}
+
+// randomText joins up to most pieces.
+func randomText(random *rand.Rand, pieces []string, most int) (text string) {
+	for range random.IntN(most + 1) {
+		text += pieces[random.IntN(len(pieces))]
+	}
+	return text
+}
+
+// keysFor returns the keys that begin a word with a text, and leave a quote open unless that is "". All shells read them
+// in the same way.
+func keysFor(text, quote string) string {
+	keys := quote
+	for _, c := range strings.Split(text, "") {
+		switch {
+		case unicode.IsLetter(rune(c[0])), quote == "" && keys != "" && strings.Contains("-=:@,", c):
+			keys += c
+		case quote == "", quote == `"` && strings.Contains(`"$\`, c):
+			keys += `\` + c
+		case quote == "'" && strings.Contains(`'\`, c), quote == `"` && strings.Contains("!`", c):
+			keys += quote + `\` + c + quote
+		default:
+			keys += c
+		}
+	}
+	return keys
+}
+
+// TestRandomNames completes random names in each interactive shell, and pastes them as kv quotes them.
+func TestRandomNames(t *testing.T) {
+	t.Parallel()
+	names := testsched.Size(t, 8, 2500)
+	for _, shell := range []string{"sh", "bash", "zsh", "fish", "kv"} {
+		for _, locale := range []string{"C.UTF-8", "C"} {
+			t.Run(shell+"/"+locale, func(t *testing.T) {
+				t.Parallel()
+				k, random := newKeyboard(t, shell, locale), seeded(t)
+				k.startCompleting()
+				for range names {
+					start := randomText(random, typablePieces, 2)
+					pieces := [][]string{printablePieces, printablePieces, allPieces}[random.IntN(3)]
+					name := start + randomText(random, pieces, 2) + "Z" + randomText(random, pieces, 3)
+					k.store(name)
+					if shell != "sh" {
+						k.expectCompleted(name, start, quotes[random.IntN(len(quotes))])
+					}
+					k.expectPasted(name)
+				}
+			})
+		}
+	}
+}
+
+// expectCompleted types the start of the only key, and presses Tab.
+func (k *keyboard) expectCompleted(name, start, quote string) {
+	k.t.Helper()
+	keys, want := "get -- "+keysFor(start, quote)+"\t", []string{"get", "--", name}
+	hasControl := !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl)
+	switch {
+	case k.shell == "kv":
+	case hasControl, k.shell == "fish" && start == "" && name[0] == '~': // Tab offers nothing
+		keys, want[2] = keys+quote+"X", start+"X"
+	case k.shell == "fish" && strings.ContainsAny(name[len(name)-1:], "=:@,-"): // fish takes the word for unfinished
+		keys += quote
+	}
+	var got []string
+	if k.shell == "kv" {
+		k.tabAtPrompt(keys, "Z")
+		got = k.enterAtPrompt(keys)
+	} else {
+		got = k.enter("kv " + keys)
+	}
+	if !slices.Equal(got, want) {
+		k.t.Errorf("with the key %q, %q gives %q", name, keys, got)
+	}
+	k.expectNoEffect("with the key %q, %q", name, keys)
+}
+
+// expectPasted deletes the only key, and pastes the line with which kv advises to undo that. Into the other shells, it
+// also pastes the name as kv quotes it for sh alone.
+func (k *keyboard) expectPasted(name string) {
+	k.t.Helper()
+	note := call(k.t, "", "delete", "-addr", k.addr, "-prefix", "-y", "--", name).err
+	_, line, _ := strings.Cut(note, "`")
+	line, _, found := strings.Cut(line, "`, then `")
+	if !found {
+		k.t.Fatalf("there is no line to paste in %q", note)
+	}
+	line = strings.TrimPrefix(line, "kv ")
+	isExact := k.shell == "kv" || syntax.Printable(name)
+	if got := k.paste(line); isExact && got[len(got)-1] != name {
+		k.t.Errorf("%s gives %q, want %q", line, got, name)
+	}
+	k.expectNoEffect("%s", line)
+	if k.shell != "kv" {
+		line = "get " + words.ShellWord(name)
+		if got := k.paste(line); !slices.Equal(got, []string{"get", name}) {
+			k.t.Errorf("%s gives %q, want %q", line, got, name)
+		}
+		k.expectNoEffect("%s", line)
+	}
+}
+
+// paste pastes a command of kv as a terminal does, and returns the words that kv gets.
+func (k *keyboard) paste(line string) []string {
+	k.t.Helper()
+	const begin, end = "\x1b[200~", "\x1b[201~"
+	switch k.shell {
+	case "kv":
+		k.Press(begin + line + end)
+		return k.enterAtPrompt(line)
+	case "sh": // which does not ask the terminal to mark a paste
+		return k.enter("kv " + line)
+	}
+	return k.enter(begin + "kv " + line + end)
+}

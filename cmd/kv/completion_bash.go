@@ -71,8 +71,7 @@ func (l bashLine) replies(candidates []string) []string {
 	var replies []string
 	for _, word := range candidates {
 		reply := l.escape(word)
-		// bash closes the quote only at the end of the line, and only if the reply does not end with a quote.
-		if len(candidates) == 1 || strings.HasSuffix(reply, l.quote) {
+		if strings.HasSuffix(reply, l.quote) { // otherwise bash closes the quote itself
 			reply += l.quote
 		}
 		replies = append(replies, reply)

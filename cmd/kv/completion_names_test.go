@@ -16,7 +16,10 @@ import (
 	"kv/repl/syntax"
 )
 
-var namesSeed = flag.Uint64("names-seed", 1, "the seed of the random names that shells complete and paste")
+var (
+	namesSeed  = flag.Uint64("names-seed", 1, "the seed of the random names that shells complete and paste")
+	namesCount = flag.Int("names", 2500, "with KV_LONG, how many such names each shell gets in each locale")
+)
 
 func seeded(t *testing.T) *rand.Rand {
 	t.Logf("-names-seed %d", *namesSeed)
@@ -68,15 +71,21 @@ func keysFor(text, quote string) string {
 // TestRandomNames completes random names in each interactive shell, and pastes them as kv quotes them.
 func TestRandomNames(t *testing.T) {
 	t.Parallel()
-	names := testsched.Size(t, 8, 2500)
+	names := testsched.Size(t, 8, *namesCount)
 	for _, shell := range []string{"sh", "bash", "zsh", "fish", "kv"} {
 		for _, locale := range []string{"C.UTF-8", "C"} {
 			t.Run(shell+"/"+locale, func(t *testing.T) {
 				t.Parallel()
 				k, random := newKeyboard(t, shell, locale), seeded(t)
+				if !k.knowsPastes && locale == "C" && k.command(shell, "-c", `test "$BASH_VERSION"`).Run() == nil {
+					t.Skip("this bash takes the bytes of a pasted accent for keys that edit the line")
+				}
 				k.startCompleting()
 				for range names {
 					start := randomText(random, typablePieces, 2)
+					if shell == "fish" { // whose Tab takes even a quoted * for a wildcard
+						start = strings.ReplaceAll(start, "*", "")
+					}
 					pieces := [][]string{printablePieces, printablePieces, allPieces}[random.IntN(3)]
 					name := start + randomText(random, pieces, 2) + "Z" + randomText(random, pieces, 3)
 					k.store(name)
@@ -94,10 +103,8 @@ func TestRandomNames(t *testing.T) {
 func (k *keyboard) expectCompleted(name, start, quote string) {
 	k.t.Helper()
 	keys, want := "get -- "+keysFor(start, quote)+"\t", []string{"get", "--", name}
-	hasControl := !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl)
 	switch {
-	case k.shell == "kv":
-	case hasControl, k.shell == "fish" && start == "" && name[0] == '~': // Tab offers nothing
+	case !k.completes(name, start, quote):
 		keys, want[2] = keys+quote+"X", start+"X"
 	case k.shell == "fish" && strings.ContainsAny(name[len(name)-1:], "=:@,-"): // fish takes the word for unfinished
 		keys += quote
@@ -115,12 +122,27 @@ func (k *keyboard) expectCompleted(name, start, quote string) {
 	k.expectNoEffect("with the key %q, %q", name, keys)
 }
 
+// completes reports whether the shell offers a key after its start was typed. Otherwise Tab inserts nothing.
+func (k *keyboard) completes(name, start, quote string) bool {
+	switch {
+	case k.shell == "kv":
+		return true
+	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
+		return false
+	case k.shell == "zsh" && k.locale == "C" && quote != "":
+		return !strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII })
+	case k.shell == "fish":
+		return start != "" || name[0] != '~'
+	}
+	return true
+}
+
 // expectPasted deletes the only key, and pastes the line with which kv advises to undo that. Into the other shells, it
 // also pastes the name as kv quotes it for sh alone.
 func (k *keyboard) expectPasted(name string) {
 	k.t.Helper()
 	note := call(k.t, "", "delete", "-addr", k.addr, "-prefix", "-y", "--", name).err
-	_, line, _ := strings.Cut(note, "`")
+	_, line, _ := strings.Cut(note, "is compacted: `")
 	line, _, found := strings.Cut(line, "`, then `")
 	if !found {
 		k.t.Fatalf("there is no line to paste in %q", note)
@@ -144,11 +166,11 @@ func (k *keyboard) expectPasted(name string) {
 func (k *keyboard) paste(line string) []string {
 	k.t.Helper()
 	const begin, end = "\x1b[200~", "\x1b[201~"
-	switch k.shell {
-	case "kv":
+	switch {
+	case k.shell == "kv":
 		k.Press(begin + line + end)
 		return k.enterAtPrompt(line)
-	case "sh": // which does not ask the terminal to mark a paste
+	case !k.knowsPastes:
 		return k.enter("kv " + line)
 	}
 	return k.enter(begin + "kv " + line + end)

@@ -237,6 +237,9 @@ func FuzzBashLine(f *testing.F) {
 			return
 		}
 		reply := before.quote + strings.TrimPrefix(replies[0], before.quote) // bash does not double the open quote
+		if len(reply) == len(before.quote) || !strings.HasSuffix(reply, before.quote) {
+			reply += before.quote
+		}
 		if after := readBashLine(reply, wordBreaks); want[:before.kept]+after.words[0] != want || after.quote != "" {
 			t.Errorf("%q is completed to %q with %s, which reads as %+v", text, want, replies[0], after)
 		}

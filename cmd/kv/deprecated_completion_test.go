@@ -52,7 +52,7 @@ func (k *keyboard) try(keys string) (words []string) {
 
 func TestOldBashScriptIsSafe(t *testing.T) {
 	t.Parallel()
-	names := testsched.Size(t, 5, 2500)
+	names := testsched.Size(t, 5, *namesCount)
 	for _, locale := range []string{"C.UTF-8", "C"} {
 		t.Run(locale, func(t *testing.T) {
 			t.Parallel()

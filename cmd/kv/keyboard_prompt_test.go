@@ -42,6 +42,7 @@ func (k *keyboard) enterAtPrompt(typed string) []string {
 		_, line, _ = strings.Cut(string(history), mark)
 		return strings.HasSuffix(line, "\n")
 	})
+	k.Wait(fmt.Sprintf(`^%d\b`, k.read)) // the answer of echo
 	k.clearPrompt()
 	statements, err := syntax.Parse(line)
 	if err != nil || len(statements) != 1 {

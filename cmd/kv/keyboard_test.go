@@ -39,10 +39,13 @@ const left, home, clearScreen = "\x1b[D", "\x01", "\x0c"
 // own at $KV_ADDR.
 type keyboard struct {
 	*ptytest.Terminal
-	t     *testing.T
-	shell string // the name of the program
-	home  string
-	env   []string
+	t      *testing.T
+	shell  string // the name of the program
+	locale string
+	home   string
+	env    []string
+	// knowsPastes: the shell asks the terminal to mark a paste. bash does so from 5.1 on.
+	knowsPastes bool
 
 	program string // the real kv
 	addr    string
@@ -63,13 +66,18 @@ func newKeyboard(t *testing.T, shell, locale string) *keyboard {
 	must(t, err)
 	program = cmp.Or(os.Getenv("KV_TEST_PROGRAM"), program) // to see what another release does
 	bin := t.TempDir()
-	k := &keyboard{t: t, shell: shell, home: t.TempDir(), program: program, addr: addr, keys: keys}
+	k := &keyboard{t: t, shell: shell, locale: locale, home: t.TempDir(), program: program, addr: addr, keys: keys}
 	k.wordsFile = filepath.Join(bin, "words")
 	writeScript(t, filepath.Join(bin, "kv"), recorder)
 	must(t, os.WriteFile(k.wordsFile, nil, 0o600))
 	k.env = []string{
 		"PATH=" + bin + ":" + os.Getenv("PATH"), "HOME=" + k.home, "TERM=xterm", "LC_ALL=" + locale, "KV_ADDR=" + addr,
 		actAsKV + "=1", "GORACE=atexit_sleep_ms=0", "KV_TEST_PROGRAM=" + program, "KV_TEST_WORDS=" + k.wordsFile,
+		"fish_features=no-query-term", // fish 4 would wait for answers that this terminal does not give
+	}
+	k.knowsPastes = shell != "sh"
+	if shell == "bash" {
+		k.knowsPastes = k.command(shell, "-c", "((BASH_VERSINFO[0] * 10 + BASH_VERSINFO[1] >= 51))").Run() == nil
 	}
 	// Without this folder, fish would read all man pages of the machine in the background.
 	must(t, os.MkdirAll(filepath.Join(k.home, ".local/share/fish/generated_completions"), 0o700))

@@ -25,7 +25,7 @@ _kv() {
         return 0 # without replies, bash completes files
     elif [[ ${#COMPREPLY[@]} == 0 ]]; then
         compopt +o default +o bashdefault 2>/dev/null || COMPREPLY=('' ' ')
-    elif [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]%[\"\']} == */ ]]; then # no space after a folder
+    elif [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == */ ]]; then # no space after a folder
         compopt -o nospace 2>/dev/null || COMPREPLY+=("${COMPREPLY[0]} ")
     fi
 }

@@ -11,6 +11,9 @@ _kv() {
     # The first line is "files" or "words".
     local -a found
     found=(${(f)"$("$kv" completion tab -- "${(@Q)words[2,CURRENT-1]}" "${(Q)part}" 2>/dev/null)"})
+    if [[ -n $compstate[quote] ]]; then # zsh would write $'\303' for an accent in the C locale, even within quotes
+        found=(${found:#*[^[:print:]]*})
+    fi
     if [[ $found[1] == files ]]; then
         compset -P 1 '-*='
         _files

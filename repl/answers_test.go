@@ -70,6 +70,7 @@ var answersAsText = []answerCase{
 	{"-prev", `put dst a$v`, "a-prev"},
 	{"-prev", `list -from $v`, "old"},
 	{"-", `echo $v`, "old"},
+	{"-", `expect get src == $v`, "old"},
 	{"-prev", `expect get src == $v`, "old"},
 	{"-prev", `expect put dst $v fails with usage`, "old"},
 	{"60", `put dst new -ttl $v`, "new"},

@@ -30,9 +30,8 @@ func (s streams) completion() *command.Command {
 		Name: "completion", Args: "SHELL…", Help: "Print a script that completes kv in your shell.",
 		More: "SHELL is bash, fish or zsh. The first lines of the script say how to install it. It asks kv for the\n" +
 			"candidates: commands, flags and, if the cluster answers at once, keys and members.",
-		Example:   `eval "$(kv completion bash)"`,
-		Words:     func(context.Context, *command.Env, string) []string { return []string{"bash", "fish", "zsh"} },
-		Translate: s.oldCompletion,
+		Example: `eval "$(kv completion bash)"`,
+		Words:   func(context.Context, *command.Env, string) []string { return []string{"bash", "fish", "zsh"} },
 		Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 			switch {
 			case args[0] == "tab" && len(args) > 1: // fish and zsh pass the words after kv; the last is unfinished
@@ -44,6 +43,8 @@ func (s streams) completion() *command.Command {
 				}
 				kind, found := s.tab(ctx, env, line.words[1:])
 				return nil, s.answerTab(kind, line.replies(found))
+			case args[0] == "line", args[0] == "words" && len(args) > 1:
+				return s.answerOldScript(ctx, env, args), nil
 			}
 			script, err := scripts.ReadFile("completion/kv." + args[0])
 			if err != nil {

@@ -66,7 +66,8 @@ func readBashLine(text, breaks string) bashLine {
 // replies returns what bash has to insert for candidates that begin with the last word.
 func (l bashLine) replies(candidates []string) []string {
 	if l.isUnsure { // a word without special characters is right in any quotes
-		candidates = slices.DeleteFunc(candidates, func(w string) bool { return strings.ContainsAny(w, specialOutsideQuotes) })
+		needsQuotes := func(word string) bool { return strings.ContainsAny(word, specialOutsideQuotes) }
+		candidates = slices.DeleteFunc(candidates, needsQuotes)
 	}
 	var replies []string
 	for _, word := range candidates {

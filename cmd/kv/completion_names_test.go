@@ -35,7 +35,7 @@ var (
 	typablePieces = append(strings.Split("ab'\"$`\\-- !#&()*;<>?[]^{}|~=:@,%", ""),
 		"$(touch ran)", "`touch ran`", ";touch ran;", ">ran ", `\'`, "!#", "$HOME", " -run=id", "%self")
 	printablePieces = append([]string{"é", "ß", "日", "\u00a0", "é\u200d"}, typablePieces...)
-	allPieces       = append([]string{"\x01", "\x1b[2J", "\x7f", "\t", "\n", "\r", "\u0085", "\xc3"}, printablePieces...)
+	allPieces       = append(strings.Split("\x01 \x1b[2J \x7f \t \n \r \u0085 \xc3", " "), printablePieces...)
 )
 
 // quotes are those in which a person may begin a word.
@@ -49,8 +49,8 @@ func randomText(random *rand.Rand, pieces []string, most int) (text string) {
 	return text
 }
 
-// keysFor returns the keys that begin a word with a text, and leave a quote open unless that is "". All shells read them
-// in the same way.
+// keysFor returns the keys that begin a word with a text, and leave a quote open unless that is "". All shells read
+// them in the same way.
 func keysFor(text, quote string) string {
 	keys := quote
 	for _, c := range strings.Split(text, "") {

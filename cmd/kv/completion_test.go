@@ -65,7 +65,7 @@ var tabCases = []tabCase{
 	{typed: "put k < ap\t", want: "put|k", only: otherShells},
 	{typed: "put < app.env col\t", want: "put|color", only: "bash zsh"},
 	{typed: "import $HOME/up\t", want: "import|HOME/upload.csv", only: otherShells},
-	{typed: "import lin\t\tf149\t", want: "import|link/f149.csv", only: "bash"}, // bash adds the slash at the second Tab
+	{typed: "import lin\t\tf149\t", want: "import|link/f149.csv", only: "bash"}, // the second Tab adds the slash
 	{typed: "import lin\tf149\t", want: "import|link/f149.csv", only: "zsh fish"},
 	{typed: "import many/f149\t", want: "import|many/f149.csv"},
 	{typed: "repl -f ap\t", want: "repl|-f|app.env", only: otherShells},
@@ -175,7 +175,7 @@ func TestTabWithPackagedScripts(t *testing.T) {
 	for shell, c := range map[string]struct{ file, setUp string }{
 		"bash": {".local/share/bash-completion/completions/kv", "source " + bashCompletion},
 		"zsh":  {"functions/_kv", "fpath=(~/functions $fpath); autoload -Uz compinit; compinit -u"},
-		"fish": {".local/share/fish/vendor_completions.d/kv.fish", "set -p fish_complete_path ~/.local/share/fish/vendor*"},
+		"fish": {"vendor_completions.d/kv.fish", "set -p fish_complete_path ~/vendor_completions.d"},
 	} {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"flag"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -15,37 +14,24 @@ import (
 // bash cuts a candidate after the last character of $COMP_WORDBREAKS in the typed word, and quotes the rest with
 // `printf %q`. It does not look at the quote that is open.
 
-// oldCompletion adds `completion line` and `completion words`.
-func (s streams) oldCompletion(*flag.FlagSet) func(*command.Call) error {
-	return func(c *command.Call) error {
-		switch {
-		case command.First(c.Args) == "line":
-			c.Run = s.completeLine
-		case command.First(c.Args) == "words" && len(c.Args) > 1:
-			c.Run = func(ctx context.Context, env *command.Env, args []string) (any, error) {
-				last := len(args) - 1
-				return s.completeWords(ctx, env, args[1:last], args[last]), nil
-			}
-		}
-		return nil
+// answerOldScript runs `completion line TEXT` for bash, which passes the line up to the cursor, and
+// `completion words WORD…` for fish and zsh, which pass the words after kv.
+func (s streams) answerOldScript(ctx context.Context, env *command.Env, args []string) []string {
+	complete := func(words []string, part string) []string {
+		c := s.completer(env, words)
+		defer c.session.Close()
+		isNoLine := func(word string) bool { return strings.ContainsAny(word, "\n\t\x00") }
+		return slices.DeleteFunc(c.complete(ctx, part), isNoLine)
 	}
-}
-
-// completeLine answers bash, which passes the line up to the cursor.
-func (s streams) completeLine(ctx context.Context, env *command.Env, args []string) (any, error) {
+	if last := len(args) - 1; args[0] == "words" {
+		return complete(args[1:last], args[last])
+	}
 	var lexer syntax.Lexer
 	lexer.Feed(command.First(args[1:]))
 	words, part := lexer.Begun()
-	found := s.completeWords(ctx, env, syntax.Texts(words)[min(1, len(words)):], part)
+	found := complete(syntax.Texts(words)[min(1, len(words)):], part)
 	found = slices.DeleteFunc(found, func(word string) bool { return mayBecomeCode(word) || isCutAtDash(part, word) })
-	return append([]string{part}, found...), nil
-}
-
-// completeWords returns what may follow the words after kv. The scripts read one candidate from each line.
-func (s streams) completeWords(ctx context.Context, env *command.Env, words []string, part string) []string {
-	c := s.completer(env, words)
-	defer c.session.Close()
-	return slices.DeleteFunc(c.complete(ctx, part), func(w string) bool { return strings.ContainsAny(w, "\n\t\x00") })
+	return append([]string{part}, found...)
 }
 
 // wordBreaks is the default of $COMP_WORDBREAKS.

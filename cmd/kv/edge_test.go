@@ -18,7 +18,7 @@ import (
 // have to change if the deprecated files were deleted.
 var registrations = []string{
 	// Commands, flags and syntax.
-	"cmd/kv/completion.go oldCompletion",
+	"cmd/kv/completion.go answerOldScript",
 	"cmd/kv/internal/target/target.go define",
 	"cmd/kv/internal/target/target.go oldFlags",
 	"cmd/kv/internal/target/target.go options",

@@ -51,8 +51,8 @@ func (k *keyboard) enterAtPrompt(typed string) []string {
 	return syntax.Texts(statements[0].Words)
 }
 
-// tabAtPrompt presses keys that end with Tab, and waits until a text appears. The prompt would take a Tab that other keys
-// follow at once for a part of a paste.
+// tabAtPrompt presses keys that end with Tab, and waits until a text appears. The prompt would take a Tab for a part
+// of a paste if other keys followed at once.
 func (k *keyboard) tabAtPrompt(keys, text string) {
 	k.t.Helper()
 	k.Press(keys)

@@ -197,7 +197,7 @@ func (s *Session) source(ctx context.Context, env *command.Env, args []string) (
 		return nil, err
 	}
 	defer file.Close()
-	sourced := &script{name: name, args: args[1:], outer: s.script, answered: answersAmong(ctx, args[1:])}
+	sourced := &script{name: name, args: args[1:], outer: s.script, answered: s.answersAmong(ctx, args[1:])}
 	if code, exit := s.play(ctx, file, sourced); exit || code != print.ExitOK {
 		return nil, &command.ScriptError{ExitCode: code, Exit: exit}
 	}

@@ -31,7 +31,7 @@ type script struct {
 	outer *script      // the one that sources it
 	line  atomic.Int64 // the one that runs
 
-	answered map[int]bool // the numbers of the arguments that begin with an answer; see answers.go
+	answered map[int]bool // the numbers of the arguments that may begin with an answer; see answers.go
 }
 
 func (sc *script) arguments() []string {

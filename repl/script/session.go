@@ -298,7 +298,7 @@ type call struct {
 	*command.Command
 	text    string // as it was written
 	run     command.Run
-	words   expanded // after the name
+	words   []syntax.Word // after the name
 	args    []string
 	parsed  *command.Parsed // nil unless the command is valid
 	flags   *flag.FlagSet
@@ -354,7 +354,10 @@ func (s *Session) parse(env *command.Env, st syntax.Statement) (*call, error) {
 	c, err := s.parseCommand(env, st)
 	if err == nil && takesBlock(c.Command) {
 		c.args[0], err = s.keepJSON(c.args[0])
-		err = cmp.Or(err, s.checkBlock(c.args[0]))
+		lines, _ := syntax.Parse(c.args[0]) // the transaction reports the error
+		for _, line := range lines {
+			err = cmp.Or(err, s.checkLine(line.Words))
+		}
 	}
 	return c, err
 }
@@ -380,21 +383,19 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	if err != nil {
 		return c, err
 	}
-	if i := slices.IndexFunc(words, func(w syntax.Word) bool { return w.Operator }); i >= 0 && found.Redirects() {
+	if i := slices.IndexFunc(words, isOperator); i >= 0 && found.Redirects() {
 		c.reader, words = st.Text[words[i].At:], words[:i]
 	}
 	if err := c.checkLogsInReader(); err != nil {
 		return c, err
 	}
-	c.words, err = s.expandWords(words)
-	if err == nil {
-		err = s.checkAnswers(found, c.words)
-	}
+	c.words = words
+	texts, err := s.expandFor(found, words, false)
 	if err != nil {
 		return c, err
 	}
 	var parsed command.Parsed
-	c.run, parsed, err = found.Read(c.words.texts(), s.flags(c))
+	c.run, parsed, err = found.Read(texts, s.flags(c))
 	c.args = slices.Clone(parsed.Args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
@@ -413,7 +414,7 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	}
 	c.parsed = &parsed
 	if found.Playground && env.Playground == nil {
-		c.run = s.remote(c, c.words.texts())
+		c.run = s.remote(c, texts)
 	}
 	if own := found.OwnArgs(); found.Wraps() && len(c.args) > own { // the rest of the text, as it was written
 		rest := words[len(words)-(len(c.args)-own)]

@@ -103,17 +103,18 @@ func (s *Session) collect(env *command.Env, st syntax.Statement) (*call, error) 
 
 // editBlock returns a transaction as it is after a statement, nil after `abort`, and the answer to the statement.
 func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer any, err error) {
-	line, err := s.expandWords(written)
-	if err != nil {
-		return nil, nil, err
+	words := make([]string, len(written))
+	for i, w := range written {
+		if words[i], err = w.Expand(s.Value); err != nil {
+			return nil, nil, err
+		}
 	}
-	words := line.texts()
 	b.lines = slices.Clone(b.lines)
 	number, _ := command.Uint[uint64](command.First(words[1:]))
 	exists := number > 0 && number <= uint64(len(b.lines))
 	switch name := words[0]; {
 	case roleOf(s.table, name) == command.JoinsTransaction:
-		b.lines, err = append(b.lines, Quote(words)), s.checkLine(line)
+		b.lines, err = append(b.lines, Quote(words)), s.checkLine(written)
 	case name == "abort":
 		return nil, nil, nil
 	case name == "show":
@@ -125,7 +126,7 @@ func (s *Session) editBlock(b block, written []syntax.Word) (next *block, answer
 	case name == "drop" && exists && len(words) == 2:
 		b.lines = slices.Delete(b.lines, int(number-1), int(number))
 	case name == "edit" && exists && len(words) > 2:
-		b.lines[number-1], err = Quote(words[2:]), s.checkLine(line[2:])
+		b.lines[number-1], err = Quote(words[2:]), s.checkLine(written[2:])
 	case name == "drop" || name == "edit":
 		err = command.Misuse("write `drop N` or `edit N LINE`, with a number that `show` prints")
 	default:

@@ -16,7 +16,7 @@ import (
 type memory struct {
 	mu        sync.Mutex // guards all fields
 	variables map[string]string
-	answered  map[string]bool // the variables whose value begins with an answer; see answers.go
+	answered  map[string]bool // the variables whose value may begin with an answer; see answers.go
 	exitCode  int             // of the last command
 	met       int             // how many expectations were met
 

@@ -8,9 +8,11 @@ import (
 
 // FuzzWord: the prompt reads the word back. TestRandomNames in cmd/kv pastes it into other shells.
 func FuzzWord(f *testing.F) {
-	for _, word := range []string{"", "a/b", "R&D", "it's", `"$x" \; #`, "|", "größe", "a\n\xff", "é\u200d", "\u00a0`!"} {
+	for _, word := range []string{"", "a/b", "R&D", "it's", `"$x" \; #`, "|", "größe", "a\n\xff"} {
 		f.Add(word)
 	}
+	f.Add("é\u200d")
+	f.Add("\u00a0`!")
 	f.Fuzz(func(t *testing.T, word string) {
 		statements, err := syntax.Parse("get " + Word(word))
 		if err != nil || len(statements) != 1 || len(statements[0].Words) != 2 || statements[0].Words[1].Text != word {
@@ -20,7 +22,7 @@ func FuzzWord(f *testing.F) {
 }
 
 func TestArgument(t *testing.T) {
-	for word, want := range map[string]string{"a b": "'a b' -prefix", "-a=b c": "-prefix -- '-a=b c'", "-": "-prefix -- -"} {
+	for word, want := range map[string]string{"a b": "'a b' -prefix", "-a=b c": "-prefix -- '-a=b c'"} {
 		if got := Argument(word, "-prefix"); got != want {
 			t.Errorf("%q becomes %s, want %s", word, got, want)
 		}

@@ -113,8 +113,8 @@ func (s streams) completer(env *command.Env, words []string) *completer {
 	return c
 }
 
-// commonFlags defines the flags that a command of the line takes besides its own.
-func (c *completer) commonFlags(f *flag.FlagSet) {
+// sharedFlags defines the flags that a command of the line takes besides its own.
+func (c *completer) sharedFlags(f *flag.FlagSet) {
 	if f.Lookup("o") == nil {
 		f.String("o", "", command.Hidden)
 	}
@@ -124,7 +124,7 @@ func (c *completer) commonFlags(f *flag.FlagSet) {
 }
 
 // expects returns the name of the argument, or of the value of a flag, that follows the words.
-func (c *completer) expects() string { return c.session.Table().Expects(c.words, c.commonFlags) }
+func (c *completer) expects() string { return c.session.Table().Expects(c.words, c.sharedFlags) }
 
 // takesValue reports whether a word after the finished words would be a flag that takes a value.
 func (c *completer) takesValue(word string) bool {
@@ -132,9 +132,9 @@ func (c *completer) takesValue(word string) bool {
 	if err != nil {
 		return false
 	}
-	before := c.words[n:]
-	isFlag := found.ReadsAsFlag(before, word, c.commonFlags)
-	return isFlag && !found.ReadsAsFlag(append(before, word), word, c.commonFlags)
+	before := slices.Clone(c.words[n:])
+	nextIsValue := !found.ReadsAsFlag(append(before, word), "--", c.sharedFlags) // even -- would be the value
+	return found.ReadsAsFlag(before, word, c.sharedFlags) && nextIsValue
 }
 
 // complete returns what may follow the words, and begins with part. It connects only if it needs the cluster.

@@ -47,7 +47,7 @@ func mayBecomeCode(word string) bool {
 		return true
 	}
 	getsDollarQuotes := strings.ContainsFunc(word, func(r rune) bool { return r < ' ' || r > '~' })
-	hasSyntax := strings.ContainsAny(word, "$`\"!;&|<>{*?[") || strings.Contains(word, " -")
+	hasSyntax := strings.ContainsAny(word, "$`\"!;&|<>{*?[#") || strings.Contains(word, " -")
 	return getsDollarQuotes && hasSyntax
 }
 

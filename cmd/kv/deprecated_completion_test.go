@@ -82,6 +82,10 @@ func TestOldBashScriptIsSafe(t *testing.T) {
 					t.Errorf("%q is completed as %q", key, got)
 				}
 			}
+			k.store("job\x01 #")
+			if got := k.try("'job\t' last"); !slices.Contains(got, "last") {
+				t.Errorf("a key has made a comment of the rest of the line: %q", got)
+			}
 			random := seeded(t)
 			for range names {
 				start := "k" + randomText(random, typablePieces, 2)

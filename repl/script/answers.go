@@ -20,7 +20,7 @@ func (s *Session) hasTypedDash(w syntax.Word) bool {
 	text, _ := w.Expand(func(name string) (string, error) { // after an error, there is no text
 		value, err := s.Value(name)
 		if value != "" && s.isAnswer(name) {
-			value = "answer"
+			value = "x" // any text without a dash
 		}
 		return value, err
 	})

@@ -14,13 +14,15 @@ _kv() {
         done
     } < <("$kv" completion readline -- "${COMP_LINE:0:COMP_POINT}" "$COMP_WORDBREAKS" 2>/dev/null)
 
-    # In an encoding such as GBK or Shift JIS, the last byte of this character would swallow a backslash after it.
+    # These bytes are one character in UTF-8, and three in the C locale. They are two in an encoding such as GBK, where
+    # the last byte of a key's character would swallow the backslash that quotes the next character.
     local character=$'\xe6\x97\xa5'
     if [[ ${#character} == 2 && ${COMPREPLY[*]} == *[![:ascii:]]* ]]; then
         COMPREPLY=()
     fi
 
-    # The bash 3.2 of macOS has no compopt. There, a second reply has the same effect.
+    # The bash 3.2 of macOS has no compopt. There, a second reply has the same effect: bash then inserts only the
+    # common start of both replies, adds no space, and looks for no files.
     if [[ $kind == files ]]; then
         return 0 # without replies, bash completes files
     elif [[ ${#COMPREPLY[@]} == 0 ]]; then

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"kv/node/auth"
 	"kv/node/diag"
@@ -136,6 +137,10 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if cfg.Name != "" && n.id.ClusterID != "" && cfg.Name != n.id.Name {
 		return nil, fmt.Errorf("data directory %s belongs to node %q, not %q: start that node without -node-id and NODE_ID, "+
 			"or give a new node another directory with -data-dir or DATA_DIR", cfg.DataDir, n.id.Name, cfg.Name)
+	}
+	mayCreateCluster := n.id.ClusterID == "" && (cfg.Bootstrap || len(cfg.Peers) > 0)
+	if mayCreateCluster && !utf8.ValidString(cfg.ClusterName) {
+		return nil, fmt.Errorf("-cluster %q is not UTF-8: choose another name", cfg.ClusterName)
 	}
 	chosen := cfg
 	n.cfg, n.given, n.givenTimeout = cfg.withDefaults(n.id), limitsOf(cfg), cfg.HeartbeatTimeout

@@ -500,5 +500,5 @@ func (n *nodeFlags) announce(member *node.Node) {
 	}
 	n.cfg.Logger.Info("ready", "node", member.Name(), "cluster", name, "cluster-id", id, "clients", member.KVAddress(), "raft", member.RaftAddress())
 	fmt.Fprintf(n.out, "%s is a member of cluster %s. Open a shell with: kv repl %s\n",
-		member.Name(), name, print.ShellAddress(member.KVAddress()))
+		member.Name(), print.Visible(name), print.ShellAddress(member.KVAddress()))
 }

@@ -138,7 +138,7 @@ var (
 func (f finding) Text() string {
 	const indent = 20
 	text := f.Severity.String() + strings.Repeat(" ", len("warning  ")-len(f.Severity.Word))
-	text += fmt.Sprintf("%-9s  %s", f.Check, f.Detail)
+	text += fmt.Sprintf("%-9s  %s", f.Check, print.Visible(f.Detail))
 	if f.Advice != "" {
 		text += "\n" + strings.Repeat(" ", indent) + print.Dim(f.Advice)
 	}

@@ -128,17 +128,20 @@ func (p *Printer) write(text string) error {
 }
 
 // Line prints a text for people, and a newline. On a terminal, lines that are too long are broken between words. A line
-// that begins with exactly two blanks stays whole, so that a command in it can be copied.
+// that begins with exactly two blanks stays whole, so that a command in it can be copied. Control characters are
+// escaped, apart from those of colors.
 func (p *Printer) Line(text string) error {
 	return p.verbatim(p.markWarning(sentences(text, p.Width())))
 }
 
 // verbatim is Line for a text whose lines must stay as they are, such as a value or a drawing.
-func (p *Printer) verbatim(text string) error { return p.write(text + "\n") }
+func (p *Printer) verbatim(text string) error { return p.write(visibleStyled(text) + "\n") }
 
 // Question returns the prompt for a question that ends with its choices, such as "Restore? [y/N]". On a terminal it is
 // broken between words, and leaves room for the answer.
-func (p *Printer) Question(text string) string { return sentences(text, p.Width()-len(" yes ")) + " " }
+func (p *Printer) Question(text string) string {
+	return sentences(visibleStyled(text), p.Width()-len(" yes ")) + " "
+}
 
 func (p *Printer) size() (columns, rows int) {
 	if p.Size == nil {

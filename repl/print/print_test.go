@@ -114,3 +114,29 @@ func TestFrames(t *testing.T) {
 		}
 	}
 }
+
+// drawing is a Drawer.
+type drawing string
+
+func (d drawing) Draw(int) string { return string(d) }
+
+// A command may put a name that somebody else has chosen into any text for a person.
+func TestTextsForPeopleKeepOnlyColors(t *testing.T) {
+	t.Parallel()
+	const printable = "café 👩\u200d💻 \x1b[32mok\x1b[0m 1\u00a0ms\t"
+	const text = printable + "\x1b]0;title\a\x1b[2J\r\u009b\u202e\xff"
+	const want = printable + `\x1b]0;title\x07\x1b[2J\x0d\xc2\x9b\xe2\x80\xae\xff`
+	for name, show := range map[string]func(*Printer) error{
+		"line":     func(p *Printer) error { return p.Line(text) },
+		"sentence": func(p *Printer) error { return p.Value(sentence{text}, 0) },
+		"drawing":  func(p *Printer) error { return p.Value(drawing(text), 0) },
+		"cell":     func(p *Printer) error { return p.Value([]struct{ S State }{{State{Word: text}}}, 0) },
+		"question": func(p *Printer) error { return p.write(p.Question(text)) },
+	} {
+		var out strings.Builder
+		err := show(&Printer{Out: &out, Format: Table, Terminal: true, Color: true})
+		if err != nil || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: got %q and %v, want %q", name, out.String(), err, want)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf16"
@@ -149,13 +150,27 @@ func plainCell(v reflect.Value, unquoted bool) string {
 
 // Visible escapes what a terminal would not show as text: control and format characters, and bytes that are not
 // UTF-8. Newlines and tabs stay.
-func Visible(text string) string {
+func Visible(text string) string { return visibleExcept(text, "\n", "\t") }
+
+func visibleExcept(text string, kept ...string) string {
 	return syntax.Escape(text, func(hidden string) string {
-		if hidden == "\n" || hidden == "\t" {
+		if slices.Contains(kept, hidden) {
 			return hidden
 		}
 		return syntax.Hex(hidden)
 	})
+}
+
+// visibleStyled is Visible for a text that a command has put together, and which may have a name that somebody else has
+// chosen. Colors and non-breaking spaces stay, because they may be the command's own.
+func visibleStyled(text string) string {
+	var b strings.Builder
+	from := 0
+	for _, at := range colors.FindAllStringIndex(text, -1) {
+		b.WriteString(visibleExcept(text[from:at[0]], "\n", "\t", nonBreaking) + text[at[0]:at[1]])
+		from = at[1]
+	}
+	return b.String() + visibleExcept(text[from:], "\n", "\t", nonBreaking)
 }
 
 // marshal returns v as JSON. Unlike json.Marshal, it leaves <, > and & readable.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -132,7 +133,9 @@ func (s *Servers) store(address string, st *state, list *pb.MemberListResponse) 
 	for _, m := range list.GetMembers() {
 		one := &kvv1.Member{Name: m.GetName(), Incarnation: hexID(m.GetID()), RaftAddress: hostOf(m.GetPeerURLs()),
 			KvAddress: cmp.Or(s.first[identity{st.cluster, m.GetID()}], hostOf(m.GetClientURLs()))}
-		if one.Name == "" || names[one.Name] > 1 { // it has not started yet, or all have the default name
+		// A member has no name before it has started, and all may have the default name. etcd allows any name, but
+		// one with control characters cannot be typed, and could change a terminal.
+		if one.Name == "" || names[one.Name] > 1 || strings.ContainsFunc(one.Name, unicode.IsControl) {
 			one.Name = one.Incarnation
 		}
 		if m.GetID() == st.member {

@@ -27,7 +27,8 @@ type WriteOptions struct {
 //
 // Only the user of the process can read the data until it is complete, and a new file stays that way. The replacement
 // of a file that the process can read gets what Copy copies. Symbolic links are followed and stay, even if their target
-// does not exist yet. A device or a pipe is not replaced or changed: write writes into it.
+// does not exist yet. A device or a pipe is not replaced or changed: write writes into it. A link to a deleted file,
+// such as /dev/fd/3, is refused.
 //
 // write is called only once the file has been created, so it may do what cannot be repeated. Its error is returned as it is.
 func WriteFile(name string, o WriteOptions, write func(io.Writer) error) error {
@@ -39,6 +40,8 @@ func WriteFile(name string, o WriteOptions, write func(io.Writer) error) error {
 		return about(name, err)
 	case old.IsDir(), old.Mode()&fs.ModeSocket != 0:
 		return fmt.Errorf("%q is not a regular file", name)
+	case old.Mode().IsRegular() && isDeleted(name, old):
+		return fmt.Errorf("%s: a deleted file cannot be replaced", name)
 	case old.Mode().IsRegular():
 		return replace(followLinks(name), o, write)
 	}
@@ -47,6 +50,16 @@ func WriteFile(name string, o WriteOptions, write func(io.Writer) error) error {
 		return about(name, err)
 	}
 	return cmp.Or(write(namedWriter{f, name}), about(name, f.Close()))
+}
+
+// isDeleted reports whether name leads to a file that is open, but deleted. On Linux, the link /dev/fd/3 then ends in
+// a name such as "app.pem (deleted)", which is another file or none.
+func isDeleted(name string, file fs.FileInfo) bool {
+	leadsToFile := func(path string) bool {
+		info, err := os.Stat(path)
+		return err == nil && os.SameFile(info, file)
+	}
+	return !leadsToFile(followLinks(name)) && leadsToFile(name) // name fails, too, if it was replaced meanwhile
 }
 
 // followLinks returns the name that a chain of symbolic links ends in. It does not clean the path, because ".." after a

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -59,6 +60,30 @@ func TestDeviceIsWrittenInto(t *testing.T) {
 	must(t, os.Chmod(null, 0o666), os.Symlink(null, link), write(link, "text"))
 	expectMode(t, null, fs.ModeDevice|fs.ModeCharDevice|0o666)
 	expectNames(t, dir, "link", "null")
+}
+
+// The here-string of a shell may be such a file. Linux gives it a name that another file can have.
+func TestDeletedFileIsRefused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	f, err := os.Create(filepath.Join(dir, "app.pem"))
+	must(t, err)
+	defer f.Close()
+	descriptor, namesake := fmt.Sprint("/proc/self/fd/", f.Fd()), f.Name()+" (deleted)"
+
+	must(t, write(descriptor, "first")) // the file still has its name, and loses it here
+	expectText(t, f.Name(), "first")
+	if err := write(descriptor, "second"); err == nil {
+		t.Error("a deleted file was replaced")
+	}
+	expectNames(t, dir, "app.pem")
+
+	must(t, write(namesake, "copy"))
+	if err := write(descriptor, "third"); err == nil {
+		t.Error("a deleted file with a namesake was replaced")
+	}
+	expectText(t, namesake, "copy")
+	expectText(t, f.Name(), "first")
 }
 
 func TestMountedFile(t *testing.T) {

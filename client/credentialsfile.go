@@ -99,14 +99,15 @@ func (f *credentialsFile) renew(old, leaf *x509.Certificate) error {
 // learn saves the addresses of the members if there are new ones. It drops those of former members, because each
 // command would ask them. The first address stays, because it names the login. So do addresses that no member has
 // advertised, such as those of tunnels: they may be the only ones that this machine reaches. A new file does not
-// say yet which addresses are advertised, so the first answer records them, and drops no address.
+// say yet which addresses are advertised, so the first answer records them, and drops no address. That alone
+// is no reason to change a file that its owner has edited or made read-only.
 func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string) {
 	var advertised []string
 	for _, m := range members.GetMembers() {
 		advertised = append(advertised, strings.Fields(m.GetMember().GetKvAddress())...) // none while it moves
 	}
 	_ = f.update(func(c *Credentials) bool { // the file may be read-only
-		isOutdated := len(f.advertised) == 0 || len(missing(advertised, c.Addresses)) > 0
+		isOutdated := (len(f.advertised) == 0 && f.isUntouched()) || len(missing(advertised, c.Addresses)) > 0
 		if !isOutdated || !pki.IsRenewable(c.Leaf()) || !f.isOwnCluster(advertised, reached) {
 			return false
 		}
@@ -115,6 +116,12 @@ func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string)
 		c.Addresses, f.advertised = slices.Concat(kept, missing(advertised, kept)), advertised
 		return true
 	})
+}
+
+// isUntouched reports whether a new file is still as kv has written it, and its owner may write to it. f.mu is held.
+func (f *credentialsFile) isUntouched() bool {
+	info, err := os.Stat(f.path)
+	return err == nil && info.Mode()&0o200 != 0 && bytes.Equal(f.stored, f.saved.Encode())
 }
 
 // isOwnCluster reports whether a cluster is that of the file. A cluster that `kv recover` has made from a copy accepts

@@ -429,3 +429,27 @@ func TestNewLoginDropsAReplacedMember(t *testing.T) {
 		}
 	})
 }
+
+func TestEditedOrReadOnlyFileChangesOnlyForANewAddress(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := &cluster{t: t}
+		n1 := c.open("n1", "").KVAddress()
+		edited, readOnly := c.loginFile("alice", n1), c.loginFile("bob", n1)
+		expect(t, os.WriteFile(edited, append(must(os.ReadFile(edited)), "# of team billing\n"...), 0o600), nil)
+		expect(t, os.Chmod(readOnly, 0o400), nil)
+		for _, file := range []string{edited, readOnly} {
+			before := must(os.ReadFile(file))
+			putOnce(t, file)
+			if !slices.Equal(before, must(os.ReadFile(file))) {
+				t.Errorf("%s was rewritten", file)
+			}
+		}
+
+		n2 := c.join("n2").KVAddress()
+		putOnce(t, edited)
+		if got := addressesIn(edited); !slices.Equal(got, []string{n1, n2}) {
+			t.Errorf("after %s has joined, the file has the addresses %q", n2, got)
+		}
+	})
+}

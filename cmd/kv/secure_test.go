@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -150,6 +151,33 @@ func TestSeveralLogins(t *testing.T) {
 	me.kv(t, "get cluster -addr", second.address()).expect(t, 1, "kv login")
 	me.kv(t, "logout").expect(t, 0)
 	me.kv(t, "logout").expect(t, 1, "not logged in")
+}
+
+// The test has the node's port at first, and hangs up on the handshake by which kv looks for a login.
+func TestCommandBeforeItsNodeNamesTheLogin(t *testing.T) {
+	t.Parallel()
+	me := newAccount(t)
+	n1 := me.bootstrap(t)
+	n1.kill(t)
+
+	l, err := net.Listen("tcp", n1.address())
+	must(t, err)
+	defer l.Close()
+	wait := launch(t, kvCommand(t, me, "put", "color", "blue", "-timeout", "1m"))
+	must(t, l.(*net.TCPListener).SetDeadline(time.Now().Add(mostWait)))
+	handshake, err := l.Accept()
+	must(t, err)
+	must(t, l.Close())
+	must(t, handshake.Close())
+	n1.start(t, nil)
+
+	r, login := wait(), "admin@"+n1.address()
+	r.expect(t, 1, "Repeat the command", "-context "+login)
+	if strings.Contains(r.err, "token") {
+		t.Errorf("the error advises a token: %s", r.err)
+	}
+	me.kv(t, "put color blue -timeout 1m").expect(t, 0)
+	me.prints(t, "blue", "get color -timeout 1m -context", login)
 }
 
 // TestBootstrapBehindPortMapping advertises an address that the node's own machine cannot reach.

@@ -3,12 +3,14 @@ package target
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"kv/client"
+	"kv/proto/words"
 	"kv/repl/print"
 )
 
@@ -57,4 +59,17 @@ func answersAtAny(ctx context.Context, dialed *client.Client, clusterID string, 
 	}
 	asking.Wait()
 	return slices.Contains(answers, true)
+}
+
+// missedLogin is for a client that has no credentials, and gets no connection. On loopback, Choose takes a login only
+// if a node shows the login's CA, so it takes none just before the node starts. missedLogin returns an error if Choose
+// would take a login now. Otherwise the node's refusal would advise a user who is logged in to get a token.
+func (t Target) missedLogin(timeout time.Duration) error {
+	now, _ := t.Choose(timeout, io.Discard) // a failure chooses no login
+	if now.Login == "" {
+		return nil
+	}
+	return client.ErrUnauthenticated.Withf("kv has not used your login, because the node did not answer at first").
+		WithAdvice("Repeat the command. To use the login in any case, add -context " +
+			words.ShellWord(now.Login) + " in place of any address.")
 }

@@ -97,6 +97,15 @@ func newContainer(t testing.TB) container {
 	return c
 }
 
+// addToImage adds files and folders that the container's user can read, whatever the umask of the test is.
+func (c container) addToImage(t testing.TB, files fs.FS) {
+	t.Helper()
+	must(t, os.CopyFS(c.image, files))
+	must(t, fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, os.Chmod(filepath.Join(c.image, name), 0o755))
+	}))
+}
+
 func (c container) command(t testing.TB, env []string, args ...string) *exec.Cmd {
 	cmd := kvCommand(t, append(env, imageVariable+"="+c.image, volumeVariable+"="+c.volume, "DATA_DIR=/data"), args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS}

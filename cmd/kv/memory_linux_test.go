@@ -14,12 +14,12 @@ import (
 // limitMemory gives the container the files of a cgroup with a limit. The kernel does not enforce it.
 func (c container) limitMemory(t testing.TB, bytes int) {
 	t.Helper()
-	must(t, os.CopyFS(c.image, fstest.MapFS{
+	c.addToImage(t, fstest.MapFS{
 		"proc/self/cgroup":                {Data: []byte("0::/pod/kv\n")},
 		"proc/self/mountinfo":             {Data: []byte("35 24 0:30 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n")},
 		"sys/fs/cgroup/pod/memory.max":    {Data: fmt.Appendln(nil, bytes)},
 		"sys/fs/cgroup/pod/kv/memory.max": {Data: []byte("max\n")},
-	}))
+	})
 }
 
 func TestMemoryLimit(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/fstest"
 	"time"
 )
 
@@ -168,7 +169,7 @@ func TestPrioritiesInTheJournal(t *testing.T) {
 func TestRefusedDirectoryNamesTheUser(t *testing.T) {
 	t.Parallel()
 	c, address := newContainer(t), strings.Split(sharedCluster(t), ",")[0]
-	must(t, os.Mkdir(filepath.Join(c.image, "srv"), 0o755))
+	c.addToImage(t, fstest.MapFS{"srv": {Mode: os.ModeDir}})
 	must(t, os.Mkdir(filepath.Join(c.volume, "closed"), 0o700))
 	env := []string{newNotices(t).variable()}
 	inside := func(line string) result { return finish(t, c.command(t, env, strings.Fields(line)...)) }

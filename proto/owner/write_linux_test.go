@@ -111,6 +111,7 @@ func TestFileOfAnotherUser(t *testing.T) {
 	}
 	t.Chdir(t.TempDir()) // the other user may not search the directories above
 	must(t, os.Chmod(".", 0o777), write("f", "old"), os.Chmod("f", 0o644), os.Mkdir("closed", 0o755))
+	must(t, os.Chmod("closed", 0o755)) // whatever the umask is
 	runtime.LockOSThread()
 	must(t, unix.Setfsuid(65532)) // for this thread
 	defer unix.Setfsuid(0)

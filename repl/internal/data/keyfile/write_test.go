@@ -179,6 +179,7 @@ func TestEnvInShell(t *testing.T) {
 			continue
 		}
 		cmd := exec.Command(shell)
+		cmd.Env = []string{"LC_ALL=C"} // bash warns of a locale that is not installed
 		cmd.Stdin = strings.NewReader(file + show)
 		if got, err := cmd.CombinedOutput(); err != nil || !bytes.Equal(got, []byte(want)) {
 			t.Errorf("%s: %v\n got %q\nwant %q", shell, err, got, want)

@@ -119,6 +119,7 @@ func TestInterrupt(t *testing.T) {
 		"forever; echo c":                      {print.ExitFailed, "1\n"},
 		"forever":                              {print.ExitFailed, "1\n"},
 		"forever | " + testfilter.Cat:          {print.ExitFailed, "1\n"},
+
 		"lines a | " + testfilter.Cat + "; forever; echo c": {print.ExitFailed, "a\n1\n"},
 	} {
 		s, out, errs := session(t)

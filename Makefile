@@ -133,7 +133,7 @@ troubles: ## cross each trouble of a cluster with the commands of the shell, on 
 copies: ## try a source archive, a shallow clone and a clone with core.autocrlf. Needs Linux
 	bash .ci/copies
 
-machines: ## run go test as in Docker and on Alpine, with slow syncs. Needs Linux. FLAGS='alpine ./repl' for a part
+machines: ## run go test as in Docker, on Alpine and on an untidy desk. Needs Linux. FLAGS='alpine ./repl' for a part
 	bash .ci/machines $(FLAGS)
 
 networks: ## build clusters on three imitated machines, with mistakes in their network. Needs Linux

@@ -28,6 +28,9 @@ func isolate(home string) error {
 		if (strings.HasPrefix(name, "KV_") && !isSetting) || strings.HasPrefix(name, "ETCDCTL_") {
 			os.Unsetenv(name)
 		}
+		if strings.HasPrefix(name, "LC_") { // bash warns of a locale that is not installed
+			os.Unsetenv(name)
+		}
 	}
 	for _, name := range []string{"RAFT_PORT", "DATA_DIR", "NODE_ID", "NO_COLOR", "XDG_STATE_HOME", "VISUAL"} {
 		os.Unsetenv(name)

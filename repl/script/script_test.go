@@ -194,14 +194,14 @@ func TestAskMeanwhile(t *testing.T) {
 	for _, name := range []string{"a", "b", "c"} {
 		wg.Go(func() {
 			for range 10 {
-				if answer, err := s.Ask(t.Context(), "source "+file+" "+name); answer != name || err != nil {
+				if answer, err := s.Ask(t.Context(), "source '"+file+"' "+name); answer != name || err != nil {
 					t.Errorf("%s: %v, %v", name, answer, err)
 				}
 			}
 		})
 	}
 	for range 10 {
-		if code, _ := s.Run(t.Context(), "source "+file+" d; set"); code != print.ExitOK {
+		if code, _ := s.Run(t.Context(), "source '"+file+"' d; set"); code != print.ExitOK {
 			t.Errorf("exit code %d", code)
 		}
 	}

@@ -61,15 +61,16 @@ func answersAtAny(ctx context.Context, dialed *client.Client, clusterID string, 
 	return slices.Contains(answers, true)
 }
 
-// missedLogin is for a client that has no credentials, and gets no connection. On loopback, Choose takes a login only
-// if a node shows the login's CA, so it takes none just before the node starts. missedLogin returns an error if Choose
-// would take a login now. Otherwise the node's refusal would advise a user who is logged in to get a token.
-func (t Target) missedLogin(timeout time.Duration) error {
-	now, _ := t.Choose(timeout, io.Discard) // a failure chooses no login
-	if now.Login == "" {
-		return nil
+// MissedLogin returns the advice for a command that a node has refused, although its user is logged in; otherwise "".
+// On loopback, Choose takes a login only if a node shows the login's CA, so it takes none just before the node starts.
+func (c Cluster) MissedLogin() string {
+	if c.Credentials != "" {
+		return ""
 	}
-	return client.ErrUnauthenticated.Withf("kv has not used your login, because the node did not answer at first").
-		WithAdvice("Repeat the command. To use the login in any case, add -context " +
-			words.ShellWord(now.Login) + " in place of any address.")
+	now, _ := c.Target.Choose(c.Timeout, io.Discard) // a failure chooses no login
+	if now.Login == "" {
+		return ""
+	}
+	return "kv has not used your login, because the node did not answer at first. Repeat the command, " +
+		"or add -context " + words.ShellWord(now.Login) + " in place of any address."
 }

@@ -101,10 +101,6 @@ func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) 
 		c.renewalTimedOut = new(atomic.Bool)
 	default:
 		err = c.Target.secureAsEtcd(&c)
-		if IsLoopback(c.Addresses[0]) {
-			explain := dial.ExplainFirstFailure(func() error { return t.missedLogin(timeout) })
-			c.options = append(c.options, client.WithDialOptions(explain))
-		}
 	}
 	c.options = append(c.options, t.old.options()...)
 	return c, err

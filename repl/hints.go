@@ -14,6 +14,8 @@ var keyHints = map[string]string{
 	"set":                        "to store a key, write `put KEY VALUE`", // SET, which does not set a variable
 	"set KEY VALUE":              "to store a key, write `put KEY VALUE`",
 	"set KEY VALUE ex TIME":      "write `put KEY VALUE -ttl TIME`",
+	"set KEY VALUE ex TIME nx":   "write `put KEY VALUE -ttl TIME -if-absent`",
+	"set KEY VALUE nx ex TIME":   "write `put KEY VALUE -ttl TIME -if-absent`",
 	"set KEY VALUE nx":           "write `put KEY VALUE -if-absent`",
 	"setex KEY TIME VALUE":       "write `put KEY VALUE -ttl TIME`",
 	"setnx KEY VALUE":            "write `put KEY VALUE -if-absent`",
@@ -35,7 +37,7 @@ var keyHints = map[string]string{
 	"unlock":                     "a lock ends with its program, or with Ctrl-C; see `help lock`",
 	"exists KEY":                 "write `get KEY`, whose exit code is 3 if the key does not exist",
 	"type KEY":                   "all values are bytes; `get KEY` shows one",
-	"scan":                       "write `list`",
+	"scan CURSOR":                "write `list`",
 	"dbsize":                     "write `list -count`",
 	"count":                      "write `list -count`",
 	"flushall":                   "to delete all keys, write `delete '' -prefix`",
@@ -67,7 +69,7 @@ var keyHints = map[string]string{
 	"compaction REV":             "write `compact REV`",
 	"lease timetolive ID":        "`lease list` shows the time that is left, and `lease list ID` the keys",
 	"lock KEY PROGRAM…":          "write `lock KEY -run PROGRAM`",
-	"diff FROM TO":               "`diff` compares the members; for two keys, write `compare FROM TO`",
+	"diff FROM TO":               "diff compares the members; for two keys, write `compare FROM TO`",
 	"cmp FROM TO":                "write `compare FROM TO`",
 	"grep TEXT":                  "write `find -value TEXT` to search the values, or `find TEXT` for the keys",
 	"search TEXT":                "write `find -value TEXT` to search the values, or `find TEXT` for the keys",
@@ -76,7 +78,7 @@ var keyHints = map[string]string{
 var clusterHints = map[string]string{
 	"info":                     "write `status`",
 	"role":                     "write `leader` or `members`; for the grants of users, `user list`",
-	"config get":               "write `settings`",
+	"config get NAME":          "write `settings`",
 	"cluster nodes":            "write `members`",
 	"cluster info":             "write `health`",
 	"member list":              "write `members`",
@@ -87,6 +89,7 @@ var clusterHints = map[string]string{
 	"endpoint status":          "write `status -all`",
 	"endpoint hashkv":          "write `diff`",
 	"move-leader NAME":         "write `transfer NAME`",
+	"alarm list":               "write `health`",
 	"alarm":                    "write `health`",
 	"defrag":                   "there is nothing to defragment; `compact REV` discards history, and `snapshot` shortens the log",
 	"operator raft list-peers": "write `members`",
@@ -100,7 +103,7 @@ var clusterHints = map[string]string{
 
 var userHints = map[string]string{
 	"user delete NAME": "write `user remove NAME`",
-	"user get":         "write `user list`",
+	"user get NAME":    "write `user list`",
 	"user grant-role":  "kv has no roles; write `user set USER -read PREFIX -write PREFIX`",
 	"user passwd NAME": "kv has no passwords; `token NAME` gives the user a new login",
 	"auth":             "kv has no passwords; get a token from an admin and run `kv login HOST:PORT -token TOKEN`",

@@ -190,7 +190,10 @@ func TestAdviceKeepsAllWords(t *testing.T) {
 		"lock x ./deploy.sh":                    "`lock x -run ./deploy.sh`",
 		"lock -- x ./deploy.sh -v prod":         "`lock x -run './deploy.sh -v prod'`",
 		"diff a b":                              "`compare a b`",
-		"diff a/ b/ -prefix":                    "`compare a/ b/`",
+		"diff a/ b/ -prefix":                    "`compare a/ b/ -prefix`",
+		"lock x -ttl 77s ./deploy.sh":           "`lock x -run ./deploy.sh -ttl 77s`",
+		"set key a; rm $key":                    "`delete a`",
+		"setnx -- k -x":                         "`put k -if-absent -- -x`",
 		"grep blue":                             "`find -value blue`",
 	} {
 		var said strings.Builder

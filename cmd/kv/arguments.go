@@ -9,20 +9,19 @@ import (
 	"slices"
 	"strings"
 
-	"kv/cmd/kv/internal/target"
 	"kv/repl/command"
 )
 
 // programHints answer what users of other tools type after kv; see command.Group.
 var programHints = map[string]string{
-	"server":            "to run a node, write `kv node -bootstrap`",
-	"serve":             "to run a node, write `kv node -bootstrap`",
+	"server":            "to run a node, write `node -bootstrap`",
+	"serve":             "to run a node, write `node -bootstrap`",
 	"agent":             "to run a node, write `kv node -bootstrap`; to try kv, `kv playground`",
-	"demo":              "write `kv playground`",
-	"shell":             "write `kv repl`",
-	"cli":               "write `kv repl`",
-	"node bootstrap":    "write `kv node -bootstrap`",
-	"node join ADDRESS": "write `kv node -join ADDRESS`",
+	"demo":              "write `playground`",
+	"shell":             "write `repl`",
+	"cli":               "write `repl`",
+	"node bootstrap":    "write `node -bootstrap`",
+	"node join ADDRESS": "write `node -join ADDRESS`",
 }
 
 // commandLine returns the arguments of kv with the name of the subcommand first. Flags may stand anywhere. The error
@@ -35,9 +34,12 @@ func (s streams) commandLine(args []string) ([]string, error) {
 	if named || len(args) == 0 {
 		return ordered, nil
 	}
+	if addressLike.MatchString(args[0]) {
+		return ordered, command.Misuse("the name of a command is missing; %s", s.insteadOfAddress(args))
+	}
 	var lines []string
 	for _, start := range s.startsFor(args) {
-		lines = append(lines, "\n  "+kvLine(start, target.WithoutPasswords(args)))
+		lines = append(lines, "\n  "+kvLine(strings.Fields(start), args))
 	}
 	if len(lines) == 0 {
 		return ordered, nil
@@ -45,10 +47,8 @@ func (s streams) commandLine(args []string) ([]string, error) {
 	return ordered, command.Misuse("the name of a command is missing; write%s", strings.Join(lines, "\nor"))
 }
 
-// kvLine returns the line for sh that runs kv. start is the beginning of its arguments, which needs no quotes.
-func kvLine(start string, args []string) string {
-	return command.ShellLine(append([]string{"kv " + start}, args...))
-}
+// kvLine returns the line for sh that runs kv with some lists of arguments.
+func kvLine(args ...[]string) string { return command.KVLine(slices.Concat(args...)...) }
 
 // nameFirst moves the name of the subcommand before the flags, and reports whether there is one. The result is never
 // empty.
@@ -77,16 +77,20 @@ func commonFlags(f *flag.FlagSet) {
 
 var addressLike = regexp.MustCompile(`^([^-]\S*)?:\d+/?$`)
 
-// startsFor returns what may be missing before args, as in `kv -bootstrap`, `kv demo.kv` and `kv localhost:8080`.
+// startsFor returns what may be missing before args, as in `kv -bootstrap` and `kv demo.kv`.
 func (s streams) startsFor(args []string) (starts []string) {
 	takes := func(c *command.Command, common func(*flag.FlagSet)) bool {
 		_, others, err := c.Parse(args, common)
 		return err == nil && len(others) == 0
 	}
 	switch first := args[0]; {
-	case addressLike.MatchString(first):
-		return []string{"repl"}
 	case !strings.HasPrefix(first, "-") && filepath.Ext(first) == ".kv":
+		if _, _, err := s.playground().Parse(args, nil); err != nil { // as with -addr
+			return []string{"repl -f"}
+		}
+		if _, _, err := s.repl().Parse(args, nil); err != nil { // as with -nodes
+			return []string{"playground -f"}
+		}
 		return []string{"playground -f", "repl -f"}
 	case takes(new(command.Command), commonFlags): // as in an alias of kv, which prints the help
 		return nil

@@ -43,8 +43,8 @@ func TestTypedArguments(t *testing.T) {
 		{"", "playground s.kv", 2, "", "kv playground -f s.kv"},
 		{"", "repl s.kv", 2, "", "kv repl -f s.kv"},
 		{"", "server", 2, "", "kv node -bootstrap"},
-		{"", "-addr ADDR snapshot save f", 2, "", "`backup f`"},
-		{"", "-addr ADDR member list", 2, "", "`members`"},
+		{"", "-addr ADDR snapshot save f", 2, "", "`kv -addr " + addr + " backup f`"},
+		{"", "-addr ADDR member list", 2, "", "`kv -addr " + addr + " members`"},
 		{"", "-addr ADDR", 0, "playground", ""},
 	} {
 		r := call(t, c.stdin, strings.Fields(strings.NewReplacer("ADDR", addr, "PORT", port).Replace(c.args))...)

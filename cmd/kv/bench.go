@@ -78,6 +78,11 @@ func (s streams) bench() *command.Command {
 			b := &benchFlags{streams: s}
 			b.define(f)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
+				for _, word := range args {
+					if _, err := load.ParseMix(word); err == nil {
+						return nil, command.Misuse("%q is not an address; to choose the operations, use -mix", word)
+					}
+				}
 				if b.playground && len(args) > 0 {
 					return nil, command.Misuse("-playground starts its own nodes; leave out %s", strings.Join(args, " "))
 				}

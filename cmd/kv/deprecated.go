@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"kv/proto/words"
 	"kv/repl/command"
 )
 
@@ -47,8 +46,8 @@ func oldRepl(f *flag.FlagSet) func(*command.Call) error {
 		first, dashes := command.First(c.Args), slices.Index(c.Words, "--")
 		switch {
 		case !command.Given(f, "f") && filepath.Ext(first) == ".kv":
-			return command.Misuse("%q is not an address; to run it as a script, write `kv repl -f %s`",
-				first, words.ShellWord(first))
+			_, instead := insteadOfHosts(command.SplitFlags(f, c.Words))
+			return command.Misuse("%q is not an address; %s", first, instead)
 		case !command.Given(f, "f") && *addr != "":
 			c.Args = append(c.Args, *addr)
 		case !command.Given(f, "f"):

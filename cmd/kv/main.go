@@ -109,7 +109,8 @@ func commandOf(session *script.Session, words []string) *command.Command {
 }
 
 // flagsLast moves the flags at the beginning to the end, for arguments that name no known subcommand. It
-// takes all of them to have a value, but for -help and -version. Without another word it is help.
+// takes all of them to have a value, but for -help, -version and a switch of TLS.
+// Without another word it is help.
 func flagsLast(args []string) []string {
 	at := 0
 	for at < len(args) && strings.HasPrefix(args[at], "-") {
@@ -118,6 +119,9 @@ func flagsLast(args []string) []string {
 			return append([]string{"help"}, args[at+1:]...)
 		case "version":
 			return []string{"version"}
+		case "insecure-skip-tls-verify":
+			at++
+			continue
 		}
 		if at++; !strings.Contains(args[at-1], "=") {
 			at++
@@ -126,5 +130,6 @@ func flagsLast(args []string) []string {
 	if at >= len(args) {
 		return append([]string{"help"}, args...)
 	}
-	return slices.Concat(args[at:], args[:at])
+	end := at + slices.Index(append(slices.Clone(args[at:]), "--"), "--")
+	return slices.Concat(args[at:end], args[:at], args[end:])
 }

@@ -21,7 +21,6 @@ import (
 	"kv/node"
 	"kv/node/playground"
 	"kv/proto/textfile"
-	"kv/proto/words"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -80,7 +79,8 @@ func (s streams) playground() *command.Command {
 					return nil, err
 				}
 				if len(args) > 0 && p.file == "" {
-					return nil, command.Misuse("unexpected argument %q; %s", args[0], insteadOfArguments(args))
+					flags, _ := typedFlags(ctx, f)
+					return nil, command.Misuse("unexpected argument %q; %s", args[0], p.insteadOfArguments(flags, args))
 				}
 				if err := p.check(); err != nil {
 					return nil, err
@@ -98,21 +98,32 @@ func (s streams) playground() *command.Command {
 }
 
 // insteadOfArguments returns the command that somebody has probably meant who gave arguments to `kv playground`.
-func insteadOfArguments(args []string) string {
+func (p *playgroundFlags) insteadOfArguments(flags, args []string) string {
+	with := func(words ...string) string { return "write\n  " + kvLine([]string{"playground"}, flags, words) }
+	table := shellTable()
+	c, _, _ := table.Find(args) // nil after an error
 	_, notNumber := count(args[0])
 	_, notProgram := exec.LookPath(args[0])
 	file, err := os.Stat(args[0])
 	isFile := err == nil && !file.IsDir()
 	switch {
+	case p.lines != "":
+		return "give each command as one word in quotes, after its own -c"
 	case notNumber == nil:
-		return "for that many nodes, write\n  kv playground -nodes " + args[0]
+		return "for that many nodes, " + with(append([]string{"-nodes"}, args...)...)
 	case addressLike.MatchString(args[0]):
-		return "for a shell on the cluster at that address, write\n  kv repl " + words.ShellWord(args[0])
+		return "for the cluster at that address, " + p.insteadOfAddress(slices.Concat(args[:1], flags, args[1:]))
 	case filepath.Ext(args[0]) == ".kv", isFile && notProgram != nil:
-		return "to run it as a script, write\n  " + kvLine("playground -f", args)
+		if len(args) > 1 {
+			args = slices.Insert(args, 1, "--")
+		}
+		return "to run it as a script, " + with(append([]string{"-f"}, args...)...)
+	case len(args) == 1 && quotedCommand(table, args[0]) != nil:
+		return "to run it as a command, " + with("-c", args[0])
+	case c != nil && (c.Offline == nil || notProgram != nil): // echo is a program, too
+		return "to run it as a command, " + with("-c", script.Quote(args))
 	default:
-		return "to run a program on the playground, write\n  kv playground -run " +
-			words.ShellWord(command.ShellLine(args))
+		return "to run a program on the playground, " + with("-run", command.ShellLine(args))
 	}
 }
 

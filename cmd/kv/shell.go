@@ -3,13 +3,16 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"kv/client"
 	"kv/cmd/kv/internal/target"
 	"kv/repl"
 	"kv/repl/command"
@@ -23,6 +26,7 @@ type shellFlags struct {
 	options
 	lines     string // of -c
 	file      string
+	files     int // how often -f is given
 	echo      string
 	keepGoing bool
 	format    print.Format
@@ -35,7 +39,10 @@ func (sf *shellFlags) define(f *flag.FlagSet) {
 		sf.lines += line + "\n"
 		return nil
 	})
-	f.StringVar(&sf.file, "f", "", "run the script in `FILE`; further arguments become $1, $2 …")
+	f.Func("f", "run the script in `FILE`; arguments after -- become $1, $2 …", func(file string) error {
+		sf.file, sf.files = file, sf.files+1
+		return nil
+	})
 	f.BoolVar(&sf.keepGoing, "k", false, "continue after a command fails")
 	command.OneOf(f, &sf.echo, "echo", "auto|always|never", "show the lines of a file before they run: %s")
 	command.OneOf(f, &sf.format, "o", print.AllFormats(), "print answers as %s")
@@ -56,7 +63,8 @@ func (s streams) repl() *command.Command {
 		More: "One address is enough: the shell finds the other members and follows the leader. Several are\n" +
 			"better while members are down. Without an address it uses $KV_ADDR, the chosen context or login, or\n" +
 			"localhost:8080. The cluster may also be etcd, with etcdctl's flags and variables for TLS and passwords.\n" +
-			"Commands may also come from a pipe, -c or -f; the exit code is then that of the first that failed.",
+			"Commands may also come from a pipe, -c or -f; the exit code is then that of the first that failed.\n" +
+			"With -f, the first argument is the address. If you give none, write -- before those of the script.",
 		Example: "kv repl localhost:8080",
 		MoreExamples: []string{
 			"kv repl -c 'list app/' -o csv -credentials app.pem",
@@ -78,32 +86,73 @@ func (s streams) repl() *command.Command {
 				if sf.file != "" && len(args) > 1 {
 					args, scriptArgs = args[:1], args[1:]
 				}
+				if err := checkHosts(args); err != nil && sf.file == "" {
+					return nil, err
+				}
 				t.Addr = strings.Join(args, ",")
 				cluster, err := t.Resolve(sf.timeout, s.remarks())
 				if err != nil {
 					return nil, err
 				}
-				c, err := cluster.Dial()
-				if err != nil {
-					return nil, err
+				sf.format = cmp.Or(sf.format, cluster.Format)
+				flags, typed := typedFlags(ctx, f)
+				word, instead := insteadOfHosts(flags, typed)
+				isDoubtful := word != "" && sf.file == "" && sf.lines == ""
+				if isDoubtful {
+					sf.remark("warning: %q is taken for a host; %s", word, instead)
 				}
-				shell := &switcher{cluster: cluster, client: c}
-				defer shell.close()
-				sf.format, sf.connect = cmp.Or(sf.format, cluster.Format), shell.attach
-				cfg := repl.Config{Client: c, Programs: command.Group{Title: "Contexts", Commands: []*command.Command{contextCommand(shell)}}}
-				addConnect(&cfg.Programs, shell)
-				if err := sf.run(ctx, cfg, scriptArgs); err != nil {
-					return nil, err
+				last, err := sf.runOn(ctx, cluster, scriptArgs)
+				if err == nil && isDoubtful && !last.happened && !repl.Terminal(s.in, s.in) {
+					err = command.Misuse("nothing was run: %q is taken for a host, and the input has no command", word)
+					errs := print.Printer{Out: s.err, Format: sf.format}
+					return nil, &command.ScriptError{ExitCode: errs.Error(err, "")}
 				}
-				shell.cluster.RenewAgain(ctx, shell.client, cmp.Or(shell.last.Format, sf.format))
-				return nil, nil
+				isName := t.Addr != "" && t.Addr == command.First(typed) && !strings.Contains(t.Addr, ":")
+				mayBeWhy := errors.Is(last.err, client.ErrUnreachable) || print.HasName(err, "usage")
+				if sf.file != "" && isName && mayBeWhy && err != nil {
+					line := kvLine([]string{"repl"}, flags, []string{"--", t.Addr}, scriptArgs)
+					sf.remark("%q is taken for a host. To pass it to the script, write\n  %s", t.Addr, line)
+				}
+				return nil, err
 			}
 		},
 	}
 }
 
+// runOn runs the shell on a cluster.
+func (sf *shellFlags) runOn(ctx context.Context, cluster target.Cluster, args []string) (last *lastRun, err error) {
+	c, err := cluster.Dial()
+	if err != nil {
+		return new(lastRun), err
+	}
+	shell := &switcher{cluster: cluster, client: c}
+	defer shell.close()
+	sf.connect = func(session *script.Session) {
+		last = command.Of[lastRun](session.Env.State)
+		shell.attach(session)
+	}
+	cfg := repl.Config{Client: c, Programs: command.Group{Title: "Contexts"}}
+	cfg.Programs.Commands = []*command.Command{contextCommand(shell)}
+	addConnect(&cfg.Programs, shell)
+	err = sf.run(ctx, cfg, args)
+	if err == nil {
+		shell.cluster.RenewAgain(ctx, shell.client, cmp.Or(shell.last.Format, sf.format))
+	}
+	return last, err
+}
+
+// remark prints a sentence to standard error, unless a program may read errors in JSON there.
+func (sf *shellFlags) remark(format string, args ...any) {
+	if repl.Terminal(sf.err, sf.err) || (sf.format != print.JSON && sf.format != print.JSONLines) {
+		fmt.Fprintln(sf.remarks(), print.Visible(fmt.Sprintf(format, args...)))
+	}
+}
+
 // run runs what the flags say on a session of cfg: a prompt, lines, a file or standard input.
 func (sf *shellFlags) run(ctx context.Context, cfg repl.Config, args []string, welcome ...string) error {
+	if sf.files > 1 {
+		sf.remark("warning: -f is given more than once, but only the last one runs.")
+	}
 	cfg.In, cfg.Out, cfg.Err, cfg.Format, cfg.Color = sf.in, sf.out, sf.err, sf.format, sf.color
 	session := repl.New(cfg)
 	defer session.Close()

@@ -13,11 +13,11 @@ import (
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/internal/lang/whois"
 	"kv/repl/internal/session/question"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 var join = &command.Command{
@@ -168,13 +168,13 @@ func adviseDelete(ctx context.Context, env *command.Env, name string, err error)
 		return err
 	}
 	for kv := range keys.All() {
-		line := "delete " + syntax.Quote(name)
 		switch {
 		case kv.Key == name:
+			line := paste.Line(env.LineStart, []string{"delete", name}, nil)
 			err = kverr.Advise(err, "`remove` is for members. To delete the key, write `"+line+"`.")
 		case kv.Key != "" && strings.HasSuffix(name, "/"):
-			err = kverr.Advise(err, "`remove` is for members. "+
-				"To delete the keys with this prefix, write `"+line+" -prefix`.")
+			line := paste.Line(env.LineStart, []string{"delete", name}, []string{"-prefix"})
+			err = kverr.Advise(err, "`remove` is for members. To delete the keys with this prefix, write `"+line+"`.")
 		}
 	}
 	return err

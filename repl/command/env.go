@@ -31,6 +31,9 @@ type Env struct {
 	Piped bool
 	// Typed: a person has typed this very command into another shell, so Confirm asks although there is no prompt.
 	Typed bool
+	// LineStart goes before each command that advice shows. For a single command it is kv with the flags that choose
+	// the cluster, such as "kv -addr db1:8080 ", and in a shell it is empty.
+	LineStart string
 
 	// Screen: a person reads the answer, and no program does. Long lists stop early there.
 	Screen bool

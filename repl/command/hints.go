@@ -10,6 +10,7 @@ import (
 
 	"kv/proto/words"
 	"kv/repl/internal/lang/paste"
+	"kv/repl/syntax"
 )
 
 // flagSynonyms are the names that etcdctl and consul have for flags of kv. They work in each command that has the flag.
@@ -28,10 +29,13 @@ func LookupFlag(f *flag.FlagSet, name string) *flag.Flag {
 	return f.Lookup(name)
 }
 
-// Advice returns the hint of a Group whose line has just these words, two or more, besides flags at the end; "" if
-// there is none.
-func (t Table) Advice(words []string) string {
-	_, advice := t.hint(words, true)
+// Advice returns the hint of a Group whose line has just these words, two or more, besides flags; "" if there is none.
+func (t Table) Advice(words []string) string { return t.Instead("", words, true) }
+
+// Instead returns the hint for words, "" if there is none. With whole set, words must fit as they do for Advice. Each
+// line in the hint begins with start, which is Env.LineStart.
+func (t Table) Instead(start string, words []string, whole bool) string {
+	_, advice := t.hint(start, words, whole)
 	return advice
 }
 
@@ -40,21 +44,24 @@ var placeholder = regexp.MustCompile(`\b[A-Z]{2,}\b`)
 
 // hint returns the hint that fits words best, and the typed words that identify it. Unless whole is set, a hint also
 // fits with another number of arguments, and its advice keeps the placeholders then.
-func (t Table) hint(words []string, whole bool) (name, advice string) {
-	all := words
-	if i := slices.IndexFunc(words, flagPattern.MatchString); i >= 0 {
-		words = words[:i]
+func (t Table) hint(start string, typed []string, whole bool) (name, advice string) {
+	var own []string
+	if c, n := t.named(typed, strings.EqualFold); c != nil && whole {
+		f, _ := c.flags(nil)
+		own, typed = SplitFlags(f, append(strings.Fields(c.Name), typed[n:]...))
 	}
+	words, flags, all := cutFlags(typed)
 	if whole && len(words) < 2 {
 		return "", ""
 	}
 	best := 0
 	for _, g := range t {
 		for _, line := range slices.Sorted(maps.Keys(g.Hints)) {
-			pattern := strings.Fields(line)
+			pattern, unused := strings.Fields(line), flags
 			values, ok := bind(pattern, words)
 			if last := len(pattern) - 1; strings.HasSuffix(line, "…") && len(words) > last {
 				values, ok = bind(pattern, append(words[:last:last], ShellLine(all[last:])))
+				unused = nil
 			}
 			fixed := slices.IndexFunc(append(pattern, "END"), placeholder.MatchString)
 			score := 2 * fixed
@@ -63,19 +70,75 @@ func (t Table) hint(words []string, whole bool) (name, advice string) {
 				score++
 			case whole || len(words) < fixed || !slices.EqualFunc(pattern[:fixed], words[:fixed], strings.EqualFold):
 				continue
+			case !placeholder.MatchString(g.Hints[line]): // its line would run without them, as after `flushall HOST`
+				unused = slices.Concat(words[min(len(pattern), len(words)):], flags)
 			}
 			if score > best {
 				best, name = score, strings.Join(words[:fixed], " ")
-				advice = placeholder.ReplaceAllStringFunc(g.Hints[line], func(word string) string {
-					if value, ok := values[word]; ok {
-						return paste.Word(value)
-					}
-					return word
-				})
+				advice = t.fill(g.Hints[line], start, values, slices.Concat(own, unused))
 			}
 		}
 	}
+	if phrase := t.phraseHint(start, typed); phrase != "" && !whole && !strings.Contains(name, " ") {
+		return typed[0], phrase // but a hint for several words, such as `cluster nodes`, knows better
+	}
 	return name, advice
+}
+
+// cutFlags cuts words before their first flag. What follows "--" belongs to args. all are the words without "--".
+func cutFlags(words []string) (args, flags, all []string) {
+	var literal []string
+	if i := slices.Index(words, "--"); i >= 0 {
+		words, literal = words[:i], words[i+1:]
+	}
+	first := slices.IndexFunc(append(slices.Clone(words), "-end"), flagPattern.MatchString)
+	return slices.Concat(words[:first], literal), words[first:], slices.Concat(words, literal)
+}
+
+// fill returns a hint whose lines have the typed values and flags. If a command does not take those flags, they may
+// have been meant to choose the cluster, so the result only names the command.
+func (t Table) fill(hint, start string, values map[string]string, flags []string) string {
+	parts := strings.Split(hint, "`")
+	for i := 1; i < len(parts); i += 2 {
+		c, _ := t.named(strings.Fields(parts[i]), strings.EqualFold)
+		if c == nil || c.Name == "help" { // it needs no cluster
+			parts[i] = fillLines("", parts[i], values, nil)
+			continue
+		}
+		f, _ := c.flags(nil)
+		if others, err := SetFlags(f, flags, false); err != nil || len(others) > 0 {
+			return "kv has the command " + c.Name + " for that; see `help " + c.Name + "`"
+		}
+		parts[i] = fillLines(start, parts[i], values, flags)
+	}
+	return strings.Join(parts, "`")
+}
+
+// fillLines returns the commands of a text with values for their placeholders, and with more flags. A word with spaces
+// is a text of commands, too, as after `txn`.
+func fillLines(start, text string, values map[string]string, more []string) string {
+	valueOf := func(name string) string {
+		if value, ok := values[name]; ok {
+			return value
+		}
+		return name
+	}
+	statements, _ := syntax.Parse(text) // a test reads each hint
+	var lines []string
+	for _, st := range statements {
+		words := syntax.Texts(st.Words)
+		_, flags, _ := cutFlags(words)
+		for i, word := range words {
+			if strings.Contains(word, " ") {
+				words[i] = fillLines("", word, values, nil)
+			} else {
+				words[i] = placeholder.ReplaceAllStringFunc(word, valueOf)
+			}
+		}
+		args := len(words) - len(flags)
+		lines = append(lines, paste.Line(start, words[:args], append(words[args:], more...)))
+	}
+	return strings.Join(lines, "; ")
 }
 
 // ShellLine returns the line for sh that runs a program with arguments. A single word is such a line already.

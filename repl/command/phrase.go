@@ -14,7 +14,7 @@ var fillers = []string{
 }
 
 // phraseHint returns the hint for a phrase that has a command behind its fillers, or "" if words are no such phrase.
-func (t Table) phraseHint(words []string) string {
+func (t Table) phraseHint(start string, words []string) string {
 	first := slices.IndexFunc(words, func(word string) bool { return !slices.Contains(fillers, strings.ToLower(word)) })
 	if first < 0 {
 		return ""
@@ -33,7 +33,7 @@ func (t Table) phraseHint(words []string) string {
 	for _, word := range rest {
 		meant = append(meant, paste.Word(word))
 	}
-	return "write `" + strings.Join(meant, " ") + "`"
+	return "write `" + start + strings.Join(meant, " ") + "`"
 }
 
 // has reports whether words begin with the name of a command.

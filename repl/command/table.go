@@ -25,7 +25,8 @@ type Group struct {
 	//
 	//	"setnx KEY VALUE": "write `put KEY VALUE -if-absent`"
 	//
-	// A last word such as PROGRAM… stands for all the remaining words, as one line for sh.
+	// A last word such as PROGRAM… stands for all the remaining words, as one line for sh. A command in backquotes
+	// also gets the flags that were typed. One that begins with kv is about another process, and gets none.
 	Hints map[string]string
 }
 
@@ -52,11 +53,8 @@ func (t Table) Find(words []string) (c *Command, n int, err error) {
 	if c != nil && !slices.ContainsFunc(t, func(g Group) bool { return g.Hints[c.Name] != "" }) {
 		return c, n, nil
 	}
-	name, advice := t.hint(words, false)
-	phrase := t.phraseHint(words)
-	if phrase != "" && !strings.Contains(name, " ") { // a hint for several words, such as `cluster nodes`, knows better
-		name, advice = words[0], phrase
-	}
+	args, _, _ := cutFlags(words) // only a session knows all flags; see Instead
+	name, advice := t.hint("", args, false)
 	if advice != "" {
 		return nil, 0, &UnknownCommandError{name, advice}
 	}

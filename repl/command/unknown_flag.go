@@ -60,6 +60,9 @@ func (c *Command) insteadOfFlag(name string, f *flag.FlagSet, line []string) str
 	if format != nil && slices.Contains(strings.Split(accepted(format), "|"), name) {
 		return "write -o " + name
 	}
+	if f.Lookup("addr") != nil && slices.Contains([]string{"address", "host", "port"}, name) {
+		return "use -addr HOST:PORT"
+	}
 	related := relatedFlag(f, name)
 	if related != nil {
 		_, help := flag.UnquoteUsage(related)

@@ -133,8 +133,8 @@ func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Pl
 	}
 	r, err := p.Apply(ctx, backup.Of(unrecorded(env, written...)), func(r backup.Result) { showProgress(env, howFar(r)) })
 	if p.Put > p.Added && r.Put > 0 {
-		env.Note("`list -rev %d %s` shows the overwritten values, until the history is compacted.",
-			p.Present.Revision, paste.Argument(t.To))
+		env.Note("`%slist -rev %d %s` shows the overwritten values, until the history is compacted.",
+			env.LineStart, p.Present.Revision, paste.Argument(t.To))
 	}
 	if err == nil && r.Changed > 0 {
 		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s", print.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))

@@ -75,7 +75,7 @@ func confirmRevoke(ctx context.Context, env *command.Env, id client.LeaseID) (bo
 // range.
 func noteDeleted(env *command.Env, n uint64, keys *client.Range, revision uint64) {
 	if n > 0 {
-		env.Note("Deleted %s. %s", print.Count(n, "key"), undo(keys, revision-1))
+		env.Note("Deleted %s. %s", print.Count(n, "key"), undo(env, keys, revision-1))
 	}
 }
 
@@ -95,10 +95,11 @@ func noteTxn(env *command.Env, b *block, r client.TxnResult) {
 // noteRestored says how to undo a restore, also one that stopped on the way.
 func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 	keys := p.Backup.Keys
-	how := undo(&keys, p.Present.Revision)
+	how := undo(env, &keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
 	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env) {
-		how = "To undo: `delete " + paste.Argument(keys.From, "-prefix") + "`." + undoesLaterWrites(keys.From)
+		line := paste.Line("", []string{"delete", keys.From}, []string{"-prefix"})
+		how = "To undo: `" + env.LineStart + line + "`." + undoesLaterWrites(keys.From)
 	}
 	if r.Put+r.Delete > 0 {
 		env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
@@ -106,14 +107,14 @@ func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 }
 
 // undo says how to bring keys back to a revision.
-func undo(keys *client.Range, revision uint64) string {
+func undo(env *command.Env, keys *client.Range, revision uint64) string {
 	const until = "To undo, until the history is compacted: "
 	if keys == nil || *keys != client.Prefix(keys.From) {
-		return fmt.Sprintf(until+"`list -rev %d` shows the old keys, and `revert KEY %[1]d` restores one.", revision)
+		return fmt.Sprintf(until+"`%slist -rev %d` shows the old keys, and `%[1]srevert KEY %[2]d` restores one.",
+			env.LineStart, revision)
 	}
-	prefix := paste.Argument(keys.From)
-	return fmt.Sprintf(until+"`backup undo-%d.kv -rev %[1]d %s`, then `restore undo-%[1]d.kv`.", revision, prefix) +
-		undoesLaterWrites(keys.From)
+	return fmt.Sprintf(until+"`%sbackup undo-%d.kv -rev %[2]d %s`, then `%[1]srestore undo-%[2]d.kv`.",
+		env.LineStart, revision, paste.Argument(keys.From)) + undoesLaterWrites(keys.From)
 }
 
 // undoesLaterWrites returns the warning that follows the commands which take a whole prefix back.

@@ -60,8 +60,8 @@ var importCommand = &command.Command{
 			}
 			r, err := apply(ctx, env, plan)
 			if plan.Put > plan.Added && r.Put > 0 && question.IsAsked(env) {
-				env.Note("`list -rev %d` shows the overwritten values, until the history is compacted.",
-					plan.Present.Revision)
+				env.Note("`%slist -rev %d` shows the overwritten values, until the history is compacted.",
+					env.LineStart, plan.Present.Revision)
 			}
 			return imported{plan.Added, plan.Put - plan.Added, plan.Same, plan.Leased, r.Revision, r.Leader.Name}, err
 		}

@@ -71,8 +71,8 @@ func versionAdvice(ctx context.Context, env *command.Env, key string, number uin
 			break
 		}
 		if !c.Deleted && c.KV.Version == number {
-			const advice = "Version %d has revision %d; to restore it, write `revert %s %[2]d`."
-			return fmt.Sprintf(advice, number, c.KV.ModRevision, paste.Argument(key))
+			const advice = "Version %d has revision %d; to restore it, write `%srevert %s %[2]d`."
+			return fmt.Sprintf(advice, number, c.KV.ModRevision, env.LineStart, paste.Argument(key))
 		}
 	}
 	return ""

@@ -51,7 +51,8 @@ func noteSearch(env *command.Env, word string) {
 	if !env.Screen || !strings.ContainsAny(strings.TrimRight(word, "*"), "*?") {
 		return
 	}
-	env.Note("* and ? are ordinary characters here. To search for keys, write `find %s`.", paste.Argument(word))
+	env.Note("* and ? are ordinary characters here. To search for keys, write `%sfind %s`.",
+		env.LineStart, paste.Argument(word))
 }
 
 // noteBelow names the keys below a key that does not exist.
@@ -74,8 +75,8 @@ func noteBelow(ctx context.Context, env *command.Env, key string, r read) {
 		noteSearch(env, key)
 		return
 	}
-	env.Note("%s is a folder with %s: %s. See `tree %s` or `list %[4]s`.",
-		paste.Word(folder), print.Count(below.Count, "key"), enumerate(names, below.More()), paste.Argument(folder))
+	env.Note("%s is a folder with %s: %s. See `%stree %s` or `%[4]slist %[5]s`.", paste.Word(folder),
+		print.Count(below.Count, "key"), enumerate(names, below.More()), env.LineStart, paste.Argument(folder))
 }
 
 // mostNamed is how many keys of a folder a note names.
@@ -103,8 +104,8 @@ func explainDenied(ctx context.Context, env *command.Env, err error) error {
 		return err
 	}
 	if prefixes := keyspace.Readable(ctx, env.Client, client.Range{}); prefixes != nil {
-		env.Note("You may read the keys that begin with %s. Try `list %s` or `tree`.",
-			enumerate(prefixes, false), paste.Argument(prefixes[0]))
+		env.Note("You may read the keys that begin with %s. Try `%slist %s` or `%[2]stree`.",
+			enumerate(prefixes, false), env.LineStart, paste.Argument(prefixes[0]))
 	}
 	return err
 }

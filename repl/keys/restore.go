@@ -69,7 +69,7 @@ func planOf(ctx context.Context, env *command.Env, name string) (*backup.Plan, e
 	var head firstBytes
 	plan, err := backup.NewPlan(ctx, backup.Of(env.Client), io.TeeReader(in, &head), progress(env, "compared"))
 	if errors.Is(err, backup.ErrNoBackup) && keyfile.Recognizes(name, head) {
-		err = fmt.Errorf("%w; `import %s` puts its keys", err, paste.Word(name))
+		err = fmt.Errorf("%w; `%simport %s` puts its keys", err, env.LineStart, paste.Word(name))
 	}
 	return plan, err
 }

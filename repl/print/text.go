@@ -23,6 +23,9 @@ const nonBreaking = "\u00a0"
 // backquotes.
 var together = regexp.MustCompile("`[^`]*`|\\b\\d[\\d.]* +")
 
+// forSh matches a line for sh in backquotes. It is never broken, because its first row might run by itself.
+var forSh = regexp.MustCompile("^`([^`]*/)?kv" + nonBreaking)
+
 // gapAndWord matches a word with the blanks before it.
 var gapAndWord = regexp.MustCompile(` *[^ ]+`)
 
@@ -62,7 +65,8 @@ func unbreakable(text string, room int) (parts []string) {
 		return strings.ReplaceAll(match, " ", nonBreaking)
 	})
 	for _, part := range gapAndWord.FindAllString(text, -1) {
-		if Width(strings.TrimLeft(part, " ")) <= room {
+		word := strings.TrimLeft(part, " ")
+		if Width(word) <= room || forSh.MatchString(word) {
 			parts = append(parts, part)
 			continue
 		}

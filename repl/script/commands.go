@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/fatih/color"
 
 	"kv/repl/command"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -24,7 +26,7 @@ func (s *Session) commands() []*command.Command {
 			Name: "set", Args: "[NAME] [VALUE|=COMMAND…]", Help: "Set a variable, or list the variables.",
 			More: "`set n 5` stores text, `set n = list -count` the output of a command. $n or ${n} stands for\n" +
 				"the value, also in double quotes. $? is the exit code of the last command.",
-			Example: "set who = leader; kill $who", Run: s.set, Remark: notAKey,
+			Example: "set who = leader; kill $who", Run: s.set, Remark: s.notAKey,
 			InTransaction: command.BesideTransaction,
 		},
 		{
@@ -84,17 +86,37 @@ func (s *Session) commands() []*command.Command {
 
 func always(*flag.FlagSet) bool { return true }
 
+// redisOptions are the options of SET in Redis as flags. `put` has only the first two.
+var redisOptions = map[string]string{
+	"EX": "-ttl", "NX": "-if-absent", "XX": "-xx", "PX": "-px", "EXAT": "-exat", "PXAT": "-pxat", "KEEPTTL": "-keepttl",
+}
+
 // notAKey is the Remark of `set`, which stores a key in Redis.
-func notAKey(_ *command.Env, args []string, _ *command.Command) (text, instead string) {
+func (s *Session) notAKey(env *command.Env, args []string, _ *command.Command) (text, instead string) {
 	if len(args) != 2 || strings.HasPrefix(args[1], "=") {
 		return "", ""
 	}
-	value := args[1]
-	if words, _ := syntax.Parse(value); len(words) == 1 && len(words[0].Words) > 1 {
-		value = syntax.Quote(strings.Join(syntax.Texts(words[0].Words), " "))
+	st, _ := single(args[1]) // it is the end of a statement
+	var words, value, flags []string
+	for _, w := range st.Words {
+		word, _ := w.Expand(s.Value) // `set` reports the error
+		words = append(words, word)
 	}
-	return "This sets the variable $" + args[0] + " of the shell, not a key. To store a key, write",
-		"put " + syntax.Quote(args[0]) + " " + value
+	words, _ = s.withoutGlobalFlags(words)
+	for _, word := range words {
+		switch option := cmp.Or(redisOptions[strings.ToUpper(word)], word); {
+		case value != nil && (flags != nil || strings.HasPrefix(option, "-")):
+			flags = append(flags, option)
+		case value != nil || word != "--":
+			value = append(value, word)
+		}
+	}
+	text = "This sets the variable $" + args[0] + " of the shell, not a key. To store a key, "
+	instead = paste.Line("", []string{"put", args[0], strings.Join(value, " ")}, flags)
+	if _, err := env.Parse(instead); err != nil || value == nil {
+		return text + "use `put`.", ""
+	}
+	return text + "write", instead
 }
 
 // variable is a variable in the list of `set`.
@@ -135,6 +157,9 @@ func (s *Session) set(ctx context.Context, _ *command.Env, args []string) (any, 
 
 func (s *Session) runExpect(ctx context.Context, env *command.Env, args []string) (any, error) {
 	e, err := readExpectation(args[0])
+	if err == nil {
+		err = s.checkJoined(env, e)
+	}
 	if err != nil {
 		return nil, err
 	}

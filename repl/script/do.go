@@ -47,7 +47,7 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	}
 	s.spoilBlock(err)
 	for _, note := range notes {
-		_ = s.Err.Line(print.Prose(print.Visible(note)).Draw(s.Err.Width())) // there is nowhere else to report it
+		_ = s.Err.Line(print.Visible(note)) // there is nowhere else to report it
 	}
 	result.Answer, result.Err = c.answer, err
 	defer observed.End(result) // what the observers print follows the error
@@ -160,10 +160,15 @@ func (s *Session) execute(
 		parse = s.collect
 	}
 	c, err := parse(env, st)
+	format := cmp.Or(c.format, s.Err.Format)
+	if c.parsed != nil { // `kv repl` has its own -o
+		format = cmp.Or(print.Format(c.parsed.Flags["o"]), format)
+	}
 	line := advice.Line{
 		Statement: st, Origin: from, Command: c.Command, Args: c.args, Flags: c.flags,
 		Table: s.table, Common: s.flags(new(call)), Env: env, Err: s.Err, Place: s.script.place(st.Line),
 		Typed: s.typed(), Single: s.Single, NoNode: s.Connection().NoNode,
+		JSON: format == print.JSON || format == print.JSONLines,
 	}
 	return c, line.Run(err, func() error { return run(c) })
 }

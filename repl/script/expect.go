@@ -30,6 +30,40 @@ func Expected(text string) (command string, fails bool, err error) {
 	return e.Command, e.Fails(), err
 }
 
+// joined matches an operator and a number without a space between them.
+var joined = regexp.MustCompile(`^(==|!=|[<>]=?)([-+]?\d*\.?\d+)$`)
+
+// checkJoined refuses an expectation such as `get n >5`, which would hold whatever the answer is. The word may be
+// meant as it stands if the command does more than read, or still needs an argument: `put heart <3`, `get <3`.
+func (s *Session) checkJoined(env *command.Env, e expectation.Expectation) error {
+	st, _ := single(e.Command) // it is the beginning of a statement
+	if strings.HasPrefix(strings.TrimSpace(strings.TrimPrefix(e.Once, e.Command)), e.Operator) {
+		return nil // the expectation has its own operator
+	}
+	for i, w := range st.Words {
+		word, _ := w.Expand(s.Value) // the command reports the error
+		parts := joined.FindStringSubmatch(word)
+		if i > 0 && parts != nil && strings.HasPrefix(w.Text, parts[1]) && strings.HasPrefix(st.Text[w.At:], w.Text) {
+			st.Words = st.Words[:i]
+			c, err := s.parseCommand(env, st)
+			if err != nil || c.reader != "" || !onlyReads(c.Command) {
+				return nil
+			}
+			text := fmt.Sprintf("%s compares nothing; write %s %s, with a space", word, parts[1], parts[2])
+			if parts[1] == ">" {
+				text += ". For a file, write >./" + parts[2]
+			}
+			return command.Misuse("%s", text)
+		}
+	}
+	return nil
+}
+
+// onlyReads reports whether a command reads from the cluster, and neither changes it nor runs other commands.
+func onlyReads(c *command.Command) bool {
+	return !c.Writes && !c.Playground && c.Offline == nil && !c.Wraps() && !c.RunsScript
+}
+
 // await runs the command until it answers as expected or the time is over.
 func (s *Session) await(ctx context.Context, env *command.Env, e *expectation.Expectation) error {
 	if err := s.address(env, e); err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/lang/glossary"
+	"kv/repl/internal/session/observe"
 	"kv/repl/print"
 )
 
@@ -18,6 +19,11 @@ import (
 // subject, and a word of the glossary. A terminal gets all that it is, and a program the first of these.
 func (s *Session) help(ctx context.Context, env *command.Env, args []string) (any, error) {
 	terminal := s.Out.Terminal && env.Screen
+	if len(args) == 0 {
+		s.noteAddr(ctx, env, "")
+	} else if c, _, err := s.table.Find(args); err == nil {
+		s.noteAddr(ctx, env, c.Name)
+	}
 	switch {
 	case len(args) == 0 && terminal:
 		return s.summary(ctx), nil
@@ -38,6 +44,15 @@ func (s *Session) help(ctx context.Context, env *command.Env, args []string) (an
 		return pages{program, answer}, nil
 	}
 	return answer, nil
+}
+
+// noteAddr names -addr in the help of a single command that takes it. It is a note on a terminal, because
+// scripts may rely on the output of help, and on its having no errors.
+func (s *Session) noteAddr(ctx context.Context, env *command.Env, name string) {
+	takesIt := s.Single && s.Global != nil && s.Global(flag.NewFlagSet(name, flag.ContinueOnError)) != nil
+	if takesIt && s.Err.Terminal && !observe.PrintsJSON(ctx) {
+		env.Note("To choose the cluster, add -addr HOST:PORT, or set $KV_ADDR.")
+	}
 }
 
 // program returns the page of the program of kv that args name, nil if there is none or the session has that command.

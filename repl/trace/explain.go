@@ -43,11 +43,12 @@ var explain = &command.Command{
 		}
 	},
 	Overwrites: true,
-	Remark: func(_ *command.Env, args []string, named *command.Command) (text, instead string) {
+	Remark: func(env *command.Env, args []string, named *command.Command) (text, instead string) {
 		if named == nil || named.Name != "delete" {
 			return "", ""
 		}
-		return "To explain a deletion, write `explain " + paste.Argument(args[1], "-delete") + "`.", ""
+		line := paste.Line(env.LineStart, []string{"explain", args[1]}, []string{"-delete"})
+		return "To explain a deletion, write `" + line + "`.", ""
 	},
 }
 

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -85,25 +84,6 @@ func (t Target) secureAsEtcd(c *Cluster) error {
 		}
 	}
 	return err
-}
-
-// WithoutPasswords returns arguments as a message may repeat them.
-func WithoutPasswords(args []string) []string {
-	masked := slices.Clone(args)
-	for i, arg := range args {
-		name, value, joined := strings.Cut(arg, "=")
-		before := name + "="
-		if !joined && i+1 < len(args) {
-			i, before, value = i+1, "", args[i+1]
-		}
-		switch user, _, has := strings.Cut(value, ":"); {
-		case value != "" && (name == "-password" || name == "--password"):
-			masked[i] = before + "PASSWORD"
-		case has && (name == "-user" || name == "--user"):
-			masked[i] = before + user + ":PASSWORD"
-		}
-	}
-	return masked
 }
 
 // login returns the user and the password. It asks for the password of -user at a terminal.

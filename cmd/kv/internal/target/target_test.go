@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -250,13 +249,5 @@ func TestVariablesOfEtcdctlCountOnlyForTLS(t *testing.T) {
 		if _, err := network.resolve(t, "-addr "+address); errors.Is(err, os.ErrNotExist) != counts || (err != nil) != counts {
 			t.Errorf("%s: %v", address, err)
 		}
-	}
-}
-
-func TestWithoutPasswords(t *testing.T) {
-	got := WithoutPasswords(strings.Fields("a:1 --user root:a -user=root:a:b -user root -password a --password=a -password"))
-	want := strings.Fields("a:1 --user root:PASSWORD -user=root:PASSWORD -user root -password PASSWORD --password=PASSWORD -password")
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q", got)
 	}
 }

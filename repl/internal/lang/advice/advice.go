@@ -4,10 +4,10 @@ package advice
 
 import (
 	"flag"
-	"strings"
+	"slices"
 
-	"kv/proto/words"
 	"kv/repl/command"
+	"kv/repl/internal/lang/paste"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -32,8 +32,12 @@ type Line struct {
 	Place string
 	// Typed: a person has typed the line at a prompt. Single: the line is the arguments of kv.
 	Typed, Single bool
+	// JSON: errors are printed as JSON, so a program may read standard error.
+	JSON bool
 	// NoNode is that of the session's script.Connection.
 	NoNode func() string
+
+	shared []string // the flags that Run has taken out of a single command
 }
 
 // Origin is the text around a statement.
@@ -49,6 +53,7 @@ type Origin struct {
 // Run is the one step of advice. It calls run, unless the line could not be parsed or is refused:
 //
 //  1. It warns of words that lose characters (quoting.go), and of lookalikes of the syntax (lookalikes.go).
+//     It also warns of flags that have no effect (mistaken.go).
 //  2. It refuses a line that would overwrite something by mistake, and remarks on other valid lines (mistaken.go).
 //  3. It adds the line that works to an error of parsing or of run (instead.go, shell.go).
 //  4. It says why a cluster has no leader (leaderless.go), and how to start a node if none runs (nonode.go).
@@ -58,6 +63,14 @@ func (l *Line) Run(unparsed error, run func() error) error {
 		l.warnOfVariables()
 		l.warnOfLoss()
 		l.warnOfLookalikes()
+		l.warnOfUnusedFlags()
+	}
+	if l.Single && l.Origin != nil { // all further advice keeps the cluster, because it never sees these flags
+		var own []string
+		l.shared, own = l.splitShared(syntax.Texts(l.Words))
+		rest, _ := syntax.Parse(paste.Line("", nil, own)) // quoted words are one statement
+		l.Statement, l.Origin = rest[0], &Origin{Source: rest[0].Text}
+		l.Env.LineStart = command.KVLine(l.shared...) + " "
 	}
 	err := unparsed
 	if err == nil {
@@ -78,7 +91,7 @@ func (l *Line) Run(unparsed error, run func() error) error {
 
 // say prints a remark at once. A note would come only when the command ends, which a watch never does.
 func (l *Line) say(text string) {
-	_ = l.Err.Line(print.Prose(print.Visible(text)).Draw(l.Err.Width())) // there is nowhere else to report it
+	_ = l.Err.Line(print.Visible(text)) // there is nowhere else to report it
 }
 
 // mostWords is how many words of a statement are looked at.
@@ -94,21 +107,23 @@ func (l *Line) expects(st syntax.Statement, i int) string {
 
 // suggest returns a line as the end of a message: for the shell, or for the command line if it came from there.
 func (l *Line) suggest(line string) string {
-	if l.Single {
-		line = "kv " + forSh(line)
+	statements, err := syntax.Parse(line)
+	if !l.Single || err != nil || len(statements) != 1 {
+		return suggestion(line)
 	}
-	return suggestion(line)
+	shared, own := l.splitShared(syntax.Texts(statements[0].Words))
+	if l.shared != nil { // they include any that line has
+		shared = l.shared
+	}
+	if slices.Contains(own, "--") { // a flag after it would be an argument
+		return "\n  " + command.KVLine(slices.Concat(shared, own)...)
+	}
+	return "\n  " + command.KVLine(slices.Concat(own, shared)...)
 }
 
-// forSh returns a line of the shell with the quotes that sh needs to pass the same words to kv.
-func forSh(line string) string {
-	statements, err := syntax.Parse(line)
-	if err != nil || len(statements) != 1 {
-		return line
-	}
-	var quoted []string
-	for _, w := range statements[0].Words {
-		quoted = append(quoted, words.ShellWord(w.Text))
-	}
-	return strings.Join(quoted, " ")
+// splitShared divides words into the flags that all commands take, such as -addr, and the others.
+func (l *Line) splitShared(words []string) (shared, own []string) {
+	f := new(flag.FlagSet)
+	l.Common(f)
+	return command.SplitFlags(f, words)
 }

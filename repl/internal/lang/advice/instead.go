@@ -1,12 +1,14 @@
 package advice
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
 	"strings"
 
 	"kv/repl/command"
+	"kv/repl/internal/lang/signature"
 	"kv/repl/syntax"
 )
 
@@ -17,31 +19,55 @@ func (l *Line) addInstead(err error) {
 	st, before, source := l.Statement, l.Before, l.Source
 	var usage *command.UsageError
 	var unknown *command.UnknownCommandError
+	_, words := l.splitShared(l.values())
 	switch {
 	case errors.As(err, &usage):
-		var words []string // without flags
-		if l.Command != nil {
-			words = append(strings.Fields(l.Command.Name), l.Args...)
-		}
-		if l.Command != nil && l.Args == nil { // a flag was wrong
-			words = commandWords(st)
+		if l.endsWithAddress() && l.Flags.Lookup("addr") != nil {
+			usage.Text += "; to choose the cluster, use -addr HOST:PORT"
+			if !command.Given(l.Flags, "addr") { // any line would run on another cluster
+				return
+			}
 		}
 		if line, given := l.quotedProgram(); given {
 			if line != "" {
 				usage.Text += ". To pass the program and its arguments as one word, write" + l.suggest(line)
 			}
-		} else if advice := l.Table.Advice(words); advice != "" {
+		} else if advice := l.Table.Instead(l.Env.LineStart, words, true); advice != "" {
 			usage.Text += "; " + advice
 		} else if line := l.quotedLine(st, restOfLine(source, st.Text), false); line != "" {
 			usage.Text += ". To pass the text as one word, write" + l.suggest(line)
 		}
-	case errors.As(err, &unknown) && len(before.Words) > 0 && before.Line == st.Line:
+	case errors.As(err, &unknown):
+		name, _, _ := strings.Cut(unknown.Name, " ")
+		if i := slices.Index(words, name); i >= 0 { // it may follow a command such as `expect`
+			unknown.Hint = cmp.Or(l.Table.Instead(l.Env.LineStart, words[i:], false), unknown.Hint)
+		}
+		if len(before.Words) == 0 || before.Line != st.Line {
+			return
+		}
 		rest := restOfLine(source, before.Text)
 		misspelled := strings.HasPrefix(rest, "; ") && commandName.MatchString(st.Words[0].Text)
 		if line := l.quotedLine(before, rest, true); line != "" && !misspelled {
 			unknown.Hint = "the ; before it has ended a command. To pass the text as one word, write" + l.suggest(line)
 		}
 	}
+}
+
+// values returns the commandWords with the values of their variables. A variable never becomes a flag.
+func (l *Line) values() []string {
+	words := commandWords(l.Statement)
+	for i := range words {
+		if value, err := l.Words[i].Expand(l.Env.Value); err == nil && !flagWord.MatchString(value) {
+			words[i] = value
+		}
+	}
+	return words
+}
+
+// endsWithAddress reports whether the command has an argument too many, which looks like an address.
+func (l *Line) endsWithAddress() bool {
+	last := len(l.Args) - 1
+	return last >= 0 && last >= len(signature.Parse(l.Command.Args)) && address.MatchString(l.Args[last])
 }
 
 // commandWords returns the words of a statement before its pipe or redirection.
@@ -87,6 +113,7 @@ func restOfLine(source, statement string) string {
 var (
 	commandName = regexp.MustCompile(`^[a-zA-Z-]+$`)
 	flagWord    = regexp.MustCompile(`^--?[a-zA-Z]`)
+	address     = regexp.MustCompile(`^\S*:\d{4,5}/?$`) // but not a key such as user:1
 	// afterValue matches the beginning of a flag, a pipe or a redirection.
 	afterValue = regexp.MustCompile(`\s+(--?[a-zA-Z]|[|>])`)
 )

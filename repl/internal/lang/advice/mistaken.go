@@ -90,6 +90,27 @@ func (l *Line) remark() {
 	l.warnOfNoProgram()
 }
 
+// warnOfUnusedFlags warns of a context beside an address, and of a program that another one replaces.
+func (l *Line) warnOfUnusedFlags() {
+	if l.Flags == nil || (l.JSON && !l.Err.Terminal) {
+		return
+	}
+	isSet := func(name string) bool {
+		return l.Flags.Lookup(name) != nil && l.Flags.Lookup(name).Value.String() != ""
+	}
+	hasAddress := isSet("addr") || (l.Command.Args == "[HOST:PORT…]" && command.First(l.Args) != "")
+	if hasAddress && isSet("context") {
+		l.say(l.Place + "warning: -context and its credentials are not used, because an address is given.")
+	}
+	flags, _ := command.SplitFlags(l.Flags, commandWords(l.Statement))
+	first := slices.IndexFunc(flags, runFlag.MatchString)
+	if slices.ContainsFunc(flags[first+1:], runFlag.MatchString) {
+		l.say(l.Place + "warning: -run is given more than once, but only the last one runs.")
+	}
+}
+
+var runFlag = regexp.MustCompile(`^--?run(=|$)`)
+
 // warnOfNoProgram warns of a -- at the end of a command that can run a program, as from `watch app/ -- $UNSET`.
 func (l *Line) warnOfNoProgram() {
 	if l.Flags == nil || l.Flags.Lookup("run") == nil || command.Given(l.Flags, "run") || len(l.Args) != 1 {

@@ -31,12 +31,3 @@ func Word(word string) string {
 	}
 	return "'" + inSingleQuotes.Replace(word) + "'"
 }
-
-// Argument returns an argument of a command, and then some flags. If the argument begins with a dash, it follows the
-// flags and --, so that it is no flag itself.
-func Argument(word string, flags ...string) string {
-	if strings.HasPrefix(word, "-") {
-		return strings.Join(append(flags, "--", Word(word)), " ")
-	}
-	return strings.Join(append([]string{Word(word)}, flags...), " ")
-}

@@ -21,9 +21,9 @@ func FuzzWord(f *testing.F) {
 	})
 }
 
-func TestArgument(t *testing.T) {
+func TestLine(t *testing.T) {
 	for word, want := range map[string]string{"a b": "'a b' -prefix", "-a=b c": "-prefix -- '-a=b c'"} {
-		if got := Argument(word, "-prefix"); got != want {
+		if got := Line("", []string{word}, []string{"-prefix"}); got != want {
 			t.Errorf("%q becomes %s, want %s", word, got, want)
 		}
 	}

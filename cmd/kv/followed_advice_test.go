@@ -1,0 +1,468 @@
+//go:build unix
+
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"kv/client"
+	"kv/node/playground"
+	"kv/repl"
+)
+
+// mistake is a line that a person types into sh, and what happens when they paste the lines that kv advises.
+type mistake struct {
+	typed string // $B is the address of the cluster that is meant
+	// keys are the changes on that cluster, which begins with the keys k and dir/x: "k=1" for a value, "k=1+" with a
+	// lease, and "-k" for a key that is gone. Commas separate them.
+	keys  string
+	out   string // a part of what the advised lines print
+	code  int    // of the last advised line
+	lines int    // how many lines are advised; 0 stands for one, and none for none
+	// endless: the first advised line runs until it is killed.
+	endless bool
+	// inProcess: the mistake needs neither sh nor a file, so the test saves a process.
+	inProcess bool
+}
+
+const none = -1
+
+// odd is a value with all that sh or a transaction could take for syntax. $ODD has it.
+const odd = `it's {"x": $5}; \ #`
+
+// hintRows has a row for each hint. Its typed line is that of the hint, with the words of typedFor and -addr $B.
+var hintRows = map[string]mistake{
+	"set":                        {typed: "SET", keys: "k=" + odd},
+	"set KEY VALUE":              {keys: "k=" + odd},
+	"set KEY VALUE ex TIME":      {keys: "k=" + odd + "+"},
+	"set KEY VALUE nx":           {code: 1, out: "exists"},
+	"set KEY VALUE ex TIME nx":   {typed: "SET n 1 EX 100 NX", keys: "n=1+"},
+	"set KEY VALUE nx ex TIME":   {typed: "SET k 1 NX EX 100", code: 1, out: "exists"},
+	"setex KEY TIME VALUE":       {keys: "k=" + odd + "+"},
+	"setnx KEY VALUE":            {typed: "setnx n ''", keys: "n="},
+	"getset KEY VALUE":           {typed: "getset k 1 -o json", keys: "k=1", out: "of-B"},
+	"getdel KEY":                 {typed: "getdel k -o json", keys: "-k", out: "of-B"},
+	"mset KEY VALUE KEYB VALUEB": {keys: "k=" + odd + ",m=2"},
+	"mget KEY OTHER":             {out: "of-B"},
+	"get KEY OTHER":              {lines: 2, out: "of-B"},
+	"delete KEY OTHER":           {lines: 2, keys: "-k,-dir/x"},
+	"rm KEY":                     {keys: "-k"},
+	"unlink KEY":                 {keys: "-k"},
+	"cat KEY":                    {out: "of-B"},
+	"show KEY":                   {out: "of-B"},
+	"read KEY":                   {out: "of-B"},
+	"write KEY VALUE":            {keys: "k=" + odd},
+	"create KEY VALUE":           {typed: "create n 1", keys: "n=1"},
+	"update KEY VALUE":           {keys: "k=" + odd},
+	"exists KEY":                 {out: "of-B"},
+	"type KEY":                   {out: "of-B"},
+	"scan CURSOR":                {out: "of-B"},
+	"dbsize":                     {out: "2"},
+	"count":                      {out: "2"},
+	"flushall":                   {keys: "-k,-dir/x"},
+	"flushdb":                    {keys: "-k,-dir/x"},
+	"ttl KEY":                    {lines: 2, out: "of-B"},
+	"pttl KEY":                   {lines: 2, out: "of-B"},
+	"expire KEY TIME":            {keys: "k=of-B+"},
+	"persist KEY":                {},
+	"incr KEY":                   {code: 1, out: "revision 1 was expected"},
+	"decr KEY":                   {code: 1, out: "revision 1 was expected"},
+	"hset KEY FIELD VALUE":       {keys: "k/x=" + odd},
+	"hget KEY FIELD":             {typed: "hget dir x", out: "of-B"},
+	"hgetall KEY":                {typed: "hgetall dir", out: "of-B"},
+	"lpush":                      {typed: "lpush dir 1", out: "of-B"},
+	"rpush":                      {typed: "rpush dir 1", out: "of-B"},
+	"sadd":                       {typed: "sadd dir 1", out: "of-B"},
+	"multi":                      {keys: "a=1,b=2"},
+	"begin":                      {keys: "a=1,b=2"},
+	"monitor":                    {typed: "monitor -from-rev $REV", endless: true, out: "of-B"},
+	"subscribe PREFIX":           {typed: "subscribe dir/ -from-rev $REV", endless: true, out: "of-B"},
+	"publish KEY VALUE":          {typed: "publish k 1", lines: 2, keys: "k=1"},
+	"save":                       {out: "2"},
+	"bgsave":                     {out: "2"},
+	"snapshot save FILE":         {out: "2"},
+	"snapshot restore FILE":      {typed: "snapshot restore old.backup", keys: "k=saved,-dir/x"},
+	"snapshot status FILE":       {typed: "snapshot status old.backup"},
+	"snapshot inspect FILE":      {typed: "snapshot inspect old.backup"},
+	"compaction REV":             {typed: "compaction $REV"},
+	"lease timetolive ID":        {lines: 2, code: 3, out: "lease"},
+	"lock KEY PROGRAM…":          {typed: `lock job printf %s "$ODD"`, out: odd},
+	"diff FROM TO":               {typed: "diff k dir/x"},
+	"cmp FROM TO":                {typed: "cmp k dir/x"},
+	"grep TEXT":                  {lines: 2, out: "dir/x"},
+	"search TEXT":                {lines: 2, out: "dir/x"},
+
+	"info":                     {out: "n1"},
+	"role":                     {lines: 3, out: "n1", code: 1},
+	"config get NAME":          {out: "heartbeat"},
+	"cluster nodes":            {out: "n1"},
+	"cluster info":             {out: "voter"},
+	"member list":              {out: "n1"},
+	"member add":               {code: 1, out: "127.0.0.1:1"},
+	"member remove NAME":       {code: 3, out: "n9"},
+	"member promote":           {out: "n1"},
+	"endpoint health":          {out: "voter"},
+	"endpoint status":          {out: "n1"},
+	"endpoint hashkv":          {},
+	"move-leader NAME":         {code: 1, out: "only voter"},
+	"alarm":                    {out: "voter"},
+	"alarm list":               {out: "voter"},
+	"defrag":                   {lines: 2},
+	"operator raft list-peers": {out: "n1"},
+	"leave NAME":               {code: 3, out: "n9"},
+	"remove node NAME":         {code: 3, out: "n9"},
+	"remove member NAME":       {code: 3, out: "n9"},
+	"force-leave NAME":         {code: 3, out: "n9"},
+	"add node NAME":            {code: 1, out: "in a playground only"},
+	"unpause NAME":             {code: 1, out: "in a playground only"},
+
+	"user delete NAME": {code: 1, out: "the cluster is open"},
+	"user get NAME":    {code: 1, out: "the cluster is open"},
+	"user grant-role":  {code: 1, out: "the cluster is open"},
+	"user passwd NAME": {code: 1, out: "the cluster is open"},
+
+	"shell":             {out: "of-B"},
+	"cli":               {out: "of-B"},
+	"demo":              {typed: "kv demo -free-ports -nodes 1 -c leader", out: "n1"},
+	"server":            {typed: "kv server -node-id own", endless: true, out: "own"},
+	"serve":             {typed: "kv serve -node-id own", endless: true, out: "own"},
+	"agent":             {typed: "kv agent -dev", lines: 2, endless: true, out: "n1"},
+	"node bootstrap":    {typed: "kv node bootstrap -node-id own", endless: true, out: "own"},
+	"node join ADDRESS": {typed: "kv node join 127.0.0.1:1 -node-id own", endless: true, out: "127.0.0.1:1"},
+
+	"unwatch": {lines: none}, "unlock": {lines: none}, "commit": {lines: none}, "auth": {lines: none},
+}
+
+// promptHints are the hints about the prompt and the lessons, whose lines mean nothing in sh.
+var promptHints = []string{
+	"node", "init", "recover", "secret", "login", "logout", "migrate", "completion", "version", "repl", "playground",
+	"bench", "context", "q", ":q", "next", "back", "again", "hint", "skip", "chaos stop", "cls", "man COMMAND",
+	"sleep TIME", "record", "undo", "tutorial",
+}
+
+// otherRows are the mistakes whose advice is not that of a hint alone.
+var otherRows = []mistake{
+	// Each way to name the cluster.
+	{typed: "kv -addr $B flushall", keys: "-k,-dir/x"},
+	{typed: "kv --endpoints=http://$B rm k", keys: "-k"},
+	{typed: "kv rm -http-addr $B k", keys: "-k"},
+	{typed: "kv member --endpoints $B list", out: "n1"},
+	{typed: "kv rm k -context b", keys: "-k"},
+	{typed: "kv -addr $B expect rm k", keys: "-k"},
+	{typed: "kv show leader -addr $B", out: "n1"},
+	{typed: "kv remove k -addr $B", keys: "-k"},
+	{typed: "kv -context=b remove dir/", keys: "-dir/x"},
+	{typed: "kv delete dir/ -prefix -addr $B", lines: 2},
+	{typed: "kv restore old.backup -addr $B", lines: 2},
+	// Flags and values.
+	{typed: "kv rm dir/ -prefix -addr $B", keys: "-dir/x"},
+	{typed: "kv -addr $B setex -- -k 100 -prev", keys: "-k=-prev+"},
+	{typed: "kv mset -addr $B -- j -x m --", keys: "j=-x,m=--"},
+	{typed: `kv mset j '{"x":1}' m '$5' -addr $B`, keys: `j={"x":1},m=$5`},
+	{typed: "kv lock job -ttl 77s -wait 1 kv lease list -addr $B", out: "1m17s"},
+	{typed: "kv -addr $B lock job echo -o file -v", out: "-o file -v"},
+	{typed: "kv lock job -run echo -n -addr $B a -b", out: "a -b"},
+	{typed: "kv put k two -addr $B words", keys: "k=two words"},
+	{typed: "kv set k v EX 100 -addr $B", keys: "k=v+"},
+	{typed: `kv -addr $B set n "$ODD" nx ex 100`, keys: "n=" + odd + "+"},
+	{typed: "kv -addr $B set k two words -ttl 100", keys: "k=two words+"},
+	{typed: "kv -addr $B set k -x", keys: "k=-x"},
+	{typed: "kv write k \"$(printf 'a\\001\\nb')\" -addr $B", keys: "k=a\x01\nb"},
+	{typed: "kv txn put k 1 -addr $B", keys: "k=1"},
+	{typed: "kv -addr $B 1 delete dir/ -prefix", lines: 2},
+	// Words that kv would have to drop.
+	{typed: "kv flushall $B", lines: none},
+	{typed: "kv flushall -host 127.0.0.1", lines: none},
+	{typed: "kv delete k $B", lines: none},
+	{typed: "kv -addr $B set k v PX 100", lines: none},
+	{typed: "kv -addr $B set k v EX soon", lines: none},
+	{typed: "kv $B gte k", lines: none},
+	// Programs.
+	{typed: "kv $B", out: "of-B"},
+	{typed: "kv $B a.kv", keys: "script=ran"},
+	{typed: "kv $B put k 1 -ttl 60s", keys: "k=1+"},
+	{typed: "kv $B flushall", keys: "-k,-dir/x"},
+	{typed: "kv a.kv -addr $B", keys: "script=ran"},
+	{typed: "kv repl a.kv -addr $B", keys: "script=ran"},
+	{typed: "kv repl a.kv -context b", keys: "script=ran"},
+	{typed: "kv repl $B arg.kv blue </dev/null", keys: "arg=blue"},
+	{typed: `kv repl $B put k "$ODD" </dev/null`, keys: "k=" + odd},
+	{typed: "kv repl $B put -- k -x </dev/null", keys: "k=-x"},
+	{typed: "kv repl $B SET k 1 </dev/null", keys: "k=1"},
+	{typed: "kv repl $B set k 1 </dev/null", keys: "k=1"},
+	{typed: "kv repl -f arg.kv 1 -context b", keys: "arg=1"},
+	{typed: "kv playground $B put k 1", keys: "k=1"},
+	{typed: "kv playground members.kv -nodes 1 -free-ports", out: "1 of 1"},
+	{typed: "kv playground 1 -free-ports", out: "not found", code: 3},
+	{typed: "kv playground kill n1 -nodes 1 -free-ports", out: "OK"},
+	{typed: "kv playground -nodes 1 -- printf %s -x", out: "-x"},
+}
+
+var (
+	// typedFor has what a person types in the place of a placeholder, in a slip or in an advised line.
+	typedFor = map[string]string{
+		"KEY": "k", "VALUE": `"$ODD"`, "KEYB": "m", "VALUEB": "2", "OTHER": "dir/x", "TIME": "100", "FIELD": "x",
+		"PREFIX": "dir/", "FILE": "new.backup", "REV": "1", "ID": "99999", "TEXT": "of-B", "CURSOR": "0", "NAME": "n9",
+		"USER": "ada", "ADDRESS": "127.0.0.1:1", "set": "SET",
+	}
+	placeholder = regexp.MustCompile(`\b[A-Z]{2,}\b|^set\b`)
+	// advisedLine matches a line for sh in a message, and otherCommand a command that lacks kv and the cluster.
+	advisedLine  = regexp.MustCompile("(?m)^  (kv .*)|`(kv [^`]*)`")
+	otherCommand = regexp.MustCompile("`(?:kv (?:help|migrate|login|node -join HOST)|help)[^`]*`|`(remove|set|put)`")
+)
+
+func withWords(line string) string {
+	return placeholder.ReplaceAllStringFunc(line, func(name string) string { return cmp.Or(typedFor[name], name) })
+}
+
+func TestEachHintHasARow(t *testing.T) {
+	t.Parallel()
+	hints := slices.Collect(maps.Keys(programHints))
+	for _, g := range repl.Commands {
+		hints = slices.AppendSeq(hints, maps.Keys(g.Hints))
+	}
+	rows := slices.AppendSeq(slices.Clone(promptHints), maps.Keys(hintRows))
+	for _, hint := range slices.Concat(hints, rows) {
+		if !slices.Contains(hints, hint) || !slices.Contains(rows, hint) {
+			t.Errorf("%q is a hint without a row in hintRows, or a row without a hint", hint)
+		}
+	}
+}
+
+// TestAdviceIsFollowed makes each mistake, and pastes what kv advises into sh. The cluster that was meant must change
+// as it was meant to, and the default cluster must not even be asked.
+func TestAdviceIsFollowed(t *testing.T) {
+	t.Parallel()
+	rows := slices.Clone(otherRows)
+	for _, hint := range slices.Sorted(maps.Keys(hintRows)) {
+		row := hintRows[hint]
+		if !strings.HasPrefix(row.typed, "kv ") {
+			row.typed = "kv " + cmp.Or(row.typed, withWords(hint)) + " -addr $B"
+		}
+		row.inProcess = true
+		rows = append(rows, row)
+	}
+	var followed atomic.Int64
+	t.Cleanup(func() { t.Logf("%d mistakes, %d advised lines", len(rows), followed.Load()) })
+	for part := range slices.Chunk(rows, len(rows)/4+1) {
+		t.Run("", func(t *testing.T) {
+			t.Parallel()
+			w := newTwoClusters(t)
+			for _, row := range part {
+				t.Run(row.typed, func(t *testing.T) { followed.Add(w.follow(t, row)) })
+			}
+		})
+	}
+}
+
+// twoClusters is a person's folder and environment, with a default cluster A and another cluster B.
+type twoClusters struct {
+	a, b     *client.Client
+	askedA   atomic.Int64
+	dir      string
+	env      []string
+	addressB string
+}
+
+func newTwoClusters(t *testing.T) *twoClusters {
+	w := &twoClusters{dir: t.TempDir()}
+	open := func() (*client.Client, string) {
+		cluster, err := playground.Open(t.Context(), playground.Config{Nodes: 1, FreePorts: true})
+		must(t, err)
+		t.Cleanup(func() { cluster.Close() })
+		return dialEtcd(t, cluster.Addresses()), cluster.Addresses()[0]
+	}
+	var addressA string
+	w.a, addressA = open()
+	w.b, w.addressB = open()
+	w.env = append(newAccount(t).withKV(t), "KV_ADDR="+w.counted(t, addressA), "B="+w.addressB, "ODD="+odd)
+	scripts := map[string]string{"a.kv": "put script ran", "arg.kv": "put arg $1", "members.kv": "health"}
+	for name, text := range scripts {
+		must(t, os.WriteFile(filepath.Join(w.dir, name), []byte(text+"\n"), 0o600))
+	}
+	const prepare = "kv context add b $B && kv repl $B -c 'put k saved; backup old.backup' && kv put k of-A"
+	w.sh(t, prepare, "").expect(t, 0)
+	return w
+}
+
+// counted returns an address that leads to another one, and counts its connections in askedA.
+func (w *twoClusters) counted(t *testing.T, address string) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	t.Cleanup(func() { l.Close() })
+	forward := func(to, from net.Conn) {
+		io.Copy(to, from)
+		to.Close()
+	}
+	go func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			w.askedA.Add(1)
+			if out, err := net.Dial("tcp", address); err == nil {
+				go forward(in, out)
+				go forward(out, in)
+			}
+		}
+	}()
+	return l.Addr().String()
+}
+
+func (w *twoClusters) command(t *testing.T, line string) *exec.Cmd {
+	cmd := kvCommand(t, w.env)
+	cmd.Path, cmd.Args, cmd.Dir = "/bin/sh", []string{"sh", "-c", line}, w.dir
+	return cmd
+}
+
+func (w *twoClusters) sh(t *testing.T, line, input string) result {
+	cmd := w.command(t, line)
+	cmd.Stdin = strings.NewReader(input)
+	return finish(t, cmd)
+}
+
+// keysOf returns the keys of a cluster with their values, and with a + after the value of a key that has a lease.
+func keysOf(t *testing.T, c *client.Client) map[string]string {
+	list, err := c.List(t.Context(), "")
+	must(t, err)
+	keys := make(map[string]string)
+	for kv, err := range list.All() {
+		must(t, err)
+		keys[kv.Key] = string(kv.Value)
+		if kv.Lease != 0 {
+			keys[kv.Key] += "+"
+		}
+	}
+	return keys
+}
+
+// makeMistake returns what kv says about a mistake. revision is the value of $REV.
+func (w *twoClusters) makeMistake(t *testing.T, m mistake, revision uint64) string {
+	if !m.inProcess {
+		return w.sh(t, m.typed, "").err
+	}
+	values := strings.NewReplacer("$B", w.addressB, `"$ODD"`, odd, "''", "", "$REV", fmt.Sprint(revision))
+	args := strings.Fields(m.typed)[1:]
+	for i := range args {
+		args[i] = values.Replace(args[i])
+	}
+	return call(t, "", args...).err
+}
+
+// follow makes a mistake, and returns how many advised lines it has run.
+func (w *twoClusters) follow(t *testing.T, m mistake) (followed int64) {
+	want := map[string]string{"k": "of-B", "dir/x": "of-B"}
+	_, err := w.b.Txn(t.Context(), client.Txn{Then: []client.Op{client.OpDeleteRange(client.Prefix(""))}})
+	must(t, err)
+	reset, err := w.b.Txn(t.Context(), client.Txn{Then: []client.Op{
+		client.OpPut("k", []byte("of-B")), client.OpPut("dir/x", []byte("of-B")),
+	}})
+	must(t, err)
+	os.Remove(filepath.Join(w.dir, "new.backup"))
+
+	said := w.makeMistake(t, m, reset.Revision)
+	message := otherCommand.ReplaceAllString(said, "")
+	lines := advisedLine.FindAllStringSubmatch(message, -1)
+	if len(lines) != max(cmp.Or(m.lines, 1), 0) || strings.Contains(advisedLine.ReplaceAllString(message, ""), "`") {
+		t.Fatalf("kv advises %d whole lines:\n%s", len(lines), said)
+	}
+	asked := w.askedA.Load()
+	var all result
+	for i, match := range lines {
+		line := withWords(match[1] + match[2])
+		if m.endless {
+			cmd := w.command(t, "exec "+line)
+			cmd.Env = append(cmd.Env, newMember(t, "n1").environment()...)
+			startCommand(t, cmd).waitWritten(t, m.out)
+			all.out, followed = m.out, 1
+			break
+		}
+		if i > 0 && strings.Contains(line, " watch ") { // it would wait for the next write
+			break
+		}
+		r := w.sh(t, line, "get k\n")
+		all = result{r.code, all.out + r.out, all.err + r.err}
+		followed++
+	}
+	all.expect(t, m.code, m.out)
+	for change := range strings.SplitSeq(m.keys, ",") {
+		if key, value, isPut := strings.Cut(change, "="); isPut {
+			want[key] = value
+		} else {
+			delete(want, strings.TrimPrefix(key, "-"))
+		}
+	}
+	if got := keysOf(t, w.b); !maps.Equal(got, want) {
+		t.Errorf("the cluster that was meant has %q, want %q", got, want)
+	}
+	if got := keysOf(t, w.a); !maps.Equal(got, map[string]string{"k": "of-A"}) || w.askedA.Load() != asked {
+		t.Errorf("the default cluster was asked %d times, and has %q", w.askedA.Load()-asked, got)
+	}
+	if t.Failed() {
+		t.Logf("kv said:\n%s", said)
+	}
+	return followed
+}
+
+func TestAdviceKeepsCredentials(t *testing.T) {
+	t.Parallel()
+	n1 := newAccount(t).bootstrap(t)
+	w := &twoClusters{dir: n1.dir, env: append(newAccount(t).withKV(t), "B="+n1.address())}
+	for _, typed := range []string{
+		"kv -credentials member.pem setnx k 1 -addr $B", "kv $B get k --credentials=member.pem",
+	} {
+		said := w.sh(t, typed, "").err
+		match := advisedLine.FindStringSubmatch(said)
+		if match == nil {
+			t.Fatalf("%s: %s", typed, said)
+		}
+		w.sh(t, match[1]+match[2], "").expect(t, 0)
+	}
+
+	const addr = "-addr 127.0.0.1:1"
+	for flags, want := range map[string]string{
+		"-secret s":                           "-secret s",
+		"-cacert=a --cert b -key c":           "-cacert=a --cert b -key c",
+		"-insecure-skip-tls-verify":           "-insecure-skip-tls-verify",
+		"--user root:hidden":                  "--user root:PASSWORD",
+		"-user=root --password hidden -ca ca": "-user=root --password PASSWORD -ca ca",
+	} {
+		for _, typed := range []string{
+			"FLAGS rm k", "rm k FLAGS", "show leader FLAGS", "put k a b FLAGS", "repl a.kv FLAGS", "lock k FLAGS true",
+			"txn put k 1 FLAGS",
+		} {
+			said := call(t, "", strings.Fields(strings.Replace(typed, "FLAGS", addr+" "+flags, 1))...).err
+			if !strings.Contains(said, addr+" "+want) || strings.Contains(said, "hidden") {
+				t.Errorf("kv %s with %s: %s", typed, flags, said)
+			}
+		}
+	}
+}
+
+// TestAdvisedLineIsNotBroken: the first row of a broken line could run by itself, and do something else.
+func TestAdvisedLineIsNotBroken(t *testing.T) {
+	t.Parallel()
+	flags := "-addr " + strings.Repeat("127.0.0.1:1,", 30) + "127.0.0.1:2"
+	for typed, want := range map[string]string{
+		"flushall FLAGS": "kv FLAGS delete '' -prefix", "set FLAGS k v EX 9": "kv put k v -ttl 9 FLAGS",
+	} {
+		var said strings.Builder
+		s := streams{strings.NewReader(""), io.Discard, &said}
+		session := s.session("help")
+		session.Single, session.Err.Size = true, func() (int, int) { return 60, 24 }
+		session.Run(t.Context(), strings.Replace(typed, "FLAGS", flags, 1))
+		session.Close()
+		if !strings.Contains(said.String(), strings.Replace(want, "FLAGS", flags, 1)) {
+			t.Errorf("%s:\n%s", typed, &said)
+		}
+	}
+}

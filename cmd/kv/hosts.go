@@ -1,0 +1,115 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"kv/repl"
+	"kv/repl/command"
+)
+
+// This file finds the arguments of `kv repl` that are taken for hosts, but may be a command or a script. A member may
+// have any name, and the name may not resolve while the member is down. So kv asks no DNS, and runs no guess.
+
+// typedFlags is command.SplitFlags for the words after the name of the running program, whose flags are f.
+func typedFlags(ctx context.Context, f *flag.FlagSet) (flags, others []string) {
+	args, _ := ctx.Value(argumentsKey{}).([]string)
+	if command.First(args) != f.Name() { // the program is a line of a script
+		return nil, nil
+	}
+	return command.SplitFlags(f, args[1:])
+}
+
+// shellTable returns the commands of the shell.
+func shellTable() command.Table {
+	session := repl.New(repl.Config{Out: io.Discard, Err: io.Discard})
+	defer session.Close()
+	return session.Table()
+}
+
+// insteadOfAddress says what to write for words that begin with an address, and lack the name of a subcommand.
+func (s streams) insteadOfAddress(words []string) string {
+	var f *flag.FlagSet
+	_, _, err := s.repl().Parse(words, func(own *flag.FlagSet) { f = own })
+	flags, args := command.SplitFlags(f, words)
+	word, instead := insteadOfHosts(flags, args)
+	switch {
+	case err == nil && (command.Given(f, "f") || (word == "" && addressLike.MatchString(args[len(args)-1]))):
+		return "write\n  " + kvLine([]string{"repl"}, words)
+	case word != "":
+		return instead
+	}
+	return "to choose the cluster, use -addr HOST:PORT"
+}
+
+// insteadOfHosts returns the first argument of `kv repl` that is a script or a command, and says what to write to run
+// it. word is "" if there is none.
+func insteadOfHosts(flags, args []string) (word, instead string) {
+	table := shellTable()
+	for i, word := range args {
+		hosts, rest := []string{}, command.NameFirst(table, args[i:], args[i:], nil)
+		if before := strings.Trim(strings.Join(args[:i], ","), ",-"); before != "" { // without a -- before word
+			hosts = []string{"-addr", before}
+		}
+		start := slices.Concat(flags, hosts)
+		hint := table.Instead(kvLine(start)+" ", rest, i == 0)
+		c, n, _ := table.Find(rest) // nil after an error
+		switch {
+		case filepath.Ext(word) == ".kv":
+			return word, "to run it as a script, write `" + kvLine([]string{"repl"}, start, []string{"-f"}, rest) + "`"
+		case quotedCommand(table, word) != nil:
+			return word, "to run it as a command, put -c before it"
+		case c == nil && hint != "":
+			return word, hint
+		case c == nil:
+			continue
+		}
+		if _, _, err := c.Parse(slices.Concat(start, rest[n:]), commonFlags); err != nil {
+			return word, fmt.Sprintf("to run %s, use -addr HOST:PORT; see `kv help %[1]s`", c.Name)
+		}
+		return word, cmp.Or(table.Instead(kvLine(start)+" ", rest, true), "to run it, write\n  "+kvLine(start, rest))
+	}
+	return "", ""
+}
+
+// quotedCommand returns the command that a word with spaces begins with, nil if there is none.
+func quotedCommand(table command.Table, word string) *command.Command {
+	fields := strings.Fields(strings.ToLower(word))
+	if len(fields) < 2 {
+		return nil
+	}
+	c, _, _ := table.Find(fields) // nil after an error
+	return c
+}
+
+var hasPort = regexp.MustCompile(`:\d{4,5}\b`)
+
+// checkHosts refuses a command in quotes among the arguments of `kv repl`. But 'backup db2:8080' is a list of hosts,
+// and so is 'backup db2' if it is the only argument.
+func checkHosts(args []string) error {
+	table := shellTable()
+	for _, word := range args {
+		c := quotedCommand(table, word)
+		mayBeHosts := len(args) == 1 || hasPort.MatchString(word)
+		if c != nil && (c.Writes || !mayBeHosts) {
+			return command.Misuse("%q is not an address; to run it as a command, put -c before it", word)
+		}
+	}
+	return nil
+}
+
+// lastRun tells whether a session has had a command, and how the last one has ended.
+type lastRun struct {
+	happened bool
+	err      error
+}
+
+// Ran implements command.Observer.
+func (l *lastRun) Ran(r command.Ran) { l.happened, l.err = true, r.Err }

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestNothingIsIgnoredInSilence: kv does the work, fails or warns, and lines that only look like those stay silent.
+// No line needs a cluster behind a name that is taken for a host.
+func TestNothingIsIgnoredInSilence(t *testing.T) {
+	t.Parallel()
+	addr, _, _ := strings.Cut(sharedCluster(t), ",")
+	dir := t.TempDir()
+	for name, text := range map[string]string{"a.kv": "echo a", "b.kv": "echo b", "arg.kv": "echo $1"} {
+		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text+"\n"), 0o600))
+	}
+	words := strings.NewReplacer("ADDR", addr, "NUMBER", addr[strings.LastIndex(addr, ":")+1:], "_", " ",
+		"DIR/", dir+string(filepath.Separator))
+	for _, c := range []struct {
+		stdin, args string
+		code        int
+		out, err    string // the whole output, and a part of the errors; "" for none
+	}{
+		{"", "repl ADDR put a 2", 2, "", "\n  kv -addr ADDR put a 2\n"},
+		{"\n# nothing\n", "repl ADDR SET a 1", 2, "", "`kv -addr ADDR put a 1`"},
+		{"", "repl ADDR demo.kv", 2, "", "-f demo.kv"},
+		{"", "repl leader", 2, "", "\n  kv leader\n"},
+		{"", "repl ADDR put a 2 -o json", 2, "", `{"error":"nothing was run`},
+		{"echo hi", "repl ADDR backup", 0, "hi\n", `warning: "backup" is taken for a host`},
+		{"echo hi", "repl ADDR backup -o jsonl", 0, `{"text":"hi"}` + "\n", ""},
+		{"", "repl ADDR -c echo_1 put_b_2", 2, "", "put -c before it"},
+		{"", "repl ADDR -c echo_1 get_b", 2, "", "put -c before it"},
+		{"", "bench ADDR get", 2, "", "-mix"},
+		{"", "bench ADDR put=1,get=9", 2, "", "-mix"},
+		{"", "repl db1 db2", 0, "", ""},
+		{"", "repl a:8080_b:8080", 0, "", ""},
+		{"", "repl ADDR backup_db2:8080 -c echo_1", 0, "1\n", ""},
+		{"", "repl backup_db2 -c echo_1", 0, "1\n", ""},
+		{"", "repl localhost NUMBER", 0, "", ""},
+		{"", "repl ADDR -f DIR/arg.kv put", 0, "put\n", ""},
+		{"", "repl ADDR -f DIR/arg.kv put_a_1", 0, "put a 1\n", ""},
+		{"", "repl ADDR leader -c echo_1", 0, "1\n", ""},
+
+		{"", "put ignored/z 1 -context app -addr ADDR", 0, "*", "warning: -context"},
+		{"", "-context app --endpoints ADDR get ignored/z", 0, "1\n", "warning: -context"},
+		{"", "repl ADDR -context app -c echo_1", 0, "1\n", "warning: -context"},
+		{"", "get ignored/z -context app -addr ADDR -o json", 0, "*", ""},
+
+		{"", "repl ADDR -f DIR/a.kv --f=DIR/b.kv", 0, "b\n", "warning: -f is given more than once"},
+		{"", "repl ADDR -f DIR/a.kv -f DIR/b.kv -o json", 0, "*", ""},
+		{"", "lock ignored/l -run a -run b -addr ADDR -ttl x", 2, "", "warning: -run is given more than once"},
+		{"", "-addr 127.0.0.1:1 -o csv get ignored/z -addr ADDR -o plain", 0, "1\n", ""},
+
+		{"", "repl -f DIR/arg.kv blue", 2, "", "arg.kv -- blue\n"},
+		{"", "repl -f DIR/arg.kv x=1", 2, "", "arg.kv -- x=1\n"},
+		{"", "repl -f DIR/arg.kv -- blue", 0, "blue\n", ""},
+
+		{"", "members localhost:8081", 2, "", "use -addr"},
+		{"", "get a -host db1", 2, "", "use -addr"},
+		{"", "-port 8081 get a", 2, "", "use -addr"},
+		{"", "get a --address=db1", 2, "", "use -addr"},
+		{"", "node -port 1", 2, "", "-kv-port"},
+	} {
+		args := strings.Fields(c.args)
+		for i := range args {
+			args[i] = words.Replace(args[i])
+		}
+		r, want := call(t, c.stdin, args...), words.Replace(c.err)
+		if r.code != c.code || (c.out != "*" && r.out != c.out) || !strings.Contains(r.err, want) ||
+			(want == "" && r.err != "") {
+			t.Errorf("kv %s: %+v; want %d, %q, %q", c.args, r, c.code, c.out, want)
+		}
+		if strings.HasPrefix(want, "{") && !json.Valid([]byte(r.err)) {
+			t.Errorf("kv %s: the errors are not JSON: %s", c.args, r.err)
+		}
+	}
+}
+
+// TestHelpNamesAddr: a person sees -addr in the help of a single command, and a script sees no more than the help.
+func TestHelpNamesAddr(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{
+		"help": true, "help get": true, "get -h": true, "help node": false, "help -o json": false,
+	} {
+		for _, onTerminal := range []bool{true, false} {
+			var errs strings.Builder
+			session := streams{nil, io.Discard, &errs}.session("help")
+			session.Single, session.Err.Terminal = true, onTerminal
+			session.Run(t.Context(), line)
+			session.Close()
+			if strings.Contains(errs.String(), "-addr HOST:PORT") != (want && onTerminal) {
+				t.Errorf("kv %s, on a terminal %t: %q", line, onTerminal, &errs)
+			}
+		}
+	}
+}
+
+func TestJoinedOperator(t *testing.T) {
+	t.Parallel()
+	addr := sharedCluster(t)
+	const refused = "compares nothing"
+	for line, want := range map[string]string{
+		"expect get joined/n >5":               "For a file, write >./5",
+		"expect get joined/n >=5 within 1s":    "write >= 5",
+		"set max 5; expect get joined/n >$max": refused,
+		"expect list -count <1":                "write < 1",
+		"expect list -count ==0":               refused,
+		"expect list -count !=-1.5":            refused,
+		"expect get joined/n < 5":              "",
+		"expect list '<1'":                     "",
+		"expect list <1 -count == 0":           "",
+		"expect list joined/ >keys.txt":        "",
+		"expect put joined/heart <3":           "",
+		"put <3 1; expect get <3":              "",
+		"expect echo <3":                       "",
+	} {
+		cmd := kvCommand(t, nil, "repl", addr, "-c", "put joined/n 1", "-c", line)
+		r := finish(t, cmd)
+		_, err := os.Stat(filepath.Join(cmd.Dir, "5"))
+		isRefused := r.code == 2 && want != "" && strings.Contains(r.err, want)
+		if err == nil || (!isRefused && (want != "" || r.code != 0)) {
+			t.Errorf("%s: %+v, want %q; the file 5 exists: %t", line, r, want, err == nil)
+		}
+	}
+}

@@ -1,0 +1,45 @@
+package command
+
+import (
+	"flag"
+	"slices"
+	"strings"
+)
+
+// SplitFlags returns the flags in words that f has, with their values. others are the remaining words in their order,
+// with "--" and all that follows it. SplitFlags sets no flag, and is for advice on a line that may not be valid.
+func SplitFlags(f *flag.FlagSet, words []string) (flags, others []string) {
+	for ; len(words) > 0 && words[0] != "--"; words = words[1:] {
+		name, _, joined := strings.Cut(strings.TrimLeft(words[0], "-"), "=")
+		switch known := LookupFlag(f, name); {
+		case known == nil || !flagPattern.MatchString(words[0]):
+			others = append(others, words[0])
+		case known.Name == "o" && !joined && !strings.Contains(accepted(known), First(words[1:])): // curl -o FILE
+			others = append(others, words[0])
+		case joined || isSwitch(known) || len(words) == 1:
+			flags = append(flags, words[0])
+		default:
+			flags, words = append(flags, words[:2]...), words[1:]
+		}
+	}
+	return flags, append(others, words...)
+}
+
+// KVLine returns the line for sh that runs kv with arguments. PASSWORD stands in the place of each password.
+func KVLine(args ...string) string {
+	masked := slices.Clone(args)
+	for i, arg := range args {
+		name, value, joined := strings.Cut(arg, "=")
+		before := name + "="
+		if !joined && i+1 < len(args) {
+			i, before, value = i+1, "", args[i+1]
+		}
+		switch user, _, has := strings.Cut(value, ":"); {
+		case value != "" && (name == "-password" || name == "--password"):
+			masked[i] = before + "PASSWORD"
+		case has && (name == "-user" || name == "--user"):
+			masked[i] = before + user + ":PASSWORD"
+		}
+	}
+	return ShellLine(append([]string{"kv"}, masked...))
+}

@@ -1,0 +1,31 @@
+package paste
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"kv/proto/words"
+)
+
+// readsAsFlag matches the arguments that need "--" before them.
+var readsAsFlag = regexp.MustCompile(`^--?([a-zA-Z]|$)`)
+
+// Line returns a command with flags. command is its name, followed by its arguments. start is command.Env.LineStart:
+// unless it is empty, the line is for sh alone.
+func Line(start string, command, flags []string) string {
+	all, quote := slices.Concat(command, flags), Word
+	if i := slices.IndexFunc(command, readsAsFlag.MatchString); i >= 0 {
+		all = slices.Concat(command[:i], flags, []string{"--"}, command[i:])
+	}
+	if start != "" {
+		quote = words.ShellWord
+	}
+	for i, word := range all {
+		all[i] = quote(word)
+	}
+	return start + strings.Join(all, " ")
+}
+
+// Argument is Word for an argument that no flag follows. It puts "--" before the word if that is needed.
+func Argument(word string) string { return Line("", []string{word}, nil) }

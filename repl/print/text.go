@@ -17,21 +17,25 @@ func Pad(text string, width int) string {
 	return text + strings.Repeat(" ", max(0, width-Width(text)))
 }
 
-const nonBreaking = "\u00a0"
+// Wrap avoids a break at nonBreaking, and never breaks at glued. Both are printed as ordinary spaces.
+const nonBreaking, glued = "\u00a0", "\u202f"
+
+var ordinarySpaces = strings.NewReplacer(nonBreaking, " ", glued, " ")
 
 // together matches the blanks at which Wrap avoids a break: the blank behind a number, and those of a command in
-// backquotes.
-var together = regexp.MustCompile("`[^`]*`|\\b\\d[\\d.]* +")
+// backquotes. A word of that command may have a backquote between its own single quotes.
+var together = regexp.MustCompile("`(\\B'[^']*'|\\\\.|[^`])*`|\\b\\d[\\d.]* +")
 
-// forSh matches a line for sh in backquotes. It is never broken, because its first row might run by itself.
-var forSh = regexp.MustCompile("^`([^`]*/)?kv" + nonBreaking)
+// toPaste matches a command in backquotes that runs kv, or has a path or a quoted word. Each row of such a command
+// might run by itself if it were pasted, and somebody else may have chosen the word that begins the second row.
+var toPaste = regexp.MustCompile("^`(kv |.*['\"/.])")
 
 // gapAndWord matches a word with the blanks before it.
 var gapAndWord = regexp.MustCompile(` *[^ ]+`)
 
 // Wrap breaks a text between words into lines of at most width columns; 0 sets no limit. The lines after the first
 // begin with indent spaces, or with fewer if a word needs the room. Only a word that is wider than width makes a line
-// too long.
+// too long, or a command in backquotes that a break could make harmful to paste.
 //
 // Some words stay together if they fit on one line: a number and the word behind it, a command in backquotes, and
 // words with a non-breaking space between them, which is printed as an ordinary one.
@@ -52,21 +56,23 @@ func Wrap(text string, width, indent int) string {
 		b.WriteString(part)
 		used += Width(part)
 	}
-	return strings.ReplaceAll(b.String(), nonBreaking, " ")
+	return ordinarySpaces.Replace(b.String())
 }
 
 // unbreakable divides a text into the parts that Wrap keeps on one line, each with the blanks before it. A part that
-// is wider than room is a single word.
+// is wider than room is a single word, or a command to paste.
 func unbreakable(text string, room int) (parts []string) {
 	text = together.ReplaceAllStringFunc(text, func(match string) string {
+		if toPaste.MatchString(match) {
+			return strings.ReplaceAll(match, " ", glued)
+		}
 		if strings.Contains(match, "  ") { // a gap is a good place for a break
 			return match
 		}
 		return strings.ReplaceAll(match, " ", nonBreaking)
 	})
 	for _, part := range gapAndWord.FindAllString(text, -1) {
-		word := strings.TrimLeft(part, " ")
-		if Width(word) <= room || forSh.MatchString(word) {
+		if Width(strings.TrimLeft(part, " ")) <= room {
 			parts = append(parts, part)
 			continue
 		}

@@ -1,6 +1,7 @@
 package print
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -22,6 +23,9 @@ func TestWrap(t *testing.T) {
 		{"disk  of kv-0.example.org", 18, 6, "disk  of\n  kv-0.example.org"},
 		{"see `help get` now", 12, 0, "see\n`help get`\nnow"},
 		{"see `help get -stale`", 12, 0, "see `help\nget -stale`"},
+		{"see `list a/b/c/d/e` now", 12, 0, "see\n`list a/b/c/d/e`\nnow"},
+		{"see `list 'a` b  c'\\''d` e'` now", 12, 0, "see\n`list 'a` b  c'\\''d` e'`\nnow"},
+		{"see `kv delete my key`", 12, 0, "see\n`kv delete my key`"},
 		{"revision 5  leader n1", 12, 0, "revision 5\nleader n1"},
 		{"at 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082", 34, 0, "at\n127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"},
 		{"g kv-0.kv-headless.produ", 21, 20, "g\nkv-0.kv-headless.produ"},
@@ -61,7 +65,8 @@ func FuzzWrap(f *testing.F) {
 			t.Fatalf("%q became %q", text, wrapped)
 		}
 		for line := range strings.SplitSeq(wrapped, "\n") {
-			if len(line) > int(width) && len(strings.Fields(line)) > 1 {
+			hasCommand := slices.ContainsFunc(together.FindAllString(line, -1), toPaste.MatchString)
+			if len(line) > int(width) && len(strings.Fields(line)) > 1 && !hasCommand {
 				t.Fatalf("in %d columns: %q", width, line)
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"kv/repl/print"
 )
 
 // TestNothingIsIgnoredInSilence: kv does the work, fails or warns, and lines that only look like those stay silent.
@@ -80,20 +82,20 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 	}
 }
 
-// TestHelpNamesAddr: a person sees -addr in the help of a single command, and a script sees no more than the help.
+// TestHelpNamesAddr: the help of a single command names -addr, on a terminal and in a pipe.
 func TestHelpNamesAddr(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]bool{
 		"help": true, "help get": true, "get -h": true, "help node": false, "help -o json": false,
 	} {
-		for _, onTerminal := range []bool{true, false} {
-			var errs strings.Builder
-			session := streams{nil, io.Discard, &errs}.session("help")
-			session.Single, session.Err.Terminal = true, onTerminal
+		for _, format := range []print.Format{print.Table, print.Plain} {
+			var out strings.Builder
+			session := streams{nil, &out, io.Discard}.session("help")
+			session.Single, session.Out.Format, session.Out.Terminal = true, format, format == print.Table
 			session.Run(t.Context(), line)
 			session.Close()
-			if strings.Contains(errs.String(), "-addr HOST:PORT") != (want && onTerminal) {
-				t.Errorf("kv %s, on a terminal %t: %q", line, onTerminal, &errs)
+			if strings.Contains(out.String(), "add -addr HOST:PORT") != want {
+				t.Errorf("kv %s, as %s:\n%s", line, format, &out)
 			}
 		}
 	}

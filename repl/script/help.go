@@ -11,7 +11,6 @@ import (
 
 	"kv/repl/command"
 	"kv/repl/internal/lang/glossary"
-	"kv/repl/internal/session/observe"
 	"kv/repl/print"
 )
 
@@ -19,14 +18,11 @@ import (
 // subject, and a word of the glossary. A terminal gets all that it is, and a program the first of these.
 func (s *Session) help(ctx context.Context, env *command.Env, args []string) (any, error) {
 	terminal := s.Out.Terminal && env.Screen
-	if len(args) == 0 {
-		s.noteAddr(ctx, env, "")
-	} else if c, _, err := s.table.Find(args); err == nil {
-		s.noteAddr(ctx, env, c.Name)
-	}
 	switch {
 	case len(args) == 0 && terminal:
 		return s.summary(ctx), nil
+	case len(args) == 0 && s.Single:
+		return singleOverview(s.overview()), nil
 	case len(args) == 0:
 		return s.overview(), nil
 	}
@@ -46,13 +42,15 @@ func (s *Session) help(ctx context.Context, env *command.Env, args []string) (an
 	return answer, nil
 }
 
-// noteAddr names -addr in the help of a single command that takes it. It is a note on a terminal, because
-// scripts may rely on the output of help, and on its having no errors.
-func (s *Session) noteAddr(ctx context.Context, env *command.Env, name string) {
-	takesIt := s.Single && s.Global != nil && s.Global(flag.NewFlagSet(name, flag.ContinueOnError)) != nil
-	if takesIt && s.Err.Terminal && !observe.PrintsJSON(ctx) {
-		env.Note("To choose the cluster, add -addr HOST:PORT, or set $KV_ADDR.")
+// aboutAddr ends the help of a single command.
+const aboutAddr = "\nTo choose the cluster, add -addr HOST:PORT, or set $KV_ADDR."
+
+// manualOf returns the page of a command, which names -addr if the command takes that flag here.
+func (s *Session) manualOf(c *command.Command) manual {
+	if s.Global == nil || s.Global(flag.NewFlagSet(c.Name, flag.ContinueOnError)) == nil {
+		return manual(c.Manual())
 	}
+	return manual(c.Manual() + "\n" + aboutAddr)
 }
 
 // program returns the page of the program of kv that args name, nil if there is none or the session has that command.
@@ -80,7 +78,7 @@ func (s *Session) explain(args []string, terminal bool) (print.Drawer, error) {
 	isCommand := err == nil && (!isWord || (named == len(args) && !c.Hidden))
 	switch {
 	case isCommand && !terminal:
-		return manual(c.Manual()), nil
+		return s.manualOf(c), nil
 	case isWord && subject != nil && !isCommand && terminal:
 		return pages{word, subject}, nil
 	case subject != nil && !isCommand:
@@ -90,7 +88,7 @@ func (s *Session) explain(args []string, terminal bool) (print.Drawer, error) {
 	case err != nil:
 		return nil, err
 	}
-	all := pages{manual(c.Manual())}
+	all := pages{s.manualOf(c)}
 	if subject != nil {
 		all = slices.Insert(all, 0, subject)
 	}
@@ -265,3 +263,9 @@ func (o overview) Draw(width int) string {
 	}
 	return print.Prose(b.String() + "`help COMMAND` has details. Every command takes -o " + print.AllFormats() + ".").Draw(width)
 }
+
+// singleOverview is the answer of `kv help`.
+type singleOverview overview
+
+// Draw implements print.Drawer.
+func (o singleOverview) Draw(width int) string { return overview(o).Draw(width) + aboutAddr }

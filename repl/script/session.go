@@ -399,9 +399,8 @@ func (s *Session) parseCommand(env *command.Env, st syntax.Statement) (*call, er
 	c.args = slices.Clone(parsed.Args)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		c.Command, c.run = new(command.Command), func(ctx context.Context, env *command.Env, _ []string) (any, error) {
-			s.noteAddr(ctx, env, found.Name)
-			return manual(found.Manual()), nil
+		c.Command, c.run = new(command.Command), func(context.Context, *command.Env, []string) (any, error) {
+			return s.manualOf(found), nil
 		}
 		return c, nil
 	case err != nil:

@@ -73,6 +73,9 @@ func (s *Session) summary(ctx context.Context) summary {
 	a := s.audience(ctx)
 	const more = "More: `help COMMAND`, `help GROUP`, `help all`, `help words`"
 	m := summary{title: a.title, start: advice.Reword(s.Out, a.start), more: advice.Reword(s.Out, more)}
+	if s.Single {
+		m.start += aboutAddr
+	}
 	for _, g := range s.tableFor(a, s.table) {
 		g.Commands = command.Table{g}.All()
 		if len(g.Commands) > 0 {
@@ -117,7 +120,7 @@ func (m summary) draw(width, explained, rows int) string {
 		lines = append(lines, print.Prose("  "+print.Pad(shortUsage(c), column)+"  "+c.Help).Draw(width))
 	}
 	if m.start != "" {
-		lines = append(lines, print.Wrap(m.start, width, 0))
+		lines = append(lines, print.Prose(m.start).Draw(width))
 	}
 	column = 0
 	for _, g := range m.groups {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"embed"
 	"flag"
@@ -104,12 +103,13 @@ func (s streams) completer(env *command.Env, words []string) *completer {
 	c.words, c.named = s.nameFirst(words)
 	c.session = s.session(c.words[0])
 	c.session.Single, c.session.CompleteWait = true, completionWait
-	alias := command.Of[connection](env.State).target // in fish, an alias of kv passes its flags to `kv completion`
-	c.target = target.Target{
-		Addr:        cmp.Or(flagValue(c.words, "addr"), alias.Addr),
-		Context:     cmp.Or(flagValue(c.words, "context"), alias.Context),
-		Credentials: cmp.Or(flagValue(c.words, "credentials"), alias.Credentials),
-	}
+	// In fish, an alias of kv passes its flags to `kv completion`. The flags of the line replace them.
+	given, f := command.Of[connection](env.State), new(flag.FlagSet)
+	given.flags(f)
+	flags, _ := command.SplitFlags(f, c.words)
+	_, _ = command.SetFlags(f, flags, false) // the last flag may still lack its value
+	t := given.target                        // of which -user would ask for a password
+	c.target = target.Target{Addr: t.Addr, Context: t.Context, Credentials: t.Credentials}
 	return c
 }
 
@@ -155,16 +155,4 @@ func (c *completer) complete(ctx context.Context, part string) []string {
 	ctx, cancel := context.WithTimeout(ctx, completionWait)
 	defer cancel()
 	return c.session.Complete(ctx, words, part)
-}
-
-// flagValue returns the last value of a flag among words that may be incomplete.
-func flagValue(words []string, flag string) (value string) {
-	for i, word := range words {
-		if name, rest, joined := strings.Cut(strings.TrimLeft(word, "-"), "="); name == flag && word != name {
-			if value = rest; !joined && i+1 < len(words) {
-				value = words[i+1]
-			}
-		}
-	}
-	return value
 }

@@ -93,7 +93,8 @@ func TestAnswerNeverBecomesAFlag(t *testing.T) {
 		for _, c := range answersAsFlags {
 			code, errs, dst := c.run(t, s)
 			namesDashes := strings.Contains(errs, "comes from the answer of a command") && strings.Contains(errs, " --")
-			if code != print.ExitUsage || !namesDashes || dst != "old" {
+			advisesLine := strings.Contains(errs, "`")
+			if code != print.ExitUsage || !namesDashes || advisesLine || dst != "old" {
 				t.Errorf("%s, with %q: exit code %d, dst is %q, errors: %s", c.script, c.stored, code, dst, errs)
 			}
 		}

@@ -32,7 +32,7 @@ func (l *Line) addInstead(err error) {
 			if line != "" {
 				usage.Text += ". To pass the program and its arguments as one word, write" + l.suggest(line)
 			}
-		} else if advice := l.Table.Instead(l.Env.LineStart, words, true); advice != "" {
+		} else if advice := l.Table.Instead(l.Env.LineStart, words, true); advice != "" && l.Flags != nil {
 			usage.Text += "; " + advice
 		} else if line := l.quotedLine(st, restOfLine(source, st.Text), false); line != "" {
 			usage.Text += ". To pass the text as one word, write" + l.suggest(line)

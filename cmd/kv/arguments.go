@@ -14,10 +14,10 @@ import (
 
 // programHints answer what users of other tools type after kv; see command.Group.
 var programHints = map[string]string{
-	"server":            "to run a node, write `node -bootstrap`",
-	"serve":             "to run a node, write `node -bootstrap`",
+	"server":            "to run a node, write `kv node -bootstrap`",
+	"serve":             "to run a node, write `kv node -bootstrap`",
 	"agent":             "to run a node, write `kv node -bootstrap`; to try kv, `kv playground`",
-	"demo":              "write `playground`",
+	"demo":              "write `kv playground`",
 	"shell":             "write `repl`",
 	"cli":               "write `repl`",
 	"node bootstrap":    "write `node -bootstrap`",
@@ -34,7 +34,8 @@ func (s streams) commandLine(args []string) ([]string, error) {
 	if named || len(args) == 0 {
 		return ordered, nil
 	}
-	if addressLike.MatchString(args[0]) {
+	_, _, notForPlayground := s.playground().Parse(args, nil)
+	if addressLike.MatchString(args[0]) || (isScript(args[0]) && notForPlayground != nil) {
 		return ordered, command.Misuse("the name of a command is missing; %s", s.insteadOfAddress(args))
 	}
 	var lines []string
@@ -77,6 +78,8 @@ func commonFlags(f *flag.FlagSet) {
 
 var addressLike = regexp.MustCompile(`^([^-]\S*)?:\d+/?$`)
 
+func isScript(word string) bool { return !strings.HasPrefix(word, "-") && filepath.Ext(word) == ".kv" }
+
 // startsFor returns what may be missing before args, as in `kv -bootstrap` and `kv demo.kv`.
 func (s streams) startsFor(args []string) (starts []string) {
 	takes := func(c *command.Command, common func(*flag.FlagSet)) bool {
@@ -84,14 +87,10 @@ func (s streams) startsFor(args []string) (starts []string) {
 		return err == nil && len(others) == 0
 	}
 	switch first := args[0]; {
-	case !strings.HasPrefix(first, "-") && filepath.Ext(first) == ".kv":
-		if _, _, err := s.playground().Parse(args, nil); err != nil { // as with -addr
-			return []string{"repl -f"}
-		}
-		if _, _, err := s.repl().Parse(args, nil); err != nil { // as with -nodes
-			return []string{"playground -f"}
-		}
+	case isScript(first) && len(args) == 1:
 		return []string{"playground -f", "repl -f"}
+	case isScript(first): // `kv repl` would take a further argument for a host
+		return []string{"playground -f"}
 	case takes(new(command.Command), commonFlags): // as in an alias of kv, which prints the help
 		return nil
 	}

@@ -78,8 +78,9 @@ func (s streams) bench() *command.Command {
 			b := &benchFlags{streams: s}
 			b.define(f)
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
-				for _, word := range args {
-					if _, err := load.ParseMix(word); err == nil {
+				_, typed := typedFlags(ctx, f)
+				for _, word := range typed {
+					if _, err := load.ParseMix(word); err == nil && !command.Given(f, "mix") {
 						return nil, command.Misuse("%q is not an address; to choose the operations, use -mix", word)
 					}
 				}

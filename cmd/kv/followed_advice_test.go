@@ -31,6 +31,7 @@ type mistake struct {
 	out   string // a part of what the advised lines print
 	code  int    // of the last advised line
 	lines int    // how many lines are advised; 0 stands for one, and none for none
+	more  string // flags that the test adds to the advised line, so that it needs no fixed port
 	// endless: the first advised line runs until it is killed.
 	endless bool
 	// inProcess: the mistake needs neither sh nor a file, so the test saves a process.
@@ -135,9 +136,9 @@ var hintRows = map[string]mistake{
 
 	"shell":             {out: "of-B"},
 	"cli":               {out: "of-B"},
-	"demo":              {typed: "kv demo -free-ports -nodes 1 -c leader", out: "n1"},
-	"server":            {typed: "kv server -node-id own", endless: true, out: "own"},
-	"serve":             {typed: "kv serve -node-id own", endless: true, out: "own"},
+	"demo":              {typed: "kv -addr $B demo", more: " -free-ports -nodes 1 -c leader", out: "n1"},
+	"server":            {endless: true, out: "n1"},
+	"serve":             {endless: true, out: "n1"},
 	"agent":             {typed: "kv agent -dev", lines: 2, endless: true, out: "n1"},
 	"node bootstrap":    {typed: "kv node bootstrap -node-id own", endless: true, out: "own"},
 	"node join ADDRESS": {typed: "kv node join 127.0.0.1:1 -node-id own", endless: true, out: "127.0.0.1:1"},
@@ -186,6 +187,8 @@ var otherRows = []mistake{
 	{typed: "kv flushall $B", lines: none},
 	{typed: "kv flushall -host 127.0.0.1", lines: none},
 	{typed: "kv delete k $B", lines: none},
+	{typed: "kv rm k -context", lines: none},
+	{typed: "kv -o tab flushall", lines: none},
 	{typed: "kv -addr $B set k v PX 100", lines: none},
 	{typed: "kv -addr $B set k v EX soon", lines: none},
 	{typed: "kv $B gte k", lines: none},
@@ -202,7 +205,9 @@ var otherRows = []mistake{
 	{typed: "kv repl $B put -- k -x </dev/null", keys: "k=-x"},
 	{typed: "kv repl $B SET k 1 </dev/null", keys: "k=1"},
 	{typed: "kv repl $B set k 1 </dev/null", keys: "k=1"},
-	{typed: "kv repl -f arg.kv 1 -context b", keys: "arg=1"},
+	{typed: "kv repl arg.kv blue -context b", keys: "arg=blue"},
+	{typed: "kv arg.kv blue -context b", keys: "arg=blue"},
+	{typed: "kv repl -f arg.kv 1 -context b", lines: none},
 	{typed: "kv playground $B put k 1", keys: "k=1"},
 	{typed: "kv playground members.kv -nodes 1 -free-ports", out: "1 of 1"},
 	{typed: "kv playground 1 -free-ports", out: "not found", code: 3},
@@ -378,7 +383,7 @@ func (w *twoClusters) follow(t *testing.T, m mistake) (followed int64) {
 	asked := w.askedA.Load()
 	var all result
 	for i, match := range lines {
-		line := withWords(match[1] + match[2])
+		line := withWords(match[1]+match[2]) + m.more
 		if m.endless {
 			cmd := w.command(t, "exec "+line)
 			cmd.Env = append(cmd.Env, newMember(t, "n1").environment()...)

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"io"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,7 +32,7 @@ func shellTable() command.Table {
 	return session.Table()
 }
 
-// insteadOfAddress says what to write for words that begin with an address, and lack the name of a subcommand.
+// insteadOfAddress says what to write for words that begin with an address or a script in place of a subcommand.
 func (s streams) insteadOfAddress(words []string) string {
 	var f *flag.FlagSet
 	_, _, err := s.repl().Parse(words, func(own *flag.FlagSet) { f = own })
@@ -54,29 +52,41 @@ func (s streams) insteadOfAddress(words []string) string {
 func insteadOfHosts(flags, args []string) (word, instead string) {
 	table := shellTable()
 	for i, word := range args {
-		hosts, rest := []string{}, command.NameFirst(table, args[i:], args[i:], nil)
-		if before := strings.Trim(strings.Join(args[:i], ","), ",-"); before != "" { // without a -- before word
-			hosts = []string{"-addr", before}
+		start, rest := slices.Clone(flags), command.NameFirst(table, args[i:], args[i:], nil)
+		if hosts := strings.Trim(strings.Join(args[:i], ","), ",-"); hosts != "" { // without a -- before word
+			start = append(start, "-addr", hosts)
 		}
-		start := slices.Concat(flags, hosts)
-		hint := table.Instead(kvLine(start)+" ", rest, i == 0)
 		c, n, _ := table.Find(rest) // nil after an error
+		hint := table.Instead(kvLine(start)+" ", rest, c != nil || i == 0)
+		program, _, _ := command.Table{streams{}.programs()}.Find(rest)
 		switch {
-		case filepath.Ext(word) == ".kv":
-			return word, "to run it as a script, write `" + kvLine([]string{"repl"}, start, []string{"-f"}, rest) + "`"
+		case isScript(word):
+			return word, "to run it as a script, write `" + kvLine([]string{"repl"}, start, scriptFlag(rest)) + "`"
 		case quotedCommand(table, word) != nil:
 			return word, "to run it as a command, put -c before it"
-		case c == nil && hint != "":
+		case program != nil:
+			return word, "for that program, see `kv help " + program.Name + "`"
+		case hint != "":
 			return word, hint
 		case c == nil:
 			continue
 		}
-		if _, _, err := c.Parse(slices.Concat(start, rest[n:]), commonFlags); err != nil {
+		_, _, err := c.Parse(slices.Concat(start, rest[n:]), commonFlags)
+		if err != nil || slices.ContainsFunc(rest, addressLike.MatchString) { // as in `kv repl backup db2:8080`
 			return word, fmt.Sprintf("to run %s, use -addr HOST:PORT; see `kv help %[1]s`", c.Name)
 		}
-		return word, cmp.Or(table.Instead(kvLine(start)+" ", rest, true), "to run it, write\n  "+kvLine(start, rest))
+		return word, "to run it, write\n  " + kvLine(start, rest)
 	}
 	return "", ""
+}
+
+// scriptFlag returns the words that run a script. args are its file and its arguments. A flag among them stays a
+// flag, because it may choose the cluster.
+func scriptFlag(args []string) []string {
+	if len(args) > 1 && !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+		return slices.Concat([]string{"-f", args[0], "--"}, args[1:])
+	}
+	return append([]string{"-f"}, args...)
 }
 
 // quotedCommand returns the command that a word with spaces begins with, nil if there is none.
@@ -91,14 +101,18 @@ func quotedCommand(table command.Table, word string) *command.Command {
 
 var hasPort = regexp.MustCompile(`:\d{4,5}\b`)
 
-// checkHosts refuses a command in quotes among the arguments of `kv repl`. But 'backup db2:8080' is a list of hosts,
-// and so is 'backup db2' if it is the only argument.
+// checkHosts refuses a command in quotes among the arguments of `kv repl`. Such a word may also be a list of hosts, as
+// 'backup db2:8080' is. It counts as a command if two of these hold: the command writes, the word has no port, and
+// there are other arguments.
 func checkHosts(args []string) error {
 	table := shellTable()
 	for _, word := range args {
 		c := quotedCommand(table, word)
-		mayBeHosts := len(args) == 1 || hasPort.MatchString(word)
-		if c != nil && (c.Writes || !mayBeHosts) {
+		if c == nil {
+			continue
+		}
+		lacksPort, hasOthers := !hasPort.MatchString(word), len(args) > 1
+		if (lacksPort && hasOthers) || (c.Writes && (lacksPort || hasOthers)) {
 			return command.Misuse("%q is not an address; to run it as a command, put -c before it", word)
 		}
 	}

@@ -130,6 +130,8 @@ func flagsLast(args []string) []string {
 	if at >= len(args) {
 		return append([]string{"help"}, args...)
 	}
-	end := at + slices.Index(append(slices.Clone(args[at:]), "--"), "--")
-	return slices.Concat(args[at:end], args[:at], args[end:])
+	if dashes := at + slices.Index(args[at:], "--"); dashes > at {
+		return slices.Concat(args[at:dashes], args[:at], args[dashes:])
+	}
+	return slices.Concat(args[at:], args[:at])
 }

@@ -110,14 +110,11 @@ func (p *playgroundFlags) insteadOfArguments(flags, args []string) string {
 	case p.lines != "":
 		return "give each command as one word in quotes, after its own -c"
 	case notNumber == nil:
-		return "for that many nodes, " + with(append([]string{"-nodes"}, args...)...)
+		return "for that many nodes, " + with("-nodes", args[0])
 	case addressLike.MatchString(args[0]):
 		return "for the cluster at that address, " + p.insteadOfAddress(slices.Concat(args[:1], flags, args[1:]))
 	case filepath.Ext(args[0]) == ".kv", isFile && notProgram != nil:
-		if len(args) > 1 {
-			args = slices.Insert(args, 1, "--")
-		}
-		return "to run it as a script, " + with(append([]string{"-f"}, args...)...)
+		return "to run it as a script, " + with(scriptFlag(args)...)
 	case len(args) == 1 && quotedCommand(table, args[0]) != nil:
 		return "to run it as a command, " + with("-c", args[0])
 	case c != nil && (c.Offline == nil || notProgram != nil): // echo is a program, too

@@ -107,11 +107,10 @@ func (s streams) repl() *command.Command {
 					errs := print.Printer{Out: s.err, Format: sf.format}
 					return nil, &command.ScriptError{ExitCode: errs.Error(err, "")}
 				}
-				isName := t.Addr != "" && t.Addr == command.First(typed) && !strings.Contains(t.Addr, ":")
+				isName := t.Addr != "" && t.Addr == command.First(typed) && !strings.ContainsAny(t.Addr, ":,")
 				mayBeWhy := errors.Is(last.err, client.ErrUnreachable) || print.HasName(err, "usage")
 				if sf.file != "" && isName && mayBeWhy && err != nil {
-					line := kvLine([]string{"repl"}, flags, []string{"--", t.Addr}, scriptArgs)
-					sf.remark("%q is taken for a host. To pass it to the script, write\n  %s", t.Addr, line)
+					sf.remark("%q is taken for a host. If it is an argument of the script, write -- %[1]s", t.Addr)
 				}
 				return nil, err
 			}

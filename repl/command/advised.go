@@ -14,10 +14,10 @@ func SplitFlags(f *flag.FlagSet, words []string) (flags, others []string) {
 		switch known := LookupFlag(f, name); {
 		case known == nil || !flagPattern.MatchString(words[0]):
 			others = append(others, words[0])
-		case known.Name == "o" && !joined && !strings.Contains(accepted(known), First(words[1:])): // curl -o FILE
-			others = append(others, words[0])
-		case joined || isSwitch(known) || len(words) == 1:
+		case joined || isSwitch(known):
 			flags = append(flags, words[0])
+		case len(words) == 1, known.Name == "o" && !slices.Contains(strings.Split(accepted(known), "|"), words[1]):
+			others = append(others, words[0]) // the value is missing, or is for another program, as in curl -o FILE
 		default:
 			flags, words = append(flags, words[:2]...), words[1:]
 		}

@@ -91,7 +91,10 @@ func cutFlags(words []string) (args, flags, all []string) {
 	if i := slices.Index(words, "--"); i >= 0 {
 		words, literal = words[:i], words[i+1:]
 	}
-	first := slices.IndexFunc(append(slices.Clone(words), "-end"), flagPattern.MatchString)
+	first := slices.IndexFunc(words, flagPattern.MatchString)
+	if first < 0 {
+		first = len(words)
+	}
 	return slices.Concat(words[:first], literal), words[first:], slices.Concat(words, literal)
 }
 

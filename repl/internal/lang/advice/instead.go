@@ -22,11 +22,9 @@ func (l *Line) addInstead(err error) {
 	_, words := l.splitShared(l.values())
 	switch {
 	case errors.As(err, &usage):
-		if l.endsWithAddress() && l.Flags.Lookup("addr") != nil {
+		if l.endsWithAddress() { // any line would run on another cluster
 			usage.Text += "; to choose the cluster, use -addr HOST:PORT"
-			if !command.Given(l.Flags, "addr") { // any line would run on another cluster
-				return
-			}
+			return
 		}
 		if line, given := l.quotedProgram(); given {
 			if line != "" {
@@ -53,21 +51,30 @@ func (l *Line) addInstead(err error) {
 	}
 }
 
-// values returns the commandWords with the values of their variables. A variable never becomes a flag.
+// values returns the commandWords with the values of their variables. It returns nil if a value would become a flag.
 func (l *Line) values() []string {
 	words := commandWords(l.Statement)
 	for i := range words {
-		if value, err := l.Words[i].Expand(l.Env.Value); err == nil && !flagWord.MatchString(value) {
+		value, err := l.Words[i].Expand(l.Env.Value)
+		if value != words[i] && flagWord.MatchString(value) {
+			return nil
+		}
+		if err == nil {
 			words[i] = value
 		}
 	}
 	return words
 }
 
-// endsWithAddress reports whether the command has an argument too many, which looks like an address.
+// endsWithAddress reports whether the command has an argument too many, which seems to be meant for -addr. If
+// an earlier argument looks like an address, too, both are more likely keys such as user:1000.
 func (l *Line) endsWithAddress() bool {
 	last := len(l.Args) - 1
-	return last >= 0 && last >= len(signature.Parse(l.Command.Args)) && address.MatchString(l.Args[last])
+	if last < 0 || last < len(signature.Parse(l.Command.Args)) || command.Given(l.Flags, "addr") {
+		return false
+	}
+	addr := l.Flags.Lookup("addr")
+	return addr != nil && addr.Usage != command.Hidden && slices.IndexFunc(l.Args, address.MatchString) == last
 }
 
 // commandWords returns the words of a statement before its pipe or redirection.
@@ -113,7 +120,7 @@ func restOfLine(source, statement string) string {
 var (
 	commandName = regexp.MustCompile(`^[a-zA-Z-]+$`)
 	flagWord    = regexp.MustCompile(`^--?[a-zA-Z]`)
-	address     = regexp.MustCompile(`^\S*:\d{4,5}/?$`) // but not a key such as user:1
+	address     = regexp.MustCompile(`^[^\s/]*:\d{4,5}$`) // but not a key such as user:1, or a URL
 	// afterValue matches the beginning of a flag, a pipe or a redirection.
 	afterValue = regexp.MustCompile(`\s+(--?[a-zA-Z]|[|>])`)
 )

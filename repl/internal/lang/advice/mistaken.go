@@ -99,7 +99,7 @@ func (l *Line) warnOfUnusedFlags() {
 		return l.Flags.Lookup(name) != nil && l.Flags.Lookup(name).Value.String() != ""
 	}
 	hasAddress := isSet("addr") || (l.Command.Args == "[HOST:PORT…]" && command.First(l.Args) != "")
-	if hasAddress && isSet("context") {
+	if hasAddress && isSet("context") && command.Given(l.Flags, "addr", "context") { // not in each line of `kv source`
 		l.say(l.Place + "warning: -context and its credentials are not used, because an address is given.")
 	}
 	flags, _ := command.SplitFlags(l.Flags, commandWords(l.Statement))

@@ -299,6 +299,22 @@ func TestPageCommandLine(t *testing.T) {
 	holds("put 'my city' Rome")
 }
 
+// TestPageCompletesFolders: Tab goes on after a folder, and offers no key that would be a flag.
+func TestPageCompletesFolders(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.tabTo("#line")
+	const put = "put app/port 80; put -- -prefix x"
+	w.Type(put + "\r")
+	w.ran(put)
+	for _, step := range [][2]string{{"delete ", "delete app/"}, {"", "delete app/port "}} {
+		w.Type(step[0] + keyTab)
+		w.Wait(fmt.Sprintf(`document.querySelector("#line").value === %q`, step[1]))
+	}
+	w.saveScreenshot(t, "folder")
+}
+
 // TestPageLesson: the course leads into a lesson, and the page goes on with each fresh cluster.
 func TestPageLesson(t *testing.T) {
 	testsched.Long(t)

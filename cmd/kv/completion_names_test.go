@@ -49,17 +49,19 @@ func randomText(random *rand.Rand, pieces []string, most int) (text string) {
 	return text
 }
 
-// keysFor returns the keys that begin a word with a text, and leave a quote open unless that is "". All shells read
-// them in the same way.
-func keysFor(text, quote string) string {
-	keys := quote
+// keysFor returns the keys that begin a word with a text, and leave a quote open unless that is "".
+func (k *keyboard) keysFor(text, quote string) string {
+	keys, escaped := quote, "\"$\\`"
+	if k.shell == "fish" {
+		escaped = strings.TrimSuffix(escaped, "`")
+	}
 	for _, c := range strings.Split(text, "") {
 		switch {
 		case unicode.IsLetter(rune(c[0])), quote == "" && keys != "" && strings.Contains("-=:@,", c):
 			keys += c
-		case quote == "", quote == `"` && strings.Contains(`"$\`, c):
+		case quote == "", quote == `"` && strings.Contains(escaped, c):
 			keys += `\` + c
-		case quote == "'" && strings.Contains(`'\`, c), quote == `"` && strings.Contains("!`", c):
+		case quote == "'" && strings.Contains(`'\`, c), quote == `"` && c == "!":
 			keys += quote + `\` + c + quote
 		default:
 			keys += c
@@ -102,7 +104,7 @@ func TestRandomNames(t *testing.T) {
 // expectCompleted types the start of the only key, and presses Tab.
 func (k *keyboard) expectCompleted(name, start, quote string) {
 	k.t.Helper()
-	keys, want := "get -- "+keysFor(start, quote)+"\t", []string{"get", "--", name}
+	keys, want := "get -- "+k.keysFor(start, quote)+"\t", []string{"get", "--", name}
 	switch {
 	case !k.completes(name, start, quote):
 		keys, want[2] = keys+quote+"X", start+"X"
@@ -153,8 +155,10 @@ func (k *keyboard) expectPasted(name string) {
 		k.t.Errorf("%s gives %q, want %q", line, got, name)
 	}
 	k.expectNoEffect("%s", line)
-	if k.shell != "kv" {
-		line = "get " + words.ShellWord(name)
+	line = "get " + words.ShellWord(name)
+	// After a substitution in double quotes, fish 3 takes a $ in single quotes for an error, and does not run the line.
+	isRefused := k.shell == "fish" && strings.Contains(line, `"$(printf`) && strings.Contains(name, "$")
+	if k.shell != "kv" && !isRefused {
 		if got := k.paste(line); !slices.Equal(got, []string{"get", name}) {
 			k.t.Errorf("%s gives %q, want %q", line, got, name)
 		}

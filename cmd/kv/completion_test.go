@@ -24,7 +24,7 @@ const otherShells = "bash zsh fish"
 // tabKeys are in the cluster for tabCases.
 var tabKeys = []string{
 	"color", "config/db/host", "old app/port", "café crème", "mail/ann@example.com", "sp a", "sp$b", "host:80",
-	"job\x01$(touch ran)", "run$(touch ran)", "it's!", "svc:-run=id", "~root",
+	"job\x01$(touch ran)", "run$(touch ran)", "it's!", "svc:-run=id", "~root", "list [1,",
 }
 
 // In tabCases, a word after a Tab shows whether the Tab has ended the word before.
@@ -51,6 +51,7 @@ var tabCases = []tabCase{
 	{typed: "get \"it\t", want: "get|it's!"},
 	{typed: "get \"old app/p\"" + left + "\t", want: "get|old app/port"},
 	{typed: "get 'old app/p'" + left + "\t", want: "get|old app/port"},
+	{typed: "get lis\t", want: "get|list [1,"},
 	{typed: "get app\t", want: "get|app"}, // not the file app.env
 	{typed: "get ~r\t", want: "get|~root", only: "kv"},
 

@@ -93,7 +93,7 @@ func TestOldBashScriptIsSafe(t *testing.T) {
 				if random.IntN(2) == 0 {
 					k.store(start + randomText(random, allPieces, 5))
 				}
-				k.try(keysFor(start, quotes[random.IntN(len(quotes))]) + "\t\t")
+				k.try(k.keysFor(start, quotes[random.IntN(len(quotes))]) + "\t\t")
 			}
 		})
 	}

@@ -33,8 +33,8 @@ func (k *keyboard) clearPrompt() {
 // the words that kv has read, from kv's history. typed describes the line.
 func (k *keyboard) enterAtPrompt(typed string) []string {
 	k.t.Helper()
-	k.read++
-	mark := fmt.Sprintf("echo -- %d ", k.read)
+	k.entered++
+	mark := fmt.Sprintf("echo -- %d ", k.entered)
 	k.Press(home + mark + "\r")
 	var line string
 	k.Until("end of "+typed, func(string) bool {
@@ -42,7 +42,7 @@ func (k *keyboard) enterAtPrompt(typed string) []string {
 		_, line, _ = strings.Cut(string(history), mark)
 		return strings.HasSuffix(line, "\n")
 	})
-	k.Wait(fmt.Sprintf(`^%d\b`, k.read)) // the answer of echo
+	k.Wait(fmt.Sprintf(`^%d\b`, k.entered)) // the answer of echo
 	k.clearPrompt()
 	statements, err := syntax.Parse(line)
 	if err != nil || len(statements) != 1 {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -51,8 +52,9 @@ type keyboard struct {
 	addr    string
 	keys    *client.Client
 
-	wordsFile string
-	read      int // bytes of wordsFile, or lines of kv's own prompt
+	words   *os.File // that the recorder writes
+	unread  string   // what was read from words, but not used yet
+	entered int      // lines at kv's own prompt
 }
 
 // newKeyboard prepares a shell, but does not start it. It skips the test if the shell is not installed.
@@ -67,12 +69,13 @@ func newKeyboard(t *testing.T, shell, locale string) *keyboard {
 	program = cmp.Or(os.Getenv("KV_TEST_PROGRAM"), program) // to see what another release does
 	bin := t.TempDir()
 	k := &keyboard{t: t, shell: shell, locale: locale, home: t.TempDir(), program: program, addr: addr, keys: keys}
-	k.wordsFile = filepath.Join(bin, "words")
 	writeScript(t, filepath.Join(bin, "kv"), recorder)
-	must(t, os.WriteFile(k.wordsFile, nil, 0o600))
+	k.words, err = os.Create(filepath.Join(bin, "words"))
+	must(t, err)
+	t.Cleanup(func() { k.words.Close() })
 	k.env = []string{
 		"PATH=" + bin + ":" + os.Getenv("PATH"), "HOME=" + k.home, "TERM=xterm", "LC_ALL=" + locale, "KV_ADDR=" + addr,
-		actAsKV + "=1", "GORACE=atexit_sleep_ms=0", "KV_TEST_PROGRAM=" + program, "KV_TEST_WORDS=" + k.wordsFile,
+		actAsKV + "=1", "GORACE=atexit_sleep_ms=0", "KV_TEST_PROGRAM=" + program, "KV_TEST_WORDS=" + k.words.Name(),
 		"fish_features=no-query-term", // fish 4 would wait for answers that this terminal does not give
 	}
 	k.knowsPastes = shell != "sh"
@@ -160,12 +163,13 @@ func (k *keyboard) enter(keys string) []string {
 // nextCommand waits until kv gets a command after some keys, and returns its words.
 func (k *keyboard) nextCommand(keys string) []string {
 	k.t.Helper()
-	for deadline := time.Now().Add(mostWait); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		all, err := os.ReadFile(k.wordsFile)
+	for deadline := time.Now().Add(mostWait); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+		more, err := io.ReadAll(k.words)
 		must(k.t, err)
-		words, _, found := strings.Cut(string(all[k.read:]), endOfCommand+"\x00")
+		k.unread += string(more)
+		words, rest, found := strings.Cut(k.unread, endOfCommand+"\x00")
 		if found {
-			k.read += len(words) + len(endOfCommand) + 1
+			k.unread = rest
 			return strings.Split(strings.TrimSuffix(words, "\x00"), "\x00")
 		}
 	}

@@ -253,7 +253,9 @@ func (l *Lexer) Tail(word string) (string, bool) {
 	inWord := l.inWord || variable
 	var b strings.Builder
 	for i, c := range []byte(tail) {
-		if strings.IndexByte(special, c) >= 0 || !inWord && i == 0 && operator(c) {
+		at := len(begun) + i
+		mayBeginJSON := (c == '[' || c == '{') && (at == 0 || strings.IndexByte(besideJSON, word[at-1]) >= 0)
+		if strings.IndexByte(special, c) >= 0 || mayBeginJSON || (!inWord && i == 0 && operator(c)) {
 			b.WriteByte('\\')
 		}
 		b.WriteByte(c)

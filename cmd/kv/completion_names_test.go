@@ -4,6 +4,7 @@ package main
 
 import (
 	"flag"
+	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 
 	"kv/node/testsched"
 	"kv/proto/words"
+	"kv/repl"
 	"kv/repl/syntax"
 )
 
@@ -143,13 +145,15 @@ func (k *keyboard) completes(name, start, quote string) bool {
 // also pastes the name as kv quotes it for sh alone.
 func (k *keyboard) expectPasted(name string) {
 	k.t.Helper()
-	note := call(k.t, "", "delete", "-addr", k.addr, "-prefix", "-y", "--", name).err
-	_, line, _ := strings.Cut(note, "is compacted: `")
+	var note strings.Builder
+	session := repl.New(repl.Config{Client: k.keys, Out: io.Discard, Err: &note})
+	session.Run(k.t.Context(), "delete -prefix -- "+syntax.Quote(name))
+	session.Close()
+	_, line, _ := strings.Cut(note.String(), "is compacted: `")
 	line, _, found := strings.Cut(line, "`, then `")
 	if !found {
-		k.t.Fatalf("there is no line to paste in %q", note)
+		k.t.Fatalf("there is no line to paste in %q", &note)
 	}
-	line = strings.TrimPrefix(line, "kv ")
 	isExact := k.shell == "kv" || syntax.Printable(name)
 	if got := k.paste(line); isExact && got[len(got)-1] != name {
 		k.t.Errorf("%s gives %q, want %q", line, got, name)

@@ -125,6 +125,7 @@ func TestJoinedOperator(t *testing.T) {
 		"expect put joined/heart <3":           "",
 		"put <3 1; expect get <3":              "",
 		"expect echo <3":                       "",
+		"expect snapshot >1":                   "",
 	} {
 		cmd := kvCommand(t, nil, "repl", addr, "-c", "put joined/n 1", "-c", line)
 		r := finish(t, cmd)

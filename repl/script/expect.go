@@ -61,7 +61,8 @@ func (s *Session) checkJoined(env *command.Env, e expectation.Expectation) error
 
 // onlyReads reports whether a command reads from the cluster, and neither changes it nor runs other commands.
 func onlyReads(c *command.Command) bool {
-	return !c.Writes && !c.Playground && c.Offline == nil && !c.Wraps() && !c.RunsScript
+	mayChange := c.Writes || c.Playground || c.Changes != nil
+	return !mayChange && c.Offline == nil && !c.Wraps() && !c.RunsScript
 }
 
 // await runs the command until it answers as expected or the time is over.

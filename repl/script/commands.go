@@ -102,8 +102,7 @@ func (s *Session) notAKey(env *command.Env, args []string, _ *command.Command) (
 		word, _ := w.Expand(s.Value) // `set` reports the error
 		words = append(words, word)
 	}
-	words, _ = s.withoutGlobalFlags(words)
-	for _, word := range words {
+	for _, word := range s.withoutGlobalFlags(words) {
 		switch option := cmp.Or(redisOptions[strings.ToUpper(word)], word); {
 		case value != nil && (flags != nil || strings.HasPrefix(option, "-")):
 			flags = append(flags, option)

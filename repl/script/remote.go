@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"io"
-	"strings"
 
 	"kv/repl/command"
 	"kv/repl/print"
@@ -14,7 +13,8 @@ import (
 // remote returns a function that runs a call in the playground of another process. words follow the command's name.
 func (s *Session) remote(c *call, words []string) command.Run {
 	return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
-		words, addressed := s.withoutGlobalFlags(words)
+		words := s.withoutGlobalFlags(words)
+		_, addressed := c.parsed.Flags["addr"]
 		var addresses []string
 		if env.Client != nil && (addressed || !s.Single) {
 			addresses = env.Client.Addresses()
@@ -34,23 +34,12 @@ func (s *Session) remote(c *call, words []string) command.Run {
 	}
 }
 
-// withoutGlobalFlags removes the flags of Session.Global, and reports whether -addr was among them.
-func (s *Session) withoutGlobalFlags(words []string) (own []string, addressed bool) {
-	global := flag.NewFlagSet("", flag.ContinueOnError)
+// withoutGlobalFlags removes the flags of Session.Global.
+func (s *Session) withoutGlobalFlags(words []string) []string {
+	global := new(flag.FlagSet)
 	if s.Global != nil {
 		s.Global(global)
 	}
-	for i := 0; i < len(words); i++ {
-		name, _, joined := strings.Cut(strings.TrimLeft(words[i], "-"), "=")
-		f := command.LookupFlag(global, name)
-		if f == nil || !strings.HasPrefix(words[i], "-") {
-			own = append(own, words[i])
-			continue
-		}
-		addressed = addressed || f.Name == "addr"
-		if _, isSwitch := f.Value.(interface{ IsBoolFlag() bool }); !isSwitch && !joined {
-			i++
-		}
-	}
-	return own, addressed
+	_, own := command.SplitFlags(global, words)
+	return own
 }

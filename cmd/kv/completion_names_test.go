@@ -40,6 +40,9 @@ var (
 	allPieces       = append(strings.Split("\x01 \x1b[2J \x7f \t \n \r \u0085 \xc3", " "), printablePieces...)
 )
 
+// harmfulNames run a command in one of the shells, or act as a flag, unless a line quotes them with care.
+var harmfulNames = []string{"\u00a0`touch ran`", `\';touch ran;#`, "\u00a0!#;touch ran;#", "-a=b c"}
+
 // quotes are those in which a person may begin a word.
 var quotes = []string{"", `"`, "'"}
 
@@ -85,6 +88,10 @@ func TestRandomNames(t *testing.T) {
 					t.Skip("this bash takes the bytes of a pasted accent for keys that edit the line")
 				}
 				k.startCompleting()
+				for _, name := range harmfulNames {
+					k.store(name)
+					k.expectPasted(name)
+				}
 				for range names {
 					start := randomText(random, typablePieces, 2)
 					if shell == "fish" { // whose Tab takes even a quoted * for a wildcard

@@ -86,8 +86,11 @@ func (s streams) startsFor(args []string) (starts []string) {
 		_, others, err := c.Parse(args, common)
 		return err == nil && len(others) == 0
 	}
+	_, hosts, notForRepl := s.repl().Parse(args[1:], nil)
 	switch first := args[0]; {
-	case isScript(first) && len(args) == 1:
+	case isScript(first) && addressLike.MatchString(command.First(hosts)):
+		return []string{"repl -f"}
+	case isScript(first) && len(hosts) == 0 && notForRepl == nil:
 		return []string{"playground -f", "repl -f"}
 	case isScript(first): // `kv repl` would take a further argument for a host
 		return []string{"playground -f"}

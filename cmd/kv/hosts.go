@@ -57,7 +57,9 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 			start = append(start, "-addr", hosts)
 		}
 		c, n, _ := table.Find(rest) // nil after an error
-		hint := table.Instead(kvLine(start)+" ", rest, c != nil || i == 0)
+		// `set` is meant as in Redis, because a variable would end with the command.
+		isSet := c != nil && c.Name == "set"
+		hint := table.Instead(kvLine(start)+" ", rest, (c != nil || i == 0) && !isSet)
 		program, _, _ := command.Table{streams{}.programs()}.Find(rest)
 		switch {
 		case isScript(word):
@@ -81,9 +83,10 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 }
 
 // scriptFlag returns the words that run a script. args are its file and its arguments. A flag among them stays a
-// flag, because it may choose the cluster.
+// flag, and an address stays an address, because either may choose the cluster.
 func scriptFlag(args []string) []string {
-	if len(args) > 1 && !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") }) {
+	hasFlag := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") })
+	if len(args) > 1 && !hasFlag && !addressLike.MatchString(args[1]) {
 		return slices.Concat([]string{"-f", args[0], "--"}, args[1:])
 	}
 	return append([]string{"-f"}, args...)

@@ -109,6 +109,8 @@ func (p *playgroundFlags) insteadOfArguments(flags, args []string) string {
 	switch {
 	case p.lines != "":
 		return "give each command as one word in quotes, after its own -c"
+	case notNumber == nil && len(args) > 1:
+		return "for that many nodes, use -nodes"
 	case notNumber == nil:
 		return "for that many nodes, " + with("-nodes", args[0])
 	case addressLike.MatchString(args[0]):

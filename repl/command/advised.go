@@ -1,7 +1,9 @@
 package command
 
 import (
+	"cmp"
 	"flag"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -10,20 +12,27 @@ import (
 // with "--" and all that follows it. SplitFlags sets no flag, and is for advice on a line that may not be valid.
 func SplitFlags(f *flag.FlagSet, words []string) (flags, others []string) {
 	for ; len(words) > 0 && words[0] != "--"; words = words[1:] {
-		name, _, joined := strings.Cut(strings.TrimLeft(words[0], "-"), "=")
+		name, value, joined := strings.Cut(strings.TrimLeft(words[0], "-"), "=")
+		if !joined {
+			value = First(words[1:])
+		}
 		switch known := LookupFlag(f, name); {
 		case known == nil || !flagPattern.MatchString(words[0]):
 			others = append(others, words[0])
+		case known.Name == "o" && !slices.Contains(strings.Split(accepted(known), "|"), value):
+			others = append(others, words[0]) // it is for another program, as in curl -o FILE
 		case joined || isSwitch(known):
 			flags = append(flags, words[0])
-		case len(words) == 1, known.Name == "o" && !slices.Contains(strings.Split(accepted(known), "|"), words[1]):
-			others = append(others, words[0]) // the value is missing, or is for another program, as in curl -o FILE
+		case len(words) == 1: // the value is missing
+			others = append(others, words[0])
 		default:
 			flags, words = append(flags, words[:2]...), words[1:]
 		}
 	}
 	return flags, append(others, words...)
 }
+
+var passwordInURL = regexp.MustCompile(`:[^:/@]+@`)
 
 // KVLine returns the line for sh that runs kv with arguments. PASSWORD stands in the place of each password.
 func KVLine(args ...string) string {
@@ -34,11 +43,14 @@ func KVLine(args ...string) string {
 		if !joined && i+1 < len(args) {
 			i, before, value = i+1, "", args[i+1]
 		}
+		isAddr := strings.HasPrefix(name, "-") && cmp.Or(flagSynonyms[flagName(name)], flagName(name)) == "addr"
 		switch user, _, has := strings.Cut(value, ":"); {
 		case value != "" && (name == "-password" || name == "--password"):
 			masked[i] = before + "PASSWORD"
 		case has && (name == "-user" || name == "--user"):
 			masked[i] = before + user + ":PASSWORD"
+		case has && isAddr:
+			masked[i] = before + passwordInURL.ReplaceAllString(value, ":PASSWORD@")
 		}
 	}
 	return ShellLine(append([]string{"kv"}, masked...))

@@ -121,9 +121,33 @@ func (l *Line) suggest(line string) string {
 	return "\n  " + command.KVLine(slices.Concat(own, shared)...)
 }
 
-// splitShared divides words into the flags that all commands take, such as -addr, and the others.
+// splitShared divides words into the flags that all commands take, such as -addr, and the others. A flag between the
+// words of a program is that program's own, as in `lock job kubectl --context b get pods`.
 func (l *Line) splitShared(words []string) (shared, own []string) {
 	f := new(flag.FlagSet)
 	l.Common(f)
-	return command.SplitFlags(f, words)
+	from, to := l.findProgram(words)
+	shared, own = command.SplitFlags(f, words[:from])
+	sharedAfter, ownAfter := command.SplitFlags(f, words[to:])
+	return append(shared, sharedAfter...), slices.Concat(own, words[from:to], ownAfter)
+}
+
+// findProgram returns the range of the words that are meant for -run, without the flags of kv at their end. The range
+// is empty if there are none.
+func (l *Line) findProgram(words []string) (from, to int) {
+	if l.Flags == nil || l.Flags.Lookup("run") == nil || slices.Contains(words, "--") {
+		return 0, 0
+	}
+	for ; from < min(len(words), mostWords); from++ {
+		name := l.Table.Expects(words[:from], l.Common)
+		if name == "PROGRAM" || (name == "" && !flagWord.MatchString(words[from])) {
+			break
+		}
+	}
+	for to = from; to < len(words); to++ {
+		if _, others := command.SplitFlags(l.Flags, words[to:]); len(others) == 0 {
+			break
+		}
+	}
+	return from, to
 }

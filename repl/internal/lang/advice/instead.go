@@ -66,15 +66,17 @@ func (l *Line) values() []string {
 	return words
 }
 
-// endsWithAddress reports whether the command has an argument too many, which seems to be meant for -addr. If
-// an earlier argument looks like an address, too, both are more likely keys such as user:1000.
+// endsWithAddress reports whether the command has one argument too many, which seems to be meant for -addr. If the
+// argument before it has the same host, both are more likely keys, such as user:1000 and user:1001.
 func (l *Line) endsWithAddress() bool {
 	last := len(l.Args) - 1
-	if last < 0 || last < len(signature.Parse(l.Command.Args)) || command.Given(l.Flags, "addr") {
+	if last < 0 || last != len(signature.Parse(l.Command.Args)) || command.Given(l.Flags, "addr", "run") {
 		return false
 	}
+	host, _, _ := strings.Cut(l.Args[last], ":")
+	isKey := last > 0 && strings.HasPrefix(l.Args[last-1], host+":")
 	addr := l.Flags.Lookup("addr")
-	return addr != nil && addr.Usage != command.Hidden && slices.IndexFunc(l.Args, address.MatchString) == last
+	return addr != nil && addr.Usage != command.Hidden && address.MatchString(l.Args[last]) && !isKey
 }
 
 // commandWords returns the words of a statement before its pipe or redirection.
@@ -134,7 +136,8 @@ func (l *Line) quotedLine(st syntax.Statement, rest string, whole bool) string {
 	}
 	for i := 1; i <= min(len(st.Words), mostWords); i++ {
 		name := l.expects(st, i)
-		if (name != "VALUE" && name != "BLOCK") || (i < len(st.Words) && flagWord.MatchString(st.Words[i].Text)) {
+		isFlag := i < len(st.Words) && (flagWord.MatchString(st.Words[i].Text) || st.Words[i].Text == "--")
+		if (name != "VALUE" && name != "BLOCK") || isFlag {
 			continue
 		}
 		line, from := st.Text, len(st.Text)

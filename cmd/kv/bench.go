@@ -80,7 +80,7 @@ func (s streams) bench() *command.Command {
 			return func(ctx context.Context, _ *command.Env, args []string) (any, error) {
 				_, typed := typedFlags(ctx, f)
 				for _, word := range typed {
-					if _, err := load.ParseMix(word); err == nil && !command.Given(f, "mix") {
+					if _, err := load.ParseMix(strings.ToLower(word)); err == nil && !command.Given(f, "mix") {
 						return nil, command.Misuse("%q is not an address; to choose the operations, use -mix", word)
 					}
 				}

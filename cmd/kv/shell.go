@@ -97,7 +97,7 @@ func (s streams) repl() *command.Command {
 				sf.format = cmp.Or(sf.format, cluster.Format)
 				flags, typed := typedFlags(ctx, f)
 				word, instead := insteadOfHosts(flags, typed)
-				isDoubtful := word != "" && sf.file == "" && sf.lines == ""
+				isDoubtful := word != "" && sf.file == "" && (sf.lines == "" || strings.Contains(word, " "))
 				if isDoubtful {
 					sf.remark("warning: %q is taken for a host; %s", word, instead)
 				}

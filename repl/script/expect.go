@@ -43,7 +43,11 @@ func (s *Session) checkJoined(env *command.Env, e expectation.Expectation) error
 	for i, w := range st.Words {
 		word, _ := w.Expand(s.Value) // the command reports the error
 		parts := joined.FindStringSubmatch(word)
-		if i > 0 && parts != nil && strings.HasPrefix(w.Text, parts[1]) && strings.HasPrefix(st.Text[w.At:], w.Text) {
+		written := st.Text[w.At:]
+		if s.Single { // the quotes are kv's own
+			written = w.Text
+		}
+		if i > 0 && parts != nil && strings.HasPrefix(written, parts[1]) {
 			st.Words = st.Words[:i]
 			c, err := s.parseCommand(env, st)
 			if err != nil || c.reader != "" || !onlyReads(c.Command) {

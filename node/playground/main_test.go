@@ -100,7 +100,8 @@ func dial(t *testing.T, c *Cluster, names ...string) *client.Client {
 			addrs = append(addrs, kv)
 		}
 	}
-	cl, err := client.Dial(addrs, client.WithTimeout(20*time.Second), client.WithDialOptions(testsched.DialOption(t)))
+	network := client.WithDialOptions(testsched.DialOption(t), OpenOnce)
+	cl, err := client.Dial(addrs, client.WithTimeout(20*time.Second), network)
 	if err != nil {
 		t.Fatal(err)
 	}

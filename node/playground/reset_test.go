@@ -1,13 +1,10 @@
 package playground_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"testing"
-
-	"google.golang.org/grpc"
 
 	"kv/client"
 	"kv/node"
@@ -38,8 +35,7 @@ func TestReset(t *testing.T) {
 		defer p.Close()
 		addresses := p.Addresses()
 		// The late write opens a stream at the instant in which the members stop.
-		noReopening := grpc.WithChainStreamInterceptor(openOnce)
-		c, err := client.Dial(addresses, client.WithDialOptions(testsched.DialOption(t), noReopening))
+		c, err := client.Dial(addresses, client.WithDialOptions(testsched.DialOption(t), playground.OpenOnce))
 		must(err)
 		defer c.Close()
 		_, err = c.Put(ctx, "old", nil)
@@ -69,18 +65,6 @@ func TestReset(t *testing.T) {
 			t.Errorf("the first write has revision %d: %v", r.Revision, err)
 		}
 	})
-}
-
-// openOnce keeps gRPC from opening a stream again that a stopping member has refused. gRPC would hold a sync.Mutex
-// while it dials, and a sender that waits for that mutex stops the virtual clock.
-func openOnce(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer,
-	options ...grpc.CallOption,
-) (grpc.ClientStream, error) {
-	stream, err := open(ctx, desc, conn, method, options...)
-	if err == nil {
-		stream.Context() // as grpc.ClientStream documents, this call turns retries off
-	}
-	return stream, err
 }
 
 // TestResetKeepsNamedData: Reset never deletes a directory that the caller has named.

@@ -102,7 +102,8 @@ func (s *Session) notAKey(env *command.Env, args []string, _ *command.Command) (
 		word, _ := w.Expand(s.Value) // `set` reports the error
 		words = append(words, word)
 	}
-	for _, word := range s.withoutGlobalFlags(words) {
+	words, _ = s.withoutGlobalFlags(words)
+	for _, word := range words {
 		switch option := cmp.Or(redisOptions[strings.ToUpper(word)], word); {
 		case value != nil && (flags != nil || strings.HasPrefix(option, "-")):
 			flags = append(flags, option)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"io"
+	"strings"
 
 	"kv/repl/command"
 	"kv/repl/print"
@@ -13,8 +14,7 @@ import (
 // remote returns a function that runs a call in the playground of another process. words follow the command's name.
 func (s *Session) remote(c *call, words []string) command.Run {
 	return func(ctx context.Context, env *command.Env, _ []string) (any, error) {
-		words := s.withoutGlobalFlags(words)
-		_, addressed := c.parsed.Flags["addr"]
+		words, addressed := s.withoutGlobalFlags(words)
 		var addresses []string
 		if env.Client != nil && (addressed || !s.Single) {
 			addresses = env.Client.Addresses()
@@ -34,12 +34,23 @@ func (s *Session) remote(c *call, words []string) command.Run {
 	}
 }
 
-// withoutGlobalFlags removes the flags of Session.Global.
-func (s *Session) withoutGlobalFlags(words []string) []string {
-	global := new(flag.FlagSet)
+// withoutGlobalFlags removes the flags of Session.Global, and reports whether -addr was among them.
+func (s *Session) withoutGlobalFlags(words []string) (own []string, addressed bool) {
+	global := flag.NewFlagSet("", flag.ContinueOnError)
 	if s.Global != nil {
 		s.Global(global)
 	}
-	_, own := command.SplitFlags(global, words)
-	return own
+	for i := 0; i < len(words); i++ {
+		name, _, joined := strings.Cut(strings.TrimLeft(words[i], "-"), "=")
+		f := command.LookupFlag(global, name)
+		if f == nil || !strings.HasPrefix(words[i], "-") {
+			own = append(own, words[i])
+			continue
+		}
+		addressed = addressed || f.Name == "addr"
+		if _, isSwitch := f.Value.(interface{ IsBoolFlag() bool }); !isSwitch && !joined {
+			i++
+		}
+	}
+	return own, addressed
 }

@@ -57,7 +57,7 @@ func insteadOfHosts(flags, args []string) (word, instead string) {
 			start = append(start, "-addr", hosts)
 		}
 		c, n, _ := table.Find(rest) // nil after an error
-		// `set` is meant as in Redis, because a variable would end with the command.
+		// `set` must be meant as the SET of Redis, because a single command has no use for a variable.
 		isSet := c != nil && c.Name == "set"
 		hint := table.Instead(kvLine(start)+" ", rest, (c != nil || i == 0) && !isSet)
 		program, _, _ := command.Table{streams{}.programs()}.Find(rest)

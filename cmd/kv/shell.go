@@ -102,7 +102,8 @@ func (s streams) repl() *command.Command {
 					sf.remark("warning: %q is taken for a host; %s", word, instead)
 				}
 				last, err := sf.runOn(ctx, cluster, scriptArgs)
-				if err == nil && isDoubtful && !last.happened && !repl.Terminal(s.in, s.in) {
+				readsPipe := sf.lines == "" && !repl.Terminal(s.in, s.in)
+				if err == nil && isDoubtful && readsPipe && !last.happened {
 					err = command.Misuse("nothing was run: %q is taken for a host, and the input has no command", word)
 					errs := print.Printer{Out: s.err, Format: sf.format}
 					return nil, &command.ScriptError{ExitCode: errs.Error(err, "")}

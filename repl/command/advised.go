@@ -20,7 +20,7 @@ func SplitFlags(f *flag.FlagSet, words []string) (flags, others []string) {
 		case known == nil || !flagPattern.MatchString(words[0]):
 			others = append(others, words[0])
 		case known.Name == "o" && !slices.Contains(strings.Split(accepted(known), "|"), value):
-			others = append(others, words[0]) // it is for another program, as in curl -o FILE
+			others = append(others, words[0]) // the flag is for another program, as in curl -o FILE
 		case joined || isSwitch(known):
 			flags = append(flags, words[0])
 		case len(words) == 1: // the value is missing
@@ -32,6 +32,7 @@ func SplitFlags(f *flag.FlagSet, words []string) (flags, others []string) {
 	return flags, append(others, words...)
 }
 
+// passwordInURL matches the :secret@ of http://root:secret@db1.
 var passwordInURL = regexp.MustCompile(`:[^:/@]+@`)
 
 // KVLine returns the line for sh that runs kv with arguments. PASSWORD stands in the place of each password.

@@ -44,7 +44,7 @@ func (s *Session) checkJoined(env *command.Env, e expectation.Expectation) error
 		word, _ := w.Expand(s.Value) // the command reports the error
 		parts := joined.FindStringSubmatch(word)
 		written := st.Text[w.At:]
-		if s.Single { // the quotes are kv's own
+		if s.Single { // any quotes were added by kv, not typed
 			written = w.Text
 		}
 		if i > 0 && parts != nil && strings.HasPrefix(written, parts[1]) {
@@ -52,6 +52,9 @@ func (s *Session) checkJoined(env *command.Env, e expectation.Expectation) error
 			c, err := s.parseCommand(env, st)
 			if err != nil || c.reader != "" || !onlyReads(c.Command) {
 				return nil
+			}
+			if s.Single && strings.HasPrefix(word, ">") { // among the arguments of kv, > is always text
+				return command.Misuse("%s compares nothing; %s works only in a script or at the prompt", word, parts[1])
 			}
 			text := fmt.Sprintf("%s compares nothing; write %s %s, with a space", word, parts[1], parts[2])
 			if parts[1] == ">" {

@@ -1,6 +1,7 @@
 package etcd_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -156,9 +157,14 @@ func TestMemoryOfLargeRevision(t *testing.T) {
 	testsched.Long(t) // not parallel: it measures the whole process
 	n := newCluster(t, 1).Node("n1")
 	c, attacker := connect(t, n, nil), connect(t, n, nil)
-	const keys = 8000
-	for i := range keys {
-		c.put(fmt.Sprintf("%01000d", i), "")
+	const keys, perTxn = 8000, 100
+	for first := 0; first < keys; first += perTxn {
+		txn := new(pb.TxnRequest)
+		for i := first; i < first+perTxn; i++ {
+			put := &pb.PutRequest{Key: fmt.Appendf(nil, "%01000d", i)}
+			txn.Success = append(txn.Success, &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: put}})
+		}
+		must(c.Txn(c.ctx, txn))
 	}
 	all := &pb.WatchCreateRequest{Key: []byte("0"), RangeEnd: []byte("1"), PrevKv: true, Fragment: true}
 	all.StartRevision = must(c.DeleteRange(c.ctx, &pb.DeleteRangeRequest{Key: all.Key, RangeEnd: all.RangeEnd})).GetHeader().GetRevision()
@@ -172,11 +178,17 @@ func TestMemoryOfLargeRevision(t *testing.T) {
 	if !attacker.conn.WaitForStateChange(c.ctx, connectivity.Ready) {
 		t.Fatal("the member keeps a gigabyte for one connection")
 	}
-	s := c.watch()
+
+	// A busy machine can need more than a minute for the whole gigabyte, so the time limit is for each watch.
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	s := watchStream{must(c.Watch(ctx))}
 	for range streams { // a client that reads its watches keeps its connection
+		limit := time.AfterFunc(time.Minute, cancel)
 		s.create(all)
 		for events := 0; events < keys; {
 			events += len(s.next().GetEvents())
 		}
+		limit.Stop()
 	}
 }

@@ -1,7 +1,6 @@
 package etcd_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"sync"
@@ -178,17 +177,11 @@ func TestMemoryOfLargeRevision(t *testing.T) {
 	if !attacker.conn.WaitForStateChange(c.ctx, connectivity.Ready) {
 		t.Fatal("the member keeps a gigabyte for one connection")
 	}
-
-	// A busy machine can need more than a minute for the whole gigabyte, so the time limit is for each watch.
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	s := watchStream{must(c.Watch(ctx))}
+	s := c.watch()
 	for range streams { // a client that reads its watches keeps its connection
-		limit := time.AfterFunc(time.Minute, cancel)
 		s.create(all)
 		for events := 0; events < keys; {
 			events += len(s.next().GetEvents())
 		}
-		limit.Stop()
 	}
 }

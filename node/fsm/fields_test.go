@@ -62,6 +62,7 @@ var releaseVersions = map[string]uint32{
 	"e2c56a7": kvv1.Version4,
 	"2ecb901": kvv1.Version4,
 	"38f76e5": kvv1.Version4,
+	"8eedb96": kvv1.Version4,
 }
 
 var (

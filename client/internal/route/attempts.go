@@ -18,8 +18,9 @@ import (
 // attempts is what the failed attempts at one request have shown. A round asks each address once,
 // the leader first; between two rounds the request waits. It does no I/O.
 type attempts struct {
-	tried  []string // in this round
-	useful bool     // an address of this round may serve the request soon
+	tried   []string // in this round
+	useful  bool     // an address of this round may serve the request soon
+	repeats int      // in this round; see tryAgain
 	// refusal has ended this round early: a member has asked for a pause. It is nil if none has.
 	refusal *kverr.Error
 
@@ -55,7 +56,7 @@ func (a *attempts) left(addresses []string) []string {
 }
 
 // restart begins another round.
-func (a *attempts) restart() { a.tried, a.useful, a.refusal = a.tried[:0], false, nil }
+func (a *attempts) restart() { a.tried, a.useful, a.repeats, a.refusal = a.tried[:0], false, 0, nil }
 
 // pause returns how long to wait before the next round: from 10 ms to 250 ms, with jitter, because
 // all clients of a lost leader come back at the same time.

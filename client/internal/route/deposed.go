@@ -18,13 +18,13 @@ const (
 // lookout finds out for requests that have no answer whether the cluster has elected another leader. One that is frozen
 // or cut off neither answers nor breaks the connection, and would keep them for half of their time.
 type lookout struct {
-	electedAt atomic.Pointer[time.Time] // when a member last named a leader of a higher term; nil for never
-	asking    sync.Map                  // the addresses that are being asked, or were a moment ago
+	election atomic.Pointer[election] // the last one; nil for none
+	asking   sync.Map                 // the addresses that are being asked, or were a moment ago
 }
 
 // leaderChangedSince reports whether a new leader was found after a time. It starts to look for one, and does not wait.
 func (r *Router) leaderChangedSince(sent time.Time) bool {
-	if at := r.members.lookout.electedAt.Load(); at != nil && at.After(sent) {
+	if news := r.members.lookout.election.Load(); news != nil && news.deposedAt.After(sent) {
 		return true
 	}
 	for _, address := range r.members.order() {
@@ -39,7 +39,7 @@ func (r *Router) leaderChangedSince(sent time.Time) bool {
 func (r *Router) askForLeader(ctx context.Context, address string) {
 	defer r.members.lookout.asking.Delete(address)
 	if l := r.look(ctx, address).GetHeader().GetLeader(); l != nil {
-		r.members.noteLeader(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()})
+		r.members.noteLeaderFrom(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()}, address)
 	}
 	_ = r.wait(ctx, time.Time{}, lookEvery, nil) // an error means that the Router is closed
 }

@@ -194,7 +194,7 @@ func (m *members) identify(headers map[string]*kvv1.Header) {
 		if h := headers[a]; h != nil {
 			m.applied.Store(max(m.applied.Load(), h.GetAppliedIndex()))
 			l := h.GetLeader()
-			m.noteLeaderLocked(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()})
+			m.noteLeaderLocked(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()}, a)
 			m.reach(a, h.GetMember())
 			m.last, m.sorted = a, nil
 		}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -60,7 +59,7 @@ func (m *members) join(other *members) {
 	if other.identified.Load() {
 		other.mu.Lock()
 		defer other.mu.Unlock()
-		m.id, m.reached = other.id, maps.Clone(other.reached)
+		m.id, m.reached, m.term = other.id, maps.Clone(other.reached), other.term
 		if m.reached[other.leader.Name] != "" {
 			m.leader = other.leader
 		}
@@ -237,7 +236,7 @@ func (m *members) answered(address string, q *request, h *kvv1.Header) (newLeade
 	if l == nil {
 		return false, nil
 	}
-	m.noteLeaderLocked(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()})
+	m.noteLeaderLocked(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()}, address)
 	// Members can disagree about the leader for a long time. The answers to Members come here, too, so asking after
 	// each change of the name would never end.
 	if l.GetTerm() < m.askFrom {
@@ -247,24 +246,26 @@ func (m *members) answered(address string, q *request, h *kvv1.Header) (newLeade
 	return true, nil
 }
 
-// noteLeader notes a leader that a member has named.
-func (m *members) noteLeader(l kverr.Leader) {
+// noteLeader notes a leader without a witness, as when a member has named it while it ended a stream.
+func (m *members) noteLeader(l kverr.Leader) { m.noteLeaderFrom(l, "") }
+
+// noteLeaderFrom notes a leader that the member at the address witness has named.
+func (m *members) noteLeaderFrom(l kverr.Leader, witness string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.noteLeaderLocked(l)
+	m.noteLeaderLocked(l, witness)
 }
 
 // noteLeaderLocked keeps the leader of the highest term. m.mu is held.
-func (m *members) noteLeaderLocked(l kverr.Leader) {
+func (m *members) noteLeaderLocked(l kverr.Leader, witness string) {
 	if l != m.leader && l.Term >= m.leader.Term && CheckAddress(l.Address) == nil {
 		m.leader, m.sorted = l, nil
 		if l.Name != m.relay.name {
 			m.relay = member{}
 		}
-		if m.term != 0 && l.Term > m.term {
-			m.lookout.electedAt.Store(new(time.Now()))
+		if l.Term > m.term {
+			m.noteElection(l, witness)
 		}
-		m.term = max(m.term, l.Term)
 	}
 }
 

@@ -87,6 +87,8 @@ type request struct {
 	sessions *session.Table
 	// keyVersion is that of the pool when the request began.
 	keyVersion uint64
+	// election is the last one that was known when the request chose an address while it had no open attempt.
+	election *election
 
 	attempted func(address string, succeeded bool) // see Observer; nil for none
 }
@@ -334,6 +336,7 @@ func (r *Router) choose(ctx context.Context, q *request, a *attempts) (address s
 		if e := cmp.Or(r.outdated(q), r.checkSameKey(q, a)); e != nil {
 			return "", false, e
 		}
+		r.followElection(q, a)
 		left := q.open.without(a.left(r.addresses(q)))
 		switch {
 		case len(left) == 0:
@@ -346,7 +349,11 @@ func (r *Router) choose(ctx context.Context, q *request, a *attempts) (address s
 				return "", false, a.gaveUp(err)
 			}
 		case len(left) > 1 && r.pool.isConnecting(left[0]):
-			return r.pool.race(ctx, q.end, left), true, nil
+			before := r.newElection(q)
+			first := r.pool.race(ctx, q.end, left)
+			if r.newElection(q) == before { // otherwise left may lack the new leader
+				return first, true, nil
+			}
 		default:
 			return left[0], len(left) > 1, nil
 		}
@@ -467,7 +474,10 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 		r.refreshMembers(address, nil, refreshAfterAnswer)
 	}
 	if e.Leader != nil {
-		r.members.noteLeader(*e.Leader)
+		r.members.noteLeaderFrom(*e.Leader, address)
+	}
+	if r.isExcused(q, ended, e) {
+		return e
 	}
 	if next := decide(q.Kind, e); e.Outcome != kverr.NotDone || (next != giveUp && next != backOff) {
 		r.members.doubt(address)

@@ -1,0 +1,270 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"kv/client"
+	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
+)
+
+// succession is a scripted cluster of the members a, b, c and d. The leader a of term 1 has failed, and b wins term 2
+// at the time won. d follows b from then on, while c never hears of it. Unless a test scripts other answers, a refuses
+// writes, c holds them forever, and b and d hold them until b has won. b then names itself in an error, as a real node
+// does. Later writes succeed at b and d.
+type succession struct {
+	t   *testing.T
+	net *slowNet
+	won time.Time
+	// write answers the writes of each member. A test changes it before it dials.
+	write map[string]func(context.Context) error
+	// hidesWinner: b does not answer requests for its status.
+	hidesWinner atomic.Bool
+
+	mu    sync.Mutex
+	asked []string          // the members that have received a write, in order
+	ids   []*kvv1.RequestID // of the puts
+}
+
+func holdForever(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func refuseWithoutLeader(context.Context) error { return kverr.ErrNoLeader }
+
+func leaderIsB(term uint64) error {
+	return kverr.ErrNotLeader.WithLeader(kverr.Leader{Name: "b", Address: "b:1", Term: term})
+}
+
+func newSuccession(t *testing.T, winsAfter time.Duration) *succession {
+	s := &succession{t: t, net: newSlowNet(t, make([]time.Duration, 4)), won: time.Now().Add(winsAfter)}
+	s.write = map[string]func(context.Context) error{
+		"a": refuseWithoutLeader, "b": s.holdUntilWon(leaderIsB(2)), "c": holdForever, "d": s.holdUntilWon(leaderIsB(2)),
+	}
+	for _, m := range s.net.members {
+		m.script(func(m *member) {
+			m.hook = func(ctx context.Context, req any, _ func() (any, error)) (any, error) {
+				return s.answer(ctx, m.name, req)
+			}
+		})
+	}
+	return s
+}
+
+func (s *succession) hasWon() bool { return !time.Now().Before(s.won) }
+
+// untilWon answers the writes that arrive before b has won. Later ones succeed.
+func (s *succession) untilWon(answer func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if s.hasWon() {
+			return nil
+		}
+		return answer(ctx)
+	}
+}
+
+func (s *succession) holdUntilWon(err error) func(context.Context) error {
+	return s.untilWon(func(context.Context) error {
+		time.Sleep(time.Until(s.won))
+		return err
+	})
+}
+
+func (s *succession) answer(ctx context.Context, name string, req any) (any, error) {
+	h := &kvv1.Header{ClusterId: "c", Member: name, Leader: &kvv1.Leader{Name: "a", Address: "a:1", Term: 1}}
+	if s.hasWon() && (name == "b" || name == "d") {
+		h.Leader = &kvv1.Leader{Name: "b", Address: "b:1", Term: 2}
+	}
+	switch req := req.(type) {
+	case *kvv1.StatusRequest:
+		if name == "b" && s.hidesWinner.Load() {
+			return nil, holdForever(ctx)
+		}
+		return &kvv1.StatusResponse{Header: h}, nil
+	case *kvv1.PutRequest:
+		s.noteWrite(name, req.GetRequestId())
+		return &kvv1.PutResponse{Header: h}, s.write[name](ctx)
+	case *kvv1.RemoveMemberRequest:
+		s.noteWrite(name, nil)
+		return &kvv1.RemoveMemberResponse{Header: h}, s.write[name](ctx)
+	}
+	return nil, kverr.ErrPermissionDenied // it says nothing about the address
+}
+
+func (s *succession) noteWrite(name string, id *kvv1.RequestID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.asked, s.ids = append(s.asked, name), append(s.ids, proto.CloneOf(id))
+}
+
+// dial returns a client that knows a as the leader.
+func (s *succession) dial(options ...client.Option) *client.Client {
+	options = append(options, withDialer(s.net.dial), client.WithUnaryCalls())
+	c := newClient(s.t, s.net.addresses, options...)
+	if _, err := c.Leader(s.t.Context()); err != nil {
+		s.t.Fatal(err)
+	}
+	synctest.Wait()
+	return c
+}
+
+// expectRoute checks which members have received the write, and that it had the same ID at each of them.
+func (s *succession) expectRoute(want string) {
+	s.t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if got := strings.Join(s.asked, " "); got != want {
+		s.t.Errorf("the write went to %s, want %s", got, want)
+	}
+	for _, id := range s.ids {
+		if !proto.Equal(id, s.ids[0]) {
+			s.t.Errorf("the request ID has changed from %v to %v", s.ids[0], id)
+		}
+	}
+}
+
+// expectPut checks that a put succeeds soon after b has won.
+func (s *succession) expectPut(c *client.Client) {
+	s.t.Helper()
+	_, err := c.Put(within(s.t, time.Minute), "k", nil)
+	if late := time.Since(s.won); err != nil || late > time.Second {
+		s.t.Errorf("the put ended %v after the election: %v", late, err)
+	}
+}
+
+func TestPutFindsElectedMember(t *testing.T) {
+	const soon = 1030 * time.Millisecond // between two questions for the leader
+	for name, test := range map[string]func(*testing.T){
+		"that names itself": func(t *testing.T) {
+			s := newSuccession(t, soon)
+			s.expectPut(s.dial())
+			s.expectRoute("a b b")
+		},
+		"that has refused before": func(t *testing.T) {
+			s := newSuccession(t, soon)
+			s.write["b"] = s.untilWon(refuseWithoutLeader)
+			s.expectPut(s.dial())
+			s.expectRoute("a b c b")
+		},
+		"whose attempt was left open": func(t *testing.T) {
+			s := newSuccession(t, 10*time.Second+soon)
+			s.write["b"] = s.untilWon(holdForever)
+			s.expectPut(s.dial())
+		},
+		"as the first request of a clone": func(t *testing.T) {
+			s := newSuccession(t, 100*time.Millisecond)
+			s.write["a"] = holdForever
+			clone := s.dial().Clone()
+			defer clone.Close()
+			s.net.members[2].stop() // so that no member tells the clone of term 1
+			s.net.members[0].script(func(m *member) {
+				m.hook = func(ctx context.Context, req any, _ func() (any, error)) (any, error) {
+					if s.hasWon() {
+						return nil, holdForever(ctx)
+					}
+					return s.answer(ctx, "a", req)
+				}
+			})
+			s.expectPut(clone)
+			s.expectRoute("a b")
+		},
+		"through a follower if it is silent": func(t *testing.T) {
+			s := newSuccession(t, soon)
+			s.write["b"] = holdForever
+			c := s.dial()
+			s.hidesWinner.Store(true)
+			s.expectPut(c)
+			s.expectRoute("a b d")
+		},
+		"through a follower if its port is closed": func(t *testing.T) {
+			s := newSuccession(t, soon)
+			s.write["a"] = holdForever
+			c := s.dial()
+			s.net.members[1].stop()
+			s.expectPut(c)
+			s.expectRoute("a d")
+		},
+	} {
+		t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
+	}
+}
+
+func TestAddressThatFailedLastComesFirstOnceElected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSuccession(t, time.Second)
+		s.write["b"] = s.untilWon(refuseWithoutLeader)
+		c := s.dial(client.WithMaxAttempts(2))
+		if _, err := c.Put(t.Context(), "k", nil); !errors.Is(err, client.ErrNoLeader) {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Until(s.won))
+		if _, err := c.Status(t.Context(), "d"); err != nil {
+			t.Fatal(err)
+		}
+		if addresses := c.Addresses(); addresses[0] != "b:1" {
+			t.Errorf("the order is %v", addresses)
+		}
+	})
+}
+
+func TestOutcomeStaysUnknownAfterElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSuccession(t, 100*time.Millisecond)
+		s.write["a"] = func(context.Context) error { return kverr.ErrLostLeadership }
+		asFollower := s.write["b"]
+		s.write["b"] = func(ctx context.Context) error {
+			if s.hasWon() {
+				return kverr.ErrPermissionDenied
+			}
+			return asFollower(ctx)
+		}
+		_, err := s.dial().Put(t.Context(), "k", nil)
+		if !errors.Is(err, client.ErrPermissionDenied) || client.OutcomeOf(err) != client.Unknown {
+			t.Errorf("the outcome is %v: %v", client.OutcomeOf(err), err)
+		}
+		s.expectRoute("a b b")
+	})
+}
+
+func TestElectionRepeatsRemovalOnlyIfNotDone(t *testing.T) {
+	for route, outcome := range map[string]kverr.Outcome{"a b b": kverr.NotDone, "a b": kverr.Unknown} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSuccession(t, time.Second)
+			s.write["b"] = s.holdUntilWon(kverr.From(leaderIsB(2)).WithOutcome(outcome))
+			_, err := s.dial().RemoveMember(t.Context(), "a")
+			if (err == nil) != (outcome == kverr.NotDone) {
+				t.Errorf("after the outcome %v: %v", outcome, err)
+			}
+			s.expectRoute(route)
+		})
+	}
+}
+
+func TestRisingTermsDoNotKeepPutFromPausing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const tooMany = 200
+		var term atomic.Uint64
+		s := newSuccession(t, time.Hour)
+		s.write["c"], s.write["d"] = refuseWithoutLeader, refuseWithoutLeader
+		s.write["b"] = func(context.Context) error {
+			if term.Add(1) == tooMany { // a client that never pauses would stop the virtual clock
+				return kverr.ErrPermissionDenied
+			}
+			return leaderIsB(term.Load())
+		}
+		_, err := s.dial().Put(within(t, time.Second), "k", nil)
+		if term.Load() >= tooMany || client.OutcomeOf(err) != client.NotDone {
+			t.Errorf("after %d attempts at b: %v", term.Load(), err)
+		}
+	})
+}

@@ -29,6 +29,8 @@ type succession struct {
 	write map[string]func(context.Context) error
 	// hidesWinner: b does not answer requests for its status.
 	hidesWinner atomic.Bool
+	// tell may change or delay what a member says in its status. A test changes it before it dials.
+	tell func(ctx context.Context, name string, h *kvv1.Header)
 
 	mu    sync.Mutex
 	asked []string          // the members that have received a write, in order
@@ -90,6 +92,9 @@ func (s *succession) answer(ctx context.Context, name string, req any) (any, err
 		if name == "b" && s.hidesWinner.Load() {
 			return nil, holdForever(ctx)
 		}
+		if s.tell != nil {
+			s.tell(ctx, name, h)
+		}
 		return &kvv1.StatusResponse{Header: h}, nil
 	case *kvv1.PutRequest:
 		s.noteWrite(name, req.GetRequestId())
@@ -107,10 +112,19 @@ func (s *succession) noteWrite(name string, id *kvv1.RequestID) {
 	s.asked, s.ids = append(s.asked, name), append(s.ids, proto.CloneOf(id))
 }
 
+func forgetOldLeader(_ context.Context, _ string, h *kvv1.Header) {
+	if h.Leader.Term == 1 {
+		h.Leader = nil
+	}
+}
+
+func (s *succession) newClient() *client.Client {
+	return newClient(s.t, s.net.addresses, withDialer(s.net.dial), client.WithUnaryCalls())
+}
+
 // dial returns a client that knows a as the leader.
-func (s *succession) dial(options ...client.Option) *client.Client {
-	options = append(options, withDialer(s.net.dial), client.WithUnaryCalls())
-	c := newClient(s.t, s.net.addresses, options...)
+func (s *succession) dial() *client.Client {
+	c := s.newClient()
 	if _, err := c.Leader(s.t.Context()); err != nil {
 		s.t.Fatal(err)
 	}
@@ -164,19 +178,46 @@ func TestPutFindsElectedMember(t *testing.T) {
 		"as the first request of a clone": func(t *testing.T) {
 			s := newSuccession(t, 100*time.Millisecond)
 			s.write["a"] = holdForever
+			s.tell = func(ctx context.Context, _ string, h *kvv1.Header) {
+				if s.hasWon() && h.Leader.Term == 1 { // so that no member tells the clone of term 1
+					<-ctx.Done()
+				}
+			}
 			clone := s.dial().Clone()
 			defer clone.Close()
-			s.net.members[2].stop() // so that no member tells the clone of term 1
-			s.net.members[0].script(func(m *member) {
-				m.hook = func(ctx context.Context, req any, _ func() (any, error)) (any, error) {
-					if s.hasWon() {
-						return nil, holdForever(ctx)
-					}
-					return s.answer(ctx, "a", req)
-				}
-			})
 			s.expectPut(clone)
 			s.expectRoute("a b")
+		},
+		"that is the first leader of a new client": func(t *testing.T) {
+			s := newSuccession(t, soon)
+			s.write["b"], s.tell = s.untilWon(refuseWithoutLeader), forgetOldLeader
+			s.expectPut(s.newClient())
+			s.expectRoute("a b c b")
+		},
+		"without returning to a silent follower that names it": func(t *testing.T) {
+			s := newSuccession(t, soon)
+			s.tell = func(_ context.Context, name string, h *kvv1.Header) {
+				switch {
+				case name == "c" && s.hasWon():
+					h.Leader = &kvv1.Leader{Name: "b", Address: "b:1", Term: 2}
+				case name == "d":
+					h.Leader = nil
+				}
+			}
+			c := s.dial()
+			s.net.members[1].stop()
+			s.expectPut(c)
+			s.expectRoute("a c d")
+		},
+		"and returns to it only once": func(t *testing.T) {
+			s := newSuccession(t, 30*time.Second+soon)
+			s.write["a"], s.write["c"] = holdForever, s.write["d"]
+			s.write["b"] = func(context.Context) error {
+				time.Sleep(time.Until(s.won))
+				return leaderIsB(2)
+			}
+			s.expectPut(s.dial())
+			s.expectRoute("a b b c")
 		},
 		"through a follower if it is silent": func(t *testing.T) {
 			s := newSuccession(t, soon)
@@ -199,21 +240,38 @@ func TestPutFindsElectedMember(t *testing.T) {
 	}
 }
 
-func TestAddressThatFailedLastComesFirstOnceElected(t *testing.T) {
+// The address that has failed last is tried last. Its election changes that, unless it has been silent.
+func TestOrderAfterElection(t *testing.T) {
+	for first, atB := range map[string]func(context.Context) error{"b:1": refuseWithoutLeader, "d:1": holdForever} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSuccession(t, time.Minute)
+			s.write["b"] = atB
+			c := s.dial().Clone(client.WithMaxAttempts(2))
+			defer c.Close()
+			if _, err := c.Put(t.Context(), "k", nil); err == nil {
+				t.Fatal("b has taken a put")
+			}
+			time.Sleep(time.Until(s.won))
+			if _, err := c.Status(t.Context(), "d"); err != nil {
+				t.Fatal(err)
+			}
+			if addresses := c.Addresses(); addresses[0] != first {
+				t.Errorf("the order is %v, want %s first", addresses, first)
+			}
+		})
+	}
+}
+
+func TestSlowPutStaysWithFirstElectedLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSuccession(t, time.Second)
-		s.write["b"] = s.untilWon(refuseWithoutLeader)
-		c := s.dial(client.WithMaxAttempts(2))
-		if _, err := c.Put(t.Context(), "k", nil); !errors.Is(err, client.ErrNoLeader) {
-			t.Fatal(err)
+		s := newSuccession(t, 100*time.Millisecond)
+		s.tell = forgetOldLeader
+		s.write["b"] = func(context.Context) error {
+			time.Sleep(time.Second)
+			return nil
 		}
-		time.Sleep(time.Until(s.won))
-		if _, err := c.Status(t.Context(), "d"); err != nil {
-			t.Fatal(err)
-		}
-		if addresses := c.Addresses(); addresses[0] != "b:1" {
-			t.Errorf("the order is %v", addresses)
-		}
+		s.expectPut(s.newClient())
+		s.expectRoute("a b")
 	})
 }
 

@@ -20,7 +20,7 @@ import (
 type attempts struct {
 	tried   []string // in this round
 	useful  bool     // an address of this round may serve the request soon
-	repeats int      // in this round; see tryAgain
+	repeats []repeat // in this round; see tryAgain
 	// refusal has ended this round early: a member has asked for a pause. It is nil if none has.
 	refusal *kverr.Error
 
@@ -56,7 +56,7 @@ func (a *attempts) left(addresses []string) []string {
 }
 
 // restart begins another round.
-func (a *attempts) restart() { a.tried, a.useful, a.repeats, a.refusal = a.tried[:0], false, 0, nil }
+func (a *attempts) restart() { a.tried, a.useful, a.repeats, a.refusal = a.tried[:0], false, nil, nil }
 
 // pause returns how long to wait before the next round: from 10 ms to 250 ms, with jitter, because
 // all clients of a lost leader come back at the same time.

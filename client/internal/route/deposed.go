@@ -20,25 +20,48 @@ const (
 type lookout struct {
 	election atomic.Pointer[election] // the last one; nil for none
 	asking   sync.Map                 // the addresses that are being asked, or were a moment ago
+	named    sync.Map                 // by address, the term of the leader that it has last named when asked
 }
 
 // leaderChangedSince reports whether a new leader was found after a time. It starts to look for one, and does not wait.
 func (r *Router) leaderChangedSince(sent time.Time) bool {
-	if news := r.members.lookout.election.Load(); news != nil && news.deposedAt.After(sent) {
+	if news := r.members.lookout.election.Load(); news != nil && news.heardAt.After(sent) {
 		return true
 	}
+	r.lookForLeader()
+	return false
+}
+
+// obsoleteAt returns what ends an attempt at an address; see mux.Call.Obsolete. The first leader that a client hears of
+// may be the one that is already working on the request. So that news leaves the attempt at a member that agrees.
+func (r *Router) obsoleteAt(q *request, address string) func(sent time.Time) bool {
+	if q.election != nil {
+		return r.obsolete
+	}
+	return func(sent time.Time) bool {
+		r.lookForLeader()
+		news := r.members.lookout.election.Load()
+		term, _ := r.members.lookout.named.Load(address)
+		return news != nil && news.heardAt.After(sent) && term != news.term
+	}
+}
+
+// lookForLeader begins to ask all addresses for the leader.
+func (r *Router) lookForLeader() {
 	for _, address := range r.members.order() {
 		if _, busy := r.members.lookout.asking.LoadOrStore(address, true); !busy {
 			r.Go(func(ctx context.Context) { r.askForLeader(ctx, address) })
 		}
 	}
-	return false
 }
 
 // askForLeader notes the leader that a member names.
 func (r *Router) askForLeader(ctx context.Context, address string) {
 	defer r.members.lookout.asking.Delete(address)
-	if l := r.look(ctx, address).GetHeader().GetLeader(); l != nil {
+	l := r.look(ctx, address).GetHeader().GetLeader()
+	r.members.lookout.named.Store(address, l.GetTerm())
+	// A member that has missed the last election must not bring back the old leader.
+	if news := r.members.lookout.election.Load(); l != nil && (news == nil || l.GetTerm() >= news.term) {
 		r.members.noteLeaderFrom(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()}, address)
 	}
 	_ = r.wait(ctx, time.Time{}, lookEvery, nil) // an error means that the Router is closed

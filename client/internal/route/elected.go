@@ -20,9 +20,8 @@ import (
 
 // election is the news that the cluster has a leader of a higher term. It never changes.
 type election struct {
-	// deposedAt is when the news came. It is zero for the first leader that a client hears of, because an open attempt
-	// may already be waiting for that leader.
-	deposedAt time.Time
+	term    uint64
+	heardAt time.Time
 	// leader is the address of the new leader.
 	leader string
 	// witness is the address that has brought the news, or "". The member there can forward a request to the leader.
@@ -31,15 +30,21 @@ type election struct {
 
 // noteElection notes that the member at the address witness has named a leader of a higher term. m.mu is held.
 func (m *members) noteElection(l kverr.Leader, witness string) {
-	news := &election{leader: cmp.Or(m.reached[l.Name], l.Address), witness: witness}
-	if m.term != 0 {
-		news.deposedAt = time.Now()
-	}
-	if m.failed == news.leader || m.failed == witness {
+	news := &election{term: l.Term, heardAt: time.Now(), leader: cmp.Or(m.reached[l.Name], l.Address), witness: witness}
+	if news.excuses(m.failed, m.wasSilent) {
 		m.failed = ""
 	}
 	m.term, m.last, m.sorted = l.Term, cmp.Or(witness, m.last), nil
 	m.lookout.election.Store(news)
+}
+
+// excuses reports whether an election makes an earlier failure of an address meaningless. Silence is excused only at a
+// leader that has brought the news itself. Otherwise, perhaps only the other members can reach that address.
+func (news *election) excuses(address string, wasSilent bool) bool {
+	if wasSilent {
+		return address == news.leader && address == news.witness
+	}
+	return address == news.leader || address == news.witness
 }
 
 // newElection returns the last election if a request has chosen an address without knowing of it, and otherwise nil.
@@ -51,34 +56,36 @@ func (r *Router) newElection(q *request) *election {
 	return news
 }
 
-// isExcused reports whether an election has made the failure of an attempt meaningless. A new leader that has been
-// silent is not excused: perhaps only the other members can reach it.
-func (r *Router) isExcused(q *request, ended reply, e *kverr.Error) bool {
-	news, hasAnswered := r.newElection(q), ended.sent && !isCutShort(e)
-	return news != nil && (ended.address == news.witness || (ended.address == news.leader && hasAnswered))
-}
-
-// followElection lets a request try the leader and the witness of a new election again.
+// followElection lets a request return to the addresses that a new election excuses.
 func (r *Router) followElection(q *request, a *attempts) {
 	news := r.newElection(q)
 	if news == nil {
 		return
 	}
-	a.tryAgain(news.leader)
-	a.tryAgain(news.witness)
+	for _, f := range a.failures {
+		if news.excuses(f.address, isCutShort(f.err)) {
+			a.tryAgain(repeat{f.address, news.term})
+		}
+	}
 	if q.open.count() == 0 { // an open attempt is older than the election, so its failure is to be excused as well
 		q.election = news
 	}
 }
 
-// maxRepeats is how often a round may return to an address that it has tried. It is enough for two elections. Without a
-// bound, a member that names ever higher terms would keep a request from pausing.
+// repeat is a further attempt at an address within a round, because of the election of a term.
+type repeat struct {
+	address string
+	term    uint64
+}
+
+// maxRepeats is how many repeats a round may have. It is enough for two elections. Without a bound, a member that names
+// ever higher terms would keep a request from pausing.
 const maxRepeats = 4
 
-// tryAgain lets this round return to an address.
-func (a *attempts) tryAgain(address string) {
-	if i := slices.Index(a.tried, address); i >= 0 && a.repeats < maxRepeats {
-		a.tried = slices.Delete(a.tried, i, i+1)
-		a.repeats++
+// tryAgain lets this round return to an address, once for each election.
+func (a *attempts) tryAgain(next repeat) {
+	i := slices.Index(a.tried, next.address)
+	if i >= 0 && len(a.repeats) < maxRepeats && !slices.Contains(a.repeats, next) {
+		a.tried, a.repeats = slices.Delete(a.tried, i, i+1), append(a.repeats, next)
 	}
 }

@@ -32,6 +32,8 @@ func (m *members) forget() {
 	m.id, m.identification, m.mismatch = "", nil, nil
 	m.table, m.sorted, m.last, m.failed = nil, nil, "", ""
 	m.leader, m.relay, m.askFrom, m.term = kverr.Leader{}, member{}, 0, 0
+	m.lookout.election.Store(nil)
+	m.lookout.named.Clear()
 }
 
 // endBackoff dials the addresses that have failed again now.

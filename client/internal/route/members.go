@@ -38,6 +38,8 @@ type members struct {
 	failed  string       // the address that failed last; it is tried after all others
 	askFrom uint64       // the members are asked for when an answer names a leader of this term, or a later one
 	sorted  []string     // the result of order; nil if it has to be made again
+	// wasSilent: the address that failed last has given no answer in time.
+	wasSilent bool
 
 	// relay has the name of the leader, and an address that has returned its answer but may be a follower's.
 	// That address may be the only way into the cluster, as with `kubectl port-forward`.
@@ -59,9 +61,9 @@ func (m *members) join(other *members) {
 	if other.identified.Load() {
 		other.mu.Lock()
 		defer other.mu.Unlock()
-		m.id, m.reached, m.term = other.id, maps.Clone(other.reached), other.term
+		m.id, m.reached = other.id, maps.Clone(other.reached)
 		if m.reached[other.leader.Name] != "" {
-			m.leader = other.leader
+			m.noteLeaderLocked(other.leader, "") // nobody else uses m yet
 		}
 		m.applied.Store(other.applied.Load())
 		m.identified.Store(true)
@@ -269,9 +271,12 @@ func (m *members) noteLeaderLocked(l kverr.Leader, witness string) {
 	}
 }
 
-// doubt notes that an address has failed. If the leader was there, its term is forgotten as well,
+// doubt notes that an address has failed with an error.
+func (m *members) doubt(address string) { m.noteFailure(address, false) }
+
+// noteFailure notes that an address has failed. If the leader was there, its term is forgotten as well,
 // so that a wrong term does no lasting harm.
-func (m *members) doubt(address string) {
+func (m *members) noteFailure(address string, wasSilent bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.towardsLeader() == address {
@@ -283,7 +288,7 @@ func (m *members) doubt(address string) {
 	if m.last == address {
 		m.last = ""
 	}
-	m.failed, m.sorted = address, nil
+	m.failed, m.wasSilent, m.sorted = address, wasSilent, nil
 }
 
 // learn takes over the members of an answer; a waiting node has none. A member without an address

@@ -176,7 +176,7 @@ func (r *Router) sendPatiently(ctx context.Context, c *conn, q *request, patienc
 	ended, ok := q.open.take()
 	if !ok {
 		q.open.overlapped = true
-		r.members.doubt(c.address) // other requests need not wait there as well
+		r.members.noteFailure(c.address, true) // other requests need not wait there as well
 	}
 	return ended, ok
 }
@@ -188,7 +188,7 @@ func (r *Router) sendCall(ctx context.Context, c *conn, q *request, patience tim
 ) {
 	call := q.call
 	var e *kverr.Error
-	if call.Cluster, call.Obsolete, e = r.bounds(q); e != nil {
+	if call.Cluster, call.Obsolete, e = r.bounds(q, c); e != nil {
 		return c.reply(nil, false, e), nil
 	}
 	rest, sent, err := r.calls(c).Start(ctx, patience, q.timeout(), call)

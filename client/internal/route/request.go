@@ -476,11 +476,11 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 	if e.Leader != nil {
 		r.members.noteLeaderFrom(*e.Leader, address)
 	}
-	if r.isExcused(q, ended, e) {
+	if news := r.newElection(q); news != nil && news.excuses(address, isCutShort(e)) {
 		return e
 	}
 	if next := decide(q.Kind, e); e.Outcome != kverr.NotDone || (next != giveUp && next != backOff) {
-		r.members.doubt(address)
+		r.members.noteFailure(address, isCutShort(e))
 	}
 	return e
 }
@@ -505,7 +505,7 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 		}
 		timeout = max(timeout-time.Since(began), 1)
 	}
-	cluster, obsolete, e := r.bounds(q)
+	cluster, obsolete, e := r.bounds(q, c)
 	if e != nil {
 		return c.reply(nil, false, e)
 	}
@@ -524,7 +524,7 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 
 // bounds returns the cluster that an attempt is for, and what ends the attempt when its member has been deposed. It
 // returns an error if the Router has forgotten the cluster of the request.
-func (r *Router) bounds(q *request) (cluster string, obsolete func(time.Time) bool, _ *kverr.Error) {
+func (r *Router) bounds(q *request, c *conn) (cluster string, obsolete func(time.Time) bool, _ *kverr.Error) {
 	cluster = r.members.clusterID()
 	if q.sessions != nil { // after the line above, so that cluster is not the successor of that of q
 		if e := r.outdated(q); e != nil {
@@ -532,7 +532,7 @@ func (r *Router) bounds(q *request) (cluster string, obsolete func(time.Time) bo
 		}
 	}
 	if r.followsLeader(q) {
-		obsolete = r.obsolete
+		obsolete = r.obsoleteAt(q, c.address)
 	}
 	return cluster, obsolete, nil
 }

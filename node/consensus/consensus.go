@@ -211,12 +211,15 @@ func (c *Consensus) commitMarker(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for began, i := time.Now(), c.library.instance.Load(); ; {
+	// The time during which a playground holds messages does not count, because the transfer may be waiting for one.
+	patience, cancel := c.cfg.Clock.WithTimeout(context.Background(), 3*c.cfg.ElectionTimeout)
+	defer cancel()
+	for i := c.library.instance.Load(); ; {
 		_, err := c.batcher.ProposeOwn(ctx, marker)
 		if !errors.Is(err, kverr.ErrTransferring) {
 			return err
 		}
-		if time.Since(began) > 3*c.cfg.ElectionTimeout {
+		if patience.Err() != nil {
 			c.library.reportStuck(i, "a leadership transfer does not end")
 			return err
 		}

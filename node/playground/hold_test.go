@@ -286,6 +286,28 @@ func TestHoldKeepsQuorum(t *testing.T) {
 	})
 }
 
+// A transfer that waits for a held message is not stuck, so the leader stays. After the hold, the cluster takes writes.
+func TestHeldTransferKeepsLeader(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		waitAgree(t, c)
+		leader := waitLeader(t, c, "")
+		target, h := others(c, leader)[0], hold(t, c)
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if _, err := dial(t, c).TransferLeadership(ctx, target); err == nil {
+			t.Fatal("the transfer has succeeded without a message")
+		}
+		time.Sleep(10 * time.Second)
+		if now := c.Leader(); now != leader {
+			t.Fatalf("%s led, and %q does now", leader, now)
+		}
+		h.release()
+		put(t, dial(t, c), "k", "v")
+	})
+}
+
 // A node that starts while messages are held starts no election by itself, until they are released.
 func TestStartDuringHoldWaits(t *testing.T) {
 	t.Parallel()

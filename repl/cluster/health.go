@@ -266,6 +266,8 @@ func (v view) judgeMajority(failed error) finding {
 		return finding{bad, "majority", text, "Wait for the voters that are starting."}
 	case v.condition().MayHideMajority():
 		return finding{bad, "majority", text, "Check the network, and whether the other voters run."}
+	case v.condition().IsLeaderAlone():
+		return finding{bad, "majority", text, "Enough voters run, but too few answer the leader in time. See below."}
 	case !q.Majority():
 		return finding{bad, "majority", text, fmt.Sprintf("Bring back at least %d of the other voters.", q.Needed()-q.Reachable)}
 	case !v.FromLeader && v.faults.Links != nil:
@@ -278,10 +280,19 @@ func (v view) judgeMajority(failed error) finding {
 	case q.Tolerated() > 0:
 		return v.judgeTolerance(text, q.Tolerated())
 	case q.Reachable < q.Voters:
-		return finding{warning, "majority", text + "; the next failure stops the cluster", "Bring back the other voters."}
+		return finding{warning, "majority", text + "; the next failure stops the cluster", v.adviceOnOtherVoters()}
 	default:
 		return finding{warning, "majority", text + "; no failure is tolerated", "Add members until there are three: see `kv help node`."}
 	}
+}
+
+// adviceOnOtherVoters says what to do about the voters that do not help a majority to commit.
+func (v view) adviceOnOtherVoters() string {
+	isAway := func(m condition.Member) bool { return m.Voter && !m.InContact && m.Trouble != condition.Late }
+	if slices.ContainsFunc(v.condition().Members, isAway) {
+		return "Bring back the other voters."
+	}
+	return "The other voters run, but do not keep up. See below."
 }
 
 // unlessHeld returns advice about entries that are not stored, or the likelier cause in a playground that holds messages.

@@ -135,7 +135,7 @@ func (v view) state(i int) print.State {
 		return print.State{Word: "late", Mood: print.Warning}
 	case answers:
 		return print.State{Word: "cut off", Mood: print.Bad}
-	case reached || !v.FromLeader || v.etcd:
+	case reached, !v.FromLeader, v.etcd, v.forPerson && v.condition().Members[i].Trouble == condition.Silent:
 		return print.State{Word: "no answer", Mood: print.Warning}
 	default:
 		return print.State{Word: "down", Mood: print.Bad}

@@ -21,6 +21,8 @@ import (
 type measures struct {
 	links links.Links
 	syncs map[string]time.Duration
+	// syncing are the voters whose longest sync has not ended.
+	syncing []string
 	// linked is what a playground knows of its network. It is nil elsewhere.
 	linked condition.Links
 }
@@ -38,6 +40,9 @@ func readMeasuredRecord(ctx context.Context, env *command.Env) (record, error) {
 	m := measures{links: links.Check(ctx, env, voters, voters), syncs: make(map[string]time.Duration)}
 	for _, a := range command.AskMembers(ctx, voters, c.Status) {
 		m.syncs[a.Member] = max(a.Value.SlowSync, a.Value.Stalled)
+		if a.Value.Stalled >= a.Value.SlowSync {
+			m.syncing = append(m.syncing, a.Member)
+		}
 	}
 	if time.Since(r.now) > staleAfter {
 		r, err = readRecord(ctx, c, "", 0)
@@ -63,7 +68,11 @@ func (m measures) delays(voters []string) (clauses []string) {
 		}
 	}
 	if m.syncs[disk] >= condition.SlowSync {
-		clauses = append(clauses, fmt.Sprintf("a sync of %s took %v", disk, print.Duration(m.syncs[disk])))
+		clause := fmt.Sprintf("a sync of %s took %v", disk, print.Duration(m.syncs[disk]))
+		if slices.Contains(m.syncing, disk) {
+			clause += " or more"
+		}
+		clauses = append(clauses, clause)
 	}
 	if link.RoundTrip() >= condition.SlowRoundTrip {
 		clauses = append(clauses, fmt.Sprintf("a round trip between %s and %s took %v",
@@ -101,6 +110,11 @@ func (x *explanation) sayCandidates(r record, h *history) {
 		x.say("None of the members that answered is a candidate.")
 	case reached == 0:
 		x.say("No member is a candidate yet.")
+	// A candidate whose disk hangs has asked nobody yet, so it only seems to reach all voters.
+	case reached >= needed && len(r.answeringVoters()) < needed:
+		x.say("There is a candidate, but too few voters answered to tell whether it can win.")
+	case reached >= needed && !areLinked && slices.ContainsFunc(r.measures.links, links.Link.Failed):
+		x.say("There is a candidate, but not all members reach each other. `health` names the links.")
 	case reached >= needed, areLinked:
 		x.say("An election is under way.")
 	case running < needed:

@@ -9,6 +9,7 @@ import (
 	"kv/client"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
 
@@ -64,6 +65,7 @@ func readRecord(ctx context.Context, c *client.Client, member string, within tim
 		if err != nil {
 			return r, err
 		}
+		members = condition.NewestList(ctx, c, members)
 		r.members, r.voters, r.clusterName = members.Names(), len(members.Voters()), members.ClusterName
 		r.learners = without(r.members, members.Voters())
 		if members.FromLeader {

@@ -13,6 +13,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
+	"kv/proto/sockerr"
 	"kv/repl/command"
 )
 
@@ -300,6 +301,8 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 		return Untrusted, 0
 	case !f.answers(i) && inContact && !slices.Contains(f.Unconfirmed, m.Name):
 		return Hidden, 0
+	case !f.answers(i) && f.hangs(leader) && !sockerr.Refused(f.Own[i].Err): // such a leader has not even tried
+		return Silent, 0
 	case !f.answers(i) && hasView && !inContact:
 		return Down, 0
 	case !f.answers(i):

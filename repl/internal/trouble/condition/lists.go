@@ -2,6 +2,7 @@ package condition
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -31,6 +32,27 @@ func BestInformed(list client.Membership, own []command.Answer[client.Status]) (
 	knowsMore := best.Leader.Name != "" || best.LastLogIndex > authorOf(list).LastLogIndex ||
 		isStranger(list, best.ClusterID, best.Self)
 	return best, found && knowsMore
+}
+
+// NewestList returns the list of the best informed member if that list has other voters than a given one, and otherwise
+// the given one. It is for a caller that has no statuses, and hardly waits for silent members.
+func NewestList(ctx context.Context, c *client.Client, list client.Membership) client.Membership {
+	if list.FromLeader {
+		return list
+	}
+	asking, cancel := context.WithTimeout(ctx, lastChance)
+	defer cancel()
+	best, found := BestInformed(list, command.AskMembers(asking, list.Names(), c.Status))
+	if !found || best.LastLogIndex <= authorOf(list).LastLogIndex {
+		return list
+	}
+	asking, cancel = context.WithTimeout(ctx, lastChance)
+	defer cancel()
+	better, err := c.MembersAt(asking, best.Member)
+	if err != nil || slices.Equal(better.Voters(), list.Voters()) {
+		return list
+	}
+	return better
 }
 
 // authorOf returns the member that has made a list.

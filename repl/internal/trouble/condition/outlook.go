@@ -56,12 +56,13 @@ func (c Condition) IsUnready() bool {
 // MayHideMajority reports whether a majority may be running, although this client cannot see one. A voter that does not
 // answer may only be out of this client's reach.
 func (c Condition) MayHideMajority() bool {
-	return !c.Majority() && c.Reachable+len(c.unseen()) >= c.Needed()
+	return !c.Majority() && !c.IsLeaderAlone() && c.Reachable+len(c.unseen()) >= c.Needed()
 }
 
-// MayHideLeader reports whether no leader is known, but the voters that this client cannot see could have one.
+// MayHideLeader reports whether no leader with a majority is known, but the voters that this client cannot see could
+// have one.
 func (c Condition) MayHideLeader() bool {
-	return c.Leader == "" && (c.Voters == 0 || len(c.unseen()) >= c.Needed())
+	return (c.Leader == "" || c.Outlook() == NoMajority) && (c.Voters == 0 || len(c.unseen()) >= c.Needed())
 }
 
 // IsLeaderAlone reports whether only the leader is known to lack a majority. Enough voters run, and they may be slow,
@@ -71,6 +72,13 @@ func (c Condition) IsLeaderAlone() bool {
 		return m.Voter && (m.InContact || m.Trouble == Late || (m.Trouble == CutOff && m.state == ""))
 	})
 	return c.Leader != "" && !c.Majority() && len(running) >= c.Needed()
+}
+
+// mayHideSuccessor reports whether the disk of the leader hangs, and a majority does not answer this client. That
+// majority may have replaced the leader, which notices that only when its disk lets it.
+func (c Condition) mayHideSuccessor() bool {
+	leader, _ := c.Member(c.Leader)
+	return leader.Took >= hungSync && len(namesWith(c.present(), Hidden))+len(c.unseen()) >= c.Needed()
 }
 
 // unseen returns the voters of which nothing is known but that they do not answer this client.

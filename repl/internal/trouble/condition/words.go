@@ -173,6 +173,9 @@ func (c Condition) Consequence() []string {
 	if c.holdsWrites() {
 		return []string{"Messages are held, so writes wait until they are delivered."}
 	}
+	if c.Outlook() > NoLeader && c.mayHideSuccessor() {
+		return nil
+	}
 	switch c.Outlook() {
 	case NoAnswer:
 		sentences := []string{"No member answers, so this shell can neither read nor write."}
@@ -185,7 +188,7 @@ func (c Condition) Consequence() []string {
 		return sentences
 	case NoMajority:
 		switch {
-		case len(c.unseen()) > 0:
+		case len(c.unseen()) > 0 && !c.IsLeaderAlone():
 			return []string{"This shell reaches " + voters + ", and " + needed + ", so it cannot write."}
 		case c.IsLeaderAlone():
 			return []string{"The leader hears from " + voters + ", and " + needed + ", so writes wait."}

@@ -18,7 +18,11 @@ func (r *roster) see(c condition.Condition) {
 	if c.Outlook() <= condition.NoLeader || (!c.HasLeadersView && !c.IsEtcd) {
 		return
 	}
-	r.seen = condition.Names(c.Members)
+	// While a restarted leader applies its log, it also lists former members. They neither vote nor answer.
+	r.seen = condition.Names(c.Where(func(m condition.Member) bool {
+		isKnown := r.told == nil || slices.Contains(r.seen, m.Name) || slices.Contains(r.announced, m.Name)
+		return isKnown || m.Voter || m.InContact || c.IsEtcd
+	}))
 	if r.told == nil {
 		r.told = r.seen
 	}

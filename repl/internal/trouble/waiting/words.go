@@ -110,6 +110,9 @@ func withCommandCause(err error, cause, advice string) error {
 // conditionBehind returns the condition in which a wait has failed, if that may be the cause of the command's error.
 func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c condition.Condition, found bool) {
 	isUnavailable := slices.ContainsFunc(unavailable, func(kind error) bool { return errors.Is(err, kind) })
+	if errors.Is(err, kverr.ErrTransferring) && l.heldMessages() != "" { // the transfer lasts as long as the hold
+		isUnavailable = true
+	}
 	isUntrusted := errors.Is(err, client.ErrUntrusted) && l.env.Person()
 	isMismatch, lookout := errors.Is(err, client.ErrClusterMismatch), condition.In(l.env)
 	switch {

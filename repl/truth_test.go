@@ -127,6 +127,31 @@ func TestTruthCases(t *testing.T) {
 		"hung last follower":   "# remote 2; # load; slow-disk n2 9s; # wait 2s; kill n1; heal; # look; # obey",
 		"hung stale reader":    "# remote 2; # load; slow-disk n2 14s; # wait 2s; kill n1; # look",
 		"quick restart":        "# nodes 2; restart all; # wait 20s; kill leader; # wait 5s; # glance",
+		"relay is elected":     "# remote 5; isolate n3; pause n1; # put; # mend",
+		"hung old follower":    "# remote 5; slow-disk n3 9s; # put; pause n1; # put",
+		"long held transfer":   "# nodes 3; hold; transfer n3; # look; kill n1; # glance",
+		"hung successor":       "# remote 3; slow-disk n3 15s; transfer n3; # stay",
+		"hung candidate":       "# remote 3; slow-disk n2 18s; kill n1; # wait 1s; cut n2 n3; # wait 6s; # glance",
+		"lone hung candidate":  "# remote 3; slow-disk n2 18s; kill n1; # wait 1s; pause n3; # wait 6s; # glance",
+		"unfinished sync":      "# remote 3; slow-disk n2 18s; # wait 15s; kill n1; # wait 3s; # glance",
+		"hidden majority":      "# remote 3; # load; # hide n2 n3; slow-disk n1 18s; # wait 7s; # glance",
+		"late spare voter":     "# remote 3; slow-disk n3 18s; transfer n2; # wait 3s; # glance",
+		"missed removal":       "# remote 2; remove leader; # put; kill n2; # look; # obey",
+		"idle slow disk":       "# remote 2; slow-disk n2 1143ms; # look; heal; # glance; slow-disk n2 6s; # wait 10s",
+		"paused successor": "# nodes 3; kill n1; # put; hold; transfer n3; pause n3; start n1; # wait 20s; " +
+			"release; # put",
+		"why has an old list": "# nodes 3; kill n1; # put; add; # wait 5s; kill all; isolate n1; start n1 n2; " +
+			"# wait 5s; status n1; why election",
+		"short election": "# nodes 3; hold; transfer n2; # wait 8s; release; hold; transfer n3; isolate n3; " +
+			"# wait 8s; release; # put",
+		"replayed member": "# remote 2; # load; # wait 20s; remove n1; # wait 5s; slow-disk n2 8s; kill n2; " +
+			"start n2; # wait 90s",
+		"late majority": "# remote 3; # load; slow-disk n1 18s; slow-disk n2 1500ms; slow-disk n3 1500ms; " +
+			"# wait 6s; # glance",
+		"steps down during hold": "# nodes 3; # load; slow-disk n1 18s; # wait 2s; heal; # wait 3500ms; hold; " +
+			"# wait 25s; stop all; start n3; # glance",
+		"steps down unnoticed": "# nodes 3; # load; slow-disk n3 19s; # wait 2s; kill n2; isolate n1; # wait 9s; " +
+			"kill n1; # glance",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

@@ -48,7 +48,7 @@ func (w *world) obey() {
 			return
 		}
 		for _, line := range lines {
-			if slices.Contains(done, line) || !w.command(line) {
+			if slices.Contains(done, line) || !w.command(w.withoutMissedRemovals(line, failure)) {
 				w.log.alarm(time.Now(), "advice", "`%s` does not help", line)
 				return
 			}
@@ -60,6 +60,16 @@ func (w *world) obey() {
 		w.demandPut()
 		time.Sleep(noticing)
 	}
+}
+
+// withoutMissedRemovals returns an advised command without the nodes of whose removal nobody can tell a remote shell.
+func (w *world) withoutMissedRemovals(line string, failure statement) string {
+	if w.operator == nil || !strings.HasPrefix(failure.text, "error: no member answers") {
+		return line
+	}
+	past := w.truth.timeline()
+	isMissed := func(word string) bool { return nodeName.MatchString(word) && past.mayHaveMissedRemoval(word) }
+	return strings.Join(slices.DeleteFunc(strings.Fields(line), isMissed), " ")
 }
 
 // isWholeAdvice reports whether an error asks for nothing but commands, and counts the voters rightly.

@@ -84,10 +84,51 @@ func (m moment) idleDisks() []moment {
 	return all
 }
 
+// mayLookFast reports whether the disk of a node is fast, or has just become slow and has stored no entry since. The
+// last sync that anybody has measured was then a fast one.
+func (m moment) mayLookFast(name string) bool {
+	member := m.members[name]
+	isFast := func(sync time.Duration) bool { return sync < plainlySlow.sync }
+	wasFast := slices.ContainsFunc(member.usedSyncs, isFast) && m.at.Sub(member.syncChanged) < remembering
+	hasStored := member.lastApplied.Sub(member.syncChanged) >= member.sync
+	return isFast(member.sync) || (wasFast && !hasStored)
+}
+
+// wentDownUnchallenged allows the shell to say that a leader was killed or stopped, although it had stepped down before.
+// Only that leader has recorded its real end, and it cannot be asked. Each node that can be asked was still in its term
+// when it went down, and could not campaign, because messages were held or the node was waiting for a disk that hangs.
+func (t timeline) wentDownUnchallenged(leader string, term int) bool {
+	now := t.last()
+	if now.members[leader].state != down {
+		return false
+	}
+	for _, then := range slices.Backward(t) {
+		if then.runs(leader) {
+			return !slices.ContainsFunc(now.names(), func(name string) bool {
+				isStuck := then.isHeld() || then.members[name].longestSync(then.at) >= stallTimeout
+				return now.answers(name) && !(isStuck && then.hasTerm(name, term))
+			})
+		}
+	}
+	return false
+}
+
+// mayHaveMissedRemoval allows the shell to advise starting a node that was removed, if the shell has lost the leader
+// before it could notice that removal. Only a leader's list shows that a member is gone.
+func (t timeline) mayHaveMissedRemoval(name string) bool {
+	var inTouch time.Duration
+	for i := len(t) - 1; i > 0 && !slices.Contains(t[i].voters, name); i-- {
+		if t[i].mustFindLeader() {
+			inTouch += t[i].at.Sub(t[i-1].at)
+		}
+	}
+	return !slices.Contains(t.last().voters, name) && inTouch < noticing
+}
+
 // hasReading reports whether something is true of any moment that the shell may rightly see in place of this one.
 func (m moment) hasReading(holds func(moment) bool) bool {
 	for _, measured := range m.idleDisks() {
-		for _, one := range measured.midCommand() {
+		for _, one := range append(measured.midCommand(), measured.midElection()...) {
 			for _, seen := range one.unintroduced() {
 				if slices.ContainsFunc(seen.outdated(), holds) {
 					return true
@@ -147,6 +188,15 @@ func (m moment) midCommand() (all []moment) {
 		}
 	}
 	return all
+}
+
+// midElection allows the shell to have seen an election that was shorter than a tick, and that the recorder has missed.
+func (m moment) midElection() []moment {
+	if !m.isNewLeader {
+		return nil
+	}
+	m.leader = ""
+	return []moment{m}
 }
 
 // outdated allows the shell to count the voters as a member does that has missed a change of the voters, but only if

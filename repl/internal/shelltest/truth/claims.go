@@ -75,7 +75,7 @@ var claimsOnLeader = []claim{
 	{"an election can succeed", says(`enough to elect|An election is under way`, `majority is back`,
 		`Enough voters answer|Wait for the election`),
 		func(m moment, _ said) bool { return m.mayElect() }, noticing},
-	{"enough voters run for an election", says(`waiting for an election`),
+	{"enough voters run for an election", says(`waiting for an election`, `Enough voters run`),
 		func(m moment, _ said) bool { return count(m.voters, m.runs) >= m.needed() }, noticing},
 	{"there is no majority", says(`needed, so nothing can be written`, `error: no majority`, `Bring back at least`,
 		`the other voters do not answer`),
@@ -112,6 +112,10 @@ var claimsOnVoters = []claim{
 		}, noticing + remembering},
 	{"all voters answer", says(`[Aa]ll voters answer this shell`, `all members answer`),
 		func(m moment, _ said) bool { return count(m.voters, m.answers) == len(m.voters) }, noticing},
+	{"all voters run", says(`The other voters run`),
+		func(m moment, _ said) bool { return count(m.voters, m.runs) == len(m.voters) }, noticing},
+	{"too few voters answer", says(`too few voters answered`),
+		func(m moment, _ said) bool { return count(m.voters, m.answers) < m.needed() }, noticing},
 	{"no member answers", says(`\(no member answers\)`, `[Nn]o member answers[,:]`, `[Nn]o member (can|could) be`),
 		func(m moment, _ said) bool { return count(m.voters, m.answers) == 0 }, noticing},
 	{"a member has joined", says(`WHO ha(s|ve) joined`),
@@ -194,6 +198,6 @@ var claimsOnSpeed = []claim{
 		func(m moment, s said) bool { return s.num[0] <= count(m.voters, m.mayLag) }, noticing + remembering},
 	{"a member is fast again", says(`WHO (is|are) fast again`),
 		func(m moment, s said) bool {
-			return m.members[s.who].sync < plainlySlow.sync && m.roundTrip(m.leader, s.who) < plainlySlow.roundTrip
+			return m.mayLookFast(s.who) && m.roundTrip(m.leader, s.who) < plainlySlow.roundTrip
 		}, noticing},
 }

@@ -26,7 +26,10 @@ var memories = []memory{
 			})
 		}},
 	{"a leader went down", says(formerLeader+`was (killed|stopped)`, formerLeader+`no longer accepted`),
-		afterTerm(func(m moment, leader string) bool { return !m.runs(leader) && m.members[leader].state != paused })},
+		func(past timeline, s said) bool {
+			isDown := func(m moment, leader string) bool { return !m.runs(leader) && m.members[leader].state != paused }
+			return afterTerm(isDown)(past, s) || past.wentDownUnchallenged(s.node[0], s.num[0])
+		}},
 	{"a leader was paused", says(formerLeader + `was paused`),
 		afterTerm(func(m moment, leader string) bool { return m.members[leader].state == paused })},
 	{"a leader lost contact", says(formerLeader+`lost contact`, formerLeader+`(no longer reached|did not reach)`),
@@ -56,10 +59,15 @@ var memories = []memory{
 		}},
 	{"when a member was last heard", says(`warning NODE .*; last contact TIME ago`),
 		func(past timeline, s said) bool {
-			leader, who := past.last().leader, s.node[0]
-			least := past.lasted(func(m moment) bool { return !m.mayHearLater(leader, who) })
-			most := past.lasted(func(m moment) bool { return !m.inContact(leader, who) || !m.mustCommit() })
-			return s.isBetween(least-dating, most+dating)
+			now, who := past.last(), s.node[0]
+			fits := func(leader string) bool {
+				least := past.lasted(func(m moment) bool { return !m.mayHearLater(leader, who) })
+				most := past.lasted(func(m moment) bool { return !m.inContact(leader, who) || !m.mustCommit() })
+				return s.isBetween(least-dating, most+dating)
+			}
+			// A shell that cannot find the new leader has only the word of the old one, whose disk hangs.
+			fitsHungLeader := func(name string) bool { return now.mayFallSilent(name) && fits(name) }
+			return fits(now.leader) || (!now.mustFindLeader() && slices.ContainsFunc(now.names(), fitsHungLeader))
 		}},
 }
 

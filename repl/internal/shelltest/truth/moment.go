@@ -36,6 +36,8 @@ type member struct {
 	// usedSyncs are the times of a sync that the node may have measured last.
 	usedSyncs   []time.Duration
 	syncChanged time.Time
+	// lastApplied is when the node last applied an entry.
+	lastApplied time.Time
 	// A sync that began before the last change of the disk may take formerSync, and has ended by formerSyncEnds.
 	formerSync     time.Duration
 	formerSyncEnds time.Time
@@ -56,6 +58,8 @@ type moment struct {
 	faults  []fault.Fault // of the network
 	// leader is the node that believes that it leads, in the highest term. It is "" if none does.
 	leader string
+	// isNewLeader: the moment before had a leader of an earlier term, so a whole election lies between the two.
+	isNewLeader bool
 	// voters are those that the last leader knew.
 	voters []string
 	// replaced: the cluster is not the one on which the shell was opened.

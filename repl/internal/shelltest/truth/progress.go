@@ -139,7 +139,7 @@ func (w *world) demandStableLeader() {
 		return
 	}
 	var first moment // of the leader that is being watched
-	hasHandedOver := false
+	hasHandedOver, hasObeyedTerm := false, false
 	for end := time.Now().Add(tenure); time.Now().Before(end); time.Sleep(tick) {
 		now := w.truth.now()
 		switch {
@@ -152,6 +152,9 @@ func (w *world) demandStableLeader() {
 			first = moment{}
 		case first.members[first.leader].sync >= time.Second && !hasHandedOver:
 			first, hasHandedOver = moment{}, true
+			w.demandPut()
+		case !hasObeyedTerm && w.truth.timeline().wasStoringTerm(first):
+			first, hasObeyedTerm = moment{}, true
 			w.demandPut()
 		default:
 			w.log.alarm(now.at, "stable leader", "%s has led for only %s", first.leader, now.at.Sub(first.at))
@@ -168,6 +171,17 @@ func (m moment) hasHigherTerm() bool {
 		member := m.members[name]
 		mayStoreTerm := m.at.Sub(member.relinked) < member.longestSync(m.at)
 		return m.linked(m.leader, name) && (member.term > m.term() || mayStoreTerm)
+	})
+}
+
+// wasStoringTerm reports whether a node without a leader was already storing a higher term at a moment, as the target of
+// a transfer does whose disk hangs. Raft must obey that term once it is stored. The test sees it only afterwards: the
+// term of the node rises less than one sync later.
+func (t timeline) wasStoringTerm(m moment) bool {
+	return slices.ContainsFunc(m.names(), func(name string) bool {
+		sync := m.members[name].longestSync(m.at)
+		later := t.between(m.at, m.at.Add(sync)).last()
+		return sync > 0 && m.members[name].follows == "" && later.members[name].term > m.term()
 	})
 }
 

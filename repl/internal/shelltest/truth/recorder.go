@@ -108,6 +108,7 @@ func (r *recorder) change(edit func(next *moment)) moment {
 			next.leader = name
 		}
 	}
+	next.isNewLeader = before.leader != "" && next.term() > before.term()
 	if next.leader != "" {
 		next.voters = next.members[next.leader].voters
 	}
@@ -140,6 +141,9 @@ func updated(m member, n *node.Node) member {
 		before := m
 		m.term, m.leads = n.Leads()
 		m.voters, m.applied, m.follows = n.Voters(), n.AppliedIndex(), n.Header().GetLeader().GetName()
+		if m.applied != before.applied {
+			m.lastApplied = time.Now()
+		}
 		// An entry that is applied soon after a change of the disk may have been stored before that change.
 		if m.applied != before.applied && time.Since(m.syncChanged) > remembering {
 			m.usedSyncs = []time.Duration{m.sync}

@@ -80,7 +80,7 @@ func TestRandomNames(t *testing.T) {
 	t.Parallel()
 	names := testsched.Size(t, 8, *namesCount)
 	for _, shell := range []string{"sh", "bash", "zsh", "fish", "kv"} {
-		for _, locale := range []string{"C.UTF-8", "C"} {
+		for _, locale := range []string{anyUTF8, "C"} {
 			t.Run(shell+"/"+locale, func(t *testing.T) {
 				t.Parallel()
 				k, random := newKeyboard(t, shell, locale), seeded(t)
@@ -107,6 +107,20 @@ func TestRandomNames(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// TestNamesThatZshMayNotPrint: U+200D is unprintable for Apple's zsh, and the unassigned U+0378 for most others.
+func TestNamesThatZshMayNotPrint(t *testing.T) {
+	t.Parallel()
+	k := newKeyboard(t, "zsh", anyUTF8)
+	k.startCompleting()
+	for _, name := range []string{"aé\u200dZ", "aé\u0378Z"} {
+		k.store(name)
+		for _, quote := range quotes {
+			k.expectCompleted(name, "a", quote)
+		}
+		k.expectPasted(name)
 	}
 }
 
@@ -140,8 +154,8 @@ func (k *keyboard) completes(name, start, quote string) bool {
 		return true
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
 		return false
-	case k.shell == "zsh" && k.locale == "C" && quote != "":
-		return !strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII })
+	case k.shell == "zsh" && quote != "": // what zsh can print depends on the locale and the system
+		return k.command("zsh", "-fc", `[[ $1 != *[^[:print:]]* ]]`, "zsh", name).Run() == nil
 	case k.shell == "fish":
 		return start != "" || name[0] != '~'
 	}

@@ -83,7 +83,7 @@ func TestTab(t *testing.T) {
 	for _, name := range []string{"bash", "bash 3.2", "zsh", "fish", "kv"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			k := newKeyboard(t, strings.Fields(name)[0], "C.UTF-8")
+			k := newKeyboard(t, strings.Fields(name)[0], anyUTF8)
 			if name == "bash 3.2" {
 				k.writeFile(".bashrc", asOldBash)
 			}
@@ -138,7 +138,7 @@ func TestTabWithOtherSettings(t *testing.T) {
 	for _, shell := range strings.Fields(otherShells) {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()
-			k := newKeyboard(t, shell, "C.UTF-8")
+			k := newKeyboard(t, shell, anyUTF8)
 			k.store("color")
 			out, err := k.command(k.program, "context", "add", "json", k.addr, "-o", "json").CombinedOutput()
 			if err != nil {
@@ -183,7 +183,7 @@ func TestTabWithPackagedScripts(t *testing.T) {
 			if _, err := os.Stat(bashCompletion); err != nil && shell == "bash" {
 				t.Skip("bash-completion is not installed")
 			}
-			k := newKeyboard(t, shell, "C.UTF-8")
+			k := newKeyboard(t, shell, anyUTF8)
 			script, err := os.ReadFile("completion/kv." + shell)
 			must(t, err)
 			k.writeFile(c.file, string(script))

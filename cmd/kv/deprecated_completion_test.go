@@ -53,7 +53,7 @@ func (k *keyboard) try(keys string) (words []string) {
 func TestOldBashScriptIsSafe(t *testing.T) {
 	t.Parallel()
 	names := testsched.Size(t, 5, *namesCount)
-	for _, locale := range []string{"C.UTF-8", "C"} {
+	for _, locale := range []string{anyUTF8, "C"} {
 		t.Run(locale, func(t *testing.T) {
 			t.Parallel()
 			k := startOldBash(t, locale)

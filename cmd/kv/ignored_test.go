@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"kv/proto/words"
 	"kv/repl/print"
 )
 
@@ -20,7 +21,7 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 	for name, text := range map[string]string{"a.kv": "echo a", "b.kv": "echo b", "arg.kv": "echo $1"} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text+"\n"), 0o600))
 	}
-	words := strings.NewReplacer("ADDR", addr, "NUMBER", addr[strings.LastIndex(addr, ":")+1:], "_", " ",
+	placeholders := strings.NewReplacer("ADDR", addr, "NUMBER", addr[strings.LastIndex(addr, ":")+1:], "_", " ",
 		"DIR/", dir+string(filepath.Separator))
 	for _, c := range []struct {
 		stdin, args string
@@ -72,7 +73,7 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 
 		{"", "members localhost:8081", 2, "", "use -addr"},
 		{"", "delete user:1000 user:1001", 2, "", "delete user:1000; delete user:1001"},
-		{"", "put url see http://db1:8080", 2, "", "'see http://db1:8080'"},
+		{"", "put url see http://db1:8080", 2, "", words.ShellWord("see http://db1:8080")},
 		{"", "get a -host db1", 2, "", "use -addr"},
 		{"", "-port 8081 get a", 2, "", "use -addr"},
 		{"", "get a --address=db1", 2, "", "use -addr"},
@@ -80,9 +81,9 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 	} {
 		args := strings.Fields(c.args)
 		for i := range args {
-			args[i] = words.Replace(args[i])
+			args[i] = placeholders.Replace(args[i])
 		}
-		r, want := call(t, c.stdin, args...), words.Replace(c.err)
+		r, want := call(t, c.stdin, args...), placeholders.Replace(c.err)
 		if r.code != c.code || (c.out != "*" && r.out != c.out) || !strings.Contains(r.err, want) ||
 			(want == "" && r.err != "") {
 			t.Errorf("kv %s: %+v; want %d, %q, %q", c.args, r, c.code, c.out, want)

@@ -40,11 +40,10 @@ const left, home, clearScreen = "\x1b[D", "\x01", "\x0c"
 // own at $KV_ADDR.
 type keyboard struct {
 	*ptytest.Terminal
-	t      *testing.T
-	shell  string // the name of the program
-	locale string
-	home   string
-	env    []string
+	t     *testing.T
+	shell string // the name of the program
+	home  string
+	env   []string
 	// knowsPastes: the shell asks the terminal to mark a paste. bash does so from 5.1 on.
 	knowsPastes bool
 
@@ -57,18 +56,40 @@ type keyboard struct {
 	entered int      // lines at kv's own prompt
 }
 
+// anyUTF8 stands for a locale of this machine that uses UTF-8. macOS has C.UTF-8 only from version 15.
+const anyUTF8 = "UTF-8"
+
+// utf8Locale returns the name of such a locale. It skips the test if there is none.
+func utf8Locale(t *testing.T) string {
+	t.Helper()
+	installed, err := exec.Command("locale", "-a").Output()
+	if err != nil { // musl comes without this program, and always has C.UTF-8
+		return "C.UTF-8"
+	}
+	for _, language := range []string{"C", "en_US", ".+"} {
+		if name := regexp.MustCompile(`(?mi)^` + language + `\.UTF-?8$`).Find(installed); name != nil {
+			return string(name)
+		}
+	}
+	t.Skip("no locale with UTF-8 is installed")
+	return ""
+}
+
 // newKeyboard prepares a shell, but does not start it. It skips the test if the shell is not installed.
 func newKeyboard(t *testing.T, shell, locale string) *keyboard {
 	t.Helper()
 	if _, err := exec.LookPath(shell); err != nil && shell != "kv" {
 		t.Skipf("%s is not installed", shell)
 	}
+	if locale == anyUTF8 {
+		locale = utf8Locale(t)
+	}
 	addr, keys := oneNode(t)
 	program, err := os.Executable()
 	must(t, err)
 	program = cmp.Or(os.Getenv("KV_TEST_PROGRAM"), program) // to see what another release does
 	bin := t.TempDir()
-	k := &keyboard{t: t, shell: shell, locale: locale, home: t.TempDir(), program: program, addr: addr, keys: keys}
+	k := &keyboard{t: t, shell: shell, home: t.TempDir(), program: program, addr: addr, keys: keys}
 	writeScript(t, filepath.Join(bin, "kv"), recorder)
 	k.words, err = os.Create(filepath.Join(bin, "words"))
 	must(t, err)

@@ -106,11 +106,24 @@ func (s streams) completer(env *command.Env, words []string) *completer {
 	// In fish, an alias of kv passes its flags to `kv completion`. The flags of the line replace them.
 	given, f := command.Of[connection](env.State), new(flag.FlagSet)
 	given.flags(f)
-	flags, _ := command.SplitFlags(f, c.words)
-	_, _ = command.SetFlags(f, flags, false) // the last flag may still lack its value
-	t := given.target                        // of which -user would ask for a password
+	setValidFlags(f, c.words)
+	t := given.target // of which -user would ask for a password
 	c.target = target.Target{Addr: t.Addr, Context: t.Context, Credentials: t.Credentials}
 	return c
+}
+
+// setValidFlags sets the flags of f that are among words. It skips a flag with an invalid value, as in `-timeout $T`:
+// the shell has not expanded its variables yet.
+func setValidFlags(f *flag.FlagSet, words []string) {
+	flags, _ := command.SplitFlags(f, words)
+	for len(flags) > 0 {
+		first, _ := command.SplitFlags(f, flags[:1])
+		if len(first) == 0 { // the value is in the next word
+			first = flags[:2]
+		}
+		_, _ = command.SetFlags(f, first, false)
+		flags = flags[len(first):]
+	}
 }
 
 // sharedFlags defines the flags that a command of the line takes besides its own.

@@ -19,6 +19,10 @@ type tabCase struct {
 	only        string // the shells that the case is for, "" for all; kv is kv's own prompt
 }
 
+func (c tabCase) isFor(shell string) bool {
+	return c.only == "" || slices.Contains(strings.Fields(c.only), shell)
+}
+
 const otherShells = "bash zsh fish"
 
 // tabKeys are in the cluster for tabCases.
@@ -96,7 +100,7 @@ func TestTab(t *testing.T) {
 			k.store(tabKeys...)
 			k.startCompleting()
 			for _, c := range tabCases {
-				if c.only == "" || slices.Contains(strings.Fields(c.only), k.shell) {
+				if c.isFor(k.shell) {
 					k.expectWords(c.typed, strings.ReplaceAll(c.want, "HOME", k.home))
 				}
 			}
@@ -165,6 +169,57 @@ func TestTabWithOtherSettings(t *testing.T) {
 				want = strings.Replace(want, "column", "color", 1)
 			}
 			k.expectWords("get col\t", want)
+		})
+	}
+}
+
+// TestTabAfterVariables: Tab sees a variable as it is typed, which is no valid value. The other flags still count.
+func TestTabAfterVariables(t *testing.T) {
+	t.Parallel()
+	for _, shell := range strings.Fields(otherShells) {
+		t.Run(shell, func(t *testing.T) {
+			t.Parallel()
+			k := newKeyboard(t, shell, anyUTF8)
+			k.store("color")
+			other, keys := oneNode(t)
+			_, err := keys.Put(t.Context(), "column", nil)
+			must(t, err)
+			must(t, k.command(k.program, "context", "add", "other", other).Run())
+			k.env = append(k.env, "T=5s", "C=never", "O=json")
+			k.startCompleting()
+			asWords := strings.NewReplacer("$T", "5s", "$C", "never", "$O", "json", " ", "|")
+			for _, line := range []string{
+				"-timeout $T -addr " + other + " get",
+				"get -timeout=$T -color $C --endpoints=" + other,
+				"-o $O -addr " + k.addr + " -color $C get -rev $T -addr " + other,
+				"get -timeout $T -context other",
+			} {
+				k.expectWords(line+" col\t", asWords.Replace(line)+"|column")
+			}
+		})
+	}
+}
+
+// TestTabWithoutAMatchKeepsTheWord: menu-complete puts the first reply in place of the word, even an empty reply.
+func TestTabWithoutAMatchKeepsTheWord(t *testing.T) {
+	t.Parallel()
+	const menu = "bind TAB:menu-complete\n"
+	for name, settings := range map[string]string{"menu": menu, "3.2": asOldBash, "3.2 with menu": asOldBash + menu} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			k := newKeyboard(t, "bash", anyUTF8)
+			k.writeFile(".bashrc", settings)
+			k.writeFile("zz.txt", "")
+			k.store("user:1")
+			k.startCompleting()
+			for typed, want := range map[string]string{
+				"user:zz": "user:zz", "zz": "zz", "ann@zz": "ann@zz", `a\ zz`: "a zz", `'a b'zz`: "a bzz",
+				`"user:zz"`: "user:zz",
+			} {
+				k.expectWords("delete -prefix "+typed+"\t", "delete|-prefix|"+want)
+				k.expectWords("delete -prefix "+typed+"\t\t", "delete|-prefix|"+want)
+			}
+			k.expectWords(`delete -prefix "user:zz"`+left+"\t", "delete|-prefix|user:zz")
 		})
 	}
 }

@@ -26,7 +26,7 @@ _kv() {
     if [[ $kind == files ]]; then
         return 0 # without replies, bash completes files
     elif [[ ${#COMPREPLY[@]} == 0 ]]; then
-        compopt +o default +o bashdefault 2>/dev/null || COMPREPLY=('' ' ')
+        compopt +o default +o bashdefault 2>/dev/null || COMPREPLY=("$2" "$2 ") # $2 is the typed word
     elif [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} == */ ]]; then # no space after a folder
         compopt -o nospace 2>/dev/null || COMPREPLY+=("${COMPREPLY[0]} ")
     fi

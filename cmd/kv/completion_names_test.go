@@ -112,6 +112,7 @@ func TestRandomNames(t *testing.T) {
 
 // TestNamesThatZshMayNotPrint: U+200D is unprintable for Apple's zsh, and the unassigned U+0378 for most others.
 func TestNamesThatZshMayNotPrint(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	k := newKeyboard(t, "zsh", anyUTF8)
 	k.startCompleting()

@@ -5,10 +5,13 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 // TestTabInSubstitutions presses Tab within backquotes, which remove one level of quoting, and within $(…).
 func TestTabInSubstitutions(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	cases := []tabCase{
 		// The typed words stay as they are.

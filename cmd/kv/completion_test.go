@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"kv/node/testsched"
 )
 
 // tabCase is a line with Tabs, and the words that kv gets when Enter follows. A bar separates these words.
@@ -175,6 +177,7 @@ func TestTabWithOtherSettings(t *testing.T) {
 
 // TestTabAfterVariables: Tab sees a variable as it is typed, which is no valid value. The other flags still count.
 func TestTabAfterVariables(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	for _, shell := range strings.Fields(otherShells) {
 		t.Run(shell, func(t *testing.T) {
@@ -202,6 +205,7 @@ func TestTabAfterVariables(t *testing.T) {
 
 // TestTabWithoutAMatchKeepsTheWord: menu-complete puts the first reply in place of the word, even an empty reply.
 func TestTabWithoutAMatchKeepsTheWord(t *testing.T) {
+	testsched.Slow(t)
 	t.Parallel()
 	const menu = "bind TAB:menu-complete\n"
 	for name, settings := range map[string]string{"menu": menu, "3.2": asOldBash, "3.2 with menu": asOldBash + menu} {

@@ -98,7 +98,7 @@ func (s streams) node() *command.Command {
 				if err := n.prepare(ctx, f); err != nil {
 					return nil, err
 				}
-				return nil, n.explain(n.run(ctx))
+				return nil, s.nameHolder(n.advisor, n.explain(n.run(ctx)))
 			}
 		},
 	}

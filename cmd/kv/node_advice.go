@@ -15,6 +15,7 @@ import (
 	"kv/node/storage"
 	"kv/proto/kverr"
 	"kv/proto/owner"
+	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -76,6 +77,17 @@ func (n *nodeFlags) notOpened(err error) error {
 	default:
 		return kverr.Advise(advised(err), n.advisor.NotOpened())
 	}
+}
+
+// nameHolder adds to an error on a terminal how to stop the node that has caused it, if another node has.
+func (s streams) nameHolder(advisor *slip.Advisor, err error) error {
+	if !repl.Terminal(s.err, s.err) {
+		return err
+	}
+	return advisor.NameHolder(err, func(args []string) bool {
+		ordered, _ := s.nameFirst(args)
+		return ordered[0] == "node"
+	})
 }
 
 // advised adds what to do about an error that a person can fix.

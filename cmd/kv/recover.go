@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"kv/cmd/kv/internal/slip"
 	"kv/node"
 	"kv/proto/owner"
 	"kv/proto/words"
@@ -36,7 +37,8 @@ func (s streams) recover() *command.Command {
 				}
 				r, err := node.OpenRecovery(ctx, *dir)
 				if err != nil {
-					return nil, owner.Explain(err, "data directory "+*dir)
+					advisor := slip.New(slip.Line{Place: slip.Place{DataDir: *dir}}, "", nil)
+					return nil, s.nameHolder(advisor, owner.Explain(err, "data directory "+*dir))
 				}
 				defer r.Close()
 				found := survivor{
@@ -106,7 +108,7 @@ func (s survivor) Text() string {
 		text += "If they return, they stop when they meet the new cluster, and keep their data.\n"
 		text += "If this directory is a copy, they serve again once the original " + s.Member + " runs.\n"
 		text += "Both clusters would then confirm writes.\n"
-		text += "So unless this is a drill, keep the original " + s.Member + " off for good.\n"
+		text += "So if this directory is a copy, keep the original " + s.Member + " off for good, except in a drill.\n"
 	}
 	return text + "Writes that the others confirmed are lost if " + s.Member + " never received them.\n" +
 		"Writes at the end of its log take effect even if they were never confirmed.\n" +

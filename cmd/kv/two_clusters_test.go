@@ -30,7 +30,8 @@ func TestRecoveredCopyBesideTheOldCluster(t *testing.T) {
 	n2.kill(t)
 
 	must(t, os.CopyFS(copied.dir, os.DirFS(n1.dir)))
-	admin.kv(t, "recover -y -data-dir", copied.dir).expect(t, 0, "keep the original n1 off")
+	admin.kv(t, "recover -y -data-dir", copied.dir).expect(t, 0,
+		"if this directory is a copy, keep the original n1 off")
 	probes := fmt.Sprint("127.0.0.1:", freePort(t))
 	copied.start(t, copied.environment(), "-metrics-addr", probes)
 	copied.ready(t)

@@ -42,6 +42,7 @@ type connection struct {
 
 	cluster target.Cluster // of client
 	isUsed  bool           // a command has needed the cluster
+	isNamed bool           // a person has been told which cluster it is
 	last    *lastFormat
 }
 
@@ -108,7 +109,7 @@ func (c *connection) announce(f *flag.FlagSet) {
 		return
 	}
 	_ = remarks.Line(print.Dim(print.Visible(c.notice))) // there is nowhere to report it
-	c.notice = ""
+	c.notice, c.isNamed = "", true
 }
 
 // dial connects to the target. The format of its context becomes that of the session, and of the command about to run.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
@@ -23,7 +24,11 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	if !c.RunsScript {
 		session.Env.Typed = s.typed()
 		session.Env.Confirm = func(question string) bool {
-			declined = (editor.used || s.typed()) && !s.ask(ctx, question)
+			asks := editor.used || s.typed()
+			if asks && asksAboutCluster(c) {
+				command.Of[connection](session.Env.State).nameCluster(s.remarks())
+			}
+			declined = asks && !s.ask(ctx, question)
 			return !declined
 		}
 		if repl.Terminal(s.in, s.out) {
@@ -50,6 +55,18 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	}
 	command.Of[connection](session.Env.State).updateCredentials(ctx)
 	return code
+}
+
+// asksAboutCluster reports whether the questions of a command are about keys, users or members. The programs of kv ask
+// about contexts and logins, and a command that overwrites something outside the cluster asks about a file.
+func asksAboutCluster(c *command.Command) bool { return !c.Asks && (c.Writes || !c.Overwrites) }
+
+// nameCluster prints the address of the cluster, unless the person has been told which cluster it is.
+func (c *connection) nameCluster(to remarks) {
+	if c.isUsed && !c.isNamed {
+		fmt.Fprintf(to, "Using the cluster at %s.\n", print.Visible(strings.Join(c.cluster.Addresses, ",")))
+		c.isNamed = true
+	}
 }
 
 // singleAddress notices that a command fails because the one member that it knows is down.

@@ -115,7 +115,8 @@ func TestEditAsSingleCommand(t *testing.T) {
 	x := edit("tru")
 	x.Wait(`line 2: .* Edit it again\? \[Y/n\]$`)
 	x.Press("n\r")
-	x.Wait(`\] (n\n)?Store it`) // only on Windows does the terminal of a test show the answer
+	// Only on Windows does the terminal of a test show the answer. Elsewhere, the line with the address is broken.
+	x.Wait(`\] (n\n)?Using the[\sa-z]+[\d.:,\n]+\nStore it`)
 	x.Press("n\r")
 	kept, err := os.ReadFile(strings.ReplaceAll(x.Wait(`Your text is in\s+([^;]+);`), "\n", ""))
 	if code := x.Exit(); code != 1 || err != nil || string(kept) != "{\n  \"on\": tru\n}" {

@@ -92,14 +92,23 @@ func noteTxn(env *command.Env, b *block, r client.TxnResult) {
 	}
 }
 
+// revisionJump is how far a restore at least advances a cluster that never had a key, if it does. That compacts all
+// earlier revisions; see client.AdvanceRevision.
+const revisionJump = 1_000_000_000_000
+
 // noteRestored says how to undo a restore, also one that stopped on the way.
 func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 	keys := p.Backup.Keys
 	how := undo(env, &keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
-	if p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env) {
+	preferDelete := p.Present.Revision <= 1 && !question.IsAsked(env)
+	jumped := r.Revision >= p.Present.Revision+revisionJump
+	switch {
+	case (preferDelete || jumped) && keys == client.Prefix(keys.From):
 		line := paste.Line("", []string{"delete", keys.From}, []string{"-prefix"})
 		how = "To undo: `" + env.LineStart + line + "`." + undoesLaterWrites(keys.From)
+	case jumped:
+		how = "The cluster had no keys before."
 	}
 	if r.Put+r.Delete > 0 {
 		env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)

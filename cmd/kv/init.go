@@ -59,6 +59,9 @@ func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Dur
 	if err != nil && running.Err() != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("no cluster serves clients after %s: %v", timeout, err)
 	}
+	if run.SecretFile == "" && errors.Is(err, kverr.ErrUnauthenticated) {
+		return nil, kverr.Advise(err, "Add -secret FILE, with the file that the nodes were started with.")
+	}
 	return cluster, err
 }
 

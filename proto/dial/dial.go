@@ -132,7 +132,7 @@ func (d *Dialer) dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	_ = c.SetReadDeadline(d.deadline()) // Read has the error of a broken connection
-	observed := &observedConn{Conn: c, dialer: d}
+	observed := &observedConn{Conn: c, dialer: d, address: address}
 	d.conn.Store(observed)
 	return observed, nil
 }
@@ -159,6 +159,7 @@ func unreachable(err error) *kverr.Error {
 type observedConn struct {
 	net.Conn
 	dialer  *Dialer
+	address string // as it was dialed
 	first   sync.Once
 	suspect atomic.Bool // the first bytes have shown a problem
 }
@@ -171,7 +172,7 @@ func (c *observedConn) Read(b []byte) (int, error) {
 			c.dialer.noteTimeout(err)
 			_ = c.SetReadDeadline(time.Time{})
 			overTLS := c.dialer.TLS != nil
-			refusal := parseRefusal(b[:n]).problem(overTLS)
+			refusal := parseRefusal(b[:n]).problem(c.address, overTLS)
 			c.dialer.refusal.Store(refusal)
 			p := cmp.Or(refusal, recognize(b[:n], overTLS))
 			if n == 0 && !errors.Is(err, io.EOF) && !sockerr.Reset(err) {

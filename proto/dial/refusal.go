@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"kv/proto/kverr"
+	"kv/proto/words"
 )
 
 // Refusal is why a secured node ends a connection before the TLS handshake. An open node would say the same in the
@@ -43,8 +44,8 @@ func parseRefusal(b []byte) *Refusal {
 	return &Refusal{NoCluster: rest[0] == 1, ClientPort: binary.BigEndian.Uint16(rest[1:])}
 }
 
-// problem returns the error for a client, or nil if the Refusal is nil or says nothing.
-func (r *Refusal) problem(overTLS bool) *kverr.Error {
+// problem returns the error for a client of an address, or nil if the Refusal is nil or says nothing.
+func (r *Refusal) problem(address string, overTLS bool) *kverr.Error {
 	switch {
 	case r == nil:
 		return nil
@@ -58,8 +59,9 @@ func (r *Refusal) problem(overTLS bool) *kverr.Error {
 		return kverr.ErrWaiting.WithAdvice("Use the address of a member. This node's log says why it has not joined.")
 	default:
 		e := kverr.ErrUnauthenticated.Withf("the server requires TLS and credentials, and has no cluster yet")
-		return e.WithAdvice("If there is no cluster yet, run `kv init -secret FILE`, which also logs you in, or " +
-			"`kv init -from FILE` to restore a full backup. Otherwise use the address of a member.")
+		return e.WithAdvice("If there is no cluster yet, run `kv init " + words.ShellWord(address) +
+			" -secret FILE`, which also logs you in. To restore a full backup, add -from BACKUP to that command. " +
+			"If there is a cluster, use the address of a member.")
 	}
 }
 

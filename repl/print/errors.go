@@ -162,7 +162,7 @@ var advice = map[string]string{
 	kverr.ErrValueTooLarge.Reason:   "`kv node -max-value-bytes` sets the limit.",
 
 	kverr.ErrWaiting.Reason: "If there is a cluster, start the node with -peers or -join. If there is none yet, " +
-		"run `kv init` for nodes with -peers. -bootstrap is only for the first member of a new cluster.",
+		"run `kv init ADDRESS` for nodes with -peers. -bootstrap is only for the first member of a new cluster.",
 
 	kverr.ErrUnauthenticated.Reason: "Ask an admin for a token (`kv token USER`) and run `kv login`, or name a file with -credentials. " +
 		"If no admin can log in, member.pem in the data directory of a member is such a file.",

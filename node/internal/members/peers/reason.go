@@ -12,6 +12,7 @@ import (
 
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/proto/words"
 )
 
 // reason is why a Seeker has no cluster yet.
@@ -20,11 +21,21 @@ type reason struct {
 	advice string // sentences for the person whose command has failed
 }
 
-const (
-	adviseInit = "If there is no cluster yet, start all peers and run `kv init`, or `kv init -from FILE` to restore " +
-		"a full backup."
-	adviseHealth = "Use the address of a member. `kv health` there says what the cluster needs."
-)
+const adviseHealth = "Use the address of a member. `kv health` there says what the cluster needs."
+
+// adviseInit is the advice of a node that does not know whether its peers have a cluster.
+func (p *Peers) adviseInit() string {
+	return "If there is no cluster yet, start all peers and run " + p.howToInit()
+}
+
+// howToInit ends a sentence with the command that creates the cluster, and says how to begin with a backup.
+func (p *Peers) howToInit() string {
+	line := "kv init " + words.ShellWord(p.Self.GetKvAddress())
+	if p.Secret != nil {
+		line += " -secret FILE"
+	}
+	return "`" + line + "`. To restore a full backup, add -from BACKUP to that command."
+}
 
 // explain returns why the node must wait, given the members that have not added it, the peers that have not answered,
 // and the nodes that have no cluster.
@@ -42,13 +53,13 @@ func (s *Seeker) explain(ctx context.Context, refused, silent []answer, empty []
 		return reason{fmt.Sprintf(format, contact, first(silent).err), adviseHealth}
 	case len(silent) > 0:
 		const format = "it waits for a peer that has a cluster, or for all peers and `kv init`: %v"
-		return reason{fmt.Sprintf(format, first(silent).err), adviseInit}
+		return reason{fmt.Sprintf(format, first(silent).err), s.adviseInit()}
 	case called: // that cluster may be healthy: a leader without -peers invites nobody
 		const format = "its peers are empty, but members of cluster %s call it; run `kv health` at one of them"
 		return reason{fmt.Sprintf(format, contact), adviseHealth}
 	default:
 		return reason{"all its peers are empty, so it waits for `kv init`",
-			"Run `kv init` to create the cluster, or `kv init -from FILE` to restore a full backup."}
+			"To create the cluster, run " + s.howToInit()}
 	}
 }
 

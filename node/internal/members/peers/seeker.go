@@ -39,7 +39,7 @@ func NewSeeker(p *Peers, keyring *auth.Keyring, enter Enter) *Seeker {
 	return &Seeker{
 		Peers: p, keyring: keyring, enter: enter,
 		invited: make(chan struct{}, 1), since: time.Now(),
-		waiting: reason{"it looks for one at its peers", adviseInit},
+		waiting: reason{"it looks for one at its peers", p.adviseInit()},
 	}
 }
 

@@ -54,7 +54,7 @@ func (c *Conn) Explain(err error) error {
 	switch {
 	case e.Is(kverr.ErrWaiting):
 		return kverr.ErrWaiting.Withf("the node at %s does not belong to a cluster yet: "+
-			"join a member instead, or run `kv init` for nodes with -peers. "+
+			"join a member instead, or run `kv init ADDRESS` for nodes with -peers. "+
 			"-bootstrap is only for the first member of a new cluster", c.address)
 	case e.Is(kverr.ErrLostConnection), e.Is(kverr.ErrTimeout) && c.dialer.Problem() != nil:
 		unreachable := kverr.ErrNodeUnreachable.Withf("cannot reach the client port of a kv node at %s", c.address)

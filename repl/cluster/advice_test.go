@@ -185,7 +185,7 @@ func TestAdviceBeforeInit(t *testing.T) {
 			shells = append(shells, s.shell(three, client.WithTLS(check(node.SecretTLS(s.secret)))))
 		}
 		for _, shell := range shells {
-			s.lacks(s.expect(shell, "get k", print.ExitFailed, "`kv init", "`kv init -from FILE`"), "join ADDRESS")
+			s.lacks(s.expect(shell, "get k", print.ExitFailed, "`kv init 127.0.0.1:", "-from BACKUP"), "join ADDRESS")
 		}
 	})
 }

@@ -35,7 +35,7 @@ const addressesPrefix = "# addresses: "
 
 // ReadCredentials reads a credentials file.
 func ReadCredentials(file string) (*Credentials, error) {
-	data, err := owner.ReadFile(file)
+	data, err := readFileOrPipe(file)
 	if err != nil {
 		return nil, fmt.Errorf("read credentials: %w", err)
 	}
@@ -44,6 +44,13 @@ func ReadCredentials(file string) (*Credentials, error) {
 		return nil, fmt.Errorf("read credentials: %s: %w", file, err)
 	}
 	return c, nil
+}
+
+func readFileOrPipe(file string) ([]byte, error) {
+	if pipe := textfile.PipeAt(file); pipe != nil {
+		return pipe.Contents()
+	}
+	return owner.ReadFile(file)
 }
 
 // ParseCredentials reads the contents of a credentials file. It does not verify the certificate.

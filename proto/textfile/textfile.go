@@ -4,6 +4,8 @@
 // A byte order mark is dropped, UTF-16 is decoded, and CRLF becomes LF. A CR alone ends a line only in a file
 // whose first line ends with one; elsewhere it may be part of a value. Bytes that are not UTF-8 are passed on:
 // the caller knows whether they are data or a mistake.
+//
+// Credentials, keys and secrets may come through a pipe; see HoldPipes.
 package textfile
 
 import (
@@ -31,7 +33,7 @@ func Decode(data []byte) ([]byte, error) { return io.ReadAll(NewReader(bytes.New
 
 // ReadFile returns the text of the file with a name. Errors: ErrNotText and those of os.ReadFile.
 func ReadFile(name string) ([]byte, error) {
-	data, err := os.ReadFile(name)
+	data, err := readBytes(name)
 	if err != nil {
 		return nil, err
 	}
@@ -39,6 +41,13 @@ func ReadFile(name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return data, nil
+}
+
+func readBytes(name string) ([]byte, error) {
+	if file, _ := findHeld(name); file.pipe != nil {
+		return file.pipe.Contents()
+	}
+	return os.ReadFile(name)
 }
 
 // reader looks at its source only in the first Read, which is where callers expect to wait.

@@ -56,15 +56,10 @@ func New(ca []byte) []byte {
 
 // Read reads a file.
 func Read(file string) (*Secret, error) {
-	f, err := os.Open(file)
+	data, err := readFileOrPipe(file)
 	if err != nil && strings.Contains(file, prefix) { // the error would put the secret into a log
 		return nil, errors.New("read the secret: give the path of its file, not its contents")
 	} else if err != nil {
-		return nil, fmt.Errorf("read the secret: %w", err)
-	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFileBytes))
-	if err != nil {
 		return nil, fmt.Errorf("read the secret: %w", err)
 	}
 	s, err := Parse(data)
@@ -72,6 +67,18 @@ func Read(file string) (*Secret, error) {
 		return nil, fmt.Errorf("%s is not a whole file from `kv secret`: %w", file, err)
 	}
 	return s, nil
+}
+
+func readFileOrPipe(file string) ([]byte, error) {
+	if pipe := textfile.PipeAt(file); pipe != nil {
+		return pipe.Contents()
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, maxFileBytes))
 }
 
 // Parse reads the contents of a file. Its errors never quote them.

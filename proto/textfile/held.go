@@ -1,0 +1,93 @@
+package textfile
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+// held has a heldFile for the heldName of each pipe that HoldPipes has read. Like the pipes, it belongs to the process.
+var held sync.Map
+
+type heldFile struct {
+	pipe    *Pipe           // nil for a regular file on standard input
+	command context.Context // of the latest call of HoldPipes
+}
+
+// heldName returns one name for the spellings of a path.
+func heldName(name string) string {
+	if path, err := filepath.Abs(name); err == nil {
+		name = path
+	}
+	if isStdin(name) {
+		return "/dev/stdin"
+	}
+	return name
+}
+
+func findHeld(name string) (file heldFile, found bool) {
+	value, _ := held.Load(heldName(name))
+	file, found = value.(heldFile)
+	return file, found
+}
+
+// PipeAt returns the pipe with a name, or nil if the name is not that of a pipe. The Pipe is new and unread, unless
+// HoldPipes has read it.
+func PipeAt(name string) *Pipe {
+	if file, found := findHeld(name); found {
+		return file.pipe
+	}
+	return newPipe(name)
+}
+
+// HoldPipes reads those files of credentials, keys or secrets that are pipes. From then on, ReadFile and PipeAt give
+// their contents, or the error of the read, without a wait. HoldPipes itself fails only if ctx ends.
+//
+// ctx is that of a command, which reads each pipe once. A later command in this process reads a named pipe again, but
+// goes on with the old contents after a second.
+func HoldPipes(ctx context.Context, names ...string) error {
+	for _, name := range names {
+		before, _ := findHeld(name)
+		p := PipeAt(name)
+		if p != nil || isStdin(name) {
+			held.Store(heldName(name), heldFile{p, ctx})
+		}
+		if p == nil {
+			continue
+		}
+		data, err := p.latest()
+		switch {
+		case before.command == ctx && (data != nil || err != nil):
+		case data != nil:
+			p.Reread(time.Second)
+		default:
+			done, _ := p.start()
+			select {
+			case <-done:
+			case <-ctx.Done():
+				return fmt.Errorf("interrupted while waiting for the pipe %s", name)
+			}
+		}
+	}
+	return nil
+}
+
+// CheckInput returns an error if a file cannot give a value or a script, because it is standard input or an unnamed
+// pipe, and was passed to HoldPipes. On all systems, the name /dev/stdin stands for standard input.
+func CheckInput(name string) error {
+	file, found := findHeld(name)
+	if !found || (file.pipe != nil && file.pipe.isNamed) {
+		return nil
+	}
+	if isStdin(name) {
+		if info, err := os.Stdin.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 { // a person can type more
+			return nil
+		}
+		name = "standard input"
+	}
+	return fmt.Errorf("%s has the credentials, a key or a secret, so it cannot also give data or commands; "+
+		"pass one of the two in a file or through another pipe", name)
+}

@@ -16,12 +16,14 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"kv/client/internal/route"
 	"kv/proto/dial"
 	"kv/proto/pki"
+	"kv/proto/textfile"
 )
 
 // Client talks to one cluster. Its methods are safe for concurrent use. A call ends when its
@@ -65,9 +67,11 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 	var credentials *credentialsFile
 	if cfg.credentialsFile != "" {
 		credentials = &credentialsFile{path: cfg.credentialsFile, dialed: cfg.Addresses}
+		credentials.pipe = textfile.PipeAt(cfg.credentialsFile)
 		if _, err := credentials.read(); err != nil {
 			return nil, ErrInvalid.Withf("read credentials: %v", err)
 		}
+		credentials.opened = time.Now()
 		cfg.TLS, cfg.LearnedAt = pki.ClientTLS(credentials.get, credentials.verifyServer), credentials.learn
 	}
 	return newClient(cfg, route.New(cfg.Config), credentials), nil
@@ -77,6 +81,9 @@ func newClient(cfg config, router *route.Router, credentials *credentialsFile) *
 	c := &Client{cfg: cfg, router: router, credentials: credentials}
 	if credentials != nil {
 		router.FollowKey(credentials.readKey)
+		if credentials.pipe != nil {
+			router.AwaitKeyAfterRefusal(func() { credentials.pipe.Reread(pipePatience) })
+		}
 		router.Go(c.keepRenewing)
 	}
 	return c
@@ -99,7 +106,7 @@ func (c *Client) Clone(opts ...Option) *Client {
 // If the client has just asked for the members and saves their addresses (see WithCredentials), Close first waits for
 // that answer, for a second at most.
 func (c *Client) Close() error {
-	if c.credentials != nil && pki.IsRenewable(c.Credentials().Leaf()) { // no other file is ever written
+	if c.credentials != nil && pki.IsRenewable(c.credentials.get().Leaf()) { // no other file is ever written
 		c.router.AwaitMembers()
 	}
 	c.router.Close()

@@ -21,6 +21,8 @@ type Credentials = pki.Credentials
 // answered at an address of the file. It also notices when another program replaces the file: if a
 // member refuses the old key, the client connects again with the new one. Only the logger of WithLogger is
 // told of a renewal that fails. Clone ignores this option.
+//
+// The file may be a pipe, for which Dial waits. The client never writes to a pipe, and reads only a named one again.
 func WithCredentials(file string) Option { return func(c *config) { c.credentialsFile = file } }
 
 // Login exchanges a user's token for credentials with a new key. It sends the token only to members of the
@@ -68,6 +70,7 @@ func (c *Client) Credentials() *Credentials {
 	if c.credentials == nil {
 		return nil
 	}
+	c.credentials.rereadPipe(0)
 	return c.credentials.get()
 }
 
@@ -77,6 +80,7 @@ func (c *Client) SavedCredentials() *Credentials {
 	if c.credentials == nil {
 		return nil
 	}
+	c.credentials.rereadPipe(pipeGlance)
 	return c.credentials.getSaved()
 }
 
@@ -85,12 +89,15 @@ func (c *Client) SavedCredentials() *Credentials {
 // machine's clock, and last at least as long as the old one. If it cannot be saved, the client uses it, and each
 // Renew tries to save it again. Errors: those of a read, of that check, and of writing the file.
 func (c *Client) Renew(ctx context.Context) error {
-	old := c.Credentials()
-	if old == nil || !pki.IsRenewable(old.Leaf()) {
+	if c.credentials == nil {
+		return nil
+	}
+	old := c.credentials.get()
+	if !pki.IsRenewable(old.Leaf()) {
 		return nil
 	}
 	if time.Now().Before(pki.RenewAt(old.Leaf())) {
-		if c.SavedCredentials().Leaf().Equal(old.Leaf()) {
+		if c.credentials.getSaved().Leaf().Equal(old.Leaf()) {
 			return nil
 		}
 		return c.credentials.renew(old.Leaf(), old.Leaf())
@@ -126,15 +133,18 @@ func checkRenewal(old *Credentials, leaf *x509.Certificate) error {
 
 // keepRenewing renews the certificate until ctx ends.
 func (c *Client) keepRenewing(ctx context.Context) {
-	for wait := time.Second; ; {
+	for wait, isFirst := time.Second, true; ; isFirst = false {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return
 		}
+		if !isFirst { // at first, a program that this one has started may be reading the pipe
+			c.credentials.rereadPipe(0)
+		}
 		if err := c.Renew(ctx); err != nil && ctx.Err() == nil {
 			c.cfg.Logger.Warn("cannot renew the certificate", "error", err)
 		}
-		wait = min(max(time.Until(c.Credentials().Leaf().NotAfter).Abs()/10, time.Second/2), time.Hour)
+		wait = min(max(time.Until(c.credentials.get().Leaf().NotAfter).Abs()/10, time.Second/2), time.Hour)
 	}
 }

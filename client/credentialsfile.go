@@ -16,16 +16,25 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/owner"
 	"kv/proto/pki"
+	"kv/proto/textfile"
 )
 
 // advertisedPrefix begins the second line of a file that has learned addresses. That line lists the addresses that
 // members advertised at the time, so a person may have given the others. Older releases ignore the line.
 const advertisedPrefix = "# advertised by members: "
 
+// A named pipe is read again in the background. Only two callers wait for that.
+const (
+	pipePatience = time.Second            // the wait of a request that was refused, and would fail without a new key
+	pipeGlance   = 100 * time.Millisecond // the wait of SavedCredentials
+)
+
 // credentialsFile is a credentials file and its newest contents. It is safe for concurrent use.
 type credentialsFile struct {
 	path   string
-	dialed []string // the addresses of Dial
+	dialed []string       // the addresses of Dial
+	pipe   *textfile.Pipe // nil unless path is a pipe
+	opened time.Time      // when Dial had read the file
 
 	mu      sync.Mutex   // guards what follows
 	stored  []byte       // when the file was last read
@@ -34,6 +43,21 @@ type credentialsFile struct {
 	key     route.Key    // of current
 	// advertised are the addresses of current that came from members; empty if the file does not say.
 	advertised []string
+}
+
+// rereadPipe reads a named pipe again, except in the client's first second: each read may make a password manager ask
+// its user, so a short program reads only once.
+func (f *credentialsFile) rereadPipe(patience time.Duration) {
+	if f.pipe != nil && time.Since(f.opened) >= time.Second {
+		f.pipe.Reread(patience)
+	}
+}
+
+func (f *credentialsFile) contents() ([]byte, error) {
+	if f.pipe != nil {
+		return f.pipe.Contents()
+	}
+	return owner.ReadFile(f.path)
 }
 
 // get returns the newest credentials. While the file cannot be read, they stay the same.
@@ -61,7 +85,7 @@ func (f *credentialsFile) readKey() route.Key {
 func (f *credentialsFile) read() (*Credentials, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	data, err := owner.ReadFile(f.path)
+	data, err := f.contents()
 	if err != nil || (f.current != nil && slices.Equal(data, f.stored)) {
 		return f.current, err
 	}
@@ -71,7 +95,9 @@ func (f *credentialsFile) read() (*Credentials, error) {
 	}
 	if f.current != nil && !bytes.Equal(c.Leaf().RawSubjectPublicKeyInfo, f.current.Leaf().RawSubjectPublicKeyInfo) {
 		f.key.Version++
-		if info, err := os.Stat(f.path); err == nil {
+		if f.pipe != nil {
+			f.key.Written = time.Now()
+		} else if info, err := os.Stat(f.path); err == nil {
 			f.key.Written = info.ModTime()
 		}
 	}
@@ -120,6 +146,9 @@ func (f *credentialsFile) learn(members *kvv1.MembersResponse, reached []string)
 
 // isUntouched reports whether a new file is still as kv has written it, and its owner may write to it. f.mu is held.
 func (f *credentialsFile) isUntouched() bool {
+	if f.pipe != nil {
+		return false
+	}
 	info, err := os.Stat(f.path)
 	return err == nil && info.Mode()&0o200 != 0 && bytes.Equal(f.stored, f.saved.Encode())
 }
@@ -154,6 +183,9 @@ func (f *credentialsFile) update(change func(*Credentials) bool) error {
 		return nil
 	}
 	f.current = &next
+	if f.pipe != nil {
+		return fmt.Errorf("%s is not a regular file", f.path)
+	}
 	info, err := os.Stat(f.path)
 	if err != nil {
 		return err
@@ -188,5 +220,8 @@ func (f *credentialsFile) checkUnchanged() error {
 
 func (f *credentialsFile) verifyServer(chain []*x509.Certificate) error {
 	_, err := pki.VerifyServer(chain, f.get().CAs, time.Now())
+	if err != nil {
+		f.rereadPipe(0) // it may have another CA for the next handshake
+	}
 	return err
 }

@@ -15,11 +15,17 @@ type Key struct {
 // FollowKey must be called before the first request. read reads the credentials file.
 func (r *Router) FollowKey(read func() Key) { r.readKey = read }
 
+// AwaitKeyAfterRefusal must be called before the first request. await gives a pipe some time to deliver a new key.
+func (r *Router) AwaitKeyAfterRefusal(await func()) { r.awaitKey = await }
+
 // reconnectForNewKey returns e, the error of an attempt, unless the member has refused a key that the file no longer
 // has. A connection keeps the key of its handshake, so all connections are closed then, and the request is tried again.
 func (r *Router) reconnectForNewKey(c *conn, e *kverr.Error) *kverr.Error {
 	if r.readKey == nil || !e.Is(kverr.ErrUnauthenticated) {
 		return e
+	}
+	if r.awaitKey != nil {
+		r.awaitKey()
 	}
 	version := r.readKey().Version
 	if version == c.keyVersion {

@@ -66,7 +66,8 @@ type Router struct {
 	waiters  waiters
 	obsolete func(sent time.Time) bool // leaderChangedSince, bound once
 
-	readKey func() Key // see FollowKey; nil without a credentials file
+	readKey  func() Key // see FollowKey; nil without a credentials file
+	awaitKey func()     // see AwaitKeyAfterRefusal; nil for no wait
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc

@@ -119,7 +119,7 @@ func (b *benchFlags) run(ctx context.Context) (load.Report, error) {
 			len(measured.Addresses), runtime.GOMAXPROCS(0), os.TempDir())
 	} else {
 		var err error
-		if measured, err = b.target.Resolve(b.timeout, b.remarks()); err != nil {
+		if measured, err = b.target.During(ctx).Resolve(b.timeout, b.remarks()); err != nil {
 			return load.Report{}, err
 		}
 		if os.Getenv("GOGC") == "" {

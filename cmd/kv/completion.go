@@ -158,7 +158,9 @@ func (c *completer) complete(ctx context.Context, part string) []string {
 		words = nil // the name of a command follows, not a subject of `help`
 	}
 	if !isFlag && slices.Contains(clusterArguments, name) {
-		dialed, err := c.target.Dial(0, io.Discard)
+		reading, cancel := context.WithTimeout(ctx, completionWait) // the credentials may be a pipe
+		defer cancel()
+		dialed, err := c.target.During(reading).Dial(0, io.Discard)
 		if err != nil {
 			return nil
 		}

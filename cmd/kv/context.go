@@ -106,7 +106,7 @@ func (c *contextCall) do(ctx context.Context, env *command.Env, verb string, arg
 	name := command.First(args)
 	switch {
 	case verb == "add" && len(args) > 0:
-		return c.add(env, name, command.First(args[1:]))
+		return c.add(ctx, env, name, command.First(args[1:]))
 	case verb == "use" && len(args) == 1 && c.shell != nil:
 		return c.switchShell(ctx, env, name)
 	case verb == "use" && len(args) == 1:
@@ -114,31 +114,31 @@ func (c *contextCall) do(ctx context.Context, env *command.Env, verb string, arg
 	case verb == "remove" && len(args) == 1:
 		return c.remove(ctx, env, name)
 	case verb == "list" && len(args) == 0:
-		return c.list(env)
+		return c.list(ctx, env)
 	case verb == "show" && len(args) <= 1:
-		return c.show(env, name)
+		return c.show(ctx, env, name)
 	}
 	return nil, command.Misuse("write add NAME [HOST:PORT], use NAME, list, show [NAME] or remove NAME")
 }
 
 // inUse returns the cluster of the shell, or that of a command which names none.
-func (c *contextCall) inUse() (target.Cluster, error) {
+func (c *contextCall) inUse(ctx context.Context) (target.Cluster, error) {
 	if c.shell != nil {
 		return c.shell.cluster, nil
 	}
-	return target.Target{}.Choose(0, io.Discard)
+	return target.Target{}.During(ctx).Choose(0, io.Discard)
 }
 
 // add checks a context and saves it. where is its addresses, a login, or "" for the cluster in use.
-func (c *contextCall) add(env *command.Env, name, where string) (any, error) {
+func (c *contextCall) add(ctx context.Context, env *command.Env, name, where string) (any, error) {
 	if err := profile.CheckName(name); err != nil {
 		return nil, err
 	}
-	added, err := c.describe(where)
+	added, err := c.describe(ctx, where)
 	if err != nil {
 		return nil, err
 	}
-	if err := target.Check(added); err != nil {
+	if err := target.Check(ctx, added); err != nil {
 		return nil, err
 	}
 	saved, err := profile.ReadContexts()
@@ -168,7 +168,7 @@ func (c *contextCall) add(env *command.Env, name, where string) (any, error) {
 }
 
 // describe returns the context that the flags and the last argument of add describe.
-func (c *contextCall) describe(where string) (profile.Context, error) {
+func (c *contextCall) describe(ctx context.Context, where string) (profile.Context, error) {
 	added := c.added
 	secured := added.TLSFiles != profile.TLSFiles{} || added.User != ""
 	login, isLogin := profile.FindLogin(where)
@@ -186,18 +186,18 @@ func (c *contextCall) describe(where string) (profile.Context, error) {
 	case where != "":
 		added.Addresses = target.Split(where)
 	default:
-		return c.describeInUse()
+		return c.describeInUse(ctx)
 	}
 	return added, nil
 }
 
 // describeInUse returns the cluster in use as a context.
-func (c *contextCall) describeInUse() (added profile.Context, err error) {
+func (c *contextCall) describeInUse(ctx context.Context) (added profile.Context, err error) {
 	var cluster target.Cluster
 	if c.shell != nil {
 		cluster = c.shell.cluster
 	} else {
-		cluster, err = target.Target{}.Resolve(0, io.Discard)
+		cluster, err = target.Target{}.During(ctx).Resolve(0, io.Discard)
 	}
 	added = cluster.AsContext()
 	added.Output = c.added.Output

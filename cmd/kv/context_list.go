@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
 	"kv/proto/pki"
+	"kv/proto/textfile"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -52,19 +54,22 @@ type contextRow struct {
 
 // all returns the contexts and then the logins. For programs on the command line, the used context is the one that
 // `kv context use` has chosen. Otherwise it is that of the cluster in use, which is returned, too.
-func (c *contextCall) all(env *command.Env) (all []shownContext, inUse target.Cluster, err error) {
+func (c *contextCall) all(ctx context.Context, env *command.Env) (all []shownContext, inUse target.Cluster, err error) {
 	saved, err := profile.ReadContexts()
 	if err != nil {
 		return nil, inUse, err
 	}
 	if c.shell != nil || env.Screen || c.logins {
-		inUse, _ = c.inUse() // the list helps to repair a choice that fails
+		inUse, _ = c.inUse(ctx) // the list helps to repair a choice that fails
 	} else if _, chosen, err := saved.Chosen(); err != nil {
 		return nil, inUse, err
 	} else if chosen {
 		inUse.Context = saved.Current
 	}
 	for _, name := range slices.Sorted(maps.Keys(saved.All)) {
+		if err := textfile.HoldPipes(ctx, saved.All[name].Credentials); err != nil {
+			return nil, inUse, err
+		}
 		all = append(all, shownOf("context", name, name == inUse.Context, saved.All[name]))
 	}
 	for _, l := range profile.Logins() {
@@ -73,8 +78,8 @@ func (c *contextCall) all(env *command.Env) (all []shownContext, inUse target.Cl
 	return all, inUse, nil
 }
 
-func (c *contextCall) list(env *command.Env) (any, error) {
-	all, inUse, err := c.all(env)
+func (c *contextCall) list(ctx context.Context, env *command.Env) (any, error) {
+	all, inUse, err := c.all(ctx, env)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +101,8 @@ func (c *contextCall) list(env *command.Env) (any, error) {
 }
 
 // show returns the context or the login with a name, or else the current context.
-func (c *contextCall) show(env *command.Env, name string) (any, error) {
-	all, inUse, err := c.all(env)
+func (c *contextCall) show(ctx context.Context, env *command.Env, name string) (any, error) {
+	all, inUse, err := c.all(ctx, env)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"kv/cmd/kv/internal/target"
 	"kv/node"
 	"kv/proto/kverr"
+	"kv/proto/textfile"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -52,6 +53,9 @@ func (s streams) init() *command.Command {
 
 // initialize runs `kv init` until the cluster serves clients.
 func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Duration) (*node.Initialized, error) {
+	if err := textfile.HoldPipes(ctx, run.SecretFile); err != nil {
+		return nil, err
+	}
 	running, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	run.Waiting = func(why error) { fmt.Fprintln(s.remarks(), "waiting:", why) }

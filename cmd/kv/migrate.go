@@ -38,12 +38,12 @@ var migrate = &command.Command{
 			if len(target.Addresses(from.Addr)) == 0 {
 				return nil, command.Misuse("ETCD_ADDRESS is empty")
 			}
-			source, err := from.Dial(o.timeout, streams{err: os.Stderr}.remarks())
+			source, err := from.During(ctx).Dial(o.timeout, streams{err: os.Stderr}.remarks())
 			if err != nil {
 				return nil, err
 			}
 			defer source.Close()
-			destination, err := to.Dial(o.timeout, streams{err: os.Stderr}.remarks())
+			destination, err := to.During(ctx).Dial(o.timeout, streams{err: os.Stderr}.remarks())
 			if err != nil {
 				return nil, err
 			}

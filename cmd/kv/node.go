@@ -437,7 +437,7 @@ func (n *nodeFlags) lacksAdvertise(member *node.Node) bool {
 func (n *nodeFlags) awaitPeers(ctx context.Context, member *node.Node) {
 	secret := ""
 	if n.cfg.SecretFile != "" {
-		secret = " -secret " + words.ShellWord(n.cfg.SecretFile)
+		secret = " " + n.secretFlag(words.ShellWord)
 	}
 	if n.console != nil {
 		n.greetPeer(member)

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"kv/cmd/kv/internal/console"
 	"kv/cmd/kv/internal/slip"
@@ -33,11 +34,21 @@ func (n *nodeFlags) greet(member *node.Node) {
 func (n *nodeFlags) greetPeer(member *node.Node) {
 	create := []string{n.advisor.Program + " init " + words.ShellWord(member.KVAddress())}
 	if n.cfg.SecretFile != "" {
-		create = append(create, fileFlag("-secret", n.cfg.SecretFile))
+		create = append(create, n.secretFlag(slip.WholePath))
 	}
 	n.console.Greet(
 		n.introduce(member, "is waiting for the cluster of "+words.List(n.cfg.Peers)),
 		step("If there is no cluster yet, start all these nodes, and run once:", create...))
+}
+
+// secretFlag returns -secret for another command, with the path as spell writes it. A path such as /dev/fd/63 has a
+// meaning only in this process, so FILE takes its place.
+func (n *nodeFlags) secretFlag(spell func(path string) string) string {
+	file := n.cfg.SecretFile
+	if file == "/dev/stdin" || strings.HasPrefix(file, "/dev/fd/") || strings.HasPrefix(file, "/proc/self/fd/") {
+		return "-secret FILE"
+	}
+	return "-secret " + spell(file)
 }
 
 // greetMember greets for a node that has a cluster.

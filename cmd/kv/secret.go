@@ -5,6 +5,7 @@ import (
 	"flag"
 
 	"kv/node"
+	"kv/proto/textfile"
 	"kv/repl/command"
 )
 
@@ -19,7 +20,10 @@ func (s streams) secret() *command.Command {
 		New: func(f *flag.FlagSet) command.Run {
 			from := f.String("from", "", "keep the CA of `FILE`, which is a secret or the data directory of a member")
 			external := f.Bool("external-ca", false, "leave out the CA, for nodes that run with -tls-ca")
-			return func(context.Context, *command.Env, []string) (any, error) {
+			return func(ctx context.Context, _ *command.Env, _ []string) (any, error) {
+				if err := textfile.HoldPipes(ctx, *from); err != nil {
+					return nil, err
+				}
 				file, err := node.NewSecret(*from, *external)
 				if err != nil {
 					return nil, err

@@ -14,6 +14,7 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/target"
+	"kv/proto/textfile"
 	"kv/repl"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -90,9 +91,14 @@ func (s streams) repl() *command.Command {
 					return nil, err
 				}
 				t.Addr = strings.Join(args, ",")
-				cluster, err := t.Resolve(sf.timeout, s.remarks())
+				cluster, err := t.During(ctx).Resolve(sf.timeout, s.remarks())
 				if err != nil {
 					return nil, err
+				}
+				if sf.lines == "" {
+					if err := textfile.CheckInput(cmp.Or(sf.file, "/dev/stdin")); err != nil {
+						return nil, err
+					}
 				}
 				sf.format = cmp.Or(sf.format, cluster.Format)
 				flags, typed := typedFlags(ctx, f)

@@ -20,13 +20,15 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	editor := &editor{streams: s}
 	ctx, stop := editor.interruptible(ctx)
 	defer stop()
+	shared := command.Of[connection](session.Env.State)
+	shared.target = shared.target.During(ctx)
 	declined := false
 	if !c.RunsScript {
 		session.Env.Typed = s.typed()
 		session.Env.Confirm = func(question string) bool {
 			asks := editor.used || s.typed()
 			if asks && asksAboutCluster(c) {
-				command.Of[connection](session.Env.State).nameCluster(s.remarks())
+				shared.nameCluster(s.remarks())
 			}
 			declined = asks && !s.ask(ctx, question)
 			return !declined
@@ -53,7 +55,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 		editor.rescue()
 		return code
 	}
-	command.Of[connection](session.Env.State).updateCredentials(ctx)
+	shared.updateCredentials(ctx)
 	return code
 }
 

@@ -61,7 +61,7 @@ func (s *switcher) switchTo(ctx context.Context, env *command.Env, next target.T
 	if running := env.State.Status(); len(running) > 0 {
 		return connected{}, fmt.Errorf("[%s] is running on this cluster; end it first, a load with `load stop`", strings.Join(running, "] ["))
 	}
-	cluster, err := next.Resolve(s.cluster.Timeout, io.Discard)
+	cluster, err := next.During(ctx).Resolve(s.cluster.Timeout, io.Discard)
 	if err != nil {
 		return connected{}, err
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"kv/proto/owner"
+	"kv/proto/textfile"
 	"kv/repl/internal/system/hostshell"
 	"kv/repl/internal/system/job"
 )
@@ -34,6 +35,9 @@ var errNoHost = func() error {
 func (h *Host) Open(name string) (*os.File, error) {
 	if h == nil {
 		return nil, errNoHost
+	}
+	if err := textfile.CheckInput(name); err != nil {
+		return nil, err
 	}
 	f, err := os.Open(name)
 	return f, plain(err)

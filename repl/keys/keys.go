@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"kv/client"
+	"kv/proto/textfile"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -179,6 +180,9 @@ func open(ctx context.Context, env *command.Env, name string) (io.ReadCloser, er
 	}
 	if env.In == nil {
 		return nil, errors.New("`-` stands for standard input, which is not available here")
+	}
+	if err := textfile.CheckInput("/dev/stdin"); err != nil {
+		return nil, err
 	}
 	// The pipe ends with ctx. A read from a terminal does not.
 	in, out := io.Pipe()

@@ -34,7 +34,16 @@ func (t *Target) DefineEtcd(f *flag.FlagSet) {
 	f.BoolVar(&t.etcd.skipVerify, "insecure-skip-tls-verify", t.etcd.skipVerify, command.Hidden)
 }
 
-func loadTLS(files profile.TLSFiles) (*tls.Config, error) { return client.TLSFiles(files).Load() }
+func (t Target) loadTLS(files profile.TLSFiles) (*tls.Config, error) {
+	names := []string{files.CA}
+	if files.Cert != "" && files.Key != "" { // Load reads both or neither
+		names = append(names, files.Cert, files.Key)
+	}
+	if err := t.holdPipes(names...); err != nil {
+		return nil, err
+	}
+	return client.TLSFiles(files).Load()
+}
 
 // secureAsEtcd sets the options of a cluster without credentials of kv. etcdctl's variables stand in for its flags,
 // but must not keep a command from a kv node. So those for TLS count only if the address is https, or if the server
@@ -53,7 +62,7 @@ func (t Target) secureAsEtcd(c *Cluster) error {
 	if files.Cert == "" && files.Key == "" {
 		files.Cert, files.Key = variables.Cert, variables.Key
 	}
-	config, err := loadTLS(files)
+	config, err := t.loadTLS(files)
 	if err == nil {
 		config.InsecureSkipVerify = t.etcd.skipVerify || skipVerify && t.tls.CA == ""
 	}

@@ -38,6 +38,7 @@ import (
 	"kv/node/auth"
 	"kv/proto/dial"
 	"kv/proto/pki"
+	"kv/proto/textfile"
 	"kv/proto/words"
 	"kv/repl/command"
 )
@@ -57,7 +58,18 @@ type Target struct {
 	tls     profile.TLSFiles
 	etcd    etcdAccess
 	old     oldFlags
-	network dial.Network // for probes; nil is that of the operating system
+	network dial.Network    // for probes; nil is that of the operating system
+	command context.Context // see During; nil for none
+}
+
+// During returns the target for a command with the context ctx. Only ctx ends the wait for a file that is a pipe.
+func (t Target) During(ctx context.Context) Target {
+	t.command = ctx
+	return t
+}
+
+func (t Target) holdPipes(files ...string) error {
+	return textfile.HoldPipes(cmp.Or(t.command, context.Background()), files...)
 }
 
 // Define defines the flags of a target, except for the addresses, which each command takes in its own way.
@@ -90,6 +102,9 @@ func (t Target) Resolve(timeout time.Duration, warn io.Writer) (Cluster, error) 
 	}
 	switch {
 	case c.secret != "":
+		if err := t.holdPipes(c.secret); err != nil {
+			return c, err
+		}
 		var config *tls.Config
 		config, err = node.SecretTLS(c.secret)
 		if err != nil && c.Target.secret == "" {
@@ -127,7 +142,13 @@ func (t Target) Choose(timeout time.Duration, warn io.Writer) (Cluster, error) {
 		if err != nil {
 			return Cluster{}, err
 		}
+		if err := t.holdPipes(saved.Credentials); err != nil {
+			return Cluster{}, err
+		}
 		c.Target, c.Context, c.Format = t.within(saved), name, saved.Output
+	}
+	if err := t.holdPipes(c.Target.namedCredentials()); err != nil {
+		return Cluster{}, err
 	}
 	c.Addresses, c.Credentials = c.Target.choose(timeout)
 	c.secret = c.Target.secretFile(c)

@@ -283,7 +283,7 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 	if f.Faults.Links != nil {
 		mayBeLinked = f.Faults.Links(leader, m.Name) && (sync > 0 || f.Faults.roundTrip(leader, m.Name) > 0)
 	}
-	if f.hangs(leader) && (f.Faults.Links == nil || f.Faults.Links(leader, m.Name)) {
+	if f.mayHang(leader) && (f.Faults.Links == nil || f.Faults.Links(leader, m.Name)) {
 		mayBeLinked = true
 	}
 	switch {
@@ -301,7 +301,7 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 		return Untrusted, 0
 	case !f.answers(i) && inContact && !slices.Contains(f.Unconfirmed, m.Name):
 		return Hidden, 0
-	case !f.answers(i) && f.hangs(leader) && !sockerr.Refused(f.Own[i].Err): // such a leader has not even tried
+	case !f.answers(i) && f.mayHang(leader) && !sockerr.Refused(f.Own[i].Err): // such a leader has not even tried
 		return Silent, 0
 	case !f.answers(i) && hasView && !inContact:
 		return Down, 0
@@ -326,9 +326,14 @@ func (f Facts) trouble(i int, inContact bool, leader string, hasView bool) (Trou
 	return None, 0
 }
 
-// hangs reports whether a recent sync of a member has lasted for hungSync.
-func (f Facts) hangs(name string) bool {
-	i := slices.IndexFunc(f.Members, func(m client.MemberStatus) bool { return m.Name == name })
+// mayHang reports whether a recent sync of the leader has lasted for hungSync. If the leader does not answer this
+// client, the only sign of that is a list in which it reaches nobody.
+func (f Facts) mayHang(leader string) bool {
+	i := slices.IndexFunc(f.Members, func(m client.MemberStatus) bool { return m.Name == leader })
+	if i >= 0 && !f.answers(i) {
+		isReached := func(m client.MemberStatus) bool { return m.Reachable && m.Name != leader }
+		return f.FromLeader && !f.Etcd && !slices.ContainsFunc(f.Members, isReached)
+	}
 	return i >= 0 && max(f.Own[i].Value.Stalled, f.Own[i].Value.SlowSync) >= hungSync
 }
 

@@ -69,6 +69,21 @@ func (p *prompt) see(letters string, lasts time.Duration) {
 	}
 }
 
+// While the person types commands, a leader may be elected and lost between two conditions that the Teller gets.
+func TestLeaderBetweenTwoLooksEndsOutage(t *testing.T) {
+	t.Parallel()
+	p := prompt{now: time.Now()}
+	p.see("Lff", time.Second)
+	p.see("xxf", time.Minute)
+	p.see("xff", time.Second)
+	p.term++
+	p.see("xxf", 10*time.Second)
+	p.see("xfL", time.Second)
+	if last := p.told[len(p.told)-1]; !strings.Contains(last, "after at least 8 s without a leader") {
+		t.Errorf("the news is %q", last)
+	}
+}
+
 // A leader that hands over at once must not make a long outage look like that handover.
 func TestUnseenLeaderEndsOutage(t *testing.T) {
 	t.Parallel()

@@ -37,6 +37,10 @@ func (o *outage) see(now time.Time, c condition.Condition) {
 	case c.Outlook() == condition.NoAnswer, c.MayHideLeader():
 		o.watching = false
 	default:
+		hasLostMajority := o.hadMajority && !c.Majority() && c.Leader == ""
+		if hasLostMajority && c.Term > o.term { // a leader may have come and gone between two looks
+			o.watching = false
+		}
 		// A member that is starting reports the term 0, which does not show that the term has stayed the same.
 		mayHaveHadLeader := !o.watching && (c.Term != o.term || o.hadMajority || c.Term == 0)
 		if o.first.IsZero() || mayHaveHadLeader {

@@ -51,7 +51,10 @@ func leaderIsB(term uint64) error {
 func newSuccession(t *testing.T, winsAfter time.Duration) *succession {
 	s := &succession{t: t, net: newSlowNet(t, make([]time.Duration, 4)), won: time.Now().Add(winsAfter)}
 	s.write = map[string]func(context.Context) error{
-		"a": refuseWithoutLeader, "b": s.holdUntilWon(leaderIsB(2)), "c": holdForever, "d": s.holdUntilWon(leaderIsB(2)),
+		"a": refuseWithoutLeader,
+		"b": s.holdUntilWon(leaderIsB(2)),
+		"c": holdForever,
+		"d": s.holdUntilWon(leaderIsB(2)),
 	}
 	for _, m := range s.net.members {
 		m.script(func(m *member) {

@@ -54,6 +54,7 @@ func TestTruth(t *testing.T) {
 	series := newSeries(t)
 	if *truthRuns >= 1000 && *truthPlan == "" {
 		t.Cleanup(func() { series.DemandAllPatterns(t) })
+		playCases(t, series) // some sentences are too rare for random plans
 	}
 	testsched.CollectLess()
 	for i := range *truthRuns {
@@ -90,8 +91,9 @@ func TestTruthOfSlowElections(t *testing.T) {
 }
 
 // TestTruthCases plays the plans with which a judge has found a fault.
-func TestTruthCases(t *testing.T) {
-	series := newSeries(t)
+func TestTruthCases(t *testing.T) { playCases(t, newSeries(t)) }
+
+func playCases(t *testing.T, series *truth.Series) {
 	for name, plan := range map[string]string{
 		"slow voter":           "# remote 3; slow-disk n3 700ms; kill n1; # look",
 		"slow start":           "# remote 3; kill n3; slow-disk n3 1500ms; start n3; # glance",
@@ -152,6 +154,8 @@ func TestTruthCases(t *testing.T) {
 			"# wait 25s; stop all; start n3; # glance",
 		"steps down unnoticed": "# nodes 3; # load; slow-disk n3 19s; # wait 2s; kill n2; isolate n1; # wait 9s; " +
 			"kill n1; # glance",
+		"hidden hung leader":   "# remote 2; # load; # hide n1; # wait 5500ms; slow-disk n1 14s; # wait 6s; # glance",
+		"healed during a sync": "# remote 1; kill n1; slow-disk n1 18s; start n1; # wait 3s; heal; # wait 30s",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

@@ -10,10 +10,10 @@ import (
 
 // This file brings a request to a leader that was elected while the request was under way.
 //
-// For example, n1 freezes, and a put waits at its follower n2. Then n2 wins the election, and ends the put with an error.
-// If that error counted against n2, the put would go on to n3, which may still follow n1 and hold the put for seconds.
-// So the round begins again for the new leader, and for the member that has named it. The other members have shown
-// nothing new, and stay tried: if the client cannot reach n2, it must not return to the frozen n1.
+// For example, n1 freezes, and a put waits at its follower n2. Then n2 wins the election, and ends the put with an
+// error. If that error counted against n2, the put would go on to n3, which may still follow n1 and hold the put for
+// seconds. So the round begins again for the new leader, and for the member that has named it. The other members have
+// shown nothing new, and stay tried: if the client cannot reach n2, it must not return to the frozen n1.
 //
 // All this only chooses the next address. Whether there is a next attempt is up to decide, and the request keeps its ID
 // and the outcomes of its earlier attempts.

@@ -94,9 +94,10 @@ func (m moment) mayLookFast(name string) bool {
 	return isFast(member.sync) || (wasFast && !hasStored)
 }
 
-// wentDownUnchallenged allows the shell to say that a leader was killed or stopped, although it had stepped down before.
-// Only that leader has recorded its real end, and it cannot be asked. Each node that can be asked was still in its term
-// when it went down, and could not campaign, because messages were held or the node was waiting for a disk that hangs.
+// wentDownUnchallenged allows the shell to say that a leader was killed or stopped, although it had stepped down
+// before. Only that leader has recorded its real end, and it cannot be asked. Each node that can be asked was still in
+// its term when it went down, and could not campaign, because messages were held or the node was waiting for a disk
+// that hangs.
 func (t timeline) wentDownUnchallenged(leader string, term int) bool {
 	now := t.last()
 	if now.members[leader].state != down {

@@ -174,9 +174,9 @@ func (m moment) hasHigherTerm() bool {
 	})
 }
 
-// wasStoringTerm reports whether a node without a leader was already storing a higher term at a moment, as the target of
-// a transfer does whose disk hangs. Raft must obey that term once it is stored. The test sees it only afterwards: the
-// term of the node rises less than one sync later.
+// wasStoringTerm reports whether a node without a leader was already storing a higher term at a moment, as the target
+// of a transfer does whose disk hangs. Raft must obey that term once it is stored. The test sees it only afterwards:
+// the term of the node rises less than one sync later.
 func (t timeline) wasStoringTerm(m moment) bool {
 	return slices.ContainsFunc(m.names(), func(name string) bool {
 		sync := m.members[name].longestSync(m.at)

@@ -144,8 +144,10 @@ func updated(m member, n *node.Node) member {
 		if m.applied != before.applied {
 			m.lastApplied = time.Now()
 		}
-		// An entry that is applied soon after a change of the disk may have been stored before that change.
-		if m.applied != before.applied && time.Since(m.syncChanged) > remembering {
+		// An entry that is applied soon after a change of the disk may have been stored before that change. So may
+		// a later one, while a sync from before the change can still be under way.
+		isSettled := time.Since(m.syncChanged) > remembering && time.Now().After(m.formerSyncEnds)
+		if m.applied != before.applied && isSettled {
 			m.usedSyncs = []time.Duration{m.sync}
 		}
 	}

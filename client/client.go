@@ -82,7 +82,7 @@ func newClient(cfg config, router *route.Router, credentials *credentialsFile) *
 	if credentials != nil {
 		router.FollowKey(credentials.readKey)
 		if credentials.pipe != nil {
-			router.AwaitKeyAfterRefusal(func() { credentials.pipe.Reread(pipePatience) })
+			router.AwaitKeyAfterRefusal(credentials.pipe.Reread)
 		}
 		router.Go(c.keepRenewing)
 	}
@@ -106,7 +106,7 @@ func (c *Client) Clone(opts ...Option) *Client {
 // If the client has just asked for the members and saves their addresses (see WithCredentials), Close first waits for
 // that answer, for a second at most.
 func (c *Client) Close() error {
-	if c.credentials != nil && pki.IsRenewable(c.credentials.get().Leaf()) { // no other file is ever written
+	if c.credentials != nil && pki.IsRenewable(c.Credentials().Leaf()) { // no other file is ever written
 		c.router.AwaitMembers()
 	}
 	c.router.Close()

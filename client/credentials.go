@@ -70,7 +70,6 @@ func (c *Client) Credentials() *Credentials {
 	if c.credentials == nil {
 		return nil
 	}
-	c.credentials.rereadPipe(0)
 	return c.credentials.get()
 }
 
@@ -80,7 +79,7 @@ func (c *Client) SavedCredentials() *Credentials {
 	if c.credentials == nil {
 		return nil
 	}
-	c.credentials.rereadPipe(pipeGlance)
+	c.credentials.rereadPipe(savedPatience)
 	return c.credentials.getSaved()
 }
 
@@ -89,11 +88,8 @@ func (c *Client) SavedCredentials() *Credentials {
 // machine's clock, and last at least as long as the old one. If it cannot be saved, the client uses it, and each
 // Renew tries to save it again. Errors: those of a read, of that check, and of writing the file.
 func (c *Client) Renew(ctx context.Context) error {
-	if c.credentials == nil {
-		return nil
-	}
-	old := c.credentials.get()
-	if !pki.IsRenewable(old.Leaf()) {
+	old := c.Credentials()
+	if old == nil || !pki.IsRenewable(old.Leaf()) {
 		return nil
 	}
 	if time.Now().Before(pki.RenewAt(old.Leaf())) {
@@ -145,6 +141,6 @@ func (c *Client) keepRenewing(ctx context.Context) {
 		if err := c.Renew(ctx); err != nil && ctx.Err() == nil {
 			c.cfg.Logger.Warn("cannot renew the certificate", "error", err)
 		}
-		wait = min(max(time.Until(c.credentials.get().Leaf().NotAfter).Abs()/10, time.Second/2), time.Hour)
+		wait = min(max(time.Until(c.Credentials().Leaf().NotAfter).Abs()/10, time.Second/2), time.Hour)
 	}
 }

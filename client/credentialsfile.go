@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"context"
 	"crypto/x509"
 	"fmt"
 	"io"
@@ -23,11 +24,8 @@ import (
 // members advertised at the time, so a person may have given the others. Older releases ignore the line.
 const advertisedPrefix = "# advertised by members: "
 
-// A named pipe is read again in the background. Only two callers wait for that.
-const (
-	pipePatience = time.Second            // the wait of a request that was refused, and would fail without a new key
-	pipeGlance   = 100 * time.Millisecond // the wait of SavedCredentials
-)
+// savedPatience bounds the wait of SavedCredentials for a named pipe, because that method has no context.
+const savedPatience = 2 * time.Second
 
 // credentialsFile is a credentials file and its newest contents. It is safe for concurrent use.
 type credentialsFile struct {
@@ -49,7 +47,9 @@ type credentialsFile struct {
 // its user, so a short program reads only once.
 func (f *credentialsFile) rereadPipe(patience time.Duration) {
 	if f.pipe != nil && time.Since(f.opened) >= time.Second {
-		f.pipe.Reread(patience)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		f.pipe.Reread(ctx)
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 	"kv/node"
 	"kv/node/metrics"
 	"kv/proto/kverr"
+	"kv/proto/textfile"
 	"kv/proto/words"
 	"kv/repl"
 	"kv/repl/command"
@@ -224,6 +225,9 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the transfer of leadership
+	if err := textfile.HoldPipes(ctx, n.cfg.SecretFile); err != nil {
+		return err
+	}
 	log, flush := n.startLog()
 	defer flush()
 	timerslack.Raise()

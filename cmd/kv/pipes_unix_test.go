@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -154,6 +155,45 @@ func TestPipeGivesNewKey(t *testing.T) {
 	})
 }
 
+func TestPipeOfRemovedUserIsReadOnce(t *testing.T) {
+	t.Parallel()
+	pipe := servePipe(t, nil, servedAlways)
+	testsched.Virtual(t, func(t *testing.T) {
+		_, bob := startWithLogin(t)
+		pipe.contents.Store(new(bob.Encode()))
+		network := client.WithDialOptions(testsched.DialOption(t))
+		dial := func() *client.Client {
+			c, err := client.Dial(bob.Addresses, client.WithCredentials(pipe.path), network)
+			must(t, err)
+			return c
+		}
+		first := dial()
+		must(t, first.AddUser(t.Context(), "carol", client.Grants{Admin: true}))
+		time.Sleep(100 * time.Millisecond) // for its question for the members
+		must(t, first.RemoveUser(t.Context(), "bob"))
+		first.Close()
+		second := dial()
+		defer second.Close()
+		_, err := second.Get(t.Context(), "apple")
+		if !errors.Is(err, client.ErrUnauthenticated) || pipe.opened.Load() != 2 {
+			t.Errorf("two clients have read the pipe %d times: %v", pipe.opened.Load(), err)
+		}
+	})
+}
+
+// A password manager restarts, and creates its pipe again while a read waits for the old pipe.
+func TestPipeThatIsCreatedAgain(t *testing.T) {
+	t.Parallel()
+	path := servePipe(t, nil, servedNever).path
+	pipe := textfile.PipeAt(path)
+	pipe.Reread(t.Context())
+	next := servePipe(t, []byte("new"), servedAlways)
+	must(t, os.Remove(path))
+	must(t, os.Symlink(next.path, path))
+	pipe.Reread(t.Context())
+	waitFor(t, "a read of the new pipe", func() (bool, any) { return next.opened.Load() > 0, "none" })
+}
+
 func TestPipeIsReadOnceByEachCommand(t *testing.T) {
 	t.Parallel()
 	pipe := servePipe(t, []byte("first"), servedAlways)
@@ -300,6 +340,7 @@ func TestPipeWaitEndsWithSignal(t *testing.T) {
 		"get a -addr ADDR -secret PIPE", "get a -addr ADDR -cert PIPE -key PIPE", "repl ADDR -credentials PIPE",
 		"bench ADDR -credentials PIPE", "migrate ADDR -addr ADDR -credentials PIPE", "init ADDR -secret PIPE",
 		"context add lab ADDR -credentials PIPE", "secret -from PIPE",
+		"node -peers ADDR -secret PIPE",
 	} {
 		for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
 			t.Run(fmt.Sprint(line, "/", signal), func(t *testing.T) {

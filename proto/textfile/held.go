@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
-	"time"
 )
 
 // held has a heldFile for the heldName of each pipe that HoldPipes has read. Like the pipes, it belongs to the process.
@@ -25,7 +25,7 @@ func heldName(name string) string {
 	if isStdin(name) {
 		return "/dev/stdin"
 	}
-	return name
+	return strings.Replace(name, "/proc/self/fd/", "/dev/fd/", 1)
 }
 
 func findHeld(name string) (file heldFile, found bool) {
@@ -47,7 +47,7 @@ func PipeAt(name string) *Pipe {
 // their contents, or the error of the read, without a wait. HoldPipes itself fails only if ctx ends.
 //
 // ctx is that of a command, which reads each pipe once. A later command in this process reads a named pipe again, but
-// goes on with the old contents after a second.
+// goes on with the old contents if nobody serves it.
 func HoldPipes(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		before, _ := findHeld(name)
@@ -62,11 +62,10 @@ func HoldPipes(ctx context.Context, names ...string) error {
 		switch {
 		case before.command == ctx && (data != nil || err != nil):
 		case data != nil:
-			p.Reread(time.Second)
+			p.Reread(ctx)
 		default:
-			done, _ := p.start()
 			select {
-			case <-done:
+			case <-p.start().done:
 			case <-ctx.Done():
 				return fmt.Errorf("interrupted while waiting for the pipe %s", name)
 			}

@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,11 +11,15 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // maxPipeBytes is far more than a bundle of all public CAs has. It bounds the read of an endless pipe.
 const maxPipeBytes = 16 << 20
+
+// Reread gives a writer openPatience to open the pipe, and writePatience to fill it: it may be asking for a password.
+const openPatience, writePatience = 500 * time.Millisecond, 30 * time.Second
 
 var errEmptyPipe = errors.New("the pipe is empty: its writer gave nothing, or another program has already read it")
 
@@ -24,12 +29,18 @@ type Pipe struct {
 	path    string
 	isNamed bool // so a writer may serve it again
 
-	mu      sync.Mutex    // guards what follows
-	began   time.Time     // of the latest read
-	done    chan struct{} // closed at the end of that read; nil before the first one
-	reading bool
-	data    []byte // of the latest read that gave any
-	err     error  // why there is no data
+	mu   sync.Mutex // guards what follows
+	last *pipeRead  // nil before the first one
+	data []byte     // of the latest read that gave any
+	err  error      // why there is no data
+}
+
+// pipeRead is one read of a pipe, from its open to its end.
+type pipeRead struct {
+	began     time.Time
+	file      fs.FileInfo   // nil if it is not known
+	hasWriter atomic.Bool   // the open has returned
+	done      chan struct{} // closed at the end
 }
 
 // newPipe returns nil if a path is not that of a pipe.
@@ -60,18 +71,26 @@ func (p *Pipe) Contents() ([]byte, error) {
 	if data, err := p.latest(); data != nil || err != nil {
 		return data, err
 	}
-	done, _ := p.start()
-	<-done
+	<-p.start().done
 	return p.latest()
 }
 
-// Reread reads a named pipe again, unless a read is under way. It returns when that read has ended or has lasted for
-// patience. So a pipe that nobody serves any more causes only one wait.
-func (p *Pipe) Reread(patience time.Duration) {
-	done, began := p.start()
+// Reread reads a named pipe again, unless a read is under way. It waits for that read until ctx ends, but hardly waits
+// for a pipe that no writer opens. The read goes on in the background.
+func (p *Pipe) Reread(ctx context.Context) {
+	r := p.start()
+	r.wait(ctx, openPatience)
+	if r.hasWriter.Load() {
+		r.wait(ctx, writePatience)
+	}
+}
+
+// wait counts its patience from the beginning of the read, so a pipe that nobody serves any more causes only one wait.
+func (r *pipeRead) wait(ctx context.Context, patience time.Duration) {
 	select {
-	case <-done:
-	case <-time.After(patience - time.Since(began)):
+	case <-r.done:
+	case <-ctx.Done():
+	case <-time.After(patience - time.Since(r.began)):
 	}
 }
 
@@ -81,15 +100,33 @@ func (p *Pipe) latest() ([]byte, error) {
 	return p.data, p.err
 }
 
-// start begins a read if the pipe allows one, and describes the latest read.
-func (p *Pipe) start() (done <-chan struct{}, began time.Time) {
+// start begins a read if the pipe allows one, and returns the latest read.
+func (p *Pipe) start() *pipeRead {
+	var file fs.FileInfo
+	if runtime.GOOS != "windows" { // see newPipe
+		file, _ = os.Stat(p.path) // the read reports the error
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.done == nil || (p.isNamed && !p.reading) {
-		p.began, p.done, p.reading = time.Now(), make(chan struct{}), true
-		go func() { p.finish(readPipe(p.path)) }()
+	if p.last == nil || (p.isNamed && p.last.isOver(file)) {
+		r := &pipeRead{began: time.Now(), file: file, done: make(chan struct{})}
+		p.last = r
+		go func() {
+			p.finish(r.read(p.path))
+			close(r.done)
+		}()
 	}
-	return p.done, p.began
+	return p.last
+}
+
+// isOver reports whether a read has ended, or waits in vain because another file has taken the place of its pipe.
+func (r *pipeRead) isOver(present fs.FileInfo) bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return !r.hasWriter.Load() && present != nil && !os.SameFile(present, r.file)
+	}
 }
 
 func (p *Pipe) finish(data []byte, err error) {
@@ -103,11 +140,9 @@ func (p *Pipe) finish(data []byte, err error) {
 	} else if p.data == nil {
 		p.err = err
 	}
-	p.reading = false
-	close(p.done)
 }
 
-func readPipe(path string) ([]byte, error) {
+func (r *pipeRead) read(path string) ([]byte, error) {
 	if isStdin(path) { // to open it again would fail under sudo -u, because the pipe is another user's
 		return io.ReadAll(io.LimitReader(os.Stdin, maxPipeBytes))
 	}
@@ -116,6 +151,7 @@ func readPipe(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
+	r.hasWriter.Store(true)
 	return io.ReadAll(io.LimitReader(f, maxPipeBytes))
 }
 

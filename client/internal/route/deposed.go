@@ -58,11 +58,13 @@ func (r *Router) lookForLeader() {
 // askForLeader notes the leader that a member names.
 func (r *Router) askForLeader(ctx context.Context, address string) {
 	defer r.members.lookout.asking.Delete(address)
-	l := r.look(ctx, address).GetHeader().GetLeader()
-	r.members.lookout.named.Store(address, l.GetTerm())
-	// A member that has missed the last election must not bring back the old leader.
-	if news := r.members.lookout.election.Load(); l != nil && (news == nil || l.GetTerm() >= news.term) {
-		r.members.noteLeaderFrom(kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()}, address)
+	if l := r.look(ctx, address).GetHeader().GetLeader(); l != nil {
+		r.members.lookout.named.Store(address, l.GetTerm())
+		// A member that has missed the last election must not bring back the old leader.
+		if news := r.members.lookout.election.Load(); news == nil || l.GetTerm() >= news.term {
+			leader := kverr.Leader{Name: l.GetName(), Address: l.GetAddress(), Term: l.GetTerm()}
+			r.members.noteLeaderFrom(leader, address)
+		}
 	}
 	_ = r.wait(ctx, time.Time{}, lookEvery, nil) // an error means that the Router is closed
 }

@@ -154,6 +154,9 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 	status := new(kvv1.StatusResponse)
 	if err := c.invoke(ctx, kvv1.Cluster_Status_FullMethodName, new(kvv1.StatusRequest), status); err != nil {
 		e := r.unlessMoved(ctx, c, judge(err, true, mark.Sent(), c.dialer.Problem()))
+		if time.Since(r.created) >= time.Second { // a new client has only just read its key
+			r.awaitNewKey(ctx, r.cfg.Timeout, e)
+		}
 		return nil, r.reconnectForNewKey(c, e)
 	}
 	return status.GetHeader(), nil

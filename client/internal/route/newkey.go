@@ -1,6 +1,7 @@
 package route
 
 import (
+	"context"
 	"time"
 
 	"kv/proto/kverr"
@@ -16,16 +17,24 @@ type Key struct {
 func (r *Router) FollowKey(read func() Key) { r.readKey = read }
 
 // AwaitKeyAfterRefusal must be called before the first request. await gives a pipe some time to deliver a new key.
-func (r *Router) AwaitKeyAfterRefusal(await func()) { r.awaitKey = await }
+func (r *Router) AwaitKeyAfterRefusal(await func(context.Context)) { r.awaitKey = await }
+
+// awaitNewKey waits for a new key if a member has refused the client, so that the request would fail without one. It
+// leaves half of the time for the next attempt, or for the report of the refusal.
+func (r *Router) awaitNewKey(ctx context.Context, timeLeft time.Duration, e *kverr.Error) {
+	if r.awaitKey != nil && e.Is(kverr.ErrUnauthenticated) {
+		ctx, cancel := context.WithTimeout(ctx, timeLeft/2)
+		defer cancel()
+		defer context.AfterFunc(r.ctx, cancel)()
+		r.awaitKey(ctx)
+	}
+}
 
 // reconnectForNewKey returns e, the error of an attempt, unless the member has refused a key that the file no longer
 // has. A connection keeps the key of its handshake, so all connections are closed then, and the request is tried again.
 func (r *Router) reconnectForNewKey(c *conn, e *kverr.Error) *kverr.Error {
 	if r.readKey == nil || !e.Is(kverr.ErrUnauthenticated) {
 		return e
-	}
-	if r.awaitKey != nil {
-		r.awaitKey()
 	}
 	version := r.readKey().Version
 	if version == c.keyVersion {

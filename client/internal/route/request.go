@@ -469,6 +469,7 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 		return errClosed()
 	}
 	e := r.unlessMoved(ctx, c, judge(err, q.Kind == Read, ended.sent, r.problem(c)))
+	r.awaitNewKey(ctx, q.timeout(), e)
 	e = r.reconnectForNewKey(c, e)
 	if q.At == "" && session.IsResult(e) { // a conflict is an answer, too, and a standby may get no other
 		r.refreshMembers(address, nil, refreshAfterAnswer)

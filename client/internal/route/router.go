@@ -66,8 +66,9 @@ type Router struct {
 	waiters  waiters
 	obsolete func(sent time.Time) bool // leaderChangedSince, bound once
 
-	readKey  func() Key // see FollowKey; nil without a credentials file
-	awaitKey func()     // see AwaitKeyAfterRefusal; nil for no wait
+	readKey  func() Key            // see FollowKey; nil without a credentials file
+	awaitKey func(context.Context) // see AwaitKeyAfterRefusal; nil for no wait
+	created  time.Time
 
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
@@ -81,7 +82,7 @@ type Router struct {
 func New(cfg Config) *Router {
 	cfg.DialOptions = slices.Concat(cfg.DialOptions, cfg.Etcd.DialOptions())
 	cfg.TCP = cmp.Or(cfg.TCP, new(dial.TCP))
-	r := &Router{cfg: cfg}
+	r := &Router{cfg: cfg, created: time.Now()}
 	r.sessions.Store(session.NewTable())
 	r.members.seeds = distinct(cfg.Addresses)
 	r.members.clusters, r.members.reached = make(map[string]string), make(map[string]string)

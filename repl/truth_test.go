@@ -154,8 +154,9 @@ func playCases(t *testing.T, series *truth.Series) {
 			"# wait 25s; stop all; start n3; # glance",
 		"steps down unnoticed": "# nodes 3; # load; slow-disk n3 19s; # wait 2s; kill n2; isolate n1; # wait 9s; " +
 			"kill n1; # glance",
-		"hidden hung leader":   "# remote 2; # load; # hide n1; # wait 5500ms; slow-disk n1 14s; # wait 6s; # glance",
-		"healed during a sync": "# remote 1; kill n1; slow-disk n1 18s; start n1; # wait 3s; heal; # wait 30s",
+		"hidden hung leader": "# remote 2; # load; # hide n1; # wait 5500ms; slow-disk n1 14s; # wait 6s; # glance",
+		"healed during a sync": "# remote 2; transfer n2; # wait 1s; # load; kill n1; # wait 5s; # hide n2; " +
+			"slow-disk n2 18s; start n1; # wait 5s; heal; # wait 14s; # hide; # wait 10s",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

@@ -64,7 +64,8 @@ func (s streams) initialize(ctx context.Context, run node.Init, timeout time.Dur
 		return nil, fmt.Errorf("no cluster serves clients after %s: %v", timeout, err)
 	}
 	if run.SecretFile == "" && errors.Is(err, kverr.ErrUnauthenticated) {
-		return nil, kverr.Advise(err, "Add -secret FILE, with the file that the nodes were started with.")
+		return nil, kverr.Advise(err, "Add -secret FILE, with the file that the nodes were started with. "+
+			"If they have no secret, and the cluster already exists, use `kv login`.")
 	}
 	return cluster, err
 }

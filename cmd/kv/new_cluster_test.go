@@ -48,9 +48,8 @@ func TestUndoOfRestoreIntoNewCluster(t *testing.T) {
 	x, run, wait := bashWithKV(t, m.address())
 	run("kv restore -y " + file)
 	wait(0)
-	for _, advised := range regexp.MustCompile("`(kv .*?)`").FindAllStringSubmatch(x.Screen(), -1) {
-		run(advised[1])
-		wait(0)
+	// The revision before the restore is compacted. And a pasted delete could reach another cluster without a question.
+	if screen := x.Screen(); strings.Contains(screen, "To undo") || !strings.Contains(screen, "had no keys before") {
+		t.Errorf("the screen must say that there were no keys, and advise no undo:\n%s", screen)
 	}
-	call(t, "", "get", "undone/a", "-addr", m.address()).expect(t, 3)
 }

@@ -203,7 +203,7 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 	case errors.Is(failed, client.ErrPermissionDenied):
 		return finding{warning, "writes", "not tested", "The test needs the grants -read health -write health."}
 	case failed != nil:
-		return finding{bad, "writes", print.Describe(failed).Error, v.delay()}
+		return finding{bad, "writes", print.Describe(failed).Error, v.unlessHeld(v.delay())}
 	case took > slowCommit:
 		return finding{warning, "writes", detail, cmp.Or(v.delay(), "Check the disks, the network and the load.")}
 	default:

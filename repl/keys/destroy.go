@@ -101,13 +101,11 @@ func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 	keys := p.Backup.Keys
 	how := undo(env, &keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
-	preferDelete := p.Present.Revision <= 1 && !question.IsAsked(env)
-	jumped := r.Revision >= p.Present.Revision+revisionJump
 	switch {
-	case (preferDelete || jumped) && keys == client.Prefix(keys.From):
+	case p.Present.Revision <= 1 && keys == client.Prefix(keys.From) && !question.IsAsked(env):
 		line := paste.Line("", []string{"delete", keys.From}, []string{"-prefix"})
 		how = "To undo: `" + env.LineStart + line + "`." + undoesLaterWrites(keys.From)
-	case jumped:
+	case r.Revision >= p.Present.Revision+revisionJump:
 		how = "The cluster had no keys before."
 	}
 	if r.Put+r.Delete > 0 {

@@ -101,6 +101,10 @@ func (w *world) demandNames(m moment, answers map[string]statement) {
 		demand(why, `^Now: .*(written|cannot write|writes wait|are held)`, "writes fail")
 		demand(put, `^error: .*(n\d|held|no election has succeeded)`, "which trouble stops it")
 	}
+	isOnlyHeld := m.isHeld() && m.leastContacts(m.leader) == len(m.voters) && !m.hasSlowPart()
+	if isOnlyHeld && !m.mayCommit() {
+		demand(health, `are held`, "messages are held")
+	}
 	for _, name := range m.voters {
 		member, isLed := m.members[name], m.mustFindLeader() && !m.isHeld()
 		if member.state == down && !member.hidden && len(m.faults) == 0 {

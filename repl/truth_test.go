@@ -157,6 +157,9 @@ func playCases(t *testing.T, series *truth.Series) {
 		"hidden hung leader": "# remote 2; # load; # hide n1; # wait 5500ms; slow-disk n1 14s; # wait 6s; # glance",
 		"healed during a sync": "# remote 2; transfer n2; # wait 1s; # load; kill n1; # wait 5s; # hide n2; " +
 			"slow-disk n2 18s; start n1; # wait 5s; heal; # wait 14s; # hide; # wait 10s",
+		"stopped, then killed": "# nodes 3; hold; restart n1; # wait 10s; kill n1; # wait 10s; # glance",
+		"changed sides": "# remote 5; partition n1 n5 n2 | n3 n4; # wait 10s; partition n5 n2 n3 | n1 n4; " +
+			"# wait 300ms; # glance",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

@@ -147,6 +147,9 @@ func (h *history) add(e client.Event) {
 	if h.stopped[e.Member] && e.Kind != kvv1.Event_KIND_STARTED && !isPlayground(e) {
 		return
 	}
+	if isPlayground(e) { // if n1 is stopped, started and then killed, its term has ended at the stop
+		h.dropStopped([]string{haltedBy(e)})
+	}
 	h.dropDeserted(haltedBy(e), e.Time)
 	switch e.Kind {
 	case kvv1.Event_KIND_STARTED:

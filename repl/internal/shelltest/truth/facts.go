@@ -52,12 +52,14 @@ func (m moment) mayElect() bool {
 // mayCount reports whether so many voters can be called reachable: by a leader, or else by the shell or by each other.
 func (m moment) mayCount(reachable int) bool {
 	fits := func(name string) bool { return m.leastContacts(name) <= reachable && reachable <= m.mostContacts(name) }
+	isSure := func(name string) bool { return m.inContact(m.leader, name) && !m.isInFlux(name) }
+	isPossible := func(name string) bool { return m.linked(m.leader, name) || m.isInFlux(name) }
+	fitsLeader := count(m.voters, isSure) <= reachable && reachable <= count(m.voters, isPossible)
 	if m.shellFindsLeader() {
-		isSure := func(name string) bool { return m.inContact(m.leader, name) && !m.isInFlux(name) }
-		isPossible := func(name string) bool { return m.linked(m.leader, name) || m.isInFlux(name) }
-		return count(m.voters, isSure) <= reachable && reachable <= count(m.voters, isPossible)
+		return fitsLeader
 	}
-	return reachable == count(m.voters, m.answers) ||
+	// A leader that has just lost its majority still counts as isInFlux describes.
+	return (m.answers(m.leader) && fitsLeader) || reachable == count(m.voters, m.answers) ||
 		slices.ContainsFunc(m.names(), func(name string) bool { return m.runs(name) && fits(name) })
 }
 

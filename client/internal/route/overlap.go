@@ -188,7 +188,7 @@ func (r *Router) sendCall(ctx context.Context, c *conn, q *request, patience tim
 ) {
 	call := q.call
 	var e *kverr.Error
-	if call.Cluster, call.Obsolete, e = r.bounds(q, c); e != nil {
+	if call.Cluster, call.Obsolete, e = r.bounds(q); e != nil {
 		return c.reply(nil, false, e), nil
 	}
 	rest, sent, err := r.calls(c).Start(ctx, patience, q.timeout(), call)

@@ -80,6 +80,7 @@ type request struct {
 
 	method  string // of send, if it is a unary call
 	address string // of the member At
+	chosen  string // the address of the latest attempt
 	began   time.Time
 	end     time.Time
 	id      session.ID
@@ -437,6 +438,7 @@ func (r *Router) attempt(ctx context.Context, address string, q *request, patien
 	if q.Kind == Write && q.open.count() == 0 { // an open attempt has the ID already, and may be reading it
 		q.id.Fill(q.ID)
 	}
+	q.chosen = address
 	q.report(address, false)
 	if q.Lasting != nil {
 		return r.sendLasting(ctx, c, q), true
@@ -506,7 +508,7 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 		}
 		timeout = max(timeout-time.Since(began), 1)
 	}
-	cluster, obsolete, e := r.bounds(q, c)
+	cluster, obsolete, e := r.bounds(q)
 	if e != nil {
 		return c.reply(nil, false, e)
 	}
@@ -525,7 +527,7 @@ func (r *Router) send(ctx context.Context, c *conn, q *request, timeout time.Dur
 
 // bounds returns the cluster that an attempt is for, and what ends the attempt when its member has been deposed. It
 // returns an error if the Router has forgotten the cluster of the request.
-func (r *Router) bounds(q *request, c *conn) (cluster string, obsolete func(time.Time) bool, _ *kverr.Error) {
+func (r *Router) bounds(q *request) (cluster string, obsolete func(time.Time) bool, _ *kverr.Error) {
 	cluster = r.members.clusterID()
 	if q.sessions != nil { // after the line above, so that cluster is not the successor of that of q
 		if e := r.outdated(q); e != nil {
@@ -533,7 +535,7 @@ func (r *Router) bounds(q *request, c *conn) (cluster string, obsolete func(time
 		}
 	}
 	if r.followsLeader(q) {
-		obsolete = r.obsoleteAt(q, c.address)
+		obsolete = r.obsoleteAt(q, q.chosen)
 	}
 	return cluster, obsolete, nil
 }

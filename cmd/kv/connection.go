@@ -34,6 +34,7 @@ func (o *options) define(f *flag.FlagSet) {
 // connection is the cluster that a single command talks to.
 type connection struct {
 	options
+	ctx     context.Context // of the command, because script.Session.Global passes none; may be nil
 	session *script.Session
 	target  target.Target
 	client  *client.Client
@@ -114,7 +115,7 @@ func (c *connection) announce(f *flag.FlagSet) {
 
 // dial connects to the target. The format of its context becomes that of the session, and of the command about to run.
 func (c *connection) dial(env *command.Env) error {
-	cluster, err := c.target.Resolve(c.timeout, remarks{c.session.Err})
+	cluster, err := c.target.During(c.ctx).Resolve(c.timeout, remarks{c.session.Err})
 	if err != nil {
 		return err
 	}

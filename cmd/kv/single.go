@@ -21,7 +21,7 @@ func (s streams) runSingle(ctx context.Context, session *script.Session, c *comm
 	ctx, stop := editor.interruptible(ctx)
 	defer stop()
 	shared := command.Of[connection](session.Env.State)
-	shared.target = shared.target.During(ctx)
+	shared.ctx = ctx
 	declined := false
 	if !c.RunsScript {
 		session.Env.Typed = s.typed()

@@ -225,9 +225,6 @@ func (n *nodeFlags) run(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C does not wait for the transfer of leadership
-	if err := textfile.HoldPipes(ctx, n.cfg.SecretFile); err != nil {
-		return err
-	}
 	log, flush := n.startLog()
 	defer flush()
 	timerslack.Raise()
@@ -246,6 +243,9 @@ func (n *nodeFlags) run(ctx context.Context) error {
 			return err
 		}
 		defer stop()
+	}
+	if err := textfile.HoldPipes(ctx, n.cfg.SecretFile); err != nil {
+		return err
 	}
 	err := n.serve(ctx, func() { limit.Log(log) }, func() { go memory.Tune(ctx) })
 	startAwaited := notifySocket() != "" && n.opened.Load() == nil // systemctl would wait for ever

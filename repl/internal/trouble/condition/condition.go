@@ -110,7 +110,7 @@ const (
 	None Trouble = iota
 	// Down: neither this client nor the leader reaches the member, or a playground knows that it does not run.
 	Down
-	// Silent: this client does not reach the member, and no leader has said yet whether it does.
+	// Silent: this client does not reach the member, and no leader with a working disk has said yet whether it does.
 	Silent
 	// Hidden: this client does not reach the member, but the leader does.
 	Hidden
@@ -181,7 +181,8 @@ func (f Facts) member(i int, inContact bool, c Condition) Member {
 		err: own.Err, state: f.Faults.States[listed.Name],
 	}
 	m.Trouble, m.Took = f.trouble(i, inContact, c.Leader, c.HasLeadersView)
-	isStalled := c.HasLeadersView && listed.Stalled && !f.Faults.HoldsAll()
+	mayFollowAnother := !f.answers(i) && m.Name != c.Leader && f.mayHang(c.Leader)
+	isStalled := c.HasLeadersView && listed.Stalled && !f.Faults.HoldsAll() && !mayFollowAnother
 	m.Idle = inContact && (isStalled || (own.Value.Resources.Failure != "" && !f.Etcd))
 	m.held = f.Faults.holds(c.Leader, m.Name)
 	m.justStarted = own.Value.Uptime < failureMemory

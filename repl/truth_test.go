@@ -160,6 +160,9 @@ func playCases(t *testing.T, series *truth.Series) {
 		"stopped, then killed": "# nodes 3; hold; restart n1; # wait 10s; kill n1; # wait 10s; # glance",
 		"changed sides": "# remote 5; partition n1 n5 n2 | n3 n4; # wait 10s; partition n5 n2 n3 | n1 n4; " +
 			"# wait 300ms; # glance",
+		"first sight": "# remote 3; # hide n1 n2; # reopen; # look; # hide; # look",
+		"candidate for a moment": "# nodes 5; # load; kill leader; # wait 553ms; remove leader; # wait 1.397s; " +
+			"stop leader; # glance; start all; # wait 5s",
 		"unseen term": "# remote 1; slow-disk n1 1274ms; kill n1; start n1; # interrupt; " +
 			"kill n1; # look; # obey",
 		"former leader lists": "# remote 3; # load; slow-disk n1 1421ms; slow-disk n3 1421ms; # wait 14s; stop all; " +

@@ -132,7 +132,8 @@ func (w *world) demandNames(m moment, answers map[string]statement) {
 
 // demandNews raises an alarm for each change between two settled moments of which the person was not told.
 func (w *world) demandNews(before, now moment) {
-	if !before.shellFindsLeader() || !now.shellFindsLeader() || !now.knowsAll() {
+	// A shell whose only address was silent has not seen the members before, so it cannot tell what has changed.
+	if !before.mustFindLeader() || !now.shellFindsLeader() || !now.knowsAll() {
 		return
 	}
 	var told strings.Builder

@@ -58,7 +58,7 @@ type moment struct {
 	faults  []fault.Fault // of the network
 	// leader is the node that believes that it leads, in the highest term. It is "" if none does.
 	leader string
-	// isNewLeader: the moment before had a leader of an earlier term, so a whole election lies between the two.
+	// isNewLeader: the moment before had no leader of this term, so an election has ended between the two.
 	isNewLeader bool
 	// voters are those that the last leader knew.
 	voters []string

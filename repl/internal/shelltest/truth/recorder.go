@@ -108,7 +108,7 @@ func (r *recorder) change(edit func(next *moment)) moment {
 			next.leader = name
 		}
 	}
-	next.isNewLeader = before.leader != "" && next.term() > before.term()
+	next.isNewLeader = next.term() > before.term()
 	if next.leader != "" {
 		next.voters = next.members[next.leader].voters
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
@@ -26,8 +27,9 @@ func (f TLSFiles) Empty() bool { return f == TLSFiles{} }
 // Load reads the files.
 func (f TLSFiles) Load() (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.ServerName}
+	files := make(filesWithKey)
 	if f.CA != "" {
-		pem, err := textfile.ReadFile(f.CA)
+		pem, err := files.read(f.CA)
 		if err != nil {
 			return nil, fmt.Errorf("read the CA certificates: %w", err)
 		}
@@ -40,8 +42,8 @@ func (f TLSFiles) Load() (*tls.Config, error) {
 		return nil, errors.New("a client certificate needs its key: give both or neither")
 	}
 	if f.Cert != "" {
-		cert, certErr := textfile.ReadFile(f.Cert)
-		key, keyErr := textfile.ReadFile(f.Key)
+		cert, certErr := files.read(f.Cert)
+		key, keyErr := files.read(f.Key)
 		pair, invalid := tls.X509KeyPair(cert, key)
 		if err := cmp.Or(certErr, keyErr, invalid); err != nil {
 			return nil, fmt.Errorf("read the client certificate: %w", err)
@@ -49,4 +51,19 @@ func (f TLSFiles) Load() (*tls.Config, error) {
 		cfg.Certificates = []tls.Certificate{pair}
 	}
 	return cfg, nil
+}
+
+// filesWithKey has the contents of each file that has given a private key, by its name.
+type filesWithKey map[string][]byte
+
+// read reads a file, unless it has already given the key. The key comes last, so a pipe would have nothing more.
+func (f filesWithKey) read(name string) ([]byte, error) {
+	if pem, found := f[name]; found {
+		return pem, nil
+	}
+	pem, err := textfile.ReadFile(name)
+	if bytes.Contains(pem, []byte("PRIVATE KEY-----")) {
+		f[name] = pem
+	}
+	return pem, err
 }

@@ -5,11 +5,13 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -33,7 +35,8 @@ type namedPipe struct {
 // How often a namedPipe is served.
 const servedNever, servedOnce, servedAlways = 0, 1, 1 << 30
 
-func servePipe(t *testing.T, contents []byte, times int64) *namedPipe {
+// servePipe serves a new pipe. If there are later contents, each of the next readers gets the next of them.
+func servePipe(t *testing.T, contents []byte, times int64, later ...[]byte) *namedPipe {
 	p := &namedPipe{path: filepath.Join(t.TempDir(), "pipe")}
 	p.contents.Store(&contents)
 	must(t, syscall.Mkfifo(p.path, 0o600))
@@ -52,6 +55,10 @@ func servePipe(t *testing.T, contents []byte, times int64) *namedPipe {
 			p.opened.Add(1)
 			w.Write(*p.contents.Load())
 			w.Close()
+			if len(later) > 0 {
+				p.contents.Store(&later[0])
+				later = later[1:]
+			}
 		}
 	}()
 	return p
@@ -329,6 +336,26 @@ func TestPipeServesWholeCommand(t *testing.T) {
 			t.Parallel()
 			finish(t, substitute(t, kvCommand(t, newAccount(t), c.words(line, substituted)...), c.pem)).expect(t, 0)
 			kv(t, newAccount(t), c.words(line, servePipe(t, c.pem, servedOnce).path)...).expect(t, 0)
+		})
+	}
+}
+
+func TestPipeGivesFilesInTurn(t *testing.T) {
+	t.Parallel()
+	c := newPipeCluster(t)
+	credentials := readCredentials(t, c.file)
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: credentials.CAs[0].Raw})
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: credentials.Leaf().Raw})
+	key := regexp.MustCompile(`(?s)-----BEGIN PRIVATE KEY.*END PRIVATE KEY-----\n`).Find(c.pem)
+	for flags, files := range map[string][][]byte{
+		"-cacert FILE -cert PIPE -key PIPE": {cert, key},
+		"-cacert PIPE -cert PIPE -key FILE": {ca, cert},
+		"-cacert PIPE -cert FILE -key PIPE": {ca, key},
+		"-cacert PIPE -cert PIPE -key PIPE": {ca, cert, key},
+	} {
+		t.Run(flags, func(t *testing.T) {
+			pipe := servePipe(t, files[0], int64(len(files)), files[1:]...)
+			kv(t, newAccount(t), c.words("get apple -addr ADDR "+flags, pipe.path)...).expect(t, 0, "red")
 		})
 	}
 }

@@ -15,6 +15,7 @@ var held sync.Map
 type heldFile struct {
 	pipe    *Pipe           // nil for a regular file on standard input
 	command context.Context // of the latest call of HoldPipes
+	inTurn  bool            // each ReadFile reads the pipe; see HoldPipes
 }
 
 // heldName returns one name for the spellings of a path.
@@ -48,14 +49,19 @@ func PipeAt(name string) *Pipe {
 //
 // ctx is that of a command, which reads each pipe once. A later command in this process reads a named pipe again, but
 // goes on with the old contents if nobody serves it.
+//
+// A named pipe that is among the names twice may give two files in turn, such as a certificate and then its key. In
+// that case each ReadFile of a named pipe reads it, and ctx ends that wait.
 func HoldPipes(ctx context.Context, names ...string) error {
+	isRepeated := repeatsNamedPipe(names)
 	for _, name := range names {
 		before, _ := findHeld(name)
 		p := PipeAt(name)
+		inTurn := isRepeated && p != nil && p.isNamed
 		if p != nil || isStdin(name) {
-			held.Store(heldName(name), heldFile{p, ctx})
+			held.Store(heldName(name), heldFile{p, ctx, inTurn})
 		}
-		if p == nil {
+		if p == nil || inTurn {
 			continue
 		}
 		data, err := p.latest()
@@ -64,14 +70,37 @@ func HoldPipes(ctx context.Context, names ...string) error {
 		case data != nil:
 			p.Reread(ctx)
 		default:
-			select {
-			case <-p.start().done:
-			case <-ctx.Done():
-				return fmt.Errorf("interrupted while waiting for the pipe %s", name)
+			if err := p.await(ctx); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
+}
+
+func repeatsNamedPipe(names []string) bool {
+	seen := make(map[string]bool)
+	for _, name := range names {
+		if p := PipeAt(name); p != nil && p.isNamed && seen[heldName(name)] {
+			return true
+		}
+		seen[heldName(name)] = true
+	}
+	return false
+}
+
+// readBytes is os.ReadFile, except for the pipes of HoldPipes.
+func readBytes(name string) ([]byte, error) {
+	file, _ := findHeld(name)
+	if file.pipe == nil {
+		return os.ReadFile(name)
+	}
+	if file.inTurn {
+		if err := file.pipe.await(file.command); err != nil {
+			return nil, err
+		}
+	}
+	return file.pipe.Contents()
 }
 
 // CheckInput returns an error if a file cannot give a value or a script, because it is standard input or an unnamed

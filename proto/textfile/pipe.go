@@ -75,6 +75,16 @@ func (p *Pipe) Contents() ([]byte, error) {
 	return p.latest()
 }
 
+// await reads the pipe, and waits for that however long it takes. It fails only if ctx ends.
+func (p *Pipe) await(ctx context.Context) error {
+	select {
+	case <-p.start().done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("interrupted while waiting for the pipe %s", p.path)
+	}
+}
+
 // Reread reads a named pipe again, unless a read is under way. It waits for that read until ctx ends, but hardly waits
 // for a pipe that no writer opens. The read goes on in the background.
 func (p *Pipe) Reread(ctx context.Context) {

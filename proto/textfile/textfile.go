@@ -15,7 +15,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -41,13 +40,6 @@ func ReadFile(name string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return data, nil
-}
-
-func readBytes(name string) ([]byte, error) {
-	if file, _ := findHeld(name); file.pipe != nil {
-		return file.pipe.Contents()
-	}
-	return os.ReadFile(name)
 }
 
 // reader looks at its source only in the first Read, which is where callers expect to wait.

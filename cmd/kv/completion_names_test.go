@@ -40,8 +40,8 @@ var (
 	allPieces       = append(strings.Split("\x01 \x1b[2J \x7f \t \n \r \u0085 \xc3", " "), printablePieces...)
 )
 
-// harmfulNames run a command in one of the shells, or act as a flag, unless a line quotes them with care.
-var harmfulNames = []string{"\u00a0`touch ran`", `\';touch ran;#`, "\u00a0!#;touch ran;#", "-a=b c"}
+// harmfulNames run a command in one of the shells, act as a flag, or change, unless a line quotes them with care.
+var harmfulNames = []string{"\u00a0`touch ran`", `\';touch ran;#`, "\u00a0!#;touch ran;#", "-a=b c", "a\n^b"}
 
 // quotes are those in which a person may begin a word.
 var quotes = []string{"", `"`, "'"}
@@ -61,7 +61,11 @@ func (k *keyboard) keysFor(text, quote string) string {
 		escaped = strings.TrimSuffix(escaped, "`")
 	}
 	for _, c := range strings.Split(text, "") {
+		// bash takes a bare @ after \( or \; for the start of a command, and does not ask kv.
+		seemsCommand := k.shell == "bash" && c == "@" && strings.TrimRight(keys, ";|&{(`") != keys
 		switch {
+		case quote == "" && seemsCommand:
+			keys += `\@`
 		case unicode.IsLetter(rune(c[0])), quote == "" && keys != "" && strings.Contains("-=:@,", c):
 			keys += c
 		case quote == "", quote == `"` && strings.Contains(escaped, c):
@@ -107,6 +111,17 @@ func TestRandomNames(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestAtSignAfterSeparatorInBash(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	k := newKeyboard(t, "bash", anyUTF8)
+	k.startCompleting()
+	for _, start := range []string{";@", "|@", "&@", "{@", "(@", "`@"} {
+		k.store(start + "Z")
+		k.expectCompleted(start+"Z", start, "")
 	}
 }
 

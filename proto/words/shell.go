@@ -32,6 +32,8 @@ func ShellWord(text string) string {
 		switch {
 		case r == '\'', r == '\\': // fish reads a backslash as an escape, even between single quotes
 			b.WriteString(`'\` + string(r) + `'`)
+		case strings.HasPrefix(text, "\n^"): // bash takes a typed line that begins with ^ for a command of its history
+			b.WriteString("\n''")
 		case r == '\n', unicode.IsPrint(r) && !isInvalid:
 			b.WriteRune(r)
 		default:

@@ -15,6 +15,7 @@ import (
 
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
+	"kv/proto/textfile"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -129,6 +130,14 @@ func (c *contextCall) inUse(ctx context.Context) (target.Cluster, error) {
 	return target.Target{}.During(ctx).Choose(0, io.Discard)
 }
 
+// holdPipe reads the credentials of a context if they are a pipe. It leaves the shell's own pipe to the shell's client.
+func (c *contextCall) holdPipe(ctx context.Context, credentials string) error {
+	if c.shell != nil && credentials == c.shell.cluster.AsContext().Credentials {
+		return nil
+	}
+	return textfile.HoldPipes(ctx, credentials)
+}
+
 // add checks a context and saves it. where is its addresses, a login, or "" for the cluster in use.
 func (c *contextCall) add(ctx context.Context, env *command.Env, name, where string) (any, error) {
 	if err := profile.CheckName(name); err != nil {
@@ -136,6 +145,9 @@ func (c *contextCall) add(ctx context.Context, env *command.Env, name, where str
 	}
 	added, err := c.describe(ctx, where)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.holdPipe(ctx, added.Credentials); err != nil {
 		return nil, err
 	}
 	if err := target.Check(ctx, added); err != nil {

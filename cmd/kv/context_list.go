@@ -10,7 +10,6 @@ import (
 	"kv/cmd/kv/internal/profile"
 	"kv/cmd/kv/internal/target"
 	"kv/proto/pki"
-	"kv/proto/textfile"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -67,7 +66,7 @@ func (c *contextCall) all(ctx context.Context, env *command.Env) (all []shownCon
 		inUse.Context = saved.Current
 	}
 	for _, name := range slices.Sorted(maps.Keys(saved.All)) {
-		if err := textfile.HoldPipes(ctx, saved.All[name].Credentials); err != nil {
+		if err := c.holdPipe(ctx, saved.All[name].Credentials); err != nil {
 			return nil, inUse, err
 		}
 		all = append(all, shownOf("context", name, name == inUse.Context, saved.All[name]))

@@ -23,6 +23,7 @@ import (
 	"kv/node"
 	"kv/node/testsched"
 	"kv/proto/textfile"
+	"kv/repl/ptytest"
 )
 
 // namedPipe is a named pipe that a password manager serves.
@@ -216,8 +217,37 @@ func TestPipeIsReadOnceByEachCommand(t *testing.T) {
 		expect(t.Context(), "first", "second")
 		expect(t.Context(), "first", "second")
 		expect(context.WithoutCancel(t.Context()), "second", "")
-		expect(context.Background(), "second", "")
+		expect(context.Background(), "", "third")
+		expect(t.Context(), "third", "")
 	})
+}
+
+// A shell that returns to a context must not use the key that the pipe gave before.
+func TestPipeIsReadAgainForSwitch(t *testing.T) {
+	t.Parallel()
+	c := newPipeCluster(t)
+	for name, second := range map[string][][]byte{"empty": {nil}, "late": nil} {
+		t.Run(name, func(t *testing.T) {
+			app, link := newAccount(t), filepath.Join(t.TempDir(), "link")
+			must(t, os.Symlink(c.file, link))
+			flags := " ADDR -cacert FILE -cert FILE -key PIPE" // no client reads a -key in the background
+			kv(t, app, c.words("context add lab"+flags, link)...).expect(t, 0)
+			pipe := servePipe(t, c.pem, int64(1+len(second)), second...)
+			must(t, os.Remove(link))
+			must(t, os.Symlink(pipe.path, link))
+			wait := launch(t, kvCommand(t, app, "repl", "-c", "context use lab; put apple green"))
+			if second == nil {
+				waitFor(t, "the first read", func() (bool, any) { return pipe.opened.Load() == 1, "none" })
+				time.Sleep(time.Second) // the writer is late, and then gives nothing
+				waitFor(t, "the second read", func() (bool, any) {
+					w, err := pipe.openIfRead()
+					return err == nil && w.Close() == nil, err
+				})
+			}
+			wait().expect(t, 1, "the pipe is empty")
+			c.admin.prints(t, "red", "get apple")
+		})
+	}
 }
 
 // Two readers at a time would share what the writer gives, and a program of -run reads soon after its parent.
@@ -326,7 +356,7 @@ func TestPipeServesWholeCommand(t *testing.T) {
 	t.Parallel()
 	c := newPipeCluster(t)
 	for _, line := range []string{
-		"repl ADDR -credentials PIPE -c lock_l_-run_'sleep_1';whoami;connect_ADDR;context_add_lab;context;get_apple",
+		"repl ADDR -credentials PIPE -c lock_l_-run_'sleep_1';whoami;context_add_lab;context;get_apple",
 		"bench ADDR -credentials PIPE -connections 3 -clients 3 -mix get -rate 20 -warmup 0s -duration 1s",
 		"backup copy.kv -addr ADDR -credentials PIPE",
 		"context add lab ADDR -credentials PIPE",
@@ -338,6 +368,9 @@ func TestPipeServesWholeCommand(t *testing.T) {
 			kv(t, newAccount(t), c.words(line, servePipe(t, c.pem, servedOnce).path)...).expect(t, 0)
 		})
 	}
+	const switching = "repl ADDR -credentials PIPE -c connect_ADDR;get_apple" // which reads a named pipe again
+	finish(t, substitute(t, kvCommand(t, newAccount(t), c.words(switching, substituted)...), c.pem)).expect(t, 0)
+	kv(t, newAccount(t), c.words(switching, servePipe(t, c.pem, servedAlways).path)...).expect(t, 0)
 }
 
 func TestPipeGivesFilesInTurn(t *testing.T) {
@@ -358,6 +391,17 @@ func TestPipeGivesFilesInTurn(t *testing.T) {
 			kv(t, newAccount(t), c.words("get apple -addr ADDR "+flags, pipe.path)...).expect(t, 0, "red")
 		})
 	}
+	t.Run("terminal", func(t *testing.T) {
+		const ctrlD = "\x04"
+		line := c.words("get apple -addr ADDR -cacert FILE -cert PIPE -key PIPE", "/dev/stdin")
+		cmd := kvCommand(t, newAccount(t), line...)
+		sh := exec.Command("sh", append([]string{"-c", `stty eof ^D; echo paste; exec "$@"`, "sh"}, cmd.Args...)...)
+		sh.Env = cmd.Env
+		x := ptytest.Start(t, sh, 120)
+		x.Wait("paste")
+		x.Press(string(cert) + ctrlD + string(key) + ctrlD)
+		x.Wait(`\bred\b`)
+	})
 }
 
 func TestPipeWaitEndsWithSignal(t *testing.T) {
@@ -423,6 +467,7 @@ func TestPipedKeyIsNoInput(t *testing.T) {
 		return finish(t, cmd)
 	}
 	redirected("put apple -"+key).expect(t, 1, refusal)
+	redirected("put apple - -credentials /dev/./stdin").expect(t, 1, refusal)
 	c.admin.prints(t, "red", "get apple")
 
 	redirected("put copy - -credentials FILE").expect(t, 0)

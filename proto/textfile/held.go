@@ -47,41 +47,32 @@ func PipeAt(name string) *Pipe {
 // HoldPipes reads those files of credentials, keys or secrets that are pipes. From then on, ReadFile and PipeAt give
 // their contents, or the error of the read, without a wait. HoldPipes itself fails only if ctx ends.
 //
-// ctx is that of a command, which reads each pipe once. A later command in this process reads a named pipe again, but
-// goes on with the old contents if nobody serves it.
+// ctx is that of a command, which reads each pipe once. A later command in this process reads a named pipe again.
 //
-// A named pipe that is among the names twice may give two files in turn, such as a certificate and then its key. In
-// that case each ReadFile of a named pipe reads it, and ctx ends that wait.
+// A pipe that is among the names twice may give two files in turn, such as a certificate and then its key. In that case
+// it is ReadFile that reads the pipes, and ctx ends its wait.
 func HoldPipes(ctx context.Context, names ...string) error {
-	isRepeated := repeatsNamedPipe(names)
+	inTurn := repeatsPipe(names)
 	for _, name := range names {
 		before, _ := findHeld(name)
 		p := PipeAt(name)
-		inTurn := isRepeated && p != nil && p.isNamed
-		if p != nil || isStdin(name) {
+		if p != nil || isStdin(heldName(name)) {
 			held.Store(heldName(name), heldFile{p, ctx, inTurn})
 		}
-		if p == nil || inTurn {
+		if p == nil || inTurn || (before.command == ctx && ctx.Err() == nil) {
 			continue
 		}
-		data, err := p.latest()
-		switch {
-		case before.command == ctx && (data != nil || err != nil):
-		case data != nil:
-			p.Reread(ctx)
-		default:
-			if err := p.await(ctx); err != nil {
-				return err
-			}
+		if err := p.await(ctx); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func repeatsNamedPipe(names []string) bool {
+func repeatsPipe(names []string) bool {
 	seen := make(map[string]bool)
 	for _, name := range names {
-		if p := PipeAt(name); p != nil && p.isNamed && seen[heldName(name)] {
+		if seen[heldName(name)] && PipeAt(name) != nil {
 			return true
 		}
 		seen[heldName(name)] = true
@@ -107,13 +98,10 @@ func readBytes(name string) ([]byte, error) {
 // pipe, and was passed to HoldPipes. On all systems, the name /dev/stdin stands for standard input.
 func CheckInput(name string) error {
 	file, found := findHeld(name)
-	if !found || (file.pipe != nil && file.pipe.isNamed) {
+	if !found || (file.pipe != nil && file.pipe.canGiveMore()) {
 		return nil
 	}
 	if isStdin(name) {
-		if info, err := os.Stdin.Stat(); err == nil && info.Mode()&os.ModeCharDevice != 0 { // a person can type more
-			return nil
-		}
 		name = "standard input"
 	}
 	return fmt.Errorf("%s has the credentials, a key or a secret, so it cannot also give data or commands; "+

@@ -26,13 +26,14 @@ var errEmptyPipe = errors.New("the pipe is empty: its writer gave nothing, or an
 // Pipe is a pipe with credentials, a key or a secret. A read empties a pipe and may wait for ever, so a Pipe reads in
 // the background, and keeps the contents in memory. It is safe for concurrent use.
 type Pipe struct {
-	path    string
-	isNamed bool // so a writer may serve it again
+	path       string
+	isNamed    bool // so a writer may serve it again
+	isTerminal bool // so a person may paste more
 
 	mu   sync.Mutex // guards what follows
 	last *pipeRead  // nil before the first one
-	data []byte     // of the latest read that gave any
-	err  error      // why there is no data
+	data []byte     // of the latest read that has ended
+	err  error      // of the same read
 }
 
 // pipeRead is one read of a pipe, from its open to its end.
@@ -56,7 +57,7 @@ func newPipe(path string) *Pipe {
 	case err != nil, info.Mode().IsRegular():
 		return nil
 	case isStdin(path):
-		return &Pipe{path: path}
+		return &Pipe{path: path, isTerminal: info.Mode()&fs.ModeCharDevice != 0}
 	case info.Mode()&fs.ModeNamedPipe == 0:
 		return nil
 	}
@@ -65,7 +66,9 @@ func newPipe(path string) *Pipe {
 	return &Pipe{path: path, isNamed: err == nil && !strings.HasPrefix(target, "/dev/fd/")}
 }
 
-// Contents returns the latest bytes from the pipe, which the caller must not change. It reads the pipe, and waits for
+func (p *Pipe) canGiveMore() bool { return p.isNamed || p.isTerminal }
+
+// Contents returns the result of the latest read, which the caller must not change. It reads the pipe, and waits for
 // that, only if no read has ended yet. An empty pipe is an error.
 func (p *Pipe) Contents() ([]byte, error) {
 	if data, err := p.latest(); data != nil || err != nil {
@@ -88,6 +91,9 @@ func (p *Pipe) await(ctx context.Context) error {
 // Reread reads a named pipe again, unless a read is under way. It waits for that read until ctx ends, but hardly waits
 // for a pipe that no writer opens. The read goes on in the background.
 func (p *Pipe) Reread(ctx context.Context) {
+	if !p.isNamed {
+		return
+	}
 	r := p.start()
 	r.wait(ctx, openPatience)
 	if r.hasWriter.Load() {
@@ -118,7 +124,7 @@ func (p *Pipe) start() *pipeRead {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.last == nil || (p.isNamed && p.last.isOver(file)) {
+	if p.last == nil || (p.canGiveMore() && p.last.isOver(file)) {
 		r := &pipeRead{began: time.Now(), file: file, done: make(chan struct{})}
 		p.last = r
 		go func() {
@@ -145,11 +151,7 @@ func (p *Pipe) finish(data []byte, err error) {
 	if err == nil && len(data) == 0 {
 		err = fmt.Errorf("%s: %w", p.path, errEmptyPipe)
 	}
-	if err == nil {
-		p.data, p.err = data, nil
-	} else if p.data == nil {
-		p.err = err
-	}
+	p.data, p.err = data, err
 }
 
 func (r *pipeRead) read(path string) ([]byte, error) {

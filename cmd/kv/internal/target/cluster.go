@@ -12,7 +12,6 @@ import (
 
 	"kv/client"
 	"kv/cmd/kv/internal/profile"
-	"kv/proto/textfile"
 	"kv/repl/command"
 	"kv/repl/print"
 )
@@ -102,9 +101,6 @@ func LogIn(ctx context.Context, dir string, addresses []string, token string, ti
 
 // Check returns an error if the addresses or the files of a context cannot be used. It does not connect.
 func Check(ctx context.Context, saved profile.Context) error {
-	if err := textfile.HoldPipes(ctx, saved.Credentials); err != nil {
-		return err
-	}
 	c := Cluster{Addresses: saved.Addresses}
 	if saved.Credentials != "" {
 		c.options = []client.Option{client.WithCredentials(saved.Credentials)}

@@ -130,9 +130,11 @@ func (c *contextCall) inUse(ctx context.Context) (target.Cluster, error) {
 	return target.Target{}.During(ctx).Choose(0, io.Discard)
 }
 
-// holdPipe reads the credentials of a context if they are a pipe. It leaves the shell's own pipe to the shell's client.
+// holdPipe reads the credentials of a context if they are a pipe. The shell's own pipe need not be served again.
 func (c *contextCall) holdPipe(ctx context.Context, credentials string) error {
-	if c.shell != nil && credentials == c.shell.cluster.AsContext().Credentials {
+	pipe := textfile.PipeAt(credentials)
+	if pipe != nil && c.shell != nil && credentials == c.shell.cluster.AsContext().Credentials {
+		pipe.Reread(ctx)
 		return nil
 	}
 	return textfile.HoldPipes(ctx, credentials)

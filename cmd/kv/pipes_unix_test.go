@@ -202,6 +202,22 @@ func TestPipeThatIsCreatedAgain(t *testing.T) {
 	waitFor(t, "a read of the new pipe", func() (bool, any) { return next.opened.Load() > 0, "none" })
 }
 
+func TestPipeThatIsRemoved(t *testing.T) {
+	t.Parallel()
+	path := servePipe(t, nil, servedNever).path
+	hold := func(patience time.Duration) error {
+		command, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		return textfile.HoldPipes(command, path)
+	}
+	hold(100 * time.Millisecond) // its read goes on
+	must(t, os.Remove(path))
+	must(t, hold(mostWait))
+	if _, err := textfile.ReadFile(path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the removed pipe gives the error %v", err)
+	}
+}
+
 func TestPipeIsReadOnceByEachCommand(t *testing.T) {
 	t.Parallel()
 	pipe := servePipe(t, []byte("first"), servedAlways)
@@ -373,6 +389,52 @@ func TestPipeServesWholeCommand(t *testing.T) {
 	kv(t, newAccount(t), c.words(switching, servePipe(t, c.pem, servedAlways).path)...).expect(t, 0)
 }
 
+const endOfPaste = "\x04"
+
+// openForPaste runs a command on a terminal on which Ctrl-D ends the input.
+func openForPaste(t *testing.T, cmd *exec.Cmd) *ptytest.Terminal {
+	sh := exec.Command("sh", append([]string{"-c", `stty eof ^D; echo paste; exec "$@"`, "sh"}, cmd.Args...)...)
+	sh.Env = append(cmd.Env, "TERM=xterm")
+	x := ptytest.Start(t, sh, 120)
+	x.Wait("paste")
+	return x
+}
+
+func TestPipeOnTerminalLeavesThePromptAlone(t *testing.T) {
+	t.Parallel()
+	c := newPipeCluster(t)
+	line := c.words("repl ADDR -cacert FILE -cert FILE -key PIPE", "/dev/stdin")
+	x := openForPaste(t, kvCommand(t, newAccount(t), line...))
+	x.Press(string(c.pem) + endOfPaste)
+	x.Wait(">")
+	x.Press("get apple; context add lab\r") // which waits for the key
+	x.Wait(`\bred\b`)
+	x.Press("\x03")
+	x.Wait(`(?s)\bred\b.*>`)
+	for i := range 5 {
+		x.Press(fmt.Sprintf("put pear green%d; get pear\r", i))
+		x.Wait(fmt.Sprint("^green", i))
+	}
+}
+
+// The shell's own pipe is empty for a while, and then works again.
+func TestPipeOfShellRecovers(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	c := newPipeCluster(t)
+	pipe := servePipe(t, c.pem, servedAlways, []byte{})
+	x := open(t, newAccount(t), c.words("repl ADDR -credentials PIPE", pipe.path)...)
+	round := 0
+	waitFor(t, "the empty read", func() (bool, any) {
+		round++
+		x.Press(fmt.Sprintf("whoami; put pear green%d; get pear\r", round))
+		x.Wait(fmt.Sprint("^green", round))
+		return pipe.opened.Load() > 1, "none"
+	})
+	pipe.contents.Store(&c.pem)
+	x.PressUntil("context add lab\r", "lab is added")
+}
+
 func TestPipeGivesFilesInTurn(t *testing.T) {
 	t.Parallel()
 	c := newPipeCluster(t)
@@ -392,14 +454,9 @@ func TestPipeGivesFilesInTurn(t *testing.T) {
 		})
 	}
 	t.Run("terminal", func(t *testing.T) {
-		const ctrlD = "\x04"
 		line := c.words("get apple -addr ADDR -cacert FILE -cert PIPE -key PIPE", "/dev/stdin")
-		cmd := kvCommand(t, newAccount(t), line...)
-		sh := exec.Command("sh", append([]string{"-c", `stty eof ^D; echo paste; exec "$@"`, "sh"}, cmd.Args...)...)
-		sh.Env = cmd.Env
-		x := ptytest.Start(t, sh, 120)
-		x.Wait("paste")
-		x.Press(string(cert) + ctrlD + string(key) + ctrlD)
+		x := openForPaste(t, kvCommand(t, newAccount(t), line...))
+		x.Press(string(cert) + endOfPaste + string(key) + endOfPaste)
 		x.Wait(`\bred\b`)
 	})
 }

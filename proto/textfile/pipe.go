@@ -74,14 +74,14 @@ func (p *Pipe) Contents() ([]byte, error) {
 	if data, err := p.latest(); data != nil || err != nil {
 		return data, err
 	}
-	<-p.start().done
+	<-p.start(context.Background()).done
 	return p.latest()
 }
 
 // await reads the pipe, and waits for that however long it takes. It fails only if ctx ends.
 func (p *Pipe) await(ctx context.Context) error {
 	select {
-	case <-p.start().done:
+	case <-p.start(ctx).done:
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("interrupted while waiting for the pipe %s", p.path)
@@ -94,7 +94,7 @@ func (p *Pipe) Reread(ctx context.Context) {
 	if !p.isNamed {
 		return
 	}
-	r := p.start()
+	r := p.start(ctx)
 	r.wait(ctx, openPatience)
 	if r.hasWriter.Load() {
 		r.wait(ctx, writePatience)
@@ -116,8 +116,8 @@ func (p *Pipe) latest() ([]byte, error) {
 	return p.data, p.err
 }
 
-// start begins a read if the pipe allows one, and returns the latest read.
-func (p *Pipe) start() *pipeRead {
+// start begins a read if the pipe allows one, and returns the latest read. ctx ends only the read of a terminal.
+func (p *Pipe) start(ctx context.Context) *pipeRead {
 	var file fs.FileInfo
 	if runtime.GOOS != "windows" { // see newPipe
 		file, _ = os.Stat(p.path) // the read reports the error
@@ -128,20 +128,20 @@ func (p *Pipe) start() *pipeRead {
 		r := &pipeRead{began: time.Now(), file: file, done: make(chan struct{})}
 		p.last = r
 		go func() {
-			p.finish(r.read(p.path))
+			p.finish(p.read(ctx, r))
 			close(r.done)
 		}()
 	}
 	return p.last
 }
 
-// isOver reports whether a read has ended, or waits in vain because another file has taken the place of its pipe.
+// isOver reports whether a read has ended, or waits in vain because its pipe was removed or replaced.
 func (r *pipeRead) isOver(present fs.FileInfo) bool {
 	select {
 	case <-r.done:
 		return true
 	default:
-		return !r.hasWriter.Load() && present != nil && !os.SameFile(present, r.file)
+		return !r.hasWriter.Load() && r.file != nil && !os.SameFile(present, r.file)
 	}
 }
 
@@ -154,15 +154,18 @@ func (p *Pipe) finish(data []byte, err error) {
 	p.data, p.err = data, err
 }
 
-func (r *pipeRead) read(path string) ([]byte, error) {
-	if isStdin(path) { // to open it again would fail under sudo -u, because the pipe is another user's
+func (p *Pipe) read(ctx context.Context, r *pipeRead) ([]byte, error) {
+	if isStdin(p.path) && !p.isTerminal { // to open it again would fail under sudo -u: the pipe is another user's
 		return io.ReadAll(io.LimitReader(os.Stdin, maxPipeBytes))
 	}
-	f, err := os.Open(path)
+	f, err := os.Open(p.path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
+	if p.isTerminal { // a read that went on would take the keys that are meant for the next prompt
+		defer context.AfterFunc(ctx, func() { f.Close() })()
+	}
 	r.hasWriter.Store(true)
 	return io.ReadAll(io.LimitReader(f, maxPipeBytes))
 }

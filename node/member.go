@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"google.golang.org/grpc"
@@ -30,7 +31,7 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	cfg := n.cfg
 	preload := consensus.StartPreload(n.dir)
 	defer preload.Close()
-	stores, err := n.dir.OpenStores(storage.Options{
+	stores, err := n.dir.ReadStores(storage.Options{
 		SegmentBytes: cfg.SegmentBytes,
 		OnFatal:      n.failDisk,
 		Clock:        cfg.DiskClock,
@@ -39,6 +40,9 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if stores.Lost != nil {
+		return nil, errors.Join(stores.Lost, stores.Close())
 	}
 	m := &member{
 		cfg:      cfg,
@@ -79,6 +83,20 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 	return m, nil
 }
 
+// repairDirectory makes the first changes to the directory of a member. They wait until all data has been verified, so
+// that a refused directory stays as it was.
+func (n *Node) repairDirectory(stores *storage.Stores) error {
+	if err := n.dir.SaveIdentity(n.identity()); err != nil {
+		return err
+	}
+	if keyring := n.keyring(); keyring != nil {
+		if err := keyring.Refresh(); err != nil {
+			return err
+		}
+	}
+	return stores.Repair()
+}
+
 // newConsensus returns the member's Raft instance. Its callbacks use parts that exist only when it starts.
 func (n *Node) newConsensus(m *member, id storage.Identity, preload *consensus.Preload) *consensus.Consensus {
 	cfg := n.cfg
@@ -88,6 +106,7 @@ func (n *Node) newConsensus(m *member, id storage.Identity, preload *consensus.P
 		Stores:  m.stores,
 		Machine: m.machine,
 		Preload: preload,
+		Repair:  func() error { return n.repairDirectory(m.stores) },
 		Transport: transport.Config{
 			ClusterID:         id.ClusterID,
 			Advertise:         n.self.GetRaftAddress(),

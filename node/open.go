@@ -56,7 +56,7 @@ func Open(cfg Config) (_ *Node, err error) {
 		}
 	}()
 	if n.id, err = n.dir.Identity(); err != nil {
-		return nil, err
+		return nil, adviseOnDamage(err, n.dir, tryRecovery(n.dir))
 	}
 	if err := n.discardRestore(); err != nil {
 		return nil, err
@@ -125,7 +125,7 @@ func (n *Node) startLog() {
 	})
 }
 
-// configure completes the configuration, binds the ports and saves the identity.
+// configure completes the configuration, binds the ports and completes the identity.
 func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if n.id.Removed {
 		_ = markRemoved(n.dir) // kv 0.3.0 has not; without the mark, the next start ends here again
@@ -181,7 +181,8 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	return kv, nil
 }
 
-// identify completes and saves the node's identity. chosen is the configuration without defaults.
+// identify completes the node's identity, and saves it unless the node is a member, whose directory may still be
+// refused. chosen is the configuration without defaults.
 func (n *Node) identify(chosen Config, exposed bool) (err error) {
 	id := n.id
 	if len(n.cfg.Peers) > 0 && id.ClusterID == "" {
@@ -197,12 +198,9 @@ func (n *Node) identify(chosen Config, exposed bool) (err error) {
 	}
 	if id.Secured {
 		if err := n.openGuard(); err != nil {
-			return err
+			return adviseOnDamage(err, n.dir, restoreBackup)
 		}
 		id.TLS, id.Incarnation = n.cfg.TLS, n.guard.Keyring.Incarnation()
-		if id.ClusterID != "" && id.Incarnation != n.id.Incarnation {
-			return fmt.Errorf("%s in %s is not the key of this member; %s", auth.KeyFile, n.cfg.DataDir, storage.ReplaceMember)
-		}
 	} else if exposed {
 		n.cfg.Logger.Warn("the cluster is open: anyone who reaches its ports can read, change and destroy all data", "host", n.cfg.Host)
 	}
@@ -217,6 +215,10 @@ func (n *Node) identify(chosen Config, exposed bool) (err error) {
 		Version:     Version,
 	}
 	n.peers.Self = n.self
+	if id.ClusterID != "" {
+		n.id = id // see repairDirectory
+		return nil
+	}
 	return n.saveIdentity(id)
 }
 
@@ -269,7 +271,7 @@ func (n *Node) start(chosen Config) error {
 			n.cfg.Logger.Info("ignoring -bootstrap: the data directory already belongs to a cluster", "data-dir", n.cfg.DataDir, "cluster", id.ClusterName)
 		}
 		if err := n.becomeMember(id); err != nil {
-			return err
+			return adviseOnDamage(err, n.dir, tryRecovery(n.dir))
 		}
 		return n.move(chosen)
 	case n.cfg.Bootstrap:

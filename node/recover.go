@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -41,6 +41,11 @@ type Recovery struct {
 	Voters []string
 	// Removed and Diverged say that the member has stopped for good, and has marked its directory.
 	Removed, Diverged bool
+	// Lost names the parts that the directory has lost, so that its member does not start. It is nil if there are none.
+	// Otherwise the fields above describe what is left, and members that have joined since may be unknown.
+	Lost error
+	// Secured is true if the cluster requires certificates.
+	Secured bool
 
 	tcp      dial.TCP
 	dir      *storage.Dir
@@ -52,9 +57,9 @@ type Recovery struct {
 // probeWithin is how long another member may take to answer.
 const probeWithin = time.Second
 
-// OpenRecovery reads a data directory and checks that a cluster can be recovered from it. It
-// refuses a directory that is in use or damaged, one of a node that waits, one of a learner that could still start, and
-// one of a cluster that another member still runs for.
+// OpenRecovery reads a data directory and checks that a cluster can be recovered from it. It changes no data. It
+// refuses a directory that is in use or has wrong bytes, one of a node that waits, one of a learner that could still
+// start, and one of a cluster that another member still runs for.
 func OpenRecovery(ctx context.Context, dataDir string) (*Recovery, error) {
 	return Config{DataDir: dataDir}.OpenRecovery(ctx)
 }
@@ -66,7 +71,7 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		return nil, fmt.Errorf("open data directory: %w", err)
 	} else if len(files) == 0 {
 		return nil, fmt.Errorf("%s is empty", dataDir)
-	} else if _, err := os.Stat(filepath.Join(dataDir, "FORMAT")); err != nil { // OpenDir might make it a data directory
+	} else if _, _, err := storage.Inspect(dataDir); errors.Is(err, fs.ErrNotExist) { // OpenDir might make it one
 		return nil, fmt.Errorf("%s is not a kv data directory: %w", dataDir, err)
 	}
 	r := &Recovery{tcp: dial.TCP{Network: c.Network}}
@@ -88,32 +93,24 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		return nil, err
 	case r.id.ClusterID == "":
 		return nil, fmt.Errorf("%s has no data to recover: its node never belonged to a cluster", dataDir)
-	case r.id.Founding:
+	}
+	if err := r.readStores(damaged != nil); err != nil {
+		return nil, adviseOnDamage(err, r.dir, removeDamage)
+	}
+	if r.id.Founding && r.Lost == nil {
 		return nil, fmt.Errorf("%s has no data to recover: its cluster was never completely created; start it with kv node", dataDir)
-	}
-	if r.stores, err = r.dir.OpenStores(storage.Options{}); err != nil {
-		return nil, err
-	}
-	r.survivor, err = consensus.ReadSurvivor(r.stores)
-	if damaged != nil && errors.Is(err, fsm.ErrStopped) { // the identity would have said that the log has protocol 1
-		r.stores.Migrated = true
-		r.survivor, err = consensus.ReadSurvivor(r.stores)
-	}
-	if err != nil {
-		return nil, err
 	}
 	if damaged != nil {
 		// Only the log of a single member shows whose it is.
 		servers := r.survivor.Servers
 		if len(servers) != 1 {
-			return nil, damaged
+			return nil, adviseOnDamage(damaged, r.dir, restoreBackup)
 		}
 		r.id.Name, r.id.Incarnation, _ = strings.Cut(servers[0].ID, "@")
 		r.id.ClusterID, r.id.ClusterName = r.survivor.State.Cluster()
-		r.id.Migrated = r.survivor.State.Migrated()
-		_, err := r.dir.ReadFile(auth.KeyFile)
-		r.id.Secured = err == nil
+		r.id.Migrated, r.id.Secured = r.survivor.State.Migrated(), hasKeys(r.dir)
 	}
+	r.Secured = r.id.Secured
 	r.Name, r.ClusterName, r.ClusterID = r.id.Name, r.id.ClusterName, r.id.ClusterID
 	r.LastIndex, r.LastTerm, r.LastTime = r.survivor.LastIndex, r.survivor.LastTerm, r.survivor.LastTime
 	r.Keys, r.Revision = r.survivor.State.Stats().Keys, r.survivor.State.Revision()
@@ -129,11 +126,18 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 	switch {
 	case r.id.Recovering:
 		return r, nil
+	case r.LastIndex == 0 && r.Lost != nil:
+		return nil, adviseOnDamage(fmt.Errorf("%s has no data to recover: %w", dataDir, r.Lost), r.dir, restoreBackup)
 	case r.LastIndex == 0:
 		return nil, fmt.Errorf("%s has no data to recover: its member never received the log", dataDir)
 	case r.Diverged: // it has what the running members lack
 		return r, nil
-	case r.Removed:
+	}
+	if _, err := r.keyring(); errors.Is(err, storage.ErrCorrupt) {
+		return nil, adviseOnDamage(errors.Join(damaged, err), r.dir, restoreBackup)
+	}
+	switch {
+	case r.Removed, r.Lost != nil: // the lost entries may have made a learner a voter
 		return r, r.probe(ctx, r.Name)
 	case !slices.Contains(r.Voters, r.Name):
 		return nil, fmt.Errorf("%s does not vote and may lack most of the data; recover a voter: %q", r.Name, r.Voters)
@@ -145,6 +149,22 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 	return r, r.probe(ctx, r.Name)
 }
 
+// readStores reads the snapshot and the log, or what is left of them.
+func (r *Recovery) readStores(lacksIdentity bool) (err error) {
+	if r.stores, err = r.dir.ReadStores(storage.Options{}); err != nil {
+		return err
+	}
+	r.survivor, err = consensus.ReadSurvivor(r.stores)
+	if lacksIdentity && errors.Is(err, fsm.ErrStopped) { // the identity would have said that the log has protocol 1
+		r.stores.Migrated = true
+		r.survivor, err = consensus.ReadSurvivor(r.stores)
+	}
+	if r.Lost = r.stores.Lost; r.Lost != nil && err == nil {
+		r.survivor.Servers = knownServers(r.dir)
+	}
+	return err
+}
+
 // probe returns an error if a member of the cluster other than self runs: there may be a majority,
 // or newer data.
 func (r *Recovery) probe(ctx context.Context, self string) error {
@@ -154,6 +174,10 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 	}
 	advice := "if the two are a majority, start this one with kv node; " +
 		"otherwise stop it, and recover the one with the newer log"
+	if r.Lost != nil {
+		advice = "start all other voters, and replace this damaged member; only if a majority is lost for good, " +
+			"stop them all, and recover the one with the newest log; see " + recoveryPage
+	}
 	if r.Removed {
 		advice = "if that member has the data, join it with a new data directory; " +
 			"otherwise stop it, and run kv recover again"
@@ -182,7 +206,7 @@ func (r *Recovery) keyring() (*auth.Keyring, error) {
 	if !r.id.Secured {
 		return nil, nil
 	}
-	return auth.OpenKeyring(Config{}.withDefaults(r.id).keyring(r.dir))
+	return openKeyring(Config{}.withDefaults(r.id).keyring(r.dir), r.id)
 }
 
 func (r *Recovery) serverID() string { return consensus.ServerID(r.id.Name, r.id.Incarnation) }
@@ -214,7 +238,8 @@ func (r *Recovery) runsAt(ctx context.Context, address string, keyring *auth.Key
 // succession returns consensus.Survivor.Succession for a new cluster. Only a recovery that gives up other voters makes
 // a successor. A member that has stopped for good is recovered to save its data, and its cluster may well be running.
 func (r *Recovery) succession(newID string) ([]byte, error) {
-	if r.Removed || r.Diverged || len(r.Voters) < 2 {
+	hasOtherVoter := slices.ContainsFunc(r.Voters, func(name string) bool { return name != r.Name })
+	if r.Removed || r.Diverged || !hasOtherVoter {
 		return nil, nil
 	}
 	replaced := &kvv1.Predecessor{ClusterId: r.ClusterID, Survivor: r.serverID()}
@@ -254,6 +279,9 @@ func (r *Recovery) Run() error {
 		}
 	}
 	if err := r.dir.UseNewestFormat(); err != nil {
+		return err
+	}
+	if err := r.stores.Repair(); err != nil {
 		return err
 	}
 	r.survivor.Succession = r.id.Succession

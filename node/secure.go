@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"path/filepath"
+	"slices"
 
 	"kv/node/auth"
 	"kv/node/fsm"
@@ -47,13 +49,30 @@ func exposed(l net.Listener) bool {
 	return !ok || !address.IP.IsLoopback()
 }
 
+// openKeyring reads the keys of a member, or creates those of a node without a cluster.
+func openKeyring(cfg auth.KeyringConfig, id storage.Identity) (*auth.Keyring, error) {
+	if id.ClusterID == "" {
+		return auth.NewKeyring(cfg)
+	}
+	keyring, err := auth.OpenKeyring(cfg)
+	if err == nil && keyring.Incarnation() != id.Incarnation {
+		const text = "%w: %s in %s is not the key of this member; put back a copy of the right one"
+		return nil, fmt.Errorf(text, storage.ErrCorrupt, auth.KeyFile, cfg.Dir.Path())
+	}
+	return keyring, err
+}
+
+// hasKeys reports whether a directory has any file that only a secured node writes.
+func hasKeys(dir *storage.Dir) bool {
+	return slices.ContainsFunc([]string{auth.KeyFile, auth.CredentialsFile, auth.CAFile}, func(name string) bool {
+		_, err := dir.ReadFile(name)
+		return !errors.Is(err, fs.ErrNotExist)
+	})
+}
+
 // openGuard reads or creates the node's keys.
 func (n *Node) openGuard() error {
-	open := auth.OpenKeyring
-	if n.id.ClusterID == "" {
-		open = auth.NewKeyring
-	}
-	keyring, err := open(n.cfg.keyring(n.dir))
+	keyring, err := openKeyring(n.cfg.keyring(n.dir), n.id)
 	if err != nil {
 		return err
 	}

@@ -73,7 +73,12 @@ func (n *Node) fail(err error) {
 }
 
 // failDisk is fail for an error of the disk.
-func (n *Node) failDisk(err error) { n.fail(fmt.Errorf("disk: %w", err)) }
+func (n *Node) failDisk(err error) {
+	if errors.Is(err, storage.ErrCorrupt) {
+		err = fmt.Errorf("%w; delete nothing, and see %s", err, recoveryPage)
+	}
+	n.fail(fmt.Errorf("disk: %w", err))
+}
 
 // end closes everything once. closeMember closes the member if there is one, and why has the cause or the
 // failure.

@@ -172,7 +172,7 @@ func TestContainer(t *testing.T) {
 	for _, file := range append(snapshots[max(0, len(snapshots)-2):], filepath.Join(c.volume, "member.key"), filepath.Join(c.volume, "ca.key")) {
 		must(t, os.Chown(file, 0, 0))
 		r := finish(t, c.command(t, nil, "node"))
-		if r.expect(t, 1, "permission denied"); strings.Contains(r.err, "empty its") {
+		if r.expect(t, 1, "permission denied"); strings.Contains(r.err, "damaged") {
 			t.Errorf("%s is root's: %s", file, r.err)
 		}
 		must(t, os.Chown(file, serviceUser, volumeGroup))

@@ -93,7 +93,8 @@ func (s streams) nameHolder(advisor *slip.Advisor, err error) error {
 // advised adds what to do about an error that a person can fix.
 func advised(err error) error {
 	if errors.Is(err, syscall.ENOSPC) {
-		return fmt.Errorf("%w; free some space and start the node again: it has every confirmed write", err)
+		return fmt.Errorf("%w; free some space, but delete nothing in the data directory, and start the node again: "+
+			"it has every confirmed write", err)
 	}
 	return err
 }

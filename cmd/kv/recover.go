@@ -24,7 +24,8 @@ func (s streams) recover() *command.Command {
 		More: "For a cluster that has lost the majority of its voters for good. Stop the node first. The new cluster\n" +
 			"has this member only, with every entry of its log. Start it with `kv node` and the same directory. Then\n" +
 			"start the others with -join and new data directories. If several voters are left, recover\n" +
-			"the one with the newest last entry: -dry-run shows it.",
+			"the one with the newest last entry: -dry-run shows it.\n" +
+			"If the directory has lost a part, such as its log, the new cluster gets what is left.",
 		Example:      "kv recover -data-dir ./data/node1",
 		MoreExamples: []string{"kv recover -dry-run", "kv recover -y"},
 		New: func(f *flag.FlagSet) command.Run {
@@ -43,7 +44,11 @@ func (s streams) recover() *command.Command {
 				defer r.Close()
 				found := survivor{
 					r.Name, r.ClusterName, r.ClusterID, r.LastTerm, r.LastIndex, r.LastTime, r.Keys, r.Revision,
-					r.Voters, r.Removed, r.Diverged,
+					r.Voters, r.Removed, r.Diverged, nil,
+				}
+				if r.Lost != nil {
+					found.loss = &loss{r.Lost.Error()}
+					fmt.Fprintln(s.remarks(), found.warningOfLoss(r.Secured))
 				}
 				if *dryRun {
 					return found, nil
@@ -85,6 +90,33 @@ type survivor struct {
 	Voters    []string  `json:"voters"`
 	Removed   bool      `json:"removed,omitempty"`
 	Diverged  bool      `json:"diverged,omitempty"`
+	*loss     `head:"-"`
+}
+
+// loss names the parts that a data directory has lost.
+type loss struct {
+	Lost string `json:"lost"`
+}
+
+func (s survivor) otherVoters() []string {
+	return slices.DeleteFunc(slices.Clone(s.Voters), func(name string) bool { return name == s.Member })
+}
+
+// warningOfLoss says that the other voters come first, and what a cluster lacks that is made from the damaged member.
+func (s survivor) warningOfLoss(isSecured bool) string {
+	text := s.Member + " does not start: " + print.Visible(s.Lost) + ".\n"
+	if others := s.otherVoters(); len(others) > 0 && !s.Removed && !s.Diverged {
+		text += "First start the other voters: " + strings.Join(others, ", ") + ". " +
+			"They probably have the writes that " + s.Member + " lacks.\n" +
+			"Recover " + s.Member + " only if a majority of the voters is lost for good, and it has the newest log.\n"
+	}
+	text += fmt.Sprintf("Any write after index %d is lost, even if it was confirmed.\n", s.LastIndex) +
+		"The recovery deletes the parts of the log that it cannot use, so copy the directory first.\n" +
+		"kv cannot know members that joined in the lost part. If there are any, start them instead.\n"
+	if isSecured {
+		text += "Users and rights that were removed in the lost part come back. Check `kv user list` afterwards.\n"
+	}
+	return text
 }
 
 // Text implements print.Texter.
@@ -93,7 +125,7 @@ func (s survivor) Text() string {
 	if !s.LastTime.IsZero() {
 		at = ", written at " + s.LastTime.Format(time.DateTime)
 	}
-	lost := slices.DeleteFunc(slices.Clone(s.Voters), func(name string) bool { return name == s.Member })
+	lost := s.otherVoters()
 	text := fmt.Sprintf("%s has %s at revision %d of cluster %s.\nIts last log entry has term %d and index %d%s.\n",
 		s.Member, print.Count(s.Keys, "key"), s.Revision, syntax.Quote(s.Cluster), s.LastTerm, s.LastIndex, at)
 	switch {

@@ -79,11 +79,12 @@ func NewKeyring(cfg KeyringConfig) (*Keyring, error) {
 	return k, k.Refresh()
 }
 
-// OpenKeyring returns the keyring of a member.
+// OpenKeyring returns the keyring of a member. It changes no file: the next Refresh writes CredentialsFile. A file of
+// the data directory that is missing or invalid gives storage.ErrCorrupt.
 func OpenKeyring(cfg KeyringConfig) (_ *Keyring, err error) {
 	k := &Keyring{cfg: cfg}
-	if k.key, err = readKey(cfg.Dir); errors.Is(err, fs.ErrNotExist) || errors.Is(err, storage.ErrCorrupt) {
-		return nil, fmt.Errorf("%w; %s", err, storage.ReplaceMember)
+	if k.key, err = readKey(cfg.Dir); errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: %w; %s", storage.ErrCorrupt, err, restoreKey)
 	} else if err != nil {
 		return nil, err
 	}
@@ -94,12 +95,17 @@ func OpenKeyring(cfg KeyringConfig) (_ *Keyring, err error) {
 		}
 		ca, invalid := ParseCA(data)
 		if err := cmp.Or(err, invalid); err != nil {
-			return nil, fmt.Errorf("%w; copy %s from another member to %s", err, CAFile, cfg.Dir.Path())
+			const text = "%w: %w; copy %s from another member, or from a copy of the directory, to %s"
+			return nil, fmt.Errorf(text, storage.ErrCorrupt, err, CAFile, cfg.Dir.Path())
 		}
 		k.ca.Store(ca)
 	}
-	return k, cmp.Or(k.readAdmission(), k.Refresh())
+	err = k.replace()
+	k.failure.Store(new(err))
+	return k, cmp.Or(k.readAdmission(), err)
 }
+
+const restoreKey = "put back a copy of " + KeyFile
 
 func readKey(dir *storage.Dir) (crypto.Signer, error) {
 	data, err := dir.ReadFile(KeyFile)
@@ -112,7 +118,7 @@ func readKey(dir *storage.Dir) (crypto.Signer, error) {
 			return signer, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s in %s has no private key", storage.ErrCorrupt, KeyFile, dir.Path())
+	return nil, fmt.Errorf("%w: %s in %s has no private key; %s", storage.ErrCorrupt, KeyFile, dir.Path(), restoreKey)
 }
 
 // External reports whether certificates come from an external CA.

@@ -42,6 +42,9 @@ type Config struct {
 	Machine *fsm.Machine
 	// Preload is optional. It may be closed when Start has returned.
 	Preload *Preload
+	// Repair is for Stores that have only been read. Start calls it when it has verified the newest snapshot, and writes
+	// nothing before. It is optional, and may block.
+	Repair func() error
 	// Transport needs ClusterID, Advertise, Listener, TCP, Guard, Register, Watched, MaxEntryBytes and DialOptions;
 	// Open sets the rest.
 	Transport transport.Config
@@ -141,10 +144,18 @@ func New(config Config) *Consensus {
 // Start opens the port and runs the member. The member's functions are called from
 // then on, some of them before Start returns. Other methods must be called after Start.
 func (c *Consensus) Start() error {
-	c.library.lineage.prepare()
 	if err := c.openTransport(); err != nil {
 		return err
 	}
+	if c.cfg.Repair != nil {
+		if err := c.cfg.Preload.verify(c.cfg.Stores.Snapshots); err != nil {
+			return err
+		}
+		if err := c.cfg.Repair(); err != nil {
+			return err
+		}
+	}
+	c.library.lineage.prepare()
 	if err := c.library.start(); err != nil {
 		return err
 	}
@@ -254,8 +265,10 @@ func (c *Consensus) Close() {
 	c.Disconnect()
 	c.library.close()
 	c.tasks.wait()
-	c.library.lineage.note()
-	c.library.lineage.sync()
+	if c.library.raft() != nil { // a member that has not started changes no file
+		c.library.lineage.note()
+		c.library.lineage.sync()
+	}
 	_ = c.cfg.Stores.Close() // nothing is written any more
 }
 

@@ -12,7 +12,8 @@ import (
 type Preload struct {
 	id     string
 	file   io.Closer
-	result chan *fsm.Loaded // has one value, nil after an error, and is then closed
+	done   chan struct{} // closed when the reading has ended
+	loaded *fsm.Loaded   // nil after an error, and once it is taken
 }
 
 // StartPreload begins to read the newest snapshot in a directory whose stores are not open yet. The caller must call
@@ -22,13 +23,25 @@ func StartPreload(dir *storage.Dir) *Preload {
 	if file == nil {
 		return nil
 	}
-	p := &Preload{id: id, file: file, result: make(chan *fsm.Loaded, 1)}
+	p := &Preload{id: id, file: file, done: make(chan struct{})}
 	go func() {
-		defer close(p.result)
-		loaded, _ := fsm.Load(file)
-		p.result <- loaded
+		defer close(p.done)
+		p.loaded, _ = fsm.Load(file)
 	}()
 	return p
+}
+
+// verify waits for the state, and returns an error if the newest snapshot cannot be loaded.
+func (p *Preload) verify(snapshots *storage.SnapshotStore) error {
+	if p != nil {
+		if <-p.done; p.loaded != nil {
+			return nil
+		}
+	}
+	return snapshots.Restore(func(state io.ReadCloser) error {
+		_, err := fsm.Load(state)
+		return err
+	})
 }
 
 // take waits for the state of a snapshot, and gives it away. It returns nil if p does not have that state.
@@ -37,7 +50,10 @@ func (p *Preload) take(id string) *fsm.Loaded {
 		p.Close() // or the memory would hold two states
 		return nil
 	}
-	return <-p.result
+	<-p.done
+	loaded := p.loaded
+	p.loaded = nil
+	return loaded
 }
 
 // Close ends the reading, and drops a state that Start has not taken. It is idempotent.
@@ -46,5 +62,6 @@ func (p *Preload) Close() {
 		return
 	}
 	p.file.Close() // the next read fails
-	<-p.result
+	<-p.done
+	p.loaded = nil
 }

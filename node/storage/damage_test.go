@@ -116,7 +116,7 @@ func TestDamageMessage(t *testing.T) {
 	if !errors.Is(err, ErrCorrupt) {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"0000000000000001.seg", "offset 512", ReplaceMember} {
+	for _, part := range []string{"0000000000000001.seg", "offset 512"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%q has no %q", err, part)
 		}

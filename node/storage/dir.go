@@ -64,7 +64,9 @@ func OpenDir(path string, hook DiskHook) (_ *Dir, err error) {
 			return nil, err
 		}
 	}
-	d.disk.removeUnfinished()
+	if d.checkUnused() == nil { // the directory of a member may still be refused, so it waits for Stores.Repair
+		d.disk.removeUnfinished()
+	}
 	return d, nil
 }
 
@@ -106,10 +108,20 @@ func (d *Dir) isNew() (bool, error) {
 			isNew = isNew && belongsToVolume(f.Name())
 		}
 	}
+	if d.hasFilesOfMember() {
+		return false, d.readFormat() // says what to do without the file
+	}
 	if !isNew {
 		return false, fmt.Errorf("%s is not a kv data directory: it has files, but none named %s; choose an empty directory", d.Path(), formatFile)
 	}
 	return true, nil
+}
+
+// hasFilesOfMember reports whether the directory has files that no other program is likely to have.
+func (d *Dir) hasFilesOfMember() bool {
+	hasIdentity, _ := d.disk.exists(identityFile)
+	hasVote, _ := d.disk.exists(voteFile)
+	return hasIdentity || hasVote
 }
 
 // Path returns the directory as given to OpenDir, but cleaned.

@@ -81,11 +81,7 @@ func TestOnlyTheOwnerMayRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
-	s, err := d.openStores(small)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
+	s := newStores(t, d, small)
 	store(t, s.Log, batch(1, 1, 10, 900)...)
 	writeSnapshot(t, s.Snapshots, 7, 1, random(10))
 	err = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {

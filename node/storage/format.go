@@ -1,7 +1,10 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"strings"
 
 	kvv1 "kv/proto/kv/v1"
 )
@@ -22,6 +25,9 @@ func formatText(format uint32) string { return fmt.Sprintf("kv data format %d\n"
 // readFormat reads the file FORMAT, and refuses a format that this program cannot open.
 func (d *Dir) readFormat() error {
 	data, err := d.disk.readFile(formatFile)
+	if errors.Is(err, fs.ErrNotExist) && d.hasFilesOfMember() {
+		return d.lostFormat("is missing")
+	}
 	if err != nil {
 		return fmt.Errorf("read format: %w", err)
 	}
@@ -29,7 +35,7 @@ func (d *Dir) readFormat() error {
 	_, err = fmt.Sscanf(string(data), "kv data format %d", &format)
 	switch {
 	case err != nil || string(data) != formatText(format):
-		return corrupt(d.disk.path(formatFile), 0, "found %q, expected %q", data, formatText(DataFormat))
+		return d.lostFormat(fmt.Sprintf("has %q instead of a format", data))
 	case format > DataFormat:
 		return fmt.Errorf("%s has data format %d, but this version of kv reads formats up to %d: start it with a newer version", d.Path(), format, DataFormat)
 	case format != format1 && format < format5:
@@ -37,6 +43,15 @@ func (d *Dir) readFormat() error {
 	}
 	d.format.Store(format)
 	return nil
+}
+
+// lostFormat returns the error for a file FORMAT that is missing or damaged. A wrong line would let a release misread
+// the directory, so the line comes with its condition.
+func (d *Dir) lostFormat(problem string) error {
+	return fmt.Errorf("%w: %s %s. All other data may still be there: copy that file from another member, or from a "+
+		"copy of this directory. Only if this version of kv last ran here, at the newest cluster version, you can "+
+		"instead write the line %q into the file",
+		ErrCorrupt, d.disk.path(formatFile), problem, strings.TrimSpace(formatText(DataFormat)))
 }
 
 // UseNewestFormat gives the directory the format DataFormat, so that older releases refuse it.

@@ -85,13 +85,19 @@ func (d *Dir) Identity() (Identity, error) {
 		err = unsealJSON(data, &id)
 	}
 	if err != nil {
-		return Identity{}, fmt.Errorf("%w: %s: %w; %s", ErrCorrupt, d.disk.path(identityFile), err, restoreIdentity)
+		return Identity{}, fmt.Errorf("%w: %s: %w", ErrCorrupt, d.disk.path(identityFile), err)
+	}
+	if id.ClusterID == "" {
+		if used, _ := usedSegments(d.disk.in(logDir), 0); len(used) > 0 { // CreateStores reports an unreadable log
+			const text = "%w: %s is that of a node without a cluster, but the directory has the log of a member"
+			return Identity{}, fmt.Errorf(text, ErrCorrupt, d.disk.path(identityFile))
+		}
 	}
 	return id, nil
 }
 
-// restoreIdentity is what to do without a valid identity.
-const restoreIdentity = "if this was the only member, run kv recover; " + ReplaceMember
+// serverID returns the ID under which Raft knows the member.
+func (id Identity) serverID() string { return id.Name + "@" + id.Incarnation }
 
 // checkUnused returns an error if the directory, which has no identity, has data of a member.
 func (d *Dir) checkUnused() error {
@@ -101,7 +107,8 @@ func (d *Dir) checkUnused() error {
 			return fmt.Errorf("read data directory: %w", err)
 		}
 		if used {
-			return fmt.Errorf("%w: %s is missing, but the directory has the %s of a member; %s", ErrCorrupt, d.disk.path(identityFile), name, restoreIdentity)
+			const text = "%w: %s is missing, but the directory has the %s of a member"
+			return fmt.Errorf(text, ErrCorrupt, d.disk.path(identityFile), name)
 		}
 	}
 	return nil

@@ -78,7 +78,7 @@ func TestDataWithoutIdentity(t *testing.T) {
 		if err := os.Mkdir(filepath.Join(d.Path(), name), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if id, err := d.Identity(); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), ReplaceMember) {
+		if id, err := d.Identity(); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), identityFile) {
 			t.Errorf("with a %s: %+v, %v", name, id, err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 type Log struct {
 	disk         disk // with timer
 	segmentBytes int64
+	isSalvaged   bool // the segments that were read are not those that meta names
 	failure      stickyFailure
 	timer        stopwatch // of the disk operation that a writer waits for
 	// unsynced is the last frame while it is written and not yet durable. The writer sets it before
@@ -35,7 +36,7 @@ type Log struct {
 
 	mu       sync.RWMutex // guards what follows; a writer may read it without
 	closed   bool
-	segments []*segment // oldest first, never empty while open
+	segments []*segment // oldest first, never empty after repair
 	first    uint64     // index of entries[0]
 	entries  []location // of each entry
 	cache    cache

@@ -8,78 +8,90 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/raft"
 )
 
-// openLog opens the log in a directory, or makes one, and verifies every frame. Damage gives
-// ErrCorrupt and changes no byte; only a torn frame at the end is cleared.
-func openLog(d disk, o Options) (*Log, error) {
+// newLog returns the log in a directory. It is empty until read, and must not be written before repair.
+func newLog(d disk, o Options) *Log {
 	l := &Log{segmentBytes: o.SegmentBytes}
 	l.timer.clock, l.removingWait.clock = o.Clock, o.Clock
 	d.timer, d.syncs = &l.timer, o.Syncs
 	l.disk = d
 	l.failure.onFatal = o.OnFatal
 	l.cache.limit = o.CacheBytes
-	if err := l.load(); err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	l.preallocator = startPreallocator(d, l.active())
-	return l, nil
+	return l
 }
 
-func (l *Log) load() error {
-	files, err := l.disk.list()
-	if err != nil {
-		return fmt.Errorf("list log: %w", err)
-	}
-	var found []string // segments
-	for _, f := range files {
-		if strings.HasSuffix(f.Name(), ".seg") {
-			found = append(found, f.Name())
-		}
-	}
-	if l.meta, err = readLogMeta(l.disk); errors.Is(err, fs.ErrNotExist) {
-		return l.create(found)
-	} else if err != nil {
+// read verifies every frame, and changes no byte. Damage gives ErrCorrupt. A directory with neither a meta file nor
+// entries reads as a log without segments.
+func (l *Log) read() (err error) {
+	if l.meta, err = readLogMeta(l.disk); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	var tail []byte
+	// A segment gets entries only after the meta file names it.
+	if unnamed, err := usedSegments(l.disk, l.meta.lastSegment+1); err != nil {
+		return err
+	} else if len(unnamed) > 0 {
+		return fmt.Errorf("%w: %s has entries, but %s does not name it",
+			ErrCorrupt, l.disk.path(segmentName(unnamed[0].segment)), l.disk.path(logMetaFile))
+	}
 	var buffers readBuffers
-	for n := l.meta.firstSegment; n <= l.meta.lastSegment; n++ {
-		if tail, err = l.replay(n, &buffers); err != nil {
+	for n := max(l.meta.firstSegment, 1); n <= l.meta.lastSegment; n++ {
+		if _, err := l.replay(n, &buffers); err != nil {
 			return err
 		}
 	}
-	if err := l.dropCompacted(); err != nil {
-		return err
-	}
-	if err := l.recoverTail(tail); err != nil {
-		return err
-	}
-	return l.removeLeftovers(found)
+	return l.dropCompacted()
 }
 
-// create makes a new log, unless files show that there was one.
-func (l *Log) create(found []string) error {
-	for _, name := range found {
-		b, err := l.disk.readFile(name)
-		if err != nil {
-			return fmt.Errorf("read segment: %w", err)
-		}
-		if name != segmentName(1) || len(b) > sector && !allZero(b[sector:]) {
-			return corrupt(l.disk.path(logMetaFile), 0, "the file is missing, but %s exists", l.disk.path(name))
+// repair makes the files of the log agree with what was read, durably.
+func (l *Log) repair() error {
+	begin := l.recoverTail
+	if len(l.segments) == 0 {
+		begin = l.create
+	}
+	if err := begin(); err != nil {
+		return err
+	}
+	if l.isSalvaged {
+		left := logMeta{firstSegment: l.segments[0].number, lastSegment: l.active().number}
+		if err := l.saveMeta(l.disk, func(m *logMeta) { *m = left }); err != nil {
+			return err
 		}
 	}
-	s, err := createSegment(l.disk, 1, l.segmentBytes)
+	if err := l.removeLeftovers(); err != nil {
+		return err
+	}
+	l.preallocator = startPreallocator(l.disk, l.active())
+	return nil
+}
+
+// create begins an empty log in a new segment.
+func (l *Log) create() error {
+	s, err := createSegment(l.disk, l.meta.lastSegment+1, l.segmentBytes)
 	if err != nil {
 		return err
 	}
-	if err := l.addSegment(s, func(m *logMeta) { m.firstSegment = 1 }, 0); err != nil {
+	if err := l.addSegment(s, func(m *logMeta) { m.firstSegment, m.first = s.number, 0 }, 0); err != nil {
 		return errors.Join(err, s.close())
 	}
 	return nil
+}
+
+// listSegments returns the numbers of the segments in a directory, in order. The directory may be missing.
+func listSegments(d disk) (numbers []uint64, err error) {
+	files, err := d.list()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list log: %w", err)
+	}
+	for _, f := range files {
+		var n uint64
+		if _, err := fmt.Sscanf(f.Name(), "%016x.seg", &n); err == nil && f.Name() == segmentName(n) {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers, nil
 }
 
 // readBuffers are used for one segment after the other: to allocate 64 MiB each time would be most
@@ -99,7 +111,7 @@ func (r *readBuffers) read(f *os.File) ([]byte, error) {
 }
 
 // replay reads a segment. It returns what follows the frames: zeros or, in the last segment, a torn
-// frame. The result shares the buffers.
+// frame. It also returns an invalid frame together with the error about it. The result shares the buffers.
 func (l *Log) replay(n uint64, buffers *readBuffers) (tail []byte, err error) {
 	s := &segment{number: n, name: segmentName(n), limit: l.segmentBytes}
 	path := l.disk.path(s.name)
@@ -135,8 +147,12 @@ func (l *Log) replay(n uint64, buffers *readBuffers) (tail []byte, err error) {
 	if at == 0 {
 		return nil, corrupt(path, 0, "the segment has no first frame")
 	}
-	if !allZero(b[at:]) && (n != l.meta.lastSegment || !isTorn(b[at:])) {
-		return nil, corrupt(path, int64(at), "the frame has the wrong checksum")
+	if allZero(b[at:]) { // which is much faster than TrimRight, and nearly always enough
+		return b[at:], nil
+	}
+	s.torn = (len(bytes.TrimRight(b[at:], "\x00")) + sector - 1) / sector * sector
+	if n != l.meta.lastSegment || !isTorn(b[at:]) {
+		return b[at:], corrupt(path, int64(at), "the frame is incomplete or has the wrong checksum")
 	}
 	return b[at:], nil
 }
@@ -231,11 +247,10 @@ func isTorn(b []byte) bool {
 // sync leaves a frame, or a meta file, that only the page cache has. After a failed sync the kernel
 // even considers it written; so the last frame is written again. The tail, a torn frame or zeros,
 // is cleared in the same sync: until that has succeeded, it stays torn.
-func (l *Log) recoverTail(tail []byte) error {
+func (l *Log) recoverTail() error {
 	s := l.active()
-	if !allZero(tail) { // which is much faster than TrimRight, and nearly always enough
-		n := (len(bytes.TrimRight(tail, "\x00")) + sector - 1) / sector * sector
-		if err := l.disk.writeAt(s.file, make([]byte, n), s.end.Load()); err != nil {
+	if s.torn > 0 {
+		if err := l.disk.writeAt(s.file, make([]byte, s.torn), s.end.Load()); err != nil {
 			return fmt.Errorf("clear torn frame: %w", err)
 		}
 	}
@@ -254,18 +269,21 @@ func (l *Log) recoverTail(tail []byte) error {
 
 // removeLeftovers removes the segments before and after those of the log. A crash leaves old ones,
 // and Close a prepared one.
-func (l *Log) removeLeftovers(found []string) error {
-	for _, name := range found {
-		var n uint64
-		if _, err := fmt.Sscanf(name, "%016x.seg", &n); err != nil {
-			continue
-		}
+func (l *Log) removeLeftovers() error {
+	found, err := listSegments(l.disk)
+	if err != nil {
+		return err
+	}
+	for _, n := range found {
 		if n >= l.meta.firstSegment && n <= l.meta.lastSegment {
 			continue
 		}
-		if err := l.disk.remove(name); err != nil {
+		if err := l.disk.remove(segmentName(n)); err != nil {
 			return fmt.Errorf("remove segment: %w", err)
 		}
+	}
+	if l.isSalvaged { // the next start would refuse a later segment with entries that a power cut has brought back
+		return l.disk.syncNames()
 	}
 	return nil
 }

@@ -30,6 +30,7 @@ type segment struct {
 	end    atomic.Int64 // bytes of frames; only the writer changes it
 	size   atomic.Int64 // bytes of frames and durable zeros
 	last   int64        // offset of the last frame; only recovery uses it
+	torn   int          // bytes after the last frame that recovery has to clear
 
 	grow   lock.Mutex // held while size changes; taken after every other lock
 	zeros  *os.File   // guarded by grow; the same file again, nil until it first grows

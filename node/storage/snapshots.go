@@ -71,25 +71,11 @@ type unreadableSnapshot struct {
 	err   error
 }
 
-// openSnapshots opens the snapshots in a directory, and removes what a crash in the middle of a
-// snapshot has left.
-func openSnapshots(d disk, logger *slog.Logger) (*SnapshotStore, error) {
-	s := &SnapshotStore{disk: d, logger: logger}
-	files, err := d.list()
-	if err != nil {
-		return nil, fmt.Errorf("list snapshots: %w", err)
-	}
-	for _, f := range files {
-		if !strings.HasSuffix(f.Name(), tmpSuffix) {
-			continue
-		}
-		if err := d.remove(f.Name()); err != nil {
-			return nil, fmt.Errorf("remove unfinished snapshot: %w", err)
-		}
-	}
+// read finds the newest snapshot. The directory may be missing.
+func (s *SnapshotStore) read() error {
 	all, unreadable, err := s.scan()
-	if err != nil {
-		return nil, err
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("open snapshots: %w", err)
 	}
 	for _, u := range unreadable {
 		if u.index > s.unreadable.index {
@@ -97,14 +83,31 @@ func openSnapshots(d disk, logger *slog.Logger) (*SnapshotStore, error) {
 		}
 	}
 	if len(all) > 0 {
-		// A process that was killed right after a rename leaves a name that only the page cache has. That snapshot may
-		// replace the log now.
-		if err := d.syncNames(); err != nil {
-			return nil, err
-		}
 		s.newest = all[0]
 	}
-	return s, nil
+	return nil
+}
+
+// repair removes what a crash in the middle of a snapshot has left.
+func (s *SnapshotStore) repair() error {
+	files, err := s.disk.list()
+	if err != nil {
+		return fmt.Errorf("list snapshots: %w", err)
+	}
+	for _, f := range files {
+		if !strings.HasSuffix(f.Name(), tmpSuffix) {
+			continue
+		}
+		if err := s.disk.remove(f.Name()); err != nil {
+			return fmt.Errorf("remove unfinished snapshot: %w", err)
+		}
+	}
+	if _, ok := s.Newest(); !ok {
+		return nil
+	}
+	// A process that was killed right after a rename leaves a name that only the page cache has. That snapshot may
+	// replace the log now.
+	return s.disk.syncNames()
 }
 
 // PeekSnapshot opens the newest snapshot before the stores are open. It changes and reports nothing, and returns nil if
@@ -209,8 +212,8 @@ func (s *SnapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	return &meta.SnapshotMeta, &snapshotReader{file: f, meta: meta, left: meta.Size, moved: &s.moved}, nil
 }
 
-// Restore calls restore with the newest snapshot, if there is one. An error names the snapshot and
-// says what to do.
+// Restore calls restore with the newest snapshot, if there is one. An error names the snapshot. It is an ErrCorrupt
+// unless the process lacks rights or resources.
 func (s *SnapshotStore) Restore(restore func(io.ReadCloser) error) error {
 	newest, ok := s.Newest()
 	if !ok {
@@ -221,13 +224,13 @@ func (s *SnapshotStore) Restore(restore func(io.ReadCloser) error) error {
 		defer r.Close()
 		err = restore(r)
 	}
-	if inaccessible(err) {
-		return fmt.Errorf("read snapshot %s: %w", s.disk.path(newest.ID), err)
+	if err == nil {
+		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("read snapshot %s: %w; %s", s.disk.path(newest.ID), err, ReplaceMember)
+	if !inaccessible(err) && !errors.Is(err, ErrCorrupt) {
+		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
-	return nil
+	return fmt.Errorf("read snapshot %s: %w", s.disk.path(newest.ID), err)
 }
 
 // Create implements raft.SnapshotStore.

@@ -5,11 +5,13 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,13 +28,9 @@ var (
 	ErrClosed = errors.New("the log is closed")
 )
 
-// ReplaceMember is the advice for a member whose data is damaged or missing. It must not continue without
-// data that it has acknowledged.
-const ReplaceMember = "if other members have the data, remove this one from the cluster, empty its data directory and join again"
-
-// corrupt describes damage at an offset (bytes) of a file, and what to do.
+// corrupt describes damage at an offset (bytes) of a file.
 func corrupt(path string, offset int64, format string, args ...any) error {
-	return fmt.Errorf("%w: %s at offset %d: %s; %s", ErrCorrupt, path, offset, fmt.Sprintf(format, args...), ReplaceMember)
+	return fmt.Errorf("%w: %s at offset %d: %s", ErrCorrupt, path, offset, fmt.Sprintf(format, args...))
 }
 
 // sealJSON encodes a struct as a JSON object whose last field is the checksum of everything before
@@ -100,7 +98,10 @@ type Stores struct {
 	Lineage   *LineageStore
 	// Migrated is Identity.Migrated.
 	Migrated bool
+	// Lost is an ErrCorrupt that names the parts which the stores have lost, or nil. Only ReadStores sets it.
+	Lost error
 
+	disk disk
 	slow *slow.Disk
 }
 
@@ -116,15 +117,31 @@ const (
 // never had one. It refuses with ErrCorrupt the stores of another member, whose entries would pass
 // for those of the cluster.
 func (d *Dir) CreateStores(o Options) error {
-	s, err := d.openStores(o)
+	s, err := d.readStores(o)
+	if err == nil {
+		err = d.create(s)
+	}
+	return errors.Join(err, s.Close())
+}
+
+func (d *Dir) create(s *Stores) error {
+	used, err := raft.HasExistingState(s.Log, s.Vote, s.Snapshots)
 	if err != nil {
 		return err
 	}
-	used, err := raft.HasExistingState(s.Log, s.Vote, s.Snapshots)
-	if err == nil && used {
-		err = fmt.Errorf("%w: %s has the log of another member; choose an empty data directory", ErrCorrupt, d.Path())
+	if used {
+		return fmt.Errorf("%w: %s has the log of another member; choose an empty data directory", ErrCorrupt, d.Path())
 	}
-	return errors.Join(err, s.Close())
+	// The files of an earlier member would seem to prove that the new log has lost entries.
+	for _, name := range []string{committedFile, lineageFile} {
+		if s.Lineage.read(name) == nil {
+			continue
+		}
+		if err := d.RemoveFile(name); err != nil {
+			return err
+		}
+	}
+	return s.Repair()
 }
 
 // DiscardStores removes the stores, durably. It is only for a node that has never been a member with them.
@@ -140,52 +157,82 @@ func (d *Dir) DiscardStores() error {
 // OpenStores opens the stores of a member. It refuses what is damaged, missing, or does not fit
 // together.
 func (d *Dir) OpenStores(o Options) (*Stores, error) {
-	for _, name := range []string{logDir, voteFile} {
-		if ok, err := d.disk.exists(name); err != nil {
-			return nil, fmt.Errorf("open data directory: %w", err)
-		} else if !ok {
-			return nil, fmt.Errorf("%w: %s is missing; %s", ErrCorrupt, d.disk.path(name), ReplaceMember)
-		}
-	}
-	s, err := d.openStores(o)
+	s, err := d.ReadStores(o)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Reconcile(); err != nil {
+	if err = s.Lost; err == nil {
+		err = s.Repair()
+	}
+	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	return s, nil
+}
+
+// ReadStores is the first half of OpenStores. It changes no file, and the stores must not be written before Repair.
+// If they have lost a part, they have what is left and Stores.Lost is set. No member may run on such stores.
+func (d *Dir) ReadStores(o Options) (*Stores, error) {
 	id, _ := d.Identity() // kv recover opens the stores of a member whose identity is damaged
+	s, err := d.readStores(o)
+	if err == nil {
+		err = s.findLoss(id)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
 	s.Migrated = id.Migrated
 	return s, nil
 }
 
-func (d *Dir) openStores(o Options) (_ *Stores, err error) {
+// readStores reads each store by itself. A missing store reads as empty. The result has whatever could be read, and
+// must be closed, even after an error.
+func (d *Dir) readStores(o Options) (*Stores, error) {
 	o = o.withDefaults()
-	s := &Stores{Lineage: &LineageStore{disk: d.disk}, slow: new(slow.Disk)}
 	watched := d.disk
-	watched.slow = s.slow
-	defer func() {
-		if err != nil {
-			s.Close()
-		}
-	}()
-	if s.Vote, err = openVote(watched, voteFile, o); err != nil {
-		return nil, fmt.Errorf("open vote file: %w", err)
+	watched.slow = new(slow.Disk)
+	s := &Stores{
+		Log:       newLog(watched.in(logDir), o),
+		Vote:      newVoteStore(watched, voteFile, o),
+		Snapshots: &SnapshotStore{disk: d.disk.in(snapshotsDir), logger: o.Logger},
+		Lineage:   &LineageStore{disk: d.disk},
+		disk:      d.disk,
+		slow:      watched.slow,
 	}
-	if err = d.disk.mkdir(logDir); err != nil {
-		return nil, fmt.Errorf("create log directory: %w", err)
+	snapshotsErr := s.Snapshots.read()
+	voteErr := s.noteLoss(s.Vote.read())
+	logErr := s.Log.read()
+	if errors.Is(logErr, ErrCorrupt) {
+		s.Lost = errors.Join(s.Lost, logErr)
+		snapshot, _ := s.Snapshots.Newest()
+		logErr = s.Log.salvage(snapshot.Index)
 	}
-	if s.Log, err = openLog(watched.in(logDir), o); err != nil {
-		return nil, fmt.Errorf("open log: %w", err)
+	return s, errors.Join(snapshotsErr, voteErr, logErr)
+}
+
+// Repair is the second half of OpenStores, and may be called once. It makes durable what ReadStores has read, creates
+// the stores that are missing, and removes everything else that the stores have on disk.
+//
+// That may destroy the proof of a loss. So if Lost is set, the identity must say first that a recovery has begun.
+func (s *Stores) Repair() error {
+	s.disk.removeUnfinished()
+	if err := s.Vote.repair(); err != nil {
+		return fmt.Errorf("open vote file: %w", err)
 	}
-	// The log is cut because of what is in the snapshots: their directory must be durable before.
-	if err = d.disk.mkdir(snapshotsDir); err != nil {
-		return nil, fmt.Errorf("create snapshots directory: %w", err)
+	// The log is cut because of what is in the snapshots, so they must be durable first.
+	if err := s.disk.mkdir(snapshotsDir); err != nil {
+		return fmt.Errorf("create snapshots directory: %w", err)
 	}
-	if s.Snapshots, err = openSnapshots(d.disk.in(snapshotsDir), o.Logger); err != nil {
-		return nil, fmt.Errorf("open snapshots: %w", err)
+	if err := s.Snapshots.repair(); err != nil {
+		return fmt.Errorf("open snapshots: %w", err)
 	}
-	return s, nil
+	if err := s.disk.mkdir(logDir); err != nil {
+		return fmt.Errorf("create log directory: %w", err)
+	}
+	if err := s.Log.repair(); err != nil {
+		return fmt.Errorf("open log: %w", err)
+	}
+	return nil
 }
 
 // Close closes the stores. It is idempotent and waits for the disk.
@@ -220,38 +267,61 @@ func (s *Stores) SlowSync() time.Duration {
 // to the snapshot, and a damaged snapshot whose entries are not in the log: right after an
 // installation the log is empty, and the member would start with less than it has confirmed.
 func (s *Stores) Reconcile() error {
+	if err := cmp.Or(s.checkGap(), s.checkUnreadableSnapshot()); err != nil {
+		return err
+	}
+	if replaced, err := s.snapshotReplacesLog(); !replaced {
+		return err
+	}
+	if err := s.Log.DeleteRange(0, math.MaxUint64); err != nil {
+		return fmt.Errorf("delete log entries that the snapshot replaces: %w", err)
+	}
+	return nil
+}
+
+// checkGap returns ErrCorrupt if the log does not reach back to the newest snapshot.
+func (s *Stores) checkGap() error {
 	snapshot, _ := s.Snapshots.Newest()
 	first, err := s.Log.FirstIndex()
 	if err != nil {
 		return fmt.Errorf("read log: %w", err)
 	}
+	if first > snapshot.Index+1 {
+		return fmt.Errorf("%w: log entries are missing: %s begins at index %d, but %s has only the entries up to %d",
+			ErrCorrupt, s.Log.disk.path(""), first, s.Snapshots.disk.path(""), snapshot.Index)
+	}
+	return nil
+}
+
+// checkUnreadableSnapshot returns ErrCorrupt if a snapshot without a valid description has entries that nothing else
+// has.
+func (s *Stores) checkUnreadableSnapshot() error {
+	snapshot, _ := s.Snapshots.Newest()
 	last, err := s.Log.LastIndex()
 	if err != nil {
 		return fmt.Errorf("read log: %w", err)
 	}
-	if first > snapshot.Index+1 {
-		return fmt.Errorf("%w: log entries are missing: the log begins at index %d, but the newest snapshot ends at %d; %s",
-			ErrCorrupt, first, snapshot.Index, ReplaceMember)
-	}
 	if damaged := s.Snapshots.unreadable; damaged.index > max(last, snapshot.Index) {
-		return fmt.Errorf("%w: it ends at index %d, and the log at %d; %s", damaged.err, damaged.index, last, ReplaceMember)
-	}
-	if last == 0 || snapshot.Index == 0 {
-		return nil
-	}
-	replaced := last < snapshot.Index
-	if !replaced && first <= snapshot.Index {
-		var entry raft.Log
-		if err := s.Log.GetLog(snapshot.Index, &entry); err != nil {
-			return fmt.Errorf("read log: %w", err)
-		}
-		replaced = entry.Term != snapshot.Term
-	}
-	if !replaced {
-		return nil
-	}
-	if err := s.Log.DeleteRange(first, last); err != nil {
-		return fmt.Errorf("delete log entries that the snapshot replaces: %w", err)
+		const text = "%w: the snapshot %s has the entries up to %d, which the log cannot replace"
+		return fmt.Errorf(text, damaged.err, s.Snapshots.disk.path(damaged.name), damaged.index)
 	}
 	return nil
+}
+
+// snapshotReplacesLog reports whether the log has entries, but neither has the last entry of the newest snapshot nor
+// begins after it.
+func (s *Stores) snapshotReplacesLog() (bool, error) {
+	snapshot, _ := s.Snapshots.Newest()
+	first, err := s.Log.FirstIndex()
+	if err != nil || first == 0 || first > snapshot.Index {
+		return false, err
+	}
+	var entry raft.Log
+	switch err := s.Log.GetLog(snapshot.Index, &entry); {
+	case errors.Is(err, raft.ErrLogNotFound):
+		return true, nil
+	case err != nil:
+		return false, fmt.Errorf("read log: %w", err)
+	}
+	return entry.Term != snapshot.Term, nil
 }

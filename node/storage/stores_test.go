@@ -52,7 +52,7 @@ func TestDamagedSnapshotMeta(t *testing.T) {
 					t.Fatal(err)
 				}
 				s.Close()
-			} else if !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), meta) || !strings.Contains(err.Error(), ReplaceMember) {
+			} else if !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), meta) {
 				t.Errorf("the member starts: %v", err)
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"io/fs"
 	"os"
 
 	"github.com/hashicorp/raft"
@@ -28,58 +29,66 @@ const (
 // that a crash cannot separate them (hashicorp/raft#661). It is safe for concurrent use.
 type VoteStore struct {
 	disk    disk // with timer
+	name    string
 	failure stickyFailure
 	timer   stopwatch // of the disk operation under way
 
 	mu      lock.Mutex // guards what follows
-	file    *os.File   // nil once closed
+	file    *os.File   // nil once closed, and until repair if the file is missing or damaged
+	closed  bool
 	vote    vote
 	pending uint64 // LastVoteTerm that waits for its candidate, 0 if none
 }
 
 var _ raft.StableStore = (*VoteStore)(nil)
 
-// openVote opens a vote file, or makes one. Damage that could hide a vote gives ErrCorrupt.
-func openVote(d disk, name string, o Options) (*VoteStore, error) {
-	exists, err := d.exists(name)
-	if err != nil {
-		return nil, err
-	}
-	if !exists {
-		if err := d.replace(name, encodeVote(vote{})); err != nil {
-			return nil, err
-		}
-	}
-	f, err := d.open(name)
-	if err != nil {
-		return nil, err
-	}
-	s := &VoteStore{disk: d, file: f}
+// newVoteStore returns the store of a file. It is empty until read, and must not be written before repair.
+func newVoteStore(d disk, name string, o Options) *VoteStore {
+	s := &VoteStore{disk: d, name: name}
 	s.disk.timer, s.disk.syncs, s.timer.clock = &s.timer, o.Syncs, o.Clock
 	s.failure.onFatal = o.OnFatal
-	if err := s.load(); err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	return s, nil
+	return s
 }
 
-// load reads the vote and writes it again: a process that was killed between a write and its sync
-// leaves a vote that only the page cache has.
-func (s *VoteStore) load() error {
-	data, err := io.ReadAll(io.NewSectionReader(s.file, 0, voteBytes))
+// read reads the file, if it exists. Damage that could hide a vote gives ErrCorrupt.
+func (s *VoteStore) read() error {
+	f, err := s.disk.open(s.name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("open vote file: %w", err)
+	}
+	data, err := io.ReadAll(io.NewSectionReader(f, 0, voteBytes))
 	if err != nil {
-		return fmt.Errorf("read vote: %w", err)
+		return errors.Join(fmt.Errorf("read vote: %w", err), f.Close())
 	}
 	data = append(data, make([]byte, voteBytes-len(data))...)
 	a, okA := decodeVote(data[:slotBytes])
 	b, okB := decodeVote(data[slotStride:])
 	if s.vote, err = newestVote(a, okA, b, okB); err != nil {
-		return corrupt(s.file.Name(), 0, "%v", err)
+		return errors.Join(corrupt(f.Name(), 0, "%v", err), f.Close())
 	}
 	if planted.ForgottenVote {
 		s.vote = vote{}
 	}
-	return s.write(s.vote)
+	s.file = f
+	return nil
+}
+
+// repair creates the file if none could be read. Otherwise it writes the vote again: a process that was killed between
+// a write and its sync leaves a vote that only the page cache has.
+func (s *VoteStore) repair() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.file != nil {
+		return s.write(s.vote)
+	}
+	if err := s.disk.replace(s.name, encodeVote(s.vote)); err != nil {
+		return err
+	}
+	var err error
+	s.file, err = s.disk.open(s.name)
+	return err
 }
 
 // write makes v durable in both slots.
@@ -116,7 +125,7 @@ func (s *VoteStore) change(edit func(*vote) (durable bool, err error)) error {
 }
 
 func (s *VoteStore) usable() error {
-	if s.file == nil {
+	if s.closed {
 		return ErrClosed
 	}
 	return s.failure.err()
@@ -193,6 +202,7 @@ func (s *VoteStore) GetUint64(key []byte) (uint64, error) {
 func (s *VoteStore) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.closed = true
 	if s.file == nil {
 		return nil
 	}

@@ -1,0 +1,171 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"kv/node/internal/lineage"
+	"kv/node/planted"
+	kvv1 "kv/proto/kv/v1"
+)
+
+// This file compares the parts of a data directory with each other, to find a part that was deleted or replaced by an
+// older copy. No crash looks like that, because a member makes its changes durable in this order:
+//
+//   - the vote and log/meta, before the identity names a cluster;
+//   - a term, before the entries of that term;
+//   - an entry or a snapshot, before the files lineage and committed name it.
+
+// findLoss sets s.Lost if a part is missing, or is older than another part proves. It drops a log that does not
+// continue the newest snapshot, but only in memory.
+func (s *Stores) findLoss(id Identity) error {
+	for _, name := range []string{voteFile, filepath.Join(logDir, logMetaFile)} {
+		if exists, err := s.disk.exists(name); err != nil {
+			return fmt.Errorf("open data directory: %w", err)
+		} else if !exists {
+			s.lose("%s is missing", s.disk.path(name))
+		}
+	}
+	replaced, err := s.snapshotReplacesLog()
+	if err != nil {
+		return err
+	}
+	if gap := s.checkGap(); gap != nil || replaced {
+		if err := errors.Join(s.noteLoss(gap), s.Log.discard()); err != nil {
+			return err
+		}
+	}
+	if id.ClusterID != "" {
+		s.checkTerm()
+		s.checkCommitted(id)
+	}
+	return cmp.Or(s.Log.Err(), s.checkUnreadableSnapshot())
+}
+
+// lose adds a cause to s.Lost.
+func (s *Stores) lose(format string, args ...any) {
+	if cause := fmt.Sprintf(format, args...); s.Lost == nil {
+		s.Lost = fmt.Errorf("%w: %s", ErrCorrupt, cause)
+	} else {
+		s.Lost = fmt.Errorf("%w; %s", s.Lost, cause)
+	}
+}
+
+// noteLoss adds an ErrCorrupt to s.Lost, and returns any other error.
+func (s *Stores) noteLoss(err error) error {
+	if !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	s.Lost = errors.Join(s.Lost, err)
+	return nil
+}
+
+// checkTerm notes a vote that is older than the last entry.
+func (s *Stores) checkTerm() {
+	wasRead := s.Vote.file != nil
+	term, last := s.Vote.vote.term, s.lastUpTo(math.MaxUint64)
+	if wasRead && term < last.Term && !planted.ForgottenVote {
+		s.lose("%s has term %d, but the log has reached term %d", s.disk.path(voteFile), term, last.Term)
+	}
+}
+
+// checkCommitted notes an entry that the member has known to be committed, and no longer has.
+//
+// Before 0.10.4, a node that joined kept the files lineage and committed of an earlier member in its directory. So the
+// two files prove nothing if the member has never heard of a term, or if the lost entries would not have made it a
+// member.
+func (s *Stores) checkCommitted(id Identity) {
+	summary := decodeLineage(s.Lineage.Summary(), id.ClusterID)
+	committed := decodeLineage(s.Lineage.Committed(), id.ClusterID)
+	isUnused := s.Lost == nil && s.Vote.vote.term == 0
+	if isUnused || (s.lacks(lineage.Last(summary)) && !hasMember(summary.GetMembers(), id.serverID())) {
+		return
+	}
+	for _, entry := range []lineage.Entry{lineage.Last(committed), lineage.Last(summary)} {
+		if s.lacks(entry) {
+			s.lose("this member has had the committed entry %d of term %d, but neither %s nor %s has it",
+				entry.Index, entry.Term, s.disk.path(logDir), s.disk.path(snapshotsDir))
+			return
+		}
+	}
+}
+
+// lacks reports whether the stores end before a committed entry, or have an older entry in its place. An entry of a
+// later term proves no loss on this disk: a release before 0.5.0 lets any leader overwrite committed entries.
+func (s *Stores) lacks(committed lineage.Entry) bool {
+	if snapshot, _ := s.Snapshots.Newest(); committed.Index <= snapshot.Index {
+		return false
+	}
+	has := s.lastUpTo(committed.Index)
+	return cmp.Or(cmp.Compare(has.Term, committed.Term), cmp.Compare(has.Index, committed.Index)) < 0
+}
+
+// lastUpTo returns the last log entry up to an index. If none follows the newest snapshot, it returns the last entry of
+// that snapshot. Log.Err reports a failure.
+func (s *Stores) lastUpTo(index uint64) lineage.Entry {
+	snapshot, _ := s.Snapshots.Newest()
+	var entry raft.Log
+	if index = min(index, s.Log.last()); index > snapshot.Index && s.Log.GetOutline(index, &entry) == nil {
+		return lineage.Entry{Index: entry.Index, Term: entry.Term}
+	}
+	return lineage.Entry{Index: snapshot.Index, Term: snapshot.Term}
+}
+
+// decodeLineage returns a stored lineage, or nil if the data is missing, damaged or of another cluster.
+func decodeLineage(data []byte, clusterID string) *kvv1.Lineage {
+	l := new(kvv1.Lineage)
+	if proto.Unmarshal(data, l) != nil || l.GetClusterId() != clusterID {
+		return nil
+	}
+	return l
+}
+
+func hasMember(members []*kvv1.LineageMember, serverID string) bool {
+	return slices.ContainsFunc(members, func(m *kvv1.LineageMember) bool { return m.GetId() == serverID })
+}
+
+// KnownMembers returns the newest members that any part of a damaged directory names. It reads the whole log, skips
+// what it cannot read, and changes nothing.
+func (d *Dir) KnownMembers() []*kvv1.LineageMember {
+	id, _ := d.Identity()
+	s, _ := d.readStores(Options{})
+	defer s.Close()
+	var members []*kvv1.LineageMember
+	configuration, index := s.lastConfiguration()
+	for _, server := range configuration.Servers {
+		members = append(members, &kvv1.LineageMember{
+			Id: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter,
+		})
+	}
+	if summary := decodeLineage(s.Lineage.Summary(), id.ClusterID); lineage.Last(summary).Index > index {
+		members = summary.GetMembers()
+	}
+	if hasMember(members, id.serverID()) {
+		return members
+	}
+	for _, peer := range id.SeedPeers { // all that is left is from before this member joined
+		if !hasMember(members, peer.ID) {
+			members = append(members, &kvv1.LineageMember{Id: peer.ID, Address: peer.Address, Voter: true})
+		}
+	}
+	return members
+}
+
+// lastConfiguration returns the last configuration of the log or the newest snapshot, and an index at which it held.
+func (s *Stores) lastConfiguration() (raft.Configuration, uint64) {
+	snapshot, _ := s.Snapshots.Newest()
+	var entry raft.Log
+	for index := s.Log.last(); index > snapshot.Index && s.Log.GetOutline(index, &entry) == nil; index-- {
+		if entry.Type == raft.LogConfiguration {
+			return raft.DecodeConfiguration(entry.Data), index
+		}
+	}
+	return snapshot.Configuration, snapshot.Index
+}

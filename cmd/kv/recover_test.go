@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -53,4 +55,43 @@ func TestRecover(t *testing.T) {
 	old.start(t, nil, append(old.flags(), "-join", left.address())...)
 	waitVoters(t, again, 2)
 	getAtRestarted(t, again, old, "k", "v")
+}
+
+// An operator whose disk is full has emptied the folder log of a secured cluster's only member.
+func TestRecoverWhatIsLeft(t *testing.T) {
+	t.Parallel()
+	admin := newAccount(t)
+	n1 := admin.bootstrap(t)
+	admin.kv(t, "put a 1", patiently).expect(t, 0)
+	admin.kv(t, "snapshot", patiently).expect(t, 0)
+	admin.kv(t, "put b 2", patiently).expect(t, 0)
+	n1.kill(t)
+	log := filepath.Join(n1.dir, "log")
+	must(t, errors.Join(os.RemoveAll(log), os.Mkdir(log, 0o700)))
+
+	expectRefusal := func() {
+		t.Helper()
+		r := kv(t, nil, "node", "-data-dir", n1.dir)
+		r.expect(t, 1, filepath.Join(log, "meta")+" is missing", "kv recover -data-dir")
+	}
+	expectRefusal()
+	kv(t, nil, "recover", "-data-dir", n1.dir, "-dry-run", "-o", "json").expect(t, 0, `"keys":1`, `"lost":"`)
+	call(t, "n\n", "recover", "-data-dir", n1.dir).expect(t, 0,
+		"is lost, even if it was confirmed", "cannot know members", "Users and rights", "Nothing was changed.")
+	expectRefusal()
+
+	call(t, "y\n", "recover", "-data-dir", n1.dir).expect(t, 0)
+	n1.start(t, nil)
+	n1.waitWritten(t, "is a member of cluster")
+	admin.kv(t, "get a", patiently).expect(t, 0, "1\n")
+	admin.kv(t, "get b", patiently).expect(t, 3)
+}
+
+func TestWarningOfLossNamesTheOtherVotersFirst(t *testing.T) {
+	t.Parallel()
+	s := survivor{Member: "n3", Voters: []string{"n1", "n2", "n3"}, loss: &loss{"vote is missing"}}
+	lines := strings.Split(s.warningOfLoss(false), "\n")
+	if !strings.HasPrefix(lines[1], "First start the other voters: n1, n2.") {
+		t.Errorf("the warning is %q", lines)
+	}
 }

@@ -114,6 +114,9 @@ func (l *life) live(s *site) {
 	s.compact("n1")
 	copyDirectory()
 	write(1, 1)
+	s.kill("n1") // the vote of that copy is two terms behind the next snapshot
+	s.start("n1")
+	write(1, 1)
 	s.compact("n1")
 	l.snapshotted = len(l.keys)
 	write(1, 1)

@@ -17,21 +17,22 @@ const recoveryPage = "docs/operate/recovery.md"
 
 const damageText = `%w
 If a part was only moved, or is on a volume that is not mounted, put it back. Otherwise:
-  1. %s
-  2. If they elect a leader, remove this member, move %s away, and join again with an empty directory.
-  3. Only if a majority is lost for good, counting this member, run kv recover on the member with the newest log.
-If there is no other member, %s
+1. %s
+2. If they elect a leader, remove this member, move %s away, and join again with an empty directory.
+3. Only if a majority is lost for good, counting this member, run kv recover on the member with the newest log.
+If no other member has the data, %s
 See ` + recoveryPage + "."
 
-// What to do if there is no other member.
+// What to do if no other member has the data.
 const (
 	restoreBackup = "move the directory away, and restore a backup."
-	removeDamage  = "restore a backup. Or copy the directory, cut the damaged segment at that offset or " +
-		"move the damaged snapshot away, and run kv recover again."
+	removeDamage  = "restore a backup. Or keep a copy of the directory, and give up the damaged part: " +
+		"move the damaged snapshot away, or cut the damaged segment at that offset, which drops its later entries. " +
+		"Then run kv recover again."
 )
 
 func tryRecovery(dir *storage.Dir) string {
-	return "restore a backup, or see what is left with: kv recover -data-dir " + words.ShellWord(dir.Path())
+	return "restore a backup, or see what is left with:\n  kv recover -data-dir " + words.ShellWord(dir.Path())
 }
 
 // adviseOnDamage adds the operator's steps to a storage.ErrCorrupt, and returns any other error as it is.

@@ -74,10 +74,18 @@ func zoneAdvice(host string) string {
 	return ""
 }
 
-// rememberExtraHosts saves and returns the given hosts. If they are nil, it returns those that were saved last.
-func rememberExtraHosts(dir *storage.Dir, given []string) ([]string, error) {
+// saveExtraHosts saves the given hosts, unless they are nil.
+func saveExtraHosts(dir *storage.Dir, given []string) error {
+	if given == nil {
+		return nil
+	}
+	return dir.WriteFile(extraHostsFile, []byte(strings.Join(given, "\n")+"\n"))
+}
+
+// extraHosts returns the given hosts. If they are nil, it returns those that were saved last.
+func extraHosts(dir *storage.Dir, given []string) ([]string, error) {
 	if given != nil {
-		return given, dir.WriteFile(extraHostsFile, []byte(strings.Join(given, "\n")+"\n"))
+		return given, nil
 	}
 	saved, err := dir.ReadFile(extraHostsFile)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -101,11 +101,7 @@ func TestRecoveryKnowsMembersOfTheLostLog(t *testing.T) {
 	atSites(t, func(s *site) {
 		s.put("n1", "a")
 		s.compact("n1")
-		time.Sleep(10 * time.Second) // the next change saves the lineage
 		s.join("n1", "n2", "n3")
-		time.Sleep(10 * time.Second)
-		s.put("n1", "b")
-		time.Sleep(2 * time.Second)
 		s.kill("n1", "n3")
 		s.replacePart("n1", "log", nil)
 		s.expectRefusal("n1", "Start the other voters: n2, n3.")
@@ -136,6 +132,23 @@ func TestRecoveryOfMemberThatJoinedInTheLostLog(t *testing.T) {
 		s.expectSaved("n2", "a")
 		s.join("n2", "n3")
 		s.expectKey("n3", "a")
+	})
+}
+
+// With that identity, n1 would run its new cluster under the ID of the old one, and n2 and n3 would never be given up.
+func TestIdentityFromBeforeARecoveryIsRefused(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.put("n1", "a")
+		s.kill("n1", "n2", "n3")
+		old := imageOf(s.dir("n1"))
+		s.expectSaved("n1", "a")
+		s.put("n1", "b")
+		s.kill("n1")
+		s.replacePart("n1", "member.json", old)
+		s.expectRefusal("n1", "member.json is older")
+		s.expectSaved("n1", "b")
 	})
 }
 

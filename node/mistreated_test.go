@@ -91,6 +91,8 @@ type life struct {
 	revision    uint64   // of the last key
 	olderCopies []image
 	last        image
+
+	beganWithSnapshot bool // the log has never had the first entries
 }
 
 // live lets n1 write keys over several terms, and kills it. It then has two snapshots, and after them a log of two
@@ -203,6 +205,7 @@ func mistreatEachPart(t *testing.T, kind siteKind, begin func(*site, *life)) {
 	l := new(life)
 	atSite(t, kind, func(s *site) {
 		begin(s, l)
+		l.beganWithSnapshot = len(l.keys) > 0
 		l.live(s)
 	})
 	for part := range l.last {
@@ -220,7 +223,9 @@ func (l *life) expectWholeOrRefused(s *site, part string) {
 		_ = os.WriteFile(filepath.Join(s.dir("n1"), leftover), []byte{0}, 0o600) // its folder may be missing
 	}
 	before := imageOf(s.dir("n1"))
-	n, refusal := node.Open(s.config("n1"))
+	cfg := s.config("n1")
+	cfg.Host, cfg.ExtraHosts = "127.0.0.1", []string{"kv.example.com"} // a start that succeeds remembers these
+	n, refusal := node.Open(cfg)
 	if refusal == nil {
 		s.nodes["n1"] = n
 		defer n.Kill()
@@ -247,7 +252,7 @@ func (l *life) expectWholeOrRefused(s *site, part string) {
 		s.Errorf("kv recover does not ask for a copy of %s: %v", part, err)
 	case isCopied:
 	case topmost == "snapshots":
-		l.expectOlderSnapshotOrBackup(s, part, err)
+		l.expectSnapshotGivenUp(s, part, err)
 	case topmost == "log" && !strings.HasSuffix(part, "meta"):
 		l.expectRecovered(s, l.snapshotted)
 	default:
@@ -255,16 +260,19 @@ func (l *life) expectWholeOrRefused(s *site, part string) {
 	}
 }
 
-// expectOlderSnapshotOrBackup follows the advice for a member whose newest snapshot is gone or damaged. refusal is that
-// of kv recover.
-func (l *life) expectOlderSnapshotOrBackup(s *site, part string, refusal error) {
-	if refusal != nil && strings.Contains(refusal.Error(), "move the damaged snapshot away") {
-		s.must(os.RemoveAll(filepath.Join(s.dir("n1"), filepath.Join(strings.Split(part, "/")[:2]...))))
-	}
-	if left, _ := os.ReadDir(filepath.Join(s.dir("n1"), "snapshots")); len(left) > 1 { // one is the leftover
+// expectSnapshotGivenUp follows the advice for a member whose newest snapshot is gone or damaged. refusal is that of kv
+// recover. The oldest segment still has the entries that the snapshots have replaced.
+func (l *life) expectSnapshotGivenUp(s *site, part string, refusal error) {
+	switch said := fmt.Sprint(refusal); {
+	case strings.Contains(said, "move the damaged snapshot away"):
+		s.replacePart("n1", strings.Join(strings.Split(part, "/")[:2], "/"), nil)
+		l.expectRecovered(s, len(l.keys))
+	case part != "snapshots" || !l.beganWithSnapshot:
+		l.expectRecovered(s, len(l.keys))
+	case refusal == nil: // an older copy has a snapshot
 		l.expectRecovered(s, 1)
-	} else if err := s.recover("n1"); !strings.Contains(fmt.Sprint(err), "restore a backup") {
-		s.Errorf("without a snapshot, kv recover says: %v", err)
+	default:
+		s.expectError(refusal, "has no data to recover", "restore a backup")
 	}
 }
 

@@ -86,12 +86,10 @@ func Open(cfg Config) (_ *Node, err error) {
 		}
 	})
 	n.loops.Go(n.watchHealth)
-	if n.guard != nil {
-		n.loops.Go(func() { n.guard.Run(n.ctx) })
-	}
 	if err := n.start(cfg); err != nil {
+		advised := adviseOnDamage(err, n.dir, tryRecovery(n.dir)) // while the directory is open
 		n.end(&kvv1.Event{Failure: diag.Failure(err)}, func(m *member) { m.close() })
-		return nil, err
+		return nil, advised
 	}
 	return n, nil
 }
@@ -156,7 +154,7 @@ func (n *Node) configure(cfg Config) (kv net.Listener, err error) {
 	if n.peers.Secret, err = n.cfg.readSecret(); err != nil {
 		return nil, err
 	}
-	if n.cfg.ExtraHosts, err = rememberExtraHosts(n.dir, n.cfg.ExtraHosts); err != nil {
+	if n.cfg.ExtraHosts, err = extraHosts(n.dir, n.cfg.ExtraHosts); err != nil {
 		return nil, err
 	}
 	if kv, err = n.listen(n.cfg.KVListener, n.cfg.KVPort, "KV_PORT", "-kv-port"); err != nil {
@@ -259,11 +257,23 @@ type portInUse string
 func (e portInUse) Error() string { return string(e) }
 func (portInUse) Unwrap() error   { return syscall.EADDRINUSE }
 
-// start makes the node a member if it has a cluster or should create one. Clients are served already: an
-// Invite that arrives now waits for n.joining. chosen is the configuration without defaults.
+// start is the last step of Open. Clients are served already: an Invite that arrives now waits for n.joining. chosen is
+// the configuration without defaults.
 func (n *Node) start(chosen Config) error {
 	n.joining.Lock()
 	defer n.joining.Unlock()
+	if err := n.findCluster(chosen); err != nil {
+		return err
+	}
+	// These steps write to the directory, so they wait until it can no longer be refused.
+	if n.guard != nil {
+		n.loops.Go(func() { n.guard.Run(n.ctx) })
+	}
+	return saveExtraHosts(n.dir, chosen.ExtraHosts)
+}
+
+// findCluster makes the node a member if it has a cluster or should create one. Otherwise the node waits.
+func (n *Node) findCluster(chosen Config) error {
 	id := n.identity()
 	switch {
 	case id.ClusterID != "":
@@ -271,7 +281,7 @@ func (n *Node) start(chosen Config) error {
 			n.cfg.Logger.Info("ignoring -bootstrap: the data directory already belongs to a cluster", "data-dir", n.cfg.DataDir, "cluster", id.ClusterName)
 		}
 		if err := n.becomeMember(id); err != nil {
-			return adviseOnDamage(err, n.dir, tryRecovery(n.dir))
+			return err
 		}
 		return n.move(chosen)
 	case n.cfg.Bootstrap:

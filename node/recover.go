@@ -98,14 +98,17 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		return nil, adviseOnDamage(err, r.dir, removeDamage)
 	}
 	if r.id.Founding && r.Lost == nil {
-		return nil, fmt.Errorf("%s has no data to recover: its cluster was never completely created; start it with kv node", dataDir)
+		const text = "%s has no data to recover: its cluster was never completely created; start it with kv node"
+		return nil, fmt.Errorf(text, dataDir)
 	}
 	if damaged != nil {
 		// Only the log of a single member shows whose it is.
 		servers := r.survivor.Servers
 		if len(servers) != 1 {
-			return nil, adviseOnDamage(damaged, r.dir, restoreBackup)
+			err := fmt.Errorf("%w; only a copy of that file can say which of the members this is", damaged)
+			return nil, adviseOnDamage(err, r.dir, restoreBackup)
 		}
+		r.Lost = errors.Join(damaged, r.Lost)
 		r.id.Name, r.id.Incarnation, _ = strings.Cut(servers[0].ID, "@")
 		r.id.ClusterID, r.id.ClusterName = r.survivor.State.Cluster()
 		r.id.Migrated, r.id.Secured = r.survivor.State.Migrated(), hasKeys(r.dir)
@@ -137,12 +140,12 @@ func (c Config) OpenRecovery(ctx context.Context) (_ *Recovery, err error) {
 		return nil, adviseOnDamage(errors.Join(damaged, err), r.dir, restoreBackup)
 	}
 	switch {
+	case damaged != nil:
+		return r, r.probe(ctx, "")
 	case r.Removed, r.Lost != nil: // the lost entries may have made a learner a voter
 		return r, r.probe(ctx, r.Name)
 	case !slices.Contains(r.Voters, r.Name):
 		return nil, fmt.Errorf("%s does not vote and may lack most of the data; recover a voter: %q", r.Name, r.Voters)
-	case damaged != nil:
-		return r, r.probe(ctx, "")
 	case len(r.Voters) == 1:
 		return nil, fmt.Errorf("there is nothing to recover: %s is the only voter of its cluster; start it with kv node", r.Name)
 	}

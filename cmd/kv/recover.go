@@ -110,13 +110,14 @@ func (s survivor) warningOfLoss(isSecured bool) string {
 			"They probably have the writes that " + s.Member + " lacks.\n" +
 			"Recover " + s.Member + " only if a majority of the voters is lost for good, and it has the newest log.\n"
 	}
-	text += fmt.Sprintf("Any write after index %d is lost, even if it was confirmed.\n", s.LastIndex) +
+	text += fmt.Sprintf("If the log went beyond index %d, those writes are lost, ", s.LastIndex) +
+		"even if they were confirmed.\n" +
 		"The recovery deletes the parts of the log that it cannot use, so copy the directory first.\n" +
 		"kv cannot know members that joined in the lost part. If there are any, start them instead.\n"
 	if isSecured {
-		text += "Users and rights that were removed in the lost part come back. Check `kv user list` afterwards.\n"
+		return text + "Users and rights that were removed in the lost part come back: check `kv user list`.\n"
 	}
-	return text
+	return text + "The new cluster is open: everybody who reaches it has all rights.\n"
 }
 
 // Text implements print.Texter.

@@ -77,7 +77,7 @@ func TestRecoverWhatIsLeft(t *testing.T) {
 	expectRefusal()
 	kv(t, nil, "recover", "-data-dir", n1.dir, "-dry-run", "-o", "json").expect(t, 0, `"keys":1`, `"lost":"`)
 	call(t, "n\n", "recover", "-data-dir", n1.dir).expect(t, 0,
-		"is lost, even if it was confirmed", "cannot know members", "Users and rights", "Nothing was changed.")
+		"are lost, even if they were confirmed", "cannot know members", "Users and rights", "Nothing was changed.")
 	expectRefusal()
 
 	call(t, "y\n", "recover", "-data-dir", n1.dir).expect(t, 0)
@@ -93,5 +93,8 @@ func TestWarningOfLossNamesTheOtherVotersFirst(t *testing.T) {
 	lines := strings.Split(s.warningOfLoss(false), "\n")
 	if !strings.HasPrefix(lines[1], "First start the other voters: n1, n2.") {
 		t.Errorf("the warning is %q", lines)
+	}
+	if !strings.Contains(s.warningOfLoss(false), "is open") || strings.Contains(s.warningOfLoss(true), "is open") {
+		t.Error("the warning does not say whether the new cluster is open")
 	}
 }

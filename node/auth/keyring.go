@@ -95,7 +95,7 @@ func OpenKeyring(cfg KeyringConfig) (_ *Keyring, err error) {
 		}
 		ca, invalid := ParseCA(data)
 		if err := cmp.Or(err, invalid); err != nil {
-			const text = "%w: %w; copy %s from another member, or from a copy of the directory, to %s"
+			const text = "%w: %w; copy %s from another member, from a copy of the directory or from the secret to %s"
 			return nil, fmt.Errorf(text, storage.ErrCorrupt, err, CAFile, cfg.Dir.Path())
 		}
 		k.ca.Store(ca)
@@ -105,7 +105,8 @@ func OpenKeyring(cfg KeyringConfig) (_ *Keyring, err error) {
 	return k, cmp.Or(k.readAdmission(), err)
 }
 
-const restoreKey = "put back a copy of " + KeyFile
+const restoreKey = "put back a copy of " + KeyFile +
+	"; unless the CA is external, " + CredentialsFile + " has that key, too"
 
 func readKey(dir *storage.Dir) (crypto.Signer, error) {
 	data, err := dir.ReadFile(KeyFile)
@@ -118,7 +119,8 @@ func readKey(dir *storage.Dir) (crypto.Signer, error) {
 			return signer, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: %s in %s has no private key; %s", storage.ErrCorrupt, KeyFile, dir.Path(), restoreKey)
+	const text = "%w: %s in %s has no private key; %s"
+	return nil, fmt.Errorf(text, storage.ErrCorrupt, KeyFile, dir.Path(), restoreKey)
 }
 
 // External reports whether certificates come from an external CA.

@@ -42,7 +42,7 @@ type Config struct {
 	Machine *fsm.Machine
 	// Preload is optional. It may be closed when Start has returned.
 	Preload *Preload
-	// Repair is for Stores that have only been read. Start calls it when it has verified the newest snapshot, and writes
+	// Repair is for Stores that have only been read. Start calls it when it has loaded the newest snapshot, and writes
 	// nothing before. It is optional, and may block.
 	Repair func() error
 	// Transport needs ClusterID, Advertise, Listener, TCP, Guard, Register, Watched, MaxEntryBytes and DialOptions;
@@ -148,7 +148,7 @@ func (c *Consensus) Start() error {
 		return err
 	}
 	if c.cfg.Repair != nil {
-		if err := c.cfg.Preload.verify(c.cfg.Stores.Snapshots); err != nil {
+		if err := c.library.loadSnapshot(); err != nil {
 			return err
 		}
 		if err := c.cfg.Repair(); err != nil {

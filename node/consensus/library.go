@@ -83,14 +83,8 @@ func (l *library) start() error {
 			return fmt.Errorf("create cluster: %w", err)
 		}
 	}
-	// The library says no more of a damaged snapshot than that it cannot be loaded.
-	if newest, _ := l.cfg.Stores.Snapshots.Newest(); newest.Index > l.applier.applied() {
-		l.lineage.installed(newest) // the last instance may have ended in the middle of the installation
-		if loaded := l.cfg.Preload.take(newest.ID); loaded != nil {
-			l.applier.install(newest, loaded)
-		} else if err := l.cfg.Stores.Snapshots.Restore(l.applier.restore); err != nil {
-			return err
-		}
+	if err := l.loadSnapshot(); err != nil {
+		return err
 	}
 	l.applier.installed.Store(false)
 	l.copyVote()
@@ -105,6 +99,21 @@ func (l *library) start() error {
 	l.instance.Store(i)
 	go l.watchLeadership(i)
 	return nil
+}
+
+// loadSnapshot gives the state machine the newest snapshot, unless it has got that far. The library would say no more
+// of a damaged snapshot than that it cannot be loaded.
+func (l *library) loadSnapshot() error {
+	newest, _ := l.cfg.Stores.Snapshots.Newest()
+	if newest.Index <= l.applier.applied() {
+		return nil
+	}
+	l.lineage.installed(newest) // the last instance may have ended in the middle of the installation
+	if loaded := l.cfg.Preload.take(newest.ID); loaded != nil {
+		l.applier.install(newest, loaded)
+		return nil
+	}
+	return l.cfg.Stores.Snapshots.Restore(l.applier.restore)
 }
 
 // newRaft starts the library, on a goroutine that a failed store may end.

@@ -21,7 +21,8 @@ const (
 	noteEvery = 50 * time.Millisecond
 	// syncAfter is when such a write is made durable. A power failure forgets that long.
 	syncAfter = time.Second
-	// saveEvery is the least time between two writes of the whole lineage. A start reads the rest from the log.
+	// saveEvery is the least time between two writes of the whole lineage, unless the members change. A start reads
+	// the rest from the log.
 	saveEvery = 10 * time.Second
 )
 
@@ -35,6 +36,9 @@ type lineageKeeper struct {
 
 	offered atomic.Pointer[kvv1.Lineage] // came with the snapshot that is being installed
 	changed chan struct{}                // buffered by one
+	// hasNewMembers is set from a change of the members until note has saved it. A member that loses its log then still
+	// knows the other voters.
+	hasNewMembers atomic.Bool
 
 	writing       lock.Mutex // guards what follows, and the store
 	noted, synced uint64     // indexes of the last committed entry in the store
@@ -115,7 +119,11 @@ func (k *lineageKeeper) add(e *raft.Log) {
 		members = lineageMembers(raft.DecodeConfiguration(e.Data))
 		k.record.Succeed(k.decode(e.Extensions)) // see Survivor.Succession
 	}
+	changesMembers := members != nil && e.Index > k.record.Last().Index
 	k.record.Add(lineage.Entry{Index: e.Index, Term: e.Term, AppendedAt: appendedAt(e)}, members)
+	if changesMembers {
+		k.hasNewMembers.Store(true)
+	}
 }
 
 // installed records that the state is that of a snapshot.
@@ -179,8 +187,11 @@ func (k *lineageKeeper) run(ctx context.Context) {
 	}
 }
 
-// note stores the last committed entry, without waiting for the disk.
+// note stores the last committed entry. It waits for the disk only if the members have changed.
 func (k *lineageKeeper) note() {
+	if k.hasNewMembers.Swap(false) {
+		k.save()
+	}
 	k.writing.Lock()
 	defer k.writing.Unlock()
 	last := k.record.Last()

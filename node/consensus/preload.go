@@ -12,8 +12,7 @@ import (
 type Preload struct {
 	id     string
 	file   io.Closer
-	done   chan struct{} // closed when the reading has ended
-	loaded *fsm.Loaded   // nil after an error, and once it is taken
+	result chan *fsm.Loaded // has one value, nil after an error, and is then closed
 }
 
 // StartPreload begins to read the newest snapshot in a directory whose stores are not open yet. The caller must call
@@ -23,25 +22,13 @@ func StartPreload(dir *storage.Dir) *Preload {
 	if file == nil {
 		return nil
 	}
-	p := &Preload{id: id, file: file, done: make(chan struct{})}
+	p := &Preload{id: id, file: file, result: make(chan *fsm.Loaded, 1)}
 	go func() {
-		defer close(p.done)
-		p.loaded, _ = fsm.Load(file)
+		defer close(p.result)
+		loaded, _ := fsm.Load(file)
+		p.result <- loaded
 	}()
 	return p
-}
-
-// verify waits for the state, and returns an error if the newest snapshot cannot be loaded.
-func (p *Preload) verify(snapshots *storage.SnapshotStore) error {
-	if p != nil {
-		if <-p.done; p.loaded != nil {
-			return nil
-		}
-	}
-	return snapshots.Restore(func(state io.ReadCloser) error {
-		_, err := fsm.Load(state)
-		return err
-	})
 }
 
 // take waits for the state of a snapshot, and gives it away. It returns nil if p does not have that state.
@@ -50,10 +37,7 @@ func (p *Preload) take(id string) *fsm.Loaded {
 		p.Close() // or the memory would hold two states
 		return nil
 	}
-	<-p.done
-	loaded := p.loaded
-	p.loaded = nil
-	return loaded
+	return <-p.result
 }
 
 // Close ends the reading, and drops a state that Start has not taken. It is idempotent.
@@ -62,6 +46,5 @@ func (p *Preload) Close() {
 		return
 	}
 	p.file.Close() // the next read fails
-	<-p.done
-	p.loaded = nil
+	<-p.result
 }

@@ -87,11 +87,8 @@ func (d *Dir) Identity() (Identity, error) {
 	if err != nil {
 		return Identity{}, fmt.Errorf("%w: %s: %w", ErrCorrupt, d.disk.path(identityFile), err)
 	}
-	if id.ClusterID == "" {
-		if used, _ := usedSegments(d.disk.in(logDir), 0); len(used) > 0 { // CreateStores reports an unreadable log
-			const text = "%w: %s is that of a node without a cluster, but the directory has the log of a member"
-			return Identity{}, fmt.Errorf(text, ErrCorrupt, d.disk.path(identityFile))
-		}
+	if d.outdates(id) {
+		return Identity{}, fmt.Errorf("%w: %s is older than the log", ErrCorrupt, d.disk.path(identityFile))
 	}
 	return id, nil
 }

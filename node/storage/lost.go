@@ -2,7 +2,6 @@ package storage
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -37,8 +36,8 @@ func (s *Stores) findLoss(id Identity) error {
 	if err != nil {
 		return err
 	}
-	if gap := s.checkGap(); gap != nil || replaced {
-		if err := errors.Join(s.noteLoss(gap), s.Log.discard()); err != nil {
+	if replaced || s.checkGap() != nil { // readStores has noted a loss if there is a gap
+		if err := s.Log.discard(); err != nil {
 			return err
 		}
 	}
@@ -58,15 +57,6 @@ func (s *Stores) lose(format string, args ...any) {
 	}
 }
 
-// noteLoss adds an ErrCorrupt to s.Lost, and returns any other error.
-func (s *Stores) noteLoss(err error) error {
-	if !errors.Is(err, ErrCorrupt) {
-		return err
-	}
-	s.Lost = errors.Join(s.Lost, err)
-	return nil
-}
-
 // checkTerm notes a vote that is older than the last entry.
 func (s *Stores) checkTerm() {
 	wasRead := s.Vote.file != nil
@@ -77,24 +67,28 @@ func (s *Stores) checkTerm() {
 }
 
 // checkCommitted notes an entry that the member has known to be committed, and no longer has.
-//
-// Before 0.10.4, a node that joined kept the files lineage and committed of an earlier member in its directory. So the
-// two files prove nothing if the member has never heard of a term, or if the lost entries would not have made it a
-// member.
 func (s *Stores) checkCommitted(id Identity) {
 	summary := decodeLineage(s.Lineage.Summary(), id.ClusterID)
 	committed := decodeLineage(s.Lineage.Committed(), id.ClusterID)
-	isUnused := s.Lost == nil && s.Vote.vote.term == 0
-	if isUnused || (s.lacks(lineage.Last(summary)) && !hasMember(summary.GetMembers(), id.serverID())) {
-		return
-	}
 	for _, entry := range []lineage.Entry{lineage.Last(committed), lineage.Last(summary)} {
-		if s.lacks(entry) {
+		if s.lacks(entry) && !s.mayBeJoining(id) {
 			s.lose("this member has had the committed entry %d of term %d, but neither %s nor %s has it",
 				entry.Index, entry.Term, s.disk.path(logDir), s.disk.path(snapshotsDir))
 			return
 		}
 	}
+}
+
+// mayBeJoining reports whether the member has joined a cluster, but nothing shows that the entry which has added it has
+// reached it. The files lineage and committed may then be those of an earlier member in the same directory: releases
+// before 0.10.4 did not remove them.
+func (s *Stores) mayBeJoining(id Identity) bool {
+	if len(id.SeedPeers) == 0 || s.Lost != nil {
+		return false
+	}
+	stored, _ := s.lastMembers()
+	summary := decodeLineage(s.Lineage.Summary(), id.ClusterID)
+	return s.Vote.vote.term == 0 || !hasMember(slices.Concat(stored, summary.GetMembers()), id.serverID())
 }
 
 // lacks reports whether the stores end before a committed entry, or have an older entry in its place. An entry of a
@@ -118,6 +112,23 @@ func (s *Stores) lastUpTo(index uint64) lineage.Entry {
 	return lineage.Entry{Index: snapshot.Index, Term: snapshot.Term}
 }
 
+// outdates reports whether the directory shows that an identity is an old copy: it is from before the node had a
+// cluster, or from before kv recover has made another cluster from this member.
+func (d *Dir) outdates(id Identity) bool {
+	if id.ClusterID == "" {
+		used, _ := usedSegments(d.disk.in(logDir), 0) // CreateStores reports a log that cannot be read
+		return len(used) > 0
+	}
+	summary := new(kvv1.Lineage)
+	if proto.Unmarshal((&LineageStore{disk: d.disk}).Summary(), summary) != nil {
+		return false
+	}
+	isReplaced := func(p *kvv1.Predecessor) bool {
+		return p.GetClusterId() == id.ClusterID && p.GetSurvivor() == id.serverID()
+	}
+	return slices.ContainsFunc(summary.GetPredecessors(), isReplaced)
+}
+
 // decodeLineage returns a stored lineage, or nil if the data is missing, damaged or of another cluster.
 func decodeLineage(data []byte, clusterID string) *kvv1.Lineage {
 	l := new(kvv1.Lineage)
@@ -137,13 +148,7 @@ func (d *Dir) KnownMembers() []*kvv1.LineageMember {
 	id, _ := d.Identity()
 	s, _ := d.readStores(Options{})
 	defer s.Close()
-	var members []*kvv1.LineageMember
-	configuration, index := s.lastConfiguration()
-	for _, server := range configuration.Servers {
-		members = append(members, &kvv1.LineageMember{
-			Id: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter,
-		})
-	}
+	members, index := s.lastMembers()
 	if summary := decodeLineage(s.Lineage.Summary(), id.ClusterID); lineage.Last(summary).Index > index {
 		members = summary.GetMembers()
 	}
@@ -158,14 +163,21 @@ func (d *Dir) KnownMembers() []*kvv1.LineageMember {
 	return members
 }
 
-// lastConfiguration returns the last configuration of the log or the newest snapshot, and an index at which it held.
-func (s *Stores) lastConfiguration() (raft.Configuration, uint64) {
+// lastMembers returns the last configuration of the log or the newest snapshot, and an index at which it held.
+func (s *Stores) lastMembers() (members []*kvv1.LineageMember, index uint64) {
 	snapshot, _ := s.Snapshots.Newest()
+	configuration, index := snapshot.Configuration, snapshot.Index
 	var entry raft.Log
-	for index := s.Log.last(); index > snapshot.Index && s.Log.GetOutline(index, &entry) == nil; index-- {
+	for i := s.Log.last(); i > snapshot.Index && s.Log.GetOutline(i, &entry) == nil; i-- {
 		if entry.Type == raft.LogConfiguration {
-			return raft.DecodeConfiguration(entry.Data), index
+			configuration, index = raft.DecodeConfiguration(entry.Data), i
+			break
 		}
 	}
-	return snapshot.Configuration, snapshot.Index
+	for _, server := range configuration.Servers {
+		members = append(members, &kvv1.LineageMember{
+			Id: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter,
+		})
+	}
+	return members, index
 }

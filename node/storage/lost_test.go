@@ -17,7 +17,7 @@ func newMember(t *testing.T, term uint64) (*Dir, *Stores) {
 	t.Helper()
 	d := openDir(t, t.TempDir())
 	s := newStores(t, d, small)
-	must(t, d.SaveIdentity(Identity{Name: "n1", Incarnation: "new", ClusterID: "c"}))
+	must(t, d.SaveIdentity(Identity{Name: "n1", Incarnation: "new", ClusterID: "c", SeedPeers: []Peer{{ID: "n0@1"}}}))
 	must(t, s.Vote.SetUint64([]byte(keyCurrentTerm), term))
 	return d, s
 }
@@ -29,32 +29,30 @@ func lineageUpTo(cluster string, index, term uint64, member string) *kvv1.Lineag
 	}
 }
 
-// The entries of the log have term 2.
+// The entries of the log have term 2. None of them is a configuration, so only the summary may name the member.
 func TestOnlyProofOfALossIsRefused(t *testing.T) {
 	t.Parallel()
+	upTo := func(index, term uint64) *kvv1.Lineage { return lineageUpTo("c", index, term, "n1@new") }
+	joined := upTo(1, 2)
 	for name, c := range map[string]struct {
 		term               uint64
 		entries            int
 		committed, summary *kvv1.Lineage
 		refused            bool
 	}{
-		"nothing is lost":     {term: 2, entries: 3, committed: lineageUpTo("c", 3, 2, "")},
+		"nothing is lost":     {term: 2, entries: 3, committed: upTo(3, 2), summary: joined},
 		"the vote is old":     {term: 1, entries: 3, refused: true},
 		"the vote is unused":  {term: 0, entries: 3, refused: true},
-		"the log is old":      {term: 2, entries: 3, committed: lineageUpTo("c", 4, 2, ""), refused: true},
-		"the log is empty":    {term: 2, committed: lineageUpTo("c", 4, 2, ""), refused: true},
-		"only lineage knows":  {term: 2, entries: 3, summary: lineageUpTo("c", 4, 2, "n1@new"), refused: true},
-		"of another cluster":  {term: 2, entries: 3, committed: lineageUpTo("other", 4, 2, "")},
-		"overwritten by 0.4":  {term: 2, entries: 3, committed: lineageUpTo("c", 9, 1, "")},
-		"long, but withdrawn": {term: 3, entries: 9, committed: lineageUpTo("c", 4, 3, ""), refused: true},
+		"the log is old":      {term: 2, entries: 3, committed: upTo(4, 2), summary: joined, refused: true},
+		"the log is empty":    {term: 2, summary: joined, refused: true},
+		"long, but withdrawn": {term: 3, entries: 9, committed: upTo(4, 3), summary: joined, refused: true},
+		"of another cluster":  {term: 2, entries: 3, committed: lineageUpTo("other", 4, 2, ""), summary: joined},
+		"overwritten by 0.4":  {term: 2, entries: 3, committed: upTo(9, 1), summary: joined},
 
-		"leftovers, and no leader has called": {committed: lineageUpTo("c", 4, 2, "")},
+		"leftovers, and no leader has called": {committed: upTo(4, 2), summary: joined},
+		"a leftover without a summary":        {term: 2, committed: upTo(4, 2)},
 		"leftovers, and catching up": {
-			term: 2, entries: 3, committed: lineageUpTo("c", 9, 2, ""), summary: lineageUpTo("c", 8, 2, "n1@old"),
-		},
-		"a lineage from before the join": {
-			term: 2, entries: 3, committed: lineageUpTo("c", 9, 2, ""), summary: lineageUpTo("c", 2, 2, "n0@1"),
-			refused: true,
+			term: 2, entries: 3, committed: upTo(9, 2), summary: lineageUpTo("c", 8, 2, "n1@old"),
 		},
 	} {
 		d, s := newMember(t, c.term)
@@ -114,6 +112,9 @@ func TestWhatIsLeftOfALog(t *testing.T) {
 		"a short segment":    {func(log map[string][]byte) { log[second] = log[second][:3*sector+9] }, 0, 1, 9},
 		"zeros in a segment": {func(log map[string][]byte) { clear(log[second][3*sector:][:sector]) }, 0, 1, 9},
 
+		"a compaction without its snapshot": {
+			func(log map[string][]byte) { log[logMetaFile] = logMeta{2, 4, 10}.encode() }, 0, 1, 28,
+		},
 		"a gap within the snapshot": {func(log map[string][]byte) { delete(log, second) }, 14, 15, 28},
 		"a gap after the snapshot":  {func(log map[string][]byte) { delete(log, second) }, 13, 1, 0},
 	} {

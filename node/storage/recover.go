@@ -117,7 +117,7 @@ func (l *Log) replay(n uint64, buffers *readBuffers) (tail []byte, err error) {
 	path := l.disk.path(s.name)
 	s.file, err = l.disk.open(s.name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, corrupt(path, 0, "the file is missing")
+		return nil, fmt.Errorf("%w: %s is missing", ErrCorrupt, path)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open segment: %w", err)
@@ -228,19 +228,8 @@ func isTorn(b []byte) bool {
 			return false
 		}
 	}
-	if allZero(b[:sector]) {
-		return true
-	}
-	size, ok := frameSize(b)
-	if !ok || size > len(b) {
-		return false
-	}
-	for at := sector; at < size; at += sector {
-		if allZero(b[at : at+sector]) {
-			return true
-		}
-	}
-	return false
+	size, _ := frameSize(b)
+	return size <= len(b) && isIncomplete(b)
 }
 
 // recoverTail makes durable what was just read. A process that was killed between a write and its

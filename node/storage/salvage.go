@@ -7,13 +7,15 @@ import (
 	"slices"
 )
 
-// salvage reads what is left of a log that read has refused, and changes no byte. It keeps the first run of entries
-// without a gap that goes beyond the index of the snapshot. For example, if segment 3 of 4 is missing, it keeps the
-// segments 1 and 2, unless the snapshot has all their entries. It accepts only missing bytes: wrong ones give
-// ErrCorrupt, because somebody may still be able to repair them.
+// salvage reads what is left of a damaged log, and changes no byte. It keeps the first unbroken run of entries that
+// goes beyond the index of the snapshot. For example, if segment 3 of 4 is missing, it keeps the segments 1 and 2,
+// unless the snapshot has all their entries.
+//
+// It ignores the meta file, so it also finds the entries that a compaction has left in the oldest segment. It accepts
+// only missing bytes: wrong ones give ErrCorrupt, because somebody may still be able to repair them.
 func (l *Log) salvage(snapshot uint64) error {
 	l.isSalvaged = true
-	used, err := usedSegments(l.disk, l.meta.firstSegment)
+	used, err := usedSegments(l.disk, 0)
 	if err := errors.Join(err, l.discard()); err != nil {
 		return err
 	}

@@ -110,10 +110,7 @@ func TestRecoveryKnowsMembersOfTheLostLog(t *testing.T) {
 		s.kill("n2")
 		s.expectSaved("n1", "a")
 		s.start("n2")
-		await(s.ctx, s.T, "n2 to be given up", func() bool {
-			_, err := api(s.T, s.nodes["n2"]).Status(s.ctx, new(kvv1.StatusRequest))
-			return strings.Contains(fmt.Sprint(err), "was replaced")
-		})
+		s.expectGivenUp("n2")
 	})
 }
 
@@ -143,12 +140,46 @@ func TestIdentityFromBeforeARecoveryIsRefused(t *testing.T) {
 		s.put("n1", "a")
 		s.kill("n1", "n2", "n3")
 		old := imageOf(s.dir("n1"))
+		s.must(s.recover("n1"))
+		s.replacePart("n1", "member.json", old)
+		s.expectRefusal("n1", "member.json is an old copy")
+		s.expectSaved("n1", "a")
+	})
+}
+
+// The recovery has begun with an early snapshot. So the snapshot that returns has a higher index than the new log.
+func TestSnapshotsFromBeforeARecoveryAreRefused(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.put("n1", "a")
+		s.compact("n1")
+		early := imageOf(s.dir("n1"))
+		for range 10 {
+			put(s.ctx, t, s.nodes["n1"], "large", string(make([]byte, 40<<10)))
+		}
+		s.compact("n1")
+		s.kill("n1")
+		late := imageOf(s.dir("n1"))
+		s.replacePart("n1", "snapshots", early)
 		s.expectSaved("n1", "a")
 		s.put("n1", "b")
 		s.kill("n1")
-		s.replacePart("n1", "member.json", old)
-		s.expectRefusal("n1", "member.json is older")
-		s.expectSaved("n1", "b")
+		s.replacePart("n1", "snapshots", late)
+		s.expectRefusal("n1", "has had the committed entry")
+	})
+}
+
+func TestSecondRecoveryStillGivesUpTheOldMembers(t *testing.T) {
+	atSites(t, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.put("n1", "a")
+		s.kill("n1", "n2", "n3")
+		s.expectSaved("n1", "a")
+		s.kill("n1")
+		s.replacePart("n1", "log", nil)
+		s.expectSaved("n1", "a")
+		s.start("n2", "n3")
+		s.expectGivenUp("n2", "n3")
 	})
 }
 

@@ -86,15 +86,16 @@ func (n *Node) openMember(id storage.Identity) (*member, error) {
 // repairDirectory makes the first changes to the directory of a member. They wait until all data has been verified, so
 // that a refused directory stays as it was.
 func (n *Node) repairDirectory(stores *storage.Stores) error {
+	if err := stores.Repair(); err != nil { // it comes first, because it frees the space of an unfinished snapshot
+		return err
+	}
 	if err := n.dir.SaveIdentity(n.identity()); err != nil {
 		return err
 	}
 	if keyring := n.keyring(); keyring != nil {
-		if err := keyring.Refresh(); err != nil {
-			return err
-		}
+		return keyring.Refresh()
 	}
-	return stores.Repair()
+	return nil
 }
 
 // newConsensus returns the member's Raft instance. Its callbacks use parts that exist only when it starts.

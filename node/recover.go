@@ -239,10 +239,12 @@ func (r *Recovery) runsAt(ctx context.Context, address string, keyring *auth.Key
 }
 
 // succession returns consensus.Survivor.Succession for a new cluster. Only a recovery that gives up other voters makes
-// a successor. A member that has stopped for good is recovered to save its data, and its cluster may well be running.
+// a successor, and so does each later recovery of that successor, or those voters could serve again. A member that has
+// stopped for good is recovered to save its data, and its cluster may well be running.
 func (r *Recovery) succession(newID string) ([]byte, error) {
 	hasOtherVoter := slices.ContainsFunc(r.Voters, func(name string) bool { return name != r.Name })
-	if r.Removed || r.Diverged || !hasOtherVoter {
+	earlier := r.survivor.Predecessors(r.ClusterID)
+	if r.Removed || r.Diverged || (!hasOtherVoter && len(earlier) == 0) {
 		return nil, nil
 	}
 	replaced := &kvv1.Predecessor{ClusterId: r.ClusterID, Survivor: r.serverID()}
@@ -253,7 +255,7 @@ func (r *Recovery) succession(newID string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	succession := &kvv1.Lineage{ClusterId: newID, Predecessors: append(r.survivor.Predecessors(r.ClusterID), replaced)}
+	succession := &kvv1.Lineage{ClusterId: newID, Predecessors: append(earlier, replaced)}
 	for _, s := range r.survivor.Servers {
 		if s.ID != r.serverID() { // the new leader calls its former members
 			succession.Former = append(succession.Former, &kvv1.LineageMember{

@@ -95,7 +95,7 @@ func OpenKeyring(cfg KeyringConfig) (_ *Keyring, err error) {
 		}
 		ca, invalid := ParseCA(data)
 		if err := cmp.Or(err, invalid); err != nil {
-			const text = "%w: %w; copy %s from another member, from a copy of the directory or from the secret to %s"
+			const text = "%w: %w; put a copy of %s into %s; each other member has that file"
 			return nil, fmt.Errorf(text, storage.ErrCorrupt, err, CAFile, cfg.Dir.Path())
 		}
 		k.ca.Store(ca)

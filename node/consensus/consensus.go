@@ -42,8 +42,8 @@ type Config struct {
 	Machine *fsm.Machine
 	// Preload is optional. It may be closed when Start has returned.
 	Preload *Preload
-	// Repair is for Stores that have only been read. Start calls it when it has loaded the newest snapshot, and writes
-	// nothing before. It is optional, and may block.
+	// Repair is for Stores that have only been read. Start calls it when it has loaded the newest snapshot, and
+	// before it writes to a store. It is optional, and may block.
 	Repair func() error
 	// Transport needs ClusterID, Advertise, Listener, TCP, Guard, Register, Watched, MaxEntryBytes and DialOptions;
 	// Open sets the rest.

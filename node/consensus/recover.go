@@ -68,7 +68,10 @@ func (s *Survivor) apply(index uint64) error {
 func (s *Survivor) Predecessors(clusterID string) []*kvv1.Predecessor {
 	k := loadLineage(s.stores, clusterID, slog.New(slog.DiscardHandler))
 	k.readLog(s.LastIndex)
-	return k.record.Get().GetPredecessors()
+	if predecessors := k.record.Get().GetPredecessors(); len(predecessors) > 0 {
+		return predecessors
+	}
+	return k.decode(s.stores.Lineage.Summary()).GetPredecessors() // loadLineage drops it if the log was lost
 }
 
 // Recover makes the member with an ID the only one of a new cluster. It applies commands to State
@@ -126,8 +129,17 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 		return err
 	}
 	// A snapshot has no extension, so the log begins with the same configuration again, which carries the succession.
-	return s.stores.Log.StoreLogs([]*raft.Log{{
+	first := &raft.Log{
 		Index: s.LastIndex + 2, Term: term, Type: raft.LogConfiguration, AppendedAt: time.Now(),
 		Data: raft.EncodeConfiguration(only), Extensions: s.Succession,
-	}})
+	}
+	if err := s.stores.Log.StoreLog(first); err != nil {
+		return err
+	}
+	// The entry is committed, because the only voter has it. With this lineage, even the first start notices a part of
+	// the directory that is from before the recovery.
+	k := loadLineage(s.stores, clusterID, slog.New(slog.DiscardHandler))
+	k.readLog(first.Index)
+	k.save()
+	return nil
 }

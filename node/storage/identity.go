@@ -88,7 +88,8 @@ func (d *Dir) Identity() (Identity, error) {
 		return Identity{}, fmt.Errorf("%w: %s: %w", ErrCorrupt, d.disk.path(identityFile), err)
 	}
 	if d.outdates(id) {
-		return Identity{}, fmt.Errorf("%w: %s is older than the log", ErrCorrupt, d.disk.path(identityFile))
+		const text = "%w: %s is an old copy, from before this member had its present cluster"
+		return Identity{}, fmt.Errorf(text, ErrCorrupt, d.disk.path(identityFile))
 	}
 	return id, nil
 }

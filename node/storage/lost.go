@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"math"
 	"path/filepath"
 	"slices"
@@ -95,7 +96,7 @@ func (s *Stores) mayBeJoining(id Identity) bool {
 // later term proves no loss on this disk: a release before 0.5.0 lets any leader overwrite committed entries.
 func (s *Stores) lacks(committed lineage.Entry) bool {
 	if snapshot, _ := s.Snapshots.Newest(); committed.Index <= snapshot.Index {
-		return false
+		return snapshot.Term < committed.Term // a snapshot from before a recovery may have a higher index
 	}
 	has := s.lastUpTo(committed.Index)
 	return cmp.Or(cmp.Compare(has.Term, committed.Term), cmp.Compare(has.Index, committed.Index)) < 0
@@ -116,8 +117,10 @@ func (s *Stores) lastUpTo(index uint64) lineage.Entry {
 // cluster, or from before kv recover has made another cluster from this member.
 func (d *Dir) outdates(id Identity) bool {
 	if id.ClusterID == "" {
-		used, _ := usedSegments(d.disk.in(logDir), 0) // CreateStores reports a log that cannot be read
-		return len(used) > 0
+		used, _ := usedSegments(d.disk.in(logDir), 0) // CreateStores reports what cannot be read
+		snapshots := &SnapshotStore{disk: d.disk.in(snapshotsDir), logger: slog.New(slog.DiscardHandler)}
+		complete, _, _ := snapshots.scan()
+		return len(used) > 0 || (len(complete) > 0 && !id.Restoring)
 	}
 	summary := new(kvv1.Lineage)
 	if proto.Unmarshal((&LineageStore{disk: d.disk}).Summary(), summary) != nil {

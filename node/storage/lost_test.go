@@ -71,6 +71,19 @@ func TestOnlyProofOfALossIsRefused(t *testing.T) {
 	}
 }
 
+// A node without a cluster may have a snapshot only while it restores a backup.
+func TestIdentityFromBeforeTheFirstSnapshot(t *testing.T) {
+	t.Parallel()
+	d, s := newMember(t, 1)
+	writeSnapshot(t, s.Snapshots, 5, 1, nil)
+	for _, isRestoring := range []bool{false, true} {
+		must(t, d.SaveIdentity(Identity{Name: "n1", Restoring: isRestoring}))
+		if _, err := d.Identity(); errors.Is(err, ErrCorrupt) == isRestoring {
+			t.Errorf("restoring %v: the error is %v", isRestoring, err)
+		}
+	}
+}
+
 // writeSegments stores the entries 1 to 28, seven in each of four segments.
 func writeSegments(t *testing.T, s *Stores) {
 	t.Helper()

@@ -147,20 +147,22 @@ func TestIdentityFromBeforeARecoveryIsRefused(t *testing.T) {
 	})
 }
 
-// The recovery has begun with an early snapshot. So the snapshot that returns has a higher index than the new log.
+// The recovery had only an early snapshot. So the snapshot that returns has a higher index than the new log.
 func TestSnapshotsFromBeforeARecoveryAreRefused(t *testing.T) {
 	t.Parallel()
 	atSite(t, siteKind{}, func(s *site) {
 		s.put("n1", "a")
 		s.compact("n1")
 		early := imageOf(s.dir("n1"))
-		for range 10 {
-			put(s.ctx, t, s.nodes["n1"], "large", string(make([]byte, 40<<10)))
+		for range 10 { // each start has a new term
+			s.kill("n1")
+			s.start("n1")
+			s.put("n1", "lost")
 		}
 		s.compact("n1")
 		s.kill("n1")
 		late := imageOf(s.dir("n1"))
-		s.replacePart("n1", "snapshots", early)
+		late.with("snapshots", early).with("log", nil).with("vote", nil).writeTo(s.dir("n1"))
 		s.expectSaved("n1", "a")
 		s.put("n1", "b")
 		s.kill("n1")
@@ -177,7 +179,10 @@ func TestSecondRecoveryStillGivesUpTheOldMembers(t *testing.T) {
 		s.expectSaved("n1", "a")
 		s.kill("n1")
 		s.replacePart("n1", "log", nil)
-		s.expectSaved("n1", "a")
+		s.must(s.recover("n1"))
+		moved := s.config("n1") // so n2 and n3 meet n1 only if it calls them
+		moved.RaftPort += 100
+		s.open(moved)
 		s.start("n2", "n3")
 		s.expectGivenUp("n2", "n3")
 	})

@@ -243,7 +243,14 @@ func (r *Recovery) runsAt(ctx context.Context, address string, keyring *auth.Key
 // stopped for good is recovered to save its data, and its cluster may well be running.
 func (r *Recovery) succession(newID string) ([]byte, error) {
 	hasOtherVoter := slices.ContainsFunc(r.Voters, func(name string) bool { return name != r.Name })
+	stored := new(kvv1.Lineage)
+	if proto.Unmarshal(r.stores.Lineage.Summary(), stored) != nil || stored.GetClusterId() != r.ClusterID {
+		stored = nil
+	}
 	earlier := r.survivor.Predecessors(r.ClusterID)
+	if len(earlier) == 0 { // the log may be lost
+		earlier = stored.GetPredecessors()
+	}
 	if r.Removed || r.Diverged || (!hasOtherVoter && len(earlier) == 0) {
 		return nil, nil
 	}
@@ -256,7 +263,11 @@ func (r *Recovery) succession(newID string) ([]byte, error) {
 		return nil, err
 	}
 	succession := &kvv1.Lineage{ClusterId: newID, Predecessors: append(earlier, replaced)}
-	for _, s := range r.survivor.Servers {
+	servers := slices.Clone(r.survivor.Servers)
+	for _, m := range safeguard.GivenUpBy(stored) {
+		servers = append(servers, consensus.Server{ID: m.GetId(), Address: m.GetAddress()})
+	}
+	for _, s := range servers {
 		if s.ID != r.serverID() { // the new leader calls its former members
 			succession.Former = append(succession.Former, &kvv1.LineageMember{
 				Id: s.ID, Address: s.Address, RemovedIndex: r.LastIndex + 1, RemovedAt: time.Now().UnixNano(),

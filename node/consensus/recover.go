@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
 
 	"kv/node/fsm"
+	"kv/node/internal/lineage"
 	"kv/node/storage"
 	kvv1 "kv/proto/kv/v1"
 )
@@ -68,10 +70,7 @@ func (s *Survivor) apply(index uint64) error {
 func (s *Survivor) Predecessors(clusterID string) []*kvv1.Predecessor {
 	k := loadLineage(s.stores, clusterID, slog.New(slog.DiscardHandler))
 	k.readLog(s.LastIndex)
-	if predecessors := k.record.Get().GetPredecessors(); len(predecessors) > 0 {
-		return predecessors
-	}
-	return k.decode(s.stores.Lineage.Summary()).GetPredecessors() // loadLineage drops it if the log was lost
+	return k.record.Get().GetPredecessors()
 }
 
 // Recover makes the member with an ID the only one of a new cluster. It applies commands to State
@@ -113,8 +112,7 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 	if known > fsm.MaxJump {
 		return fmt.Errorf("revision %d is too high to continue above it", known)
 	}
-	current, _ := s.stores.Vote.GetUint64([]byte("CurrentTerm")) // Seed would return its error
-	term := max(current, s.LastTerm) + 1                         // no entry of the old cluster has it
+	term := s.highestTerm() + 1 // no entry of the old cluster has it
 	s.State.Apply(&raft.Log{Index: s.LastIndex + 1, Term: term, Type: raft.LogCommand, Data: data})
 	if err := s.State.Err(); err != nil {
 		return err
@@ -136,10 +134,21 @@ func (s *Survivor) Recover(id, clusterID, clusterName string) error {
 	if err := s.stores.Log.StoreLog(first); err != nil {
 		return err
 	}
-	// The entry is committed, because the only voter has it. With this lineage, even the first start notices a part of
-	// the directory that is from before the recovery.
+	// The entry is committed, because the only voter has it. With this lineage, even the first start notices a log or
+	// a snapshot from before the recovery.
 	k := loadLineage(s.stores, clusterID, slog.New(slog.DiscardHandler))
 	k.readLog(first.Index)
 	k.save()
 	return nil
+}
+
+// highestTerm returns the highest term that any store names. If the vote and the log are lost, only the lineage has it.
+func (s *Survivor) highestTerm() uint64 {
+	term, _ := s.stores.Vote.GetUint64([]byte("CurrentTerm")) // Seed would return its error
+	for _, data := range [][]byte{s.stores.Lineage.Committed(), s.stores.Lineage.Summary()} {
+		if stored := new(kvv1.Lineage); proto.Unmarshal(data, stored) == nil {
+			term = max(term, lineage.Last(stored).Term)
+		}
+	}
+	return max(term, s.LastTerm)
 }

@@ -27,10 +27,10 @@ import (
 // continue the newest snapshot, but only in memory.
 func (s *Stores) findLoss(id Identity) error {
 	for _, name := range []string{voteFile, filepath.Join(logDir, logMetaFile)} {
-		if exists, err := s.disk.exists(name); err != nil {
+		if exists, err := s.dir.disk.exists(name); err != nil {
 			return fmt.Errorf("open data directory: %w", err)
 		} else if !exists {
-			s.lose("%s is missing", s.disk.path(name))
+			s.lose("%s is missing", s.dir.disk.path(name))
 		}
 	}
 	replaced, err := s.snapshotReplacesLog()
@@ -63,7 +63,7 @@ func (s *Stores) checkTerm() {
 	wasRead := s.Vote.file != nil
 	term, last := s.Vote.vote.term, s.lastUpTo(math.MaxUint64)
 	if wasRead && term < last.Term && !planted.ForgottenVote {
-		s.lose("%s has term %d, but the log has reached term %d", s.disk.path(voteFile), term, last.Term)
+		s.lose("%s has term %d, but the log has reached term %d", s.dir.disk.path(voteFile), term, last.Term)
 	}
 }
 
@@ -74,7 +74,7 @@ func (s *Stores) checkCommitted(id Identity) {
 	for _, entry := range []lineage.Entry{lineage.Last(committed), lineage.Last(summary)} {
 		if s.lacks(entry) && !s.mayBeJoining(id) {
 			s.lose("this member has had the committed entry %d of term %d, but neither %s nor %s has it",
-				entry.Index, entry.Term, s.disk.path(logDir), s.disk.path(snapshotsDir))
+				entry.Index, entry.Term, s.dir.disk.path(logDir), s.dir.disk.path(snapshotsDir))
 			return
 		}
 	}

@@ -100,7 +100,7 @@ type Stores struct {
 	// Lost is an ErrCorrupt that names the parts which the stores have lost, or nil. Only ReadStores sets it.
 	Lost error
 
-	disk disk
+	dir  *Dir
 	slow *slow.Disk
 }
 
@@ -195,7 +195,7 @@ func (d *Dir) readStores(o Options) (*Stores, error) {
 		Vote:      newVoteStore(watched, voteFile, o),
 		Snapshots: &SnapshotStore{disk: d.disk.in(snapshotsDir), logger: o.Logger},
 		Lineage:   &LineageStore{disk: d.disk},
-		disk:      d.disk,
+		dir:       d,
 		slow:      watched.slow,
 	}
 	snapshotsErr := s.Snapshots.read()
@@ -217,18 +217,18 @@ func (d *Dir) readStores(o Options) (*Stores, error) {
 //
 // That may destroy the proof of a loss. So if Lost is set, the identity must say first that a recovery has begun.
 func (s *Stores) Repair() error {
-	s.disk.removeUnfinished()
+	s.dir.disk.removeUnfinished()
 	if err := s.Vote.repair(); err != nil {
 		return fmt.Errorf("open vote file: %w", err)
 	}
 	// The log is cut because of what is in the snapshots, so they must be durable first.
-	if err := s.disk.mkdir(snapshotsDir); err != nil {
+	if err := s.dir.disk.mkdir(snapshotsDir); err != nil {
 		return fmt.Errorf("create snapshots directory: %w", err)
 	}
 	if err := s.Snapshots.repair(); err != nil {
 		return fmt.Errorf("open snapshots: %w", err)
 	}
-	if err := s.disk.mkdir(logDir); err != nil {
+	if err := s.dir.disk.mkdir(logDir); err != nil {
 		return fmt.Errorf("create log directory: %w", err)
 	}
 	if err := s.Log.repair(); err != nil {

@@ -151,15 +151,15 @@ func (f *Forks) note(other *kvv1.LogSummary, address string, pause time.Duration
 // pauseForGivenUp returns how long the leader of a recovered cluster waits between two calls to a member that the
 // recovery has given up.
 func (f *Forks) pauseForGivenUp(recovered *kvv1.Lineage) time.Duration {
-	if givenUp := givenUpBy(recovered); len(givenUp) > 0 {
+	if givenUp := GivenUpBy(recovered); len(givenUp) > 0 {
 		return f.pauseForFormer(givenUp[0])
 	}
 	return f.usualPause()
 }
 
-// givenUpBy returns the members that were given up by the recovery which has made a cluster. They are its first
+// GivenUpBy returns the members that were given up by the recovery which has made a cluster. They are its first
 // former members, and all have left with the same entry.
-func givenUpBy(l *kvv1.Lineage) []*kvv1.LineageMember {
+func GivenUpBy(l *kvv1.Lineage) []*kvv1.LineageMember {
 	former := l.GetFormer()
 	if len(l.GetPredecessors()) == 0 || len(former) == 0 {
 		return nil
@@ -182,7 +182,7 @@ func (f *Forks) isRelated(other *kvv1.LogSummary) bool {
 	}
 	own := f.Consensus.Lineage()
 	wasGivenUp := func(id string) bool {
-		return slices.ContainsFunc(givenUpBy(own), func(m *kvv1.LineageMember) bool { return m.GetId() == id })
+		return slices.ContainsFunc(GivenUpBy(own), func(m *kvv1.LineageMember) bool { return m.GetId() == id })
 	}
 	// This cluster has replaced the other one.
 	if f.isPredecessor(other.GetLineage().GetClusterId()) {

@@ -15,8 +15,7 @@ import (
 
 const recoveryPage = "docs/operate/recovery.md"
 
-const damageText = `%w
-If a part was only moved, or is on a volume that is not mounted, put it back. Otherwise:
+const damageText = `If a part was only moved, or is on a volume that is not mounted, put it back. Otherwise:
 1. %s
 2. If they elect a leader, remove this member, move %s away, and join again with an empty directory.
 3. Only if a majority is lost for good, counting this member, run kv recover on the member with the newest log.
@@ -45,7 +44,7 @@ func adviseOnDamage(err error, dir *storage.Dir, ifAlone string) error {
 		start = "Start the other voters: " + voters + "."
 	}
 	start += " They probably have all confirmed writes."
-	return fmt.Errorf(damageText, err, start, words.ShellWord(dir.Path()), ifAlone)
+	return fmt.Errorf("%w\n%s", err, fmt.Sprintf(damageText, start, words.ShellWord(dir.Path()), ifAlone))
 }
 
 // otherVoters returns the names of the other voters that a damaged directory knows, or "" if it knows none.

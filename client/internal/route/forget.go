@@ -30,7 +30,7 @@ func (m *members) forget() {
 	clear(m.clusters)
 	clear(m.reached)
 	m.id, m.identification, m.mismatch = "", nil, nil
-	m.table, m.sorted, m.last, m.failed = nil, nil, "", ""
+	m.table, m.sorted, m.last, m.failed, m.suspects = nil, nil, "", "", nil
 	m.leader, m.relay, m.askFrom, m.term = kverr.Leader{}, member{}, 0, 0
 	m.lookout.election.Store(nil)
 	m.lookout.named.Clear()

@@ -35,11 +35,13 @@ type members struct {
 	reached map[string]string
 	leader  kverr.Leader // zero if none is known
 	last    string       // the address that answered last
-	failed  string       // the address that failed last; it is tried after all others
+	failed  string       // the address that failed last; only the suspects are tried after it
 	askFrom uint64       // the members are asked for when an answer names a leader of this term, or a later one
 	sorted  []string     // the result of order; nil if it has to be made again
 	// wasSilent: the address that failed last has given no answer in time.
 	wasSilent bool
+	// suspects are tried last, the newest one first; see silence.go.
+	suspects []suspect
 
 	// relay has the name of the leader, and an address that has returned its answer but may be a follower's.
 	// That address may be the only way into the cluster, as with `kubectl port-forward`.
@@ -100,11 +102,20 @@ func (m *members) order() []string {
 			all = append(all, m.at(one.name, one.address))
 		}
 		m.sorted = distinct(all)
-		if i := slices.Index(m.sorted, m.failed); i >= 0 {
-			m.sorted = append(slices.Delete(m.sorted, i, i+1), m.failed)
+		moveToEnd(m.sorted, m.failed)
+		for _, s := range m.suspects {
+			moveToEnd(m.sorted, s.address)
 		}
 	}
 	return m.sorted
+}
+
+// moveToEnd does nothing if the address is not among the addresses.
+func moveToEnd(addresses []string, address string) {
+	if i := slices.Index(addresses, address); i >= 0 {
+		copy(addresses[i:], addresses[i+1:])
+		addresses[len(addresses)-1] = address
+	}
 }
 
 // at returns the address at which a member has answered or, if that has failed, the one that it
@@ -234,6 +245,7 @@ func (m *members) answered(address string, q *request, h *kvv1.Header) (newLeade
 	if m.failed == address {
 		m.failed, m.sorted = "", nil
 	}
+	m.removeSuspect(address)
 	l := h.GetLeader()
 	if l == nil {
 		return false, nil

@@ -176,7 +176,7 @@ func (r *Router) sendPatiently(ctx context.Context, c *conn, q *request, patienc
 	ended, ok := q.open.take()
 	if !ok {
 		q.open.overlapped = true
-		r.members.noteFailure(c.address, true) // other requests need not wait there as well
+		r.noteSilence(c.address) // other requests need not wait there as well
 	}
 	return ended, ok
 }

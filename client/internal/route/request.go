@@ -482,8 +482,14 @@ func (r *Router) conclude(ctx context.Context, q *request, ended reply) *kverr.E
 	if news := r.newElection(q); news != nil && news.excuses(address, isCutShort(e)) {
 		return e
 	}
-	if next := decide(q.Kind, e); e.Outcome != kverr.NotDone || (next != giveUp && next != backOff) {
-		r.members.noteFailure(address, isCutShort(e))
+	switch next := decide(q.Kind, e); {
+	case e.Outcome == kverr.NotDone && (next == giveUp || next == backOff): // another member would say the same
+	case !isCutShort(e):
+		r.members.doubt(address)
+	case errors.Is(ctx.Err(), context.Canceled):
+		r.noteCancellation(address, q)
+	default:
+		r.noteSilence(address)
 	}
 	return e
 }

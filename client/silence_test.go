@@ -1,0 +1,145 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/node/testsched"
+)
+
+// leaderFirst returns the name of the leader, and a client that has been given that member's address first.
+func (w *world) leaderFirst() (string, *client.Client) {
+	leader := mustGet(w.other.Leader(w.t.Context()))
+	addresses := w.Addresses()
+	i := slices.Index(addresses, leader.Address)
+	addresses[0], addresses[i] = addresses[i], addresses[0]
+	c := newClient(w.t, addresses)
+	mustGet(c.Put(w.t.Context(), "k", nil))
+	time.Sleep(time.Second) // for the list of members
+	return leader.Name, c
+}
+
+// canceledAfter returns a context without a deadline, as that of a web server's request.
+func canceledAfter(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
+	if d == 0 {
+		cancel()
+	}
+	time.AfterFunc(d, cancel)
+	return ctx
+}
+
+// abandonPut makes a put that ends with its context.
+func abandonPut(ctx context.Context, t *testing.T, c *client.Client) {
+	if _, err := c.Put(ctx, "k", nil); err == nil || ctx.Err() == nil {
+		t.Errorf("the put has not waited for the end of its context: %v", err)
+	}
+}
+
+func expectQuickPuts(t *testing.T, c *client.Client) {
+	t.Helper()
+	for range 3 {
+		began := time.Now()
+		if _, err := c.Put(within(t, time.Minute), "k", nil); err != nil || time.Since(began) > 200*time.Millisecond {
+			t.Fatalf("a put took %v: %v", time.Since(began), err)
+		}
+	}
+}
+
+// soon is less than a round trip.
+const soon = 50 * time.Microsecond
+
+func TestAbandonedCallsKeepClientFromFrozenMember(t *testing.T) {
+	t.Parallel()
+	for name, abandon := range map[string]func(*testing.T, *world, *client.Client){
+		"canceled before the call": func(t *testing.T, _ *world, c *client.Client) {
+			abandonPut(canceledAfter(t, 0), t, c)
+		},
+		"canceled after 300 ms": func(t *testing.T, w *world, c *client.Client) {
+			leader := mustGet(c.Leader(t.Context())).Name
+			mustDo(w.SlowDisk(leader, 400*time.Millisecond))
+			abandonPut(canceledAfter(t, 300*time.Millisecond), t, c)
+			mustDo(w.HealDisk(leader))
+			time.Sleep(time.Second)
+		},
+		"five canceled in a row": func(t *testing.T, _ *world, c *client.Client) {
+			for range 5 {
+				abandonPut(canceledAfter(t, soon), t, c)
+			}
+		},
+		"five canceled at once": func(t *testing.T, _ *world, c *client.Client) {
+			var puts sync.WaitGroup
+			defer puts.Wait()
+			ctx := canceledAfter(t, soon)
+			for range 5 {
+				puts.Go(func() { abandonPut(ctx, t, c) })
+			}
+		},
+		"past its deadline": func(t *testing.T, _ *world, c *client.Client) {
+			if _, err := c.Put(within(t, soon), "k", nil); !errors.Is(err, client.ErrTimeout) {
+				t.Errorf("got %v", err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) {
+				w := newWorld(t, 3, nil, false)
+				first, c := w.leaderFirst()
+				mustDo(w.Pause(t.Context(), first))
+				mustGet(c.Put(within(t, time.Minute), "k", nil))
+				for _, pause := range []time.Duration{0, 0, time.Minute} {
+					time.Sleep(pause)
+					abandon(t, w, c)
+					expectQuickPuts(t, c)
+				}
+			})
+		})
+	}
+}
+
+func TestCancellationKeepsClientAtLeader(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		_, c := newWorld(t, 3, nil, false).leaderFirst()
+		leader := c.Addresses()[0]
+		abandonPut(canceledAfter(t, soon), t, c)
+		expectQuickPuts(t, c)
+		if got := c.Addresses(); got[0] != leader {
+			t.Errorf("the order is %v, want %s first", got, leader)
+		}
+	})
+}
+
+// These callers never wait long enough for the client to ask other members for the leader.
+func TestImpatientCallersLeaveFrozenLeader(t *testing.T) {
+	t.Parallel()
+	for name, limit := range map[string]func(*testing.T, time.Duration) context.Context{
+		"cancellation": canceledAfter, "deadline": within,
+	} {
+		t.Run(name, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) {
+				w := newWorld(t, 3, nil, false)
+				frozen, c := w.leaderFirst()
+				for range 3 { // so that members which have been silent before are needed again
+					mustDo(w.Pause(t.Context(), frozen))
+					mustGet(w.other.Put(t.Context(), "k", nil))
+					for i := range 10 {
+						// The first call finds out that its member is frozen.
+						if _, err := c.Put(limit(t, 50*time.Millisecond), "k", nil); err != nil && i > 0 {
+							t.Fatalf("put %d: %v", i, err)
+						}
+					}
+					mustDo(w.Resume(t.Context(), frozen))
+					time.Sleep(2 * time.Second)
+					frozen = mustGet(w.other.Leader(t.Context())).Name
+				}
+			})
+		})
+	}
+}

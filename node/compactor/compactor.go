@@ -115,6 +115,9 @@ func (c *Compactor) firstToKeep(times *revisionTimes) uint64 {
 type revisionTimes struct {
 	age     time.Duration
 	samples []sample // oldest first
+	newest  uint64   // at the last call of observe
+	// spared is the last revision that grew older than age while it was the newest, and when the next one came.
+	spared sample
 }
 
 type sample struct {
@@ -123,8 +126,24 @@ type sample struct {
 }
 
 // observe notes the newest revision, and returns the last one that is known to be older than
-// age, 0 for none.
-func (r *revisionTimes) observe(now time.Time, newest uint64) (expired uint64) {
+// age and may be compacted, 0 for none.
+//
+// The newest revision stays, however old it is. The next write may be the first of several that undo that revision, so
+// it then stays for another tenth of age.
+func (r *revisionTimes) observe(now time.Time, newest uint64) uint64 {
+	expired := r.lastExpired(now, newest)
+	if expired == r.newest { // the newest one until now
+		r.spared = sample{now, expired}
+	}
+	r.newest = newest
+	if expired > 0 && expired == r.spared.revision && now.Sub(r.spared.at) < r.age/slack {
+		return expired - 1
+	}
+	return expired
+}
+
+// lastExpired takes a sample if one is due, and returns the last revision that is older than age, 0 for none.
+func (r *revisionTimes) lastExpired(now time.Time, newest uint64) uint64 {
 	if n := len(r.samples); n == 0 || now.Sub(r.samples[n-1].at) >= r.age/slack {
 		r.samples = append(r.samples, sample{now, newest})
 	}

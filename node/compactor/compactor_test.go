@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -166,4 +167,41 @@ func TestRunWaitsForChanges(t *testing.T) {
 			t.Errorf("after two hours compacted up to revision %d", compacted)
 		}
 	})
+}
+
+// Revision 3 has deleted two keys, and the first of the two writes that undo that comes after a pause.
+func TestSparedRevisionOutlastsTheNextWrite(t *testing.T) {
+	t.Parallel()
+	const age, none = time.Hour, 1 << 20
+	for _, tt := range []struct {
+		pause   time.Duration
+		changes int
+		grace   time.Duration
+	}{
+		{12 * time.Hour, none, age / slack},
+		{age + age/slack + time.Second, none, age / slack},
+		{12 * time.Hour, 1, 0}, // the other limits do not wait
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m := fsmtest.New(t)
+			m.Put("v", "a", "b")
+			m.Put("v", "a", "b")
+			var oldest atomic.Uint64
+			c := New(Config{
+				Machine: m.Machine, Limits: Limits{Changes: tt.changes, Bytes: none, Age: age}, Now: time.Now,
+				Compact: func(_ context.Context, revision uint64) error { oldest.Store(revision); return nil },
+			})
+			go c.Run(t.Context())
+			time.Sleep(tt.pause)
+			m.Put("v", "a")
+			c.Notify()
+			began := time.Now()
+			for oldest.Load() < 4 && time.Since(began) < age {
+				time.Sleep(time.Second)
+			}
+			if took := time.Since(began); took < tt.grace || took > tt.grace+2*time.Second {
+				t.Errorf("%+v: revision 3 was compacted %s after the write", tt, took)
+			}
+		})
+	}
 }

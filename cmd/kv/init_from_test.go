@@ -28,6 +28,7 @@ func TestInitFrom(t *testing.T) {
 		t.Fatalf("the backups are %q", files)
 	}
 	kv(t, env, "init", m.address(), "-from", files[0]).expect(t, 1, "never replaces data")
+	kv(t, env, "put", "b/lock", "lost").expect(t, 0, "3")
 
 	m.kill(t)
 	must(t, os.RemoveAll(m.dir))
@@ -37,6 +38,10 @@ func TestInitFrom(t *testing.T) {
 	m.start(t, env, m.flags()...)
 	kv(t, env, "init", m.address(), "-from", files[0]).expect(t, 0, "Restored 1 key, 1 lease and 1 user", "are back")
 	kv(t, env, "get", "b/lock", "-credentials", user).expect(t, 0, "held")
+	kv(t, env, "revert", "b/lock", "3", "-credentials", user).expect(t, 1, "compacted") // the backup lacks that write
+	kv(t, env, "delete", "b/lock").expect(t, 0)
+	kv(t, env, "revert", "b/lock", "2", "-credentials", user).expect(t, 0)
+	kv(t, env, "get", "b/lock").expect(t, 0, "held")
 	kv(t, env, "health").expect(t, 0, "the last full one")
 	kv(t, env, "whoami").expect(t, 1, "$KV_SECRET_FILE")
 

@@ -44,6 +44,9 @@ func TestRecover(t *testing.T) {
 	left.ready(t)
 	again := connect(t, left)
 	get(t, again, "k", "v")
+	put(t, again, "k", "oops")
+	kv(t, nil, "revert", "k", "2", "-addr", left.address()).expect(t, 0) // from before the jump of the revision
+	get(t, again, "k", "v")
 
 	// A member of the old cluster stays out until its directory is empty.
 	old := lost[0]

@@ -86,7 +86,8 @@ var history = &command.Command{
 var revert = &command.Command{
 	Name: "revert", Args: "KEY REV", Help: "Restore an old value of a key.", Writes: true,
 	More: "REV is a revision, as `history` shows it, and not a version. If the key did not exist at that revision,\n" +
-		"it is deleted; a person is asked first. You can revert this change, too. The key has no lease afterwards.",
+		"it is deleted; a person is asked first. You can revert this change, too. The key has no lease afterwards.\n" +
+		"A revision that is older than the history works only if `history KEY` still lists it.",
 	Example: "revert greeting 12",
 	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
 		revision, err := argument("REV", args[1], command.Uint[uint64])
@@ -104,7 +105,7 @@ var revert = &command.Command{
 		} else if err == nil {
 			env.Note("The key did not exist at revision %d, so it does not exist now.", revision)
 		}
-		return answer, err
+		return answer, adviseOnRevert(ctx, env, args[0], revision, err)
 	},
 }
 
@@ -123,7 +124,8 @@ type versioned struct {
 
 var compact = &command.Command{
 	Name: "compact", Args: "REV", Help: "Discard the history before a revision.", Writes: true,
-	More: "Keys keep their current values, but older changes can no longer be read, watched or reverted to.\n" +
+	More: "Keys keep their current values, but older changes can no longer be read or watched. `revert` still\n" +
+		"takes each revision that `history` lists for a key.\n" +
 		"Members also compact automatically; see `settings`.",
 	Example:      "compact 1000",
 	MoreExamples: []string{"compact 1000 -y"},

@@ -30,8 +30,8 @@ func confirmRevert(ctx context.Context, env *command.Env, key string, revision u
 	}
 	then, err := env.Client.Get(ctx, key, client.AtRevision(revision))
 	switch {
-	case errors.Is(err, client.ErrCompacted):
-		return false, kverr.Advise(err, versionAdvice(ctx, env, key, revision))
+	case errors.Is(err, client.ErrCompacted): // Revert takes it only if it has written the key
+		return true, nil
 	case err != nil:
 		return false, err
 	case then.KV != nil && then.KV.ModRevision == revision:
@@ -41,7 +41,8 @@ func confirmRevert(ctx context.Context, env *command.Env, key string, revision u
 	if err != nil {
 		return false, err
 	}
-	name, advice := syntax.Quote(brief(key, longKey)), versionAdvice(ctx, env, key, revision)
+	name := syntax.Quote(brief(key, longKey))
+	advice, _ := versionAdvice(ctx, env, key, revision)
 	ask := func(fact, action string) bool {
 		return env.Confirm(strings.TrimSpace(fact+" "+advice) + " " + action)
 	}
@@ -58,24 +59,41 @@ func confirmRevert(ctx context.Context, env *command.Env, key string, revision u
 	return ask(fact, fmt.Sprintf("Restore version %d?", then.KV.Version)), nil
 }
 
-// versionAdvice says how to restore the newest version of a key that has a number. It is "" if none is found.
-func versionAdvice(ctx context.Context, env *command.Env, key string, number uint64) string {
+// adviseOnRevert adds advice to the error of a revert to a compacted revision, in case the person meant a version. It
+// never advises the present version: that write would bring nothing back, and could push an older value out of the
+// history.
+func adviseOnRevert(ctx context.Context, env *command.Env, key string, revision uint64, err error) error {
+	if !errors.Is(err, client.ErrCompacted) || !question.IsAsked(env) {
+		return err
+	}
+	advice, isPresent := versionAdvice(ctx, env, key, revision)
+	if isPresent {
+		return err
+	}
+	return kverr.Advise(err, advice)
+}
+
+// versionAdvice says how to restore the newest version of a key that has a number, and whether the key still has that
+// version. The advice is "" if none is found.
+func versionAdvice(ctx context.Context, env *command.Env, key string, number uint64) (_ string, isPresent bool) {
 	ctx, cancel := context.WithTimeout(ctx, countWait)
 	defer cancel()
 	h, err := env.Client.History(ctx, key)
 	if err != nil {
-		return ""
+		return "", false
 	}
+	isPresent = true
 	for c, err := range h.All() {
 		if err != nil || c.KV.ModRevision <= number { // a version is lower than its revision
 			break
 		}
 		if !c.Deleted && c.KV.Version == number {
 			const advice = "Version %d has revision %d; to restore it, write `%srevert %s %[2]d`."
-			return fmt.Sprintf(advice, number, c.KV.ModRevision, env.LineStart, paste.Argument(key))
+			return fmt.Sprintf(advice, number, c.KV.ModRevision, env.LineStart, paste.Argument(key)), isPresent
 		}
+		isPresent = false
 	}
-	return ""
+	return "", false
 }
 
 // confirmRestore reports whether to apply the plan of a restore. The question names the keys that it destroys.

@@ -1,0 +1,130 @@
+package client_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/node/testsched"
+)
+
+func TestRevertTakesWhatHistoryLists(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, c := t.Context(), w.dial()
+		put := func(key, value string) uint64 { return mustGet(c.Put(ctx, key, []byte(value))).Revision }
+		red, blue, deleted, later := put("color", "red"), put("color", "blue"), put("gone", "1"), put("other", "1")
+		put("other", "2")
+		mustGet(c.Compact(ctx, put("other", "3")))
+		put("color", "oops")
+		mustGet(c.Delete(ctx, "gone"))
+
+		// Nothing shows what the key was at these revisions.
+		for key, revisions := range map[string][]uint64{"color": {red, later}, "gone": {blue, later}, "none": {blue}} {
+			for _, revision := range revisions {
+				if r, err := c.Revert(ctx, key, revision); !errors.Is(err, client.ErrCompacted) {
+					t.Errorf("revert %s %d: %+v, %v", key, revision, r, err)
+				}
+			}
+		}
+		if _, err := c.Get(ctx, "color", client.AtRevision(blue)); !errors.Is(err, client.ErrCompacted) {
+			t.Errorf("programs detect a compaction with Get, but its error is %v", err)
+		}
+		for _, want := range []client.KeyValue{
+			{Key: "color", Value: []byte("blue"), ModRevision: blue, Version: 4},
+			{Key: "gone", Value: []byte("1"), ModRevision: deleted, Version: 1},
+		} {
+			r, err := c.Revert(ctx, want.Key, want.ModRevision)
+			if err != nil {
+				t.Fatalf("revert %s: %v", want.Key, err)
+			}
+			now := mustGet(c.Get(ctx, want.Key)).KV
+			if !bytes.Equal(now.Value, want.Value) || now.ModRevision != r.Revision || r.KV.Version != want.Version {
+				t.Errorf("revert %s: the answer is %+v, and the key is %+v", want.Key, r.KV, now)
+			}
+		}
+	})
+}
+
+// repeat calls step until the test ends.
+func repeat(t *testing.T, step func(context.Context)) {
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() {
+		for t.Context().Err() == nil {
+			step(t.Context())
+		}
+	})
+}
+
+// Each revision writes one value, so a log of all writes says what the key was at any revision.
+func TestRevertsBesideRivalAndCompaction(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	testsched.Virtual(t, func(t *testing.T) {
+		w := newWorld(t, 1, nil, false)
+		c, random, rivals := w.dial(), rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))
+		var written sync.Map // the value of k by the revision that wrote it
+		first := mustGet(c.Put(t.Context(), "k", []byte("first"))).Revision
+		written.Store(first, "first")
+		repeat(t, func(ctx context.Context) {
+			key, value := []string{"k", "a", "b", "c", "d", "e"}[rivals.IntN(6)], fmt.Sprint(rivals.Uint64())
+			if r, err := w.other.Put(ctx, key, []byte(value)); err == nil && key == "k" {
+				written.Store(r.Revision, value)
+			}
+		})
+		repeat(t, func(ctx context.Context) {
+			if now, err := w.other.Get(ctx, "k"); err == nil {
+				w.other.Compact(ctx, now.Revision-min(now.Revision-1, 5))
+			}
+		})
+
+		restored := make(map[uint64]uint64) // the revision that was asked for, by the revision of the revert
+		refused, compacted := 0, 0
+		for len(restored) < 300 {
+			time.Sleep(time.Duration(random.IntN(3000)) * time.Microsecond)
+			now := mustGet(c.Get(t.Context(), "k"))
+			revision := now.KV.ModRevision
+			if random.IntN(2) == 0 {
+				revision = max(now.Revision-min(now.Revision, random.Uint64N(12)), first)
+			}
+			_, refusal := c.Get(t.Context(), "k", client.AtRevision(revision))
+			r, err := c.Revert(t.Context(), "k", revision)
+			if errors.Is(err, client.ErrCompacted) {
+				refused++
+				continue
+			}
+			mustDo(err)
+			if refusal != nil {
+				compacted++
+			}
+			restored[r.Revision] = revision
+			written.Store(r.Revision, string(r.KV.Value))
+		}
+		time.Sleep(time.Second / 100) // for the rival's last answers
+		valueAt := func(revision uint64) any {
+			for ; ; revision-- {
+				if value, ok := written.Load(revision); ok {
+					return value
+				}
+			}
+		}
+		for revert, revision := range restored {
+			if got, want := valueAt(revert), valueAt(revision); got != want {
+				t.Errorf("the revert to revision %d has written %s, want %s", revision, got, want)
+			}
+		}
+		t.Logf("%d reverts were refused, and %d of the others were to a compacted revision", refused, compacted)
+		if refused == 0 || compacted == 0 {
+			t.Error("the reverts have not met the compactions")
+		}
+	})
+}

@@ -79,7 +79,7 @@ func TestHelpOnWords(t *testing.T) {
 			}
 			return out.String()
 		}
-		answer("put color red", false)
+		answer("put color red; put color blue; compact 3 -y", false) // as on any cluster that is an hour old
 		lessons, listed := answer("learn -o json", false), answer("help words -o plain", false)
 		for _, w := range glossary.All() {
 			answer(w.Command, false)

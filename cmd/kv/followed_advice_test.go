@@ -19,6 +19,7 @@ import (
 
 	"kv/client"
 	"kv/node/playground"
+	"kv/node/testsched"
 	"kv/repl"
 )
 
@@ -261,6 +262,17 @@ func TestEachHintHasARow(t *testing.T) {
 // as it was meant to, and the default cluster must not even be asked.
 func TestAdviceIsFollowed(t *testing.T) {
 	t.Parallel()
+	followAllAdvice(t, false)
+}
+
+func TestAdviceIsFollowedOnOldCluster(t *testing.T) {
+	testsched.Slow(t)
+	t.Parallel()
+	followAllAdvice(t, true)
+}
+
+// followAllAdvice follows the advice on each mistake. With compacted, the history has only the last two writes.
+func followAllAdvice(t *testing.T, compacted bool) {
 	rows := slices.Clone(otherRows)
 	for _, hint := range slices.Sorted(maps.Keys(hintRows)) {
 		row := hintRows[hint]
@@ -276,6 +288,7 @@ func TestAdviceIsFollowed(t *testing.T) {
 		t.Run("", func(t *testing.T) {
 			t.Parallel()
 			w := newTwoClusters(t)
+			w.isCompacted = compacted
 			for _, row := range part {
 				t.Run(row.typed, func(t *testing.T) { followed.Add(w.follow(t, row)) })
 			}
@@ -290,6 +303,8 @@ type twoClusters struct {
 	dir      string
 	env      []string
 	addressB string
+	// isCompacted: the history of B is compacted before each mistake.
+	isCompacted bool
 }
 
 func newTwoClusters(t *testing.T) *twoClusters {
@@ -383,6 +398,10 @@ func (w *twoClusters) follow(t *testing.T, m mistake) (followed int64) {
 		client.OpPut("k", []byte("of-B")), client.OpPut("dir/x", []byte("of-B")),
 	}})
 	must(t, err)
+	if w.isCompacted {
+		_, err = w.b.Compact(t.Context(), reset.Revision-1) // `compaction $REV` must have something to do
+		must(t, err)
+	}
 	os.Remove(filepath.Join(w.dir, "new.backup"))
 
 	said := w.makeMistake(t, m, reset.Revision)

@@ -24,9 +24,9 @@ var watch = &command.Command{
 		"$KV_WATCH_TYPE (put or delete), $KV_WATCH_KEY, $KV_WATCH_VALUE and $KV_WATCH_REV; with -prev, also\n" +
 		"$KV_WATCH_PREV. If it fails, the watch ends with its exit code. To run a program without sh, write\n" +
 		"watch PREFIX -- PROGRAM ARGUMENT…",
-	Example: "watch user/ -from-rev 1 -count 10",
+	Example: "watch user/ -count 10",
 	MoreExamples: []string{
-		"watch user/ -prev -at n2",
+		"watch user/ -from-rev 12 -prev -at n2",
 		"watch config/ -count 1 -run 'echo \"$KV_WATCH_KEY\"; cat'",
 		"watch config/ -- systemctl reload app",
 	},

@@ -198,7 +198,7 @@ var words = List{
 			"may have several changes, or none. The version of a key counts only the changes of that key.",
 	},
 	{
-		Name: "watch", Command: "watch -from-rev 1 -count 1", Lesson: "watch",
+		Name: "watch", Command: "help watch", Lesson: "watch",
 		Meaning: "A request for all changes of some keys, in the order of their revisions. If its node fails, it goes on with " +
 			"another one from the next revision, so it misses no change while the nodes keep that revision.",
 	},

@@ -182,6 +182,9 @@ type Status struct {
 	// HistoryChanges is the number of changes that are kept as history, and HistoryBytes the size
 	// of the versions that they replaced, where each version counts 200 bytes more.
 	HistoryChanges, HistoryBytes uint64
+	// MaxHistoryChanges and MaxHistoryBytes are the limits of those two that apply while this member leads. They are 0
+	// on etcd, and before kv 0.10.4.
+	MaxHistoryChanges, MaxHistoryBytes uint64
 	// QuotaBytes is the limit of LiveBytes; 0 while no leader has set it.
 	QuotaBytes uint64
 	Leases     uint64
@@ -293,6 +296,8 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		OldestRevision:    r.GetOldestRevision(),
 		HistoryChanges:    r.GetHistoryChanges(),
 		HistoryBytes:      r.GetHistoryBytes(),
+		MaxHistoryChanges: r.GetMaxHistoryChanges(),
+		MaxHistoryBytes:   r.GetMaxHistoryBytes(),
 		QuotaBytes:        r.GetQuotaBytes(),
 		Leases:            r.GetLeases(),
 		Sessions:          r.GetSessions(),

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"kv/client"
+	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
 	"kv/repl/command"
@@ -20,12 +21,15 @@ type typist struct {
 	session *script.Session
 	nodes   *playground.Cluster
 	asked   string // the last question
+	shown   string // the question and the output of the last line
+	// isCompacted: the history is compacted before each line.
+	isCompacted bool
 }
 
 // withTypist runs a test in virtual time. With outside, the session does not know that its cluster is a playground.
-func withTypist(t *testing.T, nodes int, outside bool, test func(*typist)) {
+func withTypist(t *testing.T, nodes int, outside bool, test func(*typist), tune ...func(*node.Config)) {
 	testsched.Virtual(t, func(t *testing.T) {
-		s := transcript.Start(t, Commands, nodes)
+		s := transcript.Start(t, Commands, nodes, tune...)
 		p := &typist{T: t, session: s, nodes: s.Env.Playground}
 		s.Env.Above = func(string) {}
 		s.Env.Confirm = func(question string) bool {
@@ -46,10 +50,14 @@ func withTypist(t *testing.T, nodes int, outside bool, test func(*typist)) {
 // types checks the exit code of a line, and that its output or its question has each of the texts.
 func (p *typist) types(line string, code int, texts ...string) {
 	p.Helper()
+	if p.isCompacted {
+		p.compact()
+	}
 	var out strings.Builder
 	p.session.Out.Out, p.session.Err.Out, p.asked = &out, &out, ""
 	got, _ := p.session.Run(p.Context(), line)
 	shown := strings.Join(strings.Fields(p.asked+" "+out.String()), " ")
+	p.shown = shown
 	if got != code {
 		p.Errorf("%s: exit code %d, want %d: %s", line, got, code, shown)
 	}
@@ -170,7 +178,7 @@ func TestRevertAsksBeforeALoss(t *testing.T) {
 
 func TestUndoNamesLaterWrites(t *testing.T) {
 	t.Parallel()
-	withTypist(t, 1, true, func(p *typist) {
+	youngAndCompacted(t, func(p *typist) {
 		p.types("put u/a 1; put u/b 1; put u/c 1; delete u/ -prefix -y", 0, "backup undo-4.kv -rev 4 u/")
 		p.types("put u/b 2; put u/new 1; backup $dir/undo -rev 4 u/", 0)
 		p.types("restore $dir/undo", 0,

@@ -27,6 +27,7 @@ type Plan struct {
 	spool    *spool // the changes; the tag is a Kind, plus grows, and the number a ModRevision
 	size     int    // of all changes in a transaction
 	growth   int64  // of all changes
+	written  int64  // the keys to put, as the quota counts them
 	// longestKey and longestValue are the puts that a cluster is most likely to refuse.
 	longestKey, longestValue *Difference
 }
@@ -101,6 +102,7 @@ func (p *Plan) addPut(d Difference) {
 	if p.Put++; d.ModRevision == 0 {
 		p.Added++
 	}
+	p.written += quotaBytes(client.KeyValue{Key: d.Key, Value: d.Value})
 	if p.longestKey == nil || len(d.Key) > len(p.longestKey.Key) {
 		p.longestKey = &Difference{Kind: Put, Key: d.Key}
 	}
@@ -124,6 +126,18 @@ func (p *Plan) Atomic() bool {
 	}
 	changes, bytes := p.limits()
 	return p.Changes() <= 1 || p.Changes() <= uint64(changes) && p.size <= bytes
+}
+
+// FitsHistory reports whether the history of a cluster has room for all changes of the plan, and for the versions that
+// they replace. Otherwise the cluster may compact the revision of Present while Apply runs. It reports true if the
+// status has no limits.
+func (p *Plan) FitsHistory(s client.Status) bool {
+	changes := p.Changes()
+	if p.transfer != nil && p.transfer.Move {
+		changes += p.Put // each also deletes its source
+	}
+	replaced := uint64(max(p.written-p.growth, 0))
+	return s.MaxHistoryChanges == 0 || (changes <= s.MaxHistoryChanges && replaced <= s.MaxHistoryBytes)
 }
 
 // limits returns the most changes and bytes in a transaction.

@@ -54,6 +54,9 @@ type Env struct {
 	Offer func(question string) bool
 	// Note prints a remark beside the answer: to the person or to standard error.
 	Note func(format string, args ...any)
+	// Warn prints a remark at once, while Note waits until the command has ended. It is nil where nothing is
+	// printed.
+	Warn func(text string)
 	// Progress shows how far a long command has come, and "" removes that before the command prints or asks anything.
 	// Calls must not overlap. It is nil where nothing is printed.
 	Progress func(text string)

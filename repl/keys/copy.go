@@ -63,6 +63,11 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 		return nil, notFound(ctx, env, t.From, t.Prefix)
 	}
 	t.noteSeparator(env)
+	losesKeys := t.Move
+	if plan.Put > plan.Added {
+		losesKeys = t.force // otherwise the plan is refused
+	}
+	check := checkUndo(ctx, env, plan, losesKeys)
 	if t.dryRun {
 		env.Note("%s to add, %d to overwrite, %d equal.", print.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same+plan.Delete)
 		return t.preview(plan), nil
@@ -71,7 +76,7 @@ func (t *transferring) run(ctx context.Context, env *command.Env, args []string)
 	if err := t.refuseOverwriting(plan); err != nil {
 		return nil, err
 	}
-	return t.apply(ctx, env, plan)
+	return t.apply(ctx, env, plan, check)
 }
 
 // notFound returns the error for a key, or a prefix, that has no keys.
@@ -122,7 +127,7 @@ func (t *transferring) refuseOverwriting(p *backup.Plan) error {
 }
 
 // apply executes a plan.
-func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Plan) (any, error) {
+func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Plan, check undoCheck) (any, error) {
 	defer endProgress(env)
 	written := []client.Range{rangeOf(t.To, t.Prefix)}
 	if t.Move {
@@ -133,8 +138,7 @@ func (t *transferring) apply(ctx context.Context, env *command.Env, p *backup.Pl
 	}
 	r, err := p.Apply(ctx, backup.Of(unrecorded(env, written...)), func(r backup.Result) { showProgress(env, howFar(r)) })
 	if p.Put > p.Added && r.Put > 0 {
-		env.Note("`%slist -rev %d %s` shows the overwritten values, until the history is compacted.",
-			env.LineStart, p.Present.Revision, paste.Argument(t.To))
+		check.noteOverwritten(ctx, env, " "+paste.Argument(t.To))
 	}
 	if err == nil && r.Changed > 0 {
 		err = client.ErrConflict.Withf("other clients wrote %s during the %s, such as %s", print.Count(r.Changed, "key"), t.verb, syntax.Quote(r.Named[0]))

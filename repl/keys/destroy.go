@@ -97,7 +97,11 @@ func noteTxn(env *command.Env, b *block, r client.TxnResult) {
 const revisionJump = 1_000_000_000_000
 
 // noteRestored says how to undo a restore, also one that stopped on the way.
-func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
+func noteRestored(ctx context.Context, env *command.Env, check undoCheck, r backup.Result) {
+	if r.Put+r.Delete == 0 {
+		return
+	}
+	p := check.plan
 	keys := p.Backup.Keys
 	how := undo(env, &keys, p.Present.Revision)
 	// If the cluster never had a key, a delete is shorter. But only `restore` names the keys that were written since.
@@ -107,10 +111,10 @@ func noteRestored(env *command.Env, p *backup.Plan, r backup.Result) {
 		how = "To undo: `" + env.LineStart + line + "`." + undoesLaterWrites(keys.From)
 	case r.Revision >= p.Present.Revision+revisionJump:
 		how = "The cluster had no keys before."
+	case check.isGone(ctx, env):
+		how = "There is no undo, because the history no longer reaches back to the start of this restore."
 	}
-	if r.Put+r.Delete > 0 {
-		env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
-	}
+	env.Note("Put %s and deleted %d. %s", print.Count(r.Put, "key"), r.Delete, how)
 }
 
 // undo says how to bring keys back to a revision.

@@ -49,6 +49,7 @@ var importCommand = &command.Command{
 			if err != nil {
 				return nil, err
 			}
+			check := checkUndo(ctx, env, plan, plan.Changes() > plan.Added)
 			if *dryRun {
 				env.Note("%s to add, %d to change, %d unchanged, %d skipped because of a lease.",
 					print.Count(plan.Added, "key"), plan.Put-plan.Added, plan.Same, plan.Leased)
@@ -60,8 +61,7 @@ var importCommand = &command.Command{
 			}
 			r, err := apply(ctx, env, plan)
 			if plan.Put > plan.Added && r.Put > 0 && question.IsAsked(env) {
-				env.Note("`%slist -rev %d` shows the overwritten values, until the history is compacted.",
-					env.LineStart, plan.Present.Revision)
+				check.noteOverwritten(ctx, env, "")
 			}
 			return imported{plan.Added, plan.Put - plan.Added, plan.Same, plan.Leased, r.Revision, r.Leader.Name}, err
 		}

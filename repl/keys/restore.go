@@ -37,6 +37,7 @@ var restore = &command.Command{
 				env.Note("This restores only keys. The full backup also has the limits, %s, and %s with %s; `kv init -from` makes a new cluster of all.",
 					print.Count(b.Users, "user"), print.Count(b.Leases, "lease"), print.Count(b.Leased, "key"))
 			}
+			check := checkUndo(ctx, env, plan, plan.Changes() > plan.Added)
 			if *dryRun {
 				env.Note("%s", summary(plan))
 				return differences(plan), nil
@@ -49,7 +50,7 @@ var restore = &command.Command{
 				}
 			}
 			r, err := apply(ctx, env, plan)
-			noteRestored(env, plan, r)
+			noteRestored(ctx, env, check, r)
 			return restored{
 				Put: r.Put, Deleted: r.Delete, written: writtenOf(r.Header),
 				Unchanged: plan.Same, Same: plan.Same, Skipped: plan.Leased, LeftAlone: plan.Leased,

@@ -70,6 +70,10 @@ func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call
 	ctx, line := waiting.Begin(ctx, new(*env), s.waitingScreen(), waitingStyle(env, remarks.Format))
 	defer line.End()
 	holdWhileAsking(ctx, env)
+	env.Warn = func(text string) {
+		defer waiting.Hold(ctx)()
+		_ = s.Err.Line(print.Visible(text)) // there is nowhere else to report it
+	}
 	observed.JSON = remarks.Format == print.JSON || remarks.Format == print.JSONLines
 	ctx = observed.Begin(ctx)
 

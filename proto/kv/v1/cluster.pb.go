@@ -291,9 +291,12 @@ type StatusResponse struct {
 	OtherClusters []*OtherCluster `protobuf:"bytes,42,rep,name=other_clusters,json=otherClusters,proto3" json:"other_clusters,omitempty"`
 	// How long a recent sync of its log or vote took, if that was at least 500 ms; otherwise 0, and before kv 0.7.0.
 	// A sync is recent if it is the last one, or has ended within the last 3 s.
-	SlowSyncMs    uint64 `protobuf:"varint,43,opt,name=slow_sync_ms,json=slowSyncMs,proto3" json:"slow_sync_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	SlowSyncMs uint64 `protobuf:"varint,43,opt,name=slow_sync_ms,json=slowSyncMs,proto3" json:"slow_sync_ms,omitempty"`
+	// Limits of history_changes and history_bytes that apply while this member leads; 0 before kv 0.10.4.
+	MaxHistoryChanges uint64 `protobuf:"varint,44,opt,name=max_history_changes,json=maxHistoryChanges,proto3" json:"max_history_changes,omitempty"`
+	MaxHistoryBytes   uint64 `protobuf:"varint,45,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -560,6 +563,20 @@ func (x *StatusResponse) GetOtherClusters() []*OtherCluster {
 func (x *StatusResponse) GetSlowSyncMs() uint64 {
 	if x != nil {
 		return x.SlowSyncMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetMaxHistoryChanges() uint64 {
+	if x != nil {
+		return x.MaxHistoryChanges
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetMaxHistoryBytes() uint64 {
+	if x != nil {
+		return x.MaxHistoryBytes
 	}
 	return 0
 }
@@ -3030,7 +3047,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\vcheck_peers\x18\x03 \x01(\bR\n" +
 	"checkPeers\x12\x1f\n" +
 	"\vcheck_links\x18\x04 \x03(\tR\n" +
-	"checkLinks\"\x8b\n" +
+	"checkLinks\"\xe7\n" +
 	"\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
@@ -3071,7 +3088,9 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\x10other_cluster_at\x18) \x01(\tR\x0eotherClusterAt\x12:\n" +
 	"\x0eother_clusters\x18* \x03(\v2\x13.kv.v1.OtherClusterR\rotherClusters\x12 \n" +
 	"\fslow_sync_ms\x18+ \x01(\x04R\n" +
-	"slowSyncMs\"x\n" +
+	"slowSyncMs\x12.\n" +
+	"\x13max_history_changes\x18, \x01(\x04R\x11maxHistoryChanges\x12*\n" +
+	"\x11max_history_bytes\x18- \x01(\x04R\x0fmaxHistoryBytes\"x\n" +
 	"\fOtherCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +

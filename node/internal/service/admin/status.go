@@ -86,6 +86,8 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	state := m.Machine.Stats()
 	resp.Keys, resp.LiveBytes, resp.QuotaBytes = uint64(state.Keys), state.LiveBytes, state.Quota
 	resp.OldestRevision, resp.HistoryChanges, resp.HistoryBytes = state.Oldest, uint64(state.HistoryChanges), state.HistoryBytes
+	_, history := m.Limits()
+	resp.MaxHistoryChanges, resp.MaxHistoryBytes = uint64(history.Changes), history.Bytes
 	resp.Leases, resp.Sessions = uint64(state.Leases), uint64(state.Sessions)
 	resp.Resources = s.cfg.Resources(state)
 	resp.LastBackupMs = s.cfg.LastBackup()

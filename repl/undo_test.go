@@ -1,0 +1,200 @@
+package repl
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"kv/client"
+	"kv/node"
+	"kv/repl/print"
+)
+
+// youngAndCompacted runs a test on a new cluster, and on one whose history is compacted before each line, as that of a
+// cluster is on which hours pass between two lines.
+func youngAndCompacted(t *testing.T, test func(*typist)) {
+	t.Run("young", func(t *testing.T) { withTypist(t, 1, true, test) })
+	t.Run("compacted", func(t *testing.T) {
+		withTypist(t, 1, true, func(p *typist) {
+			p.isCompacted = true
+			test(p)
+		})
+	})
+}
+
+// compact drops all history that can be dropped.
+func (p *typist) compact() {
+	c := p.session.Env.Client
+	now, err := c.Status(p.Context(), "")
+	if err == nil && now.OldestRevision < now.Revision {
+		_, err = c.Compact(p.Context(), now.Revision)
+	}
+	if err != nil {
+		p.Fatal(err)
+	}
+}
+
+// pastes types the commands that the last line has shown in backquotes. key takes the place of KEY.
+func (p *typist) pastes(key string) {
+	p.Helper()
+	filled := strings.NewReplacer("KEY", key, "undo-", "$dir/undo-")
+	var lines []string
+	for _, match := range regexp.MustCompile("`([^`]*)`").FindAllStringSubmatch(p.shown, -1) {
+		lines = append(lines, filled.Replace(match[1]))
+	}
+	if len(lines) == 0 {
+		p.Fatalf("there is nothing to paste in: %s", p.shown)
+	}
+	p.types(strings.Join(lines, "; "), 0)
+}
+
+func (p *typist) agrees() { p.session.Env.Confirm = func(string) bool { return true } }
+
+func TestUndoLinesWork(t *testing.T) {
+	t.Parallel()
+	youngAndCompacted(t, func(p *typist) {
+		p.agrees()
+		p.types("put u/a 0; backup $dir/old; export $dir/old.json", 0)
+		for _, line := range []string{
+			"delete u/ -prefix", "txn 'delete u/ -prefix'", "restore $dir/old",
+			"lease grant 1h; put u/a 1 -lease 1; put u/c 1 -lease 1; lease revoke 1",
+		} {
+			p.types("put u/a 1; put u/b 1; "+line, 0, "To undo")
+			p.pastes("u/a")
+			p.types("expect get u/a == 1; expect get u/b == 1", 0)
+		}
+		for _, line := range []string{
+			"import $dir/old.json", "copy v/ u/ -prefix -force", "move v/ u/ -prefix -force",
+		} {
+			p.types("put v/a 2; put u/a precious", 0)
+			p.types(line, 0)
+			p.pastes("")
+			if !strings.Contains(p.shown, "precious") {
+				p.Errorf("after %s, the advised line shows: %s", line, p.shown)
+			}
+		}
+	})
+}
+
+func TestRevertOnCompactedHistory(t *testing.T) {
+	t.Parallel()
+	withTypist(t, 1, true, func(p *typist) {
+		p.isCompacted = true
+		p.types("put color blue; put other 1; put color oops", 0) // revisions 2 to 4
+		p.types("history color", 0, "blue 2")
+		p.typesUnasked("revert color 1", print.ExitFailed, "compacted", "`revert color 2`")
+		p.pastes("")
+		p.types("expect get color == blue; put other 2; delete color", 0) // revisions 5 to 7
+		p.typesUnasked("revert color 5; expect get color == blue", 0)
+
+		// Revision 2 is gone for good. Version 2 is the present one, and a write would push out version 1.
+		p.types("put other 3; put color oops", 0)
+		p.typesUnasked("revert color 2", print.ExitFailed, "compacted")
+		if strings.Contains(p.shown, "`") {
+			p.Errorf("the advice is useless: %s", p.shown)
+		}
+		p.types("get color -rev 8", print.ExitFailed, "compacted")
+		p.types("compare color -rev 8", print.ExitFailed, "compacted")
+		p.session.Env.Above = nil // a script
+		p.types("revert color 8; expect get color == blue", 0)
+	})
+}
+
+func TestUndoAfterAQuietNight(t *testing.T) {
+	t.Parallel()
+	const age = time.Minute
+	withTypist(t, 1, true, func(p *typist) {
+		p.agrees()
+		p.types("lease grant 1h; put a 1 -lease 1; put b 2 -lease 1; lease revoke 1", 0, "`revert KEY 3`")
+		time.Sleep(3 * age)
+		p.types("revert a 3", 0)
+		time.Sleep(age / 20)
+		p.types("revert b 3; expect get b == 2", 0)
+	}, func(c *node.Config) { c.HistoryAge = age })
+}
+
+// fill gives keys with a prefix a value.
+func (p *typist) fill(prefix string, keys int, value string) {
+	for from := 0; from < keys; from += 100 {
+		var txn client.Txn
+		for i := from; i < min(from+100, keys); i++ {
+			txn.Then = append(txn.Then, client.OpPut(fmt.Sprint(prefix, i), []byte(value)))
+		}
+		if _, err := p.session.Env.Client.Txn(p.Context(), txn); err != nil {
+			p.Fatal(err)
+		}
+	}
+}
+
+func TestLargeChangesHaveNoUndo(t *testing.T) {
+	t.Parallel()
+	const warning, noUndo, noValues = "an undo may not be possible", "There is no undo", "no longer has"
+	for _, c := range []struct {
+		name    string
+		a, b    int    // the numbers of keys with these prefixes. The files have the keys of a/
+		value   string // of the keys
+		line    string
+		warns   bool
+		verdict string
+	}{
+		{"deletes", 0, 500, "v", "restore $dir/a", true, noUndo},
+		{"adds only", 500, 0, "v", "delete a/ -prefix; restore $dir/a", false, noUndo},
+		{"adds and deletes", 500, 1, "v", "delete a/ -prefix; restore $dir/a", true, noUndo},
+		{"fits", 0, 290, "v", "restore $dir/a", false, "To undo"},
+		{"has too many bytes", 0, 200, strings.Repeat("v", 2000), "restore $dir/a", true, noUndo},
+		{"copies", 500, 1, "v", "put b/0 w; copy a/ b/ -prefix -force", true, noValues},
+		{"copies to new keys", 500, 0, "v", "copy a/ b/ -prefix", false, "500 keys copied"},
+		{"moves", 250, 1, "v", "put b/0 w; move a/ b/ -prefix -force", true, noValues},
+		{"imports", 500, 1, "v", "put b/0 w; import $dir/a.json b/", true, noValues},
+		{"is one transaction", 0, 500, "v", "delete b/ -prefix", false, "To undo"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			withTypist(t, 1, true, func(p *typist) {
+				p.agrees()
+				p.fill("a/", c.a, c.value)
+				p.types("backup $dir/a; export $dir/a.json a/", 0)
+				p.fill("b/", c.b, c.value)
+				p.types(c.line, 0, c.verdict)
+				if before, _, warns := strings.Cut(p.shown, warning); warns != c.warns {
+					p.Errorf("the command says: %s", p.shown)
+				} else if warns && strings.Count(before, "OK") != strings.Count(c.line, ";") {
+					p.Errorf("the warning comes after the answer: %s", p.shown)
+				}
+				if c.verdict == "To undo" {
+					time.Sleep(time.Second) // for the compactor
+					p.pastes("")
+					p.types(fmt.Sprintf("expect list b/ -count == %d", c.b), 0)
+				}
+			}, func(c *node.Config) { c.HistoryRevisions, c.HistoryBytes = 300, 300_000 })
+		})
+	}
+}
+
+func TestWarningOfNoUndoComesBeforeTheQuestion(t *testing.T) {
+	t.Parallel()
+	withTypist(t, 1, true, func(p *typist) {
+		p.types("put a 1; backup $dir/a", 0)
+		p.fill("b/", 200, "v")
+		p.types("restore $dir/a", 0, "Restore?", "an undo may not be possible", "`backup FILE`", "Nothing was changed.")
+		p.types("restore $dir/a -dry-run", 0, "an undo may not be possible")
+	}, func(c *node.Config) { c.HistoryRevisions = 100 })
+}
+
+// A second `backup` or `export` would fail, because the first has written the file.
+func TestStarInPrefixOfAFile(t *testing.T) {
+	t.Parallel()
+	withTypist(t, 1, true, func(p *typist) {
+		dir, _ := p.session.Value("dir")
+		for _, name := range []string{"backup", "export"} {
+			p.types(name+" $dir/"+name+".json 'app/*'", 0, "not a wildcard", "app/, without the *")
+			if _, err := os.Stat(filepath.Join(dir, name+".json")); err != nil || strings.Contains(p.shown, "write") {
+				p.Errorf("%s: %v: %s", name, err, p.shown)
+			}
+		}
+	})
+}

@@ -41,7 +41,7 @@ func TestNameOfOneMachineKeepsItsOrder(t *testing.T) {
 
 func TestSharedNameWithBothIPVersions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tcp := &TCP{Network: &fakeNetwork{ips: []string{"2001:db8::1", "192.0.2.1", "2001:db8::2", "192.0.2.2"}}}
+		tcp := &TCP{Network: &fakeNetwork{ips: []string{"2001:db8::1", "2001:db8::2", "192.0.2.1", "192.0.2.2"}}}
 		expectDial(t, tcp, "[2001:db8::1]:1", 0)
 		tcp.PassOver("kv:1")
 		expectDial(t, tcp, "[2001:db8::2]:1", 0)

@@ -267,6 +267,9 @@ failover: ## compare elections and failover with 0.4.0, in 30 minutes. Needs Lin
 	@. .ci/checkout; has_commit c781929 'the comparison with 0.4.0' || exit 0; \
 		$(GO) test -tags failover -count 1 -timeout 0 -parallel 8 -v -run '^TestProof' ./cmd/kv $(FLAGS)
 
+cancellations: ## time the puts of 16 writers that cancel some calls, beside a frozen member. Needs Linux
+	$(GO) test -run '^$$' -bench '^BenchmarkCancellations$$' -benchtime 1x $(FLAGS) ./cmd/kv
+
 ## Releases (see cmd/internal/README.md)
 
 PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64

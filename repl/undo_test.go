@@ -1,16 +1,20 @@
 package repl
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"kv/client"
 	"kv/node"
+	kvv1 "kv/proto/kv/v1"
+	"kv/repl/internal/session/observe"
 	"kv/repl/print"
 )
 
@@ -145,6 +149,7 @@ func TestLargeChangesHaveNoUndo(t *testing.T) {
 		{"adds only", 500, 0, "v", "delete a/ -prefix; restore $dir/a", false, noUndo},
 		{"adds and deletes", 500, 1, "v", "delete a/ -prefix; restore $dir/a", true, noUndo},
 		{"fits", 0, 290, "v", "restore $dir/a", false, "To undo"},
+		{"lies across the limit", 0, 5 * 64, "v", "restore $dir/a", true, "To undo"},
 		{"has too many bytes", 0, 200, strings.Repeat("v", 2000), "restore $dir/a", true, noUndo},
 		{"copies", 500, 1, "v", "put b/0 w; copy a/ b/ -prefix -force", true, noValues},
 		{"copies to new keys", 500, 0, "v", "copy a/ b/ -prefix", false, "500 keys copied"},
@@ -180,9 +185,50 @@ func TestWarningOfNoUndoComesBeforeTheQuestion(t *testing.T) {
 	withTypist(t, 1, true, func(p *typist) {
 		p.types("put a 1; backup $dir/a", 0)
 		p.fill("b/", 200, "v")
-		p.types("restore $dir/a", 0, "Restore?", "an undo may not be possible", "`backup FILE`", "Nothing was changed.")
+		p.types("restore $dir/a", 0, "Restore?", "an undo may not be possible", "make a backup", "Nothing was changed.")
 		p.types("restore $dir/a -dry-run", 0, "an undo may not be possible")
 	}, func(c *node.Config) { c.HistoryRevisions = 100 })
+}
+
+// The history is fuller than its limit, because it keeps a large deletion as a whole. That says nothing about the undo.
+func TestInterruptedLargeRestoreKeepsItsUndo(t *testing.T) {
+	t.Parallel()
+	withTypist(t, 1, true, func(p *typist) {
+		p.agrees()
+		p.fill("a/", 3000, "v")
+		p.types("backup $dir/a; delete a/ -prefix; put precious 1", 0)
+		ctx, interrupt := context.WithCancel(p.Context())
+		defer interrupt()
+		var out strings.Builder
+		p.session.Err.Out = &out
+		writes := 0
+		count := func(call *kvv1.Call) func(string, bool) {
+			if call.GetTxn() != nil {
+				writes++
+			}
+			if writes == 5 { // two try the limits, and one deletes
+				interrupt()
+			}
+			return nil
+		}
+		p.session.Run(observe.With(ctx, onRequest(count)), "restore $dir/a -y")
+		p.shown = out.String()
+		p.pastes("")
+		p.types("expect get precious == 1; expect list a/ -count == 0", 0)
+	}, func(c *node.Config) { c.HistoryRevisions = 1000 })
+}
+
+// onRequest sees the requests of each command, one at a time.
+type onRequest observe.RequestObserver
+
+func (see onRequest) Observe(ctx context.Context, c *observe.Command) context.Context {
+	var mu sync.Mutex
+	c.OnRequest(func(call *kvv1.Call) func(string, bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		return see(call)
+	})
+	return ctx
 }
 
 // A second `backup` or `export` would fail, because the first has written the file.
@@ -191,8 +237,8 @@ func TestStarInPrefixOfAFile(t *testing.T) {
 	withTypist(t, 1, true, func(p *typist) {
 		dir, _ := p.session.Value("dir")
 		for _, name := range []string{"backup", "export"} {
-			p.types(name+" $dir/"+name+".json 'app/*'", 0, "not a wildcard", "app/, without the *")
-			if _, err := os.Stat(filepath.Join(dir, name+".json")); err != nil || strings.Contains(p.shown, "write") {
+			p.types(name+" $dir/"+name+".json 'app/*'", 0, "not a wildcard", "without the *")
+			if _, err := os.Stat(filepath.Join(dir, name+".json")); err != nil || strings.Contains(p.shown, " app/") {
 				p.Errorf("%s: %v: %s", name, err, p.shown)
 			}
 		}

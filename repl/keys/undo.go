@@ -2,15 +2,18 @@ package keys
 
 import (
 	"context"
-	"fmt"
+	"time"
 
-	"kv/client"
 	"kv/client/backup"
 	"kv/repl/command"
 )
 
 // An undo reads the old keys from the history. But a restore, an import or a copy of many transactions can push its own
 // first changes out of the history.
+
+// compactionWait is how long after a plan kv tries to find out whether the plan's first changes are compacted. A leader
+// begins a compaction within a tenth of a second.
+const compactionWait = 500 * time.Millisecond
 
 // undoCheck is what is known about the undo of a plan before the plan runs.
 type undoCheck struct {
@@ -22,45 +25,44 @@ type undoCheck struct {
 // checkUndo warns at once if a plan replaces or deletes keys that the history may not keep. The warning is no question,
 // so scripts go on.
 func checkUndo(ctx context.Context, env *command.Env, p *backup.Plan, losesKeys bool) undoCheck {
-	check := undoCheck{plan: p}
 	if p.Atomic() { // the history keeps its newest revision, however large that is
-		return check
+		return undoCheck{plan: p}
 	}
-	s, known := check.history(ctx, env)
-	check.isTooLarge = known && !p.FitsHistory(s)
+	ctx, cancel := context.WithTimeout(ctx, countWait)
+	defer cancel()
+	s, err := env.Client.Status(ctx, p.Present.Member)
+	check := undoCheck{plan: p, isTooLarge: err == nil && !p.FitsHistory(s)}
 	if check.isTooLarge && losesKeys && env.Warn != nil {
-		env.Warn(fmt.Sprintf("warning: an undo may not be possible, because this changes more than the history holds. "+
-			"To keep the present keys, first run `%sbackup FILE`.", env.LineStart))
+		env.Warn("warning: an undo may not be possible, because this changes more than the history holds. " +
+			"If you may need the present keys, make a backup first.")
 	}
 	return check
 }
 
-// history returns the status of a member, and whether that has the limits of the history.
-func (u undoCheck) history(ctx context.Context, env *command.Env) (_ client.Status, known bool) {
-	ctx, cancel := context.WithTimeout(ctx, countWait)
-	defer cancel()
-	s, err := env.Client.Status(ctx, u.plan.Present.Member)
-	return s, err == nil && s.MaxHistoryChanges > 0
-}
-
-// isGone is called after the plan has run. It reports whether the keys from before the plan are known to be compacted,
-// or to be compacted within a moment.
+// isGone is called after the plan has run or was interrupted. It reports whether a member has said that the keys from
+// before the plan are compacted. It reports false if the member does not name the limits of its history.
 func (u undoCheck) isGone(ctx context.Context, env *command.Env) bool {
-	if u.isTooLarge {
-		ctx = context.WithoutCancel(ctx) // Ctrl-C may have come too late
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), compactionWait)
+	defer cancel()
+	for {
+		s, err := env.Client.Status(ctx, u.plan.Present.Member)
+		if err != nil || s.MaxHistoryChanges == 0 {
+			return false
+		}
+		isGone := s.OldestRevision > u.plan.Present.Revision+1
+		if isGone || !u.isTooLarge {
+			return isGone
+		}
+		time.Sleep(compactionWait / 10)
 	}
-	s, known := u.history(ctx, env)
-	exceeds := func(n, limit uint64) bool { return n > limit+limit/10 } // as package compactor decides
-	isFull := exceeds(s.HistoryChanges, s.MaxHistoryChanges) || exceeds(s.HistoryBytes, s.MaxHistoryBytes)
-	return known && (s.OldestRevision > u.plan.Present.Revision+1 || (u.isTooLarge && isFull))
 }
 
-// noteOverwritten says how to see the values that the plan has overwritten. list is the rest of that command.
-func (u undoCheck) noteOverwritten(ctx context.Context, env *command.Env, list string) {
+// noteOverwritten says how to see the values that the plan has overwritten. arguments end that command.
+func (u undoCheck) noteOverwritten(ctx context.Context, env *command.Env, arguments string) {
 	if u.isGone(ctx, env) {
 		env.Note("The history no longer has the overwritten values.")
 		return
 	}
 	env.Note("`%slist -rev %d%s` shows the overwritten values, until the history is compacted.",
-		env.LineStart, u.plan.Present.Revision, list)
+		env.LineStart, u.plan.Present.Revision, arguments)
 }

@@ -139,8 +139,7 @@ func (l *Line) noteStars() {
 		case name != signature.Prefix:
 			continue
 		case l.Command.Writes || l.Command.Overwrites: // a second line could fail, because the user or the file exists
-			l.Env.Note("* is an ordinary character here, not a wildcard. The prefix for all those keys is %s, "+
-				"without the *.", word)
+			l.Env.Note("* is an ordinary character here, not a wildcard. Write each prefix without the *.")
 			return
 		}
 		l.Env.Note("* is an ordinary character here, not a wildcard. For all keys with this prefix, write%s",

@@ -150,7 +150,7 @@ func TestLargeChangesHaveNoUndo(t *testing.T) {
 		{"adds and deletes", 500, 1, "v", "delete a/ -prefix; restore $dir/a", true, noUndo},
 		{"fits", 0, 290, "v", "restore $dir/a", false, "To undo"},
 		{"lies across the limit", 0, 5 * 64, "v", "restore $dir/a", true, "To undo"},
-		{"has too many bytes", 0, 200, strings.Repeat("v", 2000), "restore $dir/a", true, noUndo},
+		{"has too many bytes", 0, 4 * 64, strings.Repeat("v", 2000), "restore $dir/a", true, noUndo},
 		{"copies", 500, 1, "v", "put b/0 w; copy a/ b/ -prefix -force", true, noValues},
 		{"copies to new keys", 500, 0, "v", "copy a/ b/ -prefix", false, "500 keys copied"},
 		{"moves", 250, 1, "v", "put b/0 w; move a/ b/ -prefix -force", true, noValues},

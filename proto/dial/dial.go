@@ -33,8 +33,7 @@ type Dialer struct {
 	TLS *tls.Config
 	// Patience bounds the wait for the TCP connection, and then that for the server's first bytes; 0 is no bound.
 	// Each is one round trip, unlike the whole handshake, which gRPC bounds. It doubles when it was too short, up to
-	// four times its value. A Dialer with Patience passes over a server that is silent, or that refuses the connection
-	// because it has no cluster; see TCP.PassOver.
+	// four times its value.
 	Patience time.Duration
 	// TCP makes the connections. Nil is one of this Dialer's own.
 	TCP *TCP
@@ -116,16 +115,6 @@ func (d *Dialer) Resolve(ctx context.Context) (closed bool) {
 	return true
 }
 
-// PassOver is TCP.PassOver for the last connection. If that reports true, it closes the connection.
-func (d *Dialer) PassOver() (closed bool) {
-	c := d.conn.Load()
-	if c == nil || !d.tcp().PassOver(c.address) {
-		return false
-	}
-	_ = c.Close() // it may have broken before
-	return true
-}
-
 func (d *Dialer) tcp() *TCP {
 	d.own.CompareAndSwap(nil, cmp.Or(d.TCP, new(TCP)))
 	return d.own.Load()
@@ -186,14 +175,8 @@ func (c *observedConn) Read(b []byte) (int, error) {
 			refusal := parseRefusal(b[:n]).problem(c.address, overTLS)
 			c.dialer.refusal.Store(refusal)
 			p := cmp.Or(refusal, recognize(b[:n], overTLS))
-			switch passesOver := c.dialer.Patience > 0; {
-			case n == 0 && !errors.Is(err, io.EOF) && !sockerr.Reset(err):
+			if n == 0 && !errors.Is(err, io.EOF) && !sockerr.Reset(err) {
 				p = kverr.ErrUnreachable.Withf("the server accepts connections but does not respond")
-				if passesOver {
-					c.dialer.tcp().PassOver(c.address)
-				}
-			case passesOver && p != nil && p.Is(kverr.ErrWaiting) && c.dialer.tcp().PassOver(c.address):
-				p = kverr.ErrUnreachable.Withf("one of the nodes with this name has no cluster")
 			}
 			if c.suspect.Store(p != nil); p != nil || !overTLS { // otherwise the handshake decides
 				c.dialer.problem.Store(p)

@@ -59,9 +59,8 @@ type TCP struct {
 	Network Network
 
 	mu      sync.Mutex
-	known   map[string][]string    // guarded by mu; the last answer for each name
-	lookups map[string]*lookup     // guarded by mu; those under way
-	shared  map[string]*sharedPort // guarded by mu; by HOST:PORT, for names with several IP addresses
+	known   map[string][]string // guarded by mu; the last answer for each name
+	lookups map[string]*lookup  // guarded by mu; those under way
 }
 
 // lookup is a query for a name. It outlasts its callers, so that a later one benefits from a slow answer.
@@ -92,21 +91,18 @@ func (t *TCP) Dial(ctx context.Context, address string, timeout time.Duration) (
 	if err != nil {
 		return nil, err
 	}
-	dial := func(ctx context.Context, ip string) (net.Conn, error) {
+	strategy := dialAny
+	if isLocalhost(host) {
+		strategy = dialLoopback
+	}
+	return strategy(ctx, ips, func(ctx context.Context, ip string) (net.Conn, error) {
 		if timeout > 0 {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, timeout)
 			defer cancel()
 		}
 		return t.network().Dial(ctx, net.JoinHostPort(ip, port))
-	}
-	switch {
-	case isLocalhost(host):
-		return dialLoopback(ctx, ips, dial)
-	case len(ips) > 1:
-		return t.dialShared(ctx, address, ips, dial)
-	}
-	return dialAny(ctx, ips, dial)
+	})
 }
 
 // resolve returns the IP addresses of a host, at least one.
@@ -146,7 +142,6 @@ func (t *TCP) lookUp(name string) *lookup {
 	}
 	if t.lookups == nil {
 		t.known, t.lookups = make(map[string][]string), make(map[string]*lookup)
-		t.shared = make(map[string]*sharedPort)
 	}
 	l := &lookup{began: time.Now(), done: make(chan struct{})}
 	t.lookups[name] = l
@@ -174,6 +169,7 @@ func isLocalhost(host string) bool {
 func dialLoopback(
 	ctx context.Context, ips []string, dial func(context.Context, string) (net.Conn, error),
 ) (net.Conn, error) {
+	isIPv6 := func(ip string) bool { return strings.Contains(ip, ":") }
 	v4 := slices.DeleteFunc(slices.Clone(ips), isIPv6)
 	v6 := slices.DeleteFunc(slices.Clone(ips), func(ip string) bool { return !isIPv6(ip) })
 	if len(v4) == 0 || len(v6) == 0 {

@@ -76,17 +76,12 @@ func (r *Router) followDNS(ctx context.Context, c *conn) bool {
 	if c.grpc.GetState() != connectivity.Ready || !c.dialer.Resolve(ctx) {
 		return false
 	}
-	r.awaitClosed(ctx, c)
-	return true
-}
-
-// awaitClosed is called when the dialer has closed a connection, because the next one may lead to another node.
-func (r *Router) awaitClosed(ctx context.Context, c *conn) {
 	c.checked.Store(false)
 	r.cfg.Etcd.ForgetOther(c.address, r.members.clusterID())
 	ctx, cancel := context.WithTimeout(ctx, redialTimeout)
 	defer cancel()
 	c.grpc.WaitForStateChange(ctx, connectivity.Ready) // until then, gRPC would send on the closed connection
+	return true
 }
 
 // unlessMoved returns e, the error of an attempt, unless it is from a wrong node to which DNS no longer leads. Then the

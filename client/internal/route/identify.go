@@ -159,10 +159,6 @@ func (r *Router) headerOf(ctx context.Context, address string) (*kvv1.Header, er
 		}
 		return nil, r.reconnectForNewKey(c, e)
 	}
-	if status.GetHeader().GetClusterId() == "" && c.dialer.PassOver() { // the name may also lead to a member
-		r.awaitClosed(ctx, c)
-		return r.headerOf(ctx, address)
-	}
 	return status.GetHeader(), nil
 }
 

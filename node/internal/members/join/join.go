@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -73,7 +72,6 @@ func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
 	}
 	var last error
 	rounds := 0
-	isShared := false // an address has a name of several nodes, and this node itself may be one of them
 	attempt := func() (Cluster, error) {
 		var passing, wrong error
 		rounds++ // each has more time: a join takes about ten round trips
@@ -85,7 +83,6 @@ func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
 			switch e := kverr.FromStatus(err); {
 			case temporary(e):
 				passing = r.adviseOnClientPort(addr, err)
-				isShared = r.TCP.PassOver(addr) || isShared
 			case e.Is(kverr.ErrNotKV), e.Is(kverr.ErrUntrusted), e.Is(kverr.ErrClusterMismatch):
 				wrong = err // another address may be right
 			default:
@@ -97,9 +94,7 @@ func (r Request) Send(ctx context.Context, addrs []string) (Cluster, error) {
 			last = cmp.Or[error](wrong, kverr.ErrInvalid.Withf("no address to join"))
 			return Cluster{}, backoff.Permanent(last)
 		}
-		// The error of an ended ctx says nothing about the node. A node without a cluster knows less than the others.
-		saysLess := ctx.Err() != nil || (isShared && errors.Is(passing, kverr.ErrWaiting))
-		if last == nil || !saysLess {
+		if last == nil || ctx.Err() == nil { // the error of an ended ctx says nothing about the node
 			last = cmp.Or(wrong, passing)
 		}
 		return Cluster{}, last

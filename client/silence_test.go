@@ -5,11 +5,13 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"kv/client"
 	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 )
 
 // leaderFirst returns the name of the leader, and a client that has been given that member's address first.
@@ -93,7 +95,7 @@ func TestAbandonedCallsKeepClientFromFrozenMember(t *testing.T) {
 				first, c := w.leaderFirst()
 				mustDo(w.Pause(t.Context(), first))
 				mustGet(c.Put(within(t, time.Minute), "k", nil))
-				for _, pause := range []time.Duration{0, 0, time.Minute} {
+				for _, pause := range []time.Duration{0, 0, 15 * time.Second, time.Minute} {
 					time.Sleep(pause)
 					abandon(t, w, c)
 					expectQuickPuts(t, c)
@@ -142,4 +144,48 @@ func TestImpatientCallersLeaveFrozenLeader(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Such a leader still answers requests for its status, and names itself.
+func TestCancelingCallersLeaveLeaderWhoseDiskHangs(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		w := newWorld(t, 3, nil, false)
+		leader, c := w.leaderFirst()
+		mustDo(w.SlowDisk(leader, time.Minute))
+		defer w.HealDisk(leader)
+		mustGet(w.other.Put(t.Context(), "k", nil)) // at the successor
+		for i := range 10 {
+			if _, err := c.Put(canceledAfter(t, 50*time.Millisecond), "k", nil); err != nil && i > 0 {
+				t.Fatalf("put %d: %v", i, err)
+			}
+			time.Sleep(10 * time.Millisecond) // so that the next put does not come before the leader's answer
+		}
+	})
+}
+
+func TestSlowMemberGetsFewQuestions(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		var questions atomic.Int64
+		m.script(func(m *member) {
+			m.hook = func(ctx context.Context, req any, handle func() (any, error)) (any, error) {
+				switch req.(type) {
+				case *kvv1.PutRequest:
+					return nil, holdForever(ctx)
+				case *kvv1.StatusRequest:
+					questions.Add(1)
+				}
+				return handle()
+			}
+		})
+		c := newClient(t, []string{m.address})
+		for range 200 {
+			c.Put(within(t, 5*time.Millisecond), "k", nil)
+		}
+		if n := questions.Load(); n < 5 || n > 15 {
+			t.Errorf("%d questions within a second, want about 10", n)
+		}
+	})
 }

@@ -21,6 +21,7 @@ type lookout struct {
 	election atomic.Pointer[election] // the last one; nil for none
 	asking   sync.Map                 // the addresses that are being asked, or were a moment ago
 	named    sync.Map                 // by address, the term of the leader that it has last named when asked
+	alive    sync.Map                 // by address, a signOfLife; see silence.go
 }
 
 // leaderChangedSince reports whether a new leader was found after a time. It starts to look for one, and does not wait.

@@ -13,9 +13,9 @@ import (
 // An attempt can end without an answer because its member is frozen, or just because its caller has gone. For example,
 // n1 is frozen, n2 leads, and a visitor of a web server leaves while a put waits for n2. To tell n1 from n2, the client
 // asks each such member for its status, and tries the member last until that question has ended. n2 answers at once.
-// n1 stays last until it wakes up or its connection breaks, and without a connection it holds no request.
+// n1 stays last until it wakes up, or until a new connection to it has failed. From then on, attempts fail at once.
 
-// suspectTimeout bounds the question. By then, a connection that has been silent all the time is closed.
+// suspectTimeout bounds a question. By then, a connection that has been silent all the time is closed.
 const suspectTimeout = pingAfter + pingTimeout
 
 // suspect is an address that has left an attempt without an answer, and has not answered anything since.
@@ -24,34 +24,56 @@ type suspect struct {
 	since   time.Time
 }
 
+// signOfLife is the last answer of a suspect to its question.
+type signOfLife struct {
+	status *kvv1.StatusResponse
+	at     time.Time
+}
+
 // noteSilence notes that the time for an attempt at an address was over. That is a failure of the address.
 func (r *Router) noteSilence(address string) {
 	r.members.noteFailure(address, true)
 	r.askSuspect(address, func(*kvv1.StatusResponse) {})
 }
 
-// noteCancellation notes that the caller of a request has canceled an attempt at an address. That is no failure of an
-// address that turns out to be the leader's, because no other member would have answered sooner.
+// noteCancellation notes that the caller of a request has canceled an attempt at an address. That is no failure of a
+// member that then answers as the leader.
 func (r *Router) noteCancellation(address string, q *request) {
-	if r.cfg.Anonymous || r.members.wasSuspectBefore(address, q.began) { // no question can help
+	if r.cfg.Anonymous || r.members.wasSuspectAt(address, q.began) { // no question can help
 		r.members.noteFailure(address, true)
 	}
+	mayFollowLeader := q.At == ""
 	r.askSuspect(address, func(status *kvv1.StatusResponse) {
-		if status.GetRole() != kvv1.Role_ROLE_LEADER {
+		switch {
+		case status.GetRole() != kvv1.Role_ROLE_LEADER:
 			r.members.noteFailure(address, true)
+		case mayFollowLeader:
+			r.lookForLeader() // a leader whose disk hangs does not know that it has a successor
 		}
 	})
 }
 
 // askSuspect makes an address a suspect, unless it is one already, and asks it for its status in the background. ended
-// gets the answer, or nil if there is none.
+// gets the answer, or nil if there is none. An answer counts for lookEvery, so that a slow member gets few questions.
 func (r *Router) askSuspect(address string, ended func(*kvv1.StatusResponse)) {
+	found, _ := r.members.lookout.alive.Load(address)
+	if last, ok := found.(signOfLife); ok && time.Since(last.at) < lookEvery {
+		ended(last.status)
+		return
+	}
 	if r.cfg.Anonymous || !r.members.addSuspect(address) {
 		return
 	}
 	r.Go(func(ctx context.Context) {
 		const method = kvv1.Cluster_Status_FullMethodName
-		ended(peek[kvv1.StatusResponse](ctx, r, address, method, new(kvv1.StatusRequest), suspectTimeout))
+		var status *kvv1.StatusResponse
+		for i := 0; i < 2 && status == nil; i++ { // the second question makes the new connection
+			status = peek[kvv1.StatusResponse](ctx, r, address, method, new(kvv1.StatusRequest), suspectTimeout)
+		}
+		if status != nil {
+			r.members.lookout.alive.Store(address, signOfLife{status, time.Now()})
+		}
+		ended(status)
 		r.members.mu.Lock()
 		defer r.members.mu.Unlock()
 		r.members.removeSuspect(address)
@@ -69,7 +91,8 @@ func (m *members) addSuspect(address string) bool {
 	return true
 }
 
-func (m *members) wasSuspectBefore(address string, t time.Time) bool {
+// wasSuspectAt reports whether an address is a suspect, and has been one since a time.
+func (m *members) wasSuspectAt(address string, t time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	i := m.suspectIndex(address)

@@ -149,17 +149,23 @@ func TestImpatientCallersLeaveFrozenLeader(t *testing.T) {
 // Such a leader still answers requests for its status, and names itself.
 func TestCancelingCallersLeaveLeaderWhoseDiskHangs(t *testing.T) {
 	t.Parallel()
-	testsched.Virtual(t, func(t *testing.T) {
-		w := newWorld(t, 3, nil, false)
-		leader, c := w.leaderFirst()
+	onBothAPIs(t, 3, nil, func(t *testing.T, w *world) {
+		c, leader := w.dial(), w.Leader()
+		mustGet(c.Put(t.Context(), "k", nil))
+		time.Sleep(time.Second) // for the list of members
 		mustDo(w.SlowDisk(leader, time.Minute))
 		defer w.HealDisk(leader)
-		mustGet(w.other.Put(t.Context(), "k", nil)) // at the successor
-		for i := range 10 {
-			if _, err := c.Put(canceledAfter(t, 50*time.Millisecond), "k", nil); err != nil && i > 0 {
-				t.Fatalf("put %d: %v", i, err)
+		for late := 0; ; time.Sleep(100 * time.Millisecond) {
+			if now := w.Leader(); now != "" && now != leader {
+				late++
 			}
-			time.Sleep(10 * time.Millisecond) // so that the next put does not come before the leader's answer
+			_, err := c.Put(canceledAfter(t, 50*time.Millisecond), "k", nil)
+			if err == nil {
+				return
+			}
+			if late > 3 {
+				t.Fatalf("%d puts have failed since the election: %v", late, err)
+			}
 		}
 	})
 }

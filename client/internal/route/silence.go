@@ -37,9 +37,10 @@ func (r *Router) noteSilence(address string) {
 }
 
 // noteCancellation notes that the caller of a request has canceled an attempt at an address. That is no failure of a
-// member that then answers as the leader.
+// member that then answers as the leader, unless the member was a suspect before the request began.
 func (r *Router) noteCancellation(address string, q *request) {
-	if r.cfg.Anonymous || r.members.wasSuspectAt(address, q.began) { // no question can help
+	// An anonymous client may not ask, and the members of etcd do not say where a successor of the leader is.
+	if r.cfg.Anonymous || r.cfg.Etcd.Has(address) || r.members.wasSuspectAt(address, q.began) {
 		r.members.noteFailure(address, true)
 	}
 	mayFollowLeader := q.At == ""

@@ -195,3 +195,32 @@ func TestSlowMemberGetsFewQuestions(t *testing.T) {
 		}
 	})
 }
+
+// The client has reached the only member through a forwarded port, and then the forwarding hangs.
+func TestCancellationAtForwardedPortLeadsToAdvertisedAddress(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		advertised, forwarded := newMember(t, "n1"), newMember(t, "n1")
+		var hangs atomic.Bool
+		forwarded.script(func(m *member) {
+			m.hook = func(ctx context.Context, req any, _ func() (any, error)) (any, error) {
+				if hangs.Load() {
+					return nil, holdForever(ctx)
+				}
+				switch req := req.(type) {
+				case *kvv1.PutRequest:
+					return advertised.Put(ctx, req)
+				case *kvv1.StatusRequest:
+					return advertised.Status(ctx, req)
+				}
+				return table(advertised), nil
+			}
+		})
+		c := newClient(t, []string{forwarded.address}, client.WithUnaryCalls())
+		expectQuickPuts(t, c)
+		time.Sleep(time.Second) // for the list of members
+		hangs.Store(true)
+		abandonPut(canceledAfter(t, 50*time.Millisecond), t, c)
+		expectQuickPuts(t, c)
+	})
+}

@@ -101,6 +101,11 @@ func (m *members) order() []string {
 		for _, one := range m.table {
 			all = append(all, m.at(one.name, one.address))
 		}
+		for _, one := range m.table {
+			if m.suspectIndex(m.reached[one.name]) >= 0 { // perhaps only a forwarded port hangs
+				all = append(all, one.address)
+			}
+		}
 		m.sorted = distinct(all)
 		moveToEnd(m.sorted, m.failed)
 		for _, s := range m.suspects {

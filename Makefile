@@ -59,7 +59,7 @@ long: ## run the tests that call testsched.Long or testsched.Size, at their full
 SEQUENTIAL = .*BoundsMemory|DeepNesting.*|DeletedKeysCountAsWork|ManyAgainstModel|InvalidRecordsWithValidChecksums.*|.*FlippedBit.*|.*Power(Failure|Cut)Anywhere
 SEQUENTIAL_PACKAGES = proto/fault|proto/pki|proto/textfile|repl/internal/data/keyfile|repl/syntax
 COMPILING = Examples
-RACE = $(GO) test -race -short -timeout 30m -run . -skip '^Test($(SEQUENTIAL)|$(COMPILING)$(ALSO_SKIPPED))$$'
+RACE = $(GO) test -race -short -timeout 30m -run . -skip '^Test($(SEQUENTIAL)|$(COMPILING))$$'
 
 # cmd runs apart: beside package node, the two would starve each other's clusters on a small machine. Its tests
 # mostly wait for processes.
@@ -69,8 +69,6 @@ race: ## run the tests with the race detector
 
 RACE_CORE = ./node ./node/consensus ./node/internal/replication ./node/transport ./node/storage ./node/fsm ./node/server \
 	./node/watch ./node/lease ./client ./client/internal/route ./proto/mux ./proto/session
-# These two take two minutes under the race detector, and other tests take the same paths. `make race` runs them.
-race-core: ALSO_SKIPPED = |MistreatedDirectoryOfOtherClusters|RevertsBesideRivalAndCompaction
 race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
 

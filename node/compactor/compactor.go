@@ -128,11 +128,11 @@ type sample struct {
 // observe notes the newest revision, and returns the last one that is known to be older than
 // age and may be compacted, 0 for none.
 //
-// The newest revision stays, however old it is. The next write may be the first of several that undo that revision, so
-// it then stays for another tenth of age.
+// The newest revision stays, however old it is. The next write may be the first of several that undo that revision. So
+// after that write, the revision stays for another tenth of age.
 func (r *revisionTimes) observe(now time.Time, newest uint64) uint64 {
 	expired := r.lastExpired(now, newest)
-	if expired == r.newest { // the newest one until now
+	if expired == r.newest { // the expired revision was still the newest at the last call
 		r.spared = sample{now, expired}
 	}
 	r.newest = newest

@@ -30,7 +30,7 @@ func confirmRevert(ctx context.Context, env *command.Env, key string, revision u
 	}
 	then, err := env.Client.Get(ctx, key, client.AtRevision(revision))
 	switch {
-	case errors.Is(err, client.ErrCompacted): // Revert takes it only if it has written the key
+	case errors.Is(err, client.ErrCompacted): // Revert takes such a revision only if that revision wrote the key
 		return true, nil
 	case err != nil:
 		return false, err

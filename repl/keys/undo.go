@@ -57,7 +57,8 @@ func (u undoCheck) isGone(ctx context.Context, env *command.Env) bool {
 	}
 }
 
-// noteOverwritten says how to see the values that the plan has overwritten. arguments end that command.
+// noteOverwritten says how to see the values that the plan has overwritten. arguments is the text that ends the
+// advised line, with a space before it.
 func (u undoCheck) noteOverwritten(ctx context.Context, env *command.Env, arguments string) {
 	if u.isGone(ctx, env) {
 		env.Note("The history no longer has the overwritten values.")

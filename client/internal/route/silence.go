@@ -54,8 +54,9 @@ func (r *Router) noteCancellation(address string, q *request) {
 	})
 }
 
-// askSuspect makes an address a suspect, unless it is one already, and asks it for its status in the background. ended
-// gets the answer, or nil if there is none. An answer counts for lookEvery, so that a slow member gets few questions.
+// askSuspect makes an address a suspect, and asks it for its status in the background. ended gets the answer, or nil if
+// there is none. If the address is a suspect already, askSuspect does nothing. If the address has answered within the
+// last lookEvery, ended gets that answer instead, so that a slow member gets few questions.
 func (r *Router) askSuspect(address string, ended func(*kvv1.StatusResponse)) {
 	found, _ := r.members.lookout.alive.Load(address)
 	if last, ok := found.(signOfLife); ok && time.Since(last.at) < lookEvery {
@@ -68,7 +69,7 @@ func (r *Router) askSuspect(address string, ended func(*kvv1.StatusResponse)) {
 	r.Go(func(ctx context.Context) {
 		const method = kvv1.Cluster_Status_FullMethodName
 		var status *kvv1.StatusResponse
-		for i := 0; i < 2 && status == nil; i++ { // the second question makes the new connection
+		for i := 0; i < 2 && status == nil; i++ { // if the connection has broken, the second question dials again
 			status = peek[kvv1.StatusResponse](ctx, r, address, method, new(kvv1.StatusRequest), suspectTimeout)
 		}
 		if status != nil {

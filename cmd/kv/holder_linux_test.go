@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -80,6 +81,26 @@ func TestHolderIsNamed(t *testing.T) {
 	m.start(t, m.environment(), "-bootstrap")
 	m.ready(t)
 	put(t, connect(t, m), "a", "1")
+}
+
+// A node that Ctrl-Z has suspended handles SIGTERM only when it runs again.
+func TestHolderIsSuspended(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, "n1")
+	old := inClosedWindow(t, kvCommand(t, m.environment(), "node", "-bootstrap"))
+	expectText(t, errorOnTerminal(t, m.environment(), "node"), "-CONT", false)
+	must(t, old.Process.Signal(syscall.SIGSTOP))
+	waitFor(t, "the node to be suspended", func() (bool, any) {
+		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", old.Process.Pid))
+		return strings.Contains(string(status), "(stopped)"), err
+	})
+	shown := errorOnTerminal(t, m.environment(), "node")
+	expectText(t, shown, killOf(old), true)
+	expectText(t, shown, fmt.Sprintf("`kill -CONT %d`", old.Process.Pid), true)
+	for _, advice := range regexp.MustCompile("`(kill [^`]+)`").FindAllStringSubmatch(shown, -1) {
+		must(t, exec.Command("sh", "-c", advice[1]).Run())
+	}
+	old.Exit()
 }
 
 func TestHolderWhoseProgramIsDeleted(t *testing.T) {

@@ -17,8 +17,6 @@ import (
 
 // This file helps a person to find a node that is in the way, and whose window may be closed.
 
-const closedWindow = "A closed window does not stop a node.\n"
-
 // NameHolder adds a remark to the advice of err if another node has this node's directory or one of its ports.
 // startsNode reports whether some arguments of kv are those of `kv node`.
 func (a *Advisor) NameHolder(err error, startsNode func(args []string) bool) error {
@@ -32,7 +30,10 @@ func (a *Advisor) NameHolder(err error, startsNode func(args []string) bool) err
 	if remark == "" {
 		return err
 	}
-	return kverr.Advise(err, strings.TrimPrefix(kverr.AdviceOf(err)+"\n"+closedWindow+remark, "\n"))
+	if runtime.GOOS != "windows" { // Windows ends the programs of a console that is closed
+		remark = "A closed window does not stop a node.\n" + remark
+	}
+	return kverr.Advise(err, strings.TrimPrefix(kverr.AdviceOf(err)+"\n"+remark, "\n"))
 }
 
 // addressInUse returns the address at which this node has failed to listen.
@@ -77,6 +78,9 @@ func (a *Advisor) aboutPort(address string, startsNode func([]string) bool) stri
 
 func howToStop(holder process, held string) string {
 	remark := fmt.Sprintf("If you want to stop the node that has %s: `kill %d`.", held, holder)
+	if holder.isSuspended() {
+		remark += fmt.Sprintf("\nThat node is suspended, as by Ctrl-Z, so then also run `kill -CONT %d`.", holder)
+	}
 	if holder.hasDeletedData() {
 		remark += "\nThat node's data directory was deleted, so stopping it loses the keys that no other member has."
 	}

@@ -145,6 +145,9 @@ func (p process) isService() bool {
 		slices.Contains([]string{"runsv\n", "s6-supervise\n", "supervisord\n", "dumb-init\n"}, parent.read("comm"))
 }
 
+// isSuspended reports whether a signal has stopped the process. It then handles SIGTERM only after SIGCONT.
+func (p process) isSuspended() bool { return strings.Contains(p.read("status"), "\nState:\tT") }
+
 // hasDeletedData reports whether a node's lock is deleted, and also another open file of the same directory.
 func (p process) hasDeletedData() bool {
 	var deleted []string

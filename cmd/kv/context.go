@@ -10,6 +10,7 @@ import (
 	"maps"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -140,6 +141,9 @@ func (c *contextCall) holdPipe(ctx context.Context, credentials string) error {
 	return textfile.HoldPipes(ctx, credentials)
 }
 
+// descriptorName matches the names of a process's own open files. A shell gives such a name to <(…).
+var descriptorName = regexp.MustCompile(`^(/dev/stdin|/dev/fd/\d+|/proc/self/fd/\d+)$`)
+
 // add checks a context and saves it. where is its addresses, a login, or "" for the cluster in use.
 func (c *contextCall) add(ctx context.Context, env *command.Env, name, where string) (any, error) {
 	if err := profile.CheckName(name); err != nil {
@@ -162,6 +166,12 @@ func (c *contextCall) add(ctx context.Context, env *command.Env, name, where str
 	if old, exists := saved.All[name]; exists && !reflect.DeepEqual(old, added) && !c.yes {
 		if !env.Confirm(fmt.Sprintf("Replace the context %s at %s?", name, print.Visible(command.First(old.Addresses)))) {
 			return command.Unchanged, nil
+		}
+	}
+	for _, file := range []string{added.Credentials, added.Secret, added.CA, added.Cert, added.Key} {
+		if descriptorName.MatchString(file) {
+			env.Note("warning: the context saves only the name %s, where a later command will not find the same file. "+
+				"Use an ordinary file or a named pipe.", file)
 		}
 	}
 	if c.shell == nil {

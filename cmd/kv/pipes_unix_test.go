@@ -127,9 +127,27 @@ func TestPipeThatIsAlwaysServed(t *testing.T) {
 	app.prints(t, "red", "get apple -credentials", pipe())
 	app.with("KV_CREDENTIALS="+pipe()).prints(t, "words\napple", "completion tab get app")
 	app.kv(t, "lock l -credentials", pipe(), "-run", "kv get apple").expect(t, 0, "red")
-	app.kv(t, "context add lab", c.address, "-credentials", pipe()).expect(t, 0)
+	added := app.kv(t, "context add lab", c.address, "-credentials", pipe())
+	added.expect(t, 0)
+	if strings.Contains(added.err, "warning") {
+		t.Errorf("a context with a named pipe gets a warning: %s", added.err)
+	}
 	app.prints(t, "red", "get apple")
 	app.kv(t, "context list -o json").expect(t, 0, `"app"`)
+
+	// An unnamed pipe ends with the command, so a context with it is saved with a warning.
+	for _, line := range []string{
+		"context add lab ADDR -credentials PIPE",
+		"context add lab ADDR -cacert FILE -cert FILE -key PIPE",
+		"repl ADDR -credentials PIPE -c context_add_lab",
+	} {
+		user := newAccount(t)
+		added := finish(t, substitute(t, kvCommand(t, user, c.words(line, substituted)...), c.pem))
+		if added.code != 0 || !strings.Contains(added.err, "warning: the context saves only the name "+substituted) {
+			t.Errorf("%s: %v", line, added)
+		}
+		user.kv(t, "context list").expect(t, 0, "lab")
+	}
 }
 
 // Virtual time stands still while the pipe is read, so a busy machine cannot make the pipe late.

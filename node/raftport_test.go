@@ -142,6 +142,8 @@ func FuzzRaftPort(f *testing.F) {
 	f.Add(encodeMessages(f, entries(firstTerm, entry(1, 100, raft.LogRemovePeerDeprecated)), commit(1, 100)))
 	f.Add(encodeMessages(f, &kvv1.RequestVoteRequest{Caller: caller, Term: math.MaxUint64, LeadershipTransfer: true}, &kvv1.TimeoutNowRequest{Caller: caller}))
 	f.Add(encodeMessages(f, &kvv1.RequestPreVoteRequest{Caller: caller, Term: math.MaxUint64}, commit(0, firstTerm)))
+	f.Add(encodeMessages(f,
+		&kvv1.RequestVoteRequest{Caller: caller, Term: 100, LastLogTerm: 99, LeadershipTransfer: true}))
 	// A snapshot that is older than the log, and empty.
 	f.Add(encodeMessages(f, &kvv1.SnapshotHeader{Caller: caller, Term: 100, SnapshotVersion: 1, LastLogIndex: 1, LastLogTerm: 1}, noops, commit(3, 90)))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -152,6 +154,11 @@ func FuzzRaftPort(f *testing.F) {
 		status, err := api(t, n).Status(ctx, &kvv1.StatusRequest{})
 		if err != nil {
 			t.Fatal(err)
+		}
+		// The fuzzed messages may fail in any way, so only an ordinary one can show that this caller reaches Raft.
+		vote, err := kvv1.NewRaftClient(conn).RequestVote(ctx, &kvv1.RequestVoteRequest{Caller: caller, Term: 1})
+		if err != nil || vote.GetTerm() != firstTerm {
+			t.Fatalf("Raft answers an old request for a vote with %v, %v", vote, err)
 		}
 		sendMessages(ctx, conn, status.GetLastLogIndex(), b)
 	})
@@ -165,10 +172,22 @@ func TestForgedTerm(t *testing.T) {
 		n := openNode(ctx, t, nil)
 		to, conn := dialRaftPort(ctx, t, n)
 		caller := &kvv1.Caller{ProtocolVersion: 3, Id: []byte("n9@1"), Addr: []byte("127.0.0.1:9")}
-		sendMessages(to, conn, 0, encodeMessages(t,
-			&kvv1.RequestVoteRequest{Caller: caller, Term: math.MaxUint64, LeadershipTransfer: true},
-			&kvv1.AppendEntriesRequest{Caller: caller, Term: math.MaxUint64}))
-		put(ctx, t, n, "k", "v")
+		for i, message := range []func(term uint64) proto.Message{
+			func(term uint64) proto.Message { // Raft ignores a stranger that asks for a vote, unless its log is newer
+				return &kvv1.RequestVoteRequest{Caller: caller, Term: term, LastLogTerm: term, LeadershipTransfer: true}
+			},
+			func(term uint64) proto.Message { return &kvv1.AppendEntriesRequest{Caller: caller, Term: term} },
+		} {
+			// An ordinary term shows that such a message reaches Raft.
+			ordinary := uint64(100 * (i + 1))
+			for _, term := range []uint64{ordinary, math.MaxUint64} {
+				sendMessages(to, conn, 0, encodeMessages(t, message(term)))
+				put(ctx, t, n, "k", "v")
+				if now, _ := n.Leads(); now != ordinary+1 {
+					t.Fatalf("after message %d with term %d, the node leads term %d, want %d", i, term, now, ordinary+1)
+				}
+			}
+		}
 	})
 }
 

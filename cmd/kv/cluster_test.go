@@ -1,14 +1,20 @@
 package main
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"google.golang.org/grpc"
 
 	"kv/client"
 	"kv/repl/check"
@@ -217,29 +223,41 @@ func TestKilledLeaders(t *testing.T) {
 // for the leader. The reads that wait in its sockets are the first that it sees.
 func TestPausedLeader(t *testing.T) {
 	t.Parallel()
+	const key = "laptop"
 	all := newTrio(t)
-	put(t, connect(t, all...), "k", "old")
+	put(t, connect(t, all...), key, "old")
 	paused := waitLeader(t, all...)
 	readers := make([]*client.Client, 4)
+	sent := make([]atomic.Int32, len(readers)) // how many requests for the key each reader has written to its socket
 	for i := range readers {
-		readers[i] = connect(t, paused)
-		get(t, readers[i], "k", "old", client.At(paused.address())) // connected now
+		dial := func(ctx context.Context, address string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+			return &countingConn{conn, []byte(key), &sent[i]}, err
+		}
+		c, err := client.Dial([]string{paused.address()},
+			client.WithTimeout(mostWait), client.WithDialOptions(grpc.WithContextDialer(dial)))
+		must(t, err)
+		defer c.Close()
+		readers[i] = c
+		get(t, readers[i], key, "old", client.At(paused.address())) // connected now
 	}
 	paused.signal(t, sigStop)
 	rest := others(all, paused)
 	waitLeader(t, rest...)
-	put(t, connect(t, rest...), "k", "new")
+	put(t, connect(t, rest...), key, "new")
 
 	values := make(chan string, len(readers))
-	for _, c := range readers {
+	for i, c := range readers {
+		sent[i].Store(0)
 		go func() {
-			got, err := c.Get(t.Context(), "k", client.At(paused.address()))
+			got, err := c.Get(t.Context(), key, client.At(paused.address()))
 			if err != nil {
 				values <- err.Error()
 				return
 			}
 			values <- string(got.KV.Value)
 		}()
+		waitFor(t, "the read to be sent", func() (bool, any) { return sent[i].Load() > 0, i })
 	}
 	paused.signal(t, sigContinue)
 	for range readers {
@@ -247,4 +265,19 @@ func TestPausedLeader(t *testing.T) {
 			t.Errorf("the leader that was paused reads %q", value)
 		}
 	}
+}
+
+// countingConn counts the writes that contain a text, once they have ended.
+type countingConn struct {
+	net.Conn
+	text   []byte
+	writes *atomic.Int32
+}
+
+func (c *countingConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if bytes.Contains(p[:n], c.text) {
+		c.writes.Add(1)
+	}
+	return n, err
 }

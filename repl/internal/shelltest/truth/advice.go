@@ -48,7 +48,11 @@ func (w *world) obey() {
 			return
 		}
 		for _, line := range lines {
-			if slices.Contains(done, line) || !w.command(w.withoutMissedRemovals(line, failure)) {
+			possible := w.withoutMissedRemovals(line, failure)
+			if possible == "start" { // no node is left, so the shell has no other advice
+				return
+			}
+			if slices.Contains(done, line) || !w.command(possible) {
 				w.log.alarm(time.Now(), "advice", "`%s` does not help", line)
 				return
 			}

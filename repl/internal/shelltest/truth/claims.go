@@ -114,6 +114,11 @@ var claimsOnVoters = []claim{
 		func(m moment, _ said) bool { return count(m.voters, m.answers) == len(m.voters) }, noticing},
 	{"all voters run", says(`The other voters run`),
 		func(m moment, _ said) bool { return count(m.voters, m.runs) == len(m.voters) }, noticing},
+	{"a voter is away", says(`Bring back the other voters`),
+		func(m moment, _ said) bool {
+			isAway := func(name string) bool { return !m.inContact(m.leader, name) || m.members[name].isUnseen }
+			return count(m.voters, isAway) > 0
+		}, noticing},
 	{"too few voters answer", says(`too few voters answered`),
 		func(m moment, _ said) bool { return count(m.voters, m.answers) < m.needed() }, noticing},
 	{"no member answers", says(`\(no member answers\)`, `[Nn]o member answers[,:]`, `[Nn]o member (can|could) be`),

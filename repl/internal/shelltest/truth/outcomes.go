@@ -75,9 +75,14 @@ func (w *world) demandOutcomes() error {
 	if err != nil {
 		return err
 	}
+	for key, kv := range stored {
+		if kv.Version != 1 {
+			w.log.alarm(time.Now(), "outcome", "%s was put once, but has version %d", key, kv.Version)
+		}
+	}
 	founded := w.truth.now().founded // earlier puts were deleted with their cluster
 	for _, c := range claims {
-		switch isStored := stored[c.key] == c.key; {
+		switch isStored := string(stored[c.key].Value) == c.key; {
 		case isStored && !c.isDone:
 			w.log.alarm(c.at, "outcome", "%s says that nothing was changed, but the store has %s", c.source, c.key)
 		case !isStored && c.isDone && c.at.After(founded):
@@ -87,20 +92,20 @@ func (w *world) demandOutcomes() error {
 	return nil
 }
 
-// readPuts returns the values of all puts that the store has, by their keys.
-func (w *world) readPuts() (map[string]string, error) {
+// readPuts returns all puts that the store has, by their keys.
+func (w *world) readPuts() (map[string]client.KeyValue, error) {
 	c := w.dial(client.WithTimeout(longestWait))
 	defer c.Close()
 	listing, err := c.List(w.ctx, writePrefix)
 	if err != nil {
 		return nil, err
 	}
-	stored := make(map[string]string)
+	stored := make(map[string]client.KeyValue)
 	for kv, err := range listing.All() {
 		if err != nil {
 			return nil, err
 		}
-		stored[kv.Key] = string(kv.Value)
+		stored[kv.Key] = kv
 	}
 	return stored, nil
 }

@@ -204,6 +204,10 @@ type Status struct {
 	// WantedBy is the ID of another cluster whose members take this node for one of theirs; "" for
 	// none. The node had lost its data and was started with -bootstrap.
 	WantedBy string
+	// WantedByMember is the member of that cluster that has called last, and WantedBySilence is how long ago that was.
+	// The name is only what the caller says. It is "" if the call has ended in the TLS handshake, and before kv 0.10.4.
+	WantedByMember  string
+	WantedBySilence time.Duration
 	// OtherClusterAt is an address of the member's -join at which another cluster answers; "" for none.
 	OtherClusterAt string
 	// OtherClusters are the clusters that `kv recover` has split from this one, and that the member has heard lately.
@@ -305,6 +309,8 @@ func (c *Client) Status(ctx context.Context, member string) (Status, error) {
 		Stalled:           millis(r.GetStalledMs()),
 		SlowSync:          millis(r.GetSlowSyncMs()),
 		WantedBy:          r.GetWantedBy(),
+		WantedByMember:    r.GetWantedByMember(),
+		WantedBySilence:   millis(r.GetWantedBySilenceMs()),
 		OtherClusterAt:    r.GetOtherClusterAt(),
 		Resources:         resourcesOf(r.GetResources()),
 		ProtocolVersion:   r.Protocol(),

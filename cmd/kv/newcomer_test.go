@@ -242,7 +242,7 @@ func TestWrongFolder(t *testing.T) {
 	says(first, "has created")
 	second = typeNode(t, right, strings.Replace(follower, steadyLeader, "", 1))
 	says(second, `is in another cluster(?s:.*)Two clusters by mistake`)
-	says(first, `take this node for one of theirs(?s:.*)Two clusters by mistake`)
+	says(first, `take this node for one of theirs. The call came from node-\d+(?s:.*)Two clusters by mistake`)
 	if shown := first.Screen() + second.Screen(); regexp.MustCompile(`\b[0-9a-f]{16}\b`).MatchString(shown) {
 		t.Errorf("the nodes show the ID of a cluster:\n%s", shown)
 	}

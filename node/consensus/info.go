@@ -73,6 +73,12 @@ func (i *info) Unreachable() []*kvv1.UnreachableMember { return i.library.transp
 // for none; see transport.WantedBy.
 func (i *info) WantedBy() string { return i.library.transport.WantedBy() }
 
+// WantedByMember returns which member of the cluster of WantedBy has called last, and how long ago; see
+// transport.WantedByMember.
+func (i *info) WantedByMember() (name string, silence time.Duration) {
+	return i.library.transport.WantedByMember()
+}
+
 // otherVoters returns the voters but this member.
 func (i *info) otherVoters() []Server {
 	return slices.DeleteFunc(i.Servers(), func(s Server) bool { return !s.Voter || s.ID == i.cfg.ID })

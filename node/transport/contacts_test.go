@@ -218,5 +218,32 @@ func TestCallsOfAnotherCluster(t *testing.T) {
 				t.Errorf("a call for %s: wanted by %q, log %q", tc.to, by, log.String())
 			}
 		}
+		time.Sleep(time.Second)
+		caller, silence := lost.WantedByMember()
+		if caller != "n1" || silence.Round(time.Second) != time.Second || !strings.Contains(log.String(), "caller=n1") {
+			t.Errorf("the caller is %q, %v ago, log %q", caller, silence, log.String())
+		}
+		time.Sleep(otherClusterMemory)
+		if caller, _ := lost.WantedByMember(); caller != "" {
+			t.Errorf("the caller %q is remembered for more than a minute", caller)
+		}
+	})
+}
+
+// Anybody can call the Raft port of an open cluster, with any text as the name and the cluster.
+func TestTextOfAnotherClusterIsBounded(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		lost := mustOpen(t, "n2@new", func(*setup) {})
+		for sent, want := range map[string]string{
+			"db-1.east_a":             "db-1.east_a",
+			"\x1b[2J`rm x`\n\xff":     "??2J?rm?x???",
+			strings.Repeat("é", 5000): strings.Repeat("?", 32),
+		} {
+			lost.noteOtherCluster(sent, sent+"@old", "n2@old")
+			if caller, _ := lost.WantedByMember(); caller != want || lost.WantedBy() != want {
+				t.Errorf("the caller is %q of cluster %q, want %q", caller, lost.WantedBy(), want)
+			}
+		}
 	})
 }

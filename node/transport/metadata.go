@@ -63,7 +63,7 @@ func (t *Transport) admit(ctx context.Context, method string) error {
 	case cluster != t.cfg.ClusterID:
 		fromRemoved := t.cfg.Guard != nil && method == kvv1.Raft_Join_FullMethodName
 		if !fromRemoved && method != kvv1.Raft_Removed_FullMethodName { // neither shows that a cluster wants this node
-			t.noteOtherCluster(cluster, to)
+			t.noteOtherCluster(cluster, from, to)
 		}
 		err = kverr.ErrClusterMismatch.Withf("this node belongs to cluster %s, but the request is for cluster %s", t.cfg.ClusterID, cluster)
 	case method == kvv1.Raft_Identify_FullMethodName:

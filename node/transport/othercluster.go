@@ -2,6 +2,7 @@ package transport
 
 import (
 	"crypto/tls"
+	"regexp"
 	"strings"
 	"time"
 
@@ -12,24 +13,37 @@ import (
 // member, lost its data, and was started with -bootstrap, which created a second cluster at its old address.
 type otherCluster struct {
 	cluster string
+	caller  string // the name of the member that has called; "" if that is not known
 	at      time.Time
 }
 
 // otherClusterMemory is how long such a call counts. Members call more often.
 const otherClusterMemory = time.Minute
 
-// noteOtherCluster records a call of another cluster for the member to, and logs the first one.
-func (t *Transport) noteOtherCluster(cluster, to string) {
+// notInName matches the characters that neither the name of a member nor the ID of a cluster has.
+var notInName = regexp.MustCompile(`[^\w.-]`)
+
+// asName makes a name or an ID that a stranger has sent safe to show. A real name or ID stays as it is.
+func asName(text string) string {
+	const longest = 64
+	return notInName.ReplaceAllString(text[:min(len(text), longest)], "?")
+}
+
+// noteOtherCluster records a call of another cluster, and logs the first one. from and to are the server IDs of the
+// caller and of the member that it expects here.
+func (t *Transport) noteOtherCluster(cluster, from, to string) {
 	name, _, _ := strings.Cut(string(t.cfg.LocalID), "@")
 	if wanted, _, _ := strings.Cut(to, "@"); cluster == "" || wanted != name || to == string(t.cfg.LocalID) {
 		return
 	}
+	caller, _, _ := strings.Cut(from, "@")
+	call := &otherCluster{asName(cluster), asName(caller), time.Now()}
 	known := t.WantedBy() != ""
-	t.otherCluster.Store(&otherCluster{cluster, time.Now()})
+	t.otherCluster.Store(call)
 	if !known {
 		t.cfg.Logger.Error("members of another cluster take this node for one of theirs: if it lost its data and was started with -bootstrap, "+
 			"stop it, remove it from the other cluster, and start it with -join and a new data directory",
-			"name", name, "cluster", t.cfg.ClusterID, "other-cluster", cluster)
+			"name", name, "cluster", t.cfg.ClusterID, "other-cluster", call.cluster, "caller", call.caller)
 	}
 }
 
@@ -37,7 +51,7 @@ func (t *Transport) noteOtherCluster(cluster, to string) {
 // what it says there, so it counts only while there is no data that it could make unavailable.
 func (t *Transport) noteHello(info *tls.ClientHelloInfo) {
 	if cluster, to := hello.Addressee(info); cluster != "" && cluster != t.cfg.ClusterID && t.cfg.Unused() {
-		t.noteOtherCluster(cluster, to)
+		t.noteOtherCluster(cluster, "", to)
 	}
 }
 
@@ -47,4 +61,13 @@ func (t *Transport) WantedBy() string {
 		return s.cluster
 	}
 	return ""
+}
+
+// WantedByMember returns which member of the cluster of WantedBy has called last, and how long ago. The name is ""
+// without such a call, and if the call has got no further than the handshake.
+func (t *Transport) WantedByMember() (name string, silence time.Duration) {
+	if s := t.otherCluster.Load(); s != nil && time.Since(s.at) < otherClusterMemory {
+		return s.caller, time.Since(s.at)
+	}
+	return "", 0
 }

@@ -99,9 +99,6 @@ func (v *view) adopt(ctx context.Context, env *command.Env, list client.Membersh
 	}
 }
 
-// isStalled reports whether a member confirms no entries, unless all messages are held.
-func (v view) isStalled(i int) bool { return v.Members[i].Stalled && !v.faults.HoldsAll() }
-
 // committed returns the highest log index that any member knows to be committed.
 func (v view) committed() (index uint64) {
 	for _, a := range v.own {

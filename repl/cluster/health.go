@@ -188,6 +188,8 @@ func (v view) judgeCommit(took time.Duration, failed error) finding {
 	isRefused := errors.Is(failed, client.ErrNoLeader) || errors.Is(failed, client.ErrNoQuorum)
 	isLate := errors.Is(failed, client.ErrTimeout) || (isRefused && c.Outlook() > condition.NoLeader)
 	switch detail := fmt.Sprintf("a write took %v", print.Duration(took)); {
+	case failed != nil && c.Refusal("") != "":
+		return finding{bad, "writes", "refused, since " + c.Via.Member + " serves no keys", ""}
 	case isLate && !v.blocked(), isRefused && c.MayHideLeader():
 		return finding{bad, "writes", v.unconfirmed(), v.unlessHeld(v.delay())}
 	case failed != nil && v.blocked() && v.mayBeSlow():
@@ -313,7 +315,8 @@ func (v view) judgeMember(i int) (found []finding) {
 		return []finding{{warning, m.Name, "it runs, but needs a leader to check this client's user",
 			"Wait until it has started and has a leader." + v.unreachedPort(i)}}
 	}
-	if v.isStalled(i) {
+	isStalled := v.condition().Members[i].Stalled
+	if isStalled {
 		detail := "it answers the leader, but has stored none of the entries that it lacks for " + stalledAfter.String()
 		found = append(found, finding{warning, m.Name, detail,
 			v.unlessHeld("Unless it is receiving a snapshot, check its disk and the network. " +
@@ -328,11 +331,13 @@ func (v view) judgeMember(i int) (found []finding) {
 	found = append(found, judgeResources(m.Name, own.Value.Resources)...)
 	found = append(found, v.judgeSpeed(i)...)
 	if id := own.Value.WantedBy; id != "" {
-		detail := "the members of another cluster, " + id + ", take it for one of theirs"
-		found = append(found, v.forNewcomer(m, finding{bad, m.Name, detail, rejoin(m.Name, own.Value)}))
+		detail := "the members of another cluster, " + id + ", take it for one of theirs" +
+			condition.LastCall(own.Value)
+		advice := rejoin(m.Name, own.Value) + " " + condition.UntilLastCall
+		found = append(found, v.forNewcomer(m, finding{bad, m.Name, detail, advice}, condition.CalledAdvice))
 	}
 	if address := own.Value.OtherClusterAt; address != "" {
-		found = append(found, v.forNewcomer(m, judgeJoin(m.Name, address)))
+		found = append(found, v.forNewcomer(m, judgeJoin(m.Name, address), condition.TwoClusters))
 	}
 	if tried := v.tried(m.Name); tried != "" && !v.FromLeader {
 		found = append(found, finding{warning, m.Name, "it runs, but other members cannot connect to it at " + tried, "If it has moved, `join` its client address."})
@@ -347,7 +352,7 @@ func (v view) judgeMember(i int) (found []finding) {
 		}
 		found = append(found, finding{warning, m.Name, detail, "Check the network between the nodes."})
 	}
-	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !m.Stalled {
+	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !isStalled {
 		found = append(found, finding{warning, m.Name, print.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})
 	}
 	mayHaveRestarted := !v.FromLeader && !v.faults.Arranged // an arranged node begins with unapplied entries

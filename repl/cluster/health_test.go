@@ -155,6 +155,32 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+// The list of a leader that hangs, or that was replaced, does not prove that a silent member answers that leader.
+func TestSilentMemberIsNotCalledStalled(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change  func(v *view)
+		stalled bool
+	}{
+		"the leader works": {func(*view) {}, true},
+		"the leader hangs": {func(v *view) { v.own[0].Value.Stalled = 10 * time.Second }, false},
+		"the leader was replaced": {func(v *view) {
+			v.own[1].Value.Role, v.own[1].Value.Term = client.RoleLeader, 4
+		}, false},
+	} {
+		v := healthy()
+		v.Members[2].Stalled = true
+		c.change(&v)
+		if state := v.state(2).Word; state != "stalled" {
+			t.Errorf("%s: a member that answers has the state %q", name, state)
+		}
+		fail(&v, 2, true)
+		if detail := v.judgeMember(2)[0].Detail; strings.Contains(detail, "answers the leader") != c.stalled {
+			t.Errorf("%s: health says of a silent member: %s", name, detail)
+		}
+	}
+}
+
 // A cluster with keys may be the successor of the one that calls it.
 func TestNoAdviceToDiscardKeys(t *testing.T) {
 	t.Parallel()

@@ -127,7 +127,7 @@ func (v view) state(i int) print.State {
 	switch {
 	case v.forPerson && condition.IsStarting(v.own[i].Value):
 		return print.State{Word: "starting", Mood: print.Warning}
-	case answers && v.isStalled(i):
+	case answers && v.Members[i].Stalled && !v.faults.HoldsAll(): // the state repeats what the list says
 		return print.State{Word: "stalled", Mood: print.Warning}
 	case answers && (reached || !v.FromLeader):
 		return print.State{Word: "ok", Mood: print.Good}

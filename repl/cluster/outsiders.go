@@ -11,7 +11,6 @@ import (
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 	"kv/repl/command"
-	"kv/repl/internal/lang/advice"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 )
@@ -110,7 +109,7 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 		return finding{bad, m.Name, print.Visible(refusal.Text), print.Visible(refusal.Advice)}, true
 	case errors.Is(err, client.ErrClusterMismatch):
 		detail := "a node of another cluster answers at " + m.KVAddress
-		return v.forNewcomer(m, finding{bad, m.Name, detail, twoClusters}), true
+		return v.forNewcomer(m, finding{bad, m.Name, detail, twoClusters}, condition.TwoClusters), true
 	case errors.Is(err, client.ErrUntrusted), errors.Is(err, client.ErrUnauthenticated):
 		detail := "a node answers at " + m.KVAddress + ", but not as a member: " + print.Describe(err).Error
 		advice := "Check its certificate and its clock, and whether it belongs to another cluster. " + twoClusters
@@ -124,11 +123,11 @@ func (v view) judgeAddress(i int) (_ finding, replaced bool) {
 const twoClusters = "Keep the data of both clusters. If `kv recover` or a restore has replaced one of them, stop the " +
 	"members of the old one. If the node began empty and needed -join instead of -bootstrap, its log says what to do."
 
-// forNewcomer gives a finding about two clusters the advice of a typed node, if a person reads it and the member is on
+// forNewcomer gives a finding about two clusters some other advice, if a person reads it and the member is on
 // loopback. There the likely cause is a wrong folder, and not a recovery.
-func (v view) forNewcomer(m client.MemberStatus, f finding) finding {
+func (v view) forNewcomer(m client.MemberStatus, f finding, advice string) finding {
 	if v.forPerson && v.isTyped && onLoopback(m.KVAddress) {
-		f.Advice = advice.TwoClusters
+		f.Advice = advice
 	}
 	return f
 }

@@ -68,6 +68,9 @@ var why = &command.Command{
 		isNews := x.TermBefore != 0 && isLatestNews(env, r, x.at)
 		if failed != nil && about != "election" && (about == "write" || !x.at.After(failed.Ended)) {
 			x, isNews = whyWrite(r, failed), isLatestNews(env, r, failed.Ended)
+			if now.Refusal("") != "" { // a follower records the refusal of its leader as "no leader"
+				x.Events = []event{}
+			}
 		}
 		x.trouble = trouble
 		x.summaryFirst = isNews && env.Person() && env.IsGuest()

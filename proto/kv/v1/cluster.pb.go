@@ -295,6 +295,10 @@ type StatusResponse struct {
 	// Limits of history_changes and history_bytes that apply while this member leads; 0 before kv 0.10.4.
 	MaxHistoryChanges uint64 `protobuf:"varint,44,opt,name=max_history_changes,json=maxHistoryChanges,proto3" json:"max_history_changes,omitempty"`
 	MaxHistoryBytes   uint64 `protobuf:"varint,45,opt,name=max_history_bytes,json=maxHistoryBytes,proto3" json:"max_history_bytes,omitempty"`
+	// The name of the member of the cluster wanted_by that has called last, and how long ago that was. The name is only
+	// what the caller says. It is "" if the call has ended in the TLS handshake, and before kv 0.10.4.
+	WantedByMember    string `protobuf:"bytes,46,opt,name=wanted_by_member,json=wantedByMember,proto3" json:"wanted_by_member,omitempty"`
+	WantedBySilenceMs uint64 `protobuf:"varint,47,opt,name=wanted_by_silence_ms,json=wantedBySilenceMs,proto3" json:"wanted_by_silence_ms,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -577,6 +581,20 @@ func (x *StatusResponse) GetMaxHistoryChanges() uint64 {
 func (x *StatusResponse) GetMaxHistoryBytes() uint64 {
 	if x != nil {
 		return x.MaxHistoryBytes
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetWantedByMember() string {
+	if x != nil {
+		return x.WantedByMember
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetWantedBySilenceMs() uint64 {
+	if x != nil {
+		return x.WantedBySilenceMs
 	}
 	return 0
 }
@@ -3047,8 +3065,7 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\vcheck_peers\x18\x03 \x01(\bR\n" +
 	"checkPeers\x12\x1f\n" +
 	"\vcheck_links\x18\x04 \x03(\tR\n" +
-	"checkLinks\"\xe7\n" +
-	"\n" +
+	"checkLinks\"\xc2\v\n" +
 	"\x0eStatusResponse\x12%\n" +
 	"\x06header\x18\x01 \x01(\v2\r.kv.v1.HeaderR\x06header\x12!\n" +
 	"\x04self\x18\x02 \x01(\v2\r.kv.v1.MemberR\x04self\x12!\n" +
@@ -3090,7 +3107,9 @@ const file_kv_v1_cluster_proto_rawDesc = "" +
 	"\fslow_sync_ms\x18+ \x01(\x04R\n" +
 	"slowSyncMs\x12.\n" +
 	"\x13max_history_changes\x18, \x01(\x04R\x11maxHistoryChanges\x12*\n" +
-	"\x11max_history_bytes\x18- \x01(\x04R\x0fmaxHistoryBytes\"x\n" +
+	"\x11max_history_bytes\x18- \x01(\x04R\x0fmaxHistoryBytes\x12(\n" +
+	"\x10wanted_by_member\x18. \x01(\tR\x0ewantedByMember\x12/\n" +
+	"\x14wanted_by_silence_ms\x18/ \x01(\x04R\x11wantedBySilenceMs\"x\n" +
 	"\fOtherCluster\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x16\n" +

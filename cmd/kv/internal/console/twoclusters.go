@@ -26,10 +26,18 @@ func (e entry) aboutTwoClusters() string {
 		return "the node at " + e.get("address") + " is in another cluster, which does not share this node's keys. " +
 			"Was one of them started in the wrong folder, or was its data deleted? " + toKeepKeys
 	case e.has("other-cluster") && e.has("name"):
-		return "members of another cluster take this node for one of theirs. " +
+		return "members of another cluster take this node for one of theirs. " + aboutCaller(e.get("caller")) +
 			"Was one of the nodes started in the wrong folder, or was its data deleted? " + toKeepKeys
 	}
 	return ""
+}
+
+// aboutCaller returns sentences about the member of another cluster that has called, or "" if its name is not known.
+func aboutCaller(name string) string {
+	if name == "" {
+		return ""
+	}
+	return "The call came from " + name + ". If you have started over, stop the old " + name + ". "
 }
 
 // retell returns an entry as the person gets it, and whether it is news. The caller holds c.mu.

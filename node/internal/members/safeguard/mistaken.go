@@ -1,6 +1,8 @@
 package safeguard
 
 import (
+	"fmt"
+
 	"kv/node/internal/members/replica"
 	"kv/proto/kverr"
 )
@@ -14,8 +16,13 @@ func CheckMistaken(r *replica.Replica) error {
 	if other == "" || len(r.Consensus.Servers()) > 1 && r.Machine.Stats().Keys > 0 {
 		return nil
 	}
+	members := "its members"
+	if caller, _ := r.Consensus.WantedByMember(); caller != "" {
+		members += fmt.Sprintf(", such as %q", caller)
+	}
 	return kverr.ErrClusterMismatch.Withf("node %q serves no keys, because the members of another cluster, %s, take it for one of theirs: "+
 		"if it has lost its data, remove it from that cluster, and start it with -join and a new data directory; "+
-		"if that cluster is no longer in use, stop its members", r.Self.GetName(), other).
+		"if that cluster is no longer in use, stop %s, and the refusal ends a minute after the last call",
+		r.Self.GetName(), other, members).
 		WithAdvice("Use the address of another member. `kv health` at this node says what to do.")
 }

@@ -82,6 +82,8 @@ func (s *Service) Status(ctx context.Context, req *kvv1.StatusRequest) (*kvv1.St
 	resp.Freshness = m.Freshness()
 	resp.StalledMs, resp.SlowSyncMs = uint64(status.Stalled.Milliseconds()), uint64(status.SlowSync.Milliseconds())
 	resp.Unreachable, resp.WantedBy = m.Consensus.Unreachable(), m.Consensus.WantedBy()
+	caller, silence := m.Consensus.WantedByMember()
+	resp.WantedByMember, resp.WantedBySilenceMs = caller, uint64(silence.Milliseconds())
 	resp.OtherClusterAt, resp.OtherClusters = m.OtherCluster(), m.OtherClusters()
 	state := m.Machine.Stats()
 	resp.Keys, resp.LiveBytes, resp.QuotaBytes = uint64(state.Keys), state.LiveBytes, state.Quota

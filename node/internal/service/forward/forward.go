@@ -64,6 +64,9 @@ func (f *Forwarder) Call(ctx context.Context, method string, req, resp proto.Mes
 func (f *Forwarder) fromLeader(err error, leader string, sent bool) error {
 	e := kverr.FromStatus(err)
 	switch {
+	case errors.Is(e, kverr.ErrClusterMismatch) && e.Advice != "":
+		// The leader itself refuses, and says why. A node of another cluster gives no advice on its Raft port.
+		return kverr.ErrNoLeader.Withf("the leader refuses: %s", e.Text).WithAdvice("`kv health` says what to do.")
 	case errors.Is(e, kverr.ErrWrongReceiver), errors.Is(e, kverr.ErrClusterMismatch), errors.Is(e, kverr.ErrNotKV):
 		// The client must not conclude that this member's address is wrong.
 		return kverr.ErrNoLeader.Withf("another program answers at the address of the leader %q", leader).WithCause(e)

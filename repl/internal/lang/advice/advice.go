@@ -86,7 +86,7 @@ func (l *Line) Run(unparsed error, run func() error) error {
 	if l.Origin != nil {
 		l.addInstead(err)
 	}
-	return l.adviseLeaderless(l.adviseOtherMember(l.adviseStart(l.explainTwoClusters(err))))
+	return l.adviseLeaderless(l.adviseOtherMember(l.adviseStart(err)))
 }
 
 // say prints a remark at once. A note would come only when the command ends, which a watch never does.

@@ -88,6 +88,10 @@ type Member struct {
 	Trouble Trouble
 	// Idle: the member is InContact, but stores no entries, so it cannot help to commit.
 	Idle bool
+	// Stalled: the member is Idle, because it answers the leader but confirms none of the entries that it lacks.
+	Stalled bool
+	// Refusal says that the member serves no keys because another cluster calls it. It is "" for any other member.
+	Refusal string
 	// Took is the time of a sync for SlowDisk and Late, and that of a round trip for SlowLink.
 	Took time.Duration
 
@@ -182,8 +186,9 @@ func (f Facts) member(i int, inContact bool, c Condition) Member {
 	}
 	m.Trouble, m.Took = f.trouble(i, inContact, c.Leader, c.HasLeadersView)
 	mayFollowAnother := !f.answers(i) && m.Name != c.Leader && f.mayHang(c.Leader)
-	isStalled := c.HasLeadersView && listed.Stalled && !f.Faults.HoldsAll() && !mayFollowAnother
-	m.Idle = inContact && (isStalled || (own.Value.Resources.Failure != "" && !f.Etcd))
+	m.Stalled = inContact && c.HasLeadersView && listed.Stalled && !f.Faults.HoldsAll() && !mayFollowAnother
+	m.Idle = m.Stalled || (inContact && own.Value.Resources.Failure != "" && !f.Etcd)
+	m.Refusal = f.refusal(i)
 	m.held = f.Faults.holds(c.Leader, m.Name)
 	m.justStarted = own.Value.Uptime < failureMemory
 	m.syncing = m.Took > 0 && m.Took == own.Value.Stalled

@@ -1,6 +1,7 @@
 package condition
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,11 +15,17 @@ import (
 // Sentences returns what is wrong with the cluster and what follows from that, or nothing if all is well.
 func (c Condition) Sentences() []string {
 	troubled := c.Where(func(m Member) bool { return m.Trouble != None })
-	outlook := c.Outlook()
-	if len(troubled) == 0 && ((outlook == Writable && !c.Held) || outlook == Unknown) {
+	outlook, refusal := c.Outlook(), c.Refusal("")
+	for _, m := range c.Members { // one is enough: the members of a new cluster are called by the same old node
+		refusal = cmp.Or(refusal, m.Refusal)
+	}
+	if len(troubled) == 0 && refusal == "" && ((outlook == Writable && !c.Held) || outlook == Unknown) {
 		return nil
 	}
 	sentences := c.Describe(troubled)
+	if refusal != "" {
+		return slices.Concat(sentences, []string{c.sentence(refusal)}, c.Consequence(), []string{CalledAdvice})
+	}
 	if outlook > NoLeader && c.Held && !c.holdsWrites() {
 		sentences = append(sentences, "Some messages are held.")
 	}
@@ -172,6 +179,9 @@ func (c Condition) Consequence() []string {
 	voters, left, needed := c.voters(), c.votersLeft(), fmt.Sprintf("%d %s needed", c.Needed(), are(c.Needed()))
 	if c.holdsWrites() {
 		return []string{"Messages are held, so writes wait until they are delivered."}
+	}
+	if leader, _ := c.Member(c.Leader); leader.Refusal != "" {
+		return []string{"Nothing can be written while the leader serves no keys."}
 	}
 	if c.Outlook() > NoLeader && c.mayHideSuccessor() {
 		return nil

@@ -132,6 +132,9 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 	if isUntrusted {
 		return c, failed.member == "" && c.Outlook() == condition.NoAnswer && c.UntrustedNode() != ""
 	}
+	if c.Refusal(failed.member) != "" { // the node's own text is meant for an operator
+		return c, true
+	}
 	if isMismatch {
 		return c, c.OtherCluster() != ""
 	}

@@ -228,7 +228,56 @@ func TestArrivalsAreNeverEarly(t *testing.T) {
 			t.Fatalf("entry %d of %d is dated %v late", i+1, entries, late)
 		}
 	}
+	if got := a.of(entries+1, now); !got.Equal(now) {
+		t.Errorf("an entry that is applied but not noted yet is dated %v early", now.Sub(got))
+	}
 	if len(a.samples) > maxSamples {
 		t.Errorf("%d samples", len(a.samples))
 	}
+}
+
+// A lease gets a checkpoint when it was not renewed for half of its TTL, or for 10 s if that is less.
+func TestCheckpointFollowsTheLastRenewal(t *testing.T) {
+	t.Parallel()
+	for ttl, idle := range map[time.Duration]time.Duration{8 * time.Second: 4 * time.Second, time.Hour: maxIdle} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			id := c.grant(ttl)
+			for range 2 { // the first renewal removes the checkpoint of the grant, and the second finds none
+				time.Sleep(time.Second)
+				if err := c.renew(id); err != nil {
+					t.Fatal(err)
+				}
+			}
+			time.Sleep(idle + 2*maxPause)
+			if lease, _ := c.machine.Lease(id); lease.Checkpoint == 0 {
+				t.Errorf("a lease of %v has no checkpoint %v after its last renewal", ttl, idle)
+			}
+		})
+	}
+}
+
+func TestCheckpointShortensNoLease(t *testing.T) {
+	t.Parallel()
+	d, now := newDeadlines(), at(0).Add(time.Microsecond)
+	d.add(aLease(1, 1000), at(0))
+	logged := time.Duration(d.takeCheckpoints(now, 1)[0].GetRemainingMs()) * time.Millisecond
+	if left := d.remaining(1, now); logged < left {
+		t.Errorf("a lease has %v left, but its checkpoint says %v", left, logged)
+	}
+}
+
+// Members of earlier releases could not apply a checkpoint.
+func TestNoCheckpointsBelowVersion3(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	l := newLessor(m)
+	l.cfg.WriteOwn = func(_ context.Context, c *kvv1.Command) error {
+		t.Errorf("the leader of a cluster with version %d has proposed %v", m.Version(), c)
+		return nil
+	}
+	l.setDeadlines(l.newTerm())
+	m.Grant(time.Hour)
+	l.addNew(l.deadlines)
+	l.writeCheckpoints(t.Context())
 }

@@ -226,6 +226,46 @@ func TestRunRevokesAtTheDeadline(t *testing.T) {
 	})
 }
 
+// A lease whose revocation has failed is not kept alive, and ends as soon as the log works again.
+func TestFailedRevocationIsRetried(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := fsmtest.New(t)
+		l := newLessor(m)
+		write, repaired := l.cfg.WriteOwn, time.Now().Add(2*time.Second)
+		l.cfg.WriteOwn = func(ctx context.Context, c *kvv1.Command) error {
+			if time.Now().Before(repaired) {
+				return kverr.ErrTimeout
+			}
+			return write(ctx, c)
+		}
+		id := m.Grant(time.Second)
+		go l.Run(t.Context())
+		time.Sleep(1500 * time.Millisecond)
+		if _, errs := l.Renew(t.Context(), []uint64{id}); !errors.Is(errs[0], kverr.ErrLeaseNotFound) {
+			t.Errorf("renewing a lease whose revocation may be in the log: %v", errs[0])
+		}
+		time.Sleep(time.Until(repaired) + 2*minPause)
+		if l.exists(id) {
+			t.Error("an expired lease still exists although the log works again")
+		}
+	})
+}
+
+// The member may lead again before Run is called, and its old deadlines lack the renewals of other leaders.
+func TestDeadlinesEndWithTheLeadership(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	l := newLessor(m)
+	m.Grant(time.Hour)
+	deposed, cancel := context.WithCancel(t.Context())
+	cancel()
+	l.Run(deposed)
+	if resp, err := l.ListLeases(t.Context(), new(kvv1.ListLeasesRequest)); !errors.Is(err, kverr.ErrNoLeader) {
+		t.Errorf("a member has answered from the deadlines of an earlier term: %v, %v", resp, err)
+	}
+}
+
 // While the leader stalls, nobody can renew a lease. Its owner gets time to do that afterwards, but only once.
 func TestStallSparesLeases(t *testing.T) {
 	t.Parallel()
@@ -343,6 +383,20 @@ func TestKeysInPages(t *testing.T) {
 	}
 }
 
+func TestLongKeysInPages(t *testing.T) {
+	t.Parallel()
+	const keyBytes = 4 << 10
+	m := fsmtest.New(t)
+	grantID(m, 7, 1000)
+	for i := range maxListedKeyBytes/keyBytes + 1 {
+		put := &kvv1.PutRequest{Key: fmt.Appendf(nil, "%0*d", keyBytes, i), Lease: 7}
+		m.Do(&kvv1.Command{Op: &kvv1.Command_Put{Put: put}})
+	}
+	if keys, more := newLessor(m).keys(7, nil); len(keys)*keyBytes != maxListedKeyBytes || !more {
+		t.Errorf("a page has %d bytes of keys, want %d; more is %t", len(keys)*keyBytes, maxListedKeyBytes, more)
+	}
+}
+
 func TestStallShortensNoLease(t *testing.T) {
 	t.Parallel()
 	for _, ttl := range []int{1000, 4000, 60_000} {
@@ -352,6 +406,8 @@ func TestStallShortensNoLease(t *testing.T) {
 		d.spare(now)
 		if after := d.remaining(1, now); after < before {
 			t.Errorf("a stall of the leader has shortened a lease from %v to %v", before, after)
+		} else if after > aLease(1, ttl).TTL {
+			t.Errorf("a stall of the leader has given %v to a lease of %d ms", after, ttl)
 		}
 	}
 }

@@ -130,3 +130,26 @@ func TestRenewalIsNotConfirmedIfItNoLongerCounts(t *testing.T) {
 		}
 	}
 }
+
+// A renewal waits at n1 while n2 leads and confirms a later one. Then n1 leads again, and has no deadline for the
+// lease yet. The old renewal must not give the lease an earlier deadline than n2 has promised.
+func TestDelayedRenewalShortensNoLease(t *testing.T) {
+	t.Parallel()
+	m := fsmtest.New(t)
+	l := newLessor(m)
+	grantID(m, 7, 60_000)
+	l.setDeadlines(l.newTerm())
+	arrived, elected := at(0), at(50_000)
+	now := arrived
+	l.cfg.Now = func() time.Time {
+		defer func() { now = elected }()
+		return now
+	}
+	if _, errs := l.Renew(t.Context(), []uint64{7}); errs[0] != nil {
+		t.Fatal(errs[0])
+	}
+	lease, _ := m.Lease(7)
+	if left := l.deadlines.remaining(lease.Grant, elected); left != lease.TTL {
+		t.Errorf("a new leader gives %v to a lease of %v without a checkpoint", left, lease.TTL)
+	}
+}

@@ -89,6 +89,25 @@ func TestNoProgressPastAJump(t *testing.T) {
 	if p, err := g.Flush(func(*Watch, error) error { return nil }); p != 0 || err != nil {
 		t.Errorf("the group has progress %d, %v", p, err)
 	}
+	g.Remove(w)
+	p, err := g.Flush(func(_ *Watch, err error) error { return err })
+	if p != s.Revision() || err != nil || s.hub.Watches() != 0 {
+		t.Errorf("after the removal of the watch: progress %d, %d open watches, %v", p, s.hub.Watches(), err)
+	}
+}
+
+// Progress would tell the client to resume before the revision that it has asked for.
+func TestNoProgressBeforeAWatchStarts(t *testing.T) {
+	t.Parallel()
+	s := newStore(t)
+	g := s.hub.NewGroup()
+	w, _, err := g.Add(&kvv1.WatchRequest{StartRevision: s.Revision() + 2}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if p, err := g.Flush(nil); p != 0 || w.Progress() != 0 || err != nil {
+		t.Errorf("the group has progress %d, and its watch %d: %v", p, w.Progress(), err)
+	}
 }
 
 // One watch begins and another ends after a change was published, but before the hub has offered it.

@@ -315,6 +315,9 @@ func TestSnapshotSkipsRevisions(t *testing.T) {
 	if _, _, err := s.hub.add(filter{}, 7, nil); !errors.Is(err, kverr.ErrCompacted) {
 		t.Errorf("a watch from revision 7 of a history from 8 on: %v", err)
 	}
+	if n := s.hub.Watches(); n != 2 {
+		t.Errorf("two watches were accepted and one was refused, but %d count as open", n)
+	}
 }
 
 // A revision that does not fit into a message comes in several. Others come whole.

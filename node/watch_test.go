@@ -183,7 +183,7 @@ func TestWatchAcrossRestarts(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
 		ctx := testContext(t)
-		c := newCluster(ctx, t, func(cfg *node.Config) { cfg.SnapshotBytes = 16 << 10; cfg.TrailingEntries = 1 })
+		c := newCluster(ctx, t, nil)
 		leader := c.Leader()
 		first := otherThan(c, leader)
 		for _, name := range c.Names() {
@@ -216,12 +216,15 @@ func TestWatchAcrossRestarts(t *testing.T) {
 		fails(t, "a watch on a node that stops", w.end(ctx, t), kverr.ErrStopping)
 		check(leader, write(), write())
 		missed := []string{write()}
-		for range 20 { // enough for a snapshot, which the stopped member installs instead of these entries
+		for range 20 { // the stopped member installs a snapshot instead of these entries
 			if _, err := api(t, c.Node(leader)).Put(ctx, &kvv1.PutRequest{Key: []byte("k"), Value: make([]byte, 4<<10)}); err != nil {
 				t.Fatal(err)
 			}
 			revision++
 			missed = append(missed, fmt.Sprintf("%d k=%s", revision, make([]byte, 4<<10)))
+		}
+		if _, err := api(t, c.Node(leader)).Snapshot(ctx, &kvv1.SnapshotRequest{KeepEntries: 1}); err != nil {
+			t.Fatal(err)
 		}
 		if err := c.Start(ctx, first); err != nil {
 			t.Fatal(err)
@@ -230,6 +233,10 @@ func TestWatchAcrossRestarts(t *testing.T) {
 			_, err := api(t, c.Node(first)).Get(ctx, &kvv1.GetRequest{Key: []byte("k")})
 			return err == nil
 		})
+		installed := func(e *kvv1.Event) bool { return e.GetKind() == kvv1.Event_KIND_SNAPSHOT_INSTALLED }
+		if !hasEvent(ctx, t, c, first, installed) {
+			t.Fatalf("%s has caught up without a snapshot", first)
+		}
 		check(first, missed...)
 	})
 }

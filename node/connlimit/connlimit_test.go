@@ -86,7 +86,8 @@ func serve(t *testing.T, l Limits) (*Server, *store, string) {
 func dial(t *testing.T, address string) (*grpc.ClientConn, kvv1.KVClient) {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
-		testsched.DialOption(t))
+		grpc.WithStaticStreamWindowSize(64<<10), // so a message that is not read stays in the server
+		grpc.WithStaticConnWindowSize(16<<20), testsched.DialOption(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,26 +206,55 @@ func TestStalledConnectionIsClosed(t *testing.T) {
 	})
 }
 
-// More is sent than the server may hold, to clients that read. None of them loses its connection.
-func TestAnswersWaitForMemory(t *testing.T) {
-	t.Parallel()
-	log := new(logBuffer)
-	_, _, address := serve(t, Limits{Bytes: 4 << 20, Logger: log.logger()})
-	var calls sync.WaitGroup
-	for range 4 {
-		_, kv := dial(t, address)
-		for range 8 {
-			calls.Go(func() {
-				if err := get(t, kv, 500<<10); err != nil {
-					t.Error(err)
-				}
-			})
+// unreadWatches opens watches that nobody reads, and returns when the server can send no more on them.
+func unreadWatches(t *testing.T, kv kvv1.KVClient, n int) (cancel func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	t.Cleanup(cancel)
+	for range n {
+		if _, err := kv.Watch(ctx, &kvv1.WatchRequest{}); err != nil {
+			t.Fatal(err)
 		}
 	}
-	calls.Wait()
-	if log.String() != "" {
-		t.Error(log)
-	}
+	time.Sleep(time.Second)
+	return cancel
+}
+
+// usage returns the bytes that a budget has given out, and how many messages wait for it.
+func usage(b *budget) (used int64, waiting int) {
+	b.locked(func() { used, waiting = b.used, b.waiting })
+	return used, waiting
+}
+
+// Answers wait while the server has no memory for them, and are sent when it has. No client loses its connection.
+func TestAnswersWaitForMemory(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		log := new(logBuffer)
+		s, _, address := serve(t, Limits{Bytes: 4 << 20, Logger: log.logger()})
+		_, watching := dial(t, address)
+		cancel := unreadWatches(t, watching, 1)
+		var calls sync.WaitGroup
+		for range 4 {
+			_, kv := dial(t, address)
+			for range 8 {
+				calls.Go(func() {
+					if err := get(t, kv, 500<<10); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+		}
+		time.Sleep(time.Second)
+		if used, waiting := usage(s.large); waiting != 32 {
+			t.Errorf("%d bytes are unsent, but only %d of 32 answers wait", used, waiting)
+		}
+		cancel()
+		calls.Wait()
+		if log.String() != "" {
+			t.Error(log)
+		}
+	})
 }
 
 // logBuffer is a log that may be read while it is written.
@@ -261,20 +291,28 @@ func await(t *testing.T, what string, cond func() bool) {
 	}
 }
 
-// Large answers to concurrent calls wait for each other.
+// The large answers of a connection wait for each other, so a client that does not read leaves memory for others.
 func TestLargeAnswersTakeTurns(t *testing.T) {
 	t.Parallel()
-	_, _, address := serve(t, Limits{})
-	_, kv := dial(t, address)
-	var calls sync.WaitGroup
-	for range 200 {
-		calls.Go(func() {
-			if err := get(t, kv, 1<<20); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	calls.Wait()
+	testsched.Virtual(t, func(t *testing.T) {
+		s, _, address := serve(t, Limits{})
+		_, kv := dial(t, address)
+		cancel := unreadWatches(t, kv, 100)
+		if used, _ := usage(s.large); used < bounds.ConnUnsent || used > bounds.ConnUnsent+2<<20 {
+			t.Errorf("one connection has %d MiB of unsent answers, want %d", used>>20, bounds.ConnUnsent>>20)
+		}
+		var calls sync.WaitGroup
+		for range 100 {
+			calls.Go(func() {
+				if err := get(t, kv, 1<<20); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		time.Sleep(time.Second)
+		cancel()
+		calls.Wait()
+	})
 }
 
 // A connection begins as many calls as the rate allows, after a burst of a second's.
@@ -295,6 +333,40 @@ func TestCallRate(t *testing.T) {
 		c.begun.Store(1000)
 		if c.pause(); time.Since(begin) > 0 {
 			t.Errorf("a burst after a rest took %v", time.Since(begin))
+		}
+	})
+}
+
+func TestCallsOfGRPCCountTowardsTheRate(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		_, _, address := serve(t, Limits{CallRate: 10})
+		_, kv := dial(t, address)
+		begin := time.Now()
+		for range 30 {
+			if err := get(t, kv, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if took := time.Since(begin); took < time.Second {
+			t.Errorf("30 calls at a rate of 10 took %v", took)
+		}
+	})
+}
+
+func TestRefusedConnectionOpensNoStream(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		_, _, address := serve(t, Limits{Conns: 1})
+		_, first := dial(t, address)
+		unreadWatches(t, first, 1)
+		_, second := dial(t, address)
+		watch, err := second.Watch(t.Context(), &kvv1.WatchRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := watch.Recv(); err == nil || !errors.Is(kverr.FromStatus(err), kverr.ErrUnreachable) {
+			t.Errorf("a watch on a connection too many: %v", err)
 		}
 	})
 }
@@ -370,4 +442,40 @@ func TestBeginKeepsTheConnection(t *testing.T) {
 	if pipeCall(t, s); !connOf(idle).closed {
 		t.Error("the new connection did not replace the idle one")
 	}
+}
+
+func TestEndOfACallIsAUse(t *testing.T) {
+	s := NewServer(Limits{Conns: 2}, wire.Codec{}, 1<<20)
+	older, newer := pipeCall(t, s), pipeCall(t, s)
+	Begin(older)()
+	if pipeCall(t, s); connOf(older).closed || !connOf(newer).closed {
+		t.Error("the new connection did not replace the least recently used one")
+	}
+}
+
+// A request counts from when its bytes arrive until it is complete, or its call ends.
+func TestIncompleteRequestsAreCounted(t *testing.T) {
+	s := NewServer(Limits{}, wire.Codec{}, 1<<20)
+	server, client := net.Pipe()
+	c := s.add(server)
+	go func() {
+		defer client.Close()
+		io.WriteString(client, http2.ClientPreface)
+		http2.NewFramer(client, nil).WriteData(1, false, make([]byte, 1000))
+	}()
+	expect := func(when string, want int64) {
+		t.Helper()
+		if held := s.held.Load(); held != want {
+			t.Errorf("%s: %d bytes are held, want %d", when, held, want)
+		}
+	}
+	call := c.begin()
+	if _, err := io.Copy(io.Discard, c); err != nil {
+		t.Fatal(err)
+	}
+	expect("after the bytes have arrived", bounds.Call+1000)
+	call.received(600, false)
+	expect("after the first message", bounds.Call+400)
+	call.end()
+	expect("after the call", 0)
 }

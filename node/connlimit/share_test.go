@@ -63,6 +63,15 @@ func TestEncodeShared(t *testing.T) {
 	}
 }
 
+// Memory was given back, and the message that waits for it has not woken yet.
+func TestNewMessageOvertakesNone(t *testing.T) {
+	b := newBudget(100)
+	b.waiting = 1
+	if b.tryTake(charge{own: 1}) {
+		t.Error("a new message has taken the memory for which another one waits")
+	}
+}
+
 func TestBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, ctx := newBudget(100), t.Context()

@@ -41,10 +41,14 @@ func TestAudit(t *testing.T) {
 				"remove user": &kvv1.RemoveUserRequest{Name: "bob"}, "create join token": new(kvv1.CreateTokenRequest),
 				"remove member": &kvv1.RemoveMemberRequest{Name: "n9"}, "transfer leadership": &kvv1.TransferLeadershipRequest{Name: "n9"},
 				"compact": &kvv1.CompactRequest{Revision: 1}, "full backup": new(kvv1.BackupRequest), "record backup": new(kvv1.RecordBackupRequest),
+				"action=snapshot": new(kvv1.SnapshotRequest),
 			} {
 				if _ = root.err(req); len(c.log.lines("msg=audit", action, "caller=user/root")) == 0 {
 					t.Errorf("no record of %q", action)
 				}
+			}
+			if len(c.log.lines("msg=audit", "remove member", "member=n9", "error=")) == 0 {
+				t.Error("the record of a removal that has failed does not say so")
 			}
 			for _, parts := range []string{"action=join member=n2", "action=login user=alice", "action=refuse Auth/Login",
 				"action=refuse caller=user/alice KV/Put", "action=refuse caller=user/alice KV/Stream"} {

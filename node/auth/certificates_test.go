@@ -80,6 +80,11 @@ func TestValidity(t *testing.T) {
 				}
 			}
 		})
+		part(t, "a user cannot pose as a server, also not to clients that ignore the URI", func(t *testing.T) {
+			if _, err := pki.Verify(alice.Chain, alice.CAs, x509.ExtKeyUsageServerAuth, time.Now(), ""); err == nil {
+				t.Error("the certificate of a user is valid for a server")
+			}
+		})
 		part(t, "open connection", func(t *testing.T) {
 			expiring := reissue(m.ca(), alice, time.Now().Add(2*time.Second-time.Hour))
 			conn := m.as(t, expiring)
@@ -149,6 +154,11 @@ func TestExternalCA(t *testing.T) {
 		await(t, "the files to be read", func() bool { return n1.served(t).Equal(next) && len(c.log.lines("cannot renew")) > 0 })
 		if !n2.served(t).Equal(old) {
 			t.Error("n2 uses the certificate of another member")
+		}
+		expect(t, os.WriteFile(n1.cfg.TLS.CA, pki.EncodeCertificates(foreignCA().Certificate), 0o600), nil)
+		time.Sleep(2 * time.Second)
+		if len(c.log.lines("cannot renew", "as a server and as a client")) == 0 {
+			t.Error("n1 has accepted files in which the CA has not issued the certificate")
 		}
 		c.kill(n3)
 		n3.cfg.TLS = node.TLSFiles{} // the data directory has the paths

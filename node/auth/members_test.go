@@ -64,6 +64,8 @@ func TestRaftPort(t *testing.T) {
 		expect(t, err, nil)
 		openAdmin := n1.as(t, n4.credentials())
 		openAdmin.expect(put("k"), nil)
+		watch, change, err := openAdmin.open(&kvv1.WatchRequest{Key: []byte("idle")})
+		expect(t, err, nil)
 		c.remove(n4)
 
 		part(t, "connections from before the removal", func(t *testing.T) {
@@ -72,6 +74,9 @@ func TestRaftPort(t *testing.T) {
 			}
 			if err := exchange(forwarding, streamed(put("k"))); !errors.Is(err, kverr.ErrUntrusted) {
 				t.Errorf("a removed member must not forward writes on a stream that it opened before: got %v", err)
+			}
+			if err := receive(watch, change); !errors.Is(err, kverr.ErrUnauthenticated) {
+				t.Errorf("the idle watch of a removed member must end: got %v", err)
 			}
 			expect(t, open.err(put("k")), kverr.ErrUntrusted)
 			expect(t, openAdmin.err(put("k")), kverr.ErrUnauthenticated)

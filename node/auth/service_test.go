@@ -3,6 +3,9 @@ package auth
 import (
 	"cmp"
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"testing"
@@ -86,5 +89,75 @@ func TestNodeThatIsRemovedWhileItJoinsGetsNoAdmission(t *testing.T) {
 	_, err := newService(t).admit(&kvv1.Member{Name: "n2", Incarnation: "key"})
 	if !errors.Is(err, kverr.ErrRemoved) {
 		t.Errorf("a node that is no member must get no admission, but the error is %v", err)
+	}
+}
+
+func errorOf[T any](_ T, err error) error { return err }
+
+func TestInvalidRequestsChangeNothing(t *testing.T) {
+	ctx, s, key := t.Context(), newService(t), pki.NewKey()
+	resp, err := s.CreateToken(ctx, new(kvv1.CreateTokenRequest))
+	token, invalid := pki.ParseToken(resp.GetToken(), pki.Member)
+	slowKey, keyErr := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
+	csr, csrErr := pki.NewCSR(key)
+	slowCSR, slowErr := pki.NewCSR(slowKey)
+	if err := cmp.Or(err, invalid, keyErr, csrErr, slowErr); err != nil {
+		t.Fatal(err)
+	}
+	errAccepted := errors.New("accepted")
+	s.Write = func(context.Context, *kvv1.Command) error { return errAccepted }
+	s.Join = func(context.Context, *kvv1.Member, func() error) error { return errAccepted }
+	add := func() error { return errAccepted }
+
+	large, unknown := &kvv1.Grants{Read: [][]byte{make([]byte, maxGrantBytes)}}, new(kvv1.Grants)
+	unknown.ProtoReflect().SetUnknown([]byte{15 << 3, 1})
+	longToken := &kvv1.CreateTokenRequest{TtlMs: uint64(maxTokenTTL.Milliseconds()) + 1}
+	longLogin := &kvv1.CreateTokenRequest{User: "a", ValidMs: uint64(maxValid.Milliseconds()) + 1}
+	n2 := &kvv1.Member{Name: "n2", Incarnation: pki.Fingerprint(key.Public())}
+	external := &kvv1.EnrollRequest{Secret: token.Secret, Csr: csr, Member: n2, ExternalCa: true}
+	for name, err := range map[string]error{
+		"an @ in a name":           errorOf(s.AddUser(ctx, &kvv1.AddUserRequest{Name: "a@1"})),
+		"too many grants":          errorOf(s.AddUser(ctx, &kvv1.AddUserRequest{Name: "a", Grants: large})),
+		"an unknown kind of grant": errorOf(s.SetGrants(ctx, &kvv1.SetGrantsRequest{Name: "a", Grants: unknown})),
+		"a token for too long":     errorOf(s.CreateToken(ctx, longToken)),
+		"a login for too long":     errorOf(s.CreateToken(ctx, longLogin)),
+		"a key of another curve":   errorOf(s.Login(ctx, &kvv1.LoginRequest{Csr: slowCSR})),
+		"another CA, with a token": errorOf(s.Enroll(ctx, external)),
+		"another CA, by secret":    errorOf(s.Admit(ctx, &kvv1.AdmitRequest{Member: n2, ExternalCa: true}, add)),
+	} {
+		if !errors.Is(err, kverr.ErrInvalid) {
+			t.Errorf("%s: got error %v, want %v", name, err, kverr.ErrInvalid)
+		}
+	}
+}
+
+func TestTokenLastsAnHourByDefault(t *testing.T) {
+	s := newService(t)
+	s.Write = func(_ context.Context, c *kvv1.Command) error {
+		add := c.GetAddToken()
+		if lasts := millis(uint64(add.GetToken().GetExpiresMs() - add.GetNowMs())); lasts != time.Hour {
+			t.Errorf("a token lasts %v", lasts)
+		}
+		return nil
+	}
+	if _, err := s.CreateToken(t.Context(), new(kvv1.CreateTokenRequest)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestNoUserIsListedWithoutAMajority(t *testing.T) {
+	s := newService(t)
+	s.Guard.CatchUp = func(context.Context) error { return kverr.ErrNoQuorum }
+	if resp, err := s.ListUsers(t.Context(), new(kvv1.ListUsersRequest)); !errors.Is(err, kverr.ErrNoQuorum) {
+		t.Errorf("a member that may lack a change of the users has answered: %v, %v", resp, err)
+	}
+}
+
+func TestGuardForgetsAStreamThatHasEnded(t *testing.T) {
+	g := new(Guard)
+	_, stop := (&Caller{guard: g}).Watch(t.Context())
+	stop()
+	for range g.streams.Range {
+		t.Error("the guard keeps the caller of a stream that has ended")
 	}
 }

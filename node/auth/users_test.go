@@ -74,7 +74,11 @@ func TestEveryRPC(t *testing.T) {
 		}
 
 		part(t, "rules", func(t *testing.T) {
-			expect(t, new(auth.Caller).Authorize(new(kvv1.Header)), kverr.ErrPermissionDenied)
+			for _, caller := range []*auth.Caller{new(auth.Caller), auth.CallerFor(&kvv1.User{Grants: admin})} {
+				if err := caller.Authorize(new(kvv1.Header)); !errors.Is(err, kverr.ErrPermissionDenied) {
+					t.Errorf("a request without a rule must be denied; admin %t: %v", caller.Admin(), err)
+				}
+			}
 			anyUser := strings.Fields("Enroll KeepAliveLease ListLeases ListUsers Login Members Renew RevokeLease Status")
 			withGrants := strings.Fields("Delete Get GrantLease History List Put Revert Stream Txn Watch")
 			withSecret := strings.Fields("Admit Describe Found")

@@ -2,6 +2,7 @@ package repl
 
 import (
 	"errors"
+	"flag"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
+	"kv/repl/command"
 	"kv/repl/print"
 )
 
@@ -108,5 +110,23 @@ func TestOldNodeCallsFollower(t *testing.T) {
 		p.types("put a 1; expect get a == 1 @all within 5s; get a -at n2", 0)
 		p.types("why", 0, "All is well")
 		p.types("health", print.ExitFailed, "the last call came from n4")
+	})
+}
+
+// The refusal of keys explains no other failure, and a script gets the advice for an operator.
+func TestOldNodeIsNotBlamedForAll(t *testing.T) {
+	t.Parallel()
+	withTypist(t, 3, true, func(p *typist) {
+		p.session.Out.Terminal, p.session.Err.Terminal = true, true
+		p.types("transfer n1", 0)
+		p.callFromOldCluster("n4", "n1", "n2", "n3")
+		_ = p.nodes.Kill(p.Context(), "n2")
+		_ = p.nodes.Kill(p.Context(), "n3")
+		time.Sleep(5 * time.Second)
+		p.types("transfer n2", print.ExitNoQuorum, "no majority")
+
+		p.session.Env.Above, p.session.Single = nil, true
+		p.session.Global = func(*flag.FlagSet) func(*command.Env) error { return nil }
+		p.types("get a -at n1", print.ExitFailed, "start it with -join", "Use the address of another member")
 	})
 }

@@ -442,7 +442,8 @@ func rejoin(name string, s client.Status) string {
 			"members. If " + name + " was started with -bootstrap by mistake, save its keys with `kv backup FILE` " +
 			"before you replace it."
 	}
-	return "If it has lost its data: stop it, `remove " + name + "` from its old cluster, and start it on a new data directory with -join instead of -bootstrap."
+	return "If it has lost its data: stop it, `remove " + name + "` from its old cluster, and start it on a new " +
+		"data directory with -join instead of -bootstrap. If that cluster is no longer in use, stop its members."
 }
 
 // judgeVersions returns the findings about the versions of the members and of the cluster.

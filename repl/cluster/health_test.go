@@ -187,7 +187,9 @@ func TestNoAdviceToDiscardKeys(t *testing.T) {
 	for keys, discards := range map[uint64]bool{0: true, 1: false} {
 		v := healthy()
 		v.own[2].Value.WantedBy, v.own[2].Value.Keys = "c0ffee", keys
-		if advice := v.judgeMember(2)[0].Advice; strings.Contains(advice, "new data directory") != discards {
+		advice := v.judgeMember(2)[0].Advice
+		stopsOthers := strings.Contains(advice, "stop its members") || strings.Contains(advice, "stop the other one's")
+		if strings.Contains(advice, "new data directory") != discards || !stopsOthers {
 			t.Errorf("with %d keys: %s", keys, advice)
 		}
 	}

@@ -20,8 +20,6 @@ func (c Condition) Cause(asked string) (cause, advice string) {
 	switch outlook := c.Outlook(); {
 	case m.Trouble == CutOff, m.Trouble == Starting, m.Trouble != None && m.err != nil:
 		return join([]Member{m}), c.remedy([]Member{m}, 1, "it")
-	case c.Refusal(asked) != "":
-		return c.Refusal(asked), CalledAdvice
 	case c.Voters == 0 && IsStarting(c.Via):
 		return c.Via.Member + " is starting", "Wait until " + c.Via.Member + " has started."
 	case c.unready:

@@ -11,6 +11,7 @@ import (
 	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/course/slowmotion"
+	"kv/repl/internal/session/question"
 	"kv/repl/internal/trouble/condition"
 )
 
@@ -86,6 +87,9 @@ func (l *Line) Explain(ctx context.Context, err error) error {
 		return err
 	}
 	cause, advice := l.roundTrips.AddTo(c).Cause(failed.member)
+	if l.isRefusal(c, failed, err) {
+		cause, advice = c.Refusal(failed.member), condition.CalledAdvice
+	}
 	if cause == "" {
 		return err
 	}
@@ -132,7 +136,7 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 	if isUntrusted {
 		return c, failed.member == "" && c.Outlook() == condition.NoAnswer && c.UntrustedNode() != ""
 	}
-	if c.Refusal(failed.member) != "" { // the node's own text is meant for an operator
+	if l.isRefusal(c, failed, err) {
 		return c, true
 	}
 	if isMismatch {
@@ -140,6 +144,15 @@ func (l *Line) conditionBehind(ctx context.Context, failed *wait, err error) (c 
 	}
 	// An error with advice of its own knows its cause, but an unready member cannot say which others are missing.
 	return c, kverr.AdviceOf(err) == "" || (c.IsUnready() && l.env.Person())
+}
+
+// isRefusal reports whether a typed command has failed at a member that serves no keys because another cluster calls
+// it. A follower passes such an error of its leader on as ErrNoLeader. Scripts get the member's own text, which is
+// meant for an operator.
+func (l *Line) isRefusal(c condition.Condition, failed *wait, err error) bool {
+	isPassedOn := errors.Is(err, client.ErrNoLeader) && c.Outlook() > condition.NoLeader
+	isRefused := isPassedOn || errors.Is(err, client.ErrClusterMismatch)
+	return isRefused && c.Refusal(failed.member) != "" && question.IsAsked(l.env)
 }
 
 // explained is an error of the cluster whose text has been replaced by its cause.

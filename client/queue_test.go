@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,6 +64,22 @@ func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
 	})
 }
 
+// Another client has deleted the key of the leader.
+func TestFormerLeaderCannotProclaim(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		ctx, election := t.Context(), client.NewElection(w.session(w.dial()), "e")
+		mustDo(election.Campaign(ctx, nil))
+		mustGet(w.other.DeleteRange(ctx, client.Prefix("e/")))
+		if err := election.Proclaim(ctx, []byte("v")); !errors.Is(err, client.ErrNotElected) || len(w.keys("e/")) > 0 {
+			t.Errorf("Proclaim returns %v, and the keys are %v", err, w.keys("e/"))
+		}
+		if token := election.Token(); token != 0 {
+			t.Errorf("the former leader still has the token %d", token)
+		}
+	})
+}
+
 // After the proclamation, the leader's key has changed later than the waiter's. The client reads the queue with a
 // transaction, or with a list if the store refuses that.
 func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
@@ -106,6 +123,52 @@ func TestLateLockKeepsTheTokenOfTheHolder(t *testing.T) {
 		mustDo(m.Lock(ctx))
 		if !w.isHeld(m) {
 			t.Error("a call that has lost the lock has replaced the token of the holder")
+		}
+	})
+}
+
+// Before Unlock gets its answer, another goroutine gets the lock with the same Mutex.
+func TestSlowUnlockKeepsTheTokenOfTheNextHolder(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		var m *client.Mutex
+		ctx := t.Context()
+		c := w.dialWithAnswers(func(req any) error {
+			if _, isTxn := req.(*kvv1.TxnRequest); isTxn && isWrite(req) {
+				return m.Lock(ctx)
+			}
+			return nil
+		})
+		m = client.NewMutex(w.session(c), "q")
+		mustDo(m.Lock(ctx))
+		mustDo(m.Unlock(ctx))
+		if m.Token() == 0 || !w.isHeld(m) {
+			t.Error("the call of the former holder has removed the token of the next one")
+		}
+	})
+}
+
+// The holder keeps the lock, so only the end of the waiter's own session can end its wait.
+func TestWaitEndsWithItsSessionOrClient(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		ctx, c := t.Context(), w.dial()
+		mustDo(client.NewMutex(w.session(w.other), "q").Lock(ctx))
+		for _, want := range []error{client.ErrSessionClosed, client.ErrSessionLost} {
+			s := w.session(c)
+			locked := waitForLock(ctx, client.NewMutex(s, "q"))
+			if want == client.ErrSessionClosed {
+				mustDo(s.Close(ctx))
+			} else {
+				mustDo(c.Close())
+			}
+			time.Sleep(time.Second)
+			if len(locked) == 0 || !errors.Is(s.Err(), want) {
+				t.Fatalf("want %q; the session reports %v, and Lock has returned: %t", want, s.Err(), len(locked) > 0)
+			}
+			if err := <-locked; !errors.Is(err, want) && !errors.Is(err, client.ErrClosed) {
+				t.Errorf("Lock returns %v, want %q", err, want)
+			}
 		}
 	})
 }
@@ -189,5 +252,51 @@ func TestNewSessionEndsNoLaterThanItsLease(t *testing.T) {
 		if lasted := time.Since(renewed); lasted > ttl {
 			t.Errorf("a session has lasted for %v after the renewal of a lease of %v", lasted, ttl)
 		}
+	})
+}
+
+// The first renewal fails. Only the caller knows of a lease that it has given, and nobody knows of a new one.
+func TestSessionThatCannotBeginRevokesOnlyItsOwnLease(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		ctx := t.Context()
+		c := w.dialWithAnswers(func(req any) error {
+			if _, renews := req.(*kvv1.KeepAliveLeaseRequest); renews {
+				return client.ErrPermissionDenied
+			}
+			return nil
+		})
+		given := mustGet(c.Grant(ctx, time.Hour)).ID
+		for _, opts := range [][]client.SessionOption{nil, {client.WithExistingLease(given)}} {
+			if _, err := c.NewSession(ctx, time.Hour, opts...); !errors.Is(err, client.ErrPermissionDenied) {
+				t.Fatalf("NewSession returns %v", err)
+			}
+		}
+		time.Sleep(time.Second)
+		if left := mustGet(w.other.LeaseIDs(ctx)); len(left) != 1 || left[0] != given {
+			t.Errorf("the leases are %v, want only %d", left, given)
+		}
+	})
+}
+
+// A program may close its client as soon as any call of Close has returned.
+func TestSecondCloseWaitsForTheFirst(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		var revoked atomic.Bool
+		s := w.session(w.dialWithAnswers(func(req any) error {
+			if _, revokes := req.(*kvv1.RevokeLeaseRequest); revokes {
+				time.Sleep(time.Second)
+				revoked.Store(true)
+			}
+			return nil
+		}))
+		first := make(chan error, 1)
+		go func() { first <- s.Close(t.Context()) }()
+		<-s.Done()
+		if err := s.Close(t.Context()); err != nil || !revoked.Load() {
+			t.Errorf("the second Close returns %v; the first has got its answer: %t", err, revoked.Load())
+		}
+		mustDo(<-first)
 	})
 }

@@ -41,6 +41,7 @@ func TestSessionEndsWhenItsLeaseMayHave(t *testing.T) {
 	for name, renew := range map[string]func(context.Context) error{
 		"renewals hang": func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
 		"renewals fail": func(context.Context) error { return ErrNoLeader },
+		"no permission": func(context.Context) error { return ErrPermissionDenied },
 		"an answer comes too late": func(context.Context) error {
 			time.Sleep(time.Minute)
 			return nil

@@ -176,6 +176,9 @@ func TestSessionOnACluster(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if lease, err := c.LeaseInfo(ctx, s.Lease()); err != nil || lease.TTL != 3*time.Second {
+			t.Errorf("the lease of a session of 3 s is %+v: %v", lease, err)
+		}
 		if _, err := c.Revoke(ctx, s.Lease()); err != nil {
 			t.Fatal(err)
 		}
@@ -260,9 +263,16 @@ func TestMutexIsFairAndFences(t *testing.T) {
 	}
 }
 
+// holdFor is how long a test keeps a lock, in virtual time. It is long enough for any other call of Lock to return.
+const holdFor = 100 * time.Millisecond
+
 func TestMutexExcludes(t *testing.T) {
 	t.Parallel()
-	c, ctx := dial(t), within(t, time.Minute)
+	testsched.Virtual(t, testMutexExcludes)
+}
+
+func testMutexExcludes(t *testing.T) {
+	c, ctx := dialNewNode(t), within(t, time.Minute)
 	sessions := []*concurrency.Session{newSession(t, c), newSession(t, c), newSession(t, c)}
 	inside, total := 0, 0 // the race detector checks them, too
 	var wg sync.WaitGroup
@@ -277,6 +287,7 @@ func TestMutexExcludes(t *testing.T) {
 				if inside++; inside != 1 {
 					t.Errorf("%d inside", inside)
 				}
+				time.Sleep(holdFor)
 				total++
 				inside--
 				if err := m.Unlock(ctx); err != nil {
@@ -294,7 +305,11 @@ func TestMutexExcludes(t *testing.T) {
 // Goroutines may share a Mutex, too.
 func TestOneMutexExcludes(t *testing.T) {
 	t.Parallel()
-	c, ctx := dial(t), within(t, time.Minute)
+	testsched.Virtual(t, testOneMutexExcludes)
+}
+
+func testOneMutexExcludes(t *testing.T) {
+	c, ctx := dialNewNode(t), within(t, time.Minute)
 	m, inside := concurrency.NewMutex(newSession(t, c), "shared"), 0
 	var wg sync.WaitGroup
 	for range 4 {
@@ -307,6 +322,7 @@ func TestOneMutexExcludes(t *testing.T) {
 				if inside++; inside != 1 || m.Token() == 0 {
 					t.Errorf("%d inside, token %d", inside, m.Token())
 				}
+				time.Sleep(holdFor)
 				inside--
 				if err := m.Unlock(ctx); err != nil {
 					t.Error(err)
@@ -375,6 +391,8 @@ func TestLockTimeoutNamesHolder(t *testing.T) {
 	cancel()
 	if err := <-waiting; !errors.Is(err, client.ErrCanceled) || !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), first) {
 		t.Errorf("%v", err)
+	} else if outcome := client.OutcomeOf(err); outcome != client.NotDone {
+		t.Errorf("the call has not got the lock and never will, but its outcome is %v", outcome)
 	}
 }
 
@@ -514,7 +532,11 @@ func TestLockWhileTheHistoryIsCompacted(t *testing.T) {
 
 func TestElection(t *testing.T) {
 	t.Parallel()
-	c, ctx := dial(t), within(t, time.Minute)
+	testsched.Virtual(t, testElection)
+}
+
+func testElection(t *testing.T) {
+	c, ctx := dialNewNode(t), within(t, time.Minute)
 	a, b := concurrency.NewElection(newSession(t, c), "e"), concurrency.NewElection(newSession(t, c), "e")
 	if kv, err := b.Leader(ctx); !errors.Is(err, concurrency.ErrNotElected) {
 		t.Errorf("%+v, %v", kv, err)
@@ -554,12 +576,23 @@ func TestElection(t *testing.T) {
 		t.Errorf("%+v, %v", kv, err)
 	}
 	next := background(t, c, "e", 2, func() error { return b.Campaign(ctx, []byte("there")) })
+	time.Sleep(holdFor)
+	if len(seen) > 0 {
+		t.Errorf("a new candidate is no change of the leader, but the observer yields %+v", <-seen)
+	}
 	if err := a.Proclaim(ctx, []byte("moved")); err != nil {
 		t.Error(err)
 	}
 	want(a.Token(), "moved")
 	if r, err := c.Txn(ctx, client.Txn{If: []client.Compare{a.Held()}}); err != nil || !r.Succeeded {
 		t.Errorf("the leader does not hold the election: %v", err)
+	}
+	time.Sleep(holdFor)
+	if len(next) > 0 {
+		t.Fatalf("the leader has not resigned, but the second candidate has stopped waiting: %v", <-next)
+	}
+	if r, err := c.Txn(ctx, client.Txn{If: []client.Compare{b.Held()}}); err != nil || r.Succeeded || b.Token() != 0 {
+		t.Errorf("a candidate that waits holds the election, with the token %d: %v", b.Token(), err)
 	}
 	if err := a.Resign(ctx); err != nil {
 		t.Error(err)

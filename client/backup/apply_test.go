@@ -200,27 +200,25 @@ func TestInterruptedRestore(t *testing.T) {
 }
 
 // If several transactions fail, the restore returns an error with an unknown outcome, if there is one.
+// It counts the keys of all such transactions.
 func TestUnknownOutcomeWins(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newMemory()
-		for i := range 128 {
+		for i := range 3 * 64 {
 			m.set(fmt.Sprintf("k%03d", i), "v", 0)
 		}
 		file := written(t, m, client.Range{})
 		m = newMemory()
-		second := make(chan struct{}) // closed when the second transaction has started
 		m.before = func(n int) error {
+			time.Sleep(time.Duration(n) * time.Second) // all three have started before the first one fails
 			if n == 1 {
-				<-second
 				return kverr.ErrNoQuorum
 			}
-			close(second)
-			time.Sleep(time.Second) // the other has failed by then
 			return kverr.ErrTimeout
 		}
 		r, err := restore(t, m, file)
-		if r.Unknown != 64 || client.OutcomeOf(err) != client.Unknown || !errors.Is(err, client.ErrTimeout) {
+		if r.Unknown != 2*64 || client.OutcomeOf(err) != client.Unknown || !errors.Is(err, client.ErrTimeout) {
 			t.Errorf("%+v, %v", r, err)
 		}
 	})

@@ -198,14 +198,20 @@ func TestBackupOutlivesMember(t *testing.T) {
 			if err := nodes.Kill(t.Context(), nodes.Leader()); err != nil {
 				t.Error(err)
 			}
-			fill(t, c, "k/", 10, "later")
+			fill(t, c, "k/", 400, "later")
 		}}
 		s, err := backup.Write(t.Context(), backup.Of(c), m, backup.Options{})
 		if err != nil || s.Count != 400 {
 			t.Fatalf("%+v, %v", s, err)
 		}
-		if _, all, err := keysOf(m.Bytes()); err != nil || len(all) != 400 || len(all[0].Value) != 20<<10 {
-			t.Errorf("%d keys, %v", len(all), err)
+		_, all, err := keysOf(m.Bytes())
+		if err != nil || len(all) != 400 {
+			t.Fatalf("%d keys, %v", len(all), err)
+		}
+		for _, kv := range all {
+			if len(kv.Value) != 20<<10 || kv.ModRevision > s.Revision {
+				t.Fatalf("the backup of revision %d has %s from revision %d", s.Revision, kv.Key, kv.ModRevision)
+			}
 		}
 	})
 }

@@ -184,7 +184,14 @@ func TestBackupErrors(t *testing.T) {
 	if !errors.Is(err, client.ErrCompacted) || !strings.Contains(err.Error(), "revision 2 was compacted") {
 		t.Error(err)
 	}
-	if _, err := backup.Write(t.Context(), mute{m}, io.Discard, backup.Options{}); !errors.Is(err, client.ErrShutdown) {
+	var file strings.Builder
+	if _, err := backup.Write(t.Context(), mute{m}, &file, backup.Options{}); !errors.Is(err, client.ErrShutdown) {
 		t.Error(err)
+	}
+	if _, err := backup.Verify(strings.NewReader(file.String())); err == nil {
+		t.Errorf("a backup that has failed passes for a complete one:\n%s", file.String())
+	}
+	if _, err := backup.NewCopy(t.Context(), mute{m}, backup.Options{}); !errors.Is(err, client.ErrShutdown) {
+		t.Errorf("a copy that lacks keys: %v", err)
 	}
 }

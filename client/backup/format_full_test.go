@@ -88,6 +88,21 @@ func TestStoredFullBackup(t *testing.T) {
 	}
 }
 
+func TestLargeFullBackupComesInParts(t *testing.T) {
+	t.Parallel()
+	const n = partElements + 1
+	all := &kvv1.BackupPart{Head: new(kvv1.BackupHead)}
+	for i := range uint64(n) {
+		key := fmt.Appendf(nil, "k%05d", i)
+		all.Leases = append(all.Leases, &kvv1.BackupLease{Lease: i + 1, TtlMs: 1000})
+		all.Kvs = append(all.Kvs, &kvv1.KeyValue{Key: key, CreateRevision: 2, ModRevision: 2, Version: 1})
+	}
+	_, got, err := readFull(writeFull(Summary{Head: Head{Revision: 2, Full: true}, Count: n, Leases: n}, all))
+	if err != nil || len(got.GetLeases()) != n || len(got.GetKvs()) != n {
+		t.Errorf("the parts have %d leases and %d keys, want %d: %v", len(got.GetLeases()), len(got.GetKvs()), n, err)
+	}
+}
+
 func TestDamagedFullBackup(t *testing.T) {
 	t.Parallel()
 	file := sample(t)
@@ -102,6 +117,7 @@ func TestDamagedFullBackup(t *testing.T) {
 	}
 	for _, c := range [][3]string{ // with the right checksum
 		{`"revision":9`, `"revision":8`, "impossible revisions"},
+		{`"mod_revision":9,"version":2`, `"mod_revision":9,"version":8`, "impossible revisions"},
 		{`"revision":9`, `"revision":9,"from":"a"`, "not a valid header"},
 		{`"user":"admin"`, `"user":"billing"`, "user that is out of order"},
 		{`"id":"42"`, `"id":"0"`, "without a name or an ID"},

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -243,6 +245,53 @@ func TestFullBackupIsOfOneRevision(t *testing.T) {
 		}
 		if summary, err := backup.Verify(bytes.NewReader(file)); err != nil || summary.Count != 1 {
 			t.Errorf("the keys and the leases of the backup are of different revisions: %v\n%s", err, file)
+		}
+	})
+}
+
+// The revision of the users and leases is compacted before the keys are read.
+func TestFullBackupBeginsAgainAfterACompaction(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx, p := t.Context(), startPeers(t, 1, "", untuned)
+		check(t, p.init(nil))
+		writer := p.dial()
+		must(writer.Put(ctx, "earlier", nil))
+		compact := sync.OnceFunc(func() {
+			must(writer.Put(ctx, "later", nil))
+			must(writer.Compact(ctx, must(writer.Put(ctx, "later", nil, client.WithTTL(time.Hour))).Revision))
+		})
+		st := backup.Of(p.dial(client.WithDialOptions(grpc.WithChainStreamInterceptor(func(
+			ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, next grpc.Streamer,
+			options ...grpc.CallOption,
+		) (grpc.ClientStream, error) {
+			if method == kvv1.KV_List_FullMethodName {
+				compact()
+			}
+			return next(ctx, desc, conn, method, options...)
+		}))))
+		s, err := backup.Write(ctx, st, io.Discard, backup.Options{Full: true})
+		if err != nil || s.Count != 2 || s.Leases != 1 {
+			t.Errorf("%+v, %v", s, err)
+		}
+	})
+}
+
+// A full backup has all keys as they are now, so it must not pass for one of a range or of the past.
+func TestFullBackupRefusesOtherOptions(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		p := startPeers(t, 1, "", untuned)
+		check(t, p.init(nil))
+		st := backup.Of(p.dial())
+		for _, o := range []backup.Options{
+			{Full: true, Keys: client.Prefix("a")},
+			{Full: true, Read: backup.Read{Revision: 1}},
+			{Full: true, Read: backup.Read{Stale: true}},
+		} {
+			if _, err := backup.Write(t.Context(), st, io.Discard, o); !errors.Is(err, client.ErrInvalid) {
+				t.Errorf("%+v: %v", o, err)
+			}
 		}
 	})
 }

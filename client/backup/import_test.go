@@ -43,11 +43,13 @@ func TestImport(t *testing.T) {
 		to.set("k00011", "lock", 1)
 		to.set("k00011/other", "stays", 0)
 		to.set("k00011/lock", "stays", 1)
+		to.set(fmt.Sprintf("k%05d", n-1), "the last key of the import", 0)
 		want := to.values()
 		maps.Copy(want, from.values())
 		want["k00011"] = "lock"
 		p := importPlan(t, to, shuffled(from))
-		if p.Added != n-12 || p.Put != n-2 || p.Same != 1 || p.Leased != 1 || p.Delete != 0 || p.Backup.Count != n || p.Present.Revision != to.revision() {
+		if p.Added != n-13 || p.Put != n-2 || p.Same != 1 || p.Leased != 1 || p.Delete != 0 ||
+			p.Backup.Count != n || p.Present.Revision != to.revision() {
 			t.Errorf("%d keys: %d added, %d put, %d same, %d leased, %d deleted", n, p.Added, p.Put, p.Same, p.Leased, p.Delete)
 		}
 		if _, err := p.Apply(t.Context(), to, nil); err != nil || !maps.Equal(to.values(), want) {
@@ -57,6 +59,19 @@ func TestImport(t *testing.T) {
 		if _, err := backup.NewImportPlan(t.Context(), to, each(twice, nil), nil); err == nil ||
 			err.Error() != fmt.Sprintf("line 9999: duplicate key %q, which is also in line 1", twice[0].Key) {
 			t.Errorf("%d keys: %v", n, err)
+		}
+	}
+}
+
+// A key that cannot be read does not pass for one that is absent. One key is read by a scan, and two by a transaction.
+func TestImportFailsIfItCannotReadTheKeys(t *testing.T) {
+	t.Parallel()
+	st := mute{newMemory()}
+	st.before = func(int) error { return client.ErrShutdown }
+	for _, keys := range []int{1, 2} {
+		_, err := backup.NewImportPlan(t.Context(), st, each(shuffled(filled("k", keys, "v")), nil), nil)
+		if !errors.Is(err, client.ErrShutdown) {
+			t.Errorf("%d keys: %v", keys, err)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"kv/client"
 	"kv/client/backup"
 	"kv/node/playground"
+	"kv/node/testsched"
 )
 
 // single returns the client of a new cluster with one node. The source of a migration may be kv, too.
@@ -169,6 +171,49 @@ func TestMigrateKeepsForeignKey(t *testing.T) {
 	r, err := backup.Migrate(ctx, source, target, nil)
 	succeed(t, r, err)
 	checkCopy(t, source, target)
+}
+
+// twoClusters returns the clients of two new clusters with one node each, in virtual time.
+func twoClusters(t *testing.T) (source, target *client.Client) {
+	from, to := startPeers(t, 1, "", untuned), startPeers(t, 1, "", untuned)
+	check(t, errors.Join(from.init(nil), to.init(nil)))
+	return from.dial(), to.dial()
+}
+
+// Neither a cluster itself nor an unfinished copy can be the source. The target is not written to.
+func TestMigrateRefusesAWrongSource(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		ctx := t.Context()
+		source, target := twoClusters(t)
+		must(source.Put(ctx, "kv-migrate-unfinished", []byte("another cluster")))
+		for want, source := range map[string]*client.Client{"an unfinished copy": source, "the same cluster": target} {
+			r, err := backup.Migrate(ctx, source, target, nil)
+			if err == nil || !strings.Contains(err.Error(), want) || r.Started {
+				t.Fatalf("the source is %s: %+v, %v", want, r, err)
+			}
+		}
+	})
+}
+
+// A migration takes longer than a lease lasts. The lease stays, and has its whole time to live at the end.
+func TestSlowMigrationRenewsTheLeases(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		const ttl = 3 * time.Second
+		ctx := t.Context()
+		source, target := twoClusters(t)
+		s := must(source.NewSession(ctx, ttl))
+		defer s.Close(ctx)
+		must(source.Put(ctx, "k", nil, client.WithLease(s.Lease())))
+		delay := sync.OnceFunc(func() { time.Sleep(2*ttl + ttl/4) }) // ends between two renewals
+		if _, err := backup.Migrate(ctx, source, target, func(string, uint64) { delay() }); err != nil {
+			t.Fatal(err)
+		}
+		if l, err := target.LeaseInfo(ctx, s.Lease()); err != nil || l.KeyCount != 1 || l.Remaining < ttl-ttl/10 {
+			t.Errorf("the lease in the target is %+v: %v", l, err)
+		}
+	})
 }
 
 // checkCopy compares the keys with their leases, and the order in which those of the lock were created.

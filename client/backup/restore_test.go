@@ -14,6 +14,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/status"
+
 	"kv/client"
 	"kv/client/backup"
 	"kv/node"
@@ -63,7 +68,11 @@ func TestRestoreAtTheLimits(t *testing.T) {
 	}
 	before, long := valuesOf(t, c, ""), filled("a/", 100, value)
 	long.set("a/long", strings.Repeat("v", 1001), 0)
-	for want, m := range map[error]*memory{client.ErrQuota: filled("a/", keys+1, value), client.ErrValueTooLarge: long} {
+	longKey := filled("a/", 100, value)
+	longKey.set("a/"+strings.Repeat("k", 32<<10), "", 0)
+	for want, m := range map[error]*memory{
+		client.ErrQuota: filled("a/", keys+1, value), client.ErrValueTooLarge: long, client.ErrKeyTooLarge: longKey,
+	} {
 		r, err := restore(t, backup.Of(c), written(t, m, client.Range{}))
 		if !errors.Is(err, want) || client.OutcomeOf(err) != client.NotDone || r.Done() != 0 || !maps.Equal(valuesOf(t, c, ""), before) {
 			t.Errorf("%+v, %v; want %v and no change", r, err, want)
@@ -119,6 +128,50 @@ func TestRevisionsAfterRestore(t *testing.T) {
 	}
 	if r := restored(t, backup.Of(fresh), backupAt(t, 21, "b")); r.NotAdvanced != nil {
 		t.Errorf("a cluster that has advanced before: %+v", r)
+	}
+}
+
+// notAdvancing is a cluster that does not advance its revision.
+type notAdvancing struct {
+	withLeader
+	err error
+}
+
+func (m notAdvancing) AdvanceRevision(context.Context, uint64) (client.Header, error) {
+	return client.Header{}, m.err
+}
+
+// If a new cluster cannot advance, the restore continues and says why. After a temporary error it writes no key,
+// because the cluster could never advance afterwards.
+func TestRestoreIntoClusterThatDoesNotAdvance(t *testing.T) {
+	t.Parallel()
+	file := backupAt(t, 21, "a")
+	for why, continues := range map[error]bool{
+		client.ErrPermissionDenied: true, client.ErrUpgrading: true, client.ErrUnsupported: true,
+		client.ErrTimeout: false,
+	} {
+		m := filled("", 0, "")
+		r, err := restore(t, notAdvancing{withLeader{m}, why}, file)
+		if continues && (err != nil || len(m.values()) != 1 || !errors.Is(r.NotAdvanced, why)) {
+			t.Errorf("after %q, the restore must continue and say why: %+v, %v", why, r, err)
+		}
+		if !continues && (!errors.Is(err, why) || client.OutcomeOf(err) != client.NotDone || len(m.values()) > 0) {
+			t.Errorf("after %q, the restore must fail and change nothing: %+v, %v", why, r, err)
+		}
+	}
+}
+
+// A plan fits the history if its changes do, and the versions that they replace.
+func TestPlanFitsHistory(t *testing.T) {
+	t.Parallel()
+	const changes, replaced = 10, 10 * (6 + 1000 + 200)
+	p := plan(t, filled("k", changes, strings.Repeat("v", 1000)), written(t, filled("k", changes, ""), client.Range{}))
+	for limits, fits := range map[[2]uint64]bool{
+		{changes, replaced}: true, {changes - 1, replaced}: false, {changes, replaced - 1}: false, {0, 0}: true,
+	} {
+		if p.FitsHistory(client.Status{MaxHistoryChanges: limits[0], MaxHistoryBytes: limits[1]}) != fits {
+			t.Errorf("the plan fits into %d changes and %d bytes: %t, want %t", limits[0], limits[1], !fits, fits)
+		}
 	}
 }
 
@@ -258,6 +311,74 @@ func TestBackupOfRestartedMember(t *testing.T) {
 	})
 }
 
+// The keys are older than the status that the member has just reported, as if it had restarted between the two.
+func TestBackupOfMemberThatRestartsMeanwhile(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		p := startPeers(t, 1, "", untuned)
+		check(t, p.init(nil))
+		c := p.dial(afterAnswer(func(resp any) error {
+			if s, ok := resp.(*kvv1.StatusResponse); ok {
+				s.Header.Revision++
+			}
+			return nil
+		}))
+		must(c.Put(t.Context(), "k", nil))
+		var file bytes.Buffer
+		_, err := backup.Write(t.Context(), backup.Of(c), &file, backup.Options{Read: backup.Read{Stale: true}})
+		if err == nil || !strings.Contains(err.Error(), "has just restarted") || file.Len() > 0 {
+			t.Errorf("%v, %q", err, file.String())
+		}
+	})
+}
+
+// afterAnswer calls answered after each unary request that has succeeded. An error takes the place of the answer.
+func afterAnswer(answered func(resp any) error) client.Option {
+	return client.WithDialOptions(grpc.WithUnaryInterceptor(func(
+		ctx context.Context, method string, req, resp any, conn *grpc.ClientConn,
+		invoke grpc.UnaryInvoker, options ...grpc.CallOption,
+	) error {
+		if err := invoke(ctx, method, req, resp, conn, options...); err != nil {
+			return err
+		}
+		return answered(resp)
+	}))
+}
+
+// noKVServices fails the calls of kv's services as etcd does, so that a client takes a kv node for etcd.
+type noKVServices struct{}
+
+func (noKVServices) RequireTransportSecurity() bool { return false }
+
+func (noKVServices) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
+	if call, _ := credentials.RequestInfoFromContext(ctx); strings.HasPrefix(call.Method, "/kv.") {
+		return nil, status.Error(codes.Unimplemented, "unknown service")
+	}
+	return nil, nil
+}
+
+// On etcd, a transaction whose answer is lost is reported as unknown, and is not sent again.
+func TestRestoreRepeatsNoWriteOnEtcd(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		p := startPeers(t, 1, "", untuned)
+		check(t, p.init(nil))
+		var txns atomic.Int32
+		lose := afterAnswer(func(resp any) error {
+			if _, ok := resp.(*kvv1.TxnResponse); !ok {
+				return nil
+			}
+			txns.Add(1)
+			return client.ErrLostConnection
+		})
+		c := p.dial(lose, client.WithEtcd("", ""), client.WithDialOptions(grpc.WithPerRPCCredentials(noKVServices{})))
+		r, err := restore(t, backup.Of(c), backupAt(t, 1, "a"))
+		if txns.Load() != 1 || r.Unknown != 1 || client.OutcomeOf(err) != client.Unknown {
+			t.Errorf("%d transactions, %+v, %v", txns.Load(), r, err)
+		}
+	})
+}
+
 // refounded is a member that has lost its data and was started with -bootstrap.
 type refounded struct{ *sluggish }
 
@@ -272,6 +393,10 @@ func TestBackupOfRefoundedMember(t *testing.T) {
 	var file bytes.Buffer
 	if _, err := backup.Write(t.Context(), member, &file, backup.Options{}); err == nil || !strings.Contains(err.Error(), "belonged to cluster old") || file.Len() > 0 {
 		t.Errorf("%v, %q", err, file.String())
+	}
+	_, err := backup.Write(t.Context(), member.sluggish, &file, backup.Options{})
+	if !errors.Is(err, client.ErrTimeout) || file.Len() > 0 {
+		t.Errorf("an empty member that does not say whether it has lost its data: %v, %q", err, file.String())
 	}
 	member.set("a", "1", 0)
 	if s, err := backup.Write(t.Context(), member, &file, backup.Options{}); err != nil || s.Count != 1 {

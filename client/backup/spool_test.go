@@ -2,6 +2,7 @@ package backup
 
 import (
 	"os"
+	"runtime"
 	"testing"
 )
 
@@ -38,4 +39,27 @@ func TestPartOfAnEntryIsNotTakenForTheLastKey(t *testing.T) {
 			t.Errorf("an entry that ends after %d bytes must be an error, or a restore would lose keys", size)
 		}
 	}
+}
+
+// The file has the keys in plain text. On Unix it has no name, so even a process that is killed leaves nothing behind.
+func TestTemporaryFileIsNotLeftBehind(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir) // on Windows
+	expectEmpty := func(when string) {
+		if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
+			t.Errorf("%s, the directory has %v: %v", when, files, err)
+		}
+	}
+	var s spool
+	if s.add(entry{key: "a", value: make([]byte, spoolBuffer)}); s.stored == 0 {
+		t.Error("the key is not in a file")
+	}
+	if runtime.GOOS != "windows" {
+		expectEmpty("while the spool is open")
+	}
+	if err := s.close(); err != nil {
+		t.Error(err)
+	}
+	expectEmpty("after the spool is closed")
 }

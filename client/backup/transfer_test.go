@@ -104,6 +104,32 @@ func TestNoKeyIsMovedOntoItself(t *testing.T) {
 	}
 }
 
+// A target gets the lease of its source, even if it has the value already. A key whose lease ends is not transferred.
+func TestTransferKeepsLeases(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		p := startPeers(t, 1, "", untuned)
+		check(t, p.init(nil))
+		ctx, c := t.Context(), p.dial()
+		for _, move := range []bool{false, true} {
+			reset(t, c, 0)
+			lease, ending := must(c.Grant(ctx, time.Hour)).ID, must(c.Grant(ctx, time.Hour)).ID
+			for key, id := range map[string]client.LeaseID{"a/1": lease, "a/2": lease, "b/2": 0, "a/3": ending} {
+				must(c.Put(ctx, key, []byte("v"), client.WithLease(id)))
+			}
+			what := backup.Transfer{From: "a/", To: "b/", Prefix: true, Move: move}
+			_, _, err := transfer(t, backup.Of(c), what, func() { must(c.Revoke(ctx, ending)) })
+			got := make(map[string]client.LeaseID)
+			for kv, err := range must(c.List(ctx, "b/")).All() {
+				got[kv.Key] = must(kv, err).Lease
+			}
+			if want := (map[string]client.LeaseID{"b/1": lease, "b/2": lease}); err != nil || !maps.Equal(got, want) {
+				t.Errorf("%+v: the targets have the leases %v, want %v: %v", what, got, want, err)
+			}
+		}
+	})
+}
+
 func TestTransferOnEtcd(t *testing.T) {
 	t.Parallel()
 	c, err := client.Dial(etcdtest.Start(t, 1, nil).Addresses, client.WithEtcd("", ""), client.WithTimeout(time.Minute))

@@ -35,6 +35,7 @@ func TestDialChecksAddresses(t *testing.T) {
 		t.Errorf("no address: %v", err)
 	}
 	c := newClient(t, []string{"localhost:8080", "[::1]:8081", "localhost:8080"})
+	c.Addresses()[0] = "the caller owns the slice"
 	if got := fmt.Sprint(c.Addresses()); got != "[localhost:8080 [::1]:8081]" {
 		t.Errorf("addresses %s", got)
 	}
@@ -50,9 +51,13 @@ func TestCloneKeepsTheOptions(t *testing.T) {
 			return new(net.Dialer).DialContext(ctx, "tcp", address)
 		}))
 	}
-	c := newClient(t, []string{m.address}, count(&dialed)).Clone()
+	// With this number of options, the slice that holds them has room for one more.
+	c := newClient(t, []string{m.address}, count(&dialed), count(&dialed)).Clone()
 	defer c.Close()
-	other := c.Clone(count(&cloned))
+	parent := c.Clone(count(&cloned))
+	defer parent.Close()
+	c.Clone(count(&dialed)).Close() // the option of one clone does not reach another
+	other := parent.Clone()
 	defer other.Close()
 	for _, c := range []*client.Client{c, other} {
 		if _, err := c.Put(within(t, 10*time.Second), "k", []byte("v")); err != nil {

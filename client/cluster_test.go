@@ -47,11 +47,15 @@ func TestMembers(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		a, b := newMember(t, "n2"), newMember(t, "n1")
 		both := table(a, b)
+		both.Members[1].Voter = false
 		a.script(func(m *member) { m.members = func() (*kvv1.MembersResponse, error) { return both, nil } })
 		c := newClient(t, []string{a.address})
 		ms, err := c.Members(within(t, 10*time.Second))
 		if err != nil || len(ms.Members) != 2 || ms.Members[0].Name != "n1" || !ms.FromLeader {
 			t.Errorf("%+v, %v", ms, err)
+		}
+		if voters := ms.Voters(); len(voters) != 1 || voters[0] != "n2" {
+			t.Errorf("n1 is a learner, but the voters are %v", voters)
 		}
 		if s, err := c.Status(within(t, 10*time.Second), "n1"); err != nil || s.Self.Name != "n1" {
 			t.Errorf("%+v, %v", s, err)

@@ -3,6 +3,8 @@ package client
 import (
 	"crypto/x509"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -40,5 +42,35 @@ func TestCheckRenewal(t *testing.T) {
 		if err := checkRenewal(old, leaf); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got error %v, want %q", err, want)
 		}
+	}
+}
+
+// The shell finds the latest login by the modification times of the files, and a renewal is no login.
+func TestRenewalKeepsTheTimeOfTheFile(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	now, key := time.Now(), pki.NewKey()
+	ca, err := auth.NewCA("kv", now)
+	must(err)
+	alice := auth.Subject{Identity: pki.Identity{Kind: pki.User, Name: "alice"}, Key: key.Public(), Lifetime: time.Hour}
+	old, err := ca.Issue(alice, now)
+	must(err)
+	renewed, err := ca.Issue(alice, now.Add(time.Minute))
+	must(err)
+
+	f, loggedIn := &credentialsFile{path: filepath.Join(t.TempDir(), "alice.pem")}, time.Unix(1_700_000_000, 0)
+	credentials := &Credentials{Chain: []*x509.Certificate{old}, Key: key, CAs: []*x509.Certificate{ca.Certificate}}
+	must(credentials.Write(f.path, now))
+	must(os.Chtimes(f.path, loggedIn, loggedIn))
+	must(f.renew(old, renewed))
+	info, err := os.Stat(f.path)
+	must(err)
+	if saved := f.getSaved().Leaf().Equal(renewed); !saved || !info.ModTime().Equal(loggedIn) {
+		t.Errorf("the file has the time %v, want %v; it has the new certificate: %t", info.ModTime(), loggedIn, saved)
 	}
 }

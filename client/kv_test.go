@@ -68,6 +68,10 @@ func TestWriteOptions(t *testing.T) {
 		t.Error(err)
 	}
 	wantRequest(t, req(), &kvv1.PutRequest{Key: []byte("k"), IfModRevision: proto.Uint64(0), Lease: 7})
+	mustGet(c.Put(ctx, "k", []byte("v"), client.KeepLease()))
+	wantRequest(t, req(), &kvv1.PutRequest{Key: []byte("k"), Value: []byte("v"), KeepLease: true})
+	mustGet(c.Put(ctx, "k", nil, client.KeepValue()))
+	wantRequest(t, req(), &kvv1.PutRequest{Key: []byte("k"), KeepValue: true})
 
 	req = last(m, &kvv1.DeleteResponse{Header: m.header(), Deleted: 1, Prev: prev})
 	d, err := c.Delete(ctx, "k", client.IfRevision(3), client.Prev())
@@ -98,6 +102,7 @@ func TestInvalidRequestsAreNotSent(t *testing.T) {
 	for name, err := range map[string]error{
 		"negative ttl":       errorOf(c.Put(t.Context(), "k", nil, client.WithTTL(-1))),
 		"deletion with ttl":  errorOf(c.Delete(t.Context(), "k", client.WithTTL(time.Hour))),
+		"deletion, lease":    errorOf(c.Delete(t.Context(), "k", client.WithLease(7))),
 		"operation unmade":   errorOf(c.Txn(t.Context(), client.Txn{Then: []client.Op{{Key: "k"}}})),
 		"negative ttl inner": errorOf(c.Txn(t.Context(), client.Txn{Else: []client.Op{client.OpPut("k", nil, client.WithTTL(-1))}})),
 		"prefix and range":   errorOf(c.List(t.Context(), "p", client.Within(client.Range{From: "a"}))),
@@ -105,6 +110,31 @@ func TestInvalidRequestsAreNotSent(t *testing.T) {
 		if !errors.Is(err, client.ErrInvalid) || client.OutcomeOf(err) != client.NotDone {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// A member could not decode such a transaction, and would end the stream that other calls share.
+func TestTooDeepTransactionIsNotSent(t *testing.T) {
+	t.Parallel()
+	c := newClient(t, []string{deadAddress(t)})
+	var inThen, inElse client.Txn
+	for range 500 {
+		inThen = client.Txn{Then: []client.Op{client.OpTxn(inThen)}}
+		inElse = client.Txn{Else: []client.Op{client.OpTxn(inElse)}}
+	}
+	for list, txn := range map[string]client.Txn{"Then": inThen, "Else": inElse} {
+		_, err := c.Txn(t.Context(), txn)
+		if !errors.Is(err, client.ErrTooManyOps) || client.OutcomeOf(err) != client.NotDone {
+			t.Errorf("nested in %s: %v", list, err)
+		}
+	}
+}
+
+// A caller repeats a write that is not done, so an error that says nothing about it must not pass for that.
+func TestOutcomeOfAnotherErrorIsUnknown(t *testing.T) {
+	t.Parallel()
+	if outcome := client.OutcomeOf(errors.New("not from a call")); outcome != client.Unknown {
+		t.Errorf("the outcome is %v", outcome)
 	}
 }
 
@@ -220,6 +250,14 @@ func TestReadOptions(t *testing.T) {
 	m.script(func(m *member) {
 		wantRequest(t, m.listed, &kvv1.ListRequest{Range: &kvv1.Range{From: []byte("a"), To: []byte("b")}, CountOnly: true, Reverse: true, Revision: 3,
 			SortBy: kvv1.SortBy_SORT_BY_VERSION, Consistency: kvv1.Consistency_CONSISTENCY_LINEARIZABLE})
+	})
+	mustGet(c.List(ctx, "a", client.ModifiedBetween(1, 2), client.CreatedBetween(3, 4), client.WithCount())).Close()
+	m.script(func(m *member) {
+		wantRequest(t, m.listed, &kvv1.ListRequest{
+			Range: client.Prefix("a").Proto(), Count: true,
+			MinModRevision: 1, MaxModRevision: 2, MinCreateRevision: 3, MaxCreateRevision: 4,
+			SortBy: kvv1.SortBy_SORT_BY_KEY, Consistency: kvv1.Consistency_CONSISTENCY_LINEARIZABLE,
+		})
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -94,4 +95,42 @@ func TestLeaseRetries(t *testing.T) {
 			t.Errorf("%+v, %v", k, err)
 		}
 	})
+}
+
+// The member has the leases 1 to 3, each with the keys a to c, and sends one lease or one key in each page.
+func TestLeasesAndTheirKeysComeInPages(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, "n1")
+	m.script(func(m *member) {
+		m.hook = func(_ context.Context, req any, handle func() (any, error)) (any, error) {
+			r, lists := req.(*kvv1.ListLeasesRequest)
+			if !lists {
+				return handle()
+			}
+			lease, more := &kvv1.LeaseStatus{Lease: r.After + 1}, r.After < 2
+			if r.Lease != 0 {
+				key := map[string]string{"": "a", "a": "b", "b": "c"}[string(r.AfterKey)]
+				lease, more = &kvv1.LeaseStatus{Lease: r.Lease, Keys: [][]byte{[]byte(key)}}, key != "c"
+			}
+			return &kvv1.ListLeasesResponse{Header: m.header(), Leases: []*kvv1.LeaseStatus{lease}, More: more}, nil
+		}
+	})
+	c, ctx := newClient(t, []string{m.address}), within(t, time.Minute)
+	if all, err := c.Leases(ctx); err != nil || len(all) != 3 || all[2].ID != 3 {
+		t.Errorf("the leases are %+v: %v", all, err)
+	}
+	if one, err := c.LeaseInfo(ctx, 2); err != nil || fmt.Sprint(one.Keys) != "[a b c]" {
+		t.Errorf("the keys are %v: %v", one.Keys, err)
+	}
+}
+
+// A time that is too long for a time.Duration must not pass for a lease that has ended.
+func TestHugeTimeToLiveDoesNotOverflow(t *testing.T) {
+	t.Parallel()
+	m := newMember(t, "n1")
+	last(m, &kvv1.KeepAliveLeaseResponse{Header: m.header(), TtlMs: math.MaxUint64})
+	k, err := newClient(t, []string{m.address}).KeepAlive(within(t, time.Minute), 1)
+	if err != nil || k.TTL < 285*365*24*time.Hour {
+		t.Errorf("the time to live is %v: %v", k.TTL, err)
+	}
 }

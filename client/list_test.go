@@ -117,3 +117,26 @@ func TestListingStopsAndTimesOut(t *testing.T) {
 		<-ended
 	})
 }
+
+// A deadline takes the place of the client's timeout for each page.
+func TestListingWithADeadlineWaitsForASlowPage(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(func(m *member) {
+			m.list = func(s grpc.ServerStreamingServer[kvv1.ListResponse]) error {
+				first := pages(m, 1, nil)(s)
+				select {
+				case <-time.After(2 * time.Second):
+				case <-s.Context().Done():
+				}
+				return pages(m, 1, first)(s)
+			}
+		})
+		c := newClient(t, []string{m.address}, client.WithTimeout(time.Second))
+		l := mustGet(c.List(within(t, time.Minute), "", client.Sorted(client.SortByValue)))
+		if keys, err := listed(l, func(int) {}); len(keys) != 2 || err != nil {
+			t.Errorf("%v: %v", keys, err)
+		}
+	})
+}

@@ -161,6 +161,50 @@ func TestListingEndsWithItsCluster(t *testing.T) {
 	})
 }
 
+// The member that goes on with a stale listing has not yet applied its revision. A linearizable read waits for that.
+func TestStaleListingGoesOnAtAMemberThatIsBehind(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(func(m *member) { m.list = pages(m, 1, client.ErrShutdown) })
+		l := mustGet(newClient(t, []string{m.address}).List(t.Context(), "", client.Stale()))
+		m.script(func(m *member) {
+			m.list = func(stream kvv1.KV_ListServer) error {
+				var asked kvv1.Consistency
+				m.script(func(m *member) { asked = m.listed.GetConsistency() })
+				if asked == kvv1.Consistency_CONSISTENCY_STALE {
+					return client.ErrFutureRevision
+				}
+				return pages(m, 1, nil)(stream)
+			}
+		})
+		if keys, err := listed(l, func(int) {}); len(keys) != 2 || err != nil {
+			t.Errorf("%v: %v", keys, err)
+		}
+	})
+}
+
+func TestListingAtAMemberWaitsForItsRestart(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(func(m *member) { m.list = pages(m, 1, client.ErrShutdown) })
+		l := mustGet(newClient(t, []string{m.address}).List(t.Context(), "", client.At(m.address)))
+		m.stop()
+		ended := make(chan error, 1)
+		go func() { ended <- errorOf(listed(l, func(int) {})) }()
+		time.Sleep(time.Second)
+		if len(ended) > 0 {
+			t.Fatalf("the listing has ended while its member was down: %v", <-ended)
+		}
+		time.Sleep(time.Millisecond / 2) // between two attempts of the client
+		newMemberAt(t, "n1", m.address).script(func(m *member) { m.list = pages(m, 1, nil) })
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestHistoryGoesOn(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {

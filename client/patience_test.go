@@ -77,6 +77,10 @@ func TestLargeDeletionOutlastsTheTimeout(t *testing.T) {
 			_, err := c.Txn(ctx, client.Txn{Else: []client.Op{client.OpDeleteRange(client.Prefix("k"))}})
 			return err
 		}, true, work},
+		"nested transaction": {func(ctx context.Context, c *client.Client) error {
+			inner := client.Txn{Then: []client.Op{client.OpDeleteRange(client.Prefix("k"))}}
+			return errorOf(c.Txn(ctx, client.Txn{Then: []client.Op{client.OpTxn(inner)}}))
+		}, true, work},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

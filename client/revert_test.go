@@ -10,8 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"kv/client"
 	"kv/node/testsched"
+	kvv1 "kv/proto/kv/v1"
 )
 
 func TestRevertTakesWhatHistoryLists(t *testing.T) {
@@ -48,6 +51,35 @@ func TestRevertTakesWhatHistoryLists(t *testing.T) {
 			if !bytes.Equal(now.Value, want.Value) || now.ModRevision != r.Revision || r.KV.Version != want.Version {
 				t.Errorf("revert %s: the answer is %+v, and the key is %+v", want.Key, r.KV, now)
 			}
+		}
+	})
+}
+
+// The history is compacted again while Revert looks for the version that the revision wrote. That version had a lease.
+func TestRevertOutlastsCompactionsAndSetsNoLease(t *testing.T) {
+	t.Parallel()
+	onKVAPI(t, func(t *testing.T, w *world) {
+		ctx := t.Context()
+		blue := mustGet(w.other.Put(ctx, "color", []byte("blue"), client.WithTTL(time.Hour))).Revision
+		compact := func() {
+			mustGet(w.other.Put(ctx, "other", nil))
+			mustGet(w.other.Compact(ctx, mustGet(w.other.Put(ctx, "other", nil)).Revision))
+		}
+		compact()
+		var again sync.Once
+		compactBeforeGet := func(
+			ctx context.Context, method string, req, resp any, cc *grpc.ClientConn,
+			invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+		) error {
+			if method == kvv1.KV_Get_FullMethodName {
+				again.Do(compact)
+			}
+			return invoke(ctx, method, req, resp, cc, opts...)
+		}
+		c := w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(compactBeforeGet)))
+		r, err := c.Revert(ctx, "color", blue)
+		if err != nil || string(r.KV.Value) != "blue" || r.KV.Lease != 0 {
+			t.Errorf("the key must be blue and have no lease, but is %+v: %v", r.KV, err)
 		}
 	})
 }

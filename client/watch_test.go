@@ -159,6 +159,37 @@ func TestWatchHasNoGapWhileMembersFail(t *testing.T) {
 	})
 }
 
+// The member ends each stream without an error, after one change.
+func TestWatchGoesOnAfterItsStreamHasEnded(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		m.script(func(m *member) {
+			m.watch = func(r *kvv1.WatchRequest, s watchStream) error {
+				next := r.StartRevision
+				return errors.Join(s.Send(watchResponse(m, next-1, false)), s.Send(watchResponse(m, next, false, next)))
+			}
+		})
+		w := mustGet(newClient(t, []string{m.address}).WatchKey(t.Context(), "k", client.FromRevision(5)))
+		var got []uint64
+		for changes, err := range w.All() {
+			if got = append(got, mustGet(changes, err).Revision); len(got) == 3 {
+				break
+			}
+		}
+		if fmt.Sprint(got) != "[5 6 7]" {
+			t.Errorf("the watch has delivered the revisions %v", got)
+		}
+		var again error
+		for _, again = range w.All() {
+			break
+		}
+		if !errors.Is(again, client.ErrInvalid) {
+			t.Errorf("a second iteration must not pass for a watch without changes: %v", again)
+		}
+	})
+}
+
 func TestWatchJoinsPartsOfRevision(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {

@@ -184,7 +184,7 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("disk full") }
 // TestAskMeanwhile: any goroutine can ask while commands run, and what they print does not mix.
 func TestAskMeanwhile(t *testing.T) {
 	t.Parallel()
-	s, out, _ := session(t)
+	s, out, errs := session(t)
 	file := filepath.Join(t.TempDir(), "a.kv")
 	text := "set $1 $1; echo $1\nexpect echo $1 | " + testfilter.Cat + " == $1"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -206,7 +206,7 @@ func TestAskMeanwhile(t *testing.T) {
 		}
 	}
 	wg.Wait()
-	if !strings.HasPrefix(out.String(), "d\n") || strings.Contains(out.String(), "\na\n") {
-		t.Errorf("output %q", out)
+	if t.Failed() || !strings.HasPrefix(out.String(), "d\n") || strings.Contains(out.String(), "\na\n") {
+		t.Errorf("output %q, errors %q", out, errs)
 	}
 }

@@ -81,7 +81,8 @@ func TestOldNodeCallsNewCluster(t *testing.T) {
 				}{{"put a 1", c.ofPut}, {"why", 0}, {"health", c.ofHealth}} {
 					p.types(step.line, step.code,
 						"n1 serves no keys", "the last call came from n4", "ends a minute after the last call")
-					for _, wrong := range []string{"another program", "election", "no leader", "All is well"} {
+					wrongs := []string{"another program", "election", "no leader", "All is well", "use another member"}
+					for _, wrong := range wrongs {
 						if strings.Contains(p.shown, wrong) {
 							p.Errorf("%s says %q: %s", step.line, wrong, p.shown)
 						}
@@ -105,8 +106,8 @@ func TestOldNodeCallsFollower(t *testing.T) {
 		p.session.Err.Terminal = true
 		p.types("transfer n1", 0)
 		p.callFromOldCluster("n4", "n2")
-		p.types("why", 0, "n2 serves no keys", "Writes go on")
-		p.types("get a -at n2", print.ExitFailed, "n2 serves no keys", "the last call came from n4")
+		p.types("why", 0, "n2 serves no keys", "ago. This ends a minute after the last call. Writes go on")
+		p.types("get a -at n2", print.ExitFailed, "n2 serves no keys", "came from n4", "use another member")
 		p.types("put a 1; expect get a == 1 @all within 5s; get a -at n2", 0)
 		p.types("why", 0, "All is well")
 		p.types("health", print.ExitFailed, "the last call came from n4")
@@ -124,6 +125,7 @@ func TestOldNodeIsNotBlamedForAll(t *testing.T) {
 		_ = p.nodes.Kill(p.Context(), "n3")
 		time.Sleep(5 * time.Second)
 		p.types("transfer n2", print.ExitNoQuorum, "no majority")
+		p.types("why", 0, "ago. This ends a minute after the last call.", "n1 stepped down")
 
 		p.session.Env.Above, p.session.Single = nil, true
 		p.session.Global = func(*flag.FlagSet) func(*command.Env) error { return nil }

@@ -10,6 +10,7 @@ import (
 	"kv/client"
 	"kv/proto/fault"
 	kvv1 "kv/proto/kv/v1"
+	"kv/proto/kverr"
 	"kv/repl/command"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/internal/trouble/waiting"
@@ -68,8 +69,8 @@ var why = &command.Command{
 		isNews := x.TermBefore != 0 && isLatestNews(env, r, x.at)
 		if failed != nil && about != "election" && (about == "write" || !x.at.After(failed.Ended)) {
 			x, isNews = whyWrite(r, failed), isLatestNews(env, r, failed.Ended)
-			if now.Refusal("") != "" { // a follower records the refusal of its leader as "no leader"
-				x.Events = []event{}
+			if strings.Contains(kverr.AdviceOf(failed.Err), condition.CalledAdvice) {
+				x.Events = []event{} // a follower records the refusal of its leader as "no leader"
 			}
 		}
 		x.trouble = trouble

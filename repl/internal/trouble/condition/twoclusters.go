@@ -17,7 +17,9 @@ const TwoClusters = "Was a node started in the wrong folder, or was its data del
 const UntilLastCall = "This ends a minute after the last call."
 
 // CalledAdvice is the advice for a person whose member is called by another cluster.
-const CalledAdvice = UntilLastCall + " If you have started over and the calls go on, an old node still runs: " +
+const CalledAdvice = UntilLastCall + " " + stopOldNode
+
+const stopOldNode = "If you have started over and the calls go on, an old node still runs: " +
 	"repeat that node's command, and the error says how to stop it. " + TwoClusters
 
 // LastCall returns a clause about the last call of another cluster, or "" if the member does not know the caller. A new

@@ -24,7 +24,8 @@ func (c Condition) Sentences() []string {
 	}
 	sentences := c.Describe(troubled)
 	if refusal != "" {
-		return slices.Concat(sentences, []string{c.sentence(refusal)}, c.Consequence(), []string{CalledAdvice})
+		sentences = append(sentences, c.sentence(refusal), UntilLastCall)
+		return slices.Concat(sentences, c.Consequence(), []string{stopOldNode})
 	}
 	if outlook > NoLeader && c.Held && !c.holdsWrites() {
 		sentences = append(sentences, "Some messages are held.")

@@ -89,6 +89,9 @@ func (l *Line) Explain(ctx context.Context, err error) error {
 	cause, advice := l.roundTrips.AddTo(c).Cause(failed.member)
 	if l.isRefusal(c, failed, err) {
 		cause, advice = c.Refusal(failed.member), condition.CalledAdvice
+		if c.Refusal("") == "" { // only the member that was asked refuses
+			advice += " Meanwhile, use another member."
+		}
 	}
 	if cause == "" {
 		return err

@@ -64,6 +64,7 @@ var releaseVersions = map[string]uint32{
 	"38f76e5": kvv1.Version4,
 	"8eedb96": kvv1.Version4,
 	"9900d9a": kvv1.Version4,
+	"104711f": kvv1.Version4,
 }
 
 var (

@@ -121,7 +121,17 @@ func (d *Dir) isNew() (bool, error) {
 func (d *Dir) hasFilesOfMember() bool {
 	hasIdentity, _ := d.disk.exists(identityFile)
 	hasVote, _ := d.disk.exists(voteFile)
-	return hasIdentity || hasVote
+	return hasIdentity || hasVote || d.hasSegment()
+}
+
+// hasSegment reports whether the folder of the log has a segment, as it still does after an rm without -r.
+func (d *Dir) hasSegment() bool {
+	info, err := d.disk.root.Stat(logDir)
+	if err != nil || !info.IsDir() { // opening a named pipe would block
+		return false
+	}
+	segments, _ := listSegments(d.disk.in(logDir)) // a folder that cannot be read shows nothing
+	return len(segments) > 0
 }
 
 // Path returns the directory as given to OpenDir, but cleaned.

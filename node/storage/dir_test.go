@@ -197,3 +197,23 @@ func canLink(t *testing.T) bool {
 	_, err := os.Readlink(link)
 	return err == nil
 }
+
+// rm without -r leaves the folders, and with them all keys. Other programs have a folder named log, too.
+func TestFolderOfTheLogIsRecognized(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{
+		segmentName(1): "FORMAT is missing", "1.seg": "not a kv data directory", "meta": "not a kv data directory",
+	} {
+		dir := t.TempDir()
+		log := filepath.Join(dir, logDir)
+		if err := errors.Join(os.Mkdir(log, 0o700), os.WriteFile(filepath.Join(log, file), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := OpenDir(dir, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("with %s: error %v, expected %q", file, err, want)
+		}
+		if left, _ := os.ReadDir(dir); len(left) != 1 {
+			t.Errorf("with %s: the refused directory has %v", file, left)
+		}
+	}
+}

@@ -162,7 +162,9 @@ func (r *Recovery) readStores(lacksIdentity bool) (err error) {
 		r.stores.Migrated = true
 		r.survivor, err = consensus.ReadSurvivor(r.stores)
 	}
-	if r.Lost = r.stores.Lost; r.Lost != nil && err == nil {
+	r.Lost = r.stores.Lost
+	// Without an identity, nothing has checked whether the log is an old copy, which may lack members.
+	if err == nil && (r.Lost != nil || lacksIdentity) {
 		r.survivor.Servers = knownServers(r.dir)
 	}
 	return err
@@ -182,7 +184,7 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 			"stop them all, and recover the one with the newest log; see " + recoveryPage
 	}
 	if r.Removed {
-		advice = "if that member has the data, join it with a new data directory; " +
+		advice = "if that member has the data, join it with -join and a new data directory; " +
 			"otherwise stop it, and run kv recover again"
 	}
 	var probes sync.WaitGroup

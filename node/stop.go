@@ -152,6 +152,7 @@ func markRemoved(dir *storage.Dir) error {
 }
 
 func removedError(name, dir string) error {
-	return kverr.ErrRemoved.Withf("node %q was removed from its cluster: to use it again, join with a new data "+
-		"directory instead of %s; if no other member has the data, save it with kv recover", name, dir)
+	return kverr.ErrRemoved.Withf("node %q was removed from its cluster: to use it again, start it with -join or "+
+		"-peers, and with a new data directory instead of %s; if no other member has the data, save it with kv recover",
+		name, dir)
 }

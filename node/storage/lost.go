@@ -132,10 +132,11 @@ func (d *Dir) outdates(id Identity) bool {
 	return slices.ContainsFunc(summary.GetPredecessors(), isReplaced)
 }
 
-// decodeLineage returns a stored lineage, or nil if the data is missing, damaged or of another cluster.
+// decodeLineage returns a stored lineage, or nil if the data is missing, damaged or of another cluster. If the identity
+// is lost, clusterID is empty, and the lineage may be of any cluster.
 func decodeLineage(data []byte, clusterID string) *kvv1.Lineage {
 	l := new(kvv1.Lineage)
-	if proto.Unmarshal(data, l) != nil || l.GetClusterId() != clusterID {
+	if proto.Unmarshal(data, l) != nil || (clusterID != "" && l.GetClusterId() != clusterID) {
 		return nil
 	}
 	return l
@@ -152,7 +153,11 @@ func (d *Dir) KnownMembers() []*kvv1.LineageMember {
 	s, _ := d.readStores(Options{})
 	defer s.Close()
 	members, index := s.lastMembers()
-	if summary := decodeLineage(s.Lineage.Summary(), id.ClusterID); lineage.Last(summary).Index > index {
+	summary := decodeLineage(s.Lineage.Summary(), id.ClusterID)
+	last := lineage.Last(summary)
+	isNewer := last.Index > index || s.lacks(last)
+	// Without an identity, the lineage may be another cluster's. It must not prove that this member is alone.
+	if isNewer && (id.ClusterID != "" || len(summary.GetMembers()) > 1) {
 		members = summary.GetMembers()
 	}
 	if hasMember(members, id.serverID()) {
@@ -172,7 +177,8 @@ func (s *Stores) lastMembers() (members []*kvv1.LineageMember, index uint64) {
 	configuration, index := snapshot.Configuration, snapshot.Index
 	var entry raft.Log
 	for i := s.Log.last(); i > snapshot.Index && s.Log.GetOutline(i, &entry) == nil; i-- {
-		if entry.Type == raft.LogConfiguration {
+		// An entry of an earlier term is older than the snapshot, as in a log from before a recovery.
+		if entry.Type == raft.LogConfiguration && entry.Term >= snapshot.Term {
 			configuration, index = raft.DecodeConfiguration(entry.Data), i
 			break
 		}

@@ -14,7 +14,7 @@ const stoppedText = `%s.
 Member %[2]q does not start again. Its data directory may have the only copy of some writes.
   1. Make it a separate cluster: kv recover -data-dir %[3]s
   2. Start it on ports that your clients do not use, and save its keys with kv backup.
-  3. If the old cluster still lists %[2]q, remove it there. Then join with a new data directory.
+  3. If the old cluster still lists %[2]q, remove it there. Then join with a new data directory, and -join or -peers.
 If the cause is a recovery that you only practised on a copy, follow docs/operate/recovery.md instead.`
 
 // divergedError is a consensus.ErrDiverged with a text of its own.

@@ -72,8 +72,9 @@ type Init struct {
 	// SecretFile is that of the nodes; "" for an open cluster.
 	SecretFile string
 	// From yields the parts of a full backup that the cluster begins with, as backup.Reader.Parts does, each time that it is
-	// iterated. With it, Run fails with ErrAlreadyMember if a cluster exists, unless an interrupted run has founded it
-	// with this backup and it has not served clients yet. Optional.
+	// iterated. With it, Run fails with ErrAlreadyMember if a node at Addresses has a cluster, unless an interrupted
+	// run has founded it with this backup and it has not served clients yet. If only another peer has a cluster, Run
+	// waits and creates none. Optional.
 	From iter.Seq2[*kvv1.BackupPart, error]
 	// Waiting is called with each new reason to wait. Optional.
 	Waiting func(error)

@@ -26,8 +26,9 @@ func (s streams) init() *command.Command {
 		More: "Give the client address of any of them. The cluster is created only if all their peers answer and are empty.\n" +
 			"If it exists, nothing changes, so the command may be repeated. It ends when the cluster serves clients.\n" +
 			"In a secured cluster it logs you in as admin, if it can save the credentials in your configuration directory.\n\n" +
-			"With -from, the cluster begins with the keys, leases, users and limits of a full backup. Then the command\n" +
-			"fails if a cluster exists, so it never replaces data. If it is interrupted, run it again.",
+			"With -from, the cluster begins with the keys, leases, users and limits of a full backup. The command\n" +
+			"never replaces data: it fails if the node that it asks has a cluster, and waits if only another peer\n" +
+			"has one. Run it again if it was interrupted, or if you have stopped such a peer meanwhile.",
 		Example:      "kv init db1:8080 -secret kv.secret",
 		MoreExamples: []string{"kv init localhost:8080 -timeout 30s", "kv init db1:8080 -secret kv.secret -from full.kv"},
 		New: func(f *flag.FlagSet) command.Run {

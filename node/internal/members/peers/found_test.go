@@ -3,11 +3,14 @@ package peers_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/protobuf/proto"
 
 	"kv/node"
 	"kv/node/internal/members/peers"
@@ -64,7 +67,34 @@ func TestInitThatHasSeenAClusterFoundsNone(t *testing.T) {
 		if id, _ := n1.Cluster(); id != "" || !errors.Is(err, kverr.ErrWaiting) {
 			t.Errorf("an empty cluster must not replace one with data, but n1 has the cluster %q: %v", id, err)
 		}
+		if !strings.Contains(fmt.Sprint(err), runAgain) {
+			t.Errorf("the command does not say how to go on: %v", err)
+		}
 	})
+}
+
+const runAgain = "run the command again"
+
+// `kv init` has founded a cluster, and the node that it asks is empty. Only the founder has thereby lost that cluster.
+func TestInitThatHasFoundedAClusterMeetsAnEmptyNode(t *testing.T) {
+	t.Parallel()
+	for asked, isLost := range map[string]bool{three[0]: true, three[1]: false} {
+		testsched.Virtual(t, func(t *testing.T) {
+			founder := open(t, 1, node.Config{Peers: three[:2]})
+			open(t, 2, node.Config{Peers: three[:2]})
+			empty := &kvv1.DescribeResponse{Self: &kvv1.Member{KvAddress: asked}, Peers: three[:2], NotReady: "empty"}
+			staysEmpty := intercept(func(_, resp any) bool {
+				proto.Merge(resp.(proto.Message), empty)
+				return true
+			})
+			dialer := peers.Dialer{TCP: testsched.TCP(t), Options: staysEmpty}
+			run := peers.Init{Dialer: dialer, Addresses: []string{asked}, Waiting: func(error) {}}
+			_, err := run.Run(within(t))
+			if id, _ := founder.Cluster(); id == "" || strings.Contains(fmt.Sprint(err), runAgain) != isLost {
+				t.Errorf("at %s, with the cluster %q: %v", asked, id, err)
+			}
+		})
+	}
 }
 
 // n2 may have the data of a cluster, or may found one with other nodes.

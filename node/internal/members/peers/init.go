@@ -102,9 +102,15 @@ func (i *Init) attempt(ctx context.Context, address string) (Result, error) {
 		}
 	}
 	notReady := kverr.ErrWaiting.Withf("%s: %s", address, node.GetNotReady())
-	switch i.exists = i.exists || node.GetClusterId() != ""; {
+	i.exists = i.exists || node.GetClusterId() != ""
+	isInvited := i.founded && founderOf(node, address) != address // the new cluster is about to add the node
+	switch {
 	case node.GetNotReady() == "":
 		return Result{ID: node.GetClusterId(), Name: node.GetClusterName(), Address: address, Founded: i.founded, SavedCA: i.head.GetCa()}, nil
+	case i.exists && node.GetClusterId() == "" && !isInvited:
+		const text = "%v. This command has seen a cluster, so it will not create one. " +
+			"If that cluster is gone, run the command again."
+		return Result{}, kverr.ErrWaiting.Withf(text, notReady)
 	case i.exists:
 		return Result{}, notReady
 	case len(node.GetPeers()) == 0:

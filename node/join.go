@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"kv/node/internal/members/join"
 	"kv/node/internal/members/membership"
 	"kv/node/storage"
+	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -106,8 +108,27 @@ func (n *Node) adopt(cluster join.Cluster) error {
 		n.cfg.Logger.Info("founded cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID, "peers", cluster.Founders)
 	} else {
 		n.cfg.Logger.Info("joined cluster", "cluster", id.ClusterName, "cluster-id", id.ClusterID)
+		n.warnOfDisplaced(cluster.Members)
 	}
 	return nil
+}
+
+// warnOfDisplaced names the members whose address this node or another one has taken. A machine that returns without
+// its data and under another name leaves such a member behind, and the cluster still counts that member's vote.
+//
+// The list of members may be from before the join. If it is from after the join, the leader has cleared the addresses
+// of a displaced member.
+func (n *Node) warnOfDisplaced(members []*kvv1.Member) {
+	own := []string{n.self.GetRaftAddress(), n.self.GetKvAddress()}
+	for _, m := range members {
+		name := m.GetName()
+		isCleared := m.GetRaftAddress() == ""
+		isTaken := slices.Contains(own, m.GetRaftAddress()) || slices.Contains(own, m.GetKvAddress())
+		if name != n.self.GetName() && (isCleared || isTaken) {
+			n.cfg.Logger.Warn(name+" is still a member, although another node has taken its address", "advice",
+				"If "+name+" is gone for good, run `kv remove "+name+"`. Otherwise the next failure may stop writes.")
+		}
+	}
 }
 
 func (n *Node) joinRequest() join.Request {

@@ -245,6 +245,9 @@ func (s savedKeys) Text() string {
 // Plain implements print.Plainer.
 func (s savedKeys) Plain() string { return fmt.Sprint(s.Keys) }
 
+// Destination lets package print keep this answer out of the data.
+func (s savedKeys) Destination() string { return s.File }
+
 // savedCluster is the answer to a full backup.
 type savedCluster struct {
 	File     string    `json:"file"`
@@ -268,6 +271,9 @@ func (s savedCluster) Text() string {
 
 // Plain implements print.Plainer.
 func (s savedCluster) Plain() string { return fmt.Sprint(s.Keys) }
+
+// Destination lets package print keep this answer out of the data.
+func (s savedCluster) Destination() string { return s.File }
 
 func contents(keys, leases, users uint64) string {
 	return print.Count(keys, "key") + ", " + print.Count(leases, "lease") + " and " + print.Count(users, "user")

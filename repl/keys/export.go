@@ -119,3 +119,6 @@ func (e exported) Text() string {
 
 // Plain implements print.Plainer.
 func (e exported) Plain() string { return fmt.Sprint(e.Keys) }
+
+// Destination lets package print keep this answer out of the data.
+func (e exported) Destination() string { return e.File }

@@ -157,8 +157,12 @@ func (p *Printer) Width() int {
 }
 
 // Value prints an answer. took is the time that its command took, 0 if that is not known; it follows
-// a sentence for a person. A nil answer prints nothing.
+// a sentence for a person. A nil answer prints nothing. Neither does the answer of a backup or an export whose data
+// has gone into the printer's own pipe.
 func (p *Printer) Value(v any, took time.Duration) error {
+	if p.wouldFollowData(v) {
+		return nil
+	}
 	switch v := v.(type) {
 	case nil:
 		return nil

@@ -17,6 +17,6 @@ func freeBytes(dir string) *uint64 {
 	case fs.Files > 0 && fs.Ffree < fewInodes:
 		return new(uint64)
 	default:
-		return new(fs.Bavail * uint64(fs.Bsize))
+		return new(fs.Bavail * blockSize(&fs))
 	}
 }

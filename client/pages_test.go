@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -278,5 +279,32 @@ func TestInterruptedHistorySkipsNoChange(t *testing.T) {
 				t.Errorf("a history with a gap must end with %q, but ends with %v", want, last)
 			}
 		})
+	}
+}
+
+// Without an error, a program would take the second iteration for a complete result.
+func TestSecondIterationYieldsAnError(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		c, ctx := w.dial(), t.Context()
+		mustGet(c.Put(ctx, "k", nil))
+		expectOneIteration(t, mustGet(c.List(ctx, "k")).All)
+		if !w.etcd {
+			expectOneIteration(t, mustGet(c.History(ctx, "k")).All)
+		}
+	})
+}
+
+// expectOneIteration checks that a result yields its only item, and at the second iteration only ErrInvalid.
+func expectOneIteration[T any](t *testing.T, all func() iter.Seq2[T, error]) {
+	t.Helper()
+	for i, want := range []error{nil, client.ErrInvalid} {
+		var got []error
+		for _, err := range all() {
+			got = append(got, err)
+		}
+		if len(got) != 1 || !errors.Is(got[0], want) {
+			t.Errorf("iteration %d yields %v, want [%v]", i+1, got, want)
+		}
 	}
 }

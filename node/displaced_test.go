@@ -58,11 +58,12 @@ func TestNodeWarnsOfTheMemberWhoseAddressItTakes(t *testing.T) {
 			s.Errorf("n4 does not warn once of n1: %s", log)
 		}
 
-		// The cluster knows no address of n1, so nobody has failed to connect to one.
+		// n4 calls n1 as the leader, but has never known an address of n1.
+		s.lead("n4")
 		time.Sleep(5 * time.Second)
-		status := must(api(s.T, s.nodes["n2"]).Status(s.ctx, new(kvv1.StatusRequest)))
+		status := must(api(s.T, s.nodes["n4"]).Status(s.ctx, new(kvv1.StatusRequest)))
 		if unreachable := status.GetUnreachable(); len(unreachable) > 0 {
-			s.Errorf("n2 cannot connect to %v", unreachable)
+			s.Errorf("n4 reports the addresses %v", unreachable)
 		}
 
 		s.remove("n2", "n1")

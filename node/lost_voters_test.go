@@ -109,6 +109,9 @@ func TestOnlyMemberWithoutTwoPartsIsRecovered(t *testing.T) {
 			r, err := s.dryRun(whole.with(pair[0], nil).with(pair[1], nil))
 			switch {
 			case needsCopy || hasNoData:
+				if err == nil {
+					s.Errorf("without %v, n1 is recovered", pair)
+				}
 			case !isDamaged:
 				s.expectError(err, "nothing to recover")
 			case err != nil:

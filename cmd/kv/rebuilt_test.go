@@ -35,8 +35,9 @@ func TestFounderWithoutItsFilesJoinsAgain(t *testing.T) {
 
 	format, err := os.ReadFile(filepath.Join(n2.dir, "FORMAT"))
 	must(t, errors.Join(err, os.WriteFile(filepath.Join(n1.dir, "FORMAT"), format, 0o600)))
-	kv(t, n1.environment(), "node", "-bootstrap").expect(t, 1, "n1, n2, n3", "with -join or -peers, not -bootstrap")
-	kv(t, n1.environment(), "recover", "-y").expect(t, 1, "n1, n2, n3")
+	advice := []string{"voters: n1", ", n2", ", n3", "with -join or -peers, not -bootstrap"} // n3 may have joined first
+	kv(t, n1.environment(), "node", "-bootstrap").expect(t, 1, advice...)
+	kv(t, n1.environment(), "recover", "-y").expect(t, 1, advice...)
 
 	kv(t, nil, "remove", "n1", "-y", "-addr", n2.address(), patiently).expect(t, 0)
 	must(t, os.Rename(n1.dir, filepath.Join(t.TempDir(), "away")))

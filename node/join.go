@@ -126,7 +126,7 @@ func (n *Node) warnOfDisplaced(members []*kvv1.Member) {
 		isTaken := slices.Contains(own, m.GetRaftAddress()) || slices.Contains(own, m.GetKvAddress())
 		if name != n.self.GetName() && (isCleared || isTaken) {
 			n.cfg.Logger.Warn(name+" is still a member, although another node has taken its address", "advice",
-				"If "+name+" is gone for good, run `kv remove "+name+"`. Otherwise the next failure may stop writes.")
+				"If "+name+" is gone for good, run `kv remove "+name+"`. Until then, the next failure may stop writes.")
 		}
 	}
 }

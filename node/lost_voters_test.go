@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"kv/node"
 	"kv/node/testsched"
@@ -199,5 +200,41 @@ func TestLogFromBeforeARecoveryAddsNoVoter(t *testing.T) {
 		s.kill("n1")
 		imageOf(s.dir("n1")).with("log", late).with("member.json", nil).writeTo(s.dir("n1"))
 		s.expectSaved("n1", "a")
+	})
+}
+
+// The log names n2 and n3. The lineage that returns is older, and the log no longer has its last entry.
+func TestOldLineageHidesNoVoterOfACompactedLog(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.put("n1", "a")
+		s.compact("n1")
+		s.join("n1", "n4")
+		s.remove("n1", "n4")
+		time.Sleep(time.Second) // n1 stores its lineage, which is then newer than its snapshot
+		early := s.copyOf("n1")
+		awaitReady(s.ctx, s.T, s.nodes["n1"])
+		for range 6 {
+			put(s.ctx, s.T, s.nodes["n1"], "large", strings.Repeat("v", 40<<10))
+		}
+		s.compact("n1")
+		s.join("n1", "n2", "n3")
+		s.kill("n1")
+		_, err := s.dryRun(imageOf(s.dir("n1")).with("snapshots", early).with("lineage", early))
+		s.expectError(err, "of this cluster runs")
+	})
+}
+
+// The recovery has given up nobody, so nothing shows that the identity is old. n2 and n3 have the new cluster ID.
+func TestIdentityFromBeforeARecoveryHidesNoRunningVoter(t *testing.T) {
+	atFounders(t, func(s *site) {
+		s.kill("n1")
+		before := imageOf(s.dir("n1"))
+		s.replacePart("n1", "vote", nil)
+		s.expectSaved("n1", "a")
+		s.join("n1", "n2", "n3")
+		s.kill("n1")
+		_, err := s.dryRun(imageOf(s.dir("n1")).with("member.json", before))
+		s.expectError(err, "of this cluster runs")
 	})
 }

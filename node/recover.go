@@ -187,6 +187,9 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 		advice = "if that member has the data, join it with -join and a new data directory; " +
 			"otherwise stop it, and run kv recover again"
 	}
+	// The two IDs differ if the identity or the snapshot is a copy from before an earlier recovery.
+	clusterOfState, _ := r.survivor.State.Cluster()
+	clusterIDs := slices.Compact([]string{r.ClusterID, cmp.Or(clusterOfState, r.ClusterID)})
 	var probes sync.WaitGroup
 	running := make(chan error, len(r.survivor.Servers))
 	for _, s := range r.survivor.Servers { // not the member table: a member that is being removed is not in it
@@ -194,7 +197,8 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 			continue
 		}
 		probes.Go(func() {
-			if r.runsAt(ctx, s.Address, keyring) {
+			runsIn := func(clusterID string) bool { return r.runsAt(ctx, s.Address, clusterID, keyring) }
+			if slices.ContainsFunc(clusterIDs, runsIn) {
 				row, _ := r.survivor.State.Member(s.Name())
 				address := cmp.Or(row.GetKvAddress(), s.Address)
 				running <- fmt.Errorf("member %q of this cluster runs at %s: %s", s.Name(), address, advice)
@@ -216,8 +220,8 @@ func (r *Recovery) keyring() (*auth.Keyring, error) {
 
 func (r *Recovery) serverID() string { return consensus.ServerID(r.id.Name, r.id.Incarnation) }
 
-// runsAt reports whether a member of the cluster answers at a Raft address.
-func (r *Recovery) runsAt(ctx context.Context, address string, keyring *auth.Keyring) bool {
+// runsAt reports whether a member of a cluster answers at a Raft address.
+func (r *Recovery) runsAt(ctx context.Context, address, clusterID string, keyring *auth.Keyring) bool {
 	port, err := r.tcp.Dial(ctx, address, probeWithin) // it waits for slow DNS, and the next connection need not
 	if err != nil {
 		return false
@@ -226,17 +230,17 @@ func (r *Recovery) runsAt(ctx context.Context, address string, keyring *auth.Key
 	ctx, cancel := context.WithTimeout(ctx, 3*probeWithin) // it may ask others about a caller that it does not know
 	defer cancel()
 	// A secured member answers no other call of a node that it does not take for a member.
-	summary := &kvv1.LogSummary{Member: r.serverID(), Lineage: &kvv1.Lineage{ClusterId: r.ClusterID}}
+	summary := &kvv1.LogSummary{Member: r.serverID(), Lineage: &kvv1.Lineage{ClusterId: clusterID}}
 	resp, err := transport.CompareLogs(ctx, &r.tcp, keyring, address, summary)
 	if !errors.Is(err, kverr.ErrNotKV) && !errors.Is(err, kverr.ErrNoLeader) {
-		return resp.GetSummary().GetLineage().GetClusterId() == r.ClusterID
+		return resp.GetSummary().GetLineage().GetClusterId() == clusterID
 	}
 	// The member has an older release, or is starting.
 	dialer := dial.Dialer{TCP: &r.tcp}
 	if keyring != nil {
 		ctx, dialer.TLS = keyring.ShowAdmission(ctx), keyring.ClientTLS(func(auth.Peer) bool { return true })
 	}
-	err = transport.Probe(ctx, address, r.ClusterID, r.serverID(), dialer.Options()...)
+	err = transport.Probe(ctx, address, clusterID, r.serverID(), dialer.Options()...)
 	return err == nil || (r.Removed && kverr.FromStatus(err).Is(kverr.ErrUntrusted))
 }
 

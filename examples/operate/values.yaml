@@ -12,7 +12,7 @@ secret: ""
 # after the loss of all volumes would serve an empty store. An upgrade refuses it unless the peers are a majority of
 # the members.
 init: false
-# Create the cluster from this file in backup.claim instead. The job fails if a cluster exists. Each upgrade runs the
+# Create the cluster from this file in backup.claim instead. The job never replaces a cluster. Each upgrade runs the
 # job again until you set this back to "".
 restore: ""
 

@@ -155,7 +155,8 @@ func (d *Dir) KnownMembers() []*kvv1.LineageMember {
 	members, index := s.lastMembers()
 	summary := decodeLineage(s.Lineage.Summary(), id.ClusterID)
 	last := lineage.Last(summary)
-	isNewer := last.Index > index || s.lacks(last)
+	// The term counts, too, because a snapshot from before a recovery may have a higher index.
+	isNewer := last.Index > index || last.Term > s.lastUpTo(math.MaxUint64).Term
 	// Without an identity, the lineage may be another cluster's. It must not prove that this member is alone.
 	if isNewer && (id.ClusterID != "" || len(summary.GetMembers()) > 1) {
 		members = summary.GetMembers()

@@ -124,7 +124,8 @@ func (f *Forks) compare(ctx context.Context, s consensus.Server, conflict *conse
 		f.judgeFork(other, resp.GetLeads(), nil)
 		if resp.GetRefusesCaller() && f.Consensus.IsLeader() && len(other.GetLineage().GetTerms()) == 0 {
 			f.warnOnce(other.GetMember(), "a member refuses this leader: %[1]q has missed so many changes of the "+
-				"members that it cannot verify %[2]q. Remove %[1]q, and let it join again with an empty data directory")
+				"members that it cannot verify %[2]q. Remove %[1]q, and let it join again with an empty data "+
+				"directory, and -join or -peers")
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -236,5 +237,46 @@ func TestIdentityFromBeforeARecoveryHidesNoRunningVoter(t *testing.T) {
 		s.kill("n1")
 		_, err := s.dryRun(imageOf(s.dir("n1")).with("member.json", before))
 		s.expectError(err, "of this cluster runs")
+	})
+}
+
+// Two parts return from different times, and each knows only n1. A third part still names n2 and n3.
+func TestTwoOldPartsHideNoVoter(t *testing.T) {
+	t.Parallel()
+	for part, grow := range map[string]func(*site){
+		"log":       func(*site) {},
+		"snapshots": func(s *site) { s.join("n1", "n2", "n3"); s.compact("n1"); s.kill("n2", "n3") },
+	} {
+		t.Run(part, func(t *testing.T) {
+			atSite(t, siteKind{}, func(s *site) {
+				beforeRecovery := s.recoverFromFirstSnapshot(func() { grow(s) })
+				alone := s.copyOf("n1")
+				s.must(errors.Join(os.RemoveAll(s.dir("n2")), os.RemoveAll(s.dir("n3"))))
+				s.join("n1", "n2", "n3")
+				s.compact("n1")
+				s.kill("n1")
+				files := imageOf(s.dir("n1")).with(part, beforeRecovery).with("lineage", alone)
+				_, err := s.dryRun(files.with("vote", nil))
+				s.expectError(err, "of this cluster runs")
+			})
+		})
+	}
+}
+
+// The snapshot that returns has the cluster ID of n2, which the recovery has given up.
+func TestGivenUpMemberPreventsNoSecondRecovery(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.join("n1", "n2", "n3")
+		s.put("n1", "a")
+		s.compact("n1")
+		s.kill("n1", "n2", "n3")
+		before := imageOf(s.dir("n1"))
+		s.expectSaved("n1", "a")
+		s.start("n2")
+		s.expectGivenUp("n2")
+		s.kill("n1")
+		imageOf(s.dir("n1")).with("snapshots", before).with("log", nil).with("lineage", nil).writeTo(s.dir("n1"))
+		s.expectSaved("n1", "a")
 	})
 }

@@ -162,9 +162,7 @@ func (r *Recovery) readStores(lacksIdentity bool) (err error) {
 		r.stores.Migrated = true
 		r.survivor, err = consensus.ReadSurvivor(r.stores)
 	}
-	r.Lost = r.stores.Lost
-	// Without an identity, nothing has checked whether the log is an old copy, which may lack members.
-	if err == nil && (r.Lost != nil || lacksIdentity) {
+	if r.Lost = r.stores.Lost; r.Lost != nil && err == nil {
 		r.survivor.Servers = knownServers(r.dir)
 	}
 	return err
@@ -187,9 +185,10 @@ func (r *Recovery) probe(ctx context.Context, self string) error {
 		advice = "if that member has the data, join it with -join and a new data directory; " +
 			"otherwise stop it, and run kv recover again"
 	}
-	// The two IDs differ if the identity or the snapshot is a copy from before an earlier recovery.
-	clusterOfState, _ := r.survivor.State.Cluster()
-	clusterIDs := slices.Compact([]string{r.ClusterID, cmp.Or(clusterOfState, r.ClusterID)})
+	clusterIDs := []string{r.ClusterID}
+	if id, _ := r.survivor.State.Cluster(); r.Lost == nil && id != "" && id != r.ClusterID {
+		clusterIDs = append(clusterIDs, id) // the identity is a copy from before an earlier recovery
+	}
 	var probes sync.WaitGroup
 	running := make(chan error, len(r.survivor.Servers))
 	for _, s := range r.survivor.Servers { // not the member table: a member that is being removed is not in it

@@ -45,6 +45,8 @@ func (s *Stores) findLoss(id Identity) error {
 	if id.ClusterID != "" {
 		s.checkTerm()
 		s.checkCommitted(id)
+	} else if len(decodeLineage(s.Lineage.Summary(), "").GetMembers()) > 1 {
+		s.checkCommitted(id) // the identity is lost, and the log may be an old copy that lacks those members
 	}
 	return cmp.Or(s.Log.Err(), s.checkUnreadableSnapshot())
 }
@@ -155,10 +157,12 @@ func (d *Dir) KnownMembers() []*kvv1.LineageMember {
 	members, index := s.lastMembers()
 	summary := decodeLineage(s.Lineage.Summary(), id.ClusterID)
 	last := lineage.Last(summary)
-	// The term counts, too, because a snapshot from before a recovery may have a higher index.
-	isNewer := last.Index > index || last.Term > s.lastUpTo(math.MaxUint64).Term
-	// Without an identity, the lineage may be another cluster's. It must not prove that this member is alone.
-	if isNewer && (id.ClusterID != "" || len(summary.GetMembers()) > 1) {
+	isNewer := id.ClusterID != "" && last.Index > index
+	// Without an identity, the lineage may be another cluster's. And a part from before a recovery may have a higher
+	// index than a lineage that is newer. In such doubt, the lineage counts only if it names more members.
+	mayBeNewer := last.Index > index || s.lacks(last)
+	namesMore := len(summary.GetMembers()) > max(len(members), 1)
+	if isNewer || (mayBeNewer && namesMore) {
 		members = summary.GetMembers()
 	}
 	if hasMember(members, id.serverID()) {
@@ -178,8 +182,7 @@ func (s *Stores) lastMembers() (members []*kvv1.LineageMember, index uint64) {
 	configuration, index := snapshot.Configuration, snapshot.Index
 	var entry raft.Log
 	for i := s.Log.last(); i > snapshot.Index && s.Log.GetOutline(i, &entry) == nil; i-- {
-		// An entry of an earlier term is older than the snapshot, as in a log from before a recovery.
-		if entry.Type == raft.LogConfiguration && entry.Term >= snapshot.Term {
+		if entry.Type == raft.LogConfiguration {
 			configuration, index = raft.DecodeConfiguration(entry.Data), i
 			break
 		}

@@ -280,3 +280,42 @@ func TestGivenUpMemberPreventsNoSecondRecovery(t *testing.T) {
 		s.expectSaved("n1", "a")
 	})
 }
+
+// The log that returns ends with n1 alone, at a higher index than the snapshot and the lineage, which name n2 and n3.
+func TestLogFromBeforeARecoveryHidesNoVoter(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		late := s.recoverFromFirstSnapshot(func() {
+			s.join("n1", "n4")
+			s.remove("n1", "n4")
+		})
+		s.join("n1", "n2", "n3")
+		s.compact("n1")
+		s.put("n1", "b")
+		s.kill("n1")
+		files := imageOf(s.dir("n1")).with("log", late)
+		_, err := s.dryRun(files)
+		s.expectError(err, "of this cluster runs")
+		_, err = s.dryRun(files.with("member.json", nil))
+		s.expectError(err, "which of the members this is")
+	})
+}
+
+// The log names n5. The lineage that returns names more members, but all of them were removed.
+func TestLineageWithMoreMembersHidesNoVoter(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		late := s.recoverFromFirstSnapshot(func() { s.compact("n1") })
+		s.join("n1", "n2", "n3")
+		three := imageOf(s.dir("n1"))
+		for i := range 30 {
+			s.put("n1", fmt.Sprint(i))
+		}
+		s.remove("n1", "n2")
+		s.remove("n1", "n3")
+		s.join("n1", "n5")
+		s.kill("n1", "n2", "n3")
+		_, err := s.dryRun(imageOf(s.dir("n1")).with("snapshots", late).with("lineage", three))
+		s.expectError(err, `member "n5" of this cluster runs`)
+	})
+}

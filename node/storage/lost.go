@@ -45,10 +45,16 @@ func (s *Stores) findLoss(id Identity) error {
 	if id.ClusterID != "" {
 		s.checkTerm()
 		s.checkCommitted(id)
-	} else if len(decodeLineage(s.Lineage.Summary(), "").GetMembers()) > 1 {
+	} else if s.onlyLineageHasOthers() {
 		s.checkCommitted(id) // the identity is lost, and the log may be an old copy that lacks those members
 	}
 	return cmp.Or(s.Log.Err(), s.checkUnreadableSnapshot())
+}
+
+// onlyLineageHasOthers reports whether the lineage names several members, while the log and the snapshot do not.
+func (s *Stores) onlyLineageHasOthers() bool {
+	stored, _ := s.lastMembers()
+	return len(stored) <= 1 && len(decodeLineage(s.Lineage.Summary(), "").GetMembers()) > 1
 }
 
 // lose adds a cause to s.Lost.
@@ -154,16 +160,21 @@ func (d *Dir) KnownMembers() []*kvv1.LineageMember {
 	id, _ := d.Identity()
 	s, _ := d.readStores(Options{})
 	defer s.Close()
-	members, index := s.lastMembers()
+	members, held := s.lastMembers()
 	summary := decodeLineage(s.Lineage.Summary(), id.ClusterID)
 	last := lineage.Last(summary)
-	isNewer := id.ClusterID != "" && last.Index > index
-	// Without an identity, the lineage may be another cluster's. And a part from before a recovery may have a higher
-	// index than a lineage that is newer. In such doubt, the lineage counts only if it names more members.
-	mayBeNewer := last.Index > index || s.lacks(last)
-	namesMore := len(summary.GetMembers()) > max(len(members), 1)
-	if isNewer || (mayBeNewer && namesMore) {
+	mayBeNewer := last.Index > held.Index || last.Term > held.Term
+	switch {
+	case id.ClusterID != "" && last.Index > held.Index:
 		members = summary.GetMembers()
+	case mayBeNewer && len(summary.GetMembers()) > 1:
+		// Without an identity, the lineage may be another cluster's. And if only its term is higher, some part is from
+		// before a recovery. So the lineage may add members, but must hide none.
+		for _, m := range summary.GetMembers() {
+			if !hasMember(members, m.GetId()) {
+				members = append(members, m)
+			}
+		}
 	}
 	if hasMember(members, id.serverID()) {
 		return members
@@ -176,14 +187,14 @@ func (d *Dir) KnownMembers() []*kvv1.LineageMember {
 	return members
 }
 
-// lastMembers returns the last configuration of the log or the newest snapshot, and an index at which it held.
-func (s *Stores) lastMembers() (members []*kvv1.LineageMember, index uint64) {
+// lastMembers returns the last configuration of the log or the newest snapshot, and an entry at which it held.
+func (s *Stores) lastMembers() (members []*kvv1.LineageMember, held lineage.Entry) {
 	snapshot, _ := s.Snapshots.Newest()
-	configuration, index := snapshot.Configuration, snapshot.Index
+	configuration, held := snapshot.Configuration, lineage.Entry{Index: snapshot.Index, Term: snapshot.Term}
 	var entry raft.Log
 	for i := s.Log.last(); i > snapshot.Index && s.Log.GetOutline(i, &entry) == nil; i-- {
 		if entry.Type == raft.LogConfiguration {
-			configuration, index = raft.DecodeConfiguration(entry.Data), i
+			configuration, held = raft.DecodeConfiguration(entry.Data), lineage.Entry{Index: i, Term: entry.Term}
 			break
 		}
 	}
@@ -192,5 +203,5 @@ func (s *Stores) lastMembers() (members []*kvv1.LineageMember, index uint64) {
 			Id: string(server.ID), Address: string(server.Address), Voter: server.Suffrage == raft.Voter,
 		})
 	}
-	return members, index
+	return members, held
 }

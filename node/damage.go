@@ -17,7 +17,8 @@ const recoveryPage = "docs/operate/recovery.md"
 
 const damageText = `If a part was only moved, or is on a volume that is not mounted, put it back. Otherwise:
 1. %s
-2. If they elect a leader, remove this member, move %s away, and join again with -join or -peers, not -bootstrap.
+2. If they elect a leader, remove this member, move %s away, and join again with an empty directory, ` +
+	`using -join or -peers and not -bootstrap.
 3. Only if a majority is lost for good, counting this member, run kv recover on the member with the newest log.
 If no other member has the data, %s
 See ` + recoveryPage + "."

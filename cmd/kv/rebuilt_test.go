@@ -35,7 +35,7 @@ func TestFounderWithoutItsFilesJoinsAgain(t *testing.T) {
 
 	format, err := os.ReadFile(filepath.Join(n2.dir, "FORMAT"))
 	must(t, errors.Join(err, os.WriteFile(filepath.Join(n1.dir, "FORMAT"), format, 0o600)))
-	advice := []string{"voters: n1", ", n2", ", n3", "with -join or -peers, not -bootstrap"} // n3 may have joined first
+	advice := []string{"voters: n1", ", n2", ", n3", "-join or -peers and not -bootstrap"} // n3 may have joined first
 	kv(t, n1.environment(), "node", "-bootstrap").expect(t, 1, advice...)
 	kv(t, n1.environment(), "recover", "-y").expect(t, 1, advice...)
 

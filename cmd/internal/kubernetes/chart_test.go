@@ -26,6 +26,7 @@ const (
 type scenario struct {
 	*release
 	network *network
+	kubelet *kubelet
 	members []pod
 	clients *clients // nil in a scenario without load
 }
@@ -44,7 +45,7 @@ func TestChart(t *testing.T) {
 	must(t, os.Symlink(*oldProgram, imageFile(oldImage)))
 	m, n := readManual(t), newNetwork(t)
 	a := startControlPlane(t)
-	startKubelet(t, a, n)
+	k := startKubelet(t, a, n)
 	t.Cleanup(func() {
 		if !t.Failed() && flag.Lookup("test.run").Value.String() == "" {
 			m.checkAllUsed(t)
@@ -57,10 +58,12 @@ func TestChart(t *testing.T) {
 		{"manual", "kv", "default", manualSteps},
 		{"old chart", "kv", "stores", oldChartSteps},
 		{"one peer", awkwardRelease, awkwardNamespace, onePeerSteps},
+		{"damage", "kv", "damage", damageSteps},
+		{"one member", "kv", "single", oneMemberSteps},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			s := &scenario{release: newRelease(t, a, m, c.release, c.namespace), network: n}
+			s := &scenario{release: newRelease(t, a, m, c.release, c.namespace), network: n, kubelet: k}
 			began := time.Now()
 			for _, step := range c.steps(s) {
 				t.Logf("%s (at %s)", step.name, time.Since(began).Round(time.Second))

@@ -29,10 +29,15 @@ const registry = scratch + "/registry"
 
 func imageFile(image string) string { return filepath.Join(registry, filepath.Base(image)) }
 
-func rootOf(p pod) string { return filepath.Join(scratch, "pods", p.Metadata.UID) }
+// shellImage is the manual's image with a shell. The programs of this machine stand in for its programs.
+const shellImage = "busybox:stable"
 
-// makeRoot makes the file system of a Pod's container: kv, the resolver's files and the volumes. Its user can write
-// only to the volumes.
+func rootOf(p pod) string {
+	return filepath.Join(scratch, "pods", p.Metadata.UID+"-"+p.Spec.Containers[0].Name)
+}
+
+// makeRoot makes the file system of a Pod's container: the programs, the resolver's files and the volumes. Its user can
+// write only to the volumes.
 func (k *kubelet) makeRoot(p pod) error {
 	root := rootOf(p)
 	err := cmp.Or(
@@ -42,8 +47,7 @@ func (k *kubelet) makeRoot(p pod) error {
 		os.MkdirAll(root+"/etc", 0o755),
 		os.WriteFile(root+"/etc/resolv.conf", []byte(resolvConf(gateway.String(), p.Metadata.Namespace)), 0o644),
 		os.WriteFile(root+"/etc/hosts", []byte("127.0.0.1 localhost\n::1 localhost\n"), 0o644),
-		os.WriteFile(root+"/bin/kv", nil, 0o755),
-		bind(imageFile(p.Spec.Containers[0].Image), root+"/bin/kv", true),
+		addPrograms(root, p.Spec.Containers[0].Image),
 	)
 	if err != nil {
 		return err
@@ -55,6 +59,21 @@ func (k *kubelet) makeRoot(p pod) error {
 			return err
 		}
 		if err := cmp.Or(os.MkdirAll(root+m.MountPath, 0o755), bind(dir, root+m.MountPath, m.ReadOnly)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func addPrograms(root, image string) error {
+	if image != shellImage {
+		return cmp.Or(os.WriteFile(root+"/bin/kv", nil, 0o755), bind(imageFile(image), root+"/bin/kv", true))
+	}
+	for _, dir := range []string{"/bin", "/lib", "/lib64", "/usr"} {
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := cmp.Or(os.MkdirAll(root+dir, 0o755), bind(dir, root+dir, true)); err != nil {
 			return err
 		}
 	}
@@ -128,6 +147,11 @@ func (k *kubelet) writeSecret(dir, namespace string, v *secretVolume, group int)
 
 // inContainer returns a command for kv with the network, the files, the user and the environment of a Pod.
 func inContainer(ctx context.Context, p pod, args ...string) *exec.Cmd {
+	return programInContainer(ctx, p, "kv", args...)
+}
+
+// programInContainer is inContainer for any program of the image.
+func programInContainer(ctx context.Context, p pod, program string, args ...string) *exec.Cmd {
 	env, references := slices.Clone(imageVariables()), []string{}
 	for _, e := range p.Spec.Containers[0].Env {
 		e.Value = strings.NewReplacer(references...).Replace(e.Value)
@@ -139,7 +163,7 @@ func inContainer(ctx context.Context, p pod, args ...string) *exec.Cmd {
 	ids := p.ids()
 	user, groups := fmt.Sprintf("--userspec=%d:%d", ids.RunAsUser, ids.RunAsGroup), fmt.Sprint("--groups=", ids.FSGroup)
 	cmd := exec.CommandContext(ctx, "ip", "netns", "exec", p.Status.PodIP.String(),
-		"chroot", user, groups, rootOf(p), "/bin/kv")
+		"chroot", user, groups, rootOf(p), "/bin/"+program)
 	for _, arg := range args {
 		cmd.Args = append(cmd.Args, strings.NewReplacer(references...).Replace(arg))
 	}

@@ -22,15 +22,17 @@ import (
 // machine is the name of the only node.
 const machine = "machine"
 
-// kubelet runs all Pods. It is stricter than a real one: where that would restart a container, the test fails.
+// kubelet runs all Pods. It is stricter than a real one: where that would restart a container, the test fails, unless
+// it has called expectExit. Only the first container of a Pod is started. The others serve only `kubectl exec`.
 type kubelet struct {
 	t       *testing.T
 	api     *api
 	network *network
 	tasks   sync.WaitGroup
+	exiting sync.Map // the full names of the Pods that are expected to exit
 }
 
-func startKubelet(t *testing.T, a *api, n *network) {
+func startKubelet(t *testing.T, a *api, n *network) *kubelet {
 	k := &kubelet{t: t, api: a, network: n}
 	status := object{
 		"addresses":       []object{{"type": "InternalIP", "address": gateway}},
@@ -39,7 +41,11 @@ func startKubelet(t *testing.T, a *api, n *network) {
 	must(t, a.call("POST", "/api/v1/nodes", object{"metadata": object{"name": machine}, "status": status}, nil))
 	k.tasks.Go(func() { k.report(k.watch(t.Context())) })
 	t.Cleanup(k.tasks.Wait)
+	return k
 }
+
+// expectExit lets the next Pod with a name exit. That Pod then stays, and is not ready, as in CrashLoopBackOff.
+func (k *kubelet) expectExit(fullName string) { k.exiting.Store(fullName, true) }
 
 // serveLogs answers the API server's requests for `kubectl logs`, and returns the port.
 func serveLogs(t *testing.T) int {
@@ -115,9 +121,12 @@ func (k *kubelet) run(ctx context.Context, p pod) error {
 		<-ctx.Done()
 		return k.api.call("DELETE", p.path(), object{"gracePeriodSeconds": 0}, nil)
 	}
-	if err := k.makeRoot(p); err != nil {
-		return err
+	for _, c := range p.Spec.Containers {
+		if err := k.makeRoot(p.withOnly(c)); err != nil {
+			return err
+		}
 	}
+	_, mayExit := k.exiting.LoadAndDelete(p.fullName())
 	address, err := k.network.connect(ctx, p.fullName())
 	if err != nil {
 		return err
@@ -126,7 +135,8 @@ func (k *kubelet) run(ctx context.Context, p pod) error {
 	cmd := inContainer(ctx, p, p.Spec.Containers[0].Args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	cmd.WaitDelay = time.Duration(p.Spec.TerminationGracePeriodSeconds) * time.Second
-	if err := cmp.Or(k.setStatus(p, "Running", false, ""), start(cmd, p.fullName())); err != nil {
+	hasNoProbe := p.Spec.Containers[0].ReadinessProbe == nil
+	if err := cmp.Or(k.setStatus(p, "Running", hasNoProbe, ""), start(cmd, p.fullName())); err != nil {
 		return err
 	}
 
@@ -141,7 +151,10 @@ func (k *kubelet) run(ctx context.Context, p pod) error {
 	if cmd.ProcessState.Success() {
 		phase = "Succeeded"
 	}
-	if p.Spec.RestartPolicy == "Always" && (ctx.Err() == nil || phase == "Failed") {
+	if mayExit {
+		k.report(k.setStatus(p, "Running", false, "ended with "+cmd.ProcessState.String()))
+		<-ctx.Done()
+	} else if p.Spec.RestartPolicy == "Always" && (ctx.Err() == nil || phase == "Failed") {
 		k.report(fmt.Errorf("%s has ended with %s", p.fullName(), cmd.ProcessState))
 	}
 	if err := cmp.Or(k.setStatus(p, phase, false, ""), k.network.disconnect(address)); err != nil || ctx.Err() == nil {

@@ -215,19 +215,28 @@ func (s *scenario) stopAndStart() {
 	})
 }
 
+// backUp makes the first backup, and returns the name of its file in the claim for backups.
+func (s *scenario) backUp() string {
+	out := s.follow("Back up", 1)
+	var saved struct{ File string }
+	must(s.t, json.Unmarshal([]byte(out[strings.LastIndex(out, "\n{"):]), &saved))
+	return filepath.Base(saved.File)
+}
+
+// restoredFile matches the name of the backup in the manual's commands for a restore.
+var restoredFile = regexp.MustCompile(`restore=(\S+)`)
+
 // restore first runs the manual's commands while the cluster exists, and then again after its volumes are deleted.
 func (s *scenario) restore() {
 	s.follow("Back up", 1) // under load
 	want := s.stopClients()
 	s.sh("kubectl delete job first-backup")
-	out := s.follow("Back up", 1)
-	var saved struct{ File string }
-	must(s.t, json.Unmarshal([]byte(out[strings.LastIndex(out, "\n{"):]), &saved))
+	saved := s.backUp()
 
 	// Another user copies the file into the claim, under the name that the manual has.
 	restore := s.block("Restore", 2)
-	file := filepath.Join(s.backups(), regexp.MustCompile(`restore=(\S+)`).FindStringSubmatch(restore)[1])
-	s.sh(`install -m 600 -o 1000 -g 1000 "$0" "$1"`, filepath.Join(s.backups(), filepath.Base(saved.File)), file)
+	file := filepath.Join(s.backups(), restoredFile.FindStringSubmatch(restore)[1])
+	s.sh(`install -m 600 -o 1000 -g 1000 "$0" "$1"`, filepath.Join(s.backups(), saved), file)
 
 	s.fails("UPGRADE FAILED", restore)
 	s.contains(s.follow("Restore", 3), "nothing was restored")
@@ -251,8 +260,13 @@ func (s *scenario) recover() {
 	s.sh("kubectl delete pvc/data-kv-0 pvc/data-kv-2 pod/kv-0 pod/kv-2 --wait=false")
 	s.awaitGone(s.members[0], s.members[2])
 	s.follow("Stop and start", 1)
-	s.follow("Recover from the loss of a majority", 1)
-	s.follow("Recover from the loss of a majority", 2)
+	s.keepsClaims(func() { // the operator reads the output of these steps before any data is deleted
+		s.startRepair("kv-1")
+		s.follow(recoverMajority, 1)
+		s.follow(recoverMajority, 2)
+	})
+	s.sh("OTHERS='data-kv-0 data-kv-2'\n" + s.block(recoverMajority, 3))
+	s.follow("Stop and start", 2)
 	s.resumeClients(want, "recovered/")
 }
 

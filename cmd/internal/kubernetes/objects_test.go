@@ -70,7 +70,14 @@ func (p pod) readiness() (ready bool, answer string) {
 	return false, ""
 }
 
+// withOnly returns the Pod without its other containers. Functions that take a Pod use its first container.
+func (p pod) withOnly(c container) pod {
+	p.Spec.Containers = []container{c}
+	return p
+}
+
 type container struct {
+	Name  string
 	Image string
 	Args  []string
 	Env   []struct {

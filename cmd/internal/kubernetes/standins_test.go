@@ -67,17 +67,26 @@ func kubectl(args []string) int {
 	return 1
 }
 
-// execute becomes the command in "POD -- kv ARGUMENT…".
+// execute becomes the command in "POD [-c CONTAINER] -- PROGRAM ARGUMENT…".
 func execute(args []string) error {
-	if len(args) < 3 || args[1] != "--" || args[2] != "kv" {
-		return fmt.Errorf("want POD -- kv, got %q", args)
+	dashes := slices.Index(args, "--")
+	namesContainer := dashes == 3 && args[1] == "-c"
+	if (dashes != 1 && !namesContainer) || dashes == len(args)-1 {
+		return fmt.Errorf("want POD [-c CONTAINER] -- PROGRAM, got %q", args)
 	}
 	var p pod
 	if err := getObject(&p, "pod", args[0]); err != nil {
 		return err
 	}
-	cmd := inContainer(context.Background(), p, args[3:]...)
-	return syscall.Exec(cmd.Path, cmd.Args, cmd.Env)
+	if namesContainer {
+		i := slices.IndexFunc(p.Spec.Containers, func(c container) bool { return c.Name == args[2] })
+		if i < 0 {
+			return fmt.Errorf("%s has no container %s", args[0], args[2])
+		}
+		p = p.withOnly(p.Spec.Containers[i])
+	}
+	cmd := programInContainer(context.Background(), p, args[dashes+1], args[dashes+2:]...)
+	return syscall.Exec(cmd.Path, cmd.Args, cmd.Environ())
 }
 
 // forwardPort forwards a port of localhost to the last Pod of a Service. That is most likely a follower, because the

@@ -1,0 +1,106 @@
+//go:build kubernetes && linux
+
+package kubernetes
+
+import (
+	"regexp"
+	"strings"
+)
+
+// The headings of the manual that these steps follow.
+const (
+	reachFiles      = "Reach a member's files"
+	recoverMajority = "Recover from the loss of a majority"
+)
+
+// damageSteps empties the log of one of three members. The other two members must keep their data.
+func damageSteps(s *scenario) []step {
+	return []step{
+		{"install", func() { s.installMembers(3, "replicas=3") }},
+		{"kv-0 loses its log, and the dry run warns of the other voters", s.loseFirstLog},
+		{"kv-0 refuses its data, and is replaced", s.replaceDamaged},
+	}
+}
+
+// oneMemberSteps empties the log of the only member, first after a snapshot and then with nothing but a backup.
+func oneMemberSteps(s *scenario) []step {
+	return []step{
+		{"install", func() { s.installMembers(1, "replicas=1,peers=1") }},
+		{"the only member is not replaced, but recovered from its snapshot", s.recoverOnlyMember},
+		{"a backup is restored while the member is stopped", s.restoreOnlyMember},
+	}
+}
+
+// installMembers creates a cluster of n members with one key, which is in a snapshot of kv-0.
+func (s *scenario) installMembers(n int, values string) {
+	s.sh("kv secret > kv.secret; kubectl create secret generic kv --from-file kv.secret")
+	s.apply("secret=kv,init=true,image=" + image + "," + values)
+	s.apply("init=false")
+	s.members = s.awaitMembers(n)
+	s.kv(s.members[0], "repl", "-c", "put color blue; diff; snapshot kv-0")
+}
+
+// startRepair starts the manual's Pod kv-repair on the claim of a member, with the members' image.
+func (s *scenario) startRepair(member string) {
+	script := strings.Replace(s.block(reachFiles, 1), "data-kv-1", "data-"+member, 1)
+	s.sh(regexp.MustCompile(`image: \S+/kv:\S+`).ReplaceAllString(script, "image: "+image))
+}
+
+// emptyFirstLog stops all members, and empties the log of kv-0 in the manual's shell. kv-repair keeps running.
+func (s *scenario) emptyFirstLog() {
+	s.follow("Stop and start", 1)
+	s.startRepair("kv-0")
+	s.sh("rm -f kv-1.tar; exec <<<'rm /data/log/*'\n" + s.block(reachFiles, 2))
+	s.contains(s.sh("tar -tf kv-1.tar"), "./log/meta\n")
+}
+
+// startDamaged starts the members with the given values, and waits until kv-0 has refused its data.
+func (s *scenario) startDamaged(values string) {
+	s.sh("kubectl delete pod kv-repair")
+	s.kubelet.expectExit(s.members[0].fullName())
+	s.sh(upgrade, s.name, values)
+	s.awaitAnswers("exit status 1", s.members[0])
+	s.contains(s.sh("kubectl logs kv-0"), "the data is damaged")
+}
+
+func (s *scenario) loseFirstLog() {
+	s.emptyFirstLog()
+	s.keepsClaims(func() { s.contains(s.follow(recoverMajority, 1), "First start the other voters") })
+}
+
+func (s *scenario) replaceDamaged() {
+	s.startDamaged("replicas=3")
+	s.follow("Replace a member", 1)
+	s.expectColor(3)
+}
+
+func (s *scenario) recoverOnlyMember() {
+	s.emptyFirstLog()
+	s.startDamaged("replicas=1")
+	s.keepsClaims(func() { s.fails("not found", s.block("Replace a member", 1)) })
+
+	s.follow("Stop and start", 1)
+	s.startRepair("kv-0")
+	s.contains(s.follow(recoverMajority, 1), "kv-0 has 1 key at revision")
+	s.contains(s.follow(recoverMajority, 2), "kv-0 is the only member")
+	s.apply("replicas=1")
+	s.expectColor(1)
+}
+
+func (s *scenario) restoreOnlyMember() {
+	s.kv(s.members[0], "put", "size", "large") // no snapshot has this key
+	file := s.backUp()
+	s.emptyFirstLog()
+	s.follow(recoverMajority, 1)
+	s.sh("kubectl delete pod kv-repair")
+	s.follow("Restore", 1)
+	s.sh(restoredFile.ReplaceAllString(s.block("Restore", 2), "restore="+file+" --set replicas=1"))
+	s.expectColor(1)
+	s.kv(s.members[0], "repl", "-c", "expect get size == large")
+}
+
+// expectColor waits for n new Pods, and checks that their cluster has the key of installMembers.
+func (s *scenario) expectColor(n int) {
+	s.members = s.awaitMembers(n, s.members...)
+	s.kv(s.members[0], "repl", "-c", "expect get color == blue")
+}

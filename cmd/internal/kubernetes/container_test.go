@@ -137,10 +137,12 @@ func applyFSGroup(dir string, ids securityContext) error {
 
 func (k *kubelet) writeSecret(dir, namespace string, v *secretVolume, group int) error {
 	var secret struct{ Data map[string][]byte }
-	err := cmp.Or(k.api.call("GET", "/api/v1/namespaces/"+namespace+"/secrets/"+v.SecretName, nil, &secret), os.Mkdir(dir, 0o755))
+	path := "/api/v1/namespaces/" + namespace + "/secrets/" + v.SecretName
+	err := cmp.Or(k.api.call("GET", path, nil, &secret), os.Mkdir(dir, 0o755))
 	for _, item := range v.Items {
 		file := filepath.Join(dir, item.Path)
-		err = cmp.Or(err, os.WriteFile(file, secret.Data[item.Key], fs.FileMode(v.DefaultMode)), os.Chown(file, 0, group))
+		mode := fs.FileMode(v.DefaultMode)
+		err = cmp.Or(err, os.WriteFile(file, secret.Data[item.Key], mode), os.Chown(file, 0, group))
 	}
 	return err
 }

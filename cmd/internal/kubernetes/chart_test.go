@@ -60,6 +60,7 @@ func TestChart(t *testing.T) {
 		{"one peer", awkwardRelease, awkwardNamespace, onePeerSteps},
 		{"damage", "kv", "damage", damageSteps},
 		{"one member", "kv", "single", oneMemberSteps},
+		{"last survivor", "kv", "survivor", lastSurvivorSteps},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

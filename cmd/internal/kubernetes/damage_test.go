@@ -31,6 +31,14 @@ func oneMemberSteps(s *scenario) []step {
 	}
 }
 
+// lastSurvivorSteps recovers a cluster of five members from kv-4, which is not among the default peers.
+func lastSurvivorSteps(s *scenario) []step {
+	return []step{
+		{"install", func() { s.installMembers(5, "replicas=5") }},
+		{"kv-4 is recovered, and the empty Pods join it", s.recoverLastMember},
+	}
+}
+
 // installMembers creates a cluster of n members with one key, which is in a snapshot of kv-0.
 func (s *scenario) installMembers(n int, values string) {
 	s.sh("kv secret > kv.secret; kubectl create secret generic kv --from-file kv.secret")
@@ -54,11 +62,11 @@ func (s *scenario) emptyFirstLog() {
 	s.contains(s.sh("tar -tf kv-1.tar"), "./log/meta\n")
 }
 
-// startDamaged starts the members with the given values, and waits until kv-0 has refused its data.
-func (s *scenario) startDamaged(values string) {
+// startDamaged starts the members as the manual does, and waits until kv-0 has refused its data.
+func (s *scenario) startDamaged(replicas string) {
 	s.sh("kubectl delete pod kv-repair")
 	s.kubelet.expectExit(s.members[0].fullName())
-	s.sh(upgrade, s.name, values)
+	s.fails("UPGRADE FAILED", strings.Replace(s.block("Stop and start", 2), "replicas=3", replicas, 1)+" --timeout 5s")
 	s.awaitAnswers("exit status 1", s.members[0])
 	s.contains(s.sh("kubectl logs kv-0"), "the data is damaged")
 }
@@ -71,6 +79,8 @@ func (s *scenario) loseFirstLog() {
 func (s *scenario) replaceDamaged() {
 	s.startDamaged("replicas=3")
 	s.follow("Replace a member", 1)
+	s.follow("Stop and start", 2)
+	s.apply("init=false") // if the start had not been repeated, any upgrade would return to replicas=0
 	s.expectColor(3)
 }
 
@@ -97,6 +107,15 @@ func (s *scenario) restoreOnlyMember() {
 	s.sh(restoredFile.ReplaceAllString(s.block("Restore", 2), "restore="+file+" --set replicas=1"))
 	s.expectColor(1)
 	s.kv(s.members[0], "repl", "-c", "expect get size == large")
+}
+
+func (s *scenario) recoverLastMember() {
+	s.follow("Stop and start", 1)
+	s.startRepair("kv-4")
+	s.contains(s.follow(recoverMajority, 2), "kv-4 is the only member")
+	s.sh("OTHERS='data-kv-0 data-kv-1 data-kv-2 data-kv-3'\n" + s.block(recoverMajority, 3))
+	s.apply("replicas=5,peers=5")
+	s.expectColor(5)
 }
 
 // expectColor waits for n new Pods, and checks that their cluster has the key of installMembers.

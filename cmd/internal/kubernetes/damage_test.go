@@ -31,7 +31,8 @@ func oneMemberSteps(s *scenario) []step {
 	}
 }
 
-// lastSurvivorSteps recovers a cluster of five members from kv-4, which is not among the default peers.
+// lastSurvivorSteps recovers a cluster of five members from kv-4. The empty Pods look only for the first three Pods,
+// so they depend on an invitation from kv-4.
 func lastSurvivorSteps(s *scenario) []step {
 	return []step{
 		{"install", func() { s.installMembers(5, "replicas=5") }},
@@ -114,7 +115,7 @@ func (s *scenario) recoverLastMember() {
 	s.startRepair("kv-4")
 	s.contains(s.follow(recoverMajority, 2), "kv-4 is the only member")
 	s.sh("OTHERS='data-kv-0 data-kv-1 data-kv-2 data-kv-3'\n" + s.block(recoverMajority, 3))
-	s.apply("replicas=5,peers=5")
+	s.apply("replicas=5")
 	s.expectColor(5)
 }
 

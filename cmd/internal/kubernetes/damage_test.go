@@ -3,6 +3,7 @@
 package kubernetes
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 )
@@ -16,16 +17,15 @@ const (
 // damageSteps empties the log of one of three members. The other two members must keep their data.
 func damageSteps(s *scenario) []step {
 	return []step{
-		{"install", func() { s.installMembers(3, "replicas=3") }},
-		{"kv-0 loses its log, and the dry run warns of the other voters", s.loseFirstLog},
-		{"kv-0 refuses its data, and is replaced", s.replaceDamaged},
+		{"install", func() { s.installMembers(3) }},
+		{"kv-0 loses its log, the dry run warns of the other voters, and kv-0 is replaced", s.replaceDamaged},
 	}
 }
 
 // oneMemberSteps empties the log of the only member, first after a snapshot and then with nothing but a backup.
 func oneMemberSteps(s *scenario) []step {
 	return []step{
-		{"install", func() { s.installMembers(1, "replicas=1,peers=1") }},
+		{"install", func() { s.installMembers(1) }},
 		{"the only member is not replaced, but recovered from its snapshot", s.recoverOnlyMember},
 		{"a backup is restored while the member is stopped", s.restoreOnlyMember},
 	}
@@ -35,15 +35,15 @@ func oneMemberSteps(s *scenario) []step {
 // so they depend on an invitation from kv-4.
 func lastSurvivorSteps(s *scenario) []step {
 	return []step{
-		{"install", func() { s.installMembers(5, "replicas=5") }},
+		{"install", func() { s.installMembers(5) }},
 		{"kv-4 is recovered, and the empty Pods join it", s.recoverLastMember},
 	}
 }
 
 // installMembers creates a cluster of n members with one key, which is in a snapshot of kv-0.
-func (s *scenario) installMembers(n int, values string) {
+func (s *scenario) installMembers(n int) {
 	s.sh("kv secret > kv.secret; kubectl create secret generic kv --from-file kv.secret")
-	s.apply("secret=kv,init=true,image=" + image + "," + values)
+	s.apply(fmt.Sprintf("secret=kv,init=true,image=%s,replicas=%d,peers=%d", image, n, min(n, 3)))
 	s.apply("init=false")
 	s.members = s.awaitMembers(n)
 	s.kv(s.members[0], "repl", "-c", "put color blue; diff; snapshot kv-0")
@@ -59,26 +59,27 @@ func (s *scenario) startRepair(member string) {
 func (s *scenario) emptyFirstLog() {
 	s.follow("Stop and start", 1)
 	s.startRepair("kv-0")
-	s.sh("rm -f kv-1.tar; exec <<<'rm /data/log/*'\n" + s.block(reachFiles, 2))
+	s.sh("rm -f kv-1.tar") // the manual's command refuses to overwrite an earlier copy
+	const typed = "rm /data/log/*"
+	s.sh("{\n"+s.block(reachFiles, 2)+"\n} <<<$0", typed)
 	s.contains(s.sh("tar -tf kv-1.tar"), "./log/meta\n")
 }
 
 // startDamaged starts the members as the manual does, and waits until kv-0 has refused its data.
-func (s *scenario) startDamaged(replicas string) {
+func (s *scenario) startDamaged() {
 	s.sh("kubectl delete pod kv-repair")
 	s.kubelet.expectExit(s.members[0].fullName())
-	s.fails("UPGRADE FAILED", strings.Replace(s.block("Stop and start", 2), "replicas=3", replicas, 1)+" --timeout 5s")
+	script := strings.Replace(s.block("Stop and start", 2), "replicas=3", fmt.Sprint("replicas=", len(s.members)), 1)
+	s.fails("UPGRADE FAILED", script+" --timeout 5s")
 	s.awaitAnswers("exit status 1", s.members[0])
 	s.contains(s.sh("kubectl logs kv-0"), "the data is damaged")
 }
 
-func (s *scenario) loseFirstLog() {
+func (s *scenario) replaceDamaged() {
 	s.emptyFirstLog()
 	s.keepsClaims(func() { s.contains(s.follow(recoverMajority, 1), "First start the other voters") })
-}
 
-func (s *scenario) replaceDamaged() {
-	s.startDamaged("replicas=3")
+	s.startDamaged()
 	s.follow("Replace a member", 1)
 	s.follow("Stop and start", 2)
 	s.apply("init=false") // if the start had not been repeated, any upgrade would return to replicas=0
@@ -87,7 +88,7 @@ func (s *scenario) replaceDamaged() {
 
 func (s *scenario) recoverOnlyMember() {
 	s.emptyFirstLog()
-	s.startDamaged("replicas=1")
+	s.startDamaged()
 	s.keepsClaims(func() { s.fails("not found", s.block("Replace a member", 1)) })
 
 	s.follow("Stop and start", 1)
@@ -114,9 +115,16 @@ func (s *scenario) recoverLastMember() {
 	s.follow("Stop and start", 1)
 	s.startRepair("kv-4")
 	s.contains(s.follow(recoverMajority, 2), "kv-4 is the only member")
-	s.sh("OTHERS='data-kv-0 data-kv-1 data-kv-2 data-kv-3'\n" + s.block(recoverMajority, 3))
+	s.deleteClaims("kv-0", "kv-1", "kv-2", "kv-3")
 	s.apply("replicas=5")
 	s.expectColor(5)
+}
+
+// deleteClaims deletes the claims of some members, as the manual does after a recovery.
+func (s *scenario) deleteClaims(members ...string) {
+	for _, member := range members {
+		s.sh("CLAIM=data-" + member + "\n" + s.block(recoverMajority, 3))
+	}
 }
 
 // expectColor waits for n new Pods, and checks that their cluster has the key of installMembers.

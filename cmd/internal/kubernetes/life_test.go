@@ -265,7 +265,7 @@ func (s *scenario) recover() {
 		s.follow(recoverMajority, 1)
 		s.follow(recoverMajority, 2)
 	})
-	s.sh("OTHERS='data-kv-0 data-kv-2'\n" + s.block(recoverMajority, 3))
+	s.deleteClaims("kv-0", "kv-2")
 	s.follow("Stop and start", 2)
 	s.resumeClients(want, "recovered/")
 }

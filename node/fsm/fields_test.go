@@ -65,6 +65,7 @@ var releaseVersions = map[string]uint32{
 	"8eedb96": kvv1.Version4,
 	"9900d9a": kvv1.Version4,
 	"104711f": kvv1.Version4,
+	"77b5ec4": kvv1.Version4,
 }
 
 var (

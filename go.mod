@@ -4,7 +4,7 @@ go 1.26.0
 
 ignore node_modules // some npm packages have Go files
 
-toolchain go1.26.12
+toolchain go1.27.5
 
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0

@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 120
     # As root in Debian, .ci/run installs what it needs.
     container:
-      image: golang:1.26-trixie
+      image: golang:1.27-trixie
       options: --init
     steps:
       - uses: actions/checkout@v5
@@ -79,7 +79,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     container:
-      image: golang:1.26-trixie
+      image: golang:1.27-trixie
       options: --init
     steps:
       - uses: actions/checkout@v5

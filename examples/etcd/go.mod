@@ -2,7 +2,7 @@ module kv/examples/etcd
 
 go 1.26.0
 
-toolchain go1.26.12
+toolchain go1.27.5
 
 require (
 	github.com/hashicorp/raft v1.8.0

@@ -1,7 +1,7 @@
 # An image that contains only kv. compose.yaml and the Helm chart run it. docs/operate/services.md shows how to build
 # and run it alone.
 
-FROM docker.io/library/golang:1.26 AS build
+FROM docker.io/library/golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -2,7 +2,7 @@ module kv/proto/tools
 
 go 1.26.7
 
-toolchain go1.26.12
+toolchain go1.27.5
 
 tool (
 	github.com/bufbuild/buf/cmd/buf

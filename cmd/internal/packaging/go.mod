@@ -3,7 +3,7 @@ module kv/cmd/internal/packaging
 
 go 1.26.4
 
-toolchain go1.26.12
+toolchain go1.27.5
 
 tool github.com/goreleaser/nfpm/v2/cmd/nfpm
 

@@ -3,7 +3,7 @@ module go.etcd.io/etcd/server/v3
 
 go 1.26.0
 
-toolchain go1.26.12
+toolchain go1.27.5
 
 require (
 	k8s.io/apiserver v0.37.2

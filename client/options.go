@@ -68,13 +68,14 @@ type writeConfig struct {
 type WriteOption func(*writeConfig)
 
 // IfRevision makes the write fail with ErrConflict unless the key's last change was at this
-// revision; 0 means that the key does not exist. OpPut ignores it: a transaction has conditions of
-// its own.
+// revision; 0 means that the key does not exist. OpPut, OpDelete and OpDeleteRange ignore this
+// option: put the conditions of a transaction in Txn.If.
 func IfRevision(revision uint64) WriteOption {
 	return func(w *writeConfig) { w.ifRevision = &revision }
 }
 
-// IfAbsent makes the write fail with ErrConflict if the key exists.
+// IfAbsent makes the write fail with ErrConflict if the key exists. OpPut, OpDelete and
+// OpDeleteRange ignore this option: put the conditions of a transaction in Txn.If.
 func IfAbsent() WriteOption { return IfRevision(0) }
 
 // Prev returns the key, or the keys of a deleted range, as they were before.

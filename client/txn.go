@@ -112,17 +112,20 @@ type Op struct {
 }
 
 // OpPut sets a key. The options Prev, KeepValue, KeepLease, WithLease and WithTTL apply.
+// IfAbsent and IfRevision are ignored: put conditions in Txn.If.
 func OpPut(key string, value []byte, opts ...WriteOption) Op {
 	o := options[writeConfig](opts)
 	return Op{Kind: KindPut, Key: key, Value: value, Prev: o.prev, KeepValue: o.keepValue, KeepLease: o.keepLease, Lease: o.lease, TTL: o.ttl}
 }
 
 // OpDelete deletes a key. The option Prev applies.
+// IfAbsent and IfRevision are ignored: put conditions in Txn.If.
 func OpDelete(key string, opts ...WriteOption) Op {
 	return Op{Kind: KindDelete, Key: key, Prev: options[writeConfig](opts).prev}
 }
 
 // OpDeleteRange deletes the keys of a range; the zero Range is all keys. The option Prev applies.
+// IfAbsent and IfRevision are ignored: put conditions in Txn.If.
 func OpDeleteRange(r Range, opts ...WriteOption) Op {
 	return Op{Kind: KindDelete, Range: &r, Prev: options[writeConfig](opts).prev}
 }

@@ -148,6 +148,7 @@ var delay = breaks(fault.Delay, nil, command.Command{
 
 var drop = breaks(fault.Drop, nil, command.Command{
 	Args: "NODE NODE PERCENT", Help: "Lose some of the messages between two nodes.", Example: "drop n1 n2 30",
+	More:         "A leader waits 5 s before it resends lost entries, because TCP loses no single message.",
 	MoreExamples: []string{"drop n1 n2 30 -one-way"},
 }, func(flags *flag.FlagSet, f *fault.Fault) reader { return amount(between(flags, f), &f.Percent, number) })
 

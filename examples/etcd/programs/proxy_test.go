@@ -19,19 +19,24 @@ import (
 
 // block returns the block that begins with a comment, from the manual or from the README of these examples.
 func block(t *testing.T, comment string) string {
+	return blockAfter(t, "# "+comment)
+}
+
+// blockAfter returns the rest of a block of the manual that follows some whole lines.
+func blockAfter(t *testing.T, lines string) string {
 	manual, err := os.ReadFile("../../../docs/use/etcd.md")
 	require.NoError(t, err)
 	readme, err := os.ReadFile("../README.md")
 	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(manual)+string(readme), "\n# "+comment+"\n")
-	require.True(t, found, "neither docs/use/etcd.md nor the README has a block %q", comment)
+	_, rest, found := strings.Cut(string(manual)+string(readme), "\n"+lines+"\n")
+	require.True(t, found, "neither docs/use/etcd.md nor the README has a block after %q", lines)
 	text, _, _ := strings.Cut(rest, "```")
 	return text
 }
 
 // The proxies run with the configurations of the manual, at other ports.
 func TestProxies(t *testing.T) {
-	haproxy, traefik := block(t, "haproxy.cfg"), block(t, "start Traefik")
+	haproxy, traefik := block(t, "haproxy.cfg"), blockAfter(t, "Start Traefik:\n\n```")
 	tcpRouter := block(t, "kv.yml, with a TCP router")
 	// HAProxy ends the client's connection, and offers both versions of HTTP to the members.
 	terminating := strings.NewReplacer("mode tcp", "mode http", ":2379", ":2379 proto h2",

@@ -15,6 +15,7 @@ import (
 
 	"kv/client"
 	"kv/node"
+	"kv/node/storage"
 	"kv/node/testsched"
 	"kv/repl/command"
 	"kv/repl/print"
@@ -29,6 +30,7 @@ type site struct {
 	dirs        map[int]string
 	nodes       map[int]*node.Node
 	names       map[int]string // of the nodes that have another name than n1, n2, …
+	disk        storage.DiskHook
 }
 
 // openAndSecured runs a test twice, in virtual time.
@@ -63,6 +65,7 @@ func (s *site) open(i int, cfg node.Config) *node.Node {
 	cfg.Name = cmp.Or(s.names[i], fmt.Sprint("n", i))
 	cfg.DataDir, cfg.KVPort, cfg.RaftPort = s.dirs[i], 8080+i, 9090+i
 	cfg.SegmentBytes, cfg.Network = 1<<20, testsched.TCP(s.T).Network
+	cfg.DiskHook = s.disk
 	s.nodes[i] = check(node.Open(cfg))
 	s.Cleanup(s.nodes[i].Kill)
 	return s.nodes[i]

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"kv/client"
 	"kv/client/backup"
+	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
+	assessment "kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -31,21 +34,45 @@ func showProgress(env *command.Env, text string) {
 
 func endProgress(env *command.Env) { showProgress(env, "") }
 
-// saving returns the options to save a range. For a stale read it chooses the member, which must have a
-// leader or have applied its whole log: the last entries may be confirmed writes, which `kv recover` would keep.
+// saving returns the options to save a range. For a stale read it chooses the member, which must have a leader or
+// have applied all writes in its log: the last entries may be confirmed writes, which `kv recover` would keep.
 func (r read) saving(ctx context.Context, env *command.Env, keys client.Range) (backup.Options, error) {
 	o := backup.Options{Keys: keys, Read: backup.Read{Revision: r.revision, Stale: r.stale, At: r.at}}
 	if !r.stale {
 		return o, nil
 	}
 	s, err := env.Client.Status(ctx, r.at)
-	if err == nil && s.Leader.Name == "" && s.AppliedIndex < s.LastLogIndex {
-		err = fmt.Errorf("%s has no leader and has not applied the last %s of its log, so the file would lack keys; start more members, "+
+	o.At = cmp.Or(o.At, s.Member)
+	if err != nil || s.Leader.Name != "" || s.AppliedIndex >= s.LastLogIndex {
+		return o, err
+	}
+	revision, ok := revisionWithAllWrites(ctx, env.Client, o.At, s)
+	if !ok {
+		return o, fmt.Errorf("%s has no leader and has not applied the last %s of its log, "+
+			"so the file may lack keys; start more members, "+
 			"or, if the others are lost for good, stop this one and run `kv recover` on its data directory",
 			s.Member, print.Count(s.LastLogIndex-s.AppliedIndex, "entry"))
 	}
-	o.At = cmp.Or(o.At, s.Member)
-	return o, err
+	// Without a revision, package backup would mistake a member that has just made a snapshot for a restarted member.
+	o.Revision = cmp.Or(o.Revision, revision)
+	return o, nil
+}
+
+// revisionWithAllWrites returns the revision of a member, if the member shows that none of its unapplied entries is a
+// client's write. In a secured cluster, a member shows its log only to an admin.
+func revisionWithAllWrites(ctx context.Context, c *client.Client, member string, s client.Status) (uint64, bool) {
+	hasRestarted := assessment.Unapplied(s) > 0
+	if hasRestarted || s.Role == client.RoleLearner { // a learner may still be receiving the keys
+		return 0, false
+	}
+	log, err := c.Log(ctx, member, &kvv1.LogEntriesRequest{From: s.AppliedIndex + 1, To: s.LastLogIndex})
+	showsAll := err == nil && uint64(len(log.GetEntries())) == s.LastLogIndex-s.AppliedIndex
+	isWrite := func(e *kvv1.LogEntry) bool { return !e.GetHousekeeping() && e.GetSize() > 0 }
+	if !showsAll || slices.ContainsFunc(log.GetEntries(), isWrite) {
+		return 0, false
+	}
+	// s.Revision may lag behind s.AppliedIndex. The log's revision does not, unless the member has restarted meanwhile.
+	return max(s.Revision, log.GetHeader().GetRevision()), true
 }
 
 // noteSaved remarks what saved keys may lack.

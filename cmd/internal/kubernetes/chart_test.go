@@ -61,6 +61,7 @@ func TestChart(t *testing.T) {
 		{"damage", "kv", "damage", damageSteps},
 		{"one member", "kv", "single", oneMemberSteps},
 		{"last survivor", "kv", "survivor", lastSurvivorSteps},
+		{"replace", "kv", "replace", replaceSteps},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

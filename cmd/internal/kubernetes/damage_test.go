@@ -4,6 +4,7 @@ package kubernetes
 
 import (
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -59,10 +60,14 @@ func (s *scenario) startRepair(member string) {
 func (s *scenario) emptyFirstLog() {
 	s.follow("Stop and start", 1)
 	s.startRepair("kv-0")
-	s.sh("rm -f kv-1.tar") // the manual's command refuses to overwrite an earlier copy
+	// The manual's command refuses to overwrite an earlier copy.
+	copyAndOpen := "rm -f kv-1.tar.gz\n{\n" + s.block(reachFiles, 2) + "\n} <<<$0"
 	const typed = "rm /data/log/*"
-	s.sh("{\n"+s.block(reachFiles, 2)+"\n} <<<$0", typed)
-	s.contains(s.sh("tar -tf kv-1.tar"), "./log/meta\n")
+	// If kubectl cuts the copy short and exits with 0, the shell must not open. So the next copy still has the log.
+	const cutShort = `kubectl() { command kubectl "$@" | head -c -100; }; `
+	s.fails("unexpected end of file", cutShort+copyAndOpen, typed)
+	s.sh(copyAndOpen, typed)
+	s.contains(s.sh("tar -tf kv-1.tar.gz"), "./log/meta\n")
 }
 
 // startDamaged starts the members as the manual does, and waits until kv-0 has refused its data.
@@ -105,7 +110,7 @@ func (s *scenario) restoreOnlyMember() {
 	s.emptyFirstLog()
 	s.follow(recoverMajority, 1)
 	s.sh("kubectl delete pod kv-repair")
-	s.follow("Restore", 1)
+	s.sh(s.deletionBeforeRestore(), filepath.Join(s.backups(), file))
 	s.sh(restoredFile.ReplaceAllString(s.block("Restore", 2), "restore="+file+" --set replicas=1"))
 	s.expectColor(1)
 	s.kv(s.members[0], "repl", "-c", "expect get size == large")

@@ -30,6 +30,8 @@ type kubelet struct {
 	network *network
 	tasks   sync.WaitGroup
 	exiting sync.Map // the full names of the Pods that are expected to exit
+	slow    sync.Map // the UIDs of the Pods that stop slowly
+	lost    sync.Map // the UIDs of the Pods whose end is never reported
 }
 
 func startKubelet(t *testing.T, a *api, n *network) *kubelet {
@@ -46,6 +48,12 @@ func startKubelet(t *testing.T, a *api, n *network) *kubelet {
 
 // expectExit lets the next Pod with a name exit. That Pod then stays, and is not ready, as in CrashLoopBackOff.
 func (k *kubelet) expectExit(fullName string) { k.exiting.Store(fullName, true) }
+
+// stopSlowly lets a Pod run, and stay ready, for 5 s after its deletion.
+func (k *kubelet) stopSlowly(p pod) { k.slow.Store(p.Metadata.UID, true) }
+
+// loseMachineOf lets a Pod stay Terminating after its deletion, as on a machine whose kubelet is gone.
+func (k *kubelet) loseMachineOf(p pod) { k.lost.Store(p.Metadata.UID, true) }
 
 // serveLogs answers the API server's requests for `kubectl logs`, and returns the port.
 func serveLogs(t *testing.T) int {
@@ -133,7 +141,12 @@ func (k *kubelet) run(ctx context.Context, p pod) error {
 	}
 	p.Status.PodIP = address
 	cmd := inContainer(ctx, p, p.Spec.Containers[0].Args...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.Cancel = func() error {
+		if _, isSlow := k.slow.Load(p.Metadata.UID); isSlow {
+			time.Sleep(5 * time.Second)
+		}
+		return cmd.Process.Signal(syscall.SIGTERM)
+	}
 	cmd.WaitDelay = time.Duration(p.Spec.TerminationGracePeriodSeconds) * time.Second
 	hasNoProbe := p.Spec.Containers[0].ReadinessProbe == nil
 	if err := cmp.Or(k.setStatus(p, "Running", hasNoProbe, ""), start(cmd, p.fullName())); err != nil {
@@ -146,6 +159,9 @@ func (k *kubelet) run(ctx context.Context, p pod) error {
 	_ = cmd.Wait() // the exit code tells
 	stopProbes()
 	probes.Wait()
+	if _, isLost := k.lost.Load(p.Metadata.UID); isLost {
+		return k.network.disconnect(address)
+	}
 
 	phase := "Failed"
 	if cmd.ProcessState.Success() {

@@ -226,6 +226,9 @@ func (s *scenario) backUp() string {
 // restoredFile matches the name of the backup in the manual's commands for a restore.
 var restoredFile = regexp.MustCompile(`restore=(\S+)`)
 
+// deletionBeforeRestore returns the manual's script that checks the backup $0, and deletes the data of all members.
+func (s *scenario) deletionBeforeRestore() string { return "BACKUP=$0\n" + s.block("Restore", 1) }
+
 // restore first runs the manual's commands while the cluster exists, and then again after its volumes are deleted.
 func (s *scenario) restore() {
 	s.follow("Back up", 1) // under load
@@ -242,8 +245,13 @@ func (s *scenario) restore() {
 	s.contains(s.follow("Restore", 3), "nothing was restored")
 	s.fails("UPGRADE FAILED", restore) // this failed job stays
 
-	s.follow("Restore", 1)
-	s.awaitGone(s.members...)
+	s.sh("kubectl exec kv-0 -- kv backup - > keys.kv; kv backup -verify keys.kv")
+	s.keepsClaims(func() {
+		for _, useless := range []string{"keys.kv", "missing.kv", ""} {
+			s.fails("", s.deletionBeforeRestore(), useless)
+		}
+	})
+	s.sh(s.deletionBeforeRestore(), file)
 	s.awaitAnswers("kv init", s.members...) // they wait, and do not create an empty cluster
 	log := s.sh(restore)
 	s.contains(log, "Restored ")

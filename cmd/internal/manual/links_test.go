@@ -60,9 +60,7 @@ func leadsSomewhere(root fs.FS, known map[string][]string, file, target string) 
 	return slices.Contains(known[file], u.Fragment)
 }
 
-// brokenLinks returns the links in all Markdown files that lead nowhere, as FILE: TARGET.
-func brokenLinks(t *testing.T, root fs.FS) (broken []string) {
-	known := make(map[string][]string)
+func forEachMarkdownFile(t *testing.T, root fs.FS, visit func(file, text string)) {
 	must(t, fs.WalkDir(root, ".", func(file string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && file != "." && (entry.Name()[0] == '.' || entry.Name() == "node_modules") {
 			return fs.SkipDir
@@ -71,14 +69,22 @@ func brokenLinks(t *testing.T, root fs.FS) (broken []string) {
 			return err
 		}
 		text, err := fs.ReadFile(root, file)
-		prose := inlineCode.ReplaceAllString(codeBlock.ReplaceAllString(string(text), ""), "")
+		visit(file, string(text))
+		return err
+	}))
+}
+
+// brokenLinks returns the links in all Markdown files that lead nowhere, as FILE: TARGET.
+func brokenLinks(t *testing.T, root fs.FS) (broken []string) {
+	known := make(map[string][]string)
+	forEachMarkdownFile(t, root, func(file, text string) {
+		prose := inlineCode.ReplaceAllString(codeBlock.ReplaceAllString(text, ""), "")
 		for _, match := range link.FindAllStringSubmatch(prose, -1) {
 			if target := strings.Join(match[1:], ""); !leadsSomewhere(root, known, file, target) {
 				broken = append(broken, file+": "+target)
 			}
 		}
-		return err
-	}))
+	})
 	return broken
 }
 

@@ -319,3 +319,17 @@ func TestLineageWithMoreMembersHidesNoVoter(t *testing.T) {
 		s.expectError(err, `member "n5" of this cluster runs`)
 	})
 }
+
+// The identity is lost, and the log that returns names n1 alone. Only the lineage names the second member.
+func TestOldLogWithoutIdentityHidesNoSecondMember(t *testing.T) {
+	t.Parallel()
+	atSite(t, siteKind{}, func(s *site) {
+		s.put("n1", "a")
+		alone := s.copyOf("n1")
+		awaitReady(s.ctx, s.T, s.nodes["n1"])
+		s.join("n1", "n2")
+		s.kill("n1")
+		_, err := s.dryRun(imageOf(s.dir("n1")).with("log", alone).with("member.json", nil))
+		s.expectError(err, "which of the members this is")
+	})
+}

@@ -22,5 +22,13 @@ func (p *Printer) wouldFollowData(answer any) bool {
 		return false
 	}
 	written, err := os.Stat(r.Destination())
-	return err == nil && os.SameFile(written, output)
+	if err != nil {
+		return false
+	}
+	if os.SameFile(written, output) {
+		return true
+	}
+	// On macOS, an open pipe and its name, such as /dev/stdout, have different devices. So compare the two names, too.
+	outputByName, err := os.Stat(out.Name())
+	return err == nil && os.SameFile(written, outputByName)
 }

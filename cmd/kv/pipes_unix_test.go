@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -419,6 +420,9 @@ func openForPaste(t *testing.T, cmd *exec.Cmd) *ptytest.Terminal {
 }
 
 func TestPipeOnTerminalLeavesThePromptAlone(t *testing.T) {
+	if runtime.GOOS == "darwin" {
+		t.Skip("on macOS, opening /dev/stdin duplicates the descriptor, so the prompt shares its blocking mode")
+	}
 	t.Parallel()
 	c := newPipeCluster(t)
 	line := c.words("repl ADDR -cacert FILE -cert FILE -key PIPE", "/dev/stdin")
@@ -542,7 +546,10 @@ func TestPipedKeyIsNoInput(t *testing.T) {
 		return finish(t, cmd)
 	}
 	redirected("put apple -"+key).expect(t, 1, refusal)
-	redirected("put apple - -credentials /dev/./stdin").expect(t, 1, refusal)
+	// On macOS, opening /dev/stdin duplicates the descriptor with its offset, so a second read finds no credentials.
+	if runtime.GOOS != "darwin" {
+		redirected("put apple - -credentials /dev/./stdin").expect(t, 1, refusal)
+	}
 	c.admin.prints(t, "red", "get apple")
 
 	redirected("put copy - -credentials FILE").expect(t, 0)

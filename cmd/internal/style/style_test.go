@@ -64,8 +64,9 @@ type scratch struct {
 }
 
 func newScratch(t *testing.T) scratch {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("needs git")
+	// A Mac without Apple's command line tools has a program named git that only fails.
+	if err := exec.Command("git", "--version").Run(); err != nil {
+		t.Skip("needs git:", err)
 	}
 	// In a hook of git, variables such as GIT_DIR would lead to the repository of the project.
 	for _, variable := range os.Environ() {

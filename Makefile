@@ -72,6 +72,11 @@ RACE_CORE = ./node ./node/consensus ./node/internal/replication ./node/transport
 race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
 
+PACKAGES ?= $(error name the packages, as in: make repeat PACKAGES=./repl/cluster)
+repeat: RUNS = 300
+repeat: ## run the tests of PACKAGES RUNS=300 times, and count the failures. FLAGS='-run TestNew' for one test
+	RUNS='$(RUNS)' $(GO) test -count 1 -timeout 0 -exec 'bash "$(CURDIR)/.ci/repeat"' $(PACKAGES) $(FLAGS)
+
 stall: ## freeze the tests at random moments. FLAGS='-count 20 -run TestNew' for one test
 	KV_LONG=1 $(GO) test -exec 'bash "$(CURDIR)/.ci/stall"' $(FLAGS) ./...
 

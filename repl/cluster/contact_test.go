@@ -11,10 +11,12 @@ import (
 func TestVoteIsNoContactWithLeader(t *testing.T) {
 	testsched.Virtual(t, func(t *testing.T) {
 		s := startThree(t)
-		outputOf(t, s, "kill n1 n2")
+		// n3 gives up its leader only during the hold. As a candidate from before the hold, it would ask for votes once
+		// more at a random time, and could split the vote with n2.
+		outputOf(t, s, "kill n1 n2; hold; elect n3; discard n3 n2")
 		const silence = 20 * time.Second
 		time.Sleep(silence)
-		outputOf(t, s, "hold; start n2; elect n2")
+		outputOf(t, s, "start n2; elect n2")
 		for check(s.Env.Client.Status(t.Context(), "n3")).Raft.VotedFor != "n2" {
 			outputOf(t, s, "deliver -n 1")
 		}

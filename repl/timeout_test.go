@@ -1,11 +1,14 @@
 package repl
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"google.golang.org/grpc"
 
 	"kv/client"
 	"kv/node/testsched"
@@ -13,6 +16,23 @@ import (
 	"kv/repl/print"
 	"kv/repl/script"
 )
+
+// timeoutKey is the key of a context's value: the time at which the -timeout of a command is over.
+type timeoutKey struct{}
+
+// avoidTimeout holds back a request that would be on its way just when the -timeout of its command is over. The client
+// repeats requests after random pauses, so that happens by chance. Then `transfer` rightly says that its outcome is
+// unknown, in place of what the members have answered before.
+func avoidTimeout(
+	ctx context.Context, method string, req, resp any,
+	conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+) error {
+	const margin = time.Millisecond // more than a round trip
+	if end, found := ctx.Value(timeoutKey{}).(time.Time); found && time.Until(end).Abs() < margin {
+		time.Sleep(margin)
+	}
+	return invoke(ctx, method, req, resp, conn, opts...)
+}
 
 // startImpatient causes faults in a playground of three, and returns a shell with -timeout 1s that does not know them.
 func startImpatient(t *testing.T, faults string) (s *script.Session, out *strings.Builder) {
@@ -22,7 +42,8 @@ func startImpatient(t *testing.T, faults string) (s *script.Session, out *string
 		t.Fatalf("%s: exit code %d", line, code)
 	}
 	time.Sleep(5 * time.Second)
-	c, out := operator.Env.Client.Clone(client.WithTimeout(time.Second)), new(strings.Builder)
+	avoiding := client.WithDialOptions(grpc.WithChainUnaryInterceptor(avoidTimeout))
+	c, out := operator.Env.Client.Clone(client.WithTimeout(time.Second), avoiding), new(strings.Builder)
 	t.Cleanup(func() { c.Close() })
 	s = New(Config{Client: c, Out: out, Err: out, Format: print.Plain})
 	t.Cleanup(s.Close)
@@ -46,7 +67,7 @@ func TestCommandsEndAtTimeoutWithoutMajority(t *testing.T) {
 					want := answers[line]
 					out.Reset()
 					began := time.Now()
-					s.Run(t.Context(), line)
+					s.Run(context.WithValue(t.Context(), timeoutKey{}, began.Add(time.Second)), line)
 					took := time.Since(began)
 					if took > 1500*time.Millisecond || !strings.Contains(out.String(), want) {
 						t.Errorf("%s: want %q, got after %v:\n%s", line, want, took, out)

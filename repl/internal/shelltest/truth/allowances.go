@@ -140,6 +140,12 @@ func (m moment) hasReading(holds func(moment) bool) bool {
 	return false
 }
 
+// mayFollowIn reports whether a node may be in a term without leading. A leader that hears of a higher term first steps
+// down, and then stores that term. So between two moments, the shell can see it as a follower in its old term.
+func (m moment) mayFollowIn(name string, term int) bool {
+	return m.leader != name && (m.hasTerm(name, term) || m.members[name].termBefore == uint64(term))
+}
+
 // mayLookHidden reports whether a node may fail to answer the shell while it answers the leader. A node that stops
 // closes its client port before its Raft port.
 func (m moment) mayLookHidden(name string) bool {

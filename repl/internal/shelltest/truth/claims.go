@@ -65,7 +65,7 @@ var claimsOnLeader = []claim{
 	{"who leads in which term", says(`NODE\[leader\] tNUM`, `leader NODE in term NUM`, `^NODE \S+ term NUM`),
 		func(m moment, s said) bool { return m.leads(s.node[0]) && m.hasTerm(s.node[0], s.num[0]) }, noticing},
 	{"who does not lead", says(`NODE\[(follower|(pre-)?candidate)\] tNUM`, `^NODE (follower|candidate) ok \S+ NUM`),
-		func(m moment, s said) bool { return m.leader != s.node[0] && m.hasTerm(s.node[0], s.num[0]) }, noticing},
+		func(m moment, s said) bool { return m.mayFollowIn(s.node[0], s.num[0]) }, noticing},
 	{"there is no leader", says(`error: no leader[:;,]`, `Cluster \w+ has no leader`, `they have no leader`,
 		`has been no leader|has had no leader`, `there is no leader`, `leader none($|;)`, `waiting for an election`),
 		func(m moment, _ said) bool { return !m.hasSureLeader() }, noticing},

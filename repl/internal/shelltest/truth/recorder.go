@@ -128,7 +128,7 @@ func (r *recorder) change(edit func(next *moment)) moment {
 
 // updated returns a member with what its node believes. The node is nil if it does not run.
 func updated(m member, n *node.Node) member {
-	m.leads = false
+	m.leads, m.termBefore = false, m.term
 	if n == nil {
 		return m
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -10,11 +11,20 @@ import (
 	"kv/client"
 )
 
+// withoutTemporaryFiles hides the files that a running node is about to rename. A copy would fail if it listed such a
+// file before the rename, and opened it afterwards.
+type withoutTemporaryFiles struct{ fs.FS }
+
+func (w withoutTemporaryFiles) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(w.FS, name)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".tmp") }), err
+}
+
 // copyOf returns a node that has not run yet, with a copy of a member's data directory and other ports.
 func copyOf(t *testing.T, m *member) *member {
 	t.Helper()
 	c := newMember(t, m.name)
-	must(t, os.CopyFS(c.dir, os.DirFS(m.dir)))
+	must(t, os.CopyFS(c.dir, withoutTemporaryFiles{os.DirFS(m.dir)}))
 	return c
 }
 

@@ -187,8 +187,9 @@ func TestDeliverBesideSlowMotion(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, _ = s.Ask(ctx, "put a 1 -at n1") // its appends stay held
-		run("cut n1 n2; expect messages -o csv contains n1,n2,false,heartbeat within 30s")
-		s.Env.Playground.End(fault.Fault{Kind: fault.Cut, From: "n1", To: "n2"})
+		// A cut of both directions could catch the answer to a heartbeat, and n1 would then send no further heartbeat.
+		run("cut n1 n2 -one-way; expect messages -o csv contains n1,n2,false,heartbeat within 30s")
+		s.Env.Playground.End(fault.Fault{Kind: fault.Cut, From: "n1", To: "n2", OneWay: true})
 		run("deliver n1 n2; expect messages -o csv contains n2,n1,true,append within 30s")
 	})
 }

@@ -21,10 +21,20 @@ type holding struct {
 }
 
 // hold holds all messages of a cluster.
+//
+// A leader sends appends at random times, so one may have passed just before the hold. The leader then waits for the
+// response, and sends that follower no other append. hold delivers such a response, so each call begins with a held request.
 func hold(t *testing.T, c *Cluster) holding {
 	t.Helper()
 	must(t, c.Break(fault.Fault{Kind: fault.Hold}))
-	return holding{t, c}
+	h := holding{t, c}
+	c.Network().Settle(testContext(t))
+	for _, m := range c.Network().InFlight() {
+		if m.Response {
+			h.deliver(m)
+		}
+	}
+	return h
 }
 
 // expireElectionTimer lets the election timer of a node expire.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -73,8 +74,9 @@ func TestAudit(t *testing.T) {
 			for _, m := range c.members {
 				admin := m.admin(t)
 				texts = append(texts, fmt.Sprint(admin.expect(new(kvv1.EventsRequest), nil), admin.expect(new(kvv1.SettingsRequest), nil)))
+				synctest.Wait() // the nodes are at rest, so no file vanishes during the walk
 				expect(t, filepath.WalkDir(m.cfg.DataDir, func(path string, _ fs.DirEntry, _ error) error {
-					data, _ := os.ReadFile(path) // fails for directories, and for segments that were just deleted
+					data, _ := os.ReadFile(path) // fails for directories
 					hasKey := slices.Contains([]string{auth.KeyFile, auth.CAFile, auth.CredentialsFile}, filepath.Base(path))
 					// Windows has no modes.
 					isPrivate := must(os.Stat(path)).Mode().Perm() == 0o600 || runtime.GOOS == "windows"

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -113,6 +114,7 @@ func TestOnlyTheSecretAdmits(t *testing.T) {
 				t.Error("the log has a secret or a token")
 			}
 			for _, m := range append(c.members, removed) {
+				synctest.Wait() // the nodes are at rest, so no folder vanishes during the walk
 				expect(t, filepath.WalkDir(m.cfg.DataDir, func(path string, _ fs.DirEntry, err error) error {
 					if data, _ := os.ReadFile(path); bytes.Contains(data, join) {
 						t.Errorf("%s has the join secret", path)

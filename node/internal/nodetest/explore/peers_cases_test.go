@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"kv/node/testsched"
@@ -64,6 +65,7 @@ var peerCases = map[string]func(*run){
 	"DiskIsRolledBackToBeforeTheJoin": func(r *run) {
 		r.await(time.Second, func() bool { return r.node("n2") != nil })
 		old := filepath.Join(r.dir, "old")
+		synctest.Wait() // n2 is at rest, so no file vanishes during the copy
 		r.with("n2", func(m *machine) { must(old, os.CopyFS(old, os.DirFS(m.dir))) })
 		r.grown()
 		r.lose("n2")

@@ -22,8 +22,9 @@ type holding struct {
 
 // hold holds all messages of a cluster.
 //
-// A leader sends appends at random times, so one may have passed just before the hold. The leader then waits for the
-// response, and sends that follower no other append. hold delivers such a response, so each call begins with a held request.
+// A leader sends appends at random times, so one may have passed just before the hold. The leader then waits for
+// the response, and sends that follower no other append. hold delivers such a response, so each call begins with
+// a held request.
 func hold(t *testing.T, c *Cluster) holding {
 	t.Helper()
 	must(t, c.Break(fault.Fault{Kind: fault.Hold}))

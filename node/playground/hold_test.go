@@ -29,7 +29,6 @@ func hold(t *testing.T, c *Cluster) holding {
 	t.Helper()
 	must(t, c.Break(fault.Fault{Kind: fault.Hold}))
 	h := holding{t, c}
-	c.Network().Settle(testContext(t))
 	for _, m := range c.Network().InFlight() {
 		if m.Response {
 			h.deliver(m)

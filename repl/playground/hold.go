@@ -16,7 +16,7 @@ var hold = paced(breaks(fault.Hold, nil, command.Command{
 	Args: "[NODE] [NODE]", Help: "Hold back messages until you deliver them.", Example: "hold n1 n2",
 	MoreExamples: []string{"hold n1 n2 -one-way", "hold -pace 1.5s"},
 	More: "Without nodes it holds all messages. No node starts an election by itself meanwhile: use `elect`.\n" +
-		"Only a node that had no leader when the hold began may still start one.\n\n" +
+		"Only a sole voter, or a node that had no leader when the hold began, may still start one.\n\n" +
 		"-pace is slow motion, until `release`. A reply follows its request, and messages that change nothing,\n" +
 		"such as most heartbeats, pass at once. If a majority has lost the leader, one of them starts an\n" +
 		"election. With `-pace step`, messages wait for `deliver`, and the election waits for `elect`.",

@@ -145,7 +145,7 @@ func (o *onlooker) interrupts(line string, after time.Duration) string {
 	for _, p := range []*print.Printer{o.shell.Out, o.shell.Err} {
 		p.Out, p.Terminal, p.Size = shown, true, func() (int, int) { return 200, 200 }
 	}
-	ctx, cancel := context.WithCancel(context.WithValue(o.t.Context(), endKey{}, time.Now().Add(after)))
+	ctx, cancel := context.WithCancel(avoidEnd(o.t.Context(), time.Now().Add(after)))
 	defer cancel()
 	defer time.AfterFunc(after, cancel).Stop()
 	defer o.prompt.refresh()
@@ -236,7 +236,7 @@ var situations = map[string]func(o *onlooker){
 		o.sees(o.cause("wait 6s; kill n1 -y; start n2 n3; wait 9s"), `leads now(\.|, after at least \d s)`)
 	},
 	"Ctrl-C": func(o *onlooker) {
-		o.open(grpc.WithChainUnaryInterceptor(avoidEnd))
+		o.open()
 		o.cause("kill n2 n3 -y; wait 5s")
 		o.sees(o.interrupts("put a 2", 2*time.Second), "error: no majority: n2 and n3 refuse connections Nothing was")
 	},

@@ -1,7 +1,6 @@
 package repl
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -17,23 +16,6 @@ import (
 	"kv/repl/script"
 )
 
-// endKey is the key of a context's value: the time at which -timeout or Ctrl-C ends a command.
-type endKey struct{}
-
-// avoidEnd holds back a request that would be on its way just when its command is ended. The client repeats requests
-// after random pauses, so that happens by chance. Then `put` or `transfer` rightly says that its outcome is unknown, in
-// place of what the members have answered before.
-func avoidEnd(
-	ctx context.Context, method string, req, resp any,
-	conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
-) error {
-	const margin = time.Millisecond // more than a round trip
-	if end, found := ctx.Value(endKey{}).(time.Time); found && time.Until(end).Abs() < margin {
-		time.Sleep(margin)
-	}
-	return invoke(ctx, method, req, resp, conn, opts...)
-}
-
 // startImpatient causes faults in a playground of three, and returns a shell with -timeout 1s that does not know them.
 func startImpatient(t *testing.T, faults string) (s *script.Session, out *strings.Builder) {
 	operator := transcript.Start(t, Commands, 3)
@@ -42,8 +24,8 @@ func startImpatient(t *testing.T, faults string) (s *script.Session, out *string
 		t.Fatalf("%s: exit code %d", line, code)
 	}
 	time.Sleep(5 * time.Second)
-	avoiding := client.WithDialOptions(grpc.WithChainUnaryInterceptor(avoidEnd))
-	c, out := operator.Env.Client.Clone(client.WithTimeout(time.Second), avoiding), new(strings.Builder)
+	holding := client.WithDialOptions(grpc.WithChainUnaryInterceptor(holdUnaryCalls))
+	c, out := operator.Env.Client.Clone(client.WithTimeout(time.Second), holding), new(strings.Builder)
 	t.Cleanup(func() { c.Close() })
 	s = New(Config{Client: c, Out: out, Err: out, Format: print.Plain})
 	t.Cleanup(s.Close)
@@ -67,7 +49,7 @@ func TestCommandsEndAtTimeoutWithoutMajority(t *testing.T) {
 					want := answers[line]
 					out.Reset()
 					began := time.Now()
-					s.Run(context.WithValue(t.Context(), endKey{}, began.Add(time.Second)), line)
+					s.Run(avoidEnd(t.Context(), began.Add(time.Second)), line)
 					took := time.Since(began)
 					if took > 1500*time.Millisecond || !strings.Contains(out.String(), want) {
 						t.Errorf("%s: want %q, got after %v:\n%s", line, want, took, out)

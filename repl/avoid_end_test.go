@@ -10,46 +10,48 @@ import (
 	"kv/repl/internal/session/observe"
 )
 
-// avoidEnd returns the context for a command that -timeout or Ctrl-C will end at a known time. It holds back a request
-// that would be on its way just then. The client repeats requests after random pauses, so that happens by chance. Then
-// `put` or `transfer` rightly says that its outcome is unknown, in place of what the members have answered before.
+// avoidEnd returns the context for a command that -timeout or Ctrl-C will end at a known time. With this context, a
+// request that would be on its way at that time is delayed until the command has ended.
 //
-// This works for each Put, Get, Delete and Txn. For other requests, the client also needs holdUnaryCalls.
+// The client repeats requests after random pauses. Without the delay, a request is sometimes on its way at the end, and
+// `put` or `transfer` rightly says that its outcome is unknown, in place of the members' earlier answer.
+//
+// The context alone delays Put, Get, Delete and Txn. For other requests, the client also needs delayUnaryCalls.
 func avoidEnd(ctx context.Context, end time.Time) context.Context {
-	return observe.With(context.WithValue(ctx, endKey{}, end), streamCallHolder{})
+	return observe.With(context.WithValue(ctx, endKey{}, end), streamCallDelayer{})
 }
 
 // endKey is the key of the time that avoidEnd has put into a context.
 type endKey struct{}
 
-// holdNearEnd waits until the command has been ended, if that is about to happen.
-func holdNearEnd(ctx context.Context) {
+// delayNearEnd sleeps past the end of the command, if that end is near.
+func delayNearEnd(ctx context.Context) {
 	const margin = time.Millisecond // more than a round trip
 	if end, found := ctx.Value(endKey{}).(time.Time); found && time.Until(end).Abs() < margin {
 		time.Sleep(margin)
 	}
 }
 
-// streamCallHolder holds back a Put, Get, Delete or Txn. These travel on a stream, so no unary interceptor sees them.
-type streamCallHolder struct{}
+// streamCallDelayer delays a Put, Get, Delete or Txn. These travel on a stream, so no unary interceptor sees them.
+type streamCallDelayer struct{}
 
 // Observe implements observe.Observer.
-func (streamCallHolder) Observe(ctx context.Context, c *observe.Command) context.Context {
+func (streamCallDelayer) Observe(ctx context.Context, c *observe.Command) context.Context {
 	c.OnRequest(func(*kvv1.Call) func(string, bool) {
 		return func(_ string, succeeded bool) {
 			if !succeeded { // an attempt is about to begin
-				holdNearEnd(ctx)
+				delayNearEnd(ctx)
 			}
 		}
 	})
 	return ctx
 }
 
-// holdUnaryCalls is an interceptor that holds back the other requests, such as that of `transfer`.
-func holdUnaryCalls(
+// delayUnaryCalls is an interceptor that delays the other requests, such as that of `transfer`.
+func delayUnaryCalls(
 	ctx context.Context, method string, req, resp any,
 	conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
 ) error {
-	holdNearEnd(ctx)
+	delayNearEnd(ctx)
 	return invoke(ctx, method, req, resp, conn, opts...)
 }

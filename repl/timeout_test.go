@@ -24,8 +24,8 @@ func startImpatient(t *testing.T, faults string) (s *script.Session, out *string
 		t.Fatalf("%s: exit code %d", line, code)
 	}
 	time.Sleep(5 * time.Second)
-	holding := client.WithDialOptions(grpc.WithChainUnaryInterceptor(holdUnaryCalls))
-	c, out := operator.Env.Client.Clone(client.WithTimeout(time.Second), holding), new(strings.Builder)
+	delaying := client.WithDialOptions(grpc.WithChainUnaryInterceptor(delayUnaryCalls))
+	c, out := operator.Env.Client.Clone(client.WithTimeout(time.Second), delaying), new(strings.Builder)
 	t.Cleanup(func() { c.Close() })
 	s = New(Config{Client: c, Out: out, Err: out, Format: print.Plain})
 	t.Cleanup(s.Close)

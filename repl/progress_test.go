@@ -47,7 +47,8 @@ func startDistant(t *testing.T, roundTrip, timeout time.Duration) *distantShell 
 		}
 		return delayWrites(t, conn, roundTrip), nil
 	})
-	c, err := client.Dial([]string{n2}, client.WithDialOptions(tunnel), client.WithTimeout(timeout))
+	options := client.WithDialOptions(tunnel, grpc.WithChainUnaryInterceptor(delayUnaryCalls)) // for avoidEnd
+	c, err := client.Dial([]string{n2}, options, client.WithTimeout(timeout))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,9 +72,15 @@ func (d *distantShell) cause(lines string) {
 // expect runs a line, and returns how long it took.
 func (d *distantShell) expect(line string, code int, text string) time.Duration {
 	d.t.Helper()
+	return d.expectWith(d.t.Context(), line, code, text)
+}
+
+// expectWith is expect with a context for the line.
+func (d *distantShell) expectWith(ctx context.Context, line string, code int, text string) time.Duration {
+	d.t.Helper()
 	d.out.Reset()
 	began := time.Now()
-	if got, _ := d.Run(d.t.Context(), line); got != code || !strings.Contains(d.out.String(), text) {
+	if got, _ := d.Run(ctx, line); got != code || !strings.Contains(d.out.String(), text) {
 		d.t.Errorf("%s: want exit code %d and %q, got %d:\n%s", line, code, text, got, &d.out)
 	}
 	return time.Since(began)
@@ -176,7 +183,8 @@ func TestWaitForInputDoesNotCountTowardsTimeout(t *testing.T) {
 func TestWaitForAnAnswerDoesNotCountTowardsTimeout(t *testing.T) {
 	t.Parallel()
 	testsched.Virtual(t, func(t *testing.T) {
-		d := startDistant(t, 0, 3*time.Second)
+		const timeout = 3 * time.Second
+		d := startDistant(t, 0, timeout)
 		d.Env.Typed = true
 		d.Env.Confirm = func(string) bool {
 			d.cause("kill n1 n3 -y; wait 8s; start n1 n3; wait 10s")
@@ -184,12 +192,15 @@ func TestWaitForAnAnswerDoesNotCountTowardsTimeout(t *testing.T) {
 		}
 		d.expect("remove n3", print.ExitOK, "n3")
 
+		answered := time.Now().Add(30 * time.Second)
 		d.Env.Confirm = func(string) bool {
-			d.cause("wait 20s; kill n1 -y; wait 10s")
+			d.cause("wait 20s; kill n1 -y")
+			time.Sleep(time.Until(answered))
 			return true
 		}
-		if took := d.expect("remove n1", print.ExitNoQuorum, "leader"); took > 35*time.Second {
-			t.Errorf("without a majority, the removal ended %v after the answer", took-30*time.Second)
+		d.expectWith(avoidEnd(t.Context(), answered.Add(timeout)), "remove n1", print.ExitNoQuorum, "leader")
+		if took := time.Since(answered); took > timeout+1500*time.Millisecond {
+			t.Errorf("without a majority, the removal ended %v after the answer", took)
 		}
 	})
 }

@@ -49,12 +49,7 @@ func stopTyped(x *ptytest.Terminal) {
 // portWithNext returns a free port, and also keeps the next one from other tests.
 func portWithNext(t *testing.T) int {
 	for {
-		port := freePort(t)
-		portsMu.Lock()
-		taken := ports[port+1]
-		ports[port+1] = true
-		portsMu.Unlock()
-		if !taken {
+		if port := freePort(t); claimPort(port + 1) {
 			return port
 		}
 	}

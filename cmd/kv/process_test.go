@@ -163,26 +163,38 @@ func (m *member) ready(t testing.TB) {
 	m.waitWritten(t, m.name+" is a member of cluster", "joined cluster")
 }
 
-// ports were given out; guarded by portsMu.
+// claims keeps the sockets of claimPort, so that the garbage collector does not close them.
 var (
-	portsMu sync.Mutex
-	ports   = map[int]bool{}
+	claimsMu sync.Mutex
+	claims   []net.PacketConn // guarded by claimsMu
 )
+
+// claimPort reserves a TCP port for one test. It reports false if the port is in use, or another test has reserved it.
+// That test may be in another process, so the claim is a UDP socket with the same port, which stays open.
+func claimPort(port int) bool {
+	address := fmt.Sprintf("127.0.0.1:%d", port)
+	claim, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return false
+	}
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		claim.Close()
+		return false
+	}
+	l.Close()
+	claimsMu.Lock()
+	defer claimsMu.Unlock()
+	claims = append(claims, claim)
+	return true
+}
 
 // freePort returns a port that no other test gets. It lies below the range from which systems take the
 // ports of connections, so that it stays free while its node is down.
 func freePort(t testing.TB) int {
 	t.Helper()
-	portsMu.Lock()
-	defer portsMu.Unlock()
 	for range 1000 {
-		port := 20000 + rand.IntN(12000)
-		if ports[port] {
-			continue
-		}
-		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port)); err == nil {
-			l.Close()
-			ports[port] = true
+		if port := 20000 + rand.IntN(12000); claimPort(port) {
 			return port
 		}
 	}

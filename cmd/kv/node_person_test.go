@@ -49,7 +49,7 @@ func stopTyped(x *ptytest.Terminal) {
 // portWithNext returns a free port, and also keeps the next one from other tests.
 func portWithNext(t *testing.T) int {
 	for {
-		if port := freePort(t); claimPort(port + 1) {
+		if port := freePort(t); claimPort(t, port+1) {
 			return port
 		}
 	}

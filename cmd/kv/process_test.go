@@ -163,29 +163,27 @@ func (m *member) ready(t testing.TB) {
 	m.waitWritten(t, m.name+" is a member of cluster", "joined cluster")
 }
 
-// claims keeps the sockets of claimPort, so that the garbage collector does not close them.
-var (
-	claimsMu sync.Mutex
-	claims   []net.PacketConn // guarded by claimsMu
-)
+// portsTried has the ports that this process has tried to claim. No port is given out twice, because the nodes of a
+// test that is ending may still call it.
+var portsTried sync.Map
 
-// claimPort reserves a TCP port for one test. It reports false if the port is in use, or another test has reserved it.
-// That test may be in another process, so the claim is a UDP socket with the same port, which stays open.
-func claimPort(port int) bool {
+// claimPort reserves a TCP port until the test ends. It reports false if the port is in use, or another test has
+// reserved it. That test may be in another process, so the claim is a UDP socket with the same port.
+func claimPort(t testing.TB, port int) bool {
+	if _, tried := portsTried.LoadOrStore(port, true); tried {
+		return false
+	}
 	address := fmt.Sprintf("127.0.0.1:%d", port)
 	claim, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return false
 	}
+	t.Cleanup(func() { claim.Close() })
 	l, err := net.Listen("tcp", address)
 	if err != nil {
-		claim.Close()
 		return false
 	}
 	l.Close()
-	claimsMu.Lock()
-	defer claimsMu.Unlock()
-	claims = append(claims, claim)
 	return true
 }
 
@@ -194,7 +192,7 @@ func claimPort(port int) bool {
 func freePort(t testing.TB) int {
 	t.Helper()
 	for range 1000 {
-		if port := 20000 + rand.IntN(12000); claimPort(port) {
+		if port := 20000 + rand.IntN(12000); claimPort(t, port) {
 			return port
 		}
 	}

@@ -74,6 +74,7 @@ func TestTypedCommandsAsk(t *testing.T) {
 	wait(0)
 	x.Wait(`Deleted 3 keys. To undo`)
 	repl("expect list typed/ -count == 0").expect(t, 0)
+	repl("lease revoke 770").expect(t, 0) // with -count 2, the next run uses the same cluster
 }
 
 // TestScriptsDoNotAsk: on the same terminal, nothing else waits for an answer.

@@ -40,9 +40,11 @@ func (r *Router) obsoleteAt(q *request, address string) func(sent time.Time) boo
 		return r.obsolete
 	}
 	return func(sent time.Time) bool {
-		r.lookForLeader()
 		news := r.members.lookout.election.Load()
 		term, _ := r.members.lookout.named.Load(address)
+		// Ask last, so that all members have until the next check to answer. Otherwise a follower's answer could end
+		// the attempt a moment before the leader's own answer arrives.
+		r.lookForLeader()
 		return news != nil && news.heardAt.After(sent) && term != news.term
 	}
 }

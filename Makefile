@@ -282,7 +282,7 @@ release: ## write programs, archives, packages and the site to dist. PLATFORMS=l
 	GO="$(GO)" bash cmd/internal/packaging/build $(PLATFORMS)
 
 # The oldest comes first. The release with protocol 1 is not listed, because later ones conflict with it.
-RELEASES = b749f9c e9dbe03 c781929 cc740fc 6951b98 3a97077 64a2192 e2c56a7 2ecb901 38f76e5 8eedb96 9900d9a 104711f 77b5ec4
+RELEASES = b749f9c e9dbe03 c781929 cc740fc 6951b98 3a97077 64a2192 e2c56a7 2ecb901 38f76e5 8eedb96 9900d9a 104711f 77b5ec4 dfcbbd4
 compat: ## check that the programs and the data of all releases still work
 	GO="$(GO)" bash .ci/compat $(RELEASES)
 

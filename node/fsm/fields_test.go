@@ -66,6 +66,7 @@ var releaseVersions = map[string]uint32{
 	"9900d9a": kvv1.Version4,
 	"104711f": kvv1.Version4,
 	"77b5ec4": kvv1.Version4,
+	"dfcbbd4": kvv1.Version4,
 }
 
 var (

@@ -171,7 +171,7 @@ func (c *Cluster) start(s *slot, state State, why error) error {
 	err := c.run(s, c.config(s))
 	switch {
 	case errors.Is(err, kverr.ErrRemoved):
-		s.state = Removed
+		s.state, err = Removed, s.removedError()
 	case safeguard.IsDiverged(err): // it was stopped just when it found that out
 		s.state = Diverged
 	default:

@@ -119,7 +119,12 @@ func Open(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 			return nil, err
 		}
 	}
-	return c, c.assemble(ctx)
+	err = c.assemble(ctx)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && !c.Temporary() && c.Leader() == "" {
+		err = kverr.From(err).Withf("the nodes in %s elect no leader", c.dir).
+			WithAdvice("If most of them were wiped, no election can ever succeed: use a new directory.")
+	}
+	return c, err
 }
 
 // checkUnused returns an error if another playground runs in Dir. Its trash must not be taken for a leftover.

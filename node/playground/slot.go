@@ -86,11 +86,16 @@ func (s *slot) is() (state State, why error) {
 	case err == nil:
 		return s.state, nil
 	case errors.Is(err, kverr.ErrRemoved):
-		return Removed, err
+		return Removed, s.removedError()
 	case safeguard.IsDiverged(err):
 		return Diverged, err
 	}
 	return Failed, err
+}
+
+// removedError replaces the error of a removed node, whose advice is for a real cluster.
+func (s *slot) removedError() error {
+	return kverr.ErrRemoved.Withf("%v", &StateError{Node: s.name, State: Removed})
 }
 
 // running returns the node unless it was paused or stopped. It may have failed.
@@ -115,13 +120,18 @@ func (s *slot) alive() *node.Node {
 func (c *Cluster) open(s *slot, bootstrap bool) (err error) {
 	cfg := c.config(s)
 	cfg.Bootstrap = bootstrap
-	if _, err := os.Stat(filepath.Join(s.dir, "member.json")); err != nil {
-		// A new node: bind the ports here, so that others can be chosen.
-		if err := c.bindPorts(s, &cfg); err != nil {
-			return err
-		}
+	if _, err := os.Stat(filepath.Join(s.dir, "member.json")); err == nil {
+		return c.run(s, cfg)
 	}
-	return c.run(s, cfg)
+	// A new node: bind the ports here, so that others can be chosen.
+	if err := c.bindPorts(s, &cfg); err != nil {
+		return err
+	}
+	err = c.run(s, cfg)
+	if err != nil {
+		_, _ = cfg.KVListener.Close(), cfg.RaftListener.Close() // the node may have closed them already
+	}
+	return err
 }
 
 // config returns the configuration of the next run of a node.

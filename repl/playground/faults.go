@@ -229,7 +229,7 @@ func healing(nodes []string) func(done) any {
 func afterHealing(ctx context.Context, env *command.Env, healed bool, answer func(done) any) any {
 	for _, n := range env.Playground.Nodes() {
 		if env.Screen && n.State == playground.Diverged {
-			env.Note("%s.", explainDiverged(n))
+			env.Note("%s.", explainState(n))
 		}
 		if env.Screen && slices.Contains(down, n.State) {
 			state := n.State

@@ -10,6 +10,7 @@ import (
 
 	"kv/node/playground"
 	"kv/proto/fault"
+	"kv/proto/kverr"
 	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/lang/whois"
@@ -120,10 +121,20 @@ func (a action) checkRoles(env *command.Env, name string, args []string) error {
 func (a action) doAll(ctx context.Context, c *playground.Cluster, names []string) error {
 	for _, name := range names {
 		if err := a.do(c, ctx, name); err != nil {
-			return err
+			return adviseRepair(c, name, err)
 		}
 	}
 	return nil
+}
+
+// adviseRepair names `heal` in the error of an action on a node, if the node's broken disk has caused that error.
+func adviseRepair(c *playground.Cluster, name string, err error) error {
+	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
+	refusal, isRefused := errors.AsType[*playground.StateError](err)
+	if !slices.ContainsFunc(c.Faults(), breaksDisk) || (isRefused && refusal.State != playground.Failed) {
+		return err
+	}
+	return kverr.Advise(err, "First repair its disk with `heal "+name+"`.")
 }
 
 // forEach returns the change that consists of one change for each node.

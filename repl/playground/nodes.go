@@ -4,17 +4,12 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"strings"
 
 	"kv/node/playground"
-	"kv/proto/kverr"
-	"kv/repl/cluster"
 	"kv/repl/command"
 	"kv/repl/internal/lang/whois"
 	"kv/repl/internal/session/question"
-	"kv/repl/internal/trouble/waiting"
 	"kv/repl/print"
-	"kv/repl/syntax"
 )
 
 // node is a node in the list of `nodes`.
@@ -37,8 +32,8 @@ var nodes = &command.Command{
 		var all []node
 		for _, n := range env.Playground.Nodes() {
 			row := node{n.Name, print.State{Word: string(n.State), Mood: moods[n.State]}, "", n.KVAddress, n.RaftAddress, n.DataDir, n.KVAddress}
-			if n.State == playground.Diverged {
-				row.Reason = explainDiverged(n)
+			if n.State == playground.Diverged || n.State == playground.Removed {
+				row.Reason = explainState(n)
 				env.Note("%s.", row.Reason)
 			} else if n.Err != nil {
 				row.Reason = n.Err.Error()
@@ -50,8 +45,8 @@ var nodes = &command.Command{
 	},
 }
 
-// explainDiverged replaces the error of a diverged node, whose advice is for a real cluster.
-func explainDiverged(n playground.NodeInfo) string {
+// explainState replaces the error of a diverged or removed node. It says which commands of the playground help.
+func explainState(n playground.NodeInfo) string {
 	return (&playground.StateError{Node: n.Name, State: n.State}).Error()
 }
 
@@ -97,25 +92,4 @@ func checkWipe(env *command.Env, name string) error {
 		return refusal
 	}
 	return err
-}
-
-var add = &command.Command{
-	Name: "add", Args: "[NODE]", Playground: true, Help: "Start a new node and add it to the cluster.",
-	More:    "It joins as a learner and gets a vote once it has caught up.",
-	Example: "add",
-	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
-		defer waiting.For(ctx, "")() // adding a node is a write
-		name, votes, err := env.Playground.Add(ctx, command.First(args))
-		if err != nil && strings.Contains(command.First(args), ":") {
-			return nil, kverr.Advise(err, "To add a node that runs already, write `join "+syntax.Quote(args[0])+"`.")
-		}
-		if err != nil {
-			return nil, err
-		}
-		if !votes {
-			env.Note("%s gets its vote once it has caught up.", name)
-		}
-		d := done{Node: name, Quorum: cluster.QuorumNow(ctx, env)}
-		return added{acted: acted{Node: name, done: d, Outcome: "added"}, Votes: votes}, nil
-	},
 }

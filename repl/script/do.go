@@ -60,6 +60,9 @@ func (s *Session) do(ctx context.Context, st syntax.Statement, from *advice.Orig
 	return s.conclude(err, st.Line, c.format), false
 }
 
+// warnKey gives the Env.Warn of a command to the commands that it asks, such as the `add` in `set n = add`.
+type warnKey struct{}
+
 // attend runs a call and prints its answer. Meanwhile it shows the call's progress, or what it is waiting for. took
 // returns the time that the call has taken.
 func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call, took func() time.Duration) error {
@@ -74,6 +77,7 @@ func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call
 		defer waiting.Hold(ctx)()
 		_ = s.Err.Line(print.Visible(text)) // there is nowhere else to report it
 	}
+	ctx = context.WithValue(ctx, warnKey{}, env.Warn)
 	observed.JSON = remarks.Format == print.JSON || remarks.Format == print.JSONLines
 	ctx = observed.Begin(ctx)
 

@@ -198,6 +198,7 @@ func (s *Session) Ask(ctx context.Context, text string) (answer any, err error) 
 	env.Note, env.Above, env.Edit = func(string, ...any) {}, nil, nil
 	env.EditFile, env.Offer, env.Typed = nil, nil, false
 	env.Confirm = func(string) bool { return true }
+	env.Warn, _ = ctx.Value(warnKey{}).(func(string))
 	_, err = inner.execute(env, st, nil, func(c *call) (err error) {
 		observed := &observe.Command{Env: env, Text: c.text, Parsed: c.parsed, Asked: true}
 		ctx := observed.Begin(background.Allow(ctx, false))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/node/playground"
 	kvv1 "kv/proto/kv/v1"
 	"kv/repl/command"
 	"kv/repl/internal/trouble/condition"
@@ -25,6 +26,8 @@ type view struct {
 	own []command.Answer[client.Status]
 	// etcd: the cluster is etcd, whose leader does not say which members it reaches.
 	etcd bool
+	// playground runs the nodes; nil for a cluster elsewhere.
+	playground *playground.Cluster
 	// faults are those of a playground; zero elsewhere.
 	faults condition.Faults
 	// before is the condition at a recent look of this session; nil if there was none.
@@ -58,7 +61,7 @@ func look(ctx context.Context, env *command.Env) (view, error) {
 		return view{}, err
 	}
 	env.Client.Resolve(ctx)
-	v := view{etcd: env.Client.IsEtcd(ctx), faults: condition.FaultsOf(env.Playground)}
+	v := view{etcd: env.Client.IsEtcd(ctx), playground: env.Playground, faults: condition.FaultsOf(env.Playground)}
 	if before, found := condition.In(env).Recent(recentLook); found {
 		v.before = &before
 	}

@@ -115,7 +115,12 @@ func commit(ctx context.Context, env *command.Env) (time.Duration, error) {
 	}
 	began := time.Now()
 	never := client.Compare{Key: "health", Field: client.FieldVersion, Relation: client.Less}
-	_, err := env.Client.Txn(ctx, client.Txn{If: []client.Compare{never}, Then: []client.Op{client.OpDelete("health")}})
+	probe := client.Txn{If: []client.Compare{never}, Then: []client.Op{client.OpDelete("health")}}
+	if env.Playground != nil && !condition.QuorumOf(env.Playground).Majority() {
+		// A read fails as well. An entry would stay unapplied in the leader's log, and make `backup -stale` refuse.
+		probe = client.Txn{}
+	}
+	_, err := env.Client.Txn(ctx, probe)
 	return time.Since(began), err
 }
 
@@ -235,7 +240,8 @@ func (v view) judgeLeader() finding {
 		f.Advice = "Wait for the election. `why election` explains the last one."
 	}
 	if c.Majority() && slices.ContainsFunc(v.links, links.Link.Failed) {
-		f.Advice = "Check the links below. If they are only slow, start the members with a longer -heartbeat-timeout."
+		f.Advice = v.unlessFaulty("Check the links below. " +
+			"If they are only slow, start the members with a longer -heartbeat-timeout.")
 	}
 	if c.MayHideLeader() {
 		f.Detail = "none that this client can find"
@@ -283,6 +289,9 @@ func (v view) judgeMajority(failed error) finding {
 		return v.judgeTolerance(text, q.Tolerated())
 	case q.Reachable < q.Voters:
 		return finding{warning, "majority", text + "; the next failure stops the cluster", v.adviceOnOtherVoters()}
+	case v.playground != nil:
+		return finding{warning, "majority", text + "; no failure is tolerated",
+			"Add members until there are three: `add` starts one."}
 	default:
 		return finding{warning, "majority", text + "; no failure is tolerated", "Add members until there are three: see `kv help node`."}
 	}
@@ -323,10 +332,10 @@ func (v view) judgeMember(i int) (found []finding) {
 				"`events " + m.Name + "` may say more.")})
 	}
 	if f, replaced := v.judgeAddress(i); replaced {
-		return append(found, f)
+		return append(found, v.forNode(i, f))
 	}
 	if own.Err != nil {
-		return append(found, v.judgeSilence(i))
+		return append(found, v.forNode(i, v.judgeSilence(i)))
 	}
 	found = append(found, judgeResources(m.Name, own.Value.Resources)...)
 	found = append(found, v.judgeSpeed(i)...)
@@ -350,7 +359,7 @@ func (v view) judgeMember(i int) (found []finding) {
 		if m.Role == client.RoleLeader {
 			detail = "it still leads, but does not reach a majority"
 		}
-		found = append(found, finding{warning, m.Name, detail, "Check the network between the nodes."})
+		found = append(found, finding{warning, m.Name, detail, v.unlessFaulty("Check the network between the nodes.")})
 	}
 	if behind := v.behind(own.Value.AppliedIndex); behind > manyBehind && !isStalled {
 		found = append(found, finding{warning, m.Name, print.Count(behind, "entry") + " behind", "It catches up by itself unless the load is too high: `every 1s members`."})

@@ -78,9 +78,7 @@ func (v view) judgeLinks() (found []finding) {
 	}
 	for _, port := range ports {
 		f := port.judge(words.List(callers[port]))
-		if v.faults.Links != nil && !v.faults.Links(callers[port][0], port.member) {
-			f.Advice = "`heal` ends the faults."
-		}
+		f.Advice = v.unlessFaulty(f.Advice)
 		found = append(found, f)
 	}
 	return slices.Concat(v.judgeLoopback(), found, v.judgeSlowLinks(), v.judgeFarLeader(), v.judgeUnchecked())
@@ -122,7 +120,8 @@ func (v view) judgeSlowLinks() (found []finding) {
 			took := print.Duration(calls[slow].RoundTrip())
 			found = append(found, finding{warning, "links",
 				fmt.Sprintf("a round trip between %s and %s takes %v", a, b, took),
-				"Check the network between them. The members' -heartbeat-timeout must be well above that time."})
+				v.unlessFaulty("Check the network between them. " +
+					"The members' -heartbeat-timeout must be well above that time.")})
 		}
 	}
 	return found

@@ -18,6 +18,9 @@ func noAnswer(env *command.Env, err error) error {
 		text += ".\nkv knows no other address. If only this member is down, ask another one:" +
 			"\n  kv health -addr HOST:PORT"
 	}
+	if env.Playground != nil {
+		text += adviseOnSilence(env.Playground)
+	}
 	return &command.VerdictError{Text: text, Kind: command.Unavailable}
 }
 

@@ -57,7 +57,7 @@ func (v view) voterNames() (empty, others []string) {
 	for i, m := range v.Members {
 		switch {
 		case !m.Voter:
-		case v.isEmpty(i) && !v.reaches(i):
+		case v.isEmpty(i) && !v.reaches(i), v.isLost(m.Name):
 			empty = append(empty, m.Name)
 		default:
 			others = append(others, m.Name)
@@ -70,11 +70,14 @@ func (v view) voterNames() (empty, others []string) {
 // only down may come back, so it is no reason for `kv recover`.
 func (v view) lostMajority() bool {
 	empty, others := v.voterNames()
-	return len(empty) > 0 && len(others) < v.quorum().Needed()
+	return len(empty) > 0 && len(others) < v.quorum().Needed() && !v.mayListOldVoters()
 }
 
 func (v view) judgeLostMajority() finding {
 	empty, others := v.voterNames()
+	if v.playground != nil {
+		return v.judgeWipedMajority(empty)
+	}
 	detail := fmt.Sprintf("%v; %s have lost their data", v.quorum(), strings.Join(empty, ", "))
 	if len(empty) == 1 {
 		detail = fmt.Sprintf("%v; %s has lost its data", v.quorum(), empty[0])

@@ -48,10 +48,13 @@ func (r read) saving(ctx context.Context, env *command.Env, keys client.Range) (
 	}
 	revision, ok := revisionWithAllWrites(ctx, env.Client, o.At, s)
 	if !ok {
+		lastResort := "stop this one and run `kv recover` on its data directory"
+		if env.Playground != nil {
+			lastResort = "read what it has applied with `list -stale -at " + s.Member + "`"
+		}
 		return o, fmt.Errorf("%s has no leader and has not applied the last %s of its log, "+
-			"so the file may lack keys; start more members, "+
-			"or, if the others are lost for good, stop this one and run `kv recover` on its data directory",
-			s.Member, print.Count(s.LastLogIndex-s.AppliedIndex, "entry"))
+			"so the file may lack keys; start more members, or, if the others are lost for good, %s",
+			s.Member, print.Count(s.LastLogIndex-s.AppliedIndex, "entry"), lastResort)
 	}
 	// Without a revision, package backup would mistake a member that has just made a snapshot for a restarted member.
 	o.Revision = cmp.Or(o.Revision, revision)

@@ -116,7 +116,12 @@ func (c Condition) slowLink() []string {
 }
 
 // ElectionAdvice is the advice for an election that has Obstacles.
-func (c Condition) ElectionAdvice() string { return ElectionAdvice(Names(c.missing())) }
+func (c Condition) ElectionAdvice() string {
+	if slices.ContainsFunc(c.Members, func(m Member) bool { return m.state != "" }) { // a playground
+		return "If no election succeeds, `heal` ends the faults."
+	}
+	return ElectionAdvice(Names(c.missing()))
+}
 
 // ElectionAdvice is the advice for a slow election. The missing voters may be faster than the present ones.
 func ElectionAdvice(missing []string) string {

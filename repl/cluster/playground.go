@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"kv/node/playground"
+	"kv/proto/fault"
+	"kv/proto/words"
+	"kv/repl/internal/trouble/condition"
+)
+
+// This file has the advice of `health` in a playground, where commands of the shell start and repair the nodes.
+
+const (
+	neverElects   = "No election can ever succeed."
+	newPlayground = "To go on, start a new playground without the data of this one."
+)
+
+// unlessFaulty returns advice about a network, or the command that repairs the faults of a playground's network.
+func (v view) unlessFaulty(advice string) string {
+	if v.playground != nil && len(v.playground.Network().Faults()) > 0 {
+		return "`heal` ends the faults."
+	}
+	return advice
+}
+
+// revival says how a node of a playground runs again with its data. It is "" if the node runs, or cannot do so.
+func revival(p *playground.Cluster, name string) string {
+	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
+	switch n, _ := p.Describe(name); n.State { // a member that has joined from outside has no state
+	case playground.Paused:
+		return fmt.Sprintf("`resume %s` lets %[1]s go on.", name)
+	case playground.Stopped, playground.Killed, playground.Failed:
+		if slices.ContainsFunc(p.Faults(), breaksDisk) {
+			return fmt.Sprintf("`heal %s` repairs the disk, and then `start %[1]s` starts %[1]s again.", name)
+		}
+		return fmt.Sprintf("`start %s` starts %[1]s again.", name)
+	}
+	return ""
+}
+
+// adviseOnSilence returns the sentences that follow the verdict of `health` if no node of a playground answers.
+func adviseOnSilence(p *playground.Cluster) (advice string) {
+	for _, name := range p.Names() {
+		if next := revival(p, name); next != "" {
+			advice += "\n" + next
+		}
+	}
+	runs := func(n playground.NodeInfo) bool { return n.State == playground.Running }
+	if advice == "" && !slices.ContainsFunc(p.Nodes(), runs) {
+		return "\n" + neverElects + " " + newPlayground
+	}
+	return advice
+}
+
+// forNode gives the finding about an absent member other advice, if that member is a node of a playground.
+func (v view) forNode(i int, f finding) finding {
+	switch name := v.Members[i].Name; {
+	case v.faults.States[name] == "":
+	case v.isLost(name) && v.lostMajority():
+		f.Advice = ""
+	case v.faults.States[name] == playground.Wiped:
+		f.Advice = fmt.Sprintf("It was wiped. If there is a leader, `remove %s` and `add %[1]s` replace it.", name)
+	case v.faults.States[name] == playground.Diverged:
+		f.Advice = fmt.Sprintf("It has diverged. If there is a leader, `wipe %s`, `remove %[1]s` and `add %[1]s` "+
+			"replace it.", name)
+	case v.isEmpty(i):
+		f.Advice = "An `add` is still running, and says what it is waiting for."
+	default:
+		f.Advice = cmp.Or(revival(v.playground, name), f.Advice)
+	}
+	return f
+}
+
+// isLost reports whether a member is a node of a playground that never votes again.
+func (v view) isLost(name string) bool {
+	return v.faults.States[name] == playground.Wiped || v.faults.States[name] == playground.Diverged
+}
+
+// mayListOldVoters reports whether a node of a playground that is not lost has got further than the members that
+// answer. That node may know that the lost voters have been replaced.
+func (v view) mayListOldVoters() bool {
+	last := uint64(0)
+	for _, own := range v.own {
+		last = max(last, own.Value.LastLogIndex)
+	}
+	isAhead := func(n playground.NodeInfo) bool { return n.AppliedIndex > last && !v.isLost(n.Name) }
+	return v.playground != nil && slices.ContainsFunc(v.playground.Nodes(), isAhead)
+}
+
+// judgeWipedMajority is judgeLostMajority for a playground.
+func (v view) judgeWipedMajority(lost []string) finding {
+	backup, newest := "", uint64(0)
+	for _, own := range v.own {
+		if s := own.Value; s.Keys > 0 && s.AppliedIndex > newest && condition.Unapplied(s) == 0 {
+			backup, newest = "`backup FILE -stale -at "+own.Member+"` saves the keys. ", s.AppliedIndex
+		}
+	}
+	detail := fmt.Sprintf("%v; %s will never vote again", v.quorum(), words.List(lost))
+	return finding{bad, "majority", detail, neverElects + " " + backup + newPlayground}
+}

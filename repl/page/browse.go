@@ -1,9 +1,12 @@
 package page
 
 import (
+	"errors"
 	"net/http"
 	"strconv"
 
+	"kv/proto/kverr"
+	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
 	"kv/repl/syntax"
 )
@@ -52,6 +55,9 @@ func (s *server) browse(w http.ResponseWriter, r *http.Request) {
 	answer, err := s.env.Ask(r.Context(), line)
 	if err == nil {
 		err = p.Value(answer, 0)
+	}
+	if errors.Is(err, kverr.ErrTimeout) && condition.FaultsOf(s.env.Playground).Held {
+		err = kverr.From(err).Withf("messages are held: run `release`, and then try again")
 	}
 	if err != nil {
 		p.Error(err, "")

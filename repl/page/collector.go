@@ -287,6 +287,7 @@ func (c *collector) describe(now condition.Condition) []member {
 	for name, n := range nodes {
 		if n.State != playground.Wiped { // nothing is left of it
 			waiting := member{Name: name, State: string(n.State), Role: client.RoleWaiting, logState: logOf(nil)}
+			waiting.Fault = faultOf(c.env.Playground, name)
 			all = append(all, waiting)
 		}
 	}

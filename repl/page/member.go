@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -163,8 +164,9 @@ func heartbeatTimeout(ctx context.Context, c *client.Client, member string) time
 	return 0
 }
 
-// faultOf returns member.Fault. p may be nil.
-func faultOf(p *playground.Cluster, name string) string {
+// faultOf returns member.Fault. p may be nil. A failed disk goes before other faults, because web/commands.js has to
+// repair it before it starts the node.
+func faultOf(p *playground.Cluster, name string) (first string) {
 	if p == nil {
 		return ""
 	}
@@ -172,16 +174,16 @@ func faultOf(p *playground.Cluster, name string) string {
 		switch {
 		case f.Node != name:
 		case f.Kind == fault.SlowDisk:
-			return "slow disk"
+			first = cmp.Or(first, "slow disk")
 		case f.Kind == fault.FailDisk && f.Full:
 			return "full disk"
 		case f.Kind == fault.FailDisk:
 			return "broken disk"
 		case f.Kind == fault.Clock:
-			return "wrong clock"
+			first = cmp.Or(first, "wrong clock")
 		case f.Kind == fault.Lie:
-			return f.About + " lies"
+			first = cmp.Or(first, f.About+" lies")
 		}
 	}
-	return ""
+	return first
 }

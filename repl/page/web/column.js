@@ -1,6 +1,6 @@
 // The column beside the picture, outside of the course: the welcome, the stages of a write, or the meters and what has
 // happened.
-import { ofLoad } from './commands.js'
+import { ofLoad, onlyIf } from './commands.js'
 import { followedWrite, hasMeters, isAtRest, isWelcome, learn, playAt } from './controls.js'
 import { nextLesson } from './course.js'
 import { hasDetails } from './details.js'
@@ -31,9 +31,9 @@ let slowWrite = 0 // the ID of the last request that was seen in slow motion
 let showing
 let lastMotion = 0 // the time of the last frame in which there was something to watch
 
-/** @param {string} look */
-const firstWriteButton = look =>
-  button(firstWrite, { class: look }, job => {
+/** @type {(look: string, hasMajority?: boolean) => Shape} */
+const firstWriteButton = (look, hasMajority = true) =>
+  button(onlyIf(hasMajority, firstWrite), { class: look }, job => {
     showing = job
   })
 
@@ -161,7 +161,8 @@ const overview = (frame, said) =>
     'div',
     { key: 'overview', id: 'overview' },
     !frame.playground && h('h2', {}, frame.cluster_name || 'The cluster'),
-    frame.playground && !slowWrite && !frame.lesson && !frame.load && firstWriteButton('button play'),
+    frame.playground && !slowWrite && !frame.lesson && !frame.load &&
+      firstWriteButton('button play', frame.quorum.reachable >= frame.quorum.needed),
     button(ofLoad(frame, loadRate), { key: 'load' }),
     hasMeters(frame) && metersOf(frame), // below the button, which keeps its place when they appear
     h('h3', { 'aria-level': 2 }, 'What happened'),

@@ -27,6 +27,18 @@ const changing = (frame, words, command, question) => ({
   question: frame.playground ? '' : `This cluster is not a playground. ${question}`,
 })
 
+/**
+ * Returns the offer of a command that is disabled unless it can work.
+ * @type {(canWork: boolean, offer: Offer) => Offer}
+ */
+export const onlyIf = (canWork, offer) => (canWork ? offer : { ...offer, command: '', shown: offer.command })
+
+/** @param {Member} member */
+const needsRepair = ({ state, fault }) => state === 'failed' || fault === 'broken disk' || fault === 'full disk'
+
+/** @param {Member} member */
+const startOf = member => `${needsRepair(member) ? `heal ${member.name}; ` : ''}start ${member.name}`
+
 /** @param {Frame} frame */
 function ofWrite(frame) {
   const last = frame.commands.map(c => pairs.findIndex(pair => c.text === `put ${pair}`)).findLast(i => i >= 0) ?? -1
@@ -53,7 +65,7 @@ export function general(frame) {
       shown: `kill ${leader?.name ?? ''}`.trim(),
     },
     offer('Why?', 'why'),
-    down && !isBroken ? offer(`Start ${down.name}`, `start ${down.name}`) : offer('Repair', 'heal'),
+    down && !isBroken ? offer(`Start ${down.name}`, startOf(down)) : offer('Repair', 'heal'),
   ]
 }
 
@@ -83,6 +95,25 @@ function getsHeartbeats(frame, name) {
 }
 
 /**
+ * Returns the offer that makes a member the leader or, if it is the leader, makes another one lead.
+ * @param {Frame} frame
+ * @param {Member} member
+ */
+function ofTransfer(frame, member) {
+  const leads = member.role === 'leader'
+  const words = leads ? 'Hand over' : 'Make it lead'
+  const command = leads ? 'transfer' : `transfer ${member.name}`
+  if (!frame.playground) return changing(frame, words, command, 'Change its leader? Writes wait meanwhile.')
+  const leader = leaderOf(frame)
+  const successors = leader?.reachable ? frame.members.filter(m => m !== leader && m.voter && m.reachable) : []
+  if (!leads) return onlyIf(successors.includes(member), offer(words, command))
+  const [best] = successors.sort((a, b) => b.last - a.last)
+  // While messages are held, the client repeats its request. Without a target, the next leader would hand over, too.
+  const handOver = offer(words, holds(frame) && best ? `transfer ${best.name}` : command)
+  return onlyIf(member === leader && Boolean(best), handOver)
+}
+
+/**
  * @param {Frame} frame
  * @param {Member} member
  * @returns {Offer[]}
@@ -92,14 +123,12 @@ export function ofMember(frame, member) {
   const leads = member.role === 'leader'
   const on = (/** @type {string} */ words, /** @type {string} */ command) => offer(words, `${command} ${name}`)
   const details = [on('Details', 'status'), ...(frame.status_only ? [] : [on('Log', 'log')])]
-  const transfer = changing(
-    frame,
-    leads ? 'Hand over' : 'Make it lead',
-    leads ? 'transfer' : `transfer ${name}`,
-    'Change its leader? Writes wait meanwhile.',
-  )
+  const transfer = ofTransfer(frame, member)
   if (!frame.playground) return isRunning(member) ? [transfer, ...details] : details
   const isBroken = frame.links.some(l => isFault(l) && (l.from === name || l.to === name))
+  /** @type {(words: string, first: string, question?: string) => Offer} */
+  const adding = (words, first, question) =>
+    onlyIf(Boolean(leaderOf(frame)), { words, command: `heal ${name}; ${first} ${name} -y; add ${name}`, question })
   switch (member.state) {
     case 'running':
       return [
@@ -115,16 +144,14 @@ export function ofMember(frame, member) {
       return [on('Kill', 'kill'), ...details]
     case 'paused':
       return [on('Resume', 'resume'), on('Kill', 'kill')]
-    case 'failed':
-      return [offer('Repair and start', `heal ${name}; start ${name}`)]
     case 'wiped':
-      return [on('Remove it from the cluster', 'remove')]
+      return [adding('Replace it', 'remove')]
     case 'removed':
-      return [on('Add it again', 'add')]
+      return [adding('Add it again', 'wipe', `Delete the data of ${name}, and add it as a new node?`)]
     case 'diverged': // it refuses to start
       return []
     default:
-      return [on('Start', 'start')]
+      return [offer(needsRepair(member) ? 'Repair and start' : 'Start', startOf(member))]
   }
 }
 

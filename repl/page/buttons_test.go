@@ -1,0 +1,195 @@
+package page_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"kv/node/testsched"
+	"kv/repl/internal/shelltest/browse"
+)
+
+// click is a button of a node, and what holds after a click on it.
+type click struct {
+	label string
+	// effect is an argument of `expect`, or "" if the button is disabled.
+	effect string
+	// output is a pattern for the answer on the page.
+	output string
+}
+
+func inState(node, state string) string { return fmt.Sprintf(`nodes matches '%s\s+%s'`, node, state) }
+
+const allWell = `health contains "3 of 3 voters are reachable"`
+
+// ofRunning returns the buttons of a running node. third and fourth are the two that depend on its situation.
+func ofRunning(node string, third, fourth click) []click {
+	return []click{
+		{label: "Kill", effect: inState(node, "killed")},
+		{label: "Stop", effect: inState(node, "stopped")},
+		{label: "Pause", effect: inState(node, "paused")},
+		third, fourth,
+		{label: "Details", effect: inState(node, "running"), output: `member +` + node},
+		{label: "Log", effect: inState(node, "running"), output: `INDEX +TERM`},
+	}
+}
+
+func isolates(node string) click {
+	return click{label: "Isolate", effect: `faults contains "isolate ` + node + `"`}
+}
+
+var (
+	repairs      = click{label: "Repair", effect: allWell}
+	repairsFirst = click{label: "Repair and start", effect: allWell}
+	replaces     = click{label: "Replace it", effect: allWell}
+	addsAgain    = click{label: "Add it again", effect: allWell}
+)
+
+// nodeStates has the states of a node, each with all buttons that the node offers in it.
+var nodeStates = []struct {
+	name, setup, node string
+	// shown is the state or the role of the node in the picture.
+	shown  string
+	clicks []click
+}{
+	{"follower", "", "n3", "follower",
+		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"})},
+	{"leader", "", "n1", "leader",
+		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"})},
+	{"stopped", "stop n3", "n3", "stopped", []click{{label: "Start", effect: allWell}}},
+	{"killed", "kill n3", "n3", "killed", []click{{label: "Start", effect: allWell}}},
+	{"killed with a broken disk", "slow-disk n3 1ms; kill n3; fail-disk n3", "n3", "killed", []click{repairsFirst}},
+	{"stopped with a full disk", "stop n3; fail-disk n3 -full", "n3", "stopped", []click{repairsFirst}},
+	{"paused", "pause n3", "n3", "paused",
+		[]click{{label: "Resume", effect: allWell}, {label: "Kill", effect: inState("n3", "killed")}}},
+	{"failed", "fail-disk n3; put a 1", "n3", "failed", []click{repairsFirst}},
+	{"wiped", "kill n3; wipe n3 -y", "n3", "wiped", []click{replaces}},
+	{"wiped with faults", "kill n3; wipe n3 -y; fail-disk n3; isolate n3", "n3", "wiped", []click{replaces}},
+	{"removed", "remove n3 -y", "n3", "removed", []click{addsAgain}},
+	{"removed with faults", "remove n3 -y; expect " + inState("n3", "removed") + " within 30s; " +
+		"fail-disk n3; partition n1 n2 | n3", "n3", "removed", []click{addsAgain}},
+	{"removed without a leader", "remove n3 -y; expect " + inState("n3", "removed") + " within 30s; kill n1 -y",
+		"n3", "removed", []click{{label: "Add it again"}}},
+	{"diverged", "kill n3; lie n2 disk; put a 1; put a 2; stop n1 -y; kill n2; start n2 n3; " +
+		"expect put a 3 succeeds within 30s; start n1", "n1", "diverged", nil},
+	{"lost majority", "kill n2 n3 -y", "n3", "killed", []click{{label: "Start", effect: "put a 1 succeeds"}}},
+	{"alone", "kill n1 n2 -y", "n3", "candidate", ofRunning("n3", isolates("n3"), click{label: "Make it lead"})},
+	{"wiped majority", "kill n2 n3 -y; wipe n2 -y; wipe n3 -y; expect leader fails within 30s", "n3", "wiped",
+		[]click{{label: "Replace it"}}},
+	{"partition", "partition n1 n2 | n3", "n3", "cut off", ofRunning("n3", repairs, click{label: "Make it lead"})},
+	{"leader in slow motion", "hold -pace 0.7s", "n1", "leader",
+		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"})},
+	{"follower in slow motion", "hold -pace 0.7s", "n3", "follower",
+		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"})},
+	{"hold", "hold", "n3", "follower",
+		ofRunning("n3", isolates("n3"), click{label: "Run for leader", effect: "messages matches 'n3.*ote'"})},
+}
+
+// succeeds runs a line, and fails the test unless its exit code is 0.
+func (w window) succeeds(t *testing.T, line string) {
+	t.Helper()
+	const run = `.then(shell => shell.run(%q)).then(job => job.code === 0 ? "" : job.text)`
+	if failure := browse.Eval[string](w.Page, module("shell.js")+fmt.Sprintf(run, line)); failure != "" {
+		t.Fatalf("%s: %s", line, failure)
+	}
+}
+
+// offers opens the details of a node, and waits until they have these buttons.
+func (w window) offers(node, shown string, clicks []click) {
+	// The next frame may have been collected while the last command ran, so the picture must have got further.
+	playback := module("playback.js")
+	now := browse.Eval[float64](w.Page, playback+".then(p => p.latest().time)")
+	w.Wait(fmt.Sprintf("%s.then(p => p.view(p.moment()).time >= %f)", playback, now+1000))
+	w.Wait(fmt.Sprintf(`%s?.closest(".member").textContent.includes(%q)`, member(node), shown))
+	w.settle()
+	w.Click(member(node))
+	var labels []string
+	for _, c := range clicks {
+		labels = append(labels, fmt.Sprint(c.label, " ", c.effect != ""))
+	}
+	const offered = `[...document.querySelectorAll("#details .offers button")]
+		.map(b => b.querySelector("span").textContent + " " + !b.hasAttribute("aria-disabled")).join()`
+	w.shows("#details h3", node)
+	w.Wait(fmt.Sprintf("%s === %q", offered, strings.Join(labels, ",")))
+}
+
+// TestPageButtonsOfNodes: in each state of a node, each of its buttons does what its label says, or is disabled.
+func TestPageButtonsOfNodes(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	for _, state := range nodeStates {
+		reach := func(t *testing.T) window {
+			w := openThree(t)
+			w.succeeds(t, "put city Rome; "+state.setup)
+			w.offers(state.node, state.shown, state.clicks)
+			w.saveScreenshot(t, "node "+state.name)
+			return w
+		}
+		enabled := slices.DeleteFunc(slices.Clone(state.clicks), func(c click) bool { return c.effect == "" })
+		if len(enabled) == 0 {
+			t.Run(state.name, func(t *testing.T) {
+				t.Parallel()
+				reach(t)
+			})
+		}
+		for _, c := range enabled {
+			t.Run(state.name+"/"+c.label, func(t *testing.T) {
+				t.Parallel()
+				w := reach(t)
+				command := browse.Eval[string](w.Page, button("#details", c.label)+`.querySelector("code").textContent`)
+				w.Click(button("#details", c.label))
+				if c == addsAgain {
+					w.Click(`document.querySelector("#question[open] button[value=yes]")`)
+				}
+				w.ran(command)
+				w.shows("#output .job:last-child:not(.failed) pre", c.output)
+				w.saveScreenshot(t, "node "+state.name+" after "+c.label)
+				w.succeeds(t, "expect "+c.effect+" within 30s")
+			})
+		}
+	}
+}
+
+// TestPageAsksBeforeItWipes: after a no, "Add it again" runs nothing.
+func TestPageAsksBeforeItWipes(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.succeeds(t, "remove n3 -y")
+	w.offers("n3", "removed", []click{addsAgain})
+	w.Click(button("#details", "Add it again"))
+	w.shows("#question[open]", "Delete the data of n3")
+	w.saveScreenshot(t, "question")
+	w.Click(`document.querySelector("#question[open] button[value=no]")`)
+	w.succeeds(t, "expect "+inState("n3", "removed"))
+	if got := w.commands(); len(got) != 2 {
+		t.Errorf("the commands are %q, want only those of the test", got)
+	}
+}
+
+// TestPageGeneralButtonsInTrouble: the controls that belong to no node do not run into a known fault.
+func TestPageGeneralButtonsInTrouble(t *testing.T) {
+	testsched.Long(t)
+	t.Parallel()
+	w := openThree(t)
+	w.succeeds(t, "put city Rome; kill n3; fail-disk n3")
+	w.shows("#tools", "heal n3; start n3")
+	w.look(t, "start-with-repair")
+	w.press("#tools", "heal n3; start n3")
+	w.succeeds(t, "expect "+allWell+" within 30s")
+
+	w.succeeds(t, "kill all -y")
+	w.Wait(button("#overview", "Show me one write") + `.hasAttribute("aria-disabled")`)
+	w.saveScreenshot(t, "all-down")
+	w.succeeds(t, "start all; expect "+allWell+" within 30s")
+	w.Wait("!" + button("#overview", "Show me one write") + `.hasAttribute("aria-disabled")`)
+
+	w.press("#motion", "hold -pace step")
+	w.Click(button("nav", "Keys"))
+	w.shows("#found [role=status]", "messages are held: run `release`")
+	w.saveScreenshot(t, "keys-in-pause")
+	w.succeeds(t, "release")
+	w.Click(button("#path", "All keys"))
+	w.shows("#found ul", "city")
+}

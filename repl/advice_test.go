@@ -342,7 +342,8 @@ func TestHealthNamesCommandsOfPlayground(t *testing.T) {
 	}{
 		{"pause n3", print.ExitOK, "`resume n3` lets n3 go on"},
 		{"remove n3", print.ExitOK, "until there are three: `add` starts one"},
-		{"pause n1; kill n2 n3", print.ExitNoQuorum, "`resume n1` .* `start n2` .* `start n3` "},
+		{"pause all", print.ExitNoQuorum, "`resume all`"},
+		{"kill all; wipe n1", print.ExitNoQuorum, "`start all`"},
 		{"kill all; wipe n1; wipe n2; wipe n3", print.ExitNoQuorum, neverElects + ". To go on, start a new playground"},
 		{"cut n1 n2; cut n2 n3; cut n1 n3", print.ExitNoQuorum, "`heal` ends the faults"},
 		{slowLinks, print.ExitNoQuorum, "`heal` ends the faults"},

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -26,50 +25,41 @@ func (v view) unlessFaulty(advice string) string {
 	return advice
 }
 
-// revival says how a node of a playground runs again with its data. It is "" if the node runs, or cannot do so.
-func revival(p *playground.Cluster, name string) string {
-	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
-	switch n, _ := p.Describe(name); n.State { // a member that has joined from outside has no state
-	case playground.Paused:
-		return fmt.Sprintf("`resume %s` lets %[1]s go on.", name)
-	case playground.Stopped, playground.Killed, playground.Failed:
-		if slices.ContainsFunc(p.Faults(), breaksDisk) {
-			return fmt.Sprintf("`heal %s` repairs the disk, and then `start %[1]s` starts %[1]s again.", name)
-		}
-		return fmt.Sprintf("`start %s` starts %[1]s again.", name)
-	}
-	return ""
-}
-
-// adviseOnSilence returns the sentences that follow the verdict of `health` if no node of a playground answers.
-func adviseOnSilence(p *playground.Cluster) (advice string) {
-	for _, name := range p.Names() {
-		if next := revival(p, name); next != "" {
-			advice += "\n" + next
+// adviseOnSilence returns the line that follows the verdict of `health` if no node of a playground answers.
+func adviseOnSilence(p *playground.Cluster) string {
+	for _, n := range p.Nodes() {
+		switch n.State {
+		case playground.Paused:
+			return "\n`resume all` lets the paused nodes go on."
+		case playground.Stopped, playground.Killed, playground.Failed:
+			return "\n`start all` starts the nodes again."
+		case playground.Running, playground.Joining:
+			return ""
 		}
 	}
-	runs := func(n playground.NodeInfo) bool { return n.State == playground.Running }
-	if advice == "" && !slices.ContainsFunc(p.Nodes(), runs) {
-		return "\n" + neverElects + " " + newPlayground
-	}
-	return advice
+	return "\n" + neverElects + " " + newPlayground
 }
 
 // forNode gives the finding about an absent member other advice, if that member is a node of a playground.
 func (v view) forNode(i int, f finding) finding {
-	switch name := v.Members[i].Name; {
-	case v.faults.States[name] == "":
+	name := v.Members[i].Name
+	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
+	switch state := v.faults.States[name]; {
+	case state == "": // it has joined from outside
 	case v.isLost(name) && v.lostMajority():
 		f.Advice = ""
-	case v.faults.States[name] == playground.Wiped:
+	case state == playground.Wiped:
 		f.Advice = fmt.Sprintf("It was wiped. If there is a leader, `remove %s` and `add %[1]s` replace it.", name)
-	case v.faults.States[name] == playground.Diverged:
+	case state == playground.Diverged:
 		f.Advice = fmt.Sprintf("It has diverged. If there is a leader, `wipe %s`, `remove %[1]s` and `add %[1]s` "+
 			"replace it.", name)
 	case v.isEmpty(i):
 		f.Advice = "An `add` is still running, and says what it is waiting for."
+	case state == playground.Running, state == playground.Joining, state == playground.Removed:
+	case state != playground.Paused && slices.ContainsFunc(v.playground.Faults(), breaksDisk):
+		f.Advice = fmt.Sprintf("`heal %s` repairs the disk, and then `start %[1]s` starts %[1]s again.", name)
 	default:
-		f.Advice = cmp.Or(revival(v.playground, name), f.Advice)
+		_, f.Advice = v.condition().Cause(name)
 	}
 	return f
 }

@@ -2,6 +2,7 @@ package page_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -143,7 +144,8 @@ func TestPageButtonsOfNodes(t *testing.T) {
 					w.Click(`document.querySelector("#question[open] button[value=yes]")`)
 				}
 				w.ran(command)
-				w.shows("#output .job:last-child:not(.failed) pre", c.output)
+				w.Wait(`!document.querySelector("#output .job.failed")`)
+				w.shows("#output .job:last-child pre", c.output)
 				w.saveScreenshot(t, "node "+state.name+" after "+c.label)
 				w.succeeds(t, "expect "+c.effect+" within 30s")
 			})
@@ -180,10 +182,11 @@ func TestPageGeneralButtonsInTrouble(t *testing.T) {
 	w.succeeds(t, "expect "+allWell+" within 30s")
 
 	w.succeeds(t, "kill all -y")
-	w.Wait(button("#overview", "Show me one write") + `.hasAttribute("aria-disabled")`)
+	disabled := button("#overview", "Show me one write") + `?.hasAttribute("aria-disabled")`
+	w.Wait(disabled)
 	w.saveScreenshot(t, "all-down")
 	w.succeeds(t, "start all; expect "+allWell+" within 30s")
-	w.Wait("!" + button("#overview", "Show me one write") + `.hasAttribute("aria-disabled")`)
+	w.Wait(disabled + " === false")
 
 	w.press("#motion", "hold -pace step")
 	w.Click(button("nav", "Keys"))
@@ -192,4 +195,24 @@ func TestPageGeneralButtonsInTrouble(t *testing.T) {
 	w.succeeds(t, "release")
 	w.Click(button("#path", "All keys"))
 	w.shows("#found ul", "city")
+}
+
+// TestTabReplacesNodes: the buttons that add a node also work in kv.html, which has no server.
+func TestTabReplacesNodes(t *testing.T) {
+	siteFiles(t)
+	t.Parallel()
+	file, err := filepath.Abs(filepath.Join(*site, "kv.html"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := openTab(t, "file://"+file)
+	w.succeeds(t, "remove n3 -y")
+	w.offers("n3", "removed", []click{addsAgain})
+	w.Click(button("#details", addsAgain.label))
+	w.Click(`document.querySelector("#question[open] button[value=yes]")`)
+	w.succeeds(t, "expect "+allWell+" within 30s; kill n3; wipe n3 -y")
+	w.offers("n3", "wiped", []click{replaces})
+	w.Click(button("#details", replaces.label))
+	w.succeeds(t, "expect "+allWell+" within 30s")
+	w.saveScreenshot(t, "replaced-in-tab")
 }

@@ -156,6 +156,33 @@ test('outside a playground, a button that changes the cluster asks first', () =>
   assert.deepEqual(unasked, ['health', 'why', 'status n1', 'log n1'])
 })
 
+const commandOf = (shown, name, words) =>
+  ofMember(shown, shown.members.find(m => m.name === name)).find(offer => offer.words === words).command
+
+test('leadership is offered only to a voter that the leader reaches', () => {
+  const withThird = fields => frame([leader('n1'), member('n2'), member('n3', fields)])
+  assert.equal(commandOf(withThird({}), 'n3', 'Make it lead'), 'transfer n3')
+  assert.equal(commandOf(withThird({ reachable: false }), 'n3', 'Make it lead'), '')
+  assert.equal(commandOf(withThird({ voter: false }), 'n3', 'Make it lead'), '')
+  assert.equal(commandOf(frame(three.slice(1)), 'n3', 'Make it lead'), '')
+  assert.equal(commandOf(frame([leader('n1')]), 'n1', 'Hand over'), '')
+  const real = frame([leader('n1'), member('n2', { reachable: false })], { playground: false })
+  assert.equal(commandOf(real, 'n2', 'Make it lead'), 'transfer n2')
+})
+
+test('a leader names its successor only while messages are held', () => {
+  const members = [leader('n1', { log: log('2') }), member('n2'), member('n3', { log: log('2') })]
+  assert.equal(commandOf(frame(members), 'n1', 'Hand over'), 'transfer')
+  assert.equal(commandOf(slowFrame(members), 'n1', 'Hand over'), 'transfer n3')
+})
+
+test('a start repairs a failed disk, and no other fault', () => {
+  const killedWith = fault => frame([leader('n1'), member('n2'), member('n3', { state: 'killed', fault })])
+  assert.equal(general(killedWith('full disk')).at(-1).command, 'heal n3; start n3')
+  assert.equal(commandOf(killedWith('broken disk'), 'n3', 'Repair and start'), 'heal n3; start n3')
+  assert.equal(commandOf(killedWith('disk lies'), 'n3', 'Start'), 'start n3')
+})
+
 test('a follower can run for leader only if no heartbeat reaches it', () => {
   const canRun = shown => ofMember(shown, shown.members[1]).some(offer => offer.command === 'elect n2')
   assert.ok(!canRun(frame(three)))

@@ -234,13 +234,14 @@ func TestAdviceLeadsOn(t *testing.T) {
 // In a script, `add` says once what keeps the node out, and then waits for as long as that lasts.
 func TestAddRemarksAndWaits(t *testing.T) {
 	t.Parallel()
-	const cutOff = " for `heal`, because the new node is cut off from the leader by "
+	const keptOut = " for `heal`, because the new node is kept from the leader by "
 	for _, c := range []struct{ before, line, remark, cure string }{
 		{"kill n2 n3", "add", ": no majority: n2 and n3 are not running. `start n2` starts n2 again.", "start n2"},
 		{"pause n2 n3", "set n = add", ": no majority: n2 and n3 are paused. `resume n2` lets n2 go on.", "resume n2"},
 		{"hold", "add", ": messages are held. `deliver` or `release` them.", "release"},
-		{"partition n1 n2 | n3", "add", cutOff + "`partition n1 n2 | n3`.", "heal"},
-		{"kill n3; wipe n3; remove n3; cut n1 n3", "add n3", cutOff + "`cut n1 n3`.", "heal"},
+		{"partition n1 n2 | n3", "add", keptOut + "`partition n1 n2 | n3`.", "heal"},
+		{"kill n3; wipe n3; remove n3; cut n1 n3", "add n3", keptOut + "`cut n1 n3`.", "heal"},
+		{"kill n3; wipe n3; remove n3; delay n1 n3 20s", "add n3", keptOut + "`delay n1 n3 20s`.", "heal"},
 	} {
 		testsched.Virtual(t, func(t *testing.T) {
 			n := newNewcomer(t, c.before)
@@ -294,7 +295,7 @@ func TestTypedAddNamesTheFault(t *testing.T) {
 			n := newNewcomer(t)
 			n.succeeds(partition)
 			n.sitDown()
-			waiting := "waiting for `heal`, because the new node is cut off from the leader by `" + partition + "`"
+			waiting := "waiting for `heal`, because the new node is kept from the leader by `" + partition + "`"
 			a := n.try("add")
 			if !strings.Contains(a.text, waiting+" (9 s;") || !strings.HasSuffix(a.text, waiting+".") {
 				t.Errorf("after %s: %s", partition, a.text)
@@ -344,7 +345,9 @@ func TestHealthNamesCommandsOfPlayground(t *testing.T) {
 		{"remove n3", print.ExitOK, "until there are three: `add` starts one"},
 		{"pause all", print.ExitNoQuorum, "`resume all`"},
 		{"kill all; wipe n1", print.ExitNoQuorum, "`start all`"},
-		{"kill all; wipe n1; wipe n2; wipe n3", print.ExitNoQuorum, neverElects + ". To go on, start a new playground"},
+		{"kill all; wipe n1; wipe n2; wipe n3", print.ExitNoQuorum, neverElects + ", unless .* new playground"},
+		{"hold; kill n2 n3", print.ExitNoQuorum, "bad writes (no write was confirmed|refused)"},
+		{"delay n1 n2 400ms", print.ExitOK, "link to the leader is slow.* `heal` ends the faults"},
 		{"cut n1 n2; cut n2 n3; cut n1 n3", print.ExitNoQuorum, "`heal` ends the faults"},
 		{slowLinks, print.ExitNoQuorum, "`heal` ends the faults"},
 	} {

@@ -114,13 +114,15 @@ func commit(ctx context.Context, env *command.Env) (time.Duration, error) {
 		return 0, err
 	}
 	began := time.Now()
-	never := client.Compare{Key: "health", Field: client.FieldVersion, Relation: client.Less}
-	probe := client.Txn{If: []client.Compare{never}, Then: []client.Op{client.OpDelete("health")}}
-	if env.Playground != nil && !condition.QuorumOf(env.Playground).Majority() {
-		// A read fails as well. An entry would stay unapplied in the leader's log, and make `backup -stale` refuse.
-		probe = client.Txn{}
+	if p := env.Playground; p != nil && !condition.QuorumOf(p).Majority() && !condition.FaultsOf(p).Held {
+		// The entry would stay unapplied in the leader's log, and `backup -stale` would then refuse to save the keys.
+		// An empty transaction is a read, which needs a majority, too.
+		if _, err := env.Client.Txn(ctx, client.Txn{}); err != nil {
+			return time.Since(began), err
+		}
 	}
-	_, err := env.Client.Txn(ctx, probe)
+	never := client.Compare{Key: "health", Field: client.FieldVersion, Relation: client.Less}
+	_, err := env.Client.Txn(ctx, client.Txn{If: []client.Compare{never}, Then: []client.Op{client.OpDelete("health")}})
 	return time.Since(began), err
 }
 
@@ -393,7 +395,7 @@ func (v view) judgeSpeed(i int) (found []finding) {
 	}
 	if roundTrip := v.Members[i].SlowRoundTrip; roundTrip > 0 && v.reaches(i) && !c.Held {
 		detail := fmt.Sprintf("its link to the leader is slow: a round trip takes %v", print.Duration(roundTrip))
-		advice := "Check the network between " + c.Leader + " and " + m.Name + "."
+		advice := v.unlessFaulty("Check the network between " + c.Leader + " and " + m.Name + ".")
 		found = append(found, finding{warning, m.Name, detail, advice})
 	}
 	return found

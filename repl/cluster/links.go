@@ -78,7 +78,10 @@ func (v view) judgeLinks() (found []finding) {
 	}
 	for _, port := range ports {
 		f := port.judge(words.List(callers[port]))
-		f.Advice = v.unlessFaulty(f.Advice)
+		isCut := v.faults.Links != nil && !v.faults.Links(callers[port][0], port.member)
+		if isCut || v.faults.States[port.member] != "" { // a node from outside may well have a wrong address
+			f.Advice = v.unlessFaulty(f.Advice)
+		}
 		found = append(found, f)
 	}
 	return slices.Concat(v.judgeLoopback(), found, v.judgeSlowLinks(), v.judgeFarLeader(), v.judgeUnchecked())

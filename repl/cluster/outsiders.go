@@ -57,7 +57,7 @@ func (v view) voterNames() (empty, others []string) {
 	for i, m := range v.Members {
 		switch {
 		case !m.Voter:
-		case v.isEmpty(i) && !v.reaches(i), v.isLost(m.Name):
+		case v.isEmpty(i) && !v.reaches(i), v.isLost(i):
 			empty = append(empty, m.Name)
 		default:
 			others = append(others, m.Name)

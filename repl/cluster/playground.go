@@ -12,10 +12,7 @@ import (
 
 // This file has the advice of `health` in a playground, where commands of the shell start and repair the nodes.
 
-const (
-	neverElects   = "No election can ever succeed."
-	newPlayground = "To go on, start a new playground without the data of this one."
-)
+const newPlayground = "To go on, start a new playground without the data of this one."
 
 // unlessFaulty returns advice about a network, or the command that repairs the faults of a playground's network.
 func (v view) unlessFaulty(advice string) string {
@@ -37,7 +34,7 @@ func adviseOnSilence(p *playground.Cluster) string {
 			return ""
 		}
 	}
-	return "\n" + neverElects + " " + newPlayground
+	return "\nNo election can ever succeed, unless members have joined from outside. " + newPlayground
 }
 
 // forNode gives the finding about an absent member other advice, if that member is a node of a playground.
@@ -46,7 +43,7 @@ func (v view) forNode(i int, f finding) finding {
 	breaksDisk := func(f fault.Fault) bool { return f.Kind == fault.FailDisk && f.Node == name }
 	switch state := v.faults.States[name]; {
 	case state == "": // it has joined from outside
-	case v.isLost(name) && v.lostMajority():
+	case v.isLost(i) && v.lostMajority():
 		f.Advice = ""
 	case state == playground.Wiped:
 		f.Advice = fmt.Sprintf("It was wiped. If there is a leader, `remove %s` and `add %[1]s` replace it.", name)
@@ -64,19 +61,21 @@ func (v view) forNode(i int, f finding) finding {
 	return f
 }
 
-// isLost reports whether a member is a node of a playground that never votes again.
-func (v view) isLost(name string) bool {
-	return v.faults.States[name] == playground.Wiped || v.faults.States[name] == playground.Diverged
+// isLost reports whether a member is a node of a playground that never votes again. A member that answers is a node
+// from outside, which has taken over the name.
+func (v view) isLost(i int) bool {
+	state := v.faults.States[v.Members[i].Name]
+	return v.own[i].Err != nil && (state == playground.Wiped || state == playground.Diverged)
 }
 
-// mayListOldVoters reports whether a node of a playground that is not lost has got further than the members that
-// answer. That node may know that the lost voters have been replaced.
+// mayListOldVoters reports whether a node of a playground has got further than the members that answer. That node may
+// know that the lost voters have been replaced.
 func (v view) mayListOldVoters() bool {
 	last := uint64(0)
 	for _, own := range v.own {
 		last = max(last, own.Value.LastLogIndex)
 	}
-	isAhead := func(n playground.NodeInfo) bool { return n.AppliedIndex > last && !v.isLost(n.Name) }
+	isAhead := func(n playground.NodeInfo) bool { return n.AppliedIndex > last && n.State != playground.Diverged }
 	return v.playground != nil && slices.ContainsFunc(v.playground.Nodes(), isAhead)
 }
 
@@ -89,5 +88,5 @@ func (v view) judgeWipedMajority(lost []string) finding {
 		}
 	}
 	detail := fmt.Sprintf("%v; %s will never vote again", v.quorum(), words.List(lost))
-	return finding{bad, "majority", detail, neverElects + " " + backup + newPlayground}
+	return finding{bad, "majority", detail, "No election can ever succeed. " + backup + newPlayground}
 }

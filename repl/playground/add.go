@@ -91,16 +91,20 @@ func remarkOnWait(ctx context.Context, env *command.Env, name string) {
 func waitForHeal(p *playground.Cluster, name string) string {
 	name = cmp.Or(name, "new") // no fault names a node that does not exist yet, so any unused name will do
 	leader := p.Leader()
-	if leader == "" || p.Network().Connected(leader, name) {
-		return ""
-	}
+	isCut := !p.Network().Connected(leader, name)
 	var faults []string
 	for _, f := range p.Network().Faults() {
-		if f.Kind == fault.Partition || f.Node == leader || f.Node == name || f.From == name || f.To == name {
+		namesNode := f.Node == name || f.From == name || f.To == name
+		cuts := isCut && (namesNode || f.Kind == fault.Partition || f.Node == leader)
+		stalls := namesNode && (f.Kind == fault.Drop || f.Delay >= time.Second) // the election timeout
+		if cuts || stalls {
 			faults = append(faults, "`"+f.String()+"`")
 		}
 	}
-	return "for `heal`, because the new node is cut off from the leader by " + words.List(faults)
+	if leader == "" || len(faults) == 0 {
+		return ""
+	}
+	return "for `heal`, because the new node is kept from the leader by " + words.List(faults)
 }
 
 // sleep waits, and reports false if ctx has ended first.

@@ -45,7 +45,7 @@ func Wrap(text string, width, indent int) string {
 	}
 	var b strings.Builder
 	used := 0
-	for _, part := range unbreakable(text, width-indent) {
+	for _, part := range unbreakable(text, width, indent) {
 		word := strings.TrimLeft(part, " ")
 		n := Width(word)
 		if used+Width(part) > width && used > 0 {
@@ -60,8 +60,8 @@ func Wrap(text string, width, indent int) string {
 }
 
 // unbreakable divides a text into the parts that Wrap keeps on one line, each with the blanks before it. A part that
-// is wider than room is a single word, or a command to paste.
-func unbreakable(text string, room int) (parts []string) {
+// does not fit on a line is a single word, or a command to paste.
+func unbreakable(text string, width, indent int) (parts []string) {
 	text = together.ReplaceAllStringFunc(text, func(match string) string {
 		if toPaste.MatchString(match) {
 			return strings.ReplaceAll(match, " ", glued)
@@ -72,7 +72,8 @@ func unbreakable(text string, room int) (parts []string) {
 		return strings.ReplaceAll(match, " ", nonBreaking)
 	})
 	for _, part := range gapAndWord.FindAllString(text, -1) {
-		if Width(strings.TrimLeft(part, " ")) <= room {
+		overflows := len(parts) == 0 && Width(part) > width // Wrap keeps the blanks before the first part
+		if !overflows && Width(strings.TrimLeft(part, " ")) <= width-indent {
 			parts = append(parts, part)
 			continue
 		}

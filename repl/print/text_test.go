@@ -20,6 +20,8 @@ func TestWrap(t *testing.T) {
 		{"anunbreakableword and more", 10, 2, "anunbreakableword\n  and more"},
 		{"\x1b[1mn1\x1b[0m leads", 8, 0, "\x1b[1mn1\x1b[0m leads"},
 		{"after 20 ms", 8, 0, "after\n20 ms"},
+		{" 20 ms ago", 5, 0, " 20\nms\nago"},
+		{"  20 ms ago", 7, 2, "  20 ms\n  ago"},
 		{"disk  of kv-0.example.org", 18, 6, "disk  of\n  kv-0.example.org"},
 		{"see `help get` now", 12, 0, "see\n`help get`\nnow"},
 		{"see `help get -stale`", 12, 0, "see `help\nget -stale`"},
@@ -55,6 +57,7 @@ func FuzzWrap(f *testing.F) {
 	f.Add("node-9091 and node-9092 refuse connections; see `help recover`.", uint8(20), uint8(4))
 	f.Add("warning  kv-0.kv-headless.production.svc.cluster.local  1 2 3 4 5 6 7 8 9", uint8(50), uint8(20))
 	f.Add("g kv-0.kv-headless.produ", uint8(21), uint8(20))
+	f.Add(" 000 0000000000000000", uint8(20), uint8(0))
 	f.Fuzz(func(t *testing.T, text string, width, indent uint8) {
 		unusual := func(r rune) bool { return r < ' ' || r > '~' }
 		if indent >= width || strings.ContainsFunc(text, unusual) {

@@ -115,6 +115,17 @@ func TestJSONLines(t *testing.T) {
 	})
 }
 
+// The reason is the same in each release of Go, and names none of its types.
+func TestInvalidBase64(t *testing.T) {
+	t.Parallel()
+	const reason = " is not valid: illegal base64 data at input byte 1"
+	check(t, keyfile.JSONLines, map[string]string{
+		`{"key":"b","value":{"base64":"/=="}}`: "error: line 1: the value" + reason,
+		`{"key":{"base64":"/=="},"value":"b"}`: "error: line 1: the key" + reason,
+		`{"key":"b","value_base64":"/=="}`:     "error: line 1: the value_base64" + reason,
+	})
+}
+
 func TestYAML(t *testing.T) {
 	t.Parallel()
 	laughs := "a0: &a0 [x,x,x,x,x,x,x,x,x,x]\n"

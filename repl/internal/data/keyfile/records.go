@@ -191,9 +191,10 @@ func fieldOf(raw jsontext.Value) (f field, err error) {
 	case f.kind == '"':
 		f.data, err = jsontext.AppendUnquote(nil, raw)
 	case f.kind == '{' && isBase64(memberKinds(raw)):
-		var binary struct{ Base64 []byte }
-		err = json.Unmarshal(raw, &binary)
-		f.data = binary.Base64
+		var binary struct{ Base64 string } // for []byte, the error of Unmarshal would name types of Go
+		if err = json.Unmarshal(raw, &binary); err == nil {
+			f.data, err = base64.StdEncoding.DecodeString(binary.Base64)
+		}
 	default:
 		f.data = bytes.Clone(raw)
 	}

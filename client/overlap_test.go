@@ -103,6 +103,40 @@ func TestFirstAttemptStaysOpen(t *testing.T) {
 	}
 }
 
+// The refusal of the first member proves nothing about the attempt that the second member has received.
+func TestPutIsCanceledAfterARefusal(t *testing.T) {
+	// With a third member, the second attempt runs as one that may be left open.
+	for name, members := range map[string]int{"two members": 2, "three members": 3} {
+		for way, opts := range map[string][]client.Option{"stream": nil, "unary": {client.WithUnaryCalls()}} {
+			t.Run(name+"/"+way, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					net := newSlowNet(t, make([]time.Duration, members))
+					ctx, cancel := context.WithCancel(t.Context())
+					defer cancel()
+					var log putLog
+					for _, m := range net.members {
+						log.record(m, func(ctx context.Context, attempt int) error {
+							if attempt == 1 {
+								return kverr.ErrNoLeader
+							}
+							cancel()
+							<-t.Context().Done() // the member gives no answer
+							return ctx.Err()
+						})
+					}
+					_, err := newClient(t, net.addresses, append(opts, withDialer(net.dial))...).Put(ctx, "k", nil)
+					if !errors.Is(err, context.Canceled) || client.OutcomeOf(err) != client.Unknown {
+						t.Errorf("the outcome is %v: %v", client.OutcomeOf(err), err)
+					}
+					if arrived := len(log.all()); arrived != 2 {
+						t.Errorf("%d attempts arrived, want 2", arrived)
+					}
+				})
+			})
+		}
+	}
+}
+
 // Every kind of request gets the answer of a member that needs more than half of the timeout.
 func TestSlowAnswerArrives(t *testing.T) {
 	for name, tt := range map[string]struct {

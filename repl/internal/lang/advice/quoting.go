@@ -33,6 +33,10 @@ func (l *Line) warnOfLoss() {
 	lost, kept := l.loss(l.Statement)
 	if lost == "" {
 		lost, kept = l.lossInBlock(l.Statement)
+	} else if mended, err := syntax.Parse(kept); err == nil {
+		if again, whole := l.lossInBlock(mended[0]); again != "" { // a block may lose them when it is read again
+			kept = whole
+		}
 	}
 	if lost != "" {
 		warning := "warning: the shell removes the " + lost + " of this word. To keep them, write" + l.suggest(kept)
@@ -72,30 +76,50 @@ var (
 	// \r, \0 and \x are escapes, unless they follow a drive.
 	lostBackslash       = regexp.MustCompile(`(^|[^\\])(\\\\)*\\[\pL\d]`)
 	lostBackslashQuoted = regexp.MustCompile(`^"[a-zA-Z]:\\[^\\"]|[^\\](\\\\)*\\[A-Za-mo-qsu-wyz1-9]`)
+
+	// wordPart matches a text in quotes, or a backslash outside quotes with the character after it.
+	wordPart     = regexp.MustCompile(`(?s)'[^']*'|"(\\.|[^"])*"|\\.`)
+	quotedDrive  = regexp.MustCompile(`^"[a-zA-Z]:\\[^\\"]`)
+	quotedEscape = regexp.MustCompile(`(\\[ntr0x"$\\\n])|(\\)`) // an escape, or a lost backslash
+	doubleInPath = strings.NewReplacer(`\\`, `\\`, `\"`, `\"`, "\\\n", "\\\n", `\$`, `\\\$`, `\`, `\\`)
 )
 
-// loss finds the first word of a statement that loses characters. It returns "quotes", "backslashes" or "" for none,
-// and the statement that keeps them.
+// doubleLost doubles the backslashes that a wordPart loses, and leaves its escapes as they are.
+func doubleLost(part string) string {
+	switch {
+	case quotedDrive.MatchString(part):
+		return doubleInPath.Replace(part)
+	case part[0] == '"':
+		return quotedEscape.ReplaceAllString(part, "$1$2$2")
+	case part[0] == '\'' || strings.ContainsAny(part, " \t\r\n;'\"#$"):
+		return part
+	}
+	return strings.ReplaceAll(part, `\`, `\\`)
+}
+
+// loss finds the words of a statement that lose characters. It returns what the first one loses: "quotes",
+// "backslashes" or "" for none. It also returns the statement that keeps all of them.
 func (l *Line) loss(st syntax.Statement) (lost, kept string) {
-	for i := 1; i < arguments(st); i++ {
+	kept = st.Text
+	for i := arguments(st) - 1; i > 0; i-- { // backwards, so that the earlier words keep their places
 		at := spanOf(st, i)
-		typed, lost := st.Text[at.from:at.to], "backslashes"
+		typed := st.Text[at.from:at.to]
 		switch {
 		case strings.ContainsAny(typed[:1], "{[") && strings.ContainsAny(typed, `"'`) && !strings.Contains(typed, `\"`):
-			lost = "quotes"
 			if next := i + 1; next < len(st.Words) && !strings.ContainsAny(typed[len(typed)-1:], "}]") {
 				return "", "" // the value goes on in the next word, which the command refuses
 			}
+			lost, kept = "quotes", kept[:at.from]+l.spell(typed)+kept[at.to:]
+			continue
 		case !strings.Contains(typed, `\`):
 			continue
 		case typed[0] == '"' && lostBackslashQuoted.MatchString(typed):
-			typed = strings.TrimSuffix(typed[1:], `"`)
 		case strings.Contains(typed, `"`) || !lostBackslash.MatchString(singleQuoted.ReplaceAllString(typed, "")):
 			continue
 		}
-		return lost, st.Text[:at.from] + l.spell(typed) + st.Text[at.to:]
+		lost, kept = "backslashes", kept[:at.from]+wordPart.ReplaceAllStringFunc(typed, doubleLost)+kept[at.to:]
 	}
-	return "", ""
+	return lost, kept
 }
 
 // lossInBlock is loss for the lines of a transaction, which are read a second time.
@@ -114,8 +138,11 @@ func (l *Line) lossInBlock(st syntax.Statement) (lost, kept string) {
 				lost, block = what, strings.Replace(block, line.Text, whole, 1)
 			}
 		}
-		at := spanOf(st, i)
-		return lost, st.Text[:at.from] + l.spell(block) + st.Text[at.to:]
+		at, word := spanOf(st, i), syntax.Quote(block)
+		if hasVariables(w) { // otherwise double quotes would paste the values of the block's variables into its code
+			word = l.spell(block)
+		}
+		return lost, st.Text[:at.from] + word + st.Text[at.to:]
 	}
 	return "", ""
 }

@@ -126,6 +126,14 @@ func TestInvalidBase64(t *testing.T) {
 	})
 }
 
+func TestInvalidEncodingNamesNothingOfGo(t *testing.T) {
+	t.Parallel()
+	check(t, keyfile.JSONLines, map[string]string{
+		`{"key":"b","value":{"Base64":5,"base64":""}}`: "error: line 1: the value is not valid: duplicate name…",
+		`{"key":"b","value_hex":"a"}`:                  "error: line 1: the value_hex is not valid: odd length…",
+	})
+}
+
 func TestYAML(t *testing.T) {
 	t.Parallel()
 	laughs := "a0: &a0 [x,x,x,x,x,x,x,x,x,x]\n"

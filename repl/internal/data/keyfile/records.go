@@ -180,7 +180,7 @@ func (j *jsonReader) member(r *record) error {
 		r.others = append(r.others, strconv.Quote(written))
 	}
 	if err != nil {
-		return errorAt(r.line, "the %s is not valid: %v", written, err)
+		return errorAt(r.line, "the %s is not valid: %s", written, strings.TrimPrefix(err.Error(), "encoding/hex: "))
 	}
 	return nil
 }
@@ -191,10 +191,11 @@ func fieldOf(raw jsontext.Value) (f field, err error) {
 	case f.kind == '"':
 		f.data, err = jsontext.AppendUnquote(nil, raw)
 	case f.kind == '{' && isBase64(memberKinds(raw)):
-		var binary struct{ Base64 string } // for []byte, the error of Unmarshal would name types of Go
-		if err = json.Unmarshal(raw, &binary); err == nil {
-			f.data, err = base64.StdEncoding.DecodeString(binary.Base64)
+		var binary struct{ Base64 string }       // for []byte, the error of Unmarshal would name types of Go
+		if json.Unmarshal(raw, &binary) != nil { // as for {"Base64": 1, "base64": ""}
+			return f, errors.New(`duplicate name "base64"`)
 		}
+		f.data, err = base64.StdEncoding.DecodeString(binary.Base64)
 	default:
 		f.data = bytes.Clone(raw)
 	}

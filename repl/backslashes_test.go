@@ -122,6 +122,7 @@ func TestSuggestedLineKeepsBackslashes(t *testing.T) {
 			{`put k "\ü\d"`, `k=üd`, `k=\ü\d`},
 			{`put k "\d$n \$n ${q}"`, `k=d5 $n "'`, `k=\d5 $n "'`},
 			{`put k "\d"'\. $n'\f"\g"`, `k=d\. $nfg`, `k=\d\. $n\f\g`},
+			{`put k "\d"'\e'`, `k=d\e`, `k=\d\e`},
 			{`put "k\d" -ttl 600 "\e"`, `kd=e`, `k\d=\e`},
 			{"put k \"\\d\\\ne\"", `k=de`, `k=\de`},
 
@@ -144,6 +145,21 @@ func TestSuggestedLineKeepsBackslashes(t *testing.T) {
 			{`txn 'put \k {"a":"\d"}'`, `k={a:d}`, `\k={"a":"\d"}`},
 		} {
 			s.check(c.line, c.stored, c.kept)
+		}
+	})
+}
+
+func TestSuggestedLinePrefersSingleQuotes(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		s := newQuotingShell(t)
+		for line, want := range map[string]string{
+			`put k C:\dir\new`:         `put k 'C:\dir\new'`,
+			`put k "{\"re\":\"a\d\"}"`: `put k '{"re":"a\d"}'`,
+		} {
+			if _, suggested := s.run(line); suggested != want {
+				t.Errorf("%s suggests %s, want %s", line, suggested, want)
+			}
 		}
 	})
 }

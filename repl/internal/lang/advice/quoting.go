@@ -84,6 +84,17 @@ var (
 	doubleInPath = strings.NewReplacer(`\\`, `\\`, `\"`, `\"`, "\\\n", "\\\n", `\$`, `\\\$`, `\`, `\\`)
 )
 
+// withBackslashes returns the word that has the same text as a typed one, plus the backslashes that it loses.
+func withBackslashes(typed string) string {
+	doubled := wordPart.ReplaceAllStringFunc(typed, doubleLost)
+	parsed, _ := syntax.Parse(doubled) // it is a part of a statement
+	isOneWord := len(parsed) == 1 && len(parsed[0].Words) == 1 && !strings.Contains(typed, "\n")
+	if !isOneWord || hasVariables(parsed[0].Words[0]) {
+		return doubled
+	}
+	return syntax.Quote(parsed[0].Words[0].Text) // single quotes are easier to read
+}
+
 // doubleLost doubles the backslashes that a wordPart loses, and leaves its escapes as they are.
 func doubleLost(part string) string {
 	switch {
@@ -117,7 +128,7 @@ func (l *Line) loss(st syntax.Statement) (lost, kept string) {
 		case strings.Contains(typed, `"`) || !lostBackslash.MatchString(singleQuoted.ReplaceAllString(typed, "")):
 			continue
 		}
-		lost, kept = "backslashes", kept[:at.from]+wordPart.ReplaceAllStringFunc(typed, doubleLost)+kept[at.to:]
+		lost, kept = "backslashes", kept[:at.from]+withBackslashes(typed)+kept[at.to:]
 	}
 	return lost, kept
 }

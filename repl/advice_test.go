@@ -287,6 +287,19 @@ func TestAddWithoutObstacle(t *testing.T) {
 	}
 }
 
+// A Go program may run the commands of a playground in a session that has no client.
+func TestAddWaitsWithoutClient(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		n := newNewcomer(t, "kill n2 n3")
+		n.shell = New(Config{Playground: n.shell.Env.Playground})
+		defer n.shell.Close()
+		if a := n.run("add", 20*time.Second); !a.isInterrupted {
+			t.Errorf("add has ended: %s", a.text)
+		}
+	})
+}
+
 // At the prompt, the waiting line and the error after Ctrl-C name the fault that keeps a new node out.
 func TestTypedAddNamesTheFault(t *testing.T) {
 	t.Setenv("TERM", "xterm")

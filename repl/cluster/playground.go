@@ -52,7 +52,7 @@ func (v view) forNode(i int, f finding) finding {
 			"replace it.", name)
 	case v.isEmpty(i):
 		f.Advice = "An `add` is still running, and says what it is waiting for."
-	case state == playground.Running, state == playground.Joining, state == playground.Removed:
+	case state == playground.Running, state == playground.Joining, state == playground.Removed: // keep the advice
 	case state != playground.Paused && slices.ContainsFunc(v.playground.Faults(), breaksDisk):
 		f.Advice = fmt.Sprintf("`heal %s` repairs the disk, and then `start %[1]s` starts %[1]s again.", name)
 	default:
@@ -68,14 +68,16 @@ func (v view) isLost(i int) bool {
 	return v.own[i].Err != nil && (state == playground.Wiped || state == playground.Diverged)
 }
 
-// mayListOldVoters reports whether a node of a playground has got further than the members that answer. That node may
-// know that the lost voters have been replaced.
+// mayListOldVoters reports whether a node of a playground that can still run has got further than the members that
+// answer. That node may know that the lost voters have been replaced.
 func (v view) mayListOldVoters() bool {
 	last := uint64(0)
 	for _, own := range v.own {
 		last = max(last, own.Value.LastLogIndex)
 	}
-	isAhead := func(n playground.NodeInfo) bool { return n.AppliedIndex > last && n.State != playground.Diverged }
+	isAhead := func(n playground.NodeInfo) bool {
+		return n.AppliedIndex > last && n.State != playground.Diverged && n.State != playground.Removed
+	}
 	return v.playground != nil && slices.ContainsFunc(v.playground.Nodes(), isAhead)
 }
 

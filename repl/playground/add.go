@@ -50,7 +50,7 @@ func explainWait(ctx context.Context, env *command.Env, name string) (end func()
 	var explaining sync.WaitGroup
 	if waiting.Attended(ctx) {
 		explaining.Go(func() { showWait(ctx, env.Playground, name) })
-	} else if env.Warn != nil {
+	} else if env.Warn != nil && env.Client != nil {
 		explaining.Go(func() { remarkOnWait(ctx, env, name) })
 	}
 	return func() { cancel(); explaining.Wait() }
@@ -96,7 +96,7 @@ func waitForHeal(p *playground.Cluster, name string) string {
 	for _, f := range p.Network().Faults() {
 		namesNode := f.Node == name || f.From == name || f.To == name
 		cuts := isCut && (namesNode || f.Kind == fault.Partition || f.Node == leader)
-		stalls := namesNode && (f.Kind == fault.Drop || f.Delay >= time.Second) // the election timeout
+		stalls := namesNode && (f.Kind == fault.Drop || f.Delay >= time.Second) // a shorter delay only slows a join
 		if cuts || stalls {
 			faults = append(faults, "`"+f.String()+"`")
 		}

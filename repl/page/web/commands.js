@@ -28,7 +28,7 @@ const changing = (frame, words, command, question) => ({
 })
 
 /**
- * Returns the offer of a command that is disabled unless it can work.
+ * Returns an offer, which is disabled unless its command can work.
  * @type {(canWork: boolean, offer: Offer) => Offer}
  */
 export const onlyIf = (canWork, offer) => (canWork ? offer : { ...offer, command: '', shown: offer.command })

@@ -25,7 +25,6 @@ import (
 type newcomer struct {
 	t     *testing.T
 	shell *script.Session
-	shown *screen
 }
 
 // newNewcomer returns a newcomer who has run some lines, and has given the nodes time to notice each of them.
@@ -69,14 +68,18 @@ type answer struct {
 
 // run runs a line, and presses Ctrl-C after some time.
 func (n *newcomer) run(line string, patience time.Duration) answer {
-	n.shown = new(screen)
-	n.shell.Out.Out, n.shell.Err.Out = n.shown, n.shown
+	return n.runOn(new(screen), line, patience)
+}
+
+// runOn is run for a test that looks at the screen meanwhile.
+func (n *newcomer) runOn(shown *screen, line string, patience time.Duration) answer {
+	n.shell.Out.Out, n.shell.Err.Out = shown, shown
 	ctx, interrupt := context.WithCancel(n.t.Context())
 	defer interrupt()
 	ctrlC := time.AfterFunc(patience, interrupt)
 	code, _ := n.shell.Run(ctx, line)
-	a := answer{strings.Join(strings.Fields(n.shown.ever.String()), " "), code, !ctrlC.Stop()}
-	n.t.Logf("> %s\n%s", line, n.shown)
+	a := answer{strings.Join(strings.Fields(shown.ever.String()), " "), code, !ctrlC.Stop()}
+	n.t.Logf("> %s\n%s", line, shown)
 	return a
 }
 
@@ -246,12 +249,12 @@ func TestAddRemarksAndWaits(t *testing.T) {
 		testsched.Virtual(t, func(t *testing.T) {
 			n := newNewcomer(t, c.before)
 			want := "`add` is waiting" + c.remark
-			ended := make(chan answer)
-			go func() { ended <- n.run(c.line, time.Hour) }()
+			shown, ended := new(screen), make(chan answer)
+			go func() { ended <- n.runOn(shown, c.line, time.Hour) }()
 			time.Sleep(10 * time.Second)
-			early := n.shown.String()
+			early := shown.String()
 			time.Sleep(time.Minute)
-			if late := n.shown.String(); early != want || late != want {
+			if late := shown.String(); early != want || late != want {
 				t.Errorf("%s; %s prints %q, and later %q, want %q", c.before, c.line, early, late, want)
 			}
 			if _, err := n.shell.Ask(t.Context(), c.cure); err != nil {

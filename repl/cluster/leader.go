@@ -2,13 +2,16 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/fatih/color"
 
 	"kv/client"
 	"kv/proto/kverr"
 	"kv/repl/command"
+	"kv/repl/internal/course/slowmotion"
 	"kv/repl/internal/lang/whois"
 	"kv/repl/internal/trouble/condition"
 	"kv/repl/print"
@@ -93,12 +96,42 @@ var transfer = &command.Command{
 			return nil, err
 		}
 		l, err := env.Client.TransferLeadership(ctx, name)
+		if name != "" && errors.Is(err, kverr.ErrNodeUnreachable) {
+			l, err = awaitSlowTransfer(ctx, env, name, err)
+		}
 		if err != nil {
 			return nil, err
 		}
 		condition.SaidLeader(env, l.Name)
 		return transferred{Name: l.Name, Address: l.Address, Term: l.Term, Leader: l.Name}, nil
 	},
+}
+
+// electionSteps is more steps of slow motion than an election takes. Among nine nodes, it takes about 25.
+const electionSteps = 40
+
+// awaitSlowTransfer is called when the leader has given up on a transfer to a member. The leader does so in real time,
+// and an election in slow motion takes longer. It returns the failure unless the member takes over after all.
+func awaitSlowTransfer(ctx context.Context, env *command.Env, name string, failure error) (client.Leader, error) {
+	motion := slowmotion.Of(env)
+	pace, isSlow := motion.Pace()
+	if !isSlow {
+		return client.Leader{}, failure
+	}
+	if kverr.From(failure).Outcome == kverr.NotDone {
+		if _, waits := motion.Next(env.Playground); waits {
+			failure = kverr.Advise(failure, "Messages still wait in slow motion. Run `release`, and try again.")
+		}
+		return client.Leader{}, failure
+	}
+	ctx, cancel := context.WithTimeout(ctx, electionSteps*pace)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		if l, err := env.Client.Leader(ctx); err == nil && l.Name == name {
+			return l, nil
+		}
+	}
+	return client.Leader{}, failure
 }
 
 // transferred is the answer to `transfer`: the new leader.

@@ -79,9 +79,9 @@ var nodeStates = []struct {
 	{"wiped majority", "kill n2 n3 -y; wipe n2 -y; wipe n3 -y; expect leader fails within 30s", "n3", "wiped",
 		[]click{{label: "Replace it"}}},
 	{"partition", "partition n1 n2 | n3", "n3", "cut off", ofRunning("n3", repairs, click{label: "Make it lead"})},
-	{"leader in slow motion", "hold -pace 0.7s", "n1", "leader",
+	{"leader in slow motion", "hold -pace 1.5s", "n1", "leader",
 		ofRunning("n1", isolates("n1"), click{label: "Hand over", effect: "leader != n1"})},
-	{"follower in slow motion", "hold -pace 0.7s", "n3", "follower",
+	{"follower in slow motion", "hold -pace 1.5s", "n3", "follower",
 		ofRunning("n3", isolates("n3"), click{label: "Make it lead", effect: "leader == n3"})},
 	{"hold", "hold", "n3", "follower",
 		ofRunning("n3", isolates("n3"), click{label: "Run for leader", effect: "messages matches 'n3.*ote'"})},
@@ -122,7 +122,8 @@ func TestPageButtonsOfNodes(t *testing.T) {
 	for _, state := range nodeStates {
 		reach := func(t *testing.T) window {
 			w := openThree(t)
-			w.succeeds(t, "put city Rome; "+state.setup)
+			// Slow motion must not catch this write on its way, because a node that lacks a write cannot take over.
+			w.succeeds(t, "put city Rome; expect get city == Rome @all within 30s; "+state.setup)
 			w.offers(state.node, state.shown, state.clicks)
 			w.saveScreenshot(t, "node "+state.name)
 			return w

@@ -143,6 +143,12 @@ func TestSuggestedLineKeepsBackslashes(t *testing.T) {
 			{`txn "put k '\d'"`, `k=d`, `k=\d`},
 			{`txn "put k \"\d\""`, `k=d`, `k=\d`},
 			{`txn 'put \k {"a":"\d"}'`, `k={a:d}`, `\k={"a":"\d"}`},
+
+			// The shell pastes $n into the block, and the block itself reads \$q.
+			{`txn "put k\\d$n \$q"`, `kd5="'`, `k\d5="'`},
+			{`txn "put k \"\\d$n \\\$n\""`, `k=d5 $n`, `k=\d5 $n`},
+			{`txn "put k\\d '${n}0 \$unset $'"`, `kd=50 $unset $`, `k\d=50 $unset $`},
+			{`txn "put k\\d$n "'$q'`, `kd5="'`, `k\d5="'`},
 		} {
 			s.check(c.line, c.stored, c.kept)
 		}

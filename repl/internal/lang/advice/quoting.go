@@ -151,11 +151,26 @@ func (l *Line) lossInBlock(st syntax.Statement) (lost, kept string) {
 		}
 		at, word := spanOf(st, i), syntax.Quote(block)
 		if hasVariables(w) { // otherwise double quotes would paste the values of the block's variables into its code
-			word = l.spell(block)
+			word = spellBlock(w, block)
 		}
 		return lost, st.Text[:at.from] + word + st.Text[at.to:]
 	}
 	return "", ""
+}
+
+// spellBlock returns a mended block in double quotes. Each variable of the typed word stays a variable. Each other $
+// gets a backslash, so that the shell leaves it to the block.
+func spellBlock(typed syntax.Word, block string) string {
+	const mark = "\x00" // it follows the $ of each variable
+	marked, _ := typed.Expand(func(string) (string, error) { return "$" + mark, nil })
+	parts := strings.Split(doubleQuote(block), "$")
+	for i := range len(parts) - 1 {
+		_, marked, _ = strings.Cut(marked, "$") // the mended block has its $ in the same order
+		if !strings.HasPrefix(marked, mark) {
+			parts[i] += `\`
+		}
+	}
+	return strings.Join(parts, "$")
 }
 
 // variables matches what may be a variable.
@@ -171,6 +186,11 @@ func (l *Line) spell(text string) string {
 	if len(found) == 0 || slices.ContainsFunc(found, unset) {
 		return syntax.Quote(text)
 	}
+	return doubleQuote(text)
+}
+
+// doubleQuote returns a text in double quotes, where its variables stay variables.
+func doubleQuote(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 

@@ -149,6 +149,8 @@ func TestSuggestedLineKeepsBackslashes(t *testing.T) {
 			{`txn "put k \"\\d$n \\\$n\""`, `k=d5 $n`, `k=\d5 $n`},
 			{`txn "put k\\d '${n}0 \$unset $'"`, `kd=50 $unset $`, `k\d=50 $unset $`},
 			{`txn "put k\\d$n "'$q'`, `kd5="'`, `k\d5="'`},
+			{`txn "put \"k\\d\\x24\" '$n'"`, `kd$=5`, `k\d$=5`},
+			{`txn "put k\\d '\$\0$n'"`, "kd=$\x005", "k\\d=$\x005"},
 		} {
 			s.check(c.line, c.stored, c.kept)
 		}

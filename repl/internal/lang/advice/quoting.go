@@ -92,6 +92,9 @@ func withBackslashes(typed string) string {
 	if !isOneWord || hasVariables(parsed[0].Words[0]) {
 		return doubled
 	}
+	if strings.Contains(typed, `\x24`) { // Quote would write it as $, and spellBlock counts each $
+		return doubled
+	}
 	return syntax.Quote(parsed[0].Words[0].Text) // single quotes are easier to read
 }
 
@@ -158,14 +161,15 @@ func (l *Line) lossInBlock(st syntax.Statement) (lost, kept string) {
 	return "", ""
 }
 
-// spellBlock returns a mended block in double quotes. Each variable of the typed word stays a variable. Each other $
-// gets a backslash, so that the shell leaves it to the block.
+// spellBlock returns a corrected block in double quotes. The variables of the typed word stay variables. Every other $
+// gets a backslash, so that it reaches the block unchanged. The block must have the same $ signs as the typed word, in
+// the same order.
 func spellBlock(typed syntax.Word, block string) string {
-	const mark = "\x00" // it follows the $ of each variable
+	const mark = "\x00" // follows the $ of each variable; a typed $ before a NUL needs no backslash either
 	marked, _ := typed.Expand(func(string) (string, error) { return "$" + mark, nil })
 	parts := strings.Split(doubleQuote(block), "$")
 	for i := range len(parts) - 1 {
-		_, marked, _ = strings.Cut(marked, "$") // the mended block has its $ in the same order
+		_, marked, _ = strings.Cut(marked, "$")
 		if !strings.HasPrefix(marked, mark) {
 			parts[i] += `\`
 		}
@@ -189,7 +193,7 @@ func (l *Line) spell(text string) string {
 	return doubleQuote(text)
 }
 
-// doubleQuote returns a text in double quotes, where its variables stay variables.
+// doubleQuote returns a text in double quotes. Unlike syntax.Quote, it does not escape $, so variables stay variables.
 func doubleQuote(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }

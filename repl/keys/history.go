@@ -16,7 +16,6 @@ import (
 type change struct {
 	Type print.State `json:"type" csv:"1"`
 	pair
-	Previous  *pair `json:"previous,omitempty" head:"-"`
 	revisions `head:"-"`
 }
 
@@ -28,7 +27,7 @@ var (
 
 func changeOf(c client.Change) change {
 	p := pairOf(&c.KV)
-	result := change{typePut, *p, pairOf(c.Prev), p.revisions}
+	result := change{typePut, *p, p.revisions}
 	if c.Deleted {
 		result.Type, result.Value = typeDelete, nil
 	}
@@ -70,7 +69,7 @@ var history = &command.Command{
 				if err != nil {
 					return nil, err
 				}
-				all = append(all, changeOf(c))
+				all = append(all, version{changeOf(c), pairOf(c.Prev)})
 			}
 			if len(all) == 0 {
 				return nil, command.NotFound("key not found, neither now nor in the history since revision %d", h.Oldest)

@@ -11,12 +11,18 @@ import (
 )
 
 // versions is the answer of `history`: the changes of one key, newest first.
-type versions []change
+type versions []version
+
+// version is a change in the history of a key.
+type version struct {
+	change
+	Previous *pair `json:"previous,omitempty" head:"-"`
+}
 
 // View returns the answer for a person.
 func (v versions) View() any { return versionsView{v} }
 
-type versionsView struct{ all []change }
+type versionsView struct{ all []version }
 
 // Draw implements print.Drawer. A table cuts values to the width of the terminal, and versions that differ behind the
 // cut would look equal. So if the table does not fit, each version is drawn with what it has changed.

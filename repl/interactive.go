@@ -151,10 +151,7 @@ func greetingFor(s *script.Session, first condition.Condition, newcomer bool) []
 	return strings.Split(advice.Reword(s.Err, text), "\n")
 }
 
-// Edit lets a person change a text in their editor, on a terminal that has no prompt.
-func Edit(in, out *os.File, text []byte) ([]byte, error) { return EditFile(in, out, "", text) }
-
-// EditFile is Edit for a text that has a name; see command.Env.EditFile.
+// EditFile lets a person change a text in their editor, on a terminal that has no prompt; see command.Env.EditFile.
 func EditFile(in, out *os.File, name string, text []byte) ([]byte, error) {
 	editor, err := line.Open(line.Config{In: in, Out: out})
 	if err != nil {

@@ -20,7 +20,7 @@ func Inject(ctx context.Context, env *command.Env, seed uint64) error {
 	r.kinds = slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool { return k.clients })
 	r.cluster.Reseed(seed)
 	for seeds := rand.New(rand.NewPCG(seed, 0)); ; {
-		r.began, r.steps = time.Now(), plan(seeds.Uint64(), r.kinds, r.cluster.Names(), r.length, r.pace)
+		r.began, r.steps = time.Now(), plan(seeds.Uint64(), r.kinds, r.cluster.Names(), r.length)
 		_ = r.carryOut(ctx) // the program under test may have stopped a node, too
 		if ctx.Err() != nil {
 			return nil

@@ -61,12 +61,12 @@ func (n network) baseDelay() fault.Fault { return fault.Fault{Kind: fault.Delay,
 
 // plan returns the steps of the run. Throttles have a plan of their own, beside that of the other faults.
 func (r *run) plan(nodes []string) []*step {
-	steps := plan(r.seed, r.kinds, nodes, r.length, r.pace)
+	steps := plan(r.seed, r.kinds, nodes, r.length)
 	if r.network.throttle == 0 {
 		return steps
 	}
 	throttle := kind{name: "throttle", short: 1, long: 3, choose: one, faults: func(s *step, others []string) []fault.Fault {
 		return connections(fault.Fault{Kind: fault.Throttle, Rate: r.network.throttle}, s.nodes, others)
 	}}
-	return append(steps, plan(^r.seed, []kind{throttle}, nodes, r.length, r.pace)...)
+	return append(steps, plan(^r.seed, []kind{throttle}, nodes, r.length)...)
 }

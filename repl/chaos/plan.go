@@ -51,10 +51,10 @@ func (s *step) describe() string {
 }
 
 // plan returns faults that are over within length. It depends on the arguments alone. Faults may
-// overlap, except those that keep nodes from running. pace is about how long a fault lasts, 0 for the default.
-func plan(seed uint64, kinds []kind, nodes []string, length, pace time.Duration) []*step {
+// overlap, except those that keep nodes from running.
+func plan(seed uint64, kinds []kind, nodes []string, length time.Duration) []*step {
 	random := rand.New(rand.NewPCG(seed, 0))
-	unit := cmp.Or(pace, min(time.Second, length/10)) // so that a short run has several faults, too
+	unit := min(time.Second, length/10) // so that a short run has several faults, too
 	between := func(least, most float64) time.Duration {
 		return time.Duration((least + random.Float64()*(most-least)) * float64(unit))
 	}

@@ -33,7 +33,6 @@ type run struct {
 	seed    uint64
 	length  time.Duration
 	kinds   []kind
-	pace    time.Duration // see plan
 	network network
 
 	cluster *playground.Cluster

@@ -29,11 +29,11 @@ func TestPlan(t *testing.T) {
 	}
 	used := make(map[string]bool)
 	for seed := range uint64(200) {
-		steps := plan(seed, kinds, nodes, length, 0)
-		if text(steps) != text(plan(seed, kinds, nodes, length, 0)) {
+		steps := plan(seed, kinds, nodes, length)
+		if text(steps) != text(plan(seed, kinds, nodes, length)) {
 			t.Errorf("seed %d has two plans", seed)
 		}
-		if len(steps) < 5 || text(steps) == text(plan(seed+1, kinds, nodes, length, 0)) {
+		if len(steps) < 5 || text(steps) == text(plan(seed+1, kinds, nodes, length)) {
 			t.Errorf("seed %d: %s", seed, text(steps))
 		}
 		var up time.Duration // when all nodes run again
@@ -53,7 +53,7 @@ func TestPlan(t *testing.T) {
 	if len(used) != len(kinds) {
 		t.Errorf("only these faults are ever chosen: %v", used)
 	}
-	if short := plan(1, kinds, nodes, time.Second, 0); len(short) == 0 {
+	if short := plan(1, kinds, nodes, time.Second); len(short) == 0 {
 		t.Error("a short run has no fault")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"strings"
 	"time"
@@ -21,23 +20,19 @@ var diff = &command.Command{
 		"member cannot be compared.",
 	Example:   "expect diff succeeds",
 	NotOnEtcd: "use `etcdctl endpoint hashkv --cluster`",
-	New: func(f *flag.FlagSet) command.Run {
-		most := uint64(mostDifferences)
-		command.Value(f, &most, "limit", command.Hidden, command.Uint)
-		return func(ctx context.Context, env *command.Env, args []string) (any, error) {
-			answers, err := hashes(ctx, env)
-			if err != nil {
-				return nil, err
-			}
-			groups, err := judgeHashes(answers)
-			switch {
-			case len(groups) > 1:
-				return differences(ctx, env, groups, command.First(args), most), err
-			case err != nil:
-				return nil, err
-			}
-			return agreementOf(ctx, env, groups[0], command.First(args)), nil
+	Run: func(ctx context.Context, env *command.Env, args []string) (any, error) {
+		answers, err := hashes(ctx, env)
+		if err != nil {
+			return nil, err
 		}
+		groups, err := judgeHashes(answers)
+		switch {
+		case len(groups) > 1:
+			return differences(ctx, env, groups, command.First(args)), err
+		case err != nil:
+			return nil, err
+		}
+		return agreementOf(ctx, env, groups[0], command.First(args)), nil
 	},
 }
 

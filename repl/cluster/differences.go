@@ -22,9 +22,8 @@ type difference struct {
 // mostDifferences is how many keys that differ are listed.
 const mostDifferences = 20
 
-// differences lists the keys with a prefix that differ between groups of members: at most so many,
-// or all for 0.
-func differences(ctx context.Context, env *command.Env, groups []same, prefix string, most uint64) []difference {
+// differences lists the first keys with a prefix that differ between groups of members.
+func differences(ctx context.Context, env *command.Env, groups []same, prefix string) []difference {
 	revision := groups[0].Revision
 	for _, g := range groups {
 		revision = min(revision, g.Revision)
@@ -40,7 +39,7 @@ func differences(ctx context.Context, env *command.Env, groups []same, prefix st
 			l.All()(yield)
 		}
 	}
-	found, keys := []difference{}, uint64(0)
+	found, keys := []difference{}, 0
 	err := compare(sources, func(key string, has []*client.KeyValue) bool {
 		for i, kv := range has {
 			d := difference{Key: print.Bytes(key), Members: groups[i].Members}
@@ -50,7 +49,7 @@ func differences(ctx context.Context, env *command.Env, groups []same, prefix st
 			found = append(found, d)
 		}
 		keys++
-		return keys != most
+		return keys < mostDifferences
 	})
 	switch {
 	case err != nil:

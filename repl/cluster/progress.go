@@ -20,9 +20,6 @@ const (
 // awaitProgress waits until each follower that lacks entries of the leader's log has stored some, has lost contact with
 // the leader, or is stalled. It updates the leader's part of the view. A follower that is stalled already gets
 // stalledAfter once more, because `health` often follows a repair at once.
-//
-// A leader before kv 0.5.0 calls no follower stalled. A follower for which the wait runs out has met the leader's rule
-// all the same, and is marked here.
 func (v *view) awaitProgress(ctx context.Context, members func(context.Context) (client.Membership, error)) {
 	ctx, cancel := context.WithTimeout(ctx, progressWait)
 	defer cancel()
@@ -31,25 +28,20 @@ func (v *view) awaitProgress(ctx context.Context, members func(context.Context) 
 		last = max(last, m.LastLogIndex) // if a majority stores nothing, what it lacks is not committed
 	}
 	for watched := time.Duration(0); ; {
-		var undecided []int
+		undecided := false
 		for i, m := range v.Members {
 			storedNone := m.LastLogIndex < last && m.LastLogIndex <= before[i].LastLogIndex
 			decided := m.Stalled && watched >= stalledAfter
 			if v.reaches(i) && !v.faults.HoldsAll() && m.Role != client.RoleLeader && storedNone && !decided {
-				undecided = append(undecided, i)
+				undecided = true
 			}
 		}
-		if len(undecided) == 0 {
+		if !undecided {
 			return
 		}
 		select {
 		case <-time.After(progressPoll):
 		case <-ctx.Done():
-			for _, i := range undecided {
-				if watched >= stalledAfter { // a leader that has stopped answering proves nothing
-					v.Members[i].Stalled = true
-				}
-			}
 			return
 		}
 		switch now, err := members(ctx); {

@@ -9,7 +9,7 @@ import (
 	"kv/client"
 )
 
-// TestAwaitProgress: `health` takes the leader's word, and finds the same with a leader of an older release.
+// TestAwaitProgress: `health` takes the leader's word.
 func TestAwaitProgress(t *testing.T) {
 	t.Parallel()
 	type member = client.MemberStatus
@@ -22,7 +22,7 @@ func TestAwaitProgress(t *testing.T) {
 		"n3 stores an entry": {func(n3 *member) { n3.LastLogIndex++ }, nil, false, time.Second},
 		"n3 is lost":         {func(n3 *member) { n3.Reachable = false }, nil, false, time.Second},
 		"the leader says so": {func(n3 *member) { n3.Stalled = true }, nil, true, stalledAfter},
-		"an older leader":    {func(*member) {}, nil, true, progressWait},
+		"no verdict":         {func(*member) {}, nil, false, progressWait},
 		"a silent leader":    {func(*member) {}, client.ErrTimeout, false, progressWait},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -57,13 +57,6 @@ func (t topology) quorum() Quorum {
 	return Quorum{Voters: len(t.voters), Reachable: len(t.linked.Together(up, len(t.voters), t.leader))}
 }
 
-// Connected returns those of the running members that can work together: the ones that the best connected
-// member reaches. A leader needs no more than that. linked reports whether messages pass
-// between two members in both directions; nil if they pass between all.
-func Connected(running []string, linked func(a, b string) bool) []string {
-	return condition.Links(linked).Largest(running)
-}
-
 // Change is something that happens to the members or to the network between them.
 type Change func(*topology)
 

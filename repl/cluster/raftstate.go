@@ -10,7 +10,7 @@ import (
 	"kv/repl/print"
 )
 
-// raftState is the part of figure 2 of the Raft paper that position lacks. A member of an older release has none.
+// raftState is the part of figure 2 of the Raft paper that position lacks. A member of etcd has none.
 type raftState struct {
 	VotedFor  string     `json:"voted_for" print:"null"`
 	Followers []follower `json:"followers"` // null unless it leads

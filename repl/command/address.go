@@ -34,7 +34,7 @@ func (c *Command) address(f *flag.FlagSet, call *Call) error {
 		return nil
 	}
 	member := c.member
-	if last := len(call.Args) - 1; member == "" && c.endsWithAddress(f, call.Args) {
+	if last := len(call.Args) - 1; member == "" && c.endsWithAddress(call.Args) {
 		member, call.Args = call.Args[last][1:], call.Args[:last]
 		if member == "all" && f.Set("all", "true") != nil {
 			return Misuse("@all does not work here; name one member, as in @n1")
@@ -64,19 +64,11 @@ func (c *Command) address(f *flag.FlagSet, call *Call) error {
 }
 
 // endsWithAddress reports whether the last argument is @MEMBER or @all. It is text wherever it can be: `list @all`
-// lists the keys with that prefix. Only in a line with a hidden flag, which is written in the way of an earlier
-// release, does it not count as an optional argument.
-func (c *Command) endsWithAddress(f *flag.FlagSet, args []string) bool {
+// lists the keys with that prefix.
+func (c *Command) endsWithAddress(args []string) bool {
 	last := len(args) - 1
 	if last < 0 || len(args[last]) < 2 || args[last][0] != '@' {
 		return false
 	}
-	params := c.signature().Counted()
-	if c.takesMember() || last >= len(params) {
-		return true
-	}
-	own, _ := c.flags(nil)
-	hidden := false
-	f.Visit(func(f *flag.Flag) { hidden = hidden || f.Usage == Hidden && own.Lookup(f.Name) != nil })
-	return hidden && params[last].Optional
+	return c.takesMember() || last >= len(c.signature().Counted())
 }

@@ -42,10 +42,8 @@ func logOf(log *kvv1.LogEntriesResponse) logState {
 	l := logState{last, log.GetCommitIndex(), log.GetAppliedIndex(), log.GetSnapshotIndex(), []entry{}}
 	changes := voterChanges(log.GetEntries())
 	for _, e := range log.GetEntries() {
-		// Members of older versions do not mark housekeeping.
-		housekeeping := e.GetHousekeeping() || e.GetKind() != kvv1.LogEntry_KIND_COMMAND || e.GetSize() == 0
 		shown := entry{
-			Index: e.GetIndex(), Term: e.GetTerm(), Text: shorten(e.GetSummary()), Housekeeping: housekeeping,
+			Index: e.GetIndex(), Term: e.GetTerm(), Text: shorten(e.GetSummary()), Housekeeping: e.GetHousekeeping(),
 			Commands: e.GetCommands(), Details: e.GetDetails(), Voters: changes[e.GetIndex()],
 		}
 		if e.GetIndex() == 1 && e.GetKind() == kvv1.LogEntry_KIND_COMMAND { // only `arrange` begins a log so

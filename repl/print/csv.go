@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/csv"
-	"encoding/hex"
 	"encoding/json"
 	"math"
 	"reflect"
@@ -52,8 +51,6 @@ func (e encoder) cells(row []field) (names, cells []string, err error) {
 		data, isBytes := f.bytes()
 		switch {
 		case f.rank == noColumn:
-		case isBytes && e.hex:
-			names, cells = append(names, f.name+hexSuffix), append(cells, hex.EncodeToString(data))
 		case isBytes:
 			text, exact := bytesCells(data)
 			names, cells = append(names, f.name, f.name+"_base64"), append(cells, text, exact)

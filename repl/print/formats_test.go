@@ -50,38 +50,29 @@ func TestFormats(t *testing.T) {
 	newer := aged{Key: Bytes("b"), since: &since{Before: &old}}
 	for _, c := range []struct {
 		format Format
-		hex    bool
 		answer any
 		want   string
 	}{
-		{JSONLines, false, sequence(nil, spaced, binary), `{"key":"a b","note":"say \"hi\"","count":1,"took_ms":0}` + "\n" + `{"key":{"base64":"/w=="},"count":0,"took_ms":0}` + "\n"},
-		{JSONLines, false, []thing{}, ""},
-		{JSONLines, false, "hi", `{"text":"hi"}` + "\n"},
-		{CSV, false, []thing{spaced, binary}, "key,key_base64,note,count,took_ms\na b,,\"say \"\"hi\"\"\",1,0\n,/w==,,0,0\n"},
-		{CSV, false, sequence(nil), "key,key_base64,note,count,took_ms\n"},
-		{CSV, false, thing{Key: Bytes("=1+1"), Note: "@x", Count: -5}, "key,key_base64,note,count,took_ms\n'=1+1,PTErMQ==,'@x,-5,0\n"},
-		{CSV, false, []any{7, 8, "a"}, "value\n7\n8\ntext,text_base64\na,\n"},
-		{Unquoted, false, spaced, "a b\t'say \"hi\"'\t1\t0s\n"},
-		{Plain, true, sequence(nil, binary), "ff\t-\t0\t0s\n"},
-		{Plain, true, Raw("a"), "61"},
-		{CSV, true, binary, "key_hex,note,count,took_ms\nff,,0,0\n"},
-		{JSON, true, []thing{binary}, "[\n" + `{"key_hex":"ff","count":0,"took_ms":0}` + "\n]\n"},
-		{JSON, false, old, `{"key":"a","note":null,"total":2,"took_ms":null}` + "\n"},
-		{JSON, false, newer, `{"key":"b","note":"","total":0,"took_ms":null,"before":{"key":"a","note":null,"total":2,"took_ms":null}}` + "\n"},
-		{JSON, false, struct{ All []*aged }{[]*aged{&old, nil}}, `{"All":[{"key":"a","note":null,"total":2,"took_ms":null},null]}` + "\n"},
-		{CSV, false, old, "total,key,key_base64,note,took_ms\n2,a,,,\n"},
-		{CSV, false, aged{since: &since{Note: "x"}}, "total,key,key_base64,note,took_ms,before\n0,,,x,,\n"},
-		{Plain, false, old, "a\t-\n"},
-		{Plain, true, newer, "62\t-\n"},
-		{JSON, false, total{7}, "7\n"},
-		{JSONLines, false, total{7}, `{"count":7}` + "\n"},
+		{JSONLines, sequence(nil, spaced, binary), `{"key":"a b","note":"say \"hi\"","count":1,"took_ms":0}` + "\n" + `{"key":{"base64":"/w=="},"count":0,"took_ms":0}` + "\n"},
+		{JSONLines, []thing{}, ""},
+		{JSONLines, "hi", `{"text":"hi"}` + "\n"},
+		{CSV, []thing{spaced, binary}, "key,key_base64,note,count,took_ms\na b,,\"say \"\"hi\"\"\",1,0\n,/w==,,0,0\n"},
+		{CSV, sequence(nil), "key,key_base64,note,count,took_ms\n"},
+		{CSV, thing{Key: Bytes("=1+1"), Note: "@x", Count: -5}, "key,key_base64,note,count,took_ms\n'=1+1,PTErMQ==,'@x,-5,0\n"},
+		{CSV, []any{7, 8, "a"}, "value\n7\n8\ntext,text_base64\na,\n"},
+		{Unquoted, spaced, "a b\t'say \"hi\"'\t1\t0s\n"},
+		{JSON, old, `{"key":"a","note":null,"total":2,"took_ms":null}` + "\n"},
+		{JSON, newer, `{"key":"b","note":"","total":0,"took_ms":null,"before":{"key":"a","note":null,"total":2,"took_ms":null}}` + "\n"},
+		{JSON, struct{ All []*aged }{[]*aged{&old, nil}}, `{"All":[{"key":"a","note":null,"total":2,"took_ms":null},null]}` + "\n"},
+		{CSV, old, "total,key,key_base64,note,took_ms\n2,a,,,\n"},
+		{CSV, aged{since: &since{Note: "x"}}, "total,key,key_base64,note,took_ms,before\n0,,,x,,\n"},
+		{Plain, old, "a\t-\n"},
+		{JSON, total{7}, "7\n"},
+		{JSONLines, total{7}, `{"count":7}` + "\n"},
 	} {
-		if got := printed(t, Printer{Format: c.format, Hex: c.hex}, c.answer); got != c.want {
-			t.Errorf("%+v as %s, hex %t:\n%q, want\n%q", c.answer, c.format, c.hex, got, c.want)
+		if got := printed(t, Printer{Format: c.format}, c.answer); got != c.want {
+			t.Errorf("%+v as %s:\n%q, want\n%q", c.answer, c.format, got, c.want)
 		}
-	}
-	if string(binary.Key) != "\xff" {
-		t.Errorf("hex has changed the answer to %q", binary.Key)
 	}
 	for _, format := range []Format{JSONLines, CSV, Unquoted} {
 		if got := printed(t, Printer{Format: format, Terminal: true}, thing{Key: Bytes("\x1b[2J")}); strings.Contains(got, "\x1b") {

@@ -1,7 +1,6 @@
 package print
 
 import (
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -58,7 +57,6 @@ func (p *Printer) object(v any, e encoder, end string) error {
 
 // encoder writes the answer of one command as JSON.
 type encoder struct {
-	hex  bool          // see Printer.Hex
 	took time.Duration // of the command; 0 if it is not known
 }
 
@@ -81,14 +79,11 @@ func (e encoder) append(b []byte, v any) ([]byte, error) {
 	case uint64:
 		return strconv.AppendUint(b, v, 10), nil
 	case Bytes:
-		if e.hex {
-			return append(hex.AppendEncode(append(b, '"'), v), '"'), nil
-		}
 		text, err := v.MarshalJSON()
 		return append(b, text...), err
 	}
 	switch rv := reflect.ValueOf(v); {
-	case v == nil || !e.hex && isOrdinary(rv.Type()):
+	case v == nil || isOrdinary(rv.Type()):
 	case rv.Kind() == reflect.Pointer && !rv.IsNil():
 		return e.append(b, rv.Elem().Interface())
 	case isRecord(v):
@@ -106,9 +101,6 @@ func (e encoder) appendObject(b []byte, fields []field) (_ []byte, err error) {
 	for _, f := range fields {
 		if f.absent && !f.null {
 			continue
-		}
-		if _, isBytes := f.bytes(); isBytes && e.hex {
-			f.name += hexSuffix
 		}
 		b = append(strconv.AppendQuote(append(b, separator...), f.name), ':')
 		separator = ","

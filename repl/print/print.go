@@ -107,8 +107,6 @@ type Printer struct {
 	// Size returns the columns and rows of the terminal, 0 where there is no limit; nil sets
 	// none.
 	Size func() (columns, rows int)
-	// Hex shows keys and values in hexadecimal.
-	Hex bool
 	// Reword changes the commands that an error or a hint suggests, as for a person who starts kv with `go run`; nil
 	// changes nothing. It never gets keys and values that are printed as answers.
 	Reword func(message string) string
@@ -173,23 +171,16 @@ func (p *Printer) Value(v any, took time.Duration) error {
 		return v(p.Out)
 	case Frames:
 		return p.frames(v)
+	case Raw: // in any format
+		return p.raw(v)
 	}
-	_, isRaw := v.(Raw)
-	switch e := (encoder{p.Hex, took}); {
-	case isRaw: // in any format
+	switch e := (encoder{took}); {
 	case p.Format == JSON:
 		return p.json(v, e)
 	case p.Format == JSONLines:
 		return p.jsonLines(v, e)
 	case p.Format == CSV:
 		return p.csv(v, e)
-	}
-	if p.Hex {
-		v = inHex(reflect.ValueOf(v)).Interface()
-	}
-	switch {
-	case isRaw:
-		return p.raw(v.(Raw))
 	case p.Format != Plain && p.Format != Unquoted:
 		return p.table(p.withDocuments(v), took)
 	}

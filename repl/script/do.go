@@ -82,7 +82,7 @@ func (s *Session) attend(ctx context.Context, observed *observe.Command, c *call
 	ctx = observed.Begin(ctx)
 
 	err := s.runPaged(ctx, env, c, func(p print.Printer, answer any) error {
-		p.Format, p.Hex = cmp.Or(c.format, p.Format), c.hex || p.Hex
+		p.Format = cmp.Or(c.format, p.Format)
 		if goesOn, ok := answer.(background.Answer); ok {
 			return background.In(env).Start(env, goesOn, p)
 		}

@@ -24,12 +24,6 @@ func readExpectation(text string) (expectation.Expectation, error) {
 	return expectation.Read(st.Text, st.Words)
 }
 
-// Expected returns the command in a text that follows `expect`, and whether it is expected to fail.
-func Expected(text string) (command string, fails bool, err error) {
-	e, err := readExpectation(text)
-	return e.Command, e.Fails(), err
-}
-
 // joined matches an operator and a number without a space between them.
 var joined = regexp.MustCompile(`^(==|!=|[<>]=?)([-+]?\d*\.?\d+)$`)
 

@@ -72,7 +72,7 @@ func (h *history) noteState(member string, at time.Time, s state) {
 func (h *history) addCandidate(e client.Event) {
 	if f := h.followers[e.Member]; f != nil && f.leader == e.Peer {
 		f.left, f.ran = e.Time.Add(-e.Duration), e.Time
-		if e.Duration > 0 { // before kv 0.5.0, a candidate does not tell that about a leader that has exited
+		if e.Duration > 0 { // 0 if the candidate does not know it
 			f.dated = byLastContact
 		}
 	}

@@ -103,7 +103,7 @@ func (a Action) Fulfils(wanted Action) bool {
 // meaningfulFlags returns the flags except those that only choose a format, or answer a question.
 func (a Action) meaningfulFlags() map[string]string {
 	flags := maps.Clone(a.Flags)
-	maps.DeleteFunc(flags, func(name, _ string) bool { return name == "o" || name == "hex" || name == "y" })
+	maps.DeleteFunc(flags, func(name, _ string) bool { return name == "o" || name == "y" })
 	return flags
 }
 

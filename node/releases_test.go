@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"io/fs"
@@ -34,6 +35,8 @@ import (
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 )
+
+var releasesDir = flag.String("releases", "testdata/releases", "open the stored clusters in this `folder`")
 
 // storedState is what a member stores, in the form of expected.json.
 type storedState struct {
@@ -74,14 +77,21 @@ type storedCluster struct {
 	ports sync.Map // from the address that a member advertises to that of its listener
 }
 
-// forEachRelease does not run beside other tests: so many clusters at once would cost them their leaders.
-func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
-	archives, _ := filepath.Glob("testdata/releases/*.tar.gz")
-	if len(archives) < 2 {
-		t.Fatalf("the archives are %q", archives)
+// releases returns the commits that have an archive in the folder of -releases.
+func releases(t *testing.T) (commits []string) {
+	archives, _ := filepath.Glob(filepath.Join(*releasesDir, "*.tar.gz"))
+	if len(archives) == 0 {
+		t.Fatalf("%s has no file COMMIT.tar.gz", *releasesDir)
 	}
 	for _, archive := range archives {
-		release := strings.TrimSuffix(filepath.Base(archive), ".tar.gz")
+		commits = append(commits, strings.TrimSuffix(filepath.Base(archive), ".tar.gz"))
+	}
+	return commits
+}
+
+// forEachRelease does not run beside other tests: so many clusters at once would cost them their leaders.
+func forEachRelease(t *testing.T, test func(t *testing.T, release string)) {
+	for _, release := range releases(t) {
 		t.Run(release, func(t *testing.T) { t.Parallel(); test(t, release) })
 	}
 }
@@ -96,7 +106,13 @@ func must[T any](v T, err error) T {
 func unpack(t *testing.T, release string) *storedCluster {
 	t.Helper()
 	c := &storedCluster{t: t, dir: t.TempDir()}
-	f := must(os.Open("testdata/releases/" + release + ".tar.gz"))
+	f, err := os.Open(filepath.Join(*releasesDir, release+".tar.gz"))
+	if errors.Is(err, fs.ErrNotExist) { // some tests need a certain release, whatever the folder has
+		f, err = os.Open(filepath.Join("testdata/releases", release+".tar.gz"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer f.Close()
 	archive := tar.NewReader(must(gzip.NewReader(f)))
 	for h, err := archive.Next(); err != io.EOF; h, err = archive.Next() {
@@ -278,6 +294,34 @@ func TestReleaseOpensWhole(t *testing.T) {
 			})
 		}
 	})
+}
+
+// Nobody raises the version. It stays while a member is down, and rises once all members answer.
+func TestReleaseRisesByItself(t *testing.T) {
+	t.Parallel()
+	for release, stored := range map[string]uint32{"b749f9c": kvv1.Version2, "e9dbe03": kvv1.Version3} {
+		t.Run(release, func(t *testing.T) {
+			testsched.Virtual(t, func(t *testing.T) {
+				ctx, c := testContext(t), unpack(t, release)
+				must(c.open("n2", nil))
+				must(c.open("n3", nil))
+				cl := c.client("n2", "n3")
+				c.check(ctx, cl, "n2", "n3")
+				time.Sleep(10 * time.Second)
+				if got := must(cl.Status(ctx, "n2")).ClusterVersion; got != stored {
+					t.Fatalf("without n1, the cluster has version %d, want %d", got, stored)
+				}
+				must(c.open("n1", nil))
+				for _, m := range c.want.Members {
+					await(ctx, t, "the newest version at "+m.Name, func() bool {
+						status, err := cl.Status(ctx, m.Address)
+						return err == nil && status.ClusterVersion == kvv1.ProtocolVersion
+					})
+				}
+				c.check(ctx, cl, "n1", "n2", "n3")
+			})
+		})
+	}
 }
 
 // A new member gets the old entries, or an old snapshot, from the leader.

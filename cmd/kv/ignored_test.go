@@ -62,10 +62,9 @@ func TestNothingIsIgnoredInSilence(t *testing.T) {
 		{"", "repl ADDR -context app -c echo_1", 0, "1\n", "warning: -context"},
 		{"", "get ignored/z -context app -addr ADDR -o json", 0, "*", ""},
 
-		{"", "repl ADDR -f DIR/a.kv --f=DIR/b.kv", 0, "b\n", "warning: -f is given more than once"},
-		{"", "repl ADDR -f DIR/a.kv -f DIR/b.kv -o json", 0, "*", ""},
-		{"", "lock ignored/l -run a -run b -addr ADDR -ttl x", 2, "", "warning: -run is given more than once"},
-		{"", "-addr 127.0.0.1:1 -o csv get ignored/z -addr ADDR -o plain", 0, "1\n", ""},
+		{"", "repl ADDR -f DIR/a.kv --f=DIR/b.kv", 2, "", "-f is given twice"},
+		{"", "lock ignored/l -run a -run b -addr ADDR -ttl x", 2, "", "-run is given twice"},
+		{"", "-o csv get ignored/z -addr ADDR -o plain", 2, "", "-o is given twice"},
 
 		{"", "repl -f DIR/arg.kv blue", 2, "", "write -- blue\n"},
 		{"", "repl -f DIR/arg.kv x=1", 2, "", "write -- x=1\n"},

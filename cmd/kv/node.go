@@ -150,6 +150,9 @@ func (n *nodeFlags) define(f *flag.FlagSet) {
 	command.OneOf(f, &n.logFormat, "log-format", "text|json", "write the log as %s (default text)")
 	command.Value(f, &n.cfg.JoinTimeout, "join-timeout", "give up joining after `TIME` without progress (default 30s)", command.Duration)
 	command.Value(f, &n.stopTimeout, "stop-timeout", "when stopping, wait up to `TIME` to transfer leadership (default 5s)", command.Duration)
+	// The last value wins, so that KV_FLAGS and the chart's extraArgs can override the flags before them.
+	f.VisitAll(func(defined *flag.Flag) { command.Allow(f, command.Repeated, defined.Name) })
+	command.Allow(f, command.Empty, "extra-hosts")
 }
 
 // prepare completes the flags in f from the environment, and refuses those that contradict each other.

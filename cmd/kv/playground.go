@@ -241,5 +241,19 @@ func withScriptFlags(args []string) []string {
 	if !strings.HasPrefix(first, "#!") || at < 0 || len(words) < at+2 {
 		return args
 	}
-	return slices.Concat(args[:1], words[at+1:len(words)-1], args[1:])
+	ofScript, given := words[at+1:len(words)-1], args[1:]
+	if len(given) > len(ofScript) && slices.Equal(given[:len(ofScript)], ofScript) { // it runs as a program
+		given = given[len(ofScript):]
+	}
+	return slices.Concat(args[:1], withoutFlagsOf(given, ofScript), given)
+}
+
+// withoutFlagsOf returns flags of `kv playground` without those that given replaces.
+func withoutFlagsOf(given, flags []string) []string {
+	all, replaced := new(flag.FlagSet), new(flag.FlagSet)
+	new(playgroundFlags).define(all)
+	_, _ = command.SetFlags(all, given, false) // the command reports an error
+	all.Visit(func(f *flag.Flag) { replaced.Var(f.Value, f.Name, f.Usage) })
+	_, others := command.SplitFlags(replaced, flags)
+	return others
 }

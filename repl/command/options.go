@@ -49,7 +49,11 @@ func (c *choice) Set(text string) error {
 
 // accepted returns what a flag takes, as an argument in Command.Args would say it.
 func accepted(f *flag.Flag) string {
-	if c, ok := f.Value.(*choice); ok {
+	value := f.Value
+	if e, ok := value.(*excepted); ok {
+		value = e.Value
+	}
+	if c, ok := value.(*choice); ok {
 		return c.choices
 	}
 	name, _ := flag.UnquoteUsage(f)

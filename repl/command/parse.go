@@ -25,8 +25,8 @@ type Parsed struct {
 
 // Parse reads the words after the name of the command. Flags may stand anywhere, with one
 // dash or two; "--" ends them. If the command wraps another one, its flags end at the first
-// argument. common defines flags that all commands share; it may be nil. The error is a
-// *UsageError, or flag.ErrHelp after -help.
+// argument. A flag takes one value, which is not empty; see Allow. common defines flags that
+// all commands share; it may be nil. The error is a *UsageError, or flag.ErrHelp after -help.
 func (c *Command) Parse(words []string, common func(*flag.FlagSet)) (run Run, args []string, err error) {
 	run, parsed, err := c.Read(words, common)
 	return run, parsed.Args, err
@@ -94,12 +94,12 @@ func (c *Command) checkCount(args []string) error {
 }
 
 // SetFlags sets flags and returns the other words; see Parse. With early set, the flags end at the
-// first other word.
+// first other word. It is for a second look at a line, so it accepts empty and repeated values.
 func SetFlags(f *flag.FlagSet, words []string, early bool) (args []string, err error) {
-	return setFlags(f, words, early, make(map[string]string))
+	return setFlags(f, words, early, nil)
 }
 
-// setFlags is SetFlags, and adds the value of each flag to written.
+// setFlags is SetFlags. Unless written is nil, it checks the value of each flag, and adds it to written.
 func setFlags(f *flag.FlagSet, words []string, early bool, written map[string]string) (args []string, err error) {
 	for len(words) > 0 {
 		switch word := words[0]; {
@@ -169,10 +169,15 @@ func setFlag(f *flag.FlagSet, words []string, written map[string]string) (int, e
 	default:
 		value, taken = words[1], 2
 	}
+	if written != nil {
+		if err := checkValue(known, value, written); err != nil {
+			return 0, err
+		}
+		written[known.Name] = value
+	}
 	if err := setValue(f, known, value); err != nil {
 		return 0, Misuse("invalid value %q for -%s: %v", value, name, err)
 	}
-	written[known.Name] = value
 	return taken, nil
 }
 

@@ -29,6 +29,7 @@ func grantFlags(f *flag.FlagSet) *client.Grants {
 	g := new(client.Grants)
 	command.Value(f, &g.Read, "read", "allow reading the keys that begin with `PREFIX`", func(p string) ([]string, error) { return append(g.Read, p), nil })
 	command.Value(f, &g.Write, "write", "allow writing the keys that begin with `PREFIX`", func(p string) ([]string, error) { return append(g.Write, p), nil })
+	command.Allow(f, command.Repeated|command.Empty, "read", "write")
 	f.BoolVar(&g.Admin, "admin", false, "allow everything, including managing users and members")
 	return g
 }

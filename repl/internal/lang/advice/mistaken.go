@@ -90,7 +90,7 @@ func (l *Line) remark() {
 	l.warnOfNoProgram()
 }
 
-// warnOfUnusedFlags warns of a context beside an address, and of a program that another one replaces.
+// warnOfUnusedFlags warns of a context beside an address.
 func (l *Line) warnOfUnusedFlags() {
 	if l.Flags == nil || (l.JSON && !l.Err.Terminal) {
 		return
@@ -102,14 +102,7 @@ func (l *Line) warnOfUnusedFlags() {
 	if hasAddress && isSet("context") && command.Given(l.Flags, "addr", "context") { // not in each line of `kv source`
 		l.say(l.Place + "warning: -context and its credentials are not used, because an address is given.")
 	}
-	flags, _ := command.SplitFlags(l.Flags, commandWords(l.Statement))
-	first := slices.IndexFunc(flags, runFlag.MatchString)
-	if slices.ContainsFunc(flags[first+1:], runFlag.MatchString) {
-		l.say(l.Place + "warning: -run is given more than once, but only the last one runs.")
-	}
 }
-
-var runFlag = regexp.MustCompile(`^--?run(=|$)`)
 
 // warnOfNoProgram warns of a -- at the end of a command that can run a program, as from `watch app/ -- $UNSET`.
 func (l *Line) warnOfNoProgram() {

@@ -86,14 +86,14 @@ func TestAnswerOfABackupReachesEachOtherPlace(t *testing.T) {
 	terminal.Wait(`(?s)"sha256".*OK  2 keys saved`)
 }
 
-// The upgrade steps say how to mend a backup that an earlier release has written into a pipe.
+// The changelog says how to mend a backup that an earlier release has written into a pipe.
 func TestBackupWithAnAnswerIsMended(t *testing.T) {
 	t.Parallel()
 	const mend = `sed '/^{"sha256":/q' old.kv > mended.kv`
-	steps, err := os.ReadFile("../../docs/upgrade/upgrade-steps.md")
+	steps, err := os.ReadFile("../../CHANGELOG.md")
 	must(t, err)
 	if !strings.Contains(string(steps), mend) {
-		t.Errorf("the upgrade steps lack %s", mend)
+		t.Errorf("the changelog lacks %s", mend)
 	}
 	p := newPipeBackups(t)
 	for _, flags := range []string{"", "-full"} {

@@ -113,7 +113,7 @@ func TestArchitectureLinksEachDesign(t *testing.T) {
 // misplacedCommits returns the places in the manual that name the commit of a release outside the table of formats, as
 // FILE:LINE: COMMIT, and the commits that the table lacks.
 func misplacedCommits(t *testing.T, root fs.FS, commits []string) (faults []string) {
-	const tablePage, tableHeading = "docs/upgrade/compatibility.md", "## Versions and formats"
+	const tablePage, tableHeading = "docs/upgrade.md", "## Versions and formats"
 	inTable := make(map[string]bool)
 	for _, page := range append(manualPages(t, root), "README.md") {
 		text, err := fs.ReadFile(root, page)
@@ -165,15 +165,15 @@ func TestMisplacedCommitsAreFound(t *testing.T) {
 	t.Parallel()
 	got := misplacedCommits(t, fstest.MapFS{
 		"README.md": {Data: []byte("## Versions and formats\n| aaa1111 |")},
-		"docs/upgrade/compatibility.md": {
+		"docs/upgrade.md": {
 			Data: []byte("## Versions and formats\n| aaa1111 |\nsee aaa1111\n## Upgrade\n| bbb2222 |"),
 		},
 	}, []string{"aaa1111", "bbb2222"})
 	want := []string{
-		"docs/upgrade/compatibility.md:3: aaa1111",
-		"docs/upgrade/compatibility.md:5: bbb2222",
+		"docs/upgrade.md:3: aaa1111",
+		"docs/upgrade.md:5: bbb2222",
 		"README.md:2: aaa1111",
-		"docs/upgrade/compatibility.md: the table lacks bbb2222",
+		"docs/upgrade.md: the table lacks bbb2222",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

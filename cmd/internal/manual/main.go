@@ -19,6 +19,7 @@ import (
 var shipped = map[string]string{
 	"docs":               ".",
 	"README.md":          "README.md",
+	"CHANGELOG.md":       "CHANGELOG.md",
 	"repl/page/page.gif": "page.gif", // the README shows it
 	"examples/operate":   "examples/operate",
 }

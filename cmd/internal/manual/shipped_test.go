@@ -18,7 +18,7 @@ func TestShippedManual(t *testing.T) {
 			must(t, ship(os.DirFS(repository), root, dirs[0]))
 		}
 	}
-	pages := []string{"README.md"}
+	pages := []string{"README.md", "CHANGELOG.md"}
 	for _, page := range manualPages(t, os.DirFS(repository)) {
 		if slices.Contains(pages, placeOf(page)) {
 			t.Errorf("%s would overwrite another page", page)

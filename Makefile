@@ -68,7 +68,7 @@ race: ## run the tests with the race detector
 	$(RACE) $$($(GO) list ./... | grep -vE '^kv/(cmd/.*|$(SEQUENTIAL_PACKAGES))$$')
 
 RACE_CORE = ./node ./node/consensus ./node/internal/replication ./node/transport ./node/storage ./node/fsm ./node/server \
-	./node/watch ./node/lease ./client ./client/internal/route ./proto/mux ./proto/session
+	./node/watch ./node/lease ./client ./client/concurrency ./client/internal/route ./proto/mux ./proto/session
 race-core: ## the same, only for whole nodes and the packages through which each request goes
 	$(RACE) $(RACE_CORE)
 
@@ -241,7 +241,7 @@ vuln: ## look for known vulnerabilities, if their database can be reached
 
 on-etcd: ## run the shell and kv migrate on a real etcd. ETCD=PROGRAM for another release than 3.7
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && $(if $(ETCD),,$(GO) build -C examples/versus -o "$$dir" ./etcd &&) \
-		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client ./client/backup ./repl/keys ./repl/internal/data/keyspace ./repl/page ./cmd/kv
+		KV_ETCD="$(or $(ETCD),$$dir/etcd)" $(GO) test -count 1 -run OnEtcd $(FLAGS) ./client/... ./repl/keys ./repl/internal/data/keyspace ./repl/page ./cmd/kv
 
 # FLAGS are those of go test, such as '-run TestWatch'.
 etcd: etcd-kubernetes etcd-cacher etcd-common etcd-robustness ## run tests of Kubernetes and etcd on kv, in 9 minutes

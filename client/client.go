@@ -6,7 +6,7 @@
 // outcome is unknown only if the call's time is over before a member can say what became of the
 // write.
 //
-// Session, Mutex and Election are also in package concurrency. Package backup has files of keys.
+// Package concurrency has locks and elections. Package backup has files of keys.
 package client
 
 import (
@@ -38,6 +38,8 @@ type Client struct {
 	monitors    route.Monitors   // of quiet watches
 }
 
+func init() { route.OfClient = func(c any) *route.Router { return c.(*Client).router } }
+
 // Dial returns a client of the cluster to which the members at addresses belong. Each address is
 // the HOST:PORT of a client port, another form that dial.Address knows, or a list of them with commas.
 // One is enough; with more, the client also starts when some members are down.
@@ -46,7 +48,7 @@ type Client struct {
 //
 // Dial does not connect yet. It returns ErrInvalid for a malformed address or credentials file.
 func Dial(addresses []string, opts ...Option) (*Client, error) {
-	cfg := config{Config: route.Config{Timeout: defaultTimeout, Logger: slog.New(slog.DiscardHandler)}}
+	cfg := config{Config: route.Config{Timeout: route.DefaultTimeout, Logger: slog.New(slog.DiscardHandler)}}
 	for _, o := range opts {
 		o(&cfg)
 	}
@@ -72,7 +74,7 @@ func Dial(addresses []string, opts ...Option) (*Client, error) {
 			return nil, ErrInvalid.Withf("read credentials: %v", err)
 		}
 		credentials.opened = time.Now()
-		cfg.TLS, cfg.LearnedAt = pki.ClientTLS(credentials.get, credentials.verifyServer), credentials.learn
+		cfg.TLS, cfg.Learned = pki.ClientTLS(credentials.get, credentials.verifyServer), credentials.learn
 	}
 	return newClient(cfg, route.New(cfg.Config), credentials), nil
 }

@@ -11,8 +11,6 @@ import (
 	"kv/client/internal/route"
 )
 
-const defaultTimeout = 5 * time.Second
-
 type config struct {
 	route.Config
 	credentialsFile string

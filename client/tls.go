@@ -21,9 +21,6 @@ type TLSFiles struct {
 	ServerName string
 }
 
-// Empty reports whether no field is set.
-func (f TLSFiles) Empty() bool { return f == TLSFiles{} }
-
 // Load reads the files.
 func (f TLSFiles) Load() (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.ServerName}

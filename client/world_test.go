@@ -2,10 +2,11 @@ package client_test
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/node"
 	"kv/node/playground"
 	"kv/node/testsched"
@@ -118,13 +120,6 @@ func (noKVServices) GetRequestMetadata(ctx context.Context, _ ...string) (map[st
 	return nil, nil
 }
 
-// session starts a session that outlasts any test.
-func (w *world) session(c *client.Client) *client.Session {
-	s := mustGet(c.NewSession(w.t.Context(), time.Hour))
-	w.t.Cleanup(func() { s.Close(w.t.Context()) })
-	return s
-}
-
 // keys returns the keys with a prefix.
 func (w *world) keys(prefix string) (keys []string) {
 	for kv, err := range mustGet(w.other.List(w.t.Context(), prefix)).All() {
@@ -133,11 +128,30 @@ func (w *world) keys(prefix string) (keys []string) {
 	return keys
 }
 
+// fill puts keys that are numbered from 0, and returns them in order.
+func (w *world) fill(prefix string, n, size int) (keys []string) {
+	var puts []client.Op
+	for i := range n {
+		keys = append(keys, fmt.Sprintf("%s%05d", prefix, i))
+		puts = append(puts, client.OpPut(keys[i], []byte(strings.Repeat("v", size))))
+	}
+	for some := range slices.Chunk(puts, min(128, max(1, 1<<20/size))) {
+		mustGet(w.other.Txn(w.t.Context(), client.Txn{Then: some}))
+	}
+	return keys
+}
+
+func ended() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
 // expectFree checks that another program gets a lock within a time, and that the queue is empty afterwards.
 func (w *world) expectFree(name string, wait time.Duration) {
 	w.t.Helper()
-	s := mustGet(w.other.NewSession(w.t.Context(), time.Hour))
-	if err := client.NewMutex(s, name).Lock(within(w.t, wait)); err != nil {
+	s := mustGet(concurrency.NewSession(w.t.Context(), w.other, time.Hour))
+	if err := concurrency.NewMutex(s, name).Lock(within(w.t, wait)); err != nil {
 		w.t.Errorf("another program does not get the lock %s: %v", name, err)
 	}
 	mustDo(s.Close(w.t.Context()))
@@ -148,11 +162,8 @@ func (w *world) expectFree(name string, wait time.Duration) {
 	}
 }
 
-// link is the network of a client. Each read and write takes up to a latency, and received counts the bytes read.
-type link struct {
-	latency  time.Duration
-	received atomic.Int64
-}
+// link is the network of a client. Each read and write takes up to a latency.
+type link struct{ latency time.Duration }
 
 func (l *link) option(t testing.TB) client.Option {
 	return withDialer(func(ctx context.Context, address string) (net.Conn, error) {
@@ -171,7 +182,6 @@ type linkConn struct {
 
 func (c linkConn) Read(data []byte) (int, error) {
 	n, err := c.Conn.Read(data)
-	c.link.received.Add(int64(n))
 	time.Sleep(rand.N(c.link.latency + 1))
 	return n, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"kv/client"
 	"kv/client/backup"
+	"kv/client/concurrency"
 	"kv/node/playground"
 	"kv/node/testsched"
 )
@@ -203,7 +204,7 @@ func TestSlowMigrationRenewsTheLeases(t *testing.T) {
 		const ttl = 3 * time.Second
 		ctx := t.Context()
 		source, target := twoClusters(t)
-		s := must(source.NewSession(ctx, ttl))
+		s := must(concurrency.NewSession(ctx, source, ttl))
 		defer s.Close(ctx)
 		must(source.Put(ctx, "k", nil, client.WithLease(s.Lease())))
 		delay := sync.OnceFunc(func() { time.Sleep(2*ttl + ttl/4) }) // ends between two renewals

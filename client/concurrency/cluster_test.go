@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"go.uber.org/goleak"
 	"google.golang.org/grpc"
 
 	"kv/client"
@@ -38,6 +39,9 @@ func TestMain(m *testing.M) {
 	}
 	code := m.Run()
 	cluster.Close()
+	if err := goleak.Find(); err != nil && code == 0 {
+		log.Fatal(err)
+	}
 	os.Exit(code)
 }
 
@@ -647,7 +651,7 @@ func TestSessionEndsWithItsCluster(t *testing.T) {
 		defer c.Close()
 		const ttl = time.Minute
 		began := time.Now()
-		s, err := c.NewSession(ctx, ttl)
+		s, err := concurrency.NewSession(ctx, c, ttl)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -655,7 +659,7 @@ func TestSessionEndsWithItsCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-s.Done()
-		lost := errors.Is(s.Err(), client.ErrSessionLost) && errors.Is(s.Err(), client.ErrClusterMismatch)
+		lost := errors.Is(s.Err(), concurrency.ErrSessionLost) && errors.Is(s.Err(), client.ErrClusterMismatch)
 		if lived := time.Since(began); !lost || lived > ttl/2 {
 			t.Errorf("the session ended after %s: %v", lived, s.Err())
 		}

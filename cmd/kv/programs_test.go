@@ -14,6 +14,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/node/etcd/etcdtest"
 	"kv/node/testsched"
 )
@@ -62,10 +63,10 @@ func testLock(t *testing.T, address string) {
 		must(t, err)
 		theirs := fmt.Sprintf("locks/both/%x", lease.ID) // as their Mutex writes it
 		must(t, errOf(pb.NewKVClient(api).Put(t.Context(), &pb.PutRequest{Key: []byte(theirs), Lease: lease.ID})))
-		session, err := c.NewSession(t.Context(), time.Hour)
+		session, err := concurrency.NewSession(t.Context(), c, time.Hour)
 		must(t, err)
 		defer session.Close(t.Context())
-		if err := client.NewMutex(session, "locks/both").TryLock(t.Context()); err == nil {
+		if err := concurrency.NewMutex(session, "locks/both").TryLock(t.Context()); err == nil {
 			t.Fatal("the lock has two holders")
 		}
 		canceled := lock(t, "locks/both", "-run", "echo ran")
@@ -80,15 +81,15 @@ func testLock(t *testing.T, address string) {
 		queueOf(t, c, "locks/both", 0)
 	})
 	t.Run("data that is named by its lease", func(t *testing.T) {
-		session, err := c.NewSession(t.Context(), time.Hour)
+		session, err := concurrency.NewSession(t.Context(), c, time.Hour)
 		must(t, err)
 		defer session.Close(t.Context())
 		data := fmt.Sprintf("locks/data/%x", session.Lease())
 		must(t, errOf(c.Put(t.Context(), data, []byte("10.0.0.1"), client.WithLease(session.Lease()))))
-		if leader, err := client.NewElection(session, "locks/data").Leader(t.Context()); err != client.ErrNotElected {
+		if leader, err := concurrency.NewElection(session, "locks/data").Leader(t.Context()); err != concurrency.ErrNotElected {
 			t.Errorf("the leader is %q, %v", leader.Key, err)
 		}
-		must(t, client.NewMutex(session, "locks/data").TryLock(t.Context()))
+		must(t, concurrency.NewMutex(session, "locks/data").TryLock(t.Context()))
 	})
 	t.Run("signals", func(t *testing.T) {
 		p := lock(t, "locks/signal", "-run", `trap 'echo tidy; exit 0' INT; echo ready; while :; do sleep 0.05; done`)

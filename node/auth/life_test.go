@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/node"
 	"kv/node/testsched"
 	"kv/proto/kverr"
@@ -41,11 +42,11 @@ func liveOneLife(t *testing.T, seed uint64) {
 	counterWatch := follow(t, watcher, "app/counter")
 	firstExpiry := watcher.Credentials().Leaf().NotAfter
 
-	holder := must(dialFile(t, c.loginFile("holder", first)).NewSession(ctx, 10*time.Second))
-	waiter := must(dialFile(t, c.loginFile("waiter", first)).NewSession(ctx, 10*time.Second))
-	lock, waiterGotLock := client.NewMutex(holder, "app/lock"), make(chan error, 1)
+	holder := must(concurrency.NewSession(ctx, dialFile(t, c.loginFile("holder", first)), 10*time.Second))
+	waiter := must(concurrency.NewSession(ctx, dialFile(t, c.loginFile("waiter", first)), 10*time.Second))
+	lock, waiterGotLock := concurrency.NewMutex(holder, "app/lock"), make(chan error, 1)
 	expect(t, lock.Lock(ctx), nil)
-	go func() { waiterGotLock <- client.NewMutex(waiter, "app/lock").Lock(ctx) }()
+	go func() { waiterGotLock <- concurrency.NewMutex(waiter, "app/lock").Lock(ctx) }()
 
 	// After each step, the clients work for 10 s.
 	counter := 0

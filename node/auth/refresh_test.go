@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/node/testsched"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -28,7 +29,7 @@ func TestOnlyAClientInUseAsksForNewMembers(t *testing.T) {
 		watching, renewing := dialFile(t, file, count), dialFile(t, file, count)
 		idle, watchingAtN1 := dialFile(t, file, count), dialFile(t, file, count)
 		follow(t, watching, "app/k")
-		must(renewing.NewSession(ctx, 20*time.Second))
+		must(concurrency.NewSession(ctx, renewing, 20*time.Second))
 		must(idle.Get(ctx, "app/k"))
 		go must(watchingAtN1.WatchKey(ctx, "app/k", client.WatchAt("n1"))).All()(func(client.Changes, error) bool {
 			return true

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/repl/command"
 	"kv/repl/print"
 	"kv/repl/syntax"
@@ -74,8 +75,8 @@ func (l locked) Plain() string { return string(l.Key) }
 type holder struct {
 	locked
 	name    string
-	session *client.Session
-	mutex   *client.Mutex
+	session *concurrency.Session
+	mutex   *concurrency.Mutex
 	// held ends when the lock is lost, with the reason as its cause, or when it is released.
 	held context.Context
 	lose context.CancelCauseFunc
@@ -87,11 +88,11 @@ var errLockKeyDeleted = errors.New("its key was deleted, or its lease has ended"
 
 // acquire waits for a lock until ctx ends or the time of -wait is over.
 func acquire(ctx context.Context, env *command.Env, name string, ttl, wait time.Duration) (*holder, error) {
-	session, err := env.Client.NewSession(ctx, ttl)
+	session, err := concurrency.NewSession(ctx, env.Client, ttl)
 	if err != nil {
 		return nil, err
 	}
-	mutex := client.NewMutex(session, name)
+	mutex := concurrency.NewMutex(session, name)
 	if err := (waiter{env, name, session, mutex}).lock(ctx, wait); err != nil {
 		abandon(session)
 		return nil, err
@@ -109,7 +110,7 @@ func acquire(ctx context.Context, env *command.Env, name string, ttl, wait time.
 }
 
 // abandon ends a session without a long wait for a cluster that may be out of reach.
-func abandon(session *client.Session) {
+func abandon(session *concurrency.Session) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = session.Close(ended) // it tries for 2 s; after an error, the lease ends by itself
@@ -166,9 +167,9 @@ func (h *holder) unlock() error {
 	if reason == context.Canceled {
 		err := h.mutex.Unlock(context.Background()) // the client has a timeout
 		switch {
-		case errors.Is(err, client.ErrNotLocked):
+		case errors.Is(err, concurrency.ErrNotLocked):
 			reason = errLockKeyDeleted
-		case errors.Is(err, client.ErrSessionLost):
+		case errors.Is(err, concurrency.ErrSessionLost):
 			reason = err
 		default: // after any other error, the end of the lease releases the lock
 			return nil

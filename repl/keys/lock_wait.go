@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/repl/command"
 	"kv/repl/syntax"
 )
@@ -23,15 +24,15 @@ const (
 type waiter struct {
 	env     *command.Env
 	name    string
-	session *client.Session
-	mutex   *client.Mutex
+	session *concurrency.Session
+	mutex   *concurrency.Mutex
 }
 
 // lock waits for the lock for up to limit. The limit begins once the lock has been found taken, so that a slow cluster
 // never makes a free lock look taken.
 func (w waiter) lock(ctx context.Context, limit time.Duration) error {
 	if w.env.Screen || limit != unlimited {
-		if err := w.mutex.TryLock(ctx); !errors.Is(err, client.ErrLocked) {
+		if err := w.mutex.TryLock(ctx); !errors.Is(err, concurrency.ErrLocked) {
 			return err
 		}
 	}
@@ -66,7 +67,7 @@ func (w waiter) waitingText(ctx context.Context) string {
 
 // heldAs returns a clause that names the key of the holder, "" if that is not known.
 func (w waiter) heldAs(ctx context.Context) string {
-	first, err := client.NewElection(w.session, w.name).Leader(ctx) // an election has the same queue as a lock
+	first, err := concurrency.NewElection(w.session, w.name).Leader(ctx) // an election has the same queue as a lock
 	if err != nil || first.Lease == w.session.Lease() {
 		return ""
 	}

@@ -104,10 +104,7 @@ func (r *Router) Learn(m *kvv1.MembersResponse) {
 	}
 	r.learning.listedAt.Store(m.GetHeader().GetAppliedIndex())
 	if r.cfg.Learned != nil {
-		r.cfg.Learned(m)
-	}
-	if r.cfg.LearnedAt != nil {
-		r.cfg.LearnedAt(m, r.members.reachedBy(m.GetHeader().GetClusterId()))
+		r.cfg.Learned(m, r.members.reachedBy(m.GetHeader().GetClusterId()))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/proto/dial"
 )
 
@@ -92,7 +93,7 @@ type locker struct {
 	name    string
 	ttl     time.Duration
 	client  *client.Client
-	session *client.Session // nil before the first one
+	session *concurrency.Session // nil before the first one
 }
 
 // connect gives the locker a session, with a new client, unless it has one that lives. It reports whether it has one.
@@ -113,7 +114,7 @@ func (l *locker) connect() bool {
 	}
 	var err error
 	l.client = c
-	l.session, err = c.NewSession(l.ctx, l.ttl)
+	l.session, err = concurrency.NewSession(l.ctx, c, l.ttl)
 	return err == nil
 }
 
@@ -137,7 +138,7 @@ func (l *locker) round() {
 	}
 	ctx, cancel := l.impatience()
 	defer cancel()
-	m := client.NewMutex(l.session, lockName)
+	m := concurrency.NewMutex(l.session, lockName)
 	err := m.Lock(ctx)
 	l.story.tell("%s: lock: %v, token %d", l.name, outcome(err), m.Token())
 	if err != nil {
@@ -222,10 +223,10 @@ func (r *run) tryLock() error {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(r.ctx, patience)
 	defer cancel()
-	s, err := c.NewSession(ctx, longTTL)
+	s, err := concurrency.NewSession(ctx, c, longTTL)
 	if err != nil {
 		return err
 	}
 	defer s.Close(ctx)
-	return client.NewMutex(s, lockName).Lock(ctx)
+	return concurrency.NewMutex(s, lockName).Lock(ctx)
 }

@@ -1,4 +1,4 @@
-package client
+package concurrency
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"kv/client"
 )
 
 // beginSession starts a session whose lease was renewed now and lasts for 9 s.
@@ -40,8 +42,8 @@ func TestSessionEndsWhenItsLeaseMayHave(t *testing.T) {
 	t.Parallel()
 	for name, renew := range map[string]func(context.Context) error{
 		"renewals hang": func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
-		"renewals fail": func(context.Context) error { return ErrNoLeader },
-		"no permission": func(context.Context) error { return ErrPermissionDenied },
+		"renewals fail": func(context.Context) error { return client.ErrNoLeader },
+		"no permission": func(context.Context) error { return client.ErrPermissionDenied },
 		"an answer comes too late": func(context.Context) error {
 			time.Sleep(time.Minute)
 			return nil
@@ -72,7 +74,7 @@ func TestSessionTakesTheNewTTL(t *testing.T) {
 		s := beginSession(func(ctx context.Context) (time.Duration, error) {
 			switch n++; {
 			case n < 4:
-				return 0, ErrUnreachable
+				return 0, client.ErrUnreachable
 			case n == 4:
 				return 30 * time.Second, nil
 			}

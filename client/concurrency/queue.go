@@ -1,15 +1,14 @@
-package client
+package concurrency
 
 import (
 	"context"
 	"errors"
-	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"kv/client"
+	"kv/client/internal/queuekey"
 	"kv/proto/kverr"
 )
 
@@ -32,6 +31,11 @@ type place struct {
 	token uint64 // the creation revision; 0 while the key is not known to exist
 }
 
+// guard returns a transaction that executes an operation only if the key still has its place.
+func (p place) guard(op client.Op) client.Txn {
+	return client.Txn{If: []client.Compare{client.CreateRevisionIs(p.key, p.token)}, Then: []client.Op{op}}
+}
+
 // entry is the state of a call that enters a queue.
 type entry struct {
 	place
@@ -47,7 +51,7 @@ func (q *queue) enter(ctx context.Context, value []byte, wait bool) error {
 	if s.Err() != nil {
 		return s.Err()
 	}
-	call := &entry{place: place{key: fmt.Sprintf("%s/%d-%d", q.name, s.lease, s.keys.Add(1))}}
+	call := &entry{place: place{key: queuekey.New(q.name, uint64(s.lease), s.keys.Add(1))}}
 	bound, cancel := s.bind(ctx)
 	defer cancel()
 	if err := s.reason(q.await(bound, call, value, wait)); err != nil {
@@ -74,7 +78,7 @@ func (q *queue) await(ctx context.Context, call *entry, value []byte, wait bool)
 				return err
 			}
 		}
-		keys, revision, err := headOfQueue(ctx, c, q.name, 2, CreatedBetween(0, call.token), Reverse())
+		keys, revision, err := headOfQueue(ctx, c, q.name, 2, client.CreatedBetween(0, call.token), client.Reverse())
 		switch {
 		case err != nil:
 			return err
@@ -86,7 +90,7 @@ func (q *queue) await(ctx context.Context, call *entry, value []byte, wait bool)
 			return ErrLocked
 		default:
 			ahead := keys[1].Key
-			err := awaitKeyChange(ctx, c, oneKey(ahead), revision+1, WithoutPuts())
+			err := awaitKeyChange(ctx, c, oneKey(ahead), revision+1, client.WithoutPuts())
 			if ctx.Err() != nil {
 				return kverr.From(ctx.Err()).Withf("still waiting for %q, which is ahead in the queue", ahead).
 					WithOutcome(kverr.NotDone).WithCause(ctx.Err())
@@ -97,7 +101,7 @@ func (q *queue) await(ctx context.Context, call *entry, value []byte, wait bool)
 	}
 }
 
-func oneKey(key string) Range { return Range{From: key, To: key + "\x00"} }
+func oneKey(key string) client.Range { return client.Range{From: key, To: key + "\x00"} }
 
 // removeInherited removes the keys that an earlier owner of the session's lease has left in the queue. They
 // would block it as long as the session lives.
@@ -106,10 +110,10 @@ func (q *queue) removeInherited(ctx context.Context) error {
 	if s.takenOver == 0 {
 		return nil
 	}
-	keys, _, err := listQueue(ctx, s.client, q.name, CreatedBetween(0, s.takenOver))
+	keys, _, err := listQueue(ctx, s.client, q.name, client.CreatedBetween(0, s.takenOver))
 	for _, kv := range keys {
 		if err == nil && kv.Lease == s.lease {
-			_, err = s.client.Txn(ctx, Txn{If: []Compare{CreateRevisionIs(kv.Key, kv.CreateRevision)}, Then: []Op{OpDelete(kv.Key)}})
+			_, err = s.client.Txn(ctx, place{kv.Key, kv.CreateRevision}.guard(client.OpDelete(kv.Key)))
 		}
 	}
 	return err
@@ -120,8 +124,10 @@ const pollEvery = 250 * time.Millisecond
 
 // awaitKeyChange waits until a key of a range changes at a revision or later. It also returns nil if it cannot tell:
 // at once if the history no longer reaches back to the revision, and after a pause if there are too many watches.
-func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64, opts ...WatchOption) error {
-	w, err := c.Watch(ctx, keys, append(opts, FromRevision(revision), WatchKeysOnly())...)
+func awaitKeyChange(
+	ctx context.Context, c *client.Client, keys client.Range, revision uint64, opts ...client.WatchOption,
+) error {
+	w, err := c.Watch(ctx, keys, append(opts, client.FromRevision(revision), client.WatchKeysOnly())...)
 	if err == nil {
 		for changes, failed := range w.All() {
 			if err = failed; err != nil || len(changes.Changes) > 0 {
@@ -129,7 +135,7 @@ func awaitKeyChange(ctx context.Context, c *Client, keys Range, revision uint64,
 			}
 		}
 	}
-	if errors.Is(err, ErrCompacted) || (errors.Is(err, ErrOverloaded) && sleep(ctx, pollEvery)) {
+	if errors.Is(err, client.ErrCompacted) || (errors.Is(err, client.ErrOverloaded) && sleep(ctx, pollEvery)) {
 		return nil
 	}
 	return err
@@ -140,23 +146,28 @@ const maxHeadKeys = 1024
 
 // limitsOfTxn are the errors of a transaction that reads too much. A List has no such limits. Through etcd's API they
 // arrive as ErrInvalid or ErrMessageTooLarge. A full etcd 3.4 refuses every transaction with ErrQuota, but no List.
-var limitsOfTxn = []error{ErrResultTooLarge, ErrTooManyOps, ErrInvalid, ErrMessageTooLarge, ErrQuota}
+var limitsOfTxn = []error{
+	client.ErrResultTooLarge, client.ErrTooManyOps, client.ErrInvalid, client.ErrMessageTooLarge, client.ErrQuota,
+}
 
 // headOfQueue returns the first n keys that listQueue would, or all if there are fewer. It reads few others, so that
 // the cost for a waiter does not grow with the queue. It uses a transaction, because for a List on etcd the client
 // would read the whole range and sort it itself.
-func headOfQueue(ctx context.Context, c *Client, name string, n int, opts ...ReadOption) ([]KeyValue, uint64, error) {
+func headOfQueue(
+	ctx context.Context, c *client.Client, name string, n int, opts ...client.ReadOption,
+) ([]client.KeyValue, uint64, error) {
+	opts = append(opts, client.Sorted(client.SortByCreateRevision))
 	for limit := n; limit <= maxHeadKeys; limit *= 8 { // other keys may lie between those of the queue
-		list := OpList(Prefix(name+"/"), append(opts, Sorted(SortByCreateRevision), Limit(limit))...)
-		r, err := c.Txn(ctx, Txn{Then: []Op{list}})
+		list := client.OpList(client.Prefix(name+"/"), append(opts, client.Limit(limit))...)
+		r, err := c.Txn(ctx, client.Txn{Then: []client.Op{list}})
 		if slices.ContainsFunc(limitsOfTxn, func(limit error) bool { return errors.Is(err, limit) }) {
 			break
 		} else if err != nil {
 			return nil, 0, err
 		} else if len(r.Results) != 1 {
-			return nil, 0, ErrInternal.Withf("the answer does not match the request").WithOutcome(NotDone)
+			return nil, 0, client.ErrInternal.Withf("the answer does not match the request").WithOutcome(client.NotDone)
 		}
-		keys := slices.DeleteFunc(r.Results[0].KVs, func(kv KeyValue) bool { return !isInQueue(name, kv) })
+		keys := slices.DeleteFunc(r.Results[0].KVs, func(kv client.KeyValue) bool { return !isInQueue(name, kv) })
 		if len(keys) >= n || !r.Results[0].More {
 			return keys[:min(n, len(keys))], r.Revision, nil
 		}
@@ -167,12 +178,14 @@ func headOfQueue(ctx context.Context, c *Client, name string, n int, opts ...Rea
 
 // listQueue returns the keys of a queue, the holder's first, and the revision at which they were read. It must
 // read the values, too: isInQueue needs them, and without them etcd 3.7 does not report the leases.
-func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) ([]KeyValue, uint64, error) {
-	l, err := c.List(ctx, name+"/", append(opts, Sorted(SortByCreateRevision))...)
+func listQueue(
+	ctx context.Context, c *client.Client, name string, opts ...client.ReadOption,
+) ([]client.KeyValue, uint64, error) {
+	l, err := c.List(ctx, name+"/", append(opts, client.Sorted(client.SortByCreateRevision))...)
 	if err != nil {
 		return nil, 0, err
 	}
-	var keys []KeyValue
+	var keys []client.KeyValue
 	for kv, err := range l.All() {
 		if err != nil {
 			return nil, 0, err
@@ -185,16 +198,11 @@ func listQueue(ctx context.Context, c *Client, name string, opts ...ReadOption) 
 }
 
 // isInQueue distinguishes the keys of a queue from those of queues whose names begin with its own, and from other
-// data. etcd's clients wait for all keys below the name, and so for ours. The keys of their locks are empty, and named by their
-// lease in hexadecimal. The name alone is not enough: IDs count from 1, so workers/1 may well be data with the lease 1.
-// A key without a lease, such as report/2026-11, is data whatever its name: no session would ever delete it.
-func isInQueue(name string, kv KeyValue) bool {
-	rest, ok := strings.CutPrefix(kv.Key, name+"/")
-	ofEtcd := len(kv.Value) == 0 && rest == fmt.Sprintf("%x", int64(kv.Lease))
-	return ok && kv.Lease != 0 && (ofEtcd || queueKey.MatchString(rest))
+// data. etcd's clients wait for all keys below the name, and so for ours.
+func isInQueue(name string, kv client.KeyValue) bool {
+	queue, ok := queuekey.Parse(kv.Key, kv.Value, uint64(kv.Lease))
+	return ok && queue == name
 }
-
-var queueKey = regexp.MustCompile(`^\d+-\d+$`)
 
 // holder returns the place of the holder as far as this client has seen, or zero.
 func (q *queue) holder() place {
@@ -204,12 +212,12 @@ func (q *queue) holder() place {
 }
 
 // isHeld is the condition that this is the holder.
-func (q *queue) isHeld() Compare {
+func (q *queue) isHeld() client.Compare {
 	held := q.holder()
 	if held.token == 0 {
-		return Compare{Key: q.name + "/", Field: FieldVersion, Relation: Less} // never true
+		return client.Compare{Key: q.name + "/", Field: client.FieldVersion, Relation: client.Less} // never true
 	}
-	return CreateRevisionIs(held.key, held.token)
+	return client.CreateRevisionIs(held.key, held.token)
 }
 
 // token is 0 unless this is the holder. Once the session has ended, another session may be.
@@ -221,13 +229,13 @@ func (q *queue) token() uint64 {
 }
 
 // execute executes an operation if a place still holds the queue, and otherwise returns notHeld.
-func (q *queue) execute(ctx context.Context, held place, op Op) error {
+func (q *queue) execute(ctx context.Context, held place, op client.Op) error {
 	if held.token == 0 {
 		return q.notHeld
 	}
 	ctx, cancel := q.session.bind(ctx)
 	defer cancel()
-	r, err := q.session.client.Txn(ctx, Txn{If: []Compare{CreateRevisionIs(held.key, held.token)}, Then: []Op{op}})
+	r, err := q.session.client.Txn(ctx, held.guard(op))
 	err = q.session.reason(err)
 	if err == nil && !r.Succeeded {
 		err = q.notHeld

@@ -1,4 +1,4 @@
-package client_test
+package concurrency_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"kv/client"
+	"kv/client/concurrency"
 	"kv/node"
 	"kv/node/etcd/etcdtest"
 	kvv1 "kv/proto/kv/v1"
@@ -92,7 +93,7 @@ func ended() context.Context {
 	return ctx
 }
 
-func (w *world) isHeld(m *client.Mutex) bool {
+func (w *world) isHeld(m *concurrency.Mutex) bool {
 	return mustGet(w.other.Txn(w.t.Context(), client.Txn{If: []client.Compare{m.Held()}})).Succeeded
 }
 
@@ -100,7 +101,7 @@ func TestReleaseAfterTheContextHasEnded(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		s := w.session(w.dial())
-		m, e := client.NewMutex(s, "q"), client.NewElection(s, "q")
+		m, e := concurrency.NewMutex(s, "q"), concurrency.NewElection(s, "q")
 		campaign := func(ctx context.Context) error { return e.Campaign(ctx, []byte("me")) }
 		pairs := [][2]func(context.Context) error{{m.Lock, m.Unlock}, {campaign, e.Resign}, {m.Lock, s.Close}}
 		for i, pair := range pairs {
@@ -117,11 +118,11 @@ func TestLateUnlockReleasesOnlyItsOwnLock(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
-		m := client.NewMutex(w.session(c.Client), "q")
+		m := concurrency.NewMutex(w.session(c.Client), "q")
 		mustDo(m.Lock(t.Context()))
 		first, next := m.Held().Key, make(chan error)
 		go func() { next <- m.Lock(t.Context()) }()
-		waitFor(t, "the second key", func() bool { return len(w.keys("q/")) == 2 })
+		awaitKeys(t, w.other, "q", 2)
 
 		c.always(late(10*time.Second, unanswered))
 		began := time.Now()
@@ -141,7 +142,7 @@ func TestUnlockGoesOnInTheBackground(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
-		m := client.NewMutex(w.session(c.Client), "q")
+		m := concurrency.NewMutex(w.session(c.Client), "q")
 		mustDo(m.Lock(t.Context()))
 		c.always(refused)
 		if err := m.Unlock(ended()); err != nil || m.Token() != 0 || len(w.keys("q/")) != 1 {
@@ -172,7 +173,7 @@ func TestReleaseOutlastsTheTimeoutOfTheClient(t *testing.T) {
 	onBothAPIs(t, 2, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
 		s := w.session(c.Client)
-		m, e := client.NewMutex(s, "lock"), client.NewElection(s, "election")
+		m, e := concurrency.NewMutex(s, "lock"), concurrency.NewElection(s, "election")
 		for name, begin := range map[string]func() (end func()){
 			"no majority": func() func() { return w.outage("n1") },
 			"no member":   func() func() { return w.outage("n1", "n2") },
@@ -200,7 +201,7 @@ func TestReleaseOutlastsTheConnectTimeout(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		s := w.session(w.dial(client.WithConnectTimeout(time.Second)))
-		m, e := client.NewMutex(s, "lock"), client.NewElection(s, "election")
+		m, e := concurrency.NewMutex(s, "lock"), concurrency.NewElection(s, "election")
 		mustDo(m.Lock(t.Context()))
 		mustDo(e.Campaign(t.Context(), nil))
 		end := w.outage("n1")
@@ -224,8 +225,8 @@ func TestCloseAfterUnlockInAnOutage(t *testing.T) {
 			backAfter, freeWithin time.Duration
 			fails                 bool
 		}{{time.Second, time.Second, false}, {10 * time.Second, 2 * ttl, true}} {
-			s := mustGet(w.dial().NewSession(t.Context(), ttl))
-			m := client.NewMutex(s, "q")
+			s := mustGet(concurrency.NewSession(t.Context(), w.dial(), ttl))
+			m := concurrency.NewMutex(s, "q")
 			mustDo(m.Lock(t.Context()))
 			end := w.outage("n1")
 			mustDo(m.Unlock(context.Background()))
@@ -242,7 +243,7 @@ func TestUnlockWithAnErrorReleasesNothing(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
-		m := client.NewMutex(w.session(c.Client), "q")
+		m := concurrency.NewMutex(w.session(c.Client), "q")
 		for name, tt := range map[string]struct {
 			mishap mishap
 			fails  bool
@@ -274,7 +275,7 @@ func TestLatePutLeavesNoKey(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
-		m := client.NewMutex(w.session(c.Client), "q")
+		m := concurrency.NewMutex(w.session(c.Client), "q")
 		// While an older write is open, no later one tells the store that the client has given up the put.
 		c.once(unanswered)
 		go c.Put(within(t, time.Hour), "older", nil)
@@ -300,7 +301,7 @@ func TestLockReportsWhyItsPutFailed(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		c := w.unlucky()
-		m := client.NewMutex(w.session(c.Client), "q")
+		m := concurrency.NewMutex(w.session(c.Client), "q")
 		revision := mustGet(w.other.Get(t.Context(), "k")).Revision
 		c.always(func(context.Context, func()) error { return kverr.ErrNoLeader })
 		err := m.Lock(within(t, time.Second))
@@ -320,7 +321,7 @@ func TestLockReportsWhyItsPutFailed(t *testing.T) {
 func TestLeaderIsKnownWhenTheStoreIsFull(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		mustDo(client.NewElection(w.session(w.other), "q").Campaign(t.Context(), []byte("me")))
+		mustDo(concurrency.NewElection(w.session(w.other), "q").Campaign(t.Context(), []byte("me")))
 		full := func(ctx context.Context, method string, req, resp any, cc *grpc.ClientConn, next grpc.UnaryInvoker,
 			opts ...grpc.CallOption,
 		) error {
@@ -330,7 +331,7 @@ func TestLeaderIsKnownWhenTheStoreIsFull(t *testing.T) {
 			return next(ctx, method, req, resp, cc, opts...)
 		}
 		c := w.dial(client.WithUnaryCalls(), client.WithDialOptions(grpc.WithUnaryInterceptor(full)))
-		if leader, err := client.NewElection(w.session(c), "q").Leader(t.Context()); string(leader.Value) != "me" {
+		if leader, err := concurrency.NewElection(w.session(c), "q").Leader(t.Context()); string(leader.Value) != "me" {
 			t.Errorf("the leader is %q: %v", leader.Value, err)
 		}
 	})
@@ -340,17 +341,17 @@ func TestLeaderIsKnownWhenTheStoreIsFull(t *testing.T) {
 func TestLateDeletionSparesTheNextOwnerOfALease(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		blocker := client.NewMutex(w.session(w.other), "q")
+		blocker := concurrency.NewMutex(w.session(w.other), "q")
 		mustDo(blocker.Lock(t.Context()))
 		c := w.unlucky()
 		earlier := w.session(c.Client)
 		time.AfterFunc(time.Second/2, func() { c.once(late(10*time.Second, unanswered)) })
-		if err := client.NewMutex(earlier, "q").Lock(within(t, time.Second)); err == nil {
+		if err := concurrency.NewMutex(earlier, "q").Lock(within(t, time.Second)); err == nil {
 			t.Fatal("two hold the lock")
 		}
 		mustDo(blocker.Unlock(t.Context()))
-		s := mustGet(w.dial().NewSession(t.Context(), 0, client.WithExistingLease(earlier.Lease())))
-		m := client.NewMutex(s, "q")
+		s := mustGet(concurrency.NewSession(t.Context(), w.dial(), 0, concurrency.WithExistingLease(earlier.Lease())))
+		m := concurrency.NewMutex(s, "q")
 		mustDo(m.Lock(t.Context()))
 		time.Sleep(time.Minute)
 		if !w.isHeld(m) {
@@ -362,22 +363,22 @@ func TestLateDeletionSparesTheNextOwnerOfALease(t *testing.T) {
 func TestTokenEndsWithTheSession(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		for name, end := range map[string]func(*client.Client, *client.Session){
-			"lost": func(_ *client.Client, s *client.Session) {
+		for name, end := range map[string]func(*client.Client, *concurrency.Session){
+			"lost": func(_ *client.Client, s *concurrency.Session) {
 				mustGet(w.other.Revoke(t.Context(), s.Lease()))
 				<-s.Done()
 			},
-			"client closed": func(c *client.Client, _ *client.Session) { c.Close() },
+			"client closed": func(c *client.Client, _ *concurrency.Session) { c.Close() },
 		} {
 			c := w.dial()
-			s := mustGet(c.NewSession(t.Context(), 9*time.Second))
-			e := client.NewElection(s, name)
+			s := mustGet(concurrency.NewSession(t.Context(), c, 9*time.Second))
+			e := concurrency.NewElection(s, name)
 			mustDo(e.Campaign(t.Context(), nil))
 			end(c, s)
-			if e.Token() != 0 || !errors.Is(s.Err(), client.ErrSessionLost) {
+			if e.Token() != 0 || !errors.Is(s.Err(), concurrency.ErrSessionLost) {
 				t.Errorf("%s: the token is %d: %v", name, e.Token(), s.Err())
 			}
-			if err := e.Resign(ended()); !errors.Is(err, client.ErrSessionLost) {
+			if err := e.Resign(ended()); !errors.Is(err, concurrency.ErrSessionLost) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -389,17 +390,17 @@ func TestDataBetweenWaiters(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		s := w.session(w.dial())
-		holder, waiter := client.NewMutex(s, "q"), client.NewMutex(s, "q")
+		holder, waiter := concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q")
 		mustDo(holder.Lock(t.Context()))
 		for _, data := range []struct{ keys, size int }{{1, 1}, {20, 1}, {1100, 1}, {5, 1 << 20}} {
 			w.fill(fmt.Sprint("q/data", data.keys, "/"), data.keys, data.size)
-			if err := waiter.TryLock(t.Context()); !errors.Is(err, client.ErrLocked) {
+			if err := waiter.TryLock(t.Context()); !errors.Is(err, concurrency.ErrLocked) {
 				t.Errorf("with %+v: %v", data, err)
 			}
 		}
 		mustDo(holder.Unlock(t.Context()))
 		mustDo(waiter.TryLock(t.Context()))
-		if leader := mustGet(client.NewElection(s, "q").Leader(t.Context())); leader.Key != waiter.Held().Key {
+		if leader := mustGet(concurrency.NewElection(s, "q").Leader(t.Context())); leader.Key != waiter.Held().Key {
 			t.Errorf("the leader is %q", leader.Key)
 		}
 	})
@@ -433,10 +434,10 @@ func TestTooManyWatches(t *testing.T) {
 		if took := time.Since(began); !errors.Is(err, client.ErrOverloaded) || took > time.Second {
 			t.Errorf("after %v: %v", took, err)
 		}
-		holder := client.NewMutex(w.session(w.other), "q")
+		holder := concurrency.NewMutex(w.session(w.other), "q")
 		mustDo(holder.Lock(t.Context()))
 		time.AfterFunc(3*time.Second, func() { mustDo(holder.Unlock(t.Context())) })
-		if err := client.NewMutex(w.session(c), "q").Lock(within(t, 5*time.Second)); err != nil {
+		if err := concurrency.NewMutex(w.session(c), "q").Lock(within(t, 5*time.Second)); err != nil {
 			t.Error(err)
 		}
 		last.Close()
@@ -450,14 +451,14 @@ func TestTooManyWatches(t *testing.T) {
 // turn. other holds the lock at first.
 func bytesOfWaiters(ctx context.Context, c, other *client.Client, l *link, waiters int) int64 {
 	name := fmt.Sprint("waiters", waiters)
-	own, others := mustGet(c.NewSession(ctx, time.Hour)), mustGet(other.NewSession(ctx, time.Hour))
+	own, others := mustGet(concurrency.NewSession(ctx, c, time.Hour)), mustGet(concurrency.NewSession(ctx, other, time.Hour))
 	defer own.Close(ctx)
-	mustDo(client.NewMutex(others, name).Lock(ctx))
+	mustDo(concurrency.NewMutex(others, name).Lock(ctx))
 	before := l.received.Load()
 	var all sync.WaitGroup
 	for range waiters {
 		all.Go(func() {
-			m := client.NewMutex(own, name)
+			m := concurrency.NewMutex(own, name)
 			mustDo(m.Lock(ctx))
 			mustDo(m.Unlock(ctx))
 		})
@@ -489,7 +490,7 @@ func BenchmarkWaiters(b *testing.B) {
 	for api, opts := range map[string][]client.Option{"kv": nil, "etcd": likeEtcd()} {
 		b.Run(api, func(b *testing.B) {
 			l := new(link)
-			c, other := newClient(b, exampleAddresses(), append(opts, l.option(b))...), newClient(b, exampleAddresses())
+			c, other := newClient(b, cluster.Addresses(), append(opts, l.option(b))...), newClient(b, cluster.Addresses())
 			var few, many float64
 			for b.Loop() {
 				few += float64(bytesOfWaiters(b.Context(), c, other, l, 30))
@@ -508,7 +509,7 @@ func TestImpatientLocksOnEtcd(t *testing.T) {
 	patient := []client.Option{client.WithEtcd("", ""), client.WithTimeout(time.Minute)}
 	c := newClient(t, addresses, append(patient, l.option(t))...)
 	w := &world{t: t, other: newClient(t, addresses, patient...)}
-	m := client.NewMutex(w.session(c), "q")
+	m := concurrency.NewMutex(w.session(c), "q")
 	for i := range 2000 {
 		ctx := within(t, time.Duration(i)*2*time.Microsecond)
 		if m.Lock(ctx) == nil {

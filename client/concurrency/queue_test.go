@@ -1,18 +1,20 @@
-package client_test
+package concurrency_test
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"kv/client"
+	"kv/client/concurrency"
 	kvv1 "kv/proto/kv/v1"
 )
 
 // waitForLock calls Lock in the background, and returns when that call waits for its turn.
-func waitForLock(ctx context.Context, m *client.Mutex) <-chan error {
+func waitForLock(ctx context.Context, m *concurrency.Mutex) <-chan error {
 	result := make(chan error, 1)
 	go func() { result <- m.Lock(ctx) }()
 	time.Sleep(time.Second)
@@ -24,12 +26,12 @@ func TestLockHasOneHolder(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		ctx, c := within(t, time.Minute), w.dial()
 		s := w.session(c)
-		holder, second, third := client.NewMutex(s, "q"), client.NewMutex(s, "q"), client.NewMutex(s, "q")
+		holder, second, third := concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q"), concurrency.NewMutex(s, "q")
 		mustDo(holder.Lock(ctx))
 
-		heir := mustGet(c.NewSession(ctx, 0, client.WithExistingLease(mustGet(c.Grant(ctx, time.Hour)).ID)))
+		heir := mustGet(concurrency.NewSession(ctx, c, 0, concurrency.WithExistingLease(mustGet(c.Grant(ctx, time.Hour)).ID)))
 		defer heir.Close(ctx)
-		if err := client.NewMutex(heir, "q").TryLock(ctx); !errors.Is(err, client.ErrLocked) {
+		if err := concurrency.NewMutex(heir, "q").TryLock(ctx); !errors.Is(err, concurrency.ErrLocked) {
 			t.Fatalf("a session that takes over one lease must not take the lock of another: %v", err)
 		}
 
@@ -58,9 +60,28 @@ func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
 		lease := mustGet(w.other.GrantID(t.Context(), 0xab, time.Hour)).ID
 		mustGet(w.other.Put(t.Context(), "q/ab", nil, client.WithLease(lease)))
-		if err := client.NewMutex(w.session(w.dial()), "q").TryLock(t.Context()); !errors.Is(err, client.ErrLocked) {
+		if err := concurrency.NewMutex(w.session(w.dial()), "q").TryLock(t.Context()); !errors.Is(err, concurrency.ErrLocked) {
 			t.Errorf("a client of etcd holds the lock, but TryLock returns %v", err)
 		}
+	})
+}
+
+// A candidate of etcd's clients writes its value to a key that is named by its lease in hexadecimal.
+func TestLeaderOfAnEtcdClientExcludesACandidate(t *testing.T) {
+	t.Parallel()
+	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
+		ctx, etcd := t.Context(), newClient(t, w.Addresses(), likeEtcd()...)
+		lease := mustGet(etcd.Grant(ctx, time.Hour)).ID
+		mustGet(etcd.Put(ctx, fmt.Sprintf("boss/%x", uint64(lease)), []byte("etcd"), client.WithLease(lease)))
+		election := concurrency.NewElection(w.session(w.dial()), "boss")
+		if err := election.Campaign(within(t, time.Second), []byte("kv")); !errors.Is(err, client.ErrTimeout) {
+			t.Fatalf("a client of etcd leads, but Campaign returns %v", err)
+		}
+		if leader, err := election.Leader(ctx); string(leader.Value) != "etcd" {
+			t.Errorf("the leader is %+v, %v", leader, err)
+		}
+		mustGet(etcd.Revoke(ctx, lease))
+		mustDo(election.Campaign(within(t, time.Second), []byte("kv")))
 	})
 }
 
@@ -68,10 +89,10 @@ func TestLockOfAnEtcdClientExcludesAMutex(t *testing.T) {
 func TestFormerLeaderCannotProclaim(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		ctx, election := t.Context(), client.NewElection(w.session(w.dial()), "e")
+		ctx, election := t.Context(), concurrency.NewElection(w.session(w.dial()), "e")
 		mustDo(election.Campaign(ctx, nil))
 		mustGet(w.other.DeleteRange(ctx, client.Prefix("e/")))
-		if err := election.Proclaim(ctx, []byte("v")); !errors.Is(err, client.ErrNotElected) || len(w.keys("e/")) > 0 {
+		if err := election.Proclaim(ctx, []byte("v")); !errors.Is(err, concurrency.ErrNotElected) || len(w.keys("e/")) > 0 {
 			t.Errorf("Proclaim returns %v, and the keys are %v", err, w.keys("e/"))
 		}
 		if token := election.Token(); token != 0 {
@@ -93,9 +114,9 @@ func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
 			return nil
 		})
 		ctx, s := t.Context(), w.session(c)
-		election := client.NewElection(s, "e")
+		election := concurrency.NewElection(s, "e")
 		mustDo(election.Campaign(ctx, nil))
-		waitForLock(ctx, client.NewMutex(w.session(w.other), "e"))
+		waitForLock(ctx, concurrency.NewMutex(w.session(w.other), "e"))
 		mustDo(election.Proclaim(ctx, []byte("v")))
 		for _, refusal = range []error{nil, client.ErrResultTooLarge} {
 			if leader, err := election.Leader(ctx); leader.Lease != s.Lease() {
@@ -109,7 +130,7 @@ func TestLeaderStaysLeaderWhenItProclaims(t *testing.T) {
 func TestLateLockKeepsTheTokenOfTheHolder(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		var m *client.Mutex
+		var m *concurrency.Mutex
 		ctx, overtaken := t.Context(), false
 		c := w.dialWithAnswers(func(req any) error {
 			if _, reads := req.(*kvv1.TxnRequest); !reads || overtaken {
@@ -119,7 +140,7 @@ func TestLateLockKeepsTheTokenOfTheHolder(t *testing.T) {
 			mustGet(w.other.DeleteRange(ctx, client.Prefix("q/")))
 			return m.Lock(ctx)
 		})
-		m = client.NewMutex(w.session(c), "q")
+		m = concurrency.NewMutex(w.session(c), "q")
 		mustDo(m.Lock(ctx))
 		if !w.isHeld(m) {
 			t.Error("a call that has lost the lock has replaced the token of the holder")
@@ -131,7 +152,7 @@ func TestLateLockKeepsTheTokenOfTheHolder(t *testing.T) {
 func TestSlowUnlockKeepsTheTokenOfTheNextHolder(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
-		var m *client.Mutex
+		var m *concurrency.Mutex
 		ctx := t.Context()
 		c := w.dialWithAnswers(func(req any) error {
 			if _, isTxn := req.(*kvv1.TxnRequest); isTxn && isWrite(req) {
@@ -139,7 +160,7 @@ func TestSlowUnlockKeepsTheTokenOfTheNextHolder(t *testing.T) {
 			}
 			return nil
 		})
-		m = client.NewMutex(w.session(c), "q")
+		m = concurrency.NewMutex(w.session(c), "q")
 		mustDo(m.Lock(ctx))
 		mustDo(m.Unlock(ctx))
 		if m.Token() == 0 || !w.isHeld(m) {
@@ -153,11 +174,11 @@ func TestWaitEndsWithItsSessionOrClient(t *testing.T) {
 	t.Parallel()
 	onKVAPI(t, func(t *testing.T, w *world) {
 		ctx, c := t.Context(), w.dial()
-		mustDo(client.NewMutex(w.session(w.other), "q").Lock(ctx))
-		for _, want := range []error{client.ErrSessionClosed, client.ErrSessionLost} {
+		mustDo(concurrency.NewMutex(w.session(w.other), "q").Lock(ctx))
+		for _, want := range []error{concurrency.ErrSessionClosed, concurrency.ErrSessionLost} {
 			s := w.session(c)
-			locked := waitForLock(ctx, client.NewMutex(s, "q"))
-			if want == client.ErrSessionClosed {
+			locked := waitForLock(ctx, concurrency.NewMutex(s, "q"))
+			if want == concurrency.ErrSessionClosed {
 				mustDo(s.Close(ctx))
 			} else {
 				mustDo(c.Close())
@@ -177,7 +198,7 @@ func TestWaitEndsWithItsSessionOrClient(t *testing.T) {
 func TestWaiterMissesNoUnlock(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, holder := within(t, time.Minute), client.NewMutex(w.session(w.other), "q")
+		ctx, holder := within(t, time.Minute), concurrency.NewMutex(w.session(w.other), "q")
 		mustDo(holder.Lock(ctx))
 		c := w.dialWithAnswers(func(req any) error {
 			if _, reads := req.(*kvv1.TxnRequest); reads && holder.Token() != 0 {
@@ -185,7 +206,7 @@ func TestWaiterMissesNoUnlock(t *testing.T) {
 			}
 			return nil
 		})
-		if err := client.NewMutex(w.session(c), "q").Lock(ctx); err != nil {
+		if err := concurrency.NewMutex(w.session(c), "q").Lock(ctx); err != nil {
 			t.Errorf("a waiter has missed an unlock between its read and its watch: %v", err)
 		}
 	})
@@ -194,7 +215,7 @@ func TestWaiterMissesNoUnlock(t *testing.T) {
 func TestObserverMissesNoChangeWhileItIsBusy(t *testing.T) {
 	t.Parallel()
 	onBothAPIs(t, 1, nil, func(t *testing.T, w *world) {
-		ctx, election := within(t, 10*time.Second), client.NewElection(w.session(w.dial()), "e")
+		ctx, election := within(t, 10*time.Second), concurrency.NewElection(w.session(w.dial()), "e")
 		mustDo(election.Campaign(ctx, []byte("leader")))
 		for leader, err := range election.Observe(ctx) {
 			if err != nil {
@@ -221,7 +242,7 @@ func TestSessionBeginsWithALiveLease(t *testing.T) {
 			}
 			return nil
 		})
-		s := mustGet(c.NewSession(ctx, ttl))
+		s := mustGet(concurrency.NewSession(ctx, c, ttl))
 		defer s.Close(ctx)
 		if _, err := w.other.LeaseInfo(ctx, s.Lease()); err != nil {
 			t.Errorf("a session has begun with a lease that had expired: %v", err)
@@ -246,7 +267,7 @@ func TestNewSessionEndsNoLaterThanItsLease(t *testing.T) {
 			time.Sleep(time.Second)
 			return nil
 		})
-		s := mustGet(c.NewSession(t.Context(), ttl))
+		s := mustGet(concurrency.NewSession(t.Context(), c, ttl))
 		defer s.Close(t.Context())
 		<-s.Done()
 		if lasted := time.Since(renewed); lasted > ttl {
@@ -267,8 +288,8 @@ func TestSessionThatCannotBeginRevokesOnlyItsOwnLease(t *testing.T) {
 			return nil
 		})
 		given := mustGet(c.Grant(ctx, time.Hour)).ID
-		for _, opts := range [][]client.SessionOption{nil, {client.WithExistingLease(given)}} {
-			if _, err := c.NewSession(ctx, time.Hour, opts...); !errors.Is(err, client.ErrPermissionDenied) {
+		for _, opts := range [][]concurrency.SessionOption{nil, {concurrency.WithExistingLease(given)}} {
+			if _, err := concurrency.NewSession(ctx, c, time.Hour, opts...); !errors.Is(err, client.ErrPermissionDenied) {
 				t.Fatalf("NewSession returns %v", err)
 			}
 		}

@@ -1,4 +1,5 @@
-package client
+// Package concurrency has locks and elections for programs that use the same kv cluster.
+package concurrency
 
 import (
 	"context"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"kv/client"
 	"kv/client/internal/route"
 )
 
@@ -29,8 +31,9 @@ var (
 // restore, and when its Client is closed. From then on other sessions may hold its locks. A program
 // that was paused notices that late; see Mutex.Held for the protection against it.
 type Session struct {
-	client *Client
-	lease  LeaseID
+	client *client.Client
+	router *route.Router // of the client
+	lease  client.LeaseID
 	keys   atomic.Uint64 // the number in the last key that it has put into a queue
 	// takenOver is the revision at which the session took over an existing lease; 0 for a new lease.
 	takenOver uint64
@@ -46,18 +49,24 @@ type Session struct {
 // SessionOption changes how a Session begins.
 type SessionOption func(*sessionConfig)
 
-type sessionConfig struct{ lease LeaseID }
+type sessionConfig struct{ lease client.LeaseID }
 
 // WithExistingLease takes over a lease, such as that of an earlier run of the program, with its own time to
 // live. The earlier run loses a lock or an election when this session asks for it.
-func WithExistingLease(id LeaseID) SessionOption { return func(s *sessionConfig) { s.lease = id } }
+func WithExistingLease(id client.LeaseID) SessionOption {
+	return func(s *sessionConfig) { s.lease = id }
+}
 
 // NewSession grants a lease of ttl, 100 ms to 285 years, and renews it every third of ttl. Close
-// ends the session. Errors: those of Grant, and with WithExistingLease those of KeepAlive.
-func (c *Client) NewSession(ctx context.Context, ttl time.Duration, opts ...SessionOption) (*Session, error) {
-	existing := options[sessionConfig](opts).lease
+// ends the session. Errors: those of Client.Grant, and with WithExistingLease those of Client.KeepAlive.
+func NewSession(ctx context.Context, c *client.Client, ttl time.Duration, opts ...SessionOption) (*Session, error) {
+	var cfg sessionConfig
+	for _, o := range opts {
+		o(&cfg)
+	}
+	existing := cfg.lease
 	for {
-		s := &Session{client: c, lease: existing}
+		s := &Session{client: c, router: route.OfClient(c), lease: existing}
 		if existing == 0 {
 			r, err := c.Grant(ctx, ttl)
 			if err != nil {
@@ -70,10 +79,10 @@ func (c *Client) NewSession(ctx context.Context, ttl time.Duration, opts ...Sess
 		renewed := time.Now()
 		k, err := c.KeepAlive(ctx, s.lease)
 		switch {
-		case errors.Is(err, ErrLeaseNotFound) && existing == 0:
+		case errors.Is(err, client.ErrLeaseNotFound) && existing == 0:
 		case err != nil:
 			if existing == 0 {
-				c.revokeUnused(s.lease)
+				s.revokeUnused()
 			}
 			return nil, err
 		case time.Since(renewed) < k.TTL:
@@ -90,17 +99,17 @@ func (c *Client) NewSession(ctx context.Context, ttl time.Duration, opts ...Sess
 
 // revokeUnused revokes in the background a lease that the caller has not learned of. If that fails, the lease ends by
 // itself.
-func (c *Client) revokeUnused(lease LeaseID) {
-	c.router.Go(func(ctx context.Context) { _, _ = c.Revoke(ctx, lease) })
+func (s *Session) revokeUnused() {
+	s.router.Go(func(ctx context.Context) { _, _ = s.client.Revoke(ctx, s.lease) })
 }
 
 // endWithClient makes Client.Close end the session, whose lease can no longer be renewed then.
 func (s *Session) endWithClient() {
-	closed := ErrCanceled.Withf("cannot renew its lease").WithCause(ErrClosed).WithOutcome(NotDone)
+	closed := client.ErrCanceled.Withf("cannot renew its lease").WithCause(client.ErrClosed).WithOutcome(client.NotDone)
 	lost := fmt.Errorf("%w: %w", ErrSessionLost, closed)
-	isOpen := s.client.router.Go(func(client context.Context) {
+	isOpen := s.router.Go(func(open context.Context) {
 		select {
-		case <-client.Done():
+		case <-open.Done():
 			s.end(lost)
 		case <-s.ctx.Done():
 		}
@@ -114,11 +123,17 @@ func (s *Session) endWithClient() {
 // of its own, because others can get its locks there at once. Only a request that has ended shows that, so a request
 // does not last for the whole of a long time to live.
 func (s *Session) renew(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(s.client.cfg.Timeout, defaultTimeout))
+	ctx, cancel := context.WithTimeout(ctx, s.requestTimeout())
 	defer cancel()
 	ctx = route.OnReplaced(ctx, func(err error) { s.end(fmt.Errorf("%w: %w", ErrSessionLost, err)) })
 	k, err := s.client.KeepAlive(ctx, s.lease)
 	return k.TTL, err
+}
+
+// requestTimeout bounds a request that no caller waits for. A short timeout of the client does not shorten it.
+func (s *Session) requestTimeout() time.Duration {
+	timeout, _ := s.client.Timeout()
+	return max(timeout, route.DefaultTimeout)
 }
 
 // start begins to renew the lease, which lasts for ttl after renewed.
@@ -146,7 +161,7 @@ func (s *Session) keepAlive(renewed time.Time, ttl time.Duration, renew func(con
 			renewed, ttl = now, newTTL
 			next = renewed.Add(ttl / 3)
 			expiry.Reset(time.Until(renewed.Add(ttl)))
-		case errors.Is(err, ErrLeaseNotFound), errors.Is(err, ErrClosed):
+		case errors.Is(err, client.ErrLeaseNotFound), errors.Is(err, client.ErrClosed):
 			s.end(fmt.Errorf("%w: %w", ErrSessionLost, err))
 			return
 		default:
@@ -181,7 +196,7 @@ func (s *Session) spawn(run func()) bool {
 
 // Lease returns the lease of the session. A key that is attached to it lives as long as the
 // session.
-func (s *Session) Lease() LeaseID { return s.lease }
+func (s *Session) Lease() client.LeaseID { return s.lease }
 
 // Done is closed when the session ends.
 func (s *Session) Done() <-chan struct{} { return s.ctx.Done() }
@@ -236,11 +251,11 @@ func (s *Session) revoke(ctx context.Context) error {
 		defer cancel()
 		first := err
 		_, err = s.client.Revoke(own, s.lease)
-		if err != nil && !errors.Is(err, ErrLeaseNotFound) && OutcomeOf(first) == Unknown {
+		if err != nil && !errors.Is(err, client.ErrLeaseNotFound) && client.OutcomeOf(first) == client.Unknown {
 			return first
 		}
 	}
-	if errors.Is(err, ErrLeaseNotFound) {
+	if errors.Is(err, client.ErrLeaseNotFound) {
 		return nil
 	}
 	return err
@@ -255,7 +270,7 @@ func (s *Session) bind(ctx context.Context) (context.Context, context.CancelFunc
 
 // reason returns err or, if the session has ended, why. An error about the lease ends it.
 func (s *Session) reason(err error) error {
-	if errors.Is(err, ErrLeaseNotFound) {
+	if errors.Is(err, client.ErrLeaseNotFound) {
 		s.end(fmt.Errorf("%w: %w", ErrSessionLost, err))
 	}
 	if s.ctx.Err() != nil {

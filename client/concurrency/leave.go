@@ -1,4 +1,4 @@
-package client
+package concurrency
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"github.com/cenkalti/backoff/v5"
 	"google.golang.org/protobuf/proto"
 
+	"kv/client"
 	"kv/client/internal/route"
 	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
@@ -67,7 +68,7 @@ func (q *queue) exit(ctx context.Context) error {
 	var err error
 	inDoubt := false // an attempt may have deleted the key, or may still do so
 	release := func(ctx context.Context) (done bool) {
-		err = q.execute(ctx, held, OpDelete(held.key))
+		err = q.execute(ctx, held, client.OpDelete(held.key))
 		if err == q.notHeld && inDoubt {
 			err = nil
 		}
@@ -75,7 +76,7 @@ func (q *queue) exit(ctx context.Context) error {
 			q.forget(held)
 			return true
 		}
-		inDoubt = inDoubt || OutcomeOf(err) == Unknown
+		inDoubt = inDoubt || client.OutcomeOf(err) == client.Unknown
 		return false
 	}
 	if release(ctx) {
@@ -84,7 +85,7 @@ func (q *queue) exit(ctx context.Context) error {
 	// If ctx has no deadline, the client's timeout takes its place. The error of a request whose time is over matches
 	// DeadlineExceeded, whatever its last attempt has returned. If no member can be reached, the connect timeout
 	// ends the request earlier, with ErrUnreachable.
-	outOfTime := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrUnreachable)
+	outOfTime := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrUnreachable)
 	if !outOfTime && !inDoubt {
 		return err
 	}
@@ -124,21 +125,21 @@ func (q *queue) abandon(ctx context.Context, call *entry) {
 
 // put creates the key of a call, and sets its token. If the outcome is unknown, it sets call.settle.
 func (q *queue) put(ctx context.Context, call *entry, value []byte) error {
-	c := q.session.client
-	if ctx.Err() == nil && c.IsEtcd(ctx) {
+	s := q.session
+	if ctx.Err() == nil && s.client.IsEtcd(ctx) {
 		return q.putOnEtcd(ctx, call, value)
 	}
 	put := mux.NewCall()
 	defer put.Free()
 	req := put.Put()
-	req.Key, req.Value, req.Lease, req.RequestId = put.Key(call.key), value, uint64(q.session.lease), &put.RequestID
-	err := c.write(ctx, put, "")
+	req.Key, req.Value, req.Lease, req.RequestId = put.Key(call.key), value, uint64(s.lease), &put.RequestID
+	err := s.router.Do(ctx, route.Options{Kind: route.Write, ID: &put.RequestID}, put)
 	switch {
 	case err == nil:
 		call.token = put.Response.(*kvv1.PutResponse).GetHeader().GetRevision()
-	case OutcomeOf(err) == Unknown:
+	case client.OutcomeOf(err) == client.Unknown:
 		id := proto.CloneOf(&put.RequestID)
-		call.settle = func(ctx context.Context) error { return c.settleOnKV(ctx, call.key, id) }
+		call.settle = func(ctx context.Context) error { return s.settleOnKV(ctx, call.key, id) }
 	}
 	return err
 }
@@ -148,12 +149,12 @@ func (q *queue) put(ctx context.Context, call *entry, value []byte) error {
 // It sends a deletion of the key with the ID of the put. The store executes at most one request for an ID. If the
 // deletion comes first, it uses up the ID, and the store refuses the put. If the store refuses the deletion because
 // the ID is used up or its session is forgotten, then it refuses any put with that ID that comes later, too.
-func (c *Client) settleOnKV(ctx context.Context, key string, id *kvv1.RequestID) error {
+func (s *Session) settleOnKV(ctx context.Context, key string, id *kvv1.RequestID) error {
 	call := mux.NewCall()
 	defer call.Free()
 	call.Delete(&kvv1.DeleteRequest{Key: []byte(key), RequestId: id})
-	err := c.router.Do(ctx, route.Options{Kind: route.Read}, call) // as a Read, it is repeated and keeps its ID
-	if errors.Is(err, kverr.ErrSequence) || errors.Is(err, ErrSessionUnknown) {
+	err := s.router.Do(ctx, route.Options{Kind: route.Read}, call) // as a Read, it is repeated and keeps its ID
+	if errors.Is(err, kverr.ErrSequence) || errors.Is(err, client.ErrSessionUnknown) {
 		return nil
 	}
 	return err
@@ -163,29 +164,29 @@ func (c *Client) settleOnKV(ctx context.Context, key string, id *kvv1.RequestID)
 // that has begun does not end with ctx. If the answer is lost, as with its connection, the put is settled only when the
 // key appears.
 func (q *queue) putOnEtcd(ctx context.Context, call *entry, value []byte) error {
-	s, c := q.session, q.session.client
+	s := q.session
 	put := mux.NewCall() // which is not freed, because the attempt may still use it
 	req := put.Put()
 	req.Key, req.Lease = put.Key(call.key), uint64(s.lease)
 	req.Value = bytes.Clone(value) // the caller may change it after Campaign has returned
-	attempt := &route.Lasting{Until: s.ctx, Timeout: max(c.cfg.Timeout, defaultTimeout)}
-	err := c.router.Do(ctx, route.Options{Kind: route.Once, Lasting: attempt}, put)
+	attempt := &route.Lasting{Until: s.ctx, Timeout: s.requestTimeout()}
+	err := s.router.Do(ctx, route.Options{Kind: route.Once, Lasting: attempt}, put)
 	switch {
 	case err == nil:
 		call.token = put.Response.(*kvv1.PutResponse).GetHeader().GetRevision()
-	case OutcomeOf(err) == Unknown:
+	case client.OutcomeOf(err) == client.Unknown:
 		call.settle = func(ctx context.Context) error {
 			if known, err := attempt.Wait(ctx); known || err != nil {
 				return err
 			}
-			return awaitKey(ctx, c, call.key)
+			return awaitKey(ctx, s.client, call.key)
 		}
 	}
 	return err
 }
 
 // awaitKey returns nil once a key exists.
-func awaitKey(ctx context.Context, c *Client, key string) error {
+func awaitKey(ctx context.Context, c *client.Client, key string) error {
 	for {
 		got, err := c.Get(ctx, key)
 		if err != nil || got.KV != nil {

@@ -1,8 +1,9 @@
-package client
+package concurrency
 
 import (
 	"context"
 
+	"kv/client"
 	"kv/proto/kverr"
 )
 
@@ -16,8 +17,8 @@ var (
 
 // Mutex is a lock that at most one session of a cluster holds, as long as that session lives.
 // Waiters get it in the order in which they came. Its methods are safe for concurrent use; like a
-// sync.Mutex it is not reentrant. It shares its queue with the locks of etcd's clients that have the
-// same name.
+// sync.Mutex it is not reentrant. It shares its queue with the locks and elections of etcd's clients
+// that have the same name.
 //
 // A holder must stop when its session ends (Session.Done). It may notice that late, for example if
 // the process was paused. So protect the data that belongs to the lock: in kv with the condition
@@ -52,9 +53,12 @@ func (m *Mutex) TryLock(ctx context.Context) error { return m.queue.enter(ctx, n
 // held, and this call releases nothing later.
 func (m *Mutex) Unlock(ctx context.Context) error { return m.queue.exit(ctx) }
 
-// Token returns the fencing token: each holder has a higher one than those before. It is 0 while
-// the lock is not held, and once the session has ended.
+// Token returns the fencing token of the last Lock: each holder has a higher one than those before. It is 0 before
+// Lock, after Unlock, and once the session has ended.
+//
+// Token does not ask the cluster, so it stays the same when another client deletes the holder's key. To learn whether
+// the lock is still held, put Held in a transaction.
 func (m *Mutex) Token() uint64 { return m.queue.token() }
 
 // Held is the condition of a transaction that the lock is held.
-func (m *Mutex) Held() Compare { return m.queue.isHeld() }
+func (m *Mutex) Held() client.Compare { return m.queue.isHeld() }

@@ -281,10 +281,9 @@ PLATFORMS ?= linux-amd64 linux-arm64 darwin-amd64 darwin-arm64 windows-amd64
 release: ## write programs, archives, packages and the site to dist. PLATFORMS=linux-amd64 for one platform
 	GO="$(GO)" bash cmd/internal/packaging/build $(PLATFORMS)
 
-# The oldest comes first. The release with protocol 1 is not listed, because later ones conflict with it.
-RELEASES = b749f9c e9dbe03 c781929 cc740fc 6951b98 3a97077 64a2192 e2c56a7 2ecb901 38f76e5 8eedb96 9900d9a 104711f 77b5ec4 dfcbbd4
-compat: ## check that the programs and the data of all releases still work
-	GO="$(GO)" bash .ci/compat $(RELEASES)
+compat: ## compare with the last release, and upgrade from it. FLAGS='-run TestGoNames' for one check
+	GO="$(GO)" bash .ci/compat $(FLAGS)
 
-compat-last: ## the same, for the programs of the newest release only
-	GO="$(GO)" bash .ci/compat $(lastword $(RELEASES))
+DIR ?= node/testdata/releases
+stored: ## open the stored clusters in the folder DIR=node/testdata/releases
+	$(GO) test -count 1 ./node -run '^TestRelease' -releases '$(abspath $(DIR))' $(FLAGS)

@@ -25,7 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the releases are compared with this commit
+          fetch-depth: 0 # the last release is compared with this commit
           persist-credentials: false
       - run: git config --global --add safe.directory '*'
       - uses: mamba-org/setup-micromamba@v2

@@ -53,10 +53,9 @@ var values = map[string]string{
 
 // Each command and flag in the help of the release is accepted. It need not be in the help any more: a line that
 // ends with -h succeeds only if all before it is valid.
-func TestCommandsAndFlags(t *testing.T) { forEachRelease(t, testCommandsAndFlags) }
-
-func testCommandsAndFlags(t *testing.T, release, current string) {
-	p, count := newPlace(t), 0
+func TestCommandsAndFlags(t *testing.T) {
+	release, current := programs(t)
+	p, count, broken := newPlace(t), 0, facts{}
 	for _, command := range commandsOf(p, release) {
 		flags := flagsOf(p.output(release, command+" -h"))
 		if command == "get" { // the help leaves out the flags that all single commands have
@@ -65,14 +64,21 @@ func testCommandsAndFlags(t *testing.T, release, current string) {
 		if count += len(flags); p.run(current, command+" "+strings.Join(flags, " ")+" -h").code == 0 {
 			continue
 		}
-		for _, flag := range append(flags, "") {
+		name := strings.ReplaceAll(command, " ", ".")
+		if p.run(current, command+" -h").code != 0 {
+			broken["`kv "+command+"` is a command"] = "command:" + name
+			continue
+		}
+		for _, flag := range flags {
 			line := command + " " + flag
-			if r := p.run(current, line+" -h"); r.code != 0 {
+			if p.run(current, line+" -h").code != 0 {
 				p.output(release, line+" -h") // fails if values lacks a placeholder
-				t.Errorf("`kv %s` of the release is refused: %s", line, strings.TrimSpace(r.err))
+				flag, _, _ = strings.Cut(flag[1:], "=")
+				broken["`kv "+line+"` is accepted"] = "flag:" + name + "." + flag
 			}
 		}
 	}
+	expectListed(t, flagKinds, broken)
 	if count < 100 {
 		t.Errorf("only %d flags were found in the help of the release", count)
 	}

@@ -7,11 +7,10 @@ import (
 	"testing"
 )
 
-// A secured cluster of a release changes to -peers one member at a time. Its users keep their credentials, and a
+// A secured cluster of the release changes to -peers one member at a time. Its users keep their credentials, and a
 // member that loses its disk then replaces itself.
-func TestChangeToPeers(t *testing.T) { forEachReleaseFrom(t, version{0, 4, 0}, testChangeToPeers) }
-
-func testChangeToPeers(t *testing.T, release, current string) {
+func TestChangeToPeers(t *testing.T) {
+	release, current := programs(t)
 	u := &upgrade{place: newPlace(t), release: release, current: current, secured: true}
 	u.startRelease()
 	u.startLoad()

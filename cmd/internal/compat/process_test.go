@@ -23,6 +23,9 @@ import (
 // timeout bounds each command and each wait.
 const timeout = time.Minute
 
+// repository is the root of the project.
+const repository = "../../.."
+
 // TestMain keeps the data in memory. On a disk that other programs use, a sync can take longer than an election
 // timeout. A cluster then loses its leader, and the scripts wait in vain for what only a leader does.
 func TestMain(m *testing.M) {
@@ -30,34 +33,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// programs returns the paths of the releases and of this version. A copy without the history has no releases.
-func programs(t *testing.T) (releases []string, current string) {
+// programs returns the paths of the last release and of this version, and makes the test parallel.
+func programs(t *testing.T) (release, current string) {
 	t.Helper()
-	releases, current = filepath.SplitList(os.Getenv("KV_RELEASES")), os.Getenv("KV_NEW")
+	release, current = os.Getenv("KV_RELEASE"), os.Getenv("KV_NEW")
 	if current == "" {
 		t.Skip("run by make compat")
 	}
 	t.Parallel()
-	return releases, current
-}
-
-// forEachRelease runs a test for all releases at once, so that their waits overlap.
-func forEachRelease(t *testing.T, test func(t *testing.T, release, current string)) {
-	forEachReleaseFrom(t, version{}, test)
-}
-
-// forEachReleaseFrom is forEachRelease without the releases before a version.
-func forEachReleaseFrom(t *testing.T, oldest version, test func(t *testing.T, release, current string)) {
-	releases, current := programs(t)
-	for _, release := range releases {
-		if slices.Compare(newPlace(t).version(release), oldest) < 0 {
-			continue
-		}
-		t.Run(filepath.Base(release), func(t *testing.T) {
-			t.Parallel()
-			test(t, release, current)
-		})
-	}
+	return release, current
 }
 
 // place is the directory in which programs run, and their environment. The directory is also their home, and holds
@@ -131,18 +115,6 @@ func (p place) decode(program, line string, v any) bool {
 	p.t.Helper()
 	r := p.run(program, line+" -o json")
 	return r.code == 0 && json.Unmarshal([]byte(r.out), v) == nil
-}
-
-// version has the three numbers that `kv version` prints.
-type version []int
-
-func (p place) version(program string) version {
-	p.t.Helper()
-	v := make(version, 3)
-	if _, err := fmt.Sscanf(p.output(program, "version"), "kv %d.%d.%d", &v[0], &v[1], &v[2]); err != nil {
-		p.t.Fatalf("read the version of %s: %v", program, err)
-	}
-	return v
 }
 
 func (p place) await(what string, cond func() bool) {

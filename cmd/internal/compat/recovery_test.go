@@ -8,13 +8,10 @@ import (
 	"testing"
 )
 
-// A cluster is upgraded, goes back to a release, is recovered by that release, and is upgraded again. The
+// A cluster is upgraded, goes back to the release, is recovered by the release, and is upgraded again. The
 // release ignores the files that only this version writes, so they are out of date afterwards. They must do no harm.
 func TestRecoveryBetweenUpgrades(t *testing.T) {
-	forEachReleaseFrom(t, version{0, 4, 0}, testRecoveryBetweenUpgrades)
-}
-
-func testRecoveryBetweenUpgrades(t *testing.T, release, current string) {
+	release, current := programs(t)
 	for name, secured := range map[string]bool{"open": false, "secured": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -22,8 +19,6 @@ func testRecoveryBetweenUpgrades(t *testing.T, release, current string) {
 			r.startRelease()
 			r.finish("founded")
 
-			// The cluster keeps its version, so that the members can go back.
-			r.members[2].flags = fmt.Sprint("-max-cluster-version ", r.clusterVersion(r.members[0]))
 			r.restartEach(current)
 			r.finish("upgraded")
 			r.restartEach(current) // so that this version, too, is ended by both signals

@@ -1,13 +1,12 @@
 package compat
 
 import (
-	"crypto/sha256"
+	"context"
 	"fmt"
-	"io/fs"
-	"maps"
-	"os"
 	"path/filepath"
-	"runtime"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -27,60 +26,57 @@ type upgrade struct {
 	history          *check.History
 }
 
-// upgrading limits how many clusters are upgraded at once. Unlike the other tests, each upgrade has a load. With all
-// releases at once, this process would get too little time to pass on the heartbeats that it delays.
-var upgrading = make(chan struct{}, max(2, runtime.NumCPU()))
-
-// A cluster of the release is upgraded member by member, as docs/upgrade/compatibility.md says. One run has a
-// delay between the members, at which leaders pipeline their appends.
-func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
-
-func testRollingUpgrade(t *testing.T, release, current string) {
-	for name, u := range map[string]*upgrade{"open, with a delay": {roundTrip: 6 * time.Millisecond}, "secured": {secured: true}} {
+// A cluster of the release is upgraded member by member, as the manual says. Clients of both versions write all the
+// time. One run has a delay between the members, at which leaders pipeline their appends.
+func TestRollingUpgrade(t *testing.T) {
+	release, current := programs(t)
+	for name, u := range map[string]*upgrade{
+		"open, with a delay": {roundTrip: 6 * time.Millisecond}, "secured": {secured: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			upgrading <- struct{}{}
-			t.Cleanup(func() { <-upgrading })
 			u.place, u.release, u.current = newPlace(t), release, current
 			u.startRelease()
 			u.startLoad()
+			stopOldWriter := u.startOldWriter()
 			n1, n2, n3 := u.members[0], u.members[1], u.members[2]
-			var newest struct {
-				Version int `json:"protocol_version"`
-			}
-			if !u.decode(current, "version -v", &newest) {
-				t.Fatal("cannot read the protocol version")
-			}
 
 			u.restart(n3, current, "")
-			old := u.clusterVersion(n3)
 			u.ask(current, "transfer n3") // a new leader with old followers
-			hold := ""
-			if old < newest.Version {
-				hold = fmt.Sprint("-max-cluster-version ", old)
-			}
-			u.restart(n2, current, hold)
+			u.restart(n2, current, "")
 			u.restart(n1, current, "")
 			u.ask(current, "put held 1")
 			u.ask(current, "snapshot n3") // for the release to read
-			u.expectVersion(old)
 
 			u.restart(n3, release, "")
 			u.ask(release, "transfer n3") // an old leader with new followers
 			u.awaitWrites()
 			u.restart(n3, current, "")
-			u.expectVersion(old)
 
-			if old < newest.Version {
-				u.restart(n2, current, "")
-				u.expectVersion(newest.Version)
-				u.expectRefusals(n3)
-			} else {
-				u.expectAdmission()
-			}
+			u.expectAdmission()
+			u.expectKeys(stopOldWriter())
 			u.expectNoLoss()
 		})
 	}
+}
+
+// This version finds the login and the context that the release has saved, without a flag or a variable.
+func TestLoginAndContextOfTheRelease(t *testing.T) {
+	release, current := programs(t)
+	admin, m, _ := startSingle(newPlace(t), pairing{release, release})
+	token := admin.ask(release, "user add ada -read a/ -write a/")
+	ada := newPlace(t)
+	ada.ask(release, "login "+m.address+" -token "+token)
+	m.stop()
+	m.start(current, "")
+	defer m.stop()
+	admin.ask(current, "put a/1 one")
+
+	if got := ada.ask(current, "get a/1"); got != "one" {
+		t.Errorf("with the login, the value is %q", got)
+	}
+	ada.output(release, fmt.Sprintf("context add boss %s -credentials '%s/boss.pem'", m.address, admin.dir))
+	ada.ask(current, "put b/1 'only for boss'")
 }
 
 func (u *upgrade) startRelease() {
@@ -166,40 +162,44 @@ func (u *upgrade) restart(m *member, program, flags string) {
 	u.awaitWrites()
 }
 
-func (u *upgrade) clusterVersion(m *member) int {
-	var status struct {
-		Version int `json:"cluster_version"`
+// startOldWriter writes new keys with the program of the release. The returned function stops that, and returns the
+// keys whose writes were acknowledged.
+func (u *upgrade) startOldWriter() (stop func() []string) {
+	var keys []string
+	var writer sync.WaitGroup
+	ctx, cancel := context.WithCancel(u.t.Context())
+	writer.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			key := fmt.Sprint("old/", i)
+			if u.command(ctx, u.release, "put "+key+" v").Run() == nil {
+				keys = append(keys, key)
+			}
+			time.Sleep(100 * time.Millisecond) // a process for each write is expensive
+		}
+	})
+	u.t.Cleanup(writer.Wait)
+	return func() []string {
+		cancel()
+		writer.Wait()
+		return keys
 	}
-	u.await("the status of "+m.name, func() bool { return u.decode(u.current, "status "+m.name, &status) })
-	return status.Version
 }
 
-func (u *upgrade) expectVersion(version int) {
+// expectKeys checks that each member has the keys of the old writer.
+func (u *upgrade) expectKeys(keys []string) {
 	u.t.Helper()
+	if len(keys) == 0 {
+		u.t.Error("no write of the old client was acknowledged")
+	}
+	u.t.Logf("%d writes of the old client were acknowledged", len(keys))
 	for _, m := range u.members {
-		u.await(fmt.Sprintf("cluster version %d on %s", version, m.name), func() bool { return u.clusterVersion(m) == version })
+		stored := strings.Fields(u.ask(u.current, "list old/ -o plain -at "+m.name))
+		for _, key := range keys {
+			if !slices.Contains(stored, key) {
+				u.t.Errorf("%s has lost %s", m.name, key)
+			}
+		}
 	}
-}
-
-// expectRefusals checks that the release neither opens the directory of a member nor joins the cluster.
-func (u *upgrade) expectRefusals(m *member) {
-	u.t.Helper()
-	m.stop()
-	before := u.files(m)
-	if r := m.run(u.release, "node"); r.code == 0 || !maps.Equal(before, u.files(m)) {
-		u.t.Errorf("the release does not leave the upgraded directory alone: %+v", r)
-	} else {
-		u.t.Logf("the release on the upgraded directory: %s", r.err)
-	}
-	m.start(u.current, "")
-	u.awaitVoters()
-
-	if r := u.newJoiner("n4").run(u.release, "node -join "+m.address); r.code == 0 {
-		u.t.Errorf("the release is not refused as a member: %+v", r)
-	} else {
-		u.t.Logf("the release as a new member: %s", r.err)
-	}
-	u.awaitVoters()
 }
 
 // expectAdmission checks that the release joins the cluster and becomes a voter.
@@ -209,23 +209,6 @@ func (u *upgrade) expectAdmission() {
 	m.start(u.release, "-join "+u.members[0].address)
 	u.members = append(u.members, m)
 	u.awaitVoters()
-}
-
-// files returns the hash of each file in the data directory of a member.
-func (u *upgrade) files(m *member) map[string][sha256.Size]byte {
-	hashes, dir := make(map[string][sha256.Size]byte), os.DirFS(filepath.Join(m.dir, m.name))
-	err := fs.WalkDir(dir, ".", func(path string, entry fs.DirEntry, err error) error {
-		var data []byte
-		if err == nil && !entry.IsDir() {
-			data, err = fs.ReadFile(dir, path)
-		}
-		hashes[path] = sha256.Sum256(data)
-		return err
-	})
-	if err != nil {
-		u.t.Fatal(err)
-	}
-	return hashes
 }
 
 func (u *upgrade) expectNoLoss() {

@@ -19,7 +19,7 @@ const granted = "billing/"
 const (
 	image     = "kv:1"
 	nextImage = "kv:2"
-	oldImage  = "kv:0.4.0"
+	oldImage  = "kv:old"
 )
 
 // scenario is the life of a cluster.

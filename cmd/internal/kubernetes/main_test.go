@@ -27,8 +27,8 @@ const (
 
 var (
 	program    = flag.String("kv", "", "the absolute `path` of kv, statically linked")
-	oldProgram = flag.String("old-kv", "", "the absolute `path` of kv 0.4.0, statically linked")
-	oldChart   = flag.String("old-chart", "", "the absolute `path` of chart 0.1.0")
+	oldProgram = flag.String("old-kv", "", "the absolute `path` of the last release, statically linked")
+	oldChart   = flag.String("old-chart", "", "the absolute `path` of the last release's chart")
 )
 
 // TestMain runs the tests in new namespaces for the network, mounts and processes. They have no route outside, and the

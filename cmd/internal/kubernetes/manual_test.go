@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// manual has the blocks of commands in docs/operate/kubernetes.md, and that of the chart's upgrade in
-// docs/upgrade/upgrade-steps.md.
+// manual has the blocks of commands in docs/operate/kubernetes.md.
 type manual struct {
 	blocks map[string][]string // by the heading above them
 	used   sync.Map            // of place
@@ -24,11 +23,9 @@ type place struct {
 
 func readManual(t *testing.T) *manual {
 	m := &manual{blocks: map[string][]string{}}
-	for _, name := range []string{"operate/kubernetes.md", "upgrade/upgrade-steps.md"} {
-		page, err := os.ReadFile(repository + "/docs/" + name)
-		must(t, err)
-		m.addBlocks(string(page))
-	}
+	page, err := os.ReadFile(repository + "/docs/operate/kubernetes.md")
+	must(t, err)
+	m.addBlocks(string(page))
 	return m
 }
 

@@ -123,7 +123,7 @@ var jobCases = []jobCase{
 		want: "code 143", flock: "code 143, left", sample: true},
 	{name: "child in another session", line: "setsid ./work; :", act: send(syscall.SIGTERM),
 		want: "code 143", flock: "code 143, left"},
-	{name: "background child", line: "./work & " + awaitChild, want: "code 0", flock: "code 0, left"},
+	{name: "background child", line: "./work & " + awaitChild, want: "code 1", flock: "code 0, left"},
 	{name: "daemon that forks twice", line: "(setsid sh -c './work &' &); " + awaitChild,
 		want: "code 0", flock: "code 0, left"},
 	{name: "daemon that ignores SIGTERM", line: "(trap '' TERM; setsid ./work &); " + awaitChild,

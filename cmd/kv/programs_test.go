@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -149,9 +150,16 @@ func testWatchRuns(t *testing.T, address string) {
 		return kv(t, outer, "watch", "runs/", "-addr", address, "-from-rev", from, "-count", "5", "-timeout", "1m", "-run", line)
 	}
 	want := "put runs/$(echo x) `echo y` 8\nput cnVucy8A unset 3\nput runs/large unset 500000\nput runs/empty  0\ndelete runs/empty unset 0\n"
-	if r := watch(`echo "$KV_WATCH_TYPE ${KV_WATCH_KEY-$KV_WATCH_KEY_BASE64} ${KV_WATCH_VALUE-unset}" $(wc -c)`); r.code != 0 || r.out != want {
+	script := filepath.Join(t.TempDir(), "show.sh") // kv does not see which variables a file uses
+	const show = `echo "$KV_WATCH_TYPE ${KV_WATCH_KEY-$KV_WATCH_KEY_BASE64} ${KV_WATCH_VALUE-unset}" $(wc -c)`
+	must(t, os.WriteFile(script, []byte(show), 0o600))
+	if r := watch("sh " + script); r.code != 0 || r.out != want {
 		t.Errorf("got %+v, want\n%s", r, want)
 	}
+	second := fmt.Sprint("-from-rev ", first.Revision+1)
+	watch(`printf %s "$KV_WATCH_VALUE"`).expect(t, 1, "standard input", second)
+	watch(`echo "${KV_WATCH_KEY}"`).expect(t, 1, "$KV_WATCH_KEY_BASE64", second)
+	watch(`echo "$KV_WATCH_KEY_BASE64"`).expect(t, 0)
 	watch("true").expect(t, 0) // which reads nothing
 	watch("exit 9").expect(t, 9, fmt.Sprint("-from-rev ", first.Revision))
 }

@@ -23,7 +23,8 @@ var lock = &command.Command{
 		"write lock KEY -- PROGRAM ARGUMENT…\n\n" +
 		"The program gets the fencing token in $KV_LOCK_TOKEN, the key in $KV_LOCK_KEY, and the signals that kv gets.\n" +
 		"Its exit code is that of `lock`. If the lock is lost, the program and its children get SIGTERM, and SIGKILL\n" +
-		"after 2 s; the exit code is then 1. After the program has exited, its children have 10 s to finish.",
+		"after 2 s; the exit code is then 1. After the program has exited, its children have 10 s to finish.\n" +
+		"If kv must then end a child in the program's process group, the command fails.",
 	Example:      "lock jobs/report -run 'echo $KV_LOCK_TOKEN'",
 	MoreExamples: []string{"lock deploy -ttl 30s", "lock jobs/backup -wait 0 -- ./backup.sh --full"},
 	Translate:    noEmptyProgram,

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -128,13 +129,13 @@ func (p *program) runForEach(ctx context.Context, env *command.Env, events print
 		case e.Key == nil: // a notice of -progress
 			continue
 		}
-		code, err := p.run(ctx, env, command.Program{In: bytes.NewReader(e.Value), Variables: e.variables()})
+		code, err := p.runFor(ctx, env, e)
 		if failed := new(command.ScriptError); errors.As(err, &failed) {
 			failed.Text += fmt.Sprintf("; to continue with this change, add -from-rev %d", e.Revision)
 			return failed
 		}
 		if err != nil {
-			return fmt.Errorf("the program did not run for revision %d: %v", e.Revision, err)
+			return fmt.Errorf("%v; to continue with this change, add -from-rev %d", err, e.Revision)
 		}
 		if code != 0 {
 			return &command.ScriptError{ExitCode: code, Text: fmt.Sprintf(
@@ -145,30 +146,57 @@ func (p *program) runForEach(ctx context.Context, env *command.Env, events print
 	return nil
 }
 
+// runFor runs the program for one change. It refuses if the program names a variable that cannot be set, because the
+// program would take that variable for empty.
+func (p *program) runFor(ctx context.Context, env *command.Env, e event) (code int, err error) {
+	how := command.Program{In: bytes.NewReader(e.Value)}
+	for _, v := range e.variables() {
+		switch {
+		case v.value == nil:
+			how.Variables = append(how.Variables, v.name)
+		case v.fits():
+			how.Variables = append(how.Variables, v.name+"="+string(v.value))
+		case p.names(v.name):
+			return 0, fmt.Errorf("the program was not run for %s, because $%s cannot hold more than 32 KiB or a NUL byte; %s",
+				brief(syntax.Quote(string(e.Key)), longValue), v.name, v.instead)
+		default:
+			how.Variables = append(how.Variables, v.name)
+		}
+	}
+	return p.run(ctx, env, how)
+}
+
+// names reports whether the line or an argument has the name of a variable as a word.
+func (p *program) names(variable string) bool {
+	return regexp.MustCompile(`\b` + variable + `\b`).MatchString(p.line + " " + strings.Join(p.args, " "))
+}
+
+// variable is a part of a change that a program gets in its environment.
+type variable struct {
+	name    string
+	value   []byte // nil leaves it unset
+	instead string // how a program gets a value that does not fit
+}
+
 // maxVariable is the size of the largest key or value in a variable. Linux takes 128 KiB for each, and other systems
 // 256 KiB for all.
 const maxVariable = 32 << 10
 
-// variables describes a change to a program; see command.Program.
-func (e event) variables() []string {
+// fits reports whether an environment can hold the whole value.
+func (v variable) fits() bool { return len(v.value) <= maxVariable && bytes.IndexByte(v.value, 0) < 0 }
+
+// variables describes a change to a program.
+func (e event) variables() []variable {
 	var previous print.Bytes
 	if e.Previous != nil {
 		previous = e.Previous.Value
 	}
-	return []string{
-		"KV_WATCH_TYPE=" + e.Type.Word,
-		fmt.Sprint("KV_WATCH_REV=", e.Revision),
-		variable("KV_WATCH_KEY", e.Key),
-		variable("KV_WATCH_KEY_BASE64", base64.StdEncoding.AppendEncode(nil, e.Key)),
-		variable("KV_WATCH_VALUE", e.Value),
-		variable("KV_WATCH_PREV", previous),
+	return []variable{
+		{"KV_WATCH_TYPE", []byte(e.Type.Word), ""},
+		{"KV_WATCH_REV", fmt.Append(nil, e.Revision), ""},
+		{"KV_WATCH_KEY", e.Key, "use $KV_WATCH_KEY_BASE64"},
+		{"KV_WATCH_KEY_BASE64", base64.StdEncoding.AppendEncode(nil, e.Key), "read the output of `watch -o json`"},
+		{"KV_WATCH_VALUE", e.Value, "read the value from standard input"},
+		{"KV_WATCH_PREV", previous, "read the previous value with `get KEY -rev REV`"},
 	}
-}
-
-// variable sets a variable, or unsets it if there is no value or if an environment cannot hold all of it.
-func variable(name string, value []byte) string {
-	if value == nil || len(value) > maxVariable || bytes.IndexByte(value, 0) >= 0 {
-		return name
-	}
-	return name + "=" + string(value)
 }

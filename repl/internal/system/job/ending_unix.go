@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -17,8 +18,9 @@ const (
 	// graceTime is how long the processes of a job have between SIGTERM and SIGKILL, and how long after SIGKILL the
 	// supervisor names those that are left.
 	graceTime = 2 * time.Second
-	// lingerTime is how long the processes of a job under a lock may go on after the program has exited.
-	lingerTime = 10 * time.Second
+	// settleTime takes the place of the plan's Linger after a signal that asks the job to end. The other processes of
+	// the group have got that signal, too, and may need a moment longer than the program.
+	settleTime = time.Second
 	// pollInterval is how often the supervisor looks at a job that is ending, and stuckInterval at one that is stuck.
 	pollInterval, stuckInterval = 10 * time.Millisecond, 250 * time.Millisecond
 )
@@ -28,7 +30,7 @@ type ending struct {
 	// lingering is not nil while processes that the program has left may finish their work. It receives when the
 	// supervisor is to look at them again.
 	lingering <-chan time.Time
-	// interrupted: the job has got a signal that asks it to end, so nothing may linger.
+	// interrupted: the job has got a signal that asks it to end.
 	interrupted bool
 
 	poll     <-chan time.Time // nil until the job begins to end
@@ -63,23 +65,49 @@ func (s *supervisor) finished() bool {
 	return !s.killedAt.IsZero() || syscall.Kill(-s.Group, 0) != nil
 }
 
-// handleLeftovers waits for the processes that have outlived the program, or ends them. Under a lock they get some
-// time, because they may still be writing the program's output: bash does not wait for the gzip in `dump > >(gzip)`.
+// handleLeftovers waits for the processes that have outlived the program, or ends them. They get some time, because
+// they may still be writing the program's output: bash does not wait for the gzip in `dump > >(gzip)`.
 func (s *supervisor) handleLeftovers() {
+	patience := s.Linger
+	if s.interrupted {
+		patience = min(patience, settleTime)
+	}
 	switch {
 	case s.poll != nil: // the job is ending already
-	case !s.Locked || s.status.Signaled():
+	case s.Linger == 0 || s.status.Signaled():
 		s.end(graceTime)
-	case !s.interrupted && time.Since(s.programEndedAt) < s.Linger:
+	case time.Since(s.programEndedAt) < patience:
 		s.lingering = time.After(pollInterval)
 	default:
-		// A job whose work is cut off must not look like a success, even if a signal has asked for its end.
-		if s.lingering != nil || (s.status.ExitStatus() == 0 && len(descendants()) > 0) {
-			printWarning("warning: kv ends " + survivors() + ", which the program has left running. " +
-				"To let such a process finish, end the script with `wait`.")
-		}
+		s.reportLeftovers()
 		s.end(graceTime)
 	}
+}
+
+// reportLeftovers tells that processes are about to be ended. A job whose work is cut off must not look like a success.
+// A process that has detached itself from the program's group, as gpg-agent does, is no part of that work.
+func (s *supervisor) reportLeftovers() {
+	const advice = ", which the program has left running. To let such a process finish, end the script with `wait`"
+	all := descendants()
+	own := slices.DeleteFunc(slices.Clone(all), func(p process) bool { return !s.isInOwnGroup(p) })
+	hasOwn := len(own) > 0
+	if len(all) == 0 { // this system does not show them
+		hasOwn = syscall.Kill(-s.Group, 0) == nil
+	}
+	if hasOwn && s.status.ExitStatus() == 0 {
+		s.failure = "kv had to end " + describe(own) + advice
+		return
+	}
+	if !s.tracksAll() {
+		all = own
+	}
+	printWarning("warning: kv ends " + describe(all) + advice + ".")
+}
+
+// isInOwnGroup reports whether a process of the job is in the job's group, or in a group that the program has made for
+// itself, as timeout(1) does.
+func (s *supervisor) isInOwnGroup(p process) bool {
+	return p.group == s.Group || (s.tracksAll() && p.group == s.endedProgram)
 }
 
 // end begins to end the job. A later call can only shorten the grace.
@@ -133,7 +161,7 @@ func (s *supervisor) signalAll(sig syscall.Signal) {
 // warn names the processes that cannot be killed, such as those of another user. It writes to standard error itself,
 // because kv may be dead.
 func (s *supervisor) warn() {
-	text := "warning: cannot end " + survivors() + "."
+	text := "warning: cannot end " + describe(descendants()) + "."
 	if s.Locked && !s.abandon {
 		text += " kv keeps the lock and waits. Ctrl-C or SIGTERM releases the lock anyway."
 	}
@@ -147,14 +175,14 @@ func printWarning(text string) {
 // outcome returns the last report of a job that is finished.
 func (s *supervisor) outcome() report {
 	if s.stuck && !s.childless && s.failure == "" {
-		return report{Failure: "gave up waiting for " + survivors()}
+		return report{Failure: "gave up waiting for " + describe(descendants())}
 	}
 	return report{Status: s.status, Failure: s.failure}
 }
 
-func survivors() string {
+func describe(processes []process) string {
 	var names []string
-	for _, p := range descendants() {
+	for _, p := range processes {
 		names = append(names, fmt.Sprintf("process %d %q", p.id, p.name))
 	}
 	if len(names) == 0 {

@@ -166,34 +166,52 @@ func TestSilenceEndsTheJob(t *testing.T) {
 }
 
 // Each program leaves a child that would run for an hour. With a wait of an hour, the test hangs if the job lingers.
-func TestLeftoversUnderALock(t *testing.T) {
+func TestLeftovers(t *testing.T) {
 	t.Parallel()
-	const short = 50 * time.Millisecond
-	canName := runtime.GOOS == "linux"
+	const short, child = 50 * time.Millisecond, "sleep 3600 &"
+	const detached = "setsid sleep 3600 & until [ $(cut -d' ' -f5 /proc/$!/stat) = $! ]; do sleep 0.01; done;"
 	for name, c := range map[string]struct {
-		signal syscall.Signal // ends the wait of the program
-		then   string
-		linger time.Duration
-		warns  bool
+		child        string
+		signal       syscall.Signal // ends the wait of the program
+		then         string
+		plan         plan
+		warns, fails bool
 	}{
-		"a normal end":             {syscall.SIGUSR1, "exit 3", short, true},
-		"the program is killed":    {syscall.SIGUSR1, "kill -s KILL $$", time.Hour, false},
-		"a failure after a signal": {syscall.SIGTERM, "exit 3", time.Hour, false},
-		"a success after a signal": {syscall.SIGTERM, "exit 0", time.Hour, canName},
+		"a success":                 {child, syscall.SIGUSR1, "exit 0", plan{Locked: true, Linger: short}, false, true},
+		"a success without a lock":  {child, syscall.SIGUSR1, "exit 0", plan{Linger: short}, false, true},
+		"a success in a playground": {child, syscall.SIGUSR1, "exit 0", plan{}, false, false},
+		"a failure":                 {child, syscall.SIGUSR1, "exit 3", plan{Locked: true, Linger: short}, true, false},
+		"the program is killed":     {child, syscall.SIGUSR1, "kill -s KILL $$", plan{Linger: time.Hour}, false, false},
+		"a success after a signal":  {child, syscall.SIGTERM, "exit 0", plan{Linger: time.Hour}, false, true},
+		"a detached helper":         {detached, syscall.SIGUSR1, "exit 0", plan{Locked: true, Linger: short}, true, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			line := fmt.Sprintf("trap '' USR1 TERM; sleep 3600 & trap '%s' USR1 TERM; echo; wait", c.then)
-			warning := runLocked(t, line, c.linger, c.signal)
-			if strings.Contains(warning, "`wait`") != c.warns {
-				t.Errorf("standard error has %q", warning)
+			if c.child == detached && runtime.GOOS != "linux" {
+				t.Skip("only on Linux does a job include a process that has left its group")
+			}
+			line := fmt.Sprintf("trap '' USR1 TERM; %s trap '%s' USR1 TERM; echo; wait", c.child, c.then)
+			last, warning := runPlan(t, line, c.plan, c.signal)
+			if strings.Contains(warning, "`wait`") != c.warns || strings.Contains(last.Failure, "`wait`") != c.fails {
+				t.Errorf("standard error has %q, and the last report is %+v", warning, last)
 			}
 		})
 	}
 }
 
-// runLocked runs a line under a lock, and signals the job once it has printed something. It returns standard error.
-func runLocked(t *testing.T, line string, linger time.Duration, sig syscall.Signal) string {
+// The child writes its file only after the program has ended.
+func TestSupervisedJobFinishesItsOutput(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "out")
+	cmd := exec.Command("/bin/sh", "-c", `(while kill -0 $$; do sleep 0.01; done; sleep 0.1; echo x >"$0") 2>&- &`, file)
+	code, err := Supervise(t.Context(), cmd, Terms{})
+	if written, _ := os.ReadFile(file); code != 0 || err != nil || string(written) != "x\n" {
+		t.Errorf("exit code %d, %v; the file has %q", code, err, written)
+	}
+}
+
+// runPlan runs a line, and signals the job once it has printed something. It returns the last report and standard error.
+func runPlan(t *testing.T, line string, p plan, sig syscall.Signal) (last report, warning string) {
 	relay, err := startRelay()
 	if err != nil {
 		t.Fatal(err)
@@ -207,18 +225,17 @@ func runLocked(t *testing.T, line string, linger time.Duration, sig syscall.Sign
 	if err := cmp.Or(err, relay.ready()); err != nil {
 		t.Fatal(err)
 	}
-	supervisor.send(plan{
-		Path: cmd.Path, Args: cmd.Args, Group: relay.group(), Locked: true, MaxSilence: time.Hour, Linger: linger,
-	})
+	p.Path, p.Args, p.Group, p.MaxSilence = cmd.Path, cmd.Args, relay.group(), time.Hour
+	supervisor.send(p)
 	_, _ = r.Read(make([]byte, 1))
 	supervisor.send(order{Kind: signalJob, Signal: sig})
-	for report := range supervisor.reports {
-		if report.Kind == programEnded {
+	for last = range supervisor.reports {
+		if last.Kind == programEnded {
 			relay.dismiss()
 		}
 	}
 	supervisor.close()
-	return stderr.String()
+	return last, stderr.String()
 }
 
 // This initializer runs before the relay does, like that of a package that the executable imports.

@@ -29,7 +29,8 @@ type plan struct {
 	// SilenceGrace more, SIGKILL.
 	Locked                   bool
 	MaxSilence, SilenceGrace time.Duration
-	// Linger is how long the other processes of a job under a lock may go on after the program has exited.
+	// Linger is how long the other processes of the job may go on after the program has exited. With 0, they are
+	// ended at once, and the job does not fail because of them.
 	Linger time.Duration
 }
 

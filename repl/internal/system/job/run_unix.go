@@ -60,7 +60,7 @@ func run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal, terms Ter
 	if len(p.Args) == 0 { // as in package exec
 		p.Args = []string{cmd.Path}
 	}
-	p.Locked, p.Linger = terms.LockTTL > 0, lingerTime
+	p.Locked, p.Linger = terms.LockTTL > 0, terms.linger
 	p.MaxSilence, p.SilenceGrace = silenceLimits(terms.LockTTL)
 	if p.Locked {
 		j.mark = "KV_JOB_" + rand.Text() + "=1" // the name is unique, so a job within the job keeps both marks

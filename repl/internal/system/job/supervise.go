@@ -14,9 +14,13 @@ type Terms struct {
 	Stop <-chan struct{}
 	// LockTTL is the time to live of the lock under which the job runs, 0 for none. Under a lock, the job consists of
 	// all descendants of the program, and it ends if this process is stopped for so long that the lock may expire.
-	// After the program has exited, the other descendants have 10 s to finish.
 	LockTTL time.Duration
+
+	linger time.Duration // how long the job's other processes may go on after the program has exited
 }
+
+// lingerTime is the linger of a job that Supervise runs.
+const lingerTime = 10 * time.Second
 
 // Run runs cmd as a job and returns the exit code of its program, or 128 plus the number of the signal that has killed
 // it. It passes on the signals of the channel, and those that would not end this process. The end of ctx ends the job.
@@ -28,6 +32,9 @@ func Run(ctx context.Context, cmd *exec.Cmd, signals <-chan os.Signal) (code int
 // Supervise is Run for a program that a command of the shell starts. The signals that would end this process go to the
 // program, which decides how long it takes to end, even if such a signal also ends ctx. The job ends when ctx ends for
 // another reason.
+//
+// After the program has exited, the job's other processes have 10 s to finish. If one in the program's own group has
+// to be ended then, a program that has succeeded counts as failed.
 func Supervise(ctx context.Context, cmd *exec.Cmd, terms Terms) (code int, err error) {
 	passed, seen := make(chan os.Signal, 8), make(chan os.Signal, 1)
 	signal.Notify(passed, endingSignals()...)
@@ -45,5 +52,6 @@ func Supervise(ctx context.Context, cmd *exec.Cmd, terms Terms) (code int, err e
 			end()
 		}
 	})()
+	terms.linger = lingerTime
 	return run(running, cmd, passed, terms)
 }

@@ -27,7 +27,8 @@ type supervisor struct {
 	program   int                // its process ID; 0 once it has ended
 	status    syscall.WaitStatus // of the program, once it has ended
 	childless bool
-	// programEndedAt is zero while the program runs.
+	// endedProgram is the process ID that the program had. It and programEndedAt are zero while the program runs.
+	endedProgram   int
 	programEndedAt time.Time
 	// foreground: the job has had the terminal, and gets it whenever kv is in the foreground.
 	foreground bool
@@ -218,7 +219,8 @@ func (s *supervisor) collect() {
 		case status.Stopped():
 			s.stopped(status)
 		default:
-			s.program, s.status, s.programEndedAt = 0, status, time.Now()
+			s.program, s.endedProgram = 0, child
+			s.status, s.programEndedAt = status, time.Now()
 			s.returnTerminal()
 			s.report(report{Kind: programEnded})
 		}

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -191,9 +190,6 @@ func (s loadStarted) Draw(width int) string {
 		print.Count(s.Clients, "client"), print.Count(s.keys, "key"), s.Rate)
 	return print.Wrap(text, width, 0)
 }
-
-// MarshalJSON implements json.Marshaler: JSON has the sentence, and JSON Lines and CSV have the fields.
-func (s loadStarted) MarshalJSON() ([]byte, error) { return json.Marshal(s.Draw(0)) }
 
 func (b *background) show() (any, error) {
 	b.mu.Lock()

@@ -2,7 +2,6 @@ package keys
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"kv/client"
@@ -10,7 +9,7 @@ import (
 	"kv/repl/print"
 )
 
-// keyCount is the answer to `list -count`: a number, except in JSON Lines and CSV.
+// keyCount is the answer to `list -count`.
 type keyCount struct {
 	Keys     uint64 `json:"count" csv:"1"`
 	Revision uint64 `json:"revision" csv:"2"`
@@ -21,9 +20,6 @@ func (c keyCount) Plain() string { return fmt.Sprint(c.Keys) }
 
 // Draw implements print.Drawer.
 func (c keyCount) Draw(int) string { return c.Plain() }
-
-// MarshalJSON implements json.Marshaler.
-func (c keyCount) MarshalJSON() ([]byte, error) { return json.Marshal(c.Keys) }
 
 // countKeys counts the keys of a range; see Count of the result.
 func countKeys(ctx context.Context, env *command.Env, keys client.Range, r read) (*client.Listing, error) {

@@ -66,11 +66,20 @@ func repairedOf(outcome string, nodes []string, d done) repaired {
 	return repaired{done: d, Wires: cmp.Or(strings.Join(nodes, " "), "all"), Outcome: outcome}
 }
 
-// diskChanged is the answer of a command that breaks or repairs a disk.
+// nothingHealed is the answer to `heal` if there was no fault.
+type nothingHealed struct{ repaired }
+
+// Plain implements print.Plainer.
+func (nothingHealed) Plain() string { return "There was nothing to heal." }
+
+// Draw implements print.Drawer.
+func (n nothingHealed) Draw(int) string { return n.Plain() }
+
+// diskChanged is the answer of a command that breaks a disk.
 type diskChanged struct {
 	Node string `json:"node" csv:"1"`
 	done
-	Disk    string `json:"disk" csv:"2"` // slow, fails, full or sound
+	Disk    string `json:"disk" csv:"2"` // slow, fails or full
 	*slowed `head:"-"`
 	timed
 }

@@ -206,7 +206,7 @@ var heal = &command.Command{
 			return nil, err
 		}
 		noteEndedLies(env, before)
-		return afterHealing(ctx, env, healed, healing(args)), nil
+		return afterHealing(ctx, env, healed, args), nil
 	},
 }
 
@@ -220,13 +220,8 @@ func noteEndedLies(env *command.Env, before []fault.Fault) {
 	}
 }
 
-// healing returns the answer to `heal` with these nodes.
-func healing(nodes []string) func(done) any {
-	return func(d done) any { return repairedOf("healed", nodes, d) }
-}
-
 // afterHealing returns the answer to a repair, and tells a person which nodes still do not run.
-func afterHealing(ctx context.Context, env *command.Env, healed bool, answer func(done) any) any {
+func afterHealing(ctx context.Context, env *command.Env, healed bool, nodes []string) any {
 	for _, n := range env.Playground.Nodes() {
 		if env.Screen && n.State == playground.Diverged {
 			env.Note("%s.", explainState(n))
@@ -240,9 +235,9 @@ func afterHealing(ctx context.Context, env *command.Env, healed bool, answer fun
 		}
 	}
 	if !healed {
-		return "There was nothing to heal."
+		return nothingHealed{repairedOf("nothing to heal", nodes, done{})}
 	}
-	return answer(done{Quorum: cluster.QuorumNow(ctx, env)})
+	return repairedOf("healed", nodes, done{Quorum: cluster.QuorumNow(ctx, env)})
 }
 
 // broken is a fault in the list of `faults`.

@@ -26,13 +26,6 @@ type since struct {
 	Before *aged  `json:"before"`
 }
 
-// total is a number in JSON, and a row elsewhere.
-type total struct {
-	Count int `json:"count" csv:"1"`
-}
-
-func (n total) MarshalJSON() ([]byte, error) { return json.Marshal(n.Count) }
-
 func printed(t testing.TB, p Printer, answer any) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -67,8 +60,7 @@ func TestFormats(t *testing.T) {
 		{CSV, old, "total,key,key_base64,note,took_ms\n2,a,,,\n"},
 		{CSV, aged{since: &since{Note: "x"}}, "total,key,key_base64,note,took_ms,before\n0,,,x,,\n"},
 		{Plain, old, "a\t-\n"},
-		{JSON, total{7}, "7\n"},
-		{JSONLines, total{7}, `{"count":7}` + "\n"},
+		{JSON, "hi", `{"text":"hi"}` + "\n"},
 	} {
 		if got := printed(t, Printer{Format: c.format}, c.answer); got != c.want {
 			t.Errorf("%+v as %s:\n%q, want\n%q", c.answer, c.format, got, c.want)

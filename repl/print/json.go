@@ -12,11 +12,11 @@ import (
 	"kv/repl/command"
 )
 
-// json prints an answer as one JSON text or, if it has no end, as one for each element.
+// json prints an answer as one object or array. An answer without an end gets an object for each element.
 func (p *Printer) json(v any, e encoder) error {
 	rv := reflect.ValueOf(v)
 	if !isList(rv) || IsEndless(v) {
-		return each(rv, func(v reflect.Value) error { return p.object(v.Interface(), e, "\n") })
+		return p.jsonLines(v, e)
 	}
 	before := "[\n"
 	err := each(rv, func(v reflect.Value) error { // one element at a time: a list may be large
@@ -62,7 +62,7 @@ type encoder struct {
 
 // row returns an element of an answer as fields. One that is no record has a single field.
 func (e encoder) row(v any) []field {
-	if isRecord(v) || hasRanks(v) {
+	if isRecord(v) {
 		return fieldsOf(v, Duration(e.took))
 	}
 	if v != nil && reflect.TypeOf(v).Kind() == reflect.String {

@@ -47,12 +47,6 @@ func encodesItself(v any) bool {
 	return false
 }
 
-// hasRanks reports whether a value is a struct that orders its columns.
-func hasRanks(v any) bool {
-	t := reflect.TypeOf(v)
-	return v != nil && t.Kind() == reflect.Struct && slices.ContainsFunc(tagsOf(t), func(t tag) bool { return t.rank > 0 })
-}
-
 // fieldsOf returns the fields of a struct. took is the time that its command took, 0 if that is not known.
 func fieldsOf(v any, took Duration) []field {
 	rv := reflect.ValueOf(v)

@@ -128,7 +128,7 @@ func commit(ctx context.Context, env *command.Env) (time.Duration, error) {
 
 // finding is the result of one check.
 type finding struct {
-	Severity print.State `json:"state" csv:"2"`
+	Severity print.State `json:"severity" csv:"2"`
 	Check    string      `json:"check" csv:"1"` // what was checked: the name of a member, or of a property
 	Detail   string      `json:"detail" csv:"3"`
 	Advice   string      `json:"advice" csv:"5" print:"null"` // what to do

@@ -199,3 +199,28 @@ func TestSecuredNodeAtAFormerAddress(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestTLSFiles(t *testing.T) {
+	t.Parallel()
+	a := newAuthority(t)
+	m := newTLSMember(t, a)
+	a.sign("me", &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
+	good := client.TLSFiles{CA: a.path("ca.crt"), Cert: a.path("me.crt"), Key: a.path("me.key"), ServerName: "kv.test"}
+	cfg, err := good.Load()
+	must(t, err)
+	onlyOwn := x509.NewCertPool()
+	onlyOwn.AddCert(a.cert)
+	if !cfg.RootCAs.Equal(onlyOwn) || cfg.InsecureSkipVerify {
+		t.Error("a client must trust the CA that it was given, and no other")
+	}
+	_, err = newClient(t, []string{m.address}, client.WithTLS(cfg)).Get(within(t, time.Minute), "k")
+	must(t, err)
+	for _, files := range []client.TLSFiles{
+		{CA: a.path("none")}, {CA: a.path("me.key")},
+		{Cert: a.path("me.crt")}, {Cert: a.path("me.crt"), Key: a.path("ca.key")},
+	} {
+		if _, err := files.Load(); err == nil {
+			t.Errorf("%+v is loaded", files)
+		}
+	}
+}

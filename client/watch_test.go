@@ -496,3 +496,19 @@ func TestQuietWatchLeavesItsMember(t *testing.T) {
 		}
 	})
 }
+
+func TestWatchStale(t *testing.T) {
+	t.Parallel()
+	testsched.Virtual(t, func(t *testing.T) {
+		m := newMember(t, "n1")
+		scriptWatches(m, func(r *kvv1.WatchRequest) ([]*kvv1.WatchResponse, error) {
+			if r.GetConsistency() != kvv1.Consistency_CONSISTENCY_STALE {
+				return nil, client.ErrInvalid
+			}
+			return []*kvv1.WatchResponse{{Header: m.header()}}, nil
+		})
+		w, err := newClient(t, []string{m.address}).WatchKey(within(t, time.Minute), "k", client.WatchStale())
+		must(t, err)
+		w.Close()
+	})
+}

@@ -357,7 +357,7 @@ func (n *nodeFlags) serveMetrics() (io.Closer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("serve metrics: %w; choose another address with -metrics-addr", err)
 	}
-	server, log := metrics.NewProcessServer(n.current), n.cfg.Logger
+	server, log := metrics.NewServer(n.current), n.cfg.Logger
 	go func() {
 		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("cannot serve metrics any more", "error", err)

@@ -437,7 +437,7 @@ func TestReserve(t *testing.T) {
 func TestBeginKeepsTheConnection(t *testing.T) {
 	s := NewServer(Limits{Conns: 2}, wire.Codec{}, 1<<20)
 	busy, idle := pipeCall(t, s), pipeCall(t, s)
-	end := Begin(busy)
+	_, end := BeginWithBody(busy, nil)
 	defer end()
 	if pipeCall(t, s); !connOf(idle).closed {
 		t.Error("the new connection did not replace the idle one")
@@ -447,7 +447,8 @@ func TestBeginKeepsTheConnection(t *testing.T) {
 func TestEndOfACallIsAUse(t *testing.T) {
 	s := NewServer(Limits{Conns: 2}, wire.Codec{}, 1<<20)
 	older, newer := pipeCall(t, s), pipeCall(t, s)
-	Begin(older)()
+	_, end := BeginWithBody(older, nil)
+	end()
 	if pipeCall(t, s); connOf(older).closed || !connOf(newer).closed {
 		t.Error("the new connection did not replace the least recently used one")
 	}

@@ -42,11 +42,8 @@ func Reserve(ctx context.Context, bytes int) (release func(), err error) {
 	return Hold(ctx, bytes), nil
 }
 
-// Begin counts a call that gRPC does not serve, until end is called. ctx must have the peer of its connection.
-func Begin(ctx context.Context) (end func()) { return connOf(ctx).begin().end }
-
-// BeginWithBody is Begin for a request of net/http. The call counts towards Limits.CallRate, and what the handler reads
-// from counted no longer counts as an incomplete request.
+// BeginWithBody counts a request of net/http until end is called. ctx must have the peer of its connection. The call
+// counts towards Limits.CallRate, and what the handler reads from counted is not an incomplete request.
 func BeginWithBody(ctx context.Context, body io.ReadCloser) (counted io.ReadCloser, end func()) {
 	c := connOf(ctx)
 	c.begun.Add(1)

@@ -25,14 +25,11 @@ const (
 )
 
 // LogEntries returns the entries that a request asks for, and where the log starts and ends.
-// The caller adds the rest. Errors: ErrInvalid, ErrStopping.
-func LogEntries(log *storage.Log, req *kvv1.LogEntriesRequest) (*kvv1.LogEntriesResponse, error) {
-	return TranslatedLogEntries(log, req, func(_ uint64, data []byte) []byte { return data })
-}
-
-// TranslatedLogEntries is LogEntries for a log that may have commands in the format of an older release. translate
-// returns those of an entry in the current one.
-func TranslatedLogEntries(log *storage.Log, req *kvv1.LogEntriesRequest, translate func(index uint64, data []byte) []byte) (*kvv1.LogEntriesResponse, error) {
+// The caller adds the rest. translate returns the commands of an entry in the current format.
+// Errors: ErrInvalid, ErrStopping.
+func LogEntries(
+	log *storage.Log, req *kvv1.LogEntriesRequest, translate func(index uint64, data []byte) []byte,
+) (*kvv1.LogEntriesResponse, error) {
 	if req.GetTo() != 0 && req.GetFrom() > req.GetTo() {
 		return nil, kverr.ErrInvalid.Withf("the range ends at index %d, before its start at %d", req.GetTo(), req.GetFrom())
 	}

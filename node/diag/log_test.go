@@ -72,7 +72,7 @@ func TestLogEntries(t *testing.T) {
 	log := stores.Log
 	entries := func(req *kvv1.LogEntriesRequest) *kvv1.LogEntriesResponse {
 		t.Helper()
-		resp, err := LogEntries(log, req)
+		resp, err := LogEntries(log, req, untranslated)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +108,9 @@ func TestLogEntries(t *testing.T) {
 			t.Errorf("%+v: got %q", tt, got)
 		}
 	}
-	if _, err := LogEntries(log, &kvv1.LogEntriesRequest{From: 3, To: 2}); err == nil {
+	if _, err := LogEntries(log, &kvv1.LogEntriesRequest{From: 3, To: 2}, untranslated); err == nil {
 		t.Error("a range ends before its start")
 	}
 }
+
+func untranslated(_ uint64, data []byte) []byte { return data }

@@ -29,13 +29,10 @@ const (
 //   - /readyz, which fails if the node cannot serve linearizable reads.
 //
 // A probe that fails has the status 503 and one line that says why.
-func NewServer(n *node.Node) *http.Server {
-	return NewProcessServer(func() (*node.Node, error) { return n, nil })
-}
-
-// NewProcessServer is NewServer for a process that does not have a node all the time, as while it loads the data. current
-// returns the node, or why there is none. The process is then live but not ready, and has only Go's own metrics.
-func NewProcessServer(current func() (*node.Node, error)) *http.Server {
+//
+// current returns the node, or why there is none, as while the process loads the data. The process is then live but not
+// ready, and has only Go's own metrics.
+func NewServer(current func() (*node.Node, error)) *http.Server {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{current}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()

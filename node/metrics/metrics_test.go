@@ -57,7 +57,8 @@ func open(t *testing.T, cfg node.Config) *node.Node {
 func fetch(t *testing.T, n *node.Node, path string) (int, string) {
 	t.Helper()
 	w := httptest.NewRecorder()
-	NewServer(n).Handler.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+	current := func() (*node.Node, error) { return n, nil }
+	NewServer(current).Handler.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
 	body, err := io.ReadAll(w.Result().Body)
 	if err != nil {
 		t.Fatal(err)

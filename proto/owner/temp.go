@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"time"
 )
 
 // A process that is killed cannot remove its temporary files, so the next process does. A process holds a lock on each
@@ -95,15 +94,8 @@ func createTemp(dir, prefix string, create func(path string) (*os.File, error)) 
 	}
 }
 
-var (
-	// tempSuffix matches what createTemp appends to a prefix.
-	tempSuffix = regexp.MustCompile(`^[A-Z2-7]{16}\.tmp$`)
-	// unlockedName matches the temporary files of WriteFile up to kv 0.4.0, which have no lock.
-	unlockedName = regexp.MustCompile(`^\.kv-\d+$`)
-)
-
-// abandonedAfter is the time without a write after which a file with an unlockedName counts as a leftover.
-const abandonedAfter = 24 * time.Hour
+// tempSuffix matches what createTemp appends to a prefix.
+var tempSuffix = regexp.MustCompile(`^[A-Z2-7]{16}\.tmp$`)
 
 // removeLeftovers removes what dead processes of this user have left in dir, which ends with a separator. It ignores
 // errors: a leftover only takes space.
@@ -116,16 +108,12 @@ func removeLeftovers(dir, prefix string) {
 	names, _ := d.Readdirnames(0)
 	for _, name := range names {
 		suffix, hasPrefix := strings.CutPrefix(name, prefix)
-		if !hasPrefix {
+		if !hasPrefix || !tempSuffix.MatchString(suffix) {
 			continue
 		}
 		info, err := os.Lstat(dir + name)
-		switch {
-		case err != nil || !IsOwn(info):
-		case tempSuffix.MatchString(suffix) && (info.IsDir() || info.Mode().IsRegular()):
+		if err == nil && IsOwn(info) && (info.IsDir() || info.Mode().IsRegular()) {
 			removeUnlessHeld(dir + name)
-		case unlockedName.MatchString(name) && info.Mode().IsRegular() && time.Since(info.ModTime()) > abandonedAfter:
-			_ = os.Remove(dir + name)
 		}
 	}
 }

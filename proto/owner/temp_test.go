@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"time"
 
 	"kv/proto/owner"
 )
@@ -14,16 +13,13 @@ import (
 // Closing the lock is what the system does for a process that is killed.
 func TestLeftoversAreRemoved(t *testing.T) {
 	t.Parallel()
-	dir, old := t.TempDir(), time.Now().Add(-48*time.Hour)
+	dir := t.TempDir()
 	f, dead, err := owner.TempFile(dir, ".kv-")
 	must(t, err)
 	must(t, f.Close(), dead.Lock.Close())
-	for _, name := range []string{".kv-1", ".kv-2", ".kv-notes"} {
-		must(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
-	}
-	must(t, os.Chtimes(dir+"/.kv-1", old, old), os.Chtimes(dir+"/.kv-notes", old, old))
+	must(t, os.WriteFile(filepath.Join(dir, ".kv-notes"), nil, 0o600))
 	must(t, owner.WriteFile(dir+"/slow", owner.WriteOptions{}, func(io.Writer) error { return write(dir+"/fast", "") }))
-	expectNames(t, dir, ".kv-2", ".kv-notes", "fast", "slow")
+	expectNames(t, dir, ".kv-notes", "fast", "slow")
 }
 
 func TestLeftoverDirectoriesAreRemoved(t *testing.T) {

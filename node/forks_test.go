@@ -347,7 +347,7 @@ var withoutCompare = grpc.WithChainUnaryInterceptor(func(
 	return next(ctx, method, req, resp, conn, options...)
 })
 
-// n2 and n3 compare no logs, as members of 0.4.0 do not. Their calls still show the admissions that n1 has signed.
+// n2 and n3 compare no logs. Their calls still show the admissions that n1 has signed.
 func TestOwnAdmissionStopsRestoredMember(t *testing.T) {
 	testsched.Slow(t)
 	t.Parallel()

@@ -116,7 +116,7 @@ func TestStrangerAtTheSurvivorsAddress(t *testing.T) {
 		s.drill()
 		l, err := testsched.TCP(s.T).Listen("127.0.0.1:9001")
 		s.must(err)
-		server := grpc.NewServer() // like a release before 0.5.0, it does not know CompareLogs
+		server := grpc.NewServer() // it does not know CompareLogs
 		go server.Serve(l)
 		s.expectGivenUp("n2", "n3")
 		server.Stop()

@@ -42,8 +42,7 @@ func (c *calmness) isCalm(disturbed time.Time) bool {
 	return c.falseAlarm.IsZero() && time.Since(disturbed) > calmAfter
 }
 
-// falseAlarms notices that a leader was replaced although it was alive. Each member finds that out by itself, so it
-// needs no message that an older release lacks:
+// falseAlarms notices that a leader was replaced although it was alive. Each member finds that out by itself:
 //
 //   - A leader knows it when a later term begins that it has not asked for.
 //   - A follower whose leader was silent when the term ended asks that member which process it is. A member that has

@@ -235,7 +235,7 @@ func (c candidate) best(rivals []candidate, late bool) bool {
 type voterAnswer struct {
 	candidate
 	hasLeader bool
-	silence   time.Duration // zero from a member with protocol 2
+	silence   time.Duration
 }
 
 // askVoters returns the answers of those voters that give one in time. Once it has as many as needed, it hardly waits for

@@ -64,10 +64,6 @@ func (g *forkGuard) CheckAppend(in *kvv1.AppendEntriesRequest) error {
 // CheckSnapshot implements replication.Guard.
 func (g *forkGuard) CheckSnapshot(h *kvv1.SnapshotHeader) error {
 	terms := h.GetLineage().GetTerms()
-	if len(terms) == 0 { // the leader has an older release
-		index := h.GetLastLogIndex()
-		terms = []*kvv1.TermRange{{Term: h.GetLastLogTerm(), FirstIndex: index, LastIndex: index}}
-	}
 	if err := g.check(h.GetCaller(), h.GetTerm(), terms, func() uint64 { return 0 }); err != nil {
 		return err
 	}

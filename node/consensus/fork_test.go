@@ -32,9 +32,6 @@ func TestLeaderWithAForkedLogIsRefused(t *testing.T) {
 		"the lineage of a snapshot": func(g *forkGuard) error {
 			return g.CheckSnapshot(&kvv1.SnapshotHeader{Term: 3, Lineage: &kvv1.Lineage{Terms: forked}})
 		},
-		"the end of a snapshot": func(g *forkGuard) error {
-			return g.CheckSnapshot(&kvv1.SnapshotHeader{Term: 3, LastLogIndex: 2, LastLogTerm: 3})
-		},
 	} {
 		testsched.Virtual(t, func(t *testing.T) {
 			m, entries := newMember(t, "n1"), entriesOf(2, 1, 2)

@@ -229,12 +229,7 @@ func (g *Gate) Recover(err *error) {
 // yet leaves it out.
 const clusterKey = "kv-cluster"
 
-func wantedCluster(ctx context.Context) string {
-	if wanted := metadata.ValueFromIncomingContext(ctx, clusterKey); len(wanted) > 0 {
-		return wanted[0]
-	}
-	return ""
-}
+func wantedCluster(ctx context.Context) string { return incoming(ctx, clusterKey) }
 
 // checkCluster refuses a request for another cluster: the client may have learned the address when that
 // cluster had a member there.

@@ -26,6 +26,9 @@ func (g *Gate) Register(r grpc.ServiceRegistrar, service Service) {
 
 func (g *Gate) unaryHandler(service Service, generated grpc.MethodHandler) grpc.MethodHandler {
 	return func(_ any, ctx context.Context, decode func(any) error, outer grpc.UnaryServerInterceptor) (any, error) {
+		if err := g.checkRelease(ctx); err != nil {
+			return nil, kverr.ToStatus(err)
+		}
 		if !g.raftPort { // a stranger's request is not worth decoding; on the Raft port, outer must check the member first
 			if _, err := g.Authenticate(ctx); err != nil {
 				return nil, kverr.ToStatus(err)
@@ -66,6 +69,9 @@ func chain(outer, inner grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor
 
 func (g *Gate) streamHandler(service Service, d grpc.StreamDesc) grpc.StreamHandler {
 	return func(_ any, to grpc.ServerStream) error {
+		if err := g.checkRelease(to.Context()); err != nil {
+			return kverr.ToStatus(err)
+		}
 		current, missing := service.Implementation()
 		if !d.ClientStreams {
 			return kverr.ToStatus(g.stream(to, missing, func(s *responseStream) error { return d.Handler(current, s) }))

@@ -14,7 +14,7 @@ import (
 // or what is in them.
 const (
 	format1 = 1 // see format1.go
-	format5 = 5 // cluster version 2; a new directory has it, so that its member can go back to b749f9c
+	format5 = 5 // cluster version 2; a new directory has it
 	format6 = 6 // cluster version 3
 	// DataFormat is the newest format, that of cluster version 4.
 	DataFormat = 7
@@ -56,6 +56,9 @@ func (d *Dir) lostFormat(problem string) error {
 
 // UseNewestFormat gives the directory the format DataFormat, so that older releases refuse it.
 func (d *Dir) UseNewestFormat() error { return d.raiseFormat(DataFormat) }
+
+// HasNewestFormat reports whether the directory has the format DataFormat.
+func (d *Dir) HasNewestFormat() bool { return d.format.Load() == DataFormat }
 
 // UseFormatOf gives the directory the format of a cluster version, so that releases without that version refuse it.
 func (d *Dir) UseFormatOf(clusterVersion uint32) error {

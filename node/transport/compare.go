@@ -33,8 +33,7 @@ func (t *Transport) CompareLogs(
 
 // CompareLogs sends a summary to the node at an address, on a new connection. keyring is nil in an open cluster. With
 // it, the node must have the certificate of the member that its own summary names; it may still be no member.
-// Errors: kverr.ErrNotKV from a release before 0.5.0, kverr.ErrClusterMismatch, kverr.ErrUntrusted, and those of a
-// call.
+// Errors: kverr.ErrNotKV, kverr.ErrClusterMismatch, kverr.ErrUntrusted, and those of a call.
 func CompareLogs(
 	ctx context.Context, tcp *dial.TCP, keyring *auth.Keyring, address string, own *kvv1.LogSummary,
 	extra ...grpc.DialOption,

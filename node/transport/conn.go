@@ -116,7 +116,7 @@ func (c *peerConn) prepare(ctx context.Context, method string, opts []grpc.CallO
 	if c.named && own { // the errors of a forwarded call may be about its client
 		opts = append(slices.Clip(opts), grpc.OnFinish(c.resetIfMisdirected))
 	}
-	if c.guard != nil && isRaftCall(method) && method != kvv1.Raft_ReadIndex_FullMethodName { // a leader knows all members
+	if c.guard != nil && isRaftCall(method) { // not for ReadIndex: a leader knows all members
 		ctx = c.guard.Keyring.ShowAdmission(ctx)
 	}
 	return metadata.AppendToOutgoingContext(ctx, c.metadata...), opts

@@ -10,14 +10,11 @@ import (
 )
 
 // endpoint is a transport with its replicator, wired as package consensus does it. A test sends and receives Raft's
-// messages through the replicator. The transport is embedded one level deeper, so the methods of the replicator hide
-// the deprecated methods of the transport that have the same names.
+// messages through the replicator.
 type endpoint struct {
 	*replication.Replicator
-	connections
+	*Transport
 }
-
-type connections struct{ *Transport }
 
 // setup is the configuration of an endpoint, and the state of the member that its replicator works for.
 type setup struct {
@@ -69,7 +66,7 @@ func mustOpen(t testing.TB, id raft.ServerID, change func(*setup)) *endpoint {
 		ID: id, Address: raft.ServerAddress(s.Advertise), Member: fakeMember{s}, Log: s.log,
 		HeartbeatTimeout: s.HeartbeatTimeout, MaxAppendBytes: s.MaxAppendBytes,
 	})
-	return &endpoint{s.Replicator, connections{openTransport(t, s.Config)}}
+	return &endpoint{s.Replicator, openTransport(t, s.Config)}
 }
 
 // fakeMember implements replication.Member.

@@ -154,7 +154,7 @@ func (s *service) Confirm(stream grpc.BidiStreamingServer[kvv1.ConfirmRequest, k
 	})
 }
 
-// ReadIndex implements kvv1.RaftServer.
+// ReadIndex implements kvv1.RaftServer. Members up to 0.10.7 call it while the cluster version is below 4.
 func (s *service) ReadIndex(ctx context.Context, in *kvv1.ReadIndexRequest) (*kvv1.ReadIndexResponse, error) {
 	resp, err := s.t.answerReadIndex(ctx, in)
 	return resp, kverr.ToStatus(err)

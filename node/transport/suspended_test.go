@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"kv/node/testsched"
-	kvv1 "kv/proto/kv/v1"
 	"kv/proto/kverr"
 )
 
@@ -28,7 +27,6 @@ func TestSuspendedMemberMakesAndAnswersNoCall(t *testing.T) {
 			testsched.Virtual(t, func(t *testing.T) {
 				var suspended atomic.Bool
 				change := func(s *setup) {
-					s.ClusterVersion = func() uint32 { return kvv1.Version4 }
 					s.Suspended = func() error {
 						if s.LocalID == member && suspended.Load() {
 							return kverr.ErrClusterMismatch

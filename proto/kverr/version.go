@@ -7,16 +7,17 @@ import (
 	kvv1 "kv/proto/kv/v1"
 )
 
-// OldRelease returns ErrVersion for a node with protocol 1. who names it, as in "the node at HOST:PORT".
+// OldRelease returns ErrVersion for a node whose protocol is below kvv1.OldestProtocol. who names it, as in "the node
+// at HOST:PORT".
 func OldRelease(who string) *Error {
-	return ErrVersion.Withf("%s runs a release of kv with protocol 1, which this version cannot talk to: "+
-		"stop all members of its cluster, and start them with this version", who)
+	return ErrVersion.Withf("%s runs kv 0.4.0 or earlier, which this version does not work with: stop all members "+
+		"of its cluster and start them with the new binary, or upgrade them through 0.10.7", who)
 }
 
-// TooOld returns ErrVersion for a node that does not support the version of its cluster.
-func TooOld(who string, clusterVersion uint32) *Error {
-	return ErrVersion.Withf("%s runs a version of kv that is too old for cluster version %d: start it with the version of the other members",
-		who, clusterVersion)
+// TooOld returns ErrVersion for a node whose release is too old for the cluster that it wants to be a member of.
+func TooOld(who string) *Error {
+	return ErrVersion.Withf("%s runs a version of kv that is too old for this cluster: "+
+		"start it with the version of the members", who)
 }
 
 // Upgrading returns ErrUpgrading for a request that needs a higher version than a cluster has.

@@ -9,13 +9,14 @@ import (
 	"kv/proto/mux"
 )
 
-// A node with protocol 1 has the same routes as ours but other field numbers: it would delete a key whatever its
-// expected revision is. So the first request to each address is for the status, which tells the releases apart. Once
-// is enough. A migrated node cannot go back, and one of another cluster refuses our requests.
+// The client refuses a node of a release before 0.5.0. Such a node would ignore fields that it does not know, and the
+// first release has the same routes as ours but other field numbers: it would delete a key whatever its expected
+// revision is. So the first request to each address is for the status, which names the release. Once is enough: an
+// upgraded cluster soon cannot go back, and a node of another cluster refuses our requests.
 
-// checkStatus returns ErrVersion if a status is that of a node with protocol 1.
+// checkStatus returns ErrVersion if a status is that of a node before 0.5.0.
 func (c *conn) checkStatus(status *kvv1.StatusResponse) error {
-	if status.Protocol() == kvv1.Version1 {
+	if !status.GetSelf().Supports(kvv1.OldestProtocol) {
 		return kverr.OldRelease("the node")
 	}
 	c.checked.Store(true)

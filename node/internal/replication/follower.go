@@ -182,7 +182,7 @@ func (f *follower) answered(in *kvv1.AppendEntriesRequest, out *kvv1.AppendEntri
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.Contact, f.Applied = time.Now(), max(f.Applied, out.GetAppliedIndex())
-	f.MaxVersion = max(out.GetMaxClusterVersion(), kvv1.Version2)
+	f.MaxVersion = out.GetMaxClusterVersion()
 	hasEntries := len(in.GetEntries()) > 0
 	if hasEntries {
 		f.appended = f.Contact

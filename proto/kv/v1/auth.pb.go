@@ -722,7 +722,7 @@ type EnrollResponse struct {
 	Ca []byte `protobuf:"bytes,4,opt,name=ca,proto3" json:"ca,omitempty"`
 	// What the new member shows to members that have missed its joining. Only members read it.
 	Admission []byte `protobuf:"bytes,5,opt,name=admission,proto3" json:"admission,omitempty"`
-	// The leader's own chain of admissions, if it is too long for admission to include all of it. From kv 0.5.0.
+	// The leader's own chain of admissions, if it is too long for admission to include all of it.
 	LeaderAdmissions []byte `protobuf:"bytes,6,opt,name=leader_admissions,json=leaderAdmissions,proto3" json:"leader_admissions,omitempty"`
 	// Set if the node was not added because of check_loopback. From kv 0.8.0.
 	LoopbackLeader *Member `protobuf:"bytes,7,opt,name=loopback_leader,json=loopbackLeader,proto3" json:"loopback_leader,omitempty"`

@@ -29,7 +29,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Backups has what a full backup needs beside KV.List. Only an admin may call it. From kv 0.4.0.
+// Backups has what a full backup needs beside KV.List. Only an admin may call it.
 type BackupsClient interface {
 	// Backup streams the limits, users and leases of one log index, which it reads linearizably. The keys of
 	// that index are those that KV.List returns at the revision of the head.
@@ -79,7 +79,7 @@ func (c *backupsClient) RecordBackup(ctx context.Context, in *RecordBackupReques
 // All implementations should embed UnimplementedBackupsServer
 // for forward compatibility.
 //
-// Backups has what a full backup needs beside KV.List. Only an admin may call it. From kv 0.4.0.
+// Backups has what a full backup needs beside KV.List. Only an admin may call it.
 type BackupsServer interface {
 	// Backup streams the limits, users and leases of one log index, which it reads linearizably. The keys of
 	// that index are those that KV.List returns at the revision of the head.

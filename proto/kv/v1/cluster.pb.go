@@ -270,18 +270,18 @@ type StatusResponse struct {
 	// ID of another cluster whose members take this node for one of theirs; "" for none. The node
 	// had lost its data and was started with -bootstrap.
 	WantedBy string `protobuf:"bytes,23,opt,name=wanted_by,json=wantedBy,proto3" json:"wanted_by,omitempty"`
-	// Protocol version of the program, and the cluster version that this member has applied; 0 before kv 0.3.0.
+	// Protocol version of the program, and the cluster version that this member has applied.
 	ProtocolVersion uint32 `protobuf:"varint,24,opt,name=protocol_version,json=protocolVersion,proto3" json:"protocol_version,omitempty"`
 	ClusterVersion  uint32 `protobuf:"varint,25,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
-	// Absent before kv 0.3.0, and while the node has no cluster.
+	// Absent while the node has no cluster.
 	Resources *Resources `protobuf:"bytes,26,opt,name=resources,proto3" json:"resources,omitempty"`
 	// Unix time of the last full backup that this member was told of; 0 for none.
 	LastBackupMs int64 `protobuf:"varint,30,opt,name=last_backup_ms,json=lastBackupMs,proto3" json:"last_backup_ms,omitempty"`
-	// Unix time by the member's clock; 0 before kv 0.4.0.
+	// Unix time by the member's clock.
 	NowMs int64 `protobuf:"varint,31,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
-	// Absent before kv 0.4.0, and while the node has no cluster.
+	// Absent while the node has no cluster.
 	Raft *RaftState `protobuf:"bytes,32,opt,name=raft,proto3" json:"raft,omitempty"`
-	// Set if the request has check_peers. Absent before kv 0.5.0, and at a node without -peers or without a cluster.
+	// Set if the request has check_peers. Absent at a node without -peers or without a cluster.
 	Peers *PeerCheck `protobuf:"bytes,40,opt,name=peers,proto3" json:"peers,omitempty"`
 	// The results of check_links. Absent before kv 0.8.0, and while a playground holds messages.
 	Links []*LinkCheck `protobuf:"bytes,50,rep,name=links,proto3" json:"links,omitempty"`
@@ -1387,7 +1387,7 @@ type MemberStatus struct {
 	LastLogIndex   uint64 `protobuf:"varint,8,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
 	// The highest cluster version that it supports and its operator allows; 0 if that is not known.
 	MaxClusterVersion uint32 `protobuf:"varint,9,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
-	// It answers the leader, but does not store the entries that it lacks. Absent before kv 0.5.0.
+	// It answers the leader, but does not store the entries that it lacks.
 	Stalled *bool `protobuf:"varint,10,opt,name=stalled,proto3,oneof" json:"stalled,omitempty"`
 	// The shortest round trip of the leader's last three heartbeats to it, if that was at least 250 ms; otherwise 0, and
 	// before kv 0.7.0. A heartbeat does not wait for a disk.
@@ -1519,10 +1519,10 @@ type MembersResponse struct {
 	Members     []*MemberStatus        `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`
 	// The leader has answered. Otherwise roles and contacts are unknown.
 	FromLeader bool `protobuf:"varint,4,opt,name=from_leader,json=fromLeader,proto3" json:"from_leader,omitempty"`
-	// 0 before kv 0.3.0, which means 2.
+	// The cluster version that the member has applied.
 	ClusterVersion uint32 `protobuf:"varint,5,opt,name=cluster_version,json=clusterVersion,proto3" json:"cluster_version,omitempty"`
 	// The last log entry of the member that has answered, and the server IDs (NAME@INCARNATION) in the latest Raft
-	// configuration of that log. For other members, from kv 0.4.0.
+	// configuration of that log. For other members.
 	LastLogIndex  uint64   `protobuf:"varint,6,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
 	LastLogTerm   uint64   `protobuf:"varint,7,opt,name=last_log_term,json=lastLogTerm,proto3" json:"last_log_term,omitempty"`
 	Configuration []string `protobuf:"bytes,8,rep,name=configuration,proto3" json:"configuration,omitempty"`
@@ -2339,7 +2339,7 @@ type LogEntry struct {
 	Housekeeping bool `protobuf:"varint,7,opt,name=housekeeping,proto3" json:"housekeeping,omitempty"`
 	// What its first commands do, with the beginnings of their values, such as "put color blue".
 	Details []string `protobuf:"bytes,8,rep,name=details,proto3" json:"details,omitempty"`
-	// Set along with details if its only command is a put, from kv 0.5.0.
+	// Set along with details if its only command is a put.
 	Put           *LogEntry_Put `protobuf:"bytes,9,opt,name=put,proto3" json:"put,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2445,8 +2445,7 @@ type Progress struct {
 	// The last entry that the follower has confirmed in the leader's term; 0 if
 	// none yet.
 	MatchIndex uint64 `protobuf:"varint,2,opt,name=match_index,json=matchIndex,proto3" json:"match_index,omitempty"`
-	// The first entry that the leader sends it next, or has sent without an answer; 0 if it has sent nothing yet, and
-	// before kv 0.4.0.
+	// The first entry that the leader sends it next, or has sent without an answer; 0 if it has sent nothing yet.
 	NextIndex     uint64 `protobuf:"varint,3,opt,name=next_index,json=nextIndex,proto3" json:"next_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

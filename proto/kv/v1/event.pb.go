@@ -287,7 +287,7 @@ const (
 	// The log of peer ends at index in log_term, before that of the member, which ends
 	// at other_index in other_term.
 	Event_CAUSE_LOG_BEHIND Event_Cause = 20
-	// The vote could not be stored. Since 0.4.0 a refusal with an unknown reason has no cause.
+	// The vote could not be stored. A refusal with an unknown reason has no cause.
 	Event_CAUSE_VOTE_NOT_STORED Event_Cause = 21
 	// MEMBER_REMOVED: it was requested, or an earlier leader had begun it.
 	Event_CAUSE_REQUESTED     Event_Cause = 22

@@ -2901,7 +2901,7 @@ type ErrorDetail struct {
 	// For SESSION_UNKNOWN: the value for RequestID.opened of a new session. For REMOVED, between members: the
 	// index of the entry that removed the caller.
 	AppliedIndex uint64 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	// What a person should do, if the sender knows more than the reason says. From kv 0.5.0.
+	// What a person should do, if the sender knows more than the reason says.
 	Advice        string `protobuf:"bytes,7,opt,name=advice,proto3" json:"advice,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

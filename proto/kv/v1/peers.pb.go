@@ -156,7 +156,7 @@ type DescribeResponse struct {
 	// Why the node does not serve clients; empty if it does.
 	NotReady string `protobuf:"bytes,8,opt,name=not_ready,json=notReady,proto3" json:"not_ready,omitempty"`
 	// The member runs, and neither it nor a member that it reaches knows that the cluster is complete. So the cluster
-	// has served no client. Only with check_ready, and from kv 0.5.0.
+	// has served no client. Only with check_ready.
 	Unopened      bool `protobuf:"varint,9,opt,name=unopened,proto3" json:"unopened,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

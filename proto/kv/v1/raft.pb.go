@@ -286,10 +286,10 @@ type AppendEntriesResponse struct {
 	AppliedIndex uint64 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
 	// Clients watch at the follower, so it wants each commit index at once.
 	Watched bool `protobuf:"varint,7,opt,name=watched,proto3" json:"watched,omitempty"`
-	// The highest cluster version that the follower supports and its operator allows; 0 means 2.
+	// The highest cluster version that the follower supports and its operator allows.
 	MaxClusterVersion uint32 `protobuf:"varint,8,opt,name=max_cluster_version,json=maxClusterVersion,proto3" json:"max_cluster_version,omitempty"`
 	// Why the request was refused, such as "I have no entry at index 12". It is for people: no node reads it. Empty if the
-	// receiver does not know, and before kv 0.4.0.
+	// receiver does not know.
 	Reason        string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -797,7 +797,7 @@ type SnapshotHeader struct {
 	ConfigurationIndex uint64                 `protobuf:"varint,7,opt,name=configuration_index,json=configurationIndex,proto3" json:"configuration_index,omitempty"`
 	// Size of the data in all chunks.
 	Size int64 `protobuf:"varint,8,opt,name=size,proto3" json:"size,omitempty"`
-	// The leader's lineage, which may reach beyond the snapshot. From kv 0.5.0.
+	// The leader's lineage, which may reach beyond the snapshot.
 	Lineage       *Lineage `protobuf:"bytes,9,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -484,7 +484,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Logs is served on RAFT_PORT, too, from kv 0.5.0.
+// Logs is served on RAFT_PORT, too.
 type LogsClient interface {
 	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
 	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
@@ -513,7 +513,7 @@ func (c *logsClient) CompareLogs(ctx context.Context, in *CompareLogsRequest, op
 // All implementations should embed UnimplementedLogsServer
 // for forward compatibility.
 //
-// Logs is served on RAFT_PORT, too, from kv 0.5.0.
+// Logs is served on RAFT_PORT, too.
 type LogsServer interface {
 	// CompareLogs exchanges summaries of two committed logs, so that a member notices if its cluster has gone on without
 	// it. Former members may call and answer, and so may the members of a cluster that was recovered from the other one.
@@ -592,7 +592,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Reads is served on RAFT_PORT, too, from kv 0.5.0.
+// Reads is served on RAFT_PORT, too.
 type ReadsClient interface {
 	// ReadIndex is Raft.ReadIndex on a stream that stays open. It carries one call after the other.
 	ReadIndex(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ReadIndexRequest, ReadIndexResponse], error)
@@ -623,7 +623,7 @@ type Reads_ReadIndexClient = grpc.BidiStreamingClient[ReadIndexRequest, ReadInde
 // All implementations should embed UnimplementedReadsServer
 // for forward compatibility.
 //
-// Reads is served on RAFT_PORT, too, from kv 0.5.0.
+// Reads is served on RAFT_PORT, too.
 type ReadsServer interface {
 	// ReadIndex is Raft.ReadIndex on a stream that stays open. It carries one call after the other.
 	ReadIndex(grpc.BidiStreamingServer[ReadIndexRequest, ReadIndexResponse]) error

@@ -248,6 +248,11 @@ func (r Request) enroll(ctx context.Context, addr string) (Cluster, error) {
 	if err != nil {
 		return Cluster{}, conn.Explain(err)
 	}
+	// A node without a certificate may not ask for the status, so it learns the leader's release only from this answer.
+	leader := named(resp.GetMembers(), resp.GetHeader().GetLeader().GetName())
+	if !leader.Supports(kvv1.OldestProtocol) {
+		return Cluster{}, kverr.OldRelease("the leader at " + leader.GetKvAddress())
+	}
 	if !keyring.External() {
 		ca, err := auth.ParseCA(resp.GetCa())
 		if err == nil {

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"errors"
 
 	"kv/node/auth"
 	"kv/node/internal/members/membership"
@@ -102,11 +103,14 @@ func (s *Service) Admit(ctx context.Context, req *kvv1.AdmitRequest) (*kvv1.Admi
 }
 
 // confirm returns ErrNodeUnreachable unless a node answers at the client address that it advertises, and has this node's secret.
+// It returns ErrVersion if that node is too old.
 func (s *Service) confirm(ctx context.Context, row *kvv1.Member) error {
 	ctx, cancel := context.WithTimeout(ctx, s.patience())
 	defer cancel()
 	found, err := s.describe(ctx, row.GetKvAddress(), new(kvv1.DescribeRequest))
 	switch {
+	case errors.Is(err, kverr.ErrVersion):
+		return kverr.TooOld("the node at " + row.GetKvAddress())
 	case err != nil:
 		return kverr.ErrNodeUnreachable.Withf("the leader %q cannot confirm the advertised address: %v", s.Self.GetName(), err)
 	case membership.ServerID(found.GetSelf()) != membership.ServerID(row):

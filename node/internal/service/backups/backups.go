@@ -1,8 +1,8 @@
 // Package backups is the gRPC service Backups, and a member's record of the last full backup.
 //
-// That record is a file of each member, not an entry of the log. A new command would need a new cluster version, after
-// which no member could go back to kv 0.3.0. Nothing but warnings depends on the record, and those take the newest one
-// of all members. The price: a member that was down or has joined since lacks it until the next backup.
+// That record is a file of each member, not an entry of the log. A new command would need a new cluster version.
+// Nothing but warnings depends on the record, and those take the newest one of all members. The price: a member that
+// was down or has joined since lacks it until the next backup.
 package backups
 
 import (

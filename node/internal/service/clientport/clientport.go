@@ -36,10 +36,10 @@ func Dial(tcp *dial.TCP, address string, security *tls.Config, options ...grpc.D
 	return c, nil
 }
 
-// Status asks for the node's status. It returns ErrVersion for a node with protocol 1.
+// Status asks for the node's status. It returns ErrVersion for a node of a release before 0.5.0.
 func (c *Conn) Status(ctx context.Context) (*kvv1.StatusResponse, error) {
 	status, err := kvv1.NewClusterClient(c).Status(ctx, new(kvv1.StatusRequest))
-	if err == nil && status.Protocol() == kvv1.Version1 {
+	if err == nil && !status.GetSelf().Supports(kvv1.OldestProtocol) {
 		return nil, kverr.OldRelease("the node at " + c.address)
 	}
 	return status, err

@@ -20,8 +20,12 @@ import (
 	"kv/node/playground/slowlink"
 )
 
-// timeout bounds each command and each wait.
-const timeout = time.Minute
+const (
+	// timeout bounds each wait.
+	timeout = time.Minute
+	// programTimeout bounds the run of a program, which may be a script with several waits.
+	programTimeout = 5 * timeout
+)
 
 // repository is the root of the project.
 const repository = "../../.."
@@ -78,7 +82,7 @@ type result struct {
 
 func (p place) run(program, line string) result {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), timeout)
+	ctx, cancel := context.WithTimeout(p.t.Context(), programTimeout)
 	defer cancel()
 	var out, errs bytes.Buffer
 	cmd := p.command(ctx, program, line)

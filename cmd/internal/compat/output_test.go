@@ -236,15 +236,15 @@ func observePlayground(p place, with pairing, f facts) {
 	lines := script(p.t, "playground.txt")
 	var text strings.Builder
 	for i, line := range lines {
-		fmt.Fprintf(&text, "echo @%d\n%s\n", i, line)
+		fmt.Fprintf(&text, "echo @@%d\n%s\n", i, line)
 	}
 	if err := os.WriteFile(filepath.Join(p.dir, "script.kv"), []byte(text.String()), 0o600); err != nil {
 		p.t.Fatal(err)
 	}
 	r := p.run(with.client, "playground -free-ports -heartbeat 500ms -o json -k -echo never -f script.kv")
-	answers := regexp.MustCompile(`(?m)^"?@\d+"?$`).Split(r.out, -1)[1:]
+	answers := regexp.MustCompile(`(?m)^.*@@\d+.*$`).Split(r.out, -1)[1:]
 	if len(answers) != len(lines) {
-		p.t.Fatalf("%d answers to %d commands:\n%s%s", len(answers), len(lines), r.out, r.err)
+		p.t.Fatalf("%d answers to %d commands:\n%s%s", len(answers), len(lines), tail([]byte(r.out)), r.err)
 	}
 	for i, line := range lines {
 		f.addJSON(line, answers[i])
@@ -256,8 +256,8 @@ func TestScriptsHaveAllCommands(t *testing.T) {
 	release, _ := programs(t)
 	lines := slices.Concat(script(t, "keys.txt"), script(t, "node.txt"), script(t, "playground.txt"))
 	// These have no answer of their own, or need a person, another node or etcd.
-	lines = append(lines, "node", "repl", "playground", "recover", "completion", "edit", "join", "web", "every", "source", "exit", "echo",
-		"clear", "migrate")
+	lines = append(lines, "node", "repl", "playground", "recover", "completion", "edit", "join", "web", "every",
+		"source", "exit", "clear", "migrate")
 	for _, command := range commandsOf(newPlace(t), release) {
 		if !slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line+" ", command+" ") }) {
 			t.Errorf("no script in testdata runs `%s`", command)
